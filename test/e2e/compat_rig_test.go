@@ -100,10 +100,13 @@ func (f fixture) unpackDataDir(h *host) {
 }
 
 // wantReleasedRoutes calls every released route of a healthy agent. Each POST has an
-// invalid body, so it changes nothing.
-func (h *host) wantReleasedRoutes() {
+// invalid body, so it changes nothing. An older release lacks the routes in except.
+func (h *host) wantReleasedRoutes(except ...string) {
 	h.r.t.Helper()
 	for _, route := range released.List(h.r.t, "routes") {
+		if slices.Contains(except, route) {
+			continue
+		}
 		method, path, _ := strings.Cut(route, " ")
 		want := map[string]int{"GET": http.StatusOK, "POST": http.StatusBadRequest}[method]
 		h.r.eventually(5*time.Second, "the released route "+route, func() error {

@@ -30,7 +30,7 @@ func TestUpgradeFromReleased(t *testing.T) {
 	r.program = old // the operator's commands, too
 	a, b, c := r.trio()
 	r.forms()
-	a.wantReleasedRoutes()
+	a.wantReleasedRoutes("GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview")
 	client := r.client(abc...)
 	writes := r.load(client, "w", time.Second)
 	r.backup(a)
