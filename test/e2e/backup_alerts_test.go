@@ -54,7 +54,7 @@ func TestSpliceInAReleasedStore(t *testing.T) {
 			t.Parallel()
 			r := newRig(t)
 			var err error
-			r.program, err = quoratebin.Released()
+			r.program, err = quoratebin.Released("628f637")
 			must(t, err)
 			hosts, names := r.aheadOfSavedDisks(1)
 			revertAll(hosts...)

@@ -2,9 +2,15 @@ package e2e
 
 import (
 	"archive/zip"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,21 +19,33 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/testutil/released"
 )
 
-// fixtures were written by the released binary; TestWriteFixtures shows how.
-const fixtures = "testdata/628f637"
+// fixtures holds a directory for each release, with fixtures that its binary wrote.
+// A fixture's name is RELEASE/KIND. TestWriteFixtures shows how each was made.
+const fixtures = "testdata"
 
 // fixtureHosts are the addresses of the single members in the data directory fixtures.
 // etcd stores its peer URL, so these cannot come from a rig's network.
-var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12"}
+var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14"}
 
 // keyState is the content of etcd at one revision. A fixture's states.json lists the
 // states that the released cluster served, oldest first.
 type keyState struct {
 	Revision int64
 	Keys     []string
+	History  string `json:",omitempty"` // EPOCH/N, in a store whose revisions repeat
+}
+
+// at is the value of --at that selects the state.
+func (s keyState) at() string {
+	if s.History == "" {
+		return fmt.Sprint(s.Revision)
+	}
+	return fmt.Sprintf("history=%s@%d", s.History, s.Revision)
 }
 
 func (r *rig) keyState(c *clientv3.Client) (s keyState) {
@@ -67,8 +85,8 @@ func openFixture(t *testing.T, root, name string) fixture {
 	f := fixture{rig: newRig(t, "--size", "1")}
 	must(t, os.CopyFS(f.dir, os.DirFS(filepath.Join(root, name))))
 	f.states = parsed[[]keyState](t, f.read("states.json"))
-	switch name {
-	case "sealed":
+	switch path.Base(name) {
+	case "sealed", "rewound":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
 	case "storeless":
@@ -99,6 +117,55 @@ func (f fixture) unpackDataDir(h *host) {
 	must(f.t, os.CopyFS(h.dataDir(), archive))
 }
 
+// useTLS gives the agents the CA directory, and commands and etcd clients the issued certificate.
+func (r *rig) useTLS(ca, issued string) {
+	r.flags = append(r.flags, "--tls-dir", ca)
+	r.env = append(r.env, "QUORATE_AGENT_TLS_DIR="+issued)
+	files := pki.Issued(issued)
+	files.ServerName = "localhost" // every node's certificate has this name
+	r.secure = files.Client()
+}
+
+// succeeds runs a command, and returns its output as an error unless it exits with 0.
+func (r *rig) succeeds(args ...string) error {
+	if out, errOut, code := r.quorate(args...); code != 0 {
+		return fmt.Errorf("exit code %d: %s%s", code, out, errOut)
+	}
+	return nil
+}
+
+// awaitHealthy waits until `quorate status` exits with 0, and returns the status.
+func (h *host) awaitHealthy() control.Status {
+	h.r.t.Helper()
+	var out string
+	h.r.eventually(time.Minute, h.name+" reports a healthy cluster", func() error {
+		var errOut string
+		var code int
+		if out, errOut, code = h.r.quorate("status", "-o", "json", h.agentFlag()); code != 0 {
+			return errors.New(out + errOut)
+		}
+		return nil
+	})
+	return parsed[control.Status](h.r.t, out)
+}
+
+// redate signs the first certificate of a PEM file again, valid for that many days before and
+// after now. Its key, names and extensions stay. ca is the path of the issuer's files, less .crt.
+func redate(t testing.TB, file, ca string, before, after int) {
+	t.Helper()
+	issuer, err := tls.LoadX509KeyPair(ca+".crt", ca+".key")
+	must(t, err)
+	raw, err := os.ReadFile(file)
+	must(t, err)
+	block, rest := pem.Decode(raw)
+	cert, err := x509.ParseCertificate(block.Bytes)
+	must(t, err)
+	cert.NotBefore, cert.NotAfter, cert.ExtraExtensions = time.Now().AddDate(0, 0, -before), time.Now().AddDate(0, 0, after), cert.Extensions
+	block.Bytes, err = x509.CreateCertificate(rand.Reader, cert, issuer.Leaf, cert.PublicKey, issuer.PrivateKey)
+	must(t, err)
+	must(t, os.WriteFile(file, append(pem.EncodeToMemory(block), rest...), 0o600))
+}
+
 // wantReleasedRoutes calls every released route of a healthy agent. Each POST has an
 // invalid body, so it changes nothing. An older release lacks the routes in except.
 func (h *host) wantReleasedRoutes(except ...string) {
@@ -107,10 +174,10 @@ func (h *host) wantReleasedRoutes(except ...string) {
 		if slices.Contains(except, route) {
 			continue
 		}
-		method, path, _ := strings.Cut(route, " ")
+		method, target, _ := strings.Cut(route, " ")
 		want := map[string]int{"GET": http.StatusOK, "POST": http.StatusBadRequest}[method]
 		h.r.eventually(5*time.Second, "the released route "+route, func() error {
-			req, err := http.NewRequestWithContext(h.r.t.Context(), method, h.url(2378)+path, strings.NewReader("{"))
+			req, err := http.NewRequestWithContext(h.r.t.Context(), method, h.url(2378)+target, strings.NewReader("{"))
 			must(h.r.t, err)
 			req.Header.Set("Content-Type", "application/json")
 			resp, err := http.DefaultClient.Do(req)

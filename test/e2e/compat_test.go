@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// TestReleasedFixtures: everything that the released version stored still opens.
+// TestReleasedFixtures: everything that a released version stored still opens.
 func TestReleasedFixtures(t *testing.T) {
 	t.Parallel()
 	checkFixtures(t, fixtures)
@@ -23,9 +23,11 @@ func TestReleasedFixtures(t *testing.T) {
 // store would find each other by its member list.
 func checkFixtures(t *testing.T, root string) {
 	for name, checks := range map[string]map[string]func(fixture){
-		"plain":     {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(2) }, "data-dir": fixture.resumesWithConfig},
-		"sealed":    {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }},
-		"storeless": {"data-dir": fixture.resumesWithoutStore},
+		"628f637/plain":     {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(2) }, "data-dir": fixture.resumesWithConfig},
+		"628f637/sealed":    {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }},
+		"628f637/storeless": {"data-dir": fixture.resumesWithoutStore},
+		"2dc5007/rewound":   {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }, "data-dir": fixture.resumesItsHistory},
+		"2dc5007/tls":       {"verify": fixture.verifies, "data-dir": fixture.resumesWithTLS},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -60,11 +62,11 @@ func (f fixture) verifies() {
 	}
 }
 
-// restoresEachState: none of the states is in a snapshot, so each needs the log.
+// restoresEachState: the states lie between snapshots, so they need the log.
 func (f fixture) restoresEachState() {
 	for i, state := range f.states {
 		h := f.machine(fmt.Sprint("m", i), 11+i)
-		f.does(f.onStore("restore", "--at", fmt.Sprint(state.Revision), "--to", h.dataDir(), "--initial-cluster", h.name+"="+h.url(2380))...)
+		f.does(f.onStore("restore", "--at", state.at(), "--to", h.dataDir(), "--initial-cluster", h.name+"="+h.url(2380))...)
 		h.runEtcd(h.name, h.dataDir())
 		h.wantState(state)
 	}
@@ -81,14 +83,14 @@ func (f fixture) recoversInto(epoch cluster.Epoch) {
 }
 
 // resumes starts the agent on the data directory, which it must use as it is.
-func (f fixture) resumes(addr string) *host {
+func (f fixture) resumes(addr string, epoch cluster.Epoch) *host {
 	a := f.machine("a", 11)
 	a.addr = addr
 	f.list("a")
 	f.unpackDataDir(a)
 	a.start()
 	f.voters(time.Minute, "a")
-	f.inEpoch(1, "a")
+	f.inEpoch(epoch, "a")
 	a.wantState(f.last())
 	f.put(f.client("a"), "after", "the upgrade")
 	return a
@@ -96,7 +98,7 @@ func (f fixture) resumes(addr string) *host {
 
 func (f fixture) resumesWithConfig() {
 	f.flags = []string{"--config", filepath.Join(f.dir, "config.yaml")}
-	a := f.resumes(fixtureHosts["plain"])
+	a := f.resumes(fixtureHosts["plain"], 1)
 	f.awaitShipped(f.client("a"))
 	f.does(f.onStore("backup", "verify", "--all")...)
 	a.wantReleasedRoutes()
@@ -112,8 +114,47 @@ func (f fixture) resumesWithConfig() {
 	}
 }
 
+// resumesItsHistory: the node adds to the history that the release began, and the data that
+// the rewind quarantined does not count as a loss.
+func (f fixture) resumesItsHistory() {
+	a := f.resumes(fixtureHosts["rewound"], 2)
+	c := f.client("a")
+	f.awaitShipped(c, f.keys...)
+	if p, err := f.stored(f.keys...); err != nil || p.Base.Epoch != 2 || p.Base.History != 1 {
+		f.t.Errorf("a restore starts from %+v, want history 1 of epoch 2: %v", p.Base, err)
+	}
+	f.does(f.onStore("backup", "verify", "--all")...)
+	a.awaitHealthy()
+}
+
+// resumesWithTLS: the node uses the release's CAs, renews an expired certificate and honours the
+// operator's role. The test sets the dates of its copy, so that it is the same in every year.
+func (f fixture) resumesWithTLS() {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts["tls"]
+	f.list("a")
+	f.unpackDataDir(a)
+	dir, ann := filepath.Join(f.dir, "test-ca"), filepath.Join(f.dir, "test-operator")
+	ca, peerCA := filepath.Join(dir, "ca"), filepath.Join(dir, "peer-ca")
+	redate(f.t, ca+".crt", ca, 30, 3650)
+	redate(f.t, peerCA+".crt", peerCA, 30, 3650)
+	redate(f.t, filepath.Join(ann, "ca.crt"), ca, 30, 3650)
+	redate(f.t, filepath.Join(ann, "tls.crt"), ca, 30, 335)
+	redate(f.t, filepath.Join(a.dataDir(), "tls", "node.pem"), ca, 8, -1)
+	redate(f.t, filepath.Join(a.dataDir(), "tls", "peer.pem"), peerCA, 0, 7)
+	f.useTLS(dir, ann)
+	a.start()
+	if s := a.awaitHealthy(); s.Epoch != 1 {
+		f.t.Errorf("the node is in epoch %d, want 1", s.Epoch)
+	}
+	a.wantState(f.last())
+	f.put(f.client("a"), "after", "the upgrade")
+	f.does("pause", "--for", "1m", "--reason", "upgrade", a.agentFlag())
+	f.awaitShipped(f.client("a"))
+}
+
 func (f fixture) resumesWithoutStore() {
-	a := f.resumes(fixtureHosts["storeless"])
+	a := f.resumes(fixtureHosts["storeless"], 1)
 	entries := strings.Count(f.read("a/journal.jsonl"), "\n")
 	out := f.does("journal", "replay", "--file", filepath.Join(a.dataDir(), "journal.jsonl"))
 	if same := strings.Count(out, "  same\n"); same == 0 || same != entries {

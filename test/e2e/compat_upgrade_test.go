@@ -4,7 +4,9 @@ package e2e
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -13,11 +15,16 @@ import (
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
 
-func releasedProgram(t testing.TB) string {
+func releasedProgram(t testing.TB, release string) string {
 	t.Helper()
-	path, err := quoratebin.Released()
+	path, err := quoratebin.Released(release)
 	must(t, err)
 	return path
+}
+
+// laterRoutes are the released routes that a release does not have yet.
+var laterRoutes = map[string][]string{
+	"628f637": {"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"},
 }
 
 // TestUpgradeFromReleased replaces three released agents with the current binary, one at
@@ -25,12 +32,21 @@ func releasedProgram(t testing.TB) string {
 // led by each version. No acknowledged write is lost, in the cluster or in the store.
 func TestUpgradeFromReleased(t *testing.T) {
 	t.Parallel()
-	old, keys := releasedProgram(t), keyFlags(t)
+	for _, release := range quoratebin.Releases() {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			upgradeFrom(t, release)
+		})
+	}
+}
+
+func upgradeFrom(t *testing.T, release string) {
+	old, keys := releasedProgram(t, release), keyFlags(t)
 	r := newRig(t, keys...)
 	r.program = old // the operator's commands, too
 	a, b, c := r.trio()
 	r.forms()
-	a.wantReleasedRoutes("GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview")
+	a.wantReleasedRoutes(laterRoutes[release]...)
 	client := r.client(abc...)
 	writes := r.load(client, "w", time.Second)
 	r.backup(a)
@@ -87,6 +103,46 @@ func TestUpgradeFromReleased(t *testing.T) {
 	r.forms()
 	r.inEpoch(2, abc...)
 	r.wantAcked(r.client(abc...), writes, "w")
+}
+
+// TestRewindBesideReleased rewinds a --tls-dir cluster of a released and a current agent,
+// once led by each. The leader's agent needs the other to prepare and to follow the new epoch.
+func TestRewindBesideReleased(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "--size", "2")
+	a, b, ca := r.machine("a", 11), r.machine("b", 12), filepath.Join(r.dir, "ca")
+	a.program = releasedProgram(t, "2dc5007")
+	r.does("tls", "init", ca)
+	ann := r.issued(ca, "operator", "ann")
+	r.useTLS(ca, ann)
+	r.list("a", "b")
+	startAll(a, b)
+	r.secureVoters(ann, a, b)
+	r.put(r.client("a", "b"), "kept", "by every rewind")
+	for _, pair := range [][2]*host{{a, b}, {b, a}} {
+		leader, follower := pair[0], pair[1]
+		own, other := r.client(leader.name), r.client(follower.name)
+		r.eventually(40*time.Second, leader.name+" leads", func() error {
+			ctx, cancel := brief()
+			defer cancel()
+			s, err := own.Status(ctx, own.Endpoints()[0])
+			if err != nil || s.Leader == s.Header.MemberId {
+				return err
+			}
+			_, err = other.MoveLeader(ctx, s.Header.MemberId)
+			return errors.Join(err, errors.New("not yet"))
+		})
+		r.secureVoters(ann, a, b)
+		r.eventually(20*time.Second, "a backup", func() error { return r.succeeds("backup", "create", leader.agentFlag()) })
+		r.put(own, "before", leader.name)
+		want := r.keyState(own)
+		r.put(own, "mistake", leader.name)
+		r.awaitShipped(own)
+		r.does("rewind", "--at", fmt.Sprint(want.Revision), "--yes", follower.agentFlag())
+		r.secureVoters(ann, a, b)
+		a.wantState(want)
+		b.wantState(want)
+	}
 }
 
 // writesContinue waits until a running load has added twenty revisions.

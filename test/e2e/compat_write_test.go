@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/released"
 )
 
-// TestWriteFixtures has the released binary write new fixtures, and checks them with the
-// current one. With QUORATE_RECORD they go to testdata, where none may exist yet.
+// TestWriteFixtures has the released binaries write new fixtures, and checks them with the
+// current one. With QUORATE_RECORD it adds those that testdata lacks, and changes no other.
 // It is not parallel, because TestReleasedFixtures uses the same addresses.
 func TestWriteFixtures(t *testing.T) {
 	root := t.TempDir()
@@ -27,14 +28,17 @@ func TestWriteFixtures(t *testing.T) {
 		root = fixtures
 	}
 	for name, write := range map[string]func(*fixture, string){
-		"plain": (*fixture).writePlain, "sealed": (*fixture).writeSealed, "storeless": (*fixture).writeStoreless,
+		"628f637/plain": (*fixture).writePlain, "628f637/sealed": (*fixture).writeSealed, "628f637/storeless": (*fixture).writeStoreless,
+		"2dc5007/rewound": (*fixture).writeRewound, "2dc5007/tls": (*fixture).writeTLS,
 	} {
+		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
+			continue
+		}
 		t.Run("write "+name, func(t *testing.T) {
 			f, to := &fixture{rig: newRig(t)}, filepath.Join(root, name)
 			f.net = "127.0.63" // no rig has it, so an agent on a fixture finds nobody at the old addresses
-			f.program = releasedProgram(t)
-			must(t, os.MkdirAll(root, 0o755))
-			must(t, os.Mkdir(to, 0o755))
+			f.program = releasedProgram(t, path.Dir(name))
+			must(t, os.MkdirAll(to, 0o755))
 			write(f, to)
 			f.end()
 			if f.store != "" {
@@ -86,6 +90,11 @@ func (f *fixture) writeDataDir(addr, to string) {
 	b.term()
 	f.list("a")
 	f.writeHistory(a)
+	f.packDataDir(a, to)
+}
+
+// packDataDir stops the host and adds its data directory to the fixture.
+func (f *fixture) packDataDir(a *host, to string) {
 	a.term()
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "etcd.log")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "gate.sock")))
@@ -115,16 +124,76 @@ func (f *fixture) writeSealed(to string) {
 	f.does("recover", "--lost", "a,b,c", "--yes", a.agentFlag())
 	f.voters(time.Minute, abc...)
 	f.writeHistory(a)
+	f.awaitSignedLogEnd()
+}
+
+func (f *fixture) awaitSignedLogEnd() {
 	f.eventually(time.Minute, "the signed end of the log", func() error {
 		_, err := os.Stat(f.object("ledger/log-end.json"))
 		return err
 	})
 }
 
-// writeHistory takes two snapshots, and after each writes a state that is only in the log.
+// single starts the only member of a cluster at a fixture's address.
+func (f *fixture) single(kind string) *host {
+	a := f.machine("a", 11)
+	a.addr, f.flags = fixtureHosts[kind], append(f.flags, "--size", "1")
+	f.list("a")
+	a.start()
+	a.awaitHealthy()
+	return a
+}
+
+// writeRewound rewinds into epoch 2, and then reverts the disk, which begins a second history.
+func (f *fixture) writeRewound(to string) {
+	f.does("backup", "keygen", filepath.Join(to, "test-keys"))
+	f.keys = flagsOfKeys(f.t, filepath.Join(to, "test-keys"))
+	f.flags = append(f.flags, f.keys...)
+	a := f.single("rewound")
+	write := func(history string) {
+		f.writeStates(a, 1)
+		f.states[len(f.states)-1].History = history
+	}
+	write("1/0")
+	f.put(f.client("a"), "mistake", "undone by the rewind")
+	f.does("rewind", "--at", fmt.Sprint(f.last().Revision), "--yes", a.agentFlag())
+	a.awaitHealthy()
+	a.term()
+	a.saveDisk()
+	a.start()
+	a.awaitHealthy()
+	write("2/0")
+	revertAll(a)
+	f.voters(time.Minute, "a")
+	f.put(f.client("a"), "reverted", "the disk")
+	a.wantMetric("quorate_backup_history", "1")
+	write("2/1")
+	f.awaitSignedLogEnd()
+	a.awaitHealthy()
+	f.packDataDir(a, to)
+}
+
+func (f *fixture) writeTLS(to string) {
+	ca, ann := filepath.Join(to, "test-ca"), filepath.Join(to, "test-operator")
+	f.does("tls", "init", ca)
+	f.does("tls", "issue", "--tls-dir", ca, "--role", "operator", "--out", ann, "ann")
+	f.useTLS(ca, ann)
+	a := f.single("tls")
+	f.writeHistory(a)
+	f.packDataDir(a, to)
+}
+
+// writeHistory writes two states, and an operator's orders.
 func (f *fixture) writeHistory(h *host) {
+	f.writeStates(h, 2)
+	f.does("pause", "--for", "1m", "--reason", "fixture", h.agentFlag())
+	f.does("resume", h.agentFlag())
+}
+
+// writeStates takes n snapshots, and after each writes a state that is only in the log.
+func (f *fixture) writeStates(h *host, n int) {
 	c := f.client(h.name)
-	for range 2 {
+	for i := range n {
 		if f.store != "" {
 			f.backup(h)
 		}
@@ -136,13 +205,11 @@ func (f *fixture) writeHistory(h *host) {
 			clientv3.OpPut(prefix+"leased", "grüße", clientv3.WithLease(lease.ID))).Commit()
 		must(f.t, err)
 		f.states = append(f.states, f.keyState(c))
-		if len(f.states)%2 == 1 {
+		if i < n-1 {
 			f.put(c, prefix+"later", "before the next snapshot")
 		}
 		if f.store != "" {
 			f.awaitShipped(c, f.keys...)
 		}
 	}
-	f.does("pause", "--for", "1m", "--reason", "fixture", h.agentFlag())
-	f.does("resume", h.agentFlag())
 }

@@ -86,7 +86,7 @@ func TestFormatOfState(t *testing.T) {
 // TestCommandsRefuseANewerStore: none of them falls back to the older snapshot.
 func TestCommandsRefuseANewerStore(t *testing.T) {
 	t.Parallel()
-	f := openFixture(t, fixtures, "plain")
+	f := openFixture(t, fixtures, "628f637/plain")
 	f.makeNewer(f.object("backups/*/*.json"))
 	f.makeNewer(f.object("ledger/*/journal/*"))
 	for _, args := range [][]string{{"backup", "list"}, {"backup", "verify"}, {"backup", "prune", "--dry-run"},

@@ -156,7 +156,7 @@ func TestTLSDirBesideReleased(t *testing.T) {
 	for _, kind := range []string{"--", "--peer-"} {
 		flags = append(flags, kind+"cert-file", ca.file("a"), kind+"key-file", ca.file("a-key"), kind+"trusted-ca-file", ca.file("ca"), kind+"client-cert-auth")
 	}
-	old, ann := releasedProgram(t), r.issued(dir, "operator", "ann")
+	old, ann := releasedProgram(t, "628f637"), r.issued(dir, "operator", "ann")
 	r.list("a", "b")
 	a.program = old
 	a.start(flags...)

@@ -28,7 +28,7 @@ func main() {
 		{"Prometheus", apt.UnpackPrometheus},
 		{"Python programs", pyvenv.InstallAll},
 		{"etcd releases (the first build takes several minutes)", etcdbin.InstallAll},
-		{"the released quorate", func(context.Context) error { _, err := quoratebin.Released(); return err }},
+		{"quorate releases", quoratebin.InstallReleases},
 	} {
 		fmt.Println("setup:", step.name)
 		if err := step.install(context.Background()); err != nil {

@@ -3,18 +3,45 @@
 package quoratebin
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
-// releasedCommit is the release that later builds must stay compatible with.
-const releasedCommit = "628f6376872f7864786446a03338cbfcb3c36155"
+// commits are the releases that later builds must stay compatible with, oldest first.
+var commits = []string{
+	"628f6376872f7864786446a03338cbfcb3c36155",
+	"2dc5007323c1e6d57c502822c3bce12e9969e9ca",
+}
 
-// Released returns the path of the released binary. The first call builds it from
+// Releases returns the names of the releases, oldest first. A name is a short commit hash.
+func Releases() (names []string) {
+	for _, commit := range commits {
+		names = append(names, commit[:7])
+	}
+	return names
+}
+
+// InstallReleases builds every release that is not in the cache.
+func InstallReleases(context.Context) error {
+	for _, release := range Releases() {
+		if _, err := Released(release); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Released returns the path of a release's binary. The first call builds it from
 // this repository's history and stores it in the user's cache.
-func Released() (string, error) {
+func Released(release string) (string, error) {
+	i := slices.Index(Releases(), release)
+	if i < 0 {
+		return "", fmt.Errorf("%q is not a release: want one of %v", release, Releases())
+	}
 	cache := os.Getenv("QUORATE_CACHE")
 	if cache == "" {
 		user, err := os.UserCacheDir()
@@ -23,14 +50,14 @@ func Released() (string, error) {
 		}
 		cache = filepath.Join(user, "quorate")
 	}
-	path := filepath.Join(cache, "released", releasedCommit, "quorate")
+	path := filepath.Join(cache, "released", commits[i], "quorate")
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
-	return path, buildReleased(path)
+	return path, buildReleased(commits[i], path)
 }
 
-func buildReleased(path string) error {
+func buildReleased(commit, path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
@@ -40,8 +67,8 @@ func buildReleased(path string) error {
 	}
 	defer os.RemoveAll(source)
 	const unpack = `git -C "$(git rev-parse --show-toplevel)" archive "$0" | tar -x -C "$1"`
-	if out, err := exec.Command("sh", "-c", unpack, releasedCommit, source).CombinedOutput(); err != nil {
-		return fmt.Errorf("unpacking commit %s (in a shallow clone, run git fetch --unshallow): %w\n%s", releasedCommit, err, out)
+	if out, err := exec.Command("sh", "-c", unpack, commit, source).CombinedOutput(); err != nil {
+		return fmt.Errorf("unpacking commit %s (in a shallow clone, run git fetch --unshallow): %w\n%s", commit, err, out)
 	}
 	if err := build(source, mainPackage, "quorate", false); err != nil {
 		return err
