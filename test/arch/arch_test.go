@@ -60,6 +60,7 @@ var arrows = map[string][]string{
 	"internal/peers/exec":         {"internal/cluster", "internal/peers/entry", "internal/peers/file", "internal/peers/pace", "internal/peers/query"},
 	"internal/testutil/named":     {"internal/testutil/apt", "internal/testutil/process"},
 	"internal/testutil/etcd34":    {"internal/testutil/apt", "internal/testutil/process"},
+	"internal/testutil/skew":      {"internal/testutil/skew/hook"},
 	"internal/testutil/etcdbin":   {"internal/testutil/apt", "internal/testutil/download"},
 	"internal/testutil/apt":       {"internal/testutil/download"},
 	"internal/testutil/apps":      {"internal/testutil/apt", "internal/testutil/download", "internal/testutil/pyvenv"},
