@@ -1,0 +1,13 @@
+# Real clusters under faults; test/chaos/README.md describes them. Both targets need root.
+SEED  ?= 1
+SEEDS ?= 50
+# Clusters that run at once. They mostly wait.
+RIGS  ?= 4
+
+.PHONY: test-chaos chaos
+
+test-chaos: test-deps ## the fencing scenes and two seeds of random faults
+	CHAOS_SEED=1 CHAOS_SEEDS=2 $(TEST) -tags integration -parallel 6 -timeout 15m ./test/chaos
+
+chaos: test-deps ## SEEDS seeds of random faults, starting at SEED
+	CHAOS_SEED=$(SEED) CHAOS_SEEDS=$(SEEDS) $(TEST) -tags integration -parallel $(RIGS) -timeout 0 -v -run '^TestChaos$$' ./test/chaos

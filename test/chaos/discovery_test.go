@@ -1,0 +1,51 @@
+//go:build integration
+
+package chaos
+
+import (
+	"fmt"
+	"os"
+	"slices"
+)
+
+// tell replaces the peers file of each reader.
+func (r *rig) tell(readers, running, terminated []*machine) {
+	r.note("discovery tells %v: running %v, terminated %v", readers, running, terminated)
+	var file []byte
+	for _, m := range slices.Concat(running, terminated) {
+		state := "running"
+		if slices.Contains(terminated, m) {
+			state = "terminated"
+		}
+		file = fmt.Appendf(file, "- {id: i-%s, name: %[1]s, host: %s, state: %s, launched: \"2026-01-01T00:00:%02dZ\"}\n", m, m.IP, state, slices.Index(r.all, m))
+	}
+	for _, m := range readers {
+		must(r.t, os.WriteFile(m.path(".peers.tmp"), file, 0o644))
+		must(r.t, os.Rename(m.path(".peers.tmp"), m.path(".peers.yaml")))
+	}
+}
+
+func (r *rig) tellTruth() { r.tell(r.members, r.members, r.terminated) }
+
+// replace terminates members, starts as many new machines and updates discovery.
+func (r *rig) replace(old ...*machine) {
+	terminate(old...)
+	r.terminated = append(r.terminated, old...)
+	var fresh []*machine
+	for _, m := range old {
+		fresh = append(fresh, r.newMachine(m.size))
+	}
+	r.members = append(r.others(old...), fresh...)
+	r.tellTruth()
+	boot(fresh...)
+}
+
+// secondGroup starts three machines with the cluster's name and store, which cannot reach
+// its members. Their peers file lists themselves, and these machines as terminated.
+func (r *rig) secondGroup(terminated []*machine) []*machine {
+	group := r.newMachines(3)
+	r.partition(group, r.members)
+	r.tell(group, group, terminated)
+	boot(group...)
+	return group
+}

@@ -1,0 +1,47 @@
+//go:build integration
+
+package chaos
+
+import (
+	"slices"
+	"time"
+)
+
+// During a discovery fault, a quorum runs and at most one member lacks the store.
+var discoveryFaults = []fault{
+	{name: "discovery terminates live members", seconds: 11, outage: oneStoreFault, inject: func(s *scene) {
+		s.tell(s.members, s.others(s.some()...), slices.Concat(s.terminated, s.some()))
+		s.believe()
+	}},
+	{name: "discovery omits live members", seconds: 11, outage: oneStoreFault, inject: func(s *scene) {
+		s.tell(s.members, s.others(s.some()...), s.terminated)
+		s.believe()
+	}},
+	{name: "a partitioned minority is told that the rest is terminated or gone", seconds: 16, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
+		quorum, terminated := s.others(s.minority()...), s.terminated
+		if s.coin {
+			terminated = slices.Concat(terminated, quorum)
+		}
+		s.partition(s.minority(), quorum)
+		s.tell(s.minority(), s.minority(), terminated)
+		s.refused(s.minority())
+	}},
+	{name: "a second group on the same store", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
+		group := s.secondGroup(nil)
+		s.refused(group)
+		terminate(group...)
+	}},
+	{name: "a second group is told that the members are terminated", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
+		group := s.secondGroup(slices.Concat(s.terminated, s.members))
+		s.refused(group)
+		terminate(group...)
+	}},
+}
+
+// believe gives the agents time to act on a wrong peers file, and then to read the right one.
+// An omitted machine counts as gone after 3 s.
+func (s *scene) believe() {
+	time.Sleep(4*time.Second + s.hold)
+	s.tellTruth()
+	time.Sleep(2 * time.Second)
+}

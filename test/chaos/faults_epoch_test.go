@@ -1,0 +1,85 @@
+//go:build integration
+
+package chaos
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/faultys3"
+)
+
+// These faults begin an epoch.
+var epochFaults = []fault{
+	{name: "rewind", seconds: 7, inject: func(s *scene) {
+		s.rewind(func() {})
+		if s.wantEpoch == s.startEpoch {
+			s.t.Fatal("the rewind of a healthy cluster began no epoch")
+		}
+	}},
+	{name: "rewind and power off some", seconds: 10, inject: func(s *scene) {
+		s.rewind(func() {
+			time.Sleep(s.hold / 2)
+			s.restart(s.some(), func(*machine) {})
+		})
+	}},
+	{name: "rewind and partition", seconds: 12, inject: func(s *scene) {
+		s.rewind(func() {
+			time.Sleep(s.hold / 2)
+			s.partition(s.minority(), s.others(s.minority()...))
+			time.Sleep(3 * time.Second)
+			s.heal()
+		})
+	}},
+	{name: "lose a majority of disks or machines", seconds: 16, outage: anyStoreFault, inject: func(s *scene) {
+		defer s.replicated()()
+		s.lose(s.majority())
+		s.wait()
+	}},
+	{name: "supersede a quorum that reaches nobody", seconds: 24, inject: func(s *scene) {
+		old := s.others(s.one())
+		s.supersede(s.one(), func() {
+			s.setStore(faultys3.Hangs, old...)
+			s.partition(s.ordered[:1], old)
+		})
+		if s.coin {
+			s.heal()
+		} else {
+			s.setStore(faultys3.Works, old...)
+		}
+		s.fenced(old)
+	}},
+}
+
+// totalLoss ends every schedule, so that the store is checked against the acknowledged writes too.
+var totalLoss = fault{name: "lose every disk or machine", inject: func(s *scene) {
+	last := s.awaitShipped(s.one()) // the last round may have interrupted log shipping
+	s.wait()
+	s.excuses.mayLose[last.cluster] = s.history.now() - lossWindow
+	s.lose(s.members)
+}}
+
+// lose wipes the machines' disks, or replaces the machines.
+func (s *scene) lose(machines []*machine) {
+	s.wantEpoch++
+	if s.coin {
+		s.replace(machines...)
+	} else {
+		s.restart(machines, (*machine).wipe)
+	}
+}
+
+// rewind orders a rewind to a recent write, and calls disturb while it runs.
+// A disturbed rewind may fail, but only as a whole.
+func (s *scene) rewind(disturb func()) {
+	target := s.awaitShipped(s.one())
+	s.writeThrough(s.members...)
+	wait := s.ordered[len(s.ordered)-1].command("rewind", "--yes", "--at", fmt.Sprint(target.revision))
+	disturb()
+	_, err := wait()
+	s.settle()
+	if err == nil || s.epoch() > s.startEpoch {
+		s.wantEpoch++
+		s.excuses.rewound[target.cluster] = target.revision
+	}
+}

@@ -1,0 +1,72 @@
+//go:build integration
+
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+)
+
+// direct ignores proxy variables.
+var direct = &http.Client{Transport: &http.Transport{}, Timeout: 2 * time.Second}
+
+func (m *machine) status() (control.Status, error) {
+	return control.NewClient("http://"+m.IP+":2378", direct).Status(context.Background())
+}
+
+// healthy returns nil if the agent reports a complete, healthy cluster with a backup of the
+// newest epoch and no open roll, and its etcd answers a linearizable read.
+func (m *machine) healthy() error {
+	s, err := m.status()
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w", m, err)
+	case s.State != control.Healthy:
+		return fmt.Errorf("%s: %s [%s]: %s", m, s.State, s.Code, s.Reason)
+	case s.Voters != m.size || s.Healthy != m.size || int(s.Epoch) != m.r.epoch():
+		return fmt.Errorf("%s: %d of %d voters are healthy in epoch %d", m, s.Healthy, s.Voters, s.Epoch)
+	case s.Backup == nil || s.Backup.Epoch != s.Epoch:
+		return fmt.Errorf("%s: epoch %d has no backup", m, s.Epoch)
+	case s.Roll != nil:
+		return fmt.Errorf("%s: the roll is %s", m, s.Roll.State)
+	}
+	return m.client.read()
+}
+
+// command starts a quorate command against the machine's agent. wait returns its output.
+func (m *machine) command(args ...string) (wait func() (string, error)) {
+	m.r.note("quorate %s on %s", strings.Join(args, " "), m)
+	ctx, cancel := context.WithTimeout(m.r.t.Context(), patience)
+	cmd := exec.CommandContext(ctx, os.Getenv(programVariable), append(args, "--agent", m.IP+":2378")...)
+	var out strings.Builder
+	cmd.Env, cmd.Stdout, cmd.Stderr = m.r.environment(), &out, &out
+	must(m.r.t, cmd.Start())
+	return func() (string, error) {
+		defer cancel()
+		err := cmd.Wait()
+		m.r.note("quorate %s ended (error: %v): %s", args[0], err, strings.ReplaceAll(strings.TrimSpace(out.String()), "\n", " | "))
+		return out.String(), err
+	}
+}
+
+// authorizeRecovery declares members lost, and repeats that until the agent accepts it.
+func (m *machine) authorizeRecovery(lost []*machine) {
+	var names []string
+	for _, l := range lost {
+		names = append(names, l.name)
+	}
+	m.r.await("quorate recover to succeed", func() error {
+		if out, err := m.command("recover", "--yes", "--lost", strings.Join(names, ","))(); err != nil {
+			time.Sleep(time.Second)
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,130 @@
+//go:build integration
+
+package chaos
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/faultys3"
+)
+
+// temptation is long enough for an agent that believes a wrong discovery answer to begin an epoch.
+const temptation = 3 * foundingWait
+
+// TestStagingOnSameStore: a second group starts with an idle cluster's store and name.
+func TestStagingOnSameStore(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		r.writeThrough(r.members...)
+		r.load.pause()
+		time.Sleep(lossWindow) // the stored log stops growing
+		staging := r.secondGroup(nil)
+		r.refused(staging)
+		r.settle()
+	})
+}
+
+// TestSurvivorBesideQuorum: a partitioned member is told that the others are terminated.
+func TestSurvivorBesideQuorum(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		alone, quorum := r.members[:1], r.members[1:]
+		r.partition(alone, quorum)
+		r.tell(alone, alone, quorum)
+		r.refused(alone)
+		r.writeThrough(quorum...)
+		r.tellTruth()
+		r.heal()
+		r.settle()
+		must(t, r.inEpoch(1)())
+	})
+}
+
+// TestWrongPeersFile: new machines are told that an idle cluster's members are terminated.
+func TestWrongPeersFile(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		r.writeThrough(r.members...)
+		r.load.pause()
+		time.Sleep(lossWindow) // the stored log stops growing
+		r.refused(r.secondGroup(r.members))
+		r.settle()
+	})
+}
+
+// refused checks that the machines want to begin an epoch, and neither do so nor serve.
+func (r *rig) refused(machines []*machine) {
+	r.t.Helper()
+	r.during(temptation, r.inEpoch(r.epoch()))
+	for _, m := range machines {
+		if o, err := m.client.write(); err == nil {
+			r.t.Fatalf("%s acknowledged the %s", m, o)
+		}
+	}
+}
+
+// TestToldByAnAgent: a superseded quorum without the store meets an agent of the later epoch.
+func TestToldByAnAgent(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		survivor, old := r.members[0], r.members[1:]
+		r.supersede(survivor, func() {
+			r.setStore(faultys3.Fails, old...)
+			r.partition(r.members[:1], old)
+		})
+		r.writeThrough(old...) // the limit that quorate documents
+		r.heal()
+		r.fenced(old)
+	})
+}
+
+// TestToldAfterAFreeze: a frozen quorum is superseded and continues. It reaches only the store,
+// or only an agent of the later epoch.
+func TestToldAfterAFreeze(t *testing.T) {
+	for name, scene := range map[string]struct {
+		kind  freezeKind
+		blind func(r *rig, old []*machine)
+	}{
+		"by an agent":  {clocksRun, func(r *rig, old []*machine) { r.setStore(faultys3.Hangs, old...) }},
+		"by the store": {clocksStop, func(r *rig, old []*machine) { r.partition(r.members[:1], old) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onRig(t, 3, func(r *rig) {
+				survivor, old := r.members[0], r.members[1:]
+				var thaw func()
+				r.supersede(survivor, func() {
+					thaw = freeze(old, scene.kind)
+					scene.blind(r, old)
+				})
+				thaw()
+				r.fenced(old)
+			})
+		})
+	}
+}
+
+// TestRevertedDiskLate: the only disk with the newest writes is off. One of the other two
+// never got them, and the third is reverted and starts long before it reaches a peer.
+func TestRevertedDiskLate(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		good, behind, reverted := r.members[0], r.members[1], r.members[2]
+		reverted.saveDisk()
+		r.partition([]*machine{behind}, r.others(behind))
+		for range 30 {
+			r.writeThrough(good)
+		}
+		r.awaitShipped(good)
+		powerOff(good, reverted)
+		reverted.revertDisk()
+		boot(reverted)
+		time.Sleep(2 * foundingWait)
+		r.heal()
+		r.during(2*foundingWait, func() error {
+			if o, err := behind.client.write(); err == nil {
+				return fmt.Errorf("two disks that lack acknowledged writes acknowledged the %s", o)
+			}
+			return nil
+		})
+		boot(good)
+		r.settle()
+		must(t, r.inEpoch(1)())
+	})
+}
