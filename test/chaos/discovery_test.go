@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 )
 
 // tell replaces the peers file of each reader.
@@ -48,4 +49,29 @@ func (r *rig) secondGroup(terminated []*machine) []*machine {
 	r.tell(group, group, terminated)
 	boot(group...)
 	return group
+}
+
+// The decision codes of an agent that may not begin an epoch beside a live cluster.
+const (
+	vetoed        = "recovery_vetoed"
+	stillShipping = "log_still_shipping"
+)
+
+// refused checks that misled machines want to begin an epoch, give one of these reasons
+// not to, and still do not serve when every wait of theirs has run out.
+func (r *rig) refused(machines []*machine, codes ...string) {
+	r.t.Helper()
+	sameEpoch := r.inEpoch(r.epoch())
+	r.await("the refusal", func() error {
+		must(r.t, sameEpoch())
+		return decided(machines, codes...)
+	})
+	r.note("%v are refused", machines)
+	r.during(foundingWait+3*time.Second, sameEpoch)
+	for _, m := range machines {
+		if o, err := m.client.write(); err == nil {
+			r.t.Fatalf("a refused machine acknowledged the %s", o)
+		}
+	}
+	must(r.t, sameEpoch())
 }

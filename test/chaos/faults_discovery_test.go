@@ -24,16 +24,16 @@ var discoveryFaults = []fault{
 		}
 		s.partition(s.minority(), quorum)
 		s.tell(s.minority(), s.minority(), terminated)
-		s.refused(s.minority())
+		s.refused(s.minority(), vetoed, stillShipping)
 	}},
 	{name: "a second group on the same store", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
 		group := s.secondGroup(nil)
-		s.refused(group)
+		s.refused(group, vetoed, stillShipping)
 		terminate(group...)
 	}},
 	{name: "a second group is told that the members are terminated", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
 		group := s.secondGroup(slices.Concat(s.terminated, s.members))
-		s.refused(group)
+		s.refused(group, vetoed, stillShipping)
 		terminate(group...)
 	}},
 }

@@ -37,8 +37,9 @@ var epochFaults = []fault{
 		s.wait()
 	}},
 	{name: "supersede a quorum that reaches nobody", seconds: 24, inject: func(s *scene) {
+		s.wantEpoch++
 		old := s.others(s.one())
-		s.supersede(s.one(), func() {
+		split := s.supersede(s.one(), func() {
 			s.setStore(faultys3.Hangs, old...)
 			s.partition(s.ordered[:1], old)
 		})
@@ -47,7 +48,7 @@ var epochFaults = []fault{
 		} else {
 			s.setStore(faultys3.Works, old...)
 		}
-		s.fenced(old)
+		split.fenced()
 	}},
 }
 

@@ -62,6 +62,7 @@ func boot(machines ...*machine) {
 			"--founding-wait", foundingWait.String(), "--compaction-keep", "0")
 		m.agent.Env = append(m.r.environment(), m.clock.Env()...)
 		m.agent.Stdout, m.agent.Stderr = log, log
+		m.agent.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the same share of the CPU as its etcd
 		must(m.r.t, m.agent.Start())
 		log.Close()
 		go m.agent.Wait() // reaps it

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,24 @@ var direct = &http.Client{Transport: &http.Transport{}, Timeout: 2 * time.Second
 
 func (m *machine) status() (control.Status, error) {
 	return control.NewClient("http://"+m.IP+":2378", direct).Status(context.Background())
+}
+
+// decided returns nil if the status of one of the machines shows one of these decision codes for it.
+func decided(machines []*machine, codes ...string) error {
+	var seen []string
+	for _, m := range machines {
+		s, _ := m.status() // no nodes after an error
+		for _, n := range s.Nodes {
+			if n.Name != m.name {
+				continue
+			}
+			if slices.Contains(codes, string(n.Code)) {
+				return nil
+			}
+			seen = append(seen, fmt.Sprintf("%s: %s", m, n.Code))
+		}
+	}
+	return fmt.Errorf("want one of the decisions %q, got %q", codes, seen)
 }
 
 // healthy returns nil if the agent reports a complete, healthy cluster with a backup of the

@@ -38,7 +38,6 @@ type rig struct {
 	members    []*machine // the machines that should form the cluster
 	terminated []*machine // former members, which discovery lists as terminated
 	excuses    excuses
-	superseded uint64 // the cluster ID that supersede replaced
 	events     []string
 }
 
@@ -94,13 +93,17 @@ func (r *rig) during(d time.Duration, check func() error) {
 // settle waits until every member's agent reports a healthy cluster and its etcd serves.
 func (r *rig) settle() {
 	r.t.Helper()
-	r.await("a healthy cluster", func() (all error) {
+	var last error
+	r.await("a healthy cluster", func() error {
 		for _, m := range r.members {
-			all = errors.Join(all, m.healthy())
+			if err := m.healthy(); err != nil {
+				last = err
+				return err
+			}
 		}
-		return all
+		return nil
 	})
-	r.note("healthy in epoch %d", r.epoch())
+	r.note("healthy in epoch %d (last waited for: %v)", r.epoch(), last)
 }
 
 // leader returns the member whose etcd leads.

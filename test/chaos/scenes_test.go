@@ -10,9 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
-// temptation is long enough for an agent that believes a wrong discovery answer to begin an epoch.
-const temptation = 3 * foundingWait
-
 // TestStagingOnSameStore: a second group starts with an idle cluster's store and name.
 func TestStagingOnSameStore(t *testing.T) {
 	onRig(t, 3, func(r *rig) {
@@ -20,7 +17,7 @@ func TestStagingOnSameStore(t *testing.T) {
 		r.load.pause()
 		time.Sleep(lossWindow) // the stored log stops growing
 		staging := r.secondGroup(nil)
-		r.refused(staging)
+		r.refused(staging, vetoed)
 		r.settle()
 	})
 }
@@ -31,7 +28,7 @@ func TestSurvivorBesideQuorum(t *testing.T) {
 		alone, quorum := r.members[:1], r.members[1:]
 		r.partition(alone, quorum)
 		r.tell(alone, alone, quorum)
-		r.refused(alone)
+		r.refused(alone, vetoed, stillShipping)
 		r.writeThrough(quorum...)
 		r.tellTruth()
 		r.heal()
@@ -46,33 +43,22 @@ func TestWrongPeersFile(t *testing.T) {
 		r.writeThrough(r.members...)
 		r.load.pause()
 		time.Sleep(lossWindow) // the stored log stops growing
-		r.refused(r.secondGroup(r.members))
+		r.refused(r.secondGroup(r.members), vetoed)
 		r.settle()
 	})
-}
-
-// refused checks that the machines want to begin an epoch, and neither do so nor serve.
-func (r *rig) refused(machines []*machine) {
-	r.t.Helper()
-	r.during(temptation, r.inEpoch(r.epoch()))
-	for _, m := range machines {
-		if o, err := m.client.write(); err == nil {
-			r.t.Fatalf("%s acknowledged the %s", m, o)
-		}
-	}
 }
 
 // TestToldByAnAgent: a superseded quorum without the store meets an agent of the later epoch.
 func TestToldByAnAgent(t *testing.T) {
 	onRig(t, 3, func(r *rig) {
 		survivor, old := r.members[0], r.members[1:]
-		r.supersede(survivor, func() {
+		split := r.supersede(survivor, func() {
 			r.setStore(faultys3.Fails, old...)
 			r.partition(r.members[:1], old)
 		})
 		r.writeThrough(old...) // the limit that quorate documents
 		r.heal()
-		r.fenced(old)
+		split.fenced()
 	})
 }
 
@@ -90,12 +76,12 @@ func TestToldAfterAFreeze(t *testing.T) {
 			onRig(t, 3, func(r *rig) {
 				survivor, old := r.members[0], r.members[1:]
 				var thaw func()
-				r.supersede(survivor, func() {
+				split := r.supersede(survivor, func() {
 					thaw = freeze(old, scene.kind)
 					scene.blind(r, old)
 				})
 				thaw()
-				r.fenced(old)
+				split.fenced()
 			})
 		})
 	}
@@ -123,6 +109,7 @@ func TestRevertedDiskLate(t *testing.T) {
 			}
 			return nil
 		})
+		must(t, decided(r.others(good), "disk_behind"))
 		boot(good)
 		r.settle()
 		must(t, r.inEpoch(1)())

@@ -3,16 +3,26 @@
 package chaos
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
+// split is a cluster that was superseded while it had quorum.
+type split struct {
+	*rig
+	survivor *machine   // serves the next epoch
+	old      []*machine // the superseded quorum
+	cluster  uint64     // its cluster ID
+}
+
 // supersede makes the one case that quorate cannot prevent. isolate cuts the other members
 // off from the survivor and the store, and an operator wrongly declares them lost.
 // It returns when the next epoch serves. The old cluster's writes since isolate may be lost.
-func (r *rig) supersede(survivor *machine, isolate func()) {
+func (r *rig) supersede(survivor *machine, isolate func()) split {
 	r.t.Helper()
 	epoch := r.epoch()
 	resume := r.load.pause()
@@ -23,24 +33,52 @@ func (r *rig) supersede(survivor *machine, isolate func()) {
 	survivor.authorizeRecovery(r.others(survivor))
 	r.await("the next epoch", r.inEpoch(epoch+1))
 	r.writeThrough(survivor)
-	r.superseded = old
+	return split{r, survivor, r.others(survivor), old}
 }
 
 // fenced checks that the superseded members, which from now on can learn of the next epoch,
 // stop within fenceLimit. Then it lets them join that epoch.
-func (r *rig) fenced(old []*machine) {
+func (r split) fenced() {
 	r.t.Helper()
 	since := r.history.now()
-	r.excuses.mayServe[r.superseded] = since + fenceLimit
+	r.excuses.mayServe[r.cluster] = since + fenceLimit
 	time.Sleep(2 * fenceLimit)
 	for _, o := range r.history.snapshot().acks() {
-		if o.cluster == r.superseded && o.end > since+fenceLimit {
+		if o.cluster == r.cluster && o.end > since+fenceLimit {
 			r.t.Fatalf("%s after it could learn of the next epoch, a superseded member acknowledged the %s", o.end-since, o)
 		}
 	}
 	r.heal()
-	r.setStore(faultys3.Works, old...)
-	r.settle()
+	r.setStore(faultys3.Works, r.old...)
+	r.acknowledgeLoss()
+}
+
+// acknowledgeLoss checks that the status reports the superseded cluster's lost writes.
+// Then it acknowledges each report until the cluster is healthy.
+func (r split) acknowledgeLoss() {
+	r.t.Helper()
+	const writesLost = "writes_lost"
+	m := r.survivor
+	held := r.contents(m)
+	lost := slices.DeleteFunc(r.history.snapshot().acks(), func(o op) bool { return o.cluster != r.cluster || held[o.value] != 0 })
+	if len(lost) > 0 {
+		r.await("the status to report the loss", func() error {
+			s, err := m.status()
+			if err == nil && s.Code != writesLost {
+				err = fmt.Errorf("%d acknowledged writes are lost, and the status is %s [%s]", len(lost), s.State, s.Code)
+			}
+			return err
+		})
+	}
+	r.await("a healthy cluster", func() (all error) {
+		if s, _ := m.status(); s.Code == writesLost {
+			_, all = m.command("acknowledge")()
+		}
+		for _, m := range r.members {
+			all = errors.Join(all, m.healthy())
+		}
+		return all
+	})
 }
 
 // awaitShipped waits until the store holds a new write through the machine, and so all earlier ones.

@@ -40,7 +40,8 @@ func Isolate(t *testing.T, test func(n *Network, dir string)) {
 	cmd := exec.Command("unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", initScript, "sh",
 		os.Args[0], "-test.v", "-test.run="+only(t), "-test.timeout="+flag.Lookup("test.timeout").Value.String())
 	cmd.Env = append(os.Environ(), dirVariable+"="+dir)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// A session has its own share of the CPU, so other tests and compilers cannot starve it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setsid: true}
 	out, err := cmd.CombinedOutput()
 	t.Logf("\n%s", framing.ReplaceAll(out, nil))
 	if err != nil || !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")) {
