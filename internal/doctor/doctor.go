@@ -314,7 +314,7 @@ func stored(s *Store) []Check {
 	if s == nil {
 		return []Check{{"store", Warn, "none", "without a store there are no backups, and losing all members loses the data"}}
 	}
-	cond := Check{"store condition", Go, "creating the same key twice is refused", ""}
+	cond := Check{"store condition", Go, "of several creates of one key, only one succeeds", ""}
 	if s.Create != nil {
 		cond = Check{"store condition", NoGo, s.Name, s.Create.Error()}
 	}

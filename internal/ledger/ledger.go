@@ -11,7 +11,6 @@ package ledger
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -24,9 +23,9 @@ import (
 var (
 	// ErrNone says that the store proved that there is no such entry.
 	ErrNone = errors.New("no such ledger entry")
-	// ErrUnconditional says that the store ignores create-if-absent, so that
-	// two nodes could both found the cluster.
-	ErrUnconditional = errors.New("store ignores create-if-absent")
+	// ErrUnconditional says that the store's create-if-absent is ignored or
+	// not atomic, so that two nodes could both start an epoch.
+	ErrUnconditional = errors.New("create-if-absent is not atomic")
 	// ErrHeld says that someone else's lock is in force.
 	ErrHeld = errors.New("lock is held")
 	// ErrStale says that a lock is not the newest any more.
@@ -62,40 +61,6 @@ type Ledger struct {
 // Open is the ledger of the cluster in the store that is already its own:
 // keys are relative to <prefix>/<cluster>/. It makes no request.
 func Open(s Store, cluster string) *Ledger { return &Ledger{store: s, cluster: cluster} }
-
-// Probe checks that the store keeps the ledger's one condition: of two creates
-// of a fresh key the second must conflict, and the first's content must stand.
-// Otherwise it is ErrUnconditional, with the store's name. The probe object is
-// deleted; where that is not allowed, one small object stays, which nothing
-// reads.
-func (l *Ledger) Probe(ctx context.Context) error {
-	key := "ledger/probe/" + rand.Text()
-	first, second := []byte("first "+rand.Text()+"\n"), []byte("second "+rand.Text()+"\n")
-	// A first create that conflicts is our own after a lost reply: the key is fresh.
-	if err := l.store.Create(ctx, key, first); err != nil && !errors.Is(err, store.ErrExists) {
-		return fmt.Errorf("testing the store's conditional writes: %w", err)
-	}
-	defer l.store.Delete(context.WithoutCancel(ctx), key)
-	err := l.store.Create(ctx, key, second)
-	switch {
-	case err == nil:
-		return l.unconditional("a second create of one key succeeded")
-	case !errors.Is(err, store.ErrExists):
-		return fmt.Errorf("testing the store's conditional writes: %w", err)
-	}
-	stands, err := l.store.Read(ctx, key)
-	switch {
-	case err != nil:
-		return fmt.Errorf("testing the store's conditional writes: %w", err)
-	case string(stands) != string(first):
-		return l.unconditional("a create that conflicted changed the object")
-	}
-	return nil
-}
-
-func (l *Ledger) unconditional(evidence string) error {
-	return fmt.Errorf("testing the store's conditional writes: %w: store %s: %s", ErrUnconditional, l.store, evidence)
-}
 
 // create writes the entry only if absent, and is whatever stands there
 // afterwards: what we wrote, in its stored form, or what another did. The

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -99,22 +98,6 @@ func TestBadEntriesAreRefused(t *testing.T) {
 		}
 		if all, err := s.List(ctx, ""); err != nil || len(all) != 0 {
 			t.Errorf("the ledger is not empty: %v, %v", all, err)
-		}
-	})
-}
-
-func TestProbe(t *testing.T) {
-	stores(t, func(t *testing.T, s *store.Store) {
-		must(t, ledger.Open(s, name).Probe(t.Context()))
-		for what, bad := range map[string]ledger.Store{"careless": careless{s}, "liar": liar{s}} {
-			err := ledger.Open(bad, name).Probe(t.Context())
-			wantErr(t, what, err, ledger.ErrUnconditional)
-			if !strings.Contains(fmt.Sprint(err), "store "+s.String()) {
-				t.Errorf("%s: the store is not named: %v", what, err)
-			}
-		}
-		if all, err := s.List(t.Context(), ""); err != nil || len(all) != 0 {
-			t.Errorf("probing left %v, %v", all, err)
 		}
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/process"
 	"github.com/quorate/quorate/internal/testutil/storetest"
@@ -23,8 +24,20 @@ import (
 
 // TestSeaweedFS runs the suite on a real S3-compatible server. It needs micromamba.
 func TestSeaweedFS(t *testing.T) {
-	home := install(t, "seaweedfs-4.18", func(dir string) *exec.Cmd {
-		return exec.Command("micromamba", "create", "--quiet", "--yes", "--prefix", dir, "--channel", "conda-forge", "seaweedfs=4.18")
+	url := seaweedFS(t, "4.18")
+	t.Run("probe", func(t *testing.T) { wantProbe(t, fresh(t, url), nil) })
+	storetest.Except{Folders: true, Backslash: true}.Run(t, func(t *testing.T) *store.Store { return fresh(t, url) })
+}
+
+// TestRacySeaweedFS: this version refuses a second create, but accepts simultaneous ones.
+func TestRacySeaweedFS(t *testing.T) {
+	wantProbe(t, fresh(t, seaweedFS(t, "4.09")), ledger.ErrUnconditional)
+}
+
+// seaweedFS starts a server of that version, and returns the URL of an empty bucket.
+func seaweedFS(t *testing.T, version string) string {
+	home := install(t, "seaweedfs-"+version, func(dir string) *exec.Cmd {
+		return exec.Command("micromamba", "create", "--quiet", "--yes", "--prefix", dir, "--channel", "conda-forge", "seaweedfs="+version)
 	})
 	t.Setenv("AWS_ACCESS_KEY_ID", "test") // the server takes these as its only user
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
@@ -43,7 +56,7 @@ func TestSeaweedFS(t *testing.T) {
 	for range 10 { // one of a new server's first writes can stall for more than ten seconds
 		await(t, func() error { return fresh(t, url).Create(t.Context(), "key", []byte("x")) })
 	}
-	storetest.Except{Folders: true, Backslash: true}.Run(t, func(t *testing.T) *store.Store { return fresh(t, url) })
+	return url
 }
 
 // TestAzurite runs the suite on Microsoft's emulator of Azure Blob Storage. It needs npm.
