@@ -52,15 +52,18 @@ func (l *Ledger) probe(ctx context.Context) error {
 		repeated error
 		raced    [raceKeys]error
 	)
-	run := func(result *error, key string, test func(context.Context, string) error) {
-		all.Go(func() {
-			*result = test(ctx, key)
-			_ = l.store.Delete(cleanup, key)
-		})
-	}
-	run(&repeated, key, l.repeatCreate)
+	all.Go(func() {
+		repeated = l.repeatCreate(ctx, key)
+		_ = l.store.Delete(cleanup, key)
+	})
+	// One loop starts every racer, so that those of one key are sent one after the other. Started
+	// by a goroutine for each key, all first racers are often scheduled before any second one.
 	for i := range raced {
-		run(&raced[i], probeKey(), l.raceCreates)
+		r := l.startRace(ctx)
+		all.Go(func() {
+			raced[i] = l.judgeRace(ctx, r)
+			_ = l.store.Delete(cleanup, r.key)
+		})
 	}
 	all.Wait()
 	return probeResult(repeated, raced[:])
@@ -96,23 +99,26 @@ func (l *Ledger) repeatCreate(ctx context.Context, key string) error {
 	return err
 }
 
-// raceCreates sends simultaneous creates of a new key. Losers may get any error: some stores
-// throttle the writers of one object. The winner may get one too, if its reply is lost.
-func (l *Ledger) raceCreates(ctx context.Context, key string) error {
-	var (
-		all     sync.WaitGroup
-		replies [racers]error
-		start   = make(chan struct{})
-	)
-	for i := range replies {
-		all.Go(func() {
-			<-start
-			replies[i] = l.store.Create(ctx, key, probeContent(key, i))
-		})
-	}
-	close(start)
-	all.Wait()
+// race is the simultaneous creates of one new key.
+type race struct {
+	key     string
+	running sync.WaitGroup
+	replies [racers]error
+}
 
+func (l *Ledger) startRace(ctx context.Context) *race {
+	r := &race{key: probeKey()}
+	for i := range r.replies {
+		r.running.Go(func() { r.replies[i] = l.store.Create(ctx, r.key, probeContent(r.key, i)) })
+	}
+	return r
+}
+
+// judgeRace waits for the race to end. Losers may get any error: some stores throttle the
+// writers of one object. The winner may get one too, if its reply is lost.
+func (l *Ledger) judgeRace(ctx context.Context, r *race) error {
+	r.running.Wait()
+	key, replies := r.key, r.replies
 	succeeded := 0
 	for _, err := range replies {
 		if err == nil {
