@@ -28,7 +28,7 @@ func TestSees(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := newAgent(Options{Name: "a"}, Parts{Log: slog.New(slog.DiscardHandler)})
 			o := plan.Observation{Settings: plan.Settings{HasStore: row.store}, View: cluster.Known(cluster.View{}), Disk: cluster.Disk{State: cluster.DiskData},
-				Ledger: plan.Ledger{Charter: row.charter, Backup: row.backup}}
+				Ledger: plan.Ledger{Charter: row.charter, Backups: plan.Backups{Backup: row.backup}}}
 			a.node.Publish(&node.Snapshot{Observation: o})
 			if got := a.sees(); got != row.want {
 				t.Errorf("it sees: %t, want %t", got, row.want)

@@ -121,6 +121,22 @@ type Ledger struct {
 	Lock       cluster.Fact[cluster.Lock]        `json:"lock"`
 	Roll       cluster.Fact[cluster.Roll]        `json:"roll"`    // the newest entry; one that is known is never taken for none again
 	Verdict    cluster.Fact[cluster.Verdict]     `json:"verdict"` // of that charter's epoch
+	Backups
+	// FullWanted says that the raft log in the store has to go on from a newer
+	// snapshot, or that too much of it has come since the newest.
+	FullWanted bool `json:"full_wanted,omitempty"`
+	// Diverged says that this leader's Raft log differs from the stored one. Only a full
+	// snapshot starts the new history.
+	Diverged bool `json:"diverged,omitempty"`
+	// BackupTried is when a backup was last attempted.
+	BackupTried time.Time `json:"backup_tried,omitzero"`
+	// BackupFailed are those who could not take the last ones, the latest last: the keeper's.
+	BackupFailed []string                      `json:"backup_failed,omitempty"`
+	Grant        cluster.Fact[cluster.Charter] `json:"grant"` // our own, persisted; without a store
+}
+
+// Backups is what the store holds of the current epoch's data. The zero value is unknown.
+type Backups struct {
 	// Backup is the newest snapshot in the store that is good. When there is a
 	// quorum its manifest is enough; without one it has been read and hashed.
 	// When the verdict names a backup, it is that one. While there is no charter it is
@@ -140,22 +156,12 @@ type Ledger struct {
 	Broken string `json:"broken,omitempty"`
 	// Loss describes what Backup and its log lack of a newer snapshot that cannot be used.
 	Loss string `json:"loss,omitempty"`
-	// Grew is when this node, without a quorum that answers, last found that the log of the epoch in force had gone on in the store.
+	// Grew is when this node last saw the stored log grow while WatchesLog held. It is zero
+	// again once the node sees a quorum.
 	Grew time.Time `json:"grew,omitzero"`
-	// Still is how long this node has seen the stored log not grow, while the quorum was reported
-	// terminated. It is 0 if no log is stored, or the last check failed.
+	// Still is how long this node has watched the stored log without seeing it grow. It is 0 if
+	// no log is stored, or the last check failed.
 	Still time.Duration `json:"still,omitempty"`
-	// FullWanted says that the raft log in the store has to go on from a newer
-	// snapshot, or that too much of it has come since the newest.
-	FullWanted bool `json:"full_wanted,omitempty"`
-	// Diverged says that this leader's Raft log differs from the stored one. Only a full
-	// snapshot starts the new history.
-	Diverged bool `json:"diverged,omitempty"`
-	// BackupTried is when a backup was last attempted.
-	BackupTried time.Time `json:"backup_tried,omitzero"`
-	// BackupFailed are those who could not take the last ones, the latest last: the keeper's.
-	BackupFailed []string                      `json:"backup_failed,omitempty"`
-	Grant        cluster.Fact[cluster.Charter] `json:"grant"` // our own, persisted; without a store
 }
 
 // Probe is the keeper's own look at a member's etcd.

@@ -90,7 +90,7 @@ func (w *World) readConsent(m *machine, o plan.Observation) {
 	if o.Members.Known() && d.charter != nil {
 		d.members, d.epochOf = o.Members.Value(), d.charter.Epoch
 	}
-	l := plan.Ledger{Charter: fact(d.charter), Grant: fact(d.grant), Lock: cluster.Absent[cluster.Lock](), Roll: fact(d.roll), Backup: cluster.Absent[cluster.Backup](),
+	l := plan.Ledger{Charter: fact(d.charter), Grant: fact(d.grant), Lock: cluster.Absent[cluster.Lock](), Roll: fact(d.roll), Backups: plan.Backups{Backup: cluster.Absent[cluster.Backup]()},
 		Checkpoint: cluster.Absent[cluster.Checkpoint](), Verdict: cluster.Absent[cluster.Verdict](),
 		Mark: cluster.Absent[cluster.StartedMark](), Ready: cluster.Absent[cluster.ReadyMark]()}
 	c := l.Charter.Value()

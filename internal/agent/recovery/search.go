@@ -46,7 +46,7 @@ func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLo
 		loss, err = b.lossOf(ctx, best, problems)
 	}
 	untrusted := !found && slices.ContainsFunc(problems, func(p backup.Problem) bool { return errors.Is(p.Err, backup.ErrUntrusted) })
-	l := plan.Ledger{Outdone: outdone, Untrusted: untrusted, Broken: b.broken, Loss: loss}
+	l := plan.Ledger{Backups: plan.Backups{Outdone: outdone, Untrusted: untrusted, Broken: b.broken, Loss: loss}}
 	switch {
 	case err == nil && found:
 		l.Backup = cluster.Known(best)

@@ -62,7 +62,7 @@ func (b *Local) Reread() {
 		Charter: load[cluster.Charter](b, charterFile), Grant: load[cluster.Charter](b, grantFile),
 		Ready: load[cluster.ReadyMark](b, readyFile), Checkpoint: load[cluster.Checkpoint](b, membersFile),
 		Lock: load[cluster.Lock](b, lockFile), Roll: load[cluster.Roll](b, rollsFile), Verdict: load[cluster.Verdict](b, verdictFile),
-		Backup: cluster.Absent[cluster.Backup](),
+		Backups: plan.Backups{Backup: cluster.Absent[cluster.Backup]()},
 	}
 }
 

@@ -218,7 +218,7 @@ func TestNoteBackup(t *testing.T) {
 		{cluster.Backup{Epoch: 1, Index: 5}, cluster.Backup{Epoch: 1, Index: 7}, 5, false},
 	} {
 		b := remote(nil)
-		b.cached = plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 2}), Backup: cluster.Known(test.known)}
+		b.cached = plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 2}), Backups: plan.Backups{Backup: cluster.Known(test.known)}}
 		b.NoteBackup(test.taken)
 		if f := b.Facts(); f.Backup.Value().Index != test.want || f.Unread != test.unread {
 			t.Errorf("%+v after %+v: %+v", test.taken, test.known, f)
