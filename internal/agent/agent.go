@@ -50,13 +50,18 @@ type Agent struct {
 	unlock   func()     // releases the data directory
 	ordering sync.Mutex // of rolls, by people
 
-	mu       sync.Mutex // guards the next two
-	settings plan.Settings
-	leaving  bool
+	orders orders
 
 	// Of the loop alone.
 	said       narrator
 	journalled map[string]entered // decisions that have not been done since
+}
+
+// orders is what an operator can change while the agent runs.
+type orders struct {
+	mu       sync.Mutex // guards the next two
+	settings plan.Settings
+	leaving  bool
 }
 
 // Run serves the agent API on ln and keeps the node, until ctx ends; then it

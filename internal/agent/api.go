@@ -69,12 +69,12 @@ func (a *Agent) Leave(_ context.Context, q control.LeaveRequest) error {
 // setLeaving makes the wish durable before it counts. The lock is held over both:
 // of two wishes at once the same one must be in the file and in memory.
 func (a *Agent) setLeaving(leaving bool) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.orders.mu.Lock()
+	defer a.orders.mu.Unlock()
 	if err := a.noteLeaving(leaving); err != nil {
 		return err
 	}
-	a.leaving = leaving
+	a.orders.leaving = leaving
 	return nil
 }
 
@@ -93,9 +93,9 @@ func (a *Agent) noteLeaving(leaving bool) error {
 func (a *Agent) Reconfigure(s plan.Settings, r plan.Retention, etcdFlags []string) {
 	a.etcd.SetFlags(etcdFlags)
 	a.backups.SetRetention(r)
-	a.mu.Lock()
-	a.settings = s
-	a.mu.Unlock()
+	a.orders.mu.Lock()
+	a.orders.settings = s
+	a.orders.mu.Unlock()
 	a.node.Wake()
 }
 

@@ -183,8 +183,8 @@ func TestLeaveAndUndo(t *testing.T) {
 		}
 		both.Wait()
 		_, err := os.Stat(a.node.Path(leavingFile))
-		if kept := err == nil; kept != a.leaving {
-			t.Fatalf("in the file %v, in memory %v", kept, a.leaving)
+		if kept := err == nil; kept != a.orders.leaving {
+			t.Fatalf("in the file %v, in memory %v", kept, a.orders.leaving)
 		}
 	}
 }

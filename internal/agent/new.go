@@ -45,7 +45,7 @@ func New(opt Options, parts Parts) (*Agent, error) {
 	}
 	switch _, err := os.Stat(a.node.Path(leavingFile)); {
 	case err == nil:
-		a.leaving = true
+		a.orders.leaving = true
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("reading the leave request: %w", err)
 	}
@@ -63,7 +63,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	n := node.New(node.Config{Cluster: opt.Settings.Cluster, Name: opt.Name, Zone: opt.Zone, Host: opt.Host, Version: opt.Version,
 		AgentPort: opt.AgentPort, DataDir: opt.DataDir, Etcd: opt.Etcd, Secure: parts.Secure, ReadOnly: opt.lookOnly,
 		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer})
-	a := &Agent{node: n, settings: opt.Settings, policy: opt.Policy, metrics: newMetrics(n, parts.Store), said: narrator{log: n.Log}, journalled: map[string]entered{}}
+	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, metrics: newMetrics(n, parts.Store), said: narrator{log: n.Log}, journalled: map[string]entered{}}
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }

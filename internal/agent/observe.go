@@ -38,9 +38,9 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	o.Publishing = a.dns.Facts()
 
 	// The rest was gathered in the background. The order matters: each call reads what earlier ones added.
-	a.mu.Lock()
-	o.Settings = a.settings
-	a.mu.Unlock()
+	a.orders.mu.Lock()
+	o.Settings = a.orders.settings
+	a.orders.mu.Unlock()
 	if a.etcd.Compacts() {
 		o.Settings.Care.CompactKeep = 0
 	}
@@ -59,7 +59,7 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 }
 
 func (a *Agent) self() plan.Self {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return plan.Self{Name: a.node.Name, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.leaving}
+	a.orders.mu.Lock()
+	defer a.orders.mu.Unlock()
+	return plan.Self{Name: a.node.Name, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving}
 }

@@ -120,7 +120,7 @@ func TestQuietStart(t *testing.T) {
 			a := newAgent(Options{Name: "a", DataDir: t.TempDir(), Settings: plan.Settings{Cluster: "test", HasStore: true, Size: 3}},
 				Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Store: st, Offers: &etcd.Offers{}})
 			round := func() {
-				o := plan.Observation{Now: time.Now(), Settings: a.settings, Self: a.self(), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "d"}}
+				o := plan.Observation{Now: time.Now(), Settings: a.orders.settings, Self: a.self(), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "d"}}
 				a.gossip.Observe(&o)
 				a.publish(o, plan.Decide(o))
 			}
