@@ -111,6 +111,9 @@ func (a *Agent) inForce(o plan.Observation) error {
 func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	switch s := s.(type) {
 	case plan.WriteCharter: // the charter, or none
+		if err := a.stored.Unchanged(ctx, o.Ledger, s.Charter); err != nil {
+			return err
+		}
 		return a.book.WriteCharter(ctx, o.Ledger, s.Charter)
 	case plan.RewriteCharter: // charters before it, by which nobody founds
 		return a.book.RewriteCharter(ctx, s.Charter)

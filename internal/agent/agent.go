@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/state"
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -33,6 +34,7 @@ import (
 type Agent struct {
 	node     *node.Node
 	book     state.Book
+	stored   *storewatch.Watcher
 	etcd     *supervisor.Supervisor
 	gossip   *gossip.Gossip
 	members  *members.Members
@@ -82,7 +84,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 			failed <- fmt.Errorf("serving the agent API: %w", err)
 		}
 	})
-	a.node.Go(work, a.gossip.Run, a.book.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
+	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
 	err := a.loop(ctx, work, failed)
 	if err == nil {
 		shutdown(work)
@@ -133,6 +135,7 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.metrics.round(d, time.Since(began))
 	a.failover.Watch(ctx, o, a.etcd.Process())
 	a.publish(o, d)
+	a.stored.Round()
 	a.gossip.Round(ctx, o)
 	a.members.Probe(ctx, o)
 	a.dns.Offer(o)

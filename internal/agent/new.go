@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/state"
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -67,21 +68,24 @@ func newAgent(opt Options, parts Parts) *Agent {
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
+	watched := storewatch.Parts{Deltas: opt.Deltas}
 	if parts.Store != nil {
-		a.book = state.NewRemote(n, vault, a.metrics.storeFails)
+		remote := state.NewRemote(n, vault, a.metrics.storeFails)
+		a.book, watched.Ledger = remote, remote
 	} else {
 		a.book = state.NewLocal(n, reports)
 	}
+	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
 	a.care = maintenance.New(n, a.members.Defragmented)
 	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Take: parts.Take, Prove: parts.Prove, Reread: parts.Reread,
-		Deltas: opt.Deltas, ProveEvery: opt.ProveEvery, Reports: reports, Ledger: a.book})
+		Deltas: opt.Deltas, ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
 	a.backups.SetRetention(opt.Retention)
-	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Ledger: a.book, Backups: a.backups, EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
-	if remote, ok := a.book.(*state.Remote); ok {
-		remote.Backups, remote.Recovery = a.backups, a.recovery
-	}
+	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Ledger: a.book, Contents: contents, Backups: a.backups,
+		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
+	watched.Backups, watched.Recovery = a.backups, a.recovery
+	a.stored = storewatch.New(contents, watched)
 	a.rewind = rewind.New(n, rewind.Parts{Ledger: a.book, Backups: a.backups, Recovery: a.recovery})
 	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven})
 	a.gossip = heard
@@ -109,7 +113,7 @@ func lockDir(dir string) (unlock func(), err error) {
 // Other read errors are left to those readers.
 func checkFormats(opt Options) error {
 	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
-	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, backups.StateFiles, recovery.StateFiles) {
+	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles) {
 		paths = append(paths, filepath.Join(opt.DataDir, name))
 	}
 	for _, path := range paths {

@@ -17,6 +17,7 @@ import (
 //	offers, v2       found in the background; v2 content that is unread is said to be
 //	authorities      their files are read here; half-written ones have not changed; changed ones are tried on the voters
 //	ledger           the book's last reading; a failed one makes what could have changed unknown
+//	backups          what the watch on the store last found; facts of another epoch are unknown
 //	view             the source's last answer; a failed or late one is unknown
 //	reports          other agents' answers of the last 3 s; silence is no report
 //	etcd, members    asked here; no answer, or no leader, is unknown
@@ -48,6 +49,7 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	a.gossip.Observe(&o)
 	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || o.Process.Surveying)
 	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
+	a.stored.Observe(&o)
 	a.backups.Observe(&o)
 	a.cloud.Observe(&o)
 	a.care.Observe(&o)

@@ -122,12 +122,14 @@ func TestQuietStart(t *testing.T) {
 			round := func() {
 				o := plan.Observation{Now: time.Now(), Settings: a.orders.settings, Self: a.self(), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "d"}}
 				a.gossip.Observe(&o)
+				a.stored.Observe(&o)
 				a.publish(o, plan.Decide(o))
 			}
 			round()
 			ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute+time.Millisecond) // between two reads
 			defer stop()
-			a.book.Run(ctx)
+			a.node.Go(ctx, a.book.Run, a.stored.Run)
+			a.node.Work.Wait()
 			round()
 			warnings := strings.Count(log.String(), "level=WARN") + strings.Count(log.String(), "level=ERROR")
 			if missing && warnings != 1 || !missing && (warnings > 0 || strings.Contains(log.String(), "unreadable")) {

@@ -1,5 +1,5 @@
 // Package backups takes, copies, prunes and restore-tests backups, and ships the Raft log.
-// It remembers how far the store once reached, and notices a history that has diverged.
+// It also notices a history that has diverged.
 package backups
 
 import (
@@ -42,10 +42,20 @@ type Parts struct {
 	Deltas     bool
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
-	Ledger     interface {
-		Compared() bool
-		NoteBackup(cluster.Backup)
-	}
+	Contents   Contents
+}
+
+// Contents is what this node knows of the store. It is safe for concurrent use.
+type Contents interface {
+	// Compared reports whether this leader has compared the store with what it once held.
+	Compared() bool
+	NoteBackup(cluster.Backup)
+	// Farthest is how far the store once reached, and HearStored extends that.
+	Farthest() cluster.Stored
+	HearStored(cluster.Stored)
+	// Lacks says what this leader has found missing from the store, until ForgetLack.
+	Lacks() string
+	ForgetLack()
 }
 
 // Backups is what this node knows of the backups, and its work on them.
@@ -60,7 +70,6 @@ type Backups struct {
 	// Each of these synchronizes itself.
 	copying   lagging
 	proofs    proofs
-	memory    memory
 	pruned    pruned
 	histories histories
 
@@ -74,15 +83,14 @@ type Backups struct {
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
-var StateFiles = []string{storedFile, unshippedFile}
+var StateFiles = []string{unshippedFile}
 
-// New reads what earlier agents knew of the store. It writes nothing.
+// New reads what earlier agents knew of restore tests. It writes nothing.
 func New(n *node.Node, p Parts) *Backups {
 	bs := &Backups{Node: n, Parts: p, turn: make(chan struct{}, 1),
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
-	bs.memory.recall(n)
 	if p.Copy != nil {
 		n.GaugeFunc("backup_copy_lag_seconds", "Age of the oldest backup missing from the second store; 0 if none is missing. Leader only.", bs.copying.seconds)
 	}
@@ -114,19 +122,12 @@ func (bs *Backups) SetRetention(r plan.Retention) {
 	bs.retention = r
 }
 
-// Observe adds what is known of the backups. It needs the reports and the ledger.
+// Observe adds what is known of the backups. It needs the reports, the ledger and o.Stored.
 func (bs *Backups) Observe(o *plan.Observation) {
 	bs.mu.Lock()
 	o.Ledger.BackupTried, o.Ledger.BackupFailed = bs.tried, bs.failed
 	bs.mu.Unlock()
 	o.Ledger.FullWanted = bs.fullWanted(o.Reports)
-	if b := o.Ledger.Backup; b.Known() && bs.Seal.Refuses(b.Value().Signer) {
-		o.Ledger.Untrusted = true
-	}
-	if node.Leads(*o) && o.Ledger.Charter.Known() && !bs.Ledger.Compared() {
-		o.Ledger.Backup = cluster.Unknown[cluster.Backup]() // nothing is backed up before what the store lacks is told
-	}
-	o.Stored = bs.remember(*o)
 	o.Ledger.Diverged = bs.divergedNow(*o) != ""
 }
 
@@ -136,13 +137,19 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	r.Backup = bs.newestBackup(o)
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
 	if r.Stored = o.Stored; e.Leader != 0 && e.Leader != e.MemberID {
-		bs.memory.leave()
+		bs.Contents.ForgetLack()
 	}
-	r.Lacks, r.Diverged = bs.memory.lacking(), bs.divergedNow(o)
+	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
 	if r.Keeper {
 		r.Unpruned = bs.unpruned()
 	}
-	bs.keepStored(o.Now)
+}
+
+func (bs *Backups) lacks() string {
+	if bs.Contents == nil {
+		return ""
+	}
+	return bs.Contents.Lacks()
 }
 
 // SetCatalog notes what the store holds, newest first.
@@ -316,7 +323,6 @@ func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta, urgent bool) 
 
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {
-	bs.memory.hold(b.Stored())
 	bs.mu.Lock()
 	bs.newest = &b
 	known := slices.ContainsFunc(bs.listed, func(c cluster.Backup) bool { return c.Key == b.Key })
@@ -324,7 +330,7 @@ func (bs *Backups) Note(b cluster.Backup) {
 		bs.listed = append([]cluster.Backup{b}, bs.listed...)
 	}
 	bs.mu.Unlock()
-	bs.Ledger.NoteBackup(b)
+	bs.Contents.NoteBackup(b)
 }
 
 // Backup takes one: here, or wherever the keeper decides. What fails because this

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/state"
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
@@ -293,6 +294,6 @@ func TestNewestBackup(t *testing.T) {
 func bare(t *testing.T, c node.Config, p Parts) *Backups {
 	c.DataDir = t.TempDir()
 	n := node.New(c)
-	p.Ledger = state.NewLocal(n, nil)
+	p.Contents = storewatch.NewContents(n, node.Vault{}, state.NewLocal(n, nil))
 	return New(n, p)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
@@ -69,7 +70,7 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	if err != nil {
 		return 0, cluster.Fork{}, err
 	}
-	if far := bs.memory.farthest(); far.Epoch == epoch && far.History > tip.History { // the store has lost it
+	if far := bs.Contents.Farthest(); far.Epoch == epoch && far.History > tip.History { // the store has lost it
 		return far.History, cluster.Fork{At: o.Now, Reason: "the store lost the start of this history"}, nil
 	}
 	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
@@ -146,10 +147,10 @@ func (bs *Backups) readFirstTip(ctx context.Context) {
 		return // the ledger's reader reports a failing store
 	}
 	if h := tip.Segment; h.Number > 0 && h.ClusterID == o.Disk.ClusterID {
-		bs.memory.hear(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
+		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
 	}
 	if b := tip.Snapshot; b.Key != "" && (b.ClusterID == o.Disk.ClusterID || o.Disk.Damage != "") {
-		bs.memory.hear(b.Stored())
+		bs.Contents.HearStored(b.Stored())
 		bs.mu.Lock()
 		defer bs.mu.Unlock()
 		bs.newest = cmp.Or(bs.newest, &b)
@@ -192,3 +193,22 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o *plan.Observation) {
 
 // TipRead reports whether the first look at the store has ended. If so, Observe includes its result.
 func (bs *Backups) TipRead() bool { return bs.histories.tipRead.Load() }
+
+// NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.
+func (bs *Backups) NewestWitness(s *node.Snapshot) (w plan.Witness) {
+	epoch := s.Observation.Ledger.Charter.Value().Epoch
+	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
+		if r.Log != nil && r.Log.End.Epoch == epoch && w.Log.Before(r.Log.End) {
+			w.Log = r.Log.End
+		}
+	}
+	if w.Log.Number > 0 {
+		w.Key, w.Stored = chain.Key(w.Log.Epoch, w.Log.Chain, w.Log.Number), w.Log.Stored()
+	}
+	if b := bs.newestBackup(s.Observation); b != nil && b.Epoch == epoch {
+		if full := (cluster.Stored{Epoch: b.Epoch, History: b.History, Index: b.Index, Term: b.Term}); w.Outlived(full) {
+			w.Key, w.Stored = b.Key, full
+		}
+	}
+	return w
+}

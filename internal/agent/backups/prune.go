@@ -70,7 +70,7 @@ func (bs *Backups) prune(ctx context.Context) {
 	if lock := s.Observation.Ledger.Lock; !s.Report.Keeper || s.Report.Care.Torn != "" || lock.Unknown() || lock.Value().Held(time.Now()) {
 		return
 	}
-	if !bs.Ledger.Compared() {
+	if !bs.Contents.Compared() {
 		return // a new keeper has not read yet what there is: one backup is not all
 	}
 	catalog, retention := bs.catalog()

@@ -99,6 +99,13 @@ func (bs *Backups) Reconnect() {
 	}
 }
 
+// RestartLog starts a new chain of segments, on a new full snapshot.
+func (bs *Backups) RestartLog(why string) {
+	if bs.shipping != nil {
+		bs.shipping.Restart(why, 0)
+	}
+}
+
 // shipScene is what the shipper goes by. Its epoch is that of the data on this
 // disk, as long as that is the charter's: whether etcd runs on it, the shipper
 // sees for itself.
@@ -148,7 +155,7 @@ func (bs *Backups) LogReport() *cluster.LogReport {
 // a shipper wants one that its new chain may begin on.
 func (bs *Backups) fullWanted(reports []cluster.Report) bool {
 	own := bs.LogReport()
-	return bs.shipping == nil && bs.memory.lacking() != "" || own != nil && own.WantsFull || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.WantsFull })
+	return bs.shipping == nil && bs.lacks() != "" || own != nil && own.WantsFull || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.WantsFull })
 }
 
 // notedEvery is how often a signed note says how far the log in the store goes, while

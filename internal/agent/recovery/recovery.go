@@ -25,9 +25,9 @@ import (
 // Parts are what a Recovery restores from, and whom it asks.
 type Parts struct {
 	node.Vault
-	Ledger  interface{ Facts() plan.Ledger }
-	Backups interface {
-		HearStored(cluster.Stored)
+	Ledger   interface{ Facts() plan.Ledger }
+	Contents interface{ HearStored(cluster.Stored) }
+	Backups  interface {
 		MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool
 	}
 	// EtcdFor picks the etcd for the local data, and WriteRun records a version in a data directory.
@@ -41,8 +41,9 @@ type Recovery struct {
 	Parts
 	unpacked  unpacked
 	spooled   spooled
-	preparing sync.Mutex   // held while a rewind's restore is prepared
-	seedFails seedFailures // of the loop alone
+	fetching  chan struct{} // held by a search that fills unpacked and spooled
+	preparing sync.Mutex    // held while a rewind's restore is prepared
+	seedFails seedFailures  // of the loop alone
 }
 
 // StateFiles are the JSON files that a Recovery keeps in the data directory.
@@ -50,7 +51,7 @@ var StateFiles = []string{seedFailsFile}
 
 // New reads how often earlier agents have failed to restore. It writes nothing.
 func New(n *node.Node, p Parts) *Recovery {
-	return &Recovery{Node: n, Parts: p, seedFails: loadSeedFailures(n.Path(seedFailsFile))}
+	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile))}
 }
 
 // Close deletes a backup that was unpacked and not restored.
@@ -106,6 +107,7 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 	}
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
+	rc.awaitSearch(ctx)
 	file := rc.unpacked.take()
 	defer func() { rc.discard(file) }()
 	err := rc.stage(c, func(t backup.Target) (v cluster.Version, err error) {

@@ -26,12 +26,19 @@ type search struct {
 	noLog  bool
 	keeps  bool   // what is read is kept for a restore on this node
 	broken string // why the log behind the one found is not restored to its end
+
+	verified cluster.Backup
 }
 
 // Search finds the backup that a node with this disk would recover from: the one at key, or
-// without a key the newest good one. It fills only the backup's fields of the result.
-func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLog bool) (plan.Ledger, error) {
-	b := &search{Recovery: rc, key: key, noLog: noLog, keeps: d.State == cluster.DiskEmpty}
+// without a key the newest good one. verified is a snapshot that an earlier search found good,
+// and that is not downloaded again.
+func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLog bool, verified cluster.Backup) (plan.Backups, error) {
+	b := &search{Recovery: rc, key: key, noLog: noLog, keeps: d.State == cluster.DiskEmpty, verified: verified}
+	if b.keeps {
+		rc.fetching <- struct{}{}
+		defer func() { <-rc.fetching }()
+	}
 	best, outdone, err := b.outdone(ctx, d)
 	found := outdone && best.Key != ""
 	var problems []backup.Problem
@@ -46,7 +53,7 @@ func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLo
 		loss, err = b.lossOf(ctx, best, problems)
 	}
 	untrusted := !found && slices.ContainsFunc(problems, func(p backup.Problem) bool { return errors.Is(p.Err, backup.ErrUntrusted) })
-	l := plan.Ledger{Backups: plan.Backups{Outdone: outdone, Untrusted: untrusted, Broken: b.broken, Loss: loss}}
+	l := plan.Backups{Outdone: outdone, Untrusted: untrusted, Broken: b.broken, Loss: loss}
 	switch {
 	case err == nil && found:
 		l.Backup = cluster.Known(best)
@@ -118,7 +125,7 @@ func (b *search) withLog(ctx context.Context, best cluster.Backup) (cluster.Back
 	if why != "" {
 		b.Log.Warn("the stored log cannot be replayed to its end", "backup", best.Key, "index", best.Stored().Index, "why", why)
 	}
-	b.Backups.HearStored(far)
+	b.Contents.HearStored(far)
 	b.broken = why
 	return best, err
 }
@@ -190,34 +197,46 @@ func (u *unpacked) is(b cluster.Backup) bool {
 }
 
 // verify reads a backup whole, and keeps nothing.
-func (rc *Recovery) verify(ctx context.Context, b cluster.Backup) error {
-	rc.sayReading(b)
-	return backup.Verify(ctx, rc.Sealed(), b)
+func (b *search) verify(ctx context.Context, snapshot cluster.Backup) error {
+	if v := b.verified; v.Key == snapshot.Key && v.SHA256 == snapshot.SHA256 {
+		return nil
+	}
+	b.sayReading(snapshot)
+	return backup.Verify(ctx, b.Sealed(), snapshot)
 }
 
 // unpack reads a backup whole into a file that a restore of it takes, unless
 // that is there already. Without room for it, it is read all the same: the
 // restore says what is missing.
-func (rc *Recovery) unpack(ctx context.Context, b cluster.Backup) error {
-	if rc.unpacked.is(b) {
+func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
+	if b.unpacked.is(snapshot) {
 		return nil
 	}
-	rc.discard(rc.unpacked.take())
+	b.discard(b.unpacked.take())
 	began := time.Now()
-	rc.sayReading(b)
-	if err := durable.MkdirAll(rc.Beside(), 0o700); err != nil {
+	b.sayReading(snapshot)
+	if err := durable.MkdirAll(b.Beside(), 0o700); err != nil {
 		return err
 	}
-	file, err := backup.Unpack(ctx, rc.Sealed(), b, filepath.Join(rc.Beside(), unpackPrefix+node.Nonce()))
+	file, err := backup.Unpack(ctx, b.Sealed(), snapshot, filepath.Join(b.Beside(), unpackPrefix+node.Nonce()))
 	switch {
 	case errors.Is(err, backup.ErrNoRoom):
-		rc.Log.Warn("not enough free space to keep the verified backup; the restore will download it again", "backup", b.Key, "error", err)
-		return rc.verify(ctx, b)
+		b.Log.Warn("not enough free space to keep the verified backup; the restore will download it again", "backup", snapshot.Key, "error", err)
+		return b.verify(ctx, snapshot)
 	case err == nil:
-		rc.Log.Info("verified the backup and unpacked it for the restore", "backup", b.Key, "bytes", b.Size, "took", time.Since(began).Round(time.Millisecond))
-		rc.unpacked.keep(file)
+		b.Log.Info("verified the backup and unpacked it for the restore", "backup", snapshot.Key, "bytes", snapshot.Size, "took", time.Since(began).Round(time.Millisecond))
+		b.unpacked.keep(file)
 	}
 	return err
+}
+
+// awaitSearch waits for a search that is downloading the files that a restore would take.
+func (rc *Recovery) awaitSearch(ctx context.Context) {
+	select {
+	case rc.fetching <- struct{}{}:
+		<-rc.fetching
+	case <-ctx.Done():
+	}
 }
 
 func (rc *Recovery) sayReading(b cluster.Backup) {

@@ -49,11 +49,6 @@ type Book interface {
 
 	// Reread forgets what was kept in the data directory, after that was emptied.
 	Reread()
-	// Compared reports whether the leader has checked the store's backups against what was once
-	// stored. Without a store it is true.
-	Compared() bool
-	// NoteBackup notes a backup that has just been taken.
-	NoteBackup(cluster.Backup)
 	// Trouble says how the store fails and since when.
 	Trouble() (why string, since time.Time)
 }

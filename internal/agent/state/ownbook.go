@@ -50,8 +50,6 @@ func NewLocal(n *node.Node, reports func() []cluster.Report) *Local {
 }
 
 func (b *Local) NewestLock(context.Context) cluster.Lock { return b.Facts().Lock.Value() }
-func (b *Local) Compared() bool                          { return true }
-func (b *Local) NoteBackup(cluster.Backup)               {}
 func (b *Local) Trouble() (string, time.Time)            { return "", time.Time{} }
 
 // Reread forgets what the files do not say.

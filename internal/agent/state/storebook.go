@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,63 +29,42 @@ const (
 	hurryPace  = 300 * time.Millisecond
 	patientFor = time.Minute // of hurry, then
 	slowPace   = 2 * time.Second
-	verifyGap  = time.Minute     // between two searches for a good backup
-	failedGap  = 5 * time.Second // after a search that the store has failed
+	retryPace  = 10 * time.Second // for a leader whose last pass has failed
 )
-
-// Backups is what the book asks about the content of the store.
-type Backups interface {
-	Memory() (farthest cluster.Stored, lacks string)
-	HearStored(cluster.Stored)
-	Lack(why string, was cluster.Stored)
-	CompareStore(ctx context.Context, before cluster.Stored, all []cluster.Backup) error
-	SetCatalog([]cluster.Backup)
-	NewestWitness(*node.Snapshot) plan.Witness
-}
-
-// Recovery finds the backup to recover from.
-type Recovery interface {
-	Search(ctx context.Context, d cluster.Disk, key string, noLog bool) (plan.Ledger, error)
-	DiscardUnneeded(plan.Observation)
-}
 
 // Remote reads and writes the ledger in the store. What it read last is in
 // cached; a failed read makes unknown whatever could have changed since.
 type Remote struct {
 	*node.Node
 	node.Vault
-	// Backups and Recovery are set before Run. Both use the book, so they are made after it.
-	Backups  Backups
-	Recovery Recovery
 
 	errors prometheus.Counter
 	ledger *ledger.Ledger
 	kick   chan struct{}
 
-	mu        sync.Mutex
-	cached    plan.Ledger
-	probed    bool
-	lockAt    time.Time
-	rollAt    time.Time
-	wholeAt   time.Time // when the keeper last read all charters
-	listDue   time.Time // when the keeper reads its list again; zero: it is none
-	sought    time.Time // when a good backup was last searched for
-	soughtFor search
-	failing   failing
-	compared  bool           // by the keeper that this node is
-	alone     time.Time      // since when this node has found itself alone; zero: it is not
-	tail      cluster.LogEnd // of the log by then; epoch 0: it is not known
+	mu      sync.Mutex
+	cached  plan.Ledger
+	probed  bool
+	lockAt  time.Time
+	rollAt  time.Time
+	wholeAt time.Time          // when the keeper last read all charters
+	listDue time.Time          // when the keeper reads its list again; zero: it is none
+	failing map[string]failing // by reader; only those whose last request failed
 
-	looking looking
-	still   stillness
+	witnessed atomic.Bool
 }
 
 // NewRemote returns a book that has not read the store yet. It counts failed passes in errors.
 func NewRemote(n *node.Node, v node.Vault, errors prometheus.Counter) *Remote {
-	return &Remote{Node: n, Vault: v, errors: errors, ledger: ledger.Open(v.Store, n.Cluster), kick: make(chan struct{}, 1), cached: plan.Ledger{Asking: true}}
+	return &Remote{Node: n, Vault: v, errors: errors, ledger: ledger.Open(v.Store, n.Cluster), kick: make(chan struct{}, 1),
+		cached: plan.Ledger{Asking: true}, failing: map[string]failing{}}
 }
 
 func (b *Remote) Reread() {}
+
+// SetWitnessed says whether another component would notice a store that was rolled back.
+// While one would, the current bootstrap record is not read again at each pass.
+func (b *Remote) SetWitnessed(yes bool) { b.witnessed.Store(yes) }
 
 func (b *Remote) Facts() plan.Ledger {
 	b.mu.Lock()
@@ -159,7 +139,11 @@ func (b *Remote) Run(ctx context.Context) {
 		} else {
 			began = time.Now()
 		}
-		timer := time.NewTimer(pace)
+		pause := pace
+		if b.Latest().Report.Keeper && b.isFailing() { // status shows the failure, so keep it current
+			pause = min(pace, retryPace)
+		}
+		timer := time.NewTimer(pause)
 		for waiting := true; waiting; {
 			select {
 			case <-ctx.Done():
@@ -169,9 +153,7 @@ func (b *Remote) Run(ctx context.Context) {
 			case <-b.kick:
 				waiting = false
 			case <-time.After(time.Second):
-				if waiting = pace != calmPace || b.calm(); waiting && pace == calmPace { // trouble ends the calm
-					b.look(ctx)
-				}
+				waiting = pace != calmPace || b.calm() // trouble ends the calm
 			}
 		}
 		timer.Stop()
@@ -184,7 +166,7 @@ func (b *Remote) calm() bool {
 	s := b.Latest()
 	steady := f.Charter.Known() && f.Ready.Known() && s.Observation.Etcd.Value().Healthy
 	if k := s.Report.Keeper; k {
-		steady = steady && !f.Checkpoint.Unknown() && !f.Backup.Unknown() && b.Compared()
+		steady = steady && !f.Checkpoint.Unknown()
 	}
 	return steady
 }
@@ -206,7 +188,7 @@ func (b *Remote) pass(ctx context.Context) {
 		b.fail(err)
 		return
 	}
-	errs := []error{b.seekLeftovers(ctx)}
+	var errs []error
 	if e > 0 {
 		errs = append(errs, b.readMarks(ctx, e, s))
 		switch {
@@ -215,9 +197,7 @@ func (b *Remote) pass(ctx context.Context) {
 		case b.listIsDue(s.Report.Keeper):
 			errs = append(errs, b.readCheckpoint(ctx, e), b.readVerdict(ctx, e))
 		}
-		errs = append(errs, b.watchLog(ctx, e, s.Observation), b.readBackup(ctx, e, s))
 	}
-	b.Recovery.DiscardUnneeded(s.Observation)
 	errs = append(errs, b.readLock(ctx), b.readRoll(ctx))
 	b.fail(errors.Join(errs...))
 }
@@ -227,10 +207,7 @@ func (b *Remote) probe(ctx context.Context) bool {
 	if b.probed || b.ReadOnly {
 		return true
 	}
-	var listing sync.WaitGroup                      // a founding waits for neither longer than for the other
-	listing.Go(func() { _ = b.seekLeftovers(ctx) }) // pass asks again
 	err := b.ledger.Probe(ctx)
-	listing.Wait()
 	switch {
 	case errors.Is(err, ledger.ErrUnconditional):
 		b.update(func(l *plan.Ledger) { l.Unfit = err.Error() })
@@ -250,7 +227,7 @@ func (b *Remote) readCharter(ctx context.Context, keeper bool) (cluster.Epoch, e
 	switch {
 	case keeper && b.wholeIsDue():
 		from = 0
-	case have.Known() && b.calm() && b.looking.witness.Key != "": // look sees to it that the store has not gone back
+	case have.Known() && b.calm() && b.witnessed.Load():
 		return b.readLaterCharter(ctx, from)
 	}
 	c, err := b.ledger.Charter(ctx, from)

@@ -1,51 +1,64 @@
 package state
 
-import "time"
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
 
-// failing is how the store has answered lately. The zero value is well.
+// failing is how the store has answered one reader lately. The zero value is well.
 type failing struct {
 	why   string
 	times int       // in a row
 	since time.Time // of the first of them
 }
 
-// after is that after one more answer, or failure.
-func (f failing) after(why string, now time.Time) failing {
-	switch {
-	case why == "":
-		return failing{}
-	case f.times == 0:
-		return failing{why, 1, now}
-	}
-	return failing{why, f.times + 1, f.since}
-}
+// ledgerReader names the book among the readers of the store.
+const ledgerReader = "ledger"
 
-// fail logs a store's failure once, until it changes or ends.
-func (b *Remote) fail(err error) {
-	text := ""
-	if err != nil {
-		text = err.Error()
-		b.errors.Inc()
-	}
+func (b *Remote) fail(err error) { b.NoteResult(ledgerReader, err) }
+
+// NoteResult records how the store answered one of its readers. A success ends only that reader's
+// failure. The failure that has lasted longest is logged, once until it changes or ends.
+func (b *Remote) NoteResult(reader string, err error) {
 	b.mu.Lock()
-	b.failing = b.failing.after(text, time.Now())
+	if err == nil {
+		delete(b.failing, reader)
+	} else {
+		b.errors.Inc()
+		f := b.failing[reader]
+		b.failing[reader] = failing{err.Error(), f.times + 1, cmp.Or(f.since, time.Now())}
+	}
+	oldest := b.oldestFailing(1)
 	b.mu.Unlock()
-	b.WarnOnce("store request failed; retrying", err)
+	if oldest == "" || oldest == reader {
+		b.WarnOnce("store request failed; retrying", err)
+	}
 }
 
-// Trouble is how the store fails; one failure alone is told to nobody.
+// oldestFailing returns the reader that has failed longest, of those that have failed at least
+// so many times in a row, or "". The caller holds mu.
+func (b *Remote) oldestFailing(times int) (oldest string) {
+	for _, reader := range slices.Sorted(maps.Keys(b.failing)) {
+		if f := b.failing[reader]; f.times >= times && (oldest == "" || f.since.Before(b.failing[oldest].since)) {
+			oldest = reader
+		}
+	}
+	return oldest
+}
+
+// Trouble says how the store fails, and since when. A single failure is not reported.
 func (b *Remote) Trouble() (why string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.failing.times < 2 {
-		return "", time.Time{}
-	}
-	return b.failing.why, b.failing.since
+	f := b.failing[b.oldestFailing(2)]
+	return f.why, f.since
 }
 
-// isFailing says that the store did not answer when it was last asked.
+// isFailing reports whether the book's own last request failed.
 func (b *Remote) isFailing() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.failing.times > 0
+	return b.failing[ledgerReader].times > 0
 }

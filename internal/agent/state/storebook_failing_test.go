@@ -29,7 +29,7 @@ func TestFailing(t *testing.T) {
 		first := time.Now()
 		b.fail(errors.New("not a directory"))
 		told("", time.Time{})
-		time.Sleep(lookAgain)
+		time.Sleep(retryPace)
 		b.fail(errors.New("gone"))
 		told("gone", first)
 		b.fail(nil)
@@ -39,32 +39,20 @@ func TestFailing(t *testing.T) {
 	})
 }
 
-// TestFailingIsSeen: an idle keeper notices within minutes that the store does not
-// answer: it looks again soon after its first failure.
-func TestFailingIsSeen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b, st := keeping(t)
-		time.Sleep(time.Minute) // it settles
-		segment(t, st, 1)
-		keeps(b, segment(t, st, 2))
-		time.Sleep(9 * time.Minute)
-		began := time.Now()
-		trouble := func() (f failing) {
-			f.why, f.since = b.Trouble()
-			return f
+// TestFailingReaders: one reader's success does not hide another's failure.
+func TestFailingReaders(t *testing.T) {
+	b := remote(nil)
+	for _, readers := range [][2]string{{ledgerReader, "log"}, {"log", ledgerReader}} {
+		for range 2 {
+			b.NoteResult(readers[0], errors.New("denied"))
+			b.NoteResult(readers[1], nil)
 		}
-		if f := trouble(); f.why != "" {
-			t.Fatalf("all is well, and it says %+v", f)
+		if why, _ := b.Trouble(); why != "denied" {
+			t.Errorf("%s fails, and the trouble is %q", readers[0], why)
 		}
-		if err := st.Close(); err != nil {
-			t.Fatal(err)
+		b.NoteResult(readers[0], nil)
+		if why, _ := b.Trouble(); why != "" {
+			t.Errorf("%s has recovered, and the trouble is %q", readers[0], why)
 		}
-		for trouble().why == "" && time.Since(began) < time.Hour {
-			time.Sleep(time.Second)
-		}
-		f, limit := trouble(), 2*time.Minute+lookAgain+5*time.Second
-		if took := time.Since(began); took > limit || time.Since(f.since) < lookAgain || f.why == "" {
-			t.Errorf("after %s: %+v", took, f)
-		}
-	})
+	}
 }

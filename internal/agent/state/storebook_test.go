@@ -3,29 +3,22 @@ package state
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/agent/recovery"
-	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// remote is the book of node a on that store, with the components that it asks.
+// remote is the book of node a on that store.
 func remote(st *store.Store) *Remote {
 	n, vault := node.New(node.Config{Name: "a", Cluster: "test"}), node.Vault{Store: st}
-	b := NewRemote(n, vault, n.Counters("errors", "").WithLabelValues())
-	stored := backups.New(n, backups.Parts{Vault: vault, Ledger: b})
-	b.Backups, b.Recovery = stored, recovery.New(n, recovery.Parts{Vault: vault, Ledger: b, Backups: stored})
-	return b
+	return NewRemote(n, vault, n.Counters("errors", "").WithLabelValues())
 }
 
 // lateStore has read one object for a while before it says so, the first time.
@@ -109,8 +102,7 @@ func TestOvertaken(t *testing.T) {
 }
 
 // TestDecidedOnAnOldList: a next epoch is not begun if the store tells of other
-// members, or of another verdict, than it was decided on; nor if somebody has gone on
-// storing the log since this node found itself alone.
+// members, or of another verdict, than it was decided on.
 func TestDecidedOnAnOldList(t *testing.T) {
 	ctx := t.Context()
 	st, err := store.Open(ctx, "mem://old-list-"+node.Nonce(), "test")
@@ -153,24 +145,13 @@ func TestDecidedOnAnOldList(t *testing.T) {
 		t.Fatal(err)
 	}
 	begins("a verdict", node.ErrStale)
-	b.Publish(&node.Snapshot{Observation: plan.Observation{Disk: cluster.Disk{State: cluster.DiskEmpty}}})
-	b.pass(ctx)
-	if err := st.Create(ctx, chain.Key(1, 1, 1), []byte("a segment")); err != nil {
-		t.Fatal(err)
-	}
-	begins("a segment", node.ErrStale)
-	if f := b.Facts(); f.Grew.IsZero() || !f.Unread {
-		t.Errorf("that the log has gone on is not known: %+v", f)
-	}
-	b.pass(ctx)
 	if err := b.WriteVerdict(ctx, cluster.Verdict{Epoch: 1, Lost: []string{"b"}, GiveUp: []string{}, At: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	begins("what the store tells, and a word of our own", nil)
 }
 
-// TestOnWhatIsThere: a store is asked once more before an empty cluster is founded in it,
-// for machines may have waited for each other for days; and a founder that marks its disk
+// TestOnWhatIsThere: a founder that marks its disk
 // sees its charter there, or an older mark may have been deleted with it.
 func TestOnWhatIsThere(t *testing.T) {
 	ctx := t.Context()
@@ -189,40 +170,8 @@ func TestOnWhatIsThere(t *testing.T) {
 		t.Errorf("the mark is there: %v", err)
 	}
 	first := cluster.Charter{Cluster: "test", Epoch: 1, Seed: cluster.Seed{Kind: cluster.SeedEmpty}, Nonce: "n", By: "a"}
-	left := "backups/0000000001/20261201T000000Z-1-" + strings.Repeat("a", 16) + ".json"
-	if err := st.Create(ctx, left, []byte("{}")); err != nil {
-		t.Fatal(err)
-	}
-	if err := b.WriteCharter(ctx, plan.Ledger{}, first); !errors.Is(err, node.ErrStale) || !b.Facts().Backup.Known() {
-		t.Errorf("founded beside a backup: %v, known %v", err, b.Facts().Backup)
-	}
-	if err := st.Delete(ctx, left); err != nil {
-		t.Fatal(err)
-	}
 	if err := errors.Join(b.WriteCharter(ctx, plan.Ledger{}, first), b.MarkStarted(ctx, mark)); err != nil {
 		t.Error(err)
-	}
-}
-
-// TestNoteBackup: a backup that has just been taken counts in its own epoch, never
-// for an older one, and nobody has read it.
-func TestNoteBackup(t *testing.T) {
-	for _, test := range []struct {
-		known, taken cluster.Backup
-		want         uint64
-		unread       bool
-	}{
-		{cluster.Backup{Epoch: 2, Index: 5}, cluster.Backup{Epoch: 2, Index: 7}, 7, true},
-		{cluster.Backup{Epoch: 2, Index: 5}, cluster.Backup{Epoch: 2, Index: 4}, 5, false},
-		{cluster.Backup{Epoch: 1, Index: 9}, cluster.Backup{Epoch: 2, Index: 7}, 7, true},
-		{cluster.Backup{Epoch: 1, Index: 5}, cluster.Backup{Epoch: 1, Index: 7}, 5, false},
-	} {
-		b := remote(nil)
-		b.cached = plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 2}), Backups: plan.Backups{Backup: cluster.Known(test.known)}}
-		b.NoteBackup(test.taken)
-		if f := b.Facts(); f.Backup.Value().Index != test.want || f.Unread != test.unread {
-			t.Errorf("%+v after %+v: %+v", test.taken, test.known, f)
-		}
 	}
 }
 

@@ -17,8 +17,7 @@ import (
 // WriteCharter writes c if its epoch has none. Whoever wins, the winner's is
 // the charter in force, and losing is no failure. A next epoch is decided on who
 // the last members are, and on what an operator says of them, which may have been
-// read before a backup was, for minutes: both are read again. So is whether somebody
-// goes on storing the last epoch's log.
+// read before a backup was, for minutes: both are read again.
 func (b *Remote) WriteCharter(ctx context.Context, decided plan.Ledger, c cluster.Charter) error {
 	if last := decided.Charter.Value().Epoch; last > 0 && c.Epoch == last+1 {
 		list, err := read(b.ledger.Checkpoint(ctx, last))
@@ -32,17 +31,6 @@ func (b *Remote) WriteCharter(ctx context.Context, decided plan.Ledger, c cluste
 		if !equalMembers(list.Value().Members, decided.Checkpoint.Value().Members) || !reflect.DeepEqual(verdict, decided.Verdict) {
 			b.updateOf(last, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
 			return fmt.Errorf("%w: the member list or the recovery authorization in the store has changed", node.ErrStale)
-		}
-		if err := b.ended(ctx, last); err != nil {
-			return err
-		}
-	}
-	if c.Epoch == 1 && c.Seed.Kind == cluster.SeedEmpty { // machines may wait for each other for days
-		switch any, err := b.leftovers(ctx); {
-		case err != nil:
-			return err
-		case any:
-			return fmt.Errorf("%w: the store now holds backups", node.ErrStale)
 		}
 	}
 	winner, err := b.ledger.WriteCharter(ctx, c)

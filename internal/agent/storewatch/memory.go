@@ -1,11 +1,10 @@
-package backups
+package storewatch
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"sync"
 	"time"
 
@@ -50,13 +49,17 @@ func (m *memory) farthest() cluster.Stored {
 	return m.known
 }
 
-// Memory returns how far the store once reached, and what it is known to lack of that.
-func (bs *Backups) Memory() (farthest cluster.Stored, lacks string) {
-	return bs.memory.farthest(), bs.memory.lacking()
-}
+// Farthest returns how far the store once reached.
+func (c *Contents) Farthest() cluster.Stored { return c.memory.farthest() }
+
+// Lacks says what the leader has found missing from the store, or "".
+func (c *Contents) Lacks() string { return c.memory.lacking() }
+
+// ForgetLack is for a node that no longer leads. The next leader compares the store itself.
+func (c *Contents) ForgetLack() { c.memory.lack("", cluster.Stored{}) }
 
 // HearStored notes that the store once reached as far as s.
-func (bs *Backups) HearStored(s cluster.Stored) { bs.memory.hear(s) }
+func (c *Contents) HearStored(s cluster.Stored) { c.memory.hear(s) }
 
 func (m *memory) lacking() string {
 	m.mu.Lock()
@@ -80,9 +83,6 @@ func (m *memory) lack(why string, was cluster.Stored) {
 	defer m.mu.Unlock()
 	m.lacks, m.owed = why, was
 }
-
-// leave forgets what was found: another is the keeper, and looks for itself.
-func (m *memory) leave() { m.lack("", cluster.Stored{}) }
 
 // hear takes in what others know. It makes up for no lack: they may know what is
 // not there any more.
@@ -110,12 +110,9 @@ func (m *memory) wrote(s cluster.Stored) {
 }
 
 // remember takes in what is told of the store.
-func (bs *Backups) remember(o plan.Observation) cluster.Stored {
-	if bs.Store == nil {
-		return cluster.Stored{}
-	}
-	far := bs.memory.farthest()
-	if own := bs.LogReport(); own != nil {
+func (w *Watcher) remember(o plan.Observation) cluster.Stored {
+	far := w.memory.farthest()
+	if own := w.Backups.LogReport(); own != nil {
 		far = far.Farther(own.End.Stored())
 	}
 	for _, r := range o.Reports {
@@ -130,33 +127,33 @@ func (bs *Backups) remember(o plan.Observation) cluster.Stored {
 			far = far.Farther(r.Backup.Stored())
 		}
 	}
-	bs.memory.hear(far)
-	return bs.memory.farthest()
+	w.memory.hear(far)
+	return w.memory.farthest()
 }
 
 // keepStored writes it down.
-func (bs *Backups) keepStored(now time.Time) {
-	s, due := bs.memory.due(now)
-	if !due || bs.ReadOnly {
+func (w *Watcher) keepStored(now time.Time) {
+	s, due := w.memory.due(now)
+	if !due || w.ReadOnly {
 		return
 	}
-	err := node.WriteJSON(bs.Path(storedFile), s)
-	if bs.WarnOnce("could not record locally how far the store reaches", err); err == nil {
-		bs.memory.wrote(s)
+	err := node.WriteJSON(w.Path(storedFile), s)
+	if w.WarnOnce("could not record locally how far the store reaches", err); err == nil {
+		w.memory.wrote(s)
 	}
 }
 
-// CompareStore holds what the store lists, the newest snapshot first, and the log
+// compareStore holds what the store lists, the newest snapshot first, and the log
 // behind it against what was known before it was asked. If it lacks something,
 // that is told, and a new chain begins on a new full snapshot: then the store
 // is again as new as it was.
-func (bs *Backups) CompareStore(ctx context.Context, before cluster.Stored, all []cluster.Backup) error {
+func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all []cluster.Backup) error {
 	var now cluster.Stored
 	if len(all) > 0 {
 		now = all[0].Stored()
 	}
-	if bs.Deltas && now.Farther(before) != now {
-		src, err := bs.Archive(bs.Cluster)
+	if w.Deltas && now.Farther(before) != now {
+		src, err := w.Archive(w.Cluster)
 		if err != nil {
 			return err
 		}
@@ -171,34 +168,13 @@ func (bs *Backups) CompareStore(ctx context.Context, before cluster.Stored, all 
 		return nil
 	}
 	why := fmt.Sprintf("the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)
-	bs.Lack(why, before)
+	w.lack(why, before)
 	return nil
 }
 
-// Lack tells that the store lacks what was stored in it, and has it made up for.
-func (bs *Backups) Lack(why string, was cluster.Stored) {
-	bs.memory.lack(why, was)
-	bs.Log.Error("the store has lost backups or log segments; taking a new full snapshot", "why", why)
-	if bs.shipping != nil {
-		bs.shipping.Restart("the store lacks what was stored in it", 0)
-	}
-}
-
-// NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.
-func (bs *Backups) NewestWitness(s *node.Snapshot) (w plan.Witness) {
-	epoch := s.Observation.Ledger.Charter.Value().Epoch
-	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
-		if r.Log != nil && r.Log.End.Epoch == epoch && w.Log.Before(r.Log.End) {
-			w.Log = r.Log.End
-		}
-	}
-	if w.Log.Number > 0 {
-		w.Key, w.Stored = chain.Key(w.Log.Epoch, w.Log.Chain, w.Log.Number), w.Log.Stored()
-	}
-	if b := bs.newestBackup(s.Observation); b != nil && b.Epoch == epoch {
-		if full := (cluster.Stored{Epoch: b.Epoch, History: b.History, Index: b.Index, Term: b.Term}); w.Outlived(full) {
-			w.Key, w.Stored = b.Key, full
-		}
-	}
-	return w
+// lack tells that the store lacks what was stored in it, and has it made up for.
+func (w *Watcher) lack(why string, was cluster.Stored) {
+	w.memory.lack(why, was)
+	w.Log.Error("the store has lost backups or log segments; taking a new full snapshot", "why", why)
+	w.Backups.RestartLog("the store lacks what was stored in it")
 }

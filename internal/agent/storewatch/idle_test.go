@@ -1,4 +1,4 @@
-package state
+package storewatch
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// TestIdleStore counts what a settled agent asks of its store in an hour: at
+// TestIdleStore counts what the book and the watcher of a settled agent ask of the store in an hour: at
 // most 60 requests, and never a LIST, whether it keeps the house or follows,
 // and though somebody once paused the cluster and rolled it.
 func TestIdleStore(t *testing.T) {
@@ -63,7 +63,7 @@ func idleHour(t *testing.T, row idle) {
 			t.Fatal(err)
 		}
 	}
-	b := remote(st)
+	b := newRig(t, st)
 	b.Publish(&node.Snapshot{
 		Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Cluster: "test", Epoch: 1})}, Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1}), Disk: cluster.Disk{State: cluster.DiskData, Stamp: &cluster.Stamp{Epoch: 1}}},
 		Report:      cluster.Report{Keeper: row.keeper},
@@ -75,7 +75,7 @@ func idleHour(t *testing.T, row idle) {
 	go func() { b.Run(ctx); close(done) }()
 	time.Sleep(10 * time.Minute) // it settles
 	before := st.Requests()
-	if before["read"] == 0 || !b.Facts().Ready.Known() {
+	if before["read"] == 0 || !b.book.Facts().Ready.Known() {
 		t.Errorf("it has not settled: %v", before)
 	}
 	time.Sleep(time.Hour)

@@ -1,4 +1,4 @@
-package state
+package storewatch
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -18,7 +17,7 @@ import (
 )
 
 // keeping is a settled keeper over a store in memory; it ends with the test.
-func keeping(t *testing.T) (*Remote, *store.Store) {
+func keeping(t *testing.T) (*rig, *store.Store) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	st, err := store.Open(ctx, "mem://look-"+node.Nonce(), "test")
@@ -32,7 +31,7 @@ func keeping(t *testing.T) (*Remote, *store.Store) {
 	if err := l.MarkReady(ctx, cluster.ReadyMark{Epoch: 1, By: "a"}); err != nil {
 		t.Fatal(err)
 	}
-	b := remote(st)
+	b := newRig(t, st)
 	keeps(b, cluster.LogEnd{})
 	stored(t, b, 5)
 	done := make(chan struct{})
@@ -42,11 +41,11 @@ func keeping(t *testing.T) (*Remote, *store.Store) {
 }
 
 // keeps publishes that the agent is the keeper of epoch 1, and how far the log goes.
-func keeps(b *Remote, end cluster.LogEnd) {
+func keeps(b *rig, end cluster.LogEnd) {
 	s := &node.Snapshot{Report: cluster.Report{Keeper: true, Log: &cluster.LogReport{End: end}}}
 	s.Observation = plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1}), Disk: cluster.Disk{State: cluster.DiskData},
 		Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Cluster: "test", Epoch: 1})}}
-	b.Backups.HearStored(end.Stored())
+	b.HearStored(end.Stored())
 	b.Publish(s)
 }
 
@@ -72,28 +71,28 @@ func TestLook(t *testing.T) {
 		}
 	}
 	for name, row := range map[string]struct {
-		then   func(t *testing.T, b *Remote, st *store.Store)
+		then   func(t *testing.T, b *rig, st *store.Store)
 		within time.Duration // 0: it is never told
 	}{
-		"nothing happens":  {func(*testing.T, *Remote, *store.Store) {}, 0},
-		"while it is idle": {func(t *testing.T, _ *Remote, st *store.Store) { lose(t, st, 2) }, 2*time.Minute + 2*time.Second},
-		"while it goes on": {func(t *testing.T, b *Remote, st *store.Store) {
+		"nothing happens":  {func(*testing.T, *rig, *store.Store) {}, 0},
+		"while it is idle": {func(t *testing.T, _ *rig, st *store.Store) { lose(t, st, 2) }, 2*time.Minute + 2*time.Second},
+		"while it goes on": {func(t *testing.T, b *rig, st *store.Store) {
 			lose(t, st, 2)
 			keeps(b, segment(t, st, 3))
 		}, time.Minute + 2*time.Second},
-		"an old copy that has the newest, and it goes on": {func(t *testing.T, b *Remote, st *store.Store) {
+		"an old copy that has the newest, and it goes on": {func(t *testing.T, b *rig, st *store.Store) {
 			segment(t, st, 3) // it does not stay
 			keeps(b, segment(t, st, 4))
 			lose(t, st, 3)
 			keeps(b, segment(t, st, 5))
 		}, time.Minute + 2*time.Second},
-		"it goes on for long": {func(t *testing.T, b *Remote, st *store.Store) {
+		"it goes on for long": {func(t *testing.T, b *rig, st *store.Store) {
 			for n := range uint64(1200) {
 				segment(t, st, 3+n)
 			}
 			keeps(b, segment(t, st, 1203))
 		}, 0},
-		"a new chain, and an old copy that has the snapshot before it": {func(t *testing.T, b *Remote, st *store.Store) {
+		"a new chain, and an old copy that has the snapshot before it": {func(t *testing.T, b *rig, st *store.Store) {
 			stored(t, b, 25)
 			e := segment(t, st, 7)
 			e.Chain = 2 // its first six are not there
@@ -102,12 +101,12 @@ func TestLook(t *testing.T) {
 			}
 			keeps(b, e)
 		}, time.Minute + 2*time.Second},
-		"an elder segment goes": {func(t *testing.T, _ *Remote, st *store.Store) { lose(t, st, 1) }, 0},
-		"a snapshot holds it": {func(t *testing.T, b *Remote, st *store.Store) {
+		"an elder segment goes": {func(t *testing.T, _ *rig, st *store.Store) { lose(t, st, 1) }, 0},
+		"a snapshot holds it": {func(t *testing.T, b *rig, st *store.Store) {
 			lose(t, st, 2)
 			stored(t, b, 20)
 		}, 0},
-		"a snapshot does not": {func(t *testing.T, b *Remote, st *store.Store) {
+		"a snapshot does not": {func(t *testing.T, b *rig, st *store.Store) {
 			lose(t, st, 2)
 			stored(t, b, 19)
 		}, 2*time.Minute + 2*time.Second},
@@ -161,7 +160,7 @@ func TestCompared(t *testing.T) {
 		follower.Report.Keeper = false
 		b.Publish(&follower)
 		time.Sleep(10 * time.Minute)
-		if b.Compared() || b.Facts().Backup.Unknown() {
+		if _, f := b.current(); b.Compared() || f.Backup.Unknown() {
 			t.Error("a follower has compared, or has forgotten its backup")
 		}
 		keeps(b, cluster.LogEnd{Epoch: 1, Chain: 1, Number: 2, Index: 20, Term: 1, SHA256: "5ha"}) // somebody had stored that
@@ -173,7 +172,7 @@ func TestCompared(t *testing.T) {
 }
 
 // stored has a full snapshot of that index in the store, and the agent know of it.
-func stored(t *testing.T, b *Remote, index uint64) cluster.Backup {
+func stored(t *testing.T, b *rig, index uint64) cluster.Backup {
 	t.Helper()
 	const object = "backups/0000000001/20260101T000000Z-1-0123456789abcdef.db.zst"
 	full := cluster.Backup{Cluster: "test", Epoch: 1, Index: index, Revision: 1, Term: 1, At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Object: object,
@@ -185,17 +184,49 @@ func stored(t *testing.T, b *Remote, index uint64) cluster.Backup {
 	if err := b.Store.Put(context.Background(), full.Key, raw); err != nil {
 		t.Fatal(err)
 	}
-	b.Backups.(*backups.Backups).Note(full)
+	b.backups.Note(full)
 	return full
 }
 
-func lacking(b *Remote) string {
-	_, lacks := b.Backups.Memory()
-	return lacks
+func lacking(b *rig) string {
+	return b.Lacks()
 }
 
-func fullWanted(b *Remote) bool {
+func fullWanted(b *rig) bool {
 	var o plan.Observation
-	b.Backups.(*backups.Backups).Observe(&o)
+	b.backups.Observe(&o)
 	return o.Ledger.FullWanted
+}
+
+// TestFailingIsSeen: an idle keeper notices within minutes that the store does not
+// answer: it looks again soon after its first failure.
+func TestFailingIsSeen(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, st := keeping(t)
+		time.Sleep(time.Minute) // it settles
+		segment(t, st, 1)
+		keeps(b, segment(t, st, 2))
+		time.Sleep(9 * time.Minute)
+		began := time.Now()
+		trouble := func() (f struct {
+			why   string
+			since time.Time
+		}) {
+			f.why, f.since = b.book.Trouble()
+			return f
+		}
+		if f := trouble(); f.why != "" {
+			t.Fatalf("all is well, and it says %+v", f)
+		}
+		if err := st.Close(); err != nil {
+			t.Fatal(err)
+		}
+		for trouble().why == "" && time.Since(began) < time.Hour {
+			time.Sleep(time.Second)
+		}
+		f, limit := trouble(), 2*time.Minute+lookAgain+5*time.Second
+		if took := time.Since(began); took > limit || time.Since(f.since) < lookAgain || f.why == "" {
+			t.Errorf("after %s: %+v", took, f)
+		}
+	})
 }

@@ -1,0 +1,180 @@
+// Package storewatch finds out what the store holds: the backup to recover from, whether the
+// stored Raft log still grows, and whether the store has lost something that it once held.
+//
+// One goroutine reads backups, which can take minutes. Another tracks the end of the log.
+// Neither delays the other, or the reader of the ledger.
+package storewatch
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Repeated requests are made every fastPace for the first fastFor, and then every slowPace.
+const (
+	fastPace = 300 * time.Millisecond
+	fastFor  = time.Minute
+	slowPace = 2 * time.Second
+)
+
+func pace(began time.Time) time.Duration {
+	if time.Since(began) < fastFor {
+		return fastPace
+	}
+	return slowPace
+}
+
+// Parts are the components that a Watcher works with. Without a store, Ledger may be nil.
+type Parts struct {
+	Deltas bool // the Raft log is shipped
+	Ledger interface {
+		// NoteResult records how the store answered the named reader. nil ends its failure.
+		NoteResult(reader string, err error)
+		// SetWitnessed says whether the Watcher would notice a store that was rolled back.
+		SetWitnessed(bool)
+	}
+	Backups interface {
+		SetCatalog([]cluster.Backup)
+		NewestWitness(*node.Snapshot) plan.Witness
+		LogReport() *cluster.LogReport
+		// RestartLog starts a new chain of segments, on a new full snapshot.
+		RestartLog(why string)
+	}
+	Recovery interface {
+		// Search finds the backup to recover from. It does not download verified again.
+		Search(ctx context.Context, d cluster.Disk, key string, noLog bool, verified cluster.Backup) (plan.Backups, error)
+		DiscardUnneeded(plan.Observation)
+	}
+}
+
+// Watcher keeps a Contents up to date.
+type Watcher struct {
+	*Contents
+	Parts
+	log  *tracker
+	kick chan struct{}
+
+	observed int // facts.growths at the last Observe; only the loop uses it
+
+	// Only the goroutine that reads backups uses these.
+	job     job
+	last    search
+	looking looking
+}
+
+// New returns a Watcher that has not read the store yet.
+func New(c *Contents, p Parts) *Watcher {
+	return &Watcher{Contents: c, Parts: p, log: newTracker(c), kick: make(chan struct{}, 1)}
+}
+
+// Run watches the store until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	if w.Store == nil {
+		return
+	}
+	var tracking sync.WaitGroup
+	defer tracking.Wait()
+	if !w.ReadOnly {
+		tracking.Go(func() { w.log.run(ctx, func(err error) { w.Ledger.NoteResult("log", err) }) })
+	}
+	for ctx.Err() == nil {
+		wait(ctx, w.kick, w.readBackups(ctx))
+	}
+}
+
+func wait(ctx context.Context, kick <-chan struct{}, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-kick:
+	case <-timer.C:
+	}
+}
+
+// Round tells the Watcher that a new snapshot is published. It causes only requests that are due.
+func (w *Watcher) Round() {
+	node.Signal(w.kick)
+	node.Signal(w.log.kick)
+}
+
+// scene returns the last round's snapshot with the newest ledger and facts in it.
+func (c *Contents) scene() (node.Snapshot, facts) {
+	s := *c.Latest()
+	l, f := c.current()
+	l.Backups = f.Backups
+	s.Observation.Ledger = l
+	return s, f
+}
+
+// Observe sets o.Ledger.Backups and o.Stored. It needs etcd's state, the reports and the ledger.
+func (w *Watcher) Observe(o *plan.Observation) {
+	if w.Store == nil {
+		return
+	}
+	w.mu.Lock()
+	w.followEpoch()
+	if o.Etcd.Value().HasQuorum() || plan.Led(*o) {
+		w.facts.Grew = time.Time{}
+	}
+	f := w.facts
+	w.mu.Unlock()
+
+	w.observed = f.growths
+	if f.epoch != o.Ledger.Charter.Value().Epoch {
+		f = facts{}
+	}
+	if f.searched && o.Ledger.Verdict.Known() && f.chosen != chosen(o.Ledger.Verdict.Value()) {
+		f.Unread = true
+	}
+	if f.Backup.Known() && w.Seal.Refuses(f.Backup.Value().Signer) {
+		f.Untrusted = true
+	}
+	if node.Leads(*o) && o.Ledger.Charter.Known() && !f.compared {
+		f.Backup = cluster.Unknown[cluster.Backup]() // a new backup would hide what the store has lost
+	}
+	o.Ledger.Backups, o.Stored = f.Backups, w.remember(*o)
+	w.keepStored(o.Now)
+}
+
+// Unchanged checks the store once more before the bootstrap record next is written. decided is
+// the ledger of the last Observe. It returns node.ErrStale if the log has grown since then, or
+// if backups have appeared before an empty first bootstrap. Only the loop calls it.
+func (w *Watcher) Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error {
+	switch last := decided.Charter.Value().Epoch; {
+	case w.Store == nil, next.Seed.Rewinds(): // the cluster runs during a rewind
+		return nil
+	case last > 0 && next.Epoch == last+1:
+		return w.logUnchanged(ctx, last)
+	case next.Epoch == 1 && next.Seed.Kind == cluster.SeedEmpty: // machines may wait for each other for days
+		return w.stillNoBackups(ctx)
+	}
+	return nil
+}
+
+func (w *Watcher) logUnchanged(ctx context.Context, e cluster.Epoch) error {
+	if err := w.log.recheck(ctx, e); err != nil {
+		return err
+	}
+	switch _, f := w.current(); {
+	case f.epoch != e:
+		return fmt.Errorf("%w: the current epoch is now %d", node.ErrStale, f.epoch)
+	case f.growths != w.observed:
+		return fmt.Errorf("%w: the Raft log of epoch %d is still being uploaded, so the cluster has quorum", node.ErrStale, e)
+	}
+	return nil
+}
+
+func (w *Watcher) stillNoBackups(ctx context.Context) error {
+	found, err := w.leftovers(ctx)
+	if err == nil && found {
+		return fmt.Errorf("%w: the store now holds backups", node.ErrStale)
+	}
+	return err
+}
