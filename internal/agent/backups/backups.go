@@ -128,6 +128,9 @@ func (bs *Backups) Observe(o *plan.Observation) {
 	o.Ledger.BackupTried, o.Ledger.BackupFailed = bs.tried, bs.failed
 	bs.mu.Unlock()
 	o.Ledger.FullWanted = bs.fullWanted(o.Reports)
+	if o.Etcd.Value().HasQuorum() {
+		bs.histories.hadQuorum.Store(true)
+	}
 	o.Ledger.Diverged = bs.divergedNow(*o) != ""
 }
 

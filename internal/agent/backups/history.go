@@ -20,8 +20,9 @@ import (
 
 // histories is what the agent knows about the stored history.
 type histories struct {
-	diverged atomic.Pointer[divergence] // found by this node as the leader
-	tipRead  atomic.Bool                // readFirstTip has ended
+	diverged  atomic.Pointer[divergence] // found by this node as the leader
+	tipRead   atomic.Bool                // readFirstTip has made its first attempt
+	hadQuorum atomic.Bool                // our etcd has, since the agent started
 
 	fork forkCheck // of the loop alone
 }
@@ -133,18 +134,30 @@ func (bs *Backups) divergedNow(o plan.Observation) string {
 	return d.Diverged
 }
 
+// tipRetry is the pause after a failure of readFirstTip.
+const tipRetry = 2 * time.Second
+
 // readFirstTip learns, at the agent's start, how far the store goes in the epoch of the local
-// data. A reverted disk has forgotten that.
+// data. A reverted disk has forgotten that. It tries until it succeeds or our etcd has had quorum.
 func (bs *Backups) readFirstTip(ctx context.Context) {
-	defer bs.Wake()
-	defer bs.histories.tipRead.Store(true)
 	o := bs.Latest().Observation
-	if bs.Store == nil || o.Disk.Stamp == nil || o.OfAnother() || o.Process.Running {
-		return
+	done := bs.Store == nil || o.Disk.Stamp == nil || o.OfAnother() || o.Process.Running
+	for {
+		done = done || bs.hearTip(ctx, o) == nil // the ledger's reader reports a failing store
+		bs.histories.tipRead.Store(true)
+		if bs.Wake(); done {
+			return
+		}
+		if clock.Sleep(ctx, tipRetry); ctx.Err() != nil || bs.histories.hadQuorum.Load() {
+			return
+		}
 	}
+}
+
+func (bs *Backups) hearTip(ctx context.Context, o plan.Observation) error {
 	tip, err := bs.readTip(ctx, o.Disk.Epoch(), cluster.LogEnd{})
 	if err != nil {
-		return // the ledger's reader reports a failing store
+		return err
 	}
 	if h := tip.Segment; h.Number > 0 && h.ClusterID == o.Disk.ClusterID {
 		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
@@ -155,6 +168,7 @@ func (bs *Backups) readFirstTip(ctx context.Context) {
 		defer bs.mu.Unlock()
 		bs.newest = cmp.Or(bs.newest, &b)
 	}
+	return nil
 }
 
 // forkCheck is the last comparison of the WAL with the first entries of the current history.
@@ -191,7 +205,7 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o *plan.Observation) {
 	}
 }
 
-// TipRead reports whether the first look at the store has ended. If so, Observe includes its result.
+// TipRead reports whether the first attempt to read the store has ended. If so, Contents has its result.
 func (bs *Backups) TipRead() bool { return bs.histories.tipRead.Load() }
 
 // NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.

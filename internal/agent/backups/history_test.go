@@ -1,0 +1,54 @@
+package backups
+
+import (
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// TestFirstTipIsRetried: after a store failure the tip is read again, until that succeeds or our
+// etcd has had quorum. TipRead does not wait for that.
+func TestFirstTipIsRetried(t *testing.T) {
+	for _, quorum := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			st, err := store.Open(t.Context(), "file://"+dir, "rig")
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := bare(t, node.Config{Cluster: "rig"}, Parts{Vault: node.Vault{Store: st}})
+			a.Publish(&node.Snapshot{Observation: plan.Observation{Settings: plan.Settings{Cluster: "rig"},
+				Disk: cluster.Disk{State: cluster.DiskData, Stamp: &cluster.Stamp{Cluster: "rig", Epoch: 1}}}})
+			segments(t, st, 1, 3)
+			defer st.Close()
+			if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			go a.readFirstTip(t.Context())
+			time.Sleep(time.Minute + tipRetry/2)
+			if !a.TipRead() || a.Contents.Farthest().Index != 0 {
+				t.Errorf("while the store fails: read %v, %+v", a.TipRead(), a.Contents.Farthest())
+			}
+			synctest.Wait()
+			if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
+				t.Fatal(err)
+			}
+			want := uint64(3)
+			if quorum {
+				a.Observe(&plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1})})
+				want = 0
+			}
+			time.Sleep(tipRetry)
+			if got := a.Contents.Farthest().Index; got != want {
+				t.Errorf("with quorum %v the store reaches index %d, want %d", quorum, got, want)
+			}
+		})
+	}
+}
