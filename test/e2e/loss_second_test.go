@@ -47,9 +47,13 @@ func TestTotalLossOfASecond(t *testing.T) {
 }
 
 // BenchmarkLossWindow measures how old the oldest lost write is when every disk is lost.
+// It fails above the one second that the README promises.
 func BenchmarkLossWindow(b *testing.B) {
 	lost := loseAllUnderLoad(b).Seconds()
 	row(b, "total loss under load: age of the oldest lost write", "%.2f s", lost, 0, lost, "<= 1 s")
+	if lost > 1 {
+		b.Errorf("a write that was acknowledged %.2f s before the loss is gone, want at most 1 s", lost)
+	}
 }
 
 // loseAllUnderLoad returns the age of the oldest acknowledged write that was lost.

@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/testutil/tier"
 )
 
 // flood writes from many clients at once, and keeps a journal of what etcd has
@@ -65,9 +66,9 @@ func (r *rig) flood(writers int, names ...string) *flood {
 
 func (f *flood) end() { f.stop(); f.done.Wait() }
 
-// reaches waits until so many writes are acknowledged within one second. What it
-// shows holds at any rate, so that a machine that is too slow or too busy for that
-// one gets half a minute, and then goes on.
+// reaches waits up to 30 s for a second in which rate writes are acknowledged, and
+// returns the best rate. Missing it fails only the long tier, which has the machine
+// to itself.
 func (f *flood) reaches(r *rig, rate int64) (best int64) {
 	r.t.Helper()
 	for until := time.Now().Add(30 * time.Second); time.Now().Before(until); {
@@ -77,6 +78,9 @@ func (f *flood) reaches(r *rig, rate int64) (best int64) {
 		if best = max(best, n); n >= rate {
 			return n
 		}
+	}
+	if tier.Long {
+		r.t.Fatalf("at most %d writes in a second, want %d", best, rate)
 	}
 	return best
 }

@@ -26,6 +26,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/tier"
 )
 
+// loadedRate is the lowest average of writes per second that counts as load. Only the
+// long tier demands it, because other tiers share the machine between tests.
+const loadedRate = 1000
+
 // TestShippedWhenAllIsLost: under load every process is killed at once, and
 // every disk is gone. What the store holds of the raft log is all that was
 // acknowledged, but for what the metric said was not stored yet;
@@ -87,6 +91,9 @@ func TestShippedWhenAllIsLost(t *testing.T) {
 		}
 	}
 	last.end()
+	if rate := float64(writes) / spent.Seconds(); tier.Long && rate < loadedRate {
+		t.Errorf("%.0f writes/s on average, want at least %d", rate, loadedRate)
+	}
 	s := r.shipped(1)
 	n, first := s.lacking(last)
 	lost := time.Duration(0)

@@ -2,6 +2,7 @@ package ship
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -47,6 +48,40 @@ func TestOneShips(t *testing.T) {
 			t.Errorf("%d lists, %d before", n, lists)
 		}
 	})
+}
+
+// TestLossWindow: every write is in the store one second after its commit, which is
+// what the README promises for the loss of every disk. It reads the store, not the
+// shipper's own metric.
+func TestLossWindow(t *testing.T) {
+	const (
+		window = time.Second
+		step   = 40 * time.Millisecond // writes fall at every phase of the polls
+	)
+	for name, every := range map[string]int{"steady writes": 1, "single writes": 28} {
+		for _, upload := range []time.Duration{0, 300 * time.Millisecond} {
+			t.Run(fmt.Sprintf("%s, uploads of %s", name, upload), func(t *testing.T) {
+				inWorld(t, 3, func(w *world) {
+					w.full()
+					w.pass(5 * time.Second)
+					w.store.slow = upload
+					var committed []uint64 // the last index at each step
+					for i := range 300 {
+						if i%every == 0 {
+							w.put(1, 10)
+						}
+						committed = append(committed, w.last)
+						if then := i - int(window/step); then >= 0 {
+							if _, stored, _ := w.stored(); stored < committed[then] {
+								t.Fatalf("entry %d was committed %s ago, and the store ends at %d", committed[then], window, stored)
+							}
+						}
+						w.pass(step)
+					}
+				})
+			})
+		}
+	}
 }
 
 // TestHarmlessWaits: what changes nothing is not shipped for its own sake.
