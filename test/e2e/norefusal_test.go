@@ -69,6 +69,10 @@ func TestNoRequestFailsUnderTLS(t *testing.T) {
 	f.mustHaveServed(200)
 }
 
+// stallLimit bounds a run of requests that are not sent because too many are unanswered.
+// Their total is not bounded, because a slow machine skips many without any stall.
+const stallLimit = 3 * time.Second
+
 // mustHaveServed ends the load and checks all that the clients were answered.
 func (f *traffic) mustHaveServed(rate int) {
 	f.t.Helper()
@@ -76,6 +80,9 @@ func (f *traffic) mustHaveServed(rate int) {
 	f.report(rate)
 	if f.failures() > 0 {
 		f.t.Errorf("%d requests failed: %v", f.failures(), f.failed)
+	}
+	if f.stalled > stallLimit {
+		f.t.Errorf("no request could be sent for %s, want at most %s", round(f.stalled), stallLimit)
 	}
 	for _, b := range f.broken {
 		f.t.Error(b)
@@ -87,8 +94,8 @@ func (f *traffic) mustHaveServed(rate int) {
 
 // report logs what the clients have felt.
 func (f *traffic) report(rate int) {
-	f.t.Logf("%d puts/s: %d puts, %d reads, %d not sent, %d failed; puts p50 %s p99 %s p99.9 %s, reads p99 %s; longest gap %s", rate, len(f.puts), len(f.reads), f.skipped.Load(), f.failures(),
-		round(percentile(f.puts, 0.5)), round(percentile(f.puts, 0.99)), round(percentile(f.puts, 0.999)), round(percentile(f.reads, 0.99)), round(f.longestGap()))
+	f.t.Logf("%d puts/s: %d puts, %d reads, %d not sent, %d failed; puts p50 %s p99 %s p99.9 %s, reads p99 %s; longest gap %s, stall %s", rate, len(f.puts), len(f.reads), f.skipped.Load(), f.failures(),
+		round(percentile(f.puts, 0.5)), round(percentile(f.puts, 0.99)), round(percentile(f.puts, 0.999)), round(percentile(f.reads, 0.99)), round(f.longestGap()), round(f.stalled))
 }
 
 // rollByHand restarts each machine's agent and etcd in turn, as an operator does

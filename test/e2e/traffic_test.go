@@ -40,6 +40,7 @@ type traffic struct {
 	reads   []sent
 	failed  map[string]int // requests by what they met
 	broken  []string       // of the watches
+	stalled time.Duration  // the longest time in which every put, or every read, that was due was not sent
 	seen    [watches]atomic.Int64
 	version [watches]map[string]int64
 }
@@ -104,6 +105,7 @@ func (f *traffic) every(ctx context.Context, period time.Duration, most int, do 
 	defer calls.Wait()
 	tick := time.NewTicker(max(period, time.Millisecond))
 	defer tick.Stop()
+	var full time.Time // since when nothing is sent
 	for began, n := time.Now(), time.Duration(0); ctx.Err() == nil; {
 		select {
 		case <-ctx.Done():
@@ -113,12 +115,24 @@ func (f *traffic) every(ctx context.Context, period time.Duration, most int, do 
 		for ; n*period < time.Since(began); n++ {
 			select {
 			case room <- struct{}{}:
+				full = time.Time{}
 				calls.Go(func() { do(); <-room })
 			default:
-				f.skipped.Add(1)
+				if full.IsZero() {
+					full = time.Now()
+				}
+				f.skip(time.Since(full))
 			}
 		}
 	}
+}
+
+// skip counts a request that is not sent, in a stall that has lasted this long.
+func (f *traffic) skip(stalled time.Duration) {
+	f.skipped.Add(1)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stalled = max(f.stalled, stalled)
 }
 
 // The requests of the load outlive it: what is under way when it ends counts.
