@@ -53,7 +53,7 @@ func TestSession(t *testing.T) {
 // TestHurriedSession: what does not end gets a share of its session's, too.
 func TestHurriedSession(t *testing.T) {
 	if lightOf(t) == "" {
-		return // said
+		t.Skip("this kernel has no autogroups")
 	}
 	cmd := exec.Command("sh", "-c", "until grep -q 'nice 15$' /proc/self/autogroup; do sleep 0.01; done")
 	limit := time.AfterFunc(30*time.Second, func() { _ = cmd.Process.Kill() })
