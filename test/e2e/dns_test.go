@@ -75,6 +75,9 @@ func (r *rig) inEtcd(hosts ...string) []string {
 // found by etcd's own discovery, withdrawn a TTL before a member goes, left
 // alone in an outage, and cleaned up.
 func TestDNS(t *testing.T) {
+	if ranInOwnProcess(t) { // it replaces net.DefaultResolver
+		return
+	}
 	const ttl = 3 * time.Second
 	s, url := named.StartWithURL(t, "&ttl=3")
 	r := newRig(t, "--dns", url)

@@ -117,6 +117,9 @@ func (h *host) startNamed(conf string, more ...string) {
 // resolver knows them, with the same records that etcd's --discovery-srv and
 // etcdctl's take.
 func TestNamesOfDNS(t *testing.T) {
+	if ranInOwnProcess(t) { // it needs port 53
+		return
+	}
 	server := named.StartAt(t, "127.0.0.1:53", "example.org") // BIND serves no address that no interface has
 	conf := resolvConf(t, server)
 	r := newRig(t)
@@ -150,6 +153,9 @@ func TestNamesOfDNS(t *testing.T) {
 // them is found by the records that quorate reads. One set of records is right
 // for both: each node's view lists the members that etcd's own discovery made.
 func TestEtcdsOwnDiscoverySRV(t *testing.T) {
+	if ranInOwnProcess(t) { // it needs port 53
+		return
+	}
 	server := named.StartAt(t, "127.0.0.1:53", "example.org") // BIND serves no address that no interface has
 	conf := resolvConf(t, server)
 	r := newRig(t)
