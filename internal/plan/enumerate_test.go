@@ -55,6 +55,11 @@ func (s space) describe(n int) string {
 
 var all = flag.Bool("all", false, "enumerate all observations, some minutes")
 
+var (
+	enumerateParts = flag.Int("enumerate.parts", 1, "split each space into this many parts")
+	enumeratePart  = flag.Int("enumerate.part", 1, "enumerate this part, counted from 1")
+)
+
 func asIs(*Observation) {}
 
 func unknownMark(o *Observation)       { o.Ledger.Mark = cluster.Unknown[cluster.StartedMark]() }
@@ -196,6 +201,10 @@ func TestEnumerate(t *testing.T) {
 	if d := Decide(Observation{}); d.Verb != "wait" || len(d.Steps) > 0 {
 		t.Errorf("the zero observation: %s", d)
 	}
+	part, parts := *enumeratePart, *enumerateParts
+	if part < 1 || part > parts {
+		t.Fatalf("there is no part %d of %d", part, parts)
+	}
 	total := 0
 	for _, s := range spaces() {
 		t.Run(s.name, func(t *testing.T) {
@@ -205,7 +214,7 @@ func TestEnumerate(t *testing.T) {
 			for half := range 2 {
 				wg.Go(func() {
 					s := spacesNamed(s.name)
-					for i := half * stride; i < n; i += 2 * stride {
+					for i := (2*(part-1) + half) * stride; i < n; i += 2 * parts * stride {
 						if why := judge(s, i); why != "" {
 							t.Errorf("%s: %s", s.describe(i), why)
 							return
@@ -215,7 +224,7 @@ func TestEnumerate(t *testing.T) {
 			}
 			wg.Wait()
 			t.Logf("%s: %d observations, every %d", s.name, n, stride)
-			total += n / stride
+			total += n / stride / parts
 		})
 	}
 	fmt.Printf("plan: enumerated %d observations\n", total)
