@@ -1,8 +1,9 @@
-//go:build integration && long
+//go:build integration
 
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -14,8 +15,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/tier"
 )
 
 // The mutants: for each guard of this package (an if, a case without a tag, an
@@ -24,6 +30,15 @@ import (
 // overlay; each is asked alone every sentence of the specification, and then a
 // sample of the enumeration. A guard whose mutant nothing notices is either
 // untested or not needed: TestMutants fails on it.
+//
+// The long tier tries every mutant. CI tries those of one fixed function, which keeps
+// the harness working, and those of the functions that the last commit changes.
+
+// alwaysMutated is the function whose mutants CI tries on every commit.
+const alwaysMutated = "takeTurn"
+
+// ciLimit is the CPU time after which CI starts no further mutant.
+const ciLimit = 30 * time.Second
 
 // notMutated are the files whose guards decide nothing, or have tests of their own: which
 // version runs, and the path of an upgrade, have TestRuns, TestUpgradePath and TestStartAs.
@@ -47,6 +62,10 @@ func mut(k int, guard bool) bool {
 
 var mutantsOnly = flag.String("mutants", "", "try only the mutants whose names match this regular expression")
 
+var mutantsSince = flag.String("mutants.since", "HEAD~1", "outside the long tier, try the functions that differ from this commit")
+
+var mutantsLimit = flag.Duration("mutants.limit", 0, "start no further mutant after this much CPU time; 0: the tier's limit")
+
 var mutantList = flag.String("within", "", "run the mutants of this list: the binary is the overlay's")
 
 // site is a guard in the source.
@@ -54,12 +73,20 @@ type site struct {
 	from, to int // byte offsets
 	name     string
 	force    []bool
+	in       function
+}
+
+// function is the declaration that contains a guard.
+type function struct {
+	file, name  string
+	first, last int // lines
 }
 
 type mutant struct {
 	K     int
 	Force bool
 	Name  string
+	in    function
 }
 
 func TestMutants(t *testing.T) {
@@ -68,38 +95,84 @@ func TestMutants(t *testing.T) {
 		return
 	}
 	dir := t.TempDir()
-	only := regexp.MustCompile(*mutantsOnly)
-	mutants := slices.DeleteFunc(overlay(t, dir), func(m mutant) bool { return !only.MatchString(m.Name) })
+	every := overlay(t, dir)
+	mutants, limit := chooseMutants(t, every)
 	list, bin := filepath.Join(dir, "mutants.json"), filepath.Join(dir, "plan.test")
 	writeJSON(t, list, mutants)
-	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-tags", "integration,long", "-o", bin, "-overlay", filepath.Join(dir, "overlay.json"), ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-c", "-vet=off", "-tags", "integration", "-o", bin, "-overlay", filepath.Join(dir, "overlay.json"), ".").CombinedOutput(); err != nil {
 		t.Fatalf("building the mutants: %v\n%s", err, out)
 	}
-	out, err := exec.Command(bin, "-test.run=^TestMutants$", "-within="+list).CombinedOutput()
+	out, err := exec.Command(bin, "-test.run=^TestMutants$", "-within="+list, "-mutants.limit="+limit.String()).CombinedOutput()
 	if err != nil {
 		t.Fatalf("running the mutants: %v\n%s", err, out)
 	}
-	var survivors []string
+	killed, excused := 0, 0
 	for line := range strings.Lines(string(out)) {
-		if name, ok := strings.CutPrefix(strings.TrimSpace(line), "survives: "); ok {
-			survivors = append(survivors, name)
-		}
-	}
-	slices.Sort(survivors)
-	for _, s := range survivors {
-		if equivalent[s] == "" {
-			t.Errorf("survives: %s", s)
+		switch result, name, _ := strings.Cut(strings.TrimSpace(line), ": "); {
+		case result == "killed" && equivalent[name] != "":
+			t.Errorf("is killed, and still excused: %s", name)
+		case result == "killed":
+			killed++
+		case result == "survives" && equivalent[name] == "":
+			t.Errorf("survives: %s", name)
+		case result == "survives":
+			excused++
 		}
 	}
 	for name := range equivalent {
-		if only.MatchString(name) && !slices.Contains(survivors, name) {
-			t.Errorf("is killed or gone, and still excused: %s", name)
+		if !slices.ContainsFunc(every, func(m mutant) bool { return m.Name == name }) {
+			t.Errorf("is gone, and still excused: %s", name)
 		}
 	}
-	fmt.Printf("plan: killed %d of %d mutants, %d are equivalent\n", len(mutants)-len(survivors), len(mutants), len(equivalent))
+	if tried := killed + excused; !t.Failed() && (tried == 0 || limit == 0 && tried != len(mutants)) {
+		t.Errorf("tried %d of %d mutants:\n%s", tried, len(mutants), out)
+	}
+	fmt.Printf("plan: of %d chosen mutants, %d are killed and %d are equivalent\n", len(mutants), killed, excused)
 }
 
-// runWithin prints the mutants that nothing notices.
+// chooseMutants returns the mutants to try, and the time limit for them.
+func chooseMutants(t *testing.T, every []mutant) ([]mutant, time.Duration) {
+	where := func(keep func(mutant) bool) []mutant {
+		return slices.DeleteFunc(slices.Clone(every), func(m mutant) bool { return !keep(m) })
+	}
+	if *mutantsOnly != "" || tier.Long {
+		only := regexp.MustCompile(*mutantsOnly)
+		return where(func(m mutant) bool { return only.MatchString(m.Name) }), *mutantsLimit
+	}
+	fixed := where(func(m mutant) bool { return m.in.name == alwaysMutated })
+	if len(fixed) == 0 {
+		t.Fatalf("%s has no mutants: name another function in alwaysMutated", alwaysMutated)
+	}
+	lines := changedLines(t, *mutantsSince)
+	changed := where(func(m mutant) bool {
+		return m.in.name != alwaysMutated && slices.ContainsFunc(lines[m.in.file], func(n int) bool { return m.in.first <= n && n <= m.in.last })
+	})
+	return append(fixed, changed...), cmp.Or(*mutantsLimit, ciLimit)
+}
+
+// changedLines lists, by file, the lines of this package that differ from a commit.
+// A deletion counts as a change of the line before it.
+func changedLines(t *testing.T, commit string) map[string][]int {
+	out, err := exec.Command("git", "diff", "--unified=0", "--relative", "--no-prefix", "--no-color", "--no-ext-diff", commit, "--", ".").CombinedOutput()
+	if err != nil {
+		t.Fatalf("comparing with %s (in a shallow clone, run git fetch --unshallow): %v\n%s", commit, err, out)
+	}
+	lines, file := map[string][]int{}, ""
+	for _, m := range regexp.MustCompile(`(?m)^\+\+\+ (\S+)|^@@ \S+ \+(\d+),?(\d*) @@`).FindAllStringSubmatch(string(out), -1) {
+		if m[1] != "" {
+			file = m[1]
+			continue
+		}
+		first, _ := strconv.Atoi(m[2]) // the pattern admits only digits
+		count, _ := strconv.Atoi(m[3]) // empty for one line
+		for n := range max(count, 1) {
+			lines[file] = append(lines[file], first+n)
+		}
+	}
+	return lines
+}
+
+// runWithin prints for each mutant whether a test notices it.
 func runWithin(t *testing.T, list string) {
 	var mutants []mutant
 	b, err := os.ReadFile(list)
@@ -114,13 +187,28 @@ func runWithin(t *testing.T, list string) {
 		t.Fatal("the tests fail without any mutant")
 	}
 	for _, m := range mutants {
+		if *mutantsLimit > 0 && cpuTime(t) > *mutantsLimit {
+			return
+		}
 		mutantOn, mutantForce = m.K, m.Force
 		noticed := notices(tables, sample)
 		mutantOn = -1
-		if !noticed {
+		if noticed {
+			fmt.Println("killed: " + m.Name)
+		} else {
 			fmt.Println("survives: " + m.Name)
 		}
 	}
+}
+
+// cpuTime is what this process has used. Unlike elapsed time, it lets a busy machine try
+// as many mutants as an idle one.
+func cpuTime(t *testing.T) time.Duration {
+	var used syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 func specification() []table {
@@ -216,7 +304,7 @@ func overlay(t *testing.T, dir string) []mutant {
 				s.name += fmt.Sprintf(" (%d)", times[s.name])
 			}
 			for _, force := range s.force {
-				all = append(all, mutant{k, force, fmt.Sprintf("%s is %v", s.name, force)})
+				all = append(all, mutant{k, force, fmt.Sprintf("%s is %v", s.name, force), s.in})
 			}
 			k++
 		}
@@ -239,10 +327,11 @@ func guards(t *testing.T, file string, src []byte) []site {
 		if !ok {
 			continue
 		}
+		in := function{file, fn.Name.Name, fset.Position(fn.Pos()).Line, fset.Position(fn.End()).Line}
 		add := func(e ast.Expr, force ...bool) {
 			from, to := fset.Position(e.Pos()).Offset, fset.Position(e.End()).Offset
 			text := strings.Join(strings.Fields(string(src[from:to])), " ")
-			sites = append(sites, site{from, to, fn.Name.Name + ": " + text, force})
+			sites = append(sites, site{from, to, fn.Name.Name + ": " + text, force, in})
 		}
 		ast.Inspect(fn, func(n ast.Node) bool {
 			switch n := n.(type) {
