@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -56,7 +57,7 @@ type host struct {
 
 func newRig(t testing.TB, flags ...string) *rig {
 	t.Helper()
-	r := &rig{t: t, net: nextNetwork(), dir: t.TempDir(), nodes: map[string]*host{}}
+	r := &rig{t: t, net: nextNetwork(), dir: rigDir(t), nodes: map[string]*host{}}
 	r.flags = flags
 	if _, benchmark := t.(*testing.B); !benchmark { // benchmarks measure the default settings
 		r.flags = append([]string{"--founding-wait", "4s", "--dead-after", "6s", "--backup-interval", "0"}, flags...)
@@ -64,6 +65,25 @@ func newRig(t testing.TB, flags ...string) *rig {
 	r.store = "file://" + filepath.Join(r.dir, "store") + "?create_dir=true"
 	t.Cleanup(r.end)
 	return r
+}
+
+// ofDisks matches the names of the tests that stay on the disk when test/tmpfs.sh puts
+// t.TempDir in memory.
+var ofDisks = regexp.MustCompile(`Disk|Damage|Revert`)
+
+// rigDir returns a directory for a rig's files.
+func rigDir(t testing.TB) string {
+	t.Helper()
+	if os.Getenv("GOTMPDIR") == "" || !ofDisks.MatchString(t.Name()) {
+		return t.TempDir()
+	}
+	test, _, _ := strings.Cut(t.Name(), "/")
+	parent, err := os.MkdirTemp("", test)
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(parent)) })
+	dir := filepath.Join(parent, "001") // as with t.TempDir, the parent is the test's too
+	must(t, os.Mkdir(dir, 0o777))
+	return dir
 }
 
 // machine adds a host: number is the last byte of its address.
@@ -290,6 +310,7 @@ func (r *rig) eventually(limit time.Duration, what string, ok func() error) time
 	limit *= patience
 	began := time.Now()
 	for {
+		asked := time.Now()
 		err := ok()
 		if err == nil {
 			return time.Since(began)
@@ -297,7 +318,9 @@ func (r *rig) eventually(limit time.Duration, what string, ok func() error) time
 		if time.Since(began) > limit {
 			r.t.Fatalf("not within %s: %s: %v", limit, what, err)
 		}
-		time.Sleep(min(max(25*time.Millisecond, time.Since(began)/50), 200*time.Millisecond)) // long waits poll less often
+		// Long waits poll less often. So do costly checks: one that runs a command would
+		// otherwise keep a processor busy.
+		time.Sleep(min(max(25*time.Millisecond, time.Since(began)/50, 4*time.Since(asked)), 200*time.Millisecond))
 	}
 }
 
