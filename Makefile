@@ -7,7 +7,8 @@ TOOLS   := $(CURDIR)/.tools
 # One setting for all targets, so that they share the build cache. Only -race needs cgo.
 export CGO_ENABLED := 0
 
-.PHONY: build dev test test-deps test-integration test-services test-models test-concurrency test-race lint sim bench bench-recovery long-deps long clean
+.PHONY: build dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
+.PHONY: test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -15,50 +16,70 @@ build: ## one static binary, etcd built in
 dev: build ## a 3-member cluster on this machine; Ctrl-C stops it, the data stays
 	$(BIN) dev
 
-# Property tests use a fixed seed, except in `make long`. `make lint` runs vet.
+# Property tests use a fixed seed, except in the long targets. `make lint` runs vet.
 export RAPID_SEED ?= 1
-TEST     := $(GO) test -count=1 -shuffle=on -vet=off $(TESTFLAGS)
+GOTEST   ?= $(GO) test
+TEST     := $(GOTEST) -count=1 -shuffle=on -vet=off $(TESTFLAGS)
 ALL_TAGS := integration,long
 
+# Prefixes for a recipe's command. The first prints its time; the second also puts its
+# temporary directories in memory.
+TIMED     = test/timed.sh $@
+IN_MEMORY = $(TIMED) test/tmpfs.sh
+
+# Fills the build cache, and links nothing.
+COMPILE := $(GO) list -test -deps -export -f '{{/* no output */}}'
+
+compile:
+	$(COMPILE) ./...
+	$(COMPILE) -tags integration ./...
+
 test: ## unit, property and CLI tests, and the core scenarios on real clusters
-	GOGC=200 $(TEST) -p 6 -timeout 15m ./test/... ./cmd/... ./internal/...
+	GOGC=200 $(TIMED) $(TEST) -p 6 -timeout 15m ./test/... ./cmd/... ./internal/...
 
 test-deps: ## install what the integration tests run; needs root on Debian
-	$(GO) run -tags integration ./test/setup
+	$(TIMED) $(GO) run -tags integration ./test/setup
+
+SUBMAKE := --no-print-directory -o test-deps
+
+# The fleet tests mostly wait, so the work that only needs CPU runs beside them.
+test-integration: test-deps ## the other real-process tests, with moto, BIND, sshd and older releases
+	$(MAKE) $(SUBMAKE) -j2 -O test-services test-models compile-race
+	$(MAKE) $(SUBMAKE) -j2 -O test-concurrency test-dist
+	$(MAKE) $(SUBMAKE) test-deadlines
+	$(MAKE) $(SUBMAKE) test-clusters
+	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos
+
+test-services: test-deps
+	$(TIMED) test/integration.sh '$(TEST) -p 4 -timeout 30m -skip ^TestMutants$$' ./test/fleet ./internal
+
+# Larger samples than in `make test`, and some of the planner's mutants.
+test-models:
+	GOGC=400 $(TIMED) nice $(TEST) -tags integration -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
+
+# The packages with the most goroutines.
+CONCURRENT := $(addprefix ./internal/,agent/... backup/chain backup/replay backup/ship control etcd/deaf etcd/gate \
+	etcd/progress ledger peers/... proxy store sys/background)
+
+compile-race:
+	CGO_ENABLED=1 GOGC=400 $(TIMED) nice $(COMPILE) -race $(CONCURRENT)
+
+test-concurrency:
+	CGO_ENABLED=1 $(TIMED) $(TEST) -race -p 4 $(CONCURRENT)
 
 # These tests need the agents to meet their own deadlines, such as the limit for holding
 # requests during a leadership transfer. They run apart from the other cluster tests.
 UNLOADED := ^Test(NoRequestFails|Proxy|JoinerDies|FrozenClient)
 
-# The fleet test mostly waits, so the work that only needs CPU runs beside it.
-test-integration: test-deps ## the other real-process tests, with moto, BIND, sshd and older releases
-	$(MAKE) -j2 -O --no-print-directory -o test-deps test-services test-models
-	$(MAKE) -j2 -O --no-print-directory -o test-deps test-concurrency test-dist
-	$(TEST) -tags integration -parallel 2 -timeout 20m -run '$(UNLOADED)' ./test/e2e
-	GOGC=200 test/integration.sh '$(TEST) -parallel 5 -timeout 45m -skip $(UNLOADED)' ./test/e2e
+test-deadlines: test-deps
+	$(IN_MEMORY) $(TEST) -tags integration -parallel 3 -timeout 20m -run '$(UNLOADED)' ./test/e2e
 
-test-services: test-deps
-	test/integration.sh '$(TEST) -p 4 -timeout 30m' ./test/fleet ./internal
+test-clusters: test-deps
+	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) -parallel 6 -timeout 45m -skip $(UNLOADED)' ./test/e2e
 
-# Larger samples than in `make test`.
-test-models:
-	GOGC=400 nice $(TEST) -tags integration -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate)$$' ./test/sim ./internal/plan
-
-# The packages with the most goroutines.
-test-concurrency:
-	CGO_ENABLED=1 $(TEST) -race -p 4 $(addprefix ./internal/,agent/... control etcd/gate etcd/progress ledger proxy)
-
-RACE_SCENARIOS := Form|Replace|Roll|TotalLoss|MajorityLost|AgentKilled|Leave|SealedRecovery|TLS|DNS
-
-test-race: test-deps ## unit tests under -race, and the main scenarios on a binary built with it
-	CGO_ENABLED=1 $(TEST) -race -timeout 30m ./cmd/... ./internal/...
-	QUORATE_TEST_RACE=1 $(TEST) -tags integration -parallel 2 -timeout 60m -run '^Test($(RACE_SCENARIOS))$$' ./test/e2e
-
-long-deps: test-deps ## install kube-apiserver, Patroni and PostgreSQL; needs micromamba
-	$(GO) run -tags $(ALL_TAGS) ./test/setup/apps
-
-long: long-deps test-race ## mutants, full enumeration, repetitions and load; takes hours
-	RAPID_SEED=0 $(TEST) -tags $(ALL_TAGS) -p 1 -parallel 1 -timeout 0 ./...
+# The flags, fields, codes and metrics of a release; see CONTRIBUTING.md.
+record: ## add the current names to the lists of released ones
+	QUORATE_RECORD=1 $(GO) test -count=1 -run TestReleased ./internal/...
 
 sim: ## 100,000 simulated schedules
 	$(GO) test ./test/sim -run TestSim -timeout 60m -v -sim.schedules=100000
@@ -79,13 +100,19 @@ bench-recovery: test-deps ## the table of backups and recovery alone
 	@mkdir -p .tools && : > $(TABLE)
 	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|LossWindow|BackupMemory|Restore|Replay'; s=$$?; $(PRINT); exit $$s
 
-# staticcheck and govulncheck are built from their modules into .tools.
+# staticcheck, govulncheck and gotestsum are built from their modules into .tools.
 lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck ## gofmt, vet, staticcheck, architecture, known vulnerabilities
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 	$(GO) vet -tags $(ALL_TAGS) ./...
 	$(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
 	$(GO) test ./test/arch
 	@.ci/govulncheck $(TOOLS)/govulncheck
+
+vulnerabilities: $(TOOLS)/govulncheck ## for a release: govulncheck, and fail if its database is unreachable
+	QUORATE_RELEASE=1 .ci/govulncheck $(TOOLS)/govulncheck
+
+$(TOOLS)/gotestsum:
+	GOBIN=$(TOOLS) $(GO) install gotest.tools/gotestsum@v1.13.0
 
 $(TOOLS)/staticcheck:
 	GOBIN=$(TOOLS) $(GO) install honnef.co/go/tools/cmd/staticcheck@v0.7.0
@@ -96,4 +123,4 @@ $(TOOLS)/govulncheck:
 clean:
 	rm -rf bin .tools
 
-include dist.mk
+include dist.mk long.mk test/chaos/chaos.mk

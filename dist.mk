@@ -35,7 +35,7 @@ dist-tool-lint:
 
 test-dist: test-deps ## clusters from the installed deb and the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .
-	$(TEST) -tags integration -timeout 20m ./test/dist
+	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/dist
 
 dist-clean:
 	rm -rf dist

@@ -1,0 +1,82 @@
+# The long tier: repetitions, load and exhaustive searches. Each target is meant to take under
+# 30 minutes on two cores that it has to itself. CONTRIBUTING.md lists them.
+ENUMERATE_PARTS := 16
+CLUSTER_PARTS   := 6
+parts = $(addprefix $(1)-,$(shell seq $(2)))
+
+LONG_ENUMERATE := $(call parts,long-enumerate,$(ENUMERATE_PARTS))
+LONG_SUBSETS   := $(call parts,long-subsets,4)
+LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
+LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
+LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services long-loss $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
+	long-mutants long-sim $(LONG_SUBSETS) $(LONG_ENUMERATE)
+
+.PHONY: long long-list long-deps test-race long-enumerate long-subsets long-clusters $(LONG_TARGETS)
+
+long: long-deps ## every long target in turn, also after a failure; takes hours
+	$(MAKE) $(SUBMAKE) -o long-deps -j1 -k $(LONG_TARGETS)
+
+long-list: ## the names of the long targets, one a line, for a scheduler
+	@printf '%s\n' $(LONG_TARGETS)
+
+long-deps: test-deps ## install kube-apiserver, Patroni and PostgreSQL; needs micromamba
+	$(GO) run -tags $(ALL_TAGS) ./test/setup/apps
+
+long-enumerate: $(LONG_ENUMERATE)
+long-subsets: $(LONG_SUBSETS)
+long-clusters: $(LONG_CLUSTERS)
+
+# One test at a time, on the disk, with random seeds. The timeout only detects a hang.
+LONG = RAPID_SEED=0 $(TIMED) $(TEST) -tags $(ALL_TAGS) -p 1 -parallel 1 -timeout 90m
+
+RACE_SCENARIOS := Form|Replace|Roll|TotalLoss|MajorityLost|AgentKilled|Leave|SealedRecovery|TLS|DNS
+
+test-race: long-race-unit long-race-clusters ## unit tests under -race, and the main scenarios on a binary built with it
+
+long-race-unit: test-deps
+	CGO_ENABLED=1 $(TIMED) $(TEST) -race -timeout 30m ./cmd/... ./internal/...
+
+long-race-clusters: test-deps
+	QUORATE_TEST_RACE=1 $(TIMED) $(TEST) -tags integration -parallel 2 -timeout 60m -run '^Test($(RACE_SCENARIOS))$$' ./test/e2e
+
+long-unit: test-deps
+	$(LONG) -skip '^Test(Enumerate|Mutants)$$' ./cmd/... ./internal/...
+
+# Every package that no other target runs.
+long-services: test-deps
+	$(LONG) $$($(GO) list -tags $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos)$$')
+
+long-mutants:
+	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan
+
+$(LONG_ENUMERATE): long-enumerate-%:
+	GOGC=400 $(LONG) -run '^TestEnumerate$$' ./internal/plan -enumerate.part=$* -enumerate.parts=$(ENUMERATE_PARTS)
+
+long-sim:
+	GOGC=400 $(LONG) -skip '^TestSubsets$$' ./test/sim
+
+$(LONG_SUBSETS): long-subsets-%:
+	GOGC=400 $(LONG) -run '^TestSubsets$$' ./test/sim -subsets.part=$*
+
+long-loss: test-deps
+	$(LONG) -run '^$$' -bench '^BenchmarkLossWindow$$' -benchtime 1x -count 5 ./test/e2e
+
+# The cluster tests that take many minutes. Each pattern matches whole names, without "Test".
+long-apps.tests      := Kubernetes|Patroni
+long-rolls.tests     := NoRequestFails(UnderTLS|As.*)?
+long-external.tests  := NoRequestFails(Of.*|InAnUpgrade)
+long-proxy.tests     := Proxy.*
+long-bootstrap.tests := FiveViews|FiveFiles
+long-failover.tests  := Failover|AllKilled
+long-restores.tests  := RestoresAreRealStates
+
+long-apps: long-deps
+$(LONG_SCENARIOS): test-deps
+	$(LONG) -run '^Test($($@.tests))$$' ./test/e2e
+
+# The other cluster tests are dealt out in alphabetical order, so a new test needs no entry here.
+OTHER_CLUSTER_TESTS = grep -hoP '^func \K(Test|Fuzz)\w+' test/e2e/*_test.go | \
+	grep -vxE -e TestMain $(foreach t,$(LONG_SCENARIOS),-e 'Test($($(t).tests))') | LC_ALL=C sort
+
+$(LONG_CLUSTERS): long-clusters-%: test-deps
+	$(LONG) -run '^($(shell $(OTHER_CLUSTER_TESTS) | awk '(NR - $*) % $(CLUSTER_PARTS) == 0' | paste -sd '|'))$$' ./test/e2e
