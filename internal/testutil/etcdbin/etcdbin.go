@@ -180,7 +180,8 @@ func (p program) buildIn(ctx context.Context, scratch string) error {
 	if err := download.Try(ctx, func() error { return run("go", "get", "-tool", p.module+"@v"+p.version) }); err != nil {
 		return err
 	}
-	if err := run("go", "build", "-trimpath", "-ldflags", "-s -w", "-o", p.name, p.module); err != nil {
+	// These compiler flags are CI's, so the packages that quorate shares with etcd are compiled once.
+	if err := run("go", "build", "-gcflags=all=-dwarf=false", "-ldflags", "-s -w", "-o", p.name, p.module); err != nil {
 		return err
 	}
 	return run("./"+p.name, p.versionFlag())
