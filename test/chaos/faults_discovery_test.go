@@ -27,15 +27,23 @@ var discoveryFaults = []fault{
 		s.refused(s.minority(), vetoed, stillShipping)
 	}},
 	{name: "a second group on the same store", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
-		group := s.secondGroup(nil)
-		s.refused(group, vetoed, stillShipping)
-		terminate(group...)
+		s.intrude(nil)
 	}},
 	{name: "a second group is told that the members are terminated", seconds: 14, outage: oneStoreFault, tempts: true, inject: func(s *scene) {
-		group := s.secondGroup(slices.Concat(s.terminated, s.members))
-		s.refused(group, vetoed, stillShipping)
-		terminate(group...)
+		s.intrude(slices.Concat(s.terminated, s.members))
 	}},
+}
+
+// intrude runs a second group until it is refused. In one variant the cluster
+// loses its leader while the group claims the next epoch.
+func (s *scene) intrude(terminated []*machine) {
+	group := s.secondGroup(terminated)
+	if s.coin {
+		time.Sleep(s.hold / 2)
+		s.leader().killEtcd()
+	}
+	s.refused(group, vetoed, stillShipping)
+	terminate(group...)
 }
 
 // believe gives the agents time to act on a wrong peers file, and then to read the right one.

@@ -31,9 +31,22 @@ var epochFaults = []fault{
 			s.heal()
 		})
 	}},
+	{name: "rewind and revert a majority of disks to the earlier epoch", seconds: 24, inject: func(s *scene) {
+		s.ageDisks(s.majority()...)
+		s.rewind(func() {})
+		resume := s.replicated()
+		if s.coin {
+			s.setStore(faultys3.Hangs, s.majority()...) // only the other agents can tell them
+		}
+		s.wantEpoch++
+		s.restart(s.majority(), (*machine).revertDisk)
+		resume()
+		time.Sleep(fenceLimit + s.hold)
+	}},
 	{name: "lose a majority of disks or machines", seconds: 16, outage: anyStoreFault, inject: func(s *scene) {
-		defer s.replicated()()
+		resume := s.replicated()
 		s.lose(s.majority())
+		resume()
 		s.wait()
 	}},
 	{name: "supersede a quorum that reaches nobody", seconds: 24, inject: func(s *scene) {

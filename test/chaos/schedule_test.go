@@ -84,7 +84,7 @@ func newRound(random *rand.Rand, size int, f fault) round {
 func (x round) duration() time.Duration {
 	d := time.Duration(x.seconds) * time.Second
 	if x.roll {
-		d += 14 * time.Second
+		d += time.Duration(10+5*len(x.order)) * time.Second
 	}
 	return d
 }
