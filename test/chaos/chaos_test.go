@@ -112,7 +112,7 @@ func TestSchedules(t *testing.T) {
 		"clock ahead":          func(x round) bool { return x.clock > 0 },
 		"clock behind":         func(x round) bool { return x.clock < 0 },
 	}
-	for _, f := range allFaults {
+	for _, f := range slices.Concat(discoveryFaults, otherFaults) {
 		wanted[f.name] = func(x round) bool { return x.name == f.name }
 	}
 	for _, mode := range storeModes {

@@ -38,7 +38,7 @@ type round struct {
 }
 
 var (
-	allFaults    = slices.Concat(processFaults, diskFaults, networkFaults, discoveryFaults, epochFaults)
+	otherFaults  = slices.Concat(processFaults, diskFaults, networkFaults, epochFaults)
 	storeModes   = []faultys3.Mode{faultys3.Fails, faultys3.Hangs, faultys3.Stalls, faultys3.LosesReplies}
 	clockOffsets = []time.Duration{2 * time.Second, 90 * time.Second, 26 * time.Hour}
 )
@@ -46,17 +46,23 @@ var (
 func pick[T any](random *rand.Rand, from []T) T { return from[random.IntN(len(from))] }
 
 // newSchedule draws a discovery fault, other faults up to the budget, and a total loss.
-// Every third seed has five members.
+// Every third seed has five members, and every fourth has a rolling restart.
+// One of the other faults is taken in turn, so that consecutive seeds cover them all.
 func newSchedule(seed int) schedule {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
 	s := schedule{size: 3}
 	if seed%3 == 0 {
 		s.size = 5
 	}
-	next := newRound(random, s.size, pick(random, discoveryFaults))
-	for spent := time.Duration(0); spent+next.duration()/2 < budget; next = newRound(random, s.size, pick(random, allFaults)) {
-		s.rounds = append(s.rounds, next)
-		spent += next.duration()
+	draw := func(from []fault) round { return newRound(random, s.size, pick(random, from)) }
+	s.rounds = []round{draw(discoveryFaults), newRound(random, s.size, otherFaults[seed%len(otherFaults)])}
+	if seed%4 == 0 {
+		x := draw(slices.DeleteFunc(slices.Clone(otherFaults), func(f fault) bool { return !f.rolls }))
+		x.roll = true
+		s.rounds = append(s.rounds, x)
+	}
+	for x := draw(otherFaults); s.duration()+x.duration()/2 < budget; x = draw(otherFaults) {
+		s.rounds = append(s.rounds, x)
 	}
 	random.Shuffle(len(s.rounds), func(i, j int) { s.rounds[i], s.rounds[j] = s.rounds[j], s.rounds[i] })
 	s.rounds = append(s.rounds, newRound(random, s.size, totalLoss))
@@ -67,7 +73,6 @@ func newRound(random *rand.Rand, size int, f fault) round {
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	x := round{fault: f, order: random.Perm(size), hold: time.Duration(500+random.IntN(3500)) * time.Millisecond, coin: oneIn(2)}
 	x.idle = oneIn(4) || f.tempts && oneIn(3)
-	x.roll = f.rolls && oneIn(6)
 	switch {
 	case f.outage == anyStoreFault && oneIn(2):
 		x.storeMode, x.storeHits = pick(random, storeModes), pick(random, []int{1, size/2 + 1, size, size})
@@ -85,6 +90,13 @@ func (x round) duration() time.Duration {
 	d := time.Duration(x.seconds) * time.Second
 	if x.roll {
 		d += time.Duration(10+5*len(x.order)) * time.Second
+	}
+	return d
+}
+
+func (s schedule) duration() (d time.Duration) {
+	for _, x := range s.rounds {
+		d += x.duration()
 	}
 	return d
 }
