@@ -11,6 +11,10 @@ mount --rbind /dev dev
 mount -t tmpfs tmpfs run
 mkdir -p run/sshd run/systemd/system run/fake srv/store opt
 mount --bind "$root/../store" srv/store
+if [ -n "${GOTMPDIR:-}" ]; then # the test's files: an overlay does not show mounts below /
+  mkdir -p ".$GOTMPDIR"
+  mount --bind "$GOTMPDIR" ".$GOTMPDIR"
+fi
 if [ -s "$root/data-size" ]; then
   mkdir -p var/lib/quorate
   mount -t tmpfs -o "size=$(cat "$root/data-size")" tmpfs var/lib/quorate
