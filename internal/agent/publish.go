@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/gossip"
@@ -21,19 +20,19 @@ var measured = regexp.MustCompile(`\b([0-9.]+(h|m|s|ms|µs|ns))+\b`)
 // publish makes this round's facts and decision visible: to other agents, to
 // people, to load balancers.
 func (a *Agent) publish(o plan.Observation, d plan.Decision) {
-	line := d.Line()
-	if reason := measured.ReplaceAllString(line, "…"); reason != a.said.lastReason {
+	if reason := measured.ReplaceAllString(d.Line(), "…"); reason != a.said.lastReason {
 		if len(d.Steps) == 0 {
 			a.node.Log.Info(d.Reason, "code", d.Code, "decision", d.String(), "epoch", o.Ledger.Charter.Value().Epoch)
 		}
 		a.said.lastReason, a.said.reasonAt = reason, o.Now
 	}
 	s := &node.Snapshot{Observation: o}
-	s.Ready, s.NotReady = readiness(o)
-	if s.Ready && stops(d) && !a.said.hasFailed(d) { // nothing is published again before the steps are taken
+	s.Ready, s.NotReady = plan.Readiness(o)
+	if s.Ready && d.StopsEtcd() && !a.said.hasFailed(d) { // nothing is published again before the steps are taken
 		s.Ready, s.NotReady = false, "etcd is about to stop"
 	}
-	s.Report = a.report(o, d, line, s.Ready)
+	s.Report = a.report(o, d, s.Ready)
+	s.Report.Disowns = a.etcd.Spend(o.Disk, s.Report.Disowns)
 	old := a.node.Publish(s)
 	a.metrics.publish(s, a.Status)
 	if gossip.Matters(old.Report, s.Report) {
@@ -41,38 +40,14 @@ func (a *Agent) publish(o plan.Observation, d plan.Decision) {
 	}
 }
 
-func (a *Agent) report(o plan.Observation, d plan.Decision, line string, ready bool) cluster.Report {
-	c := plan.Claim(o)
-	c.Disowns = a.etcd.Spend(o.Disk, c.Disowns)
-	r := cluster.Report{
-		Cluster: o.Settings.Cluster, Name: a.node.Name, Host: a.node.Host, Zone: a.node.Zone,
-		PeerURL: a.node.PeerURL(), Client: a.node.ClientURL(), Agent: a.node.AgentURL(),
-		Version: a.node.Version, At: o.Now, Launched: a.node.Since,
-		Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(), Ready: ready,
-		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Joining: c.Joining, Moved: c.Moved,
-		Join: o.Settings.Join, Leaving: o.Self.Leaving,
-		Stale: stood(o.Process.Stale, o.Now), Restarting: stops(d), Reconnecting: o.Process.Reconnecting,
-		Reason: line, Code: string(d.Code), Steps: d.StepNames(), Since: a.said.reasonAt, LastError: a.said.lastErr,
-	}
-	r.Etcd.Running, r.Etcd.Foreign = o.Process.Running, o.Process.Foreign
-	if r.Keeper = o.IsKeeper(); r.Keeper {
-		r.Invitations, r.Drains, r.Parting = o.Invitations, plan.Drains(o), plan.Parting(o)
-	}
-	if o.Members.Known() {
-		r.Members = o.Members.Value()
-	}
-	if o.View.Known() {
-		r.ViewHash = plan.ViewHash(o.View.Value())
-	}
-	self, _ := node.OwnPeer(o)
-	r.PeerID, r.Doomed, r.Uneasy = self.ID, o.Machines.Doomed, o.Machines.Uneasy
-	r.Charter, r.Grant = value(o.Ledger.Charter), value(o.Ledger.Grant)
-	r.Roll, r.Rolled, r.RollFailed = value(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
-	r.Lock, r.Verdict = value(o.Ledger.Lock), value(o.Ledger.Verdict)
+// report adds to the planner's report what only the running agent knows.
+func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.Report {
+	r := plan.Report(o, d)
+	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
+	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
 	a.backups.Report(o, &r)
 	a.care.Report(o, &r)
 	a.reportStore(o, &r)
-	r.Offers, r.Unfit, r.V2, r.Elder, r.Unheld = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder, a.handover.Unheld()
 	a.etcd.Report(&r)
 	if r.DiscoveryError = a.gossip.DiscoveryError(); r.Keeper {
 		r.DNSError = a.dns.Trouble()
@@ -89,49 +64,6 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 	case o.Ledger.Charter.Unknown() && r.LastError == "":
 		r.LastError = why
 	}
-}
-
-// stood has since when a reason for a restart has stood fit the clock that the report
-// is stamped by: others have only the two to tell for how long, and a clock that has
-// been put back would hold up their turns and ours.
-func stood(s cluster.Stale, now time.Time) cluster.Stale {
-	if s.Why != "" {
-		s.Since = now.Add(-now.Sub(s.Since))
-	}
-	return s
-}
-
-func value[T any](f cluster.Fact[T]) *T {
-	if !f.Known() {
-		return nil
-	}
-	v := f.Value()
-	return &v
-}
-
-// stops says that etcd ends by this decision.
-func stops(d plan.Decision) bool { return slices.Contains(d.Steps, plan.Step(plan.StopEtcd{})) }
-
-// readiness says whether this node is a voter in a healthy cluster.
-func readiness(o plan.Observation) (bool, string) {
-	e := o.Etcd.Value()
-	switch {
-	case !o.Process.Running:
-		return false, "etcd is not running"
-	case o.OfAnother():
-		return false, "its data belongs to another cluster"
-	case !o.Etcd.Known():
-		return false, "etcd does not answer"
-	case e.Denied:
-		return false, "etcd rejects this agent's credentials; check --etcd-user and --etcd-password-file"
-	case !e.Healthy:
-		return false, "etcd has no leader"
-	case e.Learner:
-		return false, "this member is a learner"
-	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent():
-		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
-	}
-	return true, ""
 }
 
 // Report is this node's, of the last round.

@@ -29,7 +29,7 @@ func TestStoodThroughAClockSet(t *testing.T) {
 	if now.Sub(since) != time.Minute || now.Round(0).Sub(since.Round(0)) != time.Minute-time.Hour {
 		t.Fatal("package time keeps its two readings otherwise")
 	}
-	raw, err := json.Marshal(cluster.Report{At: now, Stale: stood(cluster.Stale{Why: plan.StaleCA, Since: since}, now)})
+	raw, err := json.Marshal(plan.Report(plan.Observation{Now: now, Process: plan.Process{Stale: cluster.Stale{Why: plan.StaleCA, Since: since}}}, plan.Decision{}))
 	if err != nil {
 		t.Fatal(err)
 	}

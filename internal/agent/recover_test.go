@@ -103,8 +103,8 @@ func TestAnothersEtcd(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := newAgent(Options{Name: "a", DataDir: t.TempDir(), Settings: o.Settings}, Parts{Log: slog.New(slog.DiscardHandler), Offers: offers})
-		ready, why := readiness(o)
-		if r := a.report(o, plan.Decision{}, "", ready); ready != ours || r.Keeper != ours {
+		ready, why := plan.Readiness(o)
+		if r := a.report(o, plan.Decision{}, ready); ready != ours || r.Keeper != ours {
 			t.Errorf("data of %s: ready %v (%s), keeper %v", stamp, ready, why, r.Keeper)
 		}
 	}

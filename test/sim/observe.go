@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -261,51 +262,12 @@ func (w *World) hear(m *machine, o *plan.Observation) {
 
 // reportOf is what m's agent tells the others.
 func (w *World) reportOf(m *machine, o plan.Observation) *cluster.Report {
-	c := plan.Claim(o)
-	for _, id := range c.Disowns {
+	r := plan.Report(o, m.agent.decision)
+	for _, id := range r.Disowns {
 		if !slices.Contains(m.disk.spent, id.String()) {
 			m.disk.spent = append(slices.Clone(m.disk.spent), id.String()) // never taken back
 		}
 	}
-	r := &cluster.Report{Cluster: o.Settings.Cluster, Name: m.name, PeerID: m.id, Host: m.host, Zone: m.zone, PeerURL: m.peerURL(),
-		At: o.Now, Launched: m.launched, Disk: o.Disk, Etcd: o.Etcd.Value(), Lost: c.Lost, SeedFailed: c.SeedFailed,
-		Disowns: c.Disowns, Join: o.Settings.Join, Joining: c.Joining, Leaving: m.leaving, Moved: c.Moved, Local: o.Local,
-		Stale: o.Process.Stale, Restarting: slices.Contains(m.agent.decision.Steps, plan.Step(plan.StopEtcd{}))}
-	r.Care = o.Care.Own
-	r.Etcd.Running, r.Etcd.Foreign, r.Stored = o.Process.Running, o.Process.Foreign, o.Stored
-	if o.Ledger.Charter.Known() {
-		v := o.Ledger.Charter.Value()
-		r.Charter = &v
-	}
-	e := r.Etcd
-	r.Ready = e.Healthy && !e.Learner && o.Ledger.Ready.Known()
-	if e.Healthy && e.Leader == e.MemberID && o.Members.Known() {
-		r.Keeper, r.Members, r.Invitations = true, o.Members.Value(), o.Invitations
-		r.Invitations, r.Drains, r.Parting = cloneMap(o.Invitations), plan.Drains(o), plan.Parting(o)
-	}
-	if o.View.Known() {
-		r.ViewHash = plan.ViewHash(o.View.Value())
-	}
-	if g := o.Ledger.Grant; g.Known() {
-		v := g.Value()
-		r.Grant = &v
-	}
-	if v := o.Ledger.Verdict; v.Known() {
-		x := v.Value()
-		r.Verdict = &x
-	}
-	if v := o.Ledger.Roll; v.Known() {
-		x := v.Value()
-		r.Roll = &x
-	}
-	r.Rolled, r.RollFailed, r.Offers = o.Process.Rolled.Number, o.Process.Rolled.Failed, o.Process.Offers
-	return r
-}
-
-func cloneMap(in map[cluster.MemberID]string) map[cluster.MemberID]string {
-	out := make(map[cluster.MemberID]string, len(in))
-	for k, v := range in {
-		out[k] = v
-	}
-	return out
+	r.Host, r.Zone, r.Invitations = m.host, m.zone, maps.Clone(r.Invitations)
+	return &r
 }

@@ -139,7 +139,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	e := o.Etcd.Value()
 	r.Backup = bs.newestBackup(o)
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
-	if r.Stored = o.Stored; e.Leader != 0 && e.Leader != e.MemberID {
+	if e.Leader != 0 && e.Leader != e.MemberID {
 		bs.Contents.ForgetLack()
 	}
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)

@@ -114,15 +114,7 @@ func (mt *Maintenance) Observe(o *plan.Observation) {
 
 // Report is what the others are told.
 func (mt *Maintenance) Report(o plan.Observation, r *cluster.Report) {
-	c := o.Care.Own
-	c.Hashes, c.Unburdened = o.Care.Hashes, o.Care.Unburdened
-	if o.Members.Known() {
-		c.Torn = plan.Torn(o)
-	}
-	for _, ails := range plan.Ailments(o) {
-		c.Ails = append(c.Ails, ails.Ailment)
-	}
-	r.Care, r.Unrenewed = c, mt.certs.unrenewed(o.Now, len(o.View.Value().Peers) == 1)
+	r.Unrenewed = mt.certs.unrenewed(o.Now, len(o.View.Value().Peers) == 1)
 }
 
 // StartComparing compares the voters' keys in the background: on a large

@@ -1,0 +1,91 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Report returns what a node with this observation and decision tells the other agents. The
+// agent and the simulator both use it. The agent adds its addresses, the state of its
+// background work, and text for people.
+//
+// The caller must record the members in Disowns as used before it publishes the report.
+func Report(o Observation, d Decision) cluster.Report {
+	r := o.me()
+	r.At, r.Launched, r.Join, r.Joining = o.Now, o.Self.Since, o.Settings.Join, Claim(o).Joining
+	r.Ready, _ = Readiness(o)
+	r.Etcd.Running, r.Etcd.Foreign = o.Process.Running, o.Process.Foreign
+	r.Stale, r.Restarting, r.Reconnecting = onReportClock(o.Process.Stale, o.Now), d.StopsEtcd(), o.Process.Reconnecting
+	r.Reason, r.Code, r.Steps = d.Line(), string(d.Code), d.StepNames()
+	r.Members = o.Members.Value()
+	if r.Keeper = o.IsKeeper(); r.Keeper {
+		r.Invitations, r.Drains, r.Parting = o.Invitations, Drains(o), Parting(o)
+	}
+	if o.View.Known() {
+		r.ViewHash = ViewHash(o.View.Value())
+	}
+	self, _ := o.peer()
+	r.PeerID, r.Doomed, r.Uneasy = self.ID, o.Machines.Doomed, o.Machines.Uneasy
+	r.Charter, r.Grant, r.Stored = ifKnown(o.Ledger.Charter), ifKnown(o.Ledger.Grant), o.Stored
+	r.Roll, r.Rolled, r.RollFailed = ifKnown(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
+	r.Lock, r.Verdict = ifKnown(o.Ledger.Lock), ifKnown(o.Ledger.Verdict)
+	r.Offers, r.Unfit, r.V2, r.Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
+	r.Care = reportedCare(o)
+	return r
+}
+
+func reportedCare(o Observation) cluster.Care {
+	c := o.Care.Own
+	c.Hashes, c.Unburdened = o.Care.Hashes, o.Care.Unburdened
+	if o.Members.Known() {
+		c.Torn = Torn(o)
+	}
+	for _, ails := range Ailments(o) {
+		c.Ails = append(c.Ails, ails.Ailment)
+	}
+	return c
+}
+
+// onReportClock expresses s.Since on the clock that stamps the report. Others subtract the two,
+// and a clock that was set back in between would delay every planned restart.
+func onReportClock(s cluster.Stale, now time.Time) cluster.Stale {
+	if s.Why != "" {
+		s.Since = now.Add(-now.Sub(s.Since))
+	}
+	return s
+}
+
+func ifKnown[T any](f cluster.Fact[T]) *T {
+	if !f.Known() {
+		return nil
+	}
+	v := f.Value()
+	return &v
+}
+
+// StopsEtcd reports that one of the steps stops etcd.
+func (d Decision) StopsEtcd() bool { return slices.Contains(d.Steps, Step(StopEtcd{})) }
+
+// Readiness reports whether this node is a voter in a healthy cluster, or why not.
+func Readiness(o Observation) (ready bool, whyNot string) {
+	e := o.Etcd.Value()
+	switch {
+	case !o.Process.Running:
+		return false, "etcd is not running"
+	case o.OfAnother():
+		return false, "its data belongs to another cluster"
+	case !o.Etcd.Known():
+		return false, "etcd does not answer"
+	case e.Denied:
+		return false, "etcd rejects this agent's credentials; check --etcd-user and --etcd-password-file"
+	case !e.Healthy:
+		return false, "etcd has no leader"
+	case e.Learner:
+		return false, "this member is a learner"
+	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent():
+		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
+	}
+	return true, ""
+}
