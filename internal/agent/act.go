@@ -157,7 +157,7 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	case plan.WriteReadyMark: // the mark, or none
 		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: o.Now})
 	case plan.WriteCheckpoint: // the old list or the new
-		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: o.Ledger.Charter.Value().Epoch, Members: s.Members, Term: o.Etcd.Value().Term, By: a.node.Name, At: o.Now})
+		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: o.Ledger.Charter.Value().Epoch, Members: s.Members, Vetoers: s.Vetoers, Term: o.Etcd.Value().Term, By: a.node.Name, At: o.Now})
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves

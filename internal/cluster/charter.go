@@ -30,13 +30,15 @@ type Seed struct {
 	// Log is where the log that every founder applies to the snapshot ends; zero
 	// is the snapshot alone (SeedBackup).
 	Log LogEnd `json:"log,omitzero"`
-	// Survivor is the name of the founder whose data is the seed, and Term and
-	// Index its last raft entry (SeedSurvivor); the backup's, where it was chosen
-	// over a survivor's data.
+	// Epoch is that of the backup (SeedBackup). Earlier releases did not record it.
+	Epoch Epoch `json:"epoch,omitempty"`
+	// Survivor is the name of the founder whose data is the seed (SeedSurvivor). Term and Index
+	// are the last Raft entry of that data or of the backup. Revision is at most its revision.
 	Survivor string   `json:"survivor,omitempty"`
 	Member   MemberID `json:"member,omitempty"`
 	Term     uint64   `json:"term,omitempty"`
 	Index    uint64   `json:"index,omitempty"`
+	Revision int64    `json:"revision,omitempty"`
 	// Over is the survivor whose log was the newest, and shorter than the backup's
 	// history (SeedBackup): its data is set aside.
 	Over string `json:"over,omitempty"`
@@ -81,6 +83,9 @@ type Charter struct {
 	// Lineage is the identity of the charter before this one. Empty: this is the
 	// first, or it was written before there were lineages.
 	Lineage string `json:"lineage,omitempty"`
+	// Former are the peer URLs of the previous epoch's members that did not respond. Agents keep
+	// telling them of this epoch, in case they still run.
+	Former []string `json:"former,omitempty"`
 }
 
 // Identity tells a cluster from all others, whatever their names, in every epoch:
@@ -153,7 +158,8 @@ type ReadyMark struct {
 type Checkpoint struct {
 	Epoch   Epoch     `json:"epoch"`
 	Members []Member  `json:"members"`
-	Term    uint64    `json:"term,omitempty"` // raft term of the keeper that wrote it
+	Vetoers []string  `json:"vetoers,omitempty"` // the members whose agents answer claims
+	Term    uint64    `json:"term,omitempty"`    // raft term of the keeper that wrote it
 	By      string    `json:"by"`
 	At      time.Time `json:"at"`
 }
@@ -184,6 +190,10 @@ type Verdict struct {
 	Reason string    `json:"reason,omitempty"`
 	By     string    `json:"by"`
 	At     time.Time `json:"at"`
+	// Via is the node whose agent took the order.
+	Via string `json:"via,omitempty"`
+	// OverrideVeto ends the epoch even if its members answer through the store.
+	OverrideVeto bool `json:"override_veto,omitempty"`
 }
 
 // Stands is false of a verdict that says nothing: the one before has lapsed.

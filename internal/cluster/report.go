@@ -92,6 +92,15 @@ type Report struct {
 	Lock     *Lock    `json:"lock,omitempty"`      // the newest maintenance lock it knows
 	Verdict  *Verdict `json:"verdict,omitempty"`   // the operator's word that it knows
 
+	// Vetoes says that this agent answers claims on its epoch. Earlier releases do not.
+	Vetoes bool `json:"vetoes,omitempty"`
+	// Successor passes on what another agent said about a later epoch, while the store is unread.
+	Successor Successor `json:"successor,omitzero"`
+	// StoreUnfit is why the store's create-if-absent cannot be trusted.
+	StoreUnfit string `json:"store_unfit,omitempty"`
+	// Losses are all that this agent has heard of, acknowledged or not.
+	Losses []Loss `json:"losses,omitempty"`
+
 	Backup *Backup    `json:"backup,omitempty"` // the newest good backup it knows
 	Stored Stored     `json:"stored,omitzero"`  // the farthest that it knows was in the store once
 	Lacks  string     `json:"lacks,omitempty"`  // what the store lacks of that, as the keeper has found; "": nothing

@@ -7,7 +7,9 @@ import (
 )
 
 // Decide says what this node does next, and why.
-func Decide(o Observation) Decision { return holdOwn(o, askAboutImpaired(o, rollBack(o, decide(o)))) }
+func Decide(o Observation) Decision {
+	return holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o)))))
+}
 
 // decide is Decide but for our own machine's hook and an etcd that a roll broke. The order of the cases is the
 // safety argument: what is unread is not touched, nor what is another cluster's; data of an epoch that is over
@@ -38,7 +40,7 @@ func decide(o Observation) Decision {
 		return resume(o)
 	case o.Self.Leaving:
 		return wait("node_left")
-	case o.Ledger.Unfit != "":
+	case o.Ledger.Unfit != "" && !o.Ledger.Charter.Known():
 		return refuse("store_unconditional", o.Ledger.Unfit)
 	case o.Ledger.Charter.Unknown():
 		return wait("ledger_unread")
@@ -187,6 +189,8 @@ func attend(o Observation) Decision {
 		return do(VerbServe, "serving_learner", nil)
 	case e.Healthy:
 		return do(VerbServe, "serving_voter", nil)
+	case startedBehind(o):
+		return do(VerbFence, "disk_behind_stopping", nil, StopEtcd{})
 	case o.UnhealthySince.IsZero() || o.Now.Sub(o.UnhealthySince) < o.Settings.FoundingWait && !quorumEnded(o):
 		return wait("etcd_not_ready")
 	case found:

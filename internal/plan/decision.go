@@ -123,7 +123,10 @@ type (
 	// WriteReadyMark says that the epoch has lived.
 	WriteReadyMark struct{ Epoch cluster.Epoch }
 	// WriteCheckpoint copies the member list to the store.
-	WriteCheckpoint struct{ Members []cluster.Member }
+	WriteCheckpoint struct {
+		Members []cluster.Member
+		Vetoers []string `json:",omitempty"`
+	}
 	// LapseVerdict takes an operator's word back, unless another has been given since.
 	LapseVerdict struct{ Verdict cluster.Verdict }
 	// AddLearner adds an entry for the newcomer and invites its disk.

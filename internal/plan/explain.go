@@ -27,6 +27,9 @@ func Explain(o Observation) (Decision, []Alternative) {
 	var out []Alternative
 	for _, c := range choices {
 		a := c.ask(o)
+		if len(a.Steps) > 0 {
+			a = guardEpoch(o, a)
+		}
 		chosen := d.Verb != VerbWait && d.Verb != VerbRefuse && a.Outcome().Equal(d.Outcome())
 		out = append(out, Alternative{Choice: c.name, Chosen: chosen, Decision: a})
 	}

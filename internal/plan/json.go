@@ -26,3 +26,20 @@ func (d *Decision) UnmarshalJSON(b []byte) error {
 	*d = Decision{Verb: j.Verb, Code: j.Code, Reason: j.Reason, Detail: j.Detail}
 	return nil
 }
+
+// UnmarshalJSON marks an observation that a release without claims has written.
+func (o *Observation) UnmarshalJSON(b []byte) error {
+	type plain Observation
+	var j struct {
+		plain
+		Fence *Fence `json:"fence"`
+	}
+	if err := json.Unmarshal(b, &j); err != nil {
+		return err
+	}
+	*o = Observation(j.plain)
+	if o.Fence.Legacy = j.Fence == nil; j.Fence != nil {
+		o.Fence = *j.Fence
+	}
+	return nil
+}

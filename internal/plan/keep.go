@@ -101,12 +101,17 @@ func declare(o Observation, h house) (Decision, bool) {
 		return do(VerbAdopt, "adopt_cluster", nil, WriteCharter{adoption(o)}), true
 	case l.Ready.Absent() && l.Charter.Known() && h.healthy >= cluster.Quorum(max(len(h.voters), foundersWanted(o))):
 		return do(VerbKeep, "epoch_ready", nil, WriteReadyMark{o.epoch()}), true
-	case l.Charter.Known() && !l.Checkpoint.Unknown() && !sameMembers(l.Checkpoint.Value().Members, o.Members.Value()):
-		return do(VerbKeep, "store_member_list", nil, WriteCheckpoint{o.Members.Value()}), true
+	case l.Charter.Known() && !l.Checkpoint.Unknown() && checkpointOutdated(o):
+		return do(VerbKeep, "store_member_list", nil, WriteCheckpoint{o.Members.Value(), vetoers(o, o.Members.Value())}), true
 	case o.toldWhatIsLost() && !within(o.Now.Sub(l.Verdict.Value().At), lapseAfter):
 		return do(VerbKeep, "authorization_expired", []any{l.Verdict.Value().Lost}, LapseVerdict{l.Verdict.Value()}), true
 	}
 	return Decision{}, false
+}
+
+func checkpointOutdated(o Observation) bool {
+	stored, members := o.Ledger.Checkpoint.Value(), o.Members.Value()
+	return !sameMembers(stored.Members, members) || o.Settings.HasStore && !slices.Equal(stored.Vetoers, vetoers(o, members))
 }
 
 // lapseAfter is how long a quorum lives on before an operator's word that it was

@@ -23,9 +23,13 @@ type Observation struct {
 	Stored cluster.Stored `json:"stored,omitzero"`
 	// Rewind is a bootstrap record whose restore all its initial members have prepared.
 	Rewind *cluster.Charter `json:"rewind,omitempty"`
-	// ToldOver names who has once said what HeardOver looks for; he may be silent now.
-	ToldOver string                     `json:"told_over,omitempty"`
-	View     cluster.Fact[cluster.View] `json:"view"` // unknown: the source did not answer, or not credibly
+	// Fence is what is known of the claims on the current epoch.
+	Fence Fence `json:"fence"`
+	// Successor is a later epoch that another agent has reported and the ledger has not refuted.
+	// ToldOver names that agent, once etcd must not run.
+	Successor cluster.Successor          `json:"successor,omitzero"`
+	ToldOver  string                     `json:"told_over,omitempty"`
+	View      cluster.Fact[cluster.View] `json:"view"` // unknown: the source did not answer, or not credibly
 	// Reports are the other agents' newest, none older than a few seconds. An
 	// agent that is not here is silent: it may be alive.
 	Reports []cluster.Report `json:"reports,omitempty"`
@@ -101,6 +105,8 @@ type Process struct {
 	Reconnecting bool `json:"reconnecting,omitempty"`
 	// Surveying says that the agent has not yet asked the store and every discovered peer once.
 	Surveying bool `json:"surveying,omitempty"`
+	// Unled says that this agent started etcd, and etcd has had no quorum since.
+	Unled bool `json:"unled,omitempty"`
 	// CAGap is the step of a CA replacement that is missing, so that a restart would cut etcd off.
 	CAGap string `json:"ca_gap,omitempty"`
 	// Twin is the peer URL in our data, if that is not ours and an etcd of our cluster answers there.
@@ -109,8 +115,8 @@ type Process struct {
 
 // Ledger is what the store holds; without a store, what consent has made.
 type Ledger struct {
-	// Unfit says why the store must not be trusted with a charter: it ignores
-	// create-if-absent.
+	// Unfit says why the store must not be trusted with a charter: its create-if-absent
+	// is ignored, or is not atomic.
 	Unfit string `json:"unfit,omitempty"`
 	// Asking says that the first reading since this agent's start is under way.
 	Asking     bool                              `json:"asking,omitempty"`
@@ -219,7 +225,8 @@ func (o Observation) peer() (cluster.Peer, bool) {
 func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
-		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving}
+		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
+		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit}
 }
 
 // answers are all reports of this cluster, our own included.
@@ -252,22 +259,6 @@ func (o Observation) keeper() (k cluster.Report, found, torn bool) {
 		}
 	}
 	return k, found, false
-}
-
-// HeardOver names an agent by whose word our data's epoch is over, while the ledger is
-// unread: one of this very cluster whose data, or whose charter, is of a later one.
-func HeardOver(o Observation) string {
-	s := o.Disk.Stamp
-	if s == nil || !o.Ledger.Charter.Unknown() || s.Charter.Identity() == "" {
-		return ""
-	}
-	later := func(c cluster.Charter) bool { return c.Epoch > s.Epoch && c.Identity() == s.Charter.Identity() }
-	for _, r := range o.Reports {
-		if r.Disk.Stamp != nil && later(r.Disk.Stamp.Charter) || r.Charter != nil && later(*r.Charter) {
-			return r.Name
-		}
-	}
-	return o.ToldOver
 }
 
 // OfAnother says that our data is another cluster's, by its stamp.

@@ -128,10 +128,6 @@ func survive(o Observation, survivors []cluster.Report) Decision {
 	return do(VerbRecover, reason, []any{positions(o), clause(seed.Loss)}, WriteCharter{c})
 }
 
-// aloneAfter founding waits in which nobody stores the log, a quorum that did is taken
-// for lost like any other.
-const aloneAfter = 10
-
 // reseed founds the next epoch when no disk of this one is left.
 func reseed(o Observation) Decision {
 	if o.Disk.State != cluster.DiskEmpty {
@@ -142,9 +138,6 @@ func reseed(o Observation) Decision {
 	}
 	if name, holds := strayHolder(o); holds {
 		return wait("unlisted_node_has_data", name)
-	}
-	if o.Now.Sub(o.Ledger.Grew) < aloneAfter*o.Settings.FoundingWait && !o.toldWhatIsLost() {
-		return refuse("log_still_shipping")
 	}
 	seed, d, ok := nextSeed(o)
 	if !ok {
@@ -251,7 +244,7 @@ func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
 	case !told && missed(o, b.Value(), cluster.Disk{}):
 		return cluster.Seed{}, refuse("store_rolled_back", b.Value().Key+clause(o.Ledger.Broken)), false
 	case b.Known():
-		return cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Value().Key, SHA256: b.Value().SHA256, Log: b.Value().Log, Bump: revisionBump, Loss: o.Ledger.Loss}, Decision{}, true
+		return backupSeed(o, b.Value()), Decision{}, true
 	case o.Ledger.Ready.Absent() && c.Seed.Kind == cluster.SeedEmpty && o.Settings.HasStore:
 		return cluster.Seed{Kind: cluster.SeedEmpty}, Decision{}, true
 	case o.Ledger.Untrusted && c.Seed.Kind == cluster.SeedLost: // all that is known of this cluster is that it has backups

@@ -32,7 +32,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Roll, r.Rolled, r.RollFailed = ifKnown(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
 	r.Lock, r.Verdict = ifKnown(o.Ledger.Lock), ifKnown(o.Ledger.Verdict)
 	r.Offers, r.Unfit, r.V2, r.Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
-	r.Care = reportedCare(o)
+	r.Care, r.Successor = reportedCare(o), o.Successor
 	return r
 }
 

@@ -15,7 +15,7 @@ func delayStart(o Observation) (Decision, bool) {
 		return refuse("disk_maybe_clone", o.Process.Twin), true
 	case o.Process.Surveying && o.Now.Sub(o.Self.Since) < ledgerPatience && (!o.quorumAnswers() || moved(o)):
 		return wait("startup_survey"), true
-	case o.quorumLives(), o.toldWhatIsLost():
+	case o.quorumLives():
 		return Decision{}, false
 	}
 	return yieldElection(o)
@@ -23,7 +23,8 @@ func delayStart(o Observation) (Decision, bool) {
 
 // yieldElection keeps a quorum of members that lack committed entries from running without a
 // leader. Raft rules that out unless disks were reverted. They would then elect one of themselves
-// and overwrite writes that another disk still holds.
+// and overwrite writes that another disk still holds. No timeout ends the wait: an unresponsive
+// member may be running and behind, and need only this vote.
 func yieldElection(o Observation) (Decision, bool) {
 	v := sortVoters(o)
 	place := slices.IndexFunc(v.behind, func(r cluster.Report) bool { return r.PeerURL == o.Self.PeerURL })
@@ -32,13 +33,25 @@ func yieldElection(o Observation) (Decision, bool) {
 	case len(v.current) > 0:
 		return wait("reverted_awaits_leader", join2(v.current)), place >= v.quorum-1
 	case len(v.silent) == 0: // no disk has more, and the leader starts a new history
-	case len(v.behind) >= v.quorum && len(o.Strangers) == 0:
-		return refuse("reverted_member_unresponsive",
-			"start it, or go on without it: ", recoverCommand(v.silent)), true
-	case o.Now.Sub(o.Self.Since) < o.Settings.FoundingWait:
-		return wait("disk_behind", join2(v.silent), ", for up to ", o.Settings.FoundingWait), true
+	case v.agentless >= v.quorum: // they have elected a leader without this vote
+	case v.agentless > 0 && place+len(v.silent) < v.quorum: // no quorum forms without the disk that has the writes
+	case len(v.behind) >= v.quorum:
+		return refuse("reverted_member_unresponsive", "start it, or go on without it: ", recoverCommand(v.silent)), true
+	default:
+		return wait("disk_behind", "start one of them, or go on without them: ", recoverCommand(v.silent)), true
 	}
 	return Decision{}, false
+}
+
+// startedBehind reports that etcd would not have been started on what is known now, as when the
+// store answers only after the startup survey. While a member with the writes responds, it is
+// about to lead, and the reports may be too old to judge by.
+func startedBehind(o Observation) bool {
+	if !o.Process.Unled || o.quorumLives() || len(sortVoters(o).current) > 0 {
+		return false
+	}
+	_, held := yieldElection(o)
+	return held
 }
 
 // voterDisks sorts the last known voters by what their disks hold. Lost and damaged ones count
@@ -48,6 +61,8 @@ type voterDisks struct {
 	current []string         // have every entry that is known to be committed
 	behind  []cluster.Report // lack some; running ones first, then by name
 	silent  []string
+	// agentless counts the silent ones whose etcd answers.
+	agentless int
 }
 
 func sortVoters(o Observation) (v voterDisks) {
@@ -62,10 +77,13 @@ func sortVoters(o Observation) (v voterDisks) {
 		case o.damageOf(s.Member) != "":
 		case holds && (r.Disk.OffHistory || r.Disk.Index < committed):
 			v.behind = append(v.behind, r)
-		case holds:
+		case holds && !namedLost(o, s):
 			v.current = append(v.current, r.Name)
 		case !provenLost(o, s):
 			v.silent = append(v.silent, s.Label())
+			if slices.ContainsFunc(o.Strangers, s.Listens) {
+				v.agentless++
+			}
 		}
 	}
 	stopped := func(r cluster.Report) int {

@@ -19,15 +19,16 @@ var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 type opt func(*Observation)
 
 // see is what node a sees: an empty disk, an authoritative source with a, b
-// and c, an empty store, nobody answering, and an agent that started long ago.
+// and c, an empty store, nobody answering (not even a claim), and an agent that started long ago.
 func see(opts ...opt) Observation {
 	o := Observation{
 		Now: noon, Nonce: "n",
 		Settings: Settings{Cluster: "test", Size: 3, Join: cluster.JoinReplace, HasStore: true, AutoRecover: true,
 			FoundingWait: 30 * time.Second, DeadAfter: time.Minute, LearnerPatience: time.Minute, BackupEvery: 15 * time.Minute},
-		Self: Self{Name: "a", PeerURL: at("a"), Scheme: "http", Since: noon.Add(-time.Hour)},
-		Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "disk-a"},
-		View: cluster.Known(cluster.View{Peers: machines("a", "b", "c"), Authoritative: true}),
+		Self:  Self{Name: "a", PeerURL: at("a"), Scheme: "http", Since: noon.Add(-time.Hour)},
+		Disk:  cluster.Disk{State: cluster.DiskEmpty, ID: "disk-a"},
+		View:  cluster.Known(cluster.View{Peers: machines("a", "b", "c"), Authoritative: true}),
+		Fence: Fence{Newest: cluster.Known(claimOn("a", "b", "c", "d", "e", "f", "g")), Silence: time.Hour},
 		Ledger: Ledger{
 			Charter: cluster.Absent[cluster.Charter](), Mark: cluster.Absent[cluster.StartedMark](),
 			Ready: cluster.Absent[cluster.ReadyMark](), Checkpoint: cluster.Absent[cluster.Checkpoint](),
@@ -227,8 +228,20 @@ func ready(o *Observation) {
 
 func checkpoint(members ...cluster.Member) opt {
 	return ledger(func(l *Ledger) {
-		l.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: l.Charter.Value().Epoch, Members: members})
+		l.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: l.Charter.Value().Epoch, Members: members, Vetoers: labels(members)})
 	})
+}
+
+func labels(members []cluster.Member) (all []string) {
+	for _, m := range members {
+		all = append(all, m.Label())
+	}
+	slices.Sort(all)
+	return all
+}
+
+func claimOn(gone ...string) cluster.ClaimEntry {
+	return cluster.ClaimEntry{Epoch: 1, Number: 1, Kind: cluster.ClaimOpen, By: "a", Nonce: "c1", Gone: gone}
 }
 
 func paused(o *Observation) {

@@ -42,6 +42,7 @@ func (o Observation) quorumLives() bool {
 // AtStake works out what hangs on the verdict v. Nothing is decided by it.
 func AtStake(o Observation, v cluster.Verdict) Stakes {
 	o = Remember(o)
+	v.Via, v.OverrideVeto = o.Self.Name, true // the command asks for a veto separately
 	o.Ledger.Verdict = cluster.Known(v)
 	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Then: Decide(o)}
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {

@@ -108,11 +108,10 @@ func MayOutrun(b cluster.Backup, d cluster.Disk) bool {
 // word lets the log win, or the backup that it names.
 func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, ok bool) {
 	log := cluster.Seed{Kind: cluster.SeedSurvivor, Survivor: o.Self.Name, Member: o.Disk.MemberID,
-		Term: o.Disk.Term, Index: o.Disk.Index, Bump: revisionBump}
+		Term: o.Disk.Term, Index: o.Disk.Index, Revision: o.Etcd.Value().Revision, Bump: revisionBump}
 	b, holds := stored(o, o.Disk)
-	term, index, _ := reach(b)
-	backup := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Over: o.Self.Name,
-		Term: term, Index: index, Bump: revisionBump, Loss: o.Ledger.Loss}
+	backup := backupSeed(o, b)
+	backup.Over = o.Self.Name
 	v, told := o.Ledger.Verdict, o.toldWhatIsLost()
 	switch {
 	case (o.Ledger.Backup.Unknown() || o.Ledger.Unread) && o.Settings.HasStore && !v.Value().Empty:
@@ -125,6 +124,13 @@ func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, o
 		return cluster.Seed{}, "", refuse("survivor_or_backup", positions(o)), false
 	}
 	return log, "recover_from_survivor", Decision{}, true
+}
+
+// backupSeed is the restore source for a backup and the log stored after it.
+func backupSeed(o Observation, b cluster.Backup) cluster.Seed {
+	term, index, _ := reach(b)
+	return cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Epoch: b.Epoch,
+		Term: term, Index: index, Revision: b.Revision, Bump: revisionBump, Loss: o.Ledger.Loss}
 }
 
 // positions says how far this disk's log and the store go: people read it in

@@ -15,13 +15,11 @@ const logStopped = 4 * time.Second
 // reported terminated, and the stored log has stopped. It shortens that wait and nothing
 // else: recovery still has to prove every loss.
 func quorumEnded(o Observation) bool {
-	return o.Ledger.Still >= logStopped && quorumTerminated(o) && allAccountedFor(o)
+	return o.Ledger.Still >= logStopped && o.Ledger.Grew.IsZero() && quorumTerminated(o) && allAccountedFor(o)
 }
 
-// WatchesLog says that the agent should measure Ledger.Still.
-func WatchesLog(o Observation) bool {
-	return !o.Etcd.Value().HasQuorum() && !o.quorumAnswers() && quorumTerminated(o)
-}
+// WatchesLog says that the agent should measure Ledger.Still and Ledger.Grew.
+func WatchesLog(o Observation) bool { return wouldRecover(o) }
 
 // quorumTerminated says that the discovery provider lists so many of the last voters as
 // terminated that the rest are no quorum, and that each of the rest answers with its data.

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Loss describes quarantined data with writes that a later epoch or history lacks.
+type Loss struct {
+	Node string `json:"node"`
+	Path string `json:"path"` // of the data on that node
+	// Epoch is that of the data, and MissingIn the epoch that lacks the writes.
+	Epoch     Epoch `json:"epoch"`
+	MissingIn Epoch `json:"missing_in"`
+	// Every lost revision lies between these two. Both are 0 if only leases or users changed.
+	FirstRevision int64 `json:"first_revision"`
+	LastRevision  int64 `json:"last_revision"`
+	// Uncertain says that the point where the two diverged is unknown, so nothing may be lost.
+	Uncertain      bool      `json:"uncertain,omitempty"`
+	At             time.Time `json:"at"`
+	AcknowledgedBy string    `json:"acknowledged_by,omitempty"`
+}
+
+// Same reports that both describe the same quarantined data.
+func (l Loss) Same(other Loss) bool { return l.Node == other.Node && l.Path == other.Path }
+
+func (l Loss) String() string {
+	holds, what := "holds", fmt.Sprintf("revisions %d to %d", l.FirstRevision, l.LastRevision)
+	if l.Uncertain {
+		holds = "may hold"
+	}
+	if l.LastRevision == 0 {
+		what = "changes to leases or users"
+	}
+	return fmt.Sprintf("quarantined data on %s %s writes that epoch %d lacks: %s of epoch %d, in %s", l.Node, holds, l.MissingIn, what, l.Epoch, l.Path)
+}
+
+// keptAcknowledged bounds the acknowledged losses that agents pass on.
+const keptAcknowledged = 32
+
+// MergeLosses returns the union of the lists, oldest first. An acknowledgement is never taken
+// back, so every order of merging gives the same open losses.
+func MergeLosses(lists ...[]Loss) (all []Loss) {
+	for _, l := range slices.Concat(lists...) {
+		switch i := slices.IndexFunc(all, l.Same); {
+		case i < 0:
+			all = append(all, l)
+		case all[i].AcknowledgedBy == "":
+			all[i].AcknowledgedBy = l.AcknowledgedBy
+		}
+	}
+	slices.SortFunc(all, func(a, b Loss) int {
+		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Path, b.Path))
+	})
+	surplus := len(all) - len(OpenLosses(all)) - keptAcknowledged
+	return slices.DeleteFunc(all, func(l Loss) bool {
+		if l.AcknowledgedBy == "" {
+			return false
+		}
+		surplus--
+		return surplus >= 0
+	})
+}
+
+// OpenLosses returns the losses that no operator has acknowledged.
+func OpenLosses(all []Loss) (open []Loss) {
+	for _, l := range all {
+		if l.AcknowledgedBy == "" {
+			open = append(open, l)
+		}
+	}
+	return open
+}

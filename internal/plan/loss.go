@@ -1,0 +1,80 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Inheritance is how much of a disk's Raft log the current epoch was restored from.
+type Inheritance struct {
+	// Whole says that nothing is missing, or that an operator dropped the rest with a rewind.
+	Whole bool
+	// Unknown says that the point where the two diverge is not recorded.
+	Unknown bool
+	// Term and Index are those of the last inherited entry. Revision is at most its revision.
+	Term, Index uint64
+	Revision    int64
+}
+
+// Lacks reports that the entry of the disk's log with this term and index was not inherited. A
+// later term counts at any index: a survivor's log may end in entries that were never committed.
+func (i Inheritance) Lacks(term, index uint64) bool {
+	return !i.Whole && (index > i.Index || term > i.Term)
+}
+
+// Inherited follows the restore sources from the current epoch back to the disk's. charters are the
+// known bootstrap records after the disk's epoch.
+func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter) Inheritance {
+	for e := current; e > d.Epoch(); {
+		i := slices.IndexFunc(charters, func(c cluster.Charter) bool { return c.Epoch == e })
+		if i < 0 {
+			return Inheritance{Unknown: true}
+		}
+		seed := charters[i].Seed
+		from, known := sourceEpoch(charters[i])
+		switch {
+		case seed.Rewinds() && from <= d.Epoch():
+			return Inheritance{Whole: true}
+		case !known:
+			return Inheritance{Unknown: true}
+		case from < d.Epoch():
+			return Inheritance{}
+		case from == d.Epoch():
+			return inheritedFrom(seed, d)
+		}
+		e = min(from, e-1)
+	}
+	return Inheritance{Whole: !d.OffHistory, Unknown: d.OffHistory}
+}
+
+// sourceEpoch returns the epoch whose data a bootstrap record restores; 0 for none.
+func sourceEpoch(c cluster.Charter) (e cluster.Epoch, known bool) {
+	switch c.Seed.Kind {
+	case cluster.SeedEmpty:
+		return 0, true
+	case cluster.SeedSurvivor:
+		return c.Epoch - 1, true
+	}
+	e = max(c.Seed.Epoch, c.Seed.Log.Epoch)
+	return e, e > 0
+}
+
+// inheritedFrom compares a disk with a restore source of the same epoch.
+func inheritedFrom(s cluster.Seed, d cluster.Disk) Inheritance {
+	i := Inheritance{Term: s.Term, Index: s.Index, Revision: max(s.Revision, s.Log.Revision)}
+	termOfEntry := s.Kind == cluster.SeedSurvivor // a snapshot has only its member's term
+	if s.Log.Index >= s.Index && s.Log.Number > 0 {
+		i.Term, i.Index, termOfEntry = s.Log.Term, s.Log.Index, true
+	}
+	switch {
+	case s.Kind == cluster.SeedSurvivor && s.Member == d.MemberID:
+		return Inheritance{Whole: true}
+	case d.OffHistory, i.Index == 0, d.State != cluster.DiskData:
+		return Inheritance{Unknown: true}
+	}
+	// A later leader had every committed entry, so an older log's tail was never acknowledged.
+	superseded := termOfEntry && d.Term < i.Term && d.Commit <= i.Index
+	i.Whole = superseded || !i.Lacks(d.Term, d.Index)
+	return i
+}
