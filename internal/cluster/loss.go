@@ -14,7 +14,8 @@ type Loss struct {
 	// Epoch is that of the data, and MissingIn the epoch that lacks the writes.
 	Epoch     Epoch `json:"epoch"`
 	MissingIn Epoch `json:"missing_in"`
-	// Every lost revision lies between these two. Both are 0 if only leases or users changed.
+	// Every lost revision lies between these two. Both are 0 if only leases or users changed, and
+	// LastRevision is 0 if the database cannot be read.
 	FirstRevision int64 `json:"first_revision"`
 	LastRevision  int64 `json:"last_revision"`
 	// Uncertain says that the point where the two diverged is unknown, so nothing may be lost.
@@ -31,8 +32,10 @@ func (l Loss) String() string {
 	if l.Uncertain {
 		holds = "may hold"
 	}
-	if l.LastRevision == 0 {
+	if l.FirstRevision == 0 {
 		what = "changes to leases or users"
+	} else if l.LastRevision == 0 {
+		what = fmt.Sprint("revisions from ", l.FirstRevision)
 	}
 	return fmt.Sprintf("quarantined data on %s %s writes that epoch %d lacks: %s of epoch %d, in %s", l.Node, holds, l.MissingIn, what, l.Epoch, l.Path)
 }

@@ -79,10 +79,15 @@ func awaitSilence(o Observation) (Decision, bool) {
 	switch {
 	case !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o):
 		return refuse("log_still_shipping"), true
-	case !o.Fence.Unanswered(goneMembers(o), claimSilence):
+	case !o.Fence.Unanswered(goneMembers(o), ClaimSilence):
 		return wait("claim_pending"), true
 	}
 	return Decision{}, false
+}
+
+// LogGrows reports that the stored log has grown within the last few seconds.
+func LogGrows(o Observation) bool {
+	return !o.Ledger.Grew.IsZero() && o.Now.Sub(o.Ledger.Grew) < ClaimPoll
 }
 
 // vetoed holds the next epoch back after a veto, until a new claim has stayed unanswered for longer.
@@ -110,9 +115,9 @@ func DescribeVeto(v cluster.ClaimEntry) string {
 // provider has then been wrong once, and a short pause must not pass for the epoch's end.
 func silenceAfterLife(o Observation) time.Duration {
 	if o.toldWhatIsLost() {
-		return claimSilence
+		return ClaimSilence
 	}
-	return max(claimSilence, o.Settings.FoundingWait)
+	return max(ClaimSilence, o.Settings.FoundingWait)
 }
 
 // aloneAfter is how many founding waits the stored log must stand still when its writers may not
@@ -156,7 +161,7 @@ func vetoersInEveryQuorum(o Observation, labels []string) bool {
 			deaf++
 		}
 	}
-	return deaf < cluster.Quorum(voters)
+	return voters == 0 || deaf < cluster.Quorum(voters)
 }
 
 // vetoers returns the members whose agents answer claims, for the stored member list. An

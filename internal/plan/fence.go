@@ -10,9 +10,9 @@ import (
 // ClaimPoll is how often a member reads the ledger for a claim on its epoch.
 const ClaimPoll = 2 * time.Second
 
-// claimSilence is how long a claim must stay unanswered: one poll, and as long again for the
+// ClaimSilence is how long a claim must stay unanswered: one poll, and as long again for the
 // member's read and its veto.
-const claimSilence = 2 * ClaimPoll
+const ClaimSilence = 2 * ClaimPoll
 
 // Fence is what this node knows of the claims on the epoch that WatchedEpoch names.
 type Fence struct {

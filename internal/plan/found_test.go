@@ -49,7 +49,7 @@ func foundRows() map[string]row {
 		"the source names this machine otherwise":        {see(empty("b", "c"), peers("x", "b", "c"), movedTo("x", "a")), "refuse: discovery lists this machine under another name: check --name (x, not a)"},
 		"the source is down":                             {see(empty("b", "c"), sourceDown), "wait: waiting for the discovery provider to list the peers"},
 		"the store is down":                              {see(empty("b", "c"), storeDown), "wait: the disk is empty: waiting to read the ledger from the store"},
-		"the store ignores the condition":                {see(empty("b", "c"), ledger(func(l *Ledger) { l.Unfit = "two creates won" })), "refuse: the store does not support create-if-absent, which the ledger needs: use another --store (two creates won)"},
+		"the store ignores the condition":                {see(empty("b", "c"), ledger(func(l *Ledger) { l.Unfit = "two creates won" })), "refuse: the store has no atomic create-if-absent, which the ledger needs: upgrade it or use another --store (two creates won)"},
 		"a peer holds data":                              {see(empty("b"), holds("c", 1, 2, 3)), "wait: not bootstrapping: a peer already has etcd data (c)"},
 		"a peer runs an etcd of its own":                 {see(empty("b", "c"), says("c", func(r *cluster.Report) { r.Disk.State = cluster.DiskElsewhere })), "wait: not bootstrapping: a peer already has etcd data (c)"},
 		"an etcd without an agent answers":               {see(empty("b"), func(o *Observation) { o.Strangers = []string{at("c")} }), "wait: not bootstrapping: a peer runs etcd without a responding agent; start quorate there to adopt it (http://c:2380)"},

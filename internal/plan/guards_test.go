@@ -74,9 +74,9 @@ func guardRows() map[string]row {
 		"founder, the list unread, the keeper tells it":           {see(charter(1, "a", "b", "c"), unknownCheckpoint, leads("b", unpublished("a"), voter("b"))), "found: starting etcd as an initial member (initial member of epoch 1): WriteStartedMark{1}, StartEtcd{new}"},
 		"founder, another's unstarted entry":                      {see(charter(1, "a", "b", "c"), checkpoint(unpublished("b"), voter("c"))), "wait: no quorum, but enough members may return to restore it (waiting for b c)"},
 		"all gone, an etcd answers at another":                    {fresh(func(o *Observation) { o.Strangers = []string{at("e")} }), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
-		"all gone, somebody has just stored the log":              {fresh(grew(5*time.Minute - time.Second)), "refuse: recovery refused: this epoch's Raft log is still being uploaded, so the cluster has a quorum this node cannot reach; for a recovery drill, use a different --store or --cluster"}, // a drill with production's store ended production
-		"all gone, and an operator says so":                       {fresh(grew(0), orEmpty), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
-		"all gone, nobody has stored the log since":               {fresh(grew(5 * time.Minute)), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
+		"all gone, somebody has just stored the log":              {fresh(grew(29 * time.Second)), "refuse: recovery refused: this epoch's Raft log is still being uploaded, so the cluster has a quorum this node cannot reach; for a recovery drill, use a different --store or --cluster"}, // a drill with production's store ended production
+		"all gone, and an operator says so":                       {fresh(grew(ClaimSilence), orEmpty), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
+		"all gone, nobody has stored the log since":               {fresh(grew(30 * time.Second)), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
 		"nobody knows who the members were":                       {fresh(rewritten, checkpoint()), "wait: no quorum, and there is no record of the previous members"},
 		"nobody knows who they were, an operator":                 {fresh(rewritten, checkpoint(), orEmpty), "wait: no quorum, and there is no record of the previous members"},
 		"nobody is named, an operator":                            {fresh(charter(1), checkpoint(), orEmpty), "wait: no quorum, and there is no record of the previous members"},
@@ -229,7 +229,7 @@ func guardShutdownRows() map[string]row {
 }
 
 // grew is a log that was found to have gone on that long ago.
-func grew(ago time.Duration) opt { return func(o *Observation) { o.Ledger.Grew = o.Now.Add(-ago) } }
+func grew(ago time.Duration) opt { return grewThenStill(ago) }
 
 // ofBefore has the newest backup be of the epoch before.
 func ofBefore(o *Observation) {

@@ -220,6 +220,8 @@ func specification() []table {
 		out = append(out, table{rows, askDecide})
 	}
 	out = append(out, recordTables()...)
+	out = append(out, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
+		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport})
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})
 	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
 		table{successorRows(), askSuccessor}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
@@ -239,6 +241,9 @@ func notices(tables []table, sample []Observation) (noticed bool) {
 		if askPulse(beats) != want {
 			return true
 		}
+	}
+	if wrong(inheritedRows(), askInherited) || len(wrongFenceReads()) > 0 {
+		return true
 	}
 	if wrong(printRows(), askPrint) || wrong(printStartRows(), askPrintStart) || wrong(provesRows(), askProves) || wrong(retainLogRows(), askRetainLog) ||
 		wrong(historyLogRows(), askHistoryLog) || wrong(unprunedRows(), askUnpruned) || wrong(looksRows(), askLooks) || wrong(gapRows(), askGap) {

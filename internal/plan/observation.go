@@ -231,7 +231,7 @@ func (o Observation) me() cluster.Report {
 
 // answers are all reports of this cluster, our own included.
 func (o Observation) answers() []cluster.Report {
-	out := []cluster.Report{o.me()}
+	out := append(make([]cluster.Report, 0, 1+len(o.Reports)), o.me())
 	for _, r := range o.Reports {
 		if r.Cluster == o.Settings.Cluster {
 			out = append(out, r)

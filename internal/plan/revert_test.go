@@ -22,37 +22,57 @@ func revertRows() map[string]row {
 	cHere := voter("c")
 	cHere.PeerURLs = []string{at("a")}
 	diverged := ledger(func(l *Ledger) { l.Diverged = true })
+	unled := func(o *Observation) { o.Process.Unled = true }
+	stoppedB := says("b", func(r *cluster.Report) { r.Etcd.Running = false })
+	etcdAt := func(names ...string) opt {
+		return func(o *Observation) {
+			for _, n := range names {
+				o.Strangers = append(o.Strangers, at(n))
+			}
+		}
+	}
 	const (
-		start  = "start: starting etcd on the existing data: StartEtcd{resume}"
-		yields = "wait: a majority of the disks lack committed writes, as after a revert: waiting for a member that has them to lead (c)"
-		asking = "wait: asking the store and the other agents before starting etcd"
-		clone  = "refuse: this disk is a clone of another member's disk, so etcd is not started (the original is at http://c:2380): "
-		well   = "keep: no membership change is needed (3 of 3 voters healthy)"
+		behind  = "wait: this disk lacks committed writes: waiting for a member that has them (start one of them, or go on without them: `quorate recover --lost b,c`)"
+		refuses = "refuse: a majority of the disks lack committed writes, as after a revert, and an unresponsive member may have them (start it, or go on without it: `quorate recover --lost c`)"
+		start   = "start: starting etcd on the existing data: StartEtcd{resume}"
+		yields  = "wait: a majority of the disks lack committed writes, as after a revert: waiting for a member that has them to lead (c)"
+		asking  = "wait: asking the store and the other agents before starting etcd"
+		clone   = "refuse: this disk is a clone of another member's disk, so etcd is not started (the original is at http://c:2380): "
+		well    = "keep: no membership change is needed (3 of 3 voters healthy)"
 	)
 	return map[string]row{
-		"one is behind":                      {old(holds("b", 1, 5, 150), newC), start},
-		"two are behind, and the other runs": {old(oldB, newC), yields},
-		"two are behind, and we are first":   {old(oldB, newC, says("b", func(r *cluster.Report) { r.Etcd.Running = false })), start},
-		"behind a disk's commit index":       {ended(data(1), oldB, newC, committed("c", 150)), yields},
-		"behind an abandoned history":        {ended(data(1), oldB, newC, committed("c", 150), off("c"), checkpoint(voters("a", "b", "c", "d")...), peers("a", "b", "c", "d")), start},
-		"behind another epoch's disk":        {ended(data(1), oldB, holds("c", 0, 5, 150), committed("c", 150)), start},
-		"behind another epoch's store":       {old(storeAt(0), oldB), start},
-		"of an abandoned history":            {ended(data(1), oldB, newC, off("a"), off("b")), yields},
-		"a learner is behind too":            {old(oldB, newC, checkpoint(voter("a"), learner("b"), voter("c"))), start},
-		"a removed member is behind too":     {old(oldB, newC, removed("b")), start},
-		"a leader has been elected":          {old(oldB, leads("c", abc...), diskAt("c", func(d *cluster.Disk) { d.Index = 150 })), start},
-		"all are behind":                     {old(oldB, holds("c", 1, 5, 100)), start},
-		"the third is lost":                  {old(oldB, peers("a", "b")), start},
-		"the third is silent":                {old(oldB), "refuse: a majority of the disks lack committed writes, as after a revert, and an unresponsive member may have them (start it, or go on without it: `quorate recover --lost c`)"},
-		"an operator has decided":            {old(oldB, newC, lost("c")), start},
-		"the third's etcd answers":           {old(oldB, func(o *Observation) { o.Strangers = []string{at("c")} }), start},
-		"alone at first":                     {old(justStarted), "wait: this disk lacks committed writes: waiting for a member that has them (b c, for up to 30s)"},
-		"alone for long":                     {old(), start},
-		"alone and current":                  {ended(data(1), justStarted), start},
-		"too few are left to elect":          {old(justStarted, checkpoint(voters("a", "b", "d", "e")...)), start},
-		"a survivor of an abandoned history": {leftover(peers("a"), off("a")), "recover: quorum is permanently lost: recovering from a backup that is newer than any surviving log (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 backup a}"},
-		"the leader has diverged":            {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
-		"its snapshot was just tried":        {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
+		"one is behind":                       {old(holds("b", 1, 5, 150), newC), start},
+		"two are behind, and the other runs":  {old(oldB, newC), yields},
+		"two are behind, and we are first":    {old(oldB, newC, says("b", func(r *cluster.Report) { r.Etcd.Running = false })), start},
+		"behind a disk's commit index":        {ended(data(1), oldB, newC, committed("c", 150)), yields},
+		"behind an abandoned history":         {ended(data(1), oldB, newC, committed("c", 150), off("c"), checkpoint(voters("a", "b", "c", "d")...), peers("a", "b", "c", "d")), start},
+		"behind another epoch's disk":         {ended(data(1), oldB, holds("c", 0, 5, 150), committed("c", 150)), start},
+		"behind another epoch's store":        {old(storeAt(0), oldB), start},
+		"of an abandoned history":             {ended(data(1), oldB, newC, off("a"), off("b")), yields},
+		"a learner is behind too":             {old(oldB, newC, checkpoint(voter("a"), learner("b"), voter("c"))), start},
+		"a removed member is behind too":      {old(oldB, newC, removed("b")), start},
+		"a leader has been elected":           {old(oldB, leads("c", abc...), diskAt("c", func(d *cluster.Disk) { d.Index = 150 })), start},
+		"all are behind":                      {old(oldB, holds("c", 1, 5, 100)), start},
+		"the third is lost":                   {old(oldB, peers("a", "b")), start},
+		"the third is silent":                 {old(oldB), refuses},
+		"an operator has decided":             {old(oldB, newC, lost("c")), start},
+		"an operator has named another":       {old(lost("d"), checkpoint(voter("a"), voter("b"), voter("c"), learner("d"))), behind},
+		"the third's etcd answers":            {old(oldB, stoppedB, etcdAt("c")), start},
+		"and the second is behind and runs":   {old(oldB, etcdAt("c")), refuses},
+		"one etcd answers, and may be behind": {old(etcdAt("c")), behind},
+		"a quorum's etcds answer":             {old(etcdAt("b", "c")), start},
+		"alone at first":                      {old(justStarted), behind},
+		"alone for long":                      {old(), behind},
+		"started before the store answered":   {old(leaderless, unled), "fence: this disk lacks committed writes: stopping etcd until a member that has them responds: StopEtcd{}"},
+		"cut off after it had a leader":       {old(leaderless), "wait: no quorum, but enough members may return to restore it (waiting for b c)"},
+		"started, and not behind":             {leftover(unled), "wait: no quorum, but enough members may return to restore it (waiting for b c)"},
+		"started, and a newer disk answers":   {old(leaderless, unled, says("0", func(r *cluster.Report) { r.Disk = diskOf("b", 1, 5, 100); r.Etcd.Running = true }), newC), "wait: no quorum, but enough members may return to restore it (every remaining member responds)"},
+		"started, and a quorum answers":       {old(leaderless, unled, says("d", func(r *cluster.Report) { r.Etcd.Healthy = true })), "wait: no quorum, but enough members may return to restore it (waiting for b c)"},
+		"alone and current":                   {ended(data(1), justStarted), start},
+		"too few are left to elect":           {old(justStarted, checkpoint(voters("a", "b", "d", "e")...)), start},
+		"a survivor of an abandoned history":  {leftover(peers("a"), off("a")), "recover: quorum is permanently lost: recovering from a backup that is newer than any surviving log (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 backup a}"},
+		"the leader has diverged":             {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
+		"its snapshot was just tried":         {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
 
 		"others have not been asked":         {ended(data(1), justStarted, surveying), asking},
 		"asking takes too long":              {ended(data(1), surveying), start},

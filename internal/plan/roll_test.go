@@ -202,7 +202,7 @@ func rollRows() map[string]row {
 		"we have not":                                {restart(rolled("a", 3)), open + "(a has not restarted yet)"},
 		"a learner that has rolled": {restart(peers("a", "b", "c", "d"), func(o *Observation) {
 			o.Members = cluster.Known(of(o.Members.Value(), learner("d")))
-			o.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: 1, Members: o.Members.Value()})
+			checkpoint(o.Members.Value()...)(o)
 		}, asks("d"), says("d", func(r *cluster.Report) {
 			r.Etcd, r.Rolled = cluster.EtcdState{Running: true, Healthy: true, MemberID: id("d"), Learner: true}, 4
 		}), probe("d", func(o *Observation, p *Probe) { lagging(o, p); p.Healthy, p.State.MemberID = true, id("d") })), "roll: the members are restarting one at a time (d has not restarted yet)"},

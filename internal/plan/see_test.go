@@ -28,7 +28,7 @@ func see(opts ...opt) Observation {
 		Self:  Self{Name: "a", PeerURL: at("a"), Scheme: "http", Since: noon.Add(-time.Hour)},
 		Disk:  cluster.Disk{State: cluster.DiskEmpty, ID: "disk-a"},
 		View:  cluster.Known(cluster.View{Peers: machines("a", "b", "c"), Authoritative: true}),
-		Fence: Fence{Newest: cluster.Known(claimOn("a", "b", "c", "d", "e", "f", "g")), Silence: time.Hour},
+		Fence: Fence{Newest: cluster.Known(claimOn("a", "b", "c", "d", "e", "f", "g", at("b"), at("d"))), Silence: time.Hour},
 		Ledger: Ledger{
 			Charter: cluster.Absent[cluster.Charter](), Mark: cluster.Absent[cluster.StartedMark](),
 			Ready: cluster.Absent[cluster.ReadyMark](), Checkpoint: cluster.Absent[cluster.Checkpoint](),

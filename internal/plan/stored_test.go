@@ -115,7 +115,7 @@ func storedRows() map[string]row {
 func TestStoredCharter(t *testing.T) {
 	o := leftover(peers("a"), reaching("k1", 6, 101))
 	c, wrote := written(Decide(o))
-	want := cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1", SHA256: "5ha", Over: "a", Term: 6, Index: 101, Bump: revisionBump}
+	want := cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1", SHA256: "5ha", Epoch: 1, Over: "a", Term: 6, Index: 101, Bump: revisionBump}
 	if !wrote || c.Seed != want || c.Reason != "quorum is permanently lost: recovering from a backup that is newer than any surviving log: term 5 index 100; in the store k1, term 6 index 101" {
 		t.Errorf("seed %+v, reason %q", c.Seed, c.Reason)
 	}
@@ -125,7 +125,7 @@ func TestStoredCharter(t *testing.T) {
 func TestStoredLogCharter(t *testing.T) {
 	o := leftover(peers("a"), reaching("k1", 4, 50), logged(6, 101))
 	c, wrote := written(Decide(o))
-	want := cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1", SHA256: "5ha", Log: o.Ledger.Backup.Value().Log, Over: "a", Term: 6, Index: 101, Bump: revisionBump}
+	want := cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1", SHA256: "5ha", Log: o.Ledger.Backup.Value().Log, Epoch: 1, Over: "a", Term: 6, Index: 101, Bump: revisionBump}
 	if !wrote || c.Seed != want {
 		t.Errorf("seed %+v, want %+v", c.Seed, want)
 	}

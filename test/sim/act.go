@@ -70,7 +70,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 			return nil
 		})
 	case plan.WriteCheckpoint:
-		return w.actCheckpoint(m, s.Members)
+		return w.actCheckpoint(m, s)
 	case plan.LapseVerdict:
 		return w.actLapse(m, s.Verdict)
 	case plan.PlanRemoval:
@@ -134,6 +134,8 @@ func (w *World) actCharter(m *machine, c cluster.Charter) error {
 	switch {
 	case c.Epoch == 0, c.Token == "", c.Nonce == "", len(c.Founders) == 0 && c.Seed.Kind != cluster.SeedAdopted:
 		w.fail("%s writes an impossible charter %+v", m.name, c)
+	case w.settings.HasStore && c.Epoch > 1:
+		return w.startEpoch(m, c)
 	case w.settings.HasStore:
 		return w.createCharter(m, c)
 	}
@@ -154,7 +156,7 @@ func (w *World) actRestore(m *machine, c cluster.Charter) error {
 	if !ok {
 		w.fail("%s restores %q, which no store holds", m.name, c.Seed.Backup)
 	}
-	if w.store.down || m.storeCut || w.chance(w.faults.storeRefuse) {
+	if !w.storeAnswers(m) {
 		return errStore // a store that does not answer says nothing about the seed
 	}
 	if b.damaged {
@@ -276,6 +278,7 @@ func (w *World) run(m *machine, d *data, v cluster.Version) {
 	}
 	d.ran = v
 	m.etcd = &proc{m: m, d: d, version: v, ca: m.ca, heard: w.now, started: w.now, patient: electionTimeout + w.between(0, 2*time.Second)}
+	m.agent.unled = m.etcd
 }
 
 // startJoiner is etcd's `existing` start: it asks a running member for the list
@@ -319,19 +322,20 @@ func (w *World) startJoiner(m *machine, s plan.StartEtcd, v cluster.Version) err
 	return errTimeout
 }
 
-func (w *World) actCheckpoint(m *machine, members []cluster.Member) error {
+func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 	e := m.agent.ledger.Charter.Value().Epoch
 	if e == 0 {
 		w.fail("%s writes a checkpoint of epoch 0", m.name)
 	}
 	if !w.settings.HasStore {
-		m.disk.members, m.disk.epochOf = members, e
+		m.disk.members, m.disk.epochOf = s.Members, e
 		return nil
 	}
-	err := w.putCheckpoint(m, e, members)
+	c := cluster.Checkpoint{Epoch: e, Members: slices.Clone(s.Members), Vetoers: s.Vetoers, By: m.name, At: w.clockOf(m)}
+	err := w.putCheckpoint(m, c)
 	m.agent.ledger.Checkpoint = cluster.Unknown[cluster.Checkpoint]() // it may have been written
 	if err == nil {
-		m.agent.ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: e, Members: members})
+		m.agent.ledger.Checkpoint = cluster.Known(c)
 	}
 	return err
 }

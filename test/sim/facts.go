@@ -10,7 +10,7 @@ import (
 // read is one look-up in the store for m: unknown when it fails, unless an
 // older answer may stand in for it.
 func read[T any](w *World, m *machine, old cluster.Fact[T], mayBeOld bool, look func() (T, bool)) cluster.Fact[T] {
-	if w.store.down || m.storeCut || w.chance(w.faults.storeRefuse) {
+	if !w.storeAnswers(m) {
 		if mayBeOld {
 			return old
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -24,6 +23,8 @@ type store struct {
 	locks       []cluster.Lock
 	rolls       []cluster.Roll
 	verdicts    map[cluster.Epoch]cluster.Verdict
+	claims      map[cluster.Epoch][]cluster.ClaimEntry // entry n at n-1
+	logEnd      map[cluster.Epoch]int
 	backups     []backup
 	deleted     *store // what a rule that deletes old objects has taken of the ledger
 }
@@ -36,13 +37,23 @@ type backup struct {
 
 func newStore() store {
 	return store{marks: map[string]cluster.StartedMark{}, ready: map[cluster.Epoch]cluster.ReadyMark{},
-		checkpoints: map[cluster.Epoch]cluster.Checkpoint{}, verdicts: map[cluster.Epoch]cluster.Verdict{}}
+		checkpoints: map[cluster.Epoch]cluster.Checkpoint{}, verdicts: map[cluster.Epoch]cluster.Verdict{},
+		claims: map[cluster.Epoch][]cluster.ClaimEntry{}, logEnd: map[cluster.Epoch]int{}}
+}
+
+func (w *World) reachesStore(m *machine) bool {
+	return w.settings.HasStore && !w.store.down && !m.storeCut
+}
+
+// storeAnswers draws whether one request from m gets through.
+func (w *World) storeAnswers(m *machine) bool {
+	return !w.store.down && !m.storeCut && !w.chance(w.faults.storeRefuse)
 }
 
 // storeCall makes one call to the store from m: do is applied unless the call
 // is refused, and its answer may be lost.
 func (w *World) storeCall(m *machine, do func() error) error {
-	if w.store.down || m.storeCut || w.chance(w.faults.storeRefuse) {
+	if !w.storeAnswers(m) {
 		return errStore
 	}
 	err := do()
@@ -64,7 +75,9 @@ func (w *World) createCharter(m *machine, c cluster.Charter) error {
 		case c.Epoch <= have:
 			return nil // another was first: losing is no failure
 		}
-		w.onCharter(m, c)
+		if w.truth.charters[c.Epoch].Nonce != c.Nonce { // otherwise its start has been checked
+			w.onCharter(m, c)
+		}
 		w.store.charters = append(w.store.charters, c)
 		return nil
 	})
@@ -80,6 +93,7 @@ func (w *World) loseLedger() {
 	w.logf("FAULT: the ledger is deleted")
 	old, empty := *s, newStore()
 	s.deleted, s.charters, s.marks, s.ready, s.checkpoints, s.verdicts = &old, nil, empty.marks, empty.ready, empty.checkpoints, empty.verdicts
+	s.claims = empty.claims
 }
 
 // undelete is an operator who has kept older versions, where no quorum was left that
@@ -89,6 +103,7 @@ func (w *World) undelete() {
 	if old := s.deleted; old != nil && len(s.charters) < len(old.charters) {
 		w.logf("OPERATOR: brings the ledger back")
 		s.charters, s.marks, s.ready, s.checkpoints, s.verdicts = old.charters, old.marks, old.ready, old.checkpoints, old.verdicts
+		s.claims = old.claims
 	}
 }
 
@@ -146,9 +161,9 @@ func (w *World) createMark(m *machine, e cluster.Epoch) error {
 	})
 }
 
-func (w *World) putCheckpoint(m *machine, e cluster.Epoch, members []cluster.Member) error {
+func (w *World) putCheckpoint(m *machine, c cluster.Checkpoint) error {
 	return w.storeCall(m, func() error {
-		w.store.checkpoints[e] = cluster.Checkpoint{Epoch: e, Members: slices.Clone(members), By: m.name, At: w.clockOf(m)}
+		w.store.checkpoints[c.Epoch] = c
 		return nil
 	})
 }

@@ -27,7 +27,10 @@ type agent struct {
 
 	ledger   plan.Ledger
 	ledgerAt time.Duration
-	watches  time.Time // since when it has watched the stored log; zero: it does not
+	log      logWatch
+	claims   claimWatch
+	calledAt time.Duration // when it last asked the other agents for a later epoch
+	unled    *proc         // the etcd that it started, until that has had a quorum
 
 	machines       machines
 	invitations    map[cluster.MemberID]string

@@ -54,21 +54,9 @@ func (w *World) observe(m *machine) plan.Observation {
 	w.observeMachines(m, &o)
 	w.listen(m, &o)
 	w.watchLog(m, &o)
+	w.observeSuccessor(m, &o)
+	w.observeClaims(m, &o)
 	return o
-}
-
-// watchLog finds that the stored log never grows, as in an idle cluster: the invariants must
-// hold without that evidence.
-func (w *World) watchLog(m *machine, o *plan.Observation) {
-	a := m.agent
-	switch {
-	case !w.settings.HasStore || w.store.down || m.storeCut || !plan.WatchesLog(*o):
-		a.watches = time.Time{}
-	case a.watches.IsZero():
-		a.watches = o.Now
-	default:
-		o.Ledger.Still = o.Now.Sub(a.watches)
-	}
 }
 
 // listen adds what this round has heard to what is known of the members' lives.
@@ -116,6 +104,10 @@ func (w *World) diskFact(m *machine) cluster.Disk {
 
 func (w *World) process(m *machine) plan.Process {
 	p := plan.Process{Running: m.etcd != nil, Foreign: m.etcd != nil && m.etcd.foreign}
+	if a := m.agent; a.unled != m.etcd || w.healthy(m.etcd) {
+		a.unled = nil
+	}
+	p.Unled = m.agent.unled != nil
 	last := time.Duration(0)
 	for _, end := range m.ends {
 		if w.now-end < 30*time.Second {

@@ -308,6 +308,7 @@ func (w *World) applyAll(p *proc) {
 		}
 		if e.write != 0 && p.leads {
 			w.acknowledge(p, e.write)
+			w.shipLog(p)
 		}
 		if p.d.conf.removed[p.id()] {
 			w.etcdEnds(p.m)

@@ -26,6 +26,7 @@ type profile struct {
 	adopts         bool // a cluster that quorate did not found runs at the start
 	resizes        bool
 	leaves         bool
+	shipsLog       bool // the stored log grows with every write
 	damagedBackups float64
 	storm          time.Duration // how long faults go on
 	calm           time.Duration // mean time between faults
@@ -163,6 +164,7 @@ func (w *World) pass() {
 		w.clientWrites()
 	}
 	for _, m := range slices.Clone(w.live) {
+		w.fenceTick(m)
 		if m.agent != nil && w.now >= m.agent.next && !m.paused && !(m.slow && w.chance(0.7)) {
 			w.agentRound(m)
 		}

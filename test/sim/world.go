@@ -116,6 +116,9 @@ type disk struct {
 	rolled  plan.Rolled
 	stored  cluster.Stored // the farthest that it knows of in the store
 
+	veto      cluster.ClaimEntry
+	successor cluster.Successor
+
 	unusable *unusable // in the place of data
 	reverted bool
 }

@@ -1,0 +1,316 @@
+package plan
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func fence(f func(*Fence)) opt { return func(o *Observation) { f(&o.Fence) } }
+
+var noClaim = fence(func(f *Fence) { f.Newest = cluster.Absent[cluster.ClaimEntry]() })
+
+func openFor(d time.Duration) opt { return fence(func(f *Fence) { f.Silence = d }) }
+
+func claimLists(gone ...string) opt {
+	return fence(func(f *Fence) { f.Newest = cluster.Known(claimOn(gone...)) })
+}
+
+func vetoBy(name string, quorum bool) cluster.ClaimEntry {
+	v := cluster.ClaimEntry{Epoch: 1, Number: 2, Kind: cluster.ClaimVeto, By: name, At: noon, Nonce: "v2", Quorum: quorum}
+	if !quorum {
+		v.Member = name
+	}
+	return v
+}
+
+// wasVetoed is a veto of an earlier claim; isVetoed is one that is still the newest entry.
+func wasVetoed(v cluster.ClaimEntry) opt { return fence(func(f *Fence) { f.Veto = v }) }
+
+func isVetoed(v cluster.ClaimEntry) opt {
+	return fence(func(f *Fence) { f.Veto, f.Newest, f.Silence = v, cluster.Known(v), 0 })
+}
+
+func answeringClaims(names ...string) opt {
+	return ledger(func(l *Ledger) {
+		c := l.Checkpoint.Value()
+		c.Vetoers = names
+		l.Checkpoint = cluster.Known(c)
+	})
+}
+
+func order(f func(*cluster.Verdict)) opt {
+	return ledger(func(l *Ledger) {
+		v := l.Verdict.Value()
+		f(&v)
+		l.Verdict = cluster.Known(v)
+	})
+}
+
+func grewThenStill(d time.Duration) opt {
+	return ledger(func(l *Ledger) { l.Grew, l.Still = noon.Add(-d), d })
+}
+
+var (
+	overridden = order(func(v *cluster.Verdict) { v.OverrideVeto = true })
+	racy       = ledger(func(l *Ledger) { l.Unfit = "two creates won" })
+	holdsLoss  = fence(func(f *Fence) { f.HoldsLoss = true })
+	// terminatedABC lists the old machines as terminated beside the new ones.
+	terminatedABC = and(peers("a", "b", "c", "d", "e", "f"), state("a", cluster.Terminated), state("b", cluster.Terminated), state("c", cluster.Terminated))
+	// wipedInPlace has each member's own machine say that its disk is lost.
+	wipedInPlace = and(mark("disk-x"), disowns("b", id("b")), disowns("c", id("c")))
+)
+
+// copyOfEpoch2 leads a cluster of epoch 2 while the ledger is at epoch 1.
+func copyOfEpoch2(opts ...opt) Observation {
+	later := func(name string) opt { return says(name, func(r *cluster.Report) { r.Disk = diskOf(name, 2, 5, 100) }) }
+	return house3(data(2), later("b"), later("c"), and(opts...))
+}
+
+func askCode(o Observation) string {
+	d := Decide(o)
+	return string(d.Code) + d.stepList()
+}
+
+func TestEpochGate(t *testing.T) { checkAs(t, gateRows(), askCode) }
+
+func gateRows() map[string]row {
+	const (
+		restores = "all_disks_lost: WriteCharter{2 backup d+e+f}"
+		survives = "recover_from_survivor: WriteCharter{2 survivor a}"
+		rewrites = "rewrite_record: RewriteCharter{2 empty a+b+c}"
+	)
+	quorum, holder, abc := vetoBy("b", true), vetoBy("b", false), lost("a", "b", "c")
+	survivor := func(opts ...opt) Observation { return leftover(peers("a"), and(opts...)) }
+	via := func(name string) opt { return order(func(v *cluster.Verdict) { v.Via = name }) }
+	return map[string]row{
+		"an unanswered claim":           {fresh(openFor(ClaimSilence)), restores},
+		"a young claim":                 {fresh(openFor(ClaimSilence - 1)), "claim_pending"},
+		"no claim":                      {fresh(noClaim), "claim_pending"},
+		"unread claims":                 {fresh(fence(func(f *Fence) { f.Newest = cluster.Unknown[cluster.ClaimEntry]() })), "claim_pending"},
+		"a claim that spares a member":  {fresh(claimLists("a", "b")), "claim_pending"},
+		"a slow store":                  {fresh(openFor(6*time.Second), fence(func(f *Fence) { f.Slowest = time.Second })), "claim_pending"},
+		"a survivor claims too":         {survivor(noClaim), "claim_pending"},
+		"a survivor does not list self": {survivor(claimLists("b", "c")), survives},
+		"an operator's word too":        {survivor(lost("b", "c"), noClaim), "claim_pending"},
+		"named members are not listed":  {survivor(lost("b", "c"), claimLists()), survives},
+		"wiped disks too":               {ended(wipedInPlace, noClaim), "claim_pending"},
+		"without a store":               {survivor(noStore, lost("b", "c"), noClaim), survives},
+		"a first bootstrap":             {see(empty("b", "c"), noClaim), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
+		"a release without claims":      {fresh(noClaim, fence(func(f *Fence) { f.Legacy = true })), restores},
+
+		"a veto":                              {survivor(isVetoed(quorum)), "recovery_vetoed"},
+		"a veto during the founding wait":     {fresh(justStarted, isVetoed(quorum)), "recovery_vetoed"},
+		"a veto while the quorum may return":  {leftover(isVetoed(quorum)), "quorum_may_return"},
+		"a member without quorum objects":     {survivor(isVetoed(holder)), "recovery_vetoed"},
+		"an operator has named that member":   {survivor(lost("b"), wasVetoed(holder), openFor(ClaimSilence)), survives},
+		"that member answers by now":          {fresh(wasVetoed(vetoBy("g", false))), restores},
+		"silence after a veto":                {survivor(wasVetoed(quorum), openFor(29*time.Second)), "recovery_vetoed"},
+		"a founding wait of silence":          {survivor(wasVetoed(quorum), openFor(30*time.Second)), survives},
+		"an operator after a veto":            {survivor(wasVetoed(quorum), lost("b", "c"), openFor(ClaimSilence)), survives},
+		"an operator against a veto":          {survivor(isVetoed(quorum), lost("b", "c")), "recovery_vetoed"},
+		"an operator overrides":               {survivor(isVetoed(quorum), lost("b", "c"), overridden, grewThenStill(0)), survives},
+		"another group never tries again":     {fresh(wasVetoed(quorum)), "recovery_vetoed"},
+		"unless the members are terminated":   {fresh(wasVetoed(quorum), terminatedABC), restores},
+		"or an operator says so":              {fresh(wasVetoed(quorum), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
+		"data is still cleared beside a veto": {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
+
+		"a survivor beside a growing log": {survivor(grewThenStill(29 * time.Second)), "log_still_shipping"},
+		"the log has stopped":             {survivor(grewThenStill(30 * time.Second)), survives},
+		"an earlier release wrote it":     {ended(wipedInPlace, answeringClaims(), grewThenStill(299*time.Second)), "log_still_shipping"},
+		"and has stopped":                 {ended(wipedInPlace, answeringClaims(), grewThenStill(300*time.Second)), "all_disks_lost: WriteCharter{2 backup a+b+c}"},
+		"an operator beside that log":     {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" }), grewThenStill(ClaimSilence)), restores},
+
+		"members of an earlier release":   {fresh(terminatedABC, answeringClaims()), "claim_unanswerable"},
+		"a quorum of them":                {fresh(answeringClaims("a")), "claim_unanswerable"},
+		"a minority of them":              {fresh(answeringClaims("a", "b")), restores},
+		"one of them is the survivor":     {survivor(answeringClaims("b")), survives},
+		"an operator names them":          {fresh(answeringClaims(), abc), restores},
+		"an operator names only a backup": {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
+
+		"a racy store":                     {fresh(racy), "store_unconditional"},
+		"another agent found it racy":      {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "store_unconditional"},
+		"the node that took the order":     {fresh(racy, abc, via("d")), restores},
+		"another node took it":             {fresh(racy, abc, via("e")), "store_unconditional"},
+		"a node still joins on that store": {fresh(racy, leads("b", voters("b", "c")...)), "join_requested"},
+
+		"a node with lost writes":    {fresh(holdsLoss), "loss_unacknowledged"},
+		"an operator overrules that": {fresh(holdsLoss, abc), restores},
+
+		"a restored copy on the original's store": {copyOfEpoch2(isVetoed(quorum)), "recovery_vetoed"},
+		"a store that was rolled back":            {copyOfEpoch2(), rewrites},
+		"a lost ledger":                           {house3(noClaim, ledger(func(l *Ledger) { l.Charter = cluster.Absent[cluster.Charter]() })), "rewrite_record: RewriteCharter{1 empty a+b+c}"},
+
+		"an agent was upgraded":   {house3(answeringClaims("a", "b")), "store_member_list: WriteCheckpoint{3 members}"},
+		"an agent was downgraded": {house3(says("c", func(r *cluster.Report) { r.Vetoes = false })), "store_member_list: WriteCheckpoint{3 members}"},
+		"an agent is silent":      {house3(silent("c")), "steady_state"},
+		"no store to tell":        {house3(noStore, answeringClaims()), "steady_state"},
+	}
+}
+
+func TestGateSaysWhy(t *testing.T) { checkAs(t, gateDetailRows(), askDetail) }
+
+func askDetail(o Observation) string { return Decide(o).Detail }
+
+func gateDetailRows() map[string]row {
+	const when = "b answered through the store at 2026-01-02T12:00:00Z that "
+	return map[string]row{
+		"a quorum":      {leftover(peers("a"), isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum"},
+		"a member":      {leftover(peers("a"), isVetoed(vetoBy("b", false))), when + "it is running and holds data of epoch 1"},
+		"another group": {fresh(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum; discovery does not list that cluster's machines, so this node will not try again by itself"},
+		"old releases":  {leftover(peers("a"), answeringClaims()), "if they are gone, run `quorate recover --lost b,c`"},
+		"a first epoch": {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "two creates won"},
+		"a next epoch":  {fresh(racy), "two creates won; to start the next epoch on it anyway, run `quorate recover` against this node"},
+	}
+}
+
+func TestWantedClaim(t *testing.T) { checkAs(t, wantedRows(), askWanted) }
+
+func askWanted(o Observation) string {
+	text := fmt.Sprint("watches ", WatchedEpoch(o))
+	if c, wanted := WantedClaim(o); wanted {
+		text += fmt.Sprintf(", claims %d/%d %s", c.Epoch, c.Number, strings.Join(c.Gone, ","))
+	}
+	return text
+}
+
+func wantedRows() map[string]row {
+	quorum := vetoBy("b", true)
+	survivor := func(opts ...opt) Observation { return leftover(peers("a"), noClaim, and(opts...)) }
+	return map[string]row{
+		"during the founding wait":       {fresh(justStarted, noClaim), "watches 1, claims 1/1 a,b,c"},
+		"a survivor":                     {survivor(), "watches 1, claims 1/1 b,c"},
+		"an open claim is shared":        {fresh(), "watches 1"},
+		"or widened":                     {survivor(claimLists("a", "b")), "watches 1, claims 1/2 a,b,c"},
+		"unread claims":                  {fresh(fence(func(f *Fence) { *f = Fence{} })), "watches 1"},
+		"after a start":                  {fresh(fence(func(f *Fence) { f.Newest = cluster.Known(cluster.ClaimEntry{Kind: cluster.ClaimStart}) })), "watches 1"},
+		"just vetoed":                    {survivor(isVetoed(quorum), openFor(9*time.Second)), "watches 1"},
+		"vetoed a while ago":             {survivor(isVetoed(quorum), openFor(10*time.Second)), "watches 1, claims 1/3 b,c"},
+		"a veto of somebody else's":      {fresh(isVetoed(quorum), wasVetoed(cluster.ClaimEntry{})), "watches 1, claims 1/3 a,b,c"},
+		"a veto in an earlier epoch":     {survivor(wasVetoed(quorum), openFor(0)), "watches 1, claims 1/1 b,c"},
+		"another group":                  {fresh(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
+		"an override":                    {survivor(lost("b", "c"), overridden), "watches 1"},
+		"the quorum may return":          {leftover(noClaim), "watches 1"},
+		"a silent member is not listed":  {survivor(checkpoint(voter("a"), voter("b"), voter("c"), learner("d")), peers("a", "d")), "watches 1, claims 1/1 b,c"},
+		"a follower has quorum":          {survivor(following), "watches 1"},
+		"automatic recovery is off":      {survivor(func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1"},
+		"but an operator wants it":       {survivor(lost("b"), func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1, claims 1/1 c"},
+		"the member list is unread":      {survivor(unknownCheckpoint), "watches 1"},
+		"data of an earlier epoch":       {survivor(charter(2, "d"), checkpoint(voter("d"))), "watches 2"},
+		"the ledger is unread":           {survivor(unknownCharter), "watches 1"},
+		"another cluster's data":         {survivor(disk(func(d *cluster.Disk) { d.Stamp.Cluster = "x" })), "watches 0"},
+		"no store":                       {survivor(noStore), "watches 0"},
+		"a spare":                        {fresh(noClaim, leads("b", voters("a", "b", "c")...)), "watches 0"},
+		"a leader":                       {house3(noClaim), "watches 1"},
+		"a leader ahead of the ledger":   {copyOfEpoch2(noClaim), "watches 1, claims 1/1 "},
+		"a follower ahead of the ledger": {copyOfEpoch2(noClaim, following), "watches 1"},
+	}
+}
+
+func TestVeto(t *testing.T) { checkAs(t, vetoRows(), askVeto) }
+
+// askVeto answers the newest entry, with a quorum if the observation's etcd has one.
+func askVeto(o Observation) string {
+	v, objects := Veto(o, o.Fence.Newest.Value(), o.Etcd.Value().HasQuorum())
+	if !objects {
+		return "silent"
+	}
+	return fmt.Sprintf("%d/%d quorum=%t %s", v.Epoch, v.Number, v.Quorum, v.Member)
+}
+
+func vetoRows() map[string]row {
+	adopted := and(unstamped, seed(cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: 0x77}))
+	named := func(o *Observation) { o.Local = []cluster.Member{{ID: id("a"), Name: "infra0"}} }
+	return map[string]row{
+		"a member with quorum":      {leftover(following, claimLists()), "1/2 quorum=true "},
+		"without, taken for gone":   {leftover(), "1/2 quorum=false a"},
+		"under etcd's name for it":  {leftover(named, claimLists("infra0")), "1/2 quorum=false infra0"},
+		"without, and not listed":   {leftover(claimLists("b", "c")), "silent"},
+		"without a log":             {leftover(blank), "silent"},
+		"no open claim":             {leftover(following, isVetoed(vetoBy("b", true))), "silent"},
+		"another epoch's member":    {leftover(data(2), following), "silent"},
+		"another cluster's member":  {leftover(following, disk(func(d *cluster.Disk) { d.Stamp.Cluster = "x" })), "silent"},
+		"adopted data":              {leftover(adopted), "1/2 quorum=false a"},
+		"an adopted etcd elsewhere": {leftover(adopted, following, elsewhere), "1/2 quorum=true "},
+		"other unstamped data":      {leftover(adopted, disk(func(d *cluster.Disk) { d.ClusterID = 0x78 })), "silent"},
+		"an empty disk":             {ended(following), "silent"},
+	}
+}
+
+// TestFenceReads replays reads of the claims and compares the result with what may be concluded.
+func TestFenceReads(t *testing.T) {
+	for _, wrong := range wrongFenceReads() {
+		t.Error(wrong)
+	}
+}
+
+func wrongFenceReads() (wrong []string) {
+	expect := func(what string, ok bool) {
+		if !ok {
+			wrong = append(wrong, what)
+		}
+	}
+	read := func(f Fence, e cluster.ClaimEntry, passed time.Duration, claiming bool) Fence {
+		return f.AfterRead(cluster.Known(e), passed, time.Millisecond, claiming)
+	}
+	claim, quorum, holder := claimOn("b"), vetoBy("b", true), vetoBy("c", false)
+	holder.Nonce = "v4"
+	open := read(read(Fence{}, claim, time.Hour, true), claim, time.Second, true)
+	expect("silence counts from the first sight", open.Silence == time.Second && open.Veto.Kind == "")
+	expect("a first read counts no silence", Fence{}.AfterRead(cluster.Absent[cluster.ClaimEntry](), time.Second, 0, true).Silence == 0)
+	expect("a freeze counts as one poll", read(open, claim, time.Hour, true).Silence == time.Second+ClaimPoll)
+	expect("a failure restarts the silence", open.AfterFailure().Silence == 0)
+	expect("a new entry restarts the silence", read(open, quorum, time.Second, true).Silence == 0)
+	expect("a veto is kept", read(open, quorum, 0, true).Veto.By == "b" && read(open, holder, 0, true).Veto.By == "c")
+	expect("a claim is no veto", read(read(open, quorum, 0, false), claim, 0, true).Veto.Kind == "")
+	expect("a bystander keeps none", read(open, quorum, 0, false).Veto.Kind == "")
+	expect("one from before the node looked is not kept", read(Fence{}, quorum, 0, true).Veto.Kind == "")
+	expect("a quorum's veto outlasts a member's", read(read(open, quorum, 0, true), holder, 0, true).Veto.By == "b")
+	later := vetoBy("a", true)
+	later.Nonce = "v6"
+	expect("a quorum's veto replaces another", read(read(open, quorum, 0, true), later, 0, true).Veto.By == "a")
+	return wrong
+}
+
+func TestFenceFacts(t *testing.T) { checkAs(t, fenceFactRows(), askFenceFacts) }
+
+func askFenceFacts(o Observation) string {
+	return fmt.Sprintf("quorum=%t grows=%t told=%s former=%v", SeesQuorumOf(o, 1), LogGrows(o), HeardOver(o), formerMembers(o))
+}
+
+func fenceFactRows() map[string]row {
+	relays := func(e cluster.Epoch, identity string) opt {
+		return says("b", func(r *cluster.Report) { r.Successor = cluster.Successor{Identity: identity, Epoch: e, By: "d"} })
+	}
+	allThere := and(holds("b", 1, 5, 100), holds("c", 1, 5, 100))
+	const nothing = "quorum=false grows=false told= former=[]"
+	return map[string]row{
+		"a quorum":                   {house3(), "quorum=true grows=false told= former=[]"},
+		"a quorum of a later epoch":  {copyOfEpoch2(), nothing},
+		"a growing log":              {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
+		"a log that grew":            {leftover(allThere, grewThenStill(time.Minute)), nothing},
+		"unresponsive members":       {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
+		"a later epoch is passed on": {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
+		"of another cluster":         {see(data(1), storeDown, relays(2, "x")), nothing},
+		"although the ledger was read before": {leftover(allThere, func(o *Observation) { o.ToldOver = "d" }),
+			"quorum=false grows=false told=d former=[]"},
+	}
+}
+
+// TestObservationWithoutClaims: only an observation that lacks the field counts as an earlier release's.
+func TestObservationWithoutClaims(t *testing.T) {
+	current, err := json.Marshal(Observation{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, legacy := range map[string]bool{string(current): false, `{"nonce": "n"}`: true} {
+		var o Observation
+		if err := json.Unmarshal([]byte(text), &o); err != nil || o.Fence.Legacy != legacy {
+			t.Errorf("%s: legacy is %t, error %v", text, o.Fence.Legacy, err)
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// fenceTick is what an agent does beside its main loop, so also during a long step.
+func (w *World) fenceTick(m *machine) {
+	a := m.agent
+	if a == nil || a.frozen || m.paused || a.report == nil {
+		return
+	}
+	w.pollClaims(m)
+	if s := m.stamp(); s != nil && s.Epoch < w.truth.epoch && w.now-a.calledAt >= time.Second { // otherwise no report has news
+		a.calledAt = w.now
+		for _, other := range w.live {
+			if b := other.agent; other != m && b != nil && b.report != nil && !b.frozen && w.linked(layerAgent, m, other) && !w.chance(w.faults.reportLost) {
+				w.hearOfEpoch(m, *b.report)
+			}
+		}
+	}
+	if p := m.etcd; p != nil && !p.foreign && m.successor().Epoch > 0 {
+		w.logf("%s: etcd is stopped: %s reports epoch %d", m.name, m.successor().By, m.successor().Epoch)
+		w.reasons["fence: etcd is stopped off the main loop"]++
+		w.kill(m)
+	}
+}
+
+// hearOfEpoch records a later epoch that a report names, unless the store refutes it.
+func (w *World) hearOfEpoch(m *machine, r cluster.Report) {
+	later, told := plan.LaterEpoch(m.stamp(), r)
+	if !told || m.successor().Epoch > 0 {
+		return
+	}
+	m.disk.successor = later
+	if w.settings.HasStore && w.storeAnswers(m) {
+		w.checkNextEpoch(m)
+	} else {
+		w.reasons["fence: told by an agent, without the store"]++
+	}
+}
+
+// checkNextEpoch is a successful read of the bootstrap record after that of m's data.
+func (w *World) checkNextEpoch(m *machine) {
+	c := w.store.newestCharter()
+	m.disk.successor, _ = plan.LaterEpoch(m.stamp(), cluster.Report{Name: "the store", Charter: &c})
+}
+
+func (w *World) observeSuccessor(m *machine, o *plan.Observation) {
+	for _, r := range o.Reports {
+		w.hearOfEpoch(m, r)
+	}
+	o.Successor = m.successor()
+	o.ToldOver = o.Successor.By
+}
+
+// successor is the later epoch that m knows of, as long as it still has data from before it.
+func (m *machine) successor() cluster.Successor {
+	if s := m.stamp(); s != nil && s.Epoch < m.disk.successor.Epoch {
+		return m.disk.successor
+	}
+	return cluster.Successor{}
+}
+
+func (m *machine) stamp() *cluster.Stamp {
+	if d := m.disk.data; d != nil {
+		return d.stamp
+	}
+	return nil
+}
