@@ -17,10 +17,6 @@ import (
 // memberCall is the time limit of what a step asks of etcd.
 const memberCall = 8 * time.Second
 
-// rewindGrace is how long the old etcd gets to stop after a switch. Without a quorum it would
-// wait 7 s for requests that cannot finish. Its WAL is durable either way.
-const rewindGrace = 200 * time.Millisecond
-
 // act takes a decision's steps in their order. The first that fails ends the
 // round: the next one looks again, and what was half done is seen as it is.
 func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (err error) {
@@ -110,11 +106,8 @@ func (a *Agent) inForce(o plan.Observation) error {
 // do takes one step. The comment of each case says what a crash in it leaves.
 func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	switch s := s.(type) {
-	case plan.WriteCharter: // the charter, or none
-		if err := a.stored.Unchanged(ctx, o.Ledger, s.Charter); err != nil {
-			return err
-		}
-		return a.book.WriteCharter(ctx, o.Ledger, s.Charter)
+	case plan.WriteCharter: // the charter, a start entry that any reader completes, or neither
+		return a.beginEpoch(ctx, o, s.Charter)
 	case plan.RewriteCharter: // charters before it, by which nobody founds
 		return a.book.RewriteCharter(ctx, s.Charter)
 	case plan.GrantCharter: // the grant, or none
@@ -130,11 +123,6 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	case plan.StartEtcd: // a spent identity, or an etcd that the next agent adopts
 		return a.start(ctx, o, s)
 	case plan.StopEtcd: // an etcd that may still be ending
-		if c := o.Ledger.Charter.Value(); c.Seed.Rewinds() && o.Disk.Epoch() < c.Epoch {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, rewindGrace)
-			defer cancel()
-		}
 		return a.etcd.Stop(ctx)
 	case plan.PlanRemoval: // our own note
 		a.members.PlanRemoval(o.Now)
@@ -149,6 +137,9 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	case plan.WriteRoll: // the entry, or none
 		return a.book.WriteRoll(ctx, s.Roll)
 	case plan.SetDataAside: // the data here, or there
+		if err := a.losses.BeforeQuarantine(o); err != nil {
+			return err
+		}
 		return a.etcd.Quarantine(o, s.Label)
 	case plan.MarkClone: // the mark, or none: the original is found again
 		return etcd.MarkClone(a.node.Etcd.DataDir, s.Of)
@@ -192,6 +183,23 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 		return nil
 	}
 	return a.changeMembership(ctx, a.etcd.Client(), s)
+}
+
+// beginEpoch checks the store once more, ends the current epoch unless a veto comes first, and
+// writes the bootstrap record.
+func (a *Agent) beginEpoch(ctx context.Context, o plan.Observation, next cluster.Charter) error {
+	if !o.Ledger.Verdict.Value().OverrideVeto {
+		if err := a.stored.Unchanged(ctx, o.Ledger, next); err != nil {
+			return err
+		}
+	}
+	if err := a.book.Unchanged(ctx, o.Ledger, next); err != nil {
+		return err
+	}
+	if err := a.fence.Start(ctx, o.Fence, next); err != nil {
+		return err
+	}
+	return a.book.WriteCharter(ctx, next)
 }
 
 // changeMembership takes the steps that etcd itself carries out: each is one

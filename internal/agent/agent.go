@@ -14,8 +14,10 @@ import (
 	"github.com/quorate/quorate/internal/agent/cloud"
 	"github.com/quorate/quorate/internal/agent/dnssync"
 	"github.com/quorate/quorate/internal/agent/failover"
+	"github.com/quorate/quorate/internal/agent/fence"
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/handover"
+	"github.com/quorate/quorate/internal/agent/losses"
 	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/members"
 	"github.com/quorate/quorate/internal/agent/node"
@@ -35,6 +37,8 @@ type Agent struct {
 	node     *node.Node
 	book     state.Book
 	stored   *storewatch.Watcher
+	fence    *fence.Fence
+	losses   *losses.Losses
 	etcd     *supervisor.Supervisor
 	gossip   *gossip.Gossip
 	members  *members.Members
@@ -47,10 +51,9 @@ type Agent struct {
 	dns      *dnssync.Syncer
 	cloud    *cloud.Machines
 
-	policy   pki.Policy
-	metrics  *metrics
-	unlock   func()     // releases the data directory
-	ordering sync.Mutex // of rolls, by people
+	policy  pki.Policy
+	metrics *metrics
+	unlock  func() // releases the data directory
 
 	orders orders
 
@@ -64,6 +67,8 @@ type orders struct {
 	mu       sync.Mutex // guards the next two
 	settings plan.Settings
 	leaving  bool
+
+	rolling sync.Mutex // held while an order for a roll is carried out
 }
 
 // Run serves the agent API on ln and keeps the node, until ctx ends; then it
@@ -85,6 +90,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 		}
 	})
 	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
+	a.node.Go(work, a.fence.Run, a.gossip.TellFormer, a.losses.Run)
 	err := a.loop(ctx, work, failed)
 	if err == nil {
 		shutdown(work)
@@ -135,6 +141,7 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.metrics.round(d, time.Since(began))
 	a.failover.Watch(ctx, o, a.etcd.Process())
 	a.publish(o, d)
+	a.watchEpoch(o)
 	a.stored.Round()
 	a.gossip.Round(ctx, o)
 	a.members.Probe(ctx, o)
@@ -152,6 +159,15 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.said.setError(nil)
 	a.said.failing = ""
 	return true, false
+}
+
+// watchEpoch gives the fence the etcd that it may have to stop.
+func (a *Agent) watchEpoch(o plan.Observation) {
+	if proc := a.etcd.Process(); proc != nil && !o.Process.Foreign {
+		a.fence.Watch(o, proc)
+	} else {
+		a.fence.Watch(o, nil)
+	}
 }
 
 // pace is the pause between rounds: short while this node is on its way.

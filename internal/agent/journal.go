@@ -25,6 +25,8 @@ type JournalEntry struct {
 	// Order is set in the entry of an operator's order. Decision then describes the order, and
 	// Outcome is what the node decided at that moment.
 	Order *control.Order `json:"order,omitempty"`
+	// Loss is set in the same way when quarantined data holds writes that the current epoch lacks.
+	Loss *cluster.Loss `json:"loss,omitempty"`
 }
 
 // Matches reports that d is the decision that the entry records, however either is worded.
@@ -93,6 +95,13 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 			a.node.Log.Warn("could not write to the journal", "entry", e.Decision, "error", err)
 		}
 	})
+}
+
+// journalLoss records lost writes, with what this node knew and decided at the time.
+func (a *Agent) journalLoss(ctx context.Context, l cluster.Loss) error {
+	o := onOneClock(a.node.Latest().Observation)
+	entry := JournalEntry{Node: a.node.Name, Decision: "loss: " + l.String(), Loss: &l, Outcome: plan.Decide(o).Outcome(), Observation: o}
+	return a.book.Journal(ctx, ledger.Entry{Epoch: l.MissingIn, At: l.At, Nonce: node.Nonce(), What: entry})
 }
 
 // journalledAs leaves the detail out: it may tell how long something has lasted.

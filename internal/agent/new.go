@@ -11,8 +11,10 @@ import (
 	"github.com/quorate/quorate/internal/agent/cloud"
 	"github.com/quorate/quorate/internal/agent/dnssync"
 	"github.com/quorate/quorate/internal/agent/failover"
+	"github.com/quorate/quorate/internal/agent/fence"
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/handover"
+	"github.com/quorate/quorate/internal/agent/losses"
 	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/members"
 	"github.com/quorate/quorate/internal/agent/node"
@@ -23,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/format"
 )
@@ -69,12 +72,17 @@ func newAgent(opt Options, parts Parts) *Agent {
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
 	watched := storewatch.Parts{Deltas: opt.Deltas}
+	fenced, lost := fence.Parts{ReadsQuorum: n.HasQuorum}, losses.Parts{Journal: a.journalLoss}
 	if parts.Store != nil {
 		remote := state.NewRemote(n, vault, a.metrics.storeFails)
-		a.book, watched.Ledger = remote, remote
+		a.book, watched.Ledger, fenced.Reader = remote, remote, remote
+		fenced.Store = ledger.Open(parts.Store, n.Cluster)
+		lost.CharterOf = fenced.Store.CharterOf
 	} else {
 		a.book = state.NewLocal(n, reports)
 	}
+	fenced.Book = a.book
+	a.fence, a.losses = fence.New(n, fenced), losses.New(n, lost)
 	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
 	a.care = maintenance.New(n, a.members.Defragmented)
@@ -87,7 +95,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
 	a.rewind = rewind.New(n, rewind.Parts{Ledger: a.book, Backups: a.backups, Recovery: a.recovery})
-	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven})
+	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven, Fence: a.fence.Hear})
 	a.gossip = heard
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})
 	a.cloud = cloud.New(n, cloud.Parts{Cloud: parts.Cloud, Hints: parts.Hints, Discovery: a.gossip})
@@ -113,7 +121,8 @@ func lockDir(dir string) (unlock func(), err error) {
 // Other read errors are left to those readers.
 func checkFormats(opt Options) error {
 	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
-	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles) {
+	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles,
+		fence.StateFiles, losses.StateFiles) {
 		paths = append(paths, filepath.Join(opt.DataDir, name))
 	}
 	for _, path := range paths {

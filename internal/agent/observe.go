@@ -18,6 +18,7 @@ import (
 //	authorities      their files are read here; half-written ones have not changed; changed ones are tried on the voters
 //	ledger           the book's last reading; a failed one makes what could have changed unknown
 //	backups          what the watch on the store last found; facts of another epoch are unknown
+//	fence            the last read of the claims; a failed one restarts the silence
 //	view             the source's last answer; a failed or late one is unknown
 //	reports          other agents' answers of the last 3 s; silence is no report
 //	etcd, members    asked here; no answer, or no leader, is unknown
@@ -49,6 +50,8 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	a.gossip.Observe(&o)
 	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || o.Process.Surveying)
 	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
+	a.fence.Observe(&o)
+	a.losses.Observe(&o)
 	a.stored.Observe(&o)
 	a.backups.Observe(&o)
 	a.cloud.Observe(&o)

@@ -45,6 +45,7 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r := plan.Report(o, d)
 	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
+	r.Losses = a.losses.All()
 	a.backups.Report(o, &r)
 	a.care.Report(o, &r)
 	a.reportStore(o, &r)
@@ -101,6 +102,7 @@ func (a *Agent) View() (cluster.View, bool) {
 func (a *Agent) Status() control.Status {
 	s := a.node.Latest()
 	reports := append([]cluster.Report{s.Report}, s.Observation.Reports...)
+	reports[0].Losses = a.losses.All() // an acknowledgement shows at once
 	return gossip.BesideOthers(control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), time.Now()), s.Observation)
 }
 

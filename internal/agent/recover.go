@@ -94,7 +94,8 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 	if err := misnamed(o, append([]cluster.Report{s.Report}, o.Reports...), q); err != nil {
 		return cluster.Verdict{}, err
 	}
-	word := cluster.Verdict{Epoch: c.Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog, Reason: q.Reason}
+	word := cluster.Verdict{Epoch: c.Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog, Reason: q.Reason,
+		Via: a.node.Name, OverrideVeto: q.OverrideVeto}
 	if err := mayPassOver(o, word); err != nil {
 		return cluster.Verdict{}, err
 	}
@@ -106,6 +107,23 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 	a.node.Spread()
 	a.node.Wake()
 	return word, err
+}
+
+// Claim implements control.Fencer.
+func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.ClaimAnswer, error) {
+	o := a.node.Latest().Observation
+	claim := plan.OperatorClaim(o, cluster.Verdict{Lost: q.Lost})
+	if !o.Settings.HasStore || claim.Epoch == 0 {
+		return control.ClaimAnswer{}, fmt.Errorf("%w: no bootstrap record is known from a store, so nobody can be asked", control.ErrRefused)
+	}
+	veto, err := a.fence.Ask(ctx, claim)
+	return control.ClaimAnswer{Veto: veto, LogGrows: plan.LogGrows(a.node.Latest().Observation)}, err
+}
+
+// Acknowledge implements control.Fencer.
+func (a *Agent) Acknowledge(_ context.Context, q control.AcknowledgeRequest) (control.AcknowledgeAnswer, error) {
+	closed, err := a.losses.Acknowledge(node.Who(q.By))
+	return control.AcknowledgeAnswer{Losses: append([]cluster.Loss{}, closed...)}, err
 }
 
 // Misnamed refuses an operator's word whose names are wrong, as the agent with these

@@ -61,8 +61,8 @@ func (a *Agent) rollHere(ctx context.Context, s *node.Snapshot, q control.RollRe
 	if err := control.CheckReason(q.Reason); err != nil {
 		return control.RollAnswer{}, node.Refused(err)
 	}
-	a.ordering.Lock()
-	defer a.ordering.Unlock()
+	a.orders.rolling.Lock()
+	defer a.orders.rolling.Unlock()
 	roll := a.book.Facts().Roll
 	switch {
 	case roll.Unknown():

@@ -28,33 +28,34 @@ import (
 
 // cli is the whole command line: one file a subcommand.
 type cli struct {
-	Run        runCmd        `cmd:"" help:"Run the agent, which starts and supervises this node's etcd."`
-	Dev        devCmd        `cmd:"" help:"Run a cluster on this machine, to try quorate and break it."`
-	Status     statusCmd     `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum."`
-	Explain    explainCmd    `cmd:"" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
-	Journal    journalCmd    `cmd:"" help:"Show or replay the decisions recorded before each irreversible step."`
-	Doctor     doctorCmd     `cmd:"" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
-	Pause      pauseCmd      `cmd:"" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
-	Resume     resumeCmd     `cmd:"" help:"End a pause."`
-	Recover    recoverCmd    `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
-	Rewind     rewindCmd     `cmd:"" help:"Take the running cluster back to an earlier revision or time."`
-	Leave      leaveCmd      `cmd:"" help:"Permanently remove a node from the cluster."`
-	Roll       rollCmd       `cmd:"" help:"Restart every member's etcd, one at a time, without failing requests."`
-	Upgrade    upgradeCmd    `cmd:"" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`
-	Backup     backupCmd     `cmd:"" help:"Create, list, verify, prune, import and export backups."`
-	Restore    restoreCmd    `cmd:"" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself."`
-	Proxy      proxyCmd      `cmd:"" help:"Serve the whole cluster on one local address, for clients that take only one."`
-	TLS        tlsCmd        `cmd:"" name:"tls" help:"Create the cluster's certificate authorities, and issue certificates."`
-	AWS        awsCmd        `cmd:"" name:"aws" help:"Deploy and manage a cluster on AWS."`
-	SSH        sshCmd        `cmd:"" name:"ssh" help:"Deploy and manage a cluster on hosts reached by SSH."`
-	CloudInit  cloudInitCmd  `cmd:"" name:"cloud-init" help:"Print cloud-init user data that installs, configures and starts quorate."`
-	DNS        dnsCmd        `cmd:"" name:"dns" help:"Compare, publish or wait for the cluster's DNS records."`
-	Discovery  discoveryCmd  `cmd:"" help:"Manage discovery tokens in another etcd."`
-	Etcd       etcdCmd       `cmd:"" passthrough:"" help:"Run the built-in etcd, with etcd's own flags."`
-	Elastic    elasticCmd    `cmd:"" name:"elastic-etcd" passthrough:"" help:"Replace elastic-etcd, with the same flags, variables and output."`
-	Completion completionCmd `cmd:"" help:"Print a shell completion script."`
-	Help       helpCmd       `cmd:"" help:"Show the help of a command."`
-	Version    versionCmd    `cmd:"" help:"Print the versions of quorate and of the built-in etcd."`
+	Run         runCmd         `cmd:"" help:"Run the agent, which starts and supervises this node's etcd."`
+	Dev         devCmd         `cmd:"" help:"Run a cluster on this machine, to try quorate and break it."`
+	Status      statusCmd      `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum."`
+	Explain     explainCmd     `cmd:"" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
+	Journal     journalCmd     `cmd:"" help:"Show or replay the decisions recorded before each irreversible step."`
+	Doctor      doctorCmd      `cmd:"" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
+	Pause       pauseCmd       `cmd:"" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
+	Resume      resumeCmd      `cmd:"" help:"End a pause."`
+	Recover     recoverCmd     `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
+	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The quarantined data stays in place."`
+	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster back to an earlier revision or time."`
+	Leave       leaveCmd       `cmd:"" help:"Permanently remove a node from the cluster."`
+	Roll        rollCmd        `cmd:"" help:"Restart every member's etcd, one at a time, without failing requests."`
+	Upgrade     upgradeCmd     `cmd:"" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`
+	Backup      backupCmd      `cmd:"" help:"Create, list, verify, prune, import and export backups."`
+	Restore     restoreCmd     `cmd:"" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself."`
+	Proxy       proxyCmd       `cmd:"" help:"Serve the whole cluster on one local address, for clients that take only one."`
+	TLS         tlsCmd         `cmd:"" name:"tls" help:"Create the cluster's certificate authorities, and issue certificates."`
+	AWS         awsCmd         `cmd:"" name:"aws" help:"Deploy and manage a cluster on AWS."`
+	SSH         sshCmd         `cmd:"" name:"ssh" help:"Deploy and manage a cluster on hosts reached by SSH."`
+	CloudInit   cloudInitCmd   `cmd:"" name:"cloud-init" help:"Print cloud-init user data that installs, configures and starts quorate."`
+	DNS         dnsCmd         `cmd:"" name:"dns" help:"Compare, publish or wait for the cluster's DNS records."`
+	Discovery   discoveryCmd   `cmd:"" help:"Manage discovery tokens in another etcd."`
+	Etcd        etcdCmd        `cmd:"" passthrough:"" help:"Run the built-in etcd, with etcd's own flags."`
+	Elastic     elasticCmd     `cmd:"" name:"elastic-etcd" passthrough:"" help:"Replace elastic-etcd, with the same flags, variables and output."`
+	Completion  completionCmd  `cmd:"" help:"Print a shell completion script."`
+	Help        helpCmd        `cmd:"" help:"Show the help of a command."`
+	Version     versionCmd     `cmd:"" help:"Print the versions of quorate and of the built-in etcd."`
 }
 
 // Main is main with its exit code as a result: 0 done, 2 bad input, else what

@@ -23,13 +23,14 @@ type recoverCmd struct {
 	config.Target
 	nodeFile
 	report
-	Lost   []string `help:"Members whose disks will never come back, by name, or by peer URL if one has no name yet." placeholder:"NAME"`
-	Backup string   `help:"Key of the backup to restore, from backup list, if no disk survives or it is unknown whether the backup is newer than the survivors. Default: the newest good one." placeholder:"KEY"`
-	NoLog  bool     `help:"Restore --backup without the Raft log stored after it, for example to undo a mistake. Default: replay all of the log."`
-	Empty  bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
-	GiveUp []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
-	Reason string   `help:"Reason, recorded in the ledger."`
-	Yes    bool     `short:"y" help:"Do not ask for confirmation."`
+	Lost         []string `help:"Members whose disks will never come back, by name, or by peer URL if one has no name yet." placeholder:"NAME"`
+	Backup       string   `help:"Key of the backup to restore, from backup list, if no disk survives or it is unknown whether the backup is newer than the survivors. Default: the newest good one." placeholder:"KEY"`
+	NoLog        bool     `help:"Restore --backup without the Raft log stored after it, for example to undo a mistake. Default: replay all of the log."`
+	Empty        bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
+	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
+	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop, and the writes that only they hold are quarantined."`
+	Reason       string   `help:"Reason, recorded in the ledger."`
+	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
 }
 
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
@@ -49,12 +50,17 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator()}
+	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator(), OverrideVeto: c.OverrideVeto}
 	listed, err := c.listed(ctx)
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "%s says: %s\n", e.Observation.Self.Name, e.Line)
+	if e.Observation.Settings.HasStore {
+		if err := c.askForVeto(ctx, out); err != nil {
+			return err
+		}
+	}
 	c.show(out, s, e.Observation.Now, listed)
 	if !c.Yes && !agreed(ctx, out, "Continue?") { // whose reading no request's time limit cuts short
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))

@@ -93,7 +93,11 @@ func printStatus(out io.Writer, s control.Status) {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
 	}
 	fmt.Fprintln(out)
-	for _, note := range []string{s.Store, s.Diverged, s.ShippingStopped, s.Unpruned, s.Loss} {
+	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.Unpruned, s.Loss}
+	for _, l := range s.Losses {
+		notes = append(notes, control.DescribeLoss(l))
+	}
+	for _, note := range notes {
 		if note != "" && note != s.Reason {
 			fmt.Fprintln(out, note)
 		}

@@ -49,6 +49,11 @@ type Status struct {
 	Unpruned string `json:"unpruned,omitempty"`
 	// Loss describes the writes lost by the restore that began this epoch.
 	Loss string `json:"loss,omitempty"`
+	// Losses are quarantined data directories with writes that the current epoch lacks, until an
+	// operator acknowledges them.
+	Losses []cluster.Loss `json:"losses,omitempty"`
+	// StoreUnfit is why no epoch begins automatically on this store.
+	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Distrusted are the nodes from whose agents TLS keeps the one that tells this, and why.
 	Distrusted []string `json:"distrusted,omitempty"`
 	// Log is how far the raft log is stored, if it is shipped: what came after
@@ -186,6 +191,10 @@ func checkNames(q any) error {
 		return checkLines("holder", q.Holder)
 	case RecoverRequest:
 		return errors.Join(checkLines("by", q.By), checkLines("lost", q.Lost...), checkLines("give_up", q.GiveUp...))
+	case ClaimRequest:
+		return checkLines("lost", q.Lost...)
+	case AcknowledgeRequest:
+		return checkLines("by", q.By)
 	case LeaveRequest:
 		return checkLines("by", q.By)
 	case RollRequest:
@@ -205,6 +214,8 @@ type RecoverRequest struct {
 	NoLog  bool     `json:"no_log,omitempty"`  // restore it as it is, without the log behind it
 	Reason string   `json:"reason,omitempty"`
 	By     string   `json:"by,omitempty"`
+	// OverrideVeto ends the epoch even if its members answer through the store.
+	OverrideVeto bool `json:"override_veto,omitempty"`
 }
 
 // HoldRequest is the leader's agent asking another to hold back what clients

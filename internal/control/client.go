@@ -150,7 +150,7 @@ func remoteError(base string, code int, raw []byte) error {
 			e.Message += ": " + text
 		}
 	}
-	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved} {
+	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved, http.StatusNotFound: ErrNoRoute} {
 		if code == status {
 			return fmt.Errorf("agent %s: %w: %s", base, is, strings.TrimPrefix(e.Message, is.Error()+": "))
 		}

@@ -11,6 +11,7 @@ const (
 	CodeQuorumLost      Code = "quorum_lost"      // fewer than a majority of the voters are healthy
 
 	// Degraded.
+	CodeWritesLost         Code = "writes_lost"         // quarantined data holds writes that the current epoch lacks
 	CodeVotersUnhealthy    Code = "voters_unhealthy"    // some voters are unhealthy
 	CodeAgentStarting      Code = "agent_starting"      // the agent that answers has not heard from the others yet
 	CodeAgentsUnresponsive Code = "agents_unresponsive" // some voters' agents do not respond
@@ -19,6 +20,7 @@ const (
 	CodeHistoryDiverged    Code = "history_diverged"    // the Raft log differs from the stored one
 	CodeStoreRolledBack    Code = "store_rolled_back"   // the store lacks data that it once held
 	CodeStoreFailing       Code = "store_failing"       // the store does not respond, or the log cannot be uploaded
+	CodeStoreUnconditional Code = "store_unconditional" // the store's create-if-absent is not atomic
 	CodeShippingStopped    Code = "shipping_stopped"    // committed writes do not reach the store
 	CodeBackupDamaged      Code = "backup_damaged"      // a restore test found damage in the store
 	CodeEtcdAlarm          Code = "etcd_alarm"          // a member reports an alarm or an error

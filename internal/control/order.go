@@ -61,7 +61,12 @@ func orderOf(q any) (o Order, passedOn bool) {
 		if len(q.Lost) > 0 {
 			o.Command += " without " + strings.Join(q.Lost, ", ")
 		}
+		if q.OverrideVeto {
+			o.Command += ", overriding any veto"
+		}
 		return o, false
+	case AcknowledgeRequest:
+		return Order{Command: "acknowledge lost writes", By: q.By}, false
 	case RewindRequest:
 		return Order{Command: fmt.Sprint("rewind epoch ", q.Epoch), By: q.By}, q.PassedOn
 	case RollRequest:

@@ -30,6 +30,8 @@ var rights = map[string]pki.Role{
 	"POST /v1/pause":          pki.Operator,
 	"POST /v1/resume":         pki.Operator,
 	"POST /v1/recover":        pki.Operator,
+	"POST /v1/recover/claim":  pki.Operator,
+	"POST /v1/acknowledge":    pki.Operator,
 	"POST /v1/leave":          pki.Operator,
 	"POST /v1/roll":           pki.Operator,
 	"POST /v1/backup":         pki.Operator,

@@ -19,6 +19,7 @@ import (
 // order whose asker has gone does not reach it.
 type Agent interface {
 	Rewinder
+	Fencer
 	Report() cluster.Report
 	// ReportNow is Report, except that it reads where the Raft log ends now.
 	ReportNow() cluster.Report
@@ -59,6 +60,9 @@ var ErrRefused = errors.New("refused")
 // ErrMoved marks what was passed on to a node that is not the keeper (any more),
 // and nothing has been done: 421.
 var ErrMoved = errors.New("moved")
+
+// ErrNoRoute marks a request that the agent does not know, because it runs an earlier release: 404.
+var ErrNoRoute = errors.New("no such path")
 
 // maxBody bounds a request: a report of a large cluster is some tens of KiB.
 const maxBody = 1 << 20
@@ -141,6 +145,7 @@ func Handler(n Agent) http.Handler {
 	mux.HandleFunc("GET /v1/roll", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.NewestRoll(), nil) })
 	mux.HandleFunc("POST /v1/backup", post(n.Backup))
 	serveRewind(mux, n)
+	serveFence(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())
 		mux.Handle("GET /page/", p.Page())
@@ -221,7 +226,7 @@ func post[Q, A any](do func(context.Context, Q) (A, error)) http.HandlerFunc {
 // answer, and may have ordered the opposite since, wants it no more.
 func isOrder(q any) bool {
 	switch q := q.(type) {
-	case nil, cluster.Report, cluster.Charter, RewindQuery, HoldRequest: // a hold ends by itself, and must not lose time
+	case nil, cluster.Report, cluster.Charter, RewindQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
 		return false
 	case RollRequest:
 		return !q.Plan

@@ -14,10 +14,14 @@ func (s *Status) judge(led bool) {
 		return
 	}
 	s.State = Healthy
+	for _, l := range s.Losses {
+		s.Degrade(CodeWritesLost, DescribeLoss(l))
+	}
 	s.Degrade(short(*s, led))
 	s.Degrade(CodeHistoryDiverged, s.Diverged)
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
 	s.Degrade(CodeStoreFailing, s.Store)
+	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
 	degradeIf := func(finding string, code Code, format string, args ...any) {
 		if finding != "" {

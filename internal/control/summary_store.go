@@ -55,11 +55,21 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 		if r.Log != nil && r.Log.Stopped != "" && s.ShippingStopped == "" {
 			s.ShippingStopped = "log shipping has stopped: " + r.Log.Stopped
 		}
+		if r.StoreUnfit != "" && s.StoreUnfit == "" {
+			s.StoreUnfit = fmt.Sprintf("automatic recovery is off: %s (reported by %s; restart that agent once the store is fixed)", r.StoreUnfit, r.Name)
+		}
+		s.Losses = cluster.MergeLosses(s.Losses, r.Losses)
 		if r.Charter != nil && r.Charter.Epoch == s.Epoch {
 			s.Loss = cmp.Or(s.Loss, r.Charter.Seed.Loss)
 		}
 	}
+	s.Losses = cluster.OpenLosses(s.Losses)
 	if s.Log != nil && s.Backup != nil && s.Log.Epoch == s.Backup.Epoch && s.Log.History() < s.Backup.History {
 		s.Log = nil // it is the abandoned history's
 	}
+}
+
+// DescribeLoss is a loss with the next step.
+func DescribeLoss(l cluster.Loss) string {
+	return l.String() + "; salvage what you need, then run `quorate acknowledge`"
 }

@@ -79,6 +79,20 @@ func setAside(aside, etcdDir, label string, now time.Time) (string, error) {
 	return to, err
 }
 
+// Quarantined returns the paths of the data that SetAside has moved.
+func Quarantined(dir, etcdDir string) (paths []string) {
+	for _, place := range []string{dir, within(etcdDir)} {
+		entries, _ := os.ReadDir(filepath.Join(place, asideDir)) // DiskReader reports one that cannot be read
+		for _, e := range entries {
+			path := filepath.Join(place, asideDir, e.Name())
+			if holds, _ := HoldsData(path); holds {
+				paths = append(paths, path)
+			}
+		}
+	}
+	return paths
+}
+
 // Install makes staged, which lies in Beside, etcd's data. What is there already,
 // half-made before a first start, is set aside. A crash leaves the seed staged or
 // installed, never a part of it.

@@ -28,6 +28,15 @@ func (l *Ledger) Charter(ctx context.Context, from cluster.Epoch) (cluster.Chart
 	}
 }
 
+// CharterOf returns the epoch's bootstrap record, or ErrNone, with one read.
+func (l *Ledger) CharterOf(ctx context.Context, epoch cluster.Epoch) (cluster.Charter, error) {
+	c, err := l.charterAt(ctx, epoch)
+	if err != nil {
+		return c, fmt.Errorf("reading bootstrap record %d: %w", epoch, err)
+	}
+	return c, nil
+}
+
 func (l *Ledger) charterAt(ctx context.Context, epoch cluster.Epoch) (cluster.Charter, error) {
 	c, err := read[cluster.Charter](ctx, l, charterKey(epoch))
 	if err == nil {

@@ -28,6 +28,10 @@ func verdictKey(epoch cluster.Epoch, n uint64) string {
 	return epochKey(epoch, fmt.Sprintf("verdict/%010d.json", n))
 }
 
+func claimKey(epoch cluster.Epoch, n uint64) string {
+	return epochKey(epoch, fmt.Sprintf("claims/%010d.json", n))
+}
+
 const journalTime = "20060102T150405.000000000Z"
 
 func journalKey(e Entry) string {

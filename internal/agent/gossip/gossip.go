@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
-// Parts are where a Gossip gets its input, and whom it tells. Ledger and Proven are called
+// Parts are where a Gossip gets its input, and whom it tells. Ledger, Proven and Fence are called
 // with its lock held, and must not call it back.
 type Parts struct {
 	Source Source
@@ -31,6 +31,8 @@ type Parts struct {
 		Hear(cluster.Report)
 	}
 	Proven func(key string) // another node has restore-tested this backup
+	// Fence hears late reports too: a later epoch never goes away.
+	Fence func(cluster.Report)
 }
 
 // Gossip is what this node has heard of the others.
@@ -48,7 +50,6 @@ type Gossip struct {
 	guests       map[string]heardReport
 	speeds       map[string]*lateness // of their reports, by peer URL
 	others       map[string]bool      // agents of other clusters that have been logged, by peer URL
-	toldOver     string               // see plan.Observation
 }
 
 // New returns a Gossip that has heard of nobody yet.
@@ -69,11 +70,6 @@ func (gs *Gossip) Observe(o *plan.Observation) {
 	o.Others, o.Distrusted = gs.listedOthers(o.Now), gs.distrusted()
 	o.Ledger = gs.Ledger.Facts()
 	o.Process.Surveying = o.Ledger.Asking || gs.view.Unknown() && gs.viewErr == nil || len(o.Untried) > 0
-	if o.Ledger.Charter.Known() {
-		gs.toldOver = ""
-	}
-	o.ToldOver = gs.toldOver
-	gs.toldOver = plan.HeardOver(*o)
 	gs.observeLeft(o)
 }
 
@@ -199,7 +195,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		return
 	}
 	c.other = ""
-	if gs.isLate(r, now) {
+	if gs.Fence(r); gs.isLate(r, now) {
 		return
 	}
 	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r)
@@ -237,7 +233,10 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	now := time.Now()
-	if !gs.ours(r) || gs.isLate(r, now) {
+	if !gs.ours(r) {
+		return
+	}
+	if gs.Fence(r); gs.isLate(r, now) {
 		return
 	}
 	old, known := gs.guests[r.PeerURL]
@@ -278,7 +277,8 @@ func Matters(a, b cluster.Report) bool {
 		}
 		return r.Roll.Number
 	}
-	return roll(a) != roll(b) || a.Rolled != b.Rolled || a.Etcd.Healthy != b.Etcd.Healthy || a.Stale.Why != b.Stale.Why ||
+	return a.Successor != b.Successor || len(cluster.OpenLosses(a.Losses)) != len(cluster.OpenLosses(b.Losses)) ||
+		roll(a) != roll(b) || a.Rolled != b.Rolled || a.Etcd.Healthy != b.Etcd.Healthy || a.Stale.Why != b.Stale.Why ||
 		epoch(a) != epoch(b) || grant(a) != grant(b) || a.Disk.State != b.Disk.State || a.Disk.Damage != b.Disk.Damage || a.Keeper != b.Keeper ||
 		a.Etcd.Leader != b.Etcd.Leader || len(a.Members) != len(b.Members) || len(a.Invitations) != len(b.Invitations) || a.Drains != b.Drains || a.Parting != b.Parting ||
 		a.Joining != b.Joining || len(a.Disowns) != len(b.Disowns) || a.Lost != b.Lost || a.Leaving != b.Leaving ||

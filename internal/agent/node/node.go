@@ -135,6 +135,13 @@ func (n *Node) Dial(endpoint string) *etcd.Client {
 	return c
 }
 
+// HasQuorum reports that the local etcd has done a linearizable read just now.
+func (n *Node) HasQuorum(ctx context.Context) bool {
+	c := n.Dial(n.ClientURL())
+	defer c.Close()
+	return c.Healthy(ctx) == nil
+}
+
 // voting are the client URLs of the voters that are known, and of the machines whose agents
 // say that their etcd votes: where the peers source has them, for a password goes there.
 func (n *Node) voting() (urls []string) {

@@ -25,9 +25,9 @@ type Book interface {
 	// Hear notes what another agent's report tells.
 	Hear(cluster.Report)
 
-	// WriteCharter fails if what the store says of the epoch before is not what it
-	// was decided on.
-	WriteCharter(context.Context, plan.Ledger, cluster.Charter) error
+	// Unchanged fails if the store no longer says what the next bootstrap record was decided on.
+	Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error
+	WriteCharter(context.Context, cluster.Charter) error
 	// RewriteCharter is for a ledger that has lost the charter that our data is of.
 	RewriteCharter(context.Context, cluster.Charter) error
 	Grant(cluster.Charter) error

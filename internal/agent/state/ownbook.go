@@ -176,7 +176,9 @@ func putLocked[T any](b *Local, name string, v T, at func(*plan.Ledger) *cluster
 	return nil
 }
 
-func (b *Local) WriteCharter(_ context.Context, _ plan.Ledger, c cluster.Charter) error {
+func (b *Local) Unchanged(context.Context, plan.Ledger, cluster.Charter) error { return nil }
+
+func (b *Local) WriteCharter(_ context.Context, c cluster.Charter) error {
 	b.mu.Lock()
 	have := b.own.Charter
 	b.mu.Unlock()
@@ -189,7 +191,7 @@ func (b *Local) WriteCharter(_ context.Context, _ plan.Ledger, c cluster.Charter
 }
 
 func (b *Local) RewriteCharter(ctx context.Context, c cluster.Charter) error {
-	return b.WriteCharter(ctx, plan.Ledger{}, c)
+	return b.WriteCharter(ctx, c)
 }
 
 func (b *Local) Grant(c cluster.Charter) error {

@@ -202,19 +202,20 @@ func (b *Remote) pass(ctx context.Context) {
 	b.fail(errors.Join(errs...))
 }
 
-// probe makes sure, once, that the store honours create-if-absent.
+// probe tests the store's create-if-absent once. A store that fails is still read: the planner only
+// begins no epoch on it. The finding stands until the agent restarts, because a race shows only
+// now and then.
 func (b *Remote) probe(ctx context.Context) bool {
 	if b.probed || b.ReadOnly {
 		return true
 	}
 	err := b.ledger.Probe(ctx)
-	switch {
-	case errors.Is(err, ledger.ErrUnconditional):
+	if errors.Is(err, ledger.ErrUnconditional) {
+		b.Log.Error("no epoch will begin automatically on this store", "error", err)
 		b.update(func(l *plan.Ledger) { l.Unfit = err.Error() })
-	case err == nil:
-		b.probed = true
-		b.update(func(l *plan.Ledger) { l.Unfit = "" })
+		err = nil
 	}
+	b.probed = err == nil
 	b.fail(err)
 	return b.probed
 }

@@ -54,7 +54,7 @@ func overtaken(t *testing.T, st *store.Store, key string, next cluster.Epoch) pl
 	case <-time.After(10 * time.Second):
 		t.Fatalf("nobody has asked for %s", key)
 	}
-	if err := b.WriteCharter(ctx, plan.Ledger{}, cluster.Charter{Cluster: "test", Epoch: next, Nonce: node.Nonce(), By: "a"}); err != nil {
+	if err := b.WriteCharter(ctx, cluster.Charter{Cluster: "test", Epoch: next, Nonce: node.Nonce(), By: "a"}); err != nil {
 		t.Error(err)
 	}
 	close(late.answer)
@@ -126,11 +126,8 @@ func TestDecidedOnAnOldList(t *testing.T) {
 	begins := func(what string, want error) {
 		t.Helper()
 		next := cluster.Charter{Cluster: "test", Epoch: first.Epoch + 1, Nonce: node.Nonce(), By: "a"}
-		if err := b.WriteCharter(ctx, b.Facts(), next); !errors.Is(err, want) {
+		if err := b.Unchanged(ctx, b.Facts(), next); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", what, err, want)
-		}
-		if _, err := l.Charter(ctx, next.Epoch); (err == nil) != (want == nil) {
-			t.Errorf("%s: is there a charter %d? %v", what, next.Epoch, err)
 		}
 	}
 	list.Members = append(list.Members, cluster.Member{ID: 2, Name: "c"})
@@ -141,6 +138,11 @@ func TestDecidedOnAnOldList(t *testing.T) {
 	if got := b.Facts().Checkpoint.Value().Members; len(got) != 2 {
 		t.Errorf("the list is still %v", got)
 	}
+	list.Vetoers = []string{"b"}
+	if err := l.WriteCheckpoint(ctx, list); err != nil {
+		t.Fatal(err)
+	}
+	begins("another release", node.ErrStale)
 	if err := l.WriteVerdict(ctx, cluster.Verdict{Epoch: 1, Lost: []string{"b"}}); err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +172,7 @@ func TestOnWhatIsThere(t *testing.T) {
 		t.Errorf("the mark is there: %v", err)
 	}
 	first := cluster.Charter{Cluster: "test", Epoch: 1, Seed: cluster.Seed{Kind: cluster.SeedEmpty}, Nonce: "n", By: "a"}
-	if err := errors.Join(b.WriteCharter(ctx, plan.Ledger{}, first), b.MarkStarted(ctx, mark)); err != nil {
+	if err := errors.Join(b.WriteCharter(ctx, first), b.MarkStarted(ctx, mark)); err != nil {
 		t.Error(err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -14,25 +15,33 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// WriteCharter writes c if its epoch has none. Whoever wins, the winner's is
-// the charter in force, and losing is no failure. A next epoch is decided on who
-// the last members are, and on what an operator says of them, which may have been
-// read before a backup was, for minutes: both are read again.
-func (b *Remote) WriteCharter(ctx context.Context, decided plan.Ledger, c cluster.Charter) error {
-	if last := decided.Charter.Value().Epoch; last > 0 && c.Epoch == last+1 {
-		list, err := read(b.ledger.Checkpoint(ctx, last))
-		if err != nil {
-			return err
-		}
-		verdict, err := read(b.ledger.Verdict(ctx, last))
-		if err != nil {
-			return err
-		}
-		if !equalMembers(list.Value().Members, decided.Checkpoint.Value().Members) || !reflect.DeepEqual(verdict, decided.Verdict) {
-			b.updateOf(last, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
-			return fmt.Errorf("%w: the member list or the recovery authorization in the store has changed", node.ErrStale)
-		}
+// Unchanged rereads the member list and the recovery authorization on which next was decided.
+// Verifying a backup in between may have taken minutes.
+func (b *Remote) Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error {
+	last := decided.Charter.Value().Epoch
+	if last == 0 || next.Epoch != last+1 {
+		return nil
 	}
+	list, err := read(b.ledger.Checkpoint(ctx, last))
+	if err != nil {
+		return err
+	}
+	verdict, err := read(b.ledger.Verdict(ctx, last))
+	if err != nil {
+		return err
+	}
+	was := decided.Checkpoint.Value()
+	sameList := equalMembers(list.Value().Members, was.Members) && slices.Equal(list.Value().Vetoers, was.Vetoers)
+	if !sameList || !reflect.DeepEqual(verdict, decided.Verdict) {
+		b.updateOf(last, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
+		return fmt.Errorf("%w: the member list or the recovery authorization in the store has changed", node.ErrStale)
+	}
+	return nil
+}
+
+// WriteCharter writes c if its epoch has none. Whoever wins, the winner's is
+// the charter in force, and losing is no failure.
+func (b *Remote) WriteCharter(ctx context.Context, c cluster.Charter) error {
 	winner, err := b.ledger.WriteCharter(ctx, c)
 	if err != nil {
 		return err
@@ -40,9 +49,22 @@ func (b *Remote) WriteCharter(ctx context.Context, decided plan.Ledger, c cluste
 	if winner.Nonce != c.Nonce {
 		b.Log.Info("another node wrote the bootstrap record first", "epoch", winner.Epoch, "by", winner.By)
 	}
-	b.setCharter(winner)
-	b.readSoon()
+	b.Follow(winner)
 	return nil
+}
+
+func (b *Remote) Follow(c cluster.Charter) {
+	b.setCharter(c)
+	b.readSoon()
+}
+
+func (b *Remote) RereadVerdict() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if leads := !b.listDue.IsZero(); leads {
+		b.listDue = time.Now().Add(-time.Second)
+		b.readSoon()
+	}
 }
 
 func (b *Remote) RewriteCharter(ctx context.Context, c cluster.Charter) error {

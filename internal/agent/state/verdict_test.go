@@ -62,7 +62,7 @@ func TestWordLapsesByMouth(t *testing.T) {
 	c := cluster.Charter{Cluster: "test", Epoch: 1, Nonce: "n"}
 	word := cluster.Verdict{Epoch: 1, Lost: []string{"b"}, By: "op", At: time.Now()}
 	for _, Book := range []*Local{one, two} {
-		if err := Book.WriteCharter(ctx, plan.Ledger{}, c); err != nil {
+		if err := Book.WriteCharter(ctx, c); err != nil {
 			t.Fatal(err)
 		}
 		Book.Hear(cluster.Report{Verdict: &word})
@@ -90,7 +90,7 @@ func TestWordOfTheNextEpoch(t *testing.T) {
 	last, next := cluster.Verdict{Epoch: 1, Lost: []string{"b"}, At: now.Add(time.Hour)}, cluster.Verdict{Epoch: 2, Lost: []string{"c"}, At: now}
 	for _, order := range [][]cluster.Verdict{{last, next}, {next, last}} {
 		b := local(t)
-		if err := b.WriteCharter(t.Context(), plan.Ledger{}, cluster.Charter{Cluster: "test", Epoch: 2, Nonce: "n"}); err != nil {
+		if err := b.WriteCharter(t.Context(), cluster.Charter{Cluster: "test", Epoch: 2, Nonce: "n"}); err != nil {
 			t.Fatal(err)
 		}
 		for _, word := range order {

@@ -177,7 +177,7 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 	w.last = s
 	w.update(e, func(f *facts) {
 		found.Grew, found.Still, found.Unread = f.Grew, f.Still, f.growths != s.growths
-		f.Backups, f.chosen, f.searched = found, s.chosen, true
+		f.Backups, f.chosen, f.searched, f.authorized = found, s.chosen, true, s.authorized
 	})
 	return err
 }

@@ -2,6 +2,7 @@ package storewatch
 
 import (
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
@@ -15,8 +16,10 @@ type facts struct {
 	chosen   choice // what the operator had chosen when Backup was searched for
 	searched bool   // Backup is the result of a search
 	compared bool   // this leader has compared the store with its memory
-	growths  int    // how often the stored log was seen to grow
-	growing  bool   // it grew less than settleTime before the last check
+	// authorized is the time of the recovery authorization that the last search knew.
+	authorized time.Time
+	growths    int  // how often the stored log was seen to grow
+	growing    bool // it grew less than settleTime before the last check
 }
 
 // Contents is what this node knows of the store's contents. It makes no request: a Watcher

@@ -130,6 +130,9 @@ func (w *Watcher) Observe(o *plan.Observation) {
 	if f.epoch != o.Ledger.Charter.Value().Epoch {
 		f = facts{}
 	}
+	if v := o.Ledger.Verdict.Value(); v.OverrideVeto && f.searched && f.authorized.Equal(v.At) {
+		f.Unread = false // the operator ends the epoch although its log goes on
+	}
 	if f.searched && o.Ledger.Verdict.Known() && f.chosen != chosen(o.Ledger.Verdict.Value()) {
 		f.Unread = true
 	}

@@ -90,7 +90,7 @@ func inEpoch(t *testing.T, epoch cluster.Epoch) *rig {
 	t.Cleanup(func() { st.Close() })
 	r := newRig(t, st)
 	for e := range epoch {
-		if err := r.book.WriteCharter(t.Context(), plan.Ledger{}, charter(e+1)); err != nil {
+		if err := r.book.WriteCharter(t.Context(), charter(e+1)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -99,10 +99,12 @@ func inEpoch(t *testing.T, epoch cluster.Epoch) *rig {
 
 // Observations for which only plan.WatchesLog holds, only plan.SeeksBackup, and neither.
 var (
-	watching = plan.Observation{Self: plan.Self{Scheme: "http"}, View: cluster.Known(cluster.View{Authoritative: true, Peers: []cluster.Peer{old}})}
-	seeking  = plan.Observation{Self: watching.Self, Disk: cluster.Disk{State: cluster.DiskData}}
-	waiting  = plan.Observation{Self: watching.Self}
-	leading  = plan.Observation{Disk: seeking.Disk, Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1})}
+	watching = plan.Observation{Self: plan.Self{Scheme: "http"}, View: cluster.Known(cluster.View{Authoritative: true, Peers: []cluster.Peer{old}}),
+		Disk: cluster.Disk{State: cluster.DiskEmpty}, Now: time.Unix(1, 0), UnhealthySince: time.Unix(1, 0),
+		Settings: plan.Settings{HasStore: true, AutoRecover: true, FoundingWait: time.Hour}}
+	seeking = plan.Observation{Self: watching.Self, Disk: cluster.Disk{State: cluster.DiskData}}
+	waiting = plan.Observation{Self: watching.Self}
+	leading = plan.Observation{Disk: seeking.Disk, Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1})}
 )
 
 // slowSearch takes searchTime to find the same backup each time.

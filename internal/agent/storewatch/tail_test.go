@@ -80,7 +80,7 @@ func TestGrew(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		grow(slowPace)
 		want("late in a watch", true)
-		if err := r.book.WriteCharter(t.Context(), plan.Ledger{}, charter(2)); err != nil {
+		if err := r.book.WriteCharter(t.Context(), charter(2)); err != nil {
 			t.Fatal(err)
 		}
 		want("in the next epoch", false)

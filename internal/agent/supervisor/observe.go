@@ -45,6 +45,7 @@ func (sv *Supervisor) Observe(ctx context.Context, o *plan.Observation) {
 		sv.launch.sawData = true
 	}
 	sv.observeEtcd(ctx, o)
+	o.Process.Unled = sv.proc != nil && sv.launch.unled
 	sv.observeAgreed(ctx, o)
 	o.Local = sv.ownList(o.Disk)
 	sv.observeVersions(o)

@@ -31,6 +31,7 @@ const (
 type launchState struct {
 	identity  string // spent by the running process
 	sawData   bool   // its WAL has been seen
+	unled     bool   // it has had no quorum yet
 	at        time.Time
 	crashes   int // in a row
 	blamed    int // those of them that the machine may be blamed for
@@ -55,6 +56,7 @@ func (sv *Supervisor) sayUnrecorded() {
 
 // settle forgets crashes once etcd has been well for a while.
 func (l *launchState) settle(now time.Time) {
+	l.unled = false
 	if now.Sub(l.at) > settled {
 		l.crashes, l.blamed, l.lastExit = 0, 0, ""
 	}
@@ -69,6 +71,10 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 	select {
 	case <-sv.proc.Done():
 	default:
+		return
+	}
+	if !sv.proc.Crashed() { // the fence has stopped it
+		sv.noteStopped()
 		return
 	}
 	exit := sv.proc.Exit()

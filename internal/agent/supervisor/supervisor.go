@@ -167,7 +167,7 @@ func (sv *Supervisor) Start(ctx context.Context, o plan.Observation, s plan.Star
 	sv.proc, sv.foreign = p, false
 	sv.flags.run.Store(&settings.Extra)
 	sv.sayUnrecorded()
-	sv.launch.identity, sv.launch.sawData, sv.launch.at = s.Spends, false, time.Now()
+	sv.launch.identity, sv.launch.sawData, sv.launch.unled, sv.launch.at = s.Spends, false, true, time.Now()
 	sv.closeOwn()
 	return nil
 }
@@ -183,11 +183,15 @@ func (sv *Supervisor) Stop(ctx context.Context) error {
 	sv.Work.Go(func() { seeOff(limited) })
 	err := sv.proc.Stop(limited)
 	if err == nil {
-		sv.Log.Info("etcd exited", "pid", sv.proc.PID(), "exit", sv.proc.Exit())
-		sv.proc, sv.launch.identity = nil, ""
-		sv.closeOwn()
+		sv.noteStopped()
 	}
 	return err
+}
+
+func (sv *Supervisor) noteStopped() {
+	sv.Log.Info("etcd exited", "pid", sv.proc.PID(), "exit", sv.proc.Exit())
+	sv.proc, sv.launch.identity = nil, ""
+	sv.closeOwn()
 }
 
 // Spend records, before anybody hears of them, the member ids that this disk

@@ -1,0 +1,197 @@
+package fence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// claims is what has been read of one epoch's claims.
+type claims struct {
+	epoch    cluster.Epoch // 0: none is watched
+	facts    plan.Fence
+	read     time.Time // when the last read in facts began
+	err      error     // of that read
+	claiming bool      // by the last round
+}
+
+// watched returns the epoch to read, and whether somebody is waiting for its next entry. What was
+// read of another epoch is forgotten.
+func (f *Fence) watched(o plan.Observation) (epoch cluster.Epoch, fast bool) {
+	epoch = plan.WatchedEpoch(o)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.question != nil {
+		epoch = f.question.claim.Epoch
+	}
+	c := &f.claims
+	if c.epoch != epoch {
+		*c = claims{epoch: epoch, facts: plan.Fence{Veto: c.facts.Veto}, claiming: c.claiming}
+	}
+	newest := c.facts.Newest
+	young := newest.Value().Kind == cluster.ClaimOpen && c.facts.Silence < 2*plan.ClaimSilence
+	starting := c.claiming && newest.Value().Kind == ""
+	return epoch, c.err == nil && (young || starting || f.question != nil)
+}
+
+// readClaims reads the entries after the newest known one, and responds to the last. With recheck
+// it also makes sure that the known one is still there.
+func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck bool) error {
+	f.mu.Lock()
+	known := f.claims.facts.Newest.Value()
+	f.mu.Unlock()
+	began, from := time.Now(), known.Number+1
+	if recheck {
+		from = max(known.Number, 1)
+	}
+	newest, err := f.Store.NewestClaim(ctx, epoch, from)
+	if errors.Is(err, ledger.ErrNone) && recheck && from > 1 {
+		newest, err = f.Store.NewestClaim(ctx, epoch, 1)
+	}
+	if errors.Is(err, ledger.ErrNone) {
+		if err = nil; !recheck {
+			newest = known
+		}
+	}
+	if f.note(epoch, newest, began, err); err == nil {
+		err = f.respond(ctx, epoch)
+	}
+	f.WarnOnce("could not read or answer the claims in the ledger; retrying", err)
+	return err
+}
+
+// note takes in the result of a request that began at that time. newest is zero if there is none.
+func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.Time, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	c := &f.claims
+	before := c.facts.Newest
+	overtaken := began.Before(c.read) && newest.Number <= before.Value().Number
+	if c.epoch != epoch || overtaken {
+		return
+	}
+	passed := max(0, began.Sub(c.read))
+	if c.err != nil {
+		passed = 0
+	}
+	if c.read, c.err = began, err; err != nil {
+		c.facts = c.facts.AfterFailure()
+		return
+	}
+	fact := cluster.Known(newest)
+	if newest.Number == 0 {
+		fact = cluster.Absent[cluster.ClaimEntry]()
+	}
+	c.facts = c.facts.AfterRead(fact, passed, time.Since(began), c.claiming)
+	if newest.Nonce != before.Value().Nonce {
+		c.read = time.Now() // the entry may have been written while the request was under way
+		if q := f.question; q != nil && !before.Unknown() && plan.Binds(newest, q.claim.Gone) {
+			q.veto = newest
+		}
+		node.Signal(f.kick)
+	}
+	if c.claiming {
+		f.Wake()
+	}
+}
+
+// respond completes a start, answers a claim, or posts this node's own.
+func (f *Fence) respond(ctx context.Context, epoch cluster.Epoch) error {
+	o := f.Latest().Observation
+	f.mu.Lock()
+	o.Fence = f.claims.facts
+	current := f.claims.epoch == epoch
+	claim, wanted := plan.WantedClaim(o)
+	if q := f.question; q != nil {
+		claim, wanted = o.Fence.Next(q.claim)
+		wanted = wanted && q.veto.Number == 0
+	}
+	f.mu.Unlock()
+	switch newest := o.Fence.Newest.Value(); {
+	case f.ReadOnly, !current:
+		return nil
+	case newest.Kind == cluster.ClaimStart:
+		return f.complete(ctx, *newest.Charter)
+	case newest.Kind == cluster.ClaimVeto && o.Fence.Silence == 0:
+		f.Reader.RereadVerdict()
+	case newest.Kind == cluster.ClaimOpen && plan.OwnEpoch(o) == epoch:
+		if _, objects := plan.Veto(o, newest, false); f.answering.CompareAndSwap(false, true) {
+			f.Work.Go(func() { f.answer(ctx, newest) })
+			wanted = wanted && !objects // the veto comes first
+		}
+	}
+	if !wanted || claim.Epoch != epoch {
+		return nil
+	}
+	won, err := f.append(ctx, claim)
+	if won {
+		f.Log.Info("asking through the store whether the epoch still has quorum", "epoch", epoch, "gone", claim.Gone)
+	}
+	return err
+}
+
+// readLimit bounds the linearizable read for a veto, which must fit into plan.ClaimSilence.
+const readLimit = time.Second
+
+// answer vetoes a claim if it is wrong. If it cannot tell yet, the next poll tries again.
+func (f *Fence) answer(ctx context.Context, claim cluster.ClaimEntry) {
+	defer f.answering.Store(false)
+	read, cancel := context.WithTimeout(ctx, readLimit)
+	hasQuorum := f.Latest().Observation.Process.Running && f.ReadsQuorum(read)
+	cancel()
+	veto, objects := plan.Veto(f.Latest().Observation, claim, hasQuorum)
+	if !objects {
+		return
+	}
+	won, err := f.append(ctx, veto)
+	if f.WarnOnce("could not veto a claim in the ledger; retrying", err); won {
+		f.Log.Warn("vetoed another node's attempt to start a new epoch; check its --peers, --store and --cluster",
+			"node", claim.By, "epoch", claim.Epoch, "it_takes_for_gone", claim.Gone, "quorum", hasQuorum)
+	}
+}
+
+// append writes an entry and reports whether it got its number.
+func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err error) {
+	began := time.Now()
+	e.By, e.At, e.Nonce = f.Name, began, node.Nonce()
+	stands, err := f.Store.AppendClaim(ctx, e)
+	if errors.Is(err, ledger.ErrNone) { // the store has lost entries: read them from the first
+		f.note(e.Epoch, cluster.ClaimEntry{}, began, nil)
+	} else {
+		f.note(e.Epoch, stands, began, err)
+	}
+	return err == nil && stands.Nonce == e.Nonce, err
+}
+
+// Start ends the current epoch in favour of next, unless an entry has followed the newest one in
+// decided. That one write settles the race with a veto. It does nothing for a first epoch, or
+// without a store.
+func (f *Fence) Start(ctx context.Context, decided plan.Fence, next cluster.Charter) error {
+	if f.Store == nil || next.Epoch == 1 {
+		return nil
+	}
+	won, err := f.append(ctx, cluster.ClaimEntry{Epoch: next.Epoch - 1, Number: decided.Newest.Value().Number + 1, Kind: cluster.ClaimStart, Charter: &next})
+	if err == nil && !won {
+		return fmt.Errorf("%w: another node has vetoed the claim or started the epoch", node.ErrStale)
+	}
+	return err
+}
+
+// complete writes the bootstrap record of a start, whose author may have crashed, and follows it.
+func (f *Fence) complete(ctx context.Context, next cluster.Charter) error {
+	if f.Book.Facts().Charter.Value().Epoch >= next.Epoch {
+		return nil
+	}
+	f.believe(next)
+	winner, err := f.Store.WriteCharter(ctx, next)
+	if err == nil {
+		f.Reader.Follow(winner)
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+// Package fence keeps two epochs from serving at once. It posts this node's claims on the current
+// epoch, vetoes the claims of others while the epoch lives, and stops etcd when a later epoch
+// exists. It works beside the agent's loop, which a slow step can hold up for many seconds.
+package fence
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Parts are what a Fence reads, and whom it tells.
+type Parts struct {
+	Book interface{ Facts() plan.Ledger }
+	// Store and Reader are nil if there is no store.
+	Store  *ledger.Ledger
+	Reader interface {
+		// Follow makes a bootstrap record that was read from the store the current one.
+		Follow(cluster.Charter)
+		// RereadVerdict makes the leader's agent look for a recovery authorization to expire.
+		RereadVerdict()
+	}
+	// ReadsQuorum does a linearizable read on the local etcd.
+	ReadsQuorum func(context.Context) bool
+}
+
+// Etcd is a running etcd that this agent may stop. Stop kills it when the context ends.
+type Etcd interface{ Stop(context.Context) error }
+
+// Fence is this node's part in ending an epoch. It is safe for concurrent use.
+type Fence struct {
+	*node.Node
+	Parts
+	kick      chan struct{}
+	answering atomic.Bool
+	saving    sync.Mutex // orders the writes of stateFile
+	asking    sync.Mutex // one operator's question at a time
+
+	mu       sync.Mutex // guards what follows
+	claims   claims
+	question *question // nil: no operator is waiting
+	running  running
+	told     told
+	saved    memory
+}
+
+const stateFile = "fence.json"
+
+// StateFiles are the JSON files that a Fence keeps in the data directory.
+var StateFiles = []string{stateFile}
+
+// memory is what must outlive the agent: a restart must not undo a veto or revive an old epoch.
+type memory struct {
+	Veto      cluster.ClaimEntry `json:"veto,omitzero"`
+	Successor cluster.Successor  `json:"successor,omitzero"`
+	Refuted   string             `json:"refuted,omitempty"`
+}
+
+// New reads what earlier agents knew. It writes nothing.
+func New(n *node.Node, p Parts) *Fence {
+	f := &Fence{Node: n, Parts: p, kick: make(chan struct{}, 1)}
+	if err := node.ReadJSON(n.Path(stateFile), &f.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.Log.Warn("could not read the local record of vetoes and later epochs", "error", err)
+	}
+	f.claims.facts.Veto = f.saved.Veto
+	f.told = told{successor: f.saved.Successor, believed: true, refuted: f.saved.Refuted}
+	return f
+}
+
+// Observe adds the claims and any later epoch. It needs the disk, the process, the ledger and the reports.
+func (f *Fence) Observe(o *plan.Observation) {
+	defer f.save()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if o.Ledger.Charter.Known() && plan.SeesQuorumOf(*o, o.Ledger.Charter.Value().Epoch) {
+		f.claims.facts.Veto = cluster.ClaimEntry{}
+	}
+	o.Fence.Veto = f.claims.facts.Veto
+	if f.claims.epoch == o.Ledger.Charter.Value().Epoch {
+		o.Fence = f.claims.facts
+	}
+	f.observeTold(o)
+}
+
+// Watch takes a round's observation, after it was published, and the etcd that it describes.
+// proc is nil unless one runs that this agent may stop.
+func (f *Fence) Watch(o plan.Observation, proc Etcd) {
+	epoch, claiming := plan.WatchedEpoch(o), plan.Claiming(o)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.running = running{proc: proc, epoch: o.Disk.Epoch(), stopping: f.running.stopping && proc == f.running.proc}
+	f.stopIfSuperseded()
+	if f.question == nil && epoch != f.claims.epoch || claiming != f.claims.claiming {
+		f.claims.claiming = claiming
+		node.Signal(f.kick)
+	}
+}
+
+// save writes the memory if it has changed.
+func (f *Fence) save() {
+	f.saving.Lock()
+	defer f.saving.Unlock()
+	f.mu.Lock()
+	m, old := memory{Veto: f.claims.facts.Veto, Successor: f.told.believedSuccessor(), Refuted: f.told.refuted}, f.saved
+	f.mu.Unlock()
+	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Successor == old.Successor && m.Refuted == old.Refuted {
+		return
+	}
+	err := node.WriteJSON(f.Path(stateFile), m)
+	if f.WarnOnce("could not save the local record of vetoes and later epochs", err); err == nil {
+		f.mu.Lock()
+		f.saved = m
+		f.mu.Unlock()
+	}
+}
+
+// Run polls the store until ctx ends. A request that hangs does not delay the next poll.
+func (f *Fence) Run(ctx context.Context) {
+	if f.Store == nil {
+		return
+	}
+	var s schedule
+	for {
+		timer := time.NewTimer(f.poll(ctx, &s))
+		select {
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		case <-f.kick:
+			s.urgent = true
+		case <-timer.C:
+		}
+		timer.Stop()
+	}
+}

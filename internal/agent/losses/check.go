@@ -1,0 +1,120 @@
+package losses
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// noteFile lies beside etcd's data, and moves with it into quarantine because of its prefix.
+const noteFile = "quorate-quarantine.json"
+
+// note is what is known about one quarantined data directory.
+type note struct {
+	Disk cluster.Disk `json:"disk"`
+	// Charters are the later bootstrap records so far. Without a store only the newest is at hand.
+	Charters []cluster.Charter `json:"charters,omitempty"`
+	// Loss is set once it is in the journal.
+	Loss *cluster.Loss `json:"loss,omitempty"`
+}
+
+// BeforeQuarantine records what is known about the data, which its files alone do not tell.
+func (ls *Losses) BeforeQuarantine(o plan.Observation) error {
+	d := o.Disk
+	replaced := d.State != cluster.DiskData && plan.SeesQuorumOf(o, d.Epoch()) // its own quorum has every write
+	if d.Stamp == nil || replaced {
+		return nil
+	}
+	d.Aside, d.Spent = nil, nil
+	return node.WriteJSON(filepath.Join(ls.Etcd.DataDir, noteFile), note{Disk: d})
+}
+
+func scopeOf(o plan.Observation) scope {
+	return scope{o.Ledger.Charter.Value().Epoch, strings.Join(o.Disk.Aside, "/")}
+}
+
+// Run checks the quarantined data after each quarantine and in each new epoch, until ctx ends.
+func (ls *Losses) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ls.kick:
+		}
+		o := ls.Latest().Observation
+		var errs []error
+		for _, dir := range etcd.Quarantined(ls.DataDir, ls.Etcd.DataDir) {
+			errs = append(errs, ls.check(ctx, dir, o.Ledger.Charter.Value()))
+		}
+		err := errors.Join(errs...)
+		if ls.WarnOnce("could not check quarantined data for lost writes; retrying", err); err != nil {
+			clock.Sleep(ctx, 2*time.Second)
+			continue
+		}
+		ls.mu.Lock()
+		ls.checked = scopeOf(o)
+		ls.mu.Unlock()
+		ls.Wake()
+	}
+}
+
+// check reports the writes in dir that the current epoch lacks. It is safe to repeat.
+func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter) error {
+	var n note
+	path := filepath.Join(dir, noteFile)
+	switch err := node.ReadJSON(path, &n); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("reading %s: %w", path, err)
+	case n.Loss != nil, current.Epoch == 0, !node.SameFounding(cluster.Known(current), cluster.Report{Charter: &n.Disk.Stamp.Charter}):
+		return nil
+	}
+	known := len(n.Charters)
+	if err := ls.readCharters(ctx, &n, current); err != nil {
+		return err
+	}
+	if loss, lost := measure(dir, plan.Inherited(n.Disk, current.Epoch, n.Charters)); lost {
+		loss.Node, loss.Path, loss.Epoch, loss.MissingIn, loss.At = ls.Name, dir, n.Disk.Epoch(), current.Epoch, time.Now().UTC()
+		if err := errors.Join(ls.merge([]cluster.Loss{loss}), ls.Journal(ctx, loss)); err != nil {
+			return err
+		}
+		ls.Log.Error("quarantined data holds writes that the current epoch lacks; salvage what you need, then run `quorate acknowledge`",
+			"path", dir, "epoch", loss.Epoch, "first_revision", loss.FirstRevision, "last_revision", loss.LastRevision, "uncertain", loss.Uncertain)
+		n.Loss = &loss
+	} else if len(n.Charters) == known {
+		return nil
+	}
+	return node.WriteJSON(path, n)
+}
+
+// readCharters adds the bootstrap records from the data's epoch to the current one.
+func (ls *Losses) readCharters(ctx context.Context, n *note, current cluster.Charter) error {
+	for e := n.Disk.Epoch() + 1; e <= current.Epoch; e++ {
+		switch {
+		case slices.ContainsFunc(n.Charters, func(c cluster.Charter) bool { return c.Epoch == e }):
+		case e == current.Epoch:
+			n.Charters = append(n.Charters, current)
+		case ls.CharterOf != nil:
+			c, err := ls.CharterOf(ctx, e)
+			if err == nil {
+				n.Charters = append(n.Charters, c)
+			} else if !errors.Is(err, ledger.ErrNone) {
+				return err
+			}
+		}
+	}
+	return nil
+}

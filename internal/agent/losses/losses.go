@@ -1,0 +1,117 @@
+// Package losses makes sure that no lost write goes unreported. It compares quarantined data with
+// what the current epoch was restored from, and keeps each loss until an operator acknowledges it.
+// Agents pass losses on in their reports, so a loss outlives the machine that found it.
+package losses
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Parts are where Losses reads bootstrap records and reports its findings.
+type Parts struct {
+	// CharterOf returns ledger.ErrNone for a missing record. Nil: there is no store.
+	CharterOf func(context.Context, cluster.Epoch) (cluster.Charter, error)
+	// Journal is durable when it returns nil.
+	Journal func(context.Context, cluster.Loss) error
+}
+
+// Losses are those that this node has found or heard of. It is safe for concurrent use.
+type Losses struct {
+	*node.Node
+	Parts
+	kick chan struct{}
+
+	mu      sync.Mutex // guards what follows
+	all     []cluster.Loss
+	unsaved bool
+	checked scope
+}
+
+// scope is what a check covers. Another quarantine or another epoch needs a new one.
+type scope struct {
+	epoch cluster.Epoch
+	dirs  string
+}
+
+const stateFile = "losses.json"
+
+// StateFiles are the JSON files that Losses keeps in the data directory.
+var StateFiles = []string{stateFile}
+
+type state struct {
+	Losses []cluster.Loss `json:"losses"`
+}
+
+// New reads what earlier agents knew. It writes nothing.
+func New(n *node.Node, p Parts) *Losses {
+	var s state
+	if err := node.ReadJSON(n.Path(stateFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.Log.Warn("could not read the local record of lost writes", "error", err)
+	}
+	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), all: s.Losses}
+	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories with writes that the current epoch lacks, until `quorate acknowledge`.",
+		func() float64 { return float64(len(cluster.OpenLosses(ls.All()))) })
+	return ls
+}
+
+// All returns every known loss. The caller must not change it.
+func (ls *Losses) All() []cluster.Loss {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return ls.all
+}
+
+// Observe takes in the losses in the reports, and adds whether this node holds one. It needs the
+// disk, the ledger and the reports.
+func (ls *Losses) Observe(o *plan.Observation) {
+	var heard []cluster.Loss
+	for _, r := range o.Reports {
+		if node.SameFounding(o.Ledger.Charter, r) {
+			heard = append(heard, r.Losses...)
+		}
+	}
+	ls.WarnOnce("could not save the local record of lost writes", ls.merge(heard))
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	s := scopeOf(*o)
+	unchecked := s != ls.checked && s.epoch > 0 && s.dirs != "" && !ls.ReadOnly
+	if unchecked {
+		node.Signal(ls.kick)
+	}
+	o.Fence.HoldsLoss = unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
+}
+
+// Acknowledge closes every open loss and returns them.
+func (ls *Losses) Acknowledge(by string) ([]cluster.Loss, error) {
+	open := cluster.OpenLosses(ls.All())
+	for i := range open {
+		open[i].AcknowledgedBy = by
+	}
+	return open, ls.merge(open)
+}
+
+// merge adds losses and acknowledgements. They count even if they cannot be saved yet.
+func (ls *Losses) merge(more []cluster.Loss) error {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	merged := cluster.MergeLosses(ls.all, more)
+	if !slices.EqualFunc(merged, ls.all, func(a, b cluster.Loss) bool { return a.Same(b) && a.AcknowledgedBy == b.AcknowledgedBy }) {
+		ls.all, ls.unsaved = merged, !ls.ReadOnly
+		ls.Spread()
+		ls.Wake()
+	}
+	if !ls.unsaved {
+		return nil
+	}
+	err := node.WriteJSON(ls.Path(stateFile), state{ls.all})
+	ls.unsaved = err != nil
+	return err
+}

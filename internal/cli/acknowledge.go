@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/control"
+)
+
+// acknowledgeCmd closes the losses that status reports. It deletes nothing.
+type acknowledgeCmd struct {
+	config.Target
+	nodeFile
+	report
+}
+
+func (c *acknowledgeCmd) Run(ctx context.Context, to streams) error {
+	out := c.text(to)
+	answer, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.AcknowledgeAnswer, error) {
+		return a.Acknowledge(ctx, control.AcknowledgeRequest{By: operator()})
+	})
+	if err != nil {
+		return err
+	}
+	for _, l := range answer.Losses {
+		fmt.Fprintln(out, "acknowledged:", l)
+	}
+	if len(answer.Losses) == 0 {
+		fmt.Fprintln(out, "this agent knows of no unacknowledged loss")
+	} else {
+		fmt.Fprintln(out, "The data stays in place. Delete it when you no longer need it.")
+	}
+	return c.result(to, answer)
+}

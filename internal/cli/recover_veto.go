@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// claimLimit exceeds the time for which an agent waits for a veto.
+const claimLimit = 35 * time.Second
+
+// askForVeto shows whether the epoch's members object through the store, and refuses if they do
+// and the operator has not overridden that.
+func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
+	fmt.Fprintln(out, "Asking through the store whether the cluster is still running...")
+	target := c.Target
+	target.Timeout = max(target.Timeout, claimLimit)
+	answer, err := onAgent(ctx, target, func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
+		return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost})
+	})
+	var veto string
+	switch {
+	case errors.Is(err, control.ErrNoRoute):
+		fmt.Fprintln(out, "This agent runs an earlier release and cannot ask. Make sure that the lost members are off.")
+		return nil
+	case err != nil && c.OverrideVeto && ctx.Err() == nil:
+		fmt.Fprintf(out, "No answer: %v\n", err)
+		return nil
+	case err != nil:
+		return err
+	case answer.Veto != nil:
+		veto = plan.DescribeVeto(*answer.Veto)
+	case answer.LogGrows:
+		veto = "the cluster is still uploading its Raft log"
+	default:
+		fmt.Fprintln(out, "No member objects.")
+		return nil
+	}
+	if !c.OverrideVeto {
+		return fmt.Errorf("%w: veto: %s. Nothing was done. Repair the network or --peers, or stop those machines. "+
+			"To end the running cluster and lose its latest writes, add --override-veto", control.ErrRefused, veto)
+	}
+	fmt.Fprintf(out, "VETO: %s. You override it: those members stop, and the writes that only they hold are quarantined.\n", veto)
+	return nil
+}

@@ -1,0 +1,56 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Fencer is the part of an Agent that asks for vetoes and closes losses.
+type Fencer interface {
+	// Claim asks the current epoch's members, through the store, whether they object to a recovery.
+	// It takes a few seconds, and authorizes nothing.
+	Claim(context.Context, ClaimRequest) (ClaimAnswer, error)
+	// Acknowledge closes every loss that the agent knows of.
+	Acknowledge(context.Context, AcknowledgeRequest) (AcknowledgeAnswer, error)
+}
+
+// ClaimRequest names the members that the operator would declare lost (POST /v1/recover/claim).
+type ClaimRequest struct {
+	Lost []string `json:"lost,omitempty"`
+}
+
+// ClaimAnswer is empty if the epoch shows no sign of life.
+type ClaimAnswer struct {
+	Veto *cluster.ClaimEntry `json:"veto,omitempty"`
+	// LogGrows says that the epoch's Raft log is still being uploaded.
+	LogGrows bool `json:"log_grows,omitempty"`
+}
+
+// AcknowledgeRequest accepts the loss of the writes that status reports (POST /v1/acknowledge).
+type AcknowledgeRequest struct {
+	By string `json:"by,omitempty"`
+}
+
+// AcknowledgeAnswer lists the losses that were closed.
+type AcknowledgeAnswer struct {
+	Losses []cluster.Loss `json:"losses"`
+}
+
+func serveFence(mux *http.ServeMux, n Fencer) {
+	mux.HandleFunc("POST /v1/recover/claim", post(func(ctx context.Context, q ClaimRequest) (ClaimAnswer, error) { return n.Claim(ctx, q) }))
+	mux.HandleFunc("POST /v1/acknowledge", post(func(ctx context.Context, q AcknowledgeRequest) (AcknowledgeAnswer, error) {
+		return n.Acknowledge(ctx, q)
+	}))
+}
+
+// Claim asks whether the members object to a recovery. An earlier release answers ErrNoRoute.
+func (c *Client) Claim(ctx context.Context, q ClaimRequest) (ClaimAnswer, error) {
+	return call[ClaimAnswer](ctx, c, http.MethodPost, "/v1/recover/claim", q)
+}
+
+// Acknowledge closes the reported losses. An earlier release answers ErrNoRoute.
+func (c *Client) Acknowledge(ctx context.Context, q AcknowledgeRequest) (AcknowledgeAnswer, error) {
+	return call[AcknowledgeAnswer](ctx, c, http.MethodPost, "/v1/acknowledge", q)
+}

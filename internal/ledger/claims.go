@@ -1,0 +1,50 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// NewestClaim returns the last entry of the epoch's claims, or ErrNone if there is none with the
+// number from. That case costs one read.
+func (l *Ledger) NewestClaim(ctx context.Context, epoch cluster.Epoch, from uint64) (cluster.ClaimEntry, error) {
+	e, n, err := newest[cluster.ClaimEntry](ctx, l, from, func(n uint64) string { return claimKey(epoch, n) })
+	if err == nil {
+		err = checkClaim(e, epoch, n)
+	}
+	if err != nil {
+		return cluster.ClaimEntry{}, fmt.Errorf("reading the claims on epoch %d: %w", epoch, err)
+	}
+	return e, nil
+}
+
+// AppendClaim creates e under its number and returns the entry that has that number afterwards:
+// e if the nonces match. ErrNone means that the entry before it is missing, so nothing was written.
+func (l *Ledger) AppendClaim(ctx context.Context, e cluster.ClaimEntry) (stands cluster.ClaimEntry, err error) {
+	e.At = stamp(e.At)
+	if err = checkEpoch(e.Epoch); err == nil && e.Number > 1 {
+		_, err = read[cluster.ClaimEntry](ctx, l, claimKey(e.Epoch, e.Number-1))
+	}
+	if err == nil {
+		stands, err = create(ctx, l, claimKey(e.Epoch, e.Number), e)
+	}
+	if err == nil {
+		err = checkClaim(stands, e.Epoch, e.Number)
+	}
+	if err != nil {
+		return cluster.ClaimEntry{}, fmt.Errorf("appending a %s to the claims on epoch %d: %w", e.Kind, e.Epoch, err)
+	}
+	return stands, nil
+}
+
+func checkClaim(e cluster.ClaimEntry, epoch cluster.Epoch, n uint64) error {
+	switch {
+	case e.Epoch != epoch || e.Number != n || e.Nonce == "":
+		return corrupt(claimKey(epoch, n), "it is entry %d of epoch %d, nonce %q", e.Number, e.Epoch, e.Nonce)
+	case e.Kind == cluster.ClaimStart && (e.Charter == nil || e.Charter.Epoch != epoch+1):
+		return corrupt(claimKey(epoch, n), "it has no bootstrap record for epoch %d", epoch+1)
+	}
+	return nil
+}
