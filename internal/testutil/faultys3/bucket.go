@@ -22,6 +22,7 @@ type Bucket struct {
 	mu      sync.Mutex
 	objects map[string]object
 	faults  map[string]fault // by client IP address
+	window  time.Duration
 }
 
 type object struct {
@@ -38,6 +39,13 @@ func (b *Bucket) Get(key string) ([]byte, bool) {
 // Keys returns the sorted keys that have the prefix.
 func (b *Bucket) Keys(prefix string) []string {
 	return slices.Sorted(maps.Keys(b.below(prefix)))
+}
+
+// Race leaves this much time between the check of If-None-Match and the write. 0 makes them atomic.
+func (b *Bucket) Race(window time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.window = window
 }
 
 // Save writes the objects below dir, which quorate can then read as a directory store.
@@ -91,6 +99,11 @@ func (b *Bucket) put(key string, data []byte, header http.Header) bool {
 	defer b.mu.Unlock()
 	if _, exists := b.objects[key]; exists && header.Get("If-None-Match") == "*" {
 		return false
+	}
+	if window := b.window; window > 0 {
+		b.mu.Unlock()
+		time.Sleep(window)
+		b.mu.Lock()
 	}
 	if b.objects == nil {
 		b.objects = map[string]object{}
