@@ -15,6 +15,9 @@ import (
 func TestStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := inEpoch(t, 1)
+		if err := r.book.WriteCheckpoint(t.Context(), cluster.Checkpoint{Epoch: 1}); err != nil { // WatchesLog needs it read
+			t.Fatal(err)
+		}
 		watch := func(what string, o plan.Observation, seconds ...time.Duration) {
 			t.Helper()
 			r.shows(o)
