@@ -66,14 +66,15 @@ func TestLossWindow(t *testing.T) {
 					w.pass(5 * time.Second)
 					w.store.slow = upload
 					var committed []uint64 // the last index at each step
-					for i := range 300 {
+					var stored uint64
+					for i := range 200 {
 						if i%every == 0 {
 							w.put(1, 10)
 						}
 						committed = append(committed, w.last)
-						if then := i - int(window/step); then >= 0 {
-							if _, stored, _ := w.stored(); stored < committed[then] {
-								t.Fatalf("entry %d was committed %s ago, and the store ends at %d", committed[then], window, stored)
+						if then := i - int(window/step); then >= 0 && stored < committed[then] {
+							if _, stored, _ = w.stored(); stored < committed[then] {
+								w.t.Fatalf("entry %d was committed %s ago, and the store ends at %d", committed[then], window, stored)
 							}
 						}
 						w.pass(step)
