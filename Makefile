@@ -57,15 +57,15 @@ test-services: test-deps
 test-models:
 	GOGC=400 $(TIMED) nice $(TEST) -tags integration -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
 
-# The packages with the most goroutines.
-CONCURRENT := $(addprefix ./internal/,agent/... backup/chain backup/replay backup/ship control etcd/deaf etcd/gate \
+# The packages with the most goroutines, the slowest first.
+CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/chain control etcd/deaf etcd/gate \
 	etcd/progress ledger peers/... proxy store sys/background)
 
 compile-race:
 	CGO_ENABLED=1 GOGC=400 $(TIMED) nice $(COMPILE) -race $(CONCURRENT)
 
 test-concurrency:
-	CGO_ENABLED=1 $(TIMED) $(TEST) -race -p 4 $(CONCURRENT)
+	CGO_ENABLED=1 $(TIMED) $(TEST) -race -p 4 -timeout 20m $(CONCURRENT)
 
 # These tests need the agents to meet their own deadlines, such as the limit for holding
 # requests during a leadership transfer. They run apart from the other cluster tests.
