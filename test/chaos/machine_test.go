@@ -65,7 +65,15 @@ func boot(machines ...*machine) {
 		m.agent.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the same share of the CPU as its etcd
 		must(m.r.t, m.agent.Start())
 		log.Close()
-		go m.agent.Wait() // reaps it
+		go m.reap(m.agent)
+	}
+}
+
+// reap fails the test if the agent exits without being killed.
+func (m *machine) reap(agent *exec.Cmd) {
+	_ = agent.Wait() // the state has the reason
+	if agent.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+		m.r.t.Errorf("the agent on %s exited by itself: %s", m, agent.ProcessState)
 	}
 }
 

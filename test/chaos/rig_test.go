@@ -68,7 +68,7 @@ func (r *rig) note(format string, args ...any) {
 	r.events = append(r.events, fmt.Sprintf("%s %5.1fs  ", time.Now().UTC().Format("15:04:05.000"), r.history.now().Seconds())+fmt.Sprintf(format, args...))
 }
 
-// await waits until check returns nil.
+// await waits until check returns nil, for at most patience.
 func (r *rig) await(what string, check func() error) {
 	r.t.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
@@ -76,8 +76,8 @@ func (r *rig) await(what string, check func() error) {
 		if err == nil {
 			return
 		}
-		if time.Now().After(deadline) {
-			r.t.Fatalf("waited %s for %s: %v", patience, what, err)
+		if time.Now().After(deadline) || r.t.Failed() {
+			r.t.Fatalf("gave up waiting for %s: %v", what, err)
 		}
 	}
 }
