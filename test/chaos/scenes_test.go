@@ -102,6 +102,7 @@ func TestRevertedDiskLate(t *testing.T) {
 		reverted.revertDisk()
 		boot(reverted)
 		time.Sleep(2 * foundingWait)
+		waiting := decided([]*machine{reverted}, "disk_behind")
 		r.heal()
 		r.during(2*foundingWait, func() error {
 			if o, err := behind.client.write(); err == nil {
@@ -109,7 +110,8 @@ func TestRevertedDiskLate(t *testing.T) {
 			}
 			return nil
 		})
-		must(t, decided(r.others(good), "disk_behind"))
+		must(t, waiting)
+		must(t, decided([]*machine{reverted}, "reverted_member_unresponsive"))
 		boot(good)
 		r.settle()
 		must(t, r.inEpoch(1)())
