@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
@@ -64,10 +65,16 @@ func (r split) acknowledgeLoss() {
 	if len(lost) > 0 {
 		r.await("the status to report the loss", func() error {
 			s, err := m.status()
-			if err == nil && s.Code != writesLost {
-				err = fmt.Errorf("%d acknowledged writes are lost, and the status is %s [%s]", len(lost), s.State, s.Code)
+			if err != nil {
+				return err
 			}
-			return err
+			for _, o := range lost {
+				covers := func(l cluster.Loss) bool { return l.FirstRevision <= o.revision && o.revision <= l.LastRevision }
+				if s.Code != writesLost || !slices.ContainsFunc(s.Losses, covers) {
+					return fmt.Errorf("the %s is lost, and the status is %s [%s] with the losses %+v", o, s.State, s.Code, s.Losses)
+				}
+			}
+			return nil
 		})
 	}
 	r.await("a healthy cluster", func() (all error) {
