@@ -88,6 +88,12 @@ groups:
         annotations:
           summary: The store lacks data that it once held.
           runbook: docs/runbook.md#status-codes
+      - alert: QuorateWritesLost
+        expr: max by (job) (quorate_unacknowledged_losses) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Quarantined data holds writes that the cluster lacks.
+          runbook: docs/runbook.md#status-codes
       - alert: QuorateDisksReverted
         expr: max by (job) (quorate_backup_history) > max by (job) (quorate_backup_history offset 1h)
         labels: {severity: warning}

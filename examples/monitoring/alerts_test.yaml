@@ -156,6 +156,15 @@ tests:
           - {labels: '{alertname="QuorateBackupDamaged",job="quorate"}', value: 1}
           - {labels: '{alertname="QuorateLogUnpruned",job="quorate"}', value: 1}
           - {labels: '{alertname="QuorateStoreRolledBack",job="quorate"}', value: 1}
+  - name: writes are lost
+    interval: 1m
+    input_series:
+      - {series: 'quorate_unacknowledged_losses{job="quorate",instance="a"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateWritesLost",job="quorate"}', value: 1}
   - name: the last restore test is old
     interval: 1m
     input_series:

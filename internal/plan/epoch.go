@@ -97,7 +97,7 @@ func vetoed(o Observation) (Decision, bool) {
 	case !Binds(v, goneMembers(o)):
 		return Decision{}, false
 	case discredited(o):
-		return refuse("recovery_vetoed", DescribeVeto(v), "; discovery does not list that cluster's machines, so this node will not try again by itself"), true
+		return refuse("recovery_vetoed", DescribeVeto(v), "; this node will not try again by itself until it reaches that cluster"), true
 	}
 	return refuse("recovery_vetoed", DescribeVeto(v)), !o.Fence.Unanswered(goneMembers(o), silenceAfterLife(o))
 }
@@ -132,11 +132,11 @@ func logSilence(o Observation) time.Duration {
 }
 
 // discredited reports that this node looks like a machine of another group that was given this
-// cluster's store: it has no data, and its provider does not know the members. After a veto, such
+// cluster's store: it has no data, and its provider lists no member as terminated. After a veto, such
 // a node must not take over during the cluster's next outage.
 func discredited(o Observation) bool {
 	return o.Disk.State == cluster.DiskEmpty && !o.toldWhatIsLost() &&
-		slices.ContainsFunc(goneByProvider(o), func(s suspect) bool { return !listedTerminated(o, s.Member) })
+		!slices.ContainsFunc(suspects(o), func(s suspect) bool { return listedTerminated(o, s.Member) })
 }
 
 // cannotVeto returns the members that only the provider calls gone, if they could hold a quorum

@@ -115,6 +115,7 @@ func gateRows() map[string]row {
 		"an operator against a veto":          {survivor(isVetoed(quorum), lost("b", "c")), "recovery_vetoed"},
 		"an operator overrides":               {survivor(isVetoed(quorum), lost("b", "c"), overridden, grewThenStill(0)), survives},
 		"another group never tries again":     {fresh(wasVetoed(quorum)), "recovery_vetoed"},
+		"nor one with the same addresses":     {ended(wipedInPlace, wasVetoed(quorum)), "recovery_vetoed"},
 		"unless the members are terminated":   {fresh(wasVetoed(quorum), terminatedABC), restores},
 		"or an operator says so":              {fresh(wasVetoed(quorum), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
 		"data is still cleared beside a veto": {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
@@ -161,7 +162,7 @@ func gateDetailRows() map[string]row {
 	return map[string]row{
 		"a quorum":      {leftover(peers("a"), isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum"},
 		"a member":      {leftover(peers("a"), isVetoed(vetoBy("b", false))), when + "it is running and holds data of epoch 1"},
-		"another group": {fresh(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum; discovery does not list that cluster's machines, so this node will not try again by itself"},
+		"another group": {fresh(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum; this node will not try again by itself until it reaches that cluster"},
 		"old releases":  {leftover(peers("a"), answeringClaims()), "if they are gone, run `quorate recover --lost b,c`"},
 		"a first epoch": {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "two creates won"},
 		"a next epoch":  {fresh(racy), "two creates won; to start the next epoch on it anyway, run `quorate recover` against this node"},

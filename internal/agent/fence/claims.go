@@ -183,15 +183,13 @@ func (f *Fence) Start(ctx context.Context, decided plan.Fence, next cluster.Char
 	return err
 }
 
-// complete writes the bootstrap record of a start, whose author may have crashed, and follows it.
+// complete writes the bootstrap record of a start, whose author may have crashed.
 func (f *Fence) complete(ctx context.Context, next cluster.Charter) error {
 	if f.Book.Facts().Charter.Value().Epoch >= next.Epoch {
 		return nil
 	}
 	f.believe(next)
-	winner, err := f.Store.WriteCharter(ctx, next)
-	if err == nil {
-		f.Reader.Follow(winner)
-	}
+	_, err := f.Store.WriteCharter(ctx, next)
+	f.Reader.ReadSoon()
 	return err
 }

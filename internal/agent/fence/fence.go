@@ -23,8 +23,8 @@ type Parts struct {
 	// Store and Reader are nil if there is no store.
 	Store  *ledger.Ledger
 	Reader interface {
-		// Follow makes a bootstrap record that was read from the store the current one.
-		Follow(cluster.Charter)
+		// ReadSoon makes the book look for the newest bootstrap record.
+		ReadSoon()
 		// RereadVerdict makes the leader's agent look for a recovery authorization to expire.
 		RereadVerdict()
 	}

@@ -72,10 +72,12 @@ func (m *machine) Facts() plan.Ledger {
 	return plan.Ledger{Charter: cluster.Known(m.charter), Checkpoint: cluster.Known(cluster.Checkpoint{Members: members, Vetoers: []string{"a"}})}
 }
 
-func (m *machine) Follow(c cluster.Charter) {
-	m.bookMu.Lock()
-	defer m.bookMu.Unlock()
-	m.charter = c
+func (m *machine) ReadSoon() {
+	if c, err := ledger.Open(m.path.Store, "test").Charter(context.Background(), 0); err == nil {
+		m.bookMu.Lock()
+		defer m.bookMu.Unlock()
+		m.charter = c
+	}
 }
 
 func (m *machine) RereadVerdict() {}

@@ -69,7 +69,9 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 	switch {
 	case err == nil:
 		f.believe(next)
-		f.Reader.Follow(next)
+		if f.Book.Facts().Charter.Value().Epoch < next.Epoch {
+			f.Reader.ReadSoon()
+		}
 	case errors.Is(err, ledger.ErrNone):
 		f.settle(func(t *told) {
 			if t.successor.Epoch > own && !began.Before(t.at) && f.claims.facts.Newest.Value().Kind != cluster.ClaimStart {

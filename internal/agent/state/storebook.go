@@ -111,7 +111,7 @@ func (b *Remote) Hear(r cluster.Report) {
 		verdict, b.listDue = true, time.Now().Add(-time.Second)
 	}
 	if newer || misses || verdict || r.Ready && b.cached.Ready.Absent() {
-		b.readSoon()
+		b.ReadSoon()
 	}
 }
 

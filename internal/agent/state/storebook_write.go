@@ -49,21 +49,18 @@ func (b *Remote) WriteCharter(ctx context.Context, c cluster.Charter) error {
 	if winner.Nonce != c.Nonce {
 		b.Log.Info("another node wrote the bootstrap record first", "epoch", winner.Epoch, "by", winner.By)
 	}
-	b.Follow(winner)
+	b.setCharter(winner)
+	b.ReadSoon()
 	return nil
 }
 
-func (b *Remote) Follow(c cluster.Charter) {
-	b.setCharter(c)
-	b.readSoon()
-}
-
+// RereadVerdict makes the leader's agent read the recovery authorization now.
 func (b *Remote) RereadVerdict() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if leads := !b.listDue.IsZero(); leads {
 		b.listDue = time.Now().Add(-time.Second)
-		b.readSoon()
+		b.ReadSoon()
 	}
 }
 
@@ -205,5 +202,5 @@ func (b *Remote) WriteRoll(ctx context.Context, r cluster.Roll) error {
 	return nil
 }
 
-// readSoon wakes the reader of the ledger.
-func (b *Remote) readSoon() { node.Signal(b.kick) }
+// ReadSoon wakes the reader of the ledger.
+func (b *Remote) ReadSoon() { node.Signal(b.kick) }
