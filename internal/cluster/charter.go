@@ -83,7 +83,7 @@ type Charter struct {
 	// Lineage is the identity of the charter before this one. Empty: this is the
 	// first, or it was written before there were lineages.
 	Lineage string `json:"lineage,omitempty"`
-	// Former are the peer URLs of the previous epoch's members that did not respond. Agents keep
+	// Former are the peer URLs of earlier epochs' members that did not respond. Agents keep
 	// telling them of this epoch, in case they still run.
 	Former []string `json:"former,omitempty"`
 }

@@ -125,7 +125,7 @@ func silenceAfterLife(o Observation) time.Duration {
 const aloneAfter = 10
 
 func logSilence(o Observation) time.Duration {
-	if !o.toldWhatIsLost() && !vetoersInEveryQuorum(o, goneMembers(o)) {
+	if !o.toldWhatIsLost() && !wouldHaveVetoed(o, goneMembers(o)) {
 		return aloneAfter * o.Settings.FoundingWait
 	}
 	return silenceAfterLife(o)
@@ -139,29 +139,25 @@ func discredited(o Observation) bool {
 		!slices.ContainsFunc(suspects(o), func(s suspect) bool { return listedTerminated(o, s.Member) })
 }
 
-// cannotVeto returns the members that only the provider calls gone, if they could hold a quorum
-// without any agent that answers claims. Their silence then proves nothing.
+// cannotVeto returns the members that only the provider calls gone, if their silence proves nothing.
 func cannotVeto(o Observation) (names []string) {
 	for _, s := range goneByProvider(o) {
 		names = append(names, s.Label())
 	}
-	if vetoersInEveryQuorum(o, names) {
+	if wouldHaveVetoed(o, names) {
 		return nil
 	}
 	return names
 }
 
-// vetoersInEveryQuorum reports that any quorum among these members includes one whose agent
-// answers claims. Without a stored member list, no leader's agent has ever reached the store.
-func vetoersInEveryQuorum(o Observation, labels []string) bool {
-	voters, deaf := 0, 0
-	for _, m := range cluster.Voters(o.Ledger.Checkpoint.Value().Members) {
-		voters++
-		if slices.Contains(labels, m.Label()) && !slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label()) {
-			deaf++
-		}
-	}
-	return voters == 0 || deaf < cluster.Quorum(voters)
+// wouldHaveVetoed reports that a quorum among these members would answer a claim, whichever of
+// them reaches the store. Without a stored member list, no leader's agent has ever reached it.
+func wouldHaveVetoed(o Observation, labels []string) bool {
+	list := o.Ledger.Checkpoint.Value()
+	voters := cluster.Voters(list.Members)
+	among := slices.DeleteFunc(slices.Clone(voters), func(m cluster.Member) bool { return !slices.Contains(labels, m.Label()) })
+	return len(among) < cluster.Quorum(len(voters)) ||
+		!slices.ContainsFunc(among, func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
 }
 
 // vetoers returns the members whose agents answer claims, for the stored member list. An
@@ -206,12 +202,21 @@ func goneByProvider(o Observation) []suspect {
 	})
 }
 
-// formerMembers returns the peer URLs at which the ending epoch may still be running.
+// maxFormer bounds the addresses that agents keep calling, over many recoveries.
+const maxFormer = 12
+
+// formerMembers returns the peer URLs at which the ending epoch or an earlier one may still be
+// running, the most recent first.
 func formerMembers(o Observation) (urls []string) {
 	for _, s := range suspects(o) {
 		if _, answers := ownWord(o, s); !answers {
 			urls = append(urls, s.PeerURLs...)
 		}
 	}
-	return urls
+	for _, u := range o.Ledger.Charter.Value().Former {
+		if _, answers := o.reportAt(u); !answers && !slices.Contains(urls, u) {
+			urls = append(urls, u)
+		}
+	}
+	return urls[:min(len(urls), maxFormer)]
 }

@@ -126,12 +126,13 @@ func gateRows() map[string]row {
 		"and has stopped":                 {ended(wipedInPlace, answeringClaims(), grewThenStill(300*time.Second)), "all_disks_lost: WriteCharter{2 backup a+b+c}"},
 		"an operator beside that log":     {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" }), grewThenStill(ClaimSilence)), restores},
 
-		"members of an earlier release":   {fresh(terminatedABC, answeringClaims()), "claim_unanswerable"},
-		"a quorum of them":                {fresh(answeringClaims("a")), "claim_unanswerable"},
-		"a minority of them":              {fresh(answeringClaims("a", "b")), restores},
-		"one of them is the survivor":     {survivor(answeringClaims("b")), survives},
-		"an operator names them":          {fresh(answeringClaims(), abc), restores},
-		"an operator names only a backup": {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
+		"members of an earlier release":    {fresh(terminatedABC, answeringClaims()), "claim_unanswerable"},
+		"a quorum of them":                 {fresh(answeringClaims("a")), "claim_unanswerable"},
+		"only it may reach the store":      {fresh(answeringClaims("a", "b")), "claim_unanswerable"},
+		"too few are left to the provider": {survivor(empty("b"), disowns("b", id("b")), answeringClaims()), survives},
+		"one of them is the survivor":      {survivor(answeringClaims("b", "c")), survives},
+		"an operator names them":           {fresh(answeringClaims(), abc), restores},
+		"an operator names only a backup":  {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
 
 		"a racy store":                     {fresh(racy), "store_unconditional"},
 		"another agent found it racy":      {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "store_unconditional"},
@@ -290,11 +291,16 @@ func fenceFactRows() map[string]row {
 	allThere := and(holds("b", 1, 5, 100), holds("c", 1, 5, 100))
 	const nothing = "quorum=false grows=false told= former=[]"
 	return map[string]row{
-		"a quorum":                   {house3(), "quorum=true grows=false told= former=[]"},
-		"a quorum of a later epoch":  {copyOfEpoch2(), nothing},
-		"a growing log":              {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
-		"a log that grew":            {leftover(allThere, grewThenStill(time.Minute)), nothing},
-		"unresponsive members":       {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
+		"a quorum":                  {house3(), "quorum=true grows=false told= former=[]"},
+		"a quorum of a later epoch": {copyOfEpoch2(), nothing},
+		"a growing log":             {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
+		"a log that grew":           {leftover(allThere, grewThenStill(time.Minute)), nothing},
+		"unresponsive members":      {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
+		"members of the epochs before": {leftover(empty("b"), ledger(func(l *Ledger) {
+			c := l.Charter.Value()
+			c.Former = []string{at("b"), at("c"), at("x")}
+			l.Charter = cluster.Known(c)
+		})), "quorum=false grows=false told= former=[http://c:2380 http://x:2380]"},
 		"a later epoch is passed on": {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
 		"of another cluster":         {see(data(1), storeDown, relays(2, "x")), nothing},
 		"although the ledger was read before": {leftover(allThere, func(o *Observation) { o.ToldOver = "d" }),

@@ -12,6 +12,8 @@ type Inheritance struct {
 	Whole bool
 	// Unknown says that the point where the two diverge is not recorded.
 	Unknown bool
+	// LacksBase says that even the data from which the disk's epoch was restored may be missing.
+	LacksBase bool
 	// Term and Index are those of the last inherited entry. Revision is at most its revision.
 	Term, Index uint64
 	Revision    int64
@@ -39,13 +41,19 @@ func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter
 		case !known:
 			return Inheritance{Unknown: true}
 		case from < d.Epoch():
-			return Inheritance{}
+			return Inheritance{LacksBase: !sameSource(d.Stamp.Charter.Seed, seed)}
 		case from == d.Epoch():
 			return inheritedFrom(seed, d)
 		}
 		e = min(from, e-1)
 	}
 	return Inheritance{Whole: !d.OffHistory, Unknown: d.OffHistory}
+}
+
+// sameSource reports that later restores everything that earlier did.
+func sameSource(earlier, later cluster.Seed) bool {
+	sameBackup := earlier.Kind == cluster.SeedBackup && earlier.Backup == later.Backup && !later.Log.Before(earlier.Log)
+	return sameBackup || earlier.Kind == cluster.SeedEmpty
 }
 
 // sourceEpoch returns the epoch whose data a bootstrap record restores; 0 for none.

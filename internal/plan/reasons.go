@@ -72,7 +72,7 @@ var reasons = map[Code]struct{ text, released string }{
 	// Beginning an epoch.
 	"claim_pending":       {"asking through the store whether the current epoch still has quorum", ""},
 	"recovery_vetoed":     {"not starting a new epoch: the cluster that uses this --store and --cluster is still running; check --peers and the network, or give a separate cluster its own --store or --cluster", ""},
-	"claim_unanswerable":  {"not recovering automatically: only discovery says that the members are gone, and they ran a quorate release that cannot object", ""},
+	"claim_unanswerable":  {"not recovering automatically: only discovery says that the members are gone, and an earlier quorate release among them could not object", ""},
 	"loss_unacknowledged": {"not starting a new epoch: this node's quarantined data may hold writes that the current epoch lacks; see `quorate status`, then run `quorate acknowledge`", ""},
 	// Starting and serving.
 	"disk_unread":               {"waiting until the data directory can be read", "the data directory is unread"},

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-// TellFormer sends this node's report to the previous epoch's missing members every second, until
+// TellFormer sends this node's report to earlier epochs' missing members every second, until
 // each knows the current epoch. They may be running without the store, and discovery may list
 // neither side to the other. A call that hangs does not delay the next.
 func (gs *Gossip) TellFormer(ctx context.Context) {

@@ -32,6 +32,7 @@ func TestRevisions(t *testing.T) {
 		"only a lease":                  {"pp.l.", 15, 7, upTo(12, 7), "0-0"},
 		"a later term at a lower index": {"pp", 12, 7, plan.Inheritance{Term: 1, Index: 50}, "6-7"},
 		"the WAL was purged":            {"...", 13, 90, upTo(5, 4), "5-90"},
+		"only restored data":            {"...", 13, 90, plan.Inheritance{Index: 10, LacksBase: true}, "1-90"},
 		"purged, without a write":       {"...", 13, 4, upTo(5, 4), "none"},
 	} {
 		var marks []raftlog.Mark

@@ -22,7 +22,7 @@ func measure(dir string, kept plan.Inheritance) (loss cluster.Loss, lost bool) {
 	if dbErr != nil {
 		loss.FirstRevision, loss.LastRevision = kept.Revision+1, 0
 	}
-	loss.Uncertain = kept.Unknown || unread
+	loss.Uncertain = kept.Unknown || kept.LacksBase || unread
 	return loss, lost || unread
 }
 
@@ -43,8 +43,9 @@ func revisions(marks []raftlog.Mark, applied uint64, revision int64, kept plan.I
 			first--
 		}
 	}
-	// The WAL may no longer reach back to the last inherited entry.
-	if len(marks) > 0 && marks[0].Index > kept.Index+1 && revision > max(kept.Revision, 1) {
+	// The WAL may no longer reach back to the last inherited entry, and never shows restored data.
+	purged := len(marks) > 0 && marks[0].Index > kept.Index+1
+	if (purged || kept.LacksBase) && revision > max(kept.Revision, 1) {
 		first, lost, revises = 0, true, true
 	}
 	if revises {
