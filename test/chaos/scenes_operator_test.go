@@ -52,7 +52,7 @@ func TestLossIsReported(t *testing.T) {
 	onRig(t, 3, func(r *rig) {
 		survivor, old := r.members[0], r.members[1:]
 		resume := r.load.pause()
-		kept := r.awaitShipped(survivor)
+		kept := r.writeThrough(survivor)
 		r.setStore(faultys3.Fails, old...)
 		r.partition(r.members[:1], old)
 		r.excuses.mayLose[kept.cluster] = r.history.now()
@@ -117,7 +117,8 @@ func TestRacyStore(t *testing.T) {
 			return err
 		})
 		r.load.pause()
-		last := r.awaitShipped(r.members[0])
+		last := r.writeThrough(r.members[0])
+		time.Sleep(lossWindow)
 
 		old := slices.Clone(r.members)
 		r.replace(old...)

@@ -91,7 +91,9 @@ func TestToldAfterAFreeze(t *testing.T) {
 // never got them, and the third is reverted and starts long before it reaches a peer.
 func TestRevertedDiskLate(t *testing.T) {
 	onRig(t, 3, func(r *rig) {
-		good, behind, reverted := r.members[0], r.members[1], r.members[2]
+		// The kernel keeps sending what a killed leader had queued, so the leader stays cut off.
+		good := r.leader()
+		behind, reverted := r.others(good)[0], r.others(good)[1]
 		reverted.saveDisk()
 		r.partition([]*machine{behind}, r.others(behind))
 		for range 30 {
@@ -103,7 +105,7 @@ func TestRevertedDiskLate(t *testing.T) {
 		boot(reverted)
 		time.Sleep(2 * foundingWait)
 		waiting := decided([]*machine{reverted}, "disk_behind")
-		r.heal()
+		r.net.Join(behind.Host, reverted.Host)
 		r.during(2*foundingWait, func() error {
 			if o, err := behind.client.write(); err == nil {
 				return fmt.Errorf("two disks that lack acknowledged writes acknowledged the %s", o)
@@ -112,6 +114,7 @@ func TestRevertedDiskLate(t *testing.T) {
 		})
 		must(t, waiting)
 		must(t, decided([]*machine{reverted}, "reverted_member_unresponsive"))
+		r.heal()
 		boot(good)
 		r.settle()
 		must(t, r.inEpoch(1)())

@@ -61,13 +61,18 @@ func (n *Network) Cut(a, b *Host) {
 	n.cut = append(n.cut, [2]*Host{a, b})
 }
 
+// Join undoes the Cut between a and b.
+func (n *Network) Join(a, b *Host) {
+	n.t.Helper()
+	a.neighbor(b.IP, b.mac)
+	b.neighbor(a.IP, a.mac)
+}
+
 // Heal undoes every Cut.
 func (n *Network) Heal() {
 	n.t.Helper()
 	for _, pair := range n.cut {
-		a, b := pair[0], pair[1]
-		a.neighbor(b.IP, b.mac)
-		b.neighbor(a.IP, a.mac)
+		n.Join(pair[0], pair[1])
 	}
 	n.cut = nil
 }
