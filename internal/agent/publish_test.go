@@ -77,7 +77,7 @@ func TestFailingProvidersAreInTheStatus(t *testing.T) {
 		a := newAgent(Options{Name: "a", Host: "10.0.0.1", Etcd: etcd.Config{PeerPort: 2380}, DataDir: t.TempDir(),
 			Naming: plan.Naming{Style: plan.StyleEtcd, Zone: "example.org", TTL: time.Minute}}, Parts{Source: denied{}, Names: denied{}, Secure: Schemes{Peer: "http"}})
 		c := cluster.Charter{Epoch: 1}
-		o := plan.Observation{Now: time.Now(), Disk: cluster.Disk{State: cluster.DiskData, Stamp: &cluster.Stamp{Epoch: 1, Charter: c}},
+		o := plan.Observation{Now: time.Now(), Self: a.self(), Disk: cluster.Disk{State: cluster.DiskData, Stamp: &cluster.Stamp{Epoch: 1, Charter: c}},
 			Etcd:    cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1}),
 			Members: cluster.Known([]cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{a.node.PeerURL()}}}),
 			Ledger:  plan.Ledger{Charter: cluster.Known(c), Ready: cluster.Known(cluster.ReadyMark{Epoch: 1})}}

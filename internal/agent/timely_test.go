@@ -32,6 +32,8 @@ func (b slowBook) Facts() plan.Ledger {
 	return plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: b.epoch})}
 }
 
+func (b slowBook) Unchanged(context.Context, plan.Ledger, cluster.Charter) error { return nil }
+
 func (b slowBook) WriteCharter(context.Context, cluster.Charter) error { return nil }
 
 func (b slowBook) Journal(context.Context, ledger.Entry) error {

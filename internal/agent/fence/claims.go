@@ -44,9 +44,9 @@ func (f *Fence) watched(o plan.Observation) (epoch cluster.Epoch, fast bool) {
 // it also makes sure that the known one is still there.
 func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck bool) error {
 	f.mu.Lock()
-	known := f.claims.facts.Newest.Value()
+	began, known := time.Now(), f.claims.facts.Newest.Value()
 	f.mu.Unlock()
-	began, from := time.Now(), known.Number+1
+	from := known.Number + 1
 	if recheck {
 		from = max(known.Number, 1)
 	}
@@ -59,11 +59,22 @@ func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck boo
 			newest = known
 		}
 	}
+	if err == nil && newest.Number < known.Number {
+		f.forget()
+	}
 	if f.note(epoch, newest, began, err); err == nil {
 		err = f.respond(ctx, epoch)
 	}
 	f.WarnOnce("could not read or answer the claims in the ledger; retrying", err)
 	return err
+}
+
+// forget starts again from the first entry, after the store has lost some.
+func (f *Fence) forget() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.claims.facts = plan.Fence{Veto: f.claims.facts.Veto}
+	f.claims.read = time.Time{}
 }
 
 // note takes in the result of a request that began at that time. newest is zero if there is none.
@@ -72,8 +83,9 @@ func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.
 	defer f.mu.Unlock()
 	c := &f.claims
 	before := c.facts.Newest
+	older := err == nil && newest.Number < before.Value().Number
 	overtaken := began.Before(c.read) && newest.Number <= before.Value().Number
-	if c.epoch != epoch || overtaken {
+	if c.epoch != epoch || older || overtaken {
 		return
 	}
 	passed := max(0, began.Sub(c.read))
@@ -161,8 +173,8 @@ func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err
 	began := time.Now()
 	e.By, e.At, e.Nonce = f.Name, began, node.Nonce()
 	stands, err := f.Store.AppendClaim(ctx, e)
-	if errors.Is(err, ledger.ErrNone) { // the store has lost entries: read them from the first
-		f.note(e.Epoch, cluster.ClaimEntry{}, began, nil)
+	if errors.Is(err, ledger.ErrNone) {
+		f.forget()
 	} else {
 		f.note(e.Epoch, stands, began, err)
 	}
