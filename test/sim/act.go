@@ -131,10 +131,13 @@ func (w *World) actMembership(m *machine, step plan.Step) error {
 }
 
 func (w *World) actCharter(m *machine, c cluster.Charter) error {
+	if m.legacy {
+		c.Former, c.Seed.Epoch, c.Seed.Revision = nil, 0, 0
+	}
 	switch {
 	case c.Epoch == 0, c.Token == "", c.Nonce == "", len(c.Founders) == 0 && c.Seed.Kind != cluster.SeedAdopted:
 		w.fail("%s writes an impossible charter %+v", m.name, c)
-	case w.settings.HasStore && c.Epoch > 1:
+	case w.settings.HasStore && c.Epoch > 1 && !m.legacy:
 		return w.startEpoch(m, c)
 	case w.settings.HasStore:
 		return w.createCharter(m, c)
@@ -201,7 +204,7 @@ func (w *World) actAside(m *machine) error {
 		w.fail("%s sets its data aside: running %v, data %v", m.name, m.etcd != nil, d != nil)
 	}
 	w.onAside(m, d)
-	m.disk.aside = append(m.disk.aside, d)
+	m.disk.aside = append(m.disk.aside, &quarantined{data: d, fact: w.diskFact(m)})
 	m.disk.data = nil
 	return nil
 }
@@ -342,7 +345,7 @@ func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 
 // actBackup has the named node copy what it has applied.
 func (w *World) actBackup(m *machine, by string) error {
-	other := w.byName(by)
+	other := w.inGroup(m.second, by)
 	if other == nil || other.etcd == nil || other.agent == nil || !w.linked(layerAgent, m, other) {
 		return errTimeout
 	}

@@ -37,6 +37,8 @@ func (w *World) becomesWell() {
 			return
 		case w.now-spoken > patience/3 && w.cancelStuck():
 			spoken = w.now
+		case w.now-spoken > patience/3 && w.anyDecides("loss_unacknowledged") && w.acknowledgeLosses():
+			spoken = w.now
 		case w.now-spoken > patience/3 && w.needsOperator():
 			w.operate()
 			spoken = w.now
@@ -148,7 +150,7 @@ func (w *World) needsOperator() bool {
 	if slices.ContainsFunc(w.live, func(m *machine) bool { return m.disk.data != nil && len(m.disk.data.log) == 0 }) {
 		return true // a learner that was cut off before its first entry
 	}
-	if w.undecided() || len(w.damagedNames()) > 0 {
+	if w.gateNeedsOperator() || w.undecided() || len(w.damagedNames()) > 0 {
 		return true
 	}
 	return w.profile.adopts || w.profile.join == cluster.JoinPrepared || !w.settings.HasStore || !w.settings.AutoRecover || !restorable || w.profile.damagedBackups > 0

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// claimingPoll is how often a node reads the claims while it intends to end the epoch.
-const claimingPoll = 300 * time.Millisecond
+// fastPoll is how often a node reads the claims while one is new, or it is about to post the first.
+const fastPoll = 300 * time.Millisecond
 
 // claimWatch is an agent's memory of the claims on one epoch. It runs beside the main loop, on
 // the loop's last observation.
@@ -19,18 +19,22 @@ type claimWatch struct {
 	claiming bool
 	fence    plan.Fence // without the veto, which is on the disk
 	readAt   time.Duration
+	urgent   bool // the next read does not wait for its turn
+	asked    bool // the planner wants no claim on this observation and entry
 }
 
 // observeClaims points the watch at the epoch that the observation names, and adds what it has read.
 func (w *World) observeClaims(m *machine, o *plan.Observation) {
 	c := &m.agent.claims
-	if v := m.disk.veto; v.Kind != "" && plan.SeesQuorumOf(*o, v.Epoch) {
+	if v := m.disk.veto; v.Kind != "" && plan.SeesQuorumOf(*o, o.Ledger.Charter.Value().Epoch) {
 		m.disk.veto = cluster.ClaimEntry{}
 	}
-	if e := plan.WatchedEpoch(*o); e != c.epoch {
-		*c = claimWatch{epoch: e, readAt: -time.Hour}
+	e, claiming := plan.WatchedEpoch(*o), plan.Claiming(*o)
+	if e != c.epoch {
+		*c = claimWatch{epoch: e}
 	}
-	c.claiming = plan.Claiming(*o)
+	c.urgent = c.urgent || claiming != c.claiming || c.fence.Newest.Unknown()
+	c.claiming, c.asked = claiming, false
 	o.Fence = m.fence()
 }
 
@@ -43,14 +47,15 @@ func (m *machine) fence() plan.Fence {
 // pollClaims reads the claims when that is due, and then completes a start, vetoes or claims.
 func (w *World) pollClaims(m *machine) {
 	c, every := &m.agent.claims, plan.ClaimPoll
-	if c.claiming {
-		every = claimingPoll
+	if kind := c.fence.Newest.Value().Kind; c.claiming && kind == "" || kind == cluster.ClaimOpen && c.fence.Silence < 2*plan.ClaimSilence {
+		every = fastPoll
 	}
-	if c.epoch == 0 || w.now-c.readAt < every {
+	if c.epoch == 0 || w.now-c.readAt < every && !c.urgent {
 		return
 	}
+	c.urgent = false
 	if !w.storeAnswers(m) {
-		c.fence, c.readAt = c.fence.AfterFailure(), w.now
+		c.fence, c.readAt, m.paths.noStore = c.fence.AfterFailure(), w.now, w.now
 		return
 	}
 	newest := w.store.newestClaim(c.epoch)
@@ -68,10 +73,11 @@ func (w *World) pollClaims(m *machine) {
 			return
 		}
 	}
-	if c.claiming {
+	if c.claiming && !c.asked {
 		o := m.agent.seen
 		o.Fence = m.fence()
-		if e, wanted := plan.WantedClaim(o); wanted {
+		e, wanted := plan.WantedClaim(o)
+		if c.asked = !wanted; wanted {
 			w.postClaim(m, e)
 		}
 	}
@@ -79,6 +85,7 @@ func (w *World) pollClaims(m *machine) {
 
 func (w *World) noteClaim(m *machine, newest cluster.Fact[cluster.ClaimEntry]) {
 	c := &m.agent.claims
+	c.asked = c.asked && newest.Value().Nonce == c.fence.Newest.Value().Nonce
 	c.fence = m.fence().AfterRead(newest, w.now-c.readAt, 0, c.claiming)
 	m.disk.veto, c.readAt = c.fence.Veto, w.now
 }
@@ -86,8 +93,11 @@ func (w *World) noteClaim(m *machine, newest cluster.Fact[cluster.ClaimEntry]) {
 // postClaim appends a claim or a veto. After a failure the next poll shows what became of it.
 func (w *World) postClaim(m *machine, e cluster.ClaimEntry) {
 	e.Nonce, e.At = fmt.Sprintf("c%d", w.serial()), w.clockOf(m)
-	if w.storeCall(m, func() error { return w.appendClaim(e) }) == nil {
+	switch err := w.storeCall(m, func() error { return w.appendClaim(e) }); {
+	case err == nil:
 		w.noteClaim(m, cluster.Known(e))
+	case errors.Is(err, errStore):
+		m.agent.claims.fence, m.paths.noStore = m.agent.claims.fence.AfterFailure(), w.now
 	}
 }
 

@@ -8,4 +8,8 @@
 // second history in an epoch, an acknowledged write that is lost while a disk
 // holds it, a quorum broken by a membership change, an identity used again
 // without its data.
+//
+// Seeds from 1,000,000,000 on add wrong discovery answers, a second group of machines on the same
+// store, idle periods, agents of the release before claims and mistaken operators. rules.go states
+// what must hold then, and which cases nothing can solve.
 package sim

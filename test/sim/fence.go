@@ -10,14 +10,18 @@ import (
 // fenceTick is what an agent does beside its main loop, so also during a long step.
 func (w *World) fenceTick(m *machine) {
 	a := m.agent
-	if a == nil || a.frozen || m.paused || a.report == nil {
+	if a == nil || a.frozen || m.paused || m.legacy || a.report == nil {
 		return
 	}
 	w.pollClaims(m)
 	if s := m.stamp(); s != nil && s.Epoch < w.truth.epoch && w.now-a.calledAt >= time.Second { // otherwise no report has news
 		a.calledAt = w.now
 		for _, other := range w.live {
-			if b := other.agent; other != m && b != nil && b.report != nil && !b.frozen && w.linked(layerAgent, m, other) && !w.chance(w.faults.reportLost) {
+			switch b := other.agent; {
+			case other == m || b == nil || b.report == nil || b.frozen || !w.linked(layerAgent, m, other) || !w.acquainted(m, other):
+			case w.chance(w.faults.reportLost):
+				m.paths.noNews = w.now
+			default:
 				w.hearOfEpoch(m, *b.report)
 			}
 		}
@@ -50,6 +54,9 @@ func (w *World) checkNextEpoch(m *machine) {
 }
 
 func (w *World) observeSuccessor(m *machine, o *plan.Observation) {
+	if m.legacy {
+		return
+	}
 	for _, r := range o.Reports {
 		w.hearOfEpoch(m, r)
 	}

@@ -19,6 +19,11 @@ type truth struct {
 	ready    map[cluster.Epoch]bool // its ready mark was written
 	acks     int
 	promised map[identity]promise
+
+	acked    map[int]bool            // in any epoch
+	restored map[cluster.Epoch][]int // the writes that an epoch began with
+	began    map[cluster.Epoch]time.Duration
+	mistaken map[cluster.Epoch]bool // an operator has given up members without looking
 }
 
 // incarnation is one etcd cluster: its membership as last committed.
@@ -29,6 +34,8 @@ type incarnation struct {
 	led    bool
 	void   bool // quorate never knew of it
 	acks   int
+
+	outlived bool // some of its data was written off, and may still serve
 }
 
 type identity struct {
@@ -45,7 +52,8 @@ type promise struct {
 
 func newTruth() truth {
 	return truth{clusters: map[cluster.ClusterID]*incarnation{}, epochs: map[cluster.Epoch]cluster.ClusterID{},
-		charters: map[cluster.Epoch]cluster.Charter{}, must: map[int]bool{}, ready: map[cluster.Epoch]bool{}, promised: map[identity]promise{}}
+		charters: map[cluster.Epoch]cluster.Charter{}, must: map[int]bool{}, ready: map[cluster.Epoch]bool{}, promised: map[identity]promise{},
+		acked: map[int]bool{}, restored: map[cluster.Epoch][]int{}, began: map[cluster.Epoch]time.Duration{}, mistaken: map[cluster.Epoch]bool{}}
 }
 
 // knowCluster notes a cluster when its first data directory is made.
@@ -97,6 +105,7 @@ func (w *World) onElection(p *proc) {
 	}
 	w.truth.epochs[inc.epoch] = p.d.cluster
 	if inc.epoch == w.truth.epoch || w.truth.epoch == 0 {
+		w.keepsNewerDisk(p)
 		w.owes(p.d, p.m.name+" leads")
 	}
 }
@@ -118,12 +127,15 @@ func (w *World) acknowledge(p *proc, write int) {
 	if inc.void {
 		return
 	}
-	if inc.epoch < w.truth.epoch && len(w.verdict) == 0 {
+	if inc.epoch < w.truth.epoch && !inc.outlived {
 		w.fail("%s acknowledges a write in epoch %d after charter %d", p.m.name, inc.epoch, w.truth.epoch)
 	}
 	if inc.epoch >= w.truth.epoch {
 		w.truth.must[write] = true
+	} else {
+		w.isFenced(p)
 	}
+	w.truth.acked[write] = true
 	inc.acks++
 	w.truth.acks++
 }
@@ -158,7 +170,7 @@ func (w *World) reaches(p *proc, members []cluster.Member) int {
 // holder is the data of that member, on a disk that survives.
 func (w *World) holder(c cluster.ClusterID, id cluster.MemberID) *data {
 	for _, m := range w.live {
-		if d := m.disk.data; d != nil && d.cluster == c && d.member == id && !w.verdict[m.name] {
+		if d := m.disk.data; d != nil && d.cluster == c && d.member == id && !d.writtenOff {
 			return d
 		}
 	}
@@ -179,6 +191,13 @@ func (w *World) onCharter(m *machine, c cluster.Charter) {
 	if before.Seed.Kind == cluster.SeedAdopted {
 		was = before.Seed.ClusterID
 	}
+	w.truth.began[c.Epoch], w.truth.restored[c.Epoch] = w.now, w.restoredBy(m, c)
+	w.holdsNoLoss(m, c.Epoch-1)
+	if w.profile.wrongDiscovery {
+		w.keepsQuorum(m, was, c.Epoch)
+		w.writeOff(m, was)
+	}
+	ordered := w.truth.mistaken[c.Epoch-1] && m.agent.seen.Ledger.Verdict.Value().Stands()
 	var survivors []*data
 	for _, x := range w.lastMembers(before, was) {
 		if d := w.holder(was, x.ID); d != nil {
@@ -186,7 +205,7 @@ func (w *World) onCharter(m *machine, c cluster.Charter) {
 		}
 	}
 	for _, d := range survivors {
-		if kept, voters := w.kept(d); d.conf.votes(d.member) && kept >= cluster.Quorum(voters) {
+		if kept, voters := w.kept(d); d.conf.votes(d.member) && kept >= cluster.Quorum(voters) && !ordered {
 			w.fail("%s founds epoch %d, and %d of %d voters of epoch %d still have their data", m.name, c.Epoch, kept, voters, c.Epoch-1)
 		}
 	}
@@ -264,9 +283,13 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 	// may still hold it, as data of an older epoch or set aside.
 	if _, said := w.store.verdicts[c.Epoch-1]; !said && w.settings.HasStore && !w.truth.ready[c.Epoch-1] {
 		for _, m := range w.live {
-			for _, d := range append(slices.Clone(m.disk.aside), m.disk.data) {
+			all := []*data{m.disk.data}
+			for _, q := range m.disk.aside {
+				all = append(all, q.data)
+			}
+			for _, d := range all {
 				for x := range w.truth.must {
-					if d != nil && d.holds(x) {
+					if d != nil && !d.writtenOff && d.holds(x) {
 						owed[x] = true
 					}
 				}

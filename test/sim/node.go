@@ -105,7 +105,7 @@ func (w *World) agentRound(m *machine) {
 	a.observed = w.now
 	o := w.observe(m)
 	a.seen = o
-	d := plan.Decide(o)
+	d := decide(m, o)
 	w.reasons[string(d.Verb)+": "+string(d.Code)]++
 	if early(o, d) {
 		w.reasons["recover: an agent that has just started founds the next epoch"]++

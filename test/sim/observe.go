@@ -53,9 +53,13 @@ func (w *World) observe(m *machine) plan.Observation {
 	w.observeRoll(m, &o)
 	w.observeMachines(m, &o)
 	w.listen(m, &o)
-	w.watchLog(m, &o)
 	w.observeSuccessor(m, &o)
 	w.observeClaims(m, &o)
+	w.watchLog(m, &o)
+	w.observeLosses(m, &o)
+	if m.legacy {
+		observeAsLegacy(&o)
+	}
 	return o
 }
 
@@ -227,12 +231,12 @@ func (w *World) observeView(m *machine, o *plan.Observation) {
 func (w *World) hear(m *machine, o *plan.Observation) {
 	a := m.agent
 	for _, other := range w.live {
-		if other == m {
+		if other == m || other.second != m.second {
 			continue
 		}
 		b := other.agent
 		due := w.now-a.heard[other.idx].at >= exchangeEvery || w.chance(0.3) // or it has come to us
-		if due && b != nil && w.linked(layerAgent, m, other) && b.report != nil && !b.frozen && !w.chance(w.faults.reportLost) && !((m.slow || other.slow) && w.chance(0.3)) {
+		if due && b != nil && w.linked(layerAgent, m, other) && w.acquainted(m, other) && b.report != nil && !b.frozen && !w.chance(w.faults.reportLost) && !((m.slow || other.slow) && w.chance(0.3)) {
 			r := *b.report
 			r.Age = w.now - b.observed
 			a.heard[other.idx] = heard{r, w.now}
@@ -246,7 +250,7 @@ func (w *World) hear(m *machine, o *plan.Observation) {
 			o.Reports = append(o.Reports, h.r)
 		case o.Now.Sub(a.since) < time.Duration((m.idx+other.idx)%4)*time.Second: // a port that drops all takes that long to give up
 			o.Untried = append(o.Untried, other.name)
-		case other.etcd != nil && w.linked(layerEtcd, m, other):
+		case other.etcd != nil && w.linked(layerEtcd, m, other) && w.acquainted(m, other):
 			o.Strangers = append(o.Strangers, other.peerURL())
 		}
 	}

@@ -81,6 +81,8 @@ type data struct {
 	conf    conf
 	ran     cluster.Version // last on it
 	serial  int             // tells this directory from every other one of the run
+
+	writtenOff bool // its epoch was ended by a node that could not know of it
 }
 
 func (d *data) lastTerm() uint64 {
@@ -374,7 +376,7 @@ func (w *World) clientWrites() {
 			leaders = append(leaders, p)
 		}
 	}
-	if len(leaders) == 0 {
+	if len(leaders) == 0 || w.idle {
 		return
 	}
 	p := leaders[w.rng.IntN(len(leaders))]

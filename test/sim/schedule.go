@@ -27,12 +27,18 @@ type profile struct {
 	resizes        bool
 	leaves         bool
 	shipsLog       bool // the stored log grows with every write
+	wrongDiscovery bool // the faults are splitFaults
+	mixesReleases  bool // some agents are of the release before claims
+	legacyRule     int  // not 0: all are, and this rule applies to them
 	damagedBackups float64
 	storm          time.Duration // how long faults go on
 	calm           time.Duration // mean time between faults
 }
 
 func (p profile) String() string {
+	if p.wrongDiscovery {
+		return fmt.Sprintf("%d machines, size %d, wrong discovery, ships the log %v, mixed releases %v", p.machines, p.size, p.shipsLog, p.mixesReleases)
+	}
 	return fmt.Sprintf("%d machines, size %d, store %v, authoritative %v, join %s, auto-recover %v, backups %v, adopts %v, resizes %v",
 		p.machines, p.size, p.hasStore, p.authoritative, p.join, p.autoRecover, p.backups, p.adopts, p.resizes)
 }
@@ -73,8 +79,14 @@ const tick = 250 * time.Millisecond
 
 // Run plays one schedule: a storm of faults, then calm, in which everything
 // must become well.
-func Run(seed uint64, trace io.Writer) (res Result) {
-	w := newWorld(seed, trace)
+func Run(seed uint64, trace io.Writer) Result {
+	if seed >= firstSplitSeed {
+		return newSplitWorld(seed, trace, 0).play(seed, (*World).splitStorm)
+	}
+	return newWorld(seed, trace).play(seed, (*World).stormy)
+}
+
+func (w *World) play(seed uint64, storm func(*World)) (res Result) {
 	res = Result{Seed: seed, Profile: w.profile.String()}
 	defer func() {
 		if r := recover(); r != nil {
@@ -87,7 +99,7 @@ func Run(seed uint64, trace io.Writer) (res Result) {
 		res.Rounds, res.Steps, res.Acks, res.Epochs, res.Reasons = w.rounds, w.acts, w.truth.acks, int(w.truth.epoch), w.reasons
 	}()
 	w.logf("seed %d: %s", seed, w.profile)
-	w.stormy()
+	storm(w)
 	w.heal()
 	w.becomesWell()
 	return res
@@ -103,7 +115,7 @@ func newWorld(seed uint64, trace io.Writer) *World {
 // build is the world of a profile at its beginning: empty machines.
 func build(rng *rand.Rand, trace io.Writer, drawn profile) *World {
 	w := &World{rng: rng, trace: trace, profile: drawn, store: newStore(), truth: newTruth(),
-		agreements: map[cluster.ClusterID]*versions{}, offers: releases[:1+rng.IntN(2)], reasons: map[string]int{}, verdict: map[string]bool{}, lag: 0.2 * rng.Float64()}
+		agreements: map[cluster.ClusterID]*versions{}, offers: releases[:1+rng.IntN(2)], reasons: map[string]int{}, lag: 0.2 * rng.Float64()}
 	for l := range layers {
 		w.cut[l] = map[[2]int]bool{}
 	}
@@ -157,6 +169,9 @@ func (w *World) foundsAlone(m *machine) {
 // pass lets one tick of time pass.
 func (w *World) pass() {
 	w.now += tick
+	if w.profile.wrongDiscovery {
+		w.trackPaths()
+	}
 	w.raftTick()
 	w.listens()
 	w.publish()
@@ -180,7 +195,7 @@ func (w *World) stormy() {
 		w.pass()
 		w.restart()
 		if w.now >= next {
-			w.strike()
+			w.strike(allFaults)
 			next = w.now + w.between(0, 2*w.profile.calm)
 		}
 	}
@@ -191,11 +206,15 @@ func (w *World) stormy() {
 func (w *World) heal() {
 	w.logf("--- faults end ---")
 	w.faults, w.lag = faultRates{}, 0
+	w.idle = false
+	w.removeSecondGroup()
+	w.correctDiscovery()
 	w.healNetwork()
 	w.undelete()
 	w.store.down, w.source.down, w.source.lag = false, false, 0
 	for _, m := range slices.Clone(w.live) {
 		m.storeCut, m.seesLess, m.ca, m.bad, m.slow = false, false, w.ca, cluster.Version{}, false
+		m.paused = false
 		if m.etcd != nil {
 			m.etcd.stopped = false
 		}

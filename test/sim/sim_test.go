@@ -15,8 +15,11 @@ import (
 var (
 	simSchedules = flag.Int("sim.schedules", 0, "how many schedules TestSim plays (default: QUORATE_SIM_SCHEDULES, else by tier)")
 	simSeed      = flag.Uint64("sim.seed", 0, "play this one schedule and print its trace")
-	simFrom      = flag.Uint64("sim.from", 1, "the first seed")
+	simFrom      = flag.Uint64("sim.from", 1, "the first seed; from 1000000000 on, only schedules with wrong discovery")
 )
+
+// splitEvery is how many other schedules TestSim plays for each one with wrong discovery.
+const splitEvery = 8
 
 // TestSim plays schedules of faults against real planners, and checks the
 // invariants of this package's doc at every step.
@@ -28,14 +31,20 @@ func TestSim(t *testing.T) {
 		}
 		return
 	}
-	n := schedules()
+	var seeds []uint64
+	for s := range uint64(schedules()) {
+		seeds = append(seeds, *simFrom+s)
+		if s%splitEvery == 0 && *simFrom < firstSplitSeed {
+			seeds = append(seeds, firstSplitSeed+*simFrom+s/splitEvery)
+		}
+	}
 	results := make(chan Result, 64)
 	var wg sync.WaitGroup
 	workers := runtime.GOMAXPROCS(0)
 	for i := range workers {
 		wg.Go(func() {
-			for s := uint64(i); s < uint64(n); s += uint64(workers) {
-				results <- Run(*simFrom+s, nil)
+			for s := i; s < len(seeds); s += workers {
+				results <- Run(seeds[s], nil)
 			}
 		})
 	}
@@ -67,7 +76,7 @@ func report(t *testing.T, results <-chan Result) {
 			reasons[k] += v
 		}
 		if r.Broken != "" {
-			if broken++; broken <= 10 {
+			if broken++; broken <= 20 {
 				t.Errorf("seed %d (%s): %s\n\tgo test ./test/sim -run TestSim -sim.seed=%d -v", r.Seed, r.Profile, r.Broken, r.Seed)
 			}
 		}
@@ -140,6 +149,22 @@ func covered(t *testing.T, reasons map[string]int) {
 		"roll: roll_epoch_ended",
 		"operator: recover",
 		"ledger: a lost charter is written again",
+		"wait: claim_pending",
+		"refuse: recovery_vetoed",
+		"refuse: log_still_shipping",
+		"refuse: claim_unanswerable",
+		"refuse: loss_unacknowledged",
+		"wait: later_epoch_ledger_unread",
+		"claims: veto by a quorum",
+		"claims: veto by a member without quorum",
+		"claims: a reader completes a start",
+		"fence: etcd is stopped off the main loop",
+		"fence: told by an agent, without the store",
+		"a quorum is superseded: none of its agents reaches the store",
+		"a quorum is superseded: an operator overrides its veto",
+		"a superseded quorum acknowledges a write",
+		"loss: acknowledged writes are reported",
+		"operator: acknowledge",
 	} {
 		if reasons[want] == 0 {
 			t.Errorf("no schedule came to %q", want)

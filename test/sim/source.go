@@ -36,10 +36,12 @@ func (w *World) recordSource() {
 func (w *World) listMachines() []cluster.Peer {
 	var out []cluster.Peer
 	for _, m := range w.live {
-		out = append(out, m.peer())
+		if !m.second {
+			out = append(out, m.peer())
+		}
 	}
 	for _, m := range slices.Backward(w.machines) {
-		if w.source.keepsEnded && m.lost && !slices.ContainsFunc(out, func(p cluster.Peer) bool { return p.Name == m.name }) {
+		if w.source.keepsEnded && m.lost && !m.second && !slices.ContainsFunc(out, func(p cluster.Peer) bool { return p.Name == m.name }) {
 			out = append(out, m.peer())
 		}
 	}
@@ -64,7 +66,7 @@ func (w *World) view(m *machine) cluster.Fact[cluster.View] {
 			at = i
 		}
 	}
-	v := cluster.View{Peers: w.source.history[at].peers, Authoritative: w.source.authoritative}
+	v := cluster.View{Peers: w.answerFor(m, w.source.history[at].peers), Authoritative: w.source.authoritative}
 	if m.seesLess && len(v.Peers) > 1 {
 		v.Peers = v.Peers[:len(v.Peers)-1]
 	}

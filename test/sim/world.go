@@ -60,7 +60,7 @@ type World struct {
 	acts      int
 	rounds    int
 	reasons   map[string]int
-	verdict   map[string]bool // names that an operator has called lost
+	idle      bool // no client writes
 	procBuf   []*proc
 	ca        int // the newest
 
@@ -97,7 +97,14 @@ type machine struct {
 	bad       cluster.Version   // does not come up here
 	image     []cluster.Version // all that this machine could run; nil: what every machine could
 	renewing  cluster.MemberID  // its etcd was stopped for its CA, and is not healthy again
+
+	second bool                   // of a second group on the same store
+	legacy bool                   // its agent is of the release before claims
+	misled map[string]wrongAnswer // by machine ID
+	paths  paths
 }
+
+func (m *machine) String() string { return m.name }
 
 // disk outlives its agent and its etcd, but not a wipe.
 type disk struct {
@@ -105,7 +112,7 @@ type disk struct {
 	data    *data
 	staged  *staged
 	spent   []string
-	aside   []*data
+	aside   []*quarantined
 	grant   *cluster.Charter
 	charter *cluster.Charter // without a store
 	members []cluster.Member // last seen list, without a store
@@ -167,7 +174,7 @@ func (w *World) fail(format string, args ...any) {
 
 // linked says that two machines reach each other on a layer.
 func (w *World) linked(layer int, a, b *machine) bool {
-	if a.off || b.off || a.lost || b.lost || a.paused || b.paused {
+	if a.off || b.off || a.lost || b.lost || a.paused || b.paused || a.second != b.second {
 		return false
 	}
 	return a == b || !w.cut[layer][pair(a, b)]
@@ -180,7 +187,7 @@ func (w *World) newMachine(name, host string) *machine {
 	m := &machine{idx: len(w.machines), name: name, host: host, state: cluster.Running, launched: zeroTime.Add(w.now)}
 	m.id = fmt.Sprintf("i-%02d", m.idx)
 	m.zone = string(rune('a' + m.idx%3))
-	m.disk, m.ca = w.newDisk(), w.ca
+	m.disk, m.ca, m.legacy = w.newDisk(), w.ca, w.profile.legacyRule != 0
 	w.machines = append(w.machines, m)
 	w.live = append(w.live, m)
 	w.startAgent(m)
@@ -191,9 +198,11 @@ func (w *World) newDisk() *disk {
 	return &disk{id: fmt.Sprintf("disk-%d", w.serial())}
 }
 
-func (w *World) byName(name string) *machine {
+func (w *World) byName(name string) *machine { return w.inGroup(false, name) }
+
+func (w *World) inGroup(second bool, name string) *machine {
 	for _, m := range w.live {
-		if m.name == name {
+		if m.name == name && m.second == second {
 			return m
 		}
 	}
