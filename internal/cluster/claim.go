@@ -10,6 +10,7 @@ const (
 	ClaimOpen  ClaimKind = "claim" // a node intends to end the epoch
 	ClaimVeto  ClaimKind = "veto"  // a member of the epoch objects
 	ClaimStart ClaimKind = "start" // the epoch has ended
+	ClaimLoss  ClaimKind = "loss"  // a node has found writes that the epoch lacks
 )
 
 // ClaimEntry is one entry in the ledger's sequence of claims on an epoch.
@@ -28,6 +29,8 @@ type ClaimEntry struct {
 	Member string `json:"member,omitempty"`
 	// Charter is the bootstrap record of a start. Any reader may copy it to its own key.
 	Charter *Charter `json:"charter,omitempty"`
+	// Losses are those of all entries so far, because members read only the newest.
+	Losses []Loss `json:"losses,omitempty"`
 }
 
 // Successor is an agent's statement that a later epoch of a cluster exists.

@@ -2,7 +2,10 @@ package ledger
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -47,4 +50,26 @@ func checkClaim(e cluster.ClaimEntry, epoch cluster.Epoch, n uint64) error {
 		return corrupt(claimKey(epoch, n), "it has no bootstrap record for epoch %d", epoch+1)
 	}
 	return nil
+}
+
+// AnnounceLoss appends a loss to the claims on the epoch that lacks the writes. Its members read
+// them, even if they cannot reach the node that holds the data. It is safe to repeat.
+func (l *Ledger) AnnounceLoss(ctx context.Context, loss cluster.Loss) error {
+	for range contended {
+		last, err := l.NewestClaim(ctx, loss.MissingIn, 1)
+		switch {
+		case err != nil && !errors.Is(err, ErrNone):
+			return err
+		case slices.ContainsFunc(last.Losses, loss.Same):
+			return nil
+		case last.Kind == cluster.ClaimStart:
+			return fmt.Errorf("announcing lost writes: epoch %d has ended", loss.MissingIn)
+		}
+		_, err = l.AppendClaim(ctx, cluster.ClaimEntry{Epoch: loss.MissingIn, Number: last.Number + 1, Kind: cluster.ClaimLoss,
+			By: loss.Node, At: loss.At, Nonce: rand.Text(), Losses: append(last.Losses, loss)})
+		if err != nil {
+			return err
+		}
+	}
+	return errors.New("announcing lost writes: too many concurrent attempts")
 }

@@ -47,7 +47,7 @@ func epochObstacle(o Observation) (Decision, bool) {
 		return refuse("store_unconditional", unfit), true
 	case unfit != "" && v.Via != o.Self.Name: // two writers could both succeed
 		return refuse("store_unconditional", unfit, "; to start the next epoch on it anyway, run `quorate recover` against this node"), true
-	case o.Fence.HoldsLoss && !authorized:
+	case barredByLoss(o):
 		return refuse("loss_unacknowledged"), true
 	case !o.Settings.HasStore, !o.Ledger.Charter.Known(), v.OverrideVeto:
 		return Decision{}, false
@@ -59,6 +59,12 @@ func epochObstacle(o Observation) (Decision, bool) {
 		return refuse("claim_unanswerable", "if they are gone, run ", recoverCommand(deaf)), true
 	}
 	return Decision{}, false
+}
+
+// barredByLoss reports that this node begins no epoch until an operator has looked at its lost writes.
+// A leader that only rewrites the ledger begins none.
+func barredByLoss(o Observation) bool {
+	return o.Fence.HoldsLoss && !o.toldWhatIsLost() && !overtakesLedger(o)
 }
 
 // storeUnfit returns why create-if-absent cannot be trusted. A race shows only now and then, so

@@ -195,6 +195,8 @@ func wantedRows() map[string]row {
 		"a veto of somebody else's":      {fresh(isVetoed(quorum), wasVetoed(cluster.ClaimEntry{})), "watches 1, claims 1/3 a,b,c"},
 		"a veto in an earlier epoch":     {survivor(wasVetoed(quorum), openFor(0)), "watches 1, claims 1/1 b,c"},
 		"another group":                  {fresh(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
+		"a node with lost writes":        {survivor(holdsLoss), "watches 1"},
+		"a leader with lost writes":      {copyOfEpoch2(noClaim, holdsLoss), "watches 1, claims 1/1 "},
 		"an override":                    {survivor(lost("b", "c"), overridden), "watches 1"},
 		"the quorum may return":          {leftover(noClaim), "watches 1"},
 		"a silent member is not listed":  {survivor(checkpoint(voter("a"), voter("b"), voter("c"), learner("d")), peers("a", "d")), "watches 1, claims 1/1 b,c"},

@@ -113,7 +113,7 @@ func overtakesLedger(o Observation) bool {
 // WantedClaim returns the claim that this node should append now. It is posted before the founding
 // wait ends, so that the two waits overlap.
 func WantedClaim(o Observation) (cluster.ClaimEntry, bool) {
-	if !Claiming(o) || o.Ledger.Verdict.Value().OverrideVeto {
+	if !Claiming(o) || o.Ledger.Verdict.Value().OverrideVeto || barredByLoss(o) {
 		return cluster.ClaimEntry{}, false
 	}
 	f, gone := o.Fence, goneMembers(o)

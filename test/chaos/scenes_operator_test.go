@@ -63,14 +63,13 @@ func TestLossIsReported(t *testing.T) {
 		powerOff(old...)
 		survivor.authorizeRecovery(old)
 		r.await("the next epoch", r.inEpoch(2))
-		r.heal()
-		r.setStore(faultys3.Works, old...)
+		r.setStore(faultys3.Works, old...) // they stay cut off, so the store must carry the news
 		boot(old...)
 
 		var s control.Status
 		r.await("both losses in the status", func() (err error) {
-			if s, err = survivor.status(); err == nil && (len(s.Losses) != 2 || s.Healthy != 3) {
-				err = fmt.Errorf("%d healthy voters, losses %v", s.Healthy, s.Losses)
+			if s, err = survivor.status(); err == nil && len(s.Losses) != 2 {
+				err = fmt.Errorf("it has %v", s.Losses)
 			}
 			return err
 		})
@@ -81,9 +80,13 @@ func TestLossIsReported(t *testing.T) {
 		if l := s.Losses[i]; l.FirstRevision != kept.revision+1 || l.LastRevision != last.revision || l.Uncertain || !strings.Contains(l.Path, "aside/epoch-1") {
 			t.Errorf("revisions %d to %d are lost, but: %s", kept.revision+1, last.revision, l)
 		}
-		if journalled := r.journalledLosses(); !slices.ContainsFunc(journalled, s.Losses[i].Same) {
-			t.Errorf("the journal has %v", journalled)
-		}
+		r.await("the loss in the journal", func() error {
+			if journalled := r.journalledLosses(); !slices.ContainsFunc(journalled, s.Losses[i].Same) {
+				return fmt.Errorf("it has %v", journalled)
+			}
+			return nil
+		})
+		r.heal()
 		resume()
 		split{r, survivor, old, kept.cluster}.acknowledgeLoss()
 	})

@@ -172,6 +172,11 @@ func (f *Fence) answer(ctx context.Context, claim cluster.ClaimEntry) {
 func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err error) {
 	began := time.Now()
 	e.By, e.At, e.Nonce = f.Name, began, node.Nonce()
+	f.mu.Lock()
+	if f.claims.epoch == e.Epoch {
+		e.Losses = f.claims.facts.Newest.Value().Losses
+	}
+	f.mu.Unlock()
 	stands, err := f.Store.AppendClaim(ctx, e)
 	if errors.Is(err, ledger.ErrNone) {
 		f.forget()

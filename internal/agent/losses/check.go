@@ -88,7 +88,7 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	}
 	if loss, lost := measure(dir, plan.Inherited(n.Disk, current.Epoch, n.Charters)); lost {
 		loss.Node, loss.Path, loss.Epoch, loss.MissingIn, loss.At = ls.Name, dir, n.Disk.Epoch(), current.Epoch, time.Now().UTC()
-		if err := errors.Join(ls.merge([]cluster.Loss{loss}), ls.Journal(ctx, loss)); err != nil {
+		if err := ls.report(ctx, loss); err != nil {
 			return err
 		}
 		ls.Log.Error("quarantined data holds writes that the current epoch lacks; salvage what you need, then run `quorate acknowledge`",
@@ -100,6 +100,19 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	return node.WriteJSON(path, n)
 }
 
+// report makes a loss known here, to the current epoch's members, and in the journal.
+func (ls *Losses) report(ctx context.Context, loss cluster.Loss) error {
+	if err := ls.merge([]cluster.Loss{loss}); err != nil {
+		return err
+	}
+	if ls.Store != nil {
+		if err := ls.Store.AnnounceLoss(ctx, loss); err != nil {
+			return err
+		}
+	}
+	return ls.Journal(ctx, loss)
+}
+
 // readCharters adds the bootstrap records from the data's epoch to the current one.
 func (ls *Losses) readCharters(ctx context.Context, n *note, current cluster.Charter) error {
 	for e := n.Disk.Epoch() + 1; e <= current.Epoch; e++ {
@@ -107,8 +120,8 @@ func (ls *Losses) readCharters(ctx context.Context, n *note, current cluster.Cha
 		case slices.ContainsFunc(n.Charters, func(c cluster.Charter) bool { return c.Epoch == e }):
 		case e == current.Epoch:
 			n.Charters = append(n.Charters, current)
-		case ls.CharterOf != nil:
-			c, err := ls.CharterOf(ctx, e)
+		case ls.Store != nil:
+			c, err := ls.Store.CharterOf(ctx, e)
 			if err == nil {
 				n.Charters = append(n.Charters, c)
 			} else if !errors.Is(err, ledger.ErrNone) {

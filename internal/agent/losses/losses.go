@@ -1,6 +1,6 @@
 // Package losses makes sure that no lost write goes unreported. It compares quarantined data with
 // what the current epoch was restored from, and keeps each loss until an operator acknowledges it.
-// Agents pass losses on in their reports, so a loss outlives the machine that found it.
+// Agents pass losses on in their reports and through the ledger, so a loss outlives the machine that found it.
 package losses
 
 import (
@@ -12,13 +12,13 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 )
 
 // Parts are where Losses reads bootstrap records and reports its findings.
 type Parts struct {
-	// CharterOf returns ledger.ErrNone for a missing record. Nil: there is no store.
-	CharterOf func(context.Context, cluster.Epoch) (cluster.Charter, error)
+	Store *ledger.Ledger // nil: there is no store
 	// Journal is durable when it returns nil.
 	Journal func(context.Context, cluster.Loss) error
 }
@@ -69,10 +69,10 @@ func (ls *Losses) All() []cluster.Loss {
 	return ls.all
 }
 
-// Observe takes in the losses in the reports, and adds whether this node holds one. It needs the
-// disk, the ledger and the reports.
+// Observe takes in the losses in the reports and the claims, and adds whether this node holds one.
+// It needs the disk, the ledger, the fence and the reports.
 func (ls *Losses) Observe(o *plan.Observation) {
-	var heard []cluster.Loss
+	heard := slices.Clone(o.Fence.Newest.Value().Losses)
 	for _, r := range o.Reports {
 		if node.SameFounding(o.Ledger.Charter, r) {
 			heard = append(heard, r.Losses...)
