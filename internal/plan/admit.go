@@ -70,6 +70,7 @@ func (o Observation) lowersFor(waiting []cluster.Report) bool {
 	}
 	e.DowngradeTo = cluster.Version{}
 	o.Etcd = cluster.Known(e)
+	o = o.withAnswers()
 	_, _, hopeless := o.readiest(waiting)
 	return !hopeless
 }

@@ -8,6 +8,7 @@ import (
 
 // Decide says what this node does next, and why.
 func Decide(o Observation) Decision {
+	o = o.withAnswers()
 	return holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o)))))
 }
 

@@ -93,7 +93,7 @@ func awaitSilence(o Observation) (Decision, bool) {
 
 // LogGrows reports that the stored log has grown within the last few seconds.
 func LogGrows(o Observation) bool {
-	return !o.Ledger.Grew.IsZero() && o.Now.Sub(o.Ledger.Grew) < ClaimPoll
+	return o.Now.Sub(o.Ledger.Grew) < ClaimPoll
 }
 
 // vetoed holds the next epoch back after a veto, until a new claim has stayed unanswered for longer.
@@ -147,8 +147,10 @@ func discredited(o Observation) bool {
 
 // cannotVeto returns the members that only the provider calls gone, if their silence proves nothing.
 func cannotVeto(o Observation) (names []string) {
-	for _, s := range goneByProvider(o) {
-		names = append(names, s.Label())
+	for _, s := range suspects(o) {
+		if _, answers := ownWord(o, s); !answers {
+			names = append(names, s.Label())
+		}
 	}
 	if wouldHaveVetoed(o, names) {
 		return nil
@@ -198,14 +200,6 @@ func goneMembers(o Observation) (labels []string) {
 		}
 	}
 	return labels
-}
-
-// goneByProvider returns the members whose loss rests on the discovery provider alone.
-func goneByProvider(o Observation) []suspect {
-	return slices.DeleteFunc(suspects(o), func(s suspect) bool {
-		_, told := ownWord(o, s)
-		return told || namedLost(o, s) || !provenLost(o, s)
-	})
 }
 
 // maxFormer bounds the addresses that agents keep calling, over many recoveries.

@@ -118,6 +118,7 @@ func gateRows() map[string]row {
 		"nor one with the same addresses":     {ended(wipedInPlace, wasVetoed(quorum)), "recovery_vetoed"},
 		"unless the members are terminated":   {fresh(wasVetoed(quorum), terminatedABC), restores},
 		"or an operator says so":              {fresh(wasVetoed(quorum), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
+		"data still starts beside a veto":     {ended(data(1), peers("a"), isVetoed(quorum)), "data_usable: StartEtcd{resume}"},
 		"data is still cleared beside a veto": {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
 
 		"a survivor beside a growing log": {survivor(grewThenStill(29 * time.Second)), "log_still_shipping"},
@@ -134,6 +135,7 @@ func gateRows() map[string]row {
 		"an operator names them":           {fresh(answeringClaims(), abc), restores},
 		"an operator names only a backup":  {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
 
+		"before the peers are there":       {see(racy), "store_unconditional"},
 		"a racy store":                     {fresh(racy), "store_unconditional"},
 		"another agent found it racy":      {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "store_unconditional"},
 		"the node that took the order":     {fresh(racy, abc, via("d")), restores},
@@ -144,6 +146,8 @@ func gateRows() map[string]row {
 		"an operator overrules that": {fresh(holdsLoss, abc), restores},
 
 		"a restored copy on the original's store": {copyOfEpoch2(isVetoed(quorum)), "recovery_vetoed"},
+		"its machines are still held":             {copyOfEpoch2(isVetoed(quorum), cloud, ending("c")), "extend_hook: HoldMachine{c}"},
+		"a node without a store":                  {copyOfEpoch2(noStore, noClaim), rewrites},
 		"a store that was rolled back":            {copyOfEpoch2(), rewrites},
 		"a lost ledger":                           {house3(noClaim, ledger(func(l *Ledger) { l.Charter = cluster.Absent[cluster.Charter]() })), "rewrite_record: RewriteCharter{1 empty a+b+c}"},
 
@@ -184,34 +188,36 @@ func wantedRows() map[string]row {
 	quorum := vetoBy("b", true)
 	survivor := func(opts ...opt) Observation { return leftover(peers("a"), noClaim, and(opts...)) }
 	return map[string]row{
-		"during the founding wait":       {fresh(justStarted, noClaim), "watches 1, claims 1/1 a,b,c"},
-		"a survivor":                     {survivor(), "watches 1, claims 1/1 b,c"},
-		"an open claim is shared":        {fresh(), "watches 1"},
-		"or widened":                     {survivor(claimLists("a", "b")), "watches 1, claims 1/2 a,b,c"},
-		"unread claims":                  {fresh(fence(func(f *Fence) { *f = Fence{} })), "watches 1"},
-		"after a start":                  {fresh(fence(func(f *Fence) { f.Newest = cluster.Known(cluster.ClaimEntry{Kind: cluster.ClaimStart}) })), "watches 1"},
-		"just vetoed":                    {survivor(isVetoed(quorum), openFor(9*time.Second)), "watches 1"},
-		"vetoed a while ago":             {survivor(isVetoed(quorum), openFor(10*time.Second)), "watches 1, claims 1/3 b,c"},
-		"a veto of somebody else's":      {fresh(isVetoed(quorum), wasVetoed(cluster.ClaimEntry{})), "watches 1, claims 1/3 a,b,c"},
-		"a veto in an earlier epoch":     {survivor(wasVetoed(quorum), openFor(0)), "watches 1, claims 1/1 b,c"},
-		"another group":                  {fresh(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
-		"a node with lost writes":        {survivor(holdsLoss), "watches 1"},
-		"a leader with lost writes":      {copyOfEpoch2(noClaim, holdsLoss), "watches 1, claims 1/1 "},
-		"an override":                    {survivor(lost("b", "c"), overridden), "watches 1"},
-		"the quorum may return":          {leftover(noClaim), "watches 1"},
-		"a silent member is not listed":  {survivor(checkpoint(voter("a"), voter("b"), voter("c"), learner("d")), peers("a", "d")), "watches 1, claims 1/1 b,c"},
-		"a follower has quorum":          {survivor(following), "watches 1"},
-		"automatic recovery is off":      {survivor(func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1"},
-		"but an operator wants it":       {survivor(lost("b"), func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1, claims 1/1 c"},
-		"the member list is unread":      {survivor(unknownCheckpoint), "watches 1"},
-		"data of an earlier epoch":       {survivor(charter(2, "d"), checkpoint(voter("d"))), "watches 2"},
-		"the ledger is unread":           {survivor(unknownCharter), "watches 1"},
-		"another cluster's data":         {survivor(disk(func(d *cluster.Disk) { d.Stamp.Cluster = "x" })), "watches 0"},
-		"no store":                       {survivor(noStore), "watches 0"},
-		"a spare":                        {fresh(noClaim, leads("b", voters("a", "b", "c")...)), "watches 0"},
-		"a leader":                       {house3(noClaim), "watches 1"},
-		"a leader ahead of the ledger":   {copyOfEpoch2(noClaim), "watches 1, claims 1/1 "},
-		"a follower ahead of the ledger": {copyOfEpoch2(noClaim, following), "watches 1"},
+		"during the founding wait":         {fresh(justStarted, noClaim), "watches 1, claims 1/1 a,b,c"},
+		"a survivor":                       {survivor(), "watches 1, claims 1/1 b,c"},
+		"an open claim is shared":          {fresh(), "watches 1"},
+		"or widened":                       {survivor(claimLists("a", "b")), "watches 1, claims 1/2 a,b,c"},
+		"unread claims":                    {fresh(fence(func(f *Fence) { *f = Fence{} })), "watches 1"},
+		"after a start":                    {fresh(fence(func(f *Fence) { f.Newest = cluster.Known(cluster.ClaimEntry{Kind: cluster.ClaimStart}) })), "watches 1"},
+		"just vetoed":                      {survivor(isVetoed(quorum), openFor(9*time.Second)), "watches 1"},
+		"vetoed a while ago":               {survivor(isVetoed(quorum), openFor(10*time.Second)), "watches 1, claims 1/3 b,c"},
+		"a veto of somebody else's":        {fresh(isVetoed(quorum), wasVetoed(cluster.ClaimEntry{})), "watches 1, claims 1/3 a,b,c"},
+		"a veto in an earlier epoch":       {survivor(wasVetoed(quorum), openFor(0)), "watches 1, claims 1/1 b,c"},
+		"another group":                    {fresh(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
+		"a node with lost writes":          {survivor(holdsLoss), "watches 1"},
+		"a leader with lost writes":        {copyOfEpoch2(noClaim, holdsLoss), "watches 1, claims 1/1 "},
+		"an override":                      {survivor(lost("b", "c"), overridden), "watches 1"},
+		"the quorum may return":            {leftover(noClaim), "watches 1"},
+		"a silent member is not listed":    {survivor(checkpoint(voter("a"), voter("b"), voter("c"), learner("d")), peers("a", "d")), "watches 1, claims 1/1 b,c"},
+		"a follower has quorum":            {survivor(following), "watches 1"},
+		"another agent has quorum":         {survivor(says("d", func(r *cluster.Report) { r.Etcd.Healthy = true })), "watches 1"},
+		"automatic recovery is off":        {survivor(func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1"},
+		"but an operator wants it":         {survivor(lost("b"), func(o *Observation) { o.Settings.AutoRecover = false }), "watches 1, claims 1/1 c"},
+		"the member list is unread":        {survivor(unknownCheckpoint), "watches 1"},
+		"data of an earlier epoch":         {survivor(charter(2, "d"), checkpoint(voter("d"))), "watches 2"},
+		"an empty node without the ledger": {fresh(noClaim, unknownCharter), "watches 0"},
+		"the ledger is unread":             {survivor(unknownCharter), "watches 1"},
+		"another cluster's data":           {survivor(disk(func(d *cluster.Disk) { d.Stamp.Cluster = "x" })), "watches 0"},
+		"no store":                         {survivor(noStore), "watches 0"},
+		"a spare":                          {fresh(noClaim, leads("b", voters("a", "b", "c")...)), "watches 0"},
+		"a leader":                         {house3(noClaim), "watches 1"},
+		"a leader ahead of the ledger":     {copyOfEpoch2(noClaim), "watches 1, claims 1/1 "},
+		"a follower ahead of the ledger":   {copyOfEpoch2(noClaim, following), "watches 1"},
 	}
 }
 
@@ -303,8 +309,9 @@ func fenceFactRows() map[string]row {
 			c.Former = []string{at("b"), at("c"), at("x")}
 			l.Charter = cluster.Known(c)
 		})), "quorum=false grows=false told= former=[http://c:2380 http://x:2380]"},
-		"a later epoch is passed on": {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
-		"of another cluster":         {see(data(1), storeDown, relays(2, "x")), nothing},
+		"a later epoch is passed on":     {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
+		"after an agent that knows none": {see(data(1), storeDown, empty("c"), relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
+		"of another cluster":             {see(data(1), storeDown, relays(2, "x")), nothing},
 		"although the ledger was read before": {leftover(allThere, func(o *Observation) { o.ToldOver = "d" }),
 			"quorum=false grows=false told=d former=[]"},
 	}
@@ -320,6 +327,15 @@ func TestObservationWithoutClaims(t *testing.T) {
 		var o Observation
 		if err := json.Unmarshal([]byte(text), &o); err != nil || o.Fence.Legacy != legacy {
 			t.Errorf("%s: legacy is %t, error %v", text, o.Fence.Legacy, err)
+		}
+	}
+}
+
+func TestExplainPassesTheGate(t *testing.T) {
+	_, alternatives := Explain(fresh(noClaim))
+	for _, a := range alternatives {
+		if len(a.Decision.Steps) > 0 {
+			t.Errorf("%s: %s", a.Choice, a.Decision)
 		}
 	}
 }

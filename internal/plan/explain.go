@@ -20,16 +20,13 @@ func Explain(o Observation) (Decision, []Alternative) {
 		{"follow a newer epoch", ifEligible(outdated, succeed)},
 		{"join a running cluster", ifEligible(joinable, join)},
 		{"start as an initial member", ifEligible(executable, execute)},
-		{"bootstrap a new cluster", ifEligible(foundable, found)},
-		{"recover into a new epoch", ifEligible(recoverable, recovery)},
-		{"maintain the cluster", ifEligible(keepable, serve)},
+		{"bootstrap a new cluster", ifEligible(foundable, guarded(found))},
+		{"recover into a new epoch", ifEligible(recoverable, guarded(recovery))},
+		{"maintain the cluster", ifEligible(keepable, guarded(serve))},
 	}
 	var out []Alternative
 	for _, c := range choices {
 		a := c.ask(o)
-		if len(a.Steps) > 0 {
-			a = guardEpoch(o, a)
-		}
 		chosen := d.Verb != VerbWait && d.Verb != VerbRefuse && a.Outcome().Equal(d.Outcome())
 		out = append(out, Alternative{Choice: c.name, Chosen: chosen, Decision: a})
 	}
@@ -44,6 +41,11 @@ func ifEligible(guard func(Observation) Code, ask func(Observation) Decision) fu
 		}
 		return ask(o)
 	}
+}
+
+// guarded passes a choice that may begin an epoch through the gate, as Decide does.
+func guarded(ask func(Observation) Decision) func(Observation) Decision {
+	return func(o Observation) Decision { return guardEpoch(o, ask(o)) }
 }
 
 func resumable(o Observation) Code {

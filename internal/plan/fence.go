@@ -68,7 +68,7 @@ func (f Fence) Covers(gone []string) bool {
 
 // Binds reports that e is a veto that contradicts a claim with these members.
 func Binds(e cluster.ClaimEntry, gone []string) bool {
-	return e.Kind == cluster.ClaimVeto && (e.Quorum || slices.Contains(gone, e.Member))
+	return e.Quorum || slices.Contains(gone, e.Member)
 }
 
 // WatchedEpoch returns the epoch whose claims this node reads, or 0. A node reads them while it
@@ -93,11 +93,14 @@ func wouldRecover(o Observation) bool {
 	switch {
 	case !o.Settings.HasStore, !o.Ledger.Charter.Known(), o.Ledger.Checkpoint.Unknown():
 		return false
-	case o.quorumLives(), o.OfAnother():
+	case o.Etcd.Value().HasQuorum(), o.OfAnother():
 		return false
 	case !o.Settings.AutoRecover && !o.toldWhatIsLost():
 		return false
 	case !Bereft(o) && !holdsLog(o, o.Disk):
+		return false
+	}
+	if o = o.withAnswers(); o.quorumLives() {
 		return false
 	}
 	voters, lost, _, _ := census(o)

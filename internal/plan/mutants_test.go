@@ -383,6 +383,9 @@ func rewrite(src []byte, sites []site, k int) []byte {
 // equivalent are the mutants that no test can kill, and why. The second guard of
 // the same words in functions of one name is numbered 2.
 var equivalent = map[string]string{
+	"answers: o.answered != nil is false":                           "the cache only saves time",
+	"wouldRecover: o.Etcd.Value().HasQuorum() is false":             "quorumLives says the same, at more cost",
+	"onReportClock: s.Why != \"\" is false":                         "it matters only after the clock is set: see the agent's TestStoodThroughAClockSet",
 	"integrity: accused (2) is true":                                "one that is not accused and was not compared makes it unchecked, which accuses nobody",
 	"integrity: len(c.Rounds) == 0 is false":                        "a comparison without rounds has compared nobody",
 	"behind: !ok is false":                                          "no report is the zero report, which is not healthy",

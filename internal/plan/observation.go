@@ -58,6 +58,9 @@ type Observation struct {
 	Publishing  Publishing                  `json:"publishing,omitzero"` // the keeper's, of DNS records
 	Machines    Machines                    `json:"machines,omitzero"`
 	Care        Care                        `json:"care,omitzero"`
+
+	// answered caches answers during one call into this package. See withAnswers.
+	answered []cluster.Report
 }
 
 // Settings are the operator's wishes.
@@ -229,8 +232,22 @@ func (o Observation) me() cluster.Report {
 		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit}
 }
 
-// answers are all reports of this cluster, our own included.
+// withAnswers returns o with answers worked out once, which a decision asks for dozens of times.
+// Call it again after changing a fact.
+func (o Observation) withAnswers() Observation {
+	o.answered = o.collectAnswers()
+	return o
+}
+
+// answers are all reports of this cluster, our own included. The caller must not change them.
 func (o Observation) answers() []cluster.Report {
+	if o.answered != nil {
+		return o.answered
+	}
+	return o.collectAnswers()
+}
+
+func (o Observation) collectAnswers() []cluster.Report {
 	out := append(make([]cluster.Report, 0, 1+len(o.Reports)), o.me())
 	for _, r := range o.Reports {
 		if r.Cluster == o.Settings.Cluster {

@@ -13,7 +13,8 @@ import (
 //
 // The caller must record the members in Disowns as used before it publishes the report.
 func Report(o Observation, d Decision) cluster.Report {
-	r := o.me()
+	o = o.withAnswers()
+	r := o.answers()[0]
 	r.At, r.Launched, r.Join, r.Joining = o.Now, o.Self.Since, o.Settings.Join, Claim(o).Joining
 	r.Ready, _ = Readiness(o)
 	r.Etcd.Running, r.Etcd.Foreign = o.Process.Running, o.Process.Foreign
@@ -23,9 +24,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	if r.Keeper = o.IsKeeper(); r.Keeper {
 		r.Invitations, r.Drains, r.Parting = o.Invitations, Drains(o), Parting(o)
 	}
-	if o.View.Known() {
-		r.ViewHash = ViewHash(o.View.Value())
-	}
+	r.ViewHash = ViewHash(o.View.Value())
 	self, _ := o.peer()
 	r.PeerID, r.Doomed, r.Uneasy = self.ID, o.Machines.Doomed, o.Machines.Uneasy
 	r.Charter, r.Grant, r.Stored = ifKnown(o.Ledger.Charter), ifKnown(o.Ledger.Grant), o.Stored

@@ -57,6 +57,7 @@ func revertRows() map[string]row {
 		"the third is silent":                 {old(oldB), refuses},
 		"an operator has decided":             {old(oldB, newC, lost("c")), start},
 		"an operator has named another":       {old(lost("d"), checkpoint(voter("a"), voter("b"), voter("c"), learner("d"))), behind},
+		"neither of two runs":                 {old(oldB, stoppedB), refuses},
 		"the third's etcd answers":            {old(oldB, stoppedB, etcdAt("c")), start},
 		"and the second is behind and runs":   {old(oldB, etcdAt("c")), refuses},
 		"one etcd answers, and may be behind": {old(etcdAt("c")), behind},

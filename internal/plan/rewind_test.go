@@ -24,7 +24,7 @@ func TestRewindRaisesTheRevision(t *testing.T) {
 
 func rewindRows() map[string]row {
 	prepared := func(opts ...opt) Observation {
-		return see(keeping(voters("a", "b", "c")...), empty("d"), func(o *Observation) { o.Rewind = new(RewindCharter(*o, toRevision7, "op")) }, and(opts...))
+		return see(keeping(voters("a", "b", "c")...), empty("d"), noClaim, func(o *Observation) { o.Rewind = new(RewindCharter(*o, toRevision7, "op")) }, and(opts...))
 	}
 	after := func(opts ...opt) Observation {
 		return fresh(charter(2, "a", "b", "c"), seed(toRevision7), and(opts...))

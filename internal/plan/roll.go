@@ -56,7 +56,7 @@ func (o Observation) failedAt(r cluster.Roll) (name, why string, failed bool) {
 
 // rollers are all reports, with what of ours a roll asks for.
 func (o Observation) rollers() []cluster.Report {
-	out := o.answers()
+	out := o.collectAnswers()
 	out[0].Rolled, out[0].RollFailed = o.Process.Rolled.Number, o.Process.Rolled.Failed
 	out[0].Offers, out[0].Unfit, out[0].V2, out[0].Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
 	return out

@@ -107,8 +107,6 @@ func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.
 			q.veto = newest
 		}
 		node.Signal(f.kick)
-	}
-	if c.claiming {
 		f.Wake()
 	}
 }
