@@ -174,18 +174,23 @@ func TestS3(t *testing.T) {
 	}
 	r.voters(60*time.Second, "a", "b", "c")
 	r.oneCluster("a", "b", "c")
-	// Settled: for seven reports, a second apart, nothing is asked. (A new leader's
-	// agent asks once what it has to know as the keeper.)
+	// Settled: for seven reports, a second apart, only the fence asks: for the next claim and
+	// the next bootstrap record, every two seconds. TestIdleCost counts a whole hour.
 	for _, h := range all {
 		var asked map[string]int
-		r.eventually(90*time.Second, h.name+" asks the store nothing", func() error {
+		r.eventually(90*time.Second, h.name+" only polls the store", func() error {
 			asked = h.requests()
 			if asked["read"] == 0 {
 				return errors.New("it has asked nothing yet")
 			}
 			var err error
+			began := time.Now()
 			h.stays(7, "reports", func(cluster.Report) error {
-				if now := h.requests(); fmt.Sprint(now) != fmt.Sprint(asked) {
+				now := h.requests()
+				if polls := int(time.Since(began)/(2*time.Second)) + 1; now["read"]-asked["read"] <= 2*polls {
+					now["read"] = asked["read"]
+				}
+				if fmt.Sprint(now) != fmt.Sprint(asked) {
 					err = fmt.Errorf("requests %v, before %v", now, asked)
 				}
 				return nil
