@@ -159,7 +159,7 @@ func TestUnconditionalStore(t *testing.T) {
 }
 
 // TestS3: three nodes found on S3, with its conditional writes; settled, they
-// let it rest.
+// only poll it.
 func TestS3(t *testing.T) {
 	t.Parallel()
 	endpoint := moto.Serve(t)
