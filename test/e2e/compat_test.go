@@ -72,11 +72,17 @@ func (f fixture) restoresEachState() {
 	}
 }
 
-// recoversInto starts an empty machine on the store, as after a total loss.
+// recoversInto starts an empty machine on the store, as after a total loss. The release could not
+// answer claims, so the operator runs the command that the agent names.
 func (f fixture) recoversInto(epoch cluster.Epoch) {
 	h := f.machine("new", 21)
 	f.list("new")
 	h.start()
+	h.says(time.Minute, "claim_unanswerable")
+	rep, err := h.report()
+	must(f.t, err)
+	command := strings.Fields(strings.Split(rep.Reason, "`")[1])
+	f.does(append(command[1:], "--agent", h.addr, "--yes")...)
 	f.voters(time.Minute, "new")
 	f.inEpoch(epoch, "new")
 	h.wantState(f.last())
