@@ -15,8 +15,6 @@ func delayStart(o Observation) (Decision, bool) {
 		return refuse("disk_maybe_clone", o.Process.Twin), true
 	case o.Process.Surveying && o.Now.Sub(o.Self.Since) < ledgerPatience && (!o.quorumAnswers() || moved(o)):
 		return wait("startup_survey"), true
-	case o.quorumLives():
-		return Decision{}, false
 	}
 	return yieldElection(o)
 }
@@ -24,7 +22,8 @@ func delayStart(o Observation) (Decision, bool) {
 // yieldElection keeps a quorum of members that lack committed entries from running without a
 // leader. Raft rules that out unless disks were reverted. They would then elect one of themselves
 // and overwrite writes that another disk still holds. No timeout ends the wait: an unresponsive
-// member may be running and behind, and need only this vote.
+// member may be running and behind, and need only this vote. Nor does one report of a quorum: it
+// may be from before the reverted members went down.
 func yieldElection(o Observation) (Decision, bool) {
 	v := sortVoters(o)
 	place := slices.IndexFunc(v.behind, func(r cluster.Report) bool { return r.PeerURL == o.Self.PeerURL })
@@ -47,7 +46,7 @@ func yieldElection(o Observation) (Decision, bool) {
 // store answers only after the startup survey. While a member with the writes responds, it is
 // about to lead, and the reports may be too old to judge by.
 func startedBehind(o Observation) bool {
-	if !o.Process.Unled || o.quorumLives() || len(sortVoters(o).current) > 0 {
+	if !o.Process.Unled || len(sortVoters(o).current) > 0 {
 		return false
 	}
 	_, held := yieldElection(o)
@@ -58,7 +57,7 @@ func startedBehind(o Observation) bool {
 // only towards the quorum's size.
 type voterDisks struct {
 	quorum  int
-	current []string         // have every entry that is known to be committed
+	current []string         // have every entry that is known to be committed, or follow a leader
 	behind  []cluster.Report // lack some; running ones first, then by name
 	silent  []string
 	// agentless counts the silent ones whose etcd answers.
@@ -75,7 +74,7 @@ func sortVoters(o Observation) (v voterDisks) {
 		voters++
 		switch {
 		case o.damageOf(s.Member) != "":
-		case holds && (r.Disk.OffHistory || r.Disk.Index < committed):
+		case holds && !r.Etcd.HasQuorum() && (r.Disk.OffHistory || r.Disk.Index < committed):
 			v.behind = append(v.behind, r)
 		case holds && !namedLost(o, s):
 			v.current = append(v.current, r.Name)
