@@ -113,7 +113,9 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 		fmt.Fprintf(out, "These disks will never come back: %s. If one returns, its data is quarantined.\n", strings.Join(c.Lost, ", "))
 	}
 	newest, any := s.Newest()
-	if any {
+	if s.Continues {
+		showContinues(out, s)
+	} else if any {
 		fmt.Fprintf(out, "Epoch %d ends. Writes that neither %s's log nor a newer backup holds are gone.\n", s.Epoch, newest.Name)
 	} else if c.Backup != "" {
 		c.showNamed(out, s.Epoch, now, listed)

@@ -88,3 +88,13 @@ func held(d cluster.Disk) string {
 	}
 	return strings.Join(parts, " and ")
 }
+
+// showContinues says what it costs to go on with the remaining members, as after a disk revert.
+func showContinues(out io.Writer, s plan.Stakes) {
+	fmt.Fprintf(out, "Epoch %d does not end: the remaining members are enough for a quorum.\n", s.Epoch)
+	b := s.Backup.Value()
+	if newest, any := s.Newest(); any && b.Stored().Index > newest.Index {
+		fmt.Fprintf(out, "The members that answer LACK writes that the store holds, up to revision %d or later. If no member has them, the cluster goes on without them, "+
+			"and `quorate rewind --at history=%d/%d` brings them back.\n", max(b.Revision, b.Log.Revision), s.Epoch, b.Stored().History)
+	}
+}

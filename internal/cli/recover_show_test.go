@@ -77,3 +77,16 @@ func TestRecoverUnlisted(t *testing.T) {
 		}
 	}
 }
+
+// TestShowRevertedMajority: giving up the only good disk starts no epoch, and abandons stored writes.
+func TestShowRevertedMajority(t *testing.T) {
+	stored := cluster.Backup{Epoch: 1, Index: 46, Revision: 36}
+	s := plan.Stakes{Epoch: 1, Continues: true, Backup: cluster.Known(stored), Members: []plan.Stake{{Name: "b", Holds: true, Index: 15}}}
+	var out strings.Builder
+	(&recoverCmd{Lost: []string{"a"}}).show(&out, s, time.Now(), nil)
+	for _, want := range []string{"Epoch 1 does not end", "up to revision 36", "`quorate rewind --at history=1/0`"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("want %q in:\n%s", want, &out)
+		}
+	}
+}

@@ -21,9 +21,11 @@ type Stake struct {
 
 // Stakes are what an operator's word would decide, as far as this node knows.
 type Stakes struct {
-	Epoch   cluster.Epoch // that would end
-	Lives   bool          // a quorum answers: there is nothing to recover, and no word is taken
-	Members []Stake       // the newest log first, then the others as they are listed
+	Epoch cluster.Epoch // that would end
+	Lives bool          // a quorum answers: there is nothing to recover, and no word is taken
+	// Continues says that enough voters would remain for a quorum, so the epoch would not end.
+	Continues bool
+	Members   []Stake // the newest log first, then the others as they are listed
 	// Backup is the newest good one of this epoch, as far as that is known.
 	Backup cluster.Fact[cluster.Backup]
 	// Passed are the nodes that answer and whose disks hold data that no seed takes
@@ -48,7 +50,8 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()
 	}
-	s.Passed = leftBehind(o)
+	voters, lost, _, _ := census(o)
+	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
 	for _, x := range suspects(o) {
 		r, holds := holder(o, x)
 		s.Members = append(s.Members, Stake{Name: x.Label(), Learner: x.Learner, Holds: holds && r.Disk.Damage == "", Damaged: o.damageOf(x.Member) != "", Lost: provenLost(o, x),

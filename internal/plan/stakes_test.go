@@ -49,3 +49,16 @@ func stakesRows() map[string]row {
 		"nobody is known":           {see(), "epoch 0: ; newest  false; backup ; wait false"},
 	}
 }
+
+func TestEpochContinues(t *testing.T) { checkAs(t, continuesRows(), askContinues) }
+
+func askContinues(o Observation) string {
+	return fmt.Sprint(AtStake(o, o.Ledger.Verdict.Value()).Continues)
+}
+
+func continuesRows() map[string]row {
+	return map[string]row{
+		"a minority is lost": {leftover(holds("b", 1, 5, 100), lost("c")), "true"},
+		"a majority is":      {leftover(lost("b", "c")), "false"},
+	}
+}
