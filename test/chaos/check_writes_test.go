@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// lossWindow is how much may be lost together with every disk.
+	// lossWindow is how long a write normally takes to reach the store.
 	lossWindow = time.Second
 	// fenceLimit is how long a superseded member may acknowledge writes once it can reach
 	// the store or an agent of the later epoch.

@@ -67,9 +67,9 @@ var epochFaults = []fault{
 
 // totalLoss ends every schedule, so that the store is checked against the acknowledged writes too.
 var totalLoss = fault{name: "lose every disk or machine", inject: func(s *scene) {
-	last := s.awaitShipped(s.one()) // the last round may have interrupted log shipping
 	s.wait()
-	s.excuses.mayLose[last.cluster] = s.history.now() - lossWindow
+	last := s.awaitShipped(s.one()) // how soon that is depends on the machine's load
+	s.excuses.mayLose[last.cluster] = last.call
 	s.lose(s.members)
 }}
 
@@ -86,9 +86,17 @@ func (s *scene) lose(machines []*machine) {
 // rewind orders a rewind to a recent write, and calls disturb while it runs.
 // A disturbed rewind may fail, but only as a whole.
 func (s *scene) rewind(disturb func()) {
-	target := s.awaitShipped(s.one())
-	s.writeThrough(s.members...)
-	wait := s.ordered[len(s.ordered)-1].command("rewind", "--yes", "--at", fmt.Sprint(target.revision))
+	var target op
+	operator := s.ordered[len(s.ordered)-1]
+	s.await("a restorable revision", func() error { // there is none between a broken chain and the next snapshot
+		target = s.awaitShipped(s.one())
+		s.writeThrough(s.members...)
+		if out, err := operator.command("rewind", "--dry-run", "--at", fmt.Sprint(target.revision))(); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	})
+	wait := operator.command("rewind", "--yes", "--at", fmt.Sprint(target.revision))
 	disturb()
 	_, err := wait()
 	s.settle()

@@ -119,9 +119,8 @@ func TestRacyStore(t *testing.T) {
 			}
 			return err
 		})
-		r.load.pause()
-		last := r.writeThrough(r.members[0])
-		time.Sleep(lossWindow)
+		last := r.awaitShipped(r.members[0])
+		r.excuses.mayLose[last.cluster] = last.call
 
 		old := slices.Clone(r.members)
 		r.replace(old...)
@@ -131,9 +130,7 @@ func TestRacyStore(t *testing.T) {
 		if by := r.bootstrapRecords()[1].By; by != r.members[1].name {
 			t.Errorf("%s began the epoch", by)
 		}
-		if r.contents(r.members[0])[last.value] == 0 {
-			t.Errorf("the %s is lost", last)
-		}
+		r.checkWrites()
 		r.store.Race(0)
 		powerOff(r.members...)
 		boot(r.members...)
