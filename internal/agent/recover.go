@@ -121,8 +121,8 @@ func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.Clai
 }
 
 // Acknowledge implements control.Fencer.
-func (a *Agent) Acknowledge(_ context.Context, q control.AcknowledgeRequest) (control.AcknowledgeAnswer, error) {
-	closed, err := a.losses.Acknowledge(node.Who(q.By))
+func (a *Agent) Acknowledge(ctx context.Context, q control.AcknowledgeRequest) (control.AcknowledgeAnswer, error) {
+	closed, err := a.losses.Acknowledge(ctx, node.Who(q.By))
 	return control.AcknowledgeAnswer{Losses: append([]cluster.Loss{}, closed...)}, err
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/internal/config"
@@ -20,7 +21,9 @@ func (c *acknowledgeCmd) Run(ctx context.Context, to streams) error {
 	answer, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.AcknowledgeAnswer, error) {
 		return a.Acknowledge(ctx, control.AcknowledgeRequest{By: operator()})
 	})
-	if err != nil {
+	if errors.Is(err, control.ErrNoRoute) {
+		return fmt.Errorf("%w; that agent runs an earlier release: ask an upgraded one with --agent", err)
+	} else if err != nil {
 		return err
 	}
 	for _, l := range answer.Losses {

@@ -52,21 +52,26 @@ func checkClaim(e cluster.ClaimEntry, epoch cluster.Epoch, n uint64) error {
 	return nil
 }
 
-// AnnounceLoss appends a loss to the claims on the epoch that lacks the writes. Its members read
-// them, even if they cannot reach the node that holds the data. It is safe to repeat.
+// ErrEnded says that an epoch's claims end with a start, and take no more entries.
+var ErrEnded = errors.New("the epoch has ended")
+
+// AnnounceLoss appends a loss, or its acknowledgement, to the claims on the epoch that lacks the
+// writes. Its members read them, even if they cannot reach the node that holds the data. It is
+// safe to repeat.
 func (l *Ledger) AnnounceLoss(ctx context.Context, loss cluster.Loss) error {
 	for range contended {
 		last, err := l.NewestClaim(ctx, loss.MissingIn, 1)
+		i := slices.IndexFunc(last.Losses, loss.Same)
 		switch {
 		case err != nil && !errors.Is(err, ErrNone):
 			return err
-		case slices.ContainsFunc(last.Losses, loss.Same):
+		case i >= 0 && (loss.AcknowledgedBy == "" || last.Losses[i].AcknowledgedBy != ""):
 			return nil
 		case last.Kind == cluster.ClaimStart:
-			return fmt.Errorf("announcing lost writes: epoch %d has ended", loss.MissingIn)
+			return fmt.Errorf("announcing lost writes to epoch %d: %w", loss.MissingIn, ErrEnded)
 		}
 		_, err = l.AppendClaim(ctx, cluster.ClaimEntry{Epoch: loss.MissingIn, Number: last.Number + 1, Kind: cluster.ClaimLoss,
-			By: loss.Node, At: loss.At, Nonce: rand.Text(), Losses: append(last.Losses, loss)})
+			By: loss.Node, At: loss.At, Nonce: rand.Text(), Losses: cluster.MergeLosses(last.Losses, []cluster.Loss{loss})})
 		if err != nil {
 			return err
 		}

@@ -89,11 +89,17 @@ func (ls *Losses) Observe(o *plan.Observation) {
 	o.Fence.HoldsLoss = unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
 }
 
-// Acknowledge closes every open loss and returns them.
-func (ls *Losses) Acknowledge(by string) ([]cluster.Loss, error) {
+// Acknowledge closes every open loss and returns them. The ledger learns of it first: machines that
+// replace all of these would otherwise report the loss again.
+func (ls *Losses) Acknowledge(ctx context.Context, by string) ([]cluster.Loss, error) {
 	open := cluster.OpenLosses(ls.All())
 	for i := range open {
-		open[i].AcknowledgedBy = by
+		if open[i].AcknowledgedBy = by; ls.Store == nil {
+			continue
+		}
+		if err := ls.Store.AnnounceLoss(ctx, open[i]); err != nil && !errors.Is(err, ledger.ErrEnded) {
+			return nil, err
+		}
 	}
 	return open, ls.merge(open)
 }

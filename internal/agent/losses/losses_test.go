@@ -8,7 +8,9 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 )
 
 func TestRevisions(t *testing.T) {
@@ -69,10 +71,40 @@ func TestLossOutlivesItsNode(t *testing.T) {
 		t.Error("only a is barred from starting an epoch")
 	}
 	b := start("b", dir)
-	if closed, err := b.Acknowledge("ann"); err != nil || len(closed) != 1 {
+	if closed, err := b.Acknowledge(t.Context(), "ann"); err != nil || len(closed) != 1 {
 		t.Fatalf("acknowledged %v, %v", closed, err)
 	}
 	if hear(b, a.All()...); hear(a, b.All()...) || len(cluster.OpenLosses(start("b", dir).All())) > 0 {
 		t.Error("the acknowledgement does not last")
+	}
+}
+
+// TestLedgerCarriesLosses: a machine that has met no other agent learns of a loss, and of its end.
+func TestLedgerCarriesLosses(t *testing.T) {
+	st, err := store.Open(t.Context(), "mem://losses-"+node.Nonce(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	l := ledger.Open(st, "test")
+	newMachine := func() *Losses {
+		newest, err := l.NewestClaim(t.Context(), 2, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ls := New(node.New(node.Config{Name: "d", DataDir: t.TempDir()}), Parts{Store: l})
+		ls.Observe(&plan.Observation{Fence: plan.Fence{Newest: cluster.Known(newest)}})
+		return ls
+	}
+	for _, name := range []string{"a", "b", "a"} {
+		if err := l.AnnounceLoss(t.Context(), cluster.Loss{Node: name, MissingIn: 2}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if closed, err := newMachine().Acknowledge(t.Context(), "ann"); err != nil || len(closed) != 2 {
+		t.Fatalf("acknowledged %v, %v", closed, err)
+	}
+	if open := cluster.OpenLosses(newMachine().All()); len(open) > 0 {
+		t.Errorf("still open: %v", open)
 	}
 }
