@@ -1,8 +1,8 @@
 # Real clusters under faults; test/chaos/README.md describes them. Both targets need root.
 SEED  ?= 1
 SEEDS ?= 50
-# Clusters that run at once. They mostly wait.
-RIGS  ?= 4
+# Clusters that run at once. More than three starve each other on two cores.
+RIGS  ?= 3
 
 .PHONY: test-chaos chaos
 

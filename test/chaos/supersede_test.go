@@ -96,6 +96,7 @@ func (r *rig) awaitShipped(m *machine) op {
 		s, err := m.status()
 		if err == nil && (s.Log == nil || s.Log.Revision < last.revision) {
 			err = fmt.Errorf("it ends at %+v, before revision %d", s.Log, last.revision)
+			_, _ = m.client.write() // the stored revision is a lower bound, and only a write raises it
 		}
 		return err
 	})
