@@ -178,10 +178,18 @@ func (w *World) giveUpUnheard(m *machine, overrideVeto bool) {
 	}
 }
 
+// voterOfUnknownRelease reports that the leader's agent has stored a voter whose agent it never
+// heard, as behind a partition. That counts like an earlier release.
+func (w *World) voterOfUnknownRelease() bool {
+	list := w.store.checkpoints[cluster.Epoch(len(w.store.charters))]
+	return len(list.Vetoers) > 0 &&
+		slices.ContainsFunc(cluster.Voters(list.Members), func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
+}
+
 // gateNeedsOperator reports that the design leaves a lost quorum to `quorate recover`: the members
 // ran a release that cannot veto, or an empty node was vetoed and discovery only omits them.
 func (w *World) gateNeedsOperator() bool {
 	vetoed := func(m *machine) bool { return m.disk.data == nil && m.disk.veto.Kind != "" }
-	return w.profile.mixesReleases && w.anyDecides("claim_unanswerable") ||
+	return (w.profile.mixesReleases || w.voterOfUnknownRelease()) && w.anyDecides("claim_unanswerable") ||
 		w.profile.wrongDiscovery && slices.ContainsFunc(w.live, vetoed) && w.anyDecides("recovery_vetoed")
 }
