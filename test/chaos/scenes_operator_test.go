@@ -63,17 +63,18 @@ func TestLossIsReported(t *testing.T) {
 		powerOff(old...)
 		survivor.authorizeRecovery(old)
 		r.await("the next epoch", r.inEpoch(2))
+		r.writeThrough(survivor)
 		r.setStore(faultys3.Works, old...) // they stay cut off, so the store must carry the news
 		boot(old...)
 
 		var s control.Status
 		r.await("both losses in the status", func() (err error) {
-			if s, err = survivor.status(); err == nil && len(s.Losses) != 2 {
-				err = fmt.Errorf("it has %v", s.Losses)
+			if s, err = survivor.status(); err == nil && (len(s.Losses) != 2 || s.Code != control.CodeWritesLost) {
+				err = fmt.Errorf("it is %s [%s], with %v", s.State, s.Code, s.Losses)
 			}
 			return err
 		})
-		if s.State != control.Degraded || s.Code != control.CodeWritesLost {
+		if s.State != control.Degraded {
 			t.Errorf("the status is %s [%s]", s.State, s.Code)
 		}
 		i := slices.IndexFunc(s.Losses, func(l cluster.Loss) bool { return l.Node == old[0].name })
