@@ -65,7 +65,7 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if !c.Yes && !agreed(ctx, out, "Continue?") { // whose reading no request's time limit cuts short
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
-	return withAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) error {
+	return withAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) error {
 		v, err := a.Recover(ctx, q)
 		if err != nil {
 			return err

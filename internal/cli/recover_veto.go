@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
@@ -14,13 +15,18 @@ import (
 // claimLimit exceeds the time for which an agent waits for a veto.
 const claimLimit = 35 * time.Second
 
+// patientTarget is for requests during which the agent makes several requests to the store.
+func (c *recoverCmd) patientTarget() config.Target {
+	t := c.Target
+	t.Timeout = max(t.Timeout, claimLimit)
+	return t
+}
+
 // askForVeto shows whether the epoch's members object through the store, and refuses if they do
 // and the operator has not overridden that.
 func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
 	fmt.Fprintln(out, "Asking through the store whether the cluster is still running...")
-	target := c.Target
-	target.Timeout = max(target.Timeout, claimLimit)
-	answer, err := onAgent(ctx, target, func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
+	answer, err := onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
 		return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost})
 	})
 	var veto string
