@@ -68,9 +68,8 @@ func (r *rig) firstBackup(h *host) {
 	})
 }
 
-// madeUpFor waits until a keeper has said what the store lacks, and the store holds
-// it all again: by a full snapshot, or by the log that a shipper began on an older
-// one before. Then the keeper's next look, two minutes later at most, ends the alarm.
+// madeUpFor waits until the leader's agent has said what the store lacks, and a full
+// snapshot has ended the alarm.
 func (r *rig) madeUpFor(limit time.Duration, all func(index uint64, revision int64) bool) {
 	r.t.Helper()
 	r.eventually(limit, "the keeper says so", func() error {

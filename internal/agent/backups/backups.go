@@ -20,18 +20,6 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// backupLimit bounds one backup; within it the store's own limits on a stalled
-// stream count. backupTries is how often one is asked for that is lost with the
-// agent that has it taken: it is safe to repeat.
-const (
-	backupLimit = 6 * time.Hour
-	backupTries = 3
-)
-
-// Taker takes a backup of the member at that endpoint, in a process of its own
-// that takes only what is to spare; its contract is backup.Take's.
-type Taker func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error)
-
 // Parts are the stores, the workers, and what Backups asks of the other components.
 type Parts struct {
 	node.Vault
@@ -127,7 +115,7 @@ func (bs *Backups) Observe(o *plan.Observation) {
 	bs.mu.Lock()
 	o.Ledger.BackupTried, o.Ledger.BackupFailed = bs.tried, bs.failed
 	bs.mu.Unlock()
-	o.Ledger.FullWanted = bs.fullWanted(o.Reports)
+	o.Ledger.FullWanted = bs.fullWanted(*o)
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)
 	}
@@ -177,153 +165,6 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 	return bs.newest
 }
 
-// StartBackup has node by take a snapshot, in the background: a slow store
-// delays no decision.
-func (bs *Backups) StartBackup(ctx context.Context, by string) {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	bs.tried = time.Now()
-	if bs.asked {
-		return
-	}
-	bs.asked = true
-	bs.Work.Go(func() {
-		if _, err := bs.backupBy(ctx, by); err != nil {
-			bs.Log.Warn("backup failed", "by", by, "error", err)
-		}
-		bs.mu.Lock()
-		defer bs.mu.Unlock()
-		bs.asked = false
-	})
-}
-
-// backupBy has one node take a backup, notes it, and then lets old ones go.
-func (bs *Backups) backupBy(ctx context.Context, by string) (cluster.Backup, error) {
-	ctx, cancel := context.WithTimeout(ctx, backupLimit)
-	defer cancel()
-	b, err := bs.backupAt(ctx, by)
-	bs.results.WithLabelValues(node.Result(err)).Inc()
-	if err != nil {
-		return b, err
-	}
-	bs.Note(b)
-	bs.prune(ctx)
-	return b, nil
-}
-
-// backupAt asks that node. Where it has died since it reported, dies or falls
-// silent over it, or cannot just now, another takes it, at last the keeper itself.
-func (bs *Backups) backupAt(ctx context.Context, by string) (cluster.Backup, error) {
-	for range backupTries - 1 {
-		reports := bs.Latest().Observation.Reports
-		i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Name == by && by != bs.Name })
-		if i < 0 {
-			break
-		}
-		b, err := bs.backupFrom(ctx, reports[i], control.BackupRequest{Here: true}, func() bool { return false })
-		bs.noteTaker(ctx, by, err)
-		if !node.Undone(err) && !node.Lost(err) && !errors.Is(err, control.ErrRefused) || ctx.Err() != nil {
-			return b, err
-		}
-		bs.Log.Warn("that node did not take the backup; trying another", "by", by, "error", err)
-		next := bs.taker()
-		if next == by {
-			break
-		}
-		by = next
-	}
-	b, err := bs.backupHere(ctx)
-	bs.noteTaker(ctx, bs.Name, err)
-	return b, err
-}
-
-// taker is who takes the next backup. Of whoever has failed since the last round, that does
-// not know.
-func (bs *Backups) taker() string {
-	o := bs.Latest().Observation
-	bs.mu.Lock()
-	o.Ledger.BackupFailed = bs.failed
-	bs.mu.Unlock()
-	return plan.BackupBy(o)
-}
-
-// noteTaker remembers who has failed at a backup: the next one is another's to take. Once
-// the keeper had to do it itself, the others are asked again.
-func (bs *Backups) noteTaker(ctx context.Context, by string, err error) {
-	if errors.Is(ctx.Err(), context.Canceled) { // whoever has asked for it waits no more
-		return
-	}
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	failed := slices.DeleteFunc(slices.Clone(bs.failed), func(name string) bool { return name == by })
-	switch {
-	case err != nil:
-		failed = append(failed, by)
-	case by == bs.Name:
-		failed = nil
-	}
-	bs.failed = failed
-}
-
-// backupHere streams our own etcd's snapshot to the store.
-func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
-	if bs.Store == nil {
-		return cluster.Backup{}, fmt.Errorf("%w: this node has no store: set --store", control.ErrRefused)
-	}
-	select { // behind the one that is being taken: that one may lack what was written since
-	case bs.turn <- struct{}{}:
-		defer func() { <-bs.turn }()
-	case <-ctx.Done():
-		return cluster.Backup{}, context.Cause(ctx)
-	}
-	s := bs.Latest()
-	o := s.Observation
-	epoch := backupEpoch(o)
-	switch {
-	case !o.Etcd.Value().Healthy:
-		return cluster.Backup{}, fmt.Errorf("%w: the local etcd is not healthy", control.ErrRefused)
-	case epoch == 0:
-		return cluster.Backup{}, fmt.Errorf("%w: the local data is not known to belong to the cluster's current epoch", control.ErrRefused)
-	}
-	in, fork, err := bs.placeInHistory(ctx, s, epoch)
-	if err != nil {
-		return cluster.Backup{}, err
-	}
-	began := time.Now()
-	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.WALDir()}, urgent(o))
-	if err == nil {
-		bs.Log.Info("backup taken", "key", b.Key, "revision", b.Revision, "bytes", b.Size, "stored_bytes", b.StoredSize, "took", time.Since(began))
-	}
-	return b, err
-}
-
-// backupEpoch is the charter's, unless the data on this disk is known to be of
-// another epoch or cluster: 0, for what is stored of it would pass for what it is not.
-func backupEpoch(o plan.Observation) cluster.Epoch {
-	c := o.Ledger.Charter.Value()
-	if o.OfAnother() || o.Disk.Stamp != nil && o.Disk.Stamp.Epoch != c.Epoch {
-		return 0
-	}
-	return c.Epoch
-}
-
-// urgent says that a backup had better not rest for the sake of clients. Until it is
-// there the log that waits for it is not stored; and etcd cannot use again what is
-// deleted or written over meanwhile: of that a database above half of its quota has no room.
-func urgent(o plan.Observation) bool {
-	e := o.Etcd.Value()
-	return o.Ledger.FullWanted || o.Ledger.Diverged || e.Quota > 0 && e.DBSize > e.Quota/2
-}
-
-func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta, urgent bool) (cluster.Backup, error) {
-	if bs.Take != nil {
-		return bs.Take(ctx, bs.ClientURL(), meta, urgent)
-	}
-	c := bs.Dial(bs.ClientURL())
-	defer c.Close()
-	return backup.Take(ctx, c, bs.Sealed(), meta)
-}
-
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {
 	bs.mu.Lock()
@@ -334,32 +175,6 @@ func (bs *Backups) Note(b cluster.Backup) {
 	}
 	bs.mu.Unlock()
 	bs.Contents.NoteBackup(b)
-}
-
-// Backup takes one: here, or wherever the keeper decides. What fails because this
-// agent is about to end is passed back: another does it.
-func (bs *Backups) Backup(ctx context.Context, q control.BackupRequest) (cluster.Backup, error) {
-	b, err := bs.backup(ctx, q)
-	if err != nil && bs.Stops() {
-		err = fmt.Errorf("%w: the agent of %s is stopping: %v", control.ErrMoved, bs.Name, err) // whatever err was besides
-	}
-	return b, err
-}
-
-func (bs *Backups) backup(ctx context.Context, q control.BackupRequest) (cluster.Backup, error) {
-	switch {
-	case q.Here:
-		return bs.backupHere(ctx)
-	case bs.Store == nil:
-		return cluster.Backup{}, fmt.Errorf("%w: this cluster has no store: set --store", control.ErrRefused)
-	}
-	return node.AtKeeper(ctx, bs.Node, node.Errand[cluster.Backup]{
-		Passed: q.PassedOn, Wait: node.KeeperWait, Tries: backupTries,
-		Here: func(*node.Snapshot) (cluster.Backup, error) { return bs.backupBy(ctx, bs.taker()) },
-		There: func(k cluster.Report) (cluster.Backup, error) {
-			return bs.backupFrom(ctx, k, control.BackupRequest{PassedOn: true}, func() bool { return bs.replaced(k) })
-		},
-	})
 }
 
 // List lists what the store holds.
@@ -394,13 +209,4 @@ func (bs *Backups) MayRestore(ctx context.Context, key string) error {
 		return fmt.Errorf("%w: backup: %s is of cluster %s", control.ErrRefused, key, b.Cluster)
 	}
 	return nil
-}
-
-// BackupUnpruned has a backup taken, and deletes no old ones afterwards.
-func (bs *Backups) BackupUnpruned(ctx context.Context) (cluster.Backup, error) {
-	b, err := bs.backupAt(ctx, bs.taker())
-	if err == nil {
-		bs.Note(b)
-	}
-	return b, err
 }

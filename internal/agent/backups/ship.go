@@ -99,10 +99,10 @@ func (bs *Backups) Reconnect() {
 	}
 }
 
-// RestartLog starts a new chain of segments, on a new full snapshot.
+// RestartLog starts a new chain of segments, on a snapshot that holds what etcd has applied so far.
 func (bs *Backups) RestartLog(why string) {
 	if bs.shipping != nil {
-		bs.shipping.Restart(why, 0)
+		bs.shipping.Restart(why, bs.Latest().Observation.Etcd.Value().Applied)
 	}
 }
 
@@ -150,12 +150,20 @@ func (bs *Backups) LogReport() *cluster.LogReport {
 	return &r
 }
 
-// fullWanted says that a shipper, ours or another, needs a full snapshot before
-// its time; without shippers, that the store lacks what only a new one brings back:
-// a shipper wants one that its new chain may begin on.
-func (bs *Backups) fullWanted(reports []cluster.Report) bool {
-	own := bs.LogReport()
-	return bs.shipping == nil && bs.lacks() != "" || own != nil && own.WantsFull || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.WantsFull })
+// fullWanted reports that a full snapshot is needed before the next scheduled one.
+func (bs *Backups) fullWanted(o plan.Observation) bool {
+	waits := func(r *cluster.LogReport) bool { return r != nil && r.WantsFull }
+	return bs.canRefill(o) || waits(bs.LogReport()) || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return waits(r.Log) })
+}
+
+// canRefill reports that the store has lost data that a snapshot would put back. Only a snapshot
+// ends that alarm, even if a shipper has already continued the log from an older one.
+func (bs *Backups) canRefill(o plan.Observation) bool {
+	if bs.lacks() == "" {
+		return false
+	}
+	once, epoch := bs.Contents.Farthest(), o.Ledger.Charter.Value().Epoch
+	return once.Epoch < epoch || once.Epoch == epoch && once.Index <= o.Etcd.Value().Applied
 }
 
 // notedEvery is how often a signed note says how far the log in the store goes, while

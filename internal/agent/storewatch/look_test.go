@@ -43,7 +43,7 @@ func keeping(t *testing.T) (*rig, *store.Store) {
 // keeps publishes that the agent is the keeper of epoch 1, and how far the log goes.
 func keeps(b *rig, end cluster.LogEnd) {
 	s := &node.Snapshot{Report: cluster.Report{Keeper: true, Log: &cluster.LogReport{End: end}}}
-	s.Observation = plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1}), Disk: cluster.Disk{State: cluster.DiskData},
+	s.Observation = plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1, Applied: end.Index}), Disk: cluster.Disk{State: cluster.DiskData},
 		Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Cluster: "test", Epoch: 1})}}
 	b.HearStored(end.Stored())
 	b.Publish(s)
@@ -193,7 +193,7 @@ func lacking(b *rig) string {
 }
 
 func fullWanted(b *rig) bool {
-	var o plan.Observation
+	o := b.Latest().Observation
 	b.backups.Observe(&o)
 	return o.Ledger.FullWanted
 }
