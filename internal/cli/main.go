@@ -37,7 +37,7 @@ type cli struct {
 	Pause       pauseCmd       `cmd:"" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
 	Resume      resumeCmd      `cmd:"" help:"End a pause."`
 	Recover     recoverCmd     `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
-	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The quarantined data stays in place."`
+	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
 	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster back to an earlier revision or time."`
 	Leave       leaveCmd       `cmd:"" help:"Permanently remove a node from the cluster."`
 	Roll        rollCmd        `cmd:"" help:"Restart every member's etcd, one at a time, without failing requests."`

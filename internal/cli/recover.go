@@ -28,7 +28,7 @@ type recoverCmd struct {
 	NoLog        bool     `help:"Restore --backup without the Raft log stored after it, for example to undo a mistake. Default: replay all of the log."`
 	Empty        bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
 	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
-	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop, and the writes that only they hold are quarantined."`
+	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop and move their data aside, so the cluster loses the writes that only they hold."`
 	Reason       string   `help:"Reason, recorded in the ledger."`
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
 }

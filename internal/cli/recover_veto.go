@@ -51,6 +51,6 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
 		return fmt.Errorf("%w: veto: %s. Nothing was done. Repair the network or --peers, or stop those machines. "+
 			"To end the running cluster and lose its latest writes, add --override-veto", control.ErrRefused, veto)
 	}
-	fmt.Fprintf(out, "VETO: %s. You override it: those members stop, and the writes that only they hold are quarantined.\n", veto)
+	fmt.Fprintf(out, "VETO: %s. You override it: those members stop and move their data aside, so the cluster loses the writes that only they hold.\n", veto)
 	return nil
 }
