@@ -8,7 +8,7 @@ TOOLS   := $(CURDIR)/.tools
 export CGO_ENABLED := 0
 
 .PHONY: build dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
-.PHONY: test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
+.PHONY: test-integration-1 test-integration-2 test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -42,9 +42,16 @@ test-deps: ## install what the integration tests run; needs root on Debian
 
 SUBMAKE := --no-print-directory -o test-deps
 
-# The fleet tests mostly wait, so the work that only needs CPU runs beside them.
 test-integration: test-deps ## the other real-process tests, with moto, BIND, sshd and older releases
-	$(MAKE) $(SUBMAKE) -j2 -O test-services test-models compile-race
+	$(MAKE) $(SUBMAKE) -j1 test-integration-1 test-integration-2
+
+# The two parts share nothing, so that two machines can run one each. The models only need
+# CPU, and use what the fleet tests leave.
+test-integration-1: test-deps
+	$(MAKE) $(SUBMAKE) -j2 -O test-services test-models
+
+test-integration-2: test-deps
+	$(MAKE) $(SUBMAKE) compile-race
 	$(MAKE) $(SUBMAKE) -j2 -O test-concurrency test-dist
 	$(MAKE) $(SUBMAKE) test-deadlines
 	$(MAKE) $(SUBMAKE) test-clusters
@@ -62,7 +69,7 @@ CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup
 	etcd/progress ledger peers/... proxy store sys/background)
 
 compile-race:
-	CGO_ENABLED=1 GOGC=400 $(TIMED) nice $(COMPILE) -race $(CONCURRENT)
+	CGO_ENABLED=1 GOGC=400 $(TIMED) $(COMPILE) -race $(CONCURRENT)
 
 test-concurrency:
 	CGO_ENABLED=1 $(TIMED) $(TEST) -race -p 4 -timeout 20m $(CONCURRENT)
