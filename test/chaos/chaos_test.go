@@ -83,15 +83,20 @@ func (r *rig) play(x round) {
 }
 
 // startRoll orders a rolling restart, and returns when the first etcd has stopped.
-// The command only watches, and fails if its agent does. settle checks that the roll ends.
+// An agent may refuse for a moment after a fault, so a refused order is repeated. The command
+// then only watches, and fails if its agent does. settle checks that the roll ends.
 func (r *rig) startRoll(m *machine) (wait func()) {
 	before := r.etcdPIDs()
-	ended := m.command("roll", "--yes")
+	running, ended := m.launch("roll", "--yes")
 	r.await("the roll to stop an etcd", func() error {
-		if r.etcdPIDs() == before {
-			return errors.New("every etcd still runs")
+		if r.etcdPIDs() != before {
+			return nil
 		}
-		return nil
+		if running.Err() != nil {
+			_, _ = ended()
+			running, ended = m.launch("roll", "--yes")
+		}
+		return errors.New("every etcd still runs")
 	})
 	return func() { _, _ = ended() }
 }

@@ -61,15 +61,25 @@ func (m *machine) healthy() error {
 
 // command starts a quorate command against the machine's agent. wait returns its output.
 func (m *machine) command(args ...string) (wait func() (string, error)) {
+	_, wait = m.launch(args...)
+	return wait
+}
+
+// launch is command, with a context that ends when the command has exited.
+func (m *machine) launch(args ...string) (running context.Context, wait func() (string, error)) {
 	m.r.note("quorate %s on %s", strings.Join(args, " "), m)
 	ctx, cancel := context.WithTimeout(m.r.t.Context(), patience)
 	cmd := exec.CommandContext(ctx, os.Getenv(programVariable), append(args, "--agent", m.IP+":2378")...)
 	var out strings.Builder
 	cmd.Env, cmd.Stdout, cmd.Stderr = m.r.environment(), &out, &out
 	must(m.r.t, cmd.Start())
-	return func() (string, error) {
+	exited := make(chan error, 1)
+	go func() {
 		defer cancel()
-		err := cmd.Wait()
+		exited <- cmd.Wait()
+	}()
+	return ctx, func() (string, error) {
+		err := <-exited
 		m.r.note("quorate %s ended (error: %v): %s", args[0], err, strings.ReplaceAll(strings.TrimSpace(out.String()), "\n", " | "))
 		return out.String(), err
 	}
