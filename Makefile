@@ -8,7 +8,7 @@ TOOLS   := $(CURDIR)/.tools
 export CGO_ENABLED := 0
 
 .PHONY: build dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
-.PHONY: test-integration-1 test-integration-2 test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
+.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -45,10 +45,12 @@ SUBMAKE := --no-print-directory -o test-deps
 test-integration: test-deps ## the other real-process tests, with moto, BIND, sshd and older releases
 	$(MAKE) $(SUBMAKE) -j1 test-integration-1 test-integration-2
 
-# The two parts share nothing, so that two machines can run one each. The models only need
-# CPU, and use what the fleet tests leave.
+# The two parts share nothing, so that two machines can run one each.
+#
+# The models run at low priority, beside test-fleet and then test-services. Those two take turns:
+# a fleet's agents poll for as long as its test lasts, so a slower run also costs more CPU.
 test-integration-1: test-deps
-	$(MAKE) $(SUBMAKE) -j2 -O test-services test-models
+	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-services
 
 test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) compile-race
@@ -57,8 +59,11 @@ test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) test-clusters
 	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos
 
+test-fleet: test-deps
+	$(TIMED) test/integration.sh '$(TEST) -timeout 30m' ./test/fleet
+
 test-services: test-deps
-	$(TIMED) test/integration.sh '$(TEST) -p 4 -timeout 30m -skip ^TestMutants$$' ./test/fleet ./internal
+	$(TIMED) test/integration.sh '$(TEST) -p 4 -timeout 30m -skip ^TestMutants$$' ./internal
 
 # Larger samples than in `make test`, and some of the planner's mutants.
 test-models:
