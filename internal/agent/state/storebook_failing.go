@@ -1,17 +1,13 @@
 package state
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-	"time"
-)
+import "time"
 
 // failing is how the store has answered one reader lately. The zero value is well.
 type failing struct {
 	why   string
 	times int       // in a row
 	since time.Time // of the first of them
+	place int       // among the failing readers, in order of arrival; two can have the same since
 }
 
 // ledgerReader names the book among the readers of the store.
@@ -27,8 +23,15 @@ func (b *Remote) NoteResult(reader string, err error) {
 		delete(b.failing, reader)
 	} else {
 		b.errors.Inc()
-		f := b.failing[reader]
-		b.failing[reader] = failing{err.Error(), f.times + 1, cmp.Or(f.since, time.Now())}
+		f, known := b.failing[reader]
+		if !known {
+			f.since = time.Now()
+			for _, earlier := range b.failing {
+				f.place = max(f.place, earlier.place+1)
+			}
+		}
+		f.why, f.times = err.Error(), f.times+1
+		b.failing[reader] = f
 	}
 	oldest := b.oldestFailing(1)
 	b.mu.Unlock()
@@ -40,8 +43,8 @@ func (b *Remote) NoteResult(reader string, err error) {
 // oldestFailing returns the reader that has failed longest, of those that have failed at least
 // so many times in a row, or "". The caller holds mu.
 func (b *Remote) oldestFailing(times int) (oldest string) {
-	for _, reader := range slices.Sorted(maps.Keys(b.failing)) {
-		if f := b.failing[reader]; f.times >= times && (oldest == "" || f.since.Before(b.failing[oldest].since)) {
+	for reader, f := range b.failing {
+		if f.times >= times && (oldest == "" || f.place < b.failing[oldest].place) {
 			oldest = reader
 		}
 	}

@@ -56,3 +56,20 @@ func TestFailingReaders(t *testing.T) {
 		}
 	}
 }
+
+// TestFailingAtOnce: of two readers that fail at the same instant, the first is reported.
+func TestFailingAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, readers := range [][]string{{ledgerReader, "backups"}, {"backups", ledgerReader}} {
+			b := remote(nil)
+			for range 2 {
+				for _, reader := range readers {
+					b.NoteResult(reader, errors.New(reader))
+				}
+			}
+			if why, _ := b.Trouble(); why != readers[0] {
+				t.Errorf("%s failed first, and the trouble is %q", readers[0], why)
+			}
+		}
+	})
+}
