@@ -22,6 +22,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 const (
@@ -58,6 +60,23 @@ func IndexOf(db string) (index uint64, err error) {
 		return err
 	})
 	return index, err
+}
+
+// recordsEveryIndex is the first etcd that saves its consistent index for every entry.
+var recordsEveryIndex = cluster.Version{Major: 3, Minor: 5}
+
+// completeIndex gives the database of a snapshot by etcd 3.4 the index in its manifest. That
+// etcd saves the index only when it writes a key: an empty database has none, and after a lease
+// grant or an election it is behind what was applied.
+func completeIndex(db string, b cluster.Backup) error {
+	if v, err := cluster.ParseVersion(b.Etcd); err != nil || !v.Less(recordsEveryIndex) {
+		return nil
+	}
+	index, err := IndexOf(db)
+	if err != nil && !errors.Is(err, errNoIndex) || index >= b.Index {
+		return err
+	}
+	return setIndex(db, b.Index, b.Term)
 }
 
 // Reapply has another etcd apply entries to a database, which the first of them

@@ -74,6 +74,9 @@ func RestoreAll(ctx context.Context, st Store, b cluster.Backup, amend Amendment
 		err = build(ctx, into, func(db string) error {
 			err := fetch(ctx, st, b, into[0], db)
 			if err == nil && amend.Do != nil {
+				err = completeIndex(db, b)
+			}
+			if err == nil && amend.Do != nil {
 				err = leaving(ctx, amendSpare, filepath.Dir(db), func(ctx context.Context) error { return amend.Do(ctx, db) })
 			}
 			return err

@@ -119,9 +119,11 @@ func consistentIndex(tx *bbolt.Tx) (uint64, error) {
 	return bigEndian(meta.Get(schema.MetaConsistentIndexKeyName))
 }
 
+var errNoIndex = errors.New("the database has no consistent index")
+
 func bigEndian(b []byte) (uint64, error) {
 	if len(b) != 8 {
-		return 0, errors.New("the database has no consistent index")
+		return 0, errNoIndex
 	}
 	return binary.BigEndian.Uint64(b), nil
 }
