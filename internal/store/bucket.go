@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
 
@@ -148,11 +149,17 @@ func (b *bucket) delete(ctx context.Context, key string) error {
 	return err
 }
 
-func (b *bucket) list(ctx context.Context, prefix string, page func([]Object)) error {
+func (b *bucket) list(ctx context.Context, prefix, after string, page func([]Object)) error {
+	options := &blob.ListOptions{Prefix: prefix, BeforeList: func(as func(any) bool) error {
+		if in := (*s3.ListObjectsV2Input)(nil); after > prefix && as(&in) && in.ContinuationToken == nil {
+			in.StartAfter = &after
+		}
+		return nil
+	}}
 	token := blob.FirstPageToken
 	for len(token) > 0 {
 		b.tally.add("list")
-		objects, next, err := b.blob.ListPage(ctx, token, pageSize, &blob.ListOptions{Prefix: prefix})
+		objects, next, err := b.blob.ListPage(ctx, token, pageSize, options)
 		if err != nil {
 			return err
 		}

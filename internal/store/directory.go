@@ -12,8 +12,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/quorate/quorate/internal/sys/durable"
 )
 
 // directory is a backend over a directory, which may be on a network file
@@ -34,6 +32,7 @@ type directory struct {
 	mu     sync.Mutex
 	synced map[string]bool // directories whose own entry is known to be durable
 	swept  map[string]time.Time
+	made   []string // directories that this process has made
 }
 
 func newDirectory(root string, makeRoot bool, t *tally) *directory {
@@ -127,6 +126,7 @@ func (d *directory) stage(ctx context.Context, key string, write func(*os.File) 
 	if err != nil {
 		return "", "", err
 	}
+	inherit(f.Name(), false)
 	err = write(f)
 	if err == nil {
 		err = f.Sync()
@@ -221,11 +221,29 @@ func (d *directory) makeRoot() error {
 	if _, err := os.Stat(d.root); err == nil {
 		return nil
 	}
-	if err := os.MkdirAll(d.root, 0o750); err != nil {
+	return d.makeMissing(filepath.Clean(d.root))
+}
+
+// makeMissing makes dir and the missing directories above it.
+func (d *directory) makeMissing(dir string) error {
+	if _, err := os.Stat(filepath.Dir(dir)); errors.Is(err, fs.ErrNotExist) {
+		if err := d.makeMissing(filepath.Dir(dir)); err != nil {
+			return err
+		}
+	}
+	if err := d.mkdir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	_ = durable.SameOwner(d.root)
-	return syncDir(filepath.Dir(d.root))
+	return syncDir(filepath.Dir(dir))
+}
+
+func (d *directory) mkdir(dir string) error {
+	err := os.Mkdir(dir, 0o750)
+	if err == nil {
+		inherit(dir, true)
+		d.noteMade(dir)
+	}
+	return err
 }
 
 // makeDirs makes dir, below the root, and sees to it that every directory on
@@ -242,14 +260,12 @@ func (d *directory) makeDirs(dir string) error {
 	for _, segment := range strings.Split(rel, string(filepath.Separator)) {
 		parent := at
 		at = filepath.Join(at, segment)
-		err := os.Mkdir(at, 0o750)
+		err := d.mkdir(at)
 		switch {
 		case err != nil && !errors.Is(err, fs.ErrExist):
 			return err
 		case err != nil && d.isSynced(at):
 			continue
-		case err == nil:
-			_ = durable.SameOwner(at) // where the file system lets nobody, they are as they are
 		}
 		if err := syncDir(parent); err != nil {
 			return err

@@ -58,7 +58,7 @@ func (d *directory) key(path string) (string, bool) {
 
 // list walks the directory of the prefix. What vanishes under way is skipped,
 // as is every file that no key names.
-func (d *directory) list(ctx context.Context, prefix string, page func([]Object)) error {
+func (d *directory) list(ctx context.Context, prefix, _ string, page func([]Object)) error {
 	d.tally.add("list")
 	start := d.root
 	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {

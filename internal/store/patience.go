@@ -89,6 +89,11 @@ func watch(ctx context.Context) (context.Context, *watchdog) {
 
 // expect ends the context unless expect or rest is called again in time.
 func (w *watchdog) expect(limit time.Duration, complaint string) {
+	w.expectOr(limit, errors.New(complaint))
+}
+
+// expectOr is expect with a complaint that callers can recognize.
+func (w *watchdog) expectOr(limit time.Duration, complaint error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stop()
@@ -96,7 +101,7 @@ func (w *watchdog) expect(limit time.Duration, complaint string) {
 		return
 	}
 	w.timer = time.AfterFunc(limit, func() {
-		w.cancel(fmt.Errorf("%s for %s: %w", complaint, limit, context.DeadlineExceeded))
+		w.cancel(fmt.Errorf("%w for %s: %w", complaint, limit, context.DeadlineExceeded))
 	})
 }
 

@@ -30,7 +30,9 @@ func (d deaf) open(context.Context, string) (io.ReadCloser, error) {
 	return d.opens, nil
 }
 
-func (d deaf) list(context.Context, string, func([]Object)) error { <-d.hung; return nil }
+func (d deaf) list(context.Context, string, string, func([]Object)) error { <-d.hung; return nil }
+
+func (d deaf) size(context.Context, string) (int64, error) { <-d.hung; return 0, nil }
 
 func (d deaf) upload(ctx context.Context, _ string, r io.Reader) error {
 	_, err := io.Copy(io.Discard, r)
@@ -63,7 +65,7 @@ func TestNothingBlocksForEver(t *testing.T) {
 		ctx := t.Context()
 		gaveUp(t, "create", opLimit, func() error { return s.Create(ctx, "k", nil) })
 		gaveUp(t, "reader", opLimit, func() error { _, err := s.NewReader(ctx, "k"); return err })
-		gaveUp(t, "list", readStall, func() error { _, err := s.List(ctx, ""); return err })
+		gaveUp(t, "list", readStall+opLimit, func() error { _, err := s.List(ctx, ""); return err })
 		// The three slots are taken by what was left behind.
 		var last error
 		gaveUp(t, "fourth", time.Second, func() error {

@@ -12,13 +12,11 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -49,6 +47,8 @@ type Store struct {
 	slots  slots
 	tally  *tally
 	closed atomic.Bool
+	// listStalls is how long a page may take, for the prefixes whose last listing was slow.
+	listStalls sync.Map
 }
 
 // backend is one kind of store, on full keys. Its methods may block: Store
@@ -63,8 +63,9 @@ type backend interface {
 	upload(ctx context.Context, key string, r io.Reader) error
 	size(ctx context.Context, key string) (int64, error)
 	delete(ctx context.Context, key string) error
-	// list calls page for every page of objects whose key has the prefix.
-	list(ctx context.Context, prefix string, page func([]Object)) error
+	// list calls page for every page of objects whose key has the prefix. It may leave out
+	// the keys up to after.
+	list(ctx context.Context, prefix, after string, page func([]Object)) error
 	close() error
 }
 
@@ -193,33 +194,6 @@ func (m moving) Read(p []byte) (int, error) {
 		m.moves()
 	}
 	return n, err
-}
-
-// List is every object whose key has the prefix, from all pages, in the order
-// of the keys' bytes. The prefix is a string: "a/b" finds a/b, a/bc and a/b/c.
-func (s *Store) List(ctx context.Context, prefix string) ([]Object, error) {
-	ctx, dog := watch(ctx)
-	defer dog.end()
-	dog.expect(readStall, "the listing made no progress")
-	all, err := await(ctx, s.slots, func() ([]Object, error) {
-		var all []Object
-		err := s.back.list(ctx, s.base+prefix, func(page []Object) {
-			dog.expect(readStall, "the listing made no progress")
-			all = append(all, page...)
-		})
-		return all, err
-	})
-	if err == nil && s.closed.Load() {
-		err = errClosed
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listing %q in store %s: %w", prefix, s, redact(err))
-	}
-	for i := range all {
-		all[i].Key = strings.TrimPrefix(all[i].Key, s.base)
-	}
-	slices.SortFunc(all, func(a, b Object) int { return cmp.Compare(a.Key, b.Key) })
-	return all, nil
 }
 
 var errClosed = errors.New("the store is closed")

@@ -1,0 +1,83 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/quorate/quorate/internal/sys/access"
+	"github.com/quorate/quorate/internal/sys/durable"
+)
+
+// inherit makes a new file or directory usable by everyone who may write to the directory that
+// it is in. That is its owner, if root has made the file. If the directory's group may write to it,
+// it is that group too, whatever the umask. A file system that allows neither keeps its own rules.
+func inherit(path string, isDir bool) {
+	_ = durable.SameOwner(path)
+	parent, err := os.Stat(filepath.Dir(path))
+	if err != nil || parent.Mode()&0o020 == 0 {
+		return
+	}
+	own, err := os.Stat(path)
+	if err != nil || groupOf(own) != groupOf(parent) && os.Chown(path, -1, groupOf(parent)) != nil {
+		return
+	}
+	if !isDir {
+		_ = os.Chmod(path, 0o660)
+	} else if os.Chmod(path, 0o770|parent.Mode()&fs.ModeSetgid) != nil { // systemd's RestrictSUIDSGID forbids the bit
+		_ = os.Chmod(path, 0o770)
+	}
+}
+
+func groupOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Gid) }
+
+// CheckAccess says which of the cluster's files in a directory store the current user cannot
+// use, and how to repair that. For other stores it returns nil.
+func (s *Store) CheckAccess(ctx context.Context) error {
+	d, ok := s.back.(*directory)
+	if !ok {
+		return nil
+	}
+	top := d.place(s.base)
+	denied, _ := await(ctx, s.slots, func() (*access.Denied, error) {
+		return access.Check(top, func(path string) access.Need {
+			if _, isObject := d.key(filepath.Join(top, path)); !isObject || ctx.Err() != nil {
+				return access.Nothing
+			}
+			return access.Read
+		}), nil
+	})
+	if denied == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; run `%s`, or if several users share the store, give it their group and run `chmod -R g+rwX %s`", denied, denied.Remedy(top), top)
+}
+
+// RemoveNewDirectories removes the empty directories that this Store has made in a directory store.
+func (s *Store) RemoveNewDirectories(ctx context.Context) {
+	d, ok := s.back.(*directory)
+	if !ok {
+		return
+	}
+	d.mu.Lock()
+	made := d.made
+	d.made, d.synced = nil, map[string]bool{}
+	d.mu.Unlock()
+	slices.Sort(made)
+	_, _ = await(ctx, s.slots, func() (struct{}, error) {
+		for _, dir := range slices.Backward(made) {
+			_ = syscall.Rmdir(dir) // it fails if somebody else uses it by now
+		}
+		return struct{}{}, nil
+	})
+}
+
+func (d *directory) noteMade(dir string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.made = append(d.made, dir)
+}
