@@ -107,11 +107,7 @@ func (c Chain) MissingBefore(number uint64) (uint64, bool) {
 // List is every chain of an epoch, or with 0 of all of them, oldest first. It
 // reads no segment.
 func List(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
-	prefix := Prefix
-	if epoch > 0 {
-		prefix = fmt.Sprintf("%s%010d/", Prefix, epoch)
-	}
-	objects, err := st.List(ctx, prefix)
+	objects, err := listSegments(ctx, st, epoch)
 	if err != nil {
 		return nil, fmt.Errorf("listing the log: %w", err)
 	}
