@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/etcd"
@@ -23,6 +24,8 @@ type stock struct {
 	holder *deaf.Holder
 	own    *etcd.Client // heard while others are not
 	of     int          // the etcd's pid
+
+	reached atomic.Int64 // the pid of the etcd whose sockets a holder could last reach
 
 	mu      sync.Mutex // guards what follows
 	refused string     // why clients cannot be held; "": they can, or nobody has tried
@@ -96,6 +99,9 @@ func (ho *Handover) readyToHold(ctx context.Context) error {
 	if err == nil {
 		_, _, err = holder.LetGo(ctx, pid, uint16(ho.Etcd.ClientPort))
 	}
+	if err == nil {
+		ho.stock.reached.Store(int64(pid))
+	}
 	if holder != nil && holder.Ended() {
 		_, _, err = ho.getReady(ctx, pid)
 	}
@@ -161,6 +167,7 @@ func (ho *Handover) startHolder(ctx context.Context, pid int) error {
 		return err
 	}
 	ho.stock.holder = holder
+	ho.stock.reached.Store(int64(pid))
 	return nil
 }
 
@@ -213,4 +220,14 @@ func (ho *Handover) ReadyToSeeOff(ctx context.Context, pid int) func(context.Con
 		}
 	}
 	return nothing
+}
+
+// Disconnect closes the client connections of our etcd. Any goroutine may call it. It reaches into
+// an external etcd only if a holder could: systemd kills a process for a system call that it forbids.
+func (ho *Handover) Disconnect(ctx context.Context) error {
+	pid, port := ho.Latest().Report.Etcd.PID, uint16(ho.Etcd.ClientPort)
+	if pid != 0 && ho.stock.reached.Load() == int64(pid) {
+		return deaf.Disconnect(pid, port)
+	}
+	return gate.Disconnect(ctx, ho.DataDir, port)
 }

@@ -118,7 +118,7 @@ func (s *server) each(do func(socket) (keep bool, err error)) error {
 		if err != nil {
 			return err
 		}
-		fd, err := pidfdGetfd(s.pidfd, number)
+		fd, err := s.duplicate(number)
 		switch {
 		case errors.Is(err, unix.EBADF):
 			continue

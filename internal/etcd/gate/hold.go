@@ -9,6 +9,7 @@ import (
 	"net"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/internal/sys/socket"
 )
@@ -26,14 +27,9 @@ var (
 // it the gate stays shut until release, unless it opens by itself before. An
 // error means that it is open.
 func Hold(ctx context.Context, dir string, leader uint64) (release func(), err error) {
-	reach, free, err := socket.Reachable(filepath.Join(dir, socketFile))
+	conn, err := dial(ctx, dir)
 	if err != nil {
 		return nil, fmt.Errorf("pausing client requests: %w", err)
-	}
-	defer free()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", reach)
-	if err != nil {
-		return nil, fmt.Errorf("pausing client requests: %w: %w", ErrNone, err)
 	}
 	release = sync.OnceFunc(func() { conn.Close() })
 	stop := context.AfterFunc(ctx, release)
@@ -51,17 +47,41 @@ func Hold(ctx context.Context, dir string, leader uint64) (release func(), err e
 
 // Serves says that an etcd with a gate runs on quorate's data directory dir.
 func Serves(dir string) bool {
+	conn, err := dial(context.Background(), dir)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// Disconnect has the etcd on quorate's data directory dir close its client connections on the port.
+func Disconnect(ctx context.Context, dir string, port uint16) error {
+	conn, err := dial(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(HoldLimit))
+	if _, err = fmt.Fprintf(conn, disconnectFormat, port); err == nil {
+		_, err = bufio.NewReader(conn).ReadString('\n')
+	}
+	if err != nil {
+		return fmt.Errorf("asking etcd to close its client connections: %w", err)
+	}
+	return nil
+}
+
+func dial(ctx context.Context, dir string) (net.Conn, error) {
 	reach, free, err := socket.Reachable(filepath.Join(dir, socketFile))
 	if err != nil {
-		return false
+		return nil, err
 	}
 	defer free()
-	conn, err := net.Dial("unix", reach)
+	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", reach)
 	if err != nil {
-		return false
+		return nil, fmt.Errorf("%w: %w", ErrNone, err)
 	}
-	conn.Close()
-	return true
+	return conn, nil
 }
 
 func ask(conn net.Conn, leader uint64) error {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/internal/etcd/deaf"
 	"github.com/quorate/quorate/internal/sys/socket"
 )
 
@@ -33,6 +34,8 @@ const (
 	holdFormat    = "hold %x\n" // while this member leads
 	drainedFormat = "drained\n"
 	passedFormat  = "passed\n" // another one leads
+	// disconnectFormat asks to close the client connections on a port.
+	disconnectFormat = "disconnect %d\n"
 )
 
 // Serve listens on the socket until the process ends. Only the user that etcd
@@ -87,8 +90,16 @@ func listenPrivately(path string) (net.Listener, error) {
 func (g *Gate) answer(conn net.Conn, r Raft) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(2 * HoldLimit))
+	request, _ := bufio.NewReader(conn).ReadString('\n')
+	var port uint16
+	if _, err := fmt.Sscanf(request, disconnectFormat, &port); err == nil {
+		if deaf.Disconnect(os.Getpid(), port) == nil {
+			fmt.Fprint(conn, drainedFormat)
+		}
+		return
+	}
 	var leader uint64
-	if _, err := fmt.Fscanf(bufio.NewReader(conn), holdFormat, &leader); err != nil {
+	if _, err := fmt.Sscanf(request, holdFormat, &leader); err != nil {
 		return
 	}
 	changed := r.LeaderChangedNotify() // before the look: a change between them counts
