@@ -20,6 +20,8 @@ type Contents struct {
 	Keys     int64            // at Revision
 	Version  string           // the cluster version, such as 3.5.0; empty if none is recorded
 	LastPut  *mvccpb.KeyValue // the newest put since the last compaction, or nil
+
+	users *users // nil: authentication is off
 }
 
 // Inspect reads every key of a database that no etcd has open. A bad file is ErrDamaged.
@@ -65,6 +67,8 @@ func (c *Contents) read(tx *bbolt.Tx) error {
 		}
 		return nil
 	})
-	c.Keys = int64(len(live))
+	if c.Keys = int64(len(live)); err == nil {
+		c.users, err = readUsers(tx)
+	}
 	return err
 }
