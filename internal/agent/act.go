@@ -20,22 +20,24 @@ const memberCall = 8 * time.Second
 // act takes a decision's steps in their order. The first that fails ends the
 // round: the next one looks again, and what was half done is seen as it is.
 func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (err error) {
+	a.taking(d.Steps[0])
 	a.said.sayDecision(o, d)
 	defer func() { a.noteUnburdened(d, err) }()
 	if err := a.etcd.ComesBack(ctx, o, d); err != nil {
 		return err
 	}
 	for _, s := range d.Steps {
+		a.taking(s)
 		if s.Irreversible() && !begun(s) {
 			if err := a.journal(ctx, o, d); err != nil {
-				return fmt.Errorf("writing the journal before %s: %w", s, err)
+				return stepFailed(s, fmt.Errorf("writing the journal: %w", err))
 			}
 		}
 		if err := errors.Join(a.timely(o, s), a.inForce(o)); err != nil {
-			return fmt.Errorf("%s: %w", s, err)
+			return stepFailed(s, err)
 		}
 		if err := a.do(ctx, o, s); err != nil {
-			return fmt.Errorf("%s: %w", s, err)
+			return stepFailed(s, err)
 		}
 		a.metrics.step(s)
 		if epoch := grows(o, s); epoch != 0 {
@@ -64,6 +66,15 @@ func grows(o plan.Observation, s plan.Step) cluster.Epoch {
 func begun(s plan.Step) bool {
 	r, removes := s.(plan.RemoveMember)
 	return removes && r.Drained
+}
+
+// copiesDatabase says that a step takes as long as the database is large.
+func copiesDatabase(s plan.Step) bool {
+	switch s.(type) {
+	case plan.RestoreSeed, plan.SeedFromSurvivor, plan.InstallSeed, plan.DefragmentData:
+		return true
+	}
+	return false
 }
 
 // actFresh is how old the facts of a decision may be when a step is taken that

@@ -90,7 +90,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 		}
 	})
 	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
-	a.node.Go(work, a.fence.Run, a.gossip.TellFormer, a.losses.Run)
+	a.node.Go(work, a.fence.Run, a.gossip.TellFormer, a.losses.Run, a.watchStalls, a.shedClients)
 	err := a.loop(ctx, work, failed)
 	if err == nil {
 		shutdown(work)
@@ -135,11 +135,13 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 // round is observe → decide → act. It says whether all steps were taken, so
 // that the next round may look again at once, or whether one has failed.
 func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) {
+	defer a.doing("")
 	began := time.Now()
 	o := a.observe(ctx)
 	d := plan.Decide(o)
 	a.metrics.round(d, time.Since(began))
 	a.failover.Watch(ctx, o, a.etcd.Process())
+	a.doing("write to its log and to " + a.node.DataDir)
 	a.publish(o, d)
 	a.watchEpoch(o)
 	a.stored.Round()
@@ -208,11 +210,12 @@ func (a *Agent) ends(ctx context.Context, o plan.Observation, d plan.Decision) (
 		a.said.sayDecision(o, d)
 	}
 	for _, s := range d.Steps {
+		a.taking(s)
 		switch err := a.do(ctx, o, s); {
 		case errors.Is(err, handover.ErrBusy):
 			return true
 		case err != nil:
-			a.node.Log.Warn("step failed", "step", s.String(), "error", err)
+			a.node.Log.Warn("step failed", "step", plan.Describe(s), "error", err)
 		}
 	}
 	return false

@@ -103,6 +103,7 @@ func (a *Agent) Reconfigure(s plan.Settings, r plan.Retention, etcdFlags []strin
 
 func (a *Agent) Exchange(r cluster.Report)                             { a.gossip.Exchange(r) }
 func (a *Agent) RefuseFlags(why string)                                { a.etcd.RefuseFlags(why) }
+func (a *Agent) Notice(subject string, fault error)                    { a.node.Notice(subject, fault) }
 func (a *Agent) Unshipped() (time.Duration, bool)                      { return a.backups.Unshipped() }
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }
 

@@ -19,7 +19,7 @@ import (
 // on which facts. plan.Decide of its observation gives its decision again.
 type JournalEntry struct {
 	Node         string           `json:"node"`
-	Decision     string           `json:"decision"` // for people
+	Decision     string           `json:"decision"` // plan.Readable makes it text for people
 	plan.Outcome                  // empty in an entry from before there were codes
 	Observation  plan.Observation `json:"observation"`
 	// Order is set in the entry of an operator's order. Decision then describes the order, and
@@ -92,7 +92,7 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 		ctx, cancel := context.WithTimeout(context.Background(), recordLimit)
 		defer cancel()
 		if err := a.book.Journal(ctx, entry); err != nil {
-			a.node.Log.Warn("could not write to the journal", "entry", e.Decision, "error", err)
+			a.node.Log.Warn("could not write to the journal", "entry", plan.Readable(e.Decision), "error", err)
 		}
 	})
 }

@@ -26,7 +26,6 @@ type metrics struct {
 	lag        *prometheus.GaugeVec
 	ails       *prometheus.GaugeVec
 	restarts   prometheus.Gauge
-	ready      prometheus.Gauge
 	backupAge  prometheus.Gauge
 	history    prometheus.Gauge
 	diverged   prometheus.Gauge
@@ -36,7 +35,7 @@ type metrics struct {
 	rollState  *prometheus.GaugeVec
 }
 
-func newMetrics(n *node.Node, st *store.Store) *metrics {
+func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *metrics {
 	m := &metrics{}
 	m.decisions = n.Counters("decisions_total", "Rounds of the loop, by the reason of their decision.", "reason", "code")
 	m.steps = n.Counters("steps_total", "Steps taken, by kind.", "step")
@@ -50,7 +49,8 @@ func newMetrics(n *node.Node, st *store.Store) *metrics {
 	m.lag = n.Gauges("learner_lag_entries", "Raft entries that a learner is behind the leader.", "member")
 	m.ails = n.Gauges("voter_ails", "1 for each voter that the leader's agent sees in trouble, by kind: paused, slow, hung, starting, cut off, unreached, uncertain, down, unheard.", "member", "kind")
 	m.restarts = n.Gauge("etcd_restarts", "Unplanned etcd exits seen by this agent.")
-	m.ready = n.Gauge("ready", "1 when this node is a voter in a healthy cluster.")
+	n.GaugeFunc("ready", "1 when this node is a voter in a healthy cluster.", func() float64 { return node.OneIf(current().Ready) })
+	n.GaugeFunc("stalled", "1 while this node's disk completes no write or its agent is stuck.", func() float64 { return node.OneIf(current().Report.Stall != "") })
 	m.backupAge = n.Gauge("backup_age_seconds", "Age of the newest good backup; -1 if none is known.")
 	m.history = n.Gauge("backup_history", "Number of the current history in this epoch. It rises when the cluster diverges from its backups, as after a disk revert.")
 	m.diverged = n.Gauge("backup_diverged", "1 while the cluster's Raft log differs from the stored one and no new history has begun.")
@@ -102,7 +102,6 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 	m.healthy.Set(float64(st.Healthy))
 	m.tolerance.Set(float64(st.Tolerance))
 	m.restarts.Set(float64(s.Report.Etcd.Restarts))
-	m.ready.Set(node.OneIf(s.Ready))
 	m.rollState.Reset()
 	if r := s.Report.Roll; r != nil {
 		m.roll.Set(float64(r.Ordinal()))

@@ -67,7 +67,8 @@ func newAgent(opt Options, parts Parts) *Agent {
 	n := node.New(node.Config{Cluster: opt.Settings.Cluster, Name: opt.Name, Zone: opt.Zone, Host: opt.Host, Version: opt.Version,
 		AgentPort: opt.AgentPort, DataDir: opt.DataDir, Etcd: opt.Etcd, Secure: parts.Secure, ReadOnly: opt.lookOnly,
 		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer})
-	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, metrics: newMetrics(n, parts.Store), said: narrator{log: n.Log}, journalled: map[string]entered{}}
+	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, said: narrator{log: n.Log}, journalled: map[string]entered{}}
+	a.metrics = newMetrics(n, parts.Store, a.current)
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
@@ -88,13 +89,13 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.care = maintenance.New(n, a.members.Defragmented)
 	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Take: parts.Take, Prove: parts.Prove, Reread: parts.Reread,
-		Deltas: opt.Deltas, ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
+		Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
-	a.rewind = rewind.New(n, rewind.Parts{Ledger: a.book, Backups: a.backups, Recovery: a.recovery})
+	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery})
 	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven, Fence: a.fence.Hear})
 	a.gossip = heard
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})

@@ -27,6 +27,7 @@ import (
 // What it learns of its own etcd and must not forget is written down here, too, unless
 // readOnly: an end, an etcd of somebody else's, the version that runs, a turn that is done.
 func (a *Agent) observe(ctx context.Context) plan.Observation {
+	a.doing("read " + a.node.Etcd.DataDir)
 	a.etcd.Reap(ctx)
 	now := time.Now() // after reap: an etcd without a back-off may start in this very round
 	o := plan.Observation{Now: now, Nonce: node.Nonce(), Self: a.self(), Rewind: a.rewind.Prepared()}
@@ -36,7 +37,9 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 		a.said.setError(err)
 	}
 	o.Staged = a.recovery.Staged()
+	a.doing("check etcd and its files in " + a.node.DataDir)
 	a.etcd.Observe(ctx, &o)
+	a.doing("save its state in " + a.node.DataDir)
 	o.Publishing = a.dns.Facts()
 
 	// The rest was gathered in the background. The order matters: each call reads what earlier ones added.

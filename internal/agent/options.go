@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/supervisor"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -57,6 +58,7 @@ type Parts struct {
 	Dial    func(endpoint string) *etcd.Client                               // of etcd, with the right certificates and user
 	HTTP    *http.Client                                                     // to other agents
 	AtPeer  func(ctx context.Context, peerURL string) (etcd.PeerPort, error) // what an etcd tells on that peer port
+	Login   func() (backup.Login, error)                                     // what Dial logs in with
 	Secure  Schemes
 	Names   Names // nil: nothing is published
 	Cloud   Cloud // nil: nothing can be done to machines

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"fmt"
 	"regexp"
 	"time"
 
@@ -22,7 +21,7 @@ var measured = regexp.MustCompile(`\b([0-9.]+(h|m|s|ms|µs|ns))+\b`)
 func (a *Agent) publish(o plan.Observation, d plan.Decision) {
 	if reason := measured.ReplaceAllString(d.Line(), "…"); reason != a.said.lastReason {
 		if len(d.Steps) == 0 {
-			a.node.Log.Info(d.Reason, "code", d.Code, "decision", d.String(), "epoch", o.Ledger.Charter.Value().Epoch)
+			a.node.Log.Info(d.Reason, "code", d.Code, "decision", d.Text(), "epoch", o.Ledger.Charter.Value().Epoch)
 		}
 		a.said.lastReason, a.said.reasonAt = reason, o.Now
 	}
@@ -45,7 +44,7 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r := plan.Report(o, d)
 	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
-	r.Losses = a.losses.All()
+	r.Losses, r.Refusing, r.Notices = a.losses.All(), a.gossip.Refusing(), a.node.Notices()
 	a.backups.Report(o, &r)
 	a.care.Report(o, &r)
 	a.reportStore(o, &r)
@@ -69,7 +68,7 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 
 // Report is this node's, of the last round.
 func (a *Agent) Report() cluster.Report {
-	s := a.node.Latest()
+	s := a.current()
 	r := s.Report
 	r.Log = a.backups.LogReport()
 	if !s.Observation.Now.IsZero() {
@@ -87,7 +86,7 @@ func (a *Agent) ReportNow() cluster.Report {
 
 // Ready says whether this node is a voter in a healthy cluster, or why not.
 func (a *Agent) Ready() (bool, string) {
-	s := a.node.Latest()
+	s := a.current()
 	return s.Ready, s.NotReady
 }
 
@@ -100,10 +99,19 @@ func (a *Agent) View() (cluster.View, bool) {
 
 // Status is what this node knows of the whole cluster.
 func (a *Agent) Status() control.Status {
-	s := a.node.Latest()
-	reports := append([]cluster.Report{s.Report}, s.Observation.Reports...)
-	reports[0].Losses = a.losses.All() // an acknowledgement shows at once
-	return gossip.BesideOthers(control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), time.Now()), s.Observation)
+	s, now := a.current(), time.Now()
+	own, others := s.Report, s.Observation.Reports
+	if own.Stall == "" {
+		own.Losses = a.losses.All() // an acknowledgement shows at once
+	}
+	if own.Stall != "" || now.Sub(own.At) > node.ReportFresh { // the other agents still send theirs
+		own.At, own.Age, others = now, now.Sub(own.At), a.gossip.Reports()
+	}
+	if b := s.Observation.Ledger.Backup.Value(); own.Backup == nil && !b.At.IsZero() { // found for a recovery
+		own.Backup = &b
+	}
+	reports := append([]cluster.Report{own}, others...)
+	return gossip.BesideOthers(control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now), s.Observation)
 }
 
 // bestMembers is the keeper's list, else any linearizable one, else the store's.
@@ -130,5 +138,5 @@ func (a *Agent) Explain() control.Explanation { return Explain(a.node.Latest().O
 // Explain explains an observation; it touches nothing.
 func Explain(o plan.Observation) control.Explanation {
 	d, alternatives := plan.Explain(o)
-	return control.Explanation{Decision: d, Line: fmt.Sprint(d), Alternatives: alternatives, Observation: o}
+	return control.Explanation{Decision: d, Line: d.Text(), Alternatives: alternatives, Observation: o}
 }

@@ -99,6 +99,9 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 	if err := mayPassOver(o, word); err != nil {
 		return cluster.Verdict{}, err
 	}
+	if why := plan.AtStake(o, word).Obstacle; why != "" {
+		return cluster.Verdict{}, fmt.Errorf("%w: %s", control.ErrRefused, why)
+	}
 	word.By, word.At = node.Who(q.By), state.After(s.Observation.Ledger.Verdict.Value().At)
 	err = a.book.WriteVerdict(ctx, word)
 	if err == nil && o.Settings.HasStore { // which may have lost the charter, or gone back, unnoticed

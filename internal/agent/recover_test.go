@@ -45,9 +45,8 @@ func TestWhoMayBeGivenUp(t *testing.T) {
 		also  *cluster.Report
 		want  string // empty: taken
 	}{
-		{"by name", []string{"b", "c"}, nil, ""},
-		{"by peer URL, without a name", []string{"b", at("10.0.0.4")}, nil, ""},
-		{"that only the survivor's own data lists", []string{"e"}, nil, ""},
+		{"by name, by peer URL without a name, and one that only the survivor's own data lists", []string{"b", "c", at("10.0.0.4"), "e"}, nil, ""},
+		{"too few", []string{"b", "c", "e"}, nil, "would wait for the unresponsive members " + at("10.0.0.4")},
 		{"by peer URL, with a name", []string{at("10.0.0.2")}, nil, "no such member"},
 		{"nobody", []string{"b", "x"}, nil, "no such member: x"},
 		{"for a reason of two lines", []string{"two lines"}, nil, "reason: want one line"},

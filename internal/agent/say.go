@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"time"
@@ -17,6 +18,11 @@ type narrator struct {
 	reasonAt   time.Time
 	lastErr    string
 	failing    string // the decision that failed last, and how: logged once
+}
+
+// stepFailed names the step in its error.
+func stepFailed(s plan.Step, err error) error {
+	return fmt.Errorf("could not %s: %w", plan.Describe(s), err)
 }
 
 // sayFailure logs a step that has failed, unless the same decision has failed in
@@ -36,7 +42,7 @@ func (n *narrator) sayDecision(o plan.Observation, d plan.Decision) {
 	if n.hasFailed(d) {
 		level = slog.LevelDebug
 	}
-	n.log.Log(context.Background(), level, d.Reason, "code", d.Code, "decision", d.String(), "epoch", o.Ledger.Charter.Value().Epoch)
+	n.log.Log(context.Background(), level, d.Reason, "code", d.Code, "decision", d.Text(), "epoch", o.Ledger.Charter.Value().Epoch)
 }
 
 // hasFailed says that the same decision has just failed.

@@ -89,7 +89,7 @@ func TestWordAfterAWord(t *testing.T) {
 	a := withBook(sayingBook{said: &said})
 	a.node.Publish(&node.Snapshot{Observation: o})
 	a.goesRound(t)
-	if _, err := a.Recover(t.Context(), control.RecoverRequest{Lost: []string{"b"}}); err != nil || !said.At.After(before.At) {
+	if _, err := a.Recover(t.Context(), control.RecoverRequest{Lost: []string{"a", "b"}}); err != nil || !said.At.After(before.At) {
 		t.Errorf("%v, said at %s: want it after %s", err, said.At, before.At)
 	}
 }

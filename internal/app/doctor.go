@@ -4,8 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"net"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,11 +17,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
 	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -33,27 +39,112 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	if err == nil && len(w.Kept) > 0 {
 		f.Config = errors.New(strings.Join(w.Kept, "; "))
 	}
-	f.Disk = doctor.LookAtDisk(cfg)
+	if _, err := os.ReadFile(c.File); c.File != "" && errors.Is(err, fs.ErrPermission) { // root has read it
+		f.Config = errors.Join(fmt.Errorf("config: %w", err), f.Config)
+	}
+	f.Disk, f.Node.Files = doctor.LookAtDisk(cfg), (&Wiring{Config: cfg}).checkFiles()
 	if err != nil {
 		return f // nothing tells where the others and the store are
 	}
 	own := w.ownReport(ctx)
 	f.Unheld = own.Unheld
-	f.Disk.DB = max(f.Disk.DB, own.Etcd.DBSize)
-	if own.Etcd.Quota > 0 {
-		f.Disk.Quota = own.Etcd.Quota
-	}
 	f.Ports = w.lookAtPorts(own)
 	f.Peers = w.lookAtPeers(ctx)
+	w.lookAtQuota(&f, own)
+	f.Node.Start = w.whyNotServing(ctx, own)
 	if f.Etcd = own.Etcd.Version; f.Etcd == "" {
 		f.Etcd, f.Bar = w.wouldRun(f.Peers)
 	}
 	if w.Parts.Store != nil {
 		s := doctor.LookAtStore(ctx, w.Parts.Store, w.Config.Cluster)
-		f.Store = &s
+		f.Store, f.Node.Backups = &s, w.readBackups(ctx, s)
+	}
+	if w.Parts.Copy != nil {
+		s := doctor.LookAtRights(ctx, w.Parts.Copy)
+		f.Node.Copy = &s
 	}
 	f.Certs, f.Refused, f.Open = doctor.LookAtCerts(cfg), cfg.Refused(), cfg.Exposure()
 	return f
+}
+
+// lookAtQuota takes the database that this node has or would be sent, and the lower of the
+// running etcd's quota and one that the settings give.
+func (w *Wiring) lookAtQuota(f *doctor.Facts, own cluster.Report) {
+	d := &f.Disk
+	if d.DB = max(d.DB, own.Etcd.DBSize); d.DB == 0 {
+		for _, p := range f.Peers {
+			d.DB = max(d.DB, p.DB)
+		}
+	}
+	if given := d.Quota != etcd.Quota(nil, nil); own.Etcd.Quota > 0 && (!given || d.Quota == 0 || own.Etcd.Quota < d.Quota) {
+		d.Quota = own.Etcd.Quota
+	}
+	d.NoSpace = slices.ContainsFunc(own.Etcd.Alarms, func(a cluster.Alarm) bool { return a.Kind == cluster.NoSpace })
+}
+
+// whyNotServing asks the agent's own start checks and its own decision, and a running agent's report.
+func (w *Wiring) whyNotServing(ctx context.Context, own cluster.Report) error {
+	if err := errors.Join(unheard(w.Config)...); err != nil {
+		return err
+	}
+	switch {
+	case own.Stall != "":
+		return fmt.Errorf("it is stalled: %s; repair the disk, or replace the machine", own.Stall)
+	case own.Crashes > 1 && !own.Etcd.Healthy:
+		return fmt.Errorf("etcd keeps exiting: %s", own.LastExit)
+	}
+	if err := w.loginFails(ctx); err != nil {
+		return err
+	}
+	e, err := agent.Look(ctx, w.Options, w.Parts, lookLimit)
+	switch {
+	case err != nil:
+		return err
+	case e.Decision.Verb == plan.VerbRefuse, e.Decision.Code == "disk_unread" && !e.Observation.Process.Running:
+		return fmt.Errorf("%s; see %s in the runbook", e.Decision.Line(), e.Decision.Code)
+	}
+	return nil
+}
+
+// lookLimit is how long the agent's decision may wait for the store and the other agents.
+const lookLimit = 2 * time.Second
+
+// loginFails tries these settings' login on this node's etcd, or else on a peer's.
+func (w *Wiring) loginFails(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	view, _ := w.Parts.Source.View(ctx) // lookAtPeers reports a failure
+	for _, p := range append([]cluster.Peer{{Host: w.Config.Host, ClientPort: w.Config.ClientPort}}, view.Peers...) {
+		if len(doctor.Shut(ctx, p.Host, p.ClientPort)) > 0 {
+			continue
+		}
+		c := w.Parts.Dial(p.ClientURL(w.Parts.Secure.Client))
+		_, err := c.Status(ctx)
+		c.Close()
+		if errors.Is(err, etcd.ErrDenied) {
+			return fmt.Errorf("%w; set --etcd-user and --etcd-password-file to a user with the root role", err)
+		} else if err == nil {
+			break
+		}
+	}
+	return nil
+}
+
+// readBackups says why the newest backup cannot be read. Without a backup it returns nil.
+func (w *Wiring) readBackups(ctx context.Context, s doctor.Store) error {
+	if cmp.Or(s.Access, s.List) != nil {
+		return nil // that is the cause
+	}
+	ctx, cancel := context.WithTimeout(ctx, 6*doctor.Limit)
+	defer cancel()
+	key, _, err := backup.Last(ctx, w.Parts.Store)
+	if key != "" {
+		_, err = backup.Read(ctx, backup.Sealed(w.Parts.Store, w.Parts.Seal), key)
+	}
+	if errors.Is(err, backup.ErrUntrusted) || errors.Is(err, backup.ErrDamaged) {
+		return nil // the agents replace such a backup
+	}
+	return err
 }
 
 // wouldRun is the version that a start here takes, beside those that run elsewhere, or
@@ -157,7 +248,7 @@ func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {
 	if r.Etcd.Running {
 		d.Etcd, d.Shut = r.Etcd.Version, doctor.Shut(ctx, p.Host, p.ClientPort, p.PeerPort)
 	}
-	d.Quorate = r.Version
+	d.Quorate, d.DB = r.Version, r.Etcd.DBSize
 	d.MTU = doctor.PathMTU(at)
 	d.Large, d.LargeErr = doctor.Large(ctx, w.Parts.HTTP, at+"/metrics")
 	return d

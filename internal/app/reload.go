@@ -27,7 +27,7 @@ func (w *Wiring) reload(ctx context.Context, a *agent.Agent) {
 		signal.Notify(hup, syscall.SIGHUP)
 		defer signal.Stop(hup)
 	}
-	taken, said := versionOf(w.Config.File), ""
+	taken := versionOf(w.Config.File)
 	seen := taken
 	for w.Config.File != "" || w.refusedBy != "" {
 		select {
@@ -45,12 +45,10 @@ func (w *Wiring) reload(ctx context.Context, a *agent.Agent) {
 			w.refusedBy = w.etcds()
 		}
 		next, changed, err := w.Config.Reload()
-		if err == nil {
-			said = ""
-		} else if err.Error() != said {
-			said = err.Error()
-			w.Parts.Log.Warn("could not reload the configuration", "error", err)
+		if err != nil {
+			err = fmt.Errorf("could not reload the configuration: %w", err)
 		}
+		a.Notice("config", err)
 		if len(changed) > 0 {
 			if i := slices.Index(changed, "etcd-flags"); i >= 0 && !w.takeFlags(ctx, a, next.EtcdFlags) {
 				next, changed = next.WithFlags(w.Config.EtcdFlags), slices.Delete(changed, i, i+1)

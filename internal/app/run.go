@@ -20,10 +20,10 @@ import (
 func Run(ctx context.Context, version string, c config.Config, errOut io.Writer) error {
 	w, err := Wire(ctx, version, c, errOut)
 	if err != nil {
-		return withPorts(err, func() []error { return Barred(ctx, c) })
+		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}
 	if err := w.issueCerts(); err != nil {
-		return input.Bad(err)
+		return input.Bad(errors.Join(err, w.checkFiles()))
 	}
 	if deaf := unheard(w.Config); deaf != nil {
 		return input.Bad(errors.Join(append(portsTaken(ctx, c), deaf...)...))
@@ -43,7 +43,7 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 	a, err = agent.New(w.Options, w.Parts)
 	if err != nil {
 		ln.Close()
-		return input.Bad(err) // of data-dir: it cannot be made, or another agent has it
+		return input.Bad(errors.Join(err, w.checkFiles())) // of data-dir: it cannot be made, or another agent has it
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -64,6 +64,7 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 	work.Go(func() { w.keepRegistry(ctx, source, a) })
 	work.Go(func() { w.renewCerts(ctx, a) })
 	work.Go(func() { trim(ctx) })
+	work.Go(func() { w.watchFiles(ctx, a) })
 	work.Go(func() { w.putFigures(ctx, a) })
 	work.Go(func() { w.keepFirewall(ctx, a) })
 	err = a.Run(ctx, ln)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
@@ -72,6 +73,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 	w.Parts = agent.Parts{Log: log, Source: source, Store: st, Seal: w.Config.Sealer(), Copy: second, Offers: offers, Environ: os.Environ(),
 		Dial:   func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, client, auth) },
 		HTTP:   w.httpClient(),
+		Login:  loginOf(w.Config),
 		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) { return etcd.ProbePeerPort(ctx, u, peer) },
 		Secure: agent.Schemes{Client: scheme(w.Config.Files()), Peer: scheme(w.Config.PeerFiles()), Agent: scheme(w.Config.AgentFiles())}}
 	if len(w.Kept) > 0 {
@@ -163,6 +165,21 @@ func etcdUser(p config.Process) etcd.Credentials {
 	}}
 }
 
+// loginOf reads the password and the certificate at each call: both may change.
+func loginOf(c config.Config) func() (backup.Login, error) {
+	return func() (backup.Login, error) {
+		secret, err := c.Password()
+		login := backup.Login{User: c.EtcdUser, Password: secret.Reveal()}
+		if files := c.Files(); err == nil && files.ClientCertAuth {
+			var pair tls.Certificate
+			if pair, err = tls.LoadX509KeyPair(files.Cert, files.Key); err == nil {
+				login.CommonName = pair.Leaf.Subject.CommonName
+			}
+		}
+		return login, err
+	}
+}
+
 // httpClient speaks to other agents; no call lasts longer than a backup may.
 func (w *Wiring) httpClient() *http.Client {
 	if files := w.Config.AgentFiles(); !files.Empty() {
@@ -197,7 +214,11 @@ func etcdConfig(c config.Config) etcd.Config {
 }
 
 func settings(c config.Config) plan.Settings {
-	return plan.Settings{Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
+	var shipEvery time.Duration
+	if c.BackupDelta {
+		shipEvery = c.BackupDeltaInterval
+	}
+	return plan.Settings{ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
 		SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c)}
 }

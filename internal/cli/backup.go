@@ -31,16 +31,18 @@ type backupCreate struct {
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (c *backupCreate) Run(ctx context.Context, out io.Writer) error {
-	t := c.Target
+func (c *backupCreate) Run(ctx context.Context, to streams) error {
+	out, t := to.out, c.Target
 	t.Timeout = max(t.Timeout, 6*time.Hour) // of the agent: a large database takes its time
 	b, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
 		call, cancel := context.WithTimeout(ctx, c.Timeout)
 		defer cancel()
-		if _, err := a.Report(call); err != nil { // it is silent: the next one may do it
+		r, err := a.Report(call)
+		if err != nil { // it is silent: the next one may do it
 			return cluster.Backup{}, err
 		}
-		return a.Backup(ctx, control.BackupRequest{})
+		doing := fmt.Sprintf("uploading a snapshot of the %s database; it slows down while etcd is busy", size(r.Etcd.DBSize))
+		return whileLong(to.err, func() string { return doing }, func() (cluster.Backup, error) { return a.Backup(ctx, control.BackupRequest{}) })
 	})
 	switch {
 	case err != nil:

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"time"
+
+	"golang.org/x/term"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/restore"
@@ -16,7 +19,7 @@ import (
 
 // backupExport writes what a restore would bring back as one snapshot file.
 type backupExport struct {
-	File string `arg:"" placeholder:"FILE" help:"The snapshot file to create. It is not encrypted."`
+	File string `arg:"" placeholder:"FILE" help:"The snapshot file to create, or - for standard output. It is not encrypted."`
 	config.Stored
 	nodeFile
 	At     *point `placeholder:"REVISION|TIME" help:"Export the state at this point, as for restore --at. Default: the newest stored state."`
@@ -31,6 +34,38 @@ type exported struct {
 }
 
 func (c *backupExport) Run(ctx context.Context, to streams) error {
+	if c.File == "-" {
+		return c.toStdout(ctx, to)
+	}
+	return c.write(ctx, to, c.File)
+}
+
+// toStdout exports through the temporary directory, because a database is restored in a file.
+func (c *backupExport) toStdout(ctx context.Context, to streams) error {
+	if f, ok := to.out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return input.Bad(errors.New("file: - would write a binary snapshot to the terminal; redirect it, or name a file"))
+	}
+	dir, err := os.MkdirTemp("", "quorate-export-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	c.File = filepath.Join(dir, "snapshot.db")
+	if err := c.write(ctx, streams{to.err, to.err}, "-"); err != nil {
+		return err
+	}
+	f, err := os.Open(c.File)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_ = os.RemoveAll(dir) // now: a closed pipe ends this process by a signal
+	_, err = io.Copy(to.out, f)
+	return err
+}
+
+// write creates c.File, and reports it under name.
+func (c *backupExport) write(ctx context.Context, to streams, name string) error {
 	if _, err := os.Lstat(c.File); err == nil {
 		return input.Bad(fmt.Errorf("file: %s exists and is not overwritten", c.File))
 	}
@@ -44,7 +79,7 @@ func (c *backupExport) Run(ctx context.Context, to streams) error {
 		if err := backup.Export(work, c.File); err != nil {
 			return fmt.Errorf("writing %s: %w", c.File, err)
 		}
-		done := exported{c.File, r.Revision, r.Plan.Reaches().UTC()}
+		done := exported{name, r.Revision, r.Plan.Reaches().UTC()}
 		if c.Output == "json" {
 			return writeJSON(to.out, done)
 		}

@@ -186,6 +186,9 @@ func (p pruning) do(ctx context.Context, st *archive.Archive) error {
 		_, failed := st.Log.Prune(ctx, st.Store, l.Chain, p.log.From[l.Epoch])
 		err = errors.Join(err, failed)
 	}
+	if len(p.whole)+len(p.begins) > 0 {
+		_ = chain.NoteStarts(ctx, st.Store) // only a hint, and this user may have no right to write
+	}
 	return err
 }
 

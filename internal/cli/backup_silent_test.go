@@ -39,7 +39,7 @@ func TestBackupPastSilentAgent(t *testing.T) {
 	defer cancel()
 	var out strings.Builder
 	c := backupCreate{Target: config.Target{Peers: "file://" + list, Timeout: time.Second, AgentPort: 2378}, Output: "table"}
-	if err := c.Run(ctx, &out); err != nil || !strings.Contains(out.String(), "backups/taken.json") {
+	if err := c.Run(ctx, streams{&out, &out}); err != nil || !strings.Contains(out.String(), "backups/taken.json") {
 		t.Errorf("%v: %s", err, out.String())
 	}
 }

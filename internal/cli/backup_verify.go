@@ -65,7 +65,7 @@ func (c *backupVerify) Run(ctx context.Context, to streams) error {
 	}
 	defer st.Close()
 	job := verify.Job{Stored: c.Stored, Keys: c.Keys, All: c.All, Deep: c.Deep, Earlier: c.Earlier, Scratch: c.Scratch, Etcd: c.Etcd, Compact: c.Compact, Revision: c.Revision}
-	all, err := job.Run(ctx, st, to.err)
+	all, err := whileLong(to.err, job.Doing, func() ([]verify.Verdict, error) { return job.Run(ctx, st, to.err) })
 	if err == nil && len(all) == 0 && !c.Earlier {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))
 	}
@@ -104,7 +104,7 @@ func printVerdicts(out io.Writer, all []verify.Verdict) {
 		default:
 			fmt.Fprintf(out, "good  %s: epoch %d, up to %s, %s%s\n", v.Key, v.Epoch, reachOf(v), size(v.Size), sealing(v))
 			if p := v.Proof; p != nil {
-				fmt.Fprintf(out, "      restored in %s: its keys up to revision %d have the hash %d (compacted at %d)\n", p.Took.Round(time.Millisecond), p.Revision, p.Hash, p.Compact)
+				fmt.Fprintf(out, "      restored in %s: its keys up to revision %d have the hash %d (%s)\n", p.Took.Round(time.Millisecond), p.Revision, p.Hash, compaction(p.Compact))
 			}
 		}
 	}
@@ -120,6 +120,13 @@ func reachOf(v verify.Verdict) string {
 		return fmt.Sprintf("index %d, revision %d or more", v.Index, v.Revision)
 	}
 	return fmt.Sprintf("revision %d or more", v.Revision)
+}
+
+func compaction(revision int64) string {
+	if revision <= 0 {
+		return "never compacted"
+	}
+	return fmt.Sprintf("compacted at %d", revision)
 }
 
 func sealing(v verify.Verdict) string {

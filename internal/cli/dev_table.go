@@ -112,8 +112,8 @@ func (t *devTable) say(out io.Writer, key, text string) {
 
 func (t *devTable) lines(out io.Writer, s dev.State, st control.Status) {
 	say := func(key, text string) { t.say(out, key, text) }
-	for _, n := range st.Nodes { // a wiped node is there twice: its old member, and the newcomer
-		say(n.Name+" "+n.MemberID.String(), fmt.Sprintf("%-8s %-8s %-9s %s", n.Name, n.Role, n.Health, n.Doing))
+	for _, n := range st.Nodes {
+		say(n.Name+" "+n.MemberID.String(), fmt.Sprintf("%-8s %-8s %-9s %s", n.Name, n.Role, health(n), n.Doing))
 	}
 	say("", strings.TrimSuffix(fmt.Sprintf("cluster  %s: %s", st.State, st.Reason), ": "))
 	if st.State == control.Healthy && !t.pasted {

@@ -9,19 +9,27 @@ import (
 	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // doctorCmd measures this machine with the settings of `quorate run`, before an
 // agent runs here or beside it.
 type doctorCmd struct {
 	config.Config
-	JSON bool `name:"json" help:"Same as -o json."`
+	User string `placeholder:"USER" help:"As root: run the checks as this user, or UID:GID. Default: the user that runs this node's etcd, else the owner of --data-dir, else quorate for the installed service."`
+	JSON bool   `name:"json" help:"Same as -o json."`
 	report
 }
 
 // Run prints a line for each check: exit code 0 when all is fit, else 1.
 func (c *doctorCmd) Run(ctx context.Context, to streams) error {
-	all := doctor.Judge(app.Measure(ctx, version, c.Config))
+	who, err := app.BecomeService(c.User, c.Filled(ctx), c.File == systemFile)
+	if err != nil {
+		return input.Bad(err)
+	}
+	facts := app.Measure(ctx, version, c.Config)
+	facts.Node.User = who
+	all := doctor.Judge(facts)
 	if err := printChecks(to.out, all, c.JSON || c.Output == "json"); err != nil {
 		return err
 	}
@@ -34,9 +42,10 @@ func (c *doctorCmd) Run(ctx context.Context, to streams) error {
 func printChecks(out io.Writer, all []doctor.Check, asJSON bool) error {
 	if asJSON {
 		return writeJSON(out, struct {
-			Fit    bool           `json:"fit"`
-			Checks []doctor.Check `json:"checks"`
-		}{doctor.Fit(all), all})
+			Fit        bool           `json:"fit"`
+			Checks     []doctor.Check `json:"checks"`
+			FirstCause *doctor.Check  `json:"first_cause,omitempty"`
+		}{doctor.Fit(all), all, doctor.FirstCause(all)})
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "CHECK\tVERDICT\tMEASURED\t")
@@ -47,8 +56,9 @@ func printChecks(out io.Writer, all []doctor.Check, asJSON bool) error {
 		return err
 	}
 	verdict := doctor.Go
-	if !doctor.Fit(all) {
+	if c := doctor.FirstCause(all); c != nil {
 		verdict = doctor.NoGo
+		fmt.Fprintf(out, "first cause: %s: %s\n", c.Name, c.Say)
 	}
 	_, err := fmt.Fprintf(out, "%s\n", verdict)
 	return err

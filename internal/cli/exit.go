@@ -3,9 +3,11 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // exitWith ends the program silently with that code: the output has said why.
@@ -21,7 +23,10 @@ func (n noQuorum) Unwrap() error { return n.error }
 func exitCode(err error) int {
 	var u input.Error
 	var n noQuorum
-	if errors.As(err, &u) || errors.As(err, &n) {
+	switch {
+	case errors.As(err, &n) && tlsRemedy(err) != "": // an agent is there, and the cluster may be well
+		return 3
+	case errors.As(err, &u) || errors.As(err, &n):
 		return 2
 	}
 	return 1
@@ -30,9 +35,24 @@ func exitCode(err error) int {
 // hint adds what a person can do about an error.
 func hint(err error) string {
 	text := err.Error()
-	switch {
+	switch remedy := tlsRemedy(err); {
+	case remedy != "":
+		text += "\n" + remedy
 	case errors.Is(err, control.ErrRefused):
 		text += "\n(`quorate status` shows the cluster's state, and `quorate explain --agent HOST` a node's reasons)"
 	}
 	return text
+}
+
+// tlsRemedy says what to do if an agent has turned a command away, or returns "".
+func tlsRemedy(err error) string {
+	switch {
+	case errors.Is(err, control.ErrDenied):
+		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or on a node pass the agent's own --tls-dir."
+	case !strings.Contains(err.Error(), "agent http") || tlsfiles.Failure(err) == "":
+		return ""
+	case tlsfiles.Failure(err) == tlsfiles.Plain:
+		return "The agent does not use TLS: leave out --tls-dir and the certificate flags."
+	}
+	return "The agent uses TLS. Pass --tls-dir with the agent's own directory or one from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config."
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -47,7 +48,7 @@ func (c *journalList) Run(ctx context.Context, to streams) error {
 		if n++; n == 1 {
 			fmt.Fprintf(to.out, journalRow, "TIME", "ENTRY", "NODE", "DECISION")
 		}
-		return e.print(to.out, e.Decision)
+		return e.print(to.out, plan.Readable(e.Decision))
 	})
 }
 
@@ -91,12 +92,12 @@ func (c *journalReplay) Run(ctx context.Context, to streams) error {
 		n++
 		now = agent.Explain(e.Observation)
 		same := e.Matches(now.Decision)
-		results = append(results, replayed{e.At, e.Nonce, e.Node, same, e.Decision, now.Line})
+		results = append(results, replayed{e.At, e.Nonce, e.Node, same, e.Decision, now.Decision.String()})
 		if same {
 			return e.print(out, "same")
 		}
 		others++
-		return e.print(out, fmt.Sprintf("differs\n  then  %s\n  now   %s", e.Decision, now.Line))
+		return e.print(out, fmt.Sprintf("differs\n  then  %s\n  now   %s", plan.Readable(e.Decision), now.Line))
 	})
 	switch {
 	case err != nil:

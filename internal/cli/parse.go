@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // checked is a command that can say what is wrong with its input.
@@ -39,7 +41,7 @@ func parse(ctx context.Context, build func() (*kong.Kong, error), args []string)
 		rest, isUnknown := without(args, err)
 		switch {
 		case isUnknown:
-			unknown, args = append(unknown, untold(err)), rest
+			unknown, args = append(unknown, withEtcdHint(untold(err))), rest
 			continue
 		case len(unknown) == 0:
 			return parsed, untold(err)
@@ -73,6 +75,19 @@ func untold(err error) error {
 	}
 	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil && !flagLike.MatchString(m[1]) {
 		return errors.New("an argument begins with a dash but is not a flag")
+	}
+	return err
+}
+
+// withEtcdHint points to etcd-flags if err is about a flag of etcd's, and the command has that setting.
+func withEtcdHint(err error) error {
+	var parsing *kong.ParseError
+	m := unknownFlag.FindStringSubmatch(err.Error())
+	if m == nil || !errors.As(err, &parsing) || !slices.ContainsFunc(parsing.Context.Flags(), func(f *kong.Flag) bool { return f.Name == "etcd-flags" }) {
+		return err
+	}
+	if hint := etcd.FlagHint(strings.TrimLeft(m[1], "-")); hint != "" {
+		return fmt.Errorf("unknown flag %s; %s", m[1], hint)
 	}
 	return err
 }

@@ -70,7 +70,7 @@ func (c *explainCmd) print(ctx context.Context, w *app.Wiring, to streams) error
 		_, err = fmt.Fprintln(to.out, d)
 		return err
 	case !ok:
-		return fmt.Errorf("etcd cannot be started yet: %s", d)
+		return fmt.Errorf("etcd cannot be started yet: %s", d.Text())
 	default:
 		return c.write(to.out, w, start)
 	}

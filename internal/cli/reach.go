@@ -22,7 +22,7 @@ type reach struct {
 	CACert    string   `key:"trusted-ca-file" name:"cacert" placeholder:"FILE" help:"PEM file of the cluster's CAs. It or --cert turns TLS on."`
 	Cert      string   `key:"cert-file" placeholder:"FILE" help:"PEM client certificate."`
 	Key       string   `key:"key-file" placeholder:"FILE" help:"PEM key of --cert."`
-	TLSDir    string   `name:"tls-dir" placeholder:"DIR" help:"Directory written by quorate tls issue. It overrides --cacert, --cert and --key."`
+	TLSDir    string   `name:"tls-dir" placeholder:"DIR" help:"The agents' own --tls-dir, or a directory written by quorate tls issue. It overrides --cacert, --cert and --key."`
 }
 
 func (r reach) problems() []error {

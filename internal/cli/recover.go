@@ -30,6 +30,7 @@ type recoverCmd struct {
 	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
 	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop and move their data aside, so the cluster loses the writes that only they hold."`
 	Reason       string   `help:"Reason, recorded in the ledger."`
+	Wait         bool     `help:"Follow the recovery until the cluster has quorum. Exit code 1 if an agent needs an operator first."`
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
 }
 
@@ -55,6 +56,9 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
 		return err
 	}
+	if s.Obstacle != "" && !c.Empty { // with --empty, the preview first shows which data to give up
+		return fmt.Errorf("%w: %s", control.ErrRefused, s.Obstacle)
+	}
 	fmt.Fprintf(out, "%s says: %s\n", e.Observation.Self.Name, e.Line)
 	if e.Observation.Settings.HasStore {
 		if err := c.askForVeto(ctx, out); err != nil {
@@ -65,14 +69,16 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if !c.Yes && !agreed(ctx, out, "Continue?") { // whose reading no request's time limit cuts short
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
-	return withAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) error {
-		v, err := a.Recover(ctx, q)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(out, "recorded for epoch %d; the agents now recover the cluster; follow it with `quorate status --watch`\n", v.Epoch)
+	v, err := onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.Recover(ctx, q) })
+	if err != nil {
+		return err
+	}
+	if !c.Wait {
+		fmt.Fprintf(out, "recorded for epoch %d; the cluster has no quorum yet: follow the recovery with `quorate status --watch`\n", v.Epoch)
 		return c.result(to, v)
-	})
+	}
+	fmt.Fprintf(out, "recorded for epoch %d\n", v.Epoch)
+	return errors.Join(c.follow(ctx, out), c.result(to, v))
 }
 
 // quorumWait is how long a quorum that seems to live may be one that has just been
@@ -108,7 +114,7 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 		fmt.Fprintf(w, "%s\t%s\t%s\n", m.Name, answer(m), entry(m))
 	}
 	w.Flush()
-	fmt.Fprintf(out, "newest backup: %s\n", c.backupLine(s, now))
+	fmt.Fprintf(out, "newest backup: %s\n", c.backupLine(s, now, listed))
 	if len(c.Lost) > 0 {
 		fmt.Fprintf(out, "These disks will never come back: %s. If one returns, its data is quarantined.\n", strings.Join(c.Lost, ", "))
 	}
@@ -128,7 +134,7 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 	if c.Empty && !any {
 		c.showPassed(out, s.Passed)
 	}
-	fmt.Fprintf(out, "Then: %s\n", s.Then)
+	fmt.Fprintf(out, "Then: %s\n", s.Then.Text())
 }
 
 // extentOf says how far a backup goes with the log behind it.
@@ -164,9 +170,12 @@ func entry(m plan.Stake) string {
 }
 
 // backupLine holds the newest backup against the newest log.
-func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time) string {
+func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time, listed []cluster.Backup) string {
 	b := s.Backup.Value()
 	switch {
+	case s.Backup.Unknown() && len(listed) > 0:
+		return fmt.Sprintf("%s, taken %s ago (epoch %d, revision %d); it and the log after it are not verified yet", listed[0].Key,
+			now.Sub(listed[0].At).Round(time.Second), listed[0].Epoch, listed[0].Revision)
 	case s.Backup.Unknown():
 		return "not read yet by this node"
 	case s.Backup.Absent():

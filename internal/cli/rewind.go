@@ -18,10 +18,11 @@ import (
 type rewindCmd struct {
 	config.Target
 	nodeFile
-	At     point  `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
-	DryRun bool   `help:"Test the restore and show what would be undone; change nothing."`
-	Yes    bool   `short:"y" help:"Do not ask for confirmation."`
-	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+	At           point  `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
+	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
+	AllowLockout bool   `help:"Rewind even if etcd rejects the agents' login at the target. etcd serves, but nothing is backed up or repaired until every agent has the login of that time."`
+	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
+	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 // rewound is the JSON output. A dry run has no result.
@@ -47,7 +48,7 @@ func (c *rewindCmd) Run(ctx context.Context, to streams) error {
 	}
 	var r rewound
 	r.RewindPreview, err = withProgress(to.err, "testing the restore", func() (control.RewindPreview, error) {
-		return a.PreviewRewind(ctx, control.RewindQuery{At: string(c.At)})
+		return a.PreviewRewind(ctx, control.RewindQuery{At: string(c.At), AllowLockout: c.AllowLockout})
 	})
 	if err != nil {
 		return err
@@ -79,6 +80,10 @@ func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.Rew
 		return nil, err
 	}
 	fmt.Fprintf(to.out, "Switching to epoch %d. To undo: quorate rewind --at %s\n", done.Epoch, done.Undo)
+	if p.LockedOut != "" {
+		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. The undo and all backups need it. The agents reread --etcd-password-file; a new --etcd-user needs a restart.")
+		return &done, nil
+	}
 	b, err := withProgress(to.err, "waiting for the new epoch and its first backup", func() (cluster.Backup, error) { return c.firstBackup(ctx, done.Epoch) })
 	if err != nil {
 		return nil, fmt.Errorf("the rewind took effect, but epoch %d has no backup yet; see `quorate status`: %w", done.Epoch, err)
@@ -96,13 +101,16 @@ func (c *rewindCmd) firstBackup(ctx context.Context, epoch cluster.Epoch) (b clu
 			if err == nil && (r.Disk.Epoch() < epoch || !r.Ready) {
 				err = fmt.Errorf("%s says %s", r.Name, r.Reason)
 			}
+			if r.Disk.Epoch() >= epoch && r.Etcd.Denied { // its login differs from the leader's
+				err, tries = fmt.Errorf("etcd rejects the login of %s; give that agent the login that was valid at the target", r.Name), tries+1
+			}
 			return a, err
 		})
 		if err == nil {
 			b, err = a.Backup(ctx, control.BackupRequest{})
 			tries++
 		}
-		if err == nil || ctx.Err() != nil || tries == 3 || time.Now().After(until) {
+		if err == nil || ctx.Err() != nil || tries >= 3 || time.Now().After(until) {
 			return b, err
 		}
 	}
@@ -120,22 +128,7 @@ func printPreview(out io.Writer, p control.RewindPreview) {
 		fmt.Fprintln(out, "The target is in an earlier epoch or history. Everything written in the current one is undone.")
 	}
 	fmt.Fprintln(out, "Leases, users and roles go back too. Writes stop for a few seconds, and every watch ends as compacted.")
-}
-
-// withProgress says what it is doing, and again every five seconds until the work has ended.
-func withProgress[A any](out io.Writer, doing string, work func() (A, error)) (a A, err error) {
-	fmt.Fprintln(out, doing)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		a, err = work()
-	}()
-	for began := time.Now(); ; {
-		select {
-		case <-done:
-			return a, err
-		case <-time.After(5 * time.Second):
-			fmt.Fprintf(out, "%s (%s)\n", doing, time.Since(began).Round(time.Second))
-		}
+	if p.LockedOut != "" {
+		fmt.Fprintf(out, "The agents will be LOCKED OUT: at the target, %s.\n", p.LockedOut)
 	}
 }

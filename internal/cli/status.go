@@ -84,16 +84,19 @@ func printStatus(out io.Writer, s control.Status) {
 	case s.Tolerance == 0 && s.Voters > 0:
 		fmt.Fprint(out, "  can lose none")
 	}
-	if s.Backup != nil {
+	switch {
+	case s.Backup != nil:
 		fmt.Fprintf(out, "  last backup %s ago (revision %d, %s)", s.BackupAge.Round(time.Second), s.Backup.Revision, size(s.Backup.StoredSize))
-	} else {
+	case s.BackupsUnread:
+		fmt.Fprint(out, "  backups not read yet")
+	default:
 		fmt.Fprint(out, "  no backup")
 	}
 	if s.Log != nil {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
 	}
 	fmt.Fprintln(out)
-	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.Unpruned, s.Loss}
+	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.Untested, s.Unpruned, s.Loss}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}
@@ -112,8 +115,10 @@ func printStatus(out io.Writer, s control.Status) {
 	if r := s.Roll; r != nil {
 		printRoll(out, *r)
 	}
+	printWhy(out, "%s is stalled: %s", s.Nodes, func(n control.Node) string { return n.Stall })
 	printWhy(out, "requests to %s may fail during a leadership transfer: %s", s.Nodes, func(n control.Node) string { return n.Unheld })
 	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return n.FlagsRefused })
+	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.Notices, "; ") })
 	printWhy(out, "renew a certificate of %s: %s", s.Nodes, func(n control.Node) string { return n.Unrenewed })
 	printWhy(out, "etcd exited on %s: %s", s.Nodes, func(n control.Node) string { return n.LastExit })
 	printWhy(out, "peer discovery is failing on %s: %s", s.Nodes, func(n control.Node) string { return n.DiscoveryError })
@@ -153,7 +158,11 @@ func printWhy(out io.Writer, format string, nodes []control.Node, of func(contro
 }
 
 func health(n control.Node) string {
-	if kind, _, ails := strings.Cut(n.Ails, ":"); ails {
+	kind, _, ails := strings.Cut(n.Ails, ":")
+	if n.Health == "silent" { // the JSON value cannot change
+		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain"
+	}
+	if ails {
 		n.Health += ", " + kind
 	}
 	if n.Damage != "" {

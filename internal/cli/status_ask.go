@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -44,20 +43,25 @@ func (c *statusCmd) ask(ctx context.Context) (control.Status, error) {
 func (c *statusCmd) askOnce(ctx context.Context, agents []*control.Client) (control.Status, error) {
 	all := c.askAll(ctx, agents)
 	var best control.Status
-	var errs []string
+	var failed error
 	for _, t := range all {
 		switch {
+		case t.err != nil && failed == nil:
+			failed = t.err
 		case t.err != nil:
-			errs = append(errs, t.err.Error())
+			failed = fmt.Errorf("%w; %w", failed, t.err)
 		case best.Cluster == "" || tellsMore(t.status, best):
 			best = t.status
 		}
 	}
-	if best.Cluster == "" {
-		if c.Agent == "" && c.Peers == "" {
-			errs = append(errs, "name another with --agent HOST:PORT")
-		}
-		return best, fmt.Errorf("no agent answers: %s", strings.Join(errs, "; "))
+	switch {
+	case best.Cluster != "":
+	case failed != nil && tlsRemedy(failed) != "":
+		return best, failed
+	case c.Agent == "" && c.Peers == "":
+		return best, fmt.Errorf("no agent answers: %w; name another with --agent HOST:PORT", failed)
+	default:
+		return best, fmt.Errorf("no agent answers: %w", failed)
 	}
 	for i, t := range all {
 		if t.err == nil && foreign(t.status, best) {

@@ -54,3 +54,6 @@ type LogReport struct {
 	WantsFull bool `json:"wants_full,omitempty"`
 	Shipping  bool `json:"shipping,omitempty"` // it is the one that ships
 }
+
+// ShipEvery is the default, and the shortest, interval between uploads of the Raft log.
+const ShipEvery = 500 * time.Millisecond

@@ -25,6 +25,12 @@ type Report struct {
 	Etcd    EtcdState `json:"etcd"`
 	Charter *Charter  `json:"charter,omitempty"` // the newest it knows
 	Ready   bool      `json:"ready"`             // what its /readyz says
+	// Stall says that the node's disk hangs or its agent is stuck. The other fields are then
+	// from before that, and say nothing about its health.
+	Stall string `json:"stall,omitempty"`
+	// Refusing are the peer URLs at which this agent finds neither an agent nor an etcd,
+	// and where the machine refuses the connection.
+	Refusing []string `json:"refusing,omitempty"`
 
 	// Lost is the newest epoch for which this node says: I was a founder or a
 	// member, and my disk of that epoch is gone. Never taken back.
@@ -62,6 +68,8 @@ type Report struct {
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// FlagsUnknown says that it does not know one of them: no restart would change that.
 	FlagsUnknown bool `json:"flags_unknown,omitempty"`
+	// Notices are faults in this node's files and settings, each with its remedy.
+	Notices []string `json:"notices,omitempty"`
 	// Unrenewed is which of this node's certificates somebody has to renew, and why; "": none.
 	Unrenewed string `json:"unrenewed,omitempty"`
 	// Unheld is why requests to this etcd cannot be held while the lead is handed
@@ -101,11 +109,13 @@ type Report struct {
 	// Losses are all that this agent has heard of, acknowledged or not.
 	Losses []Loss `json:"losses,omitempty"`
 
-	Backup *Backup    `json:"backup,omitempty"` // the newest good backup it knows
-	Stored Stored     `json:"stored,omitzero"`  // the farthest that it knows was in the store once
-	Lacks  string     `json:"lacks,omitempty"`  // what the store lacks of that, as the keeper has found; "": nothing
-	Log    *LogReport `json:"log,omitempty"`    // nil: it does not ship the raft log
-	Proven string     `json:"proven,omitempty"` // key of the newest backup that this node has restored and found good, or has heard that another has
+	Backup *Backup `json:"backup,omitempty"` // the newest good backup it knows
+	// BackupsUnread says that this node does not know whether the store holds a backup.
+	BackupsUnread bool       `json:"backups_unread,omitempty"`
+	Stored        Stored     `json:"stored,omitzero"`  // the farthest that it knows was in the store once
+	Lacks         string     `json:"lacks,omitempty"`  // what the store lacks of that, as the keeper has found; "": nothing
+	Log           *LogReport `json:"log,omitempty"`    // nil: it does not ship the raft log
+	Proven        string     `json:"proven,omitempty"` // key of the newest backup that this node has restored and found good, or has heard that another has
 	// Diverged is set by the leader's agent: how the cluster's Raft log differs from the stored
 	// one, until a snapshot has started a new history.
 	Diverged string `json:"diverged,omitempty"`
@@ -114,6 +124,8 @@ type Report struct {
 	// Damaged says that this node has found what is stored damaged, and has not heard
 	// of a newer backup that was restored since.
 	Damaged bool `json:"damaged,omitempty"`
+	// Untested is why this node's restore tests keep failing without finding damage.
+	Untested string `json:"untested,omitempty"`
 
 	// DiscoveryError is why the discovery provider has been failing, and DNSError why the
 	// leader's agent cannot update the DNS records. Empty while they work.

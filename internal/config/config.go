@@ -109,15 +109,16 @@ type Process struct {
 
 // Backups is how often there is a snapshot, and which ones stay.
 type Backups struct {
-	BackupInterval    time.Duration `type:"setting" env:"QUORATE_BACKUP_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to upload a full snapshot to --store; 0 is never. Without --backup-delta, losing every disk loses up to this much (default ${default}). May change while running."`
-	BackupDelta       bool          `type:"setting" env:"QUORATE_BACKUP_DELTA" default:"true" negatable:"" help:"Upload new Raft log entries to --store every half second. Losing every disk then loses about a second of writes, and any point in time can be restored (default ${default})."`
-	BackupKeep        int           `type:"setting" env:"QUORATE_BACKUP_KEEP" default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default}). May change while running."`
-	BackupKeepHourly  int           `type:"setting" env:"QUORATE_BACKUP_KEEP_HOURLY" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default}). May change while running."`
-	BackupKeepDaily   int           `type:"setting" env:"QUORATE_BACKUP_KEEP_DAILY" default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (UTC) that have one (default ${default}). May change while running."`
-	BackupKeepWeekly  int           `type:"setting" env:"QUORATE_BACKUP_KEEP_WEEKLY" default:"4" placeholder:"N" help:"Keep one snapshot for each of the last N weeks (from Monday, UTC) that have one (default ${default}). May change while running."`
-	BackupKeepMonthly int           `type:"setting" env:"QUORATE_BACKUP_KEEP_MONTHLY" default:"0" placeholder:"N" help:"Keep one snapshot for each of the last N months (UTC) that have one (default ${default}). May change while running."`
-	BackupVerify      time.Duration `name:"backup-verify-interval" type:"setting" env:"QUORATE_BACKUP_VERIFY_INTERVAL" default:"6h" placeholder:"TIME" help:"How often to test a restore: a follower restores the backups inside --data-dir, starts an etcd on them and compares it with the cluster; 0 is never (default ${default})."`
-	BackupCopy        string        `env:"QUORATE_BACKUP_COPY" placeholder:"URL" help:"A second store that receives a copy of every backup. It may lag behind, and never delays --store. Default: none."`
+	BackupInterval      time.Duration `type:"setting" env:"QUORATE_BACKUP_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to upload a full snapshot to --store; with 0, only when --backup-delta needs one. Without --backup-delta, losing every disk loses up to this much (default ${default}). May change while running."`
+	BackupDelta         bool          `type:"setting" env:"QUORATE_BACKUP_DELTA" default:"true" negatable:"" help:"Upload new Raft log entries to --store continually. Losing every disk then loses about a second of writes, and any point in time can be restored (default ${default})."`
+	BackupDeltaInterval time.Duration `type:"setting" env:"QUORATE_BACKUP_DELTA_INTERVAL" default:"500ms" placeholder:"TIME" help:"How often to upload new Raft log entries, from 500ms to 30s. A longer interval stores fewer objects, and loses that much more if every disk is lost. Use one value on all nodes (default ${default})."`
+	BackupKeep          int           `type:"setting" env:"QUORATE_BACKUP_KEEP" default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default}). May change while running."`
+	BackupKeepHourly    int           `type:"setting" env:"QUORATE_BACKUP_KEEP_HOURLY" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default}). May change while running."`
+	BackupKeepDaily     int           `type:"setting" env:"QUORATE_BACKUP_KEEP_DAILY" default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (UTC) that have one (default ${default}). May change while running."`
+	BackupKeepWeekly    int           `type:"setting" env:"QUORATE_BACKUP_KEEP_WEEKLY" default:"4" placeholder:"N" help:"Keep one snapshot for each of the last N weeks (from Monday, UTC) that have one (default ${default}). May change while running."`
+	BackupKeepMonthly   int           `type:"setting" env:"QUORATE_BACKUP_KEEP_MONTHLY" default:"0" placeholder:"N" help:"Keep one snapshot for each of the last N months (UTC) that have one (default ${default}). May change while running."`
+	BackupVerify        time.Duration `name:"backup-verify-interval" type:"setting" env:"QUORATE_BACKUP_VERIFY_INTERVAL" default:"6h" placeholder:"TIME" help:"How often to test a restore, besides once after each bootstrap, recovery or rewind: a follower restores the backups inside --data-dir, starts an etcd on them and compares it with the cluster; 0 is never (default ${default})."`
+	BackupCopy          string        `env:"QUORATE_BACKUP_COPY" placeholder:"URL" help:"A second store that receives a copy of every backup. It may lag behind, and never delays --store. Default: none."`
 }
 
 // ServerTLS is for etcd's client port and the agent's port, and for quorate's

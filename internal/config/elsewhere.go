@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/goccy/go-yaml"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -19,7 +20,7 @@ import (
 
 // local are the keys whose problems are about the machine that looks, beside
 // all that name a file: on another machine they say nothing.
-var local = []string{"data-dir", "etcd-data-dir", "etcd", "listen-host"}
+var local = []string{"data-dir", "etcd-data-dir", "etcd"}
 
 // ValidateElsewhere is Validate for an agent that will run on another machine:
 // without what depends on this one. Half of a pair is half of it there, too.
@@ -30,9 +31,10 @@ func (c Config) ValidateElsewhere() []error {
 			p.say(key, "a relative path is ambiguous on another machine; use an absolute one")
 		}
 	}
+	p.add("etcd-flags", etcd.CheckValues(slices.Concat(c.EtcdFlags, c.Args)))
 	return slices.DeleteFunc(p, func(err error) bool {
 		key := input.KeyOf(err)
-		return slices.Contains(local, key) || strings.HasSuffix(key, "-file") && !errors.Is(err, input.ErrNotGiven)
+		return key == "listen-host" && c.ListenHost == "" || slices.Contains(local, key) || strings.HasSuffix(key, "-file") && !errors.Is(err, input.ErrNotGiven)
 	})
 }
 

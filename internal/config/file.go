@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/config/yamlfile"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
@@ -217,6 +218,9 @@ func peerList(v yamlfile.Value) (string, error) {
 
 // suggestion is the known key nearest to a wrong one, if one is near.
 func suggestion(key string, known map[string]*kong.Flag) string {
+	if hint := etcd.FlagHint(key); hint != "" {
+		return "; " + hint
+	}
 	best, least := "", len(key)/3+2
 	for name := range known {
 		d := distance(key, name)

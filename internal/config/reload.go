@@ -14,7 +14,7 @@ import (
 
 // ErrRestart is in an error about a changed key that a running agent cannot
 // take over.
-var ErrRestart = errors.New("needs a restart")
+var ErrRestart = errors.New("needs a restart of the agent")
 
 // live are the keys that may change while an agent runs.
 var live = []string{

@@ -25,7 +25,7 @@ type Target struct {
 
 	AgentPort int `env:"QUORATE_AGENT_PORT" group:"Which cluster" default:"2378" placeholder:"PORT" help:"The agent's port, if an address has none (default ${default})."`
 
-	TLSDir        string `key:"-" name:"tls-dir" env:"QUORATE_AGENT_TLS_DIR" group:"TLS" placeholder:"DIR" help:"Directory written by quorate tls issue. It overrides the three file flags."`
+	TLSDir        string `key:"-" name:"tls-dir" env:"QUORATE_AGENT_TLS_DIR" group:"TLS" placeholder:"DIR" help:"The agents' own --tls-dir, or a directory written by quorate tls issue. It overrides the three file flags."`
 	CertFile      string `key:"agent-cert-file" env:"QUORATE_CERT_FILE" group:"TLS" placeholder:"FILE" help:"PEM client certificate for the agent."`
 	KeyFile       string `key:"agent-key-file" env:"QUORATE_KEY_FILE" group:"TLS" placeholder:"FILE" help:"PEM key of --cert-file."`
 	TrustedCAFile string `key:"agent-trusted-ca-file" name:"trusted-ca-file" env:"QUORATE_TRUSTED_CA_FILE" group:"TLS" placeholder:"FILE" help:"PEM file of the CAs that sign the agents' certificates. It or --cert-file turns TLS on."`

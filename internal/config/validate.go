@@ -216,6 +216,9 @@ func (c Config) checkEtcd(p *problems) {
 func (c Config) checkBackups(p *problems) {
 	p.interval("backup-interval", c.BackupInterval)
 	p.interval("backup-verify-interval", c.BackupVerify)
+	if d := c.BackupDeltaInterval; d < cluster.ShipEvery || d > 30*time.Second {
+		p.say("backup-delta-interval", "%s: want 500ms to 30s; --no-backup-delta turns log shipping off", d)
+	}
 	if c.BackupKeep < 1 {
 		p.say("backup-keep", "%d: want 1 or more", c.BackupKeep)
 	}

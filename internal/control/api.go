@@ -35,6 +35,10 @@ type Status struct {
 	Roll      *cluster.Roll   `json:"roll,omitempty"`
 	Backup    *cluster.Backup `json:"backup,omitempty"`
 	BackupAge time.Duration   `json:"backup_age,omitempty"` // nanoseconds
+	// BackupsUnread says that Backup is missing because no agent has read the store's backups yet.
+	BackupsUnread bool `json:"backups_unread,omitempty"`
+	// Untested is why restore tests keep failing without finding damage.
+	Untested string `json:"untested,omitempty"`
 	// Lacks is what the store once held and lacks now, in the keeper's words.
 	Lacks string `json:"lacks,omitempty"`
 	// Damaged is whose proof has found what is stored damaged, until a newer backup was restored.
@@ -114,6 +118,10 @@ type Node struct {
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// LastExit is how its etcd last exited, with the last error and the place of the log.
 	LastExit string `json:"last_exit,omitempty"`
+	// Notices are faults in its files and settings, each with its remedy.
+	Notices []string `json:"notices,omitempty"`
+	// Stall says that its disk hangs or its agent is stuck, and in which step.
+	Stall string `json:"stall,omitempty"`
 	// Damage is why etcd cannot use its data.
 	Damage string `json:"damage,omitempty"`
 	// CloneOf is the peer URL of the member whose disk this node has a copy of.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"regexp"
 	"strings"
 	"sync/atomic"
 
@@ -141,6 +142,12 @@ func (c *Client) ask(ctx context.Context, method, path string, q any) (code int,
 	return resp.StatusCode, raw, nil
 }
 
+// passedOn matches the start of an error that an agent has from another.
+var passedOn = regexp.MustCompile(`^agent (https?://\S+): `)
+
+// ErrDenied marks a request that the role of the client's certificate does not allow: 403.
+var ErrDenied = errors.New("permission denied")
+
 func remoteError(base string, code int, raw []byte) error {
 	var e Error
 	if json.Unmarshal(raw, &e) != nil || e.Message == "" {
@@ -150,10 +157,16 @@ func remoteError(base string, code int, raw []byte) error {
 			e.Message += ": " + text
 		}
 	}
+	if m := passedOn.FindStringSubmatch(e.Message); m != nil { // only the agent that failed matters
+		base, e.Message = m[1], e.Message[len(m[0]):]
+	}
 	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved, http.StatusNotFound: ErrNoRoute} {
 		if code == status {
 			return fmt.Errorf("agent %s: %w: %s", base, is, strings.TrimPrefix(e.Message, is.Error()+": "))
 		}
+	}
+	if why, denied := strings.CutPrefix(e.Message, ErrDenied.Error()+": "); denied && code == http.StatusForbidden {
+		return fmt.Errorf("agent %s: %w: %s", base, ErrDenied, why)
 	}
 	return fmt.Errorf("agent %s: %s", base, e.Message)
 }

@@ -11,27 +11,29 @@ const (
 	CodeQuorumLost      Code = "quorum_lost"      // fewer than a majority of the voters are healthy
 
 	// Degraded.
-	CodeWritesLost         Code = "writes_lost"         // quarantined data holds writes that the current epoch lacks
-	CodeVotersUnhealthy    Code = "voters_unhealthy"    // some voters are unhealthy
-	CodeAgentStarting      Code = "agent_starting"      // the agent that answers has not heard from the others yet
-	CodeAgentsUnresponsive Code = "agents_unresponsive" // some voters' agents do not respond
-	CodeNoLeaderAgent      Code = "no_leader_agent"     // there is a quorum, but no agent reports that its etcd leads
-	CodeTooFewVoters       Code = "too_few_voters"      // there are fewer voters than the cluster size
-	CodeHistoryDiverged    Code = "history_diverged"    // the Raft log differs from the stored one
-	CodeStoreRolledBack    Code = "store_rolled_back"   // the store lacks data that it once held
-	CodeStoreFailing       Code = "store_failing"       // the store does not respond, or the log cannot be uploaded
-	CodeStoreUnconditional Code = "store_unconditional" // the store's create-if-absent is not atomic
-	CodeShippingStopped    Code = "shipping_stopped"    // committed writes do not reach the store
-	CodeBackupDamaged      Code = "backup_damaged"      // a restore test found damage in the store
-	CodeEtcdAlarm          Code = "etcd_alarm"          // a member reports an alarm or an error
-	CodeDiskClone          Code = "disk_clone"          // a node has a copy of another member's disk
-	CodeVoterImpaired      Code = "voter_impaired"      // a voter is slow, paused, hung or unreachable
-	CodeDiscoveryFailing   Code = "discovery_failing"   // an agent cannot list the peers
-	CodeDNSFailing         Code = "dns_failing"         // the DNS records cannot be updated
-	CodeLogUnpruned        Code = "log_unpruned"        // the stored log grows because no restore test passes
-	CodeCertificateRenewal Code = "certificate_renewal" // a certificate expires soon, or cannot be used
-	CodePeerOtherCluster   Code = "peer_other_cluster"  // a discovered peer, or an agent that was asked, belongs to another cluster
-	CodeTLSRejected        Code = "tls_rejected"        // TLS handshakes with other agents fail
+	CodeWritesLost         Code = "writes_lost"          // quarantined data holds writes that the current epoch lacks
+	CodeNodeStalled        Code = "node_stalled"         // a node's disk hangs, or its agent is stuck
+	CodeVotersUnhealthy    Code = "voters_unhealthy"     // some voters are unhealthy
+	CodeAgentStarting      Code = "agent_starting"       // the agent that answers has not heard from the others yet
+	CodeAgentsUnresponsive Code = "agents_unresponsive"  // some voters' agents do not respond
+	CodeNoLeaderAgent      Code = "no_leader_agent"      // there is a quorum, but no agent reports that its etcd leads
+	CodeTooFewVoters       Code = "too_few_voters"       // there are fewer voters than the cluster size
+	CodeHistoryDiverged    Code = "history_diverged"     // the Raft log differs from the stored one
+	CodeStoreRolledBack    Code = "store_rolled_back"    // the store lacks data that it once held
+	CodeStoreFailing       Code = "store_failing"        // the store does not respond, or the log cannot be uploaded
+	CodeStoreUnconditional Code = "store_unconditional"  // the store's create-if-absent is not atomic
+	CodeShippingStopped    Code = "shipping_stopped"     // committed writes do not reach the store
+	CodeBackupDamaged      Code = "backup_damaged"       // a restore test found damage in the store
+	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
+	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error
+	CodeDiskClone          Code = "disk_clone"           // a node has a copy of another member's disk
+	CodeVoterImpaired      Code = "voter_impaired"       // a voter is slow, paused, hung or unreachable
+	CodeDiscoveryFailing   Code = "discovery_failing"    // an agent cannot list the peers
+	CodeDNSFailing         Code = "dns_failing"          // the DNS records cannot be updated
+	CodeLogUnpruned        Code = "log_unpruned"         // the stored log grows because no restore test passes
+	CodeCertificateRenewal Code = "certificate_renewal"  // a certificate expires soon, or cannot be used
+	CodePeerOtherCluster   Code = "peer_other_cluster"   // a discovered peer, or an agent that was asked, belongs to another cluster
+	CodeTLSRejected        Code = "tls_rejected"         // TLS handshakes with other agents fail
 )
 
 // Degrade gives a healthy status its reason. One that has a reason keeps it; an empty

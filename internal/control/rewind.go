@@ -12,6 +12,8 @@ import (
 type RewindQuery struct {
 	At       string `json:"at"`                  // as for `quorate restore --at`
 	PassedOn bool   `json:"passed_on,omitempty"` // see BackupRequest
+	// AllowLockout accepts a target at which etcd rejects the agents' login.
+	AllowLockout bool `json:"allow_lockout,omitempty"`
 }
 
 // RewindPreview is the result of a trial restore, beside the cluster's present state.
@@ -20,6 +22,8 @@ type RewindPreview struct {
 	Seed   cluster.Seed  `json:"seed"`
 	Now    KeySpace      `json:"now"`
 	Target KeySpace      `json:"target"`
+	// LockedOut is why etcd rejects the agents' login at the target.
+	LockedOut string `json:"locked_out,omitempty"`
 }
 
 // KeySpace summarises the keys at one revision. It names none, because the agent API is

@@ -14,6 +14,7 @@ import (
 // teller's own first. members is the best member list at hand.
 func Summarize(name string, size int, reports []cluster.Report, members []cluster.Member, now time.Time) Status {
 	s := Status{Cluster: name, Size: size, At: now}
+	reports = withoutStaleHealth(reports)
 	s.Lock, s.Backup, s.Epoch = newest(reports, now)
 	s.Roll = newestRoll(reports)
 	if s.Backup != nil {
@@ -69,6 +70,17 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	}
 	s.judge(found)
 	return s
+}
+
+// withoutStaleHealth takes back what stalled nodes said of their health before they stalled.
+func withoutStaleHealth(reports []cluster.Report) []cluster.Report {
+	reports = slices.Clone(reports)
+	for i := range reports {
+		if r := &reports[i]; r.Stall != "" {
+			r.Keeper, r.Etcd.Healthy, r.Etcd.Denied = false, false, false
+		}
+	}
+	return reports
 }
 
 // leading is the report of the agent beside the leader of the newest term.
@@ -130,11 +142,17 @@ func memberNode(m cluster.Member, reports []cluster.Report, leader cluster.Repor
 		i = slices.IndexFunc(reports, func(r cluster.Report) bool { return m.Listens(r.PeerURL) && !slices.Contains(r.Disowns, m.ID) })
 	}
 	if i < 0 {
+		if i = slices.IndexFunc(reports, func(r cluster.Report) bool { return m.Listens(r.PeerURL) }); i >= 0 {
+			fill(&n, reports[i]) // its agent responds, without this member's data
+			n.Health = "down"
+		}
 		return n
 	}
 	r := reports[i]
 	fill(&n, r)
 	switch {
+	case r.Stall != "":
+		n.Health = "stalled"
 	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID:
 		n.Health = "healthy"
 	case r.Etcd.Denied:
@@ -167,8 +185,8 @@ func fill(n *Node, r cluster.Report) {
 	n.Epoch, n.DBSize, n.Etcd, n.Quorate = r.Disk.Epoch(), r.Etcd.DBSize, r.Etcd.Version, r.Version
 	n.Foreign, n.Unheld, n.FlagsRefused, n.Unrenewed = r.Etcd.Running && r.Etcd.Foreign, r.Unheld, r.FlagsRefused, r.Unrenewed
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
-	n.LastExit, n.Damage, n.CloneOf = r.LastExit, r.Disk.Damage, r.Disk.CloneOf
-	n.Code, n.DiscoveryError, n.DNSError = plan.Code(r.Code), r.DiscoveryError, r.DNSError
+	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
+	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already
 			n.Alarms = append(n.Alarms, e)

@@ -17,6 +17,11 @@ func (s *Status) judge(led bool) {
 	for _, l := range s.Losses {
 		s.Degrade(CodeWritesLost, DescribeLoss(l))
 	}
+	for _, n := range s.Nodes {
+		if n.Stall != "" {
+			s.Degrade(CodeNodeStalled, n.Name+" is stalled")
+		}
+	}
 	s.Degrade(short(*s, led))
 	s.Degrade(CodeHistoryDiverged, s.Diverged)
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
@@ -29,6 +34,7 @@ func (s *Status) judge(led bool) {
 		}
 	}
 	degradeIf(s.Damaged, CodeBackupDamaged, "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --deep`", s.Damaged)
+	s.Degrade(CodeRestoreTestFailing, s.Untested)
 	for _, n := range s.Nodes {
 		alarms := strings.Join(n.Alarms, ", ")
 		degradeIf(alarms, CodeEtcdAlarm, "%s: %s", n.Name, alarms)

@@ -83,6 +83,10 @@ func hasJustStarted(reports []cluster.Report) bool {
 // speakFor adds to the row of a member whose agent is silent what is known of its
 // etcd all the same; that it leads, where no agent says so of its own.
 func (s *Status) speakFor(n *Node, m cluster.Member, p proof, reports []cluster.Report, leaderless bool) {
+	if len(reports) > 0 && slices.ContainsFunc(reports[0].Refusing, m.Listens) {
+		n.Doing = "neither its agent nor its etcd accepts connections"
+		return
+	}
 	if leaderless && p.leads(m) {
 		n.Role = "leader"
 	}

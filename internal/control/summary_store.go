@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -48,12 +49,16 @@ func clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 // noteBackups adds what the reports say about backups that have stopped, grow or lost writes.
 func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 	s.Unpruned = leader.Unpruned
+	s.BackupsUnread = s.Backup == nil && len(reports) > 0 && !slices.ContainsFunc(reports, func(r cluster.Report) bool { return !r.BackupsUnread })
 	if leader.Diverged != "" {
 		s.Diverged = "the cluster's history has diverged from the stored one: " + leader.Diverged + "; new writes are not backed up until the next full snapshot"
 	}
 	for _, r := range reports {
 		if r.Log != nil && r.Log.Stopped != "" && s.ShippingStopped == "" {
 			s.ShippingStopped = "log shipping has stopped: " + r.Log.Stopped
+		}
+		if r.Untested != "" && s.Untested == "" {
+			s.Untested = fmt.Sprintf("restore tests fail on %s, so the backups may not be restorable: %s", r.Name, r.Untested)
 		}
 		if r.StoreUnfit != "" && s.StoreUnfit == "" {
 			s.StoreUnfit = fmt.Sprintf("automatic recovery is off: %s (reported by %s; restart that agent once the store is fixed)", r.StoreUnfit, r.Name)

@@ -129,7 +129,7 @@ func TestSummarize(t *testing.T) {
 		"an entry that its host disowns": {3, changes(at("c", func(r *cluster.Report) {
 			r.Disk, r.Etcd, r.Disowns = cluster.Disk{}, cluster.EtcdState{}, []cluster.MemberID{3}
 		})),
-			"degraded (voters_unhealthy: 2 of 3 voters are healthy): a leader healthy, b voter healthy, c voter silent, c spare idle; can lose 0, led by a"},
+			"degraded (voters_unhealthy: 2 of 3 voters are healthy): a leader healthy, b voter healthy, c voter down; can lose 0, led by a"},
 	} {
 		reports, members := abc(c.changes...)
 		if got := line(Summarize("c", c.size, reports, members, now)); got != c.want {

@@ -17,6 +17,7 @@ import (
 type Facts struct {
 	Now    time.Time
 	Disk   Disk
+	Node   Node
 	Ports  []Port
 	Peers  []Peer
 	Store  *Store // nil: none is configured
@@ -41,6 +42,7 @@ type Disk struct {
 	Free     int64
 	DB       int64 // of this node's database, 0 when there is none
 	Quota    int64 // what the database may grow to
+	NoSpace  bool  // etcd has raised its NOSPACE alarm
 }
 
 // Port is one that this node needs.
@@ -65,11 +67,13 @@ type Peer struct {
 	Etcd     string        // version that runs there, if one does
 	Shut     []int         // of that etcd's ports, those that take no connection from here
 	Quorate  string
+	DB       int64 // bytes of its database
 }
 
 // Store is what was tried below our prefix.
 type Store struct {
 	Name       string
+	Access     error // a file of a directory store that this user cannot use
 	Create     error // create-if-absent does not hold, or is not allowed
 	Put, Get   error
 	List, Drop error
@@ -128,11 +132,17 @@ func Judge(f Facts) []Check {
 		out = append(out, Check{name, v, measured, say})
 	}
 	if f.Config != nil {
-		add("configuration", NoGo, "refused", strings.ReplaceAll(f.Config.Error(), "\n", "; "))
+		say := strings.ReplaceAll(f.Config.Error(), "\n", "; ")
+		if f.Node.Files != nil {
+			say += "; " + f.Node.Files.Error()
+		} else if strings.Contains(say, "permission denied") {
+			say += "; use chown or chmod to give access to " + orElse(f.Node.User, "this user")
+		}
+		add("configuration", NoGo, "refused", say)
 		return append(out, disk(f.Disk)...) // nothing told where all else is
 	}
 	add("configuration", Go, "accepted", "")
-	out = append(out, disk(f.Disk)...)
+	out = slices.Concat(out, []Check{f.Node.files()}, disk(f.Disk), quota(f.Disk))
 	for _, p := range f.Ports {
 		out = append(out, port(p))
 	}
@@ -147,23 +157,29 @@ func Judge(f Facts) []Check {
 		add("agent's commands", Warn, "open", f.Open)
 	}
 	out = append(out, stored(f.Store)...)
+	if f.Node.Backups != nil {
+		add("backups", NoGo, "not readable", f.Node.Backups.Error())
+	}
+	if f.Node.Copy != nil {
+		out = append(out, rights("second store rights", f.Node.Copy))
+	}
 	for _, c := range f.Certs {
 		out = append(out, cert(c, f.Now))
 	}
 	for _, err := range f.Refused {
 		add("certificate's use", NoGo, "other nodes will reject it", err.Error())
 	}
-	return out
+	return append(out, f.Node.agent()) // last: what it finds often follows from the checks above
 }
 
 // Fit says that nothing is a no-go.
 func Fit(all []Check) bool {
-	return !slices.ContainsFunc(all, func(c Check) bool { return c.Verdict == NoGo })
+	return FirstCause(all) == nil
 }
 
 func disk(d Disk) []Check {
 	if d.Err != nil {
-		return []Check{{"disk " + d.Path, NoGo, "not writable", d.Err.Error()}}
+		return []Check{{"disk " + d.Path, NoGo, "not writable", d.Err.Error() + "; create the directory on a writable disk, and give it to the service's user"}}
 	}
 	fsync := Check{"fsync", Go, fmt.Sprintf("p99 %s, median %s of %d writes", round(d.P99), round(d.P50), d.N), ""}
 	switch {
@@ -181,7 +197,7 @@ func disk(d Disk) []Check {
 	grows := max(d.Quota-d.DB, 0)
 	switch {
 	case d.Free < roomNo || d.Free < d.DB:
-		room.Verdict, room.Say = NoGo, "not enough for the database and the copy made by a defragmentation or restore"
+		room.Verdict, room.Say = NoGo, "not enough for the database and the copy made by a defragmentation or restore: free space, or use a larger disk"
 	case d.Free < grows+d.Quota:
 		room.Verdict, room.Say = Warn, fmt.Sprintf("a database at its quota, plus its copy, needs %s", bytes(grows+d.Quota))
 	}
@@ -197,7 +213,7 @@ func port(p Port) Check {
 	case p.Err != nil:
 		c.Verdict, c.Measured, c.Say = NoGo, "cannot be opened", p.Err.Error()
 	default:
-		c.Verdict, c.Measured, c.Say = NoGo, "in use", "held by "+orElse(p.Holder, "an unknown process")
+		c.Verdict, c.Measured, c.Say = NoGo, "in use", "held by "+orElse(p.Holder, "an unknown process")+": stop it, or choose another port"
 	}
 	return c
 }
@@ -318,21 +334,30 @@ func stored(s *Store) []Check {
 	if s.Create != nil {
 		cond = Check{"store condition", NoGo, s.Name, s.Create.Error()}
 	}
-	rights := Check{"store rights", Go, fmt.Sprintf("list, get, put, delete; a put takes %s", round(s.Took)), ""}
+	if r := rights("store rights", s); r.Verdict == NoGo { // the test of the condition needs them
+		return []Check{r, cond}
+	}
+	return []Check{cond, rights("store rights", s)}
+}
+
+// rights names the first operation that fails. A get fails if the put has.
+func rights(name string, s *Store) Check {
+	if s.Access != nil {
+		return Check{name, NoGo, s.Name, s.Access.Error()}
+	}
 	for _, r := range []struct {
 		verb string
 		err  error
 	}{{"list", s.List}, {"put", s.Put}, {"get", s.Get}, {"delete", s.Drop}} {
 		if r.err != nil {
-			rights.Verdict = NoGo
-			rights.Measured = s.Name
-			rights.Say = strings.TrimPrefix(rights.Say+"; "+r.verb+": "+r.err.Error(), "; ")
+			return Check{name, NoGo, s.Name, r.verb + ": " + r.err.Error() + "; check the URL, and that the agent may list, put, get and delete there"}
 		}
 	}
-	if rights.Verdict == Go && s.Took >= storeSlow {
-		rights.Verdict, rights.Say = Warn, "slow: backups and cluster decisions will be delayed"
+	c := Check{name, Go, fmt.Sprintf("list, get, put, delete; a put takes %s", round(s.Took)), ""}
+	if s.Took >= storeSlow {
+		c.Verdict, c.Say = Warn, "slow: backups and cluster decisions will be delayed"
 	}
-	return []Check{cond, rights}
+	return c
 }
 
 func cert(c Cert, now time.Time) Check {

@@ -81,13 +81,23 @@ func Large(ctx context.Context, web *http.Client, at string) (int, error) {
 // LookAtStore tries all that an agent does there, below our prefix, and leaves
 // nothing behind if it may delete.
 func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
+	probe, cancel := context.WithTimeout(ctx, Limit)
+	defer cancel()
+	err := ledger.Open(st, cluster).Probe(probe)
+	d := LookAtRights(ctx, st)
+	d.Create = err
+	return d
+}
+
+// LookAtRights is LookAtStore without conditional writes, which a second store does not need.
+func LookAtRights(ctx context.Context, st *store.Store) Store {
 	d := Store{Name: st.String()}
 	within := func(act func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, Limit)
 		defer cancel()
 		return act(ctx)
 	}
-	d.Create = within(ledger.Open(st, cluster).Probe)
+	d.Access = within(st.CheckAccess)
 	const prefix = "doctor/"
 	key := prefix + rand.Text()
 	sent := time.Now()
@@ -103,7 +113,11 @@ func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
 		}
 		return err
 	})
-	d.Drop = within(func(ctx context.Context) error { return st.Delete(ctx, key) })
+	ctx = context.WithoutCancel(ctx) // clean up after an interrupt too
+	d.Drop = within(func(ctx context.Context) error {
+		defer st.RemoveNewDirectories(ctx)
+		return st.Delete(ctx, key)
+	})
 	return d
 }
 

@@ -102,7 +102,7 @@ func attach(id identity) (*Process, error) {
 // watch waits for a process that is not our child; it ends with it.
 func (p *Process) watch(fd int) {
 	defer unix.Close(fd)
-	p.exit = "exited; its exit status is unknown because an earlier agent started it"
+	p.exit = "exited with an unknown status, because this agent did not start it"
 	for {
 		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, -1)
 		if n > 0 {

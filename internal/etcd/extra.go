@@ -108,6 +108,39 @@ var newestFlags = sync.OnceValue(func() *flag.FlagSet {
 	return all
 })
 
+// parsing guards the values of newestFlags, which only CheckValues changes.
+var parsing sync.Mutex
+
+// CheckValues refuses values that etcd cannot parse, without running an etcd. It passes flags
+// that the built-in etcd does not know: another version may.
+func CheckValues(extra []string) error {
+	parsing.Lock()
+	defer parsing.Unlock()
+	settings, _ := parseExtra(extra) // CheckExtra reports the rest
+	var problems []error
+	for _, s := range settings {
+		f := newestFlags().Lookup(s.Flag)
+		if f == nil || instead(s.Flag) != "" {
+			continue
+		}
+		if _, plain := f.Value.(flag.Getter); plain && f.Value.Set(s.Value) != nil { // a number, a duration or a boolean
+			problems = append(problems, fmt.Errorf("--%s: etcd cannot parse %q; write it like its default, %s", s.Flag, s.Value, f.DefValue))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// FlagHint says how to give etcd the flag of that name, or returns "" if etcd has none.
+func FlagHint(name string) string {
+	switch {
+	case newestFlags().Lookup(name) == nil:
+		return ""
+	case instead(name) != "":
+		return "it is etcd's flag, which quorate sets: " + instead(name)
+	}
+	return fmt.Sprintf("it is etcd's flag: put --%s=VALUE in etcd-flags", name)
+}
+
 // wantsValue says that the newest etcd knows the flag as one that cannot stand
 // alone. Of others, the etcd that is to run says what is wrong.
 func wantsValue(name string) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -218,5 +219,5 @@ func journalEvent(n ledger.Noted, data []byte) event {
 	if err != nil || what.Decision == "" {
 		return event{n.At, "warn", "Journal: entry " + n.ID + " is unreadable"}
 	}
-	return event{n.At, "info", fmt.Sprintf("Journal, by %s: %s", what.Node, what.Decision)}
+	return event{n.At, "info", fmt.Sprintf("Journal, by %s: %s", what.Node, plan.Readable(what.Decision))}
 }

@@ -84,19 +84,23 @@ func startHistory(o Observation, _ house) (Decision, bool) {
 	return do(VerbKeep, "history_diverged", nil, TakeBackup{o.Self.Name}), true
 }
 
-// backUp has a follower take the snapshot that is due.
+// backUp has a follower take the snapshot that is due. Without a schedule, only those that the
+// shipped log needs are due.
 func backUp(o Observation, _ house) (Decision, bool) {
 	every := o.Settings.BackupEvery
-	if every <= 0 || !o.Settings.HasStore || !o.Ledger.Ready.Known() || o.Ledger.Backup.Unknown() {
+	if every <= 0 && o.Settings.ShipEvery <= 0 || !o.Settings.HasStore || !o.Ledger.Ready.Known() || o.Ledger.Backup.Unknown() {
 		return Decision{}, false
 	}
 	newest := o.Ledger.Backup.Value()
 	urgent := o.Ledger.FullWanted || o.otherMinor(newest)
-	due := urgent || o.Ledger.Untrusted || newest.Epoch < o.epoch() || !within(o.Now.Sub(newest.At), every)
+	due := urgent || o.Ledger.Untrusted || newest.Epoch < o.epoch() || every > 0 && !within(o.Now.Sub(newest.At), every)
 	// After a failure the next attempt waits a tenth of the interval; while the
 	// log cannot be restored without one, half a minute.
 	pause := every / 10
-	if urgent {
+	switch {
+	case every <= 0:
+		pause = 30 * time.Second
+	case urgent:
 		pause = min(pause, 30*time.Second)
 	}
 	tried := within(o.Now.Sub(o.Ledger.BackupTried), pause)
@@ -111,7 +115,7 @@ func backUp(o Observation, _ house) (Decision, bool) {
 // come to an end, or is too long; nothing that is stored is trusted; or, for a roll may wait
 // for a person for days, the newest backup is two intervals old.
 func backUpWanted(o Observation, h house) (Decision, bool) {
-	young := within(o.Now.Sub(o.Ledger.Backup.Value().At), 2*o.Settings.BackupEvery)
+	young := o.Settings.BackupEvery <= 0 || within(o.Now.Sub(o.Ledger.Backup.Value().At), 2*o.Settings.BackupEvery)
 	if !o.Ledger.FullWanted && !o.Ledger.Untrusted && young {
 		return Decision{}, false
 	}

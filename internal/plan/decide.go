@@ -99,6 +99,9 @@ func succeed(o Observation) Decision {
 // that hangs must not keep a cluster down.
 const ledgerPatience = 3 * time.Second
 
+// CodeRestoredByHand is the reason for not starting etcd on data that `etcdutl snapshot restore` has made.
+const CodeRestoredByHand Code = "data_restored_by_hand"
+
 // crashLoop is how many ends in a row say that etcd will not stay up on its data.
 const crashLoop = 3
 
@@ -117,6 +120,8 @@ func resume(o Observation) Decision {
 		return wait("later_epoch_ledger_unread", HeardOver(o))
 	case s == nil && c.Unknown():
 		return wait("data_owner_unknown")
+	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID && o.Disk.Term == 1: // the first election makes term 2
+		return refuse(CodeRestoredByHand)
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", not that of epoch ", o.epoch())
 	case s != nil && s.Epoch == o.epoch() && s.Charter.Nonce != c.Value().Nonce:

@@ -35,7 +35,7 @@ func (d Decision) stepList() string {
 	return ": " + strings.Join(d.StepNames(), ", ")
 }
 
-// StepNames are the steps as people read them.
+// StepNames are the steps as programs and the journal have them.
 func (d Decision) StepNames() []string {
 	names := make([]string, len(d.Steps))
 	for i, s := range d.Steps {

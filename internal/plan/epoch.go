@@ -83,7 +83,7 @@ func awaitSilence(o Observation) (Decision, bool) {
 		return d, true
 	}
 	switch {
-	case !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o):
+	case !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o)+o.Settings.ShipDelay():
 		return refuse("log_still_shipping"), true
 	case !o.Fence.Unanswered(goneMembers(o), ClaimSilence):
 		return wait("claim_pending"), true
@@ -93,7 +93,7 @@ func awaitSilence(o Observation) (Decision, bool) {
 
 // LogGrows reports that the stored log has grown within the last few seconds.
 func LogGrows(o Observation) bool {
-	return o.Now.Sub(o.Ledger.Grew) < ClaimPoll
+	return o.Now.Sub(o.Ledger.Grew) < ClaimPoll+o.Settings.ShipDelay()
 }
 
 // vetoed holds the next epoch back after a veto, until a new claim has stayed unanswered for longer.

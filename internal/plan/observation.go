@@ -74,7 +74,8 @@ type Settings struct {
 	FoundingWait    time.Duration        `json:"founding_wait"`
 	DeadAfter       time.Duration        `json:"dead_after"`
 	LearnerPatience time.Duration        `json:"learner_patience"`
-	BackupEvery     time.Duration        `json:"backup_every"` // 0: none
+	BackupEvery     time.Duration        `json:"backup_every"`         // 0: none
+	ShipEvery       time.Duration        `json:"ship_every,omitempty"` // between uploads of the Raft log; 0: it is not shipped
 	Care            CareSettings         `json:"care,omitzero"`
 
 	HasCloud   bool          `json:"has_cloud,omitempty"`   // machines can be held, let go, given up

@@ -109,7 +109,7 @@ func DecidePrint(o Print) Decision {
 	if o.Register || !slices.ContainsFunc(d.Steps, func(s Step) bool { _, start := s.(StartEtcd); return !start }) {
 		return d
 	}
-	return wait(d.Code, "with --register: ", strings.Join(d.StepNames(), ", "))
+	return wait(d.Code, "with --register: ", strings.TrimPrefix(Readable(d.stepList()), ": "))
 }
 
 func (o Print) decide() Decision {

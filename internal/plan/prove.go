@@ -12,13 +12,17 @@ type Proving struct {
 	Last   time.Time     // when this node began its last one; zero: never
 	Began  time.Time     // when the agent did
 	Newest *cluster.Backup
+	// Tested is the newest epoch of which any node has restored a backup, or this node has tried to.
+	Tested cluster.Epoch
+	// Failures counts this node's last tests that did not complete.
+	Failures int
 }
 
 // ProvesBackup says whether this node is to restore the newest backup now, to
 // see that it can be done, and if not, why. One node does it: the last healthy
 // follower by name, because the first ones take backups; the leader only where
 // it is alone. A young agent waits a tenth of the interval: there is enough to do
-// after a start.
+// after a start. An epoch's first snapshot does not wait.
 func ProvesBackup(o Observation, p Proving) (due bool, why string) {
 	switch {
 	case p.Every <= 0 || !o.Settings.HasStore:
@@ -33,15 +37,24 @@ func ProvesBackup(o Observation, p Proving) (due bool, why string) {
 		return false, "no backup is known"
 	case p.Newest.Epoch != o.epoch():
 		return false, "the newest backup is from another epoch"
-	case within(o.Now.Sub(p.Last), p.Every):
+	case p.Tested < o.epoch():
+	case within(o.Now.Sub(p.Last), p.pause()):
 		return false, "the last restore test was recent"
-	case within(o.Now.Sub(p.Began), p.Every/10):
+	case p.Failures == 0 && within(o.Now.Sub(p.Began), p.Every/10):
 		return false, "the agent started recently"
 	}
-	if by := ProofBy(o); by != o.Self.Name {
+	if by := ProofBy(o); by != o.Self.Name && p.Failures == 0 { // else the failure would never clear
 		return false, "restore tests run on " + by
 	}
 	return true, ""
+}
+
+// pause is the time between two tests. After a failure it starts at 10 seconds, and doubles.
+func (p Proving) pause() time.Duration {
+	if p.Failures == 0 {
+		return p.Every
+	}
+	return min(p.Every, 10*time.Second<<min(p.Failures-1, 20))
 }
 
 // ProofBy is who restores backups for a proof. Each node decides it for itself,

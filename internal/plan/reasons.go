@@ -76,6 +76,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"loss_unacknowledged": {"not starting a new epoch: this node's quarantined data may hold writes that the current epoch lacks; see `quorate status`, then run `quorate acknowledge`", ""},
 	// Starting and serving.
 	"disk_unread":               {"waiting until the data directory can be read", "the data directory is unread"},
+	"data_restored_by_hand":     {"etcd's data directory was restored by hand, and would start a second cluster: move it away, and this node rejoins or recovers from the store. Then `quorate rewind --at REVISION` goes back to the snapshot's state; the runbook has a way without a store", ""},
 	"data_other_cluster":        {"the data directory belongs to another cluster: check --cluster and --data-dir", "the data belongs to another cluster"},
 	"etcd_backoff":              {"etcd exited soon after it started: waiting before the next start", "etcd ended too soon: backing off"},
 	"unmanaged_etcd_down":       {"the etcd that quorate did not start is down, and its data is in another directory: start it, or set --etcd-data-dir", "the etcd that served here is down, and its data is not in our data directory"},

@@ -64,6 +64,9 @@ const (
 // word before it says that it does not reach it: two time-outs of a look.
 const lookedFor = 2 * time.Second
 
+// hearsayAge is how long after a machine's death other agents' reports may still say that they hear it.
+const hearsayAge = 8 * time.Second
+
 // Passes says that an ailment of that kind is over once the member's own agent
 // says that its etcd is well, whoever else has not heard of it yet.
 func Passes(kind string) bool {
@@ -125,6 +128,8 @@ func (s standing) finding(o Observation) cluster.Ailment {
 		return is(ailsUnproven, "its agent reports a healthy etcd, but the leader cannot reach it")
 	}
 	switch by := o.hearers(s.Name); {
+	case len(by) > 0 && o.Now.Sub(s.probe.UnhealthySince) < hearsayAge:
+		return is(ailsUncertain, "its agent has just stopped responding")
 	case len(by) > 0:
 		return is(ailsCutOff, "the leader cannot reach it, but ", strings.Join(by, " "), " can reach its agent")
 	case !s.certain(o):

@@ -33,6 +33,8 @@ type Stakes struct {
 	Passed []Passed
 	// Then is what this node would decide if the word were given.
 	Then Decision
+	// Obstacle is why nothing would follow from the word; "": it would.
+	Obstacle string
 }
 
 // quorumLives says that somebody's etcd, our own included, has read from a quorum: a
@@ -46,7 +48,9 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	o = Remember(o)
 	v.Via, v.OverrideVeto = o.Self.Name, true // the command asks for a veto separately
 	o.Ledger.Verdict = cluster.Known(v)
+	o.Settings.FoundingWait = 0 // what comes after it
 	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Then: Decide(o)}
+	s.Obstacle = obstacle(o, s.Then)
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()
 	}

@@ -48,6 +48,9 @@ func StartAs(o Observation, s StartEtcd, ran LastRun) (cluster.Version, string) 
 	if bar != "" {
 		return cluster.Version{}, bar
 	}
+	if ran.Version.Zero() && !last.Zero() && v.SameMinor(last) && v != s.Version {
+		why = fmt.Sprintf("etcd %d.%d ran last on this data", last.Major, last.Minor)
+	}
 	return v, why
 }
 

@@ -160,7 +160,7 @@ func (n *Node) act(ctx context.Context, source Source, o plan.Print, steps []pla
 		}
 		cancel()
 		if err != nil {
-			return pause, fmt.Errorf("%s: %w", s, err)
+			return pause, fmt.Errorf("could not %s: %w", plan.Describe(s), err)
 		}
 		if _, removal := s.(plan.RemoveMember); removal {
 			rest = afterRemoval

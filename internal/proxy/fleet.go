@@ -122,12 +122,22 @@ func (f *fleet) judge(looks map[string]look) (urls map[string]bool) {
 			b.unfit, b.fail = context.WithCancel(context.Background())
 		}
 		b.last, b.serves = l, v.serving[at]
+		v.why[at] = f.withTLSHint(v.why[at])
 		f.tell(b, v.why[at])
 	}
 	f.cluster, f.leader = v.cluster, v.leader
 	close(f.changed)
 	f.changed = make(chan struct{})
 	return v.urls
+}
+
+// withTLSHint explains how a TLS server ends a plain connection. The socket's error varies, and
+// would be logged each time.
+func (f *fleet) withTLSHint(why string) string {
+	if f.secure == nil && (strings.Contains(why, "error reading server preface") || strings.Contains(why, "failed to write client preface")) {
+		return "it closes the connection; if it uses TLS, pass --tls-dir, or --cacert, --cert and --key"
+	}
+	return why
 }
 
 // tell logs what is new of a member. It is under f.mu.

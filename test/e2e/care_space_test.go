@@ -81,13 +81,13 @@ func (r *rig) freeing() map[string]int {
 // again. It gives when the first one was refused.
 func (r *rig) fillsUp(c *clientv3.Client) time.Time {
 	r.t.Helper()
-	lifted := strings.Count(r.logs(), "DisarmAlarm")
+	lifted := strings.Count(r.logs(), "disarm the NOSPACE")
 	load := overwrite(r.t, c, mostOverwritten)
 	r.advances(time.Minute, "the quota is full", load.filled)
 	load.work.Wait()
 	r.eventually(30*time.Second, "a write is taken again", func() error { return putMany(context.Background(), c, "after") })
 	r.eventually(30*time.Second, "an alarm has been lifted", func() error {
-		if strings.Count(r.logs(), "DisarmAlarm") == lifted {
+		if strings.Count(r.logs(), "disarm the NOSPACE") == lifted {
 			return errors.New("none was")
 		}
 		return nil

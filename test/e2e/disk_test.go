@@ -64,7 +64,7 @@ func (r *rig) wantHealed(hosts []*host, names []string, hit int) {
 	if 2*hit < len(hosts) {
 		r.onlyEpochOne()
 	}
-	if journal := r.journal(); !strings.Contains(journal, "SetDataAside{damaged}") {
+	if journal := r.journal(); !strings.Contains(journal, "quarantine the data as damaged") {
 		r.t.Errorf("the journal lacks the quarantine:\n%s", journal)
 	}
 }
@@ -236,7 +236,7 @@ func cloned(t *testing.T, size, hit int) {
 		t.Errorf("the members were %v and are %v", before, after)
 	}
 	for _, clone := range clones {
-		if strings.Contains(clone.log(), "StartEtcd") {
+		if strings.Contains(clone.log(), ": start etcd") {
 			t.Errorf("%s started etcd", clone.name)
 		}
 	}

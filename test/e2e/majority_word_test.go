@@ -36,7 +36,7 @@ func TestWordWhileAQuorumLives(t *testing.T) {
 	b.start()
 	r.voters(40*time.Second, "a", "b", "c")
 	r.eventually(100*time.Second, "the word lapses", func() error {
-		if !strings.Contains(r.logs(), "LapseVerdict{") {
+		if !strings.Contains(r.logs(), "end the recovery authorization") {
 			return errors.New("not yet")
 		}
 		return nil

@@ -68,7 +68,7 @@ func (r *rig) listLife(source listed, a, b, c, d *bare) {
 	c.sh(envLine, "--register", "--as-voter", "--wait", "60s")
 	r.votes(60*time.Second, "a", "b", "c")
 	c.wipeDisk()
-	c.refused("with --register: RemoveMember{c}")
+	c.refused("with --register: remove member c")
 	c.sh(flagsLine, "--register", "--as-voter", "--wait", "60s")
 	after := r.votes(60*time.Second, "a", "b", "c")
 	if after["c"].ID == before["c"].ID || after["a"].ID != before["a"].ID {

@@ -37,7 +37,7 @@ func TestPrintRegistry(t *testing.T) {
 	// A lost disk comes back under another id.
 	c.wipeDisk()
 	r.put(r.client("a", "b"), "kept", "1") // who led may be gone
-	c.refused("with --register: RemoveMember{c}")
+	c.refused("with --register: remove member c")
 	c.sh(flagsLine, "--register", "--as-voter", "--wait", "60s")
 	after := r.votes(60*time.Second, "a", "b", "c")
 	if after["c"].ID == before["c"].ID || after["a"].ID != before["a"].ID {
@@ -72,7 +72,7 @@ func TestPrintMoved(t *testing.T) {
 	c.kill()
 	r.put(r.client("a", "b"), "kept", "1") // who led may be gone
 	c.addr = r.net + ".23"
-	c.refused("with --register: UpdateMember{c " + c.url(2380) + "}")
+	c.refused("with --register: change the peer URL of c to " + c.url(2380))
 	c.sh(flagsLine, "--register")
 	after := r.votes(60*time.Second, "a", "b", "c")
 	if m := after["c"]; m.ID != before["c"].ID || strings.Join(m.PeerURLs, ",") != c.url(2380) {
@@ -143,7 +143,7 @@ func TestPrintPrune(t *testing.T) {
 	hosts["e"].kill()
 	r.put(admin, "kept", "1") // who led may be gone
 	hosts["f"].refused("the cluster is full (5 members of 5)", "--size", "5", "--register", "--join", "add")
-	hosts["f"].refused("with --register: RemoveMember{", "--size", "5", "--join", "replace", "--look", "1s", "--peers", r.peers) // registered by the line before
+	hosts["f"].refused("with --register: remove member ", "--size", "5", "--join", "replace", "--look", "1s", "--peers", r.peers) // registered by the line before
 	if n := len(r.members(admin)); n != 5 {
 		t.Fatalf("asking has left %d members", n)
 	}

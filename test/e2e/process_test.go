@@ -175,7 +175,7 @@ func TestTerm(t *testing.T) {
 		if after.Etcd.Term <= rep.Etcd.Term { // a busy machine may have another election
 			t.Errorf("term %d, and before %d: want an election", after.Etcd.Term, rep.Etcd.Term)
 		}
-		if !strings.Contains(h.log()[said:], "TransferLeadership{") {
+		if !strings.Contains(h.log()[said:], "transfer leadership to ") {
 			t.Errorf("%s did not hand over", h.name)
 		}
 		if now := r.members(r.client(rest...)); fmt.Sprint(now) != fmt.Sprint(before) {

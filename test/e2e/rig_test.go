@@ -60,7 +60,7 @@ func newRig(t testing.TB, flags ...string) *rig {
 	r := &rig{t: t, net: nextNetwork(), dir: rigDir(t), nodes: map[string]*host{}}
 	r.flags = flags
 	if _, benchmark := t.(*testing.B); !benchmark { // benchmarks measure the default settings
-		r.flags = append([]string{"--founding-wait", "4s", "--dead-after", "6s", "--backup-interval", "0"}, flags...)
+		r.flags = append([]string{"--founding-wait", "4s", "--dead-after", "6s", "--backup-interval", "0", "--backup-verify-interval", "0"}, flags...)
 	}
 	r.store = "file://" + filepath.Join(r.dir, "store") + "?create_dir=true"
 	t.Cleanup(r.end)

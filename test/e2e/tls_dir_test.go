@@ -90,7 +90,7 @@ func TestTLSDir(t *testing.T) {
 	r.does(append([]string{"explain"}, a.args()...)...)
 	r.does("pause", "--for", "1h", "--reason", "disks", a.agentFlag(), "--tls-dir", ann)
 	r.does("resume", b.agentFlag(), "--tls-dir", ann)
-	r.journalHas("WriteCharter", `order: pause for 1h0m0s, with certificate "ann"`, `order: resume, with certificate "ann"`)
+	r.journalHas("begin epoch 1", `order: pause for 1h0m0s, with certificate "ann"`, `order: resume, with certificate "ann"`)
 
 	pids := watchPIDs(t, a, b, c)
 	r.does("tls", "init", next)
@@ -204,7 +204,7 @@ func TestOperators(t *testing.T) {
 		t.Errorf("an application pauses: exit code %d: %s", code, errOut)
 	}
 	r.does(append(pause, ann...)...)
-	r.journalHas("PromoteLearner", `with certificate "ann"`)
+	r.journalHas(" to a voter", `with certificate "ann"`)
 }
 
 // TestDevTLS: commands find a dev cluster's certificate by themselves.

@@ -28,6 +28,7 @@ type Parts struct {
 	Prove      Prover       // nil: nothing is proven
 	Reread     Rereader     // nil: nor is what is older read again
 	Deltas     bool
+	ShipDelay  time.Duration // see ship.Parts.Delay
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
 	Contents   Contents
@@ -64,6 +65,7 @@ type Backups struct {
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
 	tried     time.Time
+	triedIn   cluster.Epoch    // an attempt in an earlier epoch does not delay the first snapshot of this one
 	failed    []string         // who could not take the last ones, the latest last; never changed, only replaced
 	asked     bool             // one of the schedule's is under way
 	listed    []cluster.Backup // the keeper's: what the store holds, newest first
@@ -100,7 +102,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.shipping.run)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchHistory, bs.readFirstTip, bs.watchProofs)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchHistory, bs.readFirstTip, bs.watchProofs)
 }
 
 // SetRetention says which backups to keep.
@@ -113,6 +115,9 @@ func (bs *Backups) SetRetention(r plan.Retention) {
 // Observe adds what is known of the backups. It needs the reports, the ledger and o.Stored.
 func (bs *Backups) Observe(o *plan.Observation) {
 	bs.mu.Lock()
+	if e := o.Ledger.Charter.Value().Epoch; e > bs.triedIn {
+		bs.tried, bs.triedIn = time.Time{}, e
+	}
 	o.Ledger.BackupTried, o.Ledger.BackupFailed = bs.tried, bs.failed
 	bs.mu.Unlock()
 	o.Ledger.FullWanted = bs.fullWanted(*o)
@@ -126,6 +131,8 @@ func (bs *Backups) Observe(o *plan.Observation) {
 func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	e := o.Etcd.Value()
 	r.Backup = bs.newestBackup(o)
+	r.BackupsUnread = bs.Store != nil && r.Backup == nil && !o.Ledger.Backup.Absent()
+	r.Untested = bs.proofs.whyFailing()
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
 	if e.Leader != 0 && e.Leader != e.MemberID {
 		bs.Contents.ForgetLack()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -146,6 +147,7 @@ func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Bac
 		bs.Log.Warn("could not search the second store for the missing log segments", "copy", bs.Copy.String(), "error", err)
 	}
 	if n > 0 {
+		bs.WarnOnce("could not reset the record of where the stored log starts", chain.ForgetStarts(ctx, bs.Store))
 		bs.Log.Warn("repaired the stored log from the second store", "copy", bs.Copy.String(), "segments", n, "why", why)
 	}
 	return n > 0

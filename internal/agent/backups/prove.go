@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -32,7 +33,7 @@ type Prover func(ctx context.Context, live etcd.Hash, writes int64) (backup.Proo
 const (
 	provenFile = "proven" // the key of the newest backup that is known to be proven
 	// proofLook is how often a node asks itself whether it is its turn.
-	proofLook = 5 * time.Second
+	proofLook = 2 * time.Second
 	// proofLimit bounds one proof.
 	proofLimit = 6 * time.Hour
 	// proofLag is how long the log is given to be stored as far as etcd has told a
@@ -58,6 +59,10 @@ type proofs struct {
 	// backup, and that no newer one was restored since, here or elsewhere.
 	damaged bool
 	spoilt  string
+	// failures counts the last tests here that did not complete, and failure is the last one's
+	// error. They end when any node restores a backup that was not restored before.
+	failures int
+	failure  string
 
 	results, rereads   *prometheus.CounterVec
 	revision, duration prometheus.Gauge
@@ -68,12 +73,6 @@ func (p *proofs) provenKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.proven
-}
-
-func (p *proofs) begun() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.last
 }
 
 func (p *proofs) begin(now time.Time) {
@@ -107,7 +106,7 @@ func (p *proofs) restored(key string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if backup.CompareKeys(key, p.proven) > 0 {
-		p.proven = key
+		p.proven, p.failures = key, 0
 	}
 	p.damaged = p.damaged && backup.CompareKeys(key, p.spoilt) <= 0
 }
@@ -116,7 +115,7 @@ func (p *proofs) restored(key string) {
 func (p *proofs) readable(key string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.proven = cmp.Or(p.proven, key)
+	p.proven, p.failures = cmp.Or(p.proven, key), 0
 	p.damaged = p.damaged && backup.CompareKeys(key, p.spoilt) <= 0
 }
 
@@ -124,7 +123,32 @@ func (p *proofs) readable(key string) {
 func (p *proofs) spoil(newest string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.damaged, p.spoilt = true, newest
+	p.damaged, p.spoilt, p.failures = true, newest, 0
+}
+
+func (p *proofs) fail(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failures, p.failure = p.failures+1, err.Error()
+}
+
+// whyFailing returns the last error once two tests in a row have not completed. One alone may
+// have met a restart or an outage of the store.
+func (p *proofs) whyFailing() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.failures < 2 {
+		return ""
+	}
+	return p.failure
+}
+
+// schedule returns what decides when the next test is due. tried is the epoch of the last one here.
+func (p *proofs) schedule(tried cluster.Epoch) plan.Proving {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	proven, _ := backup.Named(p.proven)
+	return plan.Proving{Last: p.last, Tested: max(tried, proven.Epoch), Failures: p.failures}
 }
 
 func (p *proofs) isDamaged() bool {
@@ -174,11 +198,14 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 	if bs.Prove == nil || bs.ProveEvery <= 0 {
 		return
 	}
+	var tried cluster.Epoch
 	for clock.Sleep(ctx, proofLook); ctx.Err() == nil; clock.Sleep(ctx, proofLook) {
 		bs.noteProven()
 		o := bs.Latest().Observation
-		p := plan.Proving{Every: bs.ProveEvery, Last: bs.proofs.begun(), Began: bs.Since, Newest: bs.newestBackup(o)}
+		p := bs.proofs.schedule(tried)
+		p.Every, p.Began, p.Newest = bs.ProveEvery, bs.Since, bs.newestBackup(o)
 		if due, _ := plan.ProvesBackup(o, p); due {
+			tried = p.Newest.Epoch
 			bs.proofs.begin(time.Now())
 			bs.proveNow(ctx)
 			bs.noteProven()
@@ -214,6 +241,7 @@ func (bs *Backups) proveNow(ctx context.Context) {
 		bs.proofs.results.WithLabelValues("damaged").Inc()
 		bs.startAnew(ctx, err)
 	case err != nil:
+		bs.proofs.fail(err)
 		bs.proofs.results.WithLabelValues("failed").Inc()
 		bs.Log.Warn("the restore test did not complete", "error", err)
 	default:

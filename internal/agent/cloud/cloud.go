@@ -204,14 +204,14 @@ func (cl *Machines) Ask(ctx context.Context, o plan.Observation, s plan.Step, na
 		defer cancel()
 		err := call(ctx, p)
 		cl.calls.WithLabelValues(s.Kind(), node.Result(err)).Inc()
-		cl.sayCloud(key, p, err)
+		cl.sayCloud(plan.Describe(s), p, err)
 	})
 }
 
 // sayCloud logs an outcome; the same failure once.
-func (cl *Machines) sayCloud(key string, p cluster.Peer, err error) {
-	if cl.WarnOnce("cloud request failed; retrying", err, "step", key, "machine", p.ID); err == nil {
-		cl.Log.Info("cloud request succeeded", "step", key, "machine", p.ID)
+func (cl *Machines) sayCloud(step string, p cluster.Peer, err error) {
+	if cl.WarnOnce("cloud request failed; retrying", err, "step", step, "machine", p.ID); err == nil {
+		cl.Log.Info("cloud request succeeded", "step", step, "machine", p.ID)
 		cl.Discovery.Refresh()
 	}
 }

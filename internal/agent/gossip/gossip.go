@@ -5,11 +5,13 @@ package gossip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/url"
 	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -90,6 +92,7 @@ type contact struct {
 	at      time.Time // when report came; zero: never
 	tried   time.Time // when it was last clear whether anybody answers there; zero: never yet
 	seen    time.Time // when no agent but an etcd last answered there
+	refused bool      // its machine refused the last connection
 	other   string    // which other cluster's agent last answered there
 	otherAt time.Time
 	// distrust is why TLS keeps us from that agent; told is what was last logged of that.
@@ -184,6 +187,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		c.seen = c.tried
 	}
 	gs.distrust(c, tlsfiles.Failure(err))
+	gs.noteRefusal(c, errors.Is(err, syscall.ECONNREFUSED))
 	if err != nil {
 		gs.silent.Inc()
 		return
@@ -201,6 +205,30 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r)
 	c.report, c.at = r, now
 	gs.learn(r, news)
+}
+
+// noteRefusal drops an agent's report when its machine begins to refuse connections: the agent
+// has exited. Reports that it sends after that count, as through a one-way firewall. Called with mu held.
+func (gs *Gossip) noteRefusal(c *contact, refused bool) {
+	if refused && !c.refused && !c.at.IsZero() {
+		c.at = time.Time{}
+		delete(gs.guests, c.report.PeerURL)
+		gs.Wake()
+	}
+	c.refused = refused
+}
+
+// Refusing returns the peer URLs for cluster.Report.Refusing.
+func (gs *Gossip) Refusing() (urls []string) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	for _, c := range gs.heard {
+		if c.refused && !c.seen.Equal(c.tried) {
+			urls = append(urls, c.peerURL)
+		}
+	}
+	slices.Sort(urls)
+	return urls
 }
 
 // exchangeLimit is how long an agent, and after it the etcd beside it, may take to answer.

@@ -17,7 +17,7 @@ import (
 // pulseEvery parts two measurements of the disk; pulseFile, in etcd's data
 // directory, is what they write.
 const (
-	pulseEvery = 2 * time.Second
+	pulseEvery = time.Second
 	pulseFile  = "quorate.pulse"
 )
 
@@ -84,6 +84,16 @@ func (p *pulse) now() (slow bool, took time.Duration) {
 		}
 	}
 	return p.state.Slow, p.last
+}
+
+// Writing returns how long the test write that is in progress has taken, or 0.
+func (mt *Maintenance) Writing() time.Duration {
+	mt.pulse.mu.Lock()
+	defer mt.pulse.mu.Unlock()
+	if mt.pulse.began.IsZero() {
+		return 0
+	}
+	return time.Since(mt.pulse.began)
 }
 
 func (p *pulse) seconds() float64 {

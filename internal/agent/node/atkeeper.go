@@ -67,7 +67,7 @@ func AtKeeper[A any](ctx context.Context, n *Node, e Errand[A]) (A, error) {
 func (e Errand[A]) passOn(s *Snapshot) (got A, err error) {
 	err = control.ErrMoved // there is none
 	for _, r := range s.Observation.Reports {
-		if !r.Keeper || !r.Etcd.Healthy {
+		if !r.Keeper || !r.Etcd.Healthy || r.Stall != "" {
 			continue
 		}
 		if got, err = e.There(r); !Undone(err) {

@@ -54,6 +54,9 @@ type Node struct {
 	wake   chan struct{}
 	news   atomic.Bool
 
+	activity atomic.Pointer[Activity]
+	notices  notices
+
 	mu      sync.Mutex // guards lasting
 	lasting map[string]*lasting
 }

@@ -31,6 +31,8 @@ type Parts struct {
 		Unshipped() (time.Duration, bool)
 		BackupUnpruned(context.Context) (cluster.Backup, error)
 	}
+	// Login returns this agent's login for etcd.
+	Login    func() (backup.Login, error)
 	Recovery interface {
 		Trial(context.Context, replay.Cut) (replay.Result, backup.Contents, error)
 		PrepareRewind(context.Context, cluster.Charter) error
@@ -55,11 +57,12 @@ func (rw *Rewinder) Prepared() *cluster.Charter { return rw.prepared.Load() }
 func (rw *Rewinder) PreviewRewind(ctx context.Context, q control.RewindQuery) (control.RewindPreview, error) {
 	return node.AtKeeper(ctx, rw.Node, node.Errand[control.RewindPreview]{Passed: q.PassedOn, Wait: node.KeeperWait, Tries: 1,
 		Here: func(*node.Snapshot) (control.RewindPreview, error) {
-			p, err := rw.previewRewind(ctx, q.At)
+			p, err := rw.previewRewind(ctx, q)
 			return p, node.Refused(err)
 		},
 		There: func(k cluster.Report) (control.RewindPreview, error) {
-			return control.NewClient(k.Agent, rw.HTTP).PreviewRewind(ctx, control.RewindQuery{At: q.At, PassedOn: true})
+			q.PassedOn = true
+			return control.NewClient(k.Agent, rw.HTTP).PreviewRewind(ctx, q)
 		}})
 }
 
@@ -69,7 +72,7 @@ func (rw *Rewinder) beginRewind(ctx context.Context) (o plan.Observation, err er
 	for began := time.Now(); ; {
 		clock.Sleep(ctx, 300*time.Millisecond) // lets the shipper poll
 		o = rw.Latest().Observation
-		why, late := plan.RewindObstacle(o), time.Since(began) > 5*time.Second || ctx.Err() != nil
+		why, late := plan.RewindObstacle(o), time.Since(began) > 5*time.Second+o.Settings.ShipDelay() || ctx.Err() != nil
 		switch unshipped, _ := rw.Backups.Unshipped(); {
 		case !late && (why != "" || unshipped > time.Since(began)):
 		case why != "":
@@ -82,8 +85,8 @@ func (rw *Rewinder) beginRewind(ctx context.Context) (o plan.Observation, err er
 	}
 }
 
-func (rw *Rewinder) previewRewind(ctx context.Context, at string) (p control.RewindPreview, err error) {
-	cut, err := replay.ParseCut(at)
+func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p control.RewindPreview, err error) {
+	cut, err := replay.ParseCut(q.At)
 	if err != nil {
 		return p, err
 	}
@@ -98,6 +101,13 @@ func (rw *Rewinder) previewRewind(ctx context.Context, at string) (p control.Rew
 	r, then, err := rw.Recovery.Trial(ctx, cut)
 	if err != nil {
 		return p, err
+	}
+	if p.LockedOut, err = rw.lockedOut(then); err != nil {
+		return p, err
+	}
+	if p.LockedOut != "" && !q.AllowLockout {
+		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose a later target, "+
+			"or add --allow-lockout and then give every agent the login that was valid at the target", p.LockedOut)
 	}
 	b := r.Plan.Base
 	p.Epoch = o.Disk.Epoch()
@@ -117,6 +127,21 @@ func (rw *Rewinder) previewRewind(ctx context.Context, at string) (p control.Rew
 	p.Now = control.KeySpace{Epoch: p.Epoch, History: o.Disk.History, Revision: now.Revision, At: time.Now().UTC()}
 	p.Now.Keys, err = c.KeyCount(ctx, now.Revision)
 	return p, err
+}
+
+// lockedOut says why etcd would reject this agent's login at the target, or returns "".
+func (rw *Rewinder) lockedOut(target backup.Contents) (string, error) {
+	if rw.Login == nil {
+		return "", nil
+	}
+	login, err := rw.Login()
+	if err != nil {
+		return "", fmt.Errorf("reading this agent's login: %w", err)
+	}
+	if err := target.Admits(login); err != nil {
+		return err.Error(), nil
+	}
+	return "", nil
 }
 
 // Rewind implements control.Rewinder.

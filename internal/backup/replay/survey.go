@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -58,7 +59,7 @@ func surveyOnce(ctx context.Context, src Source, cut Cut) ([]Plan, error) {
 	}
 	then := later(listed, all, problems, goesOn, cut)
 	if len(all) == 0 {
-		return nil, fmt.Errorf("cluster %q has no snapshot before %s: %w%s", src.Cluster, cut, ErrNothing, told(problems))
+		return nil, fmt.Errorf("cluster %q has no snapshot before %s: %w%s%s", src.Cluster, cut, ErrNothing, earliest(listed), told(problems))
 	}
 	everything := cut == Cut{}
 	cut.In = Line{}
@@ -101,6 +102,15 @@ func surveyOnce(ctx context.Context, src Source, cut Cut) ([]Plan, error) {
 		}
 	}
 	return plans, nil
+}
+
+// earliest names the oldest state that can be restored, if there is one.
+func earliest(snapshots []cluster.Backup) string {
+	if len(snapshots) == 0 {
+		return ""
+	}
+	b := slices.MinFunc(snapshots, func(a, b cluster.Backup) int { return backup.CompareKeys(a.Key, b.Key) })
+	return fmt.Sprintf("; the earliest is revision %d, at %s", b.Revision, b.At.UTC().Add(time.Second-1).Format(time.RFC3339))
 }
 
 // beside tells of a fault together with what it has led to.

@@ -66,6 +66,9 @@ type Parts struct {
 	// Kept is a file of the shipper's own, which tells the next one since when what is
 	// unshipped waits; "": that is forgotten.
 	Kept string
+	// Delay is how much longer than by default writes are collected before an upload. Every
+	// limit on how long a write may stay unshipped grows by it.
+	Delay time.Duration
 }
 
 // Shipper ships one member's log. Make it with New and give it to Run, once.
@@ -191,7 +194,7 @@ func (s *Shipper) round(ctx context.Context) {
 	// Without a leader nothing new is committed, but what is must be shipped.
 	if s.etcd.MemberID != 0 && !s.etcd.Learner {
 		nodes = append(nodes, s.self())
-		s.duty = turn(s.parts.Node, nodes, s.Unshipped(s.at))
+		s.duty = turn(s.parts.Node, nodes, s.overdue())
 	}
 	if s.active = s.duty && s.etcd.MemberID != 0; s.active {
 		s.ship(ctx, nodes)
@@ -375,6 +378,9 @@ func (s *Shipper) Report() cluster.LogReport { return *s.out.Load() }
 // change nothing do not count. What others have stored is known after two
 // seconds at the latest, so it may be too great by that, and is never too small.
 func (s *Shipper) Unshipped(now time.Time) time.Duration { return s.marks.unshipped(now) }
+
+// overdue is the age of the oldest unshipped write, less the delay that the operator allows.
+func (s *Shipper) overdue() time.Duration { return s.Unshipped(s.at) - s.parts.Delay }
 
 // restart is why a new chain is to begin, and on a snapshot from which index on.
 type restart struct {

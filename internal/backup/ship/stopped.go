@@ -9,16 +9,18 @@ import (
 // then three nodes have had their turn.
 const stoppedAfter = 7 * time.Second
 
-// whyStopped returns why committed writes do not reach the store, or "". Waiting for an
-// epoch's first snapshot is no stop: shipping has not begun.
+// firstSnapshotWithin is how long writes may wait for an epoch's first snapshot instead.
+const firstSnapshotWithin = time.Minute
+
+// whyStopped returns why committed writes do not reach the store, or "".
 func (s *Shipper) whyStopped() string {
 	b := s.scene.Backup
 	switch {
-	case s.Unshipped(s.at) < stoppedAfter:
+	case s.overdue() < stoppedAfter:
 		return ""
 	case s.denied:
 		return "etcd authentication rejects the agent; set --etcd-user and --etcd-password-file to a user with the root role"
-	case s.epoch == 0, s.end.Number == 0 && (b == nil || b.Epoch != s.epoch):
+	case s.epoch == 0, s.end.Number == 0 && (b == nil || b.Epoch != s.epoch) && s.overdue() < firstSnapshotWithin:
 		return ""
 	case s.unable != "":
 		return s.unable
@@ -27,7 +29,7 @@ func (s *Shipper) whyStopped() string {
 	case s.etcd.MemberID == 0:
 		return "" // this member is down and cannot tell what the others ship
 	}
-	return fmt.Sprintf("committed writes have not reached the store for over %s; check the store and the network", stoppedAfter)
+	return fmt.Sprintf("committed writes have not reached the store for over %s; check the store and the network", stoppedAfter+s.parts.Delay)
 }
 
 // logStop logs when shipping stops and when it resumes.
@@ -35,7 +37,7 @@ func (s *Shipper) logStop(was, is string) {
 	switch {
 	case was == "" && is != "":
 		s.log.Warn("log shipping has stopped; new writes are not backed up", "reason", is)
-	case was != "" && is == "" && s.Unshipped(s.at) < stoppedAfter:
+	case was != "" && is == "" && s.overdue() < stoppedAfter:
 		s.log.Info("log shipping has resumed")
 	}
 }

@@ -24,7 +24,7 @@ type sending struct {
 // flush writes the batch that is due, or the one that may not have arrived.
 func (s *Shipper) flush(ctx context.Context) {
 	if s.sent == nil {
-		if !s.batch.due(s.at) {
+		if !s.batch.due(s.at.Add(-s.parts.Delay)) {
 			return
 		}
 		if err := s.encode(); err != nil {
@@ -48,10 +48,10 @@ const (
 // a fiftieth of that time, or more where an upload takes long.
 func (s *Shipper) timely() int {
 	entries, waited := s.batch.entries, s.at.Sub(s.batch.since)
-	if s.batch.changing == 0 || waited < longWait {
+	if s.batch.changing == 0 || waited < longWait+s.parts.Delay {
 		return len(entries)
 	}
-	most := max(waited/50, 4*s.took)
+	most := max(waited/50, 4*s.took, s.parts.Delay)
 	return sort.Search(len(entries), func(i int) bool {
 		index := entries[i].GetIndex()
 		return index > s.batch.changing && s.seen(index).Sub(s.batch.since) > most

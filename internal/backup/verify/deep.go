@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -20,6 +22,7 @@ import (
 
 // check reads one backup, and for --deep restores it.
 func (c *Job) check(ctx context.Context, st *archive.Archive, b cluster.Backup, v *Verdict) error {
+	c.does("checking %s, %s", b.Key, humanize.IBytes(uint64(b.StoredSize)))
 	if !c.Deep {
 		return backup.Verify(ctx, st.Sealed, b)
 	}
@@ -28,8 +31,16 @@ func (c *Job) check(ctx context.Context, st *archive.Archive, b cluster.Backup, 
 		return err
 	}
 	t := backup.Trial{Backup: b, Etcd: argv, Scratch: filepath.Join(cmp.Or(c.Scratch, os.TempDir()), backup.ProofDir), Compact: c.Compact, Revision: c.Revision}
-	if len(c.Keys) == 0 && !c.All {
-		t.Build = withLog(st, b, archive.EtcdsOf(c.Etcd, c.Scratch))
+	say := func(part string, done, total int64) {
+		c.does("restoring %s: %d%% of the %s", b.Key, 100*done/max(total, 1), part)
+	}
+	t.Build = func(ctx context.Context, into backup.Target) error {
+		defer c.does("starting etcd on the restored %s and hashing its keys", b.Key)
+		into.Progress = func(done int64) { say("snapshot", done, b.Size) }
+		if len(c.Keys) == 0 && !c.All {
+			return withLog(st, b, archive.EtcdsOf(c.Etcd, c.Scratch), say)(ctx, into)
+		}
+		return backup.Restore(ctx, st.Sealed, b, into)
 	}
 	p, err := backup.Prove(ctx, st.Sealed, t)
 	if err == nil {
@@ -53,7 +64,7 @@ func (c *Job) server(ctx context.Context, b cluster.Backup) ([]string, error) {
 
 // withLog builds from a backup and all of the log behind it. A log that does not
 // reach its end is damage here, though a restore could do with less.
-func withLog(s *archive.Archive, b cluster.Backup, etcds replay.Etcds) func(context.Context, backup.Target) error {
+func withLog(s *archive.Archive, b cluster.Backup, etcds replay.Etcds, say replay.Progress) func(context.Context, backup.Target) error {
 	return func(ctx context.Context, into backup.Target) error {
 		src := replay.Source{Store: s.Sealed, Log: s.Log, Cluster: s.Cluster, Etcds: etcds}
 		plans, err := replay.Survey(ctx, src, replay.Cut{})
@@ -66,7 +77,7 @@ func withLog(s *archive.Archive, b cluster.Backup, etcds replay.Etcds) func(cont
 			case p.Damage() != "":
 				return fmt.Errorf("%w: %s", chain.ErrDamaged, p.Damage())
 			default:
-				_, err := replay.Build(ctx, src, []replay.Plan{p}, nil, into)
+				_, err := replay.Build(ctx, src, []replay.Plan{p}, say, into)
 				return err
 			}
 		}

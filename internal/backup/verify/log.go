@@ -32,6 +32,7 @@ func (c *Job) verifyLog(ctx context.Context, st *archive.Archive, of []cluster.B
 		})
 	}
 	for _, l := range chains {
+		c.does("checking %d log segments of epoch %d", len(l.Segments), l.Epoch)
 		v, err := verifyChain(ctx, st, l)
 		if err != nil {
 			return all, err

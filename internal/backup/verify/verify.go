@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -25,7 +26,19 @@ type Job struct {
 	All, Deep, Earlier bool
 	Scratch, Etcd      string
 	Compact, Revision  int64
+
+	doing atomic.Pointer[string]
 }
+
+// Doing says how far Run is. Any goroutine may call it.
+func (c *Job) Doing() string {
+	if doing := c.doing.Load(); doing != nil {
+		return *doing
+	}
+	return "listing the backups"
+}
+
+func (c *Job) does(format string, args ...any) { c.doing.Store(new(fmt.Sprintf(format, args...))) }
 
 // Verdict is of one backup or one chain.
 type Verdict struct {

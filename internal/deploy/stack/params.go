@@ -55,7 +55,7 @@ type Software struct {
 // Retention is how often there is a snapshot, and for how long.
 type Retention struct {
 	Bucket           string        `placeholder:"NAME" help:"Use this bucket, which you protect, instead of a new one."`
-	BackupInterval   time.Duration `default:"1h" placeholder:"TIME" help:"Time between full snapshots; 0 is none (default ${default})."`
+	BackupInterval   time.Duration `default:"1h" placeholder:"TIME" help:"Time between full snapshots; with 0, only when log shipping needs one (default ${default})."`
 	BackupKeep       int           `default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default})."`
 	BackupKeepHourly int           `default:"24" placeholder:"N" help:"Keep the newest of each of the last N hours (default ${default})."`
 	BackupKeepDaily  int           `default:"7" placeholder:"N" help:"Keep the newest of each of the last N days (default ${default})."`

@@ -199,7 +199,7 @@ func (p Params) checkBackups(bad *problems) {
 		bad.match("backup-keys", p.BackupKeys, ssmPath, "the path of SSM parameters like /etcd/prod/backup")
 	}
 	if p.BackupInterval != 0 && (p.BackupInterval < time.Minute || p.BackupInterval > 24*time.Hour) {
-		bad.say("backup-interval", "%s: want 1m to 24h, or 0 for no backups", p.BackupInterval)
+		bad.say("backup-interval", "%s: want 1m to 24h, or 0 for no scheduled snapshots", p.BackupInterval)
 	}
 	for _, keep := range []struct {
 		key   string

@@ -167,9 +167,15 @@ func Issued(out string) tlsfiles.Files {
 // CheckIssued says why out does not hold what Issue writes.
 func CheckIssued(out string) error {
 	if _, err := os.Stat(Issued(out).Cert); err != nil {
-		return fmt.Errorf("%w; want a directory written by `quorate tls issue --out`", err)
+		return fmt.Errorf("%w; want the agents' --tls-dir, or a directory written by `quorate tls issue --out`", err)
 	}
 	return nil
+}
+
+// IsCADir reports whether dir was made by Init, and not by Issue.
+func IsCADir(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, mainCA+".key"))
+	return dir != "" && err == nil && CheckIssued(dir) != nil
 }
 
 // Issue writes a client certificate with a role to out, replacing an earlier one.

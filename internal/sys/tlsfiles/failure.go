@@ -14,6 +14,9 @@ import (
 // plainAsker is how Go's own server answers who does not speak TLS to it.
 const plainAsker = "HTTP request to an HTTPS server"
 
+// Plain is the Failure of a call to a server without TLS.
+const Plain = "it does not use TLS"
+
 // Failure is why TLS has ended a client's call, in words that stay the same while the
 // reason does; empty: it is not to blame, as far as the error tells.
 func Failure(err error) string {
@@ -30,7 +33,7 @@ func Failure(err error) string {
 	case errors.As(err, &untrusted):
 		return untrusted.Err.Error()
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &plain):
-		return "it does not use TLS"
+		return Plain
 	case errors.As(err, &refused) && refused.Op == "remote error":
 		return "it rejected this node's certificate: " + refused.Err.Error()
 	case strings.Contains(err.Error(), plainAsker):

@@ -1,0 +1,47 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// notices are faults in this node's files and settings that only an operator can correct.
+type notices struct {
+	mu    sync.Mutex
+	about map[string]string
+}
+
+// Notice logs a fault and shows it in status, until it is called for the same subject with nil.
+func (n *Node) Notice(subject string, fault error) {
+	if text, changed := n.notices.set(subject, fault); changed {
+		n.Wake()
+		if text != "" {
+			n.Log.Warn(text)
+		}
+	}
+}
+
+func (n *notices) set(subject string, fault error) (text string, changed bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	was := n.about[subject]
+	if fault == nil {
+		delete(n.about, subject)
+		return "", was != ""
+	}
+	if n.about == nil {
+		n.about = map[string]string{}
+	}
+	text = strings.ReplaceAll(fault.Error(), "\n", "; ")
+	n.about[subject] = text
+	return text, text != was
+}
+
+// Notices returns the faults that stand.
+func (n *Node) Notices() []string {
+	n.notices.mu.Lock()
+	defer n.notices.mu.Unlock()
+	return slices.Sorted(maps.Values(n.notices.about))
+}

@@ -1,0 +1,58 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+const filesEvery = 5 * time.Second
+
+// checkFiles is the check of this node's directories that the agent and `quorate doctor` share.
+func (w *Wiring) checkFiles() error { return etcd.CheckAccess(w.Config.DataDir, w.Config.EtcdDataDir) }
+
+// watchFiles has status name the files that this user cannot use, and the changed files that
+// count only after a restart.
+func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
+	read := map[string]fileVersion{}
+	for _, path := range w.readOnce() {
+		read[path] = versionOf(path)
+	}
+	for ; ctx.Err() == nil; clock.Sleep(ctx, filesEvery) {
+		a.Notice("access", w.checkFiles())
+		for path, was := range read {
+			if versionOf(path) != was {
+				a.Notice(path, fmt.Errorf("%s has changed; restart the agent to use it", path))
+			}
+		}
+	}
+}
+
+// readOnce returns the credential files that are read only at the start.
+func (w *Wiring) readOnce() (paths []string) {
+	if w.Config.UsesAWS() {
+		home, _ := os.UserHomeDir()
+		paths = append(paths, cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials")),
+			cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")))
+	}
+	if path := os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"); path != "" {
+		paths = append(paths, path)
+	}
+	if u, err := url.Parse(w.Config.DNS); err == nil {
+		for parameter, values := range u.Query() {
+			if strings.HasSuffix(parameter, "-file") {
+				paths = append(paths, values...)
+			}
+		}
+	}
+	return paths
+}

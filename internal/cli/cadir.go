@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+)
+
+// useCADir lets a command that talks to a cluster take the agents' own --tls-dir. Whoever can read
+// the CA's key may issue any certificate, so the command issues itself one in a temporary directory.
+func useCADir(k *kong.Context) (remove func(), err error) {
+	remove = func() {}
+	role, name := pki.Operator, operator()
+	if _, ok := selected[asksEtcd](k); ok {
+		role = pki.Client
+	} else if _, ok := selected[asksAgents](k); !ok {
+		return remove, nil
+	}
+	for _, flag := range k.Flags() {
+		if flag.Name != "tls-dir" || !pki.IsCADir(flag.Target.String()) {
+			continue
+		}
+		issued, err := os.MkdirTemp("", "quorate-tls-")
+		if err == nil {
+			remove = func() { _ = os.RemoveAll(issued) }
+			err = pki.Issue(flag.Target.String(), issued, name, role, lifeOf(k))
+		}
+		if err != nil {
+			return remove, input.Bad(fmt.Errorf("tls-dir: issuing a temporary certificate: %w; run this as a user that can read the CA's key, or use a directory written by `quorate tls issue`", err))
+		}
+		flag.Target.SetString(issued)
+	}
+	return remove, nil
+}
+
+// lifeOf outlasts the command.
+func lifeOf(k *kong.Context) time.Duration {
+	if k.Selected().Name == "proxy" {
+		return 365 * 24 * time.Hour
+	}
+	return 7 * 24 * time.Hour
+}

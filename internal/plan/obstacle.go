@@ -1,0 +1,29 @@
+package plan
+
+import "github.com/quorate/quorate/internal/cluster"
+
+// obstacle says why nothing would follow from the recovery authorization in o, or returns "".
+// then is this node's decision with it.
+func obstacle(o Observation, then Decision) string {
+	if lock := o.Ledger.Lock.Value(); lock.Held(o.Now) {
+		return "maintenance is paused by " + lock.Holder + " (" + lock.Reason + "), and no recovery starts during a pause: run `quorate resume` first"
+	}
+	switch then.Code {
+	case "recovery_vetoed", "log_still_shipping": // the command asks the members itself
+	case "nonmember_has_data", "unlisted_node_has_data":
+		return o.Self.Name + " would still " + then.Line()
+	default:
+		if then.Verb == VerbRefuse {
+			return o.Self.Name + " would still " + then.Line()
+		}
+	}
+	for _, r := range o.Reports {
+		if r.Code == string(CodeRestoredByHand) {
+			return r.Name + " would still " + r.Reason
+		}
+	}
+	if voters, lost, silent, _ := census(o); len(silent) > 0 && voters-lost-len(silent) < cluster.Quorum(voters) {
+		return "the recovery would wait for the unresponsive members " + join2(silent) + ": start them, or add them to --lost"
+	}
+	return ""
+}

@@ -1,0 +1,48 @@
+package plan
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func TestEveryStepHasAText(t *testing.T) {
+	files, _ := filepath.Glob("*.go")
+	kinds := 0
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`(?m)^func \(\w+\) Kind\(\) string +\{ return "(\w+)" \}`).FindAllSubmatch(source, -1) {
+			if kinds++; stepTexts[string(m[1])] == "" {
+				t.Errorf("%s has no text", m[1])
+			}
+		}
+	}
+	if kinds != len(stepTexts) {
+		t.Errorf("%d kinds of step, and %d texts", kinds, len(stepTexts))
+	}
+}
+
+func TestDecisionText(t *testing.T) {
+	first := cluster.Charter{Epoch: 1, Seed: cluster.Seed{Kind: cluster.SeedEmpty}, Founders: []cluster.Founder{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
+	for want, d := range map[string]Decision{
+		"found: why: begin epoch 1 with a, b, c": {Verb: VerbFound, Reason: "why", Steps: []Step{WriteCharter{first}}},
+		"recover: why (x): quarantine the data as epoch-1; record that this node starts in epoch 2; install the data of epoch 2": {
+			Verb: VerbRecover, Reason: "why", Detail: "x", Steps: []Step{SetDataAside{"epoch-1"}, WriteStartedMark{2}, InstallSeed{Epoch: 2}}},
+		"start: why: start etcd":       {Verb: VerbStart, Reason: "why", Steps: []Step{StartEtcd{State: "resume"}}},
+		"start: why: start etcd 3.6.1": {Verb: VerbStart, Reason: "why", Steps: []Step{StartEtcd{State: "resume", Version: cluster.Version{Major: 3, Minor: 6, Patch: 1}}}},
+		"wait: why (ann: StopEtcd{})":  {Verb: VerbWait, Reason: "why", Detail: "ann: StopEtcd{}"}, // an operator's text
+	} {
+		if got, stored := d.Text(), Readable(d.String()); got != want || stored != want {
+			t.Errorf("got %q, and from the journal %q; want %q", got, stored, want)
+		}
+	}
+	if line := "keep: why: OfALaterRelease{a}"; Readable(line) != line {
+		t.Errorf("got %q", Readable(line))
+	}
+}
