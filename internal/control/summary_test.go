@@ -27,6 +27,22 @@ func TestSummaryOfTheLog(t *testing.T) {
 	}
 }
 
+// The status says "no backup" only if an agent has seen that.
+func TestUnreadIsNotEmpty(t *testing.T) {
+	unread := cluster.Report{Cluster: "c", BackupsUnread: true}
+	if !Summarize("c", 3, []cluster.Report{unread, unread}, nil, moment).BackupsUnread ||
+		Summarize("c", 3, []cluster.Report{unread, {Cluster: "c"}}, nil, moment).BackupsUnread {
+		t.Error("want unread only while no agent has read the store")
+	}
+}
+
+func TestFailingRestoreTests(t *testing.T) {
+	reports, members := abc(func(all map[string]*cluster.Report) { all["c"].Untested = "no etcd 3.4" })
+	if s := Summarize(reports[0].Cluster, 3, reports, members, moment); s.Code != CodeRestoreTestFailing || !strings.Contains(s.Reason, "no etcd 3.4") {
+		t.Errorf("%s: %s", s.Code, s.Reason)
+	}
+}
+
 // moment is when what these tests tell of is.
 var moment = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 

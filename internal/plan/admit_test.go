@@ -169,7 +169,16 @@ func learnerRows() map[string]row {
 func TestBackUp(t *testing.T) { check(t, backUpRows()) }
 
 func backUpRows() map[string]row {
+	const takes, rests = "keep: taking a scheduled full backup (by b): TakeBackup{b}", "keep: no membership change is needed (3 of 3 voters healthy)"
+	unscheduled := func(o *Observation) { o.Settings.BackupEvery, o.Settings.ShipEvery = 0, cluster.ShipEvery }
+	none := ledger(func(l *Ledger) { l.Backup = cluster.Absent[cluster.Backup]() })
+	tried := func(ago time.Duration) opt { return ledger(func(l *Ledger) { l.BackupTried = noon.Add(-ago) }) }
 	return map[string]row{
+		"unscheduled, the log needs a first": {house3(unscheduled, none), takes},
+		"unscheduled, tried just now":        {house3(unscheduled, none, tried(29*time.Second)), rests},
+		"unscheduled, tried before":          {house3(unscheduled, none, tried(30*time.Second)), takes},
+		"unscheduled, an old one will do":    {house3(unscheduled, snapshot("k", 1000*time.Hour)), rests},
+		"unscheduled, and no log":            {house3(unscheduled, none, func(o *Observation) { o.Settings.ShipEvery = 0 }), rests},
 		"none yet":                           {house3(ledger(func(l *Ledger) { l.Backup = cluster.Absent[cluster.Backup]() })), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
 		"due":                                {house3(snapshot("k", 15*time.Minute)), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
 		"not due":                            {house3(snapshot("k", 14*time.Minute)), "keep: no membership change is needed (3 of 3 voters healthy)"},

@@ -51,6 +51,8 @@ func order(f func(*cluster.Verdict)) opt {
 	})
 }
 
+func shipsEvery(d time.Duration) opt { return func(o *Observation) { o.Settings.ShipEvery = d } }
+
 func grewThenStill(d time.Duration) opt {
 	return ledger(func(l *Ledger) { l.Grew, l.Still = noon.Add(-d), d })
 }
@@ -122,6 +124,7 @@ func gateRows() map[string]row {
 		"data is still cleared beside a veto": {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
 
 		"a survivor beside a growing log": {survivor(grewThenStill(29 * time.Second)), "log_still_shipping"},
+		"it is shipped less often":        {survivor(grewThenStill(39*time.Second), shipsEvery(10*time.Second)), "log_still_shipping"},
 		"the log has stopped":             {survivor(grewThenStill(30 * time.Second)), survives},
 		"an earlier release wrote it":     {ended(wipedInPlace, answeringClaims(), grewThenStill(299*time.Second)), "log_still_shipping"},
 		"and has stopped":                 {ended(wipedInPlace, answeringClaims(), grewThenStill(300*time.Second)), "all_disks_lost: WriteCharter{2 backup a+b+c}"},
@@ -299,11 +302,12 @@ func fenceFactRows() map[string]row {
 	allThere := and(holds("b", 1, 5, 100), holds("c", 1, 5, 100))
 	const nothing = "quorum=false grows=false told= former=[]"
 	return map[string]row{
-		"a quorum":                  {house3(), "quorum=true grows=false told= former=[]"},
-		"a quorum of a later epoch": {copyOfEpoch2(), nothing},
-		"a growing log":             {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
-		"a log that grew":           {leftover(allThere, grewThenStill(time.Minute)), nothing},
-		"unresponsive members":      {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
+		"a quorum":                    {house3(), "quorum=true grows=false told= former=[]"},
+		"a quorum of a later epoch":   {copyOfEpoch2(), nothing},
+		"a growing log":               {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
+		"a log that grows less often": {leftover(allThere, grewThenStill(10*time.Second), shipsEvery(10*time.Second)), "quorum=false grows=true told= former=[]"},
+		"a log that grew":             {leftover(allThere, grewThenStill(time.Minute)), nothing},
+		"unresponsive members":        {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
 		"members of the epochs before": {leftover(empty("b"), ledger(func(l *Ledger) {
 			c := l.Charter.Value()
 			c.Former = []string{at("b"), at("c"), at("x")}

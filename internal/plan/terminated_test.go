@@ -70,6 +70,7 @@ func quorumEndedRows() map[string]row {
 		"a new machine is unresponsive":     {total(silent("f")), waits},
 		"a new machine's disk is unread":    {total(says("f", func(r *cluster.Report) { r.Disk = cluster.Disk{} })), waits},
 		"a new machine holds data":          {total(holds("f", 1, 5, 9)), "unlisted_node_has_data true"},
+		"the log is shipped less often":     {total(shipsEvery(30 * time.Second)), "recovery_grace false"},
 		"the log grew a moment ago":         {total(func(o *Observation) { o.Ledger.Grew = o.Now.Add(-time.Minute) }), "recovery_grace false"},
 		"recovery is paused":                {total(paused), "recovery_paused true"},
 

@@ -94,7 +94,10 @@ func TestPausedLeader(t *testing.T) {
 }
 
 // slowDisk is a file system over a directory whose fsync takes its time.
-type slowDisk struct{ takes atomic.Int64 }
+type slowDisk struct {
+	takes atomic.Int64
+	hangs atomic.Bool // no fsync ends while it is set
+}
 
 type slowNode struct {
 	fs.LoopbackNode
@@ -109,6 +112,9 @@ func (n *slowNode) WrapChild(_ context.Context, ops fs.InodeEmbedder) fs.InodeEm
 // Fsync waits as the disk would.
 func (n *slowNode) Fsync(ctx context.Context, f fs.FileHandle, flags uint32) syscall.Errno {
 	time.Sleep(time.Duration(n.disk.takes.Load()))
+	for n.disk.hangs.Load() {
+		time.Sleep(50 * time.Millisecond)
+	}
 	if s, ok := f.(fs.FileFsyncer); ok {
 		return s.Fsync(ctx, flags)
 	}
@@ -133,6 +139,7 @@ func (r *rig) mountSlow(dir string) *slowDisk {
 	must(r.t, err)
 	r.t.Cleanup(func() {
 		disk.takes.Store(0)
+		disk.hangs.Store(false)
 		r.end()
 		if err := srv.Unmount(); err != nil {
 			r.t.Errorf("unmounting: %v", err)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -58,7 +59,11 @@ func TestImportSnapshot(t *testing.T) {
 			stopAll(a, b, c)
 
 			file, dir := filepath.Join(r.dir, "export.db"), filepath.Join(r.dir, "restored")
-			r.does(append([]string{"backup", "export", file}, r.storeFlags(keys)...)...)
+			if minor == "3.7" { // through standard output
+				must(t, os.WriteFile(file, []byte(r.does(append([]string{"backup", "export", "-"}, r.storeFlags(keys)...)...)), 0o600))
+			} else {
+				r.does(append([]string{"backup", "export", file}, r.storeFlags(keys)...)...)
+			}
 			if out, err := exec.Command(etcdbin.Etcdutl(t, etcdbin.V35), "snapshot", "restore", file, "--data-dir", dir).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}

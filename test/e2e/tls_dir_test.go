@@ -86,6 +86,11 @@ func TestTLSDir(t *testing.T) {
 			t.Errorf("%v: exit code %d: %s%s", args, code, out, errOut)
 		}
 	}
+	for _, args := range [][]string{{"status"}, {"status", "--tls-dir", app}} {
+		r.fails(3, "--tls-dir", append(args, a.agentFlag())...)
+	}
+	r.does("backup", "list", a.agentFlag(), "--tls-dir", dir)
+	r.does("roll", "--plan", a.agentFlag(), "--tls-dir", dir)
 	r.does("explain", a.agentFlag(), "--tls-dir", viewer)
 	r.does(append([]string{"explain"}, a.args()...)...)
 	r.does("pause", "--for", "1h", "--reason", "disks", a.agentFlag(), "--tls-dir", ann)

@@ -1,0 +1,31 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func TestRecoveryObstacle(t *testing.T) { checkAs(t, recoveryObstacleRows(), askRecoveryObstacle) }
+
+// askRecoveryObstacle gives the start of the obstacle to giving b and c up.
+func askRecoveryObstacle(o Observation) string {
+	why := AtStake(o, cluster.Verdict{Lost: []string{"b", "c"}}).Obstacle
+	return strings.Join(strings.Fields(why)[:min(len(strings.Fields(why)), 9)], " ")
+}
+
+func recoveryObstacleRows() map[string]row {
+	byHand := func(r *cluster.Report) { r.Code, r.Reason = string(CodeRestoredByHand), "refuse: by hand" }
+	five := and(checkpoint(voters("a", "b", "c", "d", "e")...), peers("a", "d", "e"))
+	return map[string]row{
+		"none":                         {leftover(), ""},
+		"none after a veto":            {leftover(isVetoed(cluster.ClaimEntry{Epoch: 1, By: "b", Quorum: true}), unknownBackup), ""},
+		"a pause":                      {leftover(paused), "maintenance is paused by ann (upgrade), and no recovery"},
+		"a needed member is missing":   {leftover(five, holds("d", 1, 5, 100)), "the recovery would wait for the unresponsive members e:"},
+		"enough members are left":      {leftover(five, holds("d", 1, 5, 100), holds("e", 1, 5, 100)), ""},
+		"enough without a missing one": {leftover(checkpoint(voters("a", "d", "e")...), peers("a", "d", "e"), holds("d", 1, 5, 100)), ""},
+		"this node refuses its data":   {see(unstamped, charter(1, "a", "b", "c")), "a would still refuse: the data directory belongs to"},
+		"another's data is by hand":    {leftover(holds("d", 1, 1, 3), says("d", byHand)), "d would still refuse: by hand"},
+	}
+}
