@@ -78,6 +78,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 		remote := state.NewRemote(n, vault, a.metrics.storeFails)
 		a.book, watched.Ledger, fenced.Reader = remote, remote, remote
 		fenced.Store = ledger.Open(parts.Store, n.Cluster)
+		fenced.StoreAnswered = func(err error) { remote.NoteResult("claims", err) }
 		lost.Store = fenced.Store
 	} else {
 		a.book = state.NewLocal(n, reports)

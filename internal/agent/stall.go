@@ -56,7 +56,7 @@ func (f stallFacts) stall(now time.Time) string {
 	case stuck || stale && f.What != "":
 		why = append(why, fmt.Sprintf("the agent has been trying to %s for %s", f.What, now.Sub(f.Began).Truncate(time.Second)))
 	case stale:
-		why = append(why, fmt.Sprintf("the agent has not run for %s", age.Truncate(time.Second)))
+		why = append(why, fmt.Sprintf("the agent has not observed etcd for %s", age.Truncate(time.Second)))
 	}
 	return strings.Join(why, "; ")
 }

@@ -25,7 +25,7 @@ func TestStall(t *testing.T) {
 		want string
 	}{
 		"between rounds":                 {stallFacts{ready: true, observed: ago(4)}, ""},
-		"no round":                       {stallFacts{ready: true, observed: ago(5)}, "the agent has not run for 5s"},
+		"no round":                       {stallFacts{ready: true, observed: ago(5)}, "the agent has not observed etcd for 5s"},
 		"stuck in a round":               {stallFacts{Activity: saving, ready: true, observed: ago(6)}, "the agent has been trying to save for 5s"},
 		"a slow round, and not ready":    {stallFacts{Activity: saving, observed: ago(6)}, ""},
 		"a step waits":                   {stallFacts{Activity: step, ready: true, observed: ago(9)}, "the agent has been trying to store for 9s"},

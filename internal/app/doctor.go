@@ -42,19 +42,29 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	if _, err := os.ReadFile(c.File); c.File != "" && errors.Is(err, fs.ErrPermission) { // root has read it
 		f.Config = errors.Join(fmt.Errorf("config: %w", err), f.Config)
 	}
-	f.Disk, f.Node.Files = doctor.LookAtDisk(cfg), (&Wiring{Config: cfg}).checkFiles()
+	var own cluster.Report
+	if err == nil {
+		own = w.ownReport(ctx)
+	}
+	if own.Stall != "" { // a write would hang this process too, beyond the reach of a signal
+		f.Disk = doctor.Disk{Path: cfg.EtcdDataDir, Hung: own.Stall}
+		return f
+	}
+	if f.Disk = doctor.LookAtDisk(cfg); f.Disk.Hung != "" {
+		return f
+	}
+	f.Node.Files = (&Wiring{Config: cfg}).checkFiles()
 	if err != nil {
 		return f // nothing tells where the others and the store are
 	}
-	own := w.ownReport(ctx)
 	f.Unheld = own.Unheld
 	f.Ports = w.lookAtPorts(own)
 	f.Peers = w.lookAtPeers(ctx)
 	w.lookAtQuota(&f, own)
-	f.Node.Start = w.whyNotServing(ctx, own)
 	if f.Etcd = own.Etcd.Version; f.Etcd == "" {
 		f.Etcd, f.Bar = w.wouldRun(f.Peers)
 	}
+	f.Node.Start = w.whyNotServing(ctx, own, f.Etcd)
 	if w.Parts.Store != nil {
 		s := doctor.LookAtStore(ctx, w.Parts.Store, w.Config.Cluster)
 		f.Store, f.Node.Backups = &s, w.readBackups(ctx, s)
@@ -83,15 +93,18 @@ func (w *Wiring) lookAtQuota(f *doctor.Facts, own cluster.Report) {
 }
 
 // whyNotServing asks the agent's own start checks and its own decision, and a running agent's report.
-func (w *Wiring) whyNotServing(ctx context.Context, own cluster.Report) error {
+func (w *Wiring) whyNotServing(ctx context.Context, own cluster.Report, version string) error {
 	if err := errors.Join(unheard(w.Config)...); err != nil {
 		return err
 	}
-	switch {
-	case own.Stall != "":
-		return fmt.Errorf("it is stalled: %s; repair the disk, or replace the machine", own.Stall)
-	case own.Crashes > 1 && !own.Etcd.Healthy:
+	if own.Crashes > 1 && !own.Etcd.Healthy {
 		return fmt.Errorf("etcd keeps exiting: %s", own.LastExit)
+	}
+	v, _ := cluster.ParseVersion(version)
+	if c, found := w.Parts.Offers.Exact(v); found {
+		if err := c.Binary.TryFlags(ctx, w.Options.Etcd, w.etcdRunsHere()); err != nil {
+			return err
+		}
 	}
 	if err := w.loginFails(ctx); err != nil {
 		return err
@@ -120,8 +133,13 @@ func (w *Wiring) loginFails(ctx context.Context) error {
 		}
 		c := w.Parts.Dial(p.ClientURL(w.Parts.Secure.Client))
 		_, err := c.Status(ctx)
+		if err == nil {
+			err = c.CheckRoot(ctx)
+		}
 		c.Close()
-		if errors.Is(err, etcd.ErrDenied) {
+		if errors.Is(err, etcd.ErrNotRoot) {
+			return err
+		} else if errors.Is(err, etcd.ErrDenied) {
 			return fmt.Errorf("%w; set --etcd-user and --etcd-password-file to a user with the root role", err)
 		} else if err == nil {
 			break

@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 const filesEvery = 5 * time.Second
@@ -29,12 +32,36 @@ func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 	}
 	for ; ctx.Err() == nil; clock.Sleep(ctx, filesEvery) {
 		a.Notice("access", w.checkFiles())
+		a.Notice("keys", w.checkKeys())
+		a.Notice("stray", w.strayData())
 		for path, was := range read {
 			if versionOf(path) != was {
 				a.Notice(path, fmt.Errorf("%s has changed; restart the agent to use it", path))
 			}
 		}
 	}
+}
+
+// checkKeys reads the secrets that the agent rereads at each use, which may be hours away.
+func (w *Wiring) checkKeys() error {
+	_, err := w.Config.Password()
+	problems := append(w.Parts.Seal.Check(), err)
+	if w.Config.TLSDir != "" {
+		if err := pki.Check(w.Config.TLSDir); err != nil {
+			problems = append(problems, input.Field("tls-dir", err))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// strayData notices a snapshot that was restored by hand into --data-dir itself.
+func (w *Wiring) strayData() error {
+	stray := filepath.Join(w.Config.DataDir, "member")
+	if _, err := os.Stat(filepath.Join(stray, "snap", "db")); err != nil || w.Config.DataDir == w.Config.EtcdDataDir {
+		return nil
+	}
+	return fmt.Errorf("%s holds etcd data that is not used, because etcd's data directory is %s; move it away, and use `quorate rewind` to go back to a snapshot's state",
+		stray, w.Config.EtcdDataDir)
 }
 
 // readOnce returns the credential files that are read only at the start.

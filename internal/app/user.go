@@ -38,7 +38,10 @@ func BecomeService(name string, c config.Config, packaged bool) (who string, err
 		a, found = serviceAccount(c, packaged)
 	}
 	if !found || a.uid == os.Geteuid() {
-		return access.UserName(os.Geteuid()), nil
+		if who = access.UserName(os.Geteuid()); name == "" && os.Geteuid() == 0 {
+			who += "; give --user if the service runs as another"
+		}
+		return who, nil
 	}
 	who = access.UserName(a.uid)
 	if os.Geteuid() != 0 {

@@ -22,7 +22,13 @@ func useCADir(k *kong.Context) (remove func(), err error) {
 		return remove, nil
 	}
 	for _, flag := range k.Flags() {
-		if flag.Name != "tls-dir" || !pki.IsCADir(flag.Target.String()) {
+		if flag.Name != "tls-dir" {
+			continue
+		}
+		if dir := os.Getenv("QUORATE_TLS_DIR"); role == pki.Operator && asksLocalAgentPlainly(k) && pki.Check(dir) == nil {
+			flag.Target.SetString(dir)
+		}
+		if !pki.IsCADir(flag.Target.String()) {
 			continue
 		}
 		issued, err := os.MkdirTemp("", "quorate-tls-")
@@ -36,6 +42,14 @@ func useCADir(k *kong.Context) (remove func(), err error) {
 		flag.Target.SetString(issued)
 	}
 	return remove, nil
+}
+
+// asksLocalAgentPlainly reports that the command has no TLS settings and names no agent, so that
+// the variable of this machine's agent applies.
+func asksLocalAgentPlainly(k *kong.Context) bool {
+	t, _ := selected[asksAgents](k)
+	_, dev := devCluster(k)
+	return os.Getenv("QUORATE_TLS_DIR") != "" && t.Self().Files().Empty() && !dev && !isGiven(k, "agent") && !onCommandLine(k, "peers")
 }
 
 // lifeOf outlasts the command.

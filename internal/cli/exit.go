@@ -20,11 +20,14 @@ type noQuorum struct{ error }
 
 func (n noQuorum) Unwrap() error { return n.error }
 
+// keptOut is `status` without a certificate that it can use. The cluster may be well.
+type keptOut struct{ error }
+
 func exitCode(err error) int {
 	var u input.Error
 	var n noQuorum
 	switch {
-	case errors.As(err, &n) && tlsRemedy(err) != "": // an agent is there, and the cluster may be well
+	case errors.As(err, &keptOut{}), errors.As(err, &n) && tlsRemedy(err) != "":
 		return 3
 	case errors.As(err, &u) || errors.As(err, &n):
 		return 2

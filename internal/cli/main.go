@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -30,7 +31,7 @@ import (
 type cli struct {
 	Run         runCmd         `cmd:"" help:"Run the agent, which starts and supervises this node's etcd."`
 	Dev         devCmd         `cmd:"" help:"Run a cluster on this machine, to try quorate and break it."`
-	Status      statusCmd      `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 the agents reject this command's TLS settings."`
+	Status      statusCmd      `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
 	Explain     explainCmd     `cmd:"" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
 	Journal     journalCmd     `cmd:"" help:"Show or replay the decisions recorded before each irreversible step."`
 	Doctor      doctorCmd      `cmd:"" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
@@ -157,10 +158,13 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 	}
 	remove, err := useCADir(parsed)
 	defer remove()
-	if err != nil {
-		return err
+	if err == nil {
+		err = parsed.Run()
 	}
-	return parsed.Run()
+	if parsed.Selected().Path() == "status" && errors.Is(err, fs.ErrPermission) { // of a certificate
+		return keptOut{err}
+	}
+	return err
 }
 
 // needsLinux refuses, on other systems, the commands that treat this machine as a member.

@@ -153,6 +153,8 @@ func answer(m plan.Stake) string {
 		return "yes, with its data; you declare it lost"
 	case m.Holds:
 		return "yes, with its data"
+	case m.Answers:
+		return "yes, without its data"
 	case m.Lost:
 		return "no: lost"
 	}

@@ -25,9 +25,10 @@ func (c *recoverCmd) patientTarget() config.Target {
 // askForVeto shows whether the epoch's members object through the store, and refuses if they do
 // and the operator has not overridden that.
 func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
-	fmt.Fprintln(out, "Asking through the store whether the cluster is still running...")
-	answer, err := onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
-		return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost})
+	answer, err := withProgress(out, "Asking through the store whether the cluster is still running...", func() (control.ClaimAnswer, error) {
+		return onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
+			return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost})
+		})
 	})
 	var veto string
 	switch {
@@ -44,7 +45,7 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
 	case answer.LogGrows:
 		veto = "the cluster is still uploading its Raft log"
 	default:
-		fmt.Fprintln(out, "No member objects.")
+		fmt.Fprintln(out, "No member has answered that it is.")
 		return nil
 	}
 	if !c.OverrideVeto {

@@ -81,7 +81,8 @@ func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.Rew
 	}
 	fmt.Fprintf(to.out, "Switching to epoch %d. To undo: quorate rewind --at %s\n", done.Epoch, done.Undo)
 	if p.LockedOut != "" {
-		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. The undo and all backups need it. The agents reread --etcd-password-file; a new --etcd-user needs a restart.")
+		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. Backups need it, and so does the undo, with --allow-lockout again.\n"+
+			"The agents reread --etcd-password-file; a new --etcd-user needs a restart.")
 		return &done, nil
 	}
 	b, err := withProgress(to.err, "waiting for the new epoch and its first backup", func() (cluster.Backup, error) { return c.firstBackup(ctx, done.Epoch) })

@@ -96,7 +96,7 @@ func printStatus(out io.Writer, s control.Status) {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
 	}
 	fmt.Fprintln(out)
-	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.Untested, s.Unpruned, s.Loss}
+	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}
@@ -162,7 +162,7 @@ func health(n control.Node) string {
 	if n.Health == "silent" { // the JSON value cannot change
 		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain"
 	}
-	if ails {
+	if ails && kind != n.Health && n.Stall == "" {
 		n.Health += ", " + kind
 	}
 	if n.Damage != "" {

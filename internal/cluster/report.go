@@ -124,6 +124,8 @@ type Report struct {
 	// Damaged says that this node has found what is stored damaged, and has not heard
 	// of a newer backup that was restored since.
 	Damaged bool `json:"damaged,omitempty"`
+	// BackupFails is why this node cannot take snapshots, or why the last ones that it ordered have failed.
+	BackupFails string `json:"backup_fails,omitempty"`
 	// Untested is why this node's restore tests keep failing without finding damage.
 	Untested string `json:"untested,omitempty"`
 

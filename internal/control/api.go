@@ -37,6 +37,8 @@ type Status struct {
 	BackupAge time.Duration   `json:"backup_age,omitempty"` // nanoseconds
 	// BackupsUnread says that Backup is missing because no agent has read the store's backups yet.
 	BackupsUnread bool `json:"backups_unread,omitempty"`
+	// BackupFails is why snapshots cannot be taken.
+	BackupFails string `json:"backup_fails,omitempty"`
 	// Untested is why restore tests keep failing without finding damage.
 	Untested string `json:"untested,omitempty"`
 	// Lacks is what the store once held and lacks now, in the keeper's words.

@@ -23,6 +23,7 @@ const (
 	CodeStoreFailing       Code = "store_failing"        // the store does not respond, or the log cannot be uploaded
 	CodeStoreUnconditional Code = "store_unconditional"  // the store's create-if-absent is not atomic
 	CodeShippingStopped    Code = "shipping_stopped"     // committed writes do not reach the store
+	CodeSnapshotsFailing   Code = "snapshots_failing"    // snapshots fail, or an agent may not take them
 	CodeBackupDamaged      Code = "backup_damaged"       // a restore test found damage in the store
 	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
 	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error

@@ -32,6 +32,9 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 			s.Starting = s.Starting || hasJustStarted(reports)
 			s.speakFor(&n, m, p, reports, !found)
 		}
+		if n.Stall != "" && !found && p.leads(m) {
+			n.Role = "leader"
+		}
 		seen[n.Agent] = n.Agent != ""
 		s.Nodes = append(s.Nodes, n)
 		if m.Learner {
@@ -77,7 +80,7 @@ func withoutStaleHealth(reports []cluster.Report) []cluster.Report {
 	reports = slices.Clone(reports)
 	for i := range reports {
 		if r := &reports[i]; r.Stall != "" {
-			r.Keeper, r.Etcd.Healthy, r.Etcd.Denied = false, false, false
+			r.Keeper, r.Etcd.Healthy, r.Etcd.Denied, r.Reason = false, false, false, "before the stall: "+r.Reason
 		}
 	}
 	return reports

@@ -28,6 +28,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeStoreFailing, s.Store)
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
+	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
 	degradeIf := func(finding string, code Code, format string, args ...any) {
 		if finding != "" {
 			s.Degrade(code, fmt.Sprintf(format, args...))

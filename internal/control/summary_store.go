@@ -57,6 +57,9 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 		if r.Log != nil && r.Log.Stopped != "" && s.ShippingStopped == "" {
 			s.ShippingStopped = "log shipping has stopped: " + r.Log.Stopped
 		}
+		if r.BackupFails != "" && s.BackupFails == "" {
+			s.BackupFails = fmt.Sprintf("snapshots fail on %s: %s", r.Name, r.BackupFails)
+		}
 		if r.Untested != "" && s.Untested == "" {
 			s.Untested = fmt.Sprintf("restore tests fail on %s, so the backups may not be restorable: %s", r.Name, r.Untested)
 		}

@@ -36,6 +36,7 @@ type Facts struct {
 // Disk is where the data is, or will be. Sizes are bytes.
 type Disk struct {
 	Path     string
+	Hung     string // how the disk or the agent is stuck; nothing else is measured then
 	Err      error
 	N        int // writes made
 	P50, P99 time.Duration
@@ -131,6 +132,9 @@ func Judge(f Facts) []Check {
 	add := func(name string, v Verdict, measured, say string) {
 		out = append(out, Check{name, v, measured, say})
 	}
+	if f.Disk.Hung != "" {
+		return []Check{{"disk " + f.Disk.Path, NoGo, "stalled", f.Disk.Hung + "; repair or unfreeze the disk, or replace the machine"}}
+	}
 	if f.Config != nil {
 		say := strings.ReplaceAll(f.Config.Error(), "\n", "; ")
 		if f.Node.Files != nil {
@@ -211,7 +215,7 @@ func port(p Port) Check {
 		c.Measured = "held by this node"
 	case p.Free:
 	case p.Err != nil:
-		c.Verdict, c.Measured, c.Say = NoGo, "cannot be opened", p.Err.Error()
+		c.Verdict, c.Measured, c.Say = NoGo, "cannot be opened", p.Err.Error()+"; check --listen-host, or choose another port"
 	default:
 		c.Verdict, c.Measured, c.Say = NoGo, "in use", "held by "+orElse(p.Holder, "an unknown process")+": stop it, or choose another port"
 	}

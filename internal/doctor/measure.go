@@ -24,8 +24,22 @@ import (
 // Limit bounds each look at another machine or the store.
 const Limit = 5 * time.Second
 
+// diskLimit is well above the time that the fsync test takes on a slow disk.
+const diskLimit = 15 * time.Second
+
 // LookAtDisk measures the data directory, or where it will be.
 func LookAtDisk(c config.Config) Disk {
+	measured := make(chan Disk, 1)
+	go func() { measured <- measureDisk(c) }()
+	select {
+	case d := <-measured:
+		return d
+	case <-time.After(diskLimit):
+		return Disk{Path: c.EtcdDataDir, Hung: "a test write has not completed for " + diskLimit.String()}
+	}
+}
+
+func measureDisk(c config.Config) Disk {
 	d := Disk{Path: c.EtcdDataDir, Quota: etcd.Quota(c.EtcdFlags, os.Environ())}
 	at := d.Path
 	for at != filepath.Dir(at) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -161,6 +163,25 @@ func (c *Client) MayMoveLeader(ctx context.Context) error {
 	}
 	if errors.Is(err, ErrDenied) {
 		return err
+	}
+	return nil
+}
+
+// ErrNotRoot says that etcd lets this login in, but not take snapshots or change members.
+var ErrNotRoot = errors.New("the agent's etcd user lacks the root role, so it cannot take snapshots or change members; " +
+	"run `etcdctl user grant-role USER root` for --etcd-user, or without that flag, add a user with the certificate's common name")
+
+// CheckRoot returns ErrNotRoot, or nil if the login has that role or etcd does not say. It asks for
+// the hash of a future revision, which needs the role and costs etcd nothing.
+func (c *Client) CheckRoot(ctx context.Context) error {
+	err := c.change(ctx, "checking the role", func(etcd *clientv3.Client) error {
+		_, err := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection()).HashKV(ctx, &etcdserverpb.HashKVRequest{Revision: math.MaxInt64})
+		return err
+	})
+	for _, refused := range []error{rpctypes.ErrPermissionDenied, rpctypes.ErrUserNotFound, rpctypes.ErrUserEmpty} {
+		if err != nil && strings.Contains(err.Error(), strings.TrimPrefix(refused.Error(), "etcdserver: ")) { // older versions leave these untyped
+			return ErrNotRoot
+		}
 	}
 	return nil
 }

@@ -102,6 +102,12 @@ const ledgerPatience = 3 * time.Second
 // CodeRestoredByHand is the reason for not starting etcd on data that `etcdutl snapshot restore` has made.
 const CodeRestoredByHand Code = "data_restored_by_hand"
 
+// byHandRemedy is by whether there is a store.
+var byHandRemedy = map[bool]string{
+	true:  "move it away, DATA-DIR/etcd by default, and this node rejoins or recovers from the store; `quorate rewind --at REVISION` then goes back to the snapshot's state",
+	false: "if the old cluster runs, move it away, DATA-DIR/etcd by default; to use it, restart every agent with a new --cluster, an empty --data-dir, and --etcd-data-dir set to it",
+}
+
 // crashLoop is how many ends in a row say that etcd will not stay up on its data.
 const crashLoop = 3
 
@@ -121,7 +127,7 @@ func resume(o Observation) Decision {
 	case s == nil && c.Unknown():
 		return wait("data_owner_unknown")
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID && o.Disk.Term == 1: // the first election makes term 2
-		return refuse(CodeRestoredByHand)
+		return refuse(CodeRestoredByHand, byHandRemedy[o.Settings.HasStore])
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", not that of epoch ", o.epoch())
 	case s != nil && s.Epoch == o.epoch() && s.Charter.Nonce != c.Value().Nonce:

@@ -164,6 +164,8 @@ type Backups struct {
 	// Broken says why the log behind Backup is not restored to the end that it once had;
 	// empty: it is, or nobody has looked.
 	Broken string `json:"broken,omitempty"`
+	// NoKey is why no identity of this node decrypts the backup that it has to read. Backup is then unknown.
+	NoKey string `json:"no_key,omitempty"`
 	// Loss describes what Backup and its log lack of a newer snapshot that cannot be used.
 	Loss string `json:"loss,omitempty"`
 	// Grew is when this node last saw the stored log grow while WatchesLog held. It is zero

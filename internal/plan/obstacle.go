@@ -1,6 +1,11 @@
 package plan
 
-import "github.com/quorate/quorate/internal/cluster"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
 
 // obstacle says why nothing would follow from the recovery authorization in o, or returns "".
 // then is this node's decision with it.
@@ -22,8 +27,17 @@ func obstacle(o Observation, then Decision) string {
 			return r.Name + " would still " + r.Reason
 		}
 	}
-	if voters, lost, silent, _ := census(o); len(silent) > 0 && voters-lost-len(silent) < cluster.Quorum(voters) {
+	voters, lost, silent, survivors := census(o)
+	// A member that responds says for itself what became of its disk, once it sees the authorization.
+	silent = slices.DeleteFunc(silent, func(name string) bool {
+		return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == name })
+	})
+	if len(silent) > 0 && voters-lost-len(silent) < cluster.Quorum(voters) {
 		return "the recovery would wait for the unresponsive members " + join2(silent) + ": start them, or add them to --lost"
+	}
+	restores := len(survivors)+len(silent)+len(strayLearners(o)) == 0 && o.Disk.State == cluster.DiskEmpty && o.Settings.HasStore && o.View.Known()
+	if empty, _ := emptyPeers(o); restores && len(empty) < cluster.Quorum(reseedSize(o)) {
+		return fmt.Sprintf("a restore needs %d nodes with empty disks, and %d respond: start more, or restart the agents with a lower --size", cluster.Quorum(reseedSize(o)), len(empty))
 	}
 	return ""
 }

@@ -76,7 +76,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"loss_unacknowledged": {"not starting a new epoch: this node's quarantined data may hold writes that the current epoch lacks; see `quorate status`, then run `quorate acknowledge`", ""},
 	// Starting and serving.
 	"disk_unread":               {"waiting until the data directory can be read", "the data directory is unread"},
-	"data_restored_by_hand":     {"etcd's data directory was restored by hand, and would start a second cluster: move it away, and this node rejoins or recovers from the store. Then `quorate rewind --at REVISION` goes back to the snapshot's state; the runbook has a way without a store", ""},
+	"data_restored_by_hand":     {"etcd's data directory was restored by hand, and would start a second cluster", ""},
 	"data_other_cluster":        {"the data directory belongs to another cluster: check --cluster and --data-dir", "the data belongs to another cluster"},
 	"etcd_backoff":              {"etcd exited soon after it started: waiting before the next start", "etcd ended too soon: backing off"},
 	"unmanaged_etcd_down":       {"the etcd that quorate did not start is down, and its data is in another directory: start it, or set --etcd-data-dir", "the etcd that served here is down, and its data is not in our data directory"},
@@ -248,6 +248,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"first_peer_awaited":          {"waiting for the first discovered peer to start the next epoch", "the first peer of the view founds the next epoch"},
 	"backups_untrusted":           {"every disk is lost, and no trusted key signed the backups: add the signer's public key to --backup-verify-key-file", "every disk is lost, and no trusted key has signed the backups: name the public key that has in --backup-verify-key-file"},
 	"ready_record_unread":         {"every disk is lost: recovery waits until it can read whether this epoch was ever ready", "the ready mark is unreadable"},
+	"backup_key_missing":          {"cannot recover: this node cannot decrypt the backups; restart the agent with their --backup-identity-file", ""},
 	"backup_search":               {"every disk is lost: looking for the newest valid backup", "every disk is lost, and which backup is good is not known yet"},
 	"named_backup_unverified":     {"waiting until the backup named by the operator is verified", "the backup that the operator has named is not the one that was verified"},
 	"restore_survivor_lost":       {"the node this epoch was restored from is lost, and data quarantined on other nodes may be newer than any backup: run `quorate recover`", "the survivor that was to seed this epoch is lost: data that other nodes have set aside may be newer than any backup: use `quorate recover`"},

@@ -217,6 +217,12 @@ func seedFailed(o Observation) bool {
 	return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.SeedFailed >= o.epoch() })
 }
 
+// lacksBackupKey reports that the search for a backup cannot end on this node. An operator may
+// have named another backup since.
+func (o Observation) lacksBackupKey() bool {
+	return o.Ledger.NoKey != "" && o.Ledger.Backup.Unknown() && o.Ledger.Verdict.Value().Backup == ""
+}
+
 // nextSeed is the newest verified backup; without any, the old charter's empty
 // seed if its epoch died before its birth, or an operator's word.
 func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
@@ -224,6 +230,8 @@ func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
 	switch {
 	case o.Ledger.Ready.Unknown():
 		return cluster.Seed{}, wait("ready_record_unread"), false
+	case o.lacksBackupKey():
+		return cluster.Seed{}, refuse("backup_key_missing", o.Ledger.NoKey), false
 	case b.Unknown(), o.Ledger.Unread, o.Ledger.Outdone:
 		return cluster.Seed{}, wait("backup_search"), false
 	case v.Value().Backup != "" && b.Value().Key != v.Value().Backup:

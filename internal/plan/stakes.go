@@ -12,6 +12,7 @@ type Stake struct {
 	Name     string // or the peer URL of one that has never said its name
 	Learner  bool
 	Holds    bool // it answers, with its data of this epoch
+	Answers  bool // its agent does, whatever its disk holds
 	Damaged  bool // it answers, and etcd cannot use its data
 	Lost     bool // it is proven lost, or the word would say so
 	Term     uint64
@@ -58,7 +59,8 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
 	for _, x := range suspects(o) {
 		r, holds := holder(o, x)
-		s.Members = append(s.Members, Stake{Name: x.Label(), Learner: x.Learner, Holds: holds && r.Disk.Damage == "", Damaged: o.damageOf(x.Member) != "", Lost: provenLost(o, x),
+		answers := slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return x.Listens(r.PeerURL) })
+		s.Members = append(s.Members, Stake{Name: x.Label(), Answers: answers, Learner: x.Learner, Holds: holds && r.Disk.Damage == "", Damaged: o.damageOf(x.Member) != "", Lost: provenLost(o, x),
 			Term: r.Disk.Term, Index: r.Disk.Index, Revision: r.Etcd.Revision})
 	}
 	slices.SortStableFunc(s.Members, func(a, b Stake) int {

@@ -114,6 +114,8 @@ func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, o
 	backup.Over = o.Self.Name
 	v, told := o.Ledger.Verdict, o.toldWhatIsLost()
 	switch {
+	case o.lacksBackupKey() && !v.Value().Empty:
+		return cluster.Seed{}, "", refuse("backup_key_missing", o.Ledger.NoKey), false
 	case (o.Ledger.Backup.Unknown() || o.Ledger.Unread) && o.Settings.HasStore && !v.Value().Empty:
 		return cluster.Seed{}, "", wait("survivor_backups_unread"), false
 	case !told && missed(o, b, o.Disk):

@@ -39,7 +39,7 @@ var arrows = map[string][]string{
 	"internal/sys/tlsfiles":      {"internal/sys/input", "internal/sys/smallfile"},
 	"internal/sys/pki":           {"internal/sys/durable", "internal/sys/smallfile", "internal/sys/tlsfiles"},
 	"internal/sys/child":         {},
-	"internal/etcd":              {"internal/sys/access", "internal/sys/input", "internal/sys/format", "internal/cluster", "internal/sys/durable", "internal/etcd/raftlog/skim"},
+	"internal/etcd":              {"internal/sys/child", "internal/sys/access", "internal/sys/input", "internal/sys/format", "internal/cluster", "internal/sys/durable", "internal/etcd/raftlog/skim"},
 	"internal/backup":            {"internal/etcd/raftlog", "internal/sys/format", "internal/backup/chain", "internal/sys/child", "internal/cluster", "internal/sys/durable", "internal/store", "internal/etcd", "internal/backup/seal", "internal/sys/socket"},
 	"internal/backup/chain":      {"internal/sys/format", "internal/etcd/raftlog", "internal/etcd/raftlog/skim", "internal/cluster", "internal/store", "internal/backup/seal"},
 	"internal/etcd/raftlog":      {"internal/cluster", "internal/etcd/raftlog/skim"},

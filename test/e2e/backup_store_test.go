@@ -28,7 +28,7 @@ func (r *rig) flip(key string) {
 func TestStoreCommands(t *testing.T) {
 	t.Parallel()
 	keys := keyFlags(t)
-	r := newRig(t, append(keys, "--size", "1", "--backup-keep", "9")...)
+	r := newRig(t, append(keys, "--size", "1", "--backup-keep", "9", "--no-backup-delta")...)
 	a := r.machine("a", 11)
 	r.list("a")
 	a.start()

@@ -64,7 +64,7 @@ func TestReplace(t *testing.T) {
 	r.wantNames(10*time.Second, client, "b", "d", "e")
 	r.onlyEpochOne()
 	// One whose end nobody has seen yet is asked to stop first: that is its entry.
-	if journal := r.journal(); !regexp.MustCompile(`(?s)(Remove|Drain)Member\{c\}.*(Remove|Drain)Member\{a\}`).MatchString(journal) {
+	if journal := r.journal(); !regexp.MustCompile(`(?s): (remove member|drain) c\n.*: (remove member|drain) a\n`).MatchString(journal) {
 		t.Errorf("the journal lacks a removal:\n%s", journal)
 	}
 }

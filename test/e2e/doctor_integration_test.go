@@ -61,6 +61,45 @@ func TestDoctor(t *testing.T) {
 	}
 }
 
+// TestDoctorTriesFlags: etcd checks most values only when it starts.
+func TestDoctorTriesFlags(t *testing.T) {
+	t.Parallel()
+	a, _, _ := newRig(t).trio()
+	for flag, want := range map[string]string{"--heartbeat-interval=5000": "election-timeout", "--auto-compaction-retention=banana": "banana", "--heartbeat-interval=50": ""} {
+		if _, checks, _ := a.examine("--etcd-flags=" + flag); (checks["agent"].Verdict == doctor.Go) != (want == "") || !strings.Contains(checks["agent"].Say, want) {
+			t.Errorf("%s: %v", flag, checks["agent"])
+		}
+	}
+}
+
+// TestLoginWithoutRoot: such an agent is let in, and can take no snapshot.
+func TestLoginWithoutRoot(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "password")
+	must(t, os.WriteFile(file, []byte(secret), 0o600))
+	r := newRig(t, "--size", "1", "--etcd-user", "agent", "--etcd-password-file", file)
+	a := r.machine("a", 11)
+	r.list("a")
+	a.start()
+	r.voters(60*time.Second, "a")
+	c := r.client("a")
+	_, err := c.UserAdd(t.Context(), "agent", secret)
+	must(t, err)
+	r.enableAuth(c)
+	a.statusSays(`\[snapshots_failing\].*lacks the root role`)
+	if fit, checks, _ := a.examine(); fit || !strings.Contains(checks["agent"].Say, "grant-role") {
+		t.Errorf("doctor: %v", checks["agent"])
+	}
+	_, err = r.asRoot("a").UserGrantRole(t.Context(), "agent", "root")
+	must(t, err)
+	a.statusSays(`cluster test  healthy`)
+
+	store := filepath.Join(r.dir, "store") // and an idle agent notices a store that fails
+	must(t, os.Rename(store, store+".away"))
+	must(t, os.WriteFile(store, nil, 0o600))
+	a.statusSays(`\[store_failing\]`)
+}
+
 // TestDoctorVersions: a newcomer has the etcd that the cluster runs, and newer ones. It
 // was told that it could not join, for the newest alone.
 func TestDoctorVersions(t *testing.T) {

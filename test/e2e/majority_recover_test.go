@@ -53,7 +53,12 @@ func TestRecoverAsks(t *testing.T) {
 			return nil
 		})
 	}
-	shows("--lost=b", "c       no: UNRESPONSIVE, and not known to be lost", "Then: wait: ")
+	r.eventually(20*time.Second, "recover --lost=b is refused", func() error {
+		if out, code := r.answered("yes\n", "recover", a.agentFlag(), "--lost=b"); code != 1 || !strings.Contains(out, "would wait for the unresponsive members c") {
+			return errors.New(out)
+		}
+		return nil
+	})
 	shows("--lost=b,c", "a says: ", "a       yes, with its data  term ", "b       no: lost", "c       no: lost",
 		"newest backup: "+saved.Key, "entries fewer than the log of a", "These disks will never come back: b, c.",
 		"Writes that neither a's log nor a newer backup holds are gone.", "Then: recover: quorum is permanently lost: recovering from this node's log, which is the newest (term ")

@@ -26,22 +26,25 @@ func TestWordWhileAQuorumLives(t *testing.T) {
 	b.start()
 	r.voters(40*time.Second, "a", "b", "c")
 
-	// Housekeeping is paused, so that the word is known and nothing is founded yet.
-	r.does("pause", c.agentFlag(), "--for", "10m", "--reason", "test")
+	// The survivor has a long founding wait, so that the word is known and nothing is founded yet.
+	c.killAgent()
+	c.start("--founding-wait", "10m")
+	r.voters(40*time.Second, "a", "b", "c")
 	a.crash()
 	b.crash()
 	r.does(lost...)
-	c.says(20*time.Second, "recovery_paused")
+	c.says(20*time.Second, "recovery_grace")
 	a.start()
 	b.start()
 	r.voters(40*time.Second, "a", "b", "c")
+	c.killAgent()
+	c.start()
 	r.eventually(100*time.Second, "the word lapses", func() error {
 		if !strings.Contains(r.logs(), "end the recovery authorization") {
 			return errors.New("not yet")
 		}
 		return nil
 	})
-	r.does("resume", c.agentFlag())
 	r.writeMany(r.client("a"), "after-", 20)
 	a.crash()
 	b.crash()

@@ -23,7 +23,7 @@ import (
 // pause, resume and leave, by --agent, by --peers and from the environment.
 func TestOperate(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := newRig(t, "--no-backup-delta") // so that no snapshot is taken
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

@@ -21,7 +21,7 @@ func TestPrintRegistry(t *testing.T) {
 	r.token("3")
 	a, b, c := r.bare("a", 11), r.bare("b", 12), r.bare("c", 13)
 
-	a.refused("with --register: RegisterSelf{a}")
+	a.refused("with --register: register a with the discovery service")
 	a.refused("discovery lists every initial member (1 of 3)", "--register")
 	a.sh(flagsLine, "--register", "--wait", "60s")
 	b.sh(envLine, "--register", "--wait", "60s")

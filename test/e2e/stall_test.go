@@ -55,6 +55,9 @@ func TestHungDisk(t *testing.T) {
 					return err
 				})
 			}
+			if fit, checks, _ := a.examine(); fit || len(checks) != 1 {
+				t.Errorf("doctor: %v", checks)
+			}
 			resp, err := http.Get(a.url(2378) + "/readyz")
 			must(t, err)
 			resp.Body.Close()

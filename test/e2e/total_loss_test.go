@@ -65,7 +65,7 @@ func TestTotalLossOtherMachines(t *testing.T) {
 // anew; only an operator's word is.
 func TestNothingToRestore(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := newRig(t, "--no-backup-delta") // so that no snapshot is taken
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

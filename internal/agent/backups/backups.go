@@ -70,6 +70,8 @@ type Backups struct {
 	asked     bool             // one of the schedule's is under way
 	listed    []cluster.Backup // the keeper's: what the store holds, newest first
 	newest    *cluster.Backup
+	failures  int // of the snapshots that this leader has ordered, in a row
+	failure   error
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
@@ -132,7 +134,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	e := o.Etcd.Value()
 	r.Backup = bs.newestBackup(o)
 	r.BackupsUnread = bs.Store != nil && r.Backup == nil && !o.Ledger.Backup.Absent()
-	r.Untested = bs.proofs.whyFailing()
+	r.Untested, r.BackupFails = bs.proofs.whyFailing(), bs.whyFailing(e.Leader == 0 || e.Leader == e.MemberID)
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
 	if e.Leader != 0 && e.Leader != e.MemberID {
 		bs.Contents.ForgetLack()
@@ -175,7 +177,7 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {
 	bs.mu.Lock()
-	bs.newest = &b
+	bs.newest, bs.failures = &b, 0
 	known := slices.ContainsFunc(bs.listed, func(c cluster.Backup) bool { return c.Key == b.Key })
 	if !known {
 		bs.listed = append([]cluster.Backup{b}, bs.listed...)

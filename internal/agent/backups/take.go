@@ -88,11 +88,36 @@ func (bs *Backups) backupBy(ctx context.Context, by string) (cluster.Backup, err
 	b, err := bs.backupAt(ctx, by)
 	bs.results.WithLabelValues(node.Result(err)).Inc()
 	if err != nil {
+		bs.noteFailure(ctx, err)
 		return b, err
 	}
 	bs.Note(b)
 	bs.prune(ctx)
 	return b, nil
+}
+
+// noteFailure counts a snapshot that has failed, unless it was called off or refused.
+func (bs *Backups) noteFailure(ctx context.Context, err error) {
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, control.ErrRefused) {
+		return
+	}
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	bs.failures, bs.failure = bs.failures+1, err
+}
+
+// whyFailing returns the last error once two snapshots in a row have failed. leads is false
+// once another node orders them.
+func (bs *Backups) whyFailing(leads bool) string {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	if !leads {
+		bs.failures = 0
+	}
+	if bs.failures < 2 {
+		return ""
+	}
+	return fmt.Sprintf("the last %d have failed: %v; correct that, and run `quorate backup create`", bs.failures, bs.failure)
 }
 
 // backupAt asks that node. Where it has died since it reported, dies or falls

@@ -62,11 +62,19 @@ func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck boo
 	if err == nil && newest.Number < known.Number {
 		f.forget()
 	}
-	if f.note(epoch, newest, began, err); err == nil {
-		err = f.respond(ctx, epoch)
+	f.note(epoch, newest, began, err)
+	if f.noteStore(err); err != nil {
+		return err
 	}
-	f.WarnOnce("could not read or answer the claims in the ledger; retrying", err)
+	err = f.respond(ctx, epoch)
+	f.WarnOnce("could not answer a claim in the ledger; retrying", err)
 	return err
+}
+
+func (f *Fence) noteStore(err error) {
+	if f.StoreAnswered != nil {
+		f.StoreAnswered(err)
+	}
 }
 
 // forget starts again from the first entry, after the store has lost some.

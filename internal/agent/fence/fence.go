@@ -21,8 +21,10 @@ import (
 type Parts struct {
 	Book interface{ Facts() plan.Ledger }
 	// Store and Reader are nil if there is no store.
-	Store  *ledger.Ledger
-	Reader interface {
+	Store *ledger.Ledger
+	// StoreAnswered hears the result of each read of the claims, the only request of an idle agent. It may be nil.
+	StoreAnswered func(error)
+	Reader        interface {
 		// ReadSoon makes the book look for the newest bootstrap record.
 		ReadSoon()
 		// RereadVerdict makes the leader's agent look for a recovery authorization to expire.

@@ -67,6 +67,8 @@ func (f *Fence) poll(ctx context.Context, s *schedule) time.Duration {
 			s.rechecked = now
 		}
 		read(func() error { return f.readClaims(ctx, epoch, recheck) })
+	} else {
+		f.noteStore(nil)
 	}
 	s.polled, s.urgent = now, false
 	return pace

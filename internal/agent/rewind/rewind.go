@@ -106,7 +106,7 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 		return p, err
 	}
 	if p.LockedOut != "" && !q.AllowLockout {
-		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose a later target, "+
+		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose another target, "+
 			"or add --allow-lockout and then give every agent the login that was valid at the target", p.LockedOut)
 	}
 	b := r.Plan.Base

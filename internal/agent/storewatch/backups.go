@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
@@ -171,6 +172,9 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 	if err != nil && !errors.Is(err, replay.ErrOtherMinor) { // a missing etcd version lasts
 		s.next = s.began.Add(failedGap)
 	}
+	if errors.Is(err, seal.ErrNoIdentity) { // the store is well
+		found.NoKey = err.Error()
+	}
 	if err == nil && !found.Outdone {
 		s.verified = found.Backup.Value()
 	}
@@ -179,6 +183,10 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 		found.Grew, found.Still, found.Unread = f.Grew, f.Still, f.growths != s.growths
 		f.Backups, f.chosen, f.searched, f.authorized = found, s.chosen, true, s.authorized
 	})
+	if found.NoKey != "" {
+		w.WarnOnce("cannot decrypt the backup", err)
+		return nil
+	}
 	return err
 }
 

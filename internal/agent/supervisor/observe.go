@@ -88,6 +88,7 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, o *plan.Observation) {
 		o.Etcd = cluster.Known(s)
 		if s.Healthy && !s.Learner {
 			o.Members = cluster.Known(members)
+			sv.checkRole(ctx)
 		}
 	}
 	if o.Etcd.Value().Healthy {
@@ -97,6 +98,18 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, o *plan.Observation) {
 		sv.unhealthy = o.Now
 	}
 	o.UnhealthySince = sv.unhealthy
+}
+
+// roleEvery is how often the agent checks that its login has the root role.
+const roleEvery = 5 * time.Second
+
+func (sv *Supervisor) checkRole(ctx context.Context) {
+	if time.Since(sv.role.at) < roleEvery {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
+	defer cancel()
+	sv.role.at, sv.role.lacks = time.Now(), sv.own.CheckRoot(ctx)
 }
 
 // listsLinearizably is the first etcd whose member list is what a quorum agrees

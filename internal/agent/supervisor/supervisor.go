@@ -51,7 +51,11 @@ type Supervisor struct {
 	ca        authorities
 	roll      rollState
 	unhealthy time.Time
-	denied    time.Time // when etcd last refused our user, after a read from its quorum
+	role      struct { // of our login, as last checked
+		at    time.Time
+		lacks error
+	}
+	denied time.Time // when etcd last refused our user, after a read from its quorum
 }
 
 // StateFiles are the JSON files that a Supervisor keeps in the data directory.
@@ -219,4 +223,7 @@ func (sv *Supervisor) Spend(d cluster.Disk, disowns []cluster.MemberID) []cluste
 func (sv *Supervisor) Report(r *cluster.Report) {
 	r.Etcd.Restarts, r.Etcd.PID, r.Crashes, r.LastExit = sv.launch.restarts, sv.PID(), sv.launch.blamed, sv.launch.lastExit
 	sv.tellFlags(r)
+	if sv.role.lacks != nil && r.Etcd.Healthy {
+		r.BackupFails = sv.role.lacks.Error()
+	}
 }

@@ -85,6 +85,47 @@ func TestLossWindow(t *testing.T) {
 	}
 }
 
+// TestLongInterval: fewer segments, one shipper and no alarm; and nothing is left behind at a stop.
+func TestLongInterval(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.pass(time.Second)
+		w.delay = 29500 * time.Millisecond
+		for _, m := range w.nodes {
+			m.end()
+			m.start()
+		}
+		w.full()
+		w.pass(5 * time.Second)
+		for range 100 {
+			w.put(1, 10)
+			w.pass(time.Second)
+			if len(w.shippers()) != 1 || w.said.Len() > 0 {
+				w.t.Fatalf("%q ship, and say %s", w.shippers(), &w.said)
+			}
+		}
+		if _, segments := w.checks(); segments != 3 {
+			w.t.Errorf("%d segments in 100 s, want 3", segments)
+		}
+		for _, m := range w.nodes {
+			m.end()
+		}
+		w.wantStored(1)
+	})
+}
+
+// TestNoFirstSnapshot: writes that wait too long for one are reported.
+func TestNoFirstSnapshot(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.put(1, 10)
+		for _, want := range []bool{false, true} {
+			w.pass(firstSnapshotWithin * 2 / 3)
+			if why := w.nodes[0].Report().Stopped; strings.Contains(why, "needs a new full snapshot") != want {
+				w.t.Errorf("stopped: %q", why)
+			}
+		}
+	})
+}
+
 // TestHarmlessWaits: what changes nothing is not shipped for its own sake.
 func TestHarmlessWaits(t *testing.T) {
 	inWorld(t, 3, func(w *world) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -360,7 +361,7 @@ func (s *Shipper) storedByOthers() (stored uint64) {
 func (s *Shipper) publish() {
 	r := cluster.LogReport{End: s.end, Safe: s.marks.safeIndex(), Unable: s.unable, Hole: s.hole, Shipping: s.active, Diverged: s.diverged}
 	r.WantsFull = s.active && (s.wantsFull || s.growth.tooMuch(s.end))
-	if s.unable != "" {
+	if s.unable != "" && !strings.HasPrefix(s.unable, encoding) {
 		r.Failing = s.failing
 	}
 	if s.epoch == 0 {

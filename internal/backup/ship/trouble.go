@@ -26,6 +26,9 @@ type trouble struct {
 	wantsFull bool
 }
 
+// encoding is the one task that fails without the store: it needs the keys.
+const encoding = "encoding a segment"
+
 // fail notes that the store has failed: the next try waits, each time longer.
 func (s *Shipper) fail(doing string, err error) {
 	now := time.Now()

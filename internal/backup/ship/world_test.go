@@ -42,6 +42,7 @@ type world struct {
 	rev    int64
 	backup *cluster.Backup
 	epoch  cluster.Epoch
+	delay  time.Duration   // of shippers that start from now on
 	inUse  int64           // bytes of every member's database
 	hashed int             // times that a member was asked for its hash
 	said   strings.Builder // what the shippers warn of
@@ -193,7 +194,7 @@ func (m *member) create(index uint64) {
 func (m *member) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	m.Shipper, m.stop, m.done = New(Parts{Log: slog.New(m.w.log), Cluster: "test", Node: m.name, WALDir: m.walDir(),
-		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.status, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept()}), stop, make(chan struct{})
+		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.status, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept(), Delay: m.w.delay}), stop, make(chan struct{})
 	go func() {
 		defer close(m.done)
 		_ = m.Run(ctx)

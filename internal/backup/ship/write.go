@@ -28,7 +28,7 @@ func (s *Shipper) flush(ctx context.Context) {
 			return
 		}
 		if err := s.encode(); err != nil {
-			s.fail("encoding a segment", err)
+			s.fail(encoding, err)
 			return
 		}
 	}

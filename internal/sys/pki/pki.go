@@ -166,7 +166,9 @@ func Issued(out string) tlsfiles.Files {
 
 // CheckIssued says why out does not hold what Issue writes.
 func CheckIssued(out string) error {
-	if _, err := os.Stat(Issued(out).Cert); err != nil {
+	if _, err := os.Stat(Issued(out).Cert); errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%s: %w; run this as a user that can read it, or use a directory written by `quorate tls issue --out`", out, fs.ErrPermission)
+	} else if err != nil {
 		return fmt.Errorf("%w; want the agents' --tls-dir, or a directory written by `quorate tls issue --out`", err)
 	}
 	return nil
