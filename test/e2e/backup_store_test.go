@@ -28,13 +28,19 @@ func (r *rig) flip(key string) {
 func TestStoreCommands(t *testing.T) {
 	t.Parallel()
 	keys := keyFlags(t)
-	r := newRig(t, append(keys, "--size", "1", "--backup-keep", "9", "--no-backup-delta")...)
+	r := newRig(t, append(keys, "--size", "1", "--backup-keep", "9")...)
 	a := r.machine("a", 11)
 	r.list("a")
 	a.start()
 	r.voters(40*time.Second, "a")
 	var taken []cluster.Backup
-	for i := range 3 {
+	r.eventually(30*time.Second, "the snapshot that log shipping needs", func() error {
+		if taken = parsed[[]cluster.Backup](t, r.does("backup", "list", a.agentFlag(), "-o", "json")); len(taken) != 1 {
+			return fmt.Errorf("%d snapshots", len(taken))
+		}
+		return nil
+	})
+	for i := range 2 {
 		r.put(r.client("a"), fmt.Sprint(i), "x")
 		taken = append(taken, r.backup(a))
 	}

@@ -33,7 +33,7 @@ func TestWordWhileAQuorumLives(t *testing.T) {
 	a.crash()
 	b.crash()
 	r.does(lost...)
-	c.says(20*time.Second, "recovery_grace")
+	c.says(20*time.Second, "etcd_not_ready")
 	a.start()
 	b.start()
 	r.voters(40*time.Second, "a", "b", "c")
