@@ -193,6 +193,20 @@ func (ho *Handover) openVoters(ctx context.Context, o plan.Observation, attempt 
 	}
 }
 
+// HoldLeaver holds the clients of a voter that is about to be removed while it still serves, as
+// the last of two must. Its gate then sends them to another member. A failure does not stop the removal.
+func (ho *Handover) HoldLeaver(ctx context.Context, o plan.Observation, id cluster.MemberID) {
+	ctx, cancel := context.WithTimeout(ctx, holdLimit)
+	defer cancel()
+	for _, r := range o.Reports {
+		if r.Etcd.MemberID == id && r.Etcd.Healthy && !r.Etcd.Learner {
+			if err := control.NewClient(r.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Leader: o.Etcd.Value().MemberID, Attempt: node.Nonce()}); err != nil {
+				ho.Log.Warn("a voter did not pause its client requests before its removal; some may fail", "name", r.Name, "error", err)
+			}
+		}
+	}
+}
+
 // agentOf is the URL of the agent beside a member, if it has reported lately.
 func agentOf(o plan.Observation, id cluster.MemberID) string {
 	for _, r := range o.Reports {

@@ -27,6 +27,23 @@ type Gate struct {
 
 	streams streams
 	log     atomic.Pointer[Log] // see CheckTokens
+	gone    atomic.Pointer[func() bool]
+}
+
+// errGone has the one wording on which etcd's client retries a write, at its next endpoint.
+var errGone = status.Error(codes.Unavailable, "there is no connection available")
+
+// TurnAwayWhen has requests refused before they are proposed, once gone reports that the member
+// has been removed or has stopped.
+func (g *Gate) TurnAwayWhen(gone func() bool) { g.gone.Store(&gone) }
+
+func (g *Gate) unlessGone(handle grpc.UnaryHandler) grpc.UnaryHandler {
+	return func(ctx context.Context, req any) (any, error) {
+		if gone := g.gone.Load(); gone != nil && (*gone)() {
+			return nil, errGone
+		}
+		return handle(ctx, req)
+	}
 }
 
 // shut shuts the gate until as many calls of open. The channel that it returns
@@ -118,7 +135,7 @@ func (g *Gate) Options() []grpc.ServerOption {
 }
 
 func (g *Gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	kind := kindOf(info.FullMethod, req)
+	kind, handle := kindOf(info.FullMethod, req), g.unlessGone(handle)
 	if kind == free {
 		return handle(ctx, req)
 	}

@@ -399,3 +399,14 @@ func TestKind(t *testing.T) {
 		}
 	}
 }
+
+// TestTurnAway: a write that a removed member has held is not proposed, and the client tries it again.
+func TestTurnAway(t *testing.T) {
+	g, _, _, c := member(t)
+	var asked atomic.Int32
+	g.TurnAwayWhen(func() bool { return asked.Add(1) <= 3 })
+	put, err := c.Put(t.Context(), "key", "value")
+	if err != nil || put.Header.Revision != 2 || asked.Load() != 4 {
+		t.Errorf("after %d tries: %v, %v", asked.Load(), put, err)
+	}
+}
