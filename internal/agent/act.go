@@ -167,6 +167,8 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 			return errNoEtcd
 		}
 		return a.handover.Transfer(ctx, a.etcd.Client(), o, s.To)
+	case plan.RemoveMember: // a gate that opens by itself
+		a.handover.HoldLeaver(ctx, o, s.ID)
 	case plan.TakeBackup: // at most an object without a manifest
 		a.backups.StartBackup(ctx, s.By)
 		return nil
@@ -234,6 +236,8 @@ func (a *Agent) changeMembership(ctx context.Context, own *etcd.Client, s plan.S
 		return own.EnableDowngrade(ctx, s.To)
 	case plan.CancelDowngrade:
 		return a.members.CancelDowngrade(ctx, own)
+	case plan.EnableAuth: // four proposals, each safe to repeat
+		return own.EnableAuth(ctx)
 	case plan.DisarmAlarm:
 		return own.Disarm(ctx, s.Alarm)
 	}

@@ -78,6 +78,7 @@ func (a *Agent) Run(ctx context.Context, ln net.Listener) error { return a.run(c
 
 func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.Context)) error {
 	work, stopWork := context.WithCancel(context.WithoutCancel(ctx))
+	ctx, stopLingering := a.outlast(ctx)
 	a.node.Stopping = ctx.Done()
 	api := a.withPage()
 	srv := &http.Server{Handler: control.Handler(api), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
@@ -95,6 +96,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 	if err == nil {
 		shutdown(work)
 	}
+	stopLingering()
 	stopWork()
 	shut, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

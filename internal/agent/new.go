@@ -72,12 +72,15 @@ func newAgent(opt Options, parts Parts) *Agent {
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
-	watched := storewatch.Parts{Deltas: opt.Deltas}
+	watched := storewatch.Parts{Deltas: opt.Deltas, MayBootstrap: parts.MayBootstrap}
 	fenced, lost := fence.Parts{ReadsQuorum: n.HasQuorum}, losses.Parts{Journal: a.journalLoss}
 	if parts.Store != nil {
-		remote := state.NewRemote(n, vault, a.metrics.storeFails)
+		parts.Ledger = parts.Store
+	}
+	if parts.Ledger != nil {
+		remote := state.NewRemote(n, parts.Ledger, a.metrics.storeFails)
 		a.book, watched.Ledger, fenced.Reader = remote, remote, remote
-		fenced.Store = ledger.Open(parts.Store, n.Cluster)
+		fenced.Store = ledger.Open(parts.Ledger, n.Cluster)
 		fenced.StoreAnswered = func(err error) { remote.NoteResult("claims", err) }
 		lost.Store = fenced.Store
 	} else {

@@ -63,6 +63,7 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	a.etcd.ObserveRoll(&o)
 	a.care.ObserveSpace(&o)
 	a.backups.ObserveHistory(ctx, &o)
+	a.gossip.ObserveReach(&o)
 	return o
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/pki"
@@ -42,12 +43,13 @@ type Options struct {
 	lookOnly bool // set by Look
 }
 
-// Parts are what an agent works with. Store may be nil: then founding is by
-// unanimous consent, and there are no backups.
+// Parts are what an agent works with. Without Store there are no backups. Without Ledger too,
+// bootstrap is by unanimous consent.
 type Parts struct {
 	Log     *slog.Logger
 	Source  Source
 	Store   *store.Store
+	Ledger  ledger.Store // holds the ledger if Store is nil
 	Seal    *seal.Sealer // of backups; nil: plain and unsigned
 	Copy    *store.Store // a second store, for copies of backups; nil: none
 	Take    Taker        // nil: backups are taken in this process
@@ -63,6 +65,8 @@ type Parts struct {
 	Names   Names // nil: nothing is published
 	Cloud   Cloud // nil: nothing can be done to machines
 	Hints   []Hints
+	// MayBootstrap is the last check before a first bootstrap without data; nil: none.
+	MayBootstrap func(context.Context) error
 }
 
 // The types of Parts. The components that use them document them.

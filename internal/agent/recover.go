@@ -104,7 +104,7 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 	}
 	word.By, word.At = node.Who(q.By), state.After(s.Observation.Ledger.Verdict.Value().At)
 	err = a.book.WriteVerdict(ctx, word)
-	if err == nil && o.Settings.HasStore { // which may have lost the charter, or gone back, unnoticed
+	if err == nil && o.Settings.HasLedger() { // which may have lost the charter, or gone back, unnoticed
 		err = a.book.RewriteCharter(ctx, c)
 	}
 	a.node.Spread()
@@ -116,7 +116,7 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.ClaimAnswer, error) {
 	o := a.node.Latest().Observation
 	claim := plan.OperatorClaim(o, cluster.Verdict{Lost: q.Lost})
-	if !o.Settings.HasStore || claim.Epoch == 0 {
+	if !o.Settings.HasLedger() || claim.Epoch == 0 {
 		return control.ClaimAnswer{}, fmt.Errorf("%w: no bootstrap record is known from a store, so nobody can be asked", control.ErrRefused)
 	}
 	veto, err := a.fence.Ask(ctx, claim)

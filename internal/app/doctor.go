@@ -64,7 +64,7 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	if f.Etcd = own.Etcd.Version; f.Etcd == "" {
 		f.Etcd, f.Bar = w.wouldRun(f.Peers)
 	}
-	f.Node.Start = w.whyNotServing(ctx, own, f.Etcd)
+	f.Node.Start = errors.Join(w.whyNotServing(ctx, own, f.Etcd), w.readLedger(ctx))
 	if w.Parts.Store != nil {
 		s := doctor.LookAtStore(ctx, w.Parts.Store, w.Config.Cluster)
 		f.Store, f.Node.Backups = &s, w.readBackups(ctx, s)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// serveHealth serves /readyz on the health port, where there is one, until
+// serveHealth serves /readyz and /livez on the health port, where there is one, until
 // stop is called, which returns when it has ended. It is for load balancers,
 // which show no certificate and must see nothing else.
 func (w *Wiring) serveHealth(ready func() (ok bool, why string)) (stop func(), err error) {
@@ -34,14 +34,15 @@ func (w *Wiring) serveHealth(ready func() (ok bool, why string)) (stop func(), e
 	return func() { _ = srv.Close(); <-ended }, nil
 }
 
-// readyz tells a stranger no more than yes or no.
+// readyz tells a stranger no more than yes or no. /livez always says yes: a restart cures
+// neither a lost quorum nor a failing store, and would stop etcd.
 func readyz(ready func() (ok bool, why string)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/readyz" || r.Method != http.MethodGet && r.Method != http.MethodHead {
+		if r.URL.Path != "/readyz" && r.URL.Path != "/livez" || r.Method != http.MethodGet && r.Method != http.MethodHead {
 			http.NotFound(w, r)
 			return
 		}
-		if ok, _ := ready(); !ok {
+		if ok, _ := ready(); !ok && r.URL.Path == "/readyz" {
 			http.Error(w, "not ready", http.StatusServiceUnavailable)
 			return
 		}

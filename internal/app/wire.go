@@ -89,7 +89,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 		}
 		w.Options.AdoptNames = w.Config.DNSAdopt
 	}
-	if err := w.cloud(); err != nil {
+	if err := errors.Join(w.cloud(), w.kubernetes()); err != nil {
 		return nil, input.Bad(err)
 	}
 	return w, nil
@@ -218,7 +218,9 @@ func settings(c config.Config) plan.Settings {
 	if c.BackupDelta {
 		shipEvery = c.BackupDeltaInterval
 	}
-	return plan.Settings{ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
+	pods := peers.IsKubernetes(c.Peers)
+	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(pods), EnableAuth: c.EtcdEnableAuth,
+		ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
 		SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c)}
 }

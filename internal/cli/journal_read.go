@@ -18,6 +18,8 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/peers"
+	"github.com/quorate/quorate/internal/peers/kubernetes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -27,6 +29,7 @@ import (
 type recorded struct {
 	config.Place
 	nodeFile
+	Peers string `env:"QUORATE_PEERS" group:"The store" placeholder:"SOURCE" help:"Without --store: the agents' kubernetes:// provider, whose ConfigMaps then hold the journal."`
 	File  string `placeholder:"FILE" help:"Read this file instead of the store: saved -o json output, or journal.jsonl from the data directory of a node without a store."`
 	Since string `placeholder:"DURATION|TIME" help:"Only entries from the last 36h or 7d, or since a time such as 2026-01-31T12:00:00Z."`
 	Last  int    `short:"n" placeholder:"N" help:"Only the newest N (default: all)."`
@@ -40,7 +43,7 @@ type journalled struct {
 
 // problems is everything that is wrong with the flags.
 func (r *recorded) problems(context.Context) (all []error) {
-	if r.File == "" {
+	if r.File == "" && !r.inConfigMaps() {
 		all = r.Place.Validate()
 	}
 	if _, err := r.since(); err != nil {
@@ -106,12 +109,36 @@ func (r *recorded) none() string {
 	return text
 }
 
-func (r *recorded) eachOfStore(ctx context.Context, meant func(time.Time, string) bool, to io.Writer, take func(journalled) error) error {
-	st, err := store.Open(ctx, r.Store, r.Cluster)
-	if err != nil {
-		return input.Bad(fmt.Errorf("store: %w", err))
+func (r *recorded) inConfigMaps() bool { return r.Store == "" && peers.IsKubernetes(r.Peers) }
+
+// journalStore is where the ledger is.
+type journalStore interface {
+	ledger.Store
+	ledger.Lister
+}
+
+func (r *recorded) open(ctx context.Context) (_ journalStore, done func(), _ error) {
+	if !r.inConfigMaps() {
+		st, err := store.Open(ctx, r.Store, r.Cluster)
+		if err != nil {
+			return nil, nil, fmt.Errorf("store: %w", err)
+		}
+		return st, func() { _ = st.Close() }, nil
 	}
-	defer st.Close()
+	source, err := kubernetes.Open(r.Peers, peers.Ports{})
+	if err != nil {
+		return nil, nil, fmt.Errorf("peers: %w", err)
+	}
+	records, err := source.Ledger(r.Cluster)
+	return records, func() {}, err
+}
+
+func (r *recorded) eachOfStore(ctx context.Context, meant func(time.Time, string) bool, to io.Writer, take func(journalled) error) error {
+	st, done, err := r.open(ctx)
+	if err != nil {
+		return input.Bad(err)
+	}
+	defer done()
 	all, strays, err := ledger.Journalled(ctx, st)
 	if err != nil {
 		return err

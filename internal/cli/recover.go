@@ -60,7 +60,7 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 		return fmt.Errorf("%w: %s", control.ErrRefused, s.Obstacle)
 	}
 	fmt.Fprintf(out, "%s says: %s\n", e.Observation.Self.Name, e.Line)
-	if e.Observation.Settings.HasStore {
+	if e.Observation.Settings.HasLedger() {
 		if err := c.askForVeto(ctx, out); err != nil {
 			return err
 		}

@@ -37,7 +37,11 @@ type Peer struct {
 	// balancer is still closing its connections.
 	Draining bool `json:"draining,omitempty"`
 	// Unhealthy says that its group gives the machine up and will replace it.
-	Unhealthy  bool `json:"unhealthy,omitempty"`
+	Unhealthy bool `json:"unhealthy,omitempty"`
+	// Grace is how long the machine lets its agent run after the signal to stop; 0: not known.
+	Grace time.Duration `json:"grace,omitempty"`
+	// Outdated says that a rolling update has yet to restart the machine.
+	Outdated   bool `json:"outdated,omitempty"`
 	ClientPort int  `json:"client_port"`
 	PeerPort   int  `json:"peer_port"`
 	AgentPort  int  `json:"agent_port"`
@@ -104,6 +108,8 @@ type View struct {
 	Gathers bool `json:"gathers,omitempty"`
 	// Size is the wanted number of voters where the source knows it; else 0.
 	Size int `json:"size,omitempty"`
+	// Hint names settings of the group that can keep its machines from forming a quorum.
+	Hint string `json:"hint,omitempty"`
 }
 
 // Peer is the peer of that name.

@@ -31,6 +31,9 @@ type Report struct {
 	// Refusing are the peer URLs at which this agent finds neither an agent nor an etcd,
 	// and where the machine refuses the connection.
 	Refusing []string `json:"refusing,omitempty"`
+	// Reaches are the agents that this one has connected to: by peer URL, when each one started.
+	// Only pods report it.
+	Reaches map[string]time.Time `json:"reaches,omitempty"`
 
 	// Lost is the newest epoch for which this node says: I was a founder or a
 	// member, and my disk of that epoch is gone. Never taken back.
@@ -104,6 +107,8 @@ type Report struct {
 	Vetoes bool `json:"vetoes,omitempty"`
 	// Successor passes on what another agent said about a later epoch, while the store is unread.
 	Successor Successor `json:"successor,omitzero"`
+	// LedgerApart says that this node has a ledger, but no store.
+	LedgerApart bool `json:"ledger_apart,omitempty"`
 	// StoreUnfit is why the store's create-if-absent cannot be trusted.
 	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Losses are all that this agent has heard of, acknowledged or not.

@@ -75,14 +75,14 @@ type Machine struct {
 	ClientPort int    `type:"setting" env:"QUORATE_CLIENT_PORT" default:"2379" placeholder:"PORT" help:"etcd's client port (default ${default})."`
 	PeerPort   int    `type:"setting" env:"QUORATE_PEER_PORT" default:"2380" placeholder:"PORT" help:"etcd's peer port (default ${default})."`
 	AgentPort  int    `type:"setting" env:"QUORATE_AGENT_PORT" default:"2378" placeholder:"PORT" help:"The agent's port, for its API, metrics and health checks (default ${default})."`
-	HealthPort int    `type:"setting" env:"QUORATE_HEALTH_PORT" default:"0" placeholder:"PORT" help:"Extra port for load balancers that serves only /readyz, in plain HTTP; 0 is off (default ${default})."`
+	HealthPort int    `type:"setting" env:"QUORATE_HEALTH_PORT" default:"0" placeholder:"PORT" help:"Extra port for load balancers and probes that serves only /readyz and /livez, in plain HTTP; 0 is off (default ${default})."`
 }
 
 // Membership is which cluster it is, who belongs to it, and how it changes.
 type Membership struct {
 	Cluster string `env:"QUORATE_CLUSTER" default:"quorate" placeholder:"NAME" help:"The cluster's name, which separates clusters that share a store: 1 to 63 letters, digits, dots, dashes or underscores (default ${default})."`
-	Peers   string `env:"QUORATE_PEERS" placeholder:"SOURCE" help:"The nodes that should be in the cluster. A list (a=10.0.0.1,b=10.0.0.2, bare hosts, or a=http://10.0.0.1:2380), the path of a YAML file that is read continually, or a discovery provider: aws-asg://GROUP, aws-tag://KEY=VALUE, dns+srv://DOMAIN, etcd://HOST:2379/TOKEN, https://HOST/TOKEN, exec:///program. Required."`
-	Store   string `env:"QUORATE_STORE" placeholder:"URL" help:"Object store for backups and the ledger (the record of bootstraps and recoveries): s3://bucket/prefix, gs://bucket, azblob://container, or a directory that all nodes share. Default: none; then there are no backups, and a bootstrap needs every node."`
+	Peers   string `env:"QUORATE_PEERS" placeholder:"SOURCE" help:"The nodes that should be in the cluster. A list (a=10.0.0.1,b=10.0.0.2, bare hosts, or a=http://10.0.0.1:2380), the path of a YAML file that is read continually, or a discovery provider: aws-asg://GROUP, aws-tag://KEY=VALUE, kubernetes:// (the StatefulSet of this pod), dns+srv://DOMAIN, etcd://HOST:2379/TOKEN, https://HOST/TOKEN, exec:///program. Required."`
+	Store   string `env:"QUORATE_STORE" placeholder:"URL" help:"Object store for backups and the ledger (the record of bootstraps and recoveries): s3://bucket/prefix, gs://bucket, azblob://container, or a directory that all nodes share. Default: none; then there are no backups, and a bootstrap needs every node, except with kubernetes://, which keeps the ledger in ConfigMaps."`
 
 	Size Size                 `type:"setting" env:"QUORATE_SIZE" default:"3" placeholder:"N" help:"Number of voters, preferably odd. auto takes it from --peers, such as an Auto Scaling group's desired capacity; 0 is no upper limit (default ${default}). May change while running."`
 	Join cluster.JoinStrategy `env:"QUORATE_JOIN" default:"replace" placeholder:"STRATEGY" help:"How this node joins: prepared (an operator has added its member), add (only while the cluster is not full), replace (if full, remove one dead member first) or prune (remove all dead members first) (default ${default}). May change while running."`
@@ -102,6 +102,7 @@ type Process struct {
 	EtcdDataDir      string `env:"QUORATE_ETCD_DATA_DIR" placeholder:"DIR" help:"etcd's data directory; set it to adopt an existing member. Default: etcd inside --data-dir."`
 	EtcdUser         string `env:"QUORATE_ETCD_USER" placeholder:"USER" help:"etcd user with the root role, once authentication is enabled. Default: none."`
 	EtcdPasswordFile string `env:"QUORATE_ETCD_PASSWORD_FILE" placeholder:"FILE" help:"File that contains only the password of --etcd-user."`
+	EtcdEnableAuth   bool   `type:"setting" env:"QUORATE_ETCD_ENABLE_AUTH" help:"When bootstrapping a cluster, add the user root with the password in --etcd-password-file, and enable authentication before any node is ready. Needs --etcd-user root."`
 	EtcdFlags        Words  `env:"QUORATE_ETCD_FLAGS" placeholder:"FLAGS" help:"Extra flags for etcd, separated by spaces, or a list in the file. On the command line they can also follow --. May change while running, in the file; quorate roll applies them."`
 	// Args are the words after --. Filled makes EtcdFlags of them.
 	Args []string `arg:"" optional:"" name:"etcd flags" help:"Extra flags for etcd after --, such as --quota-backend-bytes=8589934592."`

@@ -106,6 +106,9 @@ func (c Config) checkMembership(p *problems) {
 		p.say("cluster", "%q: want 1 to 63 letters, digits, dots, dashes or underscores, a letter or digit first", c.Cluster)
 	}
 	c.checkPeers(p)
+	if c.EtcdEnableAuth && c.EtcdUser != "root" {
+		p.say("etcd-enable-auth", "needs etcd-user root, and its password in etcd-password-file")
+	}
 	if c.Store != "" {
 		p.add("store", validateStore(c.Store))
 	}
@@ -258,7 +261,11 @@ const viewLimit = 3 * time.Second
 // its key.
 func (c Config) Warnings() []string {
 	all := c.WithoutAgent()
-	if c.Store == "" {
+	switch {
+	case c.Store != "":
+	case peers.IsKubernetes(c.Peers):
+		all = append(all, "store: none: there are no backups to recover from")
+	default:
 		all = append(all, "store: none: a bootstrap needs every node, and there are no backups to recover from")
 	}
 	return all

@@ -37,8 +37,11 @@ func storeTrouble(reports []cluster.Report, keeper cluster.Report) string {
 }
 
 func keeperOnStore(k cluster.Report) string {
-	if k.Care.Store == "" {
+	switch {
+	case k.Care.Store == "":
 		return ""
+	case k.LedgerApart:
+		return fmt.Sprintf("the ledger has been unavailable since %s, so members cannot be replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	}
 	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 }

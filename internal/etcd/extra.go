@@ -189,7 +189,7 @@ func Env(environ []string, args []string) []string {
 	var kept []string
 	for _, e := range environ {
 		name, _, _ := strings.Cut(e, "=")
-		if !flags[name] && ownedEnv(name) == "" && !agentsOwn(name) {
+		if !flags[name] && ownedEnv(name) == "" && (!agentsOwn(name) || name == PodDomainVar) {
 			kept = append(kept, e)
 		}
 	}
@@ -255,3 +255,6 @@ func withoutSettings(environ []string) []string {
 	}
 	return kept
 }
+
+// PodDomainVar tells the built-in etcd the domain whose pods it looks up in the Kubernetes API.
+const PodDomainVar = "QUORATE_POD_DOMAIN"

@@ -14,11 +14,13 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/quorate/quorate/internal/sys/pid1"
 )
 
 const (
 	// ErrorsVar names a file to which the built-in etcd copies its errors and panics. It is set
-	// when etcd logs to the journal, which the agent may have no right to read.
+	// when etcd logs to the journal or a container's output, which the agent cannot always read.
 	ErrorsVar  = "QUORATE_ETCD_ERRORS"
 	errorsFile = "etcd.errors"
 
@@ -28,15 +30,21 @@ const (
 
 func logsToJournal() bool { return isJournal(os.Stderr, os.Getenv("JOURNAL_STREAM")) }
 
+// sharesOutput reports that etcd writes to the agent's standard error, and not to a file.
+func sharesOutput() bool { return logsToJournal() || pid1.InPod() }
+
 // LastError returns the last error of an etcd that has exited, in one line, and where its log
 // is. dir is the one given to Launch or Adopt. The line is empty if etcd logged no error.
 func (p *Process) LastError(dir string) (line, log string) {
-	if !logsToJournal() {
+	if !sharesOutput() {
 		log = filepath.Join(dir, logFile)
 		return lastError(tailOf(log, p.logStart)), log
 	}
 	match := fmt.Sprintf("_PID=%d", p.PID())
 	text := tailOf(filepath.Join(dir, errorsFile), 0)
+	if !logsToJournal() {
+		return lastError(text), "the container's log"
+	}
 	if text == nil { // an external etcd
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

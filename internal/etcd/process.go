@@ -59,7 +59,7 @@ func Launch(dir string, bin Binary, args, env []string) (*Process, error) {
 	cmd := exec.Command(bin.Path, slices.Concat(bin.Prefix, args)...)
 	cmd.Env = env
 	logStart, _ := out.Seek(0, io.SeekEnd) // fails for the journal
-	if logsToJournal() {
+	if sharesOutput() {
 		copied := filepath.Join(dir, errorsFile)
 		_ = os.Remove(copied) // of the last run
 		cmd.Env = append(slices.Clip(env), ErrorsVar+"="+copied)
@@ -183,14 +183,13 @@ func writePID(dir string, id identity) error {
 	return nil
 }
 
-// openLog is where etcd's output goes: the journal, when our standard error
-// is it, else a file; never a pipe, because a pipe dies with the agent and
-// etcd with the pipe.
+// openLog is where etcd's output goes: our standard error if that is the journal or a
+// pod's log, else a file. Any other pipe might close with the agent, and end etcd.
 func openLog(dir string) (*os.File, error) {
-	if logsToJournal() {
+	if sharesOutput() {
 		fd, err := unix.FcntlInt(os.Stderr.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 		if err != nil {
-			return nil, fmt.Errorf("connecting etcd's output to journald: %w", err)
+			return nil, fmt.Errorf("connecting etcd's output to the agent's: %w", err)
 		}
 		return os.NewFile(uintptr(fd), "journal"), nil
 	}

@@ -20,6 +20,11 @@ func checkpointKey(epoch cluster.Epoch) string { return epochKey(epoch, "checkpo
 func lockKey(n uint64) string                  { return fmt.Sprintf("ledger/lock/%010d.json", n) }
 func rollKey(n uint64) string                  { return fmt.Sprintf("ledger/rolls/%010d.json", n) }
 
+// IsOverwritten reports that a key is a member list's, the one record that is written with Put.
+func IsOverwritten(key string) bool {
+	return strings.HasSuffix(key, "/checkpoint.json") && strings.Count(key, "/") == 2
+}
+
 func startedKey(epoch cluster.Epoch, name string) string {
 	return epochKey(epoch, "started/"+escape(name)+".json")
 }

@@ -30,7 +30,11 @@ const (
 //
 // Probe takes four round trips: one create, then all other creates, the reads and the deletes.
 // If a delete fails, a small object stays, which nothing reads.
+// A store that has the method CreatesAtomically is not tested.
 func (l *Ledger) Probe(ctx context.Context) error {
+	if _, atomic := l.store.(interface{ CreatesAtomically() }); atomic {
+		return nil
+	}
 	if err := l.probe(ctx); err != nil {
 		return fmt.Errorf("testing the store's conditional writes: %w", err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/exec"
 	"github.com/quorate/quorate/internal/peers/file"
+	"github.com/quorate/quorate/internal/peers/kubernetes"
 	"github.com/quorate/quorate/internal/peers/static"
 )
 
@@ -65,7 +66,7 @@ type Patient interface {
 type Ports = entry.Ports
 
 // Sources are the places of a list that may be named.
-const Sources = "file:///path, aws-asg://GROUP, aws-tag://KEY=VALUE, dns+srv://DOMAIN, " +
+const Sources = "file:///path, aws-asg://GROUP, aws-tag://KEY=VALUE, kubernetes://, dns+srv://DOMAIN, " +
 	"etcd://HOST:2379/TOKEN, https://HOST/TOKEN or exec:///program"
 
 // supported is how a source may be written.
@@ -82,6 +83,9 @@ var hasScheme = regexp.MustCompile(`^[^=,]*://`)
 
 // IsStatic says that raw is the list itself and not the place of one.
 func IsStatic(raw string) bool { return !hasScheme.MatchString(raw) && !IsPath(raw) }
+
+// IsKubernetes says that raw names a StatefulSet.
+func IsKubernetes(raw string) bool { return strings.HasPrefix(raw, "kubernetes://") }
 
 // IsPath says that raw is the path of a peers file, without file://.
 func IsPath(raw string) bool {
@@ -121,6 +125,8 @@ func Open(raw string, ports Ports) (Source, error) {
 		return opened(file.Open(raw, ports))
 	case scheme == "aws-asg", scheme == "aws-tag":
 		return opened(aws.Open(raw, ports))
+	case IsKubernetes(raw):
+		return opened(kubernetes.Open(raw, ports))
 	case scheme == "dns+srv":
 		return opened(dns.Open(raw, ports))
 	case scheme == "etcd":

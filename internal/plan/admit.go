@@ -37,7 +37,7 @@ func admit(o Observation, h house) (Decision, bool) {
 		return do(VerbKeep, "joiner_version_pending", []any{j.Name, ": ", why}), true
 	case !h.mayAdd():
 		return do(VerbKeep, "joiner_voters_unhealthy", []any{j.Name}), true
-	case o.Settings.HasStore && o.Ledger.Checkpoint.Unknown():
+	case o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 		return do(VerbKeep, "joiner_member_list_unread", []any{j.Name}), true
 	}
 	// The store's list must hold the newcomer before etcd's does: a list that

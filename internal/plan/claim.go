@@ -56,7 +56,7 @@ func isFounder(o Observation) bool {
 func mayStartAsFounder(o Observation) bool {
 	_, found, torn := o.keeper()
 	if !isFounder(o) || hasLived(o.Ledger.Charter.Value()) || o.Disk.State != cluster.DiskEmpty || founderSpent(o) || o.Self.Leaving || torn ||
-		o.Ledger.Mark.Unknown() || !found && o.Settings.HasStore && o.Ledger.Checkpoint.Unknown() {
+		o.Ledger.Mark.Unknown() || !found && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown() {
 		return false
 	}
 	return !replaced(o)

@@ -37,7 +37,7 @@ func damaged(o Observation) Decision {
 		return quarantine("damaged_given_up")
 	case d.Epoch() >= o.epoch() && len(v.current)+len(v.behind)+len(v.silent) >= v.quorum:
 		return wait("damaged_awaits_quorum", d.Damage)
-	case o.Settings.AutoRecover && o.Settings.HasStore && heldElsewhere(o):
+	case o.Settings.AutoRecover && o.Settings.HasLedger() && heldElsewhere(o):
 		return quarantine("damaged_writes_safe")
 	}
 	return refuse("damaged_no_quorum", d.Damage, "; ", atRisk(o))

@@ -9,7 +9,7 @@ import (
 // Decide says what this node does next, and why.
 func Decide(o Observation) Decision {
 	o = o.withAnswers()
-	return holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o)))))
+	return withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
 }
 
 // decide is Decide but for our own machine's hook and an etcd that a roll broke. The order of the cases is the

@@ -120,6 +120,8 @@ type (
 	// AdoptData stamps data that quorate did not make.
 	AdoptData struct{ Charter cluster.Charter }
 
+	// EnableAuth adds etcd's root user and enables authentication.
+	EnableAuth struct{}
 	// WriteReadyMark says that the epoch has lived.
 	WriteReadyMark struct{ Epoch cluster.Epoch }
 	// WriteCheckpoint copies the member list to the store.
@@ -272,6 +274,7 @@ func (s DefragmentData) String() string { return "DefragmentData{}" }
 func (s HoldMachine) String() string    { return fmt.Sprintf("HoldMachine{%s}", s.Name) }
 func (s ReleaseMachine) String() string { return fmt.Sprintf("ReleaseMachine{%s}", s.Name) }
 func (s CondemnMachine) String() string { return fmt.Sprintf("CondemnMachine{%s}", s.Name) }
+func (s EnableAuth) String() string     { return "EnableAuth{}" }
 func (s AnnounceReady) String() string  { return "AnnounceReady{}" }
 
 func (WriteCharter) Kind() string       { return "WriteCharter" }
@@ -310,6 +313,7 @@ func (DefragmentData) Kind() string     { return "DefragmentData" }
 func (HoldMachine) Kind() string        { return "HoldMachine" }
 func (ReleaseMachine) Kind() string     { return "ReleaseMachine" }
 func (CondemnMachine) Kind() string     { return "CondemnMachine" }
+func (EnableAuth) Kind() string         { return "EnableAuth" }
 func (AnnounceReady) Kind() string      { return "AnnounceReady" }
 
 // Irreversible steps destroy or decide something that no later round can undo.
@@ -349,4 +353,5 @@ func (s DefragmentData) Irreversible() bool     { return false }
 func (s HoldMachine) Irreversible() bool        { return false }
 func (s ReleaseMachine) Irreversible() bool     { return false } // its group has decided it
 func (s CondemnMachine) Irreversible() bool     { return true }
+func (s EnableAuth) Irreversible() bool         { return false }
 func (s AnnounceReady) Irreversible() bool      { return false }

@@ -49,7 +49,7 @@ func epochObstacle(o Observation) (Decision, bool) {
 		return refuse("store_unconditional", unfit, "; to start the next epoch on it anyway, run `quorate recover` against this node"), true
 	case barredByLoss(o):
 		return refuse("loss_unacknowledged"), true
-	case !o.Settings.HasStore, !o.Ledger.Charter.Known(), v.OverrideVeto:
+	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), v.OverrideVeto:
 		return Decision{}, false
 	}
 	if d, held := awaitSilence(o); held {

@@ -75,7 +75,7 @@ func Binds(e cluster.ClaimEntry, gone []string) bool {
 // has data to defend, or intends to end the epoch.
 func WatchedEpoch(o Observation) cluster.Epoch {
 	switch {
-	case !o.Settings.HasStore, o.OfAnother():
+	case !o.Settings.HasLedger(), o.OfAnother():
 		return 0
 	case !o.Ledger.Charter.Known():
 		return o.Disk.Epoch()
@@ -91,7 +91,7 @@ func Claiming(o Observation) bool { return wouldRecover(o) || overtakesLedger(o)
 // wouldRecover reports that the quorum counts as lost here. Recovery may still have to wait.
 func wouldRecover(o Observation) bool {
 	switch {
-	case !o.Settings.HasStore, !o.Ledger.Charter.Known(), o.Ledger.Checkpoint.Unknown():
+	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), o.Ledger.Checkpoint.Unknown():
 		return false
 	case o.Etcd.Value().HasQuorum(), o.OfAnother():
 		return false
@@ -110,7 +110,7 @@ func wouldRecover(o Observation) bool {
 // overtakesLedger reports that the leader's data is of a later epoch than the ledger's. The store
 // may have been rolled back, or this may be a restored copy that was given the original's store.
 func overtakesLedger(o Observation) bool {
-	return o.Settings.HasStore && o.IsKeeper() && o.Ledger.Charter.Known() && o.Disk.Epoch() > o.epoch()
+	return o.Settings.HasLedger() && o.IsKeeper() && o.Ledger.Charter.Known() && o.Disk.Epoch() > o.epoch()
 }
 
 // WantedClaim returns the claim that this node should append now. It is posted before the founding

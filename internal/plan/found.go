@@ -15,7 +15,7 @@ func found(o Observation) Decision {
 	if d, no := mayNotFound(o); no {
 		return d
 	}
-	if !o.Settings.HasStore {
+	if !o.Settings.HasLedger() {
 		return consent(o)
 	}
 	if v := o.View.Value(); v.Gathers && len(v.Peers) < o.foundingSize() {

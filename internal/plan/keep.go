@@ -100,7 +100,7 @@ func declare(o Observation, h house) (Decision, bool) {
 	case l.Charter.Absent():
 		return do(VerbAdopt, "adopt_cluster", nil, WriteCharter{adoption(o)}), true
 	case l.Ready.Absent() && l.Charter.Known() && h.healthy >= cluster.Quorum(max(len(h.voters), foundersWanted(o))):
-		return do(VerbKeep, "epoch_ready", nil, WriteReadyMark{o.epoch()}), true
+		return do(VerbKeep, "epoch_ready", nil, readySteps(o)...), true
 	case l.Charter.Known() && !l.Checkpoint.Unknown() && checkpointOutdated(o):
 		return do(VerbKeep, "store_member_list", nil, WriteCheckpoint{o.Members.Value(), vetoers(o, o.Members.Value())}), true
 	case o.toldWhatIsLost() && !within(o.Now.Sub(l.Verdict.Value().At), lapseAfter):
@@ -109,9 +109,19 @@ func declare(o Observation, h house) (Decision, bool) {
 	return Decision{}, false
 }
 
+// readySteps enable authentication in a new cluster before any node is ready. Data that was
+// recovered or adopted keeps its own setting.
+func readySteps(o Observation) []Step {
+	seed := o.Ledger.Charter.Value().Seed.Kind
+	if o.Settings.EnableAuth && (seed == cluster.SeedEmpty || seed == cluster.SeedBackup && o.epoch() == 1) {
+		return []Step{EnableAuth{}, WriteReadyMark{o.epoch()}}
+	}
+	return []Step{WriteReadyMark{o.epoch()}}
+}
+
 func checkpointOutdated(o Observation) bool {
 	stored, members := o.Ledger.Checkpoint.Value(), o.Members.Value()
-	return !sameMembers(stored.Members, members) || o.Settings.HasStore && !slices.Equal(stored.Vetoers, vetoers(o, members))
+	return !sameMembers(stored.Members, members) || o.Settings.HasLedger() && !slices.Equal(stored.Vetoers, vetoers(o, members))
 }
 
 // lapseAfter is how long a quorum lives on before an operator's word that it was
@@ -182,7 +192,7 @@ func tendLearner(o Observation, h house) (Decision, bool) {
 			return evict("learner_machine_gone")
 		case l.stalled(o) && (inviting || l.Started() || o.Settings.Join != cluster.JoinPrepared):
 			return evict("learner_stalled")
-		case l.caughtUp(o) && o.Settings.HasStore && o.Ledger.Checkpoint.Unknown():
+		case l.caughtUp(o) && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 			return do(VerbKeep, "promote_member_list_unread", []any{l.Label()}), true
 		case l.caughtUp(o):
 			return do(VerbKeep, "promote_learner", nil, PromoteLearner{l.ID, l.Label()}), true

@@ -78,10 +78,22 @@ type Settings struct {
 	ShipEvery       time.Duration        `json:"ship_every,omitempty"` // between uploads of the Raft log; 0: it is not shipped
 	Care            CareSettings         `json:"care,omitzero"`
 
+	// LedgerApart says that there is no store, and that the nodes share a ledger elsewhere.
+	LedgerApart bool `json:"ledger_apart,omitempty"`
+	// Pods says that the machines are a StatefulSet's pods; see pods.go.
+	Pods bool `json:"pods,omitempty"`
+	// BootstrapHint is added to every wait before the first bootstrap.
+	BootstrapHint string `json:"bootstrap_hint,omitempty"`
+	// EnableAuth has a new cluster enable etcd's authentication before it is ready.
+	EnableAuth bool `json:"enable_auth,omitempty"`
+
 	HasCloud   bool          `json:"has_cloud,omitempty"`   // machines can be held, let go, given up
 	SurgeWait  time.Duration `json:"surge_wait,omitempty"`  // how long a departing voter stays for its replacement
 	CrashLimit int           `json:"crash_limit,omitempty"` // ends of etcd in a row that say its disk is bad; 0: none do
 }
+
+// HasLedger says that the nodes share a ledger with create-if-absent. Backups need HasStore.
+func (s Settings) HasLedger() bool { return s.HasStore || s.LedgerApart }
 
 // Self is who this node is.
 type Self struct {
@@ -109,6 +121,8 @@ type Process struct {
 	Reconnecting bool `json:"reconnecting,omitempty"`
 	// Surveying says that the agent has not yet asked the store and every discovered peer once.
 	Surveying bool `json:"surveying,omitempty"`
+	// Unreached says that this node is a pod that the other voters have not all connected to yet.
+	Unreached bool `json:"unreached,omitempty"`
 	// Unled says that this agent started etcd, and etcd has had no quorum since.
 	Unled bool `json:"unled,omitempty"`
 	// CAGap is the step of a CA replacement that is missing, so that a restart would cut etcd off.

@@ -35,7 +35,7 @@ func obstacle(o Observation, then Decision) string {
 	if len(silent) > 0 && voters-lost-len(silent) < cluster.Quorum(voters) {
 		return "the recovery would wait for the unresponsive members " + join2(silent) + ": start them, or add them to --lost"
 	}
-	restores := len(survivors)+len(silent)+len(strayLearners(o)) == 0 && o.Disk.State == cluster.DiskEmpty && o.Settings.HasStore && o.View.Known()
+	restores := len(survivors)+len(silent)+len(strayLearners(o)) == 0 && o.Disk.State == cluster.DiskEmpty && o.Settings.HasLedger() && o.View.Known()
 	if empty, _ := emptyPeers(o); restores && len(empty) < cluster.Quorum(reseedSize(o)) {
 		return fmt.Sprintf("a restore needs %d nodes with empty disks, and %d respond: start more, or restart the agents with a lower --size", cluster.Quorum(reseedSize(o)), len(empty))
 	}

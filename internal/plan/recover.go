@@ -31,7 +31,7 @@ func recovery(o Observation) Decision {
 		return wait("recovery_paused", lock.Value().Holder, ": ", lock.Value().Reason)
 	case !o.Settings.AutoRecover && !verdict:
 		return refuse("recovery_disabled")
-	case !o.Settings.HasStore && !verdict:
+	case !o.Settings.HasLedger() && !verdict:
 		return wait("recovery_no_store")
 	case o.Ledger.Checkpoint.Unknown():
 		return wait("recovery_member_list_unread")
@@ -143,7 +143,7 @@ func reseed(o Observation) Decision {
 	if !ok {
 		return d
 	}
-	if !o.Settings.HasStore {
+	if !o.Settings.HasLedger() {
 		return reseedAlone(o, seed)
 	}
 	founders, d, ok := electFounders(o, reseedSize(o))
@@ -253,7 +253,7 @@ func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
 		return cluster.Seed{}, refuse("store_rolled_back", b.Value().Key+clause(o.Ledger.Broken)), false
 	case b.Known():
 		return backupSeed(o, b.Value()), Decision{}, true
-	case o.Ledger.Ready.Absent() && c.Seed.Kind == cluster.SeedEmpty && o.Settings.HasStore:
+	case o.Ledger.Ready.Absent() && c.Seed.Kind == cluster.SeedEmpty && o.Settings.HasLedger():
 		return cluster.Seed{Kind: cluster.SeedEmpty}, Decision{}, true
 	case o.Ledger.Untrusted && c.Seed.Kind == cluster.SeedLost: // all that is known of this cluster is that it has backups
 		return cluster.Seed{}, refuse("backups_untrusted"), false

@@ -31,7 +31,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Roll, r.Rolled, r.RollFailed = ifKnown(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
 	r.Lock, r.Verdict = ifKnown(o.Ledger.Lock), ifKnown(o.Ledger.Verdict)
 	r.Offers, r.Unfit, r.V2, r.Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
-	r.Care, r.Successor = reportedCare(o), o.Successor
+	r.Care, r.Successor, r.LedgerApart = reportedCare(o), o.Successor, o.Settings.LedgerApart
 	return r
 }
 
@@ -85,6 +85,8 @@ func Readiness(o Observation) (ready bool, whyNot string) {
 		return false, "this member is a learner"
 	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent():
 		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
+	case o.Process.Unreached:
+		return false, "the other voters have not all connected to this pod's new address"
 	}
 	return true, ""
 }

@@ -38,6 +38,7 @@ func reportRows() map[string]row {
 		"a refused login":                 {leftover(denied), notReady("etcd rejects this agent's credentials; check --etcd-user and --etcd-password-file")},
 		"no leader":                       {leftover(), notReady("etcd has no leader")},
 		"a learner":                       {leftover(following, etcd(func(e *cluster.EtcdState) { e.Learner = true })), notReady("this member is a learner")},
+		"a pod that is not reached":       {leftover(following, func(o *Observation) { o.Process.Unreached = true }), notReady("the other voters have not all connected to this pod's new address")},
 		"an unmarked epoch":               {leftover(following, unmarked), notReady("the epoch is not ready: waiting for a majority of its initial members to vote")},
 	}
 }

@@ -33,6 +33,8 @@ func resumeRows() map[string]row {
 		"the ledger does not answer for long":   {see(data(1), storeDown, asking(3*time.Second)), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"unstamped, of the adopted cluster":     {see(unstamped, charter(1, "a", "b", "c"), seed(cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: 0x77})), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"restored by hand":                      {see(unstamped, charter(1, "a", "b", "c"), func(o *Observation) { o.Disk.Term = 1 }), "refuse: " + CodeRestoredByHand.Text() + " (" + byHandRemedy[true] + ")"},
+		"term 1 of this epoch":                  {see(data(1), charter(1, "a", "b", "c"), func(o *Observation) { o.Disk.Term = 1 }), "start: starting etcd on the existing data: StartEtcd{resume}"},
+		"term 1, and no ledger entry":           {see(unstamped, func(o *Observation) { o.Disk.Term = 1 }), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"restored by hand, and adopted":         {see(unstamped, charter(1, "a", "b", "c"), seed(cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: 0x77}), func(o *Observation) { o.Disk.Term = 1 }), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"unstamped, of an unknown cluster":      {see(unstamped, charter(1, "a", "b", "c")), "refuse: the data directory belongs to another cluster: check --cluster and --data-dir (etcd cluster id 77, not that of epoch 1)"},
 		"the same epoch, another founding":      {see(data(1), charter(1, "a", "b", "c"), refounded), "refuse: the data directory belongs to another cluster of the same name: check --store and --data-dir (token test-1-t, the ledger says test-1-t)"},

@@ -25,6 +25,7 @@ var stepTexts = map[string]string{
 	"SetDataAside":       "quarantine the data as $0",
 	"MarkClone":          "mark the data as a clone of the member at $0",
 	"AdoptData":          "adopt the data into epoch $1",
+	"EnableAuth":         "enable etcd's authentication",
 	"WriteReadyMark":     "record that epoch $1 is ready",
 	"WriteCheckpoint":    "store the member list",
 	"LapseVerdict":       "end the recovery authorization given $0",

@@ -52,7 +52,7 @@ func TestHealthPort(t *testing.T) {
 		want         int
 	}{
 		{"HEAD", "/readyz", 200}, {"POST", "/readyz", 404}, {"GET", "/readyz/", 404}, {"GET", "//readyz", 404},
-		{"GET", "/", 404}, {"GET", "/healthz", 404}, {"GET", "/metrics", 404}, {"GET", "/v1/report", 404}, {"POST", "/v1/pause", 404}, {"GET", "/debug/pprof/", 404},
+		{"GET", "/livez", 200}, {"GET", "/", 404}, {"GET", "/healthz", 404}, {"GET", "/metrics", 404}, {"GET", "/v1/report", 404}, {"POST", "/v1/pause", 404}, {"GET", "/debug/pprof/", 404},
 	} {
 		if code, body, err := ask(c.method, c.path); code != c.want || err != nil {
 			t.Errorf("%s %s: %d %q, %v", c.method, c.path, code, body, err)

@@ -27,7 +27,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 	case plan.SeedFromSurvivor:
 		return w.actSurvivor(m, s.Charter)
 	case plan.WriteStartedMark:
-		if !w.settings.HasStore {
+		if !w.settings.HasLedger() {
 			if l := m.agent.ledger.Mark; l.Known() && l.Value().DiskID != m.disk.id {
 				return errConflict
 			}
@@ -59,7 +59,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 	case plan.AdoptData:
 		return w.actAdopt(m, s.Charter)
 	case plan.WriteReadyMark:
-		if !w.settings.HasStore {
+		if !w.settings.HasLedger() {
 			w.truth.ready[s.Epoch] = true
 			m.disk.ready = &cluster.ReadyMark{Epoch: s.Epoch, By: m.name}
 			return nil
@@ -137,9 +137,9 @@ func (w *World) actCharter(m *machine, c cluster.Charter) error {
 	switch {
 	case c.Epoch == 0, c.Token == "", c.Nonce == "", len(c.Founders) == 0 && c.Seed.Kind != cluster.SeedAdopted:
 		w.fail("%s writes an impossible charter %+v", m.name, c)
-	case w.settings.HasStore && c.Epoch > 1 && !m.legacy:
+	case w.settings.HasLedger() && c.Epoch > 1 && !m.legacy:
 		return w.startEpoch(m, c)
-	case w.settings.HasStore:
+	case w.settings.HasLedger():
 		return w.createCharter(m, c)
 	}
 	if have := m.disk.charter; have != nil && have.Epoch >= c.Epoch {
@@ -330,7 +330,7 @@ func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 	if e == 0 {
 		w.fail("%s writes a checkpoint of epoch 0", m.name)
 	}
-	if !w.settings.HasStore {
+	if !w.settings.HasLedger() {
 		m.disk.members, m.disk.epochOf = s.Members, e
 		return nil
 	}

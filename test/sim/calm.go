@@ -106,7 +106,7 @@ func (w *World) notWell() string {
 	if r, open := w.openRoll(leader); open {
 		return fmt.Sprintf("roll %d is open", r.FirstNumber())
 	}
-	if w.settings.HasStore && w.store.ready[w.truth.epoch].Epoch == 0 {
+	if w.settings.HasLedger() && w.store.ready[w.truth.epoch].Epoch == 0 {
 		return "no ready mark"
 	}
 	w.owes(leader.d, "in the end "+leader.m.name+" leads")
@@ -153,7 +153,7 @@ func (w *World) needsOperator() bool {
 	if w.gateNeedsOperator() || w.undecided() || len(w.damagedNames()) > 0 {
 		return true
 	}
-	return w.profile.adopts || w.profile.join == cluster.JoinPrepared || !w.settings.HasStore || !w.settings.AutoRecover || !restorable || w.profile.damagedBackups > 0
+	return w.profile.adopts || w.profile.join == cluster.JoinPrepared || !w.settings.HasLedger() || !w.settings.AutoRecover || !restorable || w.profile.damagedBackups > 0
 }
 
 // undecided says that some survivor's log and the newest good backup may each
@@ -244,7 +244,7 @@ func (w *World) operate() {
 	w.logf("OPERATOR: recover: lost %v, empty %v; %s", names, v.Empty, w.doing())
 	w.reasons["operator: recover"]++
 	w.stopForeign()
-	if w.settings.HasStore {
+	if w.settings.HasLedger() {
 		w.store.verdicts[v.Epoch] = v
 		return
 	}
@@ -258,7 +258,7 @@ func (w *World) operate() {
 func (w *World) actLapse(m *machine, old cluster.Verdict) error {
 	lapsed := cluster.Verdict{Epoch: old.Epoch, By: m.name, At: old.At.Add(time.Millisecond)}
 	w.reasons["a word lapses"]++
-	if w.settings.HasStore {
+	if w.settings.HasLedger() {
 		return w.storeCall(m, func() error {
 			if w.store.verdicts[old.Epoch].At.Equal(old.At) {
 				w.store.verdicts[old.Epoch] = lapsed

@@ -268,7 +268,7 @@ func (w *World) resize() {
 }
 
 func (w *World) pause() {
-	if w.settings.HasStore {
+	if w.settings.HasLedger() {
 		n := uint64(len(w.store.locks) + 1)
 		w.store.locks = append(w.store.locks, cluster.Lock{Number: n, Holder: "operator", Reason: "test", Expires: zeroTime.Add(w.now + 30*time.Second)})
 		w.logf("FAULT: paused for 30 s")

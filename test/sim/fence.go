@@ -40,7 +40,7 @@ func (w *World) hearOfEpoch(m *machine, r cluster.Report) {
 		return
 	}
 	m.disk.successor = later
-	if w.settings.HasStore && w.storeAnswers(m) {
+	if w.settings.HasLedger() && w.storeAnswers(m) {
 		w.checkNextEpoch(m)
 	} else {
 		w.reasons["fence: told by an agent, without the store"]++

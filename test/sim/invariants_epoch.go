@@ -85,7 +85,7 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 	}
 	// An epoch that never lived leaves what it was to be seeded from: other disks
 	// may still hold it, as data of an older epoch or set aside.
-	if _, said := w.store.verdicts[c.Epoch-1]; !said && w.settings.HasStore && !w.truth.ready[c.Epoch-1] {
+	if _, said := w.store.verdicts[c.Epoch-1]; !said && w.settings.HasLedger() && !w.truth.ready[c.Epoch-1] {
 		for _, m := range w.live {
 			all := []*data{m.disk.data}
 			for _, q := range m.disk.aside {
@@ -173,7 +173,7 @@ func (w *World) onFirstCharter(c cluster.Charter) {
 			w.fail("charter 1 founds an empty cluster, and %s holds data", m.name)
 		}
 	}
-	if !w.settings.HasStore || w.profile.adopts {
+	if !w.settings.HasLedger() || w.profile.adopts {
 		for _, inc := range w.truth.clusters {
 			inc.void = true
 		}

@@ -42,7 +42,7 @@ func newStore() store {
 }
 
 func (w *World) reachesStore(m *machine) bool {
-	return w.settings.HasStore && !w.store.down && !m.storeCut
+	return w.settings.HasLedger() && !w.store.down && !m.storeCut
 }
 
 // storeAnswers draws whether one request from m gets through.
@@ -109,7 +109,7 @@ func (w *World) undelete() {
 
 // rewriteCharter gives the ledger back what it has lost, an object a call.
 func (w *World) rewriteCharter(m *machine, c cluster.Charter) error {
-	if !w.settings.HasStore {
+	if !w.settings.HasLedger() {
 		m.disk.charter = &c
 		return nil
 	}

@@ -37,7 +37,7 @@ func (w *World) observeLosses(m *machine, o *plan.Observation) {
 // readCharters adds the bootstrap records up to the current one. It fails if one needs the store
 // and the store does not answer.
 func (w *World) readCharters(m *machine, q *quarantined, current cluster.Charter) bool {
-	for e := max(q.stamp.Epoch, q.checked) + 1; e < current.Epoch && w.settings.HasStore; e++ {
+	for e := max(q.stamp.Epoch, q.checked) + 1; e < current.Epoch && w.settings.HasLedger(); e++ {
 		if !w.storeAnswers(m) {
 			return false
 		}

@@ -28,7 +28,7 @@ func (w *World) observe(m *machine) plan.Observation {
 	if d := m.disk.data; d != nil && d.serial == a.localOf {
 		o.Local = a.local
 	}
-	if w.settings.HasStore {
+	if w.settings.HasLedger() {
 		w.readLedger(m, o.Etcd.Value().Healthy, o.IsKeeper() && o.Disk.Stamp != nil)
 	} else {
 		w.readConsent(m, o)
@@ -240,7 +240,7 @@ func (w *World) hear(m *machine, o *plan.Observation) {
 			r := *b.report
 			r.Age = w.now - b.observed
 			a.heard[other.idx] = heard{r, w.now}
-			if w.settings.HasStore {
+			if w.settings.HasLedger() {
 				a.ledger.Roll = hearRoll(a.ledger.Roll, r)
 			}
 		}

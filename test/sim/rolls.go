@@ -195,7 +195,7 @@ func (w *World) writeRoll(m *machine, r cluster.Roll) error {
 			m.agent.ledger.Roll = cluster.Known(r)
 		}
 	}
-	if !w.settings.HasStore {
+	if !w.settings.HasLedger() {
 		if m.disk.roll == nil || r.Number > m.disk.roll.Number {
 			w.oneNumber(m.disk.roll, r)
 			m.disk.roll = &r

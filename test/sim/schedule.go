@@ -108,6 +108,9 @@ func (w *World) play(seed uint64, storm func(*World)) (res Result) {
 func newWorld(seed uint64, trace io.Writer) *World {
 	rng := rand.New(rand.NewPCG(seed, 0x71))
 	w := build(rng, trace, drawProfile(rng))
+	if w.profile.hasStore && !w.profile.backups && seed%3 != 0 { // a ledger in ConfigMaps
+		w.settings.HasStore, w.settings.LedgerApart = false, true
+	}
 	w.source.keepsEnded = seed%2 == 0 && w.profile.hasStore // without a store, bootstrap waits for every listed peer
 	return w
 }

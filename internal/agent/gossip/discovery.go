@@ -110,6 +110,18 @@ func (gs *Gossip) Refresh() {
 	}
 }
 
+// ReadView asks the provider now.
+func (gs *Gossip) ReadView(ctx context.Context) cluster.Fact[cluster.View] {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	gs.Refresh()
+	v, err := gs.Source.View(ctx)
+	if err != nil {
+		return cluster.Unknown[cluster.View]()
+	}
+	return cluster.Known(v)
+}
+
 // View returns the discovered peers. It is empty while they are unknown.
 func (gs *Gossip) View() cluster.View {
 	gs.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/url"
 	"slices"
@@ -51,6 +52,7 @@ type Gossip struct {
 	heard        map[string]*contact // other agents, by agent URL
 	guests       map[string]heardReport
 	speeds       map[string]*lateness // of their reports, by peer URL
+	reached      bool                 // every voter has connected to this agent once
 	others       map[string]bool      // agents of other clusters that have been logged, by peer URL
 }
 
@@ -202,7 +204,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 	if gs.Fence(r); gs.isLate(r, now) {
 		return
 	}
-	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r)
+	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r) || !c.report.Launched.Equal(r.Launched)
 	c.report, c.at = r, now
 	gs.learn(r, news)
 }
@@ -310,7 +312,8 @@ func Matters(a, b cluster.Report) bool {
 		epoch(a) != epoch(b) || grant(a) != grant(b) || a.Disk.State != b.Disk.State || a.Disk.Damage != b.Disk.Damage || a.Keeper != b.Keeper ||
 		a.Etcd.Leader != b.Etcd.Leader || len(a.Members) != len(b.Members) || len(a.Invitations) != len(b.Invitations) || a.Drains != b.Drains || a.Parting != b.Parting ||
 		a.Joining != b.Joining || len(a.Disowns) != len(b.Disowns) || a.Lost != b.Lost || a.Leaving != b.Leaving ||
-		a.Moved != b.Moved || a.Restarting != b.Restarting || a.Reconnecting != b.Reconnecting || a.ViewHash != b.ViewHash || a.Etcd.Running != b.Etcd.Running || a.FlagsUnknown != b.FlagsUnknown
+		a.Moved != b.Moved || a.Restarting != b.Restarting || a.Reconnecting != b.Reconnecting || a.ViewHash != b.ViewHash || a.Etcd.Running != b.Etcd.Running || a.FlagsUnknown != b.FlagsUnknown ||
+		!maps.EqualFunc(a.Reaches, b.Reaches, time.Time.Equal)
 }
 
 // freshReports are the newest report of each agent, none older than 3 s, and

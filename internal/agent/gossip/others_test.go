@@ -46,7 +46,7 @@ func TestOthers(t *testing.T) {
 			defer peer.Close()
 			a := listener(t, node.Config{HTTP: peer.Client(), Secure: node.Schemes{Peer: "http"}})
 			if vault.Store != nil {
-				a.Ledger = state.NewRemote(a.Node, vault, nil)
+				a.Ledger = state.NewRemote(a.Node, vault.Store, nil)
 			}
 			stored := backups.New(a.Node, backups.Parts{Vault: vault})
 			if listed {

@@ -36,7 +36,6 @@ const (
 // cached; a failed read makes unknown whatever could have changed since.
 type Remote struct {
 	*node.Node
-	node.Vault
 
 	errors prometheus.Counter
 	ledger *ledger.Ledger
@@ -55,8 +54,8 @@ type Remote struct {
 }
 
 // NewRemote returns a book that has not read the store yet. It counts failed passes in errors.
-func NewRemote(n *node.Node, v node.Vault, errors prometheus.Counter) *Remote {
-	return &Remote{Node: n, Vault: v, errors: errors, ledger: ledger.Open(v.Store, n.Cluster), kick: make(chan struct{}, 1),
+func NewRemote(n *node.Node, records ledger.Store, errors prometheus.Counter) *Remote {
+	return &Remote{Node: n, errors: errors, ledger: ledger.Open(records, n.Cluster), kick: make(chan struct{}, 1),
 		cached: plan.Ledger{Asking: true}, failing: map[string]failing{}}
 }
 

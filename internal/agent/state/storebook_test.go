@@ -17,8 +17,8 @@ import (
 
 // remote is the book of node a on that store.
 func remote(st *store.Store) *Remote {
-	n, vault := node.New(node.Config{Name: "a", Cluster: "test"}), node.Vault{Store: st}
-	return NewRemote(n, vault, n.Counters("errors", "").WithLabelValues())
+	n := node.New(node.Config{Name: "a", Cluster: "test"})
+	return NewRemote(n, st, n.Counters("errors", "").WithLabelValues())
 }
 
 // lateStore has read one object for a while before it says so, the first time.

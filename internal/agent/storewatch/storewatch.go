@@ -33,7 +33,9 @@ func pace(began time.Time) time.Duration {
 // Parts are the components that a Watcher works with. Without a store, Ledger may be nil.
 type Parts struct {
 	Deltas bool // the Raft log is shipped
-	Ledger interface {
+	// MayBootstrap is a further check before an empty first bootstrap; nil: none.
+	MayBootstrap func(context.Context) error
+	Ledger       interface {
 		// NoteResult records how the store answered the named reader. nil ends its failure.
 		NoteResult(reader string, err error)
 		// SetWitnessed says whether the Watcher would notice a store that was rolled back.
@@ -116,6 +118,7 @@ func (c *Contents) scene() (node.Snapshot, facts) {
 // Observe sets o.Ledger.Backups and o.Stored. It needs etcd's state, the reports and the ledger.
 func (w *Watcher) Observe(o *plan.Observation) {
 	if w.Store == nil {
+		o.Ledger.Backup = cluster.Absent[cluster.Backup]()
 		return
 	}
 	w.mu.Lock()
@@ -178,6 +181,9 @@ func (w *Watcher) stillNoBackups(ctx context.Context) error {
 	found, err := w.leftovers(ctx)
 	if err == nil && found {
 		return fmt.Errorf("%w: the store now holds backups", node.ErrStale)
+	}
+	if err == nil && w.MayBootstrap != nil {
+		return w.MayBootstrap(ctx)
 	}
 	return err
 }

@@ -30,7 +30,7 @@ type rig struct {
 
 func newRig(t *testing.T, st *store.Store) *rig {
 	n, vault := node.New(node.Config{Name: "a", Cluster: "test", DataDir: t.TempDir()}), node.Vault{Store: st}
-	book := state.NewRemote(n, vault, n.Counters("errors", "").WithLabelValues())
+	book := state.NewRemote(n, vault.Store, n.Counters("errors", "").WithLabelValues())
 	contents := NewContents(n, vault, book)
 	bs := backups.New(n, backups.Parts{Vault: vault, Contents: contents})
 	rc := recovery.New(n, recovery.Parts{Vault: vault, Ledger: book, Contents: contents, Backups: bs})

@@ -89,6 +89,7 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, o *plan.Observation) {
 		if s.Healthy && !s.Learner {
 			o.Members = cluster.Known(members)
 			sv.checkRole(ctx)
+			sv.checkAuth(ctx, *o)
 		}
 	}
 	if o.Etcd.Value().Healthy {
@@ -110,6 +111,29 @@ func (sv *Supervisor) checkRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
 	defer cancel()
 	sv.role.at, sv.role.lacks = time.Now(), sv.own.CheckRoot(ctx)
+}
+
+var errAuthOff = errors.New("etcd's authentication is off: --etcd-enable-auth acts only at bootstrap; " +
+	"once all nodes have the password, run `etcdctl user add root`, `etcdctl user grant-role root root` and `etcdctl auth enable`")
+
+// authEvery is how often the agent checks that authentication is on, until it has seen so. Each check is a Raft entry.
+const authEvery = time.Minute
+
+// checkAuth keeps a root password that was added later from passing for protection.
+func (sv *Supervisor) checkAuth(ctx context.Context, o plan.Observation) {
+	if last := sv.Latest().Observation; sv.authSeen || !last.Settings.EnableAuth || !last.Ledger.Ready.Known() || o.Now.Sub(sv.authAt) < authEvery {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
+	defer cancel()
+	enabled, err := sv.own.AuthEnabled(ctx)
+	sv.authAt, sv.authSeen = o.Now, enabled
+	switch {
+	case enabled:
+		sv.Notice("auth", nil)
+	case err == nil:
+		sv.Notice("auth", errAuthOff)
+	}
 }
 
 // listsLinearizably is the first etcd whose member list is what a quorum agrees

@@ -55,7 +55,9 @@ type Supervisor struct {
 		at    time.Time
 		lacks error
 	}
-	denied time.Time // when etcd last refused our user, after a read from its quorum
+	denied   time.Time // when etcd last refused our user, after a read from its quorum
+	authAt   time.Time // of the last check that authentication is on
+	authSeen bool
 }
 
 // StateFiles are the JSON files that a Supervisor keeps in the data directory.

@@ -3,6 +3,7 @@ package builtin
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -18,13 +19,18 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // Run is the built-in etcd. The one that an agent starts serves behind a
 // gate. All else is etcd's own main: help, versions, the gateway, and whatever
 // is wrong with the flags, which it says best. It ends the process.
 func Run(args []string) {
+	if domain := os.Getenv(etcd.PodDomainVar); domain != "" {
+		net.DefaultResolver = kube.Resolver(kube.InCluster(), domain)
+	}
 	socket := os.Getenv(gate.SocketVar)
 	_ = os.Unsetenv(gate.SocketVar)
 	if socket != "" {
@@ -79,6 +85,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 		return 1
 	}
 	g.gate.CheckTokens(g.etcd.Server)
+	g.gate.TurnAwayWhen(g.gone)
 	close(g.up)
 	if err := g.gate.Serve(socket, g.etcd.Server); err != nil { // then it is as a stock etcd
 		g.log.Warn("could not open the request gate; client requests may fail during a leadership transfer", zap.Error(err))
@@ -88,7 +95,8 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	case err := <-g.etcd.Err():
 		g.log.Error("listener failed", zap.Error(err))
 		return 1
-	case <-g.etcd.Server.StopNotify():
+	case <-g.etcd.Server.StopNotify(): // it has been removed
+		g.closeDown()
 		return 0
 	case s := <-signals:
 		return g.stop(s)
@@ -127,11 +135,26 @@ const streamsAfter = 100 * time.Millisecond
 // under way: a client that reads nothing any more, or waits for a lock.
 func (g *gated) stop(s os.Signal) int {
 	g.log.Info("received signal; shutting down", zap.String("signal", s.String()))
+	g.closeDown()
+	return g.end(s)
+}
+
+// gone reports that this member can no longer serve.
+func (g *gated) gone() bool {
+	select {
+	case <-g.etcd.Server.StoppingNotify():
+		return true
+	default:
+		return g.etcd.Server.IsIDRemoved(uint64(g.etcd.Server.MemberID()))
+	}
+}
+
+func (g *gated) closeDown() {
 	g.stops()
 	select {
 	case <-g.etcd.Server.ReadyNotify():
 	default: // it serves nobody yet, and without a quorum Close would wait for ever; etcd alone ends at once, too
-		return g.end(s)
+		return
 	}
 	time.AfterFunc(streamsAfter, g.gate.EndStreams)
 	drained := make(chan struct{})
@@ -147,7 +170,6 @@ func (g *gated) stop(s os.Signal) int {
 		}
 	}
 	g.etcd.Close()
-	return g.end(s)
 }
 
 // end has the signal end the process, so that it is seen to have ended by it, as

@@ -48,6 +48,9 @@ func Run(args []string, errOut io.Writer) int {
 	}
 }
 
+// InPod reports that this process is the command of a container in a Kubernetes pod.
+func InPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" && os.Getppid() <= 1 }
+
 func start(args []string) (pid int, err error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -1,0 +1,30 @@
+package gossip
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Reaches returns cluster.Report.Reaches. Reports that others have sent here do not count.
+func (gs *Gossip) Reaches() map[string]time.Time {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	all := map[string]time.Time{}
+	for _, c := range gs.heard {
+		if time.Since(c.at) <= node.ReportFresh {
+			all[c.report.PeerURL] = c.report.Launched
+		}
+	}
+	return all
+}
+
+// ObserveReach sets o.Process.Unreached. Once false, it stays false: otherwise each pod that
+// restarts would make all others unready until it has connected to them.
+func (gs *Gossip) ObserveReach(o *plan.Observation) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	gs.reached = gs.reached || o.Members.Known() && len(plan.Unreaching(*o)) == 0
+	o.Process.Unreached = o.Settings.Pods && !gs.reached
+}

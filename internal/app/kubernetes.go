@@ -1,0 +1,70 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/peers/kubernetes"
+	"github.com/quorate/quorate/internal/sys/pid1"
+)
+
+// kubernetes adds what a StatefulSet's pod needs: a ledger in ConfigMaps if there is no store,
+// and the pods' addresses from the API server, for this process and for the built-in etcd.
+func (w *Wiring) kubernetes() error {
+	source, ok := w.Parts.Source.(*kubernetes.Source)
+	if !ok {
+		return nil
+	}
+	records, err := source.Ledger(w.Config.Cluster)
+	if err != nil {
+		return fmt.Errorf("peers: %w", err)
+	}
+	if w.Parts.Store == nil {
+		w.Parts.Ledger = records
+	} else {
+		w.Parts.MayBootstrap = func(ctx context.Context) error { return noLedgerIn(ctx, records) }
+	}
+	if _, domain, _ := strings.Cut(w.Config.Host, "."); strings.Contains(domain, ".svc.") {
+		net.DefaultResolver = kube.Resolver(records.Client, domain)
+		w.Parts.Environ = append(w.Parts.Environ, etcd.PodDomainVar+"="+domain)
+	}
+	return nil
+}
+
+// noLedgerIn keeps a newly added store, which is empty, from passing for a new cluster's.
+func noLedgerIn(ctx context.Context, records *kube.Records) error {
+	c, err := ledger.Open(records, records.Cluster).Charter(ctx, 0)
+	switch {
+	case errors.Is(err, ledger.ErrNone):
+		return nil
+	case err != nil:
+		return err
+	}
+	return fmt.Errorf("the store is empty, but the %s record epoch %d of this cluster: remove the store until the cluster has recovered, "+
+		"or allow a new, empty cluster with `kubectl delete configmap -n %s -l %s=%s`", records, c.Epoch, records.Namespace, kube.LedgerLabel, records.Set)
+}
+
+// readLedger checks a ledger in ConfigMaps for `quorate doctor`.
+func (w *Wiring) readLedger(ctx context.Context) error {
+	if w.Parts.Ledger == nil {
+		return nil
+	}
+	if _, err := ledger.Open(w.Parts.Ledger, w.Config.Cluster).Charter(ctx, 0); !errors.Is(err, ledger.ErrNone) {
+		return err
+	}
+	return nil
+}
+
+// bootstrapHint is for a pod whose discovery provider cannot read the StatefulSet.
+func bootstrapHint(readsStatefulSet bool) string {
+	if readsStatefulSet || !pid1.InPod() {
+		return ""
+	}
+	return "in Kubernetes, the StatefulSet needs podManagementPolicy: Parallel, and its Service publishNotReadyAddresses: true"
+}

@@ -1,0 +1,119 @@
+package kubernetes
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kube"
+)
+
+const (
+	// listEvery is how often the pods and claims are listed while the StatefulSet is unchanged.
+	// Its status changes with every pod that comes or goes.
+	listEvery = 30 * time.Second
+
+	zoneLabel     = "topology.kubernetes.io/zone"
+	revisionLabel = "controller-revision-hash"
+)
+
+type statefulSet struct {
+	Metadata kube.Meta
+	Spec     struct {
+		Replicas             int
+		ServiceName          string
+		PodManagementPolicy  string
+		Ordinals             struct{ Start int }
+		Selector             struct{ MatchLabels map[string]string }
+		VolumeClaimTemplates []kube.Object
+	}
+	Status struct{ UpdateRevision string }
+}
+
+// parts are the objects that belong to one version of the StatefulSet.
+type parts struct {
+	version string
+	at      time.Time
+	pods    []kube.Pod
+	claims  []kube.Object
+	zones   map[string]string // by node
+	// unpublished says that the headless Service hides pods that are not Ready.
+	unpublished bool
+}
+
+// View reads the StatefulSet. One that is missing, is being deleted or has no replicas is an
+// error: none of these says that a disk is lost.
+func (s *Source) View(ctx context.Context) (cluster.View, error) {
+	namespace, name, err := s.place()
+	if err != nil {
+		return cluster.View{}, err
+	}
+	var set statefulSet
+	switch err := s.client.Get(ctx, kube.Ref{Resource: "statefulsets", Namespace: namespace, Name: name}, &set); {
+	case err != nil:
+		return cluster.View{}, err
+	case set.Metadata.Deleted != "":
+		return cluster.View{}, fmt.Errorf("the StatefulSet %s is being deleted", name)
+	case set.Spec.Replicas == 0:
+		return cluster.View{}, fmt.Errorf("the StatefulSet %s is scaled to 0", name)
+	case set.Spec.ServiceName == "":
+		return cluster.View{}, fmt.Errorf("the StatefulSet %s has no serviceName; give it a headless Service", name)
+	}
+	s.mu.Lock()
+	p := s.held
+	s.mu.Unlock()
+	if p.version != set.Metadata.ResourceVersion || time.Since(p.at) >= listEvery {
+		if p, err = s.read(ctx, namespace, set, p.zones); err != nil {
+			return cluster.View{}, err
+		}
+		s.mu.Lock()
+		s.held = p
+		s.mu.Unlock()
+	}
+	return s.view(namespace, set, p), nil
+}
+
+// Refresh makes the next View list the pods and claims.
+func (s *Source) Refresh() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held.at = time.Time{}
+}
+
+func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zones map[string]string) (p parts, err error) {
+	p = parts{version: set.Metadata.ResourceVersion, at: time.Now(), zones: map[string]string{}}
+	var selector []string
+	for _, key := range slices.Sorted(maps.Keys(set.Spec.Selector.MatchLabels)) {
+		selector = append(selector, key+"="+set.Spec.Selector.MatchLabels[key])
+	}
+	if p.pods, err = kube.List[kube.Pod](ctx, s.client, kube.Ref{Resource: "pods", Namespace: namespace}, strings.Join(selector, ",")); err != nil {
+		return p, err
+	}
+	// Claims are matched by name, as Kubernetes does: one that was made by hand may have no labels.
+	if p.claims, err = kube.List[kube.Object](ctx, s.client, kube.Ref{Resource: "persistentvolumeclaims", Namespace: namespace}, ""); err != nil {
+		return p, err
+	}
+	// The rights to read the Service and the nodes are optional.
+	var service struct {
+		Spec struct{ PublishNotReadyAddresses bool }
+	}
+	err = s.client.Get(ctx, kube.Ref{Resource: "services", Namespace: namespace, Name: set.Spec.ServiceName}, &service)
+	p.unpublished = err == nil && !service.Spec.PublishNotReadyAddresses
+	for _, pod := range p.pods {
+		name := pod.Spec.NodeName
+		zone, known := zones[name]
+		if !known && name != "" && pod.Metadata.Labels[zoneLabel] == "" {
+			var node kube.Object
+			if err := s.client.Get(ctx, kube.Ref{Resource: "nodes", Name: name}, &node); err != nil && !kube.IsForbidden(err) {
+				continue
+			}
+			zone = node.Metadata.Labels[zoneLabel]
+		}
+		p.zones[name] = zone
+	}
+	return p, nil
+}

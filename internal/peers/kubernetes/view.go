@@ -1,0 +1,85 @@
+package kubernetes
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// view lists the ordinals:
+//
+//	within replicas                  running, or pending without a pod; never gone
+//	beyond replicas, with a pod      terminating
+//	beyond replicas, with a claim    left: it may be removed, but its disk is not lost
+//	beyond replicas, with neither    gone
+func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
+	name, first := set.Metadata.Name, set.Spec.Ordinals.Start
+	machine := func(ordinal int, state cluster.PeerState) cluster.Peer {
+		pod := name + "-" + strconv.Itoa(ordinal)
+		return cluster.Peer{ID: pod, Name: pod, State: state, Host: strings.Join([]string{pod, set.Spec.ServiceName, namespace, "svc", s.clusterDomain()}, "."),
+			ClientPort: s.ports.Client, PeerPort: s.ports.Peer, AgentPort: s.ports.Agent}
+	}
+	machines := map[int]cluster.Peer{}
+	for i := range set.Spec.Replicas {
+		machines[first+i] = machine(first+i, cluster.Pending)
+	}
+	for _, pod := range p.pods {
+		i, ours := ordinalOf(pod.Metadata.Name, name)
+		if !ours {
+			continue
+		}
+		m := machine(i, cluster.Running)
+		if i < first || i >= first+set.Spec.Replicas {
+			m.State = cluster.Terminating
+		}
+		m.Zone = cmp.Or(pod.Metadata.Labels[zoneLabel], p.zones[pod.Spec.NodeName])
+		m.Grace = time.Duration(pod.Spec.TerminationGracePeriodSeconds) * time.Second
+		m.Outdated = set.Status.UpdateRevision != "" && pod.Metadata.Labels[revisionLabel] != set.Status.UpdateRevision
+		machines[i] = m
+	}
+	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas}
+	for _, m := range machines {
+		v.Peers = append(v.Peers, m)
+	}
+	for _, claim := range p.claims {
+		for _, template := range set.Spec.VolumeClaimTemplates {
+			i, ours := ordinalOf(claim.Metadata.Name, template.Metadata.Name+"-"+name)
+			if _, listed := machines[i]; ours && !listed {
+				machines[i] = machine(i, cluster.Running)
+				v.Left = append(v.Left, machines[i])
+			}
+		}
+	}
+	cluster.SortPeers(v.Peers)
+	cluster.SortPeers(v.Left)
+	v.Hint = hint(set, p, v.Left)
+	return v
+}
+
+func ordinalOf(name, prefix string) (int, bool) {
+	m := podName.FindStringSubmatch(name)
+	if m == nil || m[1] != prefix {
+		return 0, false
+	}
+	i, err := strconv.Atoi(m[2])
+	return i, err == nil
+}
+
+// hint names the settings that can keep the pods from forming a quorum.
+func hint(set statefulSet, p parts, left []cluster.Peer) string {
+	var all []string
+	if set.Spec.PodManagementPolicy != "Parallel" && set.Spec.Replicas > 1 {
+		all = append(all, fmt.Sprintf("set podManagementPolicy: Parallel on the StatefulSet %s, which otherwise starts no pod until the one before is Ready", set.Metadata.Name))
+	}
+	if p.unpublished {
+		all = append(all, fmt.Sprintf("set publishNotReadyAddresses: true on the Service %s, which otherwise hides pods from DNS until they are Ready", set.Spec.ServiceName))
+	}
+	if len(left) > 0 {
+		all = append(all, fmt.Sprintf("%s is scaled away and its volume is kept; if it is a missing member, raise replicas again", left[len(left)-1].Name))
+	}
+	return strings.Join(all, "; ")
+}

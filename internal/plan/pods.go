@@ -1,0 +1,95 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// The rules in this file are for machines that an orchestrator stops by itself, and that get a
+// new address at each start: Kubernetes pods.
+
+// addressSettles is how long clients may need to find a pod's new address: DNS caches the old
+// one for 30 s, and gRPC then waits up to 20 s more before it dials again.
+const addressSettles = 50 * time.Second
+
+// stopMargin is the part of a grace period that is kept for stopping etcd.
+const stopMargin = 15 * time.Second
+
+// StopDelay is the longest time for which this node may go on after the signal to stop.
+func StopDelay(o Observation) time.Duration {
+	self, _ := o.peer()
+	return max(self.Grace-stopMargin, 0)
+}
+
+// StopWaitsFor returns what this node should wait for after the signal to stop, or "".
+// A member that is scaled away waits to be removed: its vote may be needed to remove the others.
+// One that is being updated waits until the cluster and its clients can do without it.
+func StopWaitsFor(o Observation) string {
+	self, _ := o.peer()
+	k, led, _ := o.keeper()
+	switch {
+	case o.Disk.State != cluster.DiskData || o.Disk.Removed || led && !listed(k.Members, o.Disk.MemberID):
+		return ""
+	case self.State == cluster.Terminating:
+		return "the removal of its member"
+	case !self.Outdated:
+		return ""
+	}
+	var others, settled int
+	var down []string
+	for _, m := range otherVoters(o) {
+		r, _ := o.reportOf(m)
+		others++
+		if !r.Etcd.Healthy {
+			down = append(down, m.Label())
+		} else if r.At.Sub(r.Launched) >= addressSettles {
+			settled++
+		}
+	}
+	switch {
+	case others < 2: // the cluster stops with this member anyway
+		return ""
+	case others-len(down) < cluster.Quorum(others+1) && o.Etcd.Value().Healthy:
+		return join2(down) + ", without which its stop would end the quorum"
+	case settled == 0 && len(down) < others:
+		return "clients to find the new address of another member"
+	}
+	return ""
+}
+
+func otherVoters(o Observation) []cluster.Member {
+	return slices.DeleteFunc(cluster.Voters(o.Local), func(m cluster.Member) bool { return m.ID == o.Disk.MemberID })
+}
+
+// Unreaching returns the voters that have not connected to this agent since it started, and so
+// may still dial its old address. A voter whose agent nobody reaches is down, and is left out.
+func Unreaching(o Observation) (names []string) {
+	for _, m := range otherVoters(o) {
+		r, responds := o.reportOf(m)
+		heardOf := slices.ContainsFunc(o.Reports, func(other cluster.Report) bool {
+			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return !other.Reaches[u].IsZero() })
+		})
+		if (responds || heardOf) && !r.Reaches[o.Self.PeerURL].Equal(o.Self.Since) {
+			names = append(names, m.Label())
+		}
+	}
+	return names
+}
+
+// withHint adds to a wait without quorum the settings that may be its cause.
+func withHint(o Observation, d Decision) Decision {
+	hint := o.View.Value().Hint
+	if o.Ledger.Charter.Absent() && o.Settings.BootstrapHint != "" {
+		hint = o.Settings.BootstrapHint
+	}
+	switch {
+	case hint == "" || d.Verb != VerbWait || o.quorumAnswers():
+	case d.Detail == "":
+		d.Detail = hint
+	default:
+		d.Detail += clause(hint)
+	}
+	return d
+}
