@@ -55,6 +55,7 @@ test-integration-1: test-deps
 test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) compile-race
 	$(MAKE) $(SUBMAKE) -j2 -O test-concurrency test-dist
+	$(MAKE) $(SUBMAKE) test-chart
 	$(MAKE) $(SUBMAKE) test-deadlines
 	$(MAKE) $(SUBMAKE) test-clusters
 	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos

@@ -12,10 +12,10 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date +%s)
 HOST_PLATFORM = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
 STAGE         = $(DIST)/stage
 
-.PHONY: dist dist-clean dist-tool dist-tool-lint test-dist
+.PHONY: dist dist-clean dist-tool dist-tool-lint test-dist test-chart test-kubernetes
 
 # The host's binary is always built, because it prints the shell completions.
-dist: dist-tool ## archives, deb and rpm packages, container images and checksums
+dist: dist-tool ## archives, deb and rpm packages, container images, the Helm chart and checksums
 	rm -rf '$(STAGE)'
 	for p in $(sort $(HOST_PLATFORM) $(PLATFORMS)); do \
 		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build $(DIST_FLAGS) -ldflags '-s -w -X main.version=$(VERSION)' \
@@ -32,6 +32,12 @@ dist-tool:
 
 dist-tool-lint:
 	$(GO) vet -C packaging/pack .
+
+test-chart: test-deps ## one short scene on a real Kubernetes
+	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/kube
+
+test-kubernetes: test-deps ## every scene on a real Kubernetes
+	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
 
 test-dist: test-deps ## clusters from the installed deb and the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .

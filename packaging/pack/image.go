@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -96,7 +95,7 @@ func (r release) writeImage(p platform, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	tag := strings.NewReplacer("+", "_", "~", "-").Replace(r.version)
+	tag := r.imageTag()
 	dir := filepath.Join(r.stage, p.os, p.arch, "image")
 	oci, err := layout.Write(dir, empty.Index)
 	if err != nil {

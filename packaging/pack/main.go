@@ -57,7 +57,7 @@ func main() {
 	}
 }
 
-// writeAll writes each platform's files, then their checksums.
+// writeAll writes each platform's files and the chart, then their checksums.
 func (r release) writeAll(dir string, platforms []string) error {
 	if len(platforms) == 0 {
 		return errors.New("no platforms given: want one or more, such as linux/amd64")
@@ -80,6 +80,12 @@ func (r release) writeAll(dir string, platforms []string) error {
 			sums = fmt.Appendf(sums, "%x  %s\n", sum, name)
 		}
 	}
+	chart := "quorate-" + r.chartVersion() + ".tgz"
+	sum, err := create(filepath.Join(dir, chart), r.writeChart)
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", chart, err)
+	}
+	sums = fmt.Appendf(sums, "%x  %s\n", sum, chart)
 	fmt.Printf("%s", sums)
 	return os.WriteFile(filepath.Join(dir, "SHA256SUMS"), sums, 0o644)
 }

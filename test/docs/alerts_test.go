@@ -31,3 +31,10 @@ func TestAlerts(t *testing.T) {
 		}
 	}
 }
+
+// TestChartAlerts: a chart can read only files inside itself, so it has a copy.
+func TestChartAlerts(t *testing.T) {
+	if read(t, "charts/quorate/files/alerts.yaml") != read(t, "examples/monitoring/alerts.yaml") {
+		t.Error("copy examples/monitoring/alerts.yaml to charts/quorate/files")
+	}
+}

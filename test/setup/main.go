@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/apt"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
+	"github.com/quorate/quorate/internal/testutil/kubebin"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
@@ -26,6 +27,7 @@ func main() {
 	}{
 		{"Debian packages", apt.InstallAll},
 		{"Prometheus", apt.UnpackPrometheus},
+		{"Kubernetes", kubebin.Install},
 		{"Python programs", pyvenv.InstallAll},
 		{"etcd releases (the first build takes several minutes)", etcdbin.InstallAll},
 		{"quorate releases", quoratebin.InstallReleases},

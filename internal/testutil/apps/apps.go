@@ -7,53 +7,20 @@ package apps
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 
-	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/testutil/apt"
-	"github.com/quorate/quorate/internal/testutil/download"
+	"github.com/quorate/quorate/internal/testutil/kubebin"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 )
 
-const kubernetesVersion = "1.34.3"
-
 // KubeAPIServer returns the path of conda-forge's kube-apiserver.
 func KubeAPIServer(ctx context.Context) (string, error) {
-	dir, err := pyvenv.Home("kubernetes-server")
-	if err == nil {
-		err = os.MkdirAll(dir, 0o755)
-	}
-	if err != nil {
+	if err := kubebin.Install(ctx); err != nil {
 		return "", err
 	}
-	unlock, err := flock.Lock(filepath.Join(dir, "lock"), flock.Create|flock.Wait)
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
-	prefix := filepath.Join(dir, kubernetesVersion)
-	program, done := filepath.Join(prefix, "bin", "kube-apiserver"), filepath.Join(prefix, "installed")
-	if _, err := os.Stat(done); err == nil {
-		return program, nil
-	}
-	if _, err := exec.LookPath("micromamba"); err != nil {
-		return "", errors.New("kube-apiserver comes from conda-forge, which needs micromamba: install micromamba and put it on PATH")
-	}
-	err = download.Try(ctx, func() error {
-		out, err := exec.CommandContext(ctx, "micromamba", "create", "--quiet", "--yes", "--prefix", prefix,
-			"--override-channels", "--channel", "conda-forge", "kubernetes-server="+kubernetesVersion).CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("installing kubernetes-server %s: %w: %s", kubernetesVersion, err, out)
-		}
-		return nil
-	})
-	if err != nil {
-		return "", err
-	}
-	return program, os.WriteFile(done, nil, 0o644)
+	dir, err := kubebin.Dir()
+	return filepath.Join(dir, "conda/bin/kube-apiserver"), err
 }
 
 // Patroni returns the directory of the programs of Patroni's virtual environment. It uses

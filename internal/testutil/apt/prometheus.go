@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,13 +44,18 @@ func UnpackPrometheus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return Unpack(ctx, dir, "prometheus")
+}
+
+// Unpack unpacks packages into dir without installing them, unless dir exists.
+func Unpack(ctx context.Context, dir string, packages ...string) error {
 	if _, err := os.Stat(dir); err == nil {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
-	work, err := os.MkdirTemp(filepath.Dir(dir), "prometheus-")
+	work, err := os.MkdirTemp(filepath.Dir(dir), "unpack-")
 	if err != nil {
 		return err
 	}
@@ -60,10 +66,11 @@ func UnpackPrometheus(ctx context.Context) error {
 		return err
 	}
 	err = download.Try(ctx, func() error {
-		cmd := exec.CommandContext(ctx, "sh", "-c", "apt-get -o Acquire::Retries=3 download prometheus && dpkg-deb --extract prometheus_*.deb root")
+		cmd := exec.CommandContext(ctx, "sh", "-ec", "apt-get -o Acquire::Retries=3 download "+strings.Join(packages, " ")+
+			`; for deb in *.deb; do dpkg-deb --extract "$deb" root; done`)
 		cmd.Dir = work
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("unpacking prometheus: %w: %s", err, out)
+			return fmt.Errorf("unpacking %s: %w: %s", packages, err, out)
 		}
 		return nil
 	})

@@ -1,0 +1,122 @@
+# Prometheus alert rules for quorate. Use one scrape job for each cluster, with a name that
+# starts with "quorate". docs/metrics.md shows the job.
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNoQuorum
+        expr: max by (job) (quorate_ready) < 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No voter is ready, so the cluster cannot serve requests.
+          runbook: docs/runbook.md#no-quorum
+      - alert: QuorateUnreachable
+        expr: max by (job) (up{job=~"quorate.*"}) unless max by (job) (quorate_ready)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No agent can be scraped, so the state of the cluster is unknown.
+          runbook: docs/runbook.md#no-quorum
+      - alert: QuorateTargetDown
+        expr: up{job=~"quorate.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An agent or its etcd cannot be scraped.
+          runbook: docs/runbook.md#a-member-is-unhealthy
+      - alert: QuorateNoFailureTolerance
+        expr: max by (job) (quorate_failure_tolerance) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The next voter failure loses quorum.
+          runbook: docs/runbook.md#a-member-is-unhealthy
+      - alert: QuorateEtcdCrashLooping
+        expr: increase(quorate_etcd_restarts[10m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: etcd keeps exiting.
+          runbook: docs/runbook.md#a-member-is-unhealthy
+      - alert: QuorateDatabaseNearQuota
+        expr: etcd_mvcc_db_total_size_in_bytes{job=~"quorate.*"} / (etcd_server_quota_backend_bytes > 0) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The database is above 90% of its quota.
+          runbook: docs/runbook.md#etcd-alarms
+      - alert: QuorateNoRecentBackup
+        expr: |
+          (min by (job) (quorate_backup_age_seconds >= 0) > 3 * 3600 or max by (job) (quorate_backup_age_seconds) < 0)
+          and on (job) quorate_store_requests_total
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: There is no snapshot from the last three hours.
+          runbook: docs/runbook.md#backups-are-failing
+      - alert: QuorateLogShippingBehind
+        expr: max by (job) (quorate_backup_unshipped_seconds) > 60 or max by (job) (quorate_backup_shipping_stopped) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Committed writes do not reach the store.
+          runbook: docs/runbook.md#backups-are-failing
+      - alert: QuorateBackupDamaged
+        expr: max by (job) (quorate_backup_damaged) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A restore test found damage in the store.
+          runbook: docs/runbook.md#backups-are-failing
+      - alert: QuorateRestoreTestsStopped
+        expr: |
+          min by (job) (quorate_last_verified_restore_age_seconds >= 0 or (time() - process_start_time_seconds and quorate_last_verified_restore_age_seconds)) > 24 * 3600
+          and on (job) quorate_store_requests_total
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: No restore test has passed for a day.
+          runbook: docs/runbook.md#backups-are-failing
+      - alert: QuorateLogUnpruned
+        expr: max by (job) (quorate_backup_log_unpruned) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The stored log grows because no restore test passes.
+          runbook: docs/runbook.md#status-codes
+      - alert: QuorateStoreRolledBack
+        expr: max by (job) (quorate_store_rolled_back) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The store lacks data that it once held.
+          runbook: docs/runbook.md#status-codes
+      - alert: QuorateWritesLost
+        expr: max by (job) (quorate_unacknowledged_losses) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Quarantined data holds writes that the cluster lacks.
+          runbook: docs/runbook.md#status-codes
+      - alert: QuorateDisksReverted
+        expr: max by (job) (quorate_backup_history) > max by (job) (quorate_backup_history offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has diverged from its backups, as after a disk revert.
+          runbook: docs/runbook.md#status-codes
+      - alert: QuorateCertificateExpiring
+        expr: quorate_certificate_remaining_seconds < 3 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate or its CA expires within three days.
+          runbook: docs/runbook.md#status-codes
+      - alert: QuorateRollFailed
+        expr: max by (job) (quorate_roll_state{state="failed"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The latest rolling restart or upgrade failed.
+          runbook: docs/runbook.md#a-rolling-restart-is-stuck
+      - alert: QuorateRollStuck
+        expr: max by (job) (quorate_roll_state{state="open"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A rolling restart or upgrade has been open for an hour.
+          runbook: docs/runbook.md#a-rolling-restart-is-stuck

@@ -1,0 +1,28 @@
+{{- if .Values.networkPolicy.enabled -}}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "quorate.metadata" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "quorate.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 2378}, {port: 2379}, {port: 2380}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "quorate.selector" . | nindent 14 }}
+    - ports: [{port: 2379}]
+      {{- with .Values.networkPolicy.clientsFrom }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    - ports: [{port: 2381}]
+    {{- if .Values.podMonitor.enabled }}
+    - ports: [{port: 2378}]
+      from:
+        {{- toYaml .Values.networkPolicy.prometheusFrom | nindent 8 }}
+    {{- end }}
+{{- end }}

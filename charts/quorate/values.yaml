@@ -1,0 +1,116 @@
+# The number of voters. Use an odd number.
+replicaCount: 3
+
+nameOverride: ""
+# The name of the StatefulSet, of the Service for clients, and of the cluster.
+fullnameOverride: ""
+
+# The DNS domain of the Kubernetes cluster, for the certificates.
+clusterDomain: cluster.local
+
+image:
+  repository: localhost/quorate
+  # Default: the chart's appVersion.
+  tag: ""
+  # Overrides the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+persistence:
+  # Allow four times etcd's quota, which is 2 GiB by default. Kubernetes does not let it change later.
+  size: 8Gi
+  # Default: the cluster's default class.
+  storageClass: ""
+
+resources:
+  requests: {cpu: 100m, memory: 256Mi}
+
+tls:
+  # Mutual TLS on every port except the health port. It cannot change after the first install.
+  enabled: true
+  # A Secret with the files of `quorate tls init`. Default: the chart creates NAME-ca once,
+  # and NAME-client with a certificate for clients.
+  existingSecret: ""
+  # More DNS names or IP addresses for the members' certificates.
+  extraNames: []
+
+auth:
+  # A Secret with the password of etcd's root user. A new cluster then enables authentication.
+  existingSecret: ""
+  passwordKey: password
+
+store:
+  # s3://BUCKET/PREFIX, gs://BUCKET or azblob://CONTAINER, for backups and the ledger.
+  # Default: no backups, and the ledger is kept in ConfigMaps.
+  url: ""
+  # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID.
+  existingSecret: ""
+
+# Extra flags for etcd, such as [--quota-backend-bytes=4294967296].
+etcdFlags: []
+
+# Other settings of `quorate run`, such as {backup-interval: 30m}.
+config: {}
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+serviceAccount:
+  annotations: {}
+
+rbac:
+  # Adds a ClusterRole to read each node's zone. Not needed where pods carry the label
+  # topology.kubernetes.io/zone.
+  readNodes: false
+
+podDisruptionBudget:
+  enabled: true
+
+networkPolicy:
+  enabled: true
+  # Who may connect to etcd's client port, as NetworkPolicy peers. Default: everyone.
+  clientsFrom: []
+  # Who may connect to the agent's port if podMonitor.enabled is set.
+  prometheusFrom:
+    - namespaceSelector: {}
+      podSelector:
+        matchLabels: {app.kubernetes.io/name: prometheus}
+
+podMonitor:
+  enabled: false
+  labels: {}
+  # With TLS: a Secret with the files of `quorate tls issue --role viewer`.
+  tlsSecret: ""
+
+prometheusRule:
+  enabled: false
+  labels: {}
+
+# soft prefers one pod for each node, and hard requires it.
+podAntiAffinity: soft
+# These two replace the chart's spreading over nodes and zones.
+affinity: {}
+topologySpreadConstraints: []
+
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+
+# A pod uses this time to leave the cluster, or to wait until its stop is safe.
+terminationGracePeriodSeconds: 90
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,0 +1,63 @@
+//go:build integration
+
+package kube
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+)
+
+// TestChart is the short scene: TLS, a root password and no store, under writes.
+func TestChart(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.kubectl("create", "secret", "generic", "root", "--from-literal=password=s3cr3t pass")
+	r.install("auth.existingSecret=root", "rbac.readNodes=true")
+	r.says(zone, "explain", "-o", "json")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if _, err := r.client("", "").Put(ctx, "key", "x"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
+		t.Errorf("a write without the password: %v", err)
+	}
+	writes := r.write(r.client("root", "s3cr3t pass"))
+	r.step("one claim is lost", func() { r.lose("q-1") })
+	r.scale(1)
+	writes.wantNoFailure()
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+	r.says("remove", "journal")
+	if log := r.kubectl("logs", "q-0"); !strings.Contains(log, "starting an etcd server") || strings.Contains(log, "s3cr3t") {
+		t.Errorf("the container's log must have etcd's, and no password:\n%s", log)
+	}
+	if err := r.helm("tls.enabled=false"); err == nil || !strings.Contains(err.Error(), "cannot change") {
+		t.Errorf("turning TLS off: %v", err)
+	}
+}
+
+func TestValues(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"replicas=5":                                   "replicas",
+		"replicaCount=three":                           "replicaCount",
+		"config.size=5":                                "config.size: the chart sets this itself",
+		"config.auto-recover=false":                    "auto-recover: false",
+		"image.tag=20260131":                           `"localhost/quorate:20260131"`,
+		"podMonitor.enabled=true":                      "quorate tls issue --role viewer",
+		"podMonitor.enabled=true,tls.enabled=false":    "kind: PodMonitor",
+		"prometheusRule.enabled=true":                  "alert: QuorateNoQuorum",
+		"podAntiAffinity=hard":                         "requiredDuringScheduling",
+		"etcdFlags={--quota-backend-bytes=4294967296}": "- --quota-backend-bytes=4294967296",
+	} {
+		out, err := run("helm", "template", "q", dist+"/quorate-"+version+".tgz", "--set", values)
+		if err != nil {
+			_, out, _ = strings.Cut(err.Error(), "\n")
+		}
+		if !strings.Contains(out, want) {
+			t.Errorf("%s: want %q in\n%s", values, want, out)
+		}
+	}
+}

@@ -1,0 +1,123 @@
+//go:build integration && long
+
+package kube
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/faultys3"
+)
+
+// bucket serves S3 on the node, and returns the values that use it.
+func (r *release) bucket() []string {
+	ln, err := net.Listen("tcp", nodeIP+":0")
+	must(r.t, err)
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: &faultys3.Bucket{}}}
+	server.Start()
+	r.t.Cleanup(server.Close)
+	r.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=test", "--from-literal=AWS_SECRET_ACCESS_KEY=test")
+	return []string{"store.url=s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL, "store.existingSecret=s3"}
+}
+
+// losesSome loses one claim, then two, and wants every write back.
+func (r *release) losesSome() *load {
+	writes := r.write(r.client("", ""))
+	r.step("forced deletion", func() { r.kubectl("delete", "pod", "q-0", "--force", "--grace-period=0") })
+	r.step("one claim is lost", func() { r.lose("q-2") })
+	r.wantEpoch(1)
+	writes.awaitWrites()
+	writes.stop() // a write that only the two lost disks hold would be lost
+	r.step("two claims are lost", func() { r.lose("q-1", "q-2") })
+	r.wantEpoch(2)
+	writes.wantNoLoss()
+	return writes
+}
+
+func TestLostClaims(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.install()
+	writes := r.losesSome()
+	r.lose("q-0", "q-1", "q-2")
+	r.says("quorate recover --empty", "status")
+	if _, ready, err := r.pods(); ready > 0 || err != nil {
+		t.Fatalf("%d pods are ready without data: %v", ready, err)
+	}
+
+	// An empty bucket must not pass for a new cluster's.
+	must(t, r.helm(r.bucket()...))
+	r.kubectl("delete", "pod", "--all")
+	r.eventually("an agent refuses the empty store", func() error {
+		if out, err := r.try("logs", "-l", "app.kubernetes.io/instance=q", "--tail=100"); !strings.Contains(out, "the store is empty, but") {
+			return fmt.Errorf("%s %v", out, err)
+		}
+		return nil
+	})
+	must(t, r.helm("store.url="))
+	r.kubectl("delete", "pod", "--all")
+
+	r.step("recover --empty", func() { r.says("recorded for epoch 2", "recover", "--empty", "--yes") })
+	r.wantEpoch(3)
+	if n := writes.missing(); n != len(writes.acked) {
+		t.Errorf("the empty cluster holds %d keys", len(writes.acked)-n)
+	}
+}
+
+func TestLostClaimsWithBucket(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.install(r.bucket()...)
+	writes := r.losesSome()
+	r.says("backups/", "backup", "create")
+	r.step("all claims are lost", func() { r.lose("q-0", "q-1", "q-2") })
+	r.wantEpoch(3)
+	writes.wantNoLoss()
+}
+
+// TestBucketAddedLater: the ledger moves to the bucket, from which the cluster rewinds and recovers.
+func TestBucketAddedLater(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.install()
+	r.step("two claims are lost", func() { r.lose("q-1", "q-2") })
+	c := r.client("", "")
+	writes := r.write(c)
+	r.install(r.bucket()...)
+	writes.wantNoFailure()
+	writes.stop()
+	r.says("backups/0000000002", "backup", "list")
+	put, err := c.Put(t.Context(), "key", "good")
+	must(t, err)
+	_, err = c.Delete(t.Context(), writes.acked[0])
+	must(t, err)
+	r.step("rewind", func() { r.says("epoch 3", "rewind", "--at", strconv.FormatInt(put.Header.Revision, 10), "--yes") })
+	r.says("backups/0000000003", "backup", "list")
+	r.step("all claims are lost", func() { r.lose("q-0", "q-1", "q-2") })
+	r.wantEpoch(4)
+	writes.wantNoLoss()
+}
+
+// TestAPIServerOutage runs alone. etcd serves throughout, and nobody is removed.
+func TestAPIServerOutage(t *testing.T) {
+	r := newRelease(t)
+	r.install()
+	writes := r.write(r.client("", ""))
+	must(t, apiServer.Process.Kill())
+	_ = apiServer.Wait()
+	for range 40 { // 100 writes take a second, so this outlasts the founding wait
+		writes.awaitWrites()
+	}
+	r.step("the API server returns", func() { must(t, startAPIServer()) })
+	writes.wantNoFailure()
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+	if restarts := r.kubectl("get", "pod", "-o", "jsonpath={..restartCount}"); restarts != "0 0 0" {
+		t.Errorf("restarts: %s", restarts)
+	}
+}

@@ -1,0 +1,88 @@
+//go:build integration && long
+
+package kube
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestRollingUpdates: the client keeps the certificate of the first install.
+func TestRollingUpdates(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.install()
+	writes := r.write(r.client("", ""))
+	r.install("etcdFlags={--quota-backend-bytes=4294967296}")
+	r.restart()
+	r.restart()
+	writes.wantNoFailure()
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+}
+
+func (r *release) evict(pod string) error {
+	file := r.t.TempDir() + "/eviction.json"
+	must(r.t, os.WriteFile(file, fmt.Appendf(nil, `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`, pod), 0o600))
+	_, err := r.try("create", "--raw", "/api/v1/namespaces/"+r.namespace+"/pods/"+pod+"/eviction", "-f", file)
+	return err
+}
+
+func TestEvictionAndScaling(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	r.install("tls.enabled=false")
+	writes := r.write(r.client("", ""))
+	r.step("eviction", func() {
+		r.eventually("the budget allows one", func() error { return r.evict("q-1") })
+		if err := r.evict("q-2"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
+			t.Errorf("a second eviction: %v", err)
+		}
+	})
+	for _, size := range []int{5, 3, 5, 1, 3} {
+		r.scale(size)
+		writes.wantNoFailure()
+	}
+	r.stop()
+	r.scale(3)
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+}
+
+// TestReinstall: the ledger and the CAs outlive the release, as the claims do.
+func TestReinstall(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	uninstall := func() {
+		_, err := run("helm", "uninstall", "--namespace", r.namespace, "q")
+		must(t, err)
+		r.awaitNoPods()
+	}
+	r.install()
+	writes := r.write(r.client("", ""))
+	uninstall()
+	r.install()
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+
+	uninstall()
+	r.kubectl("delete", "pvc", "--all")
+	must(t, r.helm())
+	r.says("quorate recover --empty", "status")
+}
+
+// TestWrongStatefulSet: a wait names the settings that cause it.
+func TestWrongStatefulSet(t *testing.T) {
+	t.Parallel()
+	r := newRelease(t)
+	out, err := run("helm", "template", "q", dist+"/quorate-"+version+".tgz", "--namespace", r.namespace, "--set=fullnameOverride=q")
+	must(t, err)
+	out = strings.NewReplacer("Parallel", "OrderedReady", "publishNotReadyAddresses: true", "").Replace(out)
+	file := t.TempDir() + "/wrong.yaml"
+	must(t, os.WriteFile(file, []byte(out), 0o600))
+	r.kubectl("apply", "-f", file)
+	r.says("podManagementPolicy: Parallel", "status")
+	r.says("publishNotReadyAddresses: true", "status")
+}

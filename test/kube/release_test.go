@@ -1,0 +1,210 @@
+//go:build integration
+
+package kube
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+)
+
+// patience only detects a hang. A rolling update takes up to two minutes.
+const patience = 3 * time.Minute
+
+var showLogs = flag.Bool("logs", false, "print the agents' logs also if a test passes")
+
+// release is the packaged chart as the StatefulSet q, in a namespace that enforces the
+// restricted Pod Security Standard.
+type release struct {
+	t         *testing.T
+	namespace string
+	size      int
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newRelease(t *testing.T) *release {
+	r := &release{t: t, namespace: strings.ToLower(strings.NewReplacer("/", "-", "_", "-", "Test", "").Replace(t.Name())), size: 3}
+	r.kubectl("create", "namespace", r.namespace)
+	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
+	t.Cleanup(func() {
+		if t.Failed() || *showLogs {
+			out, _ := run("sh", "-c", fmt.Sprintf(`kubectl -n %[1]s get pod,pvc -o wide; kubectl -n %[1]s get events --field-selector type=Warning | tail;
+				for log in /var/log/pods/%[1]s_*/*/*.log; do echo "$log"; grep -o 'time=.*' "$log" | tail -n 40 | cut -c1-400; done`, r.namespace))
+			t.Log(out)
+		}
+		_, _ = r.try("delete", "statefulset", "q", "--wait=false")
+	})
+	return r
+}
+
+func (r *release) try(args ...string) (string, error) {
+	return run(append([]string{"kubectl", "--namespace", r.namespace}, args...)...)
+}
+
+func (r *release) kubectl(args ...string) string {
+	r.t.Helper()
+	out, err := r.try(args...)
+	must(r.t, err)
+	return out
+}
+
+// helm installs the chart, or upgrades it with more values.
+func (r *release) helm(values ...string) error {
+	args := []string{"helm", "upgrade", "--install", "--reuse-values", "--namespace", r.namespace, "q", dist + "/quorate-" + version + ".tgz",
+		"--set=fullnameOverride=q,image.pullPolicy=Never,resources.requests.cpu=1m", `--set-json=extraEnv=[{"name":"AWS_EC2_METADATA_DISABLED","value":"true"}]`}
+	for _, v := range values {
+		args = append(args, "--set="+v)
+	}
+	_, err := run(args...)
+	return err
+}
+
+// step does something, and waits until the cluster is whole again.
+func (r *release) step(what string, do func()) {
+	r.t.Helper()
+	began := time.Now()
+	do()
+	r.eventually(what+": every pod is a healthy voter", r.whole)
+	r.t.Logf("%s: %.1f s", what, time.Since(began).Seconds())
+}
+
+func (r *release) install(values ...string) {
+	r.t.Helper()
+	r.step("helm "+strings.Join(values, " "), func() { must(r.t, r.helm(values...)) })
+}
+
+func (r *release) eventually(what string, try func() error) {
+	r.t.Helper()
+	if err := until(patience, try); err != nil {
+		r.t.Fatalf("%s: %v", what, err)
+	}
+}
+
+// pods returns how many pods there are, and how many of them are Ready, current and staying.
+func (r *release) pods() (all, ready int, err error) {
+	var list struct {
+		Items []struct {
+			Kind     string
+			Metadata struct {
+				Generation        int
+				DeletionTimestamp string
+				Labels            map[string]string
+			}
+			Status struct {
+				ObservedGeneration int
+				UpdateRevision     string
+				ContainerStatuses  []struct{ Ready bool }
+			}
+		}
+	}
+	out, err := r.try("get", "statefulset,pod", "-o", "json")
+	if err == nil {
+		err = json.Unmarshal([]byte(out), &list)
+	}
+	revision := ""
+	for _, o := range list.Items {
+		if o.Kind == "StatefulSet" {
+			if o.Status.ObservedGeneration == o.Metadata.Generation {
+				revision = o.Status.UpdateRevision
+			}
+			continue
+		}
+		all++
+		if s := o.Status.ContainerStatuses; len(s) == 1 && s[0].Ready && o.Metadata.DeletionTimestamp == "" && o.Metadata.Labels["controller-revision-hash"] == revision {
+			ready++
+		}
+	}
+	return all, ready, err
+}
+
+func (r *release) whole() error {
+	if all, ready, err := r.pods(); err != nil || all != r.size || ready != r.size {
+		return fmt.Errorf("%d of %d pods are ready, want %d: %v", ready, all, r.size, err)
+	}
+	if s, err := r.status(); s.State != control.Healthy || s.Voters != r.size {
+		return fmt.Errorf("%s with %d voters: %s: %v", s.State, s.Voters, s.Reason, err)
+	}
+	return nil
+}
+
+// quorate runs a command in the first pod.
+func (r *release) quorate(args ...string) (string, error) {
+	return r.try(append([]string{"exec", "q-0", "--", "quorate"}, args...)...)
+}
+
+func (r *release) status() (s control.Status, err error) {
+	out, err := r.quorate("status", "-o", "json")
+	if json.Unmarshal([]byte(out), &s) == nil {
+		return s, nil
+	}
+	return s, err
+}
+
+func (r *release) wantEpoch(want cluster.Epoch) {
+	r.t.Helper()
+	if s, err := r.status(); s.Epoch != want {
+		r.t.Fatalf("epoch %d, want %d: %v", s.Epoch, want, err)
+	}
+}
+
+// says waits until the output of a command has the text, whatever its exit code.
+func (r *release) says(text string, args ...string) {
+	r.t.Helper()
+	r.eventually(fmt.Sprintf("%v says %q", args, text), func() error {
+		if out, err := r.quorate(args...); !strings.Contains(fmt.Sprint(out, err), text) {
+			return fmt.Errorf("%s %v", out, err)
+		}
+		return nil
+	})
+}
+
+func (r *release) restart() {
+	r.t.Helper()
+	r.step("rolling update", func() { r.kubectl("rollout", "restart", "statefulset", "q") })
+}
+
+func (r *release) scale(size int) {
+	r.t.Helper()
+	r.size = size
+	r.step(fmt.Sprint("scale to ", size), func() { r.kubectl("scale", "statefulset", "q", "--replicas", strconv.Itoa(size)) })
+}
+
+// stop scales to 0.
+func (r *release) stop() {
+	r.t.Helper()
+	r.kubectl("scale", "statefulset", "q", "--replicas", "0")
+	r.awaitNoPods()
+}
+
+func (r *release) awaitNoPods() {
+	r.t.Helper()
+	r.eventually("no pod is left", func() error {
+		if all, _, err := r.pods(); all > 0 || err != nil {
+			return fmt.Errorf("%d pods: %v", all, err)
+		}
+		return nil
+	})
+}
+
+// lose deletes pods with their claims.
+func (r *release) lose(pods ...string) {
+	r.t.Helper()
+	for _, pod := range pods {
+		r.kubectl("delete", "pvc", "data-"+pod, "--wait=false")
+	}
+	r.kubectl(slices.Concat([]string{"delete", "pod"}, pods)...)
+}
