@@ -42,8 +42,8 @@ const ciLimit = 30 * time.Second
 
 // notMutated are the files whose guards decide nothing, or have tests of their own: which
 // version runs, and the path of an upgrade, have TestRuns, TestUpgradePath and TestStartAs.
-// The wait for clients has TestAbsence.
-var notMutated = []string{"retain.go", "json.go", "code.go", "decision.go", "doc.go", "versions.go", "path.go", "startas.go", "reconnect.go"}
+// The wait for clients has TestAbsence, and the text of steps TestDecisionText.
+var notMutated = []string{"retain.go", "json.go", "code.go", "decision.go", "doc.go", "versions.go", "path.go", "startas.go", "reconnect.go", "steptext.go"}
 
 // mutantOn is the guard that is forced, mutantForce what to: the overlay has
 // every guard of the package ask mut.

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -84,12 +85,8 @@ func withHint(o Observation, d Decision) Decision {
 	if o.Ledger.Charter.Absent() && o.Settings.BootstrapHint != "" {
 		hint = o.Settings.BootstrapHint
 	}
-	switch {
-	case hint == "" || d.Verb != VerbWait || o.quorumAnswers():
-	case d.Detail == "":
-		d.Detail = hint
-	default:
-		d.Detail += clause(hint)
+	if d.Verb == VerbWait && !o.quorumAnswers() {
+		d.Detail = strings.TrimPrefix(d.Detail+clause(hint), "; ")
 	}
 	return d
 }

@@ -90,6 +90,7 @@ func hintRows() map[string]row {
 	fromProvider := view(func(v *cluster.View) { v.Hint = "use Parallel" })
 	forBootstrap := func(o *Observation) { o.Settings.BootstrapHint = "in a pod" }
 	return map[string]row{
+		"none":                         {see(), "1 of 3; waiting for b c"},
 		"the provider's":               {see(fromProvider), "1 of 3; waiting for b c; use Parallel"},
 		"a pod's with any provider":    {see(forBootstrap, sourceDown), "in a pod"},
 		"a pod's after the bootstrap":  {leftover(forBootstrap), "waiting for b c"},
@@ -107,13 +108,14 @@ func ledgerApartRows() map[string]row {
 	twoLost := and(disowns("b", id("b")), disowns("c", id("c")))
 	otherBackup := ledger(func(l *Ledger) { l.NoKey, l.Verdict = "k1", cluster.Known(cluster.Verdict{Backup: "k0"}) })
 	return map[string]row{
-		"a majority bootstraps":         {see(apart, empty("b")), "bootstrap_new: WriteCharter{1 empty a+b}"},
-		"a survivor recovers by itself": {leftover(apart, twoLost), "recover_from_survivor: WriteCharter{2 survivor a}"},
-		"but not without a claim":       {leftover(apart, twoLost, func(o *Observation) { o.Fence = Fence{} }), "claim_pending"},
-		"no disk is left":               {fresh(apart), "nothing_to_restore"},
-		"an operator accepts that":      {fresh(apart, orEmpty), "all_disks_lost: WriteCharter{2 empty d+e+f}"},
-		"no backup is due":              {house3(apart), "steady_state"},
-		"a store, and another backup":   {fresh(unknownBackup, otherBackup), "backup_search"},
+		"a majority bootstraps":             {see(apart, empty("b")), "bootstrap_new: WriteCharter{1 empty a+b}"},
+		"a survivor recovers by itself":     {leftover(apart, twoLost), "recover_from_survivor: WriteCharter{2 survivor a}"},
+		"but not without a claim":           {leftover(apart, twoLost, func(o *Observation) { o.Fence = Fence{} }), "claim_pending"},
+		"no disk is left":                   {fresh(apart), "nothing_to_restore"},
+		"an operator accepts that":          {fresh(apart, orEmpty), "all_disks_lost: WriteCharter{2 empty d+e+f}"},
+		"no backup is due":                  {house3(apart), "steady_state"},
+		"a store that an operator gives up": {leftover(twoLost, unknownBackup, orEmpty, ledger(func(l *Ledger) { l.NoKey = "k1" })), "recover_from_survivor: WriteCharter{2 survivor a}"},
+		"a store, and another backup":       {fresh(unknownBackup, otherBackup), "backup_search"},
 	}
 }
 

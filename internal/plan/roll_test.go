@@ -206,14 +206,17 @@ func rollRows() map[string]row {
 		}, asks("d"), says("d", func(r *cluster.Report) {
 			r.Etcd, r.Rolled = cluster.EtcdState{Running: true, Healthy: true, MemberID: id("d"), Learner: true}, 4
 		}), probe("d", func(o *Observation, p *Probe) { lagging(o, p); p.Healthy, p.State.MemberID = true, id("d") })), "roll: the members are restarting one at a time (d has not restarted yet)"},
-		"one has not":                    {restart(rolled("b", 3)), open + "(b has not restarted yet)"},
-		"a corrupt member is replaced":   {restart(rolled("b", 3), hashes(time.Second, "aab", "aab")), "keep: replacing a member whose key hash differs from the majority's, and keeping its data: waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000061, b 00000061, c 00000062): PlanRemoval{c}"},
-		"etcd has no space":              {restart(rolled("b", 3), noSpace("b"), db("a", 100, 90), db("b", 100, 90), db("c", 999, 100)), "keep: etcd is out of space: defragmenting a member (c: 100.0 MB used of 999.0 MB): Defragment{c}"},
-		"nothing more can be freed":      {restart(noSpace("b"), db("a", 100, 90), db("b", 100, 90), db("c", 999, 990), freed(0, "c")), done},
-		"old revisions are forgotten":    {restart(rolled("b", 3), keepsAnHour, was(5, time.Hour)), "keep: compacting old revisions (up to 5): Compact{5}"},
-		"no space, and one is lost":      {restart(down("c", 0), noSpace("b"), db("a", 100, 90), db("b", 100, 90)), "keep: the NOSPACE alarm stays until every member's database size is known (c)"},
-		"the log wants a backup":         {restart(rolled("b", 3), func(o *Observation) { o.Ledger.FullWanted = true }), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
-		"a backup is due by its time":    {restart(rolled("b", 3), snapshot("k1", 29*time.Minute)), open + "(b has not restarted yet)"},
+		"one has not":                  {restart(rolled("b", 3)), open + "(b has not restarted yet)"},
+		"a corrupt member is replaced": {restart(rolled("b", 3), hashes(time.Second, "aab", "aab")), "keep: replacing a member whose key hash differs from the majority's, and keeping its data: waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000061, b 00000061, c 00000062): PlanRemoval{c}"},
+		"etcd has no space":            {restart(rolled("b", 3), noSpace("b"), db("a", 100, 90), db("b", 100, 90), db("c", 999, 100)), "keep: etcd is out of space: defragmenting a member (c: 100.0 MB used of 999.0 MB): Defragment{c}"},
+		"nothing more can be freed":    {restart(noSpace("b"), db("a", 100, 90), db("b", 100, 90), db("c", 999, 990), freed(0, "c")), done},
+		"old revisions are forgotten":  {restart(rolled("b", 3), keepsAnHour, was(5, time.Hour)), "keep: compacting old revisions (up to 5): Compact{5}"},
+		"no space, and one is lost":    {restart(down("c", 0), noSpace("b"), db("a", 100, 90), db("b", 100, 90)), "keep: the NOSPACE alarm stays until every member's database size is known (c)"},
+		"the log wants a backup":       {restart(rolled("b", 3), func(o *Observation) { o.Ledger.FullWanted = true }), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
+		"a backup is due by its time":  {restart(rolled("b", 3), snapshot("k1", 29*time.Minute)), open + "(b has not restarted yet)"},
+		"no backup is scheduled": {restart(rolled("b", 3), func(o *Observation) {
+			o.Settings.BackupEvery, o.Settings.ShipEvery, o.Ledger.Backup = 0, time.Second, cluster.Absent[cluster.Backup]()
+		}), open + "(b has not restarted yet)"},
 		"a backup is long overdue":       {restart(rolled("b", 3), snapshot("k1", 30*time.Minute)), "keep: taking a scheduled full backup (by b): TakeBackup{b}"}, // none came while a roll waited
 		"the newest is by a key of old":  {restart(rolled("b", 3), snapshot("k1", time.Minute), ledger(func(l *Ledger) { l.Untrusted = true })), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
 		"one does not answer us":         {restart(probe("b", unfit)), open + "(b has not restarted yet)"},
