@@ -151,6 +151,9 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.members.Probe(ctx, o)
 	a.dns.Offer(o)
 	a.handover.GetToKnow(o, a.etcd.PID())
+	if mayAct {
+		a.members.Nudge(ctx, o, a.etcd.Client())
+	}
 	if !mayAct || len(d.Steps) == 0 {
 		return false, false
 	}

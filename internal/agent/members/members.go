@@ -26,6 +26,7 @@ type Members struct {
 	// Of the loop alone.
 	listened    time.Time // when the last round looked
 	drain       draining
+	log         stillLog
 	cancelTried time.Time // when a downgrade was last taken back, tried or done
 }
 
