@@ -2,8 +2,10 @@
 replicaCount: 3
 
 nameOverride: ""
-# The name of the StatefulSet, of the Service for clients, and of the cluster.
+# The name of the StatefulSet and of the Service for clients.
 fullnameOverride: ""
+# The cluster's name in the store. It cannot change later. Default: NAMESPACE.NAME.
+clusterName: ""
 
 # The DNS domain of the Kubernetes cluster, for the certificates.
 clusterDomain: cluster.local

@@ -38,7 +38,7 @@ func (a *Agent) linger(ctx context.Context) {
 		}
 		o.View = view
 		switch awaited := plan.StopWaitsFor(o); {
-		case awaited == "":
+		case awaited == "", !view.Known(): // as when every pod stops
 			return
 		case time.Since(began) >= plan.StopDelay(o):
 			a.node.Log.Warn("stopping, because the grace period is nearly over", "waited_for", awaited)

@@ -15,6 +15,9 @@ func found(o Observation) Decision {
 	if d, no := mayNotFound(o); no {
 		return d
 	}
+	if o.Settings.Pods && len(o.View.Value().Left) > 0 {
+		return refuse("volume_unread", o.View.Value().Left[0].Name)
+	}
 	if !o.Settings.HasLedger() {
 		return consent(o)
 	}

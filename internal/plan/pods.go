@@ -26,7 +26,7 @@ func StopDelay(o Observation) time.Duration {
 
 // StopWaitsFor returns what this node should wait for after the signal to stop, or "".
 // A member that is scaled away waits to be removed: its vote may be needed to remove the others.
-// One that is being updated waits until the cluster and its clients can do without it.
+// The others wait for that too. One that is being updated waits until the cluster and its clients can do without it.
 func StopWaitsFor(o Observation) string {
 	self, _ := o.peer()
 	k, led, _ := o.keeper()
@@ -35,6 +35,8 @@ func StopWaitsFor(o Observation) string {
 		return ""
 	case self.State == cluster.Terminating:
 		return "the removal of its member"
+	case len(cluster.Voters(o.Local)) > o.View.Value().Size: // a drain counts on every other vote
+		return "the removal of the members that are scaled away"
 	case !self.Outdated:
 		return ""
 	}

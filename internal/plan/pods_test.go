@@ -34,21 +34,24 @@ func TestStopWaitsFor(t *testing.T) { checkAs(t, stopWaitRows(), StopWaitsFor) }
 
 func stopWaitRows() map[string]row {
 	const removal, clients = "the removal of its member", "clients to find the new address of another member"
-	pod := func(opts ...opt) Observation { return leftover(following, ownList("a", "b", "c"), and(opts...)) }
+	pod := func(opts ...opt) Observation {
+		return leftover(following, auto(3), ownList("a", "b", "c"), and(opts...))
+	}
 	away, outdated := state("a", cluster.Terminating), view(func(v *cluster.View) { v.Peers[0].Outdated = true })
 	return map[string]row{
-		"deleted by hand":                    {pod(upFor(time.Second, "b", "c")), ""},
-		"scaled away":                        {pod(away, leads("b", voters("a", "b", "c")...)), removal},
-		"scaled away during an election":     {pod(away), removal},
-		"scaled away and removed":            {pod(away, leads("b", voters("b", "c")...)), ""},
-		"scaled away, and its data says so":  {pod(away, disk(func(d *cluster.Disk) { d.Removed = true })), ""},
-		"scaled away with an empty disk":     {ended(away), ""},
-		"updated beside a settled member":    {pod(outdated, upFor(addressSettles, "b"), upFor(time.Second, "c")), ""},
-		"updated beside new addresses":       {pod(outdated, upFor(addressSettles-time.Second, "b", "c")), clients},
-		"updated while another is down":      {pod(outdated, upFor(time.Hour, "b")), "c, without which its stop would end the quorum"},
-		"updated while one of five is down":  {pod(outdated, ownList("a", "b", "c", "d", "e"), upFor(time.Hour, "b", "c", "d")), ""},
-		"updated without quorum":             {leftover(outdated, ownList("a", "b", "c")), ""},
-		"updated with only one other member": {pod(outdated, ownList("a", "b"), upFor(time.Second, "b")), ""},
+		"deleted by hand":                      {pod(upFor(time.Second, "b", "c")), ""},
+		"updated while others are scaled away": {pod(outdated, auto(1), upFor(time.Hour, "b", "c")), "the removal of the members that are scaled away"},
+		"scaled away":                          {pod(away, leads("b", voters("a", "b", "c")...)), removal},
+		"scaled away during an election":       {pod(away), removal},
+		"scaled away and removed":              {pod(away, leads("b", voters("b", "c")...)), ""},
+		"scaled away, and its data says so":    {pod(away, disk(func(d *cluster.Disk) { d.Removed = true })), ""},
+		"scaled away with an empty disk":       {ended(away), ""},
+		"updated beside a settled member":      {pod(outdated, upFor(addressSettles, "b"), upFor(time.Second, "c")), ""},
+		"updated beside new addresses":         {pod(outdated, upFor(addressSettles-time.Second, "b", "c")), clients},
+		"updated while another is down":        {pod(outdated, upFor(time.Hour, "b")), "c, without which its stop would end the quorum"},
+		"updated while one of five is down":    {pod(outdated, auto(5), ownList("a", "b", "c", "d", "e"), upFor(time.Hour, "b", "c", "d")), ""},
+		"updated without quorum":               {leftover(outdated, auto(3), ownList("a", "b", "c")), ""},
+		"updated with only one other member":   {pod(outdated, ownList("a", "b"), upFor(time.Second, "b")), ""},
 	}
 }
 
@@ -91,6 +94,7 @@ func hintRows() map[string]row {
 	forBootstrap := func(o *Observation) { o.Settings.BootstrapHint = "in a pod" }
 	return map[string]row{
 		"none":                         {see(), "1 of 3; waiting for b c"},
+		"quarantined data":             {fresh(ledger(func(l *Ledger) { l.Backup = cluster.Absent[cluster.Backup]() }), disk(func(d *cluster.Disk) { d.Aside = []string{"removed-1"} })), "epoch 1; first look at the older data in DATA-DIR/aside on d"},
 		"the provider's":               {see(fromProvider), "1 of 3; waiting for b c; use Parallel"},
 		"a pod's with any provider":    {see(forBootstrap, sourceDown), "in a pod"},
 		"a pod's after the bootstrap":  {leftover(forBootstrap), "waiting for b c"},
@@ -109,6 +113,9 @@ func ledgerApartRows() map[string]row {
 	otherBackup := ledger(func(l *Ledger) { l.NoKey, l.Verdict = "k1", cluster.Known(cluster.Verdict{Backup: "k0"}) })
 	return map[string]row{
 		"a majority bootstraps":             {see(apart, empty("b")), "bootstrap_new: WriteCharter{1 empty a+b}"},
+		"but not beside a kept volume":      {see(apart, empty("b", "c"), left("d"), func(o *Observation) { o.Settings.Pods = true }), "volume_unread"},
+		"pods without one":                  {see(apart, empty("b", "c"), func(o *Observation) { o.Settings.Pods = true }), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
+		"a machine that has left is none":   {see(empty("b", "c"), left("d")), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
 		"a survivor recovers by itself":     {leftover(apart, twoLost), "recover_from_survivor: WriteCharter{2 survivor a}"},
 		"but not without a claim":           {leftover(apart, twoLost, func(o *Observation) { o.Fence = Fence{} }), "claim_pending"},
 		"no disk is left":                   {fresh(apart), "nothing_to_restore"},

@@ -263,6 +263,8 @@ func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
 		return cluster.Seed{Kind: cluster.SeedEmpty}, Decision{}, true
 	case o.Ledger.Untrusted:
 		return cluster.Seed{}, refuse("backups_untrusted"), false
+	case len(passedOver(o)) > 0:
+		return cluster.Seed{}, refuse("nothing_to_restore", "epoch ", c.Epoch, "; first look at the older data in DATA-DIR/aside on ", join2(passedOver(o))), false
 	}
 	return cluster.Seed{}, refuse("nothing_to_restore", "epoch ", c.Epoch), false
 }

@@ -43,6 +43,9 @@ func TestValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"replicas=5":                                   "replicas",
 		"replicaCount=three":                           "replicaCount",
+		"config.backup-intervall=30m":                  "backup-intervall",
+		"store.url=bucket":                             "/store/url",
+		"fullnameOverride=etcd":                        "cluster: default.etcd",
 		"config.size=5":                                "config.size: the chart sets this itself",
 		"config.auto-recover=false":                    "auto-recover: false",
 		"image.tag=20260131":                           `"localhost/quorate:20260131"`,

@@ -43,6 +43,8 @@ func TestLostClaims(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
 	r.install()
+	r.kubectl("delete", "configmap", "-l", "quorate-ledger=q")
+	r.eventually("the ledger is written again", func() error { _, err := r.try("get", "configmap", "q-ledger-members"); return err })
 	writes := r.losesSome()
 	r.lose("q-0", "q-1", "q-2")
 	r.says("quorate recover --empty", "status")

@@ -45,6 +45,10 @@ func TestEvictionAndScaling(t *testing.T) {
 		r.scale(size)
 		writes.wantNoFailure()
 	}
+	r.scale(5)
+	r.size = 3
+	r.install("replicaCount=3", "podAnnotations.both=changed")
+	writes.wantNoFailure()
 	r.stop()
 	r.scale(3)
 	writes.wantNoLoss()
@@ -63,6 +67,9 @@ func TestReinstall(t *testing.T) {
 	r.install()
 	writes := r.write(r.client("", ""))
 	uninstall()
+	if err := r.helm("tls.enabled=false"); err == nil || !strings.Contains(err.Error(), "cannot change") {
+		t.Fatalf("installing without TLS on the same volumes: %v", err)
+	}
 	r.install()
 	writes.wantNoLoss()
 	r.wantEpoch(1)

@@ -64,7 +64,7 @@ func (r *release) kubectl(args ...string) string {
 
 // helm installs the chart, or upgrades it with more values.
 func (r *release) helm(values ...string) error {
-	args := []string{"helm", "upgrade", "--install", "--reuse-values", "--namespace", r.namespace, "q", dist + "/quorate-" + version + ".tgz",
+	args := []string{"helm", "upgrade", "--install", "--reuse-values", "--force-conflicts", "--namespace", r.namespace, "q", dist + "/quorate-" + version + ".tgz",
 		"--set=fullnameOverride=q,image.pullPolicy=Never,resources.requests.cpu=1m", `--set-json=extraEnv=[{"name":"AWS_EC2_METADATA_DISABLED","value":"true"}]`}
 	for _, v := range values {
 		args = append(args, "--set="+v)

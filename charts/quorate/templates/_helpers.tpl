@@ -9,6 +9,13 @@
 {{- .Values.fullnameOverride | default $usual | replace "." "-" | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
+{{/* With the namespace in it, two releases of one name can share a store. It holds 63 characters. */}}
+{{- define "quorate.clusterName" -}}
+{{- $usual := printf "%s.%s" .Release.Namespace (include "quorate.fullname" .) }}
+{{- if gt (len $usual) 63 }}{{ $usual = printf "%.54s-%.8s" $usual (sha256sum $usual) }}{{ end }}
+{{- .Values.clusterName | default $usual }}
+{{- end }}
+
 {{- define "quorate.selector" -}}
 app.kubernetes.io/name: {{ include "quorate.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -35,7 +42,7 @@ labels:
 {{/* /etc/quorate/config.yaml, which the agent and the commands read. */}}
 {{- define "quorate.config" -}}
 {{- $name := include "quorate.fullname" . }}
-{{- $c := dict "cluster" $name "peers" (printf "kubernetes://%s/%s" .Release.Namespace $name) "size" "auto" "health-port" 2381 }}
+{{- $c := dict "cluster" (include "quorate.clusterName" .) "peers" (printf "kubernetes://%s/%s" .Release.Namespace $name) "size" "auto" "health-port" 2381 }}
 {{- with .Values.store.url }}{{ $_ := set $c "store" . }}{{ end }}
 {{- with .Values.etcdFlags }}{{ $_ := set $c "etcd-flags" . }}{{ end }}
 {{- if .Values.tls.enabled }}

@@ -1,15 +1,13 @@
 {{- $name := include "quorate.fullname" . }}
 {{- $tls := toString .Values.tls.enabled }}
-{{- $was := dig "metadata" "annotations" "quorate-tls" $tls (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
+{{- $was := dig "metadata" "annotations" "quorate-tls" $tls (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
 {{- if ne $was $tls }}
-  {{- fail (printf "tls.enabled is %s for the installed cluster, and cannot change: set tls.enabled=%s" $was $was) }}
+  {{- fail (printf "tls.enabled is %s for the cluster on the existing volumes, and cannot change: set tls.enabled=%s" $was $was) }}
 {{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "quorate.metadata" . | nindent 2 }}
-  annotations:
-    quorate-tls: {{ $tls | quote }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
@@ -122,6 +120,8 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
+        annotations:
+          quorate-tls: {{ $tls | quote }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

@@ -139,7 +139,8 @@ func (b *Remote) Run(ctx context.Context) {
 			began = time.Now()
 		}
 		pause := pace
-		if b.Latest().Report.Keeper && b.isFailing() { // status shows the failure, so keep it current
+		// Status shows a failure, so keep it current. ConfigMaps are free to read, and easy to delete.
+		if r := b.Latest().Report; r.Keeper && (b.isFailing() || r.LedgerApart) {
 			pause = min(pace, retryPace)
 		}
 		timer := time.NewTimer(pause)

@@ -56,7 +56,7 @@ func TestView(t *testing.T) {
 	peerstest.Run(t, peerstest.Leaf{Source: s,
 		Want: cluster.View{Authoritative: true, Size: 2, Left: []cluster.Peer{peer("q-3", cluster.Running, false)},
 			Peers: []cluster.Peer{peer("q-0", cluster.Running, true), peer("q-1", cluster.Pending, false), peer("q-2", cluster.Terminating, true)},
-			Hint:  "q-3 is scaled away and its volume is kept; if it is a missing member, raise replicas again"},
+			Hint:  "scaled away with a kept volume: q-3; raise replicas again if one is a missing member"},
 		Break: func() {
 			api.Fail(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) })
 		},

@@ -78,8 +78,12 @@ func hint(set statefulSet, p parts, left []cluster.Peer) string {
 	if p.unpublished {
 		all = append(all, fmt.Sprintf("set publishNotReadyAddresses: true on the Service %s, which otherwise hides pods from DNS until they are Ready", set.Spec.ServiceName))
 	}
-	if len(left) > 0 {
-		all = append(all, fmt.Sprintf("%s is scaled away and its volume is kept; if it is a missing member, raise replicas again", left[len(left)-1].Name))
+	var away []string
+	for _, m := range left {
+		away = append(away, m.Name)
+	}
+	if len(away) > 0 {
+		all = append(all, "scaled away with a kept volume: "+strings.Join(away, " ")+"; raise replicas again if one is a missing member")
 	}
 	return strings.Join(all, "; ")
 }
