@@ -25,6 +25,6 @@ func (gs *Gossip) Reaches() map[string]time.Time {
 func (gs *Gossip) ObserveReach(o *plan.Observation) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
-	gs.reached = gs.reached || o.Members.Known() && len(plan.Unreaching(*o)) == 0
-	o.Process.Unreached = o.Settings.Pods && !gs.reached
+	gs.reached = gs.reached || !o.Settings.Pods || o.Members.Known() && len(plan.Unreaching(*o)) == 0
+	o.Process.Unreached = !gs.reached
 }
