@@ -2,8 +2,10 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -28,25 +30,35 @@ func (a *Agent) outlast(signal context.Context) (context.Context, context.Cancel
 }
 
 // linger returns when this node may stop, or its grace period is nearly over. The loop runs meanwhile.
+// It asks the provider itself, because the loop's answer may be from before the cause of the signal.
 func (a *Agent) linger(ctx context.Context) {
-	began, said := time.Now(), ""
-	view := a.gossip.ReadView(ctx) // the last one may be from before the cause of the signal
-	for ctx.Err() == nil {
-		o := a.node.Latest().Observation
-		if o.View.Known() && o.Now.Sub(began) > 3*time.Second { // replicas may be raised again
-			view = o.View
+	o := a.node.Latest().Observation
+	o.View = cluster.Known(a.gossip.LastView())
+	limit := plan.StopDelay(o)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	said := ""
+	for ; ctx.Err() == nil; clock.Sleep(ctx, lingerPace) {
+		awaited := "the discovery provider to say why"
+		switch view, err := a.gossip.Source.View(ctx); {
+		case errors.Is(err, cluster.ErrGroupStops):
+			return
+		case err == nil:
+			o = a.node.Latest().Observation
+			o.View = cluster.Known(view)
+			awaited = plan.StopWaitsFor(o)
 		}
-		o.View = view
-		switch awaited := plan.StopWaitsFor(o); {
-		case awaited == "", !view.Known(): // as when every pod stops
+		if awaited == "" {
 			return
-		case time.Since(began) >= plan.StopDelay(o):
-			a.node.Log.Warn("stopping, because the grace period is nearly over", "waited_for", awaited)
-			return
-		case awaited != said:
+		}
+		if awaited != said {
 			said = awaited
-			a.node.Log.Info("asked to stop: this node first waits for "+awaited, "limit", plan.StopDelay(o))
+			a.node.Log.Info("asked to stop: this node first waits for "+awaited, "limit", limit)
 		}
-		clock.Sleep(ctx, 200*time.Millisecond)
+	}
+	if said != "" {
+		a.node.Log.Warn("stopping, because the grace period is nearly over", "waited_for", said)
 	}
 }
+
+const lingerPace = 500 * time.Millisecond

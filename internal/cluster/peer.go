@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -93,6 +94,9 @@ type Notice struct {
 	PeerID string     `json:"peer_id"`
 	Group  string     `json:"group,omitempty"` // empty: not told
 }
+
+// ErrGroupStops marks a discovery error that means that every machine of the group is being stopped.
+var ErrGroupStops = errors.New("all its machines are stopping")
 
 // View is one reading of a peers source.
 type View struct {

@@ -182,5 +182,5 @@ type Pod struct {
 	Status struct{ PodIP string }
 }
 
-// IsForbidden reports that the service account lacks a right.
-func IsForbidden(err error) bool { return apierrors.IsForbidden(err) }
+// IsForbidden reports that the service account lacks a right, or has been deleted.
+func IsForbidden(err error) bool { return apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err) }

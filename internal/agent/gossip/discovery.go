@@ -96,7 +96,7 @@ func (gs *Gossip) setView(v cluster.View, err error, asked ...string) {
 	gs.viewErr = err
 	gs.view = cluster.Unknown[cluster.View]()
 	if err == nil {
-		gs.view = cluster.Known(v)
+		gs.view, gs.lastView = cluster.Known(v), v
 	}
 	if changed {
 		gs.Wake()
@@ -110,16 +110,11 @@ func (gs *Gossip) Refresh() {
 	}
 }
 
-// ReadView asks the provider now.
-func (gs *Gossip) ReadView(ctx context.Context) cluster.Fact[cluster.View] {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	gs.Refresh()
-	v, err := gs.Source.View(ctx)
-	if err != nil {
-		return cluster.Unknown[cluster.View]()
-	}
-	return cluster.Known(v)
+// LastView returns the provider's last answer without an error, however old.
+func (gs *Gossip) LastView() cluster.View {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	return gs.lastView
 }
 
 // View returns the discovered peers. It is empty while they are unknown.

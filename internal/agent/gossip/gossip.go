@@ -46,6 +46,7 @@ type Gossip struct {
 
 	mu           sync.Mutex // guards what follows
 	view         cluster.Fact[cluster.View]
+	lastView     cluster.View
 	viewErr      error
 	viewErrSince time.Time
 	tracing      tracing

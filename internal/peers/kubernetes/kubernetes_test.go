@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -65,10 +66,10 @@ func TestView(t *testing.T) {
 
 func TestStatefulSets(t *testing.T) {
 	for object, want := range map[string]string{
-		"":         "not found",
-		set(0, ""): "scaled to 0",
-		strings.Replace(set(2, ""), `"name": "q",`, `"name": "q", "deletionTimestamp": "now",`, 1): "being deleted",
-		set(2, `, "serviceName": ""`):                     "no serviceName",
+		"":         "not found stops=true",
+		set(0, ""): "scaled to 0 stops=true",
+		strings.Replace(set(2, ""), `"name": "q",`, `"name": "q", "deletionTimestamp": "now",`, 1): "being deleted stops=true",
+		set(2, `, "serviceName": ""`):                     "give it a headless Service stops=false",
 		set(2, `, "podManagementPolicy": "OrderedReady"`): "podManagementPolicy: Parallel",
 		set(2, `, "serviceName": "hiding"`):               "publishNotReadyAddresses: true on the Service hiding",
 		set(2, `, "ordinals": {"start": 2}`):              "q-0=terminating q-2=running q-3=pending",
@@ -77,7 +78,7 @@ func TestStatefulSets(t *testing.T) {
 		api.Set(setPath, object)
 		api.Set(core+"services/hiding", `{"spec": {}}`)
 		v, err := s.View(t.Context())
-		got := fmt.Sprint(err, v.Hint)
+		got := fmt.Sprintf("%v stops=%t %s", err, errors.Is(err, cluster.ErrGroupStops), v.Hint)
 		for _, p := range v.Peers {
 			got += fmt.Sprintf(" %s=%s", p.Name, p.State)
 		}

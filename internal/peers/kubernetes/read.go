@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,12 +55,14 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	}
 	var set statefulSet
 	switch err := s.client.Get(ctx, kube.Ref{Resource: "statefulsets", Namespace: namespace, Name: name}, &set); {
+	case errors.Is(err, kube.ErrNotFound), kube.IsForbidden(err): // `helm uninstall` deletes the Role too
+		return cluster.View{}, stopping{err}
 	case err != nil:
 		return cluster.View{}, err
 	case set.Metadata.Deleted != "":
-		return cluster.View{}, fmt.Errorf("the StatefulSet %s is being deleted", name)
+		return cluster.View{}, stopping{fmt.Errorf("the StatefulSet %s is being deleted", name)}
 	case set.Spec.Replicas == 0:
-		return cluster.View{}, fmt.Errorf("the StatefulSet %s is scaled to 0", name)
+		return cluster.View{}, stopping{fmt.Errorf("the StatefulSet %s is scaled to 0", name)}
 	case set.Spec.ServiceName == "":
 		return cluster.View{}, fmt.Errorf("the StatefulSet %s has no serviceName; give it a headless Service", name)
 	}
@@ -77,12 +80,10 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	return s.view(namespace, set, p), nil
 }
 
-// Refresh makes the next View list the pods and claims.
-func (s *Source) Refresh() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.held.at = time.Time{}
-}
+// stopping is an error after which a pod that is told to stop has nothing to wait for.
+type stopping struct{ error }
+
+func (stopping) Is(target error) bool { return target == cluster.ErrGroupStops }
 
 func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zones map[string]string) (p parts, err error) {
 	p = parts{version: set.Metadata.ResourceVersion, at: time.Now(), zones: map[string]string{}}
