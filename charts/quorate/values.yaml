@@ -103,7 +103,7 @@ podAnnotations: {}
 podLabels: {}
 
 # A pod uses this time to leave the cluster, or to wait until its stop is safe.
-terminationGracePeriodSeconds: 90
+terminationGracePeriodSeconds: 120
 
 podSecurityContext:
   runAsNonRoot: true

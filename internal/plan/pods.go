@@ -12,8 +12,8 @@ import (
 // new address at each start: Kubernetes pods.
 
 // addressSettles is how long clients may need to find a pod's new address: DNS caches the old
-// one for 30 s, and gRPC then waits up to 20 s more before it dials again.
-const addressSettles = 50 * time.Second
+// one for 30 s, and gRPC's back-off has by then grown to about as much.
+const addressSettles = 70 * time.Second
 
 // stopMargin is the part of a grace period that is kept for stopping etcd.
 const stopMargin = 15 * time.Second
@@ -47,7 +47,7 @@ func StopWaitsFor(o Observation) string {
 		others++
 		if !r.Etcd.Healthy {
 			down = append(down, m.Label())
-		} else if r.At.Sub(r.Launched) >= addressSettles {
+		} else if r.At.Sub(r.Launched) >= addressSettles || hasFirstAddress(o, r) {
 			settled++
 		}
 	}
@@ -60,6 +60,11 @@ func StopWaitsFor(o Observation) string {
 		return "clients to find the new address of another member"
 	}
 	return ""
+}
+
+// hasFirstAddress reports that a pod has run since before the cluster had any client.
+func hasFirstAddress(o Observation, r cluster.Report) bool {
+	return o.epoch() == 1 && r.Launched.Before(o.Ledger.Charter.Value().At)
 }
 
 func otherVoters(o Observation) []cluster.Member {

@@ -37,6 +37,9 @@ func stopWaitRows() map[string]row {
 	pod := func(opts ...opt) Observation {
 		return leftover(following, auto(3), ownList("a", "b", "c"), and(opts...))
 	}
+	begunNow := func(e cluster.Epoch) opt {
+		return ledger(func(l *Ledger) { l.Charter = cluster.Known(cluster.Charter{Epoch: e, At: noon}) })
+	}
 	away, outdated := state("a", cluster.Terminating), view(func(v *cluster.View) { v.Peers[0].Outdated = true })
 	return map[string]row{
 		"deleted by hand":                      {pod(upFor(time.Second, "b", "c")), ""},
@@ -48,6 +51,8 @@ func stopWaitRows() map[string]row {
 		"scaled away with an empty disk":       {ended(away), ""},
 		"updated beside a settled member":      {pod(outdated, upFor(addressSettles, "b"), upFor(time.Second, "c")), ""},
 		"updated beside new addresses":         {pod(outdated, upFor(addressSettles-time.Second, "b", "c")), clients},
+		"updated right after the bootstrap":    {pod(outdated, upFor(time.Second, "b", "c"), begunNow(1)), ""},
+		"updated right after a recovery":       {pod(outdated, upFor(time.Second, "b", "c"), begunNow(2)), clients},
 		"updated while another is down":        {pod(outdated, upFor(time.Hour, "b")), "c, without which its stop would end the quorum"},
 		"updated while one of five is down":    {pod(outdated, auto(5), ownList("a", "b", "c", "d", "e"), upFor(time.Hour, "b", "c", "d")), ""},
 		"updated without quorum":               {leftover(outdated, auto(3), ownList("a", "b", "c")), ""},

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// patience only detects a hang. A rolling update takes up to two minutes.
-const patience = 3 * time.Minute
+// patience only detects a hang. A rolling update takes up to three minutes.
+const patience = 5 * time.Minute
 
 var showLogs = flag.Bool("logs", false, "print the agents' logs also if a test passes")
 

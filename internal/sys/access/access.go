@@ -49,7 +49,7 @@ func (d *Denied) Remedy(dir string) string {
 // Check returns the first file at or below dir on which need is not permitted, or nil. need is
 // given paths relative to dir. Missing files and other errors are left to whoever uses them.
 func Check(dir string, need func(path string) Need) (denied *Denied) {
-	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+	_ = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, _ error) error {
 		mode, path := need(name), filepath.Join(dir, name)
 		switch isDir := entry == nil || entry.IsDir(); {
 		case mode == Nothing && isDir:
