@@ -90,6 +90,9 @@ type Place struct {
 	Cluster string `env:"QUORATE_CLUSTER" group:"The store" default:"quorate" placeholder:"NAME" help:"The cluster's name (default ${default})."`
 }
 
+// Where returns the store's URL and the cluster's name.
+func (l Place) Where() (url, cluster string) { return l.Store, l.Cluster }
+
 // Validate says everything that is wrong, each problem beginning with its key.
 func (l Place) Validate() []error {
 	var p problems

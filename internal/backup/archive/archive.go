@@ -1,4 +1,4 @@
-// Package archive opens a cluster's snapshots and log for the commands that need no agent.
+// Package archive opens a cluster's snapshots and log, and chooses what to restore from them.
 package archive
 
 import (
@@ -13,37 +13,60 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// Archive are a cluster's backups, read without any agent.
+// Archive is a cluster's snapshots and log. Set its fields before it is used.
 type Archive struct {
 	*store.Store
 	Sealed  backup.Store
 	Log     chain.Reader
 	Cluster string
+	Etcds   replay.Etcds // nil: only the built-in etcd replays the log
+	// ReadSnapshot, if set, is called instead of backup.Verify at depth EveryByte, and returns
+	// the same errors. A recovery keeps what it reads, so that it downloads only once.
+	ReadSnapshot func(context.Context, cluster.Backup) error
 }
 
-// Open says all that is wrong with the settings at once.
-func Open(ctx context.Context, c config.Stored) (*Archive, error) {
-	if err := errors.Join(c.Validate()...); err != nil {
-		return nil, input.Bad(err)
-	}
-	codec, err := chain.NewCodec(c.Sealer())
+// New returns the named cluster's archive in a store. keys and etcds may be nil.
+func New(st *store.Store, name string, keys *seal.Sealer, etcds replay.Etcds) (*Archive, error) {
+	codec, err := chain.NewCodec(keys)
 	if err != nil {
 		return nil, err
 	}
-	st, err := store.Open(ctx, c.Store, c.Cluster)
+	return &Archive{Store: st, Sealed: backup.Sealed(st, keys), Cluster: name, Etcds: etcds,
+		Log: chain.Reader{Objects: st, Codec: codec, Cluster: name}}, nil
+}
+
+// Settings name a store and its keys, as a command's flags do.
+type Settings interface {
+	Validate() []error
+	Where() (url, cluster string)
+	Sealer() *seal.Sealer
+}
+
+// Open is New for a store that is not open yet; the caller closes it. It reports all invalid
+// settings at once.
+func Open(ctx context.Context, s Settings) (*Archive, error) {
+	if err := errors.Join(s.Validate()...); err != nil {
+		return nil, input.Bad(err)
+	}
+	url, name := s.Where()
+	st, err := store.Open(ctx, url, name)
 	if err != nil {
 		return nil, input.Bad(fmt.Errorf("store: %w", err))
 	}
-	return &Archive{Store: st, Sealed: backup.Sealed(st, c.Sealer()), Cluster: c.Cluster,
-		Log: chain.Reader{Objects: st, Codec: codec, Cluster: c.Cluster}}, nil
+	return New(st, name, s.Sealer(), nil)
+}
+
+// Source is the archive as package replay reads it.
+func (s *Archive) Source() replay.Source {
+	return replay.Source{Store: s.Sealed, Log: s.Log, Cluster: s.Cluster, Etcds: s.Etcds}
 }
 
 // NotOlder refuses a backup that is not the newest any more, unless the log behind it
@@ -88,17 +111,24 @@ func EtcdsOf(spec, dir string) replay.Etcds {
 	return func(version string) ([]string, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), etcdsLimit)
 		defer cancel()
-		wrote, err := etcd.ParseVersion(version)
+		offers, err := etcd.OpenOffers(ctx, spec, cmp.Or(dir, os.TempDir()), nil)
 		if err != nil {
 			return nil, err
 		}
-		offers, err := etcd.OpenOffers(ctx, spec, cmp.Or(dir, os.TempDir()), nil)
+		return EtcdsAmong(offers)(version)
+	}
+}
+
+// EtcdsAmong replays each log with the available etcd of the minor version that wrote it.
+func EtcdsAmong(offers *etcd.Offers) replay.Etcds {
+	return func(version string) ([]string, error) {
+		wrote, err := etcd.ParseVersion(version)
 		if err != nil {
 			return nil, err
 		}
 		c, found := offers.OfMinor(wrote)
 		if !found {
-			return nil, fmt.Errorf("%w: it needs etcd %s, and --etcd provides %v", replay.ErrOtherMinor, wrote, offers.Versions())
+			return nil, fmt.Errorf("%w: it needs etcd %s, but --etcd provides only %v", replay.ErrOtherMinor, wrote, offers.Versions())
 		}
 		return c.Command(), nil
 	}
@@ -114,50 +144,7 @@ func ShortOf(noted cluster.LogEnd, p replay.Plan) error {
 		return nil
 	}
 	return fmt.Errorf("%w: the stored log previously reached epoch %d, index %d, but now ends at epoch %d, index %d; to restore what remains, use --at %s",
-		backup.ErrUntrusted, noted.Epoch, noted.Index, now.Epoch, now.Index, CutOf(p))
-}
-
-// CutOf is what to say for no more than a plan. A snapshot may hold a little more
-// than its manifest says, so one without a log has its time besides.
-func CutOf(p replay.Plan) string {
-	if p.Segments > 0 {
-		return p.EndCut()
-	}
-	return fmt.Sprintf("%s (or %s for the snapshot alone)", p.EndCut(), SameAs(p))
-}
-
-// SameAs is what to say for all of a plan, and no more.
-func SameAs(p replay.Plan) string {
-	if p.Segments > 0 {
-		return p.EndCut()
-	}
-	return p.Base.At.UTC().Format(time.RFC3339Nano)
-}
-
-// ObjectThere looks whether the snapshot itself is in the store, and whole by its
-// size.
-func (s *Archive) ObjectThere(ctx context.Context, p replay.Plan) error {
-	objects, err := s.Sealed.List(ctx, p.Base.Object)
-	if err != nil {
-		return fmt.Errorf("looking for %s: %w", p.Base.Object, err)
-	}
-	for _, o := range objects {
-		if o.Key == p.Base.Object && o.Size == p.Base.StoredSize {
-			return nil
-		}
-	}
-	return fmt.Errorf("%w: %s is missing from the store or truncated", backup.ErrDamaged, p.Base.Object)
-}
-
-// ObjectWhole reads a plan's snapshot to its end.
-func (s *Archive) ObjectWhole(ctx context.Context, p replay.Plan) error {
-	if err := s.ObjectThere(ctx, p); err != nil {
-		return err
-	}
-	if err := backup.Verify(ctx, s.Sealed, p.Base); err != nil {
-		return fmt.Errorf("%s: %w", p.Base.Key, err)
-	}
-	return nil
+		backup.ErrUntrusted, noted.Epoch, noted.Index, now.Epoch, now.Index, cutOf(p))
 }
 
 var ErrInUse = errors.New("an import never replaces an existing cluster; use another --cluster or --store")

@@ -22,7 +22,7 @@ type Cut struct {
 	// segment: what is restored was all committed by then, and may lack what was
 	// committed in the half second before.
 	Time time.Time
-	// In limits the restore to one history. Survey resolves it: a Plan's cut has none.
+	// In limits the restore to one history. List resolves it: a Plan's cut has none.
 	In Line
 }
 
@@ -109,16 +109,17 @@ func (c Cut) String() string {
 	return "the end"
 }
 
-// ofItsEpoch is what is stored of the epoch or history that the cut names; all, if it names none.
-func (c Cut) ofItsEpoch(chains []chain.Chain, listed []cluster.Backup, problems []backup.Problem) ([]chain.Chain, []cluster.Backup, []backup.Problem) {
-	other := func(l Line) bool { return c.Epoch > 0 && l.Epoch != c.Epoch || c.In.Epoch > 0 && l != c.In }
-	chains = slices.DeleteFunc(chains, func(x chain.Chain) bool { return other(lineOfChain(x)) })
-	listed = slices.DeleteFunc(listed, func(b cluster.Backup) bool { return other(LineOf(b)) })
-	problems = slices.DeleteFunc(problems, func(p backup.Problem) bool {
+// excludes reports whether the cut names another epoch or history.
+func (c Cut) excludes(l Line) bool {
+	return c.Epoch > 0 && l.Epoch != c.Epoch || c.In.Epoch > 0 && l != c.In
+}
+
+// concerned drops the problems of the epochs and histories that the cut excludes.
+func (c Cut) concerned(problems []backup.Problem) []backup.Problem {
+	return slices.DeleteFunc(problems, func(p backup.Problem) bool {
 		b, known := backup.Named(p.Key)
-		return known && other(LineOf(b))
+		return known && c.excludes(LineOf(b))
 	})
-	return chains, listed, problems
 }
 
 // reached says that an applier stands at the cut.

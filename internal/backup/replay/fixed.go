@@ -106,25 +106,32 @@ func (p Plan) Whole(ctx context.Context, src Source) (Plan, error) {
 	if p.Segments == 0 {
 		return p, nil
 	}
-	good := p.From.Number
+	good, etcd := p.From.Number, ""
 	for s, err := range src.Log.Walk(ctx, p.From, p.Last.Number) {
+		if err == nil {
+			err = p.otherCluster(s.Header)
+		}
 		switch {
 		case chain.IsBad(err):
 			return p.cutAt(ctx, src, good, err.Error())
 		case err != nil:
 			return p, fmt.Errorf("reading the log: %w", err)
+		case s.Etcd != etcd:
+			p.upgrades = append(p.upgrades, s.Number)
 		}
-		good = s.Number
+		good, etcd = s.Number, s.Etcd
 	}
 	return p, nil
 }
 
 // cutAt is the plan up to its last good segment.
-func (p Plan) cutAt(ctx context.Context, src Source, good uint64, why string) (Plan, error) {
-	p.Broken = why
-	if good == p.From.Number {
-		return p.upTo(cluster.LogEnd{}), nil
+func (p Plan) cutAt(ctx context.Context, src Source, good uint64, why string) (_ Plan, err error) {
+	var end cluster.LogEnd
+	if good > p.From.Number {
+		_, end, err = src.Log.Header(ctx, p.Last.Epoch, p.Last.Chain, good)
 	}
-	_, end, err := src.Log.Header(ctx, p.Last.Epoch, p.Last.Chain, good)
-	return p.upTo(end), err
+	p = p.upTo(end)
+	p.Broken = why
+	p.Passed = p.passed()
+	return p, err
 }

@@ -24,13 +24,6 @@ func snapshots(ctx context.Context, src Source) (all []cluster.Backup, problems 
 	if err != nil {
 		return nil, nil, err
 	}
-	orphans, err := backup.Orphans(ctx, src.Store)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, key := range orphans {
-		problems = append(problems, backup.Problem{Key: key, Err: errNoManifest})
-	}
 	all = slices.DeleteFunc(all, func(b cluster.Backup) bool {
 		if b.Cluster != src.Cluster {
 			problems = append(problems, backup.Problem{Key: b.Key, Err: fmt.Errorf("it belongs to cluster %q", b.Cluster)})
@@ -38,6 +31,15 @@ func snapshots(ctx context.Context, src Source) (all []cluster.Backup, problems 
 		return b.Cluster != src.Cluster
 	})
 	return all, problems, nil
+}
+
+// orphans are the snapshots that have no manifest.
+func orphans(ctx context.Context, src Source) (problems []backup.Problem, err error) {
+	keys, err := backup.Orphans(ctx, src.Store)
+	for _, key := range keys {
+		problems = append(problems, backup.Problem{Key: key, Err: errNoManifest})
+	}
+	return problems, err
 }
 
 var errNoManifest = errors.New("its snapshot exists but its manifest does not: the manifest was deleted, or the backup was interrupted")
@@ -49,10 +51,15 @@ func told(problems []backup.Problem) (s string) {
 	return s
 }
 
-// passed are the problems that may stand for newer backups than the plan's, not
-// behind its cut.
-func passed(problems []backup.Problem, p Plan) (all []Passed) {
-	for _, problem := range problems {
+// passed lists the unusable backups that are newer than the plan's and not after its cut, newest first.
+func (p Plan) passed() (all []Passed) {
+	for _, r := range p.rejected {
+		shorter := p.End() < r.Plan.End() && (!p.Cut.exact() || p.Damage() != "")
+		if lost := shorter || LineOf(r.Plan.Base) != LineOf(p.Base); lost || !errors.Is(r.Err, errPassed) {
+			all = append(all, Passed{Key: r.Plan.Base.Key, Why: r.Err.Error(), Lost: lost})
+		}
+	}
+	for _, problem := range p.problems { // only their keys tell how far they reach
 		b, known := backup.Named(problem.Key)
 		if !known {
 			continue
@@ -71,6 +78,7 @@ func passed(problems []backup.Problem, p Plan) (all []Passed) {
 		}
 		all = append(all, one)
 	}
+	slices.SortFunc(all, func(a, b Passed) int { return backup.CompareKeys(b.Key, a.Key) })
 	return all
 }
 

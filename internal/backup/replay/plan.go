@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -24,7 +25,7 @@ type Plan struct {
 	// had. What was written behind that is lost, so a restore asks a person first. It
 	// is empty when the cut surely lies before the damage.
 	Broken string `json:"broken,omitempty"`
-	// Passed are newer backups than the snapshot that Survey could not take.
+	// Passed are newer backups than the snapshot that cannot be used.
 	Passed []Passed `json:"passed_over,omitempty"`
 
 	// Abandoned says that a later history of the same epoch has replaced the plan's.
@@ -38,6 +39,19 @@ type Plan struct {
 	latest uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
 	newer  string         // Broken, of a newer chain than the plan's
 	stored []chain.Stored // the segments
+
+	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
+	problems []backup.Problem // Passed is computed from these and rejected
+	rejected []Rejected
+}
+
+// Backup is the plan's snapshot, with the end of its log.
+func (p Plan) Backup() cluster.Backup {
+	b := p.Base
+	if p.Segments > 0 {
+		b.Log = p.Last
+	}
+	return b
 }
 
 // Damage is Broken, of the plan's chain or of a newer one: the log may go on

@@ -38,50 +38,17 @@ func Survey(ctx context.Context, src Source, cut Cut) (plans []Plan, err error) 
 	return plans, err
 }
 
-func surveyOnce(ctx context.Context, src Source, cut Cut) ([]Plan, error) {
-	src.Log = src.Log.Remembering()                    // each snapshot asks for the same headers
-	chains, err := chain.List(ctx, src.Log.Objects, 0) // first: the snapshots that they begin on are there by now
+func surveyOnce(ctx context.Context, src Source, cut Cut) (plans []Plan, why error) {
+	l, err := List(ctx, src, cut)
 	if err != nil {
 		return nil, err
 	}
-	listed, problems, err := snapshots(ctx, src)
-	if err != nil {
-		return nil, err
-	}
-	newest, histories := cluster.Epoch(0), map[cluster.Epoch]cluster.History{}
-	for _, b := range listed {
-		newest, histories[b.Epoch] = max(newest, b.Epoch), max(histories[b.Epoch], b.History)
-	}
-	chains, listed, problems = cut.ofItsEpoch(chains, listed, problems)
-	all, goesOn, err := before(ctx, src.Log, chains, listed, cut)
-	if err != nil {
-		return nil, err
-	}
-	then := later(listed, all, problems, goesOn, cut)
-	if len(all) == 0 {
-		return nil, fmt.Errorf("cluster %q has no snapshot before %s: %w%s%s", src.Cluster, cut, ErrNothing, earliest(listed), told(problems))
-	}
-	everything := cut == Cut{}
-	cut.In = Line{}
-	line := LineOf(all[0]) // the newest that is not behind the cut
-	all = slices.DeleteFunc(all, func(b cluster.Backup) bool { return LineOf(b) != line })
-	chains = slices.DeleteFunc(chains, func(c chain.Chain) bool { return lineOfChain(c).before(line) })
-	unled, err := stray(ctx, src.Log, chains, listed, cut)
-	if err != nil {
-		return nil, err
-	}
-
-	var plans []Plan
-	var why error
-	for _, b := range all {
-		p, err := Plan{Cut: cut, Base: b, Etcd: b.Etcd, newer: unled}.survey(ctx, src, chains)
-		switch {
+	for _, b := range l.Snapshots {
+		if LineOf(b) != LineOf(l.Snapshots[0]) {
+			break
+		}
+		switch p, err := l.Plan(ctx, b, nil); {
 		case err == nil:
-			if cut.heldBy(b) {
-				p.Broken, p.newer = "", ""
-			}
-			p.Passed, p.past, p.Abandoned = passed(problems, p), b.Epoch < newest, b.History < histories[b.Epoch]
-			p.hole, p.Quiet = then.hole(p)
 			plans = append(plans, p)
 		case errors.Is(err, ErrNothing):
 			why = cmpErr(why, err)
@@ -92,9 +59,8 @@ func surveyOnce(ctx context.Context, src Source, cut Cut) ([]Plan, error) {
 	if len(plans) == 0 {
 		return nil, why
 	}
-	if best := plans[0]; everything {
-		best.Base.Log = best.Last
-		switch err := backup.NotOlder(ctx, src.Store, best.Base); {
+	if best := plans[0]; cut == (Cut{}) {
+		switch err := backup.NotOlder(ctx, src.Store, best.Backup()); {
 		case errors.Is(err, backup.ErrUntrusted):
 			return nil, fmt.Errorf("%w; to restore what remains, use --at %s", err, best.EndCut())
 		case err != nil:
@@ -315,12 +281,13 @@ func (c Cut) within(h chain.Header) bool {
 	return c.Index > 0 && h.Last >= c.Index || c.Revision > 0 && h.LastRevision >= c.Revision || !c.Time.IsZero() && h.To.After(c.Time)
 }
 
-// Applicable says that there is an etcd for the plan's first and last segment.
+// Applicable checks that there is an etcd for the plan's first and last segment, and for
+// every segment that Whole has read. ErrOtherMinor means that one is missing.
 func (s Source) Applicable(ctx context.Context, p Plan) error {
 	if p.Segments == 0 {
 		return nil
 	}
-	for _, number := range []uint64{p.From.Number + 1, p.Last.Number} {
+	for _, number := range slices.Compact(slices.Concat([]uint64{p.From.Number + 1}, p.upgrades, []uint64{p.Last.Number})) {
 		h, _, err := s.Log.Header(ctx, p.Last.Epoch, p.Last.Chain, number)
 		if chain.IsBad(err) {
 			continue // the log's own fault, which reading it tells

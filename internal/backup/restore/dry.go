@@ -1,15 +1,12 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/replay"
 )
-
-// rehearsedLog is how much of a log, as stored, a dry run reads unasked.
-const rehearsedLog = 256 << 20
 
 // BytesRead is what a dry run has read every byte of, and so knows to be whole.
 type BytesRead struct {
@@ -19,19 +16,15 @@ type BytesRead struct {
 
 // rehearse is a dry run: it looks for what a restore would find, and says what it
 // has not looked at.
-func (c *Job) rehearse(ctx context.Context, st *archive.Archive, src replay.Source, plans []replay.Plan, to Output) error {
-	look := st.ObjectThere
+func (c *Job) rehearse(ctx context.Context, st *archive.Archive, to Output) error {
+	depth := archive.ShortLog
 	if c.Verify {
-		look = st.ObjectWhole
+		depth = archive.EveryByte
 	}
-	plans, refused := c.there(ctx, plans, look)
-	p, read := plans[0], BytesRead{Snapshot: c.Verify && refused == nil}
-	if refused == nil && (c.Verify || p.Bytes <= rehearsedLog) {
-		p, refused = p.Whole(ctx, src)
-		read.Log = refused == nil
+	choice, err := st.Choose(ctx, archive.Target{Cut: c.cut}, depth)
+	refused := c.blameAt(choice.Plan, cmp.Or(err, choice.Refusal()))
+	if choice.Plan.Base.Key == "" {
+		return refused
 	}
-	if refused == nil {
-		refused = c.refusal(ctx, src, p)
-	}
-	return errors.Join(to.Planned(p, read), refused)
+	return errors.Join(to.Planned(choice.Plan, BytesRead{Snapshot: c.Verify && err == nil, Log: choice.LogRead}), refused)
 }

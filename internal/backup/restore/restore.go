@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -36,7 +35,6 @@ type Job struct {
 	DryRun, Verify                 bool
 
 	cut     replay.Cut
-	noted   cluster.LogEnd // how far the log once went
 	members types.URLsMap
 }
 
@@ -99,42 +97,40 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 		return err
 	}
 	defer st.Close()
-	src := replay.Source{Store: st.Sealed, Log: st.Log, Cluster: st.Cluster, Etcds: archive.EtcdsOf(c.Etcd, "")}
-	if c.noted, err = backup.NotedLog(ctx, st.Sealed, st.Cluster); err != nil {
-		return err
+	st.Etcds = archive.EtcdsOf(c.Etcd, "")
+	if c.DryRun {
+		return c.rehearse(ctx, st, to)
 	}
-	plans, err := archive.Survey(ctx, src, c.cut)
-	if errors.Is(err, replay.ErrNothing) && c.At != nil {
-		return input.Bad(fmt.Errorf("at: %w", err))
+	var r replay.Result
+	warn, began := &warnings{to: to.Warnings}, time.Now()
+	p, err := st.Restore(ctx, archive.Target{Cut: c.cut}, func(p replay.Plan) (err error) {
+		warn.ofPlan(p)
+		if c.Token != nil && c.Name != "" && len(c.members) > 1 && c.At == nil { // a derived token tells them apart
+			warn.once("warning: members that share a token must have identical data; restore the others with --at %s, so that later writes are excluded", archive.SameAs(p))
+		}
+		r, err = c.build(ctx, st.Source(), p, progressTo(to.Warnings))
+		return err
+	})
+	warn.ofPlan(p)
+	if errors.Is(err, chain.ErrDamaged) {
+		return fmt.Errorf("%w\nnothing was restored; use --at index=N to restore the state before the damage", err)
 	}
 	if err != nil {
-		return err
-	}
-	if c.DryRun {
-		return c.rehearse(ctx, st, src, plans, to)
-	}
-	plans, refused := c.there(ctx, plans, st.ObjectThere)
-	if refused == nil {
-		refused = c.refusal(ctx, src, plans[0])
-	}
-	warnOf(to.Warnings, plans[0])
-	if refused != nil {
-		return refused
-	}
-	if c.Token != nil && c.Name != "" && len(c.members) > 1 && c.At == nil { // the token of our own making tells them apart
-		fmt.Fprintf(to.Warnings, "warning: members that share a token must have identical data; restore the others with --at %s, so that later writes are excluded\n", archive.SameAs(plans[0]))
-	}
-	began := time.Now()
-	r, err := c.first(ctx, src, plans, to.Warnings)
-	switch {
-	case errors.Is(err, chain.ErrDamaged):
-		return fmt.Errorf("%w\nnothing was restored; use --at index=N to restore the state before the damage", err)
-	case errors.Is(err, replay.ErrNothing) && c.At != nil:
-		return fmt.Errorf("at: %w", err)
-	case err != nil:
-		return err
+		return c.blameAt(p, err)
 	}
 	return to.Built(c.result(r, time.Since(began)))
+}
+
+// blameAt names --at in an error about a point that is not stored. If there is no plan at all,
+// the point counts as bad input.
+func (c *Job) blameAt(p replay.Plan, err error) error {
+	switch {
+	case c.At == nil || !errors.Is(err, replay.ErrNothing):
+		return err
+	case p.Base.Key == "":
+		return input.Bad(fmt.Errorf("at: %w", err))
+	}
+	return fmt.Errorf("at: %w", err)
 }
 
 // unfinished is where a run works, within the target: a rename out of it is what
@@ -166,7 +162,7 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say r
 	}()
 	targets := c.targets(work, c.tokenOf(p))
 	if r, err = replay.Build(ctx, src, []replay.Plan{p}, say, targets...); err == nil {
-		err = lacking(r)
+		err = archive.Incomplete(r)
 	}
 	if err != nil {
 		return r, err

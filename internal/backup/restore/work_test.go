@@ -14,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/testutil/storefixture"
@@ -50,17 +49,18 @@ func TestRestoreBesideAnother(t *testing.T) {
 			t.Errorf("the second: %v", err)
 		}
 	})
-	src := replay.Source{Store: whileRead{st.Sealed, second}, Log: st.Log, Cluster: st.Cluster}
-	plans, err := replay.Survey(t.Context(), src, replay.Cut{})
+	st.Sealed = whileRead{st.Sealed, second}
+	src := st.Source()
+	choice, err := st.Choose(t.Context(), archive.Target{}, archive.List)
 	must(t, err)
-	if _, err := c.build(t.Context(), src, plans[0], nil); err != nil {
+	if _, err := c.build(t.Context(), src, choice.Plan, nil); err != nil {
 		t.Errorf("the first: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || left[0].Name() != "member" {
 		t.Errorf("%s holds %v, want only member: %v", dir, left, err)
 	}
 	// One that found the directory empty, and comes to its work only now.
-	if _, err := c.build(t.Context(), src, plans[0], nil); err == nil || !strings.Contains(err.Error(), "to: "+dir+" is not empty") {
+	if _, err := c.build(t.Context(), src, choice.Plan, nil); err == nil || !strings.Contains(err.Error(), "to: "+dir+" is not empty") {
 		t.Errorf("a late one: %v", err)
 	}
 }

@@ -1,0 +1,200 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// Target is what to restore. The zero Target is everything stored.
+type Target struct {
+	Cut      replay.Cut
+	Snapshot string // the key of the only snapshot to consider; "": the newest usable one
+	NoLog    bool   // restore the snapshot alone; only with the zero Cut
+	// Rejected are the snapshots already found unusable, as in Choice.Rejected.
+	Rejected []replay.Rejected
+}
+
+// Depth is how much Choose reads. Each depth includes the ones before it.
+type Depth int
+
+const (
+	// List reads the listings, the manifests and the segment headers that locate the target.
+	List Depth = iota
+	// Headers also checks the snapshot's size, and that an etcd can replay the ends of the log.
+	Headers
+	// ShortLog also reads every byte of a log of at most shortLog bytes.
+	ShortLog
+	// EveryByte reads the whole snapshot and the whole log.
+	EveryByte
+)
+
+const shortLog = 256 << 20
+
+// Choice is the best way to a target, and what it lacks.
+type Choice struct {
+	Plan       replay.Plan
+	Shortfalls []Shortfall // at most one of each kind
+	LogRead    bool        // every byte of the plan's log was read
+
+	Problems []backup.Problem  // the manifests that cannot be used
+	Rejected []replay.Rejected // the snapshots that cannot be used, newest first
+}
+
+// Choose plans a restore from the newest snapshot that passes the checks of that depth, and
+// the log after it. Whether a shortfall is acceptable is the caller's decision.
+//
+// replay.ErrNothing means that nothing stored leads to the target. An error that is
+// replay.Spoiled means that no snapshot which does is usable, and Plan is then the first one
+// tried. With either, Problems and Rejected are set. Other errors say nothing of the backups.
+func (s *Archive) Choose(ctx context.Context, t Target, depth Depth) (c Choice, err error) {
+	ch := chooser{Archive: s, target: t, depth: depth, good: map[string]bool{}}
+	for try := range 3 {
+		c, err = ch.choose(ctx)
+		pruned := errors.Is(err, store.ErrNotFound) && !replay.Spoiled(err) // since it was listed
+		finished := try == 0 && c.Shortfall(BackupsRolledBack) != nil       // a backup may have been, since then
+		if !pruned && !finished {
+			break
+		}
+	}
+	return c, err
+}
+
+// chooser is one call of Choose. It checks no snapshot twice.
+type chooser struct {
+	*Archive
+	target Target
+	depth  Depth
+	good   map[string]bool // by key
+}
+
+func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
+	t, src := ch.target, ch.Source()
+	everything := t.Cut == replay.Cut{} && t.Snapshot == ""
+	var noted cluster.LogEnd
+	if everything && !t.NoLog { // before the listing, because the log only grows
+		if noted, err = backup.NotedLog(ctx, ch.Sealed, ch.Cluster); err != nil {
+			return c, err
+		}
+	}
+	l, err := ch.list(ctx)
+	if err == nil {
+		c.Plan, err = ch.newestUsable(ctx, l)
+	}
+	c.Problems, c.Rejected = l.Problems, ch.target.Rejected
+	if err != nil {
+		return c, err
+	}
+	if ch.depth == EveryByte || ch.depth == ShortLog && c.Plan.Bytes <= shortLog {
+		if c.Plan, err = c.Plan.Whole(ctx, src); err != nil {
+			return c, err
+		}
+		c.LogRead = true
+	}
+	c.addLosses()
+	if everything {
+		err = c.addRollbacks(ctx, ch.Sealed, noted)
+	}
+	if err == nil && ch.depth >= Headers {
+		err = c.addIf(MissingEtcd, src.Applicable(ctx, c.Plan), replay.ErrOtherMinor)
+	}
+	return c, err
+}
+
+func (ch *chooser) list(ctx context.Context) (replay.Listing, error) {
+	t, src := ch.target, ch.Source()
+	if t.NoLog {
+		src.Log.Objects = noLog{}
+	}
+	if t.Snapshot != "" {
+		return replay.ListOne(ctx, src, t.Snapshot, t.Cut)
+	}
+	return replay.List(ctx, src, t.Cut)
+}
+
+// noLog is a store without segments.
+type noLog struct{}
+
+func (noLog) Read(context.Context, string) ([]byte, error)         { return nil, store.ErrNotFound }
+func (noLog) List(context.Context, string) ([]store.Object, error) { return nil, nil }
+
+// newestUsable passes over a snapshot only if it is damaged or leads nowhere. A failing store
+// must never make an older one look like the best.
+func (ch *chooser) newestUsable(ctx context.Context, l replay.Listing) (replay.Plan, error) {
+	var unreached error
+	for _, b := range l.Snapshots {
+		if slices.ContainsFunc(ch.target.Rejected, func(r replay.Rejected) bool { return r.Plan.Base.Key == b.Key }) {
+			continue
+		}
+		p, err := l.Plan(ctx, b, ch.target.Rejected)
+		if err == nil {
+			err = ch.check(ctx, b)
+		}
+		switch {
+		case errors.Is(err, replay.ErrNothing):
+			unreached = cmp.Or(unreached, err)
+		case errors.Is(err, backup.ErrDamaged):
+			ch.target.reject(p, err)
+		default:
+			return p, err
+		}
+	}
+	if rejected := ch.target.Rejected; len(rejected) > 0 {
+		return rejected[0].Plan, rejected[0].Err
+	}
+	return replay.Plan{}, unreached
+}
+
+func (t *Target) reject(p replay.Plan, err error) {
+	t.Rejected = append(slices.Clip(t.Rejected), replay.Rejected{Plan: p, Err: err})
+}
+
+// check reads as much of a snapshot as the depth asks for.
+func (ch *chooser) check(ctx context.Context, b cluster.Backup) (err error) {
+	switch {
+	case ch.depth == List || ch.good[b.Key]:
+	case ch.depth < EveryByte:
+		err = ch.checkSize(ctx, b)
+	case ch.ReadSnapshot != nil:
+		err = ch.ReadSnapshot(ctx, b)
+	default:
+		err = backup.Verify(ctx, ch.Sealed, b)
+	}
+	ch.good[b.Key] = err == nil
+	return err
+}
+
+func (s *Archive) checkSize(ctx context.Context, b cluster.Backup) error {
+	objects, err := s.Sealed.List(ctx, b.Object)
+	if err != nil {
+		return fmt.Errorf("looking for %s: %w", b.Object, err)
+	}
+	if !slices.ContainsFunc(objects, func(o store.Object) bool { return o.Key == b.Object && o.Size == b.StoredSize }) {
+		return fmt.Errorf("%w: %s is missing from the store or truncated", backup.ErrDamaged, b.Object)
+	}
+	return nil
+}
+
+// Restore calls build with the chosen plan, unless the choice has a Refusal. The snapshot is
+// downloaded only by build, so if build finds it replay.Spoiled, Restore chooses again without
+// it. Restore returns the last plan that it chose, also with an error.
+func (s *Archive) Restore(ctx context.Context, t Target, build func(replay.Plan) error) (replay.Plan, error) {
+	for {
+		c, err := s.Choose(ctx, t, Headers)
+		if err = cmp.Or(err, c.Refusal()); err != nil {
+			return c.Plan, err
+		}
+		if err = build(c.Plan); !replay.Spoiled(err) {
+			return c.Plan, err
+		}
+		t.Rejected = c.Rejected
+		t.reject(c.Plan, err)
+	}
+}

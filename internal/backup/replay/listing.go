@@ -1,0 +1,110 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Listing is what the store held at one moment that can lead to a cut. Package archive
+// chooses from it.
+type Listing struct {
+	// Snapshots are those not known to be after the cut, newest first. They belong to one
+	// history, unless the cut is the end of everything stored. A snapshot may still turn out
+	// to be after the cut, because it can be newer than its manifest says.
+	Snapshots []cluster.Backup
+	// Problems are the manifests that cannot be used.
+	Problems []backup.Problem
+
+	src     Source
+	cut     Cut
+	all     []cluster.Backup // of every epoch, and after the cut too
+	orphans []backup.Problem
+	chains  []chain.Chain
+	later   lived
+	stray   string
+}
+
+// List reads the manifests and a few segment headers. With ErrNothing, the Listing still has its Problems.
+func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
+	src.Log = src.Log.Remembering() // each snapshot asks for the same headers
+	l.src, l.cut = src, cut
+	l.cut.In = Line{}
+	// The log first: the snapshots that its chains begin on are stored by now.
+	if l.chains, err = chain.List(ctx, src.Log.Objects, 0); err != nil {
+		return l, err
+	}
+	if l.all, l.Problems, err = snapshots(ctx, src); err != nil {
+		return l, err
+	}
+	if l.orphans, err = orphans(ctx, src); err != nil {
+		return l, err
+	}
+	l.chains = slices.DeleteFunc(l.chains, func(c chain.Chain) bool { return cut.excludes(lineOfChain(c)) })
+	l.Problems, l.orphans = cut.concerned(l.Problems), cut.concerned(l.orphans)
+	listed := slices.DeleteFunc(slices.Clone(l.all), func(b cluster.Backup) bool { return cut.excludes(LineOf(b)) })
+	problems := slices.Concat(l.Problems, l.orphans)
+	var goesOn bool
+	if l.Snapshots, goesOn, err = before(ctx, src.Log, l.chains, listed, cut); err != nil {
+		return l, err
+	}
+	if len(l.Snapshots) == 0 {
+		return l, fmt.Errorf("cluster %q has no snapshot before %s: %w%s%s", src.Cluster, cut, ErrNothing, earliest(listed), told(problems))
+	}
+	l.later = later(listed, l.Snapshots, problems, goesOn, cut)
+	line := LineOf(l.Snapshots[0])
+	if cut != (Cut{}) {
+		l.Snapshots = slices.DeleteFunc(l.Snapshots, func(b cluster.Backup) bool { return LineOf(b) != line })
+	}
+	since := slices.DeleteFunc(slices.Clone(l.chains), func(c chain.Chain) bool { return lineOfChain(c).before(line) })
+	l.stray, err = stray(ctx, src.Log, since, listed, l.cut)
+	return l, err
+}
+
+// ListOne is List for the snapshot with that key. It reads no other manifest, so that one
+// which always fails to read does not stand in an operator's way.
+func ListOne(ctx context.Context, src Source, key string, cut Cut) (l Listing, err error) {
+	b, err := backup.Read(ctx, src.Store, key)
+	if errors.Is(err, backup.ErrDamaged) {
+		l.Problems = []backup.Problem{{Key: key, Err: err}}
+	}
+	if err != nil {
+		return l, err
+	}
+	l = Listing{src: src, cut: cut, Snapshots: []cluster.Backup{b}}
+	if l.chains, err = chain.List(ctx, src.Log.Objects, b.Epoch); err == nil {
+		l.orphans, err = orphans(ctx, src)
+	}
+	return l, err
+}
+
+// Rejected is a plan whose snapshot turned out to be Spoiled.
+type Rejected struct {
+	Plan Plan
+	Err  error
+}
+
+// Plan plans a restore from one of the Snapshots, instead of the rejected newer ones.
+// ErrNothing means that no log leads from it to the cut.
+func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected) (Plan, error) {
+	p, err := Plan{Cut: l.cut, Base: b, Etcd: b.Etcd, newer: l.stray}.survey(ctx, l.src, l.chains)
+	if err != nil {
+		return Plan{}, err
+	}
+	if l.cut.heldBy(b) {
+		p.Broken, p.newer = "", ""
+	}
+	for _, other := range l.all {
+		p.past = p.past || other.Epoch > b.Epoch
+		p.Abandoned = p.Abandoned || other.Epoch == b.Epoch && other.History > b.History
+	}
+	p.problems, p.rejected = slices.Concat(l.Problems, l.orphans), rejected
+	p.Passed = p.passed()
+	p.hole, p.Quiet = l.later.hole(p)
+	return p, nil
+}

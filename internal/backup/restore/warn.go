@@ -1,0 +1,37 @@
+package restore
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// warnings prints each line once, although a restore may try several plans.
+type warnings struct {
+	to   io.Writer
+	said []string
+}
+
+func (w *warnings) once(format string, args ...any) {
+	if line := fmt.Sprintf(format, args...); !slices.Contains(w.said, line) {
+		w.said = append(w.said, line)
+		fmt.Fprintln(w.to, line)
+	}
+}
+
+// ofPlan names what is newer than the plan and is not restored.
+func (w *warnings) ofPlan(p replay.Plan) {
+	if p.Abandoned {
+		w.once("WARNING: %s", AbandonedNote(p.Base))
+	}
+	for _, b := range p.Passed {
+		w.once("WARNING: skipping a newer backup: %s: %s", b.Key, b.Why)
+	}
+}
+
+func AbandonedNote(b cluster.Backup) string {
+	return fmt.Sprintf("this state is from history %d of epoch %d, which the cluster abandoned after a disk revert", b.History, b.Epoch)
+}
