@@ -131,7 +131,7 @@ var arrows = map[string][]string{
 		"internal/plan", "internal/store", "internal/sys/background", "internal/sys/child", "internal/sys/input",
 		"internal/sys/tlsfiles", "internal/sys/pki"},
 	"internal/backup/archive": {"internal/backup/seal", "internal/backup", "internal/backup/chain", "internal/backup/replay", "internal/cluster", "internal/etcd", "internal/ledger", "internal/store", "internal/sys/input"},
-	"internal/backup/restore": {"internal/backup", "internal/backup/archive", "internal/backup/chain", "internal/backup/replay", "internal/cluster",
+	"internal/backup/restore": {"internal/backup", "internal/backup/archive", "internal/backup/replay", "internal/cluster",
 		"internal/config", "internal/sys/durable", "internal/sys/input"},
 	"internal/backup/seal": {"internal/sys/input"},
 	"internal/backup/verify": {"internal/backup", "internal/backup/archive", "internal/backup/chain", "internal/backup/replay", "internal/backup/seal",

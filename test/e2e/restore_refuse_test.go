@@ -199,7 +199,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"a revision before":                   {spoil: missing(6), at: "40", want: "restored revision 40 "},
 		"a revision behind the end":           {at: "999", refused: true, want: "at: the log ends at index 73 and revision 64"},
 		"a revision a little behind the end":  {at: "70", refused: true, when: onRestore, want: "at: "},
-		"a body, unseen by its header":        {spoil: damaged6, refused: true, want: "--at index="},
+		"a body, unseen by its header":        {spoil: damaged6, refused: true, want: "--at index=55"},
 		"another etcd's log":                  {etcd: older, refused: true, want: "segment 4: the log was written by another minor version of etcd"},
 		"another etcd's snapshot":             {etcd: older, noLog: true, want: "restored revision 34 "},
 		"a manifest, no log":                  {spoil: unreadable, noLog: true, refused: true, want: "use --at index=29"},

@@ -192,7 +192,7 @@ func (s *Archive) Restore(ctx context.Context, t Target, build func(replay.Plan)
 			return c.Plan, err
 		}
 		if err = build(c.Plan); !replay.Spoiled(err) {
-			return c.Plan, err
+			return c.Plan, s.Explain(ctx, c.Plan, err)
 		}
 		t.Rejected = c.Rejected
 		t.reject(c.Plan, err)

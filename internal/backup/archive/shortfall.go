@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -113,6 +114,19 @@ func advice(k Kind, p replay.Plan) string {
 		return "; to restore what remains, use --at " + cutOf(p)
 	}
 	return ""
+}
+
+// Explain adds the last restorable point to an error from reading a plan's log, if a segment is
+// at fault. It reads the log again, up to that segment.
+func (s *Archive) Explain(ctx context.Context, p replay.Plan, err error) error {
+	if !chain.IsBad(err) {
+		return err
+	}
+	intact, failed := p.Whole(ctx, s.Source())
+	if failed != nil || intact.Broken == "" {
+		return err
+	}
+	return fmt.Errorf("%w\nnothing was restored%s", err, advice(BrokenLog, intact))
 }
 
 // Incomplete is the refusal for a result that ends before an unusable newer backup, or nil.

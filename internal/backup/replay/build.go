@@ -234,7 +234,7 @@ func (p Plan) arrived(at answer) error {
 	case p.Quiet > at.Revision:
 		return fmt.Errorf("%w: %s", ErrNothing, p.hole)
 	case p.Cut.Revision > at.Revision:
-		return fmt.Errorf("the log ends at revision %d, before %s: %w", at.Revision, p.Cut, ErrNothing)
+		return fmt.Errorf("the log ends at revision %d, before %s: %w%s", at.Revision, p.Cut, ErrNothing, p.next)
 	case p.Cut.Index > at.Index, p.Cut == (Cut{}) && p.Last.Index > at.Index:
 		return fmt.Errorf("the log ends at index %d: %w", at.Index, ErrGap)
 	}

@@ -71,7 +71,7 @@ func (p Plan) Short() error {
 		return fmt.Errorf("%w: %s", ErrNothing, p.hole)
 	}
 	if p.Cut.Revision > p.most() {
-		return fmt.Errorf("the log ends at index %d and revision %d or slightly later, before %s: %w", p.End(), max(p.Base.Revision, p.Last.Revision), p.Cut, ErrNothing)
+		return fmt.Errorf("the log ends at index %d and revision %d or slightly later, before %s: %w%s", p.End(), max(p.Base.Revision, p.Last.Revision), p.Cut, ErrNothing, p.next)
 	}
 	return nil
 }

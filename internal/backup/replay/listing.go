@@ -54,6 +54,9 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 		return l, err
 	}
 	if len(l.Snapshots) == 0 {
+		if len(listed) == 0 { // the cut names an epoch or history that is not stored
+			listed = l.all
+		}
 		return l, fmt.Errorf("cluster %q has no snapshot before %s: %w%s%s", src.Cluster, cut, ErrNothing, earliest(listed), told(problems))
 	}
 	l.later = later(listed, l.Snapshots, problems, goesOn, cut)
@@ -93,6 +96,9 @@ type Rejected struct {
 // ErrNothing means that no log leads from it to the cut.
 func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected) (Plan, error) {
 	p, err := Plan{Cut: l.cut, Base: b, Etcd: b.Etcd, newer: l.stray}.survey(ctx, l.src, l.chains)
+	if errors.Is(err, ErrNothing) {
+		return Plan{}, fmt.Errorf("%w%s", err, l.next(b))
+	}
 	if err != nil {
 		return Plan{}, err
 	}
@@ -106,5 +112,16 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 	p.problems, p.rejected = slices.Concat(l.Problems, l.orphans), rejected
 	p.Passed = p.passed()
 	p.hole, p.Quiet = l.later.hole(p)
+	p.next = l.next(b)
 	return p, nil
+}
+
+// next names the first snapshot of b's history after a revision or an index that is not stored.
+func (l Listing) next(b cluster.Backup) string {
+	for _, n := range slices.Backward(l.all) {
+		if LineOf(n) == LineOf(b) && beyond(n, l.cut) {
+			return fmt.Sprintf("; the next restorable point is revision %d (index %d), at %s", n.Revision, n.Index, Cut{Time: n.At})
+		}
+	}
+	return ""
 }

@@ -36,6 +36,7 @@ type Plan struct {
 
 	past   bool           // a later epoch has begun
 	hole   string         // a moment's, of which nothing is stored
+	next   string         // names the first snapshot after the cut, for errors
 	latest uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
 	newer  string         // Broken, of a newer chain than the plan's
 	stored []chain.Stored // the segments

@@ -76,7 +76,7 @@ func earliest(snapshots []cluster.Backup) string {
 		return ""
 	}
 	b := slices.MinFunc(snapshots, func(a, b cluster.Backup) int { return backup.CompareKeys(a.Key, b.Key) })
-	return fmt.Sprintf("; the earliest is revision %d, at %s", b.Revision, b.At.UTC().Add(time.Second-1).Format(time.RFC3339))
+	return fmt.Sprintf("; the earliest is revision %d, at %s (index=%d/%d)", b.Revision, b.At.UTC().Add(time.Second-1).Format(time.RFC3339), b.Epoch, b.Index)
 }
 
 // beside tells of a fault together with what it has led to.

@@ -19,7 +19,6 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/sys/durable"
@@ -112,9 +111,6 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 		return err
 	})
 	warn.ofPlan(p)
-	if errors.Is(err, chain.ErrDamaged) {
-		return fmt.Errorf("%w\nnothing was restored; use --at index=N to restore the state before the damage", err)
-	}
 	if err != nil {
 		return c.blameAt(p, err)
 	}
