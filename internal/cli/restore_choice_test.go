@@ -192,7 +192,7 @@ func TestEveryCallerOnDamagedStores(t *testing.T) {
 		"the newest snapshot is damaged": {damage: func(s *s) { s.flip(s.snapshot(2)) },
 			want: "73 | 73 | 73 | damaged | deletes 1"},
 		"the newest snapshot is damaged, no log": {noLog: true, damage: func(s *s) { s.flip(s.snapshot(2)) },
-			want: "refuses index=29 | refuses | 29 loss | damaged | deletes 1"},
+			want: "refuses index=29 | refuses index=29 | 29 loss | damaged | deletes 1"},
 		"the newest manifest is missing, no log": {noLog: true, damage: func(s *s) { s.remove(s.manifests[2]) },
 			want: "refuses index=29 | refuses index=29 | 29 loss | good | deletes 1"},
 		"every snapshot is damaged": {damage: func(s *s) { s.flip(s.snapshot(0), s.snapshot(1), s.snapshot(2)) },

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
@@ -52,6 +53,10 @@ var StateFiles = []string{seedFailsFile}
 // New reads how often earlier agents have failed to restore. It writes nothing.
 func New(n *node.Node, p Parts) *Recovery {
 	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile))}
+}
+
+func (rc *Recovery) archive() (*archive.Archive, error) {
+	return archive.New(rc.Store, rc.Cluster, rc.Seal, archive.EtcdsAmong(rc.Offers))
 }
 
 // Close deletes a backup that was unpacked and not restored.

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
@@ -51,11 +53,22 @@ func (rc *Recovery) preparedDir(c cluster.Charter) string {
 	return filepath.Join(rc.Beside(), fmt.Sprintf("%s%x", preparedPrefix, sum[:8]))
 }
 
-// Trial restores the cluster as it was at cut into a scratch directory, and returns what it held.
-func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (replay.Result, backup.Contents, error) {
-	src, err := rc.Archive(rc.Cluster)
+// Trial restores the cluster as it was at cut into a scratch directory, returns what it held,
+// and deletes it. It refuses whatever `quorate restore` refuses.
+func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result, c backup.Contents, err error) {
+	st, err := rc.archive()
 	if err = errors.Join(err, durable.MkdirAll(rc.Beside(), 0o700)); err != nil {
-		return replay.Result{}, backup.Contents{}, err
+		return r, c, err
 	}
-	return replay.Trial(ctx, src, cut, filepath.Join(rc.Beside(), partialPrefix+"trial"), rc.restoring())
+	const url = "http://localhost:2380"
+	into := backup.Target{DataDir: filepath.Join(rc.Beside(), partialPrefix+"trial"), Name: "trial", PeerURL: url, InitialCluster: "trial=" + url, Token: "trial", Scratch: true}
+	defer os.RemoveAll(into.DataDir)
+	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) (err error) {
+		r, err = replay.Build(ctx, st.Source(), []replay.Plan{p}, rc.restoring(), into)
+		return cmp.Or(err, archive.Incomplete(r))
+	})
+	if err == nil {
+		c, err = backup.Inspect(filepath.Join(into.DataDir, "member", "snap", "db"))
+	}
+	return r, c, err
 }
