@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -83,16 +84,6 @@ func (s *Archive) NotOlder(ctx context.Context, b cluster.Backup) error {
 	return backup.NotOlder(ctx, s.Sealed, b)
 }
 
-// Survey looks once more before it believes that a newer backup is gone: one may have
-// been finished, and noted, since the others were listed.
-func Survey(ctx context.Context, src replay.Source, cut replay.Cut) ([]replay.Plan, error) {
-	plans, err := replay.Survey(ctx, src, cut)
-	if errors.Is(err, backup.ErrUntrusted) {
-		return replay.Survey(ctx, src, cut)
-	}
-	return plans, err
-}
-
 // Backups is every backup that is ours, newest first; the others are told of.
 func (s *Archive) Backups(ctx context.Context, to io.Writer) ([]cluster.Backup, error) {
 	all, problems, err := backup.List(ctx, s.Sealed)
@@ -137,14 +128,11 @@ func EtcdsAmong(offers *etcd.Offers) replay.Etcds {
 // etcdsLimit bounds the finding of an etcd, which may be fetched.
 const etcdsLimit = 15 * time.Minute
 
-// ShortOf says that a plan for all that is stored ends before where the log once did.
-func ShortOf(noted cluster.LogEnd, p replay.Plan) error {
-	now := cluster.Stored{Epoch: p.Base.Epoch, History: p.Base.History, Index: p.End()}
-	if now.Farther(noted.Stored()) == now {
-		return nil
-	}
-	return fmt.Errorf("%w: the stored log previously reached epoch %d, index %d, but now ends at epoch %d, index %d; to restore what remains, use --at %s",
-		backup.ErrUntrusted, noted.Epoch, noted.Index, now.Epoch, now.Index, cutOf(p))
+// IsDamage reports whether the stored data is at fault. Any other error is of the store, a key,
+// a disk or a missing etcd version, and says nothing about the backups.
+func IsDamage(err error) bool {
+	faults := []error{backup.ErrDamaged, backup.ErrUntrusted, chain.ErrGap, replay.ErrGap, replay.ErrDiverged, replay.ErrUnreplayable}
+	return chain.IsBad(err) || slices.ContainsFunc(faults, func(fault error) bool { return errors.Is(err, fault) })
 }
 
 var ErrInUse = errors.New("an import never replaces an existing cluster; use another --cluster or --store")

@@ -3,7 +3,6 @@ package verify
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
-	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -38,7 +36,7 @@ func (c *Job) check(ctx context.Context, st *archive.Archive, b cluster.Backup, 
 		defer c.does("starting etcd on the restored %s and hashing its keys", b.Key)
 		into.Progress = func(done int64) { say("snapshot", done, b.Size) }
 		if len(c.Keys) == 0 && !c.All {
-			return withLog(st, b, archive.EtcdsOf(c.Etcd, c.Scratch), say)(ctx, into)
+			return withLog(ctx, st, b, say, into)
 		}
 		return backup.Restore(ctx, st.Sealed, b, into)
 	}
@@ -62,35 +60,19 @@ func (c *Job) server(ctx context.Context, b cluster.Backup) ([]string, error) {
 	return offers.Newest().Command(), nil
 }
 
-// withLog builds from a backup and all of the log behind it. A log that does not
-// reach its end is damage here, though a restore could do with less.
-func withLog(s *archive.Archive, b cluster.Backup, etcds replay.Etcds, say replay.Progress) func(context.Context, backup.Target) error {
-	return func(ctx context.Context, into backup.Target) error {
-		src := replay.Source{Store: s.Sealed, Log: s.Log, Cluster: s.Cluster, Etcds: etcds}
-		plans, err := replay.Survey(ctx, src, replay.Cut{})
-		if err != nil {
-			return err
-		}
-		for _, p := range plans {
-			switch {
-			case p.Base.Key != b.Key:
-			case p.Damage() != "":
-				return fmt.Errorf("%w: %s", chain.ErrDamaged, p.Damage())
-			default:
-				_, err := replay.Build(ctx, src, []replay.Plan{p}, say, into)
-				return err
-			}
-		}
-		return backup.Restore(ctx, s.Sealed, b, into)
+// withLog restores the newest backup, b, and its log, chosen as a recovery chooses them. It
+// never falls back to an older snapshot, and a broken log is damage. The build reads every byte.
+func withLog(ctx context.Context, st *archive.Archive, b cluster.Backup, say replay.Progress, into backup.Target) error {
+	choice, err := st.Choose(ctx, archive.Target{}, archive.List)
+	if err == nil && choice.Plan.Base.Key != b.Key { // another was finished since b was listed
+		choice, err = st.Choose(ctx, archive.Target{Snapshot: b.Key}, archive.List)
 	}
-}
-
-// isDamage says that what is stored is to blame, and no store, key or disk.
-func isDamage(err error) bool {
-	for _, blame := range []error{backup.ErrDamaged, chain.ErrDamaged, chain.ErrGap, replay.ErrGap, replay.ErrDiverged, replay.ErrUnreplayable, seal.ErrUnsigned, seal.ErrForged} {
-		if errors.Is(err, blame) {
-			return true
-		}
+	if err = cmp.Or(err, choice.Refusal(archive.BackupsRolledBack)); err != nil {
+		return err
 	}
-	return false
+	if broken := choice.Shortfall(archive.BrokenLog); broken != nil {
+		return fmt.Errorf("%w: %w", chain.ErrDamaged, broken)
+	}
+	_, err = replay.Build(ctx, st.Source(), []replay.Plan{choice.Plan}, say, into)
+	return err
 }

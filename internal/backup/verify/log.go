@@ -50,7 +50,7 @@ func verifyChain(ctx context.Context, s *archive.Archive, l chain.Chain) (v Verd
 	for len(l.Segments) > 0 {
 		v = Verdict{Key: fmt.Sprintf("%s%010d/%06d/", chain.Prefix, l.Epoch, l.Number), Epoch: l.Epoch}
 		err := walk(ctx, s, l, &v)
-		if !isDamage(err) && !errors.Is(err, store.ErrNotFound) {
+		if !archive.IsDamage(err) && !errors.Is(err, store.ErrNotFound) {
 			v.Good = err == nil
 			return v, err
 		}

@@ -2,6 +2,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/store"
@@ -58,6 +58,7 @@ type Verdict struct {
 // Run reads what is wanted. A store or a key that fails ends it: that says
 // nothing of the backups.
 func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) (all []Verdict, err error) {
+	st.Etcds = archive.EtcdsOf(c.Etcd, c.Scratch)
 	wanted, problems, err := c.wanted(ctx, st)
 	if err != nil {
 		return nil, err
@@ -75,9 +76,9 @@ func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 			err = c.lost(ctx, st)
 		}
 		switch {
-		case isDamage(err) && isPruned(ctx, st, b): // since it was listed
+		case archive.IsDamage(err) && isPruned(ctx, st, b): // since it was listed
 			continue
-		case isDamage(err), errors.Is(err, backup.ErrUntrusted), errors.Is(err, backup.ErrNoRoom):
+		case archive.IsDamage(err), errors.Is(err, backup.ErrNoRoom):
 			v.Good, v.Problem, v.NoRoom = false, err.Error(), errors.Is(err, backup.ErrNoRoom)
 		case err != nil:
 			return all, err
@@ -95,15 +96,8 @@ func (c *Job) lost(ctx context.Context, st *archive.Archive) error {
 	if len(c.Keys) > 0 || c.Earlier || c.Revision > 0 || !c.Sealer().Demands() {
 		return nil
 	}
-	noted, err := backup.NotedLog(ctx, st.Sealed, st.Cluster) // first: what is stored only grows
-	if err != nil {
-		return err
-	}
-	plans, err := archive.Survey(ctx, replay.Source{Store: st.Sealed, Log: st.Log, Cluster: st.Cluster}, replay.Cut{})
-	if err != nil {
-		return err
-	}
-	return archive.ShortOf(noted, plans[0])
+	choice, err := st.Choose(ctx, archive.Target{}, archive.List)
+	return cmp.Or(err, choice.Refusal(archive.BackupsRolledBack, archive.LogRolledBack))
 }
 
 // wanted are the manifests to hold the objects to. One of another cluster is a
