@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -124,21 +125,22 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 // decide reads the best backup whole before anything else may go: it stays, as does what a
 // proof has found good, and newer ones that are no good do not count.
 func (c *backupPrune) decide(ctx context.Context, st *archive.Archive, to streams) (pruning, error) {
-	best, found, problems, err := backup.Best(ctx, st.Sealed, st.Cluster)
-	if err == nil && found {
-		err = st.NotOlder(ctx, best)
+	choice, err := st.Choose(ctx, archive.Target{NoLog: true}, archive.EveryByte)
+	if choice.Shortfall(archive.BackupsRolledBack) != nil { // the log may make up for it, but can be long
+		choice, err = st.Choose(ctx, archive.Target{Rejected: choice.Rejected}, archive.EveryByte)
 	}
 	bad := map[string]bool{}
-	for _, p := range problems {
+	for _, p := range choice.Unusable() {
 		fmt.Fprintf(to.err, "not counted: %s\n", p)
 		bad[p.Key] = true
 	}
-	switch {
-	case err != nil:
-		return pruning{}, err
-	case !found:
+	if archive.NoneUsable(err) {
 		return pruning{}, errNoGoodBackup
 	}
+	if err = cmp.Or(err, choice.Shortfall(archive.BackupsRolledBack)); err != nil {
+		return pruning{}, err
+	}
+	best := choice.Plan.Base
 	all, _, err := backup.List(ctx, st.Sealed)
 	if err != nil {
 		return pruning{}, err

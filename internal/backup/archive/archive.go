@@ -70,20 +70,6 @@ func (s *Archive) Source() replay.Source {
 	return replay.Source{Store: s.Sealed, Log: s.Log, Cluster: s.Cluster, Etcds: s.Etcds}
 }
 
-// NotOlder refuses a backup that is not the newest any more, unless the log behind it
-// goes as far: that is read only then, for it may be long.
-func (s *Archive) NotOlder(ctx context.Context, b cluster.Backup) error {
-	old := backup.NotOlder(ctx, s.Sealed, b)
-	if !errors.Is(old, backup.ErrUntrusted) {
-		return old
-	}
-	var err error
-	if b.Log, _, err = replay.Behind(ctx, replay.Source{Store: s.Sealed, Log: s.Log, Cluster: s.Cluster}, b); err != nil {
-		return errors.Join(old, err)
-	}
-	return backup.NotOlder(ctx, s.Sealed, b)
-}
-
 // Backups is every backup that is ours, newest first; the others are told of.
 func (s *Archive) Backups(ctx context.Context, to io.Writer) ([]cluster.Backup, error) {
 	all, problems, err := backup.List(ctx, s.Sealed)

@@ -48,6 +48,18 @@ type Choice struct {
 	Rejected []replay.Rejected // the snapshots that cannot be used, newest first
 }
 
+// Unusable lists the Problems and the Rejected snapshots.
+func (c Choice) Unusable() []backup.Problem {
+	all := slices.Clone(c.Problems)
+	for _, r := range c.Rejected {
+		all = append(all, backup.Problem{Key: r.Plan.Base.Key, Err: r.Err})
+	}
+	return all
+}
+
+// NoneUsable reports whether an error of Choose proves that no usable snapshot leads to the target.
+func NoneUsable(err error) bool { return errors.Is(err, replay.ErrNothing) || replay.Spoiled(err) }
+
 // Choose plans a restore from the newest snapshot that passes the checks of that depth, and
 // the log after it. Whether a shortfall is acceptable is the caller's decision.
 //
