@@ -73,6 +73,20 @@ func TestListTellsOfWhatMakesNoSense(t *testing.T) {
 	}
 }
 
+// Best finds the newest backup that verifies, going by how List and Verify classify their errors.
+func Best(ctx context.Context, st Store, name string) (_ cluster.Backup, found bool, problems []Problem, err error) {
+	all, problems, err := List(ctx, st)
+	for _, b := range all {
+		if b.Cluster != name {
+			err = errors.New("it belongs to another cluster")
+		} else if err = Verify(ctx, st, b); !errors.Is(err, ErrDamaged) {
+			return b, err == nil, problems, err
+		}
+		problems, err = append(problems, Problem{Key: b.Key, Err: err}), nil
+	}
+	return cluster.Backup{}, false, problems, err
+}
+
 func TestAFailingStoreIsNeverNone(t *testing.T) {
 	for _, op := range []string{"list", "read", "open"} {
 		st := newStore(t)

@@ -104,7 +104,7 @@ var arrows = map[string][]string{
 	"internal/agent/members":     {"internal/agent/node", "internal/cluster", "internal/etcd", "internal/plan"},
 	"internal/agent/node": {"internal/sys/failure", "internal/backup", "internal/backup/chain", "internal/backup/replay", "internal/backup/seal", "internal/cluster", "internal/control",
 		"internal/etcd", "internal/plan", "internal/store", "internal/sys/durable", "internal/sys/format"},
-	"internal/agent/recovery": {"internal/backup/archive", "internal/agent/node", "internal/backup", "internal/backup/chain", "internal/backup/replay", "internal/backup/seal", "internal/cluster",
+	"internal/agent/recovery": {"internal/backup/archive", "internal/agent/node", "internal/backup", "internal/backup/chain", "internal/backup/replay", "internal/cluster",
 		"internal/etcd", "internal/plan", "internal/sys/durable"},
 	"internal/agent/rewind": {"internal/agent/node", "internal/backup", "internal/backup/replay", "internal/cluster", "internal/control", "internal/plan"},
 	"internal/agent/state": {"internal/agent/node", "internal/cluster", "internal/control",

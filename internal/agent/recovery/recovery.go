@@ -8,14 +8,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -98,10 +96,6 @@ func (rc *Recovery) noteSeed(s seedFailures) {
 	}
 }
 
-// blame are the faults of what is stored: a store or a disk that fails proves
-// nothing about the seed.
-var blame = []error{backup.ErrDamaged, chain.ErrDamaged, chain.ErrGap, replay.ErrGap, replay.ErrDiverged, replay.ErrOtherMinor, replay.ErrUnreplayable}
-
 // RestoreSeed builds the staged directory from what the charter names: a
 // snapshot, and the log up to an end that is the same for every founder. Where
 // the snapshot is unpacked already, because it was verified here, it is not read
@@ -122,7 +116,7 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 	switch {
 	case ctx.Err() != nil: // what was broken off says nothing about the seed
 		return context.Cause(ctx)
-	case slices.ContainsFunc(blame, func(fault error) bool { return errors.Is(err, fault) }):
+	case archive.IsDamage(err), errors.Is(err, replay.ErrOtherMinor): // retrying here will not help
 		rc.noteSeed(seedFailures{c.Epoch, rc.seedFails.of(c.Epoch) + 1})
 	case err == nil:
 		rc.noteSeed(seedFailures{c.Epoch, 0})
@@ -138,10 +132,11 @@ func (rc *Recovery) buildSeed(ctx context.Context, seed cluster.Seed, t backup.T
 	}
 	wrote, _ := cluster.ParseVersion(b.Etcd)
 	v = plan.SeedAs(rc.Offers.Versions(), wrote)
-	src, err := rc.Archive(rc.Cluster)
+	st, err := rc.archive()
 	if err != nil {
 		return v, err
 	}
+	src := st.Source()
 	if spool := rc.spooled.take(seed.Log); spool != nil {
 		defer spool.Close()
 		src.Log.Objects = spool

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,21 +12,18 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
-	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/durable"
 )
 
 // search is one search for a good backup.
 type search struct {
 	*Recovery
-	key    string // the backup that an operator has named; "": the newest good one
-	noLog  bool
-	keeps  bool   // what is read is kept for a restore on this node
-	broken string // why the log behind the one found is not restored to its end
+	key   string // the backup that an operator has named; "": the newest good one
+	noLog bool
+	keeps bool // what is read is kept for a restore on this node
 
 	verified cluster.Backup
 }
@@ -39,95 +37,77 @@ func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLo
 		rc.fetching <- struct{}{}
 		defer func() { <-rc.fetching }()
 	}
-	best, outdone, err := b.outdone(ctx, d)
-	found := outdone && best.Key != ""
-	var problems []backup.Problem
-	if err == nil && !outdone {
-		best, found, problems, err = b.bestBackup(ctx)
+	switch newest, outdone, err := b.outdone(ctx, d); {
+	case err != nil:
+		return plan.Backups{}, err
+	case !outdone:
+		return b.best(ctx)
+	case newest.Key == "":
+		return plan.Backups{Outdone: true, Backup: cluster.Absent[cluster.Backup]()}, nil
+	default:
+		return plan.Backups{Outdone: true, Backup: cluster.Known(newest)}, nil
 	}
-	for _, p := range problems {
+}
+
+// best reads the chosen snapshot and log in full, and turns their shortfalls into facts for the planner.
+func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
+	st, err := b.archive()
+	if err != nil {
+		return found, err
+	}
+	target := archive.Target{Snapshot: b.key, NoLog: b.noLog && b.key != ""}
+	c, err := b.choose(ctx, *st, target)
+	if c.Shortfall(archive.BrokenLog) != nil && b.Backups.MendLog(ctx, st.Source(), c.Plan.Base, c.Plan.Damage()) {
+		target.Rejected, b.verified = c.Rejected, c.Plan.Base
+		c, err = b.choose(ctx, *st, target)
+	}
+	untrusted := false
+	for _, p := range c.Unusable() {
 		b.Log.Warn("skipping an unusable backup", "key", p.Key, "error", p.Err)
+		untrusted = untrusted || errors.Is(p.Err, backup.ErrUntrusted)
 	}
-	loss := ""
-	if err == nil && found && !outdone {
-		loss, err = b.lossOf(ctx, best, problems)
+	if archive.NoneUsable(err) {
+		return plan.Backups{Backup: cluster.Absent[cluster.Backup](), Untrusted: untrusted}, nil
 	}
-	untrusted := !found && slices.ContainsFunc(problems, func(p backup.Problem) bool { return errors.Is(p.Err, backup.ErrUntrusted) })
-	l := plan.Backups{Outdone: outdone, Untrusted: untrusted, Broken: b.broken, Loss: loss}
-	switch {
-	case err == nil && found:
-		l.Backup = cluster.Known(best)
-	case err == nil:
-		l.Backup = cluster.Absent[cluster.Backup]()
+	// A log that needs another etcd is intact. Waiting for that etcd loses nothing.
+	if err = cmp.Or(err, c.Shortfall(archive.MissingEtcd)); err == nil && !target.NoLog {
+		found.Broken, err = b.noteReached(ctx, st, c.Plan)
 	}
-	return l, err
+	if err = cmp.Or(err, c.Shortfall(archive.BackupsRolledBack)); err != nil {
+		found.Untrusted = untrusted
+		return found, err
+	}
+	found.Backup, found.Loss = cluster.Known(c.Plan.Backup()), lossOf(c.Plan)
+	return found, nil
 }
 
-func (b *search) lossOf(ctx context.Context, best cluster.Backup, problems []backup.Problem) (string, error) {
-	src, err := b.Archive(b.Cluster)
-	if err != nil {
-		return "", err
-	}
-	return replay.Loss(ctx, src, best, problems)
-}
-
-// bestBackup is the one that an operator has named, if it is good; else the newest
-// that is good; with the log behind it, unless the operator wants it as it is.
-func (b *search) bestBackup(ctx context.Context) (cluster.Backup, bool, []backup.Problem, error) {
-	verify := b.verify
-	if b.keeps {
-		verify = b.unpack
-	}
-	if b.key == "" {
-		best, found, problems, err := backup.BestBy(ctx, b.Sealed(), b.Cluster, verify)
-		if err == nil && found {
-			best, err = b.withLog(ctx, best)
-		}
-		if err == nil && found {
-			err = backup.NotOlder(ctx, b.Sealed(), best)
-			found = err == nil
-		}
-		return best, found, problems, err
-	}
-	named, err := backup.Read(ctx, b.Sealed(), b.key)
-	if err == nil {
-		err = verify(ctx, named)
-	}
-	if err == nil && !b.noLog {
-		named, err = b.withLog(ctx, named)
-	}
-	if errors.Is(err, backup.ErrDamaged) {
-		return cluster.Backup{}, false, []backup.Problem{{Key: b.key, Err: err}}, nil
-	}
-	return named, err == nil, nil, err
-}
-
-// withLog is a backup with the end of the log behind it that a charter may promise. What is
-// damaged there, or gone, the copy may have whole. What is lost all the same this node
-// knows from then on to have been stored: nobody goes on with less but by an operator's word.
-func (b *search) withLog(ctx context.Context, best cluster.Backup) (cluster.Backup, error) {
-	src, err := b.Archive(b.Cluster)
-	if err != nil {
-		return best, err
-	}
-	end, why, err := b.behind(ctx, src, best)
-	if err == nil && why != "" && b.Backups.MendLog(ctx, src, best, why) {
-		end, why, err = b.behind(ctx, src, best)
-	}
-	if err != nil {
-		return best, err
-	}
-	best.Log = end
-	far, err := replay.Reached(ctx, src, best, why)
-	if now := best.Stored(); why == "" && now.Farther(far) != now {
+// noteReached records how far the stored log once reached, so that the planner restores less
+// only with an operator's authorization. It returns why the plan ends earlier, or "".
+func (b *search) noteReached(ctx context.Context, st *archive.Archive, p replay.Plan) (why string, err error) {
+	why, now := p.Damage(), p.Backup().Stored()
+	far, err := replay.Reached(ctx, st.Source(), p.Backup(), why)
+	if why == "" && now.Farther(far) != now {
 		why = fmt.Sprintf("the log continues to index %d of epoch %d, but no usable snapshot leads there", far.Index, far.Epoch)
 	}
 	if why != "" {
-		b.Log.Warn("the stored log cannot be replayed to its end", "backup", best.Key, "index", best.Stored().Index, "why", why)
+		b.Log.Warn("the stored log cannot be replayed to its end", "backup", p.Base.Key, "index", now.Index, "why", why)
 	}
 	b.Contents.HearStored(far)
-	b.broken = why
-	return best, err
+	return why, err
+}
+
+// lossOf describes the writes of an unusable newer backup that the plan may lack, or returns "".
+func lossOf(p replay.Plan) string {
+	revision := max(p.Base.Revision, p.Backup().Log.Revision)
+	for _, passed := range p.Passed {
+		b, _ := backup.Named(passed.Key)
+		newer := replay.LineOf(b) != replay.LineOf(p.Base) || b.Revision > revision
+		if newer && (passed.Lost || passed.Wants > 0) {
+			return fmt.Sprintf("restored from an older snapshot, up to revision %d of epoch %d; later writes up to revision %d of epoch %d are lost, because %s cannot be used: %s",
+				revision, p.Base.Epoch, b.Revision, b.Epoch, passed.Key, passed.Why)
+		}
+	}
+	return ""
 }
 
 // outdone says that no backup, and no log behind one, can hold what the log of this
@@ -155,12 +135,12 @@ func (b *search) outdone(ctx context.Context, d cluster.Disk) (newest cluster.Ba
 // logMayOutrun says that the log in the store may hold what the log of this disk
 // lacks. One whose end is damaged may: only reading it tells.
 func (rc *Recovery) logMayOutrun(ctx context.Context, d cluster.Disk) (bool, error) {
-	src, err := rc.Archive(rc.Cluster)
+	st, err := rc.archive()
 	if err != nil {
 		return false, err
 	}
-	end, err := src.Log.End(ctx, d.Epoch())
-	if errors.Is(err, chain.ErrDamaged) || errors.Is(err, seal.ErrUnsigned) || errors.Is(err, seal.ErrForged) {
+	end, err := st.Log.End(ctx, d.Epoch())
+	if archive.IsDamage(err) {
 		return true, nil
 	}
 	return plan.MayOutrun(cluster.Backup{Epoch: end.Epoch, Log: end}, d), err
@@ -215,9 +195,6 @@ func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
 	b.discard(b.unpacked.take())
 	began := time.Now()
 	b.sayReading(snapshot)
-	if err := durable.MkdirAll(b.Beside(), 0o700); err != nil {
-		return err
-	}
 	file, err := backup.Unpack(ctx, b.Sealed(), snapshot, filepath.Join(b.Beside(), unpackPrefix+node.Nonce()))
 	switch {
 	case errors.Is(err, backup.ErrNoRoom):

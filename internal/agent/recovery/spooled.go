@@ -4,9 +4,10 @@ import (
 	"context"
 	"sync"
 
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/durable"
 )
 
 // spooled is the log that the last search verified, kept like the unpacked backup so that
@@ -43,14 +44,19 @@ func (s *spooled) take(want cluster.LogEnd) *chain.Spool {
 	return spool
 }
 
-// behind is replay.Behind, and keeps the log if this node may restore it.
-func (b *search) behind(ctx context.Context, src replay.Source, best cluster.Backup) (end cluster.LogEnd, why string, err error) {
+// choose reads every byte of the snapshot and the log, and keeps both if this node may restore them.
+func (b *search) choose(ctx context.Context, st archive.Archive, t archive.Target) (c archive.Choice, err error) {
 	b.spooled.discard()
+	st.ReadSnapshot = b.verify
 	if b.keeps {
-		if spool, err := chain.NewSpool(src.Log.Objects, b.Beside()); err == nil { // else the restore reads the store
-			src.Log.Objects = spool.Filling()
-			defer func() { b.spooled.keep(spool, end) }()
+		st.ReadSnapshot = b.unpack
+		if err := durable.MkdirAll(b.Beside(), 0o700); err != nil {
+			return c, err
+		}
+		if spool, err := chain.NewSpool(st.Log.Objects, b.Beside()); err == nil { // else the restore reads the store
+			st.Log.Objects = spool.Filling()
+			defer func() { b.spooled.keep(spool, c.Plan.Backup().Log) }()
 		}
 	}
-	return replay.Behind(ctx, src, best)
+	return st.Choose(ctx, t, archive.EveryByte)
 }

@@ -30,8 +30,8 @@ type Result struct {
 type Progress func(what string, done, total int64)
 
 // Build makes the targets' data directories, all from the same cut, by the first
-// plan that leads there; see backup.RestoreAll for what is left on an error, and
-// Survey for why there are several. What was tried in vain is told as well. The
+// plan that leads there; see backup.RestoreAll for what is left on an error.
+// What was tried in vain is told as well. The
 // log is applied by another process (Work): the program's main must be ready to
 // be that, by Subcommand.
 func Build(ctx context.Context, src Source, plans []Plan, say Progress, into ...backup.Target) (Result, error) {

@@ -11,50 +11,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// Behind is the end of the log that goes on from a snapshot, all of it read and
-// held against its hashes: what a charter may promise. The zero LogEnd is no log.
-// Why it does not go farther is told, if that is not its own end: damage. A log that
-// none of the Source's etcds can apply is an error, ErrOtherMinor: it is whole, and who
-// went on without it would lose what it holds.
-func Behind(ctx context.Context, src Source, b cluster.Backup) (end cluster.LogEnd, why string, err error) {
-	chains, err := chain.List(ctx, src.Log.Objects, b.Epoch)
-	if err != nil {
-		return cluster.LogEnd{}, "", err
-	}
-	p, err := Plan{Base: b, Etcd: b.Etcd}.survey(ctx, src, chains)
-	if err != nil || p.Segments == 0 {
-		return cluster.LogEnd{}, p.Damage(), err
-	}
-	last, why, err := walked(ctx, src, p)
-	if err != nil || last == 0 {
-		return cluster.LogEnd{}, why, err
-	}
-	_, end, err = src.Log.Header(ctx, p.Last.Epoch, p.Last.Chain, last)
-	return end, why, err
-}
-
-// walked reads a plan's log and is the number of its last good segment; 0 is none.
-func walked(ctx context.Context, src Source, p Plan) (last uint64, why string, err error) {
-	for s, err := range src.Log.Walk(ctx, p.From, p.Last.Number) {
-		switch {
-		case chain.IsBad(err):
-			return last, err.Error(), nil
-		case err != nil:
-			return 0, "", err
-		}
-		if err := p.otherCluster(s.Header); err != nil {
-			return last, err.Error(), nil
-		}
-		if src.Etcds != nil { // else whoever restores has them
-			if _, err := src.replayer(s.Etcd); err != nil {
-				return 0, "", fmt.Errorf("segment %d of the log after %s: %w", s.Number, p.Base.Key, err)
-			}
-		}
-		last = s.Number
-	}
-	return last, p.Broken, nil
-}
-
 // otherCluster says that a segment is not of the snapshot's etcd cluster; nil: it is, or
 // one of them does not tell.
 func (p Plan) otherCluster(h chain.Header) error {

@@ -175,33 +175,3 @@ func cutShort(c chain.Chain, begin cluster.LogEnd, err error) string {
 func missingSegment(n uint64, c chain.Chain) string {
 	return fmt.Sprintf("segment %d of chain %d is missing", n, c.Number)
 }
-
-// Loss describes the writes that a restore of best, with its log, loses against a newer snapshot
-// that cannot be used, or returns "". The problems are those found while choosing best.
-func Loss(ctx context.Context, src Source, best cluster.Backup, problems []backup.Problem) (string, error) {
-	orphans, err := backup.Orphans(ctx, src.Store)
-	if err != nil {
-		return "", err
-	}
-	problems = slices.Clone(problems)
-	for _, key := range orphans {
-		problems = append(problems, backup.Problem{Key: key, Err: errNoManifest})
-	}
-	slices.SortFunc(problems, func(a, b backup.Problem) int { return backup.CompareKeys(b.Key, a.Key) })
-	revision := max(best.Revision, best.Log.Revision)
-	for _, p := range problems {
-		b, _ := backup.Named(p.Key)
-		if backup.IsKey(p.Key) {
-			if whole, err := backup.Read(ctx, src.Store, p.Key); err == nil {
-				b = whole
-			}
-		}
-		reached := LineOf(b) == LineOf(best) && (b.Revision <= revision || b.Index > 0 && b.Index <= best.Stored().Index)
-		if reached || LineOf(b).before(LineOf(best)) {
-			continue
-		}
-		return fmt.Sprintf("restored from an older snapshot, up to revision %d of epoch %d; later writes up to revision %d of epoch %d are lost, because %s cannot be used: %v",
-			revision, best.Epoch, b.Revision, b.Epoch, p.Key, p.Err), nil
-	}
-	return "", nil
-}

@@ -12,7 +12,7 @@ import (
 )
 
 // Reached is how far the log once went, as far as what is left of it tells, and no less
-// than a snapshot with its Log, which Behind has found; why is what that has said. Nobody
+// than a snapshot with its Log, as Plan.Whole has read it; why is that plan's Damage. Nobody
 // but an operator gives up what lies between. One bad segment at the very end may have been
 // cut when it was written, and everything ended: then it was never stored.
 func Reached(ctx context.Context, src Source, b cluster.Backup, why string) (cluster.Stored, error) {

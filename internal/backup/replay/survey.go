@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // Source is where a cluster's snapshots and its log are.
@@ -18,57 +17,11 @@ type Source struct {
 	Store   backup.Store // with its keys, see backup.Sealed
 	Log     chain.Reader
 	Cluster string
-	Etcds   Etcds // for a log of another minor; nil: such a log is not replayed, and Behind does not ask
+	Etcds   Etcds // for a log of another minor; nil: such a log is not replayed
 }
 
 // ErrNothing says that nothing stored leads to the cut.
 var ErrNothing = errors.New("no stored snapshot or log reaches that point")
-
-// Survey finds the ways to a cut, the best first: of the snapshots that are not
-// behind it the newest, each with the chain that goes on from it. A later one is
-// for when an earlier one's snapshot is damaged, or turns out to be behind the
-// cut: a snapshot may be newer than its manifest says. It reads manifests and a
-// few segments' headers.
-func Survey(ctx context.Context, src Source, cut Cut) (plans []Plan, err error) {
-	for range 3 { // what was listed may have been pruned since
-		if plans, err = surveyOnce(ctx, src, cut); !errors.Is(err, store.ErrNotFound) {
-			break
-		}
-	}
-	return plans, err
-}
-
-func surveyOnce(ctx context.Context, src Source, cut Cut) (plans []Plan, why error) {
-	l, err := List(ctx, src, cut)
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range l.Snapshots {
-		if LineOf(b) != LineOf(l.Snapshots[0]) {
-			break
-		}
-		switch p, err := l.Plan(ctx, b, nil); {
-		case err == nil:
-			plans = append(plans, p)
-		case errors.Is(err, ErrNothing):
-			why = cmpErr(why, err)
-		default:
-			return nil, err
-		}
-	}
-	if len(plans) == 0 {
-		return nil, why
-	}
-	if best := plans[0]; cut == (Cut{}) {
-		switch err := backup.NotOlder(ctx, src.Store, best.Backup()); {
-		case errors.Is(err, backup.ErrUntrusted):
-			return nil, fmt.Errorf("%w; to restore what remains, use --at %s", err, best.EndCut())
-		case err != nil:
-			return nil, err
-		}
-	}
-	return plans, nil
-}
 
 // earliest names the oldest state that can be restored, if there is one.
 func earliest(snapshots []cluster.Backup) string {
