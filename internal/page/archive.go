@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
@@ -119,11 +120,11 @@ func FromStore(st *store.Store, keys *seal.Sealer, name string) ReadArchive {
 		for _, b := range a.backups {
 			a.Snapshots = append(a.Snapshots, snapshot{b.At, b.Epoch, b.Revision, b.StoredSize, b.Key == tested})
 		}
-		codec, err := chain.NewCodec(keys)
+		stored, err := archive.New(st, name, keys, nil)
 		if err != nil {
 			return a, err
 		}
-		if a.Range, err = restorable(ctx, chain.Reader{Objects: st, Codec: codec, Cluster: name}, a.backups); err != nil {
+		if a.Range, err = restorable(ctx, stored.Log, a.backups); err != nil {
 			return a, fmt.Errorf("reading the stored log: %w", err)
 		}
 		return a, a.readJournal(ctx, st, last.entries)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
@@ -34,11 +35,11 @@ type divergence struct {
 }
 
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
-	src, err := bs.Archive(bs.Cluster)
+	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
 	if err != nil {
 		return history.Tip{}, err
 	}
-	return history.ReadTip(ctx, src.Store, src.Log, epoch, hint)
+	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
 }
 
 func (bs *Backups) asMember(state cluster.EtcdState) history.Member {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -121,7 +122,7 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 	if !bs.Deltas || !last.due(bs.loggedMark(s), time.Now()) {
 		return nil
 	}
-	codec, err := chain.NewCodec(bs.Seal)
+	stored, err := archive.New(st, bs.Cluster, bs.Seal, nil)
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,6 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 	if err != nil {
 		return err
 	}
-	r := chain.Reader{Objects: st, Codec: codec, Cluster: bs.Cluster}
 	say := func(c chain.Chain, gone int) {
 		bs.Log.Info("deleted old log segments", "epoch", c.Epoch, "chain", c.Number, "segments", gone)
 	}
@@ -152,7 +152,7 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 		}
 	}
 	for epoch, from := range log.From {
-		problems = append(problems, r.PruneAll(ctx, st, of[epoch], from, say))
+		problems = append(problems, stored.Log.PruneAll(ctx, st, of[epoch], from, say))
 	}
 	return errors.Join(append(problems, chain.NoteStarts(ctx, st))...)
 }

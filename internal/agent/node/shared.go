@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
@@ -106,26 +104,6 @@ type Vault struct {
 
 // Sealed is the store as backups go through it, sealed.
 func (v Vault) Sealed() backup.Store { return backup.Sealed(v.Store, v.Seal) }
-
-// Archive is where the snapshots and the log of the named cluster are.
-func (v Vault) Archive(name string) (replay.Source, error) {
-	codec, err := chain.NewCodec(v.Seal)
-	return replay.Source{Store: v.Sealed(), Cluster: name, Log: chain.Reader{Objects: v.Store, Codec: codec, Cluster: name}, Etcds: v.argv}, err
-}
-
-// argv is the command of an etcd of the version's minor, before its own flags: an
-// etcd of another may apply what one has written otherwise.
-func (v Vault) argv(of string) ([]string, error) {
-	wrote, err := cluster.ParseVersion(of)
-	if err != nil {
-		return nil, err
-	}
-	c, found := v.Offers.OfMinor(wrote)
-	if !found {
-		return nil, fmt.Errorf("%w: it needs etcd %s, but --etcd provides only %v", replay.ErrOtherMinor, wrote, v.Offers.Versions())
-	}
-	return c.Command(), nil
-}
 
 // ReadJSON reads a state file into v.
 func ReadJSON(path string, v any) error {

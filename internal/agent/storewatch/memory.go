@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
@@ -153,13 +152,12 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		now = all[0].Stored()
 	}
 	if w.Deltas && now.Farther(before) != now {
-		src, err := w.Archive(w.Cluster)
+		st, err := archive.New(w.Store, w.Cluster, w.Seal, nil)
 		if err != nil {
 			return err
 		}
-		end, err := src.Log.End(ctx, before.Epoch)
-		damaged := errors.Is(err, chain.ErrDamaged) || errors.Is(err, seal.ErrUnsigned) || errors.Is(err, seal.ErrForged)
-		if err != nil && !damaged {
+		end, err := st.Log.End(ctx, before.Epoch)
+		if err != nil && !archive.IsDamage(err) {
 			return err
 		}
 		now = now.Farther(end.Stored())
