@@ -1,22 +1,17 @@
 package app
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/verify"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
@@ -25,8 +20,10 @@ import (
 )
 
 const (
-	// proofMemory is what the proof's own process is to do with; the etcd that it
-	// starts takes what it takes.
+	// The agent's own subcommands for a verifyJob. They differ so that `ps` tells them apart.
+	restoreTestSubcommand = "test-restore"
+	rereadSubcommand      = "reread-backups"
+	// proofMemory is the soft memory limit of that process, and of the etcd that it starts.
 	proofMemory = "GOMEMLIMIT=256MiB"
 	// manyWrites take a second to apply: whoever does that yields, however small the
 	// database is.
@@ -39,60 +36,73 @@ const (
 	proofGrace = 40 * time.Second
 )
 
-// prover runs `quorate backup verify --deep` of what is stored, in a process that
-// takes what etcd leaves of processors and disk, so that nothing of it can slow
-// down or bring down the agent, and which ends when the agent does.
+// verifyJob is a restore test or, with Earlier, a read of the older snapshots and log.
+type verifyJob struct {
+	Stored            config.Stored
+	Earlier           bool
+	Scratch, Etcd     string
+	Compact, Revision int64 // of the live cluster's hash
+}
+
+// prover runs restore tests in a child process, which yields to etcd unless there is little to do.
 func prover(c config.Config) agent.Prover {
-	return func(ctx context.Context, live etcd.Hash, writes int64) (p backup.Proof, err error) {
-		args := []string{"--deep", "--scratch", c.DataDir, "--compact", strconv.FormatInt(live.Compact, 10), "--revision", strconv.FormatInt(live.Revision, 10)}
+	return func(ctx context.Context, live etcd.Hash, writes int64) (backup.Proof, error) {
+		job := verifyJob{Stored: storedOf(c), Scratch: c.DataDir, Etcd: "built-in", Compact: live.Compact, Revision: live.Revision}
 		if !c.BuiltIn() {
-			args = append(args, "--etcd", c.Etcd)
+			job.Etcd = c.Etcd
 		}
-		var rested time.Duration
-		out, said, err := verifying(ctx, c, args, func(cmd *exec.Cmd) (err error) {
-			if db := liveDatabase(c); isSmall(db) && writes < manyWrites {
-				err = asOthers(cmd)
-			} else {
-				rested, err = background.Run(cmd, within(db, proofWithin))
+		var throttled time.Duration
+		all, err := runJob[[]verify.Verdict](ctx, restoreTestSubcommand, job, proofGrace, func(cmd *exec.Cmd) (err error) {
+			cmd.Env = append(os.Environ(), proofMemory)
+			db := liveDatabase(c)
+			if isSmall(db) && writes < manyWrites {
+				return asOthers(cmd)
 			}
+			throttled, err = background.Run(cmd, within(db, proofWithin))
 			return err
 		})
-		p, err = verdictOn(out, err, said)
-		p.Took = max(0, p.Took-rested) // what a restore would take
+		if err != nil {
+			return backup.Proof{}, fmt.Errorf("running the restore test: %w", err)
+		}
+		p, err := verify.Outcome(all)
+		p.Took = max(0, p.Took-throttled) // what a restore would take
 		return p, err
 	}
 }
 
-// rereader runs `quorate backup verify --earlier` in such a process. It always yields:
-// of a small database, too, the log may be long.
+// rereader always yields, because even a small database may have a long log.
 func rereader(c config.Config) agent.Rereader {
 	return func(ctx context.Context) ([]string, error) {
-		out, said, err := verifying(ctx, c, []string{"--earlier"}, func(cmd *exec.Cmd) error {
+		job := verifyJob{Stored: storedOf(c), Earlier: true}
+		all, err := runJob[[]verify.Verdict](ctx, rereadSubcommand, job, proofGrace, func(cmd *exec.Cmd) error {
+			cmd.Env = append(os.Environ(), proofMemory)
 			_, err := background.Run(cmd, max(rereadWithin, within(liveDatabase(c), proofWithin)))
 			return err
 		})
-		return DamagedOf(out, err, said)
+		if err != nil {
+			return nil, fmt.Errorf("checking the older snapshots and log: %w", err)
+		}
+		return verify.Problems(all), nil
 	}
+}
+
+// verifyBackups is the child process. Damage that it has found counts, even if it fails later.
+func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
+	st, err := archive.Open(ctx, j.Stored)
+	if err != nil {
+		return nil, err
+	}
+	defer st.Close()
+	job := verify.Job{Stored: j.Stored, Deep: !j.Earlier, Earlier: j.Earlier, Scratch: j.Scratch, Etcd: j.Etcd, Compact: j.Compact, Revision: j.Revision}
+	all, err := job.Run(ctx, st, io.Discard)
+	if len(verify.Problems(all)) > 0 {
+		return all, nil
+	}
+	return all, err
 }
 
 func liveDatabase(c config.Config) string {
 	return filepath.Join(c.EtcdDataDir, "member", "snap", "db")
-}
-
-// verifying runs `quorate backup verify` as run does, and is what it has printed and said.
-func verifying(ctx context.Context, c config.Config, args []string, run func(*exec.Cmd) error) (out []byte, said string, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, "", err
-	}
-	cmd := exec.CommandContext(ctx, self, append([]string{"backup", "verify", "-o", "json"}, args...)...)
-	cmd.Env = proofEnviron(c, os.Environ())
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = proofGrace
-	var printed, errOut bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &printed, &errOut
-	err = run(cmd)
-	return printed.Bytes(), errOut.String(), err
 }
 
 // isSmall says that a database is known to be of those whose backup, and whose
@@ -118,85 +128,4 @@ func asOthers(cmd *exec.Cmd) error {
 		return err
 	}
 	return p.Wait()
-}
-
-// proofEnviron gives the settings by the environment, which others cannot read.
-func proofEnviron(c config.Config, environ []string) []string {
-	var env []string
-	for _, e := range environ {
-		if !strings.HasPrefix(e, "QUORATE_") && !strings.HasPrefix(e, "GOMEMLIMIT=") {
-			env = append(env, e)
-		}
-	}
-	for key, value := range map[string]string{
-		"STORE": c.Store, "CLUSTER": c.Cluster, "BACKUP_RECIPIENT": strings.Join(c.BackupRecipient, " "),
-		"BACKUP_IDENTITY_FILE": c.BackupIdentityFile, "BACKUP_KMS": c.BackupKMS, "BACKUP_SIGN_KEY_FILE": c.BackupSignKeyFile,
-		"BACKUP_VERIFY_KEY_FILE": strings.Join(c.BackupVerifyKeyFile, " "),
-		"BACKUP_ALLOW_UNSIGNED":  strconv.FormatBool(c.BackupAllowUnsigned),
-	} {
-		if value != "" {
-			env = append(env, "QUORATE_"+key+"="+value)
-		}
-	}
-	return append(env, proofMemory)
-}
-
-// verdictOn reads what the process has printed. What is wrong with a backup that is
-// older than the proven one does not count: a new snapshot would not mend it. Nor does one
-// that claims a revision to which nobody had come by then.
-func verdictOn(out []byte, ran error, said string) (backup.Proof, error) {
-	var all []verify.Verdict
-	if err := json.Unmarshal(out, &all); err != nil || len(all) == 0 {
-		return backup.Proof{}, fmt.Errorf("running the restore test: %w: %s", errors.Join(ran, err), strings.TrimSpace(said[max(0, len(said)-1000):]))
-	}
-	var proof *backup.Proof
-	for _, v := range all {
-		if v.Proof != nil {
-			proof = v.Proof
-		}
-	}
-	for _, v := range all {
-		switch {
-		case proof != nil && (backup.CompareKeys(v.Key, proof.Key) < 0 || madeUp(v.Key, *proof)):
-		case v.NoRoom:
-			return backup.Proof{}, fmt.Errorf("%w: %s", backup.ErrNoRoom, v.Problem)
-		case !v.Good:
-			return backup.Proof{}, fmt.Errorf("%w: %s: %s", backup.ErrDamaged, v.Key, v.Problem)
-		}
-	}
-	bad := slices.ContainsFunc(all, func(v verify.Verdict) bool { return !v.Good }) // of which the exit code tells
-	if proof == nil || ran != nil && !bad {
-		return backup.Proof{}, fmt.Errorf("running the restore test: %w: %s", cmpErr(ran, errors.New("the restore test gave no result")), strings.TrimSpace(said))
-	}
-	return *proof, nil
-}
-
-func madeUp(key string, proof backup.Proof) bool {
-	a, known := backup.Named(key)
-	b, _ := backup.Named(proof.Key)
-	return known && a.Epoch <= b.Epoch && a.At.Before(b.At) && a.Revision > proof.Revision
-}
-
-// DamagedOf is what is no good of what was read. An exit code says no more than that.
-func DamagedOf(out []byte, ran error, said string) (bad []string, err error) {
-	var all []verify.Verdict
-	if err := json.Unmarshal(out, &all); err != nil {
-		return nil, fmt.Errorf("checking the older snapshots and log: %w: %s", errors.Join(ran, err), strings.TrimSpace(said))
-	}
-	for _, v := range all {
-		if !v.Good {
-			bad = append(bad, v.Key+": "+v.Problem)
-		}
-	}
-	if ran != nil && len(bad) == 0 {
-		return nil, fmt.Errorf("checking the older snapshots and log: %w: %s", ran, strings.TrimSpace(said))
-	}
-	return bad, nil
-}
-
-func cmpErr(first, second error) error {
-	if first != nil {
-		return first
-	}
-	return second
 }

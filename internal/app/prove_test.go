@@ -1,42 +1,70 @@
 package app
 
 import (
-	"encoding/json"
-	"errors"
-	"slices"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/verify"
+	etcdversion "go.etcd.io/etcd/api/v3/version"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/builtin"
+	"github.com/quorate/quorate/internal/testutil/storefixture"
 )
 
-// TestVerdictOn: a proof is damage when what a restore would take now is no good, not
-// for what lies behind it: no new snapshot would mend that.
-func TestVerdictOn(t *testing.T) {
+// TestMain lets the test binary act as the child processes of a restore test.
+func TestMain(m *testing.M) {
+	switch name := strings.Join(os.Args[1:min(2, len(os.Args))], ""); {
+	case name == "etcd":
+		builtin.Run(os.Args[1:])
+	case name == replay.Subcommand:
+		os.Exit(replay.Work(os.Stdin, os.Stdout))
+	case Job(name) != nil:
+		if err := Job(name)(context.Background(), os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+	default:
+		os.Exit(m.Run())
+	}
+}
+
+// onStore is the configuration of an agent with a small database and that directory as its store.
+func onStore(t *testing.T, dir string) (c config.Config) {
+	c.Store, c.Cluster, c.Etcd, c.DataDir, c.EtcdDataDir = "file://"+dir, "test", "built-in", t.TempDir(), t.TempDir()
+	must(t, os.MkdirAll(filepath.Dir(liveDatabase(c)), 0o700))
+	must(t, os.WriteFile(liveDatabase(c), nil, 0o600))
+	return c
+}
+
+// TestRestoreTestWithASpaceInAKeyPath: the child process gets each path as it was configured.
+func TestRestoreTestWithASpaceInAKeyPath(t *testing.T) {
 	t.Parallel()
-	const older, proven, newer = "backups/0000000001/1", "backups/0000000001/2", "backups/0000000001/3"
-	const later = "backups/0000000001/20260101T000001Z-7-00112233445566aa.json"
-	good := verify.Verdict{Key: proven, Good: true, Proof: &backup.Proof{Key: proven}}
-	for name, c := range map[string]struct {
-		said []verify.Verdict
-		want error
-	}{
-		"good":                          {[]verify.Verdict{good}, nil},
-		"an older one is unsigned":      {[]verify.Verdict{{Key: older, Problem: "unsigned"}, good}, nil},
-		"a newer one makes no sense":    {[]verify.Verdict{{Key: newer, Problem: "nonsense"}, good}, backup.ErrDamaged},
-		"it does not unpack":            {[]verify.Verdict{{Key: older, Problem: "unsigned"}, {Key: proven, Problem: "damaged"}}, backup.ErrDamaged},
-		"there is no room to unpack it": {[]verify.Verdict{{Key: proven, Problem: "full", NoRoom: true}}, backup.ErrNoRoom},
-		"one is planted, of a revision that nobody came to": {[]verify.Verdict{{Key: "backups/0000000001/20260101T000000Z-999999999-00112233445566aa.json", Problem: "nonsense"},
-			{Key: later, Good: true, Proof: &backup.Proof{Key: later}}}, nil},
-	} {
-		out, err := json.Marshal(c.said)
-		must(t, err)
-		var ran error // as `backup verify` ends that found one no good
-		if slices.ContainsFunc(c.said, func(v verify.Verdict) bool { return !v.Good }) {
-			ran = errors.New("exit status 1")
-		}
-		if p, err := verdictOn(out, ran, ""); !errors.Is(err, c.want) || c.want == nil && p.Key != proven && p.Key != later {
-			t.Errorf("%s: %+v, %v", name, p, err)
-		}
+	keys := filepath.Join(t.TempDir(), "backup keys")
+	must(t, os.Mkdir(keys, 0o700))
+	must(t, seal.Generate(keys))
+	dir, manifests := storefixture.Write(t, etcdversion.Version, true, seal.New(seal.Keys{SignKeyFile: filepath.Join(keys, "sign.pem")}))
+	c := onStore(t, dir)
+	c.BackupVerifyKeyFile = config.Words{filepath.Join(keys, "verify.pem")}
+	if p, err := prover(c)(t.Context(), etcd.Hash{Revision: 64}, 0); err != nil || p.Key != manifests[2] || p.Revision != 64 {
+		t.Errorf("got %+v, %v; want revision 64 from %s", p, err, manifests[2])
+	}
+}
+
+// TestRereadFindsDamage: the agent learns what the child process found.
+func TestRereadFindsDamage(t *testing.T) {
+	t.Parallel()
+	dir, _ := storefixture.Write(t, etcdversion.Version, true, nil)
+	must(t, os.Remove(filepath.Join(dir, "test", chain.Key(1, 1, 2))))
+	bad, err := rereader(onStore(t, dir))(t.Context())
+	if err != nil || len(bad) != 1 || !strings.HasPrefix(bad[0], "log/0000000001/000001/: segment 2 of chain 1") {
+		t.Errorf("got %q, %v; want the missing segment", bad, err)
 	}
 }

@@ -1,18 +1,12 @@
 package app
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
+	"os/exec"
 	"runtime/debug"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -24,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/background"
-	"github.com/quorate/quorate/internal/sys/child"
 )
 
 const (
@@ -71,71 +64,38 @@ func taker(c config.Config, files etcd.TLSFiles, log *slog.Logger) agent.Taker {
 		return nil // another process would have a store of its own
 	}
 	return func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error) {
-		done, err := inProcess(ctx, urgent, TakeJob{Stored: config.Stored{Place: config.Place{Store: c.Store, Cluster: c.Cluster}, Sealing: c.Sealing}, Endpoint: endpoint,
-			TLS: files, User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}, DB: filepath.Join(c.EtcdDataDir, "member", "snap", "db"), Meta: meta})
-		if err == nil {
-			log.Debug("the backup process exited", "resident_bytes", done.Resident)
+		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, TLS: files, DB: liveDatabase(c), Meta: meta,
+			User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
+		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
+			if urgent || isSmall(job.DB) {
+				return cmd.Run()
+			}
+			_, err := background.Run(cmd, within(job.DB, takeWithin))
+			return err
+		})
+		if err != nil {
+			return cluster.Backup{}, fmt.Errorf("taking a backup: %w", err)
 		}
-		return done.Backup, err
+		log.Debug("the backup process exited", "resident_bytes", done.Resident)
+		return done.Backup, nil
 	}
 }
 
-func inProcess(ctx context.Context, urgent bool, job TakeJob) (done Taken, err error) {
-	what, err := json.Marshal(job)
-	if err != nil {
-		return done, err
-	}
-	in, hold, err := os.Pipe()
-	if err != nil {
-		return done, err
-	}
-	defer in.Close()
-	defer hold.Close()
-	cmd := child.Self(ctx, TakeSubcommand)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = takeGrace
-	var out, errOut bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &errOut
-	go hold.Write(append(what, '\n')) // ends with hold's Close at the latest
-	if urgent || isSmall(job.DB) {
-		err = cmd.Run()
-	} else {
-		_, err = background.Run(cmd, within(job.DB, takeWithin))
-	}
-	if err != nil {
-		return done, fmt.Errorf("taking a backup: %w: %s", errors.Join(context.Cause(ctx), err), strings.TrimSpace(errOut.String()))
-	}
-	return done, json.Unmarshal(out.Bytes(), &done)
-}
-
-// TakeBackup is that process.
-func TakeBackup(ctx context.Context, in io.Reader, out io.Writer) error {
+// takeBackup is that process.
+func takeBackup(ctx context.Context, job TakeJob) (Taken, error) {
 	debug.SetGCPercent(50)
 	debug.SetMemoryLimit(takeMemory)
 	dropProgramPages() // what the start has touched
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var job TakeJob
-	if err := json.NewDecoder(in).Decode(&job); err != nil {
-		return fmt.Errorf("reading the backup request: %w", err)
-	}
 	go trim(ctx)
-	go func() { // left behind in a read that the process's end ends
-		_, _ = io.Copy(io.Discard, in)
-		cancel(errors.New("the agent has exited"))
-	}()
 	st, err := archive.Open(ctx, job.Stored)
 	if err != nil {
-		return err
+		return Taken{}, err
 	}
 	defer st.Close()
 	c := etcd.Dial(job.Endpoint, job.TLS, etcdUser(job.User))
 	defer c.Close()
 	b, err := backup.Take(ctx, backup.Beside(c, job.DB), st.Sealed, job.Meta)
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(out).Encode(Taken{b, mostResident()})
+	return Taken{b, mostResident()}, err
 }
 
 // mostResident is what this process has held at most, in bytes; 0 where the

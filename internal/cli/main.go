@@ -81,8 +81,8 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error
-	if len(args) == 2 && args[1] == app.TakeSubcommand {
-		err = app.TakeBackup(ctx, os.Stdin, out)
+	if len(args) == 2 && app.Job(args[1]) != nil {
+		err = app.Job(args[1])(ctx, os.Stdin, out)
 	} else if filepath.Base(args[0]) == "elastic-etcd" { // a link of that name
 		err = dispatch(ctx, append([]string{"elastic-etcd"}, args[1:]...), out, errOut)
 	} else {

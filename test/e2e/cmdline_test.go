@@ -47,7 +47,7 @@ func TestCommandLinesHaveNoSecrets(t *testing.T) {
 	})
 	r.eventually(60*time.Second, "each process is seen", func() error {
 		all := strings.Join(seen(), "\n")
-		for _, want := range []string{"take-backup", "backup verify ", " --deep ", replay.Subcommand, "etcd --name=seed ", " --earlier"} {
+		for _, want := range []string{"take-backup", "test-restore", replay.Subcommand, "etcd --name=seed ", "reread-backups"} {
 			if !strings.Contains(all, want) {
 				return fmt.Errorf("none of %q in\n%s", want, all)
 			}

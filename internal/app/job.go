@@ -1,0 +1,92 @@
+package app
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/sys/child"
+)
+
+// A job is work that the agent gives to a child process, so that it can run at a lower priority
+// and cannot crash the agent. The child reads the job from its standard input, which other
+// users cannot see, and prints its result. Both are JSON. It stops when its input ends.
+
+// Job returns the main function of the child process with that subcommand, or nil.
+func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Writer) error {
+	switch subcommand {
+	case TakeSubcommand:
+		return serveJob(takeBackup)
+	case restoreTestSubcommand, rereadSubcommand:
+		return serveJob(verifyBackups)
+	}
+	return nil
+}
+
+func serveJob[J, R any](do func(context.Context, J) (R, error)) func(context.Context, io.Reader, io.Writer) error {
+	return func(ctx context.Context, in io.Reader, out io.Writer) error {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		var job J
+		if err := json.NewDecoder(in).Decode(&job); err != nil {
+			return fmt.Errorf("reading the job: %w", err)
+		}
+		go func() { // ends with the process
+			_, _ = io.Copy(io.Discard, in)
+			cancel(errors.New("the agent has exited"))
+		}()
+		result, err := do(ctx, job)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(out).Encode(result)
+	}
+}
+
+// runJob has run start and wait for the child process. When ctx ends, the child gets SIGTERM,
+// and is killed after grace.
+func runJob[R any](ctx context.Context, subcommand string, job any, grace time.Duration, run func(*exec.Cmd) error) (result R, err error) {
+	request, err := json.Marshal(job)
+	if err != nil {
+		return result, err
+	}
+	in, hold, err := os.Pipe()
+	if err != nil {
+		return result, err
+	}
+	defer in.Close()
+	defer hold.Close()
+	cmd := child.Self(ctx, subcommand)
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = grace
+	var out, errOut bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &errOut
+	go hold.Write(append(request, '\n')) // ends with hold's Close at the latest
+	if err := run(cmd); err != nil {
+		return result, fmt.Errorf("%w: %s", errors.Join(context.Cause(ctx), err), ends(strings.TrimSpace(errOut.String())))
+	}
+	return result, json.Unmarshal(out.Bytes(), &result)
+}
+
+// ends leaves out the middle of a long output, such as a panic's.
+func ends(output string) string {
+	const each = 1000
+	if len(output) <= 2*each {
+		return output
+	}
+	return output[:each] + " … " + output[len(output)-each:]
+}
+
+// storedOf is the part of the configuration that a job needs to open the backups.
+func storedOf(c config.Config) config.Stored {
+	return config.Stored{Place: config.Place{Store: c.Store, Cluster: c.Cluster}, Sealing: c.Sealing}
+}
