@@ -93,6 +93,7 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	if cut.Time.After(time.Now()) {
 		return p, fmt.Errorf("%s is in the future; check the time zone", cut)
 	}
+	written := rw.revision(ctx) // before beginRewind, which waits for these writes to reach the store
 	o, err := rw.beginRewind(ctx)
 	if err != nil {
 		return p, err
@@ -101,6 +102,11 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	r, then, err := rw.Recovery.Trial(ctx, cut)
 	if err != nil {
 		return p, err
+	}
+	live := replay.Line{Epoch: o.Disk.Epoch(), History: o.Disk.History}
+	if r.Plan.AfterEnd() && (written > then.Revision || replay.LineOf(r.Plan.Base) != live) {
+		return p, fmt.Errorf("the state at %s is unknown: the store ends at revision %d, and does not hold the later writes. The nearest restorable point is --at %s",
+			cut, then.Revision, replay.Cut{Time: r.Plan.Reaches()})
 	}
 	if p.LockedOut, err = rw.lockedOut(then); err != nil {
 		return p, err
@@ -127,6 +133,18 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	p.Now = control.KeySpace{Epoch: p.Epoch, History: o.Disk.History, Revision: now.Revision, At: time.Now().UTC()}
 	p.Now.Keys, err = c.KeyCount(ctx, now.Revision)
 	return p, err
+}
+
+// revision is the local etcd's revision now or, if it does not answer, in the last round.
+func (rw *Rewinder) revision(ctx context.Context) int64 {
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
+	defer cancel()
+	c := rw.Dial(rw.ClientURL())
+	defer c.Close()
+	if now, err := c.Status(ctx); err == nil {
+		return now.Revision
+	}
+	return rw.Latest().Observation.Etcd.Value().Revision
 }
 
 // lockedOut says why etcd would reject this agent's login at the target, or returns "".

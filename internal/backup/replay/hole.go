@@ -35,8 +35,7 @@ func later(listed, before []cluster.Backup, problems []backup.Problem, goesOn bo
 // revision that the log ends with. Segments give only a lower bound of that revision, so
 // where the log may reach it, quiet is the revision to check after the replay.
 func (l lived) hole(p Plan) (why string, quiet int64) {
-	reached := p.Cut.Time.IsZero() || p.latest > 0 || !p.Cut.Time.After(p.Reaches())
-	if reached || len(l.snapshots) == 0 && !l.otherwise {
+	if !p.endsBeforeTime() || len(l.snapshots) == 0 && !l.otherwise {
 		return "", 0
 	}
 	if slices.ContainsFunc(l.snapshots, func(b cluster.Backup) bool {
@@ -54,6 +53,12 @@ func (l lived) hole(p Plan) (why string, quiet int64) {
 	}
 	return fmt.Sprintf("%s is between %s and %s, the nearest restorable times; use one of them instead", p.Cut, before, Cut{Time: next.At}), quiet
 }
+
+func (p Plan) endsBeforeTime() bool { return p.latest == 0 && p.Cut.Time.After(p.Reaches()) }
+
+// AfterEnd reports whether the cut is a time after everything stored. The plan is then the state
+// at that time only if nothing was written in between, which the store cannot tell.
+func (p Plan) AfterEnd() bool { return p.open && p.endsBeforeTime() }
 
 // revisionSkew is how far the revision in a manifest may be behind its index:
 // both are read of one member, a moment apart.

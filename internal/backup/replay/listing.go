@@ -112,7 +112,7 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 	p.problems, p.rejected = slices.Concat(l.Problems, l.orphans), rejected
 	p.Passed = p.passed()
 	p.hole, p.Quiet = l.later.hole(p)
-	p.next = l.next(b)
+	p.next, p.open = l.next(b), len(l.later.snapshots) == 0 && !l.later.otherwise
 	return p, nil
 }
 

@@ -34,6 +34,7 @@ type Plan struct {
 	// end of the log and the requested time. It is 0 if there is no doubt either way.
 	Quiet int64 `json:"quiet_revision,omitempty"`
 
+	open   bool           // nothing is stored of the time after the plan's end
 	past   bool           // a later epoch has begun
 	hole   string         // a moment's, of which nothing is stored
 	next   string         // names the first snapshot after the cut, for errors
