@@ -186,7 +186,7 @@ func TestEveryCallerOnDamagedStores(t *testing.T) {
 		"the log starts after the snapshot": {damage: func(s *s) { s.remove(segment(1), segment(2), segment(3), segment(4)) },
 			want: "refuses index=43 | refuses index=43 | 43 of 73 broken | damaged | deletes 2"},
 		"a segment names no etcd version": {damage: func(s *s) { s.replace(segment(7), `"etcd_version":"[^"]*"`, `"etcd_version":""`) },
-			want: "refuses | refuses | waits | fails | deletes 2"},
+			want: "refuses index=64 | refuses index=64 | 64 broken | damaged | deletes 2"},
 		"the log needs another etcd": {etcd: "3.6.14", damage: func(*s) {},
 			want: "refuses | refuses | waits | fails | deletes 2"},
 		"the newest snapshot is damaged": {damage: func(s *s) { s.flip(s.snapshot(2)) },

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -57,6 +58,18 @@ func TestVerifyRolledBack(t *testing.T) {
 				t.Errorf("by name: exit code %d\n%s%s", code, out, errOut)
 			}
 		})
+	}
+}
+
+// TestVerifySegmentWithoutEtcdVersion: no etcd can replay such a segment, so it is damage.
+func TestVerifySegmentWithoutEtcdVersion(t *testing.T) {
+	t.Parallel()
+	s := lay(t, etcdversion.Version, true)
+	object, err := os.ReadFile(s.segment(6))
+	must(t, err)
+	must(t, os.WriteFile(s.segment(6), bytes.Replace(object, []byte(`"etcd_version"`), []byte(`"etcd_versiom"`), 1), 0o600))
+	if out, errOut, code := s.run("backup", "verify"); code != 1 || !strings.Contains(out, `damaged: its header: invalid etcd version ""`) {
+		t.Errorf("exit code %d\n%s%s", code, out, errOut)
 	}
 }
 

@@ -31,7 +31,7 @@ func segments(t *testing.T, st *store.Store, epoch cluster.Epoch, n uint64) {
 	end := cluster.LogEnd{Epoch: epoch, Chain: 1}
 	for i := range n {
 		index, term := i+1, uint64(1)
-		s := chain.Segment{Header: chain.Header{Cluster: "rig", Epoch: epoch, Chain: 1, Number: i + 1, Previous: end.SHA256},
+		s := chain.Segment{Header: chain.Header{Cluster: "rig", Epoch: epoch, Chain: 1, Number: i + 1, Previous: end.SHA256, Etcd: "3.7.3"},
 			Entries: []*raftpb.Entry{{Term: &term, Index: &index, Type: raftpb.EntryNormal.Enum(), Data: []byte("x")}}}
 		if i == 0 {
 			s.Base = "b"

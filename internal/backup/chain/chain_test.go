@@ -148,7 +148,7 @@ func TestRoundTrip(t *testing.T) {
 func randomSegment(r *rapid.T) Segment {
 	rev := rapid.Int64Range(1, 1<<40).Draw(r, "revision")
 	s := Segment{Header: Header{Cluster: "test", ClusterID: 7, Epoch: 1, Chain: 1, Number: rapid.Uint64Range(2, 1<<40).Draw(r, "number"),
-		FirstRevision: rev, LastRevision: rev + 3, Previous: "aa", From: time.Unix(1, 0).UTC(), To: time.Unix(2, 0).UTC()}}
+		FirstRevision: rev, LastRevision: rev + 3, Previous: "aa", Etcd: "3.7.3", From: time.Unix(1, 0).UTC(), To: time.Unix(2, 0).UTC()}}
 	index, term := rapid.Uint64Range(1, 1<<50).Draw(r, "index"), rapid.Uint64Range(1, 9).Draw(r, "term")
 	for range rapid.IntRange(1, 40).Draw(r, "entries") {
 		term += rapid.Uint64Range(0, 1).Draw(r, "election")

@@ -124,6 +124,7 @@ func readHeader(line []byte) (Header, error) {
 }
 
 func unsound(h Header) string {
+	_, noVersion := cluster.ParseVersion(h.Etcd)
 	switch {
 	case h.Format != format:
 		return fmt.Sprintf("the format is %q, not %q", h.Format, format)
@@ -137,6 +138,8 @@ func unsound(h Header) string {
 		return fmt.Sprintf("invalid size: %d bytes", h.Size)
 	case (h.Number == 1) != (h.Base != ""):
 		return "the first segment must name its snapshot, and no other segment may"
+	case noVersion != nil: // no etcd could ever replay it
+		return fmt.Sprintf("invalid etcd version %q", h.Etcd)
 	case h.Check != nil && (h.Check.Revision < 1 || h.Check.Compact > h.Check.Revision):
 		return fmt.Sprintf("invalid hash check: revision %d, compacted at %d", h.Check.Revision, h.Check.Compact)
 	}
