@@ -109,7 +109,10 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 		p.past = p.past || other.Epoch > b.Epoch
 		p.Abandoned = p.Abandoned || other.Epoch == b.Epoch && other.History > b.History
 	}
-	p.problems, p.rejected = slices.Concat(l.Problems, l.orphans), rejected
+	for _, r := range rejected {
+		p.rejected = append(p.rejected, rejection{r.Plan.Base, r.Plan.End(), r.Err})
+	}
+	p.problems = slices.Concat(l.Problems, l.orphans)
 	p.Passed = p.passed()
 	p.hole, p.Quiet = l.later.hole(p)
 	p.next, p.open = l.next(b), len(l.later.snapshots) == 0 && !l.later.otherwise

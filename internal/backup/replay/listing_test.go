@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"testing"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -47,4 +50,25 @@ func Behind(ctx context.Context, src Source, b cluster.Backup) (end cluster.LogE
 		return end, "", err
 	}
 	return p.Backup().Log, p.Damage(), nil
+}
+
+// TestEarlierEpochInstead: if an epoch's only snapshot is damaged, the epoch before is still
+// offered for everything stored, as a loss. It never stands in for a revision.
+func TestEarlierEpochInstead(t *testing.T) {
+	t.Parallel()
+	s := newSketch(t)
+	earlier := s.snapshot(1, 10)
+	s.chain(1, 1, 11, 2)
+	damaged := s.snapshot(2, 5)
+	if l, err := List(t.Context(), s.src, Cut{Revision: 20}); err != nil || !slices.Equal(l.Snapshots, []cluster.Backup{damaged}) {
+		t.Errorf("for a revision: %+v, %v", l.Snapshots, err)
+	}
+	l, err := List(t.Context(), s.src, Cut{})
+	if err != nil || !slices.Equal(l.Snapshots, []cluster.Backup{damaged, earlier}) {
+		t.Fatalf("for everything: %+v, %v", l.Snapshots, err)
+	}
+	p, err := l.Plan(t.Context(), earlier, []Rejected{{Plan{Base: damaged}, backup.ErrDamaged}})
+	if err != nil || p.EndCut() != "index=1/30" || len(p.Passed) != 1 || !p.Passed[0].Lost {
+		t.Errorf("ends at %s, passing over %+v: %v", p.EndCut(), p.Passed, err)
+	}
 }

@@ -44,7 +44,14 @@ type Plan struct {
 
 	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
 	problems []backup.Problem // Passed is computed from these and rejected
-	rejected []Rejected
+	rejected []rejection
+}
+
+// rejection is what a plan keeps of a Rejected one.
+type rejection struct {
+	base cluster.Backup
+	end  uint64
+	err  error
 }
 
 // Backup is the plan's snapshot, with the end of its log.
