@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -209,7 +210,8 @@ func PasswordIn(key, file string) (Secret, error) {
 // Words are words separated by spaces, or a list in the file.
 type Words []string
 
-// Decode is how kong reads them; a repeated flag adds to them.
+// Decode is how kong reads them; a repeated flag adds to them. In a field with the tag `paths`,
+// the name of an existing file is one word, even if it has spaces.
 func (w *Words) Decode(ctx *kong.DecodeContext) error {
 	token, err := ctx.Scan.PopValue("words")
 	if err != nil {
@@ -217,7 +219,11 @@ func (w *Words) Decode(ctx *kong.DecodeContext) error {
 	}
 	switch v := token.Value.(type) {
 	case string:
-		*w = append(*w, strings.Fields(v)...)
+		if _, err := os.Stat(v); err == nil && ctx.Value.Tag.Has("paths") {
+			*w = append(*w, v)
+		} else {
+			*w = append(*w, strings.Fields(v)...)
+		}
 	case []string:
 		*w = append(*w, v...)
 	default:

@@ -17,7 +17,7 @@ type Sealing struct {
 	BackupIdentityFile  string `env:"QUORATE_BACKUP_IDENTITY_FILE" placeholder:"FILE" help:"File of age identities that decrypt backups, from age-keygen or quorate backup keygen. Without it a node can take backups, but cannot verify or restore them."`
 	BackupKMS           string `name:"backup-kms" env:"QUORATE_BACKUP_KMS" placeholder:"URL" help:"Key service that decrypts --backup-identity-file: awskms://alias/NAME?region=…, gcpkms://projects/… or azurekeyvault://…. Default: the file is not encrypted."`
 	BackupSignKeyFile   string `env:"QUORATE_BACKUP_SIGN_KEY_FILE" placeholder:"FILE" help:"PEM ed25519 private key that signs backups. With it or --backup-verify-key-file, quorate refuses backups without a trusted signature, and a store that has lost its newest signed backup. Default: no signatures."`
-	BackupVerifyKeyFile Words  `env:"QUORATE_BACKUP_VERIFY_KEY_FILE" placeholder:"FILE" help:"PEM ed25519 public key to trust as well; repeat it when rotating keys."`
+	BackupVerifyKeyFile Words  `env:"QUORATE_BACKUP_VERIFY_KEY_FILE" paths:"" placeholder:"FILE" help:"PEM ed25519 public key to trust as well; repeat it when rotating keys."`
 	BackupAllowUnsigned bool   `type:"setting" env:"QUORATE_BACKUP_ALLOW_UNSIGNED" aliases:"allow-unsigned" help:"Accept unsigned backups, such as those from before signing was on, and a store that has lost its newest backups. A wrong signature is still refused."`
 }
 
