@@ -1,0 +1,174 @@
+package keytable
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"syscall"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+	"google.golang.org/protobuf/proto"
+)
+
+// bbolt maps its file, and each page that is read stays in the process's resident memory. The
+// snapshot is therefore mapped anew after remapAfter bytes. A lookup counts as at least
+// lookupCost, because the kernel maps the neighbouring pages too.
+const (
+	remapAfter = 2 << 20
+	lookupCost = 16 << 10
+)
+
+// ErrUnreadable marks a file that is not a valid etcd database.
+var ErrUnreadable = errors.New("not a valid etcd database")
+
+// snapshot reads an etcd database file that nothing writes.
+type snapshot struct {
+	file *os.File
+	db   *bbolt.DB // nil: not mapped
+	read int       // since it was mapped
+
+	newest, newestPut []byte // the keys of those records; set by each
+}
+
+// view runs read in a transaction. bbolt panics on a damaged file.
+func (s *snapshot) view(read func(tx *bbolt.Tx, keys *bbolt.Bucket) error) (err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v", ErrUnreadable, p)
+		}
+	}()
+	if s.read >= remapAfter {
+		if err := s.unmap(); err != nil {
+			return err
+		}
+	}
+	if s.db == nil {
+		if s.db, err = bbolt.Open(s.file.Name(), 0o600, &bbolt.Options{ReadOnly: true, OpenFile: s.duplicate}); err != nil {
+			return fmt.Errorf("opening the snapshot: %w", err)
+		}
+	}
+	return s.db.View(func(tx *bbolt.Tx) error {
+		keys := tx.Bucket(schema.Key.Name())
+		if keys == nil || tx.Bucket(schema.Meta.Name()) == nil {
+			return fmt.Errorf("%w: it lacks etcd's buckets", ErrUnreadable)
+		}
+		return read(tx, keys)
+	})
+}
+
+// duplicate opens the file again, which may have no name.
+func (s *snapshot) duplicate(name string, _ int, _ os.FileMode) (*os.File, error) {
+	fd, err := syscall.Dup(int(s.file.Fd()))
+	if err != nil {
+		return nil, err
+	}
+	syscall.CloseOnExec(fd)
+	return os.NewFile(uintptr(fd), name), nil
+}
+
+func (s *snapshot) unmap() error {
+	db := s.db
+	if s.db, s.read = nil, 0; db == nil {
+		return nil
+	}
+	return db.Close()
+}
+
+func (s *snapshot) close() error { return errors.Join(s.unmap(), s.file.Close()) }
+
+// compacted is the revision of the last compaction, finished or not.
+func (s *snapshot) compacted() (revision int64, err error) {
+	err = s.view(func(tx *bbolt.Tx, _ *bbolt.Bucket) error {
+		for _, name := range [][]byte{schema.ScheduledCompactKeyName, schema.FinishedCompactKeyName} {
+			if at := tx.Bucket(schema.Meta.Name()).Get(name); at != nil {
+				revision = max(revision, mvcc.BytesToRev(at).Main)
+			}
+		}
+		return nil
+	})
+	return revision, err
+}
+
+// each reads all records, oldest first. progress is told the bytes so far.
+func (s *snapshot) each(progress func(done int64) error, record func(r row, deleted bool)) error {
+	var done int64
+	for next := []byte{}; next != nil; {
+		err := s.view(func(_ *bbolt.Tx, keys *bbolt.Bucket) error {
+			c := keys.Cursor()
+			at, data := c.Seek(next)
+			for ; at != nil && s.read < remapAfter; at, data = c.Next() {
+				var kv mvccpb.KeyValue
+				if err := proto.Unmarshal(data, &kv); err != nil {
+					return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
+				}
+				revision, deleted := mvcc.BytesToRev(at), mvcc.IsTombstone(at)
+				record(row{key: string(kv.Key), created: kv.CreateRevision, modified: revision.Main, version: kv.Version,
+					lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, deleted)
+				if s.newest = append(s.newest[:0], at...); !deleted && len(kv.Key) > 0 {
+					s.newestPut = append(s.newestPut[:0], at...)
+				}
+				s.read, done = s.read+len(at)+len(data), done+int64(len(at)+len(data))
+			}
+			next = bytes.Clone(at)
+			return nil
+		})
+		if err == nil && progress != nil {
+			err = progress(done)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *snapshot) value(main, sub int64) ([]byte, error) {
+	var kv mvccpb.KeyValue
+	err := s.view(func(_ *bbolt.Tx, keys *bbolt.Bucket) error {
+		data := keys.Get(mvcc.RevToBytes(mvcc.Revision{Main: main, Sub: sub}, mvcc.NewRevBytes()))
+		if data == nil {
+			return fmt.Errorf("%w: revision %d is missing", ErrUnreadable, main)
+		}
+		s.read += max(len(data), lookupCost)
+		return proto.Unmarshal(data, &kv)
+	})
+	return kv.Value, err
+}
+
+// WriteRest creates a database with all of the snapshot but its keys: leases, users, alarms and
+// the consistent index. It keeps the newest record and the newest put, so that it has the
+// snapshot's revision and can be compared with a log.
+func (t *Table) WriteRest(path string) error {
+	rest, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
+	if err != nil {
+		return fmt.Errorf("creating a temporary database: %w", err)
+	}
+	err = t.snapshot.view(func(from *bbolt.Tx, _ *bbolt.Bucket) error {
+		return rest.Update(func(to *bbolt.Tx) error {
+			return from.ForEach(func(name []byte, b *bbolt.Bucket) error { return t.snapshot.copyBucket(to, name, b) })
+		})
+	})
+	return errors.Join(err, rest.Close())
+}
+
+func (s *snapshot) copyBucket(to *bbolt.Tx, name []byte, from *bbolt.Bucket) error {
+	copied, err := to.CreateBucket(name)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(name, schema.Key.Name()) {
+		return from.ForEach(copied.Put)
+	}
+	for _, at := range [][]byte{s.newestPut, s.newest} {
+		if at != nil && err == nil {
+			err = copied.Put(at, from.Get(at))
+		}
+	}
+	return err
+}

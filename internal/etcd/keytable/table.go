@@ -1,0 +1,130 @@
+// Package keytable is a stand-in for etcd's key store, for reading a cluster's history.
+//
+// etcd's own store indexes every revision since the last compaction, and maps the whole
+// database. A Table holds only the current version of each key, and keeps the values on disk.
+// Its memory therefore depends on the number of keys, and not on the length of the log.
+// etcd's apply code runs on it unchanged; see Store.
+package keytable
+
+import (
+	"errors"
+	"iter"
+	"os"
+
+	"github.com/google/btree"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+)
+
+// Change is one put or delete of one key.
+type Change struct {
+	Revision int64
+	Key      string
+	Deleted  bool
+	Value    []byte // of a put
+	Size     int    // of the value that was put or deleted
+	Lease    int64
+}
+
+// Table holds the keys at one revision. It is for one goroutine.
+type Table struct {
+	// OnChange is called for each change that a write makes, in etcd's order.
+	OnChange func(Change)
+
+	rows      *btree.BTreeG[packed]
+	snapshot  *snapshot
+	spill     *spill
+	revision  int64
+	compacted int64
+	err       error
+}
+
+// Load reads the keys of an etcd database file, which the table then owns. New values go to a
+// temporary file in dir. stored is called for each change that the database still holds since
+// its last compaction, without the value. An error of stored or of progress ends the load.
+func Load(db *os.File, dir string, stored func(Change), progress func(done int64) error) (*Table, error) {
+	t := &Table{rows: btree.NewG(64, packed.less), snapshot: &snapshot{file: db}, spill: &spill{dir: dir}}
+	var err error
+	t.compacted, err = t.snapshot.compacted()
+	if err == nil {
+		t.revision = max(1, t.compacted)
+		err = t.snapshot.each(progress, func(r row, deleted bool) { t.load(r, deleted, stored) })
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.Close())
+	}
+	return t, nil
+}
+
+func (t *Table) load(r row, deleted bool, stored func(Change)) {
+	t.revision = max(t.revision, r.modified)
+	switch {
+	case r.key == "": // the record of a revision bump
+		return
+	case deleted:
+		t.rows.Delete(probe(r.key))
+	default:
+		t.rows.ReplaceOrInsert(r.pack())
+	}
+	if stored != nil && r.modified > t.compacted {
+		stored(Change{Revision: r.modified, Key: r.key, Deleted: deleted, Size: int(r.size), Lease: r.lease})
+	}
+}
+
+// Close releases the table's files.
+func (t *Table) Close() error { return errors.Join(t.snapshot.close(), t.spill.close()) }
+
+// Revision is the revision of the keys.
+func (t *Table) Revision() int64 { return t.revision }
+
+// Compacted is the revision of the last compaction, or 0.
+func (t *Table) Compacted() int64 { return t.compacted }
+
+// Err returns the first failure to read or write a value. etcd's apply code does not pass
+// such errors on, so check after each entry: the table is then wrong.
+func (t *Table) Err() error { return t.err }
+
+func (t *Table) fail(err error) {
+	if t.err == nil {
+		t.err = err
+	}
+}
+
+// Keys yields the keys in a range with their values, in order.
+func (t *Table) Keys(in Range) iter.Seq2[*mvccpb.KeyValue, error] {
+	return func(yield func(*mvccpb.KeyValue, error) bool) {
+		for r := range t.within(in) {
+			if kv, err := t.keyValue(r); !yield(kv, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// Sizes yields the keys in a range with the sizes of their values, in order.
+func (t *Table) Sizes(in Range) iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		for r := range t.within(in) {
+			if !yield(r.key, r.size) {
+				return
+			}
+		}
+	}
+}
+
+func (t *Table) within(in Range) iter.Seq[row] {
+	return func(yield func(row) bool) {
+		t.rows.AscendGreaterOrEqual(probe(in.From), func(p packed) bool { return in.Contains(p.key()) && yield(p.unpack()) })
+	}
+}
+
+func (t *Table) keyValue(r row) (kv *mvccpb.KeyValue, err error) {
+	kv = &mvccpb.KeyValue{Key: []byte(r.key), CreateRevision: r.created, ModRevision: r.modified, Version: r.version, Lease: r.lease}
+	switch {
+	case r.size == 0:
+	case r.spilled:
+		kv.Value, err = t.spill.read(r.place, r.size)
+	default:
+		kv.Value, err = t.snapshot.value(r.modified, r.place)
+	}
+	return kv, err
+}
