@@ -109,7 +109,7 @@ func advice(k Kind, p replay.Plan) string {
 		if p.Cut != (replay.Cut{}) {
 			after = fmt.Sprintf("; %s may be after the break", p.Cut)
 		}
-		return after + "; to restore the state before the break, use --at " + cutOf(p)
+		return after + "; to restore the state before the break, use --at " + cutOf(p) + p.Next()
 	case BackupsRolledBack, LogRolledBack:
 		return "; to restore what remains, use --at " + cutOf(p)
 	}

@@ -58,12 +58,19 @@ type Applier struct {
 // Open opens a member's database that nobody else uses, without making its
 // changes durable before Close: a crash leaves a file to throw away. Where the disk
 // takes no more, the process ends (givesUp).
-func Open(db string) (a *Applier, err error) {
+func Open(db string) (*Applier, error) {
+	return openWith(db, func(a *Applier) keys {
+		return mvcc.NewStore(a.lg, a.be, a.lessor, mvcc.StoreConfig{CompactionBatchLimit: batch, CompactionSleepInterval: time.Nanosecond})
+	})
+}
+
+// openWith is Open with the key store that newKeys makes.
+func openWith(db string, newKeys func(*Applier) keys) (a *Applier, err error) {
 	if _, err := os.Stat(db); err != nil {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	a = &Applier{lg: zap.NewNop().WithOptions(zap.WithFatalHook(givesUp{}))}
-	if err := guarded(func() error { return a.open(db) }); err != nil {
+	if err := guarded(func() error { return a.open(db, newKeys) }); err != nil {
 		return nil, fmt.Errorf("opening the database %s: %w", db, err)
 	}
 	return a, nil
@@ -94,7 +101,7 @@ func guarded(do func() error) (err error) {
 
 // open puts together what an etcd server has for its apply path, in the order
 // in which it does: the lessor first, for the keys attach themselves to leases.
-func (a *Applier) open(db string) error {
+func (a *Applier) open(db string, newKeys func(*Applier) keys) error {
 	a.ci = cindex.NewConsistentIndex(nil)
 	a.be = backend.New(backend.BackendConfig{Path: db, Logger: a.lg, UnsafeNoFsync: true, MmapSize: backend.InitialMmapSize,
 		BatchInterval: unhurried, BatchLimit: batch, Hooks: serverstorage.NewBackendHooks(a.lg, a.ci)})
@@ -107,7 +114,7 @@ func (a *Applier) open(db string) error {
 	members.SetBackend(schema.NewMembershipBackend(a.lg, a.be))
 	members.Recover(func(*zap.Logger, *semver.Version) {})
 	a.lessor = lease.NewLessor(a.lg, a.be, members, lease.LessorConfig{MinLeaseTTL: minLeaseTTL})
-	a.kv = mvcc.NewStore(a.lg, a.be, a.lessor, mvcc.StoreConfig{CompactionBatchLimit: batch, CompactionSleepInterval: time.Nanosecond})
+	a.kv = newKeys(a)
 	tokens, err := auth.NewTokenProvider(a.lg, "simple", nil, time.Minute)
 	if err != nil {
 		return err

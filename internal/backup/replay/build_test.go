@@ -31,6 +31,7 @@ func TestBuild(t *testing.T) {
 	t.Logf("%d segments, %d entries, revision %d", len(arc.segments), len(l.entries), l.end.revision)
 
 	t.Run("the end", func(t *testing.T) { arc.theEnd(t, l) })
+	t.Run("followed", func(t *testing.T) { arc.followed(t, l) })
 	t.Run("revisions", func(t *testing.T) { arc.revisions(t, l) })
 	t.Run("an index", func(t *testing.T) { arc.anIndex(t, l) })
 	t.Run("a time", func(t *testing.T) { arc.aTime(t, l) })

@@ -37,7 +37,8 @@ func LineOf(b cluster.Backup) Line { return Line{b.Epoch, b.History} }
 
 func lineOfChain(c chain.Chain) Line { return Line{c.Epoch, c.History()} }
 
-func (l Line) before(m Line) bool {
+// Before reports whether l is an earlier history than m.
+func (l Line) Before(m Line) bool {
 	return l.Epoch < m.Epoch || l.Epoch == m.Epoch && l.History < m.History
 }
 
@@ -89,6 +90,15 @@ func ParseCut(s string) (Cut, error) {
 		}
 	}
 	return Cut{}, fmt.Errorf("%q: want a revision, index=N, or a time such as 2026-01-31T12:00:00Z or \"10m ago\"", s)
+}
+
+// ParsePast is ParseCut for a point that must not be in the future.
+func ParsePast(s string, now time.Time) (Cut, error) {
+	cut, err := ParseCut(s)
+	if err == nil && cut.Time.After(now) {
+		err = fmt.Errorf("%s is in the future; check the time zone", cut)
+	}
+	return cut, err
 }
 
 func (c Cut) String() string {

@@ -39,6 +39,7 @@ func TestElder(t *testing.T) {
 				return etcd, nil
 			}
 			t.Run("the end", func(t *testing.T) { arc.theEnd(t, l) })
+			t.Run("followed", func(t *testing.T) { arc.followed(t, l) })
 			t.Run("revisions", func(t *testing.T) { arc.elderRevisions(t, l) })
 			t.Run("rounds", func(t *testing.T) { arc.elderRounds(t, l) })
 			t.Run("after a downgrade", func(t *testing.T) { arc.elderLowered(t, l) })

@@ -64,7 +64,7 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	if cut != (Cut{}) {
 		l.Snapshots = slices.DeleteFunc(l.Snapshots, func(b cluster.Backup) bool { return LineOf(b) != line })
 	}
-	since := slices.DeleteFunc(slices.Clone(l.chains), func(c chain.Chain) bool { return lineOfChain(c).before(line) })
+	since := slices.DeleteFunc(slices.Clone(l.chains), func(c chain.Chain) bool { return lineOfChain(c).Before(line) })
 	l.stray, err = stray(ctx, src.Log, since, listed, l.cut)
 	return l, err
 }

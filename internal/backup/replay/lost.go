@@ -64,7 +64,7 @@ func (p Plan) passed() (all []Passed) {
 		if !known {
 			continue
 		}
-		older := LineOf(b).before(LineOf(p.Base)) || LineOf(b) == LineOf(p.Base) && b.Revision <= p.Base.Revision
+		older := LineOf(b).Before(LineOf(p.Base)) || LineOf(b) == LineOf(p.Base) && b.Revision <= p.Base.Revision
 		if older || beyond(b, p.Cut) {
 			continue
 		}

@@ -79,6 +79,9 @@ type Passed struct {
 	Wants int64 `json:"wants_revision,omitempty"`
 }
 
+// Next is a clause for an error, which names the first snapshot after the cut. It is empty if there is none.
+func (p Plan) Next() string { return p.next }
+
 // End is the index where the plan ends.
 func (p Plan) End() uint64 { return max(p.Last.Index, p.Base.Index) }
 

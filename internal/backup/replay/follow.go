@@ -1,0 +1,214 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/keytable"
+)
+
+// Follower applies a log to a keytable.Table, to read a history and not to restore it. It uses
+// the built-in etcd's apply code for every version's log, in this process. It is for one goroutine.
+type Follower struct {
+	*keytable.Table
+	// Plan is the one that Reach was last given.
+	Plan Plan
+
+	src     Source
+	base    cluster.Backup
+	say     Progress
+	applier *Applier
+
+	resume  cluster.LogEnd // the end of the segment before the one that was read last
+	segment chain.Header   // of the last applied entry
+	entry   *raftpb.Entry  // the last applied one
+	changed time.Time      // the end of the segment that made the current revision
+}
+
+// Origin says when and why a revision was made.
+type Origin struct {
+	// From and To are when the shipping agent saw the first and the last entry of the
+	// revision's segment.
+	From, To time.Time
+	User     string // "": authentication was off
+	// EndedLease is the lease whose end deleted the keys, or 0. The log does not tell an
+	// expiry from a revocation.
+	EndedLease int64
+}
+
+// Stretches returns a plan for each snapshot of a history that a log continues from, oldest
+// first. Each goes as far as its log is unbroken. They are only for Load and Follow.
+func Stretches(ctx context.Context, src Source, in Line) (plans []Plan, err error) {
+	l, err := List(ctx, src, Cut{In: in})
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range slices.Backward(l.Snapshots) {
+		p, err := l.Plan(ctx, b, nil)
+		if err != nil {
+			return nil, err
+		}
+		if p.stored = nil; p.Segments > 0 { // many lists of the same segments would fill the memory
+			plans = append(plans, p)
+		}
+	}
+	return plans, nil
+}
+
+// Load reads a plan's snapshot, with temporary files in dir. For stored, see keytable.Load.
+// The caller closes the Follower.
+func Load(ctx context.Context, src Source, p Plan, dir string, say Progress, stored func(keytable.Change)) (*Follower, error) {
+	db, err := backup.Scratch(ctx, src.Store, p.Base, dir, func(done int64) { say("snapshot", done, p.Base.Size) })
+	if err != nil {
+		return nil, err
+	}
+	table, err := keytable.Load(db, dir, stored, func(done int64) error {
+		say("keys", done, p.Base.Size)
+		return context.Cause(ctx)
+	})
+	if errors.Is(err, keytable.ErrUnreadable) {
+		err = fmt.Errorf("%w: %w", backup.ErrDamaged, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", p.Base.Key, err)
+	}
+	f := &Follower{Table: table, src: src, base: p.Base, say: say, changed: p.Base.At}
+	if err := f.openRest(ctx, p, dir); err != nil {
+		return nil, errors.Join(err, table.Close())
+	}
+	if p.Cut.passed(f.standing()) {
+		err := fmt.Errorf("%w: %s is at index %d and revision %d, after %s", errPassed, p.Base.Key, f.Index(), f.Revision(), p.Cut)
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// openRest opens the snapshot's leases, users and alarms, after the checks that a restore makes.
+func (f *Follower) openRest(ctx context.Context, p Plan, dir string) error {
+	dir, err := os.MkdirTemp(dir, "quorate-scratch-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir) // the applier keeps the file open
+	rest := filepath.Join(dir, "db")
+	if err := f.WriteRest(rest); err != nil {
+		return err
+	}
+	if err := backup.CompleteIndex(rest, p.Base); err != nil {
+		return err
+	}
+	if err := errors.Join(p.timely(rest), p.spliced(ctx, f.src.Log, rest)); err != nil {
+		return err
+	}
+	f.applier, err = openWith(rest, func(a *Applier) keys { return f.Store(a.lessor, a.be) })
+	return err
+}
+
+// Close releases the temporary files.
+func (f *Follower) Close() error { return errors.Join(f.applier.Close(), f.Table.Close()) }
+
+// Base is the snapshot that was loaded.
+func (f *Follower) Base() cluster.Backup { return f.base }
+
+// Index is the last applied entry.
+func (f *Follower) Index() uint64 { return f.applier.Index() }
+
+// Point is the state that the table holds.
+func (f *Follower) Point() cluster.Point {
+	return cluster.Point{Epoch: f.base.Epoch, History: f.base.History, Revision: f.Revision(), Time: f.changed.UTC()}
+}
+
+// Origin describes the last applied entry.
+func (f *Follower) Origin() Origin {
+	r, _ := decode(f.entry) // it has been applied, so it is valid
+	o := Origin{From: f.segment.From.UTC(), To: f.segment.To.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
+	if o.EndedLease != 0 && o.User == "root" {
+		o.User = "" // etcd itself ends expired leases under that name
+	}
+	return o
+}
+
+func (f *Follower) standing() answer { return answer{Index: f.Index(), Revision: f.Revision()} }
+
+// Reached reports that the table is at or after an index or a revision.
+func (f *Follower) Reached(c Cut) bool { return c.reached(f.applier) }
+
+// Passed reports that the table is after an index or a revision.
+func (f *Follower) Passed(c Cut) bool { return c.passed(f.standing()) }
+
+// Reach applies the log up to the cut of a plan for the loaded snapshot. It fails where a
+// restore of that plan would.
+func (f *Follower) Reach(ctx context.Context, p Plan) (Result, error) {
+	f.Plan = p
+	err := f.Follow(ctx, p, p.Cut, nil)
+	if err == nil {
+		err = p.arrived(f.standing())
+	}
+	return Result{Plan: p, Index: f.Index(), Revision: f.Revision()}, err
+}
+
+// Follow applies the log of a plan for the loaded snapshot, until it ends or stop is reached. It
+// continues where the last call ended. made, if set, is called after each new revision.
+func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() error) error {
+	from := p.From
+	if f.resume.Chain == from.Chain && f.resume.Number > from.Number {
+		from = f.resume
+	}
+	if p.Segments == 0 || f.Reached(stop) {
+		return nil
+	}
+	for s, err := range f.src.Log.Walk(ctx, from, p.Last.Number) {
+		if err == nil {
+			err = p.otherCluster(s.Header)
+		}
+		if err != nil {
+			return fmt.Errorf("reading the log after revision %d: %w", f.Revision(), err)
+		}
+		if !stop.Time.IsZero() && stop.within(s.Header) {
+			return stop.disagree(s.Header)
+		}
+		if err := f.apply(s, stop, made); err != nil || f.Reached(stop) {
+			return err
+		}
+		f.say("log", int64(s.Number-p.From.Number), int64(p.Segments))
+	}
+	return nil
+}
+
+func (f *Follower) apply(s chain.Segment, stop Cut, made func() error) error {
+	f.resume, f.segment = s.Claimed(), s.Header
+	for _, f.entry = range s.Entries {
+		before := f.Revision()
+		if err := f.applier.Apply(f.entry); err != nil {
+			return unreplayable(err)
+		}
+		if err := f.Err(); err != nil {
+			return err
+		}
+		if f.Revision() > before {
+			if f.changed = s.To; made != nil {
+				if err := made(); err != nil {
+					return err
+				}
+			}
+		}
+		if f.Reached(stop) {
+			return nil
+		}
+	}
+	if f.Revision() < s.LastRevision {
+		return fmt.Errorf("%w: the cluster had revision %d at index %d, but the built-in etcd reaches only %d with this log of etcd %s; `quorate restore --etcd` replays it with that version",
+			ErrDiverged, s.LastRevision, s.Last, f.Revision(), s.Etcd)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/etcd/keytable"
+)
+
+// Reader reads one cluster's history. It is for one goroutine.
+type Reader struct {
+	Options
+	archive archive.Archive
+	source  replay.Source
+}
+
+// New returns a Reader of an archive, which the caller keeps open.
+func New(a *archive.Archive, o Options) *Reader {
+	r := &Reader{Options: o, archive: *a, source: a.Source()}
+	r.archive.Etcds = func(string) ([]string, error) { return nil, nil } // a Follower needs no other etcd
+	return r
+}
+
+// choose plans the way to a point, and refuses where a restore would.
+func (r *Reader) choose(ctx context.Context, t Target) (replay.Plan, error) {
+	c, err := r.archive.Choose(ctx, archive.Target{Cut: t.Cut}, archive.Headers)
+	return c.Plan, t.explain(cmp.Or(err, c.Refusal()))
+}
+
+// watcher is called for each snapshot that is tried. It returns what is to hear of the changes
+// in that snapshot and in the log after it.
+type watcher func() func(keytable.Change)
+
+// open returns the keys at a point. The caller closes the Follower.
+func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.Follower, err error) {
+	p, err := r.archive.Restore(ctx, archive.Target{Cut: at.Cut}, func(p replay.Plan) (err error) {
+		var onChange func(keytable.Change)
+		if watch != nil {
+			onChange = watch()
+		}
+		if f, err = replay.Load(ctx, r.source, p, r.Dir, r.Progress, onChange); err != nil {
+			return err
+		}
+		f.OnChange = onChange
+		if err := reach(ctx, f, p); err != nil {
+			return errors.Join(err, f.Close())
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, at.explain(err)
+	}
+	for _, skipped := range p.Passed {
+		r.Warn(fmt.Sprintf("skipping a newer backup: %s: %s", skipped.Key, skipped.Why))
+	}
+	if p.AfterEnd() && !at.checked {
+		r.Warn(fmt.Sprintf("the store ends at %s, so it cannot show any write between then and %s", replay.Cut{Time: p.Reaches()}, at.Cut))
+	}
+	if p.Abandoned {
+		r.Warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert", f.Point().At()))
+	}
+	return f, nil
+}
+
+func reach(ctx context.Context, f *replay.Follower, p replay.Plan) error {
+	reached, err := f.Reach(ctx, p)
+	if err != nil {
+		return err
+	}
+	return archive.Incomplete(reached)
+}
+
+// stretches returns, for each stored history from first to last, the snapshots that a log
+// continues from. Both are sorted oldest first.
+func (r *Reader) stretches(ctx context.Context, first, last replay.Line) (all [][]replay.Plan, err error) {
+	snapshots, _, err := backup.List(ctx, r.source.Store)
+	if err != nil {
+		return nil, err
+	}
+	var lines []replay.Line
+	for _, b := range slices.Backward(snapshots) {
+		if line := replay.LineOf(b); b.Epoch > 0 && !line.Before(first) && !last.Before(line) && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	for _, line := range lines {
+		plans, err := replay.Stretches(ctx, r.source, line)
+		if err != nil {
+			return nil, err
+		}
+		if len(plans) > 0 {
+			all = append(all, plans)
+		}
+	}
+	return all, nil
+}
+
+// readableUpTo adds to a segment's fault how far the log could be read.
+func readableUpTo(err error, f *replay.Follower) error {
+	if !chain.IsBad(err) {
+		return err
+	}
+	return fmt.Errorf("%w; to read up to the damage, use --to %s", err, f.Point().At())
+}
+
+// explain words a restore's error for the flag that named the target.
+func (t Target) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return targetError{err, t}
+}
+
+type targetError struct {
+	error
+	target Target
+}
+
+func (e targetError) Unwrap() error { return e.error }
+
+func (e targetError) Error() string {
+	text := strings.NewReplacer("--at ", "--"+e.target.Flag+" ", "\nnothing was restored", "", ", so nothing was restored", "", "to restore ", "to read ").Replace(e.error.Error())
+	if e.target.Cut != (replay.Cut{}) && errors.Is(e.error, replay.ErrNothing) {
+		return e.target.Flag + ": " + text
+	}
+	return text
+}
