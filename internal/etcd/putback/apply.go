@@ -1,0 +1,168 @@
+package putback
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/etcd/keyfile"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// A transaction stays within etcd's default limits of 128 operations and 1.5 MiB. Where the
+// limits are lower, Apply learns them from etcd's refusals.
+const (
+	batchWrites = 128
+	batchBytes  = 512 << 10
+)
+
+// Result is what Apply has done.
+type Result struct {
+	Counts
+	// Conflicts were changed by a client after Prepare, and are left as they are.
+	Conflicts List `json:"conflicts"`
+	// LeaseEnded are the keys whose lease ended after Prepare.
+	LeaseEnded List `json:"lease_ended"`
+	// TooLarge are the keys that do not fit in one request.
+	TooLarge List `json:"too_large"`
+}
+
+// Apply carries out the plan in batches, each of which is atomic. The result is valid with an
+// error too, except that the last batch may have been applied without being counted.
+func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
+	a := applier{etcd: etcd, mostWrites: batchWrites, mostBytes: batchBytes}
+	var batch []*write
+	bytes := 0
+	for w, err := range keyfile.Read(p.writes) {
+		if err != nil {
+			return a.Result, err
+		}
+		if len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes {
+			if err := a.commit(ctx, batch); err != nil {
+				return a.Result, err
+			}
+			batch, bytes = nil, 0
+		}
+		batch, bytes = append(batch, w), bytes+size(w)
+	}
+	err := a.commit(ctx, batch)
+	return a.Result, err
+}
+
+// size counts the key twice, for the condition names it too.
+func size(w *write) int { return 2*len(w.Key) + len(w.Value) + 32 }
+
+type applier struct {
+	Result
+	etcd                  Etcd
+	mostWrites, mostBytes int
+}
+
+// commit writes a batch. If etcd refuses it, commit halves it until it has found the keys at fault.
+func (a *applier) commit(ctx context.Context, batch []*write) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	answer, err := retry(ctx, func(ctx context.Context) (*pb.TxnResponse, error) { return a.etcd.Txn(ctx, transaction(batch)) })
+	tooMany, leaseEnded := errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrLeaseNotFound)
+	tooLarge := errors.Is(err, rpctypes.ErrRequestTooLarge) || status.Code(err) == codes.ResourceExhausted
+	switch {
+	case err == nil && answer.Succeeded:
+		for _, w := range batch {
+			a.Counts.add(w)
+		}
+		return nil
+	case err != nil && !(tooMany || tooLarge || leaseEnded):
+		return err
+	case len(batch) > 1:
+		if tooMany {
+			a.mostWrites = min(a.mostWrites, len(batch)/2)
+		} else if tooLarge {
+			a.mostBytes = max(1, a.mostBytes/2)
+		}
+		for half := range slices.Chunk(batch, (len(batch)+1)/2) {
+			if err := a.commit(ctx, half); err != nil {
+				return err
+			}
+		}
+		return nil
+	case tooLarge:
+		a.TooLarge.add(batch[0].Key)
+		return nil
+	case leaseEnded:
+		a.LeaseEnded.add(batch[0].Key)
+		return nil
+	case err != nil:
+		return err
+	}
+	return a.changed(ctx, batch[0])
+}
+
+// changed judges a key whose condition failed. It is no conflict if the key is as wanted:
+// a retried transaction finds its own write.
+func (a *applier) changed(ctx context.Context, w *write) error {
+	found, err := retry(ctx, func(ctx context.Context) (*pb.RangeResponse, error) {
+		return a.etcd.Range(ctx, &pb.RangeRequest{Key: w.Key})
+	})
+	if err != nil {
+		return err
+	}
+	var now *mvccpb.KeyValue
+	if len(found.Kvs) > 0 {
+		now = found.Kvs[0]
+	}
+	if deletes := w.Version == 0; deletes && now == nil || !deletes && (keyfile.Pair{Old: now, New: w}).Same() {
+		a.Counts.add(w)
+	} else {
+		a.Conflicts.add(w.Key)
+	}
+	return nil
+}
+
+func transaction(batch []*write) *pb.TxnRequest {
+	txn := &pb.TxnRequest{}
+	for _, w := range batch {
+		txn.Compare = append(txn.Compare, &pb.Compare{Key: w.Key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.ModRevision}})
+		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: w.Key, Value: w.Value, Lease: w.Lease}}}
+		if w.Version == 0 {
+			op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: w.Key}}
+		}
+		txn.Success = append(txn.Success, op)
+	}
+	return txn
+}
+
+// A request is repeated for long enough to outlast an election or a restart of the member.
+const (
+	requestLimit = 15 * time.Second
+	retryFor     = 30 * time.Second
+	retryPause   = 250 * time.Millisecond
+)
+
+// retry repeats a request while etcd is unavailable. Conditions make a transaction safe to repeat.
+func retry[A any](ctx context.Context, request func(context.Context) (A, error)) (A, error) {
+	for began := time.Now(); ; clock.Sleep(ctx, retryPause) {
+		limited, cancel := context.WithTimeout(ctx, requestLimit)
+		answer, err := request(limited)
+		cancel()
+		if err == nil || !transient(err) || ctx.Err() != nil || time.Since(began) > retryFor {
+			return answer, err
+		}
+	}
+}
+
+func transient(err error) bool {
+	code := status.Code(err)
+	if refusal := (rpctypes.EtcdError{}); errors.As(err, &refusal) {
+		code = refusal.Code()
+	}
+	return code == codes.Unavailable || code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, rpctypes.ErrTooManyRequests)
+}

@@ -1,0 +1,222 @@
+// Package putback returns one range of a running etcd to an earlier state, with ordinary
+// transactions.
+//
+// Prepare compares the wanted keys with the live ones. Each write of Apply is conditional on
+// the revision that Prepare saw, so a key that a client changes in between is left alone and
+// reported. Nothing is remembered between runs: after an interruption, a new Prepare finds
+// what still differs.
+package putback
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/quorate/quorate/internal/etcd/keyfile"
+	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/scratch"
+)
+
+// Etcd is the running cluster. Its errors wrap those of package rpctypes.
+type Etcd interface {
+	// Range is a linearizable read.
+	Range(context.Context, *pb.RangeRequest) (*pb.RangeResponse, error)
+	// Txn may have been applied although it returns an error.
+	Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error)
+	LeaseExists(ctx context.Context, id int64) (bool, error)
+}
+
+// Request says which keys go where.
+type Request struct {
+	Prefix string
+	// Into replaces Prefix in the keys that are written. Nothing is deleted there.
+	Into string
+	// KeepNew keeps the live keys that the wanted state lacks.
+	KeepNew bool
+}
+
+// Written is the prefix under which keys change.
+func (q Request) Written() string {
+	if q.Into != "" {
+		return q.Into
+	}
+	return q.Prefix
+}
+
+// Counts are the keys that are to be written, or have been.
+type Counts struct {
+	Created     int64 `json:"created"`
+	Overwritten int64 `json:"overwritten"`
+	Deleted     int64 `json:"deleted"`
+}
+
+// Total is the number of writes.
+func (c Counts) Total() int64 { return c.Created + c.Overwritten + c.Deleted }
+
+// mostListed bounds the names in a List.
+const mostListed = 1000
+
+// List counts keys, and names the first thousand.
+type List struct {
+	Count int64    `json:"count"`
+	Keys  [][]byte `json:"keys_base64,omitempty"`
+}
+
+func (l *List) add(key []byte) {
+	if l.Count++; len(l.Keys) < mostListed {
+		l.Keys = append(l.Keys, key)
+	}
+}
+
+// Preview is what Apply would do.
+type Preview struct {
+	Counts
+	Unchanged  int64 `json:"unchanged"`
+	Kept       int64 `json:"kept"` // live keys that the wanted state lacks
+	LeaseEnded List  `json:"lease_ended"`
+	// Growth estimates by how many bytes the database grows.
+	Growth int64 `json:"growth_bytes"`
+}
+
+// Plan is a prepared set of writes. The caller closes it.
+type Plan struct {
+	Preview
+	writes *os.File // of write
+}
+
+// write is one change, stored as a KeyValue. ModRevision is the live key's, or 0 if there is
+// none. A Version of 0 deletes the key.
+type write = mvccpb.KeyValue
+
+func (c *Counts) add(w *write) {
+	switch {
+	case w.Version == 0:
+		c.Deleted++
+	case w.ModRevision == 0:
+		c.Created++
+	default:
+		c.Overwritten++
+	}
+}
+
+// growth allows for etcd's record around a key, and for pages that are not full.
+func growth(w *write) int64 { return int64(len(w.Key)+len(w.Value)+64) * 3 / 2 }
+
+// Prepare plans the writes that make the live keys equal to wanted, which all begin with
+// q.Prefix. It keeps them in a temporary file in dir.
+func Prepare(ctx context.Context, etcd Etcd, q Request, wanted keyfile.Keys, dir string) (*Plan, error) {
+	file, err := scratch.File(dir)
+	if err != nil {
+		return nil, err
+	}
+	p, leases := &Plan{writes: file}, leaseCache{etcd, map[int64]bool{0: true}}
+	err = keyfile.Write(file, func(yield func(*write, error) bool) {
+		for pair, err := range keyfile.Join(live(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
+			var w *write
+			if err == nil {
+				w, err = p.writeFor(ctx, pair, q, leases)
+			}
+			if (w != nil || err != nil) && !yield(w, err) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return p, nil
+}
+
+// Close frees the plan's disk space.
+func (p *Plan) Close() error { return p.writes.Close() }
+
+// writeFor counts one key, and returns its write if it needs one.
+func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, leases leaseCache) (w *write, err error) {
+	now, wanted := pair.Old, pair.New
+	switch {
+	case pair.Same():
+		p.Unchanged++
+		return nil, nil
+	case wanted == nil && (q.KeepNew || q.Into != ""):
+		p.Kept++
+		return nil, nil
+	case wanted == nil:
+		w = &write{Key: now.Key, ModRevision: now.ModRevision}
+	default:
+		if exists, err := leases.exists(ctx, wanted.Lease); err != nil || !exists {
+			p.LeaseEnded.add(wanted.Key)
+			return nil, err
+		}
+		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
+	}
+	p.Counts.add(w)
+	p.Growth += growth(w)
+	return w, nil
+}
+
+// renamed replaces the prefix of each key, which keeps their order.
+func renamed(keys keyfile.Keys, q Request) keyfile.Keys {
+	return func(yield func(*mvccpb.KeyValue, error) bool) {
+		for kv, err := range keys {
+			if err == nil {
+				kv.Key = append([]byte(q.Written()), kv.Key[len(q.Prefix):]...)
+			}
+			if !yield(kv, err) {
+				return
+			}
+		}
+	}
+}
+
+// A page of live keys holds about pageBytes, going by the largest value of the page before.
+const (
+	pageBytes = 4 << 20
+	firstPage = 8
+	mostPage  = 2000
+)
+
+// live reads a range in pages. They need not be of one revision: each key has its own condition.
+func live(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
+	return func(yield func(*mvccpb.KeyValue, error) bool) {
+		q := &pb.RangeRequest{Key: []byte(in.From), RangeEnd: []byte(in.To), Limit: firstPage}
+		if in.To == "" {
+			q.RangeEnd = []byte{0}
+		}
+		for {
+			page, err := retry(ctx, func(ctx context.Context) (*pb.RangeResponse, error) { return etcd.Range(ctx, q) })
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			largest := 1
+			for _, kv := range page.Kvs {
+				q.Key, largest = []byte(string(kv.Key)+"\x00"), max(largest, len(kv.Value))
+				if !yield(kv, nil) {
+					return
+				}
+			}
+			if !page.More {
+				return
+			}
+			q.Limit = max(1, min(4*q.Limit, mostPage, int64(pageBytes/largest)))
+		}
+	}
+}
+
+// leaseCache asks about each lease once.
+type leaseCache struct {
+	etcd  Etcd
+	known map[int64]bool
+}
+
+func (l leaseCache) exists(ctx context.Context, id int64) (exists bool, err error) {
+	exists, known := l.known[id]
+	if !known {
+		exists, err = retry(ctx, func(ctx context.Context) (bool, error) { return l.etcd.LeaseExists(ctx, id) })
+		l.known[id] = exists
+	}
+	return exists, err
+}
