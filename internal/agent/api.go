@@ -126,3 +126,11 @@ func (a *Agent) Rewind(ctx context.Context, q control.RewindRequest) (control.Re
 func (a *Agent) PrepareRewind(ctx context.Context, next cluster.Charter) error {
 	return a.recovery.PrepareRewind(ctx, next)
 }
+
+func (a *Agent) PreviewPrefix(ctx context.Context, q control.PrefixQuery) (control.PrefixPreview, error) {
+	return a.rewind.Prefix.PreviewPrefix(ctx, q)
+}
+
+func (a *Agent) RewindPrefix(ctx context.Context, q control.PrefixRequest) (control.PrefixAnswer, error) {
+	return a.rewind.Prefix.RewindPrefix(ctx, q)
+}

@@ -99,7 +99,8 @@ func newAgent(opt Options, parts Parts) *Agent {
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
-	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery})
+	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery,
+		ForPrefix: rewind.PrefixParts{Backups: a.backups, Extract: parts.Extract, WorkDir: a.recovery.WorkDir, Journal: a.journalOrder}})
 	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven, Fence: a.fence.Hear})
 	a.gossip = heard
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/dnssync"
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
@@ -55,6 +56,7 @@ type Parts struct {
 	Take    Taker        // nil: backups are taken in this process
 	Prove   Prover       // nil: nothing is proven
 	Reread  Rereader     // nil: nor is what is older read again
+	Extract Extractor    // nil: no prefix can be put back
 	Offers  *etcd.Offers // the etcds that this node could run
 	Environ []string
 	Dial    func(endpoint string) *etcd.Client                               // of etcd, with the right certificates and user
@@ -71,14 +73,17 @@ type Parts struct {
 
 // The types of Parts. The components that use them document them.
 type (
-	Source   = gossip.Source
-	Taker    = backups.Taker
-	Prover   = backups.Prover
-	Rereader = backups.Rereader
-	Schemes  = node.Schemes
-	Names    = dnssync.Names
-	Cloud    = cloud.Cloud
-	Hints    = cloud.Hints
+	Source     = gossip.Source
+	Taker      = backups.Taker
+	Prover     = backups.Prover
+	Extractor  = rewind.Extractor
+	Extraction = rewind.Extraction
+	Extracted  = rewind.Extracted
+	Rereader   = backups.Rereader
+	Schemes    = node.Schemes
+	Names      = dnssync.Names
+	Cloud      = cloud.Cloud
+	Hints      = cloud.Hints
 )
 
 // What other commands read without a running agent.

@@ -1,12 +1,16 @@
 package agent
 
 import (
+	"context"
 	"crypto/x509"
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/pki"
 )
@@ -35,10 +39,19 @@ func (a *Agent) hosts() []string {
 	return hosts
 }
 
-// Ordered logs and journals an operator's order, with what this node knew and decided at the time.
-func (a *Agent) Ordered(order control.Order) {
+// Ordered logs an operator's order, and journals it in the background.
+func (a *Agent) Ordered(order control.Order) { a.record(a.acceptOrder(order)) }
+
+// journalOrder is Ordered for an order that must be stored before it is carried out.
+func (a *Agent) journalOrder(ctx context.Context, order control.Order) error {
+	epoch, entry := a.acceptOrder(order)
+	return a.book.Journal(ctx, ledger.Entry{Epoch: epoch, At: time.Now(), Nonce: node.Nonce(), What: entry})
+}
+
+// acceptOrder logs an order, and returns its journal entry with what this node knew and decided at the time.
+func (a *Agent) acceptOrder(order control.Order) (cluster.Epoch, JournalEntry) {
 	a.node.Log.Info("accepted an order", "command", order.Command, "certificate", order.Certificate, "by", order.By, "from", order.From)
 	o := onOneClock(a.node.Latest().Observation)
 	o.Nonce = node.Nonce()
-	a.record(o.Ledger.Charter.Value().Epoch, JournalEntry{Node: a.node.Name, Decision: order.String(), Order: &order, Outcome: plan.Decide(o).Outcome(), Observation: o})
+	return o.Ledger.Charter.Value().Epoch, JournalEntry{Node: a.node.Name, Decision: order.String(), Order: &order, Outcome: plan.Decide(o).Outcome(), Observation: o}
 }

@@ -28,6 +28,8 @@ func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Write
 		return serveJob(takeBackup)
 	case restoreTestSubcommand, rereadSubcommand:
 		return serveJob(verifyBackups)
+	case extractSubcommand:
+		return serveJob(extractPrefix)
 	}
 	return nil
 }

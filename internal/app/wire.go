@@ -79,7 +79,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}
-	w.Parts.Take = taker(w.Config, client, log)
+	w.Parts.Take, w.Parts.Extract = taker(w.Config, client, log), extractor(w.Config)
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them
 		w.Options.ProveEvery, w.Parts.Prove, w.Parts.Reread = w.Config.BackupVerify, prover(w.Config), rereader(w.Config)
 	}

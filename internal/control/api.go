@@ -211,6 +211,8 @@ func checkNames(q any) error {
 		return checkLines("by", q.By)
 	case RewindRequest:
 		return checkLines("by", q.By)
+	case PrefixRequest:
+		return checkLines("by", q.By)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ func TestNamesAreChecked(t *testing.T) {
 	checkName[RecoverRequest](t, "give_up", `["%s"]`)
 	checkName[RollRequest](t, "by", `"%s"`)
 	checkName[RewindRequest](t, "by", `"%s"`)
+	checkName[PrefixRequest](t, "by", `"%s"`)
 }
 
 func checkName[Q any](t *testing.T, key, value string) {

@@ -15,6 +15,7 @@ type Order struct {
 	By          string `json:"by,omitempty"`          // the sender's own claim
 	From        string `json:"from,omitempty"`        // IP address
 	Reason      string `json:"reason,omitempty"`
+	Undo        string `json:"undo,omitempty"` // the command that reverses it
 }
 
 // String quotes what the sender chose, so that it stays one line.
@@ -30,7 +31,17 @@ func (o Order) String() string {
 	if o.Reason != "" {
 		text += fmt.Sprintf(": %q", o.Reason)
 	}
+	if o.Undo != "" {
+		text += "; to undo: " + o.Undo
+	}
 	return text
+}
+
+// SentBy completes an order with the verified sender of the request that ctx belongs to.
+func SentBy(ctx context.Context, o Order) Order {
+	c, _ := ctx.Value(callerKey{}).(caller)
+	o.Certificate, o.From = c.name, c.from
+	return o
 }
 
 // recordOrder tells the agent about an accepted request that is an operator's order. A forwarded
@@ -41,8 +52,7 @@ func recordOrder(ctx context.Context, q any) {
 	if c.warden == nil || o.Command == "" || passedOn && c.role == pki.Member {
 		return
 	}
-	o.Certificate, o.From = c.name, c.from
-	c.warden.Ordered(o)
+	c.warden.Ordered(SentBy(ctx, o))
 }
 
 func orderOf(q any) (o Order, passedOn bool) {

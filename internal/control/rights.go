@@ -38,6 +38,9 @@ var rights = map[string]pki.Role{
 	"POST /v1/rewind/preview": pki.Operator,
 	"POST /v1/rewind":         pki.Operator,
 
+	"POST /v1/rewind/prefix/preview": pki.Operator,
+	"POST /v1/rewind/prefix":         pki.Operator,
+
 	"POST /v1/report":         pki.Member,
 	"POST /v1/hold":           pki.Member,
 	"POST /v1/rewind/prepare": pki.Member,

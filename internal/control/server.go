@@ -19,6 +19,7 @@ import (
 // order whose asker has gone does not reach it.
 type Agent interface {
 	Rewinder
+	PrefixRewinder
 	Fencer
 	Report() cluster.Report
 	// ReportNow is Report, except that it reads where the Raft log ends now.
@@ -145,6 +146,7 @@ func Handler(n Agent) http.Handler {
 	mux.HandleFunc("GET /v1/roll", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.NewestRoll(), nil) })
 	mux.HandleFunc("POST /v1/backup", post(n.Backup))
 	serveRewind(mux, n)
+	servePrefixRewind(mux, n)
 	serveFence(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())
@@ -226,7 +228,7 @@ func post[Q, A any](do func(context.Context, Q) (A, error)) http.HandlerFunc {
 // answer, and may have ordered the opposite since, wants it no more.
 func isOrder(q any) bool {
 	switch q := q.(type) {
-	case nil, cluster.Report, cluster.Charter, RewindQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
+	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
 		return false
 	case RollRequest:
 		return !q.Plan

@@ -1,5 +1,6 @@
-// Package rewind serves `quorate rewind` on the leader. It previews the target, has every
-// voter restore it, and then offers the next epoch's bootstrap record to the loop.
+// Package rewind serves `quorate rewind`. For the whole cluster, the leader's agent previews the
+// target, has every voter restore it, and then offers the next epoch's bootstrap record to the
+// loop. Any agent can put back one prefix; see PrefixRewinder.
 package rewind
 
 import (
@@ -37,18 +38,22 @@ type Parts struct {
 		Trial(context.Context, replay.Cut) (replay.Result, backup.Contents, error)
 		PrepareRewind(context.Context, cluster.Charter) error
 	}
+	ForPrefix PrefixParts
 }
 
 // Rewinder is the state of `quorate rewind` on this node. Safe for concurrent use.
 type Rewinder struct {
 	*node.Node
 	Parts
+	Prefix   *PrefixRewinder
 	ordering sync.Mutex // held by the leader's agent for a whole preview or rewind
 	prepared atomic.Pointer[cluster.Charter]
 }
 
 // New returns a Rewinder with no rewind in progress.
-func New(n *node.Node, p Parts) *Rewinder { return &Rewinder{Node: n, Parts: p} }
+func New(n *node.Node, p Parts) *Rewinder {
+	return &Rewinder{Node: n, Parts: p, Prefix: &PrefixRewinder{Node: n, PrefixParts: p.ForPrefix}}
+}
 
 // Prepared returns the record that every voter is ready to switch to, or nil.
 func (rw *Rewinder) Prepared() *cluster.Charter { return rw.prepared.Load() }
@@ -70,9 +75,9 @@ func (rw *Rewinder) PreviewRewind(ctx context.Context, q control.RewindQuery) (c
 // seconds for a passing obstacle to go, and for the writes so far to reach the store.
 func (rw *Rewinder) beginRewind(ctx context.Context) (o plan.Observation, err error) {
 	for began := time.Now(); ; {
-		clock.Sleep(ctx, 300*time.Millisecond) // lets the shipper poll
+		clock.Sleep(ctx, shipperPoll)
 		o = rw.Latest().Observation
-		why, late := plan.RewindObstacle(o), time.Since(began) > 5*time.Second+o.Settings.ShipDelay() || ctx.Err() != nil
+		why, late := plan.RewindObstacle(o), time.Since(began) > shipLimit+o.Settings.ShipDelay() || ctx.Err() != nil
 		switch unshipped, _ := rw.Backups.Unshipped(); {
 		case !late && (why != "" || unshipped > time.Since(began)):
 		case why != "":
@@ -86,12 +91,9 @@ func (rw *Rewinder) beginRewind(ctx context.Context) (o plan.Observation, err er
 }
 
 func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p control.RewindPreview, err error) {
-	cut, err := replay.ParseCut(q.At)
+	cut, err := replay.ParsePast(q.At, time.Now())
 	if err != nil {
 		return p, err
-	}
-	if cut.Time.After(time.Now()) {
-		return p, fmt.Errorf("%s is in the future; check the time zone", cut)
 	}
 	written := rw.revision(ctx) // before beginRewind, which waits for these writes to reach the store
 	o, err := rw.beginRewind(ctx)
@@ -103,10 +105,10 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	if err != nil {
 		return p, err
 	}
-	live := replay.Line{Epoch: o.Disk.Epoch(), History: o.Disk.History}
-	if r.Plan.AfterEnd() && (written > then.Revision || replay.LineOf(r.Plan.Base) != live) {
-		return p, fmt.Errorf("the state at %s is unknown: the store ends at revision %d, and does not hold the later writes. The nearest restorable point is --at %s",
-			cut, then.Revision, replay.Cut{Time: r.Plan.Reaches()})
+	b := r.Plan.Base
+	end := cluster.Point{Epoch: b.Epoch, History: b.History, Revision: then.Revision, Time: r.Plan.Reaches()}
+	if err := storeIsBehind(cut, end, o.Disk, written); r.Plan.AfterEnd() && err != nil {
+		return p, err
 	}
 	if p.LockedOut, err = rw.lockedOut(then); err != nil {
 		return p, err
@@ -115,7 +117,6 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose another target, "+
 			"or add --allow-lockout and then give every agent the login that was valid at the target", p.LockedOut)
 	}
-	b := r.Plan.Base
 	p.Epoch = o.Disk.Epoch()
 	p.Target = control.KeySpace{Epoch: b.Epoch, History: b.History, Revision: then.Revision, Keys: then.Keys, At: r.Plan.Reaches()}
 	p.Seed = cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Rewind: cluster.Rewind{Revision: then.Revision}}
