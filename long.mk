@@ -62,7 +62,7 @@ long-loss: test-deps
 	$(LONG) -run '^$$' -bench '^BenchmarkLossWindow$$' -benchtime 1x -count 5 ./test/e2e
 
 # The cluster tests that take many minutes. Each pattern matches whole names, without "Test".
-long-apps.tests      := Kubernetes|Patroni
+long-apps.tests      := Kubernetes(Undo)?|Patroni
 long-rolls.tests     := NoRequestFails(UnderTLS|As.*)?
 long-external.tests  := NoRequestFails(Of.*|InAnUpgrade)
 long-proxy.tests     := Proxy.*

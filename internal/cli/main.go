@@ -39,7 +39,8 @@ type cli struct {
 	Resume      resumeCmd      `cmd:"" help:"End a pause."`
 	Recover     recoverCmd     `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
 	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
-	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster back to an earlier revision or time."`
+	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster, or one prefix, back to an earlier revision or time."`
+	Data        dataCmd        `cmd:"" help:"Show from the store what changed and when, earlier values, and what fills the database."`
 	Leave       leaveCmd       `cmd:"" help:"Permanently remove a node from the cluster."`
 	Roll        rollCmd        `cmd:"" help:"Restart every member's etcd, one at a time, without failing requests."`
 	Upgrade     upgradeCmd     `cmd:"" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`

@@ -14,11 +14,16 @@ import (
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// rewindCmd takes a running cluster back to an earlier state, as a new epoch.
+// rewindCmd takes a running cluster back to an earlier state, as a new epoch, or puts
+// one prefix back.
 type rewindCmd struct {
 	config.Target
 	nodeFile
-	At           point  `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
+	At      point    `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
+	Prefix  *keyText `placeholder:"PREFIX" help:"Put back only the keys under this prefix, with ordinary transactions. No epoch begins, and other keys stay. It is not atomic across batches."`
+	KeepNew bool     `help:"With --prefix: keep the keys that did not exist at the target."`
+	Into    *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
+	quoting
 	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
 	AllowLockout bool   `help:"Rewind even if etcd rejects the agents' login at the target. etcd serves, but nothing is backed up or repaired until every agent has the login of that time."`
 	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
@@ -34,6 +39,12 @@ type rewound struct {
 func (c *rewindCmd) Run(ctx context.Context, to streams) error {
 	if _, err := replay.ParseCut(string(c.At)); err != nil {
 		return input.Bad(fmt.Errorf("at: %w", err))
+	}
+	if c.Prefix != nil {
+		return c.runPrefix(ctx, to)
+	}
+	if c.KeepNew || c.Into != nil || c.Quoted {
+		return input.Bad(errors.New("--keep-new, --into and --quoted need --prefix; without it, the whole cluster is rewound"))
 	}
 	a, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (*control.Client, error) {
 		_, err := a.Report(ctx)

@@ -1,0 +1,204 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/timeline"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/input"
+)
+
+// largeDelete is the number of keys above which one revision's deletes are listed as one change.
+const largeDelete = 10
+
+type dataLog struct {
+	Key    *keyText `xor:"keys" placeholder:"KEY" help:"List the changes of this key."`
+	Prefix keyText  `xor:"keys" placeholder:"PREFIX" help:"List the changes of the keys under this prefix. Default: all keys."`
+	From   *point   `placeholder:"REVISION|TIME" help:"List the changes after this point, given as for restore --at. Default: the oldest stored log."`
+	To     *point   `placeholder:"REVISION|TIME" help:"List the changes up to and including this point. Default: the newest stored state."`
+	dataSource
+}
+
+func (c *dataLog) keys() (keytable.Range, error) {
+	if c.Key == nil {
+		return c.prefix(c.Prefix)
+	}
+	key, err := c.key("key", *c.Key)
+	if err == nil && key == "" {
+		err = input.Bad(errors.New("key: empty; etcd has no such key"))
+	}
+	return keytable.Key(key), err
+}
+
+func (c *dataLog) Run(ctx context.Context, to streams) error {
+	keys, badKeys := c.keys()
+	start, badStart := target("from", c.From)
+	end, badEnd := target("to", c.To)
+	if err := errors.Join(badKeys, badStart, badEnd); err != nil {
+		return err
+	}
+	from := &start
+	if c.From == nil {
+		from = nil
+	}
+	return c.read(ctx, to, func(r *timeline.Reader, out *listing) error {
+		p := &logPrinter{out: out}
+		span, err := r.Log(ctx, keys, from, end, p)
+		if err != nil {
+			return err
+		}
+		return p.finish(span, timeNote(start, end))
+	})
+}
+
+// loggedChange is a put, a delete, or the deletes of one revision.
+type loggedChange struct {
+	Epoch    cluster.Epoch   `json:"epoch"`
+	History  cluster.History `json:"history"`
+	Revision int64           `json:"revision"`
+	// The shipping agent saw the change committed between these two times.
+	Earliest time.Time `json:"time_earliest"`
+	Time     time.Time `json:"time"`
+	Type     string    `json:"type"` // put or delete
+	jsonKey
+	jsonPrefix        // of a large delete: what its keys have in common
+	Keys       int    `json:"keys"`
+	Size       int64  `json:"size"` // of the values that were put or deleted
+	Lease      string `json:"lease,omitempty"`
+	User       string `json:"user,omitempty"`
+	Cause      string `json:"cause,omitempty"`   // lease_ended
+	BackTo     int64  `json:"back_to,omitempty"` // of a delete: the last revision with its keys
+
+	name string // the key or the prefix
+}
+
+// logPrinter implements timeline.Listener.
+type logPrinter struct {
+	out     *listing
+	pending []loggedChange // of the current revision, without the deletes after largeDelete
+	deletes loggedChange   // their sum
+	gaps    []timeline.Span
+	changes int
+	widest  time.Duration // of the listed changes' segments
+}
+
+func (p *logPrinter) Change(c keytable.Change) {
+	one := loggedChange{Revision: c.Revision, Type: "put", Keys: 1, Size: int64(c.Size), Lease: leaseText(c.Lease), name: c.Key}
+	if c.Deleted {
+		one.Type, one.BackTo = "delete", c.Revision-1
+		if p.deletes.Keys == 0 {
+			p.deletes = loggedChange{Revision: one.Revision, Type: one.Type, BackTo: one.BackTo, name: c.Key}
+		}
+		p.deletes.Keys, p.deletes.Size, p.deletes.name = p.deletes.Keys+1, p.deletes.Size+one.Size, commonPrefix(p.deletes.name, c.Key)
+	}
+	if !c.Deleted || p.deletes.Keys <= largeDelete {
+		p.pending = append(p.pending, one)
+	}
+}
+
+func commonPrefix(a, b string) string {
+	n := 0
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return a[:n]
+}
+
+func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted int) error {
+	changes := p.pending
+	if p.deletes.Keys > largeDelete {
+		isDelete := func(c loggedChange) bool { return c.Type == "delete" }
+		first := slices.IndexFunc(changes, isDelete)
+		changes = slices.Insert(slices.DeleteFunc(changes, isDelete), first, p.deletes)
+	}
+	p.pending, p.deletes, p.widest = nil, loggedChange{}, max(p.widest, origin.To.Sub(origin.From))
+	for _, c := range changes {
+		c.Epoch, c.History, c.Earliest, c.Time, c.User = at.Epoch, at.History, origin.From, origin.To, origin.User
+		if origin.EndedLease != 0 {
+			c.Cause, c.Lease = "lease_ended", leaseText(origin.EndedLease)
+		}
+		p.changes += c.Keys
+		if err := p.print(c, deleted); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const logHeading = "REVISION    TIME                      CHANGE  SIZE      KEY"
+
+func (p *logPrinter) print(c loggedChange, deleted int) error {
+	if p.out.json {
+		if c.Keys == 1 {
+			c.jsonKey = keyInJSON(c.name)
+		} else {
+			c.jsonPrefix = prefixInJSON(c.name)
+		}
+		return p.out.item("changes", c)
+	}
+	what := human.Escaped(c.name)
+	if c.Keys > 1 {
+		what = fmt.Sprintf("%d keys that begin with %s", c.Keys, what)
+	}
+	var notes []string
+	if c.User != "" {
+		notes = append(notes, "user "+human.Escaped(c.User))
+	}
+	if c.Cause != "" {
+		notes = append(notes, "lease "+c.Lease+" expired or was revoked")
+	} else if c.Lease != "" && c.Type == "put" {
+		notes = append(notes, "lease "+c.Lease)
+	}
+	if c.Type == "delete" && deleted > largeDelete {
+		if deleted > c.Keys {
+			notes = append(notes, fmt.Sprintf("%d keys in all", deleted))
+		}
+		notes = append(notes, fmt.Sprintf("go back to revision %d", c.BackTo))
+	}
+	if len(notes) > 0 {
+		what += "  (" + strings.Join(notes, "; ") + ")"
+	}
+	return p.out.line(logHeading, "%-11d %s  %-7s %-9s %s", c.Revision, momentText(c.Time), c.Type, humanize.IBytes(uint64(c.Size)), what)
+}
+
+func (p *logPrinter) Jump(from, to cluster.Point) error {
+	if p.gaps = append(p.gaps, timeline.Span{From: from, To: to}); p.out.json {
+		return nil
+	}
+	what := fmt.Sprintf("the log between revisions %d and %d is not stored", from.Revision, to.Revision)
+	if from.Epoch != to.Epoch {
+		what = fmt.Sprintf("epoch %d continues at revision %d", to.Epoch, to.Revision)
+	} else if from.History != to.History {
+		what = fmt.Sprintf("after a disk revert, history %d continues at revision %d", to.History, to.Revision)
+	}
+	return p.out.line(logHeading, "--- %s; for the difference: quorate data diff --from %s --to %s", what, from.At(), to.At())
+}
+
+func (p *logPrinter) finish(span timeline.Span, note string) error {
+	if p.out.json {
+		return p.out.end("changes", struct {
+			timeline.Span
+			Gaps []timeline.Span `json:"gaps"`
+		}{span, list(p.gaps)})
+	}
+	fmt.Fprintf(p.out, "%s after %s, up to %s.\n", counted(p.changes, "change"), pointText(span.From), pointText(span.To))
+	if p.changes > 0 {
+		note = fmt.Sprintf("Each time is the end of a log segment. The change was committed up to %.1f s earlier, or more if its agent was not running.\n",
+			(p.widest + shipperPoll).Seconds())
+	}
+	_, err := fmt.Fprint(p.out, note)
+	return err
+}
+
+// shipperPoll is how much later than its commit a shipping agent sees an entry, rounded up.
+const shipperPoll = 150 * time.Millisecond
