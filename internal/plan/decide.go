@@ -102,6 +102,9 @@ const ledgerPatience = 3 * time.Second
 // CodeRestoredByHand is the reason for not starting etcd on data that `etcdutl snapshot restore` has made.
 const CodeRestoredByHand Code = "data_restored_by_hand"
 
+// codeResume is the reason for starting etcd on existing data. An agent reports it before etcd runs.
+const codeResume Code = "data_usable"
+
 // byHandRemedy is by whether there is a store.
 var byHandRemedy = map[bool]string{
 	true:  "move it away, DATA-DIR/etcd by default, and this node rejoins or recovers from the store; `quorate rewind --at REVISION` then goes back to the snapshot's state",
@@ -155,7 +158,7 @@ func resume(o Observation) Decision {
 		return d
 	}
 	v, roll := o.startsFor()
-	return do(VerbStart, "data_usable", nil, StartEtcd{State: "resume", Charter: stampCharter(o), Version: v, Roll: roll})
+	return do(VerbStart, codeResume, nil, StartEtcd{State: "resume", Charter: stampCharter(o), Version: v, Roll: roll})
 }
 
 func stampCharter(o Observation) cluster.Charter {

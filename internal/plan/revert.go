@@ -24,13 +24,18 @@ func delayStart(o Observation) (Decision, bool) {
 // and overwrite writes that another disk still holds. No timeout ends the wait: an unresponsive
 // member may be running and behind, and need only this vote. Nor does one report of a quorum: it
 // may be from before the reverted members went down.
+//
+// Members that start together would each take the first place while the other's agent is not
+// listening yet. So an agent that has just started waits to hear from every voter.
 func yieldElection(o Observation) (Decision, bool) {
 	v := sortVoters(o)
 	place := slices.IndexFunc(v.behind, func(r cluster.Report) bool { return r.PeerURL == o.Self.PeerURL })
 	switch {
 	case place < 0, len(v.behind)+len(v.silent) < v.quorum:
+	case len(v.current) > 0 && place >= v.quorum-1:
+		return wait("reverted_awaits_leader", join2(v.current)), true
 	case len(v.current) > 0:
-		return wait("reverted_awaits_leader", join2(v.current)), place >= v.quorum-1
+		return wait("startup_survey", join2(v.silent)), len(v.silent) > 0 && o.Now.Sub(o.Self.Since) < ledgerPatience
 	case len(v.silent) == 0: // no disk has more, and the leader starts a new history
 	case v.agentless >= v.quorum: // they have elected a leader without this vote
 	case v.agentless > 0 && place+len(v.silent) < v.quorum: // no quorum forms without the disk that has the writes
@@ -58,7 +63,7 @@ func startedBehind(o Observation) bool {
 type voterDisks struct {
 	quorum  int
 	current []string         // have every entry that is known to be committed, or follow a leader
-	behind  []cluster.Report // lack some; running ones first, then by name
+	behind  []cluster.Report // lack some; running and starting ones first, then by name
 	silent  []string
 	// agentless counts the silent ones whose etcd answers.
 	agentless int
@@ -86,7 +91,7 @@ func sortVoters(o Observation) (v voterDisks) {
 		}
 	}
 	stopped := func(r cluster.Report) int {
-		if r.Etcd.Running {
+		if r.Etcd.Running || Code(r.Code) == codeResume {
 			return 0
 		}
 		return 1

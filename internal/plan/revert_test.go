@@ -75,6 +75,13 @@ func revertRows() map[string]row {
 		"the leader has diverged":                     {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
 		"its snapshot was just tried":                 {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
 
+		"two start together, and the other is not heard yet": {old(justStarted, newC), asking + " (b)"},
+		"the other stays unheard":                            {old(newC), start},
+		"the other is heard, and we are first":               {old(justStarted, oldB, stoppedB, newC), start},
+		"the other is heard, and runs":                       {old(justStarted, oldB, newC), yields},
+		"the other has just decided to start":                {old(justStarted, oldB, stoppedB, says("b", func(r *cluster.Report) { r.Code = "data_usable" }), newC), yields},
+		"the unheard one could not complete a quorum":        {old(justStarted, newC, holds("d", 1, 5, 150), checkpoint(voters("a", "b", "c", "d")...), peers("a", "b", "c", "d")), start},
+
 		"others have not been asked":         {ended(data(1), justStarted, surveying), asking},
 		"asking takes too long":              {ended(data(1), surveying), start},
 		"the leader has answered":            {ended(data(1), justStarted, surveying, leads("b", abc...)), start},
