@@ -28,7 +28,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 	}
 	for _, s := range d.Steps {
 		a.taking(s)
-		if s.Irreversible() && !begun(s) {
+		if plan.Irreversible(s) && !begun(s) {
 			if err := a.journal(ctx, o, d); err != nil {
 				return stepFailed(s, fmt.Errorf("writing the journal: %w", err))
 			}
@@ -52,7 +52,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 func grows(o plan.Observation, s plan.Step) cluster.Epoch {
 	switch s := s.(type) {
 	case plan.WriteCharter:
-		if !s.Irreversible() { // else it is in the journal already
+		if !plan.Irreversible(s) { // else it is in the journal already
 			return s.Charter.Epoch
 		}
 	case plan.PromoteLearner:

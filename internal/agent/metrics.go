@@ -92,7 +92,7 @@ func (m *metrics) round(d plan.Decision, took time.Duration) {
 	m.seconds.Observe(took.Seconds())
 }
 
-func (m *metrics) step(s plan.Step) { m.steps.WithLabelValues(s.Kind()).Inc() }
+func (m *metrics) step(s plan.Step) { m.steps.WithLabelValues(plan.KindOf(s)).Inc() }
 
 // publish sets the gauges from the round's status.
 func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {

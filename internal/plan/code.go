@@ -79,8 +79,8 @@ type StepOutcome struct {
 func (d Decision) Outcome() Outcome {
 	out := Outcome{Verb: d.Verb, Code: d.Code}
 	for _, s := range d.Steps {
-		name := s.String()
-		out.Steps = append(out.Steps, StepOutcome{s.Kind(), name[len(s.Kind())+1 : len(name)-1]})
+		kind, args := splitStep(s.String())
+		out.Steps = append(out.Steps, StepOutcome{kind, args})
 	}
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
@@ -127,12 +128,12 @@ func TestReleasedDrain(t *testing.T) {
 	}
 }
 
-// checkSteps: each step's kind is the start of its name, and a removal says whether it was drained.
+// checkSteps: each step's kind is the name of its type, and a removal says whether it was drained.
 func checkSteps(t *testing.T, o Observation) {
 	t.Helper()
 	for _, s := range Decide(o).Steps {
-		if !strings.HasPrefix(s.String(), s.Kind()+"{") {
-			t.Errorf("%s is of kind %s", s, s.Kind())
+		if kind := KindOf(s); kind != reflect.TypeOf(s).Name() || stepKinds[kind].text == "" {
+			t.Errorf("%T is of kind %s", s, kind)
 		}
 		if r, ok := s.(RemoveMember); ok && r.Drained != (r.ID == Drains(o)) {
 			t.Errorf("%+v while %s is drained", r, Drains(o))

@@ -64,14 +64,10 @@ func (o Observation) remove(m cluster.Member) RemoveMember {
 }
 
 // Step is one thing to do. Only agent/act.go does it; a failed step ends the
-// round, and the next round looks again.
+// round, and the next round looks again. Each kind has a row in stepKinds.
 type Step interface {
 	// String is Kind{arguments}. Journals hold it, so it never changes.
-	fmt.Stringer
-	// Kind names the step in metrics and journals. It never changes.
-	Kind() string
-	// Irreversible says that the step is journalled before it is taken.
-	Irreversible() bool
+	String() string
 }
 
 // The steps, in the order of a cluster's life.
@@ -276,82 +272,3 @@ func (s ReleaseMachine) String() string { return fmt.Sprintf("ReleaseMachine{%s}
 func (s CondemnMachine) String() string { return fmt.Sprintf("CondemnMachine{%s}", s.Name) }
 func (s EnableAuth) String() string     { return "EnableAuth{}" }
 func (s AnnounceReady) String() string  { return "AnnounceReady{}" }
-
-func (WriteCharter) Kind() string       { return "WriteCharter" }
-func (RewriteCharter) Kind() string     { return "RewriteCharter" }
-func (GrantCharter) Kind() string       { return "GrantCharter" }
-func (RestoreSeed) Kind() string        { return "RestoreSeed" }
-func (SeedFromSurvivor) Kind() string   { return "SeedFromSurvivor" }
-func (WriteStartedMark) Kind() string   { return "WriteStartedMark" }
-func (InstallSeed) Kind() string        { return "InstallSeed" }
-func (StartEtcd) Kind() string          { return "StartEtcd" }
-func (StopEtcd) Kind() string           { return "StopEtcd" }
-func (TakeTurn) Kind() string           { return "TakeTurn" }
-func (WriteRoll) Kind() string          { return "WriteRoll" }
-func (GiveUpRoll) Kind() string         { return "GiveUpRoll" }
-func (EnableDowngrade) Kind() string    { return "EnableDowngrade" }
-func (CancelDowngrade) Kind() string    { return "CancelDowngrade" }
-func (SetDataAside) Kind() string       { return "SetDataAside" }
-func (MarkClone) Kind() string          { return "MarkClone" }
-func (AdoptData) Kind() string          { return "AdoptData" }
-func (WriteReadyMark) Kind() string     { return "WriteReadyMark" }
-func (WriteCheckpoint) Kind() string    { return "WriteCheckpoint" }
-func (LapseVerdict) Kind() string       { return "LapseVerdict" }
-func (AddLearner) Kind() string         { return "AddLearner" }
-func (PromoteLearner) Kind() string     { return "PromoteLearner" }
-func (PlanRemoval) Kind() string        { return "PlanRemoval" }
-func (DrainMember) Kind() string        { return "DrainMember" }
-func (RemoveMember) Kind() string       { return "RemoveMember" }
-func (UpdateMember) Kind() string       { return "UpdateMember" }
-func (TransferLeadership) Kind() string { return "TransferLeadership" }
-func (TakeBackup) Kind() string         { return "TakeBackup" }
-func (CompareHashes) Kind() string      { return "CompareHashes" }
-func (DisarmAlarm) Kind() string        { return "DisarmAlarm" }
-func (Compact) Kind() string            { return "Compact" }
-func (Defragment) Kind() string         { return "Defragment" }
-func (DefragmentData) Kind() string     { return "DefragmentData" }
-func (HoldMachine) Kind() string        { return "HoldMachine" }
-func (ReleaseMachine) Kind() string     { return "ReleaseMachine" }
-func (CondemnMachine) Kind() string     { return "CondemnMachine" }
-func (EnableAuth) Kind() string         { return "EnableAuth" }
-func (AnnounceReady) Kind() string      { return "AnnounceReady" }
-
-// Irreversible steps destroy or decide something that no later round can undo.
-func (s WriteCharter) Irreversible() bool       { return s.Charter.Epoch > 1 }
-func (s RewriteCharter) Irreversible() bool     { return s.Charter.Epoch > 1 }
-func (s GrantCharter) Irreversible() bool       { return false }
-func (s RestoreSeed) Irreversible() bool        { return false }
-func (s SeedFromSurvivor) Irreversible() bool   { return false }
-func (s WriteStartedMark) Irreversible() bool   { return false }
-func (s InstallSeed) Irreversible() bool        { return false }
-func (s StartEtcd) Irreversible() bool          { return false }
-func (s StopEtcd) Irreversible() bool           { return false }
-func (s TakeTurn) Irreversible() bool           { return true } // a newer etcd may change the data for good
-func (s WriteRoll) Irreversible() bool          { return true }
-func (s GiveUpRoll) Irreversible() bool         { return false } // it must not wait for a store
-func (s EnableDowngrade) Irreversible() bool    { return true }
-func (s CancelDowngrade) Irreversible() bool    { return false }
-func (s SetDataAside) Irreversible() bool       { return true }
-func (s MarkClone) Irreversible() bool          { return false }
-func (s AdoptData) Irreversible() bool          { return false }
-func (s WriteReadyMark) Irreversible() bool     { return false }
-func (s WriteCheckpoint) Irreversible() bool    { return false }
-func (s LapseVerdict) Irreversible() bool       { return true } // the word may be needed at once
-func (s AddLearner) Irreversible() bool         { return false }
-func (s PromoteLearner) Irreversible() bool     { return false }
-func (s PlanRemoval) Irreversible() bool        { return false }
-func (s DrainMember) Irreversible() bool        { return true } // the removal follows
-func (s RemoveMember) Irreversible() bool       { return true }
-func (s UpdateMember) Irreversible() bool       { return false }
-func (s TransferLeadership) Irreversible() bool { return false }
-func (s TakeBackup) Irreversible() bool         { return false }
-func (s CompareHashes) Irreversible() bool      { return false }
-func (s DisarmAlarm) Irreversible() bool        { return false }
-func (s Compact) Irreversible() bool            { return false } // it is policy, each time
-func (s Defragment) Irreversible() bool         { return false }
-func (s DefragmentData) Irreversible() bool     { return false }
-func (s HoldMachine) Irreversible() bool        { return false }
-func (s ReleaseMachine) Irreversible() bool     { return false } // its group has decided it
-func (s CondemnMachine) Irreversible() bool     { return true }
-func (s EnableAuth) Irreversible() bool         { return false }
-func (s AnnounceReady) Irreversible() bool      { return false }

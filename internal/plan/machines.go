@@ -3,7 +3,6 @@ package plan
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -225,7 +224,7 @@ func condemn(o Observation, h house) (Decision, bool) {
 // given one up and the view may not tell yet.
 func (o Observation) unsettled() bool {
 	for s, at := range o.Machines.Handled {
-		if strings.HasPrefix(s, CondemnMachine{}.Kind()) && o.Now.Sub(at) < condemnAgain {
+		if kind, _ := splitStep(s); kind == KindOf(CondemnMachine{}) && o.Now.Sub(at) < condemnAgain {
 			return true
 		}
 	}

@@ -85,19 +85,6 @@ func (s SyncRegistry) String() string { return "SyncRegistry{}" }
 func (s MarkDisk) String() string     { return "MarkDisk{}" }
 func (s AddVoter) String() string     { return "AddVoter{" + s.Name + "}" }
 
-func (RegisterSelf) Kind() string  { return "RegisterSelf" }
-func (WriteFounders) Kind() string { return "WriteFounders" }
-func (SyncRegistry) Kind() string  { return "SyncRegistry" }
-func (MarkDisk) Kind() string      { return "MarkDisk" }
-func (AddVoter) Kind() string      { return "AddVoter" }
-
-// Irreversible steps destroy or decide something that no later round can undo.
-func (s RegisterSelf) Irreversible() bool  { return false }
-func (s WriteFounders) Irreversible() bool { return false }
-func (s SyncRegistry) Irreversible() bool  { return false }
-func (s MarkDisk) Irreversible() bool      { return false }
-func (s AddVoter) Irreversible() bool      { return false }
-
 // DecidePrint is the one decision of print mode. Its steps end with StartEtcd
 // when there is something to print; else one change is to be made, and all
 // looked at anew. Without leave to register, a change is a wait that names it.

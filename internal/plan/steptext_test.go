@@ -17,14 +17,29 @@ func TestEveryStepHasAText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range regexp.MustCompile(`(?m)^func \(\w+\) Kind\(\) string +\{ return "(\w+)" \}`).FindAllSubmatch(source, -1) {
-			if kinds++; stepTexts[string(m[1])] == "" {
+		for _, m := range regexp.MustCompile(`(?m)^func \(s \w+\) String\(\) string\s+\{[^"]*"([A-Z]\w+)[{"]`).FindAllSubmatch(source, -1) {
+			if kinds++; stepKinds[string(m[1])].text == "" {
 				t.Errorf("%s has no text", m[1])
 			}
 		}
 	}
-	if kinds != len(stepTexts) {
-		t.Errorf("%d kinds of step, and %d texts", kinds, len(stepTexts))
+	if kinds != len(stepKinds) {
+		t.Errorf("%d kinds of step, and %d texts", kinds, len(stepKinds))
+	}
+}
+
+func TestIrreversible(t *testing.T) {
+	first, next := cluster.Charter{Epoch: 1}, cluster.Charter{Epoch: 2}
+	for want, steps := range map[bool][]Step{
+		true: {WriteCharter{Charter: next}, RewriteCharter{next}, TakeTurn{}, WriteRoll{}, EnableDowngrade{}, SetDataAside{}, LapseVerdict{},
+			DrainMember{}, RemoveMember{}, CondemnMachine{}},
+		false: {WriteCharter{Charter: first}, RewriteCharter{first}, StartEtcd{}, StopEtcd{}, GiveUpRoll{}, Compact{}, ReleaseMachine{}},
+	} {
+		for _, s := range steps {
+			if Irreversible(s) != want {
+				t.Errorf("%s: irreversible is %t", s, !want)
+			}
+		}
 	}
 }
 

@@ -203,7 +203,7 @@ func (cl *Machines) Ask(ctx context.Context, o plan.Observation, s plan.Step, na
 		ctx, cancel := context.WithTimeout(ctx, cloudCall)
 		defer cancel()
 		err := call(ctx, p)
-		cl.calls.WithLabelValues(s.Kind(), node.Result(err)).Inc()
+		cl.calls.WithLabelValues(plan.KindOf(s), node.Result(err)).Inc()
 		cl.sayCloud(plan.Describe(s), p, err)
 	})
 }
