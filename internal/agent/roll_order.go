@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -70,19 +69,17 @@ func (a *Agent) rollHere(ctx context.Context, s *node.Snapshot, q control.RollRe
 	case q.Cancel:
 		return a.cancelRoll(ctx, roll.Value(), q)
 	}
-	answer, err := a.planRoll(s.Observation, q)
-	reports := append(ofMembers(s.Observation), s.Report)
-	answer.Problems = slices.Concat(answer.Problems, notOurs(reports), fullDisks(reports))
-	if q.Kind == cluster.RollRestart { // another version may know them
-		answer.Problems = append(answer.Problems, unknownFlags(reports)...)
+	answer, err := a.planRoll(s, q)
+	if err != nil {
+		return answer, err
 	}
 	if len(s.Observation.Members.Value()) > 1 {
 		answer.Problems = append(answer.Problems, a.notAllowed(ctx)...)
 	}
 	answer.Roll = roll.Value()
 	switch {
-	case err != nil || q.Plan:
-		return answer, err
+	case q.Plan:
+		return answer, nil
 	case roll.Value().Open():
 		return answer, fmt.Errorf("%w: roll %d (%s) is in progress, started by %s", control.ErrRefused, roll.Value().Ordinal(), roll.Value().Kind, roll.Value().OrderedBy)
 	case len(answer.Problems) > 0:
@@ -132,114 +129,14 @@ func (a *Agent) notAllowed(ctx context.Context) []string {
 	return nil
 }
 
-// ofMembers are the others' reports without those of nodes that a roll passes by, as spares.
-func ofMembers(o plan.Observation) []cluster.Report {
-	return slices.DeleteFunc(slices.Clone(o.Reports), func(r cluster.Report) bool {
-		return !slices.ContainsFunc(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(r.PeerURL) })
-	})
-}
-
-// notOurs are the etcds that no agent may stop.
-func notOurs(reports []cluster.Report) (problems []string) {
-	for _, r := range reports {
-		if r.Etcd.Foreign {
-			problems = append(problems, r.Name+"'s etcd was not started by quorate; stop it, and its agent will start it again")
-		}
+// planRoll answers a request with the planner's preview.
+func (a *Agent) planRoll(s *node.Snapshot, q control.RollRequest) (control.RollAnswer, error) {
+	if q.Kind != cluster.RollRestart && q.Kind != cluster.RollUpgrade {
+		return control.RollAnswer{}, fmt.Errorf("%w: kind: %q: want %s or %s", control.ErrRefused, q.Kind, cluster.RollRestart, cluster.RollUpgrade)
 	}
-	return problems
-}
-
-// leastRoom is what a disk has free, in bytes, on which a node can write down that its turn
-// has come, and which roll it knows of.
-const leastRoom = 4 << 20
-
-// fullDisks are those for whose nodes a roll would wait.
-func fullDisks(reports []cluster.Report) (problems []string) {
-	for _, r := range reports {
-		if free := r.Care.Room; free > 0 && free < leastRoom {
-			problems = append(problems, fmt.Sprintf("%s's disk is full: %d kB are free, and the roll would wait for it", r.Name, free/1000))
-		}
-	}
-	return problems
-}
-
-// unknownFlags are the flags of the operator's that a restart would not bring into force.
-func unknownFlags(reports []cluster.Report) (problems []string) {
-	for _, r := range reports {
-		if r.FlagsUnknown {
-			problems = append(problems, r.Name+": "+r.FlagsRefused)
-		}
-	}
-	return problems
-}
-
-// planRoll is what the order comes to, and what is in its way.
-func (a *Agent) planRoll(o plan.Observation, q control.RollRequest) (control.RollAnswer, error) {
-	facts := plan.UpgradeFacts(o)
-	answer := control.RollAnswer{Kind: q.Kind, To: q.To, Backups: a.backups.Store != nil, Members: plan.RollOrder(o)}
-	answer.From = oldestOf(facts)
-	switch q.Kind {
-	case cluster.RollRestart:
-		answer.To, answer.Backups = cluster.Version{}, false
-		answer.Problems = slices.Concat(plan.HalfDown(facts, cluster.Version{}), plan.Silent(facts), plan.Stranded(facts))
-		return answer, nil
-	case cluster.RollUpgrade:
-	default:
-		return answer, fmt.Errorf("%w: kind: %q: want %s or %s", control.ErrRefused, q.Kind, cluster.RollRestart, cluster.RollUpgrade)
-	}
-	if answer.To.Zero() {
-		answer.To = plan.NewestCommon(facts)
-	}
-	switch down := !answer.To.Zero() && plan.GoesDown(facts, answer.To); {
-	case answer.To.Zero():
-		answer.Problems = offersNothing(facts)
-		return answer, nil
-	case down && q.To.Zero():
-		answer.Problems = []string{fmt.Sprintf("the newest etcd that every member's --etcd provides is %s, older than the running one; use --to %s to downgrade", answer.To, answer.To)}
-		return answer, nil
-	case down:
-		answer.Kind = cluster.RollDowngrade
-	}
-	answer.Hops, answer.Problems = plan.UpgradePath(facts, answer.To)
-	if q.To.Zero() && len(answer.Hops) == 0 {
-		answer.Problems = append(answer.Problems, plan.Behind(facts, answer.To)...)
-	}
-	if others := withVersion(facts); answer.From.Zero() && len(others) > 0 && allRun(others, answer.To) {
-		answer.Problems = append(answer.Problems, fmt.Sprintf("found nothing to %s: every other member already runs etcd %s", answer.Kind, answer.To))
-	}
-	return answer, nil
-}
-
-// oldestOf is the oldest version that a member runs; zero: not every member says.
-func oldestOf(members []plan.VersionFacts) (oldest cluster.Version) {
-	for i, m := range members {
-		if i == 0 || m.Runs.Less(oldest) {
-			oldest = m.Runs
-		}
-	}
-	return oldest
-}
-
-func withVersion(members []plan.VersionFacts) []plan.VersionFacts {
-	return slices.DeleteFunc(slices.Clone(members), func(m plan.VersionFacts) bool { return m.Runs.Zero() })
-}
-
-func allRun(members []plan.VersionFacts, v cluster.Version) bool {
-	return !slices.ContainsFunc(members, func(m plan.VersionFacts) bool { return m.Runs != v })
-}
-
-// offersNothing is why there is no version to go to: a member whose agent is
-// silent offers none.
-func offersNothing(members []plan.VersionFacts) (problems []string) {
-	for _, m := range members {
-		if len(m.Offers) == 0 {
-			problems = append(problems, m.Name+" has not reported its available etcd versions")
-		}
-	}
-	if len(problems) == 0 {
-		problems = []string{"no etcd version is available on every member; check --etcd"}
-	}
-	return problems
+	p := plan.PreviewRoll(s.Observation, s.Report, q.Kind, q.To)
+	return control.RollAnswer{Kind: p.Kind, From: p.From, To: p.To, Hops: p.Hops, Members: p.Members, Problems: p.Problems,
+		Backups: a.backups.Store != nil && p.Kind != cluster.RollRestart}, nil
 }
 
 func (a *Agent) cancelRoll(ctx context.Context, r cluster.Roll, q control.RollRequest) (control.RollAnswer, error) {

@@ -127,6 +127,7 @@ func TestPlanSaysWhatBarsAVersion(t *testing.T) {
 
 // TestNoRollOnAFullDisk: its node could not write down that its turn has come.
 func TestNoRollOnAFullDisk(t *testing.T) {
+	const leastRoom = 4 << 20
 	a := lone(t, false)
 	o := a.node.Latest().Observation
 	for free, want := range map[int64]string{0: "", 1: "a's disk is full: 0 kB are free", leastRoom - 1: "a's disk is full: 4194 kB are free", leastRoom: ""} {
@@ -279,34 +280,6 @@ func TestOrderUnanswered(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-func running(versions ...string) (members []plan.VersionFacts) {
-	for i, v := range versions {
-		f := plan.VersionFacts{Name: fmt.Sprintf("m%d", i)}
-		f.Runs, _ = cluster.ParseVersion(v)
-		members = append(members, f)
-	}
-	return members
-}
-
-// TestNotAllSay: an upgrade's plan says from where only when every member says
-// what it runs.
-func TestNotAllSay(t *testing.T) {
-	at := func(v string) (f cluster.Version) { f, _ = cluster.ParseVersion(v); return f }
-	for _, row := range []struct {
-		runs []string // "": it does not say
-		from string
-	}{
-		{[]string{"3.7.3", "3.6.14"}, "3.6.14"}, {[]string{"3.7.3", ""}, ""}, {[]string{"", "3.7.3"}, ""}, {nil, ""},
-	} {
-		if got := oldestOf(running(row.runs...)); got != at(row.from) {
-			t.Errorf("%q: from %s, want %q", row.runs, got, row.from)
-		}
-	}
-	if got := offersNothing(running("3.7.3", "")); !slices.Equal(got, []string{"m0 has not reported its available etcd versions", "m1 has not reported its available etcd versions"}) {
-		t.Errorf("%q", got)
 	}
 }
 
