@@ -164,7 +164,7 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 		return false, true
 	}
 	a.said.setError(nil)
-	a.said.failing = ""
+	a.said.failed = nil
 	return true, false
 }
 

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"regexp"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/gossip"
@@ -12,18 +11,14 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// measured is what a reason tells of a slow disk: something else in each round, though
-// nothing has happened.
-var measured = regexp.MustCompile(`\b([0-9.]+(h|m|s|ms|µs|ns))+\b`)
-
 // publish makes this round's facts and decision visible: to other agents, to
 // people, to load balancers.
 func (a *Agent) publish(o plan.Observation, d plan.Decision) {
-	if reason := measured.ReplaceAllString(d.Line(), "…"); reason != a.said.lastReason {
+	if d.Topic() != a.said.topic {
 		if len(d.Steps) == 0 {
 			a.node.Log.Info(d.Reason, "code", d.Code, "decision", d.Text(), "epoch", o.Ledger.Charter.Value().Epoch)
 		}
-		a.said.lastReason, a.said.reasonAt = reason, o.Now
+		a.said.topic, a.said.reasonAt = d.Topic(), o.Now
 	}
 	s := &node.Snapshot{Observation: o}
 	s.Ready, s.NotReady = plan.Readiness(o)

@@ -55,13 +55,16 @@ func TestSlowDiskIsSaidOnce(t *testing.T) {
 	for i, took := range []time.Duration{1234 * time.Millisecond, 2 * time.Second, 1*time.Minute + 50*time.Millisecond} {
 		o := plan.Observation{Now: began.Add(time.Duration(i) * time.Second), Process: plan.Process{Running: true}}
 		o.Etcd = cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1, MemberID: 1})
-		o.Members = cluster.Known([]cluster.Member{{ID: 1, Name: "a"}})
-		o.Care.Own.Slow, o.Care.Own.Fsync = true, took
+		o.Self.PeerURL = "http://a:2380"
+		o.Members = cluster.Known([]cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{o.Self.PeerURL}}})
+		o.Disk = cluster.Disk{State: cluster.DiskData, MemberID: 1, Stamp: &cluster.Stamp{Epoch: 1}}
+		o.Ledger.Lock, o.Ledger.Roll = cluster.Absent[cluster.Lock](), cluster.Absent[cluster.Roll]()
+		o.Care.Own.Slow, o.Care.Own.Fsync, o.Care.Unburdened = true, took, o.Now
 		ails := plan.Ailments(o)
 		if len(ails) != 1 || !strings.Contains(ails[0].Why, took.String()) {
 			t.Fatalf("its ailments are %v", ails)
 		}
-		a.publish(o, plan.Decision{Verb: "keep", Reason: "nothing to do", Detail: ails[0].Why})
+		a.publish(o, plan.Decide(o))
 		if r := a.Report(); !strings.Contains(r.Reason, took.String()) || !r.Since.Equal(began) {
 			t.Errorf("after %s: %q since %s", took, r.Reason, r.Since.Sub(began))
 		}

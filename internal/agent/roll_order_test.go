@@ -115,7 +115,7 @@ func TestPlanSaysWhatBarsAVersion(t *testing.T) {
 	e.Version = "3.6.14"
 	o.Etcd = cluster.Known(e)
 	newer := cluster.Version{Major: 3, Minor: 7, Patch: 3}
-	o.Process.Offers, o.Process.Unfit = []cluster.Version{{Major: 3, Minor: 6, Patch: 14}}, []string{"etcd 3.7.3: unknown flag --x"}
+	o.Process.Offers, o.Process.Unusable = []cluster.Version{{Major: 3, Minor: 6, Patch: 14}}, []cluster.Unusable{{Version: newer, Why: "etcd 3.7.3: unknown flag --x"}}
 	a.publish(o, plan.Decision{Verb: "keep"})
 	for _, to := range []cluster.Version{{}, newer} {
 		answer, err := a.Roll(t.Context(), control.RollRequest{Kind: cluster.RollUpgrade, To: to, Plan: true})

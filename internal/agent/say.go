@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/plan"
@@ -13,11 +12,12 @@ import (
 
 // narrator logs decisions and failures without repeating itself, and keeps the last of each for the report.
 type narrator struct {
-	log        *slog.Logger
-	lastReason string
-	reasonAt   time.Time
-	lastErr    string
-	failing    string // the decision that failed last, and how: logged once
+	log      *slog.Logger
+	topic    plan.Topic
+	reasonAt time.Time
+	lastErr  string
+	failed   *plan.Decision // the last one, if it failed
+	failure  string         // its error, which is logged once
 }
 
 // stepFailed names the step in its error.
@@ -28,11 +28,11 @@ func stepFailed(s plan.Step, err error) error {
 // sayFailure logs a step that has failed, unless the same decision has failed in
 // the same way just before: a new leader's etcd refuses a learner for seconds.
 func (n *narrator) sayFailure(d plan.Decision, err error) {
-	level, failing := slog.LevelWarn, d.String()+": "+err.Error()
-	if failure.Same(failing, n.failing) {
+	level := slog.LevelWarn
+	if n.hasFailed(d) && failure.Same(err.Error(), n.failure) {
 		level = slog.LevelDebug
 	}
-	n.failing = failing
+	n.failed, n.failure = &d, err.Error()
 	n.log.Log(context.Background(), level, "step failed", "code", d.Code, "reason", d.Reason, "error", err)
 }
 
@@ -47,7 +47,7 @@ func (n *narrator) sayDecision(o plan.Observation, d plan.Decision) {
 
 // hasFailed says that the same decision has just failed.
 func (n *narrator) hasFailed(d plan.Decision) bool {
-	return strings.HasPrefix(n.failing, d.String()+": ")
+	return n.failed != nil && d.Repeats(*n.failed)
 }
 
 // setError keeps the last failed step in view until a step succeeds.

@@ -158,7 +158,8 @@ func printWhy(out io.Writer, format string, nodes []control.Node, of func(contro
 }
 
 func health(n control.Node) string {
-	kind, _, ails := strings.Cut(n.Ails, ":")
+	kind := n.AilmentKind()
+	ails := kind != ""
 	if n.Health == "silent" { // the JSON value cannot change
 		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain"
 	}

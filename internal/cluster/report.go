@@ -67,6 +67,11 @@ type Report struct {
 	V2         string       `json:"v2,omitempty"`          // what its data holds of etcd's v2 store; "": nothing
 	Elder      string       `json:"elder,omitempty"`       // why etcd 3.7 would panic over its log; "": it would not
 
+	// Unusable is Unfit for programs.
+	Unusable []Unusable `json:"unusable,omitempty"`
+	// ElderUnread says that Elder is set only because the log has not been read.
+	ElderUnread bool `json:"elder_unread,omitempty"`
+
 	// FlagsRefused is why this etcd is not started with the operator's flags; "": it is.
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// FlagsUnknown says that it does not know one of them: no restart would change that.

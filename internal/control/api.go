@@ -113,9 +113,10 @@ type Node struct {
 	Client   string           `json:"client_url,omitempty"`
 	Agent    string           `json:"agent_url,omitempty"`
 	Alarms   []string         `json:"alarms,omitempty"`
-	Ails     string           `json:"ails,omitempty"`   // what is the matter with it, in the keeper's words
-	Turn     Turn             `json:"turn,omitempty"`   // how far it is with an open roll
-	Unheld   string           `json:"unheld,omitempty"` // why its requests may fail when the lead is handed over
+	Ails     string           `json:"ails,omitempty"`    // what is the matter with it, in the keeper's words
+	Ailment  string           `json:"ailment,omitempty"` // the kind of that, as in cluster.Ailment
+	Turn     Turn             `json:"turn,omitempty"`    // how far it is with an open roll
+	Unheld   string           `json:"unheld,omitempty"`  // why its requests may fail when the lead is handed over
 	// FlagsRefused is why its etcd is not started with the operator's flags.
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// LastExit is how its etcd last exited, with the last error and the place of the log.

@@ -58,7 +58,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	for i, n := range s.Nodes {
 		for _, a := range leader.Care.Ails {
 			if a.Member == n.MemberID && !(n.Health == "healthy" && plan.Passes(a.Kind)) {
-				s.Nodes[i].Ails = a.Kind + ": " + a.Why
+				s.Nodes[i].Ailment, s.Nodes[i].Ails = a.Kind, a.Kind+": "+a.Why
 			}
 		}
 	}

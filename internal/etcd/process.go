@@ -39,6 +39,7 @@ type Process struct {
 	handle *os.Process // holds a pidfd: a signal never reaches a later process
 	done   chan struct{}
 	exit   string // how it ended; written before done is closed
+	status bool   // it exited with a status; likewise
 
 	stopped atomic.Bool // Stop was called
 
@@ -91,7 +92,7 @@ func (p *Process) wait(cmd *exec.Cmd) {
 	err := cmd.Wait()
 	switch {
 	case cmd.ProcessState != nil:
-		p.exit = cmd.ProcessState.String()
+		p.exit, p.status = cmd.ProcessState.String(), cmd.ProcessState.Exited()
 	case err != nil:
 		p.exit = err.Error()
 	}
@@ -119,6 +120,13 @@ func (p *Process) Crashed() bool { return p.ended() && !p.stopped.Load() }
 func (p *Process) Exit() string {
 	<-p.done
 	return p.exit
+}
+
+// ExitedWithStatus reports that the process is known to have exited by itself, and not by a
+// signal. Call it after Done.
+func (p *Process) ExitedWithStatus() bool {
+	<-p.done
+	return p.status
 }
 
 // Started is when the process started, to about a second.

@@ -14,7 +14,36 @@ type Decision struct {
 	Reason string // the reason, for people: never branch on it
 	Detail string // who or what, this time
 	Steps  []Step
-	stage  Code // of a removal that takes several rounds; else empty
+	stage  Code   // of a removal that takes several rounds; else empty
+	about  string // Detail without measurements
+}
+
+// Topic identifies what a decision is about. It stays equal from round to round while only the
+// steps or a measurement in the detail change.
+type Topic struct {
+	verb        Verb
+	code, stage Code
+	about       string
+}
+
+// Topic returns the decision's topic.
+func (d Decision) Topic() Topic { return Topic{d.Verb, d.Code, d.stage, d.about} }
+
+// Repeats reports that d has the topic and the steps of an earlier decision.
+func (d Decision) Repeats(earlier Decision) bool {
+	return d.Topic() == earlier.Topic() && d.Outcome().Equal(earlier.Outcome())
+}
+
+// adding appends a clause to the detail.
+func (d Decision) adding(text string) Decision { return d.addingMeasured(text, "") }
+
+// addingMeasured appends a clause that ends in a measurement, which is no part of the topic.
+func (d Decision) addingMeasured(text, measurement string) Decision {
+	if d.Detail != "" && text != "" {
+		text = "; " + text
+	}
+	d.Detail, d.about = d.Detail+text+measurement, d.about+text
+	return d
 }
 
 // Line is the decision without its steps.
@@ -50,7 +79,8 @@ func wait(reason Code, detail ...any) Decision { return do(VerbWait, reason, det
 func refuse(reason Code, detail ...any) Decision { return do(VerbRefuse, reason, detail) }
 
 func do(verb Verb, reason Code, detail []any, steps ...Step) Decision {
-	return Decision{Verb: verb, Code: reason, Reason: reason.Text(), Detail: fmt.Sprint(detail...), Steps: steps}
+	text := fmt.Sprint(detail...)
+	return Decision{Verb: verb, Code: reason, Reason: reason.Text(), Detail: text, about: text, Steps: steps}
 }
 
 // at adds the stage that a removal has reached.

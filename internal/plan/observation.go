@@ -117,6 +117,10 @@ type Process struct {
 	Unfit     []string          `json:"unfit,omitempty"`  // and those that it has and could not, and why
 	V2        string            `json:"v2,omitempty"`     // what its data holds of etcd's v2 store; "": nothing
 	Elder     string            `json:"elder,omitempty"`  // why etcd 3.7 would panic over its log; "": it would not
+	// Unusable is Unfit for programs.
+	Unusable []cluster.Unusable `json:"unusable,omitempty"`
+	// ElderUnread says that Elder is set only because the log has not been read.
+	ElderUnread bool `json:"elder_unread,omitempty"`
 	// Reconnecting says that etcd has just restarted and its clients may not be back yet.
 	Reconnecting bool `json:"reconnecting,omitempty"`
 	// Surveying says that the agent has not yet asked the store and every discovered peer once.

@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -11,14 +10,14 @@ import (
 // VersionFacts is what a member's agent tells that a change of etcd's version
 // depends on.
 type VersionFacts struct {
-	Name    string
-	Runs    cluster.Version // its etcd's; zero: it does not say
-	Healthy bool
-	Offers  []cluster.Version // what its --etcd could run
-	Unfit   []string          // what its --etcd has and could not run, and why
-	V2      string            // v2 content in its data; "": none
-	Elder   string            // why etcd 3.7 would panic over its log; "": it would not
-	Silent  bool              // its agent does not answer
+	Name     string
+	Runs     cluster.Version // its etcd's; zero: it does not say
+	Healthy  bool
+	Offers   []cluster.Version  // what its --etcd could run
+	Unusable []cluster.Unusable // what its --etcd has and could not run, and why
+	V2       string             // v2 content in its data; "": none
+	Elder    string             // why etcd 3.7 would panic over its log; "": it would not
+	Silent   bool               // its agent does not answer
 	// DowngradeTo is set while etcd itself has a downgrade enabled.
 	DowngradeTo cluster.Version
 }
@@ -206,9 +205,9 @@ func lacks(m VersionFacts, hops []cluster.Version) (problems []string) {
 			continue
 		}
 		text := fmt.Sprintf("%s does not have etcd %s: its --etcd provides %s", m.Name, hop, orNone(listing(m.Offers)))
-		for _, u := range m.Unfit {
-			if strings.Contains(u, hop.String()) {
-				text = fmt.Sprintf("%s cannot run etcd %s: %s", m.Name, hop, u)
+		for _, u := range m.Unusable {
+			if u.Version == hop {
+				text = fmt.Sprintf("%s cannot run etcd %s: %s", m.Name, hop, u.Why)
 			}
 		}
 		problems = append(problems, text)
@@ -222,12 +221,11 @@ func Behind(members []VersionFacts, runs cluster.Version) (problems []string) {
 	newest := runs
 	for _, m := range members {
 		has := slices.Clone(m.Offers)
-		for _, u := range m.Unfit {
-			v, _ := cluster.ParseVersion(u)
-			has = append(has, v)
+		for _, u := range m.Unusable {
+			has = append(has, u.Version)
 		}
 		for _, v := range has {
-			if newest.Less(v) && v.Major == runs.Major { // else it is some address
+			if newest.Less(v) && v.Major == runs.Major {
 				newest = v
 			}
 		}

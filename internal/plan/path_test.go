@@ -62,7 +62,7 @@ func TestUpgradePath(t *testing.T) {
 		"not offered everywhere": {but(three("3.6.14", all), func(m *VersionFacts) { m.Offers = versions("3.6.14") }), "3.7.3", "3.7.3", "b does not have etcd 3.7.3: its --etcd provides 3.6.14"},
 		"a flag that it does not know": {but(three("3.6.14", all), func(m *VersionFacts) {
 			m.Offers = versions("3.6.14")
-			m.Unfit = []string{"etcd 3.7.3: unknown flag --enable-v2"}
+			m.Unusable = []cluster.Unusable{cluster.UnusableNamedIn("etcd 3.7.3: unknown flag --enable-v2")}
 		}), "3.7.3", "3.7.3", "b cannot run etcd 3.7.3: etcd 3.7.3: unknown flag --enable-v2"},
 		"v2 content":                    {but(three("3.5.33", all), func(m *VersionFacts) { m.V2 = "keys in the v2 store" }), "3.6.14", "3.6.14", "b has v2 store data, on which etcd 3.6 refuses to start: keys in the v2 store"},
 		"v2 content, two hops away":     {but(three("3.4.23", all), func(m *VersionFacts) { m.V2 = "keys" }), "3.6.14", "3.5.33 3.6.14", "b has v2 store data"},
@@ -122,14 +122,18 @@ func TestStranded(t *testing.T) {
 
 // TestBehind: who keeps the others from the newest etcd that any of them has.
 func TestBehind(t *testing.T) {
-	barred := func(m *VersionFacts) { m.Unfit = []string{"etcd 3.7.3: unknown flag --enable-v2"} }
+	barred := func(m *VersionFacts) {
+		m.Unusable = []cluster.Unusable{cluster.UnusableNamedIn("etcd 3.7.3: unknown flag --enable-v2")}
+	}
 	for name, c := range map[string]struct {
 		members []VersionFacts
 		want    string
 	}{
-		"nobody has more":          {three("3.6.14", "3.5.33 3.6.14"), ""},
-		"one lacks it":             {but(three("3.6.14", "3.6.14 3.7.3"), func(m *VersionFacts) { m.Offers = versions("3.6.14") }), "b does not have etcd 3.7.3: its --etcd provides 3.6.14"},
-		"a program is not there":   {but(three("3.6.14", "3.6.14"), func(m *VersionFacts) { m.Unfit = []string{"fetching http://10.0.0.1/etcd: 404"} }), ""},
+		"nobody has more": {three("3.6.14", "3.5.33 3.6.14"), ""},
+		"one lacks it":    {but(three("3.6.14", "3.6.14 3.7.3"), func(m *VersionFacts) { m.Offers = versions("3.6.14") }), "b does not have etcd 3.7.3: its --etcd provides 3.6.14"},
+		"a program is not there": {but(three("3.6.14", "3.6.14"), func(m *VersionFacts) {
+			m.Unusable = []cluster.Unusable{cluster.UnusableNamedIn("fetching http://10.0.0.1/etcd: 404")}
+		}), ""},
 		"one has it alone":         {but(three("3.6.14", "3.6.14"), func(m *VersionFacts) { m.Offers = versions("3.6.14 3.7.3") }), "a does not have etcd 3.7.3: its --etcd provides 3.6.14; c does not have etcd 3.7.3: its --etcd provides 3.6.14"},
 		"a flag bars it, with all": {but(three("3.6.14", "3.6.14")[:2], barred)[1:], "b cannot run etcd 3.7.3: etcd 3.7.3: unknown flag --enable-v2"},
 	} {

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -93,7 +92,7 @@ func withHint(o Observation, d Decision) Decision {
 		hint = o.Settings.BootstrapHint
 	}
 	if d.Verb == VerbWait && !o.quorumAnswers() {
-		d.Detail = strings.TrimPrefix(d.Detail+clause(hint), "; ")
+		return d.adding(hint)
 	}
 	return d
 }

@@ -30,9 +30,15 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Charter, r.Grant, r.Stored = ifKnown(o.Ledger.Charter), ifKnown(o.Ledger.Grant), o.Stored
 	r.Roll, r.Rolled, r.RollFailed = ifKnown(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
 	r.Lock, r.Verdict = ifKnown(o.Ledger.Lock), ifKnown(o.Ledger.Verdict)
-	r.Offers, r.Unfit, r.V2, r.Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
+	o.Process.reportVersions(&r)
 	r.Care, r.Successor, r.LedgerApart = reportedCare(o), o.Successor, o.Settings.LedgerApart
 	return r
+}
+
+// reportVersions adds which etcd versions this node and its data allow.
+func (p Process) reportVersions(r *cluster.Report) {
+	r.Offers, r.Unfit, r.Unusable = p.Offers, p.Unfit, p.Unusable
+	r.V2, r.Elder, r.ElderUnread = p.V2, p.Elder, p.ElderUnread
 }
 
 func reportedCare(o Observation) cluster.Care {

@@ -58,7 +58,7 @@ func (o Observation) failedAt(r cluster.Roll) (name, why string, failed bool) {
 func (o Observation) rollers() []cluster.Report {
 	out := o.collectAnswers()
 	out[0].Rolled, out[0].RollFailed = o.Process.Rolled.Number, o.Process.Rolled.Failed
-	out[0].Offers, out[0].Unfit, out[0].V2, out[0].Elder = o.Process.Offers, o.Process.Unfit, o.Process.V2, o.Process.Elder
+	o.Process.reportVersions(&out[0])
 	return out
 }
 
@@ -169,7 +169,7 @@ func (o Observation) versionFacts(h house) []VersionFacts {
 		f := VersionFacts{Name: s.Label()}
 		x, ok := o.rollerOf(s.Member)
 		if f.Silent = !ok; ok {
-			f.Runs, f.Offers, f.Unfit, f.V2, f.Elder, f.DowngradeTo = versionOf(x.Etcd), x.Offers, x.Unfit, x.V2, x.Elder, down
+			f.Runs, f.Offers, f.Unusable, f.V2, f.Elder, f.DowngradeTo = versionOf(x.Etcd), x.Offers, x.Unusable, x.V2, x.Elder, down
 			f.Healthy = s.healthy && x.Etcd.Healthy && x.Etcd.MemberID == s.ID
 		}
 		out = append(out, f)

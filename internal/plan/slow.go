@@ -188,7 +188,8 @@ func unburden(o Observation, h house) (Decision, bool) {
 	if !ok || to.slow(o) || to.comesBack(o) {
 		return do(VerbKeep, "leader_slow_no_successor", nil), true
 	}
-	return do(VerbKeep, LeaderSlow, []any{o.Care.Own.Fsync.Round(time.Millisecond), " per fsync"}, TransferLeadership{to.ID, to.Label()}), true
+	d := do(VerbKeep, LeaderSlow, nil, TransferLeadership{to.ID, to.Label()})
+	return d.addingMeasured("", o.Care.Own.Fsync.Round(time.Millisecond).String()+" per fsync"), true
 }
 
 // withAilments adds to a reason what is known of those that are not well.
@@ -198,8 +199,10 @@ func withAilments(o Observation, d Decision) Decision {
 		switch {
 		case a.Kind == ailsUnheard || a.Kind == ailsDown: // the reason says so already
 		case a.Kind == ailsUncertain && !waits: // nobody asks whether it is dead
+		case a.Kind == ailsSlow:
+			d = d.addingMeasured(a.Name+": "+a.Kind+", ", a.Why)
 		default:
-			d.Detail += "; " + a.Name + ": " + a.Kind + ", " + a.Why
+			d = d.adding(a.Name + ": " + a.Kind + ", " + a.Why)
 		}
 	}
 	return d

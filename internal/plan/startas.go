@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -108,10 +107,6 @@ func (o Observation) elder(s StartEtcd, ran LastRun) (name, what string) {
 	return "", ""
 }
 
-// Unread begins what is said of data that could not be read: it may hold anything.
-// Agents exchange it in their reports, so it never changes.
-const Unread = "unknown: "
-
 // PassesLog says that this node, as the keeper, is to write entries that change
 // nothing, so that a member's log is without those that etcd 3.7 would panic
 // over: the log of a cluster in which little is written keeps them for years.
@@ -122,7 +117,7 @@ func PassesLog(o Observation) bool {
 	}
 	return slices.ContainsFunc(o.rollers(), func(r cluster.Report) bool {
 		_, member := memberAt(o.Members.Value(), r.PeerURL)
-		return member && r.Elder != "" && !strings.HasPrefix(r.Elder, Unread)
+		return member && r.Elder != "" && !r.ElderUnread
 	})
 }
 

@@ -112,7 +112,7 @@ func TestPassesLog(t *testing.T) {
 	}{
 		"another's log":      {keeps("3.6.0", nil), true},
 		"our own log":        {keeps("3.6.0", func(o *Observation) { o.Reports, o.Process.Elder = nil, "old entries" }), true},
-		"a log not read":     {keeps("3.6.0", func(o *Observation) { o.Reports[0].Elder = Unread + "permission denied" }), false},
+		"a log not read":     {keeps("3.6.0", func(o *Observation) { o.Reports[0].ElderUnread = true }), false},
 		"nobody's":           {keeps("3.6.0", func(o *Observation) { o.Reports = nil }), false},
 		"no member's":        {keeps("3.6.0", func(o *Observation) { o.Reports[0].PeerURL = "http://c" }), false},
 		"3.5 writes more":    {keeps("3.5.0", nil), false},

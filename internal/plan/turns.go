@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -238,11 +237,7 @@ func turnSick(o Observation, d Decision) Decision {
 	if o.Process.Stale.Roll == 0 && found && k.Etcd.ClusterID == o.Disk.ClusterID && stood && sick && !lock.Unknown() && !lock.Value().Held(o.Now) {
 		return do(VerbTurn, "restart_unhealthy", []any{o.staleText(), "; ", k.Name, " leads"}, StopEtcd{})
 	}
-	if d.Detail != "" {
-		d.Detail += "; "
-	}
-	d.Detail += fmt.Sprint("etcd must restart: ", o.staleText())
-	return d
+	return d.adding("etcd must restart: " + o.staleText())
 }
 
 // leads says that our own etcd leads, as far as it knows.

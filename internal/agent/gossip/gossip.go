@@ -195,7 +195,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		gs.silent.Inc()
 		return
 	}
-	c.told = ""
+	r, c.told = r.WithTypedFields(), ""
 	now := time.Now()
 	if !gs.ours(r) {
 		c.other, c.otherAt, c.at = gs.ofAnother(r), now, time.Time{}
@@ -261,6 +261,7 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 	if r.PeerURL == "" || r.PeerURL == gs.PeerURL() {
 		return
 	}
+	r = r.WithTypedFields()
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	now := time.Now()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -29,7 +28,7 @@ func (sv *Supervisor) noteExit(ctx context.Context, p *etcd.Process) {
 	line = cmp.Or(line, "no error logged")
 	sv.Log.Warn("etcd exited", "pid", p.PID(), "exit", p.Exit(), "after", time.Since(sv.launch.at).Round(time.Millisecond), "last_error", line, "log", log)
 	sv.launch.lastExit = fmt.Sprintf("%s: %s (log: %s)", p.Exit(), line, log)
-	if sv.launch.crashes < 2 || !strings.HasPrefix(p.Exit(), "exit status") {
+	if sv.launch.crashes < 2 || !p.ExitedWithStatus() {
 		return
 	}
 	dir := sv.Etcd.DataDir

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -77,7 +76,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 		sv.noteStopped()
 		return
 	}
-	exit := sv.proc.Exit()
+	ended := sv.proc
 	sv.launch.crashes++
 	sv.noteExit(ctx, sv.proc)
 	sv.proc, sv.foreign = nil, false
@@ -86,7 +85,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 	}
 	sv.launch.restarts++
 	sv.launch.notBefore = time.Now().Add(backoff(sv.launch.crashes))
-	sv.unspend(exit)
+	sv.unspend(ended)
 }
 
 func backoff(crashes int) time.Duration {
@@ -98,10 +97,10 @@ func backoff(crashes int) time.Duration {
 
 // unspend gives an identity back: an etcd that ended by itself before it wrote
 // a WAL has voted for nobody. One that was killed may have.
-func (sv *Supervisor) unspend(exit string) {
+func (sv *Supervisor) unspend(ended *etcd.Process) {
 	id := sv.launch.identity
 	sv.launch.identity = ""
-	if id == "" || sv.launch.sawData || !strings.HasPrefix(exit, "exit status") || sv.disks.Read().State != cluster.DiskEmpty {
+	if id == "" || sv.launch.sawData || !ended.ExitedWithStatus() || sv.disks.Read().State != cluster.DiskEmpty {
 		return
 	}
 	if err := etcd.Unspend(sv.DataDir, id); err != nil {

@@ -40,23 +40,23 @@ func mayHoldV2(runs cluster.Version) bool {
 }
 
 // facts are what was found last, for a report: what was not read is not known.
-func (l *v2Look) facts(runs cluster.Version) (content, elder string) {
+func (l *v2Look) facts(runs cluster.Version) (content, elder string, unread bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case !mayHoldV2(runs):
-		return "", ""
+		return "", "", false
 	case !l.looked:
-		content, elder = plan.Unread+"not checked yet", plan.Unread+"not yet checked for entries that etcd 3.7 cannot read"
+		content, elder = cluster.UnreadPrefix+"not checked yet", cluster.UnreadPrefix+"not yet checked for entries that etcd 3.7 cannot read"
 	case l.err != nil:
-		content, elder = plan.Unread+l.err.Error(), plan.Unread+l.err.Error()
+		content, elder = cluster.UnreadPrefix+l.err.Error(), cluster.UnreadPrefix+l.err.Error()
 	default:
 		content, elder = l.found.Content, l.found.Elder()
 	}
 	if !runs.Less(cluster.Version{Major: 3, Minor: 6}) {
 		content = "" // it has started
 	}
-	return content, elder
+	return content, elder, !l.looked || l.err != nil
 }
 
 // watchV2 looks at our data beside the running etcd, while there can be anything;

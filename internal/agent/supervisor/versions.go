@@ -35,9 +35,9 @@ func (sv *Supervisor) observeVersions(o *plan.Observation) {
 	if runs.Zero() {
 		runs = sv.ran
 	}
-	o.Process.V2, o.Process.Elder = sv.v2.facts(runs)
+	o.Process.V2, o.Process.Elder, o.Process.ElderUnread = sv.v2.facts(runs)
 	o.Process.Offers = sv.offered(*o, plan.StartEtcd{State: "resume"}, plan.LastRun{Version: sv.ran, Elder: o.Process.Elder})
-	o.Process.Unfit = sv.unfit()
+	o.Process.Unusable, o.Process.Unfit = sv.unusable()
 }
 
 // offered is what a start may take: what --etcd names, and where that cannot go on with the
@@ -173,15 +173,14 @@ func (sv *Supervisor) watchOffers(ctx context.Context) {
 	}
 }
 
-// unfit is what --etcd has and could not run, for people.
-func (sv *Supervisor) unfit() []string {
-	var out []string
+// unusable returns the binaries in --etcd that cannot run, and the same as text.
+func (sv *Supervisor) unusable() (all []cluster.Unusable, texts []string) {
 	for _, u := range sv.Offers.Unfit() {
-		text := u.Err.Error()
-		if !u.Version.Zero() {
-			text = "etcd " + u.Version.String() + ": " + text
+		one := cluster.Unusable{Version: u.Version, Why: fmt.Sprintf("etcd %s: %v", u.Version, u.Err)}
+		if u.Version.Zero() { // it has not run
+			one = cluster.UnusableNamedIn(u.Err.Error())
 		}
-		out = append(out, text)
+		all, texts = append(all, one), append(texts, one.Why)
 	}
-	return out
+	return all, texts
 }
