@@ -23,7 +23,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 	a.taking(d.Steps[0])
 	a.said.sayDecision(o, d)
 	defer func() { a.noteUnburdened(d, err) }()
-	if err := a.etcd.ComesBack(ctx, o, d); err != nil {
+	if err := a.etcd.ComesBack(ctx, d.Resumes); err != nil {
 		return err
 	}
 	for _, s := range d.Steps {
@@ -36,7 +36,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 		if err := errors.Join(a.timely(o, s), a.inForce(o)); err != nil {
 			return stepFailed(s, err)
 		}
-		if err := a.do(ctx, o, s); err != nil {
+		if err := a.do(ctx, s); err != nil {
 			return stepFailed(s, err)
 		}
 		a.metrics.step(s)
@@ -114,11 +114,11 @@ func (a *Agent) inForce(o plan.Observation) error {
 	return nil
 }
 
-// do takes one step. The comment of each case says what a crash in it leaves.
-func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
+// do takes one step, with no other facts than the step carries. The comment of each case says what a crash in it leaves.
+func (a *Agent) do(ctx context.Context, s plan.Step) error {
 	switch s := s.(type) {
 	case plan.WriteCharter: // the charter, a start entry that any reader completes, or neither
-		return a.beginEpoch(ctx, o, s.Charter)
+		return a.beginEpoch(ctx, s)
 	case plan.RewriteCharter: // charters before it, by which nobody founds
 		return a.book.RewriteCharter(ctx, s.Charter)
 	case plan.GrantCharter: // the grant, or none
@@ -126,73 +126,73 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 	case plan.RestoreSeed: // a partial directory, swept at the next start
 		return a.recovery.RestoreSeed(ctx, s.Charter)
 	case plan.SeedFromSurvivor: // a copy, swept at the next start; our data is untouched
-		return a.recovery.SeedFromSurvivor(ctx, o, s.Charter)
+		return a.recovery.SeedFromSurvivor(ctx, s)
 	case plan.WriteStartedMark: // our own mark: the same disk may go on
-		return a.book.MarkStarted(ctx, cluster.StartedMark{Epoch: s.Epoch, Name: a.node.Name, DiskID: o.Disk.ID, At: o.Now})
+		return a.book.MarkStarted(ctx, cluster.StartedMark{Epoch: s.Epoch, Name: a.node.Name, DiskID: s.DiskID, At: s.At})
 	case plan.InstallSeed: // a spent identity beside the complete seed, or the seed installed
 		return a.recovery.InstallSeed(s)
 	case plan.StartEtcd: // a spent identity, or an etcd that the next agent adopts
-		return a.start(ctx, o, s)
+		return a.start(ctx, s)
 	case plan.StopEtcd: // an etcd that may still be ending
 		return a.etcd.Stop(ctx)
 	case plan.PlanRemoval: // our own note
-		a.members.PlanRemoval(o.Now)
+		a.members.PlanRemoval(s.At)
 		return nil
 	case plan.DrainMember: // a wish that nobody has heard; it counts from now, for the journal may have taken its time
 		a.members.Drain(s)
 		return nil
 	case plan.TakeTurn: // a turn that is taken again, if etcd runs on
-		return a.etcd.TakeTurn(o, s)
+		return a.etcd.TakeTurn(s)
 	case plan.GiveUpRoll: // the failure, or none: it is found again
 		return a.etcd.GiveUpRoll(s)
 	case plan.WriteRoll: // the entry, or none
 		return a.book.WriteRoll(ctx, s.Roll)
 	case plan.SetDataAside: // the data here, or there
-		if err := a.losses.BeforeQuarantine(o); err != nil {
+		if err := a.losses.BeforeQuarantine(s.Disk); err != nil {
 			return err
 		}
-		return a.etcd.Quarantine(o, s.Label)
+		return a.etcd.Quarantine(s)
 	case plan.MarkClone: // the mark, or none: the original is found again
 		return etcd.MarkClone(a.node.Etcd.DataDir, s.Of)
 	case plan.AdoptData: // the stamp, or none
 		return etcd.WriteStamp(a.node.Etcd.DataDir, a.node.Stamp(s.Charter))
 	case plan.WriteReadyMark: // the mark, or none
-		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: o.Now})
+		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: s.At})
 	case plan.WriteCheckpoint: // the old list or the new
-		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: o.Ledger.Charter.Value().Epoch, Members: s.Members, Vetoers: s.Vetoers, Term: o.Etcd.Value().Term, By: a.node.Name, At: o.Now})
+		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Term: s.Term, By: a.node.Name, At: s.At})
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves
 		if a.etcd.Client() == nil {
 			return errNoEtcd
 		}
-		return a.handover.Transfer(ctx, a.etcd.Client(), o, s.To)
+		return a.handover.Transfer(ctx, a.etcd.Client(), s.Voters, s.To)
 	case plan.RemoveMember: // a gate that opens by itself
-		a.handover.HoldLeaver(ctx, o, s.ID)
+		a.handover.HoldLeaver(ctx, s)
 	case plan.TakeBackup: // at most an object without a manifest
 		a.backups.StartBackup(ctx, s.By)
 		return nil
 	case plan.CompareHashes:
-		a.care.StartComparing(ctx, o)
+		a.care.StartComparing(ctx, s)
 		return nil
 	case plan.Compact:
 		a.care.StartCompacting(ctx, s)
 		return nil
 	case plan.Defragment:
-		return a.care.StartDefragmenting(ctx, o, s)
+		return a.care.StartDefragmenting(ctx, s)
 	case plan.DefragmentData: // a copy beside the database, removed before the next
-		return a.care.DefragmentData(ctx, o.Etcd.Value().DBInUse)
+		return a.care.DefragmentData(ctx, s.InUse)
 	case plan.HoldMachine: // a hook that runs on; of these four another keeper asks again
-		a.cloud.Ask(ctx, o, s, s.Name, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Hold(ctx, p) })
+		a.cloud.Ask(ctx, s, s.On, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Hold(ctx, p) })
 		return nil
 	case plan.ReleaseMachine:
-		a.cloud.Ask(ctx, o, s, s.Name, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Release(ctx, p) })
+		a.cloud.Ask(ctx, s, s.On, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Release(ctx, p) })
 		return nil
 	case plan.CondemnMachine:
-		a.cloud.Ask(ctx, o, s, s.Name, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Condemn(ctx, p, s.Why) })
+		a.cloud.Ask(ctx, s, s.On, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Condemn(ctx, p, s.Why) })
 		return nil
 	case plan.AnnounceReady:
-		a.cloud.Ask(ctx, o, s, o.Self.Name, a.cloud.Announce)
+		a.cloud.Ask(ctx, s, s.On, a.cloud.Announce)
 		return nil
 	}
 	return a.changeMembership(ctx, a.etcd.Client(), s)
@@ -200,19 +200,19 @@ func (a *Agent) do(ctx context.Context, o plan.Observation, s plan.Step) error {
 
 // beginEpoch checks the store once more, ends the current epoch unless a veto comes first, and
 // writes the bootstrap record.
-func (a *Agent) beginEpoch(ctx context.Context, o plan.Observation, next cluster.Charter) error {
-	if !o.Ledger.Verdict.Value().OverrideVeto {
-		if err := a.stored.Unchanged(ctx, o.Ledger, next); err != nil {
+func (a *Agent) beginEpoch(ctx context.Context, s plan.WriteCharter) error {
+	if !s.Ledger.Verdict.Value().OverrideVeto {
+		if err := a.stored.Unchanged(ctx, s.Ledger, s.Charter); err != nil {
 			return err
 		}
 	}
-	if err := a.book.Unchanged(ctx, o.Ledger, next); err != nil {
+	if err := a.book.Unchanged(ctx, s.Ledger, s.Charter); err != nil {
 		return err
 	}
-	if err := a.fence.Start(ctx, o.Fence, next); err != nil {
+	if err := a.fence.Start(ctx, s.Fence, s.Charter); err != nil {
 		return err
 	}
-	return a.book.WriteCharter(ctx, next)
+	return a.book.WriteCharter(ctx, s.Charter)
 }
 
 // changeMembership takes the steps that etcd itself carries out: each is one
@@ -254,13 +254,13 @@ func (a *Agent) noteUnburdened(d plan.Decision, err error) {
 }
 
 // start starts etcd. A joining node first checks that the members list its entry.
-func (a *Agent) start(ctx context.Context, o plan.Observation, s plan.StartEtcd) error {
+func (a *Agent) start(ctx context.Context, s plan.StartEtcd) error {
 	if s.State == etcd.StateExisting {
 		if err := a.members.Vouched(ctx, s); err != nil {
 			return err
 		}
 	}
-	err := a.etcd.Start(ctx, o, s)
+	err := a.etcd.Start(ctx, s)
 	if err == nil {
 		a.backups.Reconnect()
 	}

@@ -216,7 +216,7 @@ func (a *Agent) ends(ctx context.Context, o plan.Observation, d plan.Decision) (
 	}
 	for _, s := range d.Steps {
 		a.taking(s)
-		switch err := a.do(ctx, o, s); {
+		switch err := a.do(ctx, s); {
 		case errors.Is(err, handover.ErrBusy):
 			return true
 		case err != nil:

@@ -36,7 +36,7 @@ func TestDrainOutlivesAFailedLook(t *testing.T) {
 	}
 	in := func(term uint64) cluster.Fact[cluster.EtcdState] { return cluster.Known(cluster.EtcdState{Term: term}) }
 	sees(in(5))
-	if err := a.do(t.Context(), plan.Observation{Now: time.Now()}, plan.PlanRemoval{}); err != nil {
+	if err := a.do(t.Context(), plan.PlanRemoval{At: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	for _, look := range []struct {

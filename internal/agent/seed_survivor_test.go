@@ -40,6 +40,8 @@ func TestSeedFromSurvivorEnds(t *testing.T) {
 	if a.etcd.Offers, err = etcd.OpenOffers(t.Context(), hangs, r.dir, nil); err != nil {
 		t.Fatal(err)
 	}
+	step := plan.SeedFromSurvivor{Charter: cluster.Charter{Epoch: 2, Founders: []cluster.Founder{{Name: "a", PeerURL: a.node.PeerURL()}}},
+		Etcd: plan.ChooseEtcd(a.observe(t.Context()), plan.StartEtcd{State: "resume"})}
 	for name, end := range map[string]func(stop chan struct{}, b *agenttest.Epoch){
 		"the agent ends":  func(stop chan struct{}, _ *agenttest.Epoch) { close(stop) },
 		"a newer charter": func(_ chan struct{}, b *agenttest.Epoch) { b.Store(3) },
@@ -50,8 +52,7 @@ func TestSeedFromSurvivorEnds(t *testing.T) {
 			a.recovery.Ledger, a.node.Stopping = b, stop
 			done := make(chan error, 1)
 			go func() {
-				o := plan.Observation{Disk: etcd.ReadDisk(a.node.DataDir, a.node.Etcd.DataDir)}
-				done <- a.recovery.SeedFromSurvivor(t.Context(), o, cluster.Charter{Epoch: 2, Founders: []cluster.Founder{{Name: "a", PeerURL: a.node.PeerURL()}}})
+				done <- a.recovery.SeedFromSurvivor(t.Context(), step)
 			}()
 			r.wait("etcd hangs over the log", 20*time.Second, func() bool {
 				select {

@@ -4,6 +4,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -71,7 +73,17 @@ func TestNoTurnWithoutAWayBack(t *testing.T) {
 			o := plan.Observation{Now: time.Now(), Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Version: row.runs})}
 			o.Process.Stale = cluster.Stale{Why: "roll 4", Roll: 4}
 			o.Ledger.Roll = cluster.Known(cluster.Roll{Number: 4, Hop: row.hop})
-			err = a.act(context.Background(), o, plan.Decision{Verb: "turn", Steps: []plan.Step{plan.TakeTurn{Roll: 4}, plan.StopEtcd{}}})
+			turn := func() error {
+				o.Process.LastRun.Version, o.Process.Binaries = version(row.runs), plan.Binaries{Named: offers.Versions(), All: offers.WithFormer()}
+				return a.act(context.Background(), o, plan.WithStepData(o, plan.Decision{Verb: "turn", Steps: []plan.Step{plan.TakeTurn{Roll: 4}, plan.StopEtcd{}}}))
+			}
+			err = turn()
+			if replaced := row.now != row.runs; replaced && err == nil {
+				t.Fatal("etcd was stopped on a choice among binaries that have been replaced")
+			}
+			if errors.Is(err, node.ErrStale) { // the next round
+				err = turn()
+			}
 			if row.want == "" && err != nil || row.want != "" && (err == nil || !strings.Contains(err.Error(), row.want)) {
 				t.Errorf("%v; want %q", err, row.want)
 			}

@@ -99,7 +99,7 @@ func TestVouched(t *testing.T) {
 	check("one lists what a lost disk has spent", withOld, id, "as member "+spent.String())
 
 	// The whole step: no start, and nothing spent.
-	err := a.do(context.Background(), plan.Observation{Now: time.Now()}, plan.StartEtcd{State: etcd.StateExisting, Initial: withOld, Token: "t", Spends: id.String()})
+	err := a.do(context.Background(), plan.StartEtcd{State: etcd.StateExisting, Initial: withOld, Token: "t", Spends: id.String()})
 	if !errors.Is(err, members.ErrUnlisted) || a.etcd.PID() != 0 {
 		t.Errorf("started over a member that is behind: %v", err)
 	}

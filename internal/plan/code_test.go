@@ -104,13 +104,13 @@ func TestWasWrittenAs(t *testing.T) {
 }
 
 func TestOutcome(t *testing.T) {
-	d := do(VerbTurn, "restart_now", []any{"roll 1"}, TakeTurn{1}, StopEtcd{})
+	d := do(VerbTurn, "restart_now", []any{"roll 1"}, TakeTurn{Roll: 1}, StopEtcd{})
 	const want = `{"verb":"turn","code":"restart_now","steps":[{"kind":"TakeTurn","args":"entry 1"},{"kind":"StopEtcd"}]}`
 	if got, err := json.Marshal(d.Outcome()); err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)
 	}
 	for _, other := range []Decision{
-		do(VerbKeep, d.Code, nil, d.Steps...), do(d.Verb, "restart_unhealthy", nil, d.Steps...), do(d.Verb, d.Code, nil, TakeTurn{2}, StopEtcd{}),
+		do(VerbKeep, d.Code, nil, d.Steps...), do(d.Verb, "restart_unhealthy", nil, d.Steps...), do(d.Verb, d.Code, nil, TakeTurn{Roll: 2}, StopEtcd{}),
 	} {
 		if other.Outcome().Equal(d.Outcome()) {
 			t.Errorf("%s is taken for %s", other, d)

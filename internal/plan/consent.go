@@ -80,7 +80,7 @@ func propose(o Observation) Decision {
 	if len(without) > 0 {
 		return wait("acceptance_awaited", join2(without))
 	}
-	return do(VerbFound, "proposal_complete", nil, WriteCharter{g.Value()})
+	return do(VerbFound, "proposal_complete", nil, WriteCharter{Charter: g.Value()})
 }
 
 // unanimous says that every peer of the view answers, is empty, knows no

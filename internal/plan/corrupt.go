@@ -191,7 +191,7 @@ func (s standing) replaceOdd(o Observation, h house, v integrity) Decision {
 		return do(VerbKeep, "corrupt_risks_quorum", detail)
 	case s.ID == o.Etcd.Value().MemberID:
 		if to, ok := successor(o, h.without(v.odd)); ok {
-			return do(VerbKeep, "leader_corrupt", detail, TransferLeadership{to.ID, to.Label()})
+			return do(VerbKeep, "leader_corrupt", detail, TransferLeadership{To: to.ID, Name: to.Label()})
 		}
 		return do(VerbKeep, "leader_corrupt_no_successor", detail)
 	case s.inUse(o) && !Withdrawn(o, s.ID) && len(o.corruptAlarms()) == 0: // under the alarm nobody writes until it has gone

@@ -15,7 +15,9 @@ import (
 // quarantined the disk is empty, and the rules for a lost disk apply.
 func damaged(o Observation) Decision {
 	d, lock := o.Disk, o.Ledger.Lock
-	quarantine := func(reason Code) Decision { return do(VerbRejoin, reason, []any{d.Damage}, SetDataAside{"damaged"}) }
+	quarantine := func(reason Code) Decision {
+		return do(VerbRejoin, reason, []any{d.Damage}, SetDataAside{Label: "damaged"})
+	}
 	k, _, _ := o.keeper()
 	isOurs := func(m cluster.Member) bool { return isDataOf(d, m) }
 	switch v := sortVoters(o); {

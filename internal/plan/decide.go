@@ -9,7 +9,8 @@ import (
 // Decide says what this node does next, and why.
 func Decide(o Observation) Decision {
 	o = o.withAnswers()
-	return withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
+	d := withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
+	return WithStepData(o, d)
 }
 
 // decide is Decide but for our own machine's hook and an etcd that a roll broke. The order of the cases is the
@@ -87,12 +88,12 @@ func succeed(o Observation) Decision {
 	case o.Process.Running:
 		return do(VerbFence, "epoch_superseded", detail, StopEtcd{})
 	case seeds && o.Staged != c.Epoch:
-		return do(VerbRecover, "restore_from_disk", detail, SeedFromSurvivor{c})
+		return do(VerbRecover, "restore_from_disk", detail, SeedFromSurvivor{Charter: c})
 	case seeds:
 		return do(VerbRecover, "restore_from_disk", detail,
-			SetDataAside{aside(o.Disk.Epoch())}, WriteStartedMark{c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
+			SetDataAside{Label: aside(o.Disk.Epoch())}, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
 	}
-	return do(VerbFence, "epoch_superseded", detail, SetDataAside{aside(o.Disk.Epoch())})
+	return do(VerbFence, "epoch_superseded", detail, SetDataAside{Label: aside(o.Disk.Epoch())})
 }
 
 // ledgerPatience is how long data waits for the ledger's first answer: a store
@@ -138,7 +139,7 @@ func resume(o Observation) Decision {
 	case found && !sameCluster:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", ", k.Name, " leads ", k.Etcd.ClusterID)
 	case sameCluster && k.Etcd.Term >= o.Disk.Term && !listed(k.Members, o.Disk.MemberID):
-		return do(VerbRejoin, "member_removed", []any{"member ", o.Disk.MemberID}, SetDataAside{"removed"})
+		return do(VerbRejoin, "member_removed", []any{"member ", o.Disk.MemberID}, SetDataAside{Label: "removed"})
 	}
 	if o.drained() {
 		return wait("drained_for_removal")
@@ -234,7 +235,7 @@ func claimData(o Observation) Decision {
 	c := o.Ledger.Charter.Value()
 	d := do(VerbAdopt, "adopt_data", nil, AdoptData{c})
 	if !o.Ledger.Mark.Known() {
-		d.Steps = append([]Step{WriteStartedMark{c.Epoch}}, d.Steps...)
+		d.Steps = append([]Step{WriteStartedMark{Epoch: c.Epoch}}, d.Steps...)
 	}
 	return d
 }

@@ -48,7 +48,7 @@ func (s standing) part(o Observation, reason Code, detail []any) Decision {
 	case o.othersStay(s.ID):
 		return do(VerbKeep, reason, detail, DrainMember{s.ID, s.Label(), reason}).at("drain_requested")
 	case !o.partsSoon():
-		return do(VerbKeep, reason, detail, PlanRemoval{s.Label()}).at("drain_planned")
+		return do(VerbKeep, reason, detail, PlanRemoval{Name: s.Label()}).at("drain_planned")
 	case within(o.Now.Sub(o.Drain.Since), othersLimit):
 		return do(VerbDrain, reason, detail).at("drain_planned") // and nobody comes meanwhile
 	}

@@ -36,12 +36,12 @@ func found(o Observation) Decision {
 		return wait("backups_unchecked")
 	case b.Value().Imported:
 		seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Value().Key, SHA256: b.Value().SHA256, Bump: revisionBump}
-		return do(VerbFound, "bootstrap_import", []any{seed.Backup}, WriteCharter{newCharter(o, 1, founders, seed, "imported snapshot")})
+		return do(VerbFound, "bootstrap_import", []any{seed.Backup}, WriteCharter{Charter: newCharter(o, 1, founders, seed, "imported snapshot")})
 	case b.Known():
 		return refuse("ledger_lost", b.Value().Key)
 	}
 	c := newCharter(o, 1, founders, cluster.Seed{Kind: cluster.SeedEmpty}, "first bootstrap")
-	return do(VerbFound, "bootstrap_new", nil, WriteCharter{c})
+	return do(VerbFound, "bootstrap_new", nil, WriteCharter{Charter: c})
 }
 
 // mayNotFound are the reasons for which this node may found nothing at all now.
@@ -171,11 +171,11 @@ func execute(o Observation) Decision {
 	detail := []any{"initial member of epoch ", c.Epoch}
 	switch {
 	case o.Staged == c.Epoch:
-		return do(VerbFound, "restore_staged", detail, WriteStartedMark{c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
+		return do(VerbFound, "restore_staged", detail, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
 	case c.Seed.Kind == cluster.SeedBackup:
 		return do(VerbFound, "restore_backup", append(detail, ", ", c.Seed.Backup), RestoreSeed{c})
 	}
-	return do(VerbFound, "start_initial_member", detail, WriteStartedMark{c.Epoch}, StartEtcd{
+	return do(VerbFound, "start_initial_member", detail, WriteStartedMark{Epoch: c.Epoch}, StartEtcd{
 		State: "new", Initial: c.InitialCluster(), Token: c.Token, Spends: founderIdentity(c.Epoch), Charter: c, Roll: o.joinsFor()})
 }
 

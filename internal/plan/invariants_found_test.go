@@ -206,7 +206,7 @@ func foundingBreaks(o Observation, e cluster.Epoch, before []Step) string {
 		return "a founder without a charter"
 	case o.Ledger.Mark.Unknown(), o.Ledger.Mark.Known() && o.Ledger.Mark.Value().DiskID != o.Disk.ID:
 		return "a founder that may have voted on another disk"
-	case !slices.ContainsFunc(before, func(s Step) bool { return s == WriteStartedMark{e} }):
+	case !slices.ContainsFunc(before, func(s Step) bool { m, ok := s.(WriteStartedMark); return ok && m.Epoch == e }):
 		return "a founder that starts without a mark"
 	}
 	replaced := false

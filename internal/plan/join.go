@@ -58,7 +58,7 @@ func enter(o Observation, k cluster.Report, m cluster.Member) Decision {
 		State: "existing", Initial: initialCluster(k.Members, m.ID, o.Self.Name),
 		Token: c.Token, Spends: m.ID.String(), Charter: c, Roll: o.joinsFor()})
 	if c.Seed.Kind == cluster.SeedAdopted && o.Ledger.Mark.Absent() {
-		d.Steps = append([]Step{WriteStartedMark{c.Epoch}}, d.Steps...)
+		d.Steps = append([]Step{WriteStartedMark{Epoch: c.Epoch}}, d.Steps...)
 	}
 	return d
 }

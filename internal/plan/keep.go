@@ -71,7 +71,7 @@ func frees(o Observation, h house, otherwise Decision) Decision {
 		return otherwise
 	}
 	if d, ok := corrupt(o, h); ok { // which comes first, and no member goes by a look
-		if len(d.Steps) == 1 && d.Steps[0] == Step(CompareHashes{}) {
+		if len(d.Steps) == 1 && KindOf(d.Steps[0]) == KindOf(CompareHashes{}) {
 			return d
 		}
 		return otherwise
@@ -98,11 +98,11 @@ func declare(o Observation, h house) (Decision, bool) {
 	case l.Charter.Absent() && l.Backup.Known() && l.Backup.Value().ClusterID != o.Etcd.Value().ClusterID:
 		return refuse("store_other_cluster", l.Backup.Value().Key), true
 	case l.Charter.Absent():
-		return do(VerbAdopt, "adopt_cluster", nil, WriteCharter{adoption(o)}), true
+		return do(VerbAdopt, "adopt_cluster", nil, WriteCharter{Charter: adoption(o)}), true
 	case l.Ready.Absent() && l.Charter.Known() && h.healthy >= cluster.Quorum(max(len(h.voters), foundersWanted(o))):
 		return do(VerbKeep, "epoch_ready", nil, readySteps(o)...), true
 	case l.Charter.Known() && !l.Checkpoint.Unknown() && checkpointOutdated(o):
-		return do(VerbKeep, "store_member_list", nil, WriteCheckpoint{o.Members.Value(), vetoers(o, o.Members.Value())}), true
+		return do(VerbKeep, "store_member_list", nil, WriteCheckpoint{Members: o.Members.Value(), Vetoers: vetoers(o, o.Members.Value())}), true
 	case o.toldWhatIsLost() && !within(o.Now.Sub(l.Verdict.Value().At), lapseAfter):
 		return do(VerbKeep, "authorization_expired", []any{l.Verdict.Value().Lost}, LapseVerdict{l.Verdict.Value()}), true
 	}
@@ -114,9 +114,9 @@ func declare(o Observation, h house) (Decision, bool) {
 func readySteps(o Observation) []Step {
 	seed := o.Ledger.Charter.Value().Seed.Kind
 	if o.Settings.EnableAuth && (seed == cluster.SeedEmpty || seed == cluster.SeedBackup && o.epoch() == 1) {
-		return []Step{EnableAuth{}, WriteReadyMark{o.epoch()}}
+		return []Step{EnableAuth{}, WriteReadyMark{Epoch: o.epoch()}}
 	}
-	return []Step{WriteReadyMark{o.epoch()}}
+	return []Step{WriteReadyMark{Epoch: o.epoch()}}
 }
 
 func checkpointOutdated(o Observation) bool {
@@ -280,7 +280,7 @@ func (s standing) fitter(o Observation, than standing) bool {
 func handOver(o Observation, h house) (Decision, bool) {
 	self, _ := h.find(func(s standing) bool { return s.ID == o.Etcd.Value().MemberID })
 	to, ok := successor(o, h)
-	step := TransferLeadership{to.ID, to.Label()}
+	step := TransferLeadership{To: to.ID, Name: to.Label()}
 	switch {
 	case ok && self.departing():
 		return do(VerbKeep, "leader_departing", nil, step), true

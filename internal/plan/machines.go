@@ -73,7 +73,7 @@ func tendMachines(o Observation, resting bool) (Decision, bool) {
 	var hold, release []Step
 	for _, p := range o.View.Value().Peers {
 		ends, member := p.State == cluster.Terminating, o.isMember(p)
-		held, let := HoldMachine{p.Name}, ReleaseMachine{p.Name}
+		held, let := HoldMachine{Name: p.Name}, ReleaseMachine{Name: p.Name}
 		switch {
 		case !p.Held:
 		case member || ends && resting:
@@ -100,9 +100,9 @@ func tendMachines(o Observation, resting bool) (Decision, bool) {
 // backup of a group that ends is there, it may.
 func holdOwn(o Observation, d Decision) Decision {
 	p, _ := o.peer()
-	step, every, why := Step(HoldMachine{p.Name}), holdEvery, "this machine is terminating, and the leader's agent does not respond"
+	step, every, why := Step(HoldMachine{Name: p.Name}), holdEvery, "this machine is terminating, and the leader's agent does not respond"
 	if o.woundUp() && o.saved() {
-		step, every, why = ReleaseMachine{p.Name}, askAgain, "the group is scaled to zero"
+		step, every, why = ReleaseMachine{Name: p.Name}, askAgain, "the group is scaled to zero"
 	}
 	if len(d.Steps) == 0 && o.Settings.HasCloud && p.Held && p.State == cluster.Terminating && dataInForce(o) &&
 		!o.IsKeeper() && !o.quorumAnswers() && !o.asked(step, every) {
@@ -208,7 +208,7 @@ func condemn(o Observation, h house) (Decision, bool) {
 	}
 	for _, s := range h.voters {
 		why := s.badDisk(o)
-		step := CondemnMachine{s.machine.Name, why}
+		step := CondemnMachine{Name: s.machine.Name, Why: why}
 		switch {
 		case why == "" || s.machine.Name == "":
 		case h.healthy < len(h.voters)-1:

@@ -117,6 +117,10 @@ type Process struct {
 	Unfit     []string          `json:"unfit,omitempty"`  // and those that it has and could not, and why
 	V2        string            `json:"v2,omitempty"`     // what its data holds of etcd's v2 store; "": nothing
 	Elder     string            `json:"elder,omitempty"`  // why etcd 3.7 would panic over its log; "": it would not
+	// Binaries and LastRun decide which etcd starts. While etcd runs, LastRun lacks what only its
+	// database tells.
+	Binaries Binaries `json:"binaries,omitzero"`
+	LastRun  LastRun  `json:"last_run,omitzero"`
 	// Unusable is Unfit for programs.
 	Unusable []cluster.Unusable `json:"unusable,omitempty"`
 	// ElderUnread says that Elder is set only because the log has not been read.

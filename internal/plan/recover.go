@@ -99,7 +99,7 @@ func makeRoom(o Observation) Decision {
 	if o.Process.Running {
 		return do(VerbRecover, "unused_data_stopping", nil, StopEtcd{})
 	}
-	return do(VerbRecover, "unused_data_quarantine", nil, SetDataAside{"unused"})
+	return do(VerbRecover, "unused_data_quarantine", nil, SetDataAside{Label: "unused"})
 }
 
 func missingNames(silent []string, survivors []cluster.Report) string {
@@ -125,7 +125,7 @@ func survive(o Observation, survivors []cluster.Report) Decision {
 		return d
 	}
 	c := newCharter(o, o.epoch()+1, []cluster.Founder{{Name: o.Self.Name, PeerURL: o.Self.PeerURL}}, seed, reason.Text()+": "+positions(o))
-	return do(VerbRecover, reason, []any{positions(o), clause(seed.Loss)}, WriteCharter{c})
+	return do(VerbRecover, reason, []any{positions(o), clause(seed.Loss)}, WriteCharter{Charter: c})
 }
 
 // reseed founds the next epoch when no disk of this one is left.
@@ -152,7 +152,7 @@ func reseed(o Observation) Decision {
 	}
 	reason := "every disk of epoch " + itoa(o.epoch()) + " is lost"
 	return do(VerbRecover, "all_disks_lost", []any{"restore source: ", cmp.Or(seed.Backup, string(seed.Kind)), clause(seed.Loss)},
-		WriteCharter{newCharter(o, o.epoch()+1, founders, seed, reason)})
+		WriteCharter{Charter: newCharter(o, o.epoch()+1, founders, seed, reason)})
 }
 
 // reseedAlone founds the next epoch without a store: nothing there makes one
@@ -168,7 +168,7 @@ func reseedAlone(o Observation, seed cluster.Seed) Decision {
 	}
 	c := newCharter(o, o.epoch()+1, []cluster.Founder{{Name: o.Self.Name, PeerURL: o.Self.PeerURL}}, seed,
 		"every disk of epoch "+itoa(o.epoch())+" is lost")
-	return do(VerbRecover, "all_disks_lost", []any{"restore source: ", seed.Kind}, GrantCharter{c}, WriteCharter{c})
+	return do(VerbRecover, "all_disks_lost", []any{"restore source: ", seed.Kind}, GrantCharter{c}, WriteCharter{Charter: c})
 }
 
 // strayLearners are the nodes that are in no member list, hold data of this

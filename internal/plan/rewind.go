@@ -62,5 +62,5 @@ func rewind(o Observation) (Decision, bool) {
 	if c == nil || c.Epoch != o.epoch()+1 || RewindObstacle(o) != "" || !slices.Equal(c.Founders, currentVoters(o)) {
 		return Decision{}, false
 	}
-	return do(VerbRewind, "rewind_prepared", []any{c.Reason}, WriteCharter{*c}), true
+	return do(VerbRewind, "rewind_prepared", []any{c.Reason}, WriteCharter{Charter: *c}), true
 }

@@ -11,7 +11,7 @@ func Shutdown(o Observation) Decision {
 		return wait("shutdown_idle")
 	case o.IsKeeper():
 		if to, ok := successor(o, survey(o)); ok {
-			return do(VerbStop, "agent_shutdown", nil, TransferLeadership{to.ID, to.Label()}, StopEtcd{})
+			return WithStepData(o, do(VerbStop, "agent_shutdown", nil, TransferLeadership{To: to.ID, Name: to.Label()}, StopEtcd{}))
 		}
 	}
 	return do(VerbStop, "agent_shutdown", nil, StopEtcd{})

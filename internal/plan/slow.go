@@ -188,7 +188,7 @@ func unburden(o Observation, h house) (Decision, bool) {
 	if !ok || to.slow(o) || to.comesBack(o) {
 		return do(VerbKeep, "leader_slow_no_successor", nil), true
 	}
-	d := do(VerbKeep, LeaderSlow, nil, TransferLeadership{to.ID, to.Label()})
+	d := do(VerbKeep, LeaderSlow, nil, TransferLeadership{To: to.ID, Name: to.Label()})
 	return d.addingMeasured("", o.Care.Own.Fsync.Round(time.Millisecond).String()+" per fsync"), true
 }
 

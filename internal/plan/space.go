@@ -146,7 +146,7 @@ func relieve(o Observation, h house) (Decision, bool) {
 				stuck = append(stuck, s.Label()+": "+why)
 				continue
 			}
-			return do(VerbKeep, "nospace_defragment", []any{s.Label(), ": ", mb(e.DBInUse), " used of ", mb(e.DBSize)}, Defragment{s.ID, s.Label()}), true
+			return do(VerbKeep, "nospace_defragment", []any{s.Label(), ": ", mb(e.DBInUse), " used of ", mb(e.DBSize)}, Defragment{ID: s.ID, Name: s.Label()}), true
 		default:
 			full = append(full, fmt.Sprintf("%s uses %s of %s", s.Label(), mb(e.DBInUse), mb(quota(e))))
 		}

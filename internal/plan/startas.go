@@ -10,10 +10,10 @@ import (
 // LastRun is what is known of the versions that have run on this node's data.
 // Each may be zero: not known.
 type LastRun struct {
-	Version cluster.Version // that ran last, as the agent has recorded it
-	Agreed  cluster.Version // the cluster's minor by then, as the data tells
-	Format  cluster.Version // the data's minor, as it tells itself
-	Elder   string          // why etcd 3.7 would panic over its log; "": it would not
+	Version cluster.Version `json:"version,omitzero"` // that ran last, as the agent has recorded it
+	Agreed  cluster.Version `json:"agreed,omitzero"`  // the cluster's minor by then, as the data tells
+	Format  cluster.Version `json:"format,omitzero"`  // the data's minor, as it tells itself
+	Elder   string          `json:"elder,omitempty"`  // why etcd 3.7 would panic over its log; "": it would not
 }
 
 // StartAs is which etcd the step starts, or the zero version and why none is.

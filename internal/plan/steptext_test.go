@@ -46,9 +46,9 @@ func TestIrreversible(t *testing.T) {
 func TestDecisionText(t *testing.T) {
 	first := cluster.Charter{Epoch: 1, Seed: cluster.Seed{Kind: cluster.SeedEmpty}, Founders: []cluster.Founder{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	for want, d := range map[string]Decision{
-		"found: why: begin epoch 1 with a, b, c": {Verb: VerbFound, Reason: "why", Steps: []Step{WriteCharter{first}}},
+		"found: why: begin epoch 1 with a, b, c": {Verb: VerbFound, Reason: "why", Steps: []Step{WriteCharter{Charter: first}}},
 		"recover: why (x): quarantine the data as epoch-1; record that this node starts in epoch 2; install the data of epoch 2": {
-			Verb: VerbRecover, Reason: "why", Detail: "x", Steps: []Step{SetDataAside{"epoch-1"}, WriteStartedMark{2}, InstallSeed{Epoch: 2}}},
+			Verb: VerbRecover, Reason: "why", Detail: "x", Steps: []Step{SetDataAside{Label: "epoch-1"}, WriteStartedMark{Epoch: 2}, InstallSeed{Epoch: 2}}},
 		"start: why: start etcd":       {Verb: VerbStart, Reason: "why", Steps: []Step{StartEtcd{State: "resume"}}},
 		"start: why: start etcd 3.6.1": {Verb: VerbStart, Reason: "why", Steps: []Step{StartEtcd{State: "resume", Version: cluster.Version{Major: 3, Minor: 6, Patch: 1}}}},
 		"wait: why (ann: StopEtcd{})":  {Verb: VerbWait, Reason: "why", Detail: "ann: StopEtcd{}"}, // an operator's text

@@ -100,7 +100,7 @@ func takeTurn(o Observation, d Decision) Decision {
 		return o.later("restart_leader_busy", o.Care.Busy)
 	}
 	if to, ok := successor(o, survey(o)); ok {
-		return do(VerbTurn, "restart_transfer", []any{o.staleText()}, TransferLeadership{to.ID, to.Label()})
+		return do(VerbTurn, "restart_transfer", []any{o.staleText()}, TransferLeadership{To: to.ID, Name: to.Label()})
 	}
 	return o.later("restart_no_successor")
 }
@@ -123,7 +123,7 @@ func (o Observation) corruptMember() bool {
 // the stop and the start.
 func (o Observation) turn() []Step {
 	if n := o.Process.Stale.Roll; n > 0 {
-		steps := []Step{TakeTurn{n}, StopEtcd{}}
+		steps := []Step{TakeTurn{Roll: n}, StopEtcd{}}
 		if o.Ledger.Roll.Value().Kind == cluster.RollDefragment {
 			steps = append(steps, DefragmentData{})
 		}

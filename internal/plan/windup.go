@@ -63,7 +63,7 @@ func windUp(o Observation) (Decision, bool) {
 	others := slices.DeleteFunc(slices.Clone(o.View.Value().Peers), func(p cluster.Peer) bool { return p.Name == own.Name })
 	var release []Step
 	for _, p := range append(others, own) {
-		if let := (ReleaseMachine{p.Name}); p.Held && !o.asked(let, askAgain) {
+		if let := (ReleaseMachine{Name: p.Name}); p.Held && !o.asked(let, askAgain) {
 			release = append(release, let)
 		}
 	}

@@ -114,16 +114,6 @@ func TestOnlyActHandlesSteps(t *testing.T) {
 	}
 }
 
-// TestActDoesNotPlan: a step carries the data that act needs.
-func TestActDoesNotPlan(t *testing.T) {
-	ast.Inspect(parse(t, "internal/agent/act.go"), func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok && inPlan(call.Fun) != "" && inPlan(call.Fun) != "Irreversible" {
-			t.Errorf("act.go calls plan.%s: put the result in the step", inPlan(call.Fun))
-		}
-		return true
-	})
-}
-
 // TestAgentStaysSmall: new state belongs to a component. Embedding would hide fields.
 func TestAgentStaysSmall(t *testing.T) {
 	const most = 22

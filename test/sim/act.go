@@ -223,9 +223,9 @@ func (w *World) actStart(m *machine, s plan.StartEtcd) error {
 		w.fail("%s starts a second etcd", m.name)
 	}
 	m.disk.spend(s.Spends)
-	v, why := w.choose(m, s)
+	v := s.Etcd.Version
 	if v.Zero() {
-		return errors.New(why)
+		return errors.New(s.Etcd.Why)
 	}
 	w.noteStart(m, s, v)
 	switch s.State {

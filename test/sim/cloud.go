@@ -3,7 +3,6 @@ package sim
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -53,7 +52,7 @@ func (w *World) actMachine(m *machine, step plan.Step) bool {
 	handled := maps.Clone(m.agent.machines.handled) // an observation may hold the old one
 	handled[step.String()] = w.clockOf(m)
 	m.agent.machines.handled = handled
-	if strings.HasPrefix(step.String(), "ReleaseMachine{") && !w.chance(w.faults.storeRefuse) {
+	if _, releases := step.(plan.ReleaseMachine); releases && !w.chance(w.faults.storeRefuse) {
 		w.letGo(m, name)
 	}
 	return true

@@ -51,6 +51,7 @@ func (w *World) observe(m *machine) plan.Observation {
 	o.Process.Surveying = len(o.Untried) > 0
 	w.observeHistory(m, &o)
 	w.observeRoll(m, &o)
+	w.observeBinaries(m, &o)
 	w.observeMachines(m, &o)
 	w.listen(m, &o)
 	w.observeSuccessor(m, &o)

@@ -95,13 +95,12 @@ func (w *World) offersOf(m *machine) []cluster.Version {
 	return w.offers
 }
 
-// choose is which etcd m's agent starts, as internal/agent does.
-func (w *World) choose(m *machine, s plan.StartEtcd) (cluster.Version, string) {
-	ran := plan.LastRun{}
+// observeBinaries notes what m could run, and what has run on its data.
+func (w *World) observeBinaries(m *machine, o *plan.Observation) {
+	o.Process.Binaries = plan.Binaries{Named: w.offersOf(m), All: w.offersOf(m)}
 	if d := m.disk.data; d != nil {
-		ran.Version = d.ran
+		o.Process.LastRun.Version = d.ran
 	}
-	return plan.StartAs(m.agent.seen, s, ran)
 }
 
 // fits says whether etcd stays up as that version, on that data, in that cluster.

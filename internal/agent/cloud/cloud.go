@@ -185,19 +185,18 @@ func announcedAs(p cluster.Peer) string { return p.Region + "/" + p.ID }
 // Ask has the cloud do something to a machine, in the background: what
 // happens between us and a cloud ends no round and keeps nobody waiting. The
 // attempt counts from now on, whatever becomes of it.
-func (cl *Machines) Ask(ctx context.Context, o plan.Observation, s plan.Step, name string, call func(context.Context, cluster.Peer) error) {
-	p, in := o.View.Value().Peer(name)
-	if cl.Cloud == nil || !in {
+func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call func(context.Context, cluster.Peer) error) {
+	if cl.Cloud == nil || m.Peer == nil {
 		return
 	}
-	key := s.String()
+	p, key := *m.Peer, s.String()
 	cl.mu.Lock()
 	for k, at := range cl.handled {
-		if o.Now.Sub(at) > handledKept {
+		if m.At.Sub(at) > handledKept {
 			delete(cl.handled, k)
 		}
 	}
-	cl.handled[key] = o.Now
+	cl.handled[key] = m.At
 	cl.mu.Unlock()
 	cl.Work.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, cloudCall)

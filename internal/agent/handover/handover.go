@@ -71,8 +71,8 @@ var ErrBusy = errors.New("a voter still has slow requests in flight; the leaders
 // that nothing is dropped. A voter that cannot hold, because its etcd has no gate and
 // its machine does not let package deaf do it, or because its agent is silent, may lose
 // what it forwards in that moment.
-func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, o plan.Observation, to cluster.MemberID) error {
-	ho.readyVoters(ctx, o)
+func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.Voters, to cluster.MemberID) error {
+	ho.readyVoters(ctx, voters)
 	ho.passing.Lock()
 	defer ho.passing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
@@ -83,11 +83,11 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, o plan.Obser
 		}
 	}
 	began, attempt := time.Now(), node.Nonce()
-	cannot, late, release := ho.holdVoters(ctx, o, attempt)
+	cannot, late, release := ho.holdVoters(ctx, voters, attempt)
 	all, held := cannot+late == 0, time.Now()
 	if late > 0 && ho.staysBusy(began) {
 		release()
-		ho.openVoters(ctx, o, attempt)
+		ho.openVoters(ctx, voters, attempt)
 		return ErrBusy
 	}
 	err := own.MoveLeader(ctx, to)
@@ -96,7 +96,7 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, o plan.Obser
 	if all = all && time.Since(began) < gate.HoldLimit; err == nil {
 		ho.passing.busy = time.Time{}
 	} else {
-		ho.openVoters(ctx, o, attempt)
+		ho.openVoters(ctx, voters, attempt)
 	}
 	ho.handedOver(all, err)
 	ho.Log.Info("leadership transfer ended", "to", to.String(), "every_voter_held", all, "holding", held.Sub(began).Round(100*time.Microsecond), "moving", time.Since(held).Round(100*time.Microsecond))
@@ -108,15 +108,15 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, o plan.Obser
 
 // readyVoters has every voter's agent start what it needs to hold. One that does not
 // manage in time will say so when it is to hold.
-func (ho *Handover) readyVoters(ctx context.Context, o plan.Observation) {
+func (ho *Handover) readyVoters(ctx context.Context, voters plan.Voters) {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	var asked sync.WaitGroup
 	defer asked.Wait()
 	asked.Go(func() { _ = ho.readyToHold(ctx) })
-	for _, m := range cluster.Voters(o.Members.Value()) {
-		if at := agentOf(o, m.ID); at != "" && m.ID != o.Etcd.Value().MemberID {
-			asked.Go(func() { _ = control.NewClient(at, ho.HTTP).Hold(ctx, control.HoldRequest{Ready: true}) })
+	for _, m := range voters.All {
+		if m.Agent != "" && m.ID != voters.Leader {
+			asked.Go(func() { _ = control.NewClient(m.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Ready: true}) })
 		}
 	}
 }
@@ -132,10 +132,10 @@ func (ho *Handover) staysBusy(now time.Time) bool {
 // holdVoters has every voter's gate shut, ours too, and says how many cannot, and how
 // many have not in time: with none of either nobody proposes anything. The others open
 // by themselves.
-func (ho *Handover) holdVoters(ctx context.Context, o plan.Observation, attempt string) (cannot, late int, release func()) {
+func (ho *Handover) holdVoters(ctx context.Context, voters plan.Voters, attempt string) (cannot, late int, release func()) {
 	limited, cancel := context.WithTimeout(ctx, holdLimit)
 	defer cancel()
-	lead := o.Etcd.Value().MemberID
+	lead := voters.Leader
 	var mu sync.Mutex
 	count := func(err error) {
 		mu.Lock()
@@ -150,11 +150,11 @@ func (ho *Handover) holdVoters(ctx context.Context, o plan.Observation, attempt 
 		}
 	}
 	release = func() {}
-	if !o.Members.Known() {
+	if len(voters.All) == 0 {
 		return 1, 0, release // we may not know of a voter
 	}
 	var asked sync.WaitGroup
-	for _, m := range cluster.Voters(o.Members.Value()) {
+	for _, m := range voters.All {
 		if m.ID == lead {
 			asked.Go(func() {
 				open, err := ho.hold(limited, uint64(lead))
@@ -165,13 +165,12 @@ func (ho *Handover) holdVoters(ctx context.Context, o plan.Observation, attempt 
 			})
 			continue
 		}
-		agentURL := agentOf(o, m.ID)
-		if agentURL == "" {
+		if m.Agent == "" {
 			count(gate.ErrNone)
 			continue
 		}
 		asked.Go(func() {
-			count(control.NewClient(agentURL, ho.HTTP).Hold(limited, control.HoldRequest{Leader: lead, Attempt: attempt}))
+			count(control.NewClient(m.Agent, ho.HTTP).Hold(limited, control.HoldRequest{Leader: lead, Attempt: attempt}))
 		})
 	}
 	asked.Wait()
@@ -180,14 +179,14 @@ func (ho *Handover) holdVoters(ctx context.Context, o plan.Observation, attempt 
 
 // openVoters has the others' gates opened, as the lead stays: by themselves they open
 // once it has moved, or late.
-func (ho *Handover) openVoters(ctx context.Context, o plan.Observation, attempt string) {
+func (ho *Handover) openVoters(ctx context.Context, voters plan.Voters, attempt string) {
 	ctx = context.WithoutCancel(ctx)
-	for _, m := range cluster.Voters(o.Members.Value()) {
-		if at := agentOf(o, m.ID); at != "" && m.ID != o.Etcd.Value().MemberID {
+	for _, m := range voters.All {
+		if m.Agent != "" && m.ID != voters.Leader {
 			ho.Work.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, gate.HoldLimit)
 				defer cancel()
-				_ = control.NewClient(at, ho.HTTP).Hold(ctx, control.HoldRequest{Attempt: attempt, Open: true})
+				_ = control.NewClient(m.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Attempt: attempt, Open: true})
 			})
 		}
 	}
@@ -195,26 +194,14 @@ func (ho *Handover) openVoters(ctx context.Context, o plan.Observation, attempt 
 
 // HoldLeaver holds the clients of a voter that is about to be removed while it still serves, as
 // the last of two must. Its gate then sends them to another member. A failure does not stop the removal.
-func (ho *Handover) HoldLeaver(ctx context.Context, o plan.Observation, id cluster.MemberID) {
+func (ho *Handover) HoldLeaver(ctx context.Context, s plan.RemoveMember) {
 	ctx, cancel := context.WithTimeout(ctx, holdLimit)
 	defer cancel()
-	for _, r := range o.Reports {
-		if r.Etcd.MemberID == id && r.Etcd.Healthy && !r.Etcd.Learner {
-			if err := control.NewClient(r.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Leader: o.Etcd.Value().MemberID, Attempt: node.Nonce()}); err != nil {
-				ho.Log.Warn("a voter did not pause its client requests before its removal; some may fail", "name", r.Name, "error", err)
-			}
+	for _, v := range s.Serving {
+		if err := control.NewClient(v.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Leader: s.Leader, Attempt: node.Nonce()}); err != nil {
+			ho.Log.Warn("a voter did not pause its client requests before its removal; some may fail", "name", v.Name, "error", err)
 		}
 	}
-}
-
-// agentOf is the URL of the agent beside a member, if it has reported lately.
-func agentOf(o plan.Observation, id cluster.MemberID) string {
-	for _, r := range o.Reports {
-		if r.Etcd.MemberID == id {
-			return r.Agent
-		}
-	}
-	return ""
 }
 
 // Hold shuts our etcd's gate for the leader's agent, which is about to hand over,

@@ -98,10 +98,10 @@ func TestHoldVoters(t *testing.T) {
 				}
 			}
 			a := beside(t, test.own)
-			cannot, late, release := a.holdVoters(t.Context(), o, "1")
+			cannot, late, release := a.holdVoters(t.Context(), plan.VotersOf(o), "1")
 			release()
 			for try := 1; late > 0 && try < 5; try++ { // a busy machine's are
-				cannot, late, release = a.holdVoters(t.Context(), o, "1")
+				cannot, late, release = a.holdVoters(t.Context(), plan.VotersOf(o), "1")
 				release()
 			}
 			if all := cannot+late == 0; all != test.want {
@@ -171,7 +171,7 @@ func TestHandOverIsPutOff(t *testing.T) {
 	own := etcd.Dial("http://127.0.0.1:1", etcd.TLSFiles{}, etcd.Credentials{})
 	o := plan.Observation{Members: cluster.Known([]cluster.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}, {ID: 3, Name: "c"}}), Etcd: cluster.Known(cluster.EtcdState{MemberID: 1, Leader: 1}),
 		Reports: []cluster.Report{{Agent: late.URL, Etcd: cluster.EtcdState{MemberID: 2}}, {Agent: ready.URL, Etcd: cluster.EtcdState{MemberID: 3}}}}
-	if err := a.Transfer(t.Context(), own, o, 2); !errors.Is(err, ErrBusy) {
+	if err := a.Transfer(t.Context(), own, plan.VotersOf(o), 2); !errors.Is(err, ErrBusy) {
 		t.Errorf("at first: %v", err)
 	}
 	for opened := false; !opened; { // who holds already is not to wait for nothing
@@ -183,7 +183,7 @@ func TestHandOverIsPutOff(t *testing.T) {
 		}
 	}
 	a.passing.busy = time.Now().Add(-busyLimit)
-	if err := a.Transfer(t.Context(), own, o, 2); err == nil || errors.Is(err, ErrBusy) { // nothing listens there
+	if err := a.Transfer(t.Context(), own, plan.VotersOf(o), 2); err == nil || errors.Is(err, ErrBusy) { // nothing listens there
 		t.Errorf("later: %v", err)
 	}
 }
@@ -223,7 +223,7 @@ func heldWithoutFiller(t *testing.T) bool {
 	a.passing.Lock() // some are under way
 	go func() {
 		defer close(ended)
-		_ = a.Transfer(t.Context(), own, o, 2) // nothing listens there
+		_ = a.Transfer(t.Context(), own, plan.VotersOf(o), 2) // nothing listens there
 	}()
 	select {
 	case <-held:

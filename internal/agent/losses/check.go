@@ -31,14 +31,12 @@ type note struct {
 }
 
 // BeforeQuarantine records what is known about the data, which its files alone do not tell.
-func (ls *Losses) BeforeQuarantine(o plan.Observation) error {
-	d := o.Disk
-	replaced := d.State != cluster.DiskData && plan.SeesQuorumOf(o, d.Epoch()) // its own quorum has every write
-	if d.Stamp == nil || replaced {
+// d is nil for data that can hold no lost write.
+func (ls *Losses) BeforeQuarantine(d *cluster.Disk) error {
+	if d == nil {
 		return nil
 	}
-	d.Aside, d.Spent = nil, nil
-	return node.WriteJSON(filepath.Join(ls.Etcd.DataDir, noteFile), note{Disk: d})
+	return node.WriteJSON(filepath.Join(ls.Etcd.DataDir, noteFile), note{Disk: *d})
 }
 
 func scopeOf(o plan.Observation) scope {

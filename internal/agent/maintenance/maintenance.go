@@ -119,7 +119,7 @@ func (mt *Maintenance) Report(o plan.Observation, r *cluster.Report) {
 
 // StartComparing compares the voters' keys in the background: on a large
 // database that takes seconds.
-func (mt *Maintenance) StartComparing(ctx context.Context, o plan.Observation) {
+func (mt *Maintenance) StartComparing(ctx context.Context, s plan.CompareHashes) {
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	if mt.care.comparing {
@@ -127,7 +127,7 @@ func (mt *Maintenance) StartComparing(ctx context.Context, o plan.Observation) {
 	}
 	mt.care.comparing = true
 	mt.Work.Go(func() {
-		c, err := mt.compareHashes(ctx, o)
+		c, err := mt.compareHashes(ctx, s)
 		mt.mu.Lock()
 		mt.care.comparing, mt.care.tried = false, time.Now()
 		if err == nil {
@@ -147,10 +147,10 @@ func (mt *Maintenance) StartComparing(ctx context.Context, o plan.Observation) {
 }
 
 // compareHashes makes one round, and after a difference a second one.
-func (mt *Maintenance) compareHashes(ctx context.Context, o plan.Observation) (cluster.HashCheck, error) {
-	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: o.Etcd.Value().Alarms}
+func (mt *Maintenance) compareHashes(ctx context.Context, s plan.CompareHashes) (cluster.HashCheck, error) {
+	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: s.Alarms}
 	for len(c.Rounds) < 2 && c.Last().Agree() == (len(c.Rounds) == 0) {
-		r, err := mt.hashRound(ctx, cluster.Voters(o.Members.Value()), c.Last().Revision)
+		r, err := mt.hashRound(ctx, s.Voters, c.Last().Revision)
 		if err != nil {
 			return c, err
 		}

@@ -113,13 +113,12 @@ func (mt *Maintenance) StartCompacting(ctx context.Context, s plan.Compact) {
 }
 
 // StartDefragmenting has a member's running etcd defragment.
-func (mt *Maintenance) StartDefragmenting(ctx context.Context, o plan.Observation, s plan.Defragment) error {
-	m, ok := cluster.ByID(o.Members.Value(), s.ID)
-	if !ok || len(m.ClientURLs) == 0 {
+func (mt *Maintenance) StartDefragmenting(ctx context.Context, s plan.Defragment) error {
+	if s.ClientURL == "" {
 		return fmt.Errorf("member %s has not published its client URL", s.ID)
 	}
 	mt.freeSpace(ctx, "defragmenting "+s.Name, func(ctx context.Context) error {
-		c := mt.Dial(m.ClientURLs[0])
+		c := mt.Dial(s.ClientURL)
 		defer c.Close()
 		err := c.Defragment(ctx)
 		if err == nil { // What is decided next must not be decided on its old size.

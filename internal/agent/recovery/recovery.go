@@ -29,8 +29,8 @@ type Parts struct {
 	Backups  interface {
 		MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool
 	}
-	// EtcdFor picks the etcd for the local data, and WriteRun records a version in a data directory.
-	EtcdFor  func(context.Context, plan.Observation, plan.StartEtcd) (etcd.Candidate, error)
+	// EtcdFor finds the binary of a chosen etcd, and WriteRun records a version in a data directory.
+	EtcdFor  func(context.Context, plan.EtcdChoice) (etcd.Candidate, error)
 	WriteRun func(dir string, v cluster.Version) error
 }
 
@@ -190,8 +190,9 @@ func (rc *Recovery) restoring() replay.Progress {
 }
 
 // SeedFromSurvivor builds the staged directory from our own data, WAL included.
-func (rc *Recovery) SeedFromSurvivor(ctx context.Context, o plan.Observation, c cluster.Charter) error {
-	wrote, err := rc.EtcdFor(ctx, o, plan.StartEtcd{State: "resume"})
+func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivor) error {
+	c := s.Charter
+	wrote, err := rc.EtcdFor(ctx, s.Etcd)
 	if err != nil {
 		return err
 	}

@@ -70,13 +70,13 @@ func (sv *Supervisor) noteRolled(r plan.Rolled) error {
 
 // TakeTurn says durably that the next start of etcd is the roll's, and what runs
 // until then.
-func (sv *Supervisor) TakeTurn(o plan.Observation, s plan.TakeTurn) error {
+func (sv *Supervisor) TakeTurn(s plan.TakeTurn) error {
 	r := sv.roll.done
 	if r.Turn != s.Roll { // the size moves with each write
-		r.Turn, r.Size = s.Roll, o.Etcd.Value().DBSize
+		r.Turn, r.Size = s.Roll, s.Size
 	}
-	if v, err := cluster.ParseVersion(o.Etcd.Value().Version); err == nil {
-		r.Runs = v
+	if !s.Runs.Zero() {
+		r.Runs = s.Runs
 	}
 	if r == sv.roll.done { // on a slow disk another write would outdate the facts by which etcd stops
 		return nil

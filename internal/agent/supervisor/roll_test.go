@@ -45,6 +45,7 @@ func (r *rollRig) sees() plan.Observation {
 		Stamp: &cluster.Stamp{Cluster: "c", Epoch: 1, Charter: c}}}
 	o.Ledger.Charter, o.Ledger.Roll = cluster.Known(c), r.roll
 	o.Process.Offers, o.Process.Rolled = r.offers, r.a.roll.done
+	o.Process.Binaries, o.Process.LastRun = plan.Binaries{Named: r.offers, All: r.offers}, plan.LastRun{Version: r.runs}
 	return o
 }
 
@@ -55,7 +56,7 @@ func (r *rollRig) starts() string {
 	d := plan.Decide(o)
 	for _, s := range d.Steps {
 		if s, ok := s.(plan.StartEtcd); ok {
-			v, _ := plan.StartAs(o, s, plan.LastRun{Version: r.runs})
+			v := s.Etcd.Version
 			if v.Zero() {
 				return v.String()
 			}
@@ -71,8 +72,7 @@ func (r *rollRig) starts() string {
 // turn stops etcd for the newest roll.
 func (r *rollRig) turn() {
 	r.t.Helper()
-	o := plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Version: r.runs.String(), DBSize: r.size})}
-	r.must(r.a.TakeTurn(o, plan.TakeTurn{Roll: r.roll.Value().Number}))
+	r.must(r.a.TakeTurn(plan.TakeTurn{Roll: r.roll.Value().Number, Runs: r.runs, Size: r.size}))
 }
 
 func (r *rollRig) must(err error) {

@@ -1,4 +1,4 @@
-// Package supervisor starts, stops and observes this node's etcd. It chooses the version and
+// Package supervisor starts, stops and observes this node's etcd. It finds the binary and
 // the flags, checks the data directory, and records the node's part in a rolling restart.
 package supervisor
 
@@ -46,6 +46,7 @@ type Supervisor struct {
 	local     []cluster.Member // the member list in our own data
 	localOf   cluster.MemberID // whose data that is
 	ran       cluster.Version  // as recorded for the etcd that runs, or ran last
+	stopped   stoppedData
 	launch    launchState
 	diagnosis diagnosis
 	ca        authorities
@@ -135,8 +136,8 @@ const stopLimit = 30 * time.Second
 // Start starts the process. The identity that a first start uses up is
 // recorded before, durably: whatever happens then, it is never used again on
 // an empty disk.
-func (sv *Supervisor) Start(ctx context.Context, o plan.Observation, s plan.StartEtcd) error {
-	chosen, err := sv.EtcdFor(ctx, o, s)
+func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
+	chosen, err := sv.EtcdFor(ctx, s.Etcd)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -36,18 +37,17 @@ func (sv *Supervisor) observeVersions(o *plan.Observation) {
 		runs = sv.ran
 	}
 	o.Process.V2, o.Process.Elder, o.Process.ElderUnread = sv.v2.facts(runs)
-	o.Process.Offers = sv.offered(*o, plan.StartEtcd{State: "resume"}, plan.LastRun{Version: sv.ran, Elder: o.Process.Elder})
+	o.Process.Binaries, o.Process.Rolled = sv.binaries(), sv.roll.done
+	o.Process.LastRun = plan.LastRun{Version: sv.ran, Elder: o.Process.Elder}
+	o.Process.Offers = plan.Offered(*o, plan.StartEtcd{State: "resume"}, o.Process.LastRun)
+	if mayResume := o.Disk.State == cluster.DiskData && o.Disk.Damage == ""; mayResume && !o.Process.Running {
+		o.Process.LastRun = sv.lastRun()
+	}
 	o.Process.Unusable, o.Process.Unfit = sv.unusable()
 }
 
-// offered is what a start may take: what --etcd names, and where that cannot go on with the
-// data, or did not come up in a roll, also what a URL before it has fetched.
-func (sv *Supervisor) offered(o plan.Observation, s plan.StartEtcd, ran plan.LastRun) []cluster.Version {
-	o.Process.Offers = sv.Offers.Versions()
-	if v, _ := plan.StartAs(o, s, ran); v.Zero() || sv.roll.done.Failed != nil {
-		return sv.Offers.WithFormer()
-	}
-	return o.Process.Offers
+func (sv *Supervisor) binaries() plan.Binaries {
+	return plan.Binaries{Named: sv.Offers.Versions(), All: sv.Offers.WithFormer(), Silent: sv.Offers.Silent()}
 }
 
 // recordRun says durably that our data is of a version from now on. What is recorded
@@ -81,80 +81,73 @@ func LastRun(etcdDir string) (v cluster.Version) {
 	return v
 }
 
-// lastRun is what is known of the versions that have run on our data.
+// stoppedData is what the data of a stopped etcd told when its files were last read.
+type stoppedData struct {
+	files string // etcd.Signature; empty: the read failed
+	ran   plan.LastRun
+}
+
+// lastRun returns what is known of the versions that have run on the data of a stopped etcd. A
+// large log takes a second to read, so the data is read again only after it has changed.
 func (sv *Supervisor) lastRun() plan.LastRun {
-	agreed, format, err := etcd.DataVersion(sv.Etcd.DataDir)
-	if err != nil {
-		sv.Log.Debug("could not read the data's etcd version", "error", err)
+	dir := sv.Etcd.DataDir
+	files, recorded := etcd.Signature(dir), LastRun(dir)
+	if files != "" && files == sv.stopped.files && recorded == sv.stopped.ran.Version {
+		return sv.stopped.ran
 	}
-	ran := plan.LastRun{Version: LastRun(sv.Etcd.DataDir), Agreed: agreed, Format: format}
-	if mayHoldV2(ran.Version) || ran.Version.Zero() && mayHoldV2(agreed) { // a large log takes a second
-		found, err := sv.v2.look()
-		if err != nil {
-			sv.Log.Debug("could not read the data's v2 content", "error", err)
-		}
-		ran.Elder = found.Elder()
+	agreed, format, err := etcd.DataVersion(dir)
+	ran := plan.LastRun{Version: recorded, Agreed: agreed, Format: format}
+	if mayHoldV2(recorded) || recorded.Zero() && mayHoldV2(agreed) {
+		found, unread := sv.v2.look()
+		ran.Elder, err = found.Elder(), errors.Join(err, unread)
+	}
+	if sv.stopped = (stoppedData{files, ran}); err != nil {
+		sv.Log.Debug("could not read the data's etcd version or v2 content", "error", err)
+		sv.stopped.files = ""
 	}
 	return ran
 }
 
-// EtcdFor is the etcd that a start takes.
-func (sv *Supervisor) EtcdFor(ctx context.Context, o plan.Observation, s plan.StartEtcd) (etcd.Candidate, error) {
-	c, why, err := sv.choose(ctx, o, s, sv.lastRun())
+// EtcdFor returns the binary of the etcd that the planner has chosen.
+func (sv *Supervisor) EtcdFor(ctx context.Context, choice plan.EtcdChoice) (etcd.Candidate, error) {
+	c, err := sv.binaryOf(ctx, choice)
 	if err == nil {
-		sv.Log.Info("selected the etcd version to start", "version", c.Version, "reason", why)
+		sv.Log.Info("selected the etcd version to start", "version", c.Version, "reason", choice.Why)
 	}
 	return c, err
 }
 
-// ComesBack fails before a turn whose etcd could not be started again, or not as the roll
-// wants it: it would stay down, and the roll wait for it.
-func (sv *Supervisor) ComesBack(ctx context.Context, o plan.Observation, d plan.Decision) error {
-	if d.Verb != plan.VerbTurn || len(d.Steps) == 0 {
+// ComesBack fails if the etcd that is to start after a planned stop could not. nil is no such stop.
+func (sv *Supervisor) ComesBack(ctx context.Context, choice *plan.EtcdChoice) error {
+	if choice == nil {
 		return nil
 	}
-	s := plan.StartEtcd{State: "resume"}
-	if o.Process.Stale.Roll > 0 {
-		s.Version = o.Ledger.Roll.Value().Hop
-	}
-	c, _, err := sv.choose(ctx, o, s, plan.LastRun{Version: sv.ran, Elder: o.Process.Elder})
-	if err == nil && !s.Version.Zero() && c.Version != s.Version {
-		err = fmt.Errorf("etcd %s would start, but the roll requires %s", c.Version, s.Version)
-	}
-	if err != nil {
+	if _, err := sv.binaryOf(ctx, *choice); err != nil {
 		return fmt.Errorf("not stopping etcd, because it could not start again: %w", err)
 	}
 	return nil
 }
 
-// choose is the etcd that a start would take on data on which ran is known to have run, and
-// why that one. What --etcd names is looked at anew: a binary may have been replaced since
-// it was asked for its version.
-func (sv *Supervisor) choose(ctx context.Context, o plan.Observation, s plan.StartEtcd, ran plan.LastRun) (c etcd.Candidate, why string, err error) {
-	if err := sv.Offers.Refresh(ctx); err != nil {
-		return c, "", err
+// binaryOf checks the binaries again, because one may have been replaced since it reported its
+// version. After a change it returns node.ErrStale, and the next round chooses again.
+func (sv *Supervisor) binaryOf(ctx context.Context, choice plan.EtcdChoice) (etcd.Candidate, error) {
+	refresh := sv.Offers.Refresh
+	if choice.AskAgain {
+		refresh = sv.Offers.Insist
 	}
-	o.Process.Offers = sv.offered(o, s, ran)
-	v, why := plan.StartAs(o, s, ran)
-	other := func() bool { return v.Zero() || v != s.Version && !v.SameMinor(ran.Version) }
-	if s.State == "resume" && v != ran.Version && (v.Zero() || v != s.Version) && sv.Offers.Silent() != "" { // it may be what ran last
-		if err := sv.Offers.Insist(ctx); err != nil {
-			return c, "", err
-		}
-		o.Process.Offers = sv.offered(o, s, ran)
-		v, why = plan.StartAs(o, s, ran)
-		if who := sv.Offers.Silent(); who != "" && other() && !ran.Version.Zero() {
-			return c, "", fmt.Errorf("cannot start etcd: %s does not report its version, and may be the binary that last ran on this data", who)
-		}
+	if err := refresh(ctx); err != nil {
+		return etcd.Candidate{}, err
 	}
-	if v.Zero() {
-		return c, "", fmt.Errorf("cannot start etcd: %s", why)
+	c, found := sv.Offers.Exact(choice.Version)
+	switch {
+	case !sv.binaries().Equal(choice.Among):
+		return etcd.Candidate{}, fmt.Errorf("%w: the binaries that --etcd provides have changed", node.ErrStale)
+	case choice.Version.Zero():
+		return etcd.Candidate{}, errors.New(choice.Why)
+	case !found:
+		return etcd.Candidate{}, fmt.Errorf("cannot start etcd: version %s is no longer available", choice.Version)
 	}
-	c, found := sv.Offers.Exact(v)
-	if !found {
-		return c, "", fmt.Errorf("cannot start etcd: version %s is no longer available", v)
-	}
-	return c, why, nil
+	return c, nil
 }
 
 // watchOffers looks at what --etcd names, again and again: a version that an

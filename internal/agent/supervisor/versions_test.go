@@ -47,12 +47,14 @@ func TestFormerEtcd(t *testing.T) {
 			if a.ran, err = cluster.ParseVersion(row.ran); err != nil {
 				t.Fatal(err)
 			}
-			c, why, err := a.choose(t.Context(), plan.Observation{}, plan.StartEtcd{State: "resume"}, plan.LastRun{Version: a.ran})
-			if err != nil || c.Version.String() != row.want {
-				t.Errorf("%s is started (%s), %v; want %s", c.Version, why, err, row.want)
-			}
 			var o plan.Observation
-			if a.observeVersions(&o); !slices.Contains(o.Process.Offers, c.Version) {
+			a.observeVersions(&o)
+			choice := plan.ChooseEtcd(o, plan.StartEtcd{State: "resume"})
+			c, err := a.binaryOf(t.Context(), choice)
+			if err != nil || c.Version.String() != row.want {
+				t.Errorf("%s is started (%s), %v; want %s", c.Version, choice.Why, err, row.want)
+			}
+			if !slices.Contains(o.Process.Offers, c.Version) {
 				t.Errorf("others hear of %v", o.Process.Offers)
 			}
 		})

@@ -1,0 +1,152 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Voter is a voting member and its agent.
+type Voter struct {
+	ID    cluster.MemberID
+	Name  string
+	Agent string // its URL; empty: it has not reported lately
+}
+
+// Voters are those whose client requests are held during a leadership transfer.
+type Voters struct {
+	Leader cluster.MemberID
+	All    []Voter // empty: the member list is not known
+}
+
+// Machine is the subject of a request to the cloud.
+type Machine struct {
+	Peer *cluster.Peer // nil: it is not among the discovered peers
+	At   time.Time     // when the request was decided
+}
+
+// WithStepData returns d with the facts that its steps need, so that acting reads no observation.
+// Decide and Shutdown have called it. It changes no step's String.
+func WithStepData(o Observation, d Decision) Decision {
+	d.Steps = slices.Clone(d.Steps)
+	for i, s := range d.Steps {
+		d.Steps[i] = o.withData(s)
+	}
+	if d.Verb == VerbTurn && len(d.Steps) > 0 {
+		d.Resumes = o.etcdAfterTurn()
+	}
+	return d
+}
+
+func (o Observation) withData(step Step) Step {
+	e := o.Etcd.Value()
+	switch s := step.(type) {
+	case WriteCharter:
+		s.Ledger, s.Fence = o.Ledger, o.Fence
+		return s
+	case SeedFromSurvivor:
+		s.Etcd = ChooseEtcd(o, StartEtcd{State: "resume"})
+		return s
+	case WriteStartedMark:
+		s.DiskID, s.At = o.Disk.ID, o.Now
+		return s
+	case StartEtcd:
+		s.Etcd = ChooseEtcd(o, s)
+		return s
+	case TakeTurn:
+		s.Runs, s.Size = versionOf(e), e.DBSize
+		return s
+	case SetDataAside:
+		s.At, s.Damage, s.Disk = o.Now, o.Disk.Damage, o.diskToCheck()
+		return s
+	case WriteReadyMark:
+		s.At = o.Now
+		return s
+	case WriteCheckpoint:
+		s.Epoch, s.Term, s.At = o.epoch(), e.Term, o.Now
+		return s
+	case PlanRemoval:
+		s.At = o.Now
+		return s
+	case RemoveMember:
+		s.Leader, s.Serving = e.MemberID, o.servingAs(s.ID)
+		return s
+	case TransferLeadership:
+		s.Voters = VotersOf(o)
+		return s
+	case CompareHashes:
+		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms}
+	case Defragment:
+		s.ClientURL = o.clientURLOf(s.ID)
+		return s
+	case DefragmentData:
+		return DefragmentData{InUse: e.DBInUse}
+	}
+	return o.withMachine(step)
+}
+
+func (o Observation) withMachine(step Step) Step {
+	switch s := step.(type) {
+	case HoldMachine:
+		s.On = o.machineNamed(s.Name)
+		return s
+	case ReleaseMachine:
+		s.On = o.machineNamed(s.Name)
+		return s
+	case CondemnMachine:
+		s.On = o.machineNamed(s.Name)
+		return s
+	case AnnounceReady:
+		return AnnounceReady{On: o.machineNamed(o.Self.Name)}
+	}
+	return step
+}
+
+func (o Observation) machineNamed(name string) Machine {
+	if p, found := o.View.Value().Peer(name); found {
+		return Machine{&p, o.Now}
+	}
+	return Machine{At: o.Now}
+}
+
+func (o Observation) clientURLOf(id cluster.MemberID) string {
+	if m, _ := cluster.ByID(o.Members.Value(), id); len(m.ClientURLs) > 0 {
+		return m.ClientURLs[0]
+	}
+	return ""
+}
+
+// diskToCheck is what is known of data that is about to be quarantined and may hold lost writes.
+func (o Observation) diskToCheck() *cluster.Disk {
+	d := o.Disk
+	replaced := d.State != cluster.DiskData && SeesQuorumOf(o, d.Epoch()) // its own quorum has every write
+	if d.Stamp == nil || replaced {
+		return nil
+	}
+	d.Aside, d.Spent = nil, nil
+	return &d
+}
+
+// VotersOf returns the voters, as the leader's agent knows them.
+func VotersOf(o Observation) Voters {
+	v := Voters{Leader: o.Etcd.Value().MemberID}
+	for _, m := range cluster.Voters(o.Members.Value()) {
+		one := Voter{ID: m.ID, Name: m.Label()}
+		if i := slices.IndexFunc(o.Reports, func(r cluster.Report) bool { return r.Etcd.MemberID == m.ID }); i >= 0 {
+			one.Agent = o.Reports[i].Agent
+		}
+		v.All = append(v.All, one)
+	}
+	return v
+}
+
+// servingAs returns the other nodes that report a healthy voter with that ID.
+func (o Observation) servingAs(id cluster.MemberID) (all []Voter) {
+	for _, r := range o.Reports {
+		if r.Etcd.MemberID == id && r.Etcd.Healthy && !r.Etcd.Learner {
+			all = append(all, Voter{id, r.Name, r.Agent})
+		}
+	}
+	return all
+}
