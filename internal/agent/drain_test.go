@@ -17,9 +17,7 @@ func TestDrainCountsFromItsJournal(t *testing.T) {
 		if err := a.act(t.Context(), plan.Observation{Now: time.Now()}, plan.Decision{Steps: []plan.Step{plan.DrainMember{ID: 2}}}); err != nil {
 			t.Fatal(err)
 		}
-		var o plan.Observation
-		a.members.Observe(&o, 0)
-		if ago := time.Since(o.Drain.At); ago != 0 {
+		if ago := time.Since(a.members.Observe(plan.Observation{}, 0).Drain.At); ago != 0 {
 			t.Errorf("it was asked %s ago", ago)
 		}
 	})
@@ -30,9 +28,7 @@ func TestDrainCountsFromItsJournal(t *testing.T) {
 func TestDrainOutlivesAFailedLook(t *testing.T) {
 	a := withBook(slowBook{})
 	sees := func(e cluster.Fact[cluster.EtcdState]) plan.Drain {
-		o := plan.Observation{Etcd: e}
-		a.members.Observe(&o, 0)
-		return o.Drain
+		return a.members.Observe(plan.Observation{Etcd: e}, 0).Drain
 	}
 	in := func(term uint64) cluster.Fact[cluster.EtcdState] { return cluster.Known(cluster.EtcdState{Term: term}) }
 	sees(in(5))

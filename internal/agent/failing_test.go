@@ -137,8 +137,7 @@ func TestATakingBackIsNoted(t *testing.T) {
 	if a.changeMembership(ctx, own, plan.CancelDowngrade{}) == nil {
 		t.Error("a downgrade was taken back without an etcd")
 	}
-	var o plan.Observation
-	if a.members.Observe(&o, 0); o.Care.CancelTried.IsZero() {
+	if a.members.Observe(plan.Observation{}, 0).CancelTried.IsZero() {
 		t.Error("it is not noted")
 	}
 }

@@ -30,41 +30,64 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	a.doing("read " + a.node.Etcd.DataDir)
 	a.etcd.Reap(ctx)
 	now := time.Now() // after reap: an etcd without a back-off may start in this very round
-	o := plan.Observation{Now: now, Nonce: node.Nonce(), Self: a.self(), Rewind: a.rewind.Prepared()}
-	a.care.ObserveWork(&o)
-	var err error
-	if o.Disk, err = a.etcd.ReadDisk(); err != nil {
+	o := plan.Observation{Now: now, Nonce: node.Nonce(), Self: a.self(), Rewind: a.rewind.Prepared(), Care: a.care.ObserveWork()}
+	disk, err := a.etcd.ReadDisk()
+	if err != nil {
 		a.said.setError(err)
 	}
 	o.Staged = a.recovery.Staged()
 	a.doing("check etcd and its files in " + a.node.DataDir)
-	a.etcd.Observe(ctx, &o)
+	own := a.etcd.Observe(ctx, now, o.Self, disk)
+	o.Disk, o.Process, o.Etcd, o.Members = own.Disk, own.Process, own.Etcd, own.Members
+	o.Local, o.UnhealthySince, o.Care.Own.Paused, o.Care.Own.Hung = own.Local, own.UnhealthySince, own.Paused, own.Hung
 	a.doing("save its state in " + a.node.DataDir)
-	o.Publishing = a.dns.Facts()
+	o.Publishing, o.Settings = a.dns.Facts(), a.settings()
+	return a.withUpkeep(ctx, a.withEpoch(a.withGossip(o)))
+}
 
-	// The rest was gathered in the background. The order matters: each call reads what earlier ones added.
-	a.orders.mu.Lock()
-	o.Settings = a.orders.settings
-	a.orders.mu.Unlock()
-	if a.etcd.Compacts() {
-		o.Settings.Care.CompactKeep = 0
-	}
-	tipRead := a.backups.TipRead()
-	a.gossip.Observe(&o)
-	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || o.Process.Surveying)
-	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
-	a.fence.Observe(&o)
-	a.losses.Observe(&o)
-	a.stored.Observe(&o)
-	a.backups.Observe(&o)
-	a.cloud.Observe(&o)
-	a.care.Observe(&o)
-	a.members.Observe(&o, a.etcd.Quota())
-	a.etcd.ObserveRoll(&o)
-	a.care.ObserveSpace(&o)
-	a.backups.ObserveHistory(ctx, &o)
-	a.gossip.ObserveReach(&o)
+// withGossip adds the discovered peers, the other agents' reports and the ledger.
+func (a *Agent) withGossip(o plan.Observation) plan.Observation {
+	tipRead := a.backups.TipRead() // first, so that the facts read after it include its result
+	heard := a.gossip.Observe(o)
+	o.View, o.Reports, o.Ledger = heard.View, heard.Reports, heard.Ledger
+	o.Strangers, o.Untried, o.Others, o.Distrusted = heard.Strangers, heard.Untried, heard.Others, heard.Distrusted
+	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || heard.Surveying)
 	return o
+}
+
+// withEpoch adds what is known of the ledger's current epoch: its claims, losses and backups.
+func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
+	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
+	fenced := a.fence.Observe(o)
+	o.Fence, o.Successor, o.ToldOver = fenced.Claims, fenced.Successor, fenced.ToldOver
+	o.Fence.HoldsLoss = a.losses.Observe(o)
+	o.Ledger.Backups, o.Stored = a.stored.Observe(o)
+	b := a.backups.Observe(o)
+	o.Ledger.BackupTried, o.Ledger.BackupFailed, o.Ledger.FullWanted, o.Ledger.Diverged = b.Tried, b.Failed, b.FullWanted, b.Diverged
+	return o
+}
+
+// withUpkeep adds the state of the machines and the members, and why etcd must restart.
+func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observation {
+	o.Machines, o.View = a.cloud.Observe(o.Now, o.Self, o.View, o.Reports)
+	o.Care = a.care.Observe(o)
+	m := a.members.Observe(o, a.etcd.Quota())
+	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
+	o.Process = a.etcd.ObserveRoll(o)
+	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
+	o.Disk = a.backups.ObserveHistory(ctx, o)
+	o.Process.Unreached = a.gossip.Unreached(o)
+	return o
+}
+
+func (a *Agent) settings() plan.Settings {
+	a.orders.mu.Lock()
+	s := a.orders.settings
+	a.orders.mu.Unlock()
+	if s.HasCloud = a.cloud.Cloud != nil; a.etcd.Compacts() {
+		s.Care.CompactKeep = 0
+	}
+	return s
 }
 
 func (a *Agent) self() plan.Self {

@@ -124,8 +124,8 @@ func TestQuietStart(t *testing.T) {
 				Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Store: st, Offers: &etcd.Offers{}})
 			round := func() {
 				o := plan.Observation{Now: time.Now(), Settings: a.orders.settings, Self: a.self(), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "d"}}
-				a.gossip.Observe(&o)
-				a.stored.Observe(&o)
+				o = a.withGossip(o)
+				o.Ledger.Backups, o.Stored = a.stored.Observe(o)
 				a.publish(o, plan.Decide(o))
 			}
 			round()

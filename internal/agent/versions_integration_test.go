@@ -87,8 +87,7 @@ func TestNoTurnWithoutAWayBack(t *testing.T) {
 			if row.want == "" && err != nil || row.want != "" && (err == nil || !strings.Contains(err.Error(), row.want)) {
 				t.Errorf("%v; want %q", err, row.want)
 			}
-			a.etcd.ObserveRoll(&o)
-			if taken := o.Process.Rolled.Turn == 4; taken != (row.want == "") {
+			if taken := a.etcd.ObserveRoll(o).Rolled.Turn == 4; taken != (row.want == "") {
 				t.Errorf("it has taken its turn: %t", taken)
 			}
 		})

@@ -132,3 +132,18 @@ func TestAgentStaysSmall(t *testing.T) {
 		t.Errorf("Agent has %d fields, want 1 to %d", fields, most)
 	}
 }
+
+// TestComponentsReturnFacts: only observe.go puts an observation together.
+func TestComponentsReturnFacts(t *testing.T) {
+	for file := range sources(t, false) {
+		if !strings.HasPrefix(file, "internal/agent/") {
+			continue
+		}
+		ast.Inspect(parse(t, file), func(n ast.Node) bool {
+			if star, ok := n.(*ast.StarExpr); ok && inPlan(star.X) == "Observation" {
+				t.Errorf("%s takes a *plan.Observation: return the facts instead", file)
+			}
+			return true
+		})
+	}
+}

@@ -114,19 +114,27 @@ func (bs *Backups) SetRetention(r plan.Retention) {
 	bs.retention = r
 }
 
-// Observe adds what is known of the backups. It needs the reports, the ledger and o.Stored.
-func (bs *Backups) Observe(o *plan.Observation) {
+// Facts say whether a backup is needed, and how the last attempts went. See plan.Ledger.
+type Facts struct {
+	Tried                time.Time
+	Failed               []string
+	FullWanted, Diverged bool
+}
+
+// Observe returns what is known of the backups. It needs the reports, the ledger and o.Stored.
+func (bs *Backups) Observe(o plan.Observation) Facts {
 	bs.mu.Lock()
 	if e := o.Ledger.Charter.Value().Epoch; e > bs.triedIn {
 		bs.tried, bs.triedIn = time.Time{}, e
 	}
-	o.Ledger.BackupTried, o.Ledger.BackupFailed = bs.tried, bs.failed
+	f := Facts{Tried: bs.tried, Failed: bs.failed}
 	bs.mu.Unlock()
-	o.Ledger.FullWanted = bs.fullWanted(*o)
+	f.FullWanted = bs.fullWanted(o)
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)
 	}
-	o.Ledger.Diverged = bs.divergedNow(*o) != ""
+	f.Diverged = bs.divergedNow(o) != ""
+	return f
 }
 
 // Report fills in the backups' part of this node's report. r.Keeper must be set.

@@ -189,9 +189,7 @@ func TestBackupsPassOver(t *testing.T) {
 	} {
 		here, there = step.here, step.there
 		a.backupAt(step.ctx, step.by)
-		var o plan.Observation
-		a.Observe(&o)
-		if got := fmt.Sprint(o.Ledger.BackupFailed); got != step.want {
+		if got := fmt.Sprint(a.Observe(plan.Observation{}).Failed); got != step.want {
 			t.Errorf("after %+v: %s have failed, want %s", step, got, step.want)
 		}
 	}

@@ -180,16 +180,16 @@ type forkCheck struct {
 	off     bool
 }
 
-// ObserveHistory finds out whether the data is of the current history. A member that was away
-// while the others were reverted holds the abandoned one, and Raft cannot tell.
-func (bs *Backups) ObserveHistory(ctx context.Context, o *plan.Observation) {
-	d, b := &o.Disk, bs.newestBackup(*o)
+// ObserveHistory returns o.Disk, marked with whether its data is of the current history. A member
+// that was away while the others were reverted holds the abandoned one, and Raft cannot tell.
+func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) cluster.Disk {
+	d, b := o.Disk, bs.newestBackup(o)
 	if b == nil || b.Fork.Entries.Digest == "" || d.State != cluster.DiskData || b.Epoch != d.Epoch() || b.ClusterID != d.ClusterID {
-		return
+		return d
 	}
 	f, last := b.Fork.Entries, &bs.histories.fork
 	if o.Process.Running && max(d.Commit, min(d.Index, o.Etcd.Value().Applied)) < f.Last {
-		return // it is catching up
+		return d // it is catching up
 	}
 	if last.entries != f || last.member != d.MemberID || d.Index < last.index || last.off && d.Index != last.index {
 		same, err := raftlog.Contains(ctx, bs.WALDir(), raftlog.Applied{Index: d.Index, Term: d.Term}, f)
@@ -197,13 +197,14 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o *plan.Observation) {
 	}
 	if d.OffHistory = last.off; !last.off {
 		d.History = b.History
-		return
+		return d
 	}
 	if slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
 		return r.Keeper && r.Disk.ClusterID == d.ClusterID && r.Disk.History == b.History
 	}) {
 		d.Damage = cmp.Or(d.Damage, fmt.Sprintf("the WAL does not belong to history %d, which the cluster began after a disk revert", b.History))
 	}
+	return d
 }
 
 // TipRead reports whether the first attempt to read the store has ended. If so, Contents has its result.

@@ -42,7 +42,7 @@ func TestFirstTipIsRetried(t *testing.T) {
 			}
 			want := uint64(3)
 			if quorum {
-				a.Observe(&plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1})})
+				a.Observe(plan.Observation{Etcd: cluster.Known(cluster.EtcdState{Healthy: true, Leader: 1})})
 				want = 0
 			}
 			time.Sleep(tipRetry)

@@ -97,41 +97,40 @@ func readAnnounced(path string) string {
 	return strings.TrimSpace(string(raw))
 }
 
-// Observe adds what is known of machines to the facts, after the view
-// and the reports.
-func (cl *Machines) Observe(o *plan.Observation) {
+// Observe returns what is known of the machines, and the view with those that will be interrupted
+// marked as terminating.
+func (cl *Machines) Observe(now time.Time, self plan.Self, view cluster.Fact[cluster.View], reports []cluster.Report) (plan.Machines, cluster.Fact[cluster.View]) {
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
-	o.Settings.HasCloud = cl.Cloud != nil
-	cl.learn(o)
-	o.Machines.Doomed, o.Machines.Uneasy = shown(cl.doomed, o.View), shown(cl.uneasy, o.View)
-	if o.View.Known() {
-		o.View = cluster.Known(plan.Doom(o.View.Value(), o.Machines.Doomed))
-		cl.noteDepartures(o.View.Value(), o.Now)
+	cl.learn(now, view, reports)
+	m := plan.Machines{Doomed: shown(cl.doomed, view), Uneasy: shown(cl.uneasy, view), Handled: copied(cl.handled)}
+	if view.Known() {
+		view = cluster.Known(plan.Doom(view.Value(), m.Doomed))
+		cl.noteDepartures(view.Value(), now)
 	}
-	o.Machines.Handled = copied(cl.handled)
-	o.Machines.DepartsSince, o.Machines.DrainingAt = copied(cl.departsSince), cl.drainingAt
-	self, in := node.OwnPeer(*o)
-	o.Machines.Announced = in && cl.announced == announcedAs(self)
+	m.DepartsSince, m.DrainingAt = copied(cl.departsSince), cl.drainingAt
+	own, listed := view.Value().PeerAt(self.Scheme, self.PeerURL)
+	m.Announced = listed && cl.announced == announcedAs(own)
+	return m, view
 }
 
 // learn takes over what other agents have heard of machines that we see, and
 // forgets those that are long gone.
-func (cl *Machines) learn(o *plan.Observation) {
+func (cl *Machines) learn(now time.Time, view cluster.Fact[cluster.View], reports []cluster.Report) {
 	hear := func(into map[string]time.Time, ids []string) {
 		for _, id := range ids {
-			if _, known := into[id]; !known && inView(o.View, id) {
-				into[id] = o.Now
+			if _, known := into[id]; !known && inView(view, id) {
+				into[id] = now
 			}
 		}
 	}
-	for _, r := range o.Reports {
+	for _, r := range reports {
 		hear(cl.doomed, r.Doomed)
 		hear(cl.uneasy, r.Uneasy)
 	}
 	for _, heard := range []map[string]time.Time{cl.doomed, cl.uneasy} {
 		for id, at := range heard {
-			if o.View.Known() && !inView(o.View, id) && o.Now.Sub(at) > noticeKept {
+			if view.Known() && !inView(view, id) && now.Sub(at) > noticeKept {
 				delete(heard, id)
 			}
 		}

@@ -36,7 +36,7 @@ func (a *Machines) facts(now time.Time, reports ...cluster.Report) plan.Observat
 	if source := a.Discovery.(*seen); !source.unknown {
 		o.View = cluster.Known(source.view)
 	}
-	a.Observe(&o)
+	o.Machines, o.View = a.Observe(o.Now, o.Self, o.View, o.Reports)
 	return o
 }
 

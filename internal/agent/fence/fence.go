@@ -77,19 +77,27 @@ func New(n *node.Node, p Parts) *Fence {
 	return f
 }
 
-// Observe adds the claims and any later epoch. It needs the disk, the process, the ledger and the reports.
-func (f *Fence) Observe(o *plan.Observation) {
+// Facts are the claims on the current epoch, and what plan.Observation says of a later one.
+type Facts struct {
+	Claims    plan.Fence
+	Successor cluster.Successor
+	ToldOver  string
+}
+
+// Observe returns the claims and any later epoch. It needs the disk, the process, the ledger and the reports.
+func (f *Fence) Observe(o plan.Observation) Facts {
 	defer f.save()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if o.Ledger.Charter.Known() && plan.SeesQuorumOf(*o, o.Ledger.Charter.Value().Epoch) {
+	if o.Ledger.Charter.Known() && plan.SeesQuorumOf(o, o.Ledger.Charter.Value().Epoch) {
 		f.claims.facts.Veto = cluster.ClaimEntry{}
 	}
-	o.Fence.Veto = f.claims.facts.Veto
+	facts := Facts{Claims: plan.Fence{Veto: f.claims.facts.Veto}}
 	if f.claims.epoch == o.Ledger.Charter.Value().Epoch {
-		o.Fence = f.claims.facts
+		facts.Claims = f.claims.facts
 	}
-	f.observeTold(o)
+	facts.Successor, facts.ToldOver = f.observeTold(o.Disk, o.Process.Running)
+	return facts
 }
 
 // Watch takes a round's observation, after it was published, and the etcd that it describes.

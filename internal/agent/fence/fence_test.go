@@ -97,7 +97,8 @@ func (m *machine) round() plan.Observation {
 		o.Etcd = cluster.Known(cluster.EtcdState{Healthy: m.quorum.Load(), Revision: m.revision.Load()})
 		o.Process.Running, proc = true, m
 	}
-	m.Observe(&o)
+	f := m.Observe(o)
+	o.Fence, o.Successor, o.ToldOver = f.Claims, f.Successor, f.ToldOver
 	m.Publish(&node.Snapshot{Observation: o})
 	m.Watch(o, proc)
 	return o

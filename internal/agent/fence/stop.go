@@ -107,16 +107,17 @@ func (f *Fence) settle(change func(*told)) {
 	}
 }
 
-// observeTold adds what this node was told. A stopped etcd stays stopped while the store is being
+// observeTold returns what this node was told. A stopped etcd stays stopped while the store is being
 // asked. Called with mu held.
-func (f *Fence) observeTold(o *plan.Observation) {
+func (f *Fence) observeTold(d cluster.Disk, running bool) (later cluster.Successor, by string) {
 	t := &f.told
-	if o.Disk.State == cluster.DiskEmpty || o.Disk.Epoch() >= t.successor.Epoch {
+	if d.State == cluster.DiskEmpty || d.Epoch() >= t.successor.Epoch {
 		t.successor = cluster.Successor{}
 	}
-	if o.Successor = t.believedSuccessor(); t.believed || !o.Process.Running {
-		o.ToldOver = t.successor.By
+	if t.believed || !running {
+		by = t.successor.By
 	}
+	return t.believedSuccessor(), by
 }
 
 // stopIfSuperseded stops an etcd of an earlier epoch in the background. Called with mu held.

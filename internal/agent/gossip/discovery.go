@@ -40,17 +40,16 @@ func (gs *Gossip) askForMembers() []string {
 	return last
 }
 
-// observeLeft notes whom the source is to be asked about. Whoever the view lacks,
-// and was not asked about, may exist until the next one has told. Called with mu
-// held, after the view, the ledger and the reports.
-func (gs *Gossip) observeLeft(o *plan.Observation) {
+// viewWithLeft notes which members the discovery provider is to be asked about, and returns the
+// view. A member that it lacks and that was not asked about may still exist. Called with mu held.
+func (gs *Gossip) viewWithLeft(o plan.Observation) cluster.Fact[cluster.View] {
 	if _, ok := gs.Source.(tracer); !ok {
-		return
+		return o.View
 	}
 	gs.tracing.last = nil
 	v := o.View.Value()
 	v.Left = slices.Clone(v.Left)
-	for _, m := range plan.LastMembers(*o) {
+	for _, m := range plan.LastMembers(o) {
 		if m.Name == "" {
 			continue
 		}
@@ -60,8 +59,9 @@ func (gs *Gossip) observeLeft(o *plan.Observation) {
 		}
 	}
 	if o.View.Known() {
-		o.View = cluster.Known(v)
+		return cluster.Known(v)
 	}
+	return o.View
 }
 
 // Run asks the peers source, again and again. A slow answer is late

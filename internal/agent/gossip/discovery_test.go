@@ -40,7 +40,7 @@ func TestAMemberNobodyAskedAboutIsNotGone(t *testing.T) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		o.View = a.view
-		a.observeLeft(&o)
+		o.View = a.viewWithLeft(o)
 		var names []string
 		for _, p := range o.View.Value().Left {
 			names = append(names, p.Name)

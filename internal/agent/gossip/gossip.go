@@ -63,19 +63,28 @@ func New(n *node.Node, p Parts) *Gossip {
 		silent: n.Counters("silent_exchanges_total", "Status exchanges that another agent did not answer.").WithLabelValues()}
 }
 
-// Observe adds the discovered peers, the reports and the ledger. It reads them under the lock
+// Facts are what a Gossip knows, in the terms of plan.Observation.
+type Facts struct {
+	View                                   cluster.Fact[cluster.View]
+	Reports                                []cluster.Report
+	Strangers, Untried, Others, Distrusted []string
+	Ledger                                 plan.Ledger
+	Surveying                              bool
+}
+
+// Observe returns the discovered peers, the reports and the ledger. It reads them under the lock
 // that is held while the ledger hears a report, so a decision never sees a report without
-// the ledger news in it.
-func (gs *Gossip) Observe(o *plan.Observation) {
+// the ledger news in it. own holds the settings and what this node knows of its own etcd.
+func (gs *Gossip) Observe(own plan.Observation) Facts {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
-	o.View = gs.view
-	o.Reports, o.Strangers = gs.freshReports(o.Now)
-	o.Untried = gs.untried(o.Reports)
-	o.Others, o.Distrusted = gs.listedOthers(o.Now), gs.distrusted()
-	o.Ledger = gs.Ledger.Facts()
-	o.Process.Surveying = o.Ledger.Asking || gs.view.Unknown() && gs.viewErr == nil || len(o.Untried) > 0
-	gs.observeLeft(o)
+	f := Facts{Others: gs.listedOthers(own.Now), Distrusted: gs.distrusted(), Ledger: gs.Ledger.Facts()}
+	f.Reports, f.Strangers = gs.freshReports(own.Now)
+	f.Untried = gs.untried(f.Reports)
+	f.Surveying = f.Ledger.Asking || gs.view.Unknown() && gs.viewErr == nil || len(f.Untried) > 0
+	own.View, own.Reports, own.Strangers, own.Ledger = gs.view, f.Reports, f.Strangers, f.Ledger
+	f.View = gs.viewWithLeft(own)
+	return f
 }
 
 // Reports returns the fresh reports, which may be newer than the last round's.

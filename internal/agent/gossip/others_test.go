@@ -61,7 +61,7 @@ func TestOthers(t *testing.T) {
 			o.Reports, _ = a.freshReports(o.Now)
 			o.Others = a.listedOthers(o.Now)
 			var own cluster.Report
-			stored.Observe(&o)
+			stored.Observe(o)
 			stored.Report(o, &own)
 			if got := a.Ledger.Facts(); len(o.Reports) > 0 || !reflect.DeepEqual(got, before) || own.Backup != nil || o.Stored != (cluster.Stored{}) {
 				t.Errorf("%s: it is heard: %v, %+v", kept, o.Reports, got)

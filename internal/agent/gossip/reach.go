@@ -20,11 +20,11 @@ func (gs *Gossip) Reaches() map[string]time.Time {
 	return all
 }
 
-// ObserveReach sets o.Process.Unreached. Once false, it stays false: otherwise each pod that
+// Unreached returns plan.Process.Unreached. Once false, it stays false: otherwise each pod that
 // restarts would make all others unready until it has connected to them.
-func (gs *Gossip) ObserveReach(o *plan.Observation) {
+func (gs *Gossip) Unreached(o plan.Observation) bool {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
-	gs.reached = gs.reached || !o.Settings.Pods || o.Members.Known() && len(plan.Unreaching(*o)) == 0
-	o.Process.Unreached = !gs.reached
+	gs.reached = gs.reached || !o.Settings.Pods || o.Members.Known() && len(plan.Unreaching(o)) == 0
+	return !gs.reached
 }

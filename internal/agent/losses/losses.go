@@ -69,9 +69,9 @@ func (ls *Losses) All() []cluster.Loss {
 	return ls.all
 }
 
-// Observe takes in the losses in the reports and the claims, and adds whether this node holds one.
+// Observe takes in the losses in the reports and the claims, and reports whether this node holds one.
 // It needs the disk, the ledger, the fence and the reports.
-func (ls *Losses) Observe(o *plan.Observation) {
+func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
 	heard := slices.Clone(o.Fence.Newest.Value().Losses)
 	for _, r := range o.Reports {
 		if node.SameFounding(o.Ledger.Charter, r) {
@@ -81,12 +81,12 @@ func (ls *Losses) Observe(o *plan.Observation) {
 	ls.WarnOnce("could not save the local record of lost writes", ls.merge(heard))
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	s := scopeOf(*o)
+	s := scopeOf(o)
 	unchecked := s != ls.checked && s.epoch > 0 && s.dirs != "" && !ls.ReadOnly
 	if unchecked {
 		node.Signal(ls.kick)
 	}
-	o.Fence.HoldsLoss = unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
+	return unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
 }
 
 // Acknowledge closes every open loss and returns them. The ledger learns of it first: machines that

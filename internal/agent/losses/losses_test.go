@@ -62,8 +62,7 @@ func TestLossOutlivesItsNode(t *testing.T) {
 	start := func(name, dir string) *Losses { return New(node.New(node.Config{Name: name, DataDir: dir}), Parts{}) }
 	hear := func(ls *Losses, all ...cluster.Loss) (holdsLoss bool) {
 		o := plan.Observation{Reports: []cluster.Report{{Losses: all}}}
-		ls.Observe(&o)
-		return o.Fence.HoldsLoss
+		return ls.Observe(o)
 	}
 	loss := cluster.Loss{Node: "a", Path: "/aside/epoch-1", At: time.Now()}
 	a, dir := start("a", t.TempDir()), t.TempDir()
@@ -93,7 +92,7 @@ func TestLedgerCarriesLosses(t *testing.T) {
 			t.Fatal(err)
 		}
 		ls := New(node.New(node.Config{Name: "d", DataDir: t.TempDir()}), Parts{Store: l})
-		ls.Observe(&plan.Observation{Fence: plan.Fence{Newest: cluster.Known(newest)}})
+		ls.Observe(plan.Observation{Fence: plan.Fence{Newest: cluster.Known(newest)}})
 		return ls
 	}
 	for _, name := range []string{"a", "b", "a"} {

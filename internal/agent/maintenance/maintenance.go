@@ -86,30 +86,32 @@ func (mt *Maintenance) hearCare(now time.Time, reports []cluster.Report) {
 	}
 }
 
-// Observe adds what this agent knows of how the etcds fare.
-func (mt *Maintenance) Observe(o *plan.Observation) {
-	o.Care.Own.Slow, o.Care.Own.Fsync = mt.pulse.now()
+// Observe returns o.Care with the state of this node's disk, and the newest comparison of key hashes.
+func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
+	c := o.Care
+	c.Own.Slow, c.Own.Fsync = mt.pulse.now()
 	if o.Process.Running && (o.Etcd.Value().Learner || !o.Etcd.Value().Healthy) {
-		o.Care.Own.Catching = etcd.CatchingUp(mt.Etcd.DataDir)
+		c.Own.Catching = etcd.CatchingUp(mt.Etcd.DataDir)
 	}
 	if o.Disk.State == cluster.DiskData {
 		if free, err := etcd.Room(mt.Etcd.DataDir); err == nil {
-			o.Care.Own.Room = max(free, 1)
+			c.Own.Room = max(free, 1)
 		}
 	}
 	for _, r := range o.Reports {
-		o.Care.Own.Hears = append(o.Care.Own.Hears, r.Name)
+		c.Own.Hears = append(c.Own.Hears, r.Name)
 	}
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	mt.hearCare(o.Now, o.Reports)
 	if h := mt.care.atCompaction; h.Member == o.Etcd.Value().MemberID { // not of one that has been replaced
-		o.Care.Own.AtCompaction = h
+		c.Own.AtCompaction = h
 	}
-	o.Care.Hashes, o.Care.HashTried, o.Care.Unburdened = mt.care.hashes, mt.care.tried, mt.care.unburdened
+	c.Hashes, c.HashTried, c.Unburdened = mt.care.hashes, mt.care.tried, mt.care.unburdened
 	if mt.care.comparing {
-		o.Care.HashTried = o.Now
+		c.HashTried = o.Now
 	}
+	return c
 }
 
 // Report is what the others are told.

@@ -36,20 +36,19 @@ type spaceState struct {
 // old enough, to a twentieth of what it keeps.
 const momentsKept = 64
 
-// ObserveWork adds the compaction or defragmentation in progress, and the results of earlier
+// ObserveWork returns the compaction or defragmentation in progress, and the results of earlier
 // ones. A round calls it before it reads any database size, so that no size is older than a result.
-func (mt *Maintenance) ObserveWork(o *plan.Observation) {
+func (mt *Maintenance) ObserveWork() plan.Care {
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	s := &mt.space
-	o.Care.Busy, o.Care.Compacted, o.Care.CompactTried = s.busy, s.compacted, s.tried
-	o.Care.Freed, o.Care.Unfreed = maps.Clone(s.freed), maps.Clone(s.unfreed)
+	return plan.Care{Busy: s.busy, Compacted: s.compacted, CompactTried: s.tried, Freed: maps.Clone(s.freed), Unfreed: maps.Clone(s.unfreed)}
 }
 
-// ObserveSpace notes our etcd's revision now and then, so that any node knows
-// what to forget the moment it leads, and whether our database is to be
-// defragmented in a turn.
-func (mt *Maintenance) ObserveSpace(o *plan.Observation) {
+// ObserveSpace records etcd's revision now and then, so that any node knows what to compact once it
+// leads. It returns o.Care with those revisions, and why etcd must restart: for the reason that o
+// gives, or else for a defragmentation.
+func (mt *Maintenance) ObserveSpace(o plan.Observation) (plan.Care, cluster.Stale) {
 	s := &mt.space
 	if e := o.Etcd.Value(); e.Healthy && !e.Learner {
 		every := max(o.Settings.Care.CompactKeep/20, time.Second)
@@ -60,13 +59,13 @@ func (mt *Maintenance) ObserveSpace(o *plan.Observation) {
 	}
 	o.Care.Moments, o.Care.Defragged, o.Care.DefragVain = slices.Clone(s.moments), s.defragged, s.vain
 	switch {
-	case o.Process.Stale.Why != "", !plan.DefragStale(*o):
+	case o.Process.Stale.Why != "", !plan.DefragStale(o):
 		s.since = time.Time{}
-		return
+		return o.Care, o.Process.Stale
 	case s.since.IsZero():
 		s.since = o.Now
 	}
-	o.Process.Stale = cluster.Stale{Why: plan.StaleDefrag, Since: s.since}
+	return o.Care, cluster.Stale{Why: plan.StaleDefrag, Since: s.since}
 }
 
 // freeSpace does one thing at a time for space, in the background.

@@ -35,15 +35,22 @@ func New(n *node.Node) *Members {
 	return &Members{Node: n, probes: map[cluster.MemberID]*probe{}, invited: map[cluster.MemberID]string{}}
 }
 
-// Observe adds the probes, the invitations and the removal in progress. It needs the reports
+// Facts are what the leader's agent knows of the members, in the terms of plan.Observation.
+type Facts struct {
+	Probes      map[cluster.MemberID]plan.Probe
+	Invitations map[cluster.MemberID]string
+	Drain       plan.Drain
+	CancelTried time.Time
+}
+
+// Observe returns the probes, the invitations and the removal in progress. It needs the reports
 // and o.Care.Own. quota stands in for that of a member which has not told its own.
-func (ms *Members) Observe(o *plan.Observation, quota int64) {
-	ms.observeDrain(o)
-	o.Care.CancelTried = ms.cancelTried
+func (ms *Members) Observe(o plan.Observation, quota int64) Facts {
+	o.Drain = ms.drainIn(o.Etcd.Value().Term)
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	o.Probes, o.Invitations = ms.probeResults(o.Now, quota), maps.Clone(ms.invited)
-	ms.listen(o)
+	return Facts{Probes: ms.listen(o), Invitations: o.Invitations, Drain: o.Drain, CancelTried: ms.cancelTried}
 }
 
 // Probe is the keeper's own look at one member's etcd. Guarded by Members.mu.
@@ -173,17 +180,18 @@ func (ms *Members) look(ctx context.Context, p *probe, id cluster.MemberID, lead
 
 // listen adds what this round has heard to what is known of the members' lives. A
 // round that comes late has not listened before. Called with mu held.
-func (ms *Members) listen(o *plan.Observation) {
+func (ms *Members) listen(o plan.Observation) map[cluster.MemberID]plan.Probe {
 	passed := o.Now.Sub(ms.listened)
 	if ms.listened = o.Now; passed > node.ReportFresh {
 		passed = 0
 	}
-	o.Probes = plan.Listen(*o, passed)
-	for id, p := range o.Probes {
+	probes := plan.Listen(o, passed)
+	for id, p := range probes {
 		if known := ms.probes[id]; known != nil {
 			known.Silent, known.Ailed = p.Silent, p.Ailed
 		}
 	}
+	return probes
 }
 
 // probeResults copies what is known. That a member was healthy says nothing once it
@@ -220,13 +228,13 @@ type draining struct {
 	term uint64
 }
 
-// observeDrain forgets what was begun in another term: somebody else may have led since,
-// and the others are to hear anew. One look at our own etcd that fails proves no such thing.
-func (ms *Members) observeDrain(o *plan.Observation) {
-	if term := o.Etcd.Value().Term; term != 0 && term != ms.drain.term {
+// drainIn returns the removal in progress. It drops one from another term, because another member
+// may have led since. Term 0 means that etcd did not answer, which proves no such thing.
+func (ms *Members) drainIn(term uint64) plan.Drain {
+	if term != 0 && term != ms.drain.term {
 		ms.drain = draining{term: term}
 	}
-	o.Drain = ms.drain.Drain
+	return ms.drain.Drain
 }
 
 // PlanRemoval notes since when a voter's removal has been announced.

@@ -193,9 +193,7 @@ func lacking(b *rig) string {
 }
 
 func fullWanted(b *rig) bool {
-	o := b.Latest().Observation
-	b.backups.Observe(&o)
-	return o.Ledger.FullWanted
+	return b.backups.Observe(b.Latest().Observation).FullWanted
 }
 
 // TestFailingIsSeen: an idle keeper notices within minutes that the store does not

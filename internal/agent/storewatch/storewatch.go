@@ -115,15 +115,15 @@ func (c *Contents) scene() (node.Snapshot, facts) {
 	return s, f
 }
 
-// Observe sets o.Ledger.Backups and o.Stored. It needs etcd's state, the reports and the ledger.
-func (w *Watcher) Observe(o *plan.Observation) {
+// Observe returns what the store holds, and how far it once reached. It needs etcd's state, the
+// reports and the ledger.
+func (w *Watcher) Observe(o plan.Observation) (plan.Backups, cluster.Stored) {
 	if w.Store == nil {
-		o.Ledger.Backup = cluster.Absent[cluster.Backup]()
-		return
+		return plan.Backups{Backup: cluster.Absent[cluster.Backup]()}, cluster.Stored{}
 	}
 	w.mu.Lock()
 	w.followEpoch()
-	if o.Etcd.Value().HasQuorum() || plan.Led(*o) {
+	if o.Etcd.Value().HasQuorum() || plan.Led(o) {
 		w.facts.Grew = time.Time{}
 	}
 	f := w.facts
@@ -142,11 +142,12 @@ func (w *Watcher) Observe(o *plan.Observation) {
 	if f.Backup.Known() && w.Seal.Refuses(f.Backup.Value().Signer) {
 		f.Untrusted = true
 	}
-	if node.Leads(*o) && o.Ledger.Charter.Known() && !f.compared {
+	if node.Leads(o) && o.Ledger.Charter.Known() && !f.compared {
 		f.Backup = cluster.Unknown[cluster.Backup]() // a new backup would hide what the store has lost
 	}
-	o.Ledger.Backups, o.Stored = f.Backups, w.remember(*o)
+	farthest := w.remember(o)
 	w.keepStored(o.Now)
+	return f.Backups, farthest
 }
 
 // Unchanged checks the store once more before the bootstrap record next is written. decided is

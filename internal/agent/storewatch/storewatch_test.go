@@ -56,7 +56,7 @@ func (r *rig) start(t *testing.T) {
 func (r *rig) seen() plan.Ledger {
 	o := r.Latest().Observation
 	o.Ledger = r.book.Facts()
-	r.Observe(&o)
+	o.Ledger.Backups, _ = r.Observe(o)
 	return o.Ledger
 }
 
@@ -154,7 +154,7 @@ func TestEndedEpoch(t *testing.T) {
 			t.Errorf("epoch 2 has the result of epoch 1: %+v", l.Backups)
 		}
 		r.NoteBackup(cluster.Backup{Epoch: 2})
-		if r.Observe(&before); !before.Ledger.Backup.Unknown() || !r.seen().Backup.Known() {
+		if before.Ledger.Backups, _ = r.Observe(before); !before.Ledger.Backup.Unknown() || !r.seen().Backup.Known() {
 			t.Errorf("an observation of epoch 1 has %+v, and one of epoch 2 has %+v", before.Ledger.Backups, r.seen().Backups)
 		}
 	})
@@ -232,7 +232,7 @@ func TestNoBackupBeforeComparing(t *testing.T) {
 		r.HearStored(cluster.Stored{Epoch: 1, Index: 20, Term: 1})
 		o := leading
 		o.Ledger = r.book.Facts()
-		if r.Observe(&o); !o.Ledger.Backup.Unknown() || r.Compared() {
+		if o.Ledger.Backups, _ = r.Observe(o); !o.Ledger.Backup.Unknown() || r.Compared() {
 			t.Errorf("before the comparison: %+v", o.Ledger.Backups)
 		}
 		r.shows(leading)

@@ -62,22 +62,22 @@ func (sv *Supervisor) recallAuthorities(p *etcd.Process) {
 
 // observeAuthorities compares the two. Files that cannot be read whole are no
 // reason to restart: etcd would not start with them.
-func (sv *Supervisor) observeAuthorities(ctx context.Context, o *plan.Observation) {
+func (sv *Supervisor) observeAuthorities(ctx context.Context, now time.Time, member cluster.MemberID) (stale cluster.Stale, gap string) {
 	files := sv.Etcd.Authorities()
 	if len(files) == 0 || sv.proc == nil || sv.foreign {
 		sv.ca.since = time.Time{}
-		return
+		return cluster.Stale{}, ""
 	}
-	switch now, err := tlsfiles.Fingerprint(files); {
-	case err != nil, now == sv.ca.read:
+	switch sum, err := tlsfiles.Fingerprint(files); {
+	case err != nil, sum == sv.ca.read:
 		sv.ca.since = time.Time{}
-	case sv.ca.since.IsZero(), now != sv.ca.seen:
-		sv.ca.seen, sv.ca.since = now, o.Now
+	case sv.ca.since.IsZero(), sum != sv.ca.seen:
+		sv.ca.seen, sv.ca.since = sum, now
 	}
 	if sv.ca.since.IsZero() {
 		sv.ca.gap = ""
-		return
+		return cluster.Stale{}, ""
 	}
-	sv.ca.gap = sv.caGap(ctx, o.Disk.MemberID)
-	o.Process.Stale, o.Process.CAGap = cluster.Stale{Why: plan.StaleCA, Since: sv.ca.since}, sv.ca.gap
+	sv.ca.gap = sv.caGap(ctx, member)
+	return cluster.Stale{Why: plan.StaleCA, Since: sv.ca.since}, sv.ca.gap
 }

@@ -49,20 +49,20 @@ func (sv *Supervisor) noteExit(ctx context.Context, p *etcd.Process) {
 }
 
 // examineDisk adds what is wrong with the data of a stopped etcd.
-func (sv *Supervisor) examineDisk(ctx context.Context, o *plan.Observation) {
-	d := &o.Disk
+func (sv *Supervisor) examineDisk(ctx context.Context, peerURL string, f *Facts) {
+	d := &f.Disk
 	if d.State == cluster.DiskData {
 		d.Commit = min(sv.disks.Commit(), d.Index)
 	}
-	if o.Process.Running || d.Stamp == nil || d.State == cluster.DiskEmpty {
+	if f.Process.Running || d.Stamp == nil || d.State == cluster.DiskEmpty {
 		return
 	}
 	sv.disks.Examine(d)
 	if found := sv.diagnosis; d.Damage == "" && found.damage != "" && found.files == etcd.Signature(sv.Etcd.DataDir) {
 		d.Damage, d.LastWrite = found.damage, found.lastWrite
 	}
-	if len(d.PeerURLs) > 0 && !(cluster.Member{PeerURLs: d.PeerURLs}).Listens(o.Self.PeerURL) {
-		o.Process.Twin = sv.twinAt(ctx, d.PeerURLs[0], d.ClusterID)
+	if len(d.PeerURLs) > 0 && !(cluster.Member{PeerURLs: d.PeerURLs}).Listens(peerURL) {
+		f.Process.Twin = sv.twinAt(ctx, d.PeerURLs[0], d.ClusterID)
 	}
 }
 

@@ -33,33 +33,45 @@ func (sv *Supervisor) ReadDisk() (cluster.Disk, error) {
 	return sv.disks.Read(), nil
 }
 
-// Observe adds the state of the process and asks etcd. It needs o.Disk.
-func (sv *Supervisor) Observe(ctx context.Context, o *plan.Observation) {
-	sv.lookForForeign(ctx, o)
-	o.Process = plan.Process{Running: sv.proc != nil || sv.foreign, Foreign: sv.foreign, NotBefore: sv.launch.notBefore,
-		Crashes: sv.launch.crashes}
-	o.Disk.Removed = sv.removedHere(*o)
-	sv.examineDisk(ctx, o)
-	sv.observeAuthorities(ctx, o)
-	if o.Disk.State == cluster.DiskData && o.Process.Running {
+// Facts are what a Supervisor knows of etcd and its data, in the terms of plan.Observation.
+type Facts struct {
+	Disk           cluster.Disk
+	Process        plan.Process
+	Etcd           cluster.Fact[cluster.EtcdState]
+	Members        cluster.Fact[[]cluster.Member]
+	Local          []cluster.Member
+	UnhealthySince time.Time
+	Paused, Hung   bool
+}
+
+// Observe checks the process and the disk that ReadDisk has returned, and asks etcd.
+func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self, disk cluster.Disk) Facts {
+	disk.State = sv.lookForForeign(ctx, disk.State)
+	f := Facts{Disk: disk, Process: plan.Process{Running: sv.proc != nil || sv.foreign, Foreign: sv.foreign, NotBefore: sv.launch.notBefore,
+		Crashes: sv.launch.crashes}}
+	f.Disk.Removed = sv.removedHere(f)
+	sv.examineDisk(ctx, self.PeerURL, &f)
+	f.Process.Stale, f.Process.CAGap = sv.observeAuthorities(ctx, now, f.Disk.MemberID)
+	if f.Disk.State == cluster.DiskData && f.Process.Running {
 		sv.launch.sawData = true
 	}
-	sv.observeEtcd(ctx, o)
-	o.Process.Unled = sv.proc != nil && sv.launch.unled
-	sv.observeAgreed(ctx, o)
-	o.Local = sv.ownList(o.Disk)
-	sv.observeVersions(o)
-	o.Care.Own.Paused = sv.proc != nil && sv.proc.Paused()
-	o.Care.Own.Hung = o.Process.Running && o.Etcd.Unknown() && o.Now.Sub(sv.launch.at) > hungAfter
+	sv.observeEtcd(ctx, now, &f)
+	f.Process.Unled = sv.proc != nil && sv.launch.unled
+	sv.observeAgreed(ctx, &f)
+	f.Local = sv.ownList(f.Disk)
+	sv.observeVersions(self, &f)
+	f.Paused = sv.proc != nil && sv.proc.Paused()
+	f.Hung = f.Process.Running && f.Etcd.Unknown() && now.Sub(sv.launch.at) > hungAfter
+	return f
 }
 
 // removedHere asks the database of data that nobody serves. An etcd whose
 // database cannot be read is not kept from starting: it says itself what is wrong.
-func (sv *Supervisor) removedHere(o plan.Observation) bool {
-	if o.Disk.State != cluster.DiskData || o.Process.Running {
+func (sv *Supervisor) removedHere(f Facts) bool {
+	if f.Disk.State != cluster.DiskData || f.Process.Running {
 		return false
 	}
-	removed, err := etcd.Removed(sv.Etcd.DataDir, o.Disk.MemberID)
+	removed, err := etcd.Removed(sv.Etcd.DataDir, f.Disk.MemberID)
 	if err != nil {
 		sv.Log.Debug("could not read the database", "error", err)
 	}
@@ -68,8 +80,8 @@ func (sv *Supervisor) removedHere(o plan.Observation) bool {
 
 // observeEtcd asks our own etcd. The member list is read linearizably, which
 // proves that a quorum follows; a learner cannot be asked for it.
-func (sv *Supervisor) observeEtcd(ctx context.Context, o *plan.Observation) {
-	if !o.Process.Running {
+func (sv *Supervisor) observeEtcd(ctx context.Context, now time.Time, f *Facts) {
+	if !f.Process.Running {
 		sv.unhealthy = time.Time{}
 		sv.closeOwn()
 		return
@@ -79,26 +91,26 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, o *plan.Observation) {
 	switch {
 	case s.Denied:
 		s.Foreign, s.Restarts = sv.foreign, sv.launch.restarts
-		o.Etcd = cluster.Known(s)
+		f.Etcd = cluster.Known(s)
 	case err != nil && s.MemberID == 0:
-		o.Etcd = cluster.Unknown[cluster.EtcdState]()
+		f.Etcd = cluster.Unknown[cluster.EtcdState]()
 	default:
 		s.Healthy = err == nil && s.Leader != 0
 		s.Foreign, s.Restarts = sv.foreign, sv.launch.restarts
-		o.Etcd = cluster.Known(s)
+		f.Etcd = cluster.Known(s)
 		if s.Healthy && !s.Learner {
-			o.Members = cluster.Known(members)
+			f.Members = cluster.Known(members)
 			sv.checkRole(ctx)
-			sv.checkAuth(ctx, *o)
+			sv.checkAuth(ctx, now)
 		}
 	}
-	if o.Etcd.Value().Healthy {
+	if f.Etcd.Value().Healthy {
 		sv.unhealthy = time.Time{}
-		sv.launch.settle(o.Now)
+		sv.launch.settle(now)
 	} else if sv.unhealthy.IsZero() {
-		sv.unhealthy = o.Now
+		sv.unhealthy = now
 	}
-	o.UnhealthySince = sv.unhealthy
+	f.UnhealthySince = sv.unhealthy
 }
 
 // roleEvery is how often the agent checks that its login has the root role.
@@ -120,14 +132,14 @@ var errAuthOff = errors.New("etcd's authentication is off: --etcd-enable-auth ac
 const authEvery = time.Minute
 
 // checkAuth keeps a root password that was added later from passing for protection.
-func (sv *Supervisor) checkAuth(ctx context.Context, o plan.Observation) {
-	if last := sv.Latest().Observation; sv.authSeen || !last.Settings.EnableAuth || !last.Ledger.Ready.Known() || o.Now.Sub(sv.authAt) < authEvery {
+func (sv *Supervisor) checkAuth(ctx context.Context, now time.Time) {
+	if last := sv.Latest().Observation; sv.authSeen || !last.Settings.EnableAuth || !last.Ledger.Ready.Known() || now.Sub(sv.authAt) < authEvery {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
 	defer cancel()
 	enabled, err := sv.own.AuthEnabled(ctx)
-	sv.authAt, sv.authSeen = o.Now, enabled
+	sv.authAt, sv.authSeen = now, enabled
 	switch {
 	case enabled:
 		sv.Notice("auth", nil)

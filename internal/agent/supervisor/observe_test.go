@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/plan"
 )
 
 // TestUnreadMarkOfForeignData: where nobody can tell whether an etcd that is not
@@ -29,10 +28,8 @@ func TestUnreadMarkOfForeignData(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := New(node.New(node.Config{DataDir: row.dir, Host: "127.0.2.99", Etcd: etcd.Config{ClientPort: 2379}, Secure: node.Schemes{Client: "http"}}), Parts{})
-			o := plan.Observation{Disk: cluster.Disk{State: cluster.DiskEmpty}}
-			a.lookForForeign(t.Context(), &o)
-			if o.Disk.State != row.want {
-				t.Errorf("the disk is %q, want %q", o.Disk.State, row.want)
+			if got := a.lookForForeign(t.Context(), cluster.DiskEmpty); got != row.want {
+				t.Errorf("the disk is %q, want %q", got, row.want)
 			}
 		})
 	}
@@ -68,8 +65,8 @@ func TestOwnList(t *testing.T) {
 func TestRemovedHere(t *testing.T) {
 	dir := t.TempDir()
 	a := New(node.New(node.Config{DataDir: dir, Name: "a", Etcd: etcd.Config{DataDir: dir}}), Parts{})
-	data := func(id cluster.MemberID) plan.Observation {
-		return plan.Observation{Disk: cluster.Disk{State: cluster.DiskData, MemberID: id}}
+	data := func(id cluster.MemberID) Facts {
+		return Facts{Disk: cluster.Disk{State: cluster.DiskData, MemberID: id}}
 	}
 	if a.removedHere(data(0xa)) {
 		t.Error("removed, says a database that is not there")
@@ -103,7 +100,7 @@ func TestRemovedHere(t *testing.T) {
 	empty := data(0xa)
 	empty.Disk.State = cluster.DiskEmpty
 	for name, c := range map[string]struct {
-		o    plan.Observation
+		o    Facts
 		want bool
 	}{"its own id": {data(0xa), true}, "another's": {data(0xb), false}, "while etcd runs": {running, false}, "an empty disk": {empty, false}} {
 		if got := a.removedHere(c.o); got != c.want {

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
 )
@@ -108,19 +107,20 @@ func (sv *Supervisor) unspend(ended *etcd.Process) {
 	}
 }
 
-// lookForForeign finds an etcd at our client address that nobody of us started.
-func (sv *Supervisor) lookForForeign(ctx context.Context, o *plan.Observation) {
+// lookForForeign finds an etcd at our client address that quorate did not start. It returns the
+// state of the disk: an empty one is DiskElsewhere once such an etcd has served here.
+func (sv *Supervisor) lookForForeign(ctx context.Context, disk cluster.DiskState) cluster.DiskState {
 	if sv.proc == nil {
 		sv.foreign = sv.answersHere(ctx)
 	}
-	if o.Disk.State != cluster.DiskEmpty {
+	if disk != cluster.DiskEmpty {
 		if !sv.ReadOnly {
 			_ = os.Remove(sv.Path(foreignFile))
 		}
-		return
+		return disk
 	}
 	if sv.proc != nil {
-		return
+		return disk
 	}
 	_, err := os.Stat(sv.Path(foreignFile))
 	unmarked := errors.Is(err, os.ErrNotExist) // a mark that is unread may be there
@@ -132,8 +132,9 @@ func (sv *Supervisor) lookForForeign(ctx context.Context, o *plan.Observation) {
 		unmarked = false
 	}
 	if !unmarked {
-		o.Disk.State = cluster.DiskElsewhere
+		return cluster.DiskElsewhere
 	}
+	return disk
 }
 
 func (sv *Supervisor) answersHere(ctx context.Context) bool {

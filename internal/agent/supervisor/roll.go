@@ -110,10 +110,9 @@ func (sv *Supervisor) noteStart(s plan.StartEtcd, v cluster.Version, news bool) 
 	return sv.noteRolled(r)
 }
 
-// ObserveRoll notes what this node has done for rolls, and whether its etcd must
-// restart for the newest one: that comes before a new CA (observeAuthorities), and before
-// a defragmentation (observeSpace).
-func (sv *Supervisor) ObserveRoll(o *plan.Observation) {
+// ObserveRoll returns o.Process with what this node has done for rolls, and whether its etcd must
+// restart for the newest one. That reason comes before a new CA and before a defragmentation.
+func (sv *Supervisor) ObserveRoll(o plan.Observation) plan.Process {
 	if r := sv.roll.done; r.Number > 0 && !r.Up && o.Etcd.Value().Healthy && !sv.ReadOnly {
 		r.Up = true
 		sv.WarnOnce("could not record that etcd is healthy after its restart", sv.noteRolled(r))
@@ -122,22 +121,23 @@ func (sv *Supervisor) ObserveRoll(o *plan.Observation) {
 		sv.noteFlags()
 	}
 	o.Process.Rolled = sv.roll.done
-	o.Process.Reconnecting = sv.roll.absence.Observe(*o)
-	stale := plan.RollStale(*o)
+	o.Process.Reconnecting = sv.roll.absence.Observe(o)
+	stale := plan.RollStale(o)
 	if stale.Why == "" || sv.proc == nil || sv.foreign {
 		sv.roll.stale = cluster.Stale{}
-		return
+		return o.Process
 	}
 	if sv.roll.stale.Roll != stale.Roll {
 		sv.roll.stale, sv.roll.stale.Since = stale, o.Now
 	}
 	o.Process.Stale = sv.roll.stale
+	return o.Process
 }
 
 // observeAgreed fills in the version that the cluster has agreed on. While a roll
 // is open each round asks.
-func (sv *Supervisor) observeAgreed(ctx context.Context, o *plan.Observation) {
-	if !o.Etcd.Value().Healthy {
+func (sv *Supervisor) observeAgreed(ctx context.Context, f *Facts) {
+	if !f.Etcd.Value().Healthy {
 		return
 	}
 	if sv.Ledger.Facts().Roll.Value().Open() || time.Since(sv.roll.agreedAt) > agreedEvery {
@@ -147,7 +147,7 @@ func (sv *Supervisor) observeAgreed(ctx context.Context, o *plan.Observation) {
 			sv.roll.agreed, sv.roll.agreedAt = p.Agreed, time.Now()
 		}
 	}
-	e := o.Etcd.Value()
+	e := f.Etcd.Value()
 	e.ClusterVersion = sv.roll.agreed
-	o.Etcd = cluster.Known(e)
+	f.Etcd = cluster.Known(e)
 }

@@ -28,22 +28,23 @@ const (
 
 // observeVersions notes what this node could run and what stands in its way. An
 // etcd that an earlier agent has started is recorded as soon as it tells.
-func (sv *Supervisor) observeVersions(o *plan.Observation) {
-	runs, err := etcd.ParseVersion(o.Etcd.Value().Version)
+func (sv *Supervisor) observeVersions(self plan.Self, f *Facts) {
+	runs, err := etcd.ParseVersion(f.Etcd.Value().Version)
 	if err == nil && sv.proc != nil && !sv.foreign && runs != sv.ran && !sv.ReadOnly {
 		sv.WarnOnce("could not record the running etcd version", sv.recordRun(runs))
 	}
 	if runs.Zero() {
 		runs = sv.ran
 	}
-	o.Process.V2, o.Process.Elder, o.Process.ElderUnread = sv.v2.facts(runs)
-	o.Process.Binaries, o.Process.Rolled = sv.binaries(), sv.roll.done
-	o.Process.LastRun = plan.LastRun{Version: sv.ran, Elder: o.Process.Elder}
-	o.Process.Offers = plan.Offered(*o, plan.StartEtcd{State: "resume"}, o.Process.LastRun)
-	if mayResume := o.Disk.State == cluster.DiskData && o.Disk.Damage == ""; mayResume && !o.Process.Running {
-		o.Process.LastRun = sv.lastRun()
+	f.Process.V2, f.Process.Elder, f.Process.ElderUnread = sv.v2.facts(runs)
+	f.Process.Binaries, f.Process.Rolled = sv.binaries(), sv.roll.done
+	f.Process.LastRun = plan.LastRun{Version: sv.ran, Elder: f.Process.Elder}
+	own := plan.Observation{Self: self, Disk: f.Disk, Process: f.Process, Etcd: f.Etcd}
+	f.Process.Offers = plan.Offered(own, plan.StartEtcd{State: "resume"}, f.Process.LastRun)
+	if mayResume := f.Disk.State == cluster.DiskData && f.Disk.Damage == ""; mayResume && !f.Process.Running {
+		f.Process.LastRun = sv.lastRun()
 	}
-	o.Process.Unusable, o.Process.Unfit = sv.unusable()
+	f.Process.Unusable, f.Process.Unfit = sv.unusable()
 }
 
 func (sv *Supervisor) binaries() plan.Binaries {

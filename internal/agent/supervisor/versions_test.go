@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,8 +48,9 @@ func TestFormerEtcd(t *testing.T) {
 			if a.ran, err = cluster.ParseVersion(row.ran); err != nil {
 				t.Fatal(err)
 			}
-			var o plan.Observation
-			a.observeVersions(&o)
+			var f Facts
+			a.observeVersions(plan.Self{}, &f)
+			o := plan.Observation{Process: f.Process}
 			choice := plan.ChooseEtcd(o, plan.StartEtcd{State: "resume"})
 			c, err := a.binaryOf(t.Context(), choice)
 			if err != nil || c.Version.String() != row.want {
@@ -58,5 +60,42 @@ func TestFormerEtcd(t *testing.T) {
 				t.Errorf("others hear of %v", o.Process.Offers)
 			}
 		})
+	}
+}
+
+// TestBinaryReplaced: a choice does not outlast the binaries that it was made among.
+func TestBinaryReplaced(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "etcd")
+	put := func(version string) {
+		if err := errors.Join(os.WriteFile(path+"-new", []byte("#!/bin/sh\necho etcd Version: "+version+"\n"), 0o700), os.Rename(path+"-new", path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	put("3.6.12")
+	offers, err := etcd.OpenOffers(t.Context(), path, dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := New(node.New(node.Config{DataDir: dir, Etcd: etcd.Config{DataDir: dir}}), Parts{Offers: offers})
+	choose := func(ran cluster.Version) plan.EtcdChoice {
+		if err := WriteRun(dir, ran); err != nil {
+			t.Fatal(err)
+		}
+		f := Facts{Disk: cluster.Disk{State: cluster.DiskData}}
+		a.observeVersions(plan.Self{}, &f)
+		return plan.ChooseEtcd(plan.Observation{Process: f.Process}, plan.StartEtcd{State: "resume"})
+	}
+	ran := cluster.Version{Major: 3, Minor: 6, Patch: 12}
+	choice := choose(ran)
+	put("3.6.14")
+	if c, err := a.binaryOf(t.Context(), choice); !errors.Is(err, node.ErrStale) {
+		t.Errorf("the old choice: %s, %v", c.Version, err)
+	}
+	if c, err := a.binaryOf(t.Context(), choose(ran)); err != nil || c.Version.String() != "3.6.14" {
+		t.Errorf("the next choice: %s, %v", c.Version, err)
+	}
+	if c, err := a.binaryOf(t.Context(), choose(cluster.Version{Major: 3, Minor: 7})); err == nil || errors.Is(err, node.ErrStale) {
+		t.Errorf("on data of a later version: %s, %v", c.Version, err)
 	}
 }
