@@ -27,9 +27,6 @@ func TestStoreRolledBack(t *testing.T) {
 	r.awaitShipped(client)
 	store, old := filepath.Join(r.dir, "store"), filepath.Join(r.dir, "old")
 	must(t, os.CopyFS(old, os.DirFS(store)))
-	// A chain that is there would be gone on with, out of the members' own logs, before
-	// anybody has compared: then nothing is missing, and nothing is said.
-	must(t, os.RemoveAll(filepath.Join(old, "test", "log")))
 	r.put(client, "k", "2")
 	newest := r.backup(b)
 	r.awaitShipped(client)
@@ -51,7 +48,11 @@ func TestStoreRolledBack(t *testing.T) {
 	must(t, os.Rename(store, store+"-new"))
 	must(t, os.Rename(old, store))
 
-	startAll(a, b, c)
+	// A shipper can refill the log from its WAL, on the old copy's snapshot, before the leader's agent
+	// has compared. Then nothing is missing and nothing is said. The longest interval keeps it back.
+	for _, h := range []*host{a, b, c} {
+		h.start("--backup-delta-interval", "30s")
+	}
 	r.voters(60*time.Second, "a", "b", "c")
 	r.madeUpFor(40*time.Second, func(index uint64, _ int64) bool { return index >= newest.Index })
 }
