@@ -147,7 +147,7 @@ func (rc *Recovery) buildSeed(ctx context.Context, seed cluster.Seed, t backup.T
 	}
 	p.Cut.Index = seed.Rewind.Index
 	rc.Log.Info("restoring the backup", "backup", b.Key, "bytes", b.Size, "revision", b.Revision, "segments", p.Segments, "index", max(p.Last.Index, b.Index), "unpacked", t.Unpacked.Is(b))
-	r, err := replay.Build(ctx, src, []replay.Plan{p}, rc.restoring(), t)
+	r, err := replay.Build(ctx, src, p, rc.restoring(), t)
 	if r.Entries > 0 {
 		rc.Log.Info("replayed the log", "entries", r.Entries, "index", r.Index, "revision", r.Revision, "checked_revision", r.Checked)
 		debug.FreeOSMemory() // the etcd that comes next has use for it

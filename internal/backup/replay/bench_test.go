@@ -130,7 +130,7 @@ func replayOnce(b *testing.B, arc *archive, l *load) time.Duration {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r, err := Build(b.Context(), arc.src, plans, nil, into)
+	r, err := Build(b.Context(), arc.src, plans[0], nil, into)
 	took := time.Since(began)
 	if err != nil || r.Checked != l.end.revision {
 		b.Fatalf("built %+v, want revision %d hashed: %v", r, l.end.revision, err)
@@ -227,7 +227,7 @@ func BenchmarkBuild(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if _, err := Build(b.Context(), arc.src, plans, nil, into); err != nil {
+		if _, err := Build(b.Context(), arc.src, plans[0], nil, into); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric((cpu(b, 0) - busy).Seconds(), "cpu-s")

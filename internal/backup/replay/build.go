@@ -29,27 +29,10 @@ type Result struct {
 // Progress hears how far a restore is: bytes of the snapshot, then segments.
 type Progress func(what string, done, total int64)
 
-// Build makes the targets' data directories, all from the same cut, by the first
-// plan that leads there; see backup.RestoreAll for what is left on an error.
-// What was tried in vain is told as well. The
-// log is applied by another process (Work): the program's main must be ready to
-// be that, by Subcommand.
-func Build(ctx context.Context, src Source, plans []Plan, say Progress, into ...backup.Target) (Result, error) {
-	var failed []error
-	for _, p := range plans {
-		r, err := p.build(ctx, src, say, into)
-		if err == nil {
-			return r, nil
-		}
-		failed = append(failed, err)
-		if !errors.Is(err, backup.ErrDamaged) && !errors.Is(err, errPassed) {
-			break
-		}
-	}
-	return Result{}, errors.Join(failed...)
-}
-
-func (p Plan) build(ctx context.Context, src Source, say Progress, into []backup.Target) (Result, error) {
+// Build makes the targets' data directories by a plan; see backup.RestoreAll for what is left on
+// an error. Another process applies the log (Work): the program's main must be ready to be that
+// process, by Subcommand.
+func Build(ctx context.Context, src Source, p Plan, say Progress, into ...backup.Target) (Result, error) {
 	r := Result{Plan: p, Index: p.Base.Index, Revision: p.Base.Revision}
 	if say != nil {
 		into[0].Progress = func(done int64) { say("snapshot", done, p.Base.Size) }

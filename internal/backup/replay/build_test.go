@@ -251,7 +251,7 @@ func (arc *archive) aCharter(t *testing.T, l *load) {
 			t.Fatal(err)
 		}
 		n := newNode(t, "3", filepath.Join(t.TempDir(), "m"))
-		if r, err := Build(t.Context(), arc.src, []Plan{p}, nil, n.target(0)); err != nil || r.Index != index {
+		if r, err := Build(t.Context(), arc.src, p, nil, n.target(0)); err != nil || r.Index != index {
 			t.Errorf("built up to %d, want %d: %v", r.Index, index, err)
 		}
 	}
@@ -281,7 +281,7 @@ func (arc *archive) damage(t *testing.T, l *load) {
 	if end, why, err := Behind(t.Context(), arc.src, arc.base); err != nil || why == "" || end.Number != victim.Number-1 || end.SHA256 == "" {
 		t.Errorf("the log ends at %+v, %q: %v", end, why, err)
 	}
-	if r, err := Build(t.Context(), arc.src, whole, nil, n.target(0)); !errors.Is(err, chain.ErrDamaged) {
+	if r, err := Build(t.Context(), arc.src, whole[0], nil, n.target(0)); !errors.Is(err, chain.ErrDamaged) {
 		t.Errorf("a damaged segment: %+v, %v", r, err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {

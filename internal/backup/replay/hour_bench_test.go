@@ -77,7 +77,7 @@ func recoverFrom(b *testing.B, arc *archive, log *slowLog) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r, err := Build(b.Context(), src, []Plan{p}, nil, newNode(b, "9", filepath.Join(b.TempDir(), "m")).target(testBump))
+	r, err := Build(b.Context(), src, p, nil, newNode(b, "9", filepath.Join(b.TempDir(), "m")).target(testBump))
 	if err != nil || r.Revision != end.Revision {
 		b.Fatalf("built %+v, want revision %d: %v", r, end.Revision, err)
 	}

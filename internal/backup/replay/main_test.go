@@ -157,7 +157,7 @@ func (arc *archive) build(t *testing.T, cut Cut, into ...backup.Target) (Result,
 	if err != nil {
 		return Result{}, err
 	}
-	return Build(t.Context(), arc.src, plans, nil, into...)
+	return Build(t.Context(), arc.src, plans[0], nil, into...)
 }
 
 func (n *node) target(bump uint64) backup.Target {

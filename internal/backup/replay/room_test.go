@@ -58,7 +58,7 @@ func TestDiskFills(t *testing.T) {
 		t.Fatal(err)
 	}
 	into := filepath.Join(dir, "into")
-	r, err := Build(t.Context(), arc.src, plans, func(what string, done, _ int64) {
+	r, err := Build(t.Context(), arc.src, plans[0], func(what string, done, _ int64) {
 		if what == "log" && done == 3 {
 			fill()
 		}

@@ -116,7 +116,7 @@ func TestWorkerEnds(t *testing.T) {
 			if name == "cancelled" {
 				under = ctx
 			}
-			r, err := Build(under, arc.src, plans, func(what string, done, _ int64) {
+			r, err := Build(under, arc.src, plans[0], func(what string, done, _ int64) {
 				if what == "log" && done == 5 {
 					worker = children(t)[0]
 					tt.do(worker)

@@ -157,7 +157,7 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say r
 		}
 	}()
 	targets := c.targets(work, c.tokenOf(p))
-	if r, err = replay.Build(ctx, src, []replay.Plan{p}, say, targets...); err == nil {
+	if r, err = replay.Build(ctx, src, p, say, targets...); err == nil {
 		err = archive.Incomplete(r)
 	}
 	if err != nil {
