@@ -19,7 +19,7 @@ import (
 func TestRestoreCommand(t *testing.T) {
 	t.Parallel()
 	keys := keyFlags(t)
-	r := newRig(t, append(keys, "--size", "1")...)
+	r := newRig(t, append(keys, "--size", "1", "--backup-interval=0", "--no-backup-delta")...) // the store is to hold one snapshot
 	a := r.machine("a", 11)
 	r.list("a")
 	a.start()
