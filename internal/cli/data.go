@@ -27,7 +27,7 @@ import (
 type dataCmd struct {
 	Log   dataLog   `cmd:"" help:"List each put and delete of a key or a prefix, with its revision, time and user."`
 	Diff  dataDiff  `cmd:"" help:"List the keys that were added, changed and deleted between two points."`
-	Get   dataGet   `cmd:"" help:"Print values as they were at a revision or time. Exit code 1 if there was no such key."`
+	Get   dataGet   `cmd:"" help:"Print values as they were at a revision or time. Exit code 3 if there was no such key."`
 	Usage dataUsage `cmd:"" help:"Show keys, bytes and writes by prefix: what fills the database."`
 }
 

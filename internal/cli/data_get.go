@@ -14,6 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
+// noSuchKey is the exit code of a get that has read the store and found nothing.
+const noSuchKey = exitWith(3)
+
 type dataGet struct {
 	Key      keyText `arg:"" placeholder:"KEY" help:"The key, or with --prefix the prefix."`
 	At       *point  `placeholder:"REVISION|TIME" help:"The state to read, given as for restore --at. Default: the newest stored state."`
@@ -53,7 +56,8 @@ func (c *dataGet) Run(ctx context.Context, to streams) error {
 		case err != nil:
 			return err
 		case found == 0:
-			return fmt.Errorf("%s%s at %s", missing, human.Escaped(key), pointText(point))
+			fmt.Fprintf(to.err, "%s%s at %s\n", missing, human.Escaped(key), pointText(point))
+			return noSuchKey
 		case !out.json:
 			fmt.Fprintf(to.err, "%s at %s.\n%s", counted(found, "key"), pointText(point), timeNote(at))
 		}

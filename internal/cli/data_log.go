@@ -66,10 +66,8 @@ type loggedChange struct {
 	Epoch    cluster.Epoch   `json:"epoch"`
 	History  cluster.History `json:"history"`
 	Revision int64           `json:"revision"`
-	// The shipping agent saw the change committed between these two times.
-	Earliest time.Time `json:"time_earliest"`
-	Time     time.Time `json:"time"`
-	Type     string    `json:"type"` // put or delete
+	Time     time.Time       `json:"time"` // by which the change had been committed
+	Type     string          `json:"type"` // put or delete
 	jsonKey
 	jsonPrefix        // of a large delete: what its keys have in common
 	Keys       int    `json:"keys"`
@@ -87,7 +85,7 @@ type logPrinter struct {
 	out     *listing
 	pending []loggedChange // of the current revision, without the deletes after largeDelete
 	deletes loggedChange   // their sum
-	gaps    []timeline.Span
+	gaps    []timeline.Gap
 	changes int
 	widest  time.Duration // of the listed changes' segments
 }
@@ -123,7 +121,7 @@ func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted in
 	}
 	p.pending, p.deletes, p.widest = nil, loggedChange{}, max(p.widest, origin.To.Sub(origin.From))
 	for _, c := range changes {
-		c.Epoch, c.History, c.Earliest, c.Time, c.User = at.Epoch, at.History, origin.From, origin.To, origin.User
+		c.Epoch, c.History, c.Time, c.User = at.Epoch, at.History, origin.To, origin.User
 		if origin.EndedLease != 0 {
 			c.Cause, c.Lease = "lease_ended", leaseText(origin.EndedLease)
 		}
@@ -171,34 +169,30 @@ func (p *logPrinter) print(c loggedChange, deleted int) error {
 	return p.out.line(logHeading, "%-11d %s  %-7s %-9s %s", c.Revision, momentText(c.Time), c.Type, humanize.IBytes(uint64(c.Size)), what)
 }
 
-func (p *logPrinter) Jump(from, to cluster.Point) error {
-	if p.gaps = append(p.gaps, timeline.Span{From: from, To: to}); p.out.json {
+func (p *logPrinter) Gap(g timeline.Gap) error {
+	if p.gaps = append(p.gaps, g); p.out.json {
 		return nil
 	}
-	what := fmt.Sprintf("the log between revisions %d and %d is not stored", from.Revision, to.Revision)
-	if from.Epoch != to.Epoch {
-		what = fmt.Sprintf("epoch %d continues at revision %d", to.Epoch, to.Revision)
-	} else if from.History != to.History {
-		what = fmt.Sprintf("after a disk revert, history %d continues at revision %d", to.History, to.Revision)
-	}
-	return p.out.line(logHeading, "--- %s; for the difference: quorate data diff --from %s --to %s", what, from.At(), to.At())
+	return p.out.line(logHeading, "--- %s; for the difference: quorate data diff --from %s --to %s", g, g.FromAt, g.To.At())
 }
 
 func (p *logPrinter) finish(span timeline.Span, note string) error {
+	accuracy := (p.widest + shipperPoll).Round(100 * time.Millisecond)
 	if p.out.json {
 		return p.out.end("changes", struct {
 			timeline.Span
-			Gaps []timeline.Span `json:"gaps"`
-		}{span, list(p.gaps)})
+			Gaps     []timeline.Gap `json:"gaps"`
+			Accuracy float64        `json:"time_accuracy_seconds"`
+		}{span, list(p.gaps), accuracy.Seconds()})
 	}
 	fmt.Fprintf(p.out, "%s after %s, up to %s.\n", counted(p.changes, "change"), pointText(span.From), pointText(span.To))
 	if p.changes > 0 {
-		note = fmt.Sprintf("Each time is the end of a log segment. The change was committed up to %.1f s earlier, or more if its agent was not running.\n",
-			(p.widest + shipperPoll).Seconds())
+		note = fmt.Sprintf("Each time is the end of a log segment. The change was committed up to about %.1f s earlier, or more if its agent was held up.\n",
+			accuracy.Seconds())
 	}
 	_, err := fmt.Fprint(p.out, note)
 	return err
 }
 
 // shipperPoll is how much later than its commit a shipping agent sees an entry, rounded up.
-const shipperPoll = 150 * time.Millisecond
+const shipperPoll = 300 * time.Millisecond

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,7 +31,9 @@ func TestDataCommands(t *testing.T) {
 	run := func(args string, more ...string) (out, all string, code int) {
 		var stdout, stderr bytes.Buffer
 		err := dispatch(t.Context(), append(append(strings.Fields("data "+args), "--store", "file://"+dir, "--cluster", "test"), more...), &stdout, &stderr)
-		if err != nil {
+		if errors.Is(err, noSuchKey) {
+			code = int(noSuchKey)
+		} else if err != nil {
 			code = exitCode(err)
 		}
 		return stdout.String(), fmt.Sprintf("%s%s%v", &stdout, &stderr, err), code
@@ -56,7 +59,7 @@ func TestDataCommands(t *testing.T) {
 		"get k --at 41":                     {0, "k\n39\n1 key at revision 41", ""},
 		"get k --at 2026-03-10T12:00:40Z":   {0, "A time selects whole log segments", ""},
 		`get "\x6b" --quoted --at 41 --raw`: {0, "391 key at", ""},
-		`get "\x6b" --at 41`:                {1, `there was no key "\"\\x6b\"" at revision 41`, ""},
+		`get "\x6b" --at 41`:                {3, `there was no key "\"\\x6b\"" at revision 41`, ""},
 		"get k --keys-only -o json":         {0, `"key":"k"`, `"value"`},
 		"get k --at 70":                     {2, "the log ends at revision 64", ""},
 		"get k --raw --prefix":              {2, "raw:", ""},

@@ -92,7 +92,7 @@ func (c *rewindCmd) printPrefixPreview(out io.Writer, p control.PrefixPreview) {
 		fmt.Fprint(out, timeNote(at))
 	}
 	if p.Total() > 0 {
-		fmt.Fprintln(out, "The keys are written in batches, so this is not atomic: clients may see a part of it. A key that changes from now on is left alone.")
+		fmt.Fprintln(out, "The keys are written in batches, so this is not atomic: clients may see a part of it. A client's later write is not overwritten.")
 	}
 }
 

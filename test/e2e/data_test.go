@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -253,5 +255,17 @@ func TestDataNamesUsersAndLeases(t *testing.T) {
 	out := r.does("rewind", hosts[0].agentFlag(), "--prefix", "k", "--at", fmt.Sprint(put.Header.Revision), "--yes")
 	if !strings.Contains(out, "lease has ended: 1 key\n    k\n") || !strings.Contains(out, "nothing to write") {
 		t.Errorf("putting back a key without its lease:\n%s", out)
+	}
+
+	// Without the log of the first epoch's end, the key's history is not passed off as empty.
+	segments, err := filepath.Glob(filepath.Join(r.dir, "store", "test", "log", "0000000001", "*", "*.seg"))
+	must(t, err)
+	stopAll(hosts...)
+	for _, segment := range segments {
+		must(t, os.Remove(segment))
+	}
+	_, errOut, code := r.quorate(append([]string{"data", "log", "--key", "k", "--from", "11"}, r.storeFlags(nil)...)...)
+	if code != 2 || !strings.Contains(errOut, "the log between revisions 11 and 13 is not stored") {
+		t.Errorf("without the log: exit code %d: %s", code, errOut)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -44,25 +43,6 @@ type Origin struct {
 	// EndedLease is the lease whose end deleted the keys, or 0. The log does not tell an
 	// expiry from a revocation.
 	EndedLease int64
-}
-
-// Stretches returns a plan for each snapshot of a history that a log continues from, oldest
-// first. Each goes as far as its log is unbroken. They are only for Load and Follow.
-func Stretches(ctx context.Context, src Source, in Line) (plans []Plan, err error) {
-	l, err := List(ctx, src, Cut{In: in})
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range slices.Backward(l.Snapshots) {
-		p, err := l.Plan(ctx, b, nil)
-		if err != nil {
-			return nil, err
-		}
-		if p.stored = nil; p.Segments > 0 { // many lists of the same segments would fill the memory
-			plans = append(plans, p)
-		}
-	}
-	return plans, nil
 }
 
 // Load reads a plan's snapshot, with temporary files in dir. For stored, see keytable.Load.
@@ -126,6 +106,15 @@ func (f *Follower) Index() uint64 { return f.applier.Index() }
 // Point is the state that the table holds.
 func (f *Follower) Point() cluster.Point {
 	return cluster.Point{Epoch: f.base.Epoch, History: f.base.History, Revision: f.Revision(), Time: f.changed.UTC()}
+}
+
+// At returns the table's state as --at takes it. In a log it names the index, which selects that
+// state even if the next segment is damaged. A segment gives only a lower bound of its revisions.
+func (f *Follower) At() string {
+	if f.entry == nil {
+		return f.Point().At()
+	}
+	return fmt.Sprintf("%s@index=%d", LineOf(f.base), f.Index())
 }
 
 // Origin describes the last applied entry.

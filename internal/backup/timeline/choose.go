@@ -78,9 +78,8 @@ func reach(ctx context.Context, f *replay.Follower, p replay.Plan) error {
 	return archive.Incomplete(reached)
 }
 
-// stretches returns, for each stored history from first to last, the snapshots that a log
-// continues from. Both are sorted oldest first.
-func (r *Reader) stretches(ctx context.Context, first, last replay.Line) (all [][]replay.Plan, err error) {
+// histories lists the stored histories from first to last.
+func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []replay.Stretches, err error) {
 	snapshots, _, err := backup.List(ctx, r.source.Store)
 	if err != nil {
 		return nil, err
@@ -92,13 +91,11 @@ func (r *Reader) stretches(ctx context.Context, first, last replay.Line) (all []
 		}
 	}
 	for _, line := range lines {
-		plans, err := replay.Stretches(ctx, r.source, line)
+		stored, err := replay.StretchesOf(ctx, r.source, line)
 		if err != nil {
 			return nil, err
 		}
-		if len(plans) > 0 {
-			all = append(all, plans)
-		}
+		all = append(all, stored)
 	}
 	return all, nil
 }
@@ -108,7 +105,7 @@ func readableUpTo(err error, f *replay.Follower) error {
 	if !chain.IsBad(err) {
 		return err
 	}
-	return fmt.Errorf("%w; to read up to the damage, use --to %s", err, f.Point().At())
+	return fmt.Errorf("%w; to read up to the damage, use --to %s", err, f.At())
 }
 
 // explain words a restore's error for the flag that named the target.

@@ -21,9 +21,16 @@ type Listener interface {
 	// each revision. deleted counts all keys that the revision deletes, outside the range too.
 	Change(keytable.Change)
 	Revision(at cluster.Point, origin replay.Origin, deleted int) error
-	// Jump says that the stored log does not lead from one point to the next: a part is missing,
-	// or a new epoch or history began.
-	Jump(from, to cluster.Point) error
+	Gap(Gap) error
+}
+
+// Gap is where the stored log does not lead from one point to the next: a part is missing, or a
+// new epoch or history began.
+type Gap struct {
+	Span
+	// Broken is the damage at which the log ends, if the gap leads to another epoch or history.
+	Broken string `json:"broken,omitempty"`
+	FromAt string `json:"from_at"` // From, as --at takes it
 }
 
 // Span is the part of the history that was read: the changes after From, up to To.
@@ -33,8 +40,8 @@ type Span struct {
 }
 
 // Log tells l of each change in a range after from, up to and including to. With a nil from it
-// begins with the oldest stored log, and reports each gap as a Jump. With a from, a gap within
-// one history is an error.
+// begins with the oldest stored log, and reports each Gap. With a from, a missing part of the log
+// is an error.
 func (r *Reader) Log(ctx context.Context, in keytable.Range, from *Target, to Target, l Listener) (span Span, err error) {
 	err = backup.Sparing(ctx, r.Dir, func(ctx context.Context) (err error) {
 		span, err = r.log(ctx, in, from, to, l)
@@ -56,7 +63,7 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 		}
 		first = replay.LineOf(start.Base)
 	}
-	histories, err := r.stretches(ctx, first, last) // before any keys take memory
+	histories, err := r.histories(ctx, first, last) // before any keys take memory
 	if err != nil {
 		return Span{}, err
 	}
@@ -66,18 +73,19 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 		if w.follower, err = r.open(ctx, *from, nil); err != nil {
 			return Span{}, err
 		}
-		w.Span, w.reached = Span{w.follower.Point(), w.follower.Point()}, w.follower.Index()
+		w.Span, w.toAt, w.reached = Span{w.follower.Point(), w.follower.Point()}, w.follower.At(), w.follower.Index()
 		inOrder := to.Cut == replay.Cut{} || !from.Time.IsZero() && !from.Time.After(to.Time)
 		if !inOrder && (last.Before(first) || first == last && w.follower.Passed(stop)) {
 			return Span{}, fmt.Errorf("%w: --%s is %s, and --%s is %s", ErrOrder, from.Flag, from.Cut, to.Flag, to.Cut)
 		}
 	}
-	for _, plans := range histories {
-		until := replay.Cut{}
-		if replay.LineOf(plans[0].Base) == last {
-			until = stop
+	for _, h := range histories {
+		if replay.LineOf(h.Oldest) == last {
+			err = w.along(ctx, h, stop)
+		} else {
+			err = w.through(ctx, h)
 		}
-		if err := w.along(ctx, plans, until); err != nil {
+		if err != nil {
 			return w.Span, err
 		}
 	}
@@ -93,7 +101,7 @@ func stopOf(p replay.Plan) replay.Cut {
 	return replay.Cut{Index: p.End()}
 }
 
-// walk reads the stored log in stretches. A stretch is a snapshot and the unbroken log after it.
+// walk reads the stored log, one stretch at a time.
 type walk struct {
 	*Reader
 	Span
@@ -102,6 +110,8 @@ type walk struct {
 	strict   bool
 	follower *replay.Follower // of the current stretch, or nil
 	reached  uint64           // the last index that was read in the history of Span.To
+	toAt     string           // Span.To, as --at takes it
+	broken   string           // the damage at Span.To, until the next gap reports it
 }
 
 func (w *walk) close() {
@@ -115,11 +125,28 @@ func (w *walk) isIn(line replay.Line) bool {
 	return line == replay.Line{Epoch: w.To.Epoch, History: w.To.History}
 }
 
+func (w *walk) started() bool { return w.To != cluster.Point{} }
+
+// through reads a history that has ended. Its newest snapshot and its damage show what the log lacks.
+func (w *walk) through(ctx context.Context, h replay.Stretches) error {
+	err := w.along(ctx, h, replay.Cut{})
+	if err == nil && (w.started() || h.Broken != "") {
+		err = w.jump(pointOf(h.Newest))
+		w.broken = h.Broken
+	}
+	return err
+}
+
 // along reads the stretches of one history, up to stop.
-func (w *walk) along(ctx context.Context, plans []replay.Plan, stop replay.Cut) error {
-	line := replay.LineOf(plans[0].Base)
+func (w *walk) along(ctx context.Context, h replay.Stretches, stop replay.Cut) error {
+	line, plans := replay.LineOf(h.Oldest), h.Plans
 	if !w.isIn(line) {
 		w.reached = 0
+		if lacksStart := len(plans) == 0 || plans[0].Base.Key != h.Oldest.Key; lacksStart && w.started() {
+			if err := w.jump(pointOf(h.Oldest)); err != nil {
+				return err
+			}
+		}
 	}
 	for {
 		if f := w.follower; f != nil && w.isIn(line) {
@@ -171,21 +198,37 @@ func (w *walk) loadNext(ctx context.Context, plans []replay.Plan, stop replay.Cu
 	return false, nil
 }
 
-// jump continues the history at a point.
+// jump continues the history at a snapshot.
 func (w *walk) jump(to cluster.Point) error {
-	from, sameHistory := w.To, w.isIn(replay.Line{Epoch: to.Epoch, History: to.History})
+	gap, sameHistory := Gap{Span{w.To, to}, w.broken, w.toAt}, w.isIn(replay.Line{Epoch: to.Epoch, History: to.History})
 	switch {
-	case from == cluster.Point{}:
-		w.Span = Span{to, to}
+	case !w.started():
+		w.Span, w.toAt = Span{to, to}, to.At()
 		return nil
-	case sameHistory && to.Revision <= from.Revision:
+	case sameHistory && to.Revision <= gap.From.Revision:
 		return nil
-	case sameHistory && w.strict:
-		return fmt.Errorf("%w: the log between revisions %d and %d is not stored; use --to %s or --from %s, or compare the two with `quorate data diff`",
-			replay.ErrNothing, from.Revision, to.Revision, from.At(), to.At())
+	case w.strict && (sameHistory || gap.Broken != ""):
+		return fmt.Errorf("%w: %s; use --to %s or --from %s, or compare the two with `quorate data diff`", replay.ErrNothing, gap, gap.FromAt, to.At())
 	}
-	w.To = to
-	return w.listener.Jump(from, to)
+	w.To, w.toAt, w.broken = to, to.At(), ""
+	return w.listener.Gap(gap)
+}
+
+func (g Gap) String() string {
+	text := fmt.Sprintf("the log between revisions %d and %d is not stored", g.From.Revision, g.To.Revision)
+	if g.From.Epoch != g.To.Epoch {
+		text = fmt.Sprintf("epoch %d continues at revision %d", g.To.Epoch, g.To.Revision)
+	} else if g.From.History != g.To.History {
+		text = fmt.Sprintf("after a disk revert, history %d continues at revision %d", g.To.History, g.To.Revision)
+	}
+	if g.Broken != "" {
+		text = fmt.Sprintf("the log is broken after revision %d (%s), and %s", g.From.Revision, g.Broken, text)
+	}
+	return text
+}
+
+func pointOf(b cluster.Backup) cluster.Point {
+	return cluster.Point{Epoch: b.Epoch, History: b.History, Revision: b.Revision, Time: b.At.UTC()}
 }
 
 // follow reads one stretch. It passes over the revisions that an earlier stretch has covered.
@@ -210,20 +253,23 @@ func (w *walk) follow(ctx context.Context, p replay.Plan, stop replay.Cut) error
 		deleted, listed = 0, false
 		return err
 	})
+	if f.Revision() == w.To.Revision {
+		w.toAt = f.At()
+	}
 	return readableUpTo(err, f)
 }
 
 // finish checks that the log has led to the end, which a snapshot alone may hold.
 func (w *walk) finish(end replay.Plan) error {
-	snapshot := cluster.Point{Epoch: end.Base.Epoch, History: end.Base.History, Revision: end.Base.Revision, Time: end.Base.At.UTC()}
-	if w.To == (cluster.Point{}) {
+	snapshot := pointOf(end.Base)
+	if !w.started() {
 		return fmt.Errorf("%w: no log is stored up to revision %d; `quorate data diff` compares snapshots, and `quorate backup list` lists them", replay.ErrNothing, snapshot.Revision)
 	}
 	if err := w.jump(snapshot); err != nil {
 		return err
 	}
 	if wanted := max(end.Cut.Revision, end.Quiet); w.To.Revision < wanted {
-		return fmt.Errorf("to: %w: the log ends at revision %d, before %s; use --to %s", replay.ErrNothing, w.To.Revision, end.Cut, w.To.At())
+		return fmt.Errorf("to: %w: the log ends at revision %d, before %s; use --to %s", replay.ErrNothing, w.To.Revision, end.Cut, w.toAt)
 	}
 	return nil
 }

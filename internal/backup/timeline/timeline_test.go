@@ -104,7 +104,7 @@ func (r *runs) Revision(at cluster.Point, _ replay.Origin, _ int) error {
 	return nil
 }
 
-func (r *runs) Jump(_, _ cluster.Point) error {
+func (r *runs) Gap(Gap) error {
 	r.end()
 	r.text = append(r.text, "gap")
 	return nil
@@ -131,13 +131,13 @@ func TestLog(t *testing.T) {
 		"between times":               {from: moment(12), to: moment(50), want: "11-46"},
 		"between indexes":             {from: "index=14", to: "history=1/0@index=30", want: "6-21"},
 		"backwards":                   {from: "40", to: "30", wantsError: "the start is after the end"},
-		"after the end":               {to: "70", want: "2-64", wantsError: "use --to history=1/0@64"},
+		"after the end":               {to: "70", want: "2-64", wantsError: "use --to history=1/0@index=73"},
 		"start after the end":         {from: "70", wantsError: "64"},
 		"before the first snapshot":   {from: moment(-5), wantsError: "the earliest is revision 1"},
 		"pruned":                      {damage: remove(1, 2), want: "21-64"},
 		"start in the pruned part":    {damage: remove(1, 2), from: "5", wantsError: "20"},
 		"a gap":                       {damage: remove(2), want: "2-10 gap 21-64"},
-		"a gap after the start":       {damage: remove(2), from: "5", want: "6-10", wantsError: "--to history=1/0@10 or --from history=1/0@20"},
+		"a gap after the start":       {damage: remove(2), from: "5", want: "6-10", wantsError: "--to history=1/0@index=19 or --from history=1/0@20"},
 		"a gap before the end":        {damage: remove(2), from: "5", to: "20", want: "6-10", wantsError: "between revisions 10 and 20"},
 		"a gap that no snapshot ends": {damage: remove(6), wantsError: "--to index=55"},
 		"a damaged snapshot":          {damage: damageSnapshot(0), want: "21-64"},
@@ -165,7 +165,7 @@ func TestLog(t *testing.T) {
 func TestLogUpToDamage(t *testing.T) {
 	r, got := fixture(t, true, damageSegment(5)), &runs{}
 	_, err := r.Log(t.Context(), keytable.Range{}, nil, at(t, "to", ""), got)
-	if err == nil || !strings.Contains(err.Error(), "--to history=1/0@37") {
+	if err == nil || !strings.Contains(err.Error(), "--to history=1/0@index=46") {
 		t.Error(err)
 	}
 }
