@@ -391,6 +391,8 @@ var equivalent = map[string]string{
 	"answers: o.answered != nil is false":                           "the cache only saves time",
 	"wouldRecover: o.Etcd.Value().HasQuorum() is false":             "quorumLives says the same, at more cost",
 	"onReportClock: s.Why != \"\" is false":                         "it matters only after the clock is set: see the agent's TestStoodThroughAClockSet",
+	"withAilments: a.Kind == ailsSlow is false":                     "it changes only the topic: see TestTopic",
+	"withAilments: a.Kind == ailsSlow is true":                      "likewise",
 	"integrity: accused (2) is true":                                "one that is not accused and was not compared makes it unchecked, which accuses nobody",
 	"integrity: len(c.Rounds) == 0 is false":                        "a comparison without rounds has compared nobody",
 	"behind: !ok is false":                                          "no report is the zero report, which is not healthy",
