@@ -36,6 +36,7 @@ type Client struct {
 	tls      TLSFiles
 	auth     Credentials
 	voters   func() []string // see Beside; nil: nobody else is asked
+	dialer   grpc.DialOption // see Keys; nil: gRPC's own
 	guest    atomic.Bool     // its token is another endpoint's
 	bare     atomic.Bool     // it has none: nobody needed one when it was made
 	worn     atomic.Bool     // it needs another
@@ -113,6 +114,9 @@ func (c *Client) config(ctx context.Context) clientv3.Config {
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 3 * time.Second,
 		}),
+	}
+	if c.dialer != nil {
+		dial = append(dial, c.dialer)
 	}
 	if c.tls.Enabled() {
 		dial = append(dial, grpc.WithTransportCredentials(freshTLS{c.tls}))

@@ -162,14 +162,21 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 		return nil, err
 	}
 	defer wanted.Close()
+	live := pr.keysOf(p)
+	defer live.Close()
 	err = backup.Sparing(ctx, dir, func(ctx context.Context) (err error) {
-		p.Plan, err = putback.Prepare(ctx, c, p.request, keyfile.Read(wanted), dir)
+		p.Plan, err = putback.Prepare(ctx, live, p.request, keyfile.Read(wanted), dir)
 		return err
 	})
 	if err != nil && p.Plan != nil {
 		_ = p.Close()
 	}
 	return p, err
+}
+
+// keysOf reaches the epoch that the plan is for, and no later one.
+func (pr *PrefixRewinder) keysOf(p *prefixPlan) *etcd.Keys {
+	return etcd.KeysOf(p.etcd, func() *etcd.Client { return pr.Dial(pr.ClientURL()) })
 }
 
 // awaitShipping gives the writes so far a few seconds to reach the store.
@@ -207,7 +214,9 @@ func (pr *PrefixRewinder) RewindPrefix(ctx context.Context, q control.PrefixRequ
 	if answer.Undo, err = pr.begin(ctx, c, p, q.By); err != nil {
 		return answer, node.Refused(fmt.Errorf("nothing was written: %w", err))
 	}
-	if answer.Result, err = p.Apply(ctx, c); err != nil {
+	live := pr.keysOf(p)
+	defer live.Close()
+	if answer.Result, err = p.Apply(ctx, live); err != nil {
 		answer.Failed = err.Error()
 	}
 	pr.Log.Info("put a prefix back", "prefix", human.Escaped(p.request.Written()), "at", p.target.Point.At(), "written", answer.Total(), "planned", p.Total(),

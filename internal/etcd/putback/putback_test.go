@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,24 +29,33 @@ import (
 type rig struct {
 	t      *testing.T
 	client *clientv3.Client
-	etcd   *etcd.Client
+	etcd   *etcd.Keys
 }
 
-func newRig(t *testing.T) *rig {
-	cfg, anyPort := embed.NewConfig(), []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
-	cfg.Dir, cfg.UnsafeNoFsync, cfg.MaxTxnOps, cfg.MaxRequestBytes = t.TempDir(), true, 7, 8<<10
-	cfg.ListenClientUrls, cfg.ListenPeerUrls, cfg.ZapLoggerBuilder = anyPort, anyPort, embed.NewZapLoggerBuilder(zap.NewNop())
+// startEtcd starts a cluster of one. The token decides its ID.
+func startEtcd(t *testing.T, token, address string) (server *embed.Etcd, stop func()) {
+	cfg := embed.NewConfig()
+	cfg.Dir, cfg.InitialClusterToken, cfg.UnsafeNoFsync, cfg.MaxTxnOps, cfg.MaxRequestBytes = t.TempDir(), token, true, 7, 8<<10
+	cfg.ListenClientUrls, cfg.ListenPeerUrls = []url.URL{{Scheme: "http", Host: address}}, []url.URL{{Scheme: "http", Host: "127.0.9.1:0"}}
+	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zap.NewNop())
 	server, err := embed.StartEtcd(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(server.Close)
+	stop = sync.OnceFunc(server.Close)
+	t.Cleanup(stop)
 	select {
 	case <-server.Server.ReadyNotify():
 	case <-time.After(time.Minute):
 		t.Fatal("etcd does not start")
 	}
-	r := &rig{t, v3client.New(server.Server), etcd.Dial("http://"+server.Clients[0].Addr().String(), etcd.TLSFiles{}, etcd.Credentials{})}
+	return server, stop
+}
+
+func rigOf(t *testing.T, server *embed.Etcd) *rig {
+	r := &rig{t, v3client.New(server.Server), etcd.KeysOf(cluster.ClusterID(server.Server.Cluster().ID()), func() *etcd.Client {
+		return etcd.Dial("http://"+server.Clients[0].Addr().String(), etcd.TLSFiles{}, etcd.Credentials{})
+	})}
 	t.Cleanup(func() { r.etcd.Close(); r.client.Close() })
 	return r
 }
@@ -128,7 +138,8 @@ func (f faulty) Txn(ctx context.Context, q *pb.TxnRequest) (*pb.TxnResponse, err
 }
 
 func TestPutBack(t *testing.T) {
-	shared := newRig(t)
+	server, _ := startEtcd(t, "first", "127.0.9.1:0")
+	shared := rigOf(t, server)
 	for name, test := range map[string]func(*rig){
 		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers,
 	} {
@@ -255,6 +266,26 @@ func lostAnswers(r *rig) {
 	if got.Created != 5 || got.Conflicts.Count > 0 || len(now) != 5 || slices.ContainsFunc(now, func(kv *mvccpb.KeyValue) bool { return kv.Version != 1 }) {
 		r.t.Errorf("did %+v: %v", got, now)
 	}
+}
+
+// Nothing is written to a cluster that replaces the previewed one between two batches.
+func TestNewEpoch(t *testing.T) {
+	server, stop := startEtcd(t, "first", "127.0.9.1:0")
+	first := rigOf(t, server)
+	var second *rig
+	wanted, _ := many(50, 1)
+	_, err := first.prepare(Request{Prefix: "\xff"}, wanted).Apply(t.Context(), faulty{first.etcd, func(answer *pb.TxnResponse, err error) error {
+		if answer.GetSucceeded() && second == nil {
+			stop()
+			next, _ := startEtcd(t, "second", server.Clients[0].Addr().String())
+			second = rigOf(t, next)
+		}
+		return err
+	}})
+	if !errors.Is(err, etcd.ErrOtherCluster) {
+		t.Error(err)
+	}
+	second.want("", nil)
 }
 
 func TestNoSpace(t *testing.T) {
