@@ -53,6 +53,8 @@ type Applier struct {
 	apply  apply.UberApplier
 	lg     *zap.Logger
 	index  uint64
+	// unchecked is what the etcd that wrote the log did not check. Only a Follower sets it.
+	unchecked unchecked
 }
 
 // Open opens a member's database that nobody else uses, without making its
@@ -150,7 +152,11 @@ func (a *Applier) Apply(e *raftpb.Entry) error {
 		a.ci.SetConsistentApplyingIndex(e.GetIndex(), e.GetTerm())
 		a.ci.SetConsistentIndex(e.GetIndex(), e.GetTerm())
 		if r != nil {
-			err = guarded(func() error { a.apply.Apply(request(r), membership.ApplyBoth); return nil })
+			err = guarded(func() error {
+				a.unchecked.permit(a, r)
+				a.apply.Apply(request(r), membership.ApplyBoth)
+				return nil
+			})
 		}
 	}
 	if err != nil {

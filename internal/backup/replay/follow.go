@@ -175,7 +175,7 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 }
 
 func (f *Follower) apply(s chain.Segment, stop Cut, made func() error) error {
-	f.resume, f.segment = s.Claimed(), s.Header
+	f.resume, f.segment, f.applier.unchecked = s.Claimed(), s.Header, uncheckedBy(s.Etcd)
 	for _, f.entry = range s.Entries {
 		before := f.Revision()
 		if err := f.applier.Apply(f.entry); err != nil {

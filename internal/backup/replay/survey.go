@@ -85,7 +85,8 @@ func (p Plan) survey(ctx context.Context, src Source, chains []chain.Chain) (Pla
 		return p.until(ctx, src, c)
 	}
 	if cut.Index > b.Index || cut.Revision > b.Revision && p.Damage() == "" {
-		return Plan{}, fmt.Errorf("no log continues from %s (index %d, revision %d) to %s: %w%s", b.Key, b.Index, b.Revision, cut, ErrNothing, because(p.Damage()))
+		return Plan{}, fmt.Errorf("no log continues from %s (index %d, revision %d) to %s: %w%s; the last restorable point before it is revision %d",
+			b.Key, b.Index, b.Revision, cut, ErrNothing, because(p.Damage()), b.Revision)
 	}
 	return p, nil
 }
