@@ -58,7 +58,7 @@ func (s *dataSource) read(ctx context.Context, to streams, work func(r *timeline
 		err = input.Bad(err)
 	}
 	if err != nil {
-		_ = out.Flush() // what was listed so far is true
+		out.abort(err)
 	}
 	return withOtherClusters(ctx, s.Place, err)
 }
@@ -85,6 +85,7 @@ type listing struct {
 	*bufio.Writer
 	json  bool
 	items int
+	ended bool
 }
 
 // progress tells what long work is doing, and prints what has been found so far.
@@ -132,8 +133,17 @@ func (l *listing) end(name string, rest any) error {
 	if l.items == 0 {
 		fmt.Fprintf(l, "{%q: [", name)
 	}
+	l.ended = true
 	_, err = fmt.Fprintf(l, "\n], %s\n", data[1:])
 	return err
+}
+
+// abort prints what was listed before an error, which is true. JSON stays valid, and names the error.
+func (l *listing) abort(err error) {
+	if l.json && l.items > 0 && !l.ended {
+		_ = l.end("", map[string]string{"error": err.Error()})
+	}
+	_ = l.Flush()
 }
 
 // jsonVersion is one version of a key in JSON output. With values, one of those two fields is set.

@@ -157,7 +157,7 @@ func (p *logPrinter) print(c loggedChange, deleted int) error {
 	} else if c.Lease != "" && c.Type == "put" {
 		notes = append(notes, "lease "+c.Lease)
 	}
-	if c.Type == "delete" && deleted > largeDelete {
+	if c.Type == "delete" && c.Cause == "" && deleted > largeDelete { // keys do not come back without their lease
 		if deleted > c.Keys {
 			notes = append(notes, fmt.Sprintf("%d keys in all", deleted))
 		}

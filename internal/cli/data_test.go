@@ -50,6 +50,7 @@ func TestDataCommands(t *testing.T) {
 		"log --key k --from 42 -o json":     {0, `"revision":43`, `"value"`},
 		"log --key k --prefix k":            {2, "can't be used together", ""},
 		"log --from 50 --to 40":             {2, "--from is revision 50, and --to is revision 40", ""},
+		"log --from 62 --to 70 -o json":     {2, `"error":"to: `, ""},
 		"log --to 2999-01-01T00:00:00Z":     {2, "in the future", ""},
 		"diff --from 41 --to 51":            {0, "changed  k\n0 added, 1 changed and 0 deleted", "+ 49"},
 		"diff --from 41 --to 51 --values":   {0, "changed  k\n       - 39\n       + 49\n", ""},

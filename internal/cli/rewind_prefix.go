@@ -12,10 +12,11 @@ import (
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// putBack is the JSON output of rewind --prefix. It has no result if nothing was to be written.
+// putBack is the JSON output of rewind --prefix. It has no result if nothing was to be written,
+// or if the agent did not answer.
 type putBack struct {
-	control.PrefixPreview
-	Result *control.PrefixAnswer `json:"result,omitempty"`
+	Preview control.PrefixPreview `json:"preview"`
+	Result  *control.PrefixAnswer `json:"result,omitempty"`
 }
 
 func (c *rewindCmd) prefixQuery() (q control.PrefixQuery, err error) {
@@ -55,7 +56,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 		return err
 	}
 	var r putBack
-	r.PrefixPreview, err = withProgress(to.err, "reading the keys as they were, and comparing them with the cluster", func() (control.PrefixPreview, error) {
+	r.Preview, err = withProgress(to.err, "reading the keys as they were, and comparing them with the cluster", func() (control.PrefixPreview, error) {
 		return a.PreviewPrefix(ctx, q)
 	})
 	if errors.Is(err, control.ErrNoRoute) {
@@ -63,22 +64,22 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	} else if err != nil {
 		return err
 	}
-	for _, warning := range r.Warnings {
+	for _, warning := range r.Preview.Warnings {
 		fmt.Fprintln(to.err, "WARNING:", warning)
 	}
 	output := report{c.Output}
 	text := output.text(to)
-	c.printPrefixPreview(text, r.PrefixPreview)
+	c.printPrefixPreview(text, r.Preview)
 	switch {
-	case r.NoSpace != "":
-		err = fmt.Errorf("the keys do not fit, so nothing was written: %s", r.NoSpace)
-	case r.Total() == 0:
+	case r.Preview.NoSpace != "":
+		err = fmt.Errorf("the keys do not fit, so nothing was written: %s", r.Preview.NoSpace)
+	case r.Preview.Total() == 0:
 		fmt.Fprintln(text, "There is nothing to write.")
 	case c.DryRun:
 	case !c.Yes && !agreed(ctx, text, "Write these keys?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
-		r.Result, err = writePrefix(ctx, a, r.PrefixPreview, streams{text, to.err})
+		r.Result, err = writePrefix(ctx, a, r.Preview, streams{text, to.err})
 	}
 	return errors.Join(err, output.result(to, r))
 }

@@ -20,6 +20,7 @@ type Reader struct {
 	Options
 	archive archive.Archive
 	source  replay.Source
+	warned  []string
 }
 
 // New returns a Reader of an archive, which the caller keeps open.
@@ -32,7 +33,28 @@ func New(a *archive.Archive, o Options) *Reader {
 // choose plans the way to a point, and refuses where a restore would.
 func (r *Reader) choose(ctx context.Context, t Target) (replay.Plan, error) {
 	c, err := r.archive.Choose(ctx, archive.Target{Cut: t.Cut}, archive.Headers)
-	return c.Plan, t.explain(cmp.Or(err, c.Refusal()))
+	if err = cmp.Or(err, c.Refusal()); err == nil && t.Cut == (replay.Cut{}) {
+		r.warnWithoutLog(ctx, c.Plan)
+	}
+	return c.Plan, t.explain(err)
+}
+
+// warnWithoutLog says so if the newest stored state is only as new as the last snapshot.
+func (r *Reader) warnWithoutLog(ctx context.Context, p replay.Plan) {
+	if p.Segments > 0 {
+		return
+	}
+	if chains, err := chain.List(ctx, r.source.Log.Objects, p.Base.Epoch); err == nil && len(chains) == 0 {
+		r.warn(fmt.Sprintf("the store has no log of this epoch, so it cannot show any write after the snapshot of %s", replay.Cut{Time: p.Base.At}))
+	}
+}
+
+// warn says each thing once.
+func (r *Reader) warn(text string) {
+	if !slices.Contains(r.warned, text) {
+		r.warned = append(r.warned, text)
+		r.Warn(text)
+	}
 }
 
 // watcher is called for each snapshot that is tried. It returns what is to hear of the changes
@@ -59,13 +81,16 @@ func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.
 		return nil, at.explain(err)
 	}
 	for _, skipped := range p.Passed {
-		r.Warn(fmt.Sprintf("skipping a newer backup: %s: %s", skipped.Key, skipped.Why))
+		r.warn(fmt.Sprintf("skipping a newer backup: %s: %s", skipped.Key, skipped.Why))
 	}
 	if p.AfterEnd() && !at.checked {
-		r.Warn(fmt.Sprintf("the store ends at %s, so it cannot show any write between then and %s", replay.Cut{Time: p.Reaches()}, at.Cut))
+		r.warn(fmt.Sprintf("the store ends at %s, so it cannot show any write between then and %s", replay.Cut{Time: p.Reaches()}, at.Cut))
+	}
+	if at.Cut == (replay.Cut{}) {
+		r.warnWithoutLog(ctx, p)
 	}
 	if p.Abandoned {
-		r.Warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert", f.Point().At()))
+		r.warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert", f.Point().At()))
 	}
 	return f, nil
 }

@@ -185,7 +185,7 @@ func (w *walk) loadNext(ctx context.Context, plans []replay.Plan, stop replay.Cu
 		f, err := replay.Load(ctx, w.source, p, w.Dir, w.Progress, nil)
 		switch {
 		case replay.Spoiled(err):
-			w.Warn(fmt.Sprintf("skipping a snapshot: %v", err))
+			w.warn(fmt.Sprintf("skipping a snapshot: %v", err))
 		case err != nil:
 			return false, err
 		case f.Passed(stop):
