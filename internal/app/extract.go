@@ -74,7 +74,7 @@ func (j extractJob) save(ctx context.Context, done *agent.Extracted) error {
 	if err != nil {
 		return err
 	}
-	timeline.SaveMemory()
+	SaveMemory()
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {},
 		Warn: func(text string) { done.Warnings = append(done.Warnings, text) }})
 	done.Point, done.AfterEnd, err = r.Save(ctx, keytable.Prefix(string(j.Prefix)), timeline.Target{Cut: cut, Flag: "at"}, file)

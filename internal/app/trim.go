@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"os"
 	"runtime/debug"
 	"time"
 
@@ -23,6 +24,15 @@ func trim(ctx context.Context) {
 		debug.FreeOSMemory()
 		dropProgramPages()
 	}
+}
+
+// SaveMemory prepares a process that only reads a history. Nearly all of its heap is the key
+// table, which Go would otherwise allow to double.
+func SaveMemory() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(30)
+	}
+	dropProgramPages()
 }
 
 // dropProgramPages unmaps the read-only pages of our own program file.

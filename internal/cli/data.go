@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
@@ -46,7 +47,7 @@ func (s *dataSource) read(ctx context.Context, to streams, work func(r *timeline
 		return err
 	}
 	defer st.Close()
-	timeline.SaveMemory()
+	app.SaveMemory()
 	out := &listing{Writer: bufio.NewWriter(to.out), json: s.Output == "json"}
 	r := timeline.New(st, timeline.Options{Dir: os.TempDir(), Progress: out.progress(to.err),
 		Warn: func(text string) { fmt.Fprintln(to.err, "WARNING:", text) }})

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"runtime/debug"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -34,14 +33,6 @@ type Options struct {
 	Dir      string // for temporary files
 	Progress replay.Progress
 	Warn     func(text string)
-}
-
-// SaveMemory tunes the garbage collector of a process that only reads a history. Nearly all of
-// its heap is the key table, which Go would otherwise allow to double.
-func SaveMemory() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(30)
-	}
 }
 
 // Get calls each for the keys in a range as they were, in order.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -23,8 +25,9 @@ func (p Preview) NoSpace(members []cluster.Report) string {
 			return "etcd has raised a NOSPACE alarm and takes no puts; " + advice
 		}
 		if e.Quota > 0 && max(e.DBSize, e.DBInUse+p.Growth)+quotaMargin > e.Quota {
-			return fmt.Sprintf("the keys need about %d MiB, but the database of %s has %d MiB, with %d MiB in use, and a quota of %d MiB; %s",
-				p.Growth>>20+1, m.Name, e.DBSize>>20, e.DBInUse>>20, e.Quota>>20, advice)
+			size := func(n int64) string { return humanize.IBytes(uint64(n)) }
+			return fmt.Sprintf("the keys need about %s and a margin of %s, but the database of %s has %s, with %s in use, and a quota of %s; %s",
+				size(p.Growth), size(quotaMargin), m.Name, size(e.DBSize), size(e.DBInUse), size(e.Quota), advice)
 		}
 	}
 	return ""
