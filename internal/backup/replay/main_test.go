@@ -157,7 +157,12 @@ func (arc *archive) build(t *testing.T, cut Cut, into ...backup.Target) (Result,
 	if err != nil {
 		return Result{}, err
 	}
-	return Build(t.Context(), arc.src, plans[0], nil, into...)
+	for { // as package archive does, which this package cannot import
+		r, err := Build(t.Context(), arc.src, plans[0], nil, into...)
+		if plans = plans[1:]; !Spoiled(err) || len(plans) == 0 {
+			return r, err
+		}
+	}
 }
 
 func (n *node) target(bump uint64) backup.Target {
