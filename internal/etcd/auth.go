@@ -37,6 +37,14 @@ func (c *Client) EnableAuth(ctx context.Context) error {
 	})
 }
 
+// LogIn fetches a token if authentication was enabled after this client connected. With a client
+// certificate, etcd answers status requests without one, so the client may not have noticed.
+func (c *Client) LogIn(ctx context.Context) {
+	if c.bare.Load() && c.Healthy(ctx) == nil {
+		_, _ = c.open(ctx) // the next call reports a failure
+	}
+}
+
 // AuthEnabled reports whether authentication is on. etcd 3.4 cannot tell.
 func (c *Client) AuthEnabled(ctx context.Context) (enabled bool, err error) {
 	err = c.change(ctx, "reading whether authentication is on", func(etcd *clientv3.Client) error {

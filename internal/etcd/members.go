@@ -186,10 +186,18 @@ func (c *Client) CheckRoot(ctx context.Context) error {
 	return nil
 }
 
+// change makes the call. If etcd denies it for want of a token, it logs in and calls once more.
 func (c *Client) change(ctx context.Context, act string, call func(*clientv3.Client) error) error {
-	etcd, err := c.open(ctx)
-	if err == nil {
-		err = refine(call(etcd))
+	try := func() error {
+		etcd, err := c.open(ctx)
+		if err != nil {
+			return err
+		}
+		return refine(call(etcd))
+	}
+	err := try()
+	if errors.Is(err, ErrDenied) && c.worn.Load() {
+		err = try()
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", act, err)

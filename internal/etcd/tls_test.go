@@ -150,14 +150,21 @@ func TestUsersBehindCertificates(t *testing.T) {
 	a.found()
 	etcd, err := a.agent.open(limit(t))
 	must(t, err)
+	early := Dial(a.clientURL(), a.cfg.Client, a.agent.auth)
+	defer early.Close()
+	_, err = early.Status(limit(t))
+	must(t, err)
 	enableAuth(t, etcd)
-	eventually(t, "root may do what root may", func() error {
-		if err := a.agent.MayMoveLeader(limit(t)); err != nil {
-			return err
-		}
-		_, err := a.agent.KeyCount(limit(t), 0)
-		return err
-	})
+	// The first request must succeed: a leader that shuts down transfers leadership only once.
+	status, err := a.agent.Status(limit(t))
+	must(t, err)
+	must(t, a.agent.MoveLeader(limit(t), status.MemberID))
+	_, err = a.agent.KeyCount(limit(t), 0)
+	must(t, err)
+	early.LogIn(limit(t))
+	if _, err = early.KeyCount(limit(t), 0); err != nil {
+		t.Errorf("after LogIn: %v", err)
+	}
 	stranger := Dial(a.clientURL(), a.cfg.Client, Credentials{})
 	defer stranger.Close()
 	if _, err := stranger.KeyCount(limit(t), 0); !errors.Is(err, ErrDenied) {

@@ -77,6 +77,7 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.
 	defer ho.passing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
 	defer cancel()
+	own.LogIn(ctx)         // a login is a proposal, so the gate would hold it
 	if ho.passing.denied { // no client waits in vain again
 		if err := own.MayMoveLeader(ctx); err != nil {
 			return err
