@@ -17,8 +17,14 @@ func (w *Wiring) register(leaves func() bool) {
 	w.Parts.Source = peers.Registering(w.Parts.Source, self, w.Parts.Secure.Peer, leaves)
 }
 
-// registryPace is how often a registry is compared while the members stay the same.
-const registryPace = time.Minute
+const (
+	// registryPace is how often a registry is compared while the members stay the same.
+	registryPace = time.Minute
+	// registryLook is how often the member list is checked for a change. A member that comes and
+	// goes unnoticed keeps its registration.
+	registryLook  = 500 * time.Millisecond
+	registryRetry = 5 * time.Second
+)
 
 // keepRegistry brings a registry in step with the members while this node is
 // the keeper: soon after they change, and now and then.
@@ -29,11 +35,14 @@ func (w *Wiring) keepRegistry(ctx context.Context, source peers.Source, a *agent
 	}
 	said, synced, at := "", "", time.Time{}
 	for ctx.Err() == nil {
-		r := a.Report()
+		r, pause := a.Report(), registryLook
 		if members := fmt.Sprint(r.Members); r.Keeper && len(r.Members) > 0 && (members != synced || time.Since(at) > registryPace) {
 			call, cancel := context.WithTimeout(ctx, 20*time.Second)
 			err := registry.Sync(call, r.Members)
 			cancel()
+			if err != nil {
+				pause = registryRetry
+			}
 			switch {
 			case err == nil:
 				said, synced, at = "", members, time.Now()
@@ -44,7 +53,7 @@ func (w *Wiring) keepRegistry(ctx context.Context, source peers.Source, a *agent
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(5 * time.Second):
+		case <-time.After(pause):
 		}
 	}
 }

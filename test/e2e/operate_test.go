@@ -94,7 +94,13 @@ func TestOperate(t *testing.T) {
 }
 
 func (r *rig) statusOfHealthy(t *testing.T, a *host) {
-	out := r.does("status", a.agentFlag())
+	var out string
+	r.eventually(30*time.Second, "the leader has read the backups", func() error {
+		if out = r.does("status", a.agentFlag()); strings.Contains(out, "backups not read yet") {
+			return errors.New(out)
+		}
+		return nil
+	})
 	for _, want := range []string{"cluster test  healthy", "epoch 1  voters 3/3 healthy  can lose 1", "no backup", "NODE", "leader"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("lacks %q:\n%s", want, out)
