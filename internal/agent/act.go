@@ -22,7 +22,7 @@ const memberCall = 8 * time.Second
 func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (err error) {
 	a.taking(d.Steps[0])
 	a.said.sayDecision(o, d)
-	defer func() { a.noteUnburdened(d, err) }()
+	defer func() { a.noteTransfer(d, err) }()
 	if err := a.etcd.ComesBack(ctx, d.Resumes); err != nil {
 		return err
 	}
@@ -244,13 +244,15 @@ func (a *Agent) changeMembership(ctx context.Context, own *etcd.Client, s plan.S
 	panic(fmt.Sprintf("agent: no way to do %T", s))
 }
 
-// noteUnburdened remembers that this node hands over because it is slow, tried
-// or done: the lead goes round once a minute at most.
-func (a *Agent) noteUnburdened(d plan.Decision, err error) {
-	if d.Code != plan.LeaderSlow || errors.Is(err, handover.ErrBusy) {
-		return
+// noteTransfer remembers an attempt at a leadership transfer that must stay rare. A postponed
+// placement counts too: its next attempt then comes too late for handover to force it.
+func (a *Agent) noteTransfer(d plan.Decision, err error) {
+	switch {
+	case d.Code == plan.LeaderMisplaced:
+		a.care.NotePlacement()
+	case d.Code == plan.LeaderSlow && !errors.Is(err, handover.ErrBusy):
+		a.care.NoteUnburdened()
 	}
-	a.care.NoteUnburdened()
 }
 
 // start starts etcd. A joining node first checks that the members list its entry.

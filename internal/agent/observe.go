@@ -75,6 +75,7 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
 	o.Process = a.etcd.ObserveRoll(o)
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
+	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
 	o.Process.Unreached = a.gossip.Unreached(o)
 	return o
@@ -93,5 +94,5 @@ func (a *Agent) settings() plan.Settings {
 func (a *Agent) self() plan.Self {
 	a.orders.mu.Lock()
 	defer a.orders.mu.Unlock()
-	return plan.Self{Name: a.node.Name, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving}
+	return plan.Self{Name: a.node.Name, Zone: a.node.Zone, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving}
 }

@@ -109,7 +109,8 @@ func (a *Agent) Status() control.Status {
 		own.Backup = &b
 	}
 	reports := append([]cluster.Report{own}, others...)
-	return gossip.BesideOthers(control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now), s.Observation)
+	status := control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now)
+	return gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation)
 }
 
 // bestMembers is the keeper's list, else any linearizable one, else the store's.

@@ -42,6 +42,7 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	if _, err := os.ReadFile(c.File); c.File != "" && errors.Is(err, fs.ErrPermission) { // root has read it
 		f.Config = errors.Join(fmt.Errorf("config: %w", err), f.Config)
 	}
+	f.Heartbeat, f.Election = etcd.Timing(cfg.EtcdFlags, os.Environ())
 	var own cluster.Report
 	if err == nil {
 		own = w.ownReport(ctx)
@@ -256,13 +257,16 @@ func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {
 	if _, d.Err = c.Report(ctx); d.Err != nil { // opens the connection
 		return d
 	}
-	sent := time.Now()
-	r, err := c.Report(ctx)
-	if d.Err = err; err != nil {
-		return d
+	var r cluster.Report
+	for i := range 3 { // the fastest has the least scheduling delay in it
+		sent := time.Now()
+		if r, d.Err = c.Report(ctx); d.Err != nil {
+			return d
+		}
+		if took := time.Since(sent); i == 0 || took < d.Took {
+			d.Took, d.Ahead = took, r.At.Add(r.Age).Sub(sent.Add(took/2))
+		}
 	}
-	d.Took = time.Since(sent)
-	d.Ahead = r.At.Add(r.Age).Sub(sent.Add(d.Took / 2))
 	if r.Etcd.Running {
 		d.Etcd, d.Shut = r.Etcd.Version, doctor.Shut(ctx, p.Host, p.ClientPort, p.PeerPort)
 	}

@@ -222,7 +222,7 @@ func settings(c config.Config) plan.Settings {
 	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(pods), EnableAuth: c.EtcdEnableAuth,
 		ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
-		SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c)}
+		SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces()}
 }
 
 func retention(c config.Config) plan.Retention {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -96,6 +97,9 @@ func printStatus(out io.Writer, s control.Status) {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
 	}
 	fmt.Fprintln(out)
+	if places := slices.Concat(canLose("zone", s.Zones), canLose("region", s.Regions)); len(places) > 0 {
+		fmt.Fprintln(out, strings.Join(places, "  "))
+	}
 	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
@@ -136,6 +140,17 @@ func printStatus(out io.Writer, s control.Status) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", n.Name, n.Role, health(n), n.Lag, size(n.DBSize), orDash(n.Etcd), foreignEtcd(n)+turn(n)+doing)
 	}
 	w.Flush()
+}
+
+// canLose says whether the cluster can lose any one zone or region, if that is known.
+func canLose(kind string, s *control.Spread) []string {
+	switch {
+	case s == nil:
+		return nil
+	case s.CanLose:
+		return []string{"can lose any " + kind}
+	}
+	return []string{"cannot lose " + kind + " " + strings.Join(s.Critical, " or ")}
 }
 
 // printWhy says what is the matter with nodes, once for all that have the same reason.

@@ -109,3 +109,12 @@ func TestStatusOfUnheld(t *testing.T) {
 		t.Errorf("nothing of certificates:\n%s", out.String())
 	}
 }
+
+func TestStatusOfPlaces(t *testing.T) {
+	var known, unknown strings.Builder
+	printStatus(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
+	printStatus(&unknown, control.Status{})
+	if !strings.Contains(known.String(), "\ncan lose any zone  cannot lose region r1 or r2\n") || strings.Contains(unknown.String(), "lose") {
+		t.Errorf("with places:\n%s\nwithout:\n%s", &known, &unknown)
+	}
+}

@@ -24,6 +24,9 @@ type Care struct {
 	// Unburdened is when a leader last handed over because it was slow, as far as
 	// this node knows.
 	Unburdened time.Time `json:"unburdened,omitzero"`
+	// Placed is the last attempt to place the leader that this node knows of.
+	Placed      Placement `json:"placed,omitzero"`
+	LeaderZones []string  `json:"leader_zones,omitempty"` // this node's --leader-zones
 
 	// Store is the keeper's: why the store does not answer, asked more than once, and
 	// StoreSince since when, by its clock. Empty: it does, or is not asked.
@@ -34,6 +37,12 @@ type Care struct {
 	// AtCompaction is the hash that its etcd has made of its keys at its newest compaction.
 	AtCompaction CompactHash `json:"at_compaction,omitzero"`
 	Resting      string      `json:"resting,omitempty"` // what of its care waits, and for what
+}
+
+// Placement is an attempt to transfer leadership to a preferred zone or region.
+type Placement struct {
+	At     time.Time `json:"at"`
+	InARow int       `json:"in_a_row"` // attempts without a long pause between them, including this one
 }
 
 // Ailment is what is the matter with a member that is not lost.

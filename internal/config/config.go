@@ -88,6 +88,8 @@ type Membership struct {
 	Size Size                 `type:"setting" env:"QUORATE_SIZE" default:"3" placeholder:"N" help:"Number of voters, preferably odd. auto takes it from --peers, such as an Auto Scaling group's desired capacity; 0 is no upper limit (default ${default}). May change while running."`
 	Join cluster.JoinStrategy `env:"QUORATE_JOIN" default:"replace" placeholder:"STRATEGY" help:"How this node joins: prepared (an operator has added its member), add (only while the cluster is not full), replace (if full, remove one dead member first) or prune (remove all dead members first) (default ${default}). May change while running."`
 
+	LeaderZones Words `env:"QUORATE_LEADER_ZONES" placeholder:"ZONES" help:"Zones or regions in which the leader should be, best first, separated by commas. Use one value on all nodes. Default: the region with the most voters. May change while running."`
+
 	FoundingWait time.Duration `type:"setting" env:"QUORATE_FOUNDING_WAIT" default:"30s" placeholder:"TIME" help:"How long to wait for all --size nodes before a majority of them may bootstrap the cluster (default ${default})."`
 	DeadAfter    time.Duration `type:"setting" env:"QUORATE_DEAD_AFTER" default:"5m" placeholder:"TIME" help:"How long a member must be unhealthy before a joining node may replace it, unless --peers shows that its machine is gone (default ${default}). May change while running."`
 	HashCheck    time.Duration `name:"hash-check-interval" type:"setting" env:"QUORATE_HASH_CHECK_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to compare the members' key hashes; each member reads its whole database. A minority that differs is replaced, and its data is kept. With 0, they are compared only after an etcd alarm or differing compaction hashes (default ${default}). May change while running."`
@@ -173,6 +175,9 @@ func (c Config) Ports() peers.Ports {
 	return p
 }
 
+// LeaderPlaces are the zones and regions of LeaderZones, one by one.
+func (m Membership) LeaderPlaces() []string { return commaSeparated(m.LeaderZones) }
+
 // BuiltIn says that the etcd to run is the one in this binary.
 func (p Process) BuiltIn() bool { return p.Etcd == "built-in" }
 
@@ -237,7 +242,7 @@ func (c Config) clone() Config {
 	c.BackupRecipient, c.BackupVerifyKeyFile = slices.Clone(c.BackupRecipient), slices.Clone(c.BackupVerifyKeyFile)
 	c.asRead, c.byFlag = maps.Clone(c.asRead), maps.Clone(c.byFlag)
 	c.TLSNames, c.Operators = slices.Clone(c.TLSNames), slices.Clone(c.Operators)
-	c.unread = slices.Clone(c.unread)
+	c.LeaderZones, c.unread = slices.Clone(c.LeaderZones), slices.Clone(c.unread)
 	return c
 }
 

@@ -106,6 +106,9 @@ func (c Config) checkMembership(p *problems) {
 		p.say("cluster", "%q: want 1 to 63 letters, digits, dots, dashes or underscores, a letter or digit first", c.Cluster)
 	}
 	c.checkPeers(p)
+	for _, place := range c.LeaderPlaces() {
+		p.add("leader-zones", human.CheckText(place))
+	}
 	if c.EtcdEnableAuth && c.EtcdUser != "root" {
 		p.say("etcd-enable-auth", "needs etcd-user root, and its password in etcd-password-file")
 	}

@@ -26,6 +26,9 @@ type Status struct {
 	Tolerance int           `json:"failure_tolerance"` // voters that may fail now; negative without a quorum
 	Leader    string        `json:"leader,omitempty"`
 	Lock      *cluster.Lock `json:"lock,omitempty"`
+	// Zones and Regions are nil without quorum, or if the place of a healthy voter is unknown.
+	Zones   *Spread `json:"zones,omitempty"`
+	Regions *Spread `json:"regions,omitempty"`
 	// Proven says that a fresh report proves a quorum, whoever else is silent.
 	Proven bool `json:"quorum_proven"`
 	// Starting says that the agent that tells this has just started, and may not
@@ -93,6 +96,8 @@ func (s State) ExitCode() int {
 // Node is one machine in a Status: a member, a newcomer or a spare.
 type Node struct {
 	Name     string           `json:"name"`
+	Zone     string           `json:"zone,omitempty"`
+	Region   string           `json:"region,omitempty"`
 	Host     string           `json:"host"`
 	Role     string           `json:"role"` // leader, voter, learner, spare, joining, gone
 	Health   string           `json:"health"`

@@ -31,6 +31,8 @@ type Facts struct {
 	Refused []error
 	// Open is who can command the agent without being an operator; "": nobody.
 	Open string
+	// Heartbeat and Election are the heartbeat interval and election timeout that etcd would start with.
+	Heartbeat, Election time.Duration
 }
 
 // Disk is where the data is, or will be. Sizes are bytes.
@@ -119,7 +121,6 @@ const (
 	fsyncWarn, FsyncNo = 10 * time.Millisecond, 500 * time.Millisecond
 	clockWarn, ClockNo = 250 * time.Millisecond, 5 * time.Second
 	storeClock         = 2 * time.Minute // signed requests are refused beyond minutes
-	farWarn, farNo     = 50 * time.Millisecond, 500 * time.Millisecond
 	leastMTU           = 1280
 	roomNo             = 1 << 30
 	storeSlow          = 2 * time.Second
@@ -153,7 +154,7 @@ func Judge(f Facts) []Check {
 	for _, p := range f.Peers {
 		out = append(out, peer(p)...)
 	}
-	out = append(out, versions(f), clocks(f))
+	out = append(append(out, timing(f)...), versions(f), clocks(f))
 	if f.Unheld != "" {
 		add("hand-overs", Warn, "requests may fail", f.Unheld)
 	}
@@ -224,13 +225,8 @@ func port(p Port) Check {
 
 func peer(p Peer) []Check {
 	reach := Check{"reach " + p.Name, Go, fmt.Sprintf("%s round trip", round(p.Took)), ""}
-	switch {
-	case p.Err != nil:
+	if p.Err != nil {
 		return []Check{{"reach " + p.Name, Warn, "no agent answers", p.Err.Error()}}
-	case p.Took >= farNo:
-		reach.Verdict, reach.Say = NoGo, "latency is too high for etcd's timeouts: raise its heartbeat interval and election timeout"
-	case p.Took >= farWarn:
-		reach.Verdict, reach.Say = Warn, "latency is high for etcd's 100 ms heartbeat interval"
 	}
 	path := Check{"path to " + p.Name, Go, fmt.Sprintf("MTU %d, received a %s response", p.MTU, bytes(int64(p.Large))), ""}
 	if p.MTU == 0 {

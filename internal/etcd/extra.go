@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
 )
@@ -77,27 +78,40 @@ func Free(extra []string) []string {
 // Quota is how large etcd lets its database grow, in bytes, when it is started
 // with the operator's flags and environment; 0: without a limit.
 func Quota(extra, environ []string) int64 {
-	const usual, name = 2 << 30, "quota-backend-bytes"
-	quota := func(text string) int64 {
-		switch n, err := strconv.ParseInt(text, 10, 64); {
-		case err != nil || n == 0: // etcd itself does not start on an error
-			return usual
-		default:
-			return max(n, 0)
-		}
+	n, err := strconv.ParseInt(valueOf("quota-backend-bytes", extra, environ), 10, 64)
+	if err != nil || n == 0 { // etcd itself does not start on an error
+		return 2 << 30
 	}
+	return max(n, 0)
+}
+
+// Timing is the heartbeat interval and the election timeout of an etcd with these flags and variables.
+func Timing(extra, environ []string) (heartbeat, election time.Duration) {
+	millis := func(name string, usual time.Duration) time.Duration {
+		n, err := strconv.ParseUint(valueOf(name, extra, environ), 0, 32)
+		if err != nil {
+			return usual
+		}
+		return time.Duration(n) * time.Millisecond
+	}
+	return millis("heartbeat-interval", 100*time.Millisecond), millis("election-timeout", time.Second)
+}
+
+// valueOf is the last value of one of etcd's flags, or else of its variable; empty if neither is set.
+func valueOf(name string, extra, environ []string) string {
 	settings, _ := parseExtra(extra)
 	for _, s := range slices.Backward(settings) {
 		if s.Flag == name {
-			return quota(s.Value)
+			return s.Value
 		}
 	}
+	variable := "ETCD_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_")) + "="
 	for _, e := range environ {
-		if value, ok := strings.CutPrefix(e, "ETCD_QUOTA_BACKEND_BYTES="); ok && value != "" {
-			return quota(value)
+		if value, ok := strings.CutPrefix(e, variable); ok && value != "" {
+			return value
 		}
 	}
-	return usual
+	return ""
 }
 
 // newestFlags are the newest etcd's. They are made once: that writes variables of

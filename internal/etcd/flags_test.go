@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestArgsByVersion(t *testing.T) {
@@ -174,5 +175,15 @@ func TestAuthorities(t *testing.T) {
 	}
 	if got := (Config{}).Authorities(); len(got) > 0 {
 		t.Errorf("plain text: %v", got)
+	}
+}
+
+func TestTiming(t *testing.T) {
+	if heartbeat, election := Timing(nil, nil); heartbeat != 100*time.Millisecond || election != time.Second {
+		t.Errorf("by default: %s, %s", heartbeat, election)
+	}
+	heartbeat, election := Timing([]string{"--heartbeat-interval", "300"}, []string{"ETCD_ELECTION_TIMEOUT=3000"})
+	if heartbeat != 300*time.Millisecond || election != 3*time.Second {
+		t.Errorf("from a flag and a variable: %s, %s", heartbeat, election)
 	}
 }

@@ -15,6 +15,10 @@ type Care struct {
 	// Unburdened is when a leader last handed over because it was slow, by any
 	// agent's word.
 	Unburdened time.Time `json:"unburdened,omitzero"`
+	// Misplaced is since when Misplaced has held in every round. Placed is the last attempt
+	// to place the leader, by any agent.
+	Misplaced time.Time         `json:"misplaced,omitzero"`
+	Placed    cluster.Placement `json:"placed,omitzero"`
 	// CancelTried is when this agent last took a downgrade back, tried or done.
 	CancelTried time.Time `json:"cancel_tried,omitzero"`
 	Moments     []Moment  `json:"moments,omitempty"`  // revisions of our own etcd, oldest first

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -9,6 +10,7 @@ import (
 // Successor picks the voter that should start an election at once, because the leader's etcd
 // has exited. o is the last observation in which that etcd led, with reports fetched after the
 // exit. It is the running voter with the longest log: every other one can vote for it.
+// Between equal logs, leader placement decides.
 //
 // There is none if a member has reached a later term, or if the election could not be won.
 func Successor(o Observation) (cluster.Member, bool) {
@@ -27,5 +29,10 @@ func Successor(o Observation) (cluster.Member, bool) {
 	if !o.IsKeeper() || len(able) < cluster.Quorum(len(voters)) {
 		return cluster.Member{}, false
 	}
-	return cluster.ByID(voters, slices.MaxFunc(able, compareLogs).Disk.MemberID)
+	h := survey(o)
+	best := slices.MaxFunc(able, func(a, b cluster.Report) int {
+		return cmp.Or(cmp.Compare(a.Disk.Term, b.Disk.Term), cmp.Compare(a.Disk.Index, b.Disk.Index),
+			comparePlaces(o, h, b.Disk.MemberID, a.Disk.MemberID), compareLogs(a, b))
+	})
+	return cluster.ByID(voters, best.Disk.MemberID)
 }

@@ -32,6 +32,9 @@ func successorRows() map[string]row {
 		"another cluster's member":          {five(holds("b", 2, 9, 900)), "c"},
 		"a learner has the longest log":     {see(keeping(voter("a"), voter("b"), voter("c"), learner("d")), holds("d", 1, 5, 900)), "b"},
 		"a copy of the leader's own disk":   {three(says("x", func(r *cluster.Report) { r.Disk, r.Etcd.Running = diskOf("a", 1, 5, 900), true })), "b"},
+		"equal logs, the preferred zone":    {three(inRegions("1", "1", "2"), leaderZones("2")), "c"},
+		"equal logs, the largest region":    {five(inRegions("1", "2", "2", "1", "1")), "d"},
+		"a longer log, a smaller region":    {five(inRegions("1", "2", "2", "1", "1"), holds("c", 1, 5, 101)), "c"},
 		"two voters":                        {see(keeping(voters("a", "b")...)), ""},
 		"it was a follower":                 {three(following), ""},
 	}

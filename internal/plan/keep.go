@@ -85,7 +85,7 @@ func frees(o Observation, h house, otherwise Decision) Decision {
 }
 
 // allRules are the keeper's while no roll is open, the most urgent first.
-var allRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, endDowngrade, tendMoved, tendLearner, handOver, unburden, removeLost, shrink, admit, removeDamaged, condemn, compare, backUp}
+var allRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, endDowngrade, tendMoved, tendLearner, handOver, unburden, removeLost, shrink, admit, removeDamaged, condemn, compare, backUp, place}
 
 // declare writes what the ledger must know of a cluster that lives.
 func declare(o Observation, h house) (Decision, bool) {
@@ -248,7 +248,7 @@ func removeLost(o Observation, h house) (Decision, bool) {
 
 // successor is the healthy voter that stays with the longest applied log; one
 // with a slow disk, that is to restart, or that may be interrupted, only where there is no
-// other.
+// other. Between equal logs, leader placement decides.
 func successor(o Observation, h house) (standing, bool) {
 	var best standing
 	found := false
@@ -256,7 +256,7 @@ func successor(o Observation, h house) (standing, bool) {
 		if s.ID == o.Etcd.Value().MemberID || !s.healthy || s.departing() {
 			continue
 		}
-		if !found || s.fitter(o, best) {
+		if !found || s.fitter(o, h, best) {
 			best, found = s, true
 		}
 	}
@@ -264,7 +264,7 @@ func successor(o Observation, h house) (standing, bool) {
 }
 
 // fitter says that the voter should rather lead than the other.
-func (s standing) fitter(o Observation, than standing) bool {
+func (s standing) fitter(o Observation, h house, than standing) bool {
 	for _, bad := range []func(standing) bool{
 		func(x standing) bool { return x.slow(o) }, func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
 	} {
@@ -272,7 +272,11 @@ func (s standing) fitter(o Observation, than standing) bool {
 			return bad(than)
 		}
 	}
-	return s.probe.State.Applied > than.probe.State.Applied
+	ours, theirs := s.probe.State.Applied, than.probe.State.Applied
+	if c := comparePlaces(o, h, s.ID, than.ID); c != 0 && max(ours, theirs)-min(ours, theirs) <= levelEntries {
+		return c < 0
+	}
+	return ours > theirs
 }
 
 // handOver moves the lead off a machine that does not stay, so that the next

@@ -219,7 +219,7 @@ func specification() []table {
 	for _, rows := range []map[string]row{foundRows(), consentRows(), joinRows(), resumeRows(), serveRows(), recoverFromASurvivorRows(),
 		recoverFromABackupRows(), nobodyLeftRows(), storedRows(), declareRows(), removeRows(), admitRows(), admitVersionsRows(), strictRows(), learnerRows(), backUpRows(), adoptedRows(), guardRows(), localRows(), turnRows(), rollRows(), rollTurnRows(), rollBackRows(),
 		neverRows(), removedRows(), holdRows(), holdOwnRows(), departRows(), condemnRows(), announceRows(), corruptRows(), slowRows(), silenceRows(), spaceRows(), drainRows(), windUpRows(), impairedRows(),
-		damageRows(), revertRows(), rewindRows()} {
+		damageRows(), revertRows(), rewindRows(), placementRows()} {
 		out = append(out, table{rows, askDecide})
 	}
 	out = append(out, recordTables()...)
@@ -229,7 +229,7 @@ func specification() []table {
 		table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})
 	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
-		table{successorRows(), askSuccessor}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
+		table{successorRows(), askSuccessor}, table{misplacedRows(), askMisplaced}, table{nextPlacementRows(), askNextPlacement}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
 		table{obstacleRows(), RewindObstacle}, table{guardClaimRows(), askClaim}, table{guardExplainRows(), askExplain}, table{guardShutdownRows(), askShutdown})
 }
 

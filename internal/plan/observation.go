@@ -78,6 +78,8 @@ type Settings struct {
 	ShipEvery       time.Duration        `json:"ship_every,omitempty"` // between uploads of the Raft log; 0: it is not shipped
 	Care            CareSettings         `json:"care,omitzero"`
 
+	// LeaderZones are the zones or regions in which the leader should be, best first.
+	LeaderZones []string `json:"leader_zones,omitempty"`
 	// LedgerApart says that there is no store, and that the nodes share a ledger elsewhere.
 	LedgerApart bool `json:"ledger_apart,omitempty"`
 	// Pods says that the machines are a StatefulSet's pods; see pods.go.
@@ -98,6 +100,7 @@ func (s Settings) HasLedger() bool { return s.HasStore || s.LedgerApart }
 // Self is who this node is.
 type Self struct {
 	Name    string    `json:"name"`
+	Zone    string    `json:"zone,omitempty"`
 	PeerURL string    `json:"peer_url"`
 	Scheme  string    `json:"scheme"` // of peer URLs: http or https
 	Since   time.Time `json:"since"`  // when this agent started

@@ -179,6 +179,8 @@ var reasons = map[Code]struct{ text, released string }{
 	"steady_state":               {"no membership change is needed", "all is well"},
 	"leader_slow":                {"transferring leadership because the leader's disk is slow", "the leader's disk is slow, and another voter's is not: it hands over"},
 	"leader_slow_no_successor":   {"the leader's disk is slow, but no other voter can take over", "the leader's disk is slow, and no other voter is fit to lead"},
+	"leader_misplaced":           {"transferring leadership to a preferred zone or region", ""},
+	"leader_zones_differ":        {"leadership stays outside the preferred zones: the voter that should lead has a different --leader-zones", ""},
 	"rewind_prepared":            {"every voter has prepared the rewind", ""},
 	// Stages of a voter's removal. They follow the sentence of its reason.
 	"drain_planned":   {": waiting up to 15s for the other voters to be healthy, to move its clients first", ": its clients go first, once all others are well"},

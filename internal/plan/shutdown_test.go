@@ -29,6 +29,8 @@ func shutdownRows() map[string]row {
 		"a leader, too slow to read": {house3(etcd(func(e *cluster.EtcdState) { e.Healthy = false })), "stop: the agent is shutting down: StopEtcd{}, after another look"},
 		"a lone voter":               {see(keeping(voters("a")...)), "stop: the agent is shutting down: StopEtcd{}"},
 		"a leader, nobody well":      {house3(down("b", 0), down("c", 0)), "stop: the agent is shutting down: StopEtcd{}, after another look"},
+		"the leader's region":        {house3(inRegions("1", "2", "1"), applied("b", 2000)), "stop: the agent is shutting down: TransferLeadership{c}, StopEtcd{}"},
+		"its region is far behind":   {house3(inRegions("1", "2", "1"), applied("b", 2001)), "stop: the agent is shutting down: TransferLeadership{b}, StopEtcd{}"},
 		"the most caught-up":         {house3(probe("b", lagging)), "stop: the agent is shutting down: TransferLeadership{c}, StopEtcd{}"},
 		"a lost disk leads nobody":   {house3(probe("b", func(_ *Observation, p *Probe) { p.Healthy = false }), probe("c", lagging)), "stop: the agent is shutting down: TransferLeadership{c}, StopEtcd{}"},
 	}

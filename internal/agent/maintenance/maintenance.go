@@ -57,7 +57,9 @@ type careState struct {
 	tried     time.Time          // when the last comparison of our own ended
 	comparing bool
 
-	unburdened time.Time // when a leader last handed over because it was slow
+	unburdened time.Time         // when a leader last handed over because it was slow
+	misplaced  time.Time         // since when a voter in a better place could lead
+	placed     cluster.Placement // the newest that this node knows
 
 	atCompaction cluster.CompactHash // our etcd's newest
 }
@@ -76,7 +78,13 @@ func (mt *Maintenance) hearCare(now time.Time, reports []cluster.Report) {
 	if mt.care.unburdened.After(to) {
 		mt.care.unburdened = time.Time{}
 	}
+	if mt.care.placed.At.After(to) {
+		mt.care.placed = cluster.Placement{}
+	}
 	for _, r := range reports {
+		if p := r.Care.Placed; !p.At.After(to) && p.At.After(mt.care.placed.At) {
+			mt.care.placed = p
+		}
 		if h := r.Care.Hashes; h != nil && !h.At.After(to) && (mt.care.hashes == nil || h.At.After(mt.care.hashes.At)) {
 			mt.care.hashes = h
 		}

@@ -66,6 +66,10 @@ function bar(tone, fraction) {
   return el(`div.bar.${tone}`, fill);
 }
 
+function canLose(kind, spread) {
+  return spread && (spread.can_lose ? `It can lose any ${kind}.` : `It cannot lose ${kind} ${spread.critical.join(" or ")}.`);
+}
+
 function health({status: s}) {
   const tone = {healthy: "good", degraded: "warn"}[s.state] || "bad";
   const tolerance = tone === "bad" ? "As far as this agent can see, the cluster cannot serve requests."
@@ -75,7 +79,7 @@ function health({status: s}) {
   show("health",
     el("div.verdict",
       el("h1", capital(s.state)),
-      el("p", tolerance),
+      el("p", [tolerance, canLose("zone", s.zones), canLose("region", s.regions)].filter(Boolean).join(" ")),
       s.reason && el("p.muted", s.reason, " ", s.code && el("code", s.code)),
       s.lock && note("warn", `${s.lock.holder} paused maintenance until ${clock(s.lock.expires)} UTC: ${s.lock.reason}`),
       s.loss && note("warn", s.loss)),
