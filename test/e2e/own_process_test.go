@@ -36,3 +36,21 @@ func ranInOwnProcess(t *testing.T) bool {
 	}
 	return true
 }
+
+// benchedInOwnProcess is ranInOwnProcess for a benchmark.
+func benchedInOwnProcess(b *testing.B) bool {
+	b.Helper()
+	if os.Getenv("QUORATE_TEST_PROGRAM") != "" {
+		ip(b, "link set lo up")
+		return false
+	}
+	for b.Loop() {
+		cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^$", "-test.bench=^"+b.Name()+"$", "-test.benchtime=1x")
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "QUORATE_TEST_PROGRAM="+program), os.Stdout, os.Stderr
+		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+		if err := cmd.Run(); err != nil {
+			b.Errorf("in its own process (needs root and iproute2): %v", err)
+		}
+	}
+	return true
+}

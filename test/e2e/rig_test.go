@@ -50,6 +50,7 @@ type host struct {
 	addr  string
 	way   []string // what runs a program on this host; nothing: it is here
 	agent *exec.Cmd
+	ran   []string // the flags of its last agent
 	ended chan struct{}
 	// program runs its agent; empty: the rig's.
 	program string
@@ -147,10 +148,17 @@ func (h *host) args(more ...string) []string {
 // start runs the host's agent.
 func (h *host) start(more ...string) {
 	h.r.t.Helper()
+	h.run(h.args(more...))
+}
+
+// run starts the host's agent with exactly these flags.
+func (h *host) run(flags []string) {
+	h.r.t.Helper()
+	h.ran = flags
 	log, err := os.OpenFile(filepath.Join(h.r.dir, h.name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(h.r.t, err)
 	defer log.Close()
-	command := slices.Concat(h.way, []string{cmp.Or(h.program, h.r.program, program), "run"}, h.args(more...))
+	command := slices.Concat(h.way, []string{cmp.Or(h.program, h.r.program, program), "run"}, flags)
 	h.agent = exec.Command(command[0], command[1:]...)
 	h.agent.Env, h.agent.Stdout, h.agent.Stderr = append(os.Environ(), h.r.env...), log, log
 	h.agent.SysProcAttr, h.agent.ExtraFiles = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}, heldNetwork
@@ -375,10 +383,17 @@ func (h *host) says(limit time.Duration, reason string) {
 // quorate runs the program and gives its output and exit code.
 func (r *rig) quorate(args ...string) (stdout, stderr string, code int) {
 	r.t.Helper()
+	return r.quorateBy(nil, args...)
+}
+
+// quorateBy is quorate on the host that way leads to.
+func (r *rig) quorateBy(way []string, args ...string) (stdout, stderr string, code int) {
+	r.t.Helper()
 	var out, errOut bytes.Buffer
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, cmp.Or(r.program, program), args...)
+	command := slices.Concat(way, []string{cmp.Or(r.program, program)}, args)
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), r.env...), &out, &errOut
 	err := cmd.Run()
 	var exit *exec.ExitError

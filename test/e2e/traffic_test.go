@@ -67,11 +67,16 @@ func key(n int64) string { return fmt.Sprintf("traffic/%04d", n%trafficKeys) }
 
 // startTraffic starts it on these endpoints, and returns when all of it flows.
 func startTraffic(t testing.TB, rate, most int, secure *tls.Config, endpoints ...string) *traffic {
+	return startTrafficBy(t, rate, most, clientv3.Config{Endpoints: endpoints, TLS: secure, Logger: zap.NewNop()})
+}
+
+// startTrafficBy is startTraffic for clients of this configuration.
+func startTrafficBy(t testing.TB, rate, most int, config clientv3.Config) *traffic {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &traffic{t: t, began: time.Now(), stop: cancel, failed: map[string]int{}}
 	t.Cleanup(func() { cancel(); f.work.Wait() })
 	connect := func() *clientv3.Client {
-		c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: secure, Logger: zap.NewNop()})
+		c, err := clientv3.New(config)
 		must(t, err)
 		t.Cleanup(func() { c.Close() })
 		return c

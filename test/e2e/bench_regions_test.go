@@ -1,0 +1,80 @@
+//go:build integration
+
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// BenchmarkRegions compares put latency with three voters in the client's region and two in
+// another. Both clusters' leaders are first moved to the far region. quorate brings its leader
+// back, and plain etcd's is moved back by hand.
+func BenchmarkRegions(b *testing.B) {
+	if benchedInOwnProcess(b) {
+		return
+	}
+	for b.Loop() {
+		w := newWAN(b, 3, 2)
+		ours, near := w.names(), w.names(1)
+		w.forms()
+		theirs := w.plainBeside(ours)
+		w.moveLeader(theirs[3], theirs...)
+		w.moveLeader("d", ours...)
+		back := w.awaitLeader(near, ours...)
+
+		clients := [2]*clientv3.Client{w.clientIn(1, near...), w.clientIn(1, theirs[:3]...)}
+		far := median(putInTurn(b, clients[1], 20))
+		w.moveLeader(theirs[0], theirs...)
+		var p50, p99 [2][]float64
+		for range pairs {
+			for side, c := range clients {
+				took := putInTurn(b, c, 1000)
+				p50[side] = append(p50[side], took[len(took)/2].Seconds()*1e3)
+				p99[side] = append(p99[side], took[len(took)*99/100].Seconds()*1e3)
+			}
+		}
+		row(b, "3+2 voters 80 ms apart: median put of one client, against plain etcd with its leader placed by hand", "%.2f ms", medianOf(p50[0]), medianOf(p50[1]), medianOf(p50[0])/medianOf(p50[1]), "<= 1.1")
+		row(b, "the same, p99", "%.1f ms", medianOf(p99[0]), medianOf(p99[1]), medianOf(p99[0])/medianOf(p99[1]), "")
+		b.Logf("leadership returned after %s; a put with a far leader takes %s\nmedians: quorate %.2f, plain %.2f", round(back), round(far), p50[0], p50[1])
+	}
+}
+
+// plainBeside starts an etcd cluster without agents, with one new host in the region of each of these.
+func (w *wan) plainBeside(hosts []string) (names []string) {
+	var initial []string
+	for _, n := range hosts {
+		h := w.add("plain-"+n, w.region[n])
+		names, initial = append(names, h.name), append(initial, h.name+"="+h.url(2380))
+	}
+	for _, n := range names {
+		h := w.nodes[n]
+		cmd := exec.Command(h.way[0], slices.Concat(h.way[1:], []string{program, "etcd", "--name", n, "--data-dir", h.dataDir(),
+			"--listen-client-urls", h.url(2379), "--advertise-client-urls", h.url(2379), "--listen-peer-urls", h.url(2380),
+			"--initial-advertise-peer-urls", h.url(2380), "--initial-cluster", strings.Join(initial, ",")})...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL} // an agent's etcd has its own session too
+		must(w.t, cmd.Start())
+		w.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	}
+	return names
+}
+
+// putInTurn returns the sorted latencies of n puts, each sent when the last has returned.
+func putInTurn(b *testing.B, c *clientv3.Client, n int) (took []time.Duration) {
+	value := strings.Repeat("v", 256)
+	for i := range n {
+		began := time.Now()
+		_, err := c.Put(b.Context(), fmt.Sprint("k", i), value)
+		must(b, err)
+		took = append(took, time.Since(began))
+	}
+	slices.Sort(took)
+	return took
+}
