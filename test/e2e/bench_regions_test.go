@@ -36,7 +36,7 @@ func BenchmarkRegions(b *testing.B) {
 		var p50, p99 [2][]float64
 		for range pairs {
 			for side, c := range clients {
-				took := putInTurn(b, c, 1000)
+				took := putInTurn(b, c, 500)
 				p50[side] = append(p50[side], took[len(took)/2].Seconds()*1e3)
 				p99[side] = append(p99[side], took[len(took)*99/100].Seconds()*1e3)
 			}

@@ -5,6 +5,7 @@ package handover
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -47,6 +48,8 @@ const (
 	// holdLimit bounds the wait for all voters' requests under way. It leaves of
 	// gate.HoldLimit what a hand-over takes.
 	holdLimit = 350 * time.Millisecond
+	// farHoldLimit is how far holdLimitFor extends it for distant voters.
+	farHoldLimit = 650 * time.Millisecond
 
 	// ungatedPause lets proposals that were on their way to the old leader arrive
 	// at the new one, before the old one stops, where no gate has kept them.
@@ -72,7 +75,7 @@ var ErrBusy = errors.New("a voter still has slow requests in flight; the leaders
 // its machine does not let package deaf do it, or because its agent is silent, may lose
 // what it forwards in that moment.
 func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.Voters, to cluster.MemberID) error {
-	ho.readyVoters(ctx, voters)
+	limit := holdLimitFor(ho.readyVoters(ctx, voters))
 	ho.passing.Lock()
 	defer ho.passing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
@@ -84,7 +87,7 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.
 		}
 	}
 	began, attempt := time.Now(), node.Nonce()
-	cannot, late, release := ho.holdVoters(ctx, voters, attempt)
+	cannot, late, release := ho.holdVoters(ctx, voters, attempt, limit)
 	all, held := cannot+late == 0, time.Now()
 	if late > 0 && ho.staysBusy(began) {
 		release()
@@ -108,18 +111,41 @@ func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.
 }
 
 // readyVoters has every voter's agent start what it needs to hold. One that does not
-// manage in time will say so when it is to hold.
-func (ho *Handover) readyVoters(ctx context.Context, voters plan.Voters) {
+// manage in time will say so when it is to hold. It returns the longest round trip to an agent.
+func (ho *Handover) readyVoters(ctx context.Context, voters plan.Voters) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, readyLimit)
 	defer cancel()
 	var asked sync.WaitGroup
-	defer asked.Wait()
 	asked.Go(func() { _ = ho.readyToHold(ctx) })
-	for _, m := range voters.All {
+	trips := make([]time.Duration, len(voters.All)+1)
+	for i, m := range voters.All {
 		if m.Agent != "" && m.ID != voters.Leader {
-			asked.Go(func() { _ = control.NewClient(m.Agent, ho.HTTP).Hold(ctx, control.HoldRequest{Ready: true}) })
+			asked.Go(func() { trips[i] = ho.readyVoter(ctx, m.Agent) })
 		}
 	}
+	asked.Wait()
+	return slices.Max(trips)
+}
+
+// readyVoter returns the round trip to the agent, or 0 if it fails. A slow call is repeated,
+// because the first may also have opened a connection or started a process.
+func (ho *Handover) readyVoter(ctx context.Context, agent string) (trip time.Duration) {
+	for range 2 {
+		began := time.Now()
+		if control.NewClient(agent, ho.HTTP).Hold(ctx, control.HoldRequest{Ready: true}) != nil {
+			return 0
+		}
+		if trip = time.Since(began); holdLimitFor(trip) == holdLimit {
+			break
+		}
+	}
+	return trip
+}
+
+// holdLimitFor allows three round trips: one to ask a voter, and two for a write that it has
+// just forwarded to the leader.
+func holdLimitFor(trip time.Duration) time.Duration {
+	return min(max(3*trip+150*time.Millisecond, holdLimit), farHoldLimit)
 }
 
 // staysBusy says that the lead had better wait for a quieter moment still.
@@ -133,8 +159,8 @@ func (ho *Handover) staysBusy(now time.Time) bool {
 // holdVoters has every voter's gate shut, ours too, and says how many cannot, and how
 // many have not in time: with none of either nobody proposes anything. The others open
 // by themselves.
-func (ho *Handover) holdVoters(ctx context.Context, voters plan.Voters, attempt string) (cannot, late int, release func()) {
-	limited, cancel := context.WithTimeout(ctx, holdLimit)
+func (ho *Handover) holdVoters(ctx context.Context, voters plan.Voters, attempt string, limit time.Duration) (cannot, late int, release func()) {
+	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	lead := voters.Leader
 	var mu sync.Mutex
@@ -215,7 +241,7 @@ func (ho *Handover) Hold(ctx context.Context, q control.HoldRequest) error {
 		ho.holding.end(q.Attempt)
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, holdLimit)
+	limited, cancel := context.WithTimeout(ctx, farHoldLimit) // ctx ends at the leader's own limit
 	defer cancel()
 	open, err := ho.hold(limited, uint64(q.Leader))
 	if err == nil {

@@ -98,10 +98,10 @@ func TestHoldVoters(t *testing.T) {
 				}
 			}
 			a := beside(t, test.own)
-			cannot, late, release := a.holdVoters(t.Context(), plan.VotersOf(o), "1")
+			cannot, late, release := a.holdVoters(t.Context(), plan.VotersOf(o), "1", holdLimit)
 			release()
 			for try := 1; late > 0 && try < 5; try++ { // a busy machine's are
-				cannot, late, release = a.holdVoters(t.Context(), plan.VotersOf(o), "1")
+				cannot, late, release = a.holdVoters(t.Context(), plan.VotersOf(o), "1", holdLimit)
 				release()
 			}
 			if all := cannot+late == 0; all != test.want {
@@ -253,6 +253,15 @@ func TestStaysBusy(t *testing.T) {
 	}{{0, true}, {busyLimit - 1, true}, {busyLimit, false}, {2 * busyLimit, false}, {2*busyLimit + 1, true}, {3*busyLimit + 1, false}} {
 		if got := a.staysBusy(now.Add(step.after)); got != step.waits {
 			t.Errorf("after %s: waits %t", step.after, got)
+		}
+	}
+}
+
+func TestHoldLimitFor(t *testing.T) {
+	const ms = time.Millisecond
+	for trip, want := range map[time.Duration]time.Duration{0: 350 * ms, 60 * ms: 350 * ms, 150 * ms: 600 * ms, time.Second: 650 * ms} {
+		if got := holdLimitFor(trip); got != want {
+			t.Errorf("a round trip of %s: got %s, want %s", trip, got, want)
 		}
 	}
 }
