@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"strings"
@@ -51,6 +52,8 @@ func (b *bucket) create(ctx context.Context, key string, data []byte) error {
 			return nil
 		case gcerrors.Code(err) == gcerrors.FailedPrecondition:
 			return ErrExists
+		case rejectsConditions(err):
+			return fmt.Errorf("%w: %w", ErrNoConditions, err)
 		case !undecided(err) || n == attempts-1:
 			return err
 		}

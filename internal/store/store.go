@@ -49,6 +49,9 @@ type Store struct {
 	closed atomic.Bool
 	// listStalls is how long a page may take, for the prefixes whose last listing was slow.
 	listStalls sync.Map
+	// noConditions says that the server has rejected a conditional write; see Lenient.
+	noConditions atomic.Bool
+	silence      silence
 }
 
 // backend is one kind of store, on full keys. Its methods may block: Store
@@ -161,7 +164,9 @@ func (s *Store) Read(ctx context.Context, key string) ([]byte, error) {
 		moves = func() { dog.expect(opLimit, "no answer") }
 	}
 	moves()
+	s.silence.asked()
 	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.back, full, moves) })
+	s.silence.ended(err)
 	return b, s.wrap("reading", key, err)
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,6 +24,9 @@ type Bucket struct {
 	objects map[string]object
 	faults  map[string]fault // by client IP address
 	window  time.Duration
+
+	// NoConditions answers 501 to If-None-Match, as Backblaze B2 does.
+	NoConditions atomic.Bool
 }
 
 type object struct {
@@ -73,6 +77,8 @@ func (b *Bucket) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 		} else {
 			refuse(w, http.StatusNotFound, "NoSuchKey")
 		}
+	case r.Method == http.MethodPut && r.Header.Get("If-None-Match") != "" && b.NoConditions.Load():
+		refuse(w, http.StatusNotImplemented, "NotImplemented")
 	case r.Method == http.MethodPut:
 		if !b.put(key, body, r.Header) {
 			refuse(w, http.StatusPreconditionFailed, "PreconditionFailed")

@@ -1,0 +1,82 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// downAfter is how long reads must fail or hang before a store counts as down. Agents read every
+// 2 s, so one failed read is not enough.
+const downAfter = 3 * time.Second
+
+// silence is the time since the first read that no answer has followed.
+type silence struct {
+	mu    sync.Mutex
+	since time.Time // zero: the last read that ended was answered
+	err   error
+}
+
+var errNoAnswer = errors.New("no answer")
+
+func (s *silence) asked() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.since.IsZero() {
+		s.since, s.err = time.Now(), errNoAnswer
+	}
+}
+
+func (s *silence) ended(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case err == nil, errors.Is(err, ErrNotFound):
+		s.since = time.Time{}
+	case !errors.Is(err, context.Canceled):
+		s.err = err
+	}
+}
+
+// Down returns why no read has been answered for some seconds, or nil. It makes no request, so it
+// is only meaningful while somebody polls the store.
+func (s *Store) Down() error {
+	s.silence.mu.Lock()
+	defer s.silence.mu.Unlock()
+	if s.silence.since.IsZero() || time.Since(s.silence.since) < downAfter {
+		return nil
+	}
+	return s.wrap("reading", "objects", s.silence.err)
+}
+
+// Continue takes over how long an earlier handle of the same store has had no answer.
+func (s *Store) Continue(before *Store) {
+	before.silence.mu.Lock()
+	defer before.silence.mu.Unlock()
+	s.silence.since, s.silence.err = before.silence.since, before.silence.err
+}
+
+// ErrDown is the cause of a context that UntilDown has ended.
+var ErrDown = errors.New("the store does not answer")
+
+// UntilDown returns a context that ends once down returns true, so that a request does not wait
+// for its time limit when the store is known to hang.
+func UntilDown(ctx context.Context, down func() bool) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		tick := time.NewTicker(200 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+				if down() {
+					cancel(ErrDown)
+				}
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
