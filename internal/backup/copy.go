@@ -16,10 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// copied are the prefixes of what a copy holds, in the order of copying. The notes come
-// last, because they say what must be there, and only once it is, but for damage.
-var copied = []string{prefix, logPrefix}
-
 // logPrefix is package chain's: where the segments of the log are.
 const logPrefix = "log/"
 
@@ -28,9 +24,20 @@ const logPrefix = "log/"
 // to its manifest's hash on the way, so damage does not spread. A manifest
 // follows its object, and segments come in their order, so whatever ends it, the
 // copy holds only what can be restored. One object that cannot be copied does not
-// stop the others. Nothing is deleted. What has failed is noted in late, unless that
+// stop the others, and a chain that differs is left as it is. Nothing is deleted. What has failed is noted in late, unless that
 // is nil, and fails again without a try until it is due.
 func Copy(ctx context.Context, from, to Store, late Late) (done int, err error) {
+	return copyPrefixes(ctx, from, to, late, prefix, logPrefix)
+}
+
+// CopySnapshots is Copy without the log, which is expensive to list.
+func CopySnapshots(ctx context.Context, from, to Store, late Late) (done int, err error) {
+	return copyPrefixes(ctx, from, to, late, prefix)
+}
+
+// copyPrefixes copies them in order. The notes come last, because they say what must be there, and
+// only once it is, but for damage.
+func copyPrefixes(ctx context.Context, from, to Store, late Late, copied ...string) (done int, err error) {
 	notes, err := lacking(ctx, from, to, notePrefix) // before what they speak of grows
 	if err != nil {
 		return 0, err
@@ -42,6 +49,7 @@ func Copy(ctx context.Context, from, to Store, late Late) (done int, err error) 
 			return done, errors.Join(append(errs, err)...)
 		}
 		n, failed := copyThese(ctx, from, to, missing, p == logPrefix, late) // a later segment is nothing without it
+		failed = slices.DeleteFunc(failed, func(err error) bool { return errors.Is(err, ErrDiffers) })
 		done, errs = done+n, append(errs, failed...)
 	}
 	if !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, ErrDamaged) && !errors.Is(err, errNoObject) }) {
@@ -177,24 +185,63 @@ func copyOne(ctx context.Context, from, to Store, l lack) error {
 		return copyManifest(ctx, from, to, l.key)
 	case isObject(l.key):
 		return copyObject(ctx, from, to, l.key)
-	case l.cut && strings.HasPrefix(l.key, logPrefix):
-		if err := isSegment(ctx, from, l.key); err != nil { // else the copy's may be the good one
-			return err
-		}
+	case chain.IsKey(l.key):
+		return copySegment(ctx, from, to, l)
 	}
 	return stream(ctx, from, to, l.key, nil)
 }
 
-// isSegment says what is wrong with a segment, or that it is another one's.
-func isSegment(ctx context.Context, st Store, key string) error {
-	data, err := st.Read(ctx, key)
-	if err == nil {
-		err = chain.Whole(key, data)
+// ErrDiffers says that the two stores continue a chain with different segments. That happens if
+// the shipper changed while one of them was down. Each chain is valid, and they are never mixed.
+var ErrDiffers = errors.New("the two stores hold different segments")
+
+// copySegment writes a segment only after the one whose hash it records, and replaces only a damaged one.
+func copySegment(ctx context.Context, from, to Store, l lack) error {
+	data, err := from.Read(ctx, l.key)
+	if errors.Is(err, store.ErrNotFound) { // pruned since it was listed
+		return nil
 	}
-	if errors.Is(err, chain.ErrDamaged) {
-		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	if err != nil {
+		return err
 	}
+	h, _, damage := chain.Peek(l.key, data)
+	if damage != nil && l.cut { // the destination's may be the good one
+		return fmt.Errorf("%w: %w", ErrDamaged, damage)
+	}
+	if h.Number > 1 {
+		before, err := goodSegment(ctx, to, chain.Key(h.Epoch, h.Chain, h.Number-1))
+		if err != nil {
+			return err
+		}
+		if before.Number > 0 && before.SHA256 != h.Previous {
+			return ErrDiffers
+		}
+	}
+	if !l.cut {
+		if err := to.Create(ctx, l.key, data); !errors.Is(err, store.ErrExists) {
+			return err
+		}
+		return nil // the feeder was faster
+	}
+	there, err := goodSegment(ctx, to, l.key)
+	switch {
+	case err != nil:
+		return err
+	case there.Number > 0:
+		return ErrDiffers
+	}
+	_, err = to.Upload(ctx, l.key, bytes.NewReader(data))
 	return err
+}
+
+// goodSegment returns where the log ends with a segment, or the zero value if it is absent or damaged.
+func goodSegment(ctx context.Context, st Store, key string) (cluster.LogEnd, error) {
+	data, err := st.Read(ctx, key)
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return cluster.LogEnd{}, err
+	}
+	_, end, _ := chain.Peek(key, data)
+	return end, nil
 }
 
 // errNoObject follows from another error, that of the object; where there is none, the

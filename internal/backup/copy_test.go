@@ -130,7 +130,7 @@ func TestCopyOfDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	to.before = failOn("upload", "log/0000000001/000001/0000000001.seg")
+	to.before = failOn("create", "log/0000000001/000001/0000000001.seg")
 	if n, err := Copy(t.Context(), raw, to, nil); !errors.Is(err, errBroken) || n != 0 {
 		t.Errorf("copied %d, %v", n, err) // the second segment waits for the first
 	}

@@ -86,6 +86,8 @@ type Charter struct {
 	// Former are the peer URLs of earlier epochs' members that did not respond. Agents keep
 	// telling them of this epoch, in case they still run.
 	Former []string `json:"former,omitempty"`
+	// Takeovers is the number of the last takeover before this epoch began.
+	Takeovers uint64 `json:"takeovers,omitempty"`
 }
 
 // Identity tells a cluster from all others, whatever their names, in every epoch:
@@ -162,6 +164,8 @@ type Checkpoint struct {
 	Term    uint64    `json:"term,omitempty"`    // raft term of the keeper that wrote it
 	By      string    `json:"by"`
 	At      time.Time `json:"at"`
+	// Copied marks the list in a second store. It may be out of date, and so may the backups beside it.
+	Copied bool `json:"copied,omitempty"`
 }
 
 // Lock is the maintenance lock: while it is held, housekeeping rests.
@@ -194,6 +198,8 @@ type Verdict struct {
 	Via string `json:"via,omitempty"`
 	// OverrideVeto ends the epoch even if its members answer through the store.
 	OverrideVeto bool `json:"override_veto,omitempty"`
+	// FromCopy says that it was given with a takeover.
+	FromCopy bool `json:"from_copy,omitempty"`
 }
 
 // Stands is false of a verdict that says nothing: the one before has lapsed.

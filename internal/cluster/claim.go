@@ -39,4 +39,6 @@ type Successor struct {
 	Epoch    Epoch  `json:"epoch"`
 	Nonce    string `json:"nonce"` // of that epoch's bootstrap record
 	By       string `json:"by"`
+	// Takeovers is that record's. It tells which of two stores holds the record.
+	Takeovers uint64 `json:"takeovers,omitempty"`
 }

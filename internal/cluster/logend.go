@@ -53,6 +53,9 @@ type LogReport struct {
 	// or because a restore has too much to replay.
 	WantsFull bool `json:"wants_full,omitempty"`
 	Shipping  bool `json:"shipping,omitempty"` // it is the one that ships
+	// Store and Copy are how far each of two stores is behind End, according to a node that ships.
+	Store Lag `json:"store,omitzero"`
+	Copy  Lag `json:"copy,omitzero"`
 }
 
 // ShipEvery is the default, and the shortest, interval between uploads of the Raft log.

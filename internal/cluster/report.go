@@ -119,7 +119,8 @@ type Report struct {
 	// Losses are all that this agent has heard of, acknowledged or not.
 	Losses []Loss `json:"losses,omitempty"`
 
-	Backup *Backup `json:"backup,omitempty"` // the newest good backup it knows
+	Backup *Backup     `json:"backup,omitempty"` // the newest good backup it knows
+	Copy   *CopyReport `json:"copy,omitempty"`   // nil: it has no second store
 	// BackupsUnread says that this node does not know whether the store holds a backup.
 	BackupsUnread bool       `json:"backups_unread,omitempty"`
 	Stored        Stored     `json:"stored,omitzero"`  // the farthest that it knows was in the store once

@@ -33,6 +33,12 @@ func Key(epoch cluster.Epoch, chain int, number uint64) string {
 	return fmt.Sprintf("%s%010d/%06d/%010d.seg", Prefix, epoch, chain, number)
 }
 
+// IsKey reports that a key is a segment's.
+func IsKey(key string) bool {
+	_, _, _, ok := parseKey(key)
+	return ok
+}
+
 // parseKey takes a key apart; false if it is not a segment's. Nothing else
 // under the prefix is ever read or deleted.
 func parseKey(key string) (epoch cluster.Epoch, chain int, number uint64, ok bool) {

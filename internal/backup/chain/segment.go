@@ -128,18 +128,25 @@ func (c *Codec) DecodeHeader(object []byte) (Header, cluster.LogEnd, error) {
 // Whole says what is wrong with the object at a key, as far as one can tell without
 // keys: damage, or that it is another segment's. The error is ErrDamaged.
 func Whole(key string, object []byte) error {
+	_, _, err := Peek(key, object)
+	return err
+}
+
+// Peek is Whole, and also returns the header and where the log ends with it. It checks no signature.
+func Peek(key string, object []byte) (Header, cluster.LogEnd, error) {
 	line, rest, _ := bytes.Cut(object, []byte("\n"))
 	_, body, _ := bytes.Cut(rest, []byte("\n"))
 	h, err := readHeader(line)
 	switch {
 	case err != nil:
-		return err
 	case sum(body) != h.SHA256:
-		return fmt.Errorf("%w: its SHA-256 does not match its header", ErrDamaged)
+		err = fmt.Errorf("%w: its SHA-256 does not match its header", ErrDamaged)
 	case h.Key() != key:
-		return fmt.Errorf("%w: its header says that it is %s", ErrDamaged, h.Key())
+		err = fmt.Errorf("%w: its header says that it is %s", ErrDamaged, h.Key())
+	default:
+		return h, h.End(sum(object)), nil
 	}
-	return nil
+	return Header{}, cluster.LogEnd{}, err
 }
 
 // Decode reads a whole object. What is wrong with the object is ErrDamaged, or

@@ -49,7 +49,8 @@ func (s *Spool) Close() {
 	}
 }
 
-func (s *Spool) source() Objects { return s.from }
+// Source is the store behind the Spool.
+func (s *Spool) Source() Objects { return s.from }
 
 // List asks the store.
 func (s *Spool) List(ctx context.Context, prefix string) ([]store.Object, error) {

@@ -29,8 +29,8 @@ type skipping interface {
 }
 
 func asSkipping(st Objects) (skipping, bool) {
-	if cache, ok := st.(interface{ source() Objects }); ok {
-		st = cache.source()
+	if cache, ok := st.(interface{ Source() Objects }); ok {
+		st = cache.Source()
 	}
 	s, ok := st.(skipping)
 	return s, ok && s.StartsAfter()
@@ -70,7 +70,7 @@ func listSegments(ctx context.Context, st Objects, epoch cluster.Epoch) ([]store
 			return all, err
 		}
 	}
-	return st.List(ctx, epochPrefix(epoch))
+	return st.List(ctx, EpochPrefix(epoch))
 }
 
 // listFromStarts lists each known chain from its start, and everything after an epoch's last one.
@@ -78,9 +78,9 @@ func listSegments(ctx context.Context, st Objects, epoch cluster.Epoch) ([]store
 func listFromStarts(ctx context.Context, st skipping, epoch cluster.Epoch) (all []store.Object, right bool, err error) {
 	known := readStarts(ctx, st, epoch)
 	for i, s := range known {
-		prefix := epochPrefix(epoch)
+		prefix := EpochPrefix(epoch)
 		if i+1 < len(known) {
-			if prefix = epochPrefix(s.epoch); known[i+1].epoch == s.epoch {
+			if prefix = EpochPrefix(s.epoch); known[i+1].epoch == s.epoch {
 				prefix += fmt.Sprintf("%06d/", s.chain)
 			}
 		}
@@ -98,7 +98,8 @@ func listFromStarts(ctx context.Context, st skipping, epoch cluster.Epoch) (all 
 	return all, len(known) > 0, nil
 }
 
-func epochPrefix(epoch cluster.Epoch) string {
+// EpochPrefix is where an epoch's segments are, or with 0 all of them.
+func EpochPrefix(epoch cluster.Epoch) string {
 	if epoch == 0 {
 		return Prefix
 	}

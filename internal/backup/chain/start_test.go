@@ -60,7 +60,7 @@ func (v *markedBucket) wantWhole(t *testing.T, when string) (scanned int) {
 	}
 	defer spool.Close()
 	for epoch := range cluster.Epoch(5) {
-		objects, _ := v.List(t.Context(), epochPrefix(epoch))
+		objects, _ := v.List(t.Context(), EpochPrefix(epoch))
 		for _, st := range []Objects{v, spool, spool.Filling()} {
 			v.scanned = 0
 			if got, err := List(t.Context(), st, epoch); err != nil || !reflect.DeepEqual(got, sorted(objects)) {

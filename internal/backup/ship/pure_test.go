@@ -109,7 +109,8 @@ func TestNodesOf(t *testing.T) {
 		"one that ships not":    {func(r *cluster.Report) { r.Log = nil }, 0},
 		"its data is elsewhere": {func(r *cluster.Report) { r.Log = &cluster.LogReport{} }, 0},
 		"of another epoch":      {func(r *cluster.Report) { r.Charter = &cluster.Charter{Epoch: 2} }, 0},
-		"of none":               {func(r *cluster.Report) { r.Charter = nil }, 0},
+		"ships to the copy":     {func(r *cluster.Report) { r.Charter = nil }, 1},
+		"of none":               {func(r *cluster.Report) { r.Charter, r.Log = nil, &cluster.LogReport{} }, 0},
 	} {
 		r := good
 		if row.change(&r); len(nodesOf(3, []cluster.Report{r})) != row.want {

@@ -72,7 +72,7 @@ func first(self string, nodes []node) bool {
 // reports say: not those whose etcd has its data where quorate does not look.
 func nodesOf(epoch cluster.Epoch, reports []cluster.Report) (nodes []node) {
 	for _, r := range reports {
-		if r.Log == nil || r.Log.End.Epoch != epoch || !r.Etcd.Healthy || r.Etcd.Learner || r.Charter == nil || r.Charter.Epoch != epoch {
+		if r.Log == nil || r.Log.End.Epoch != epoch || !r.Etcd.Healthy || r.Etcd.Learner || r.Charter != nil && r.Charter.Epoch != epoch {
 			continue
 		}
 		nodes = append(nodes, node{name: r.Name, leader: r.Etcd.Leader == r.Etcd.MemberID, unable: r.Log.Unable != "", hole: r.Log.Hole})

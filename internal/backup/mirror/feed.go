@@ -1,0 +1,286 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+const (
+	// batch is how many segments are copied at once to a store that is far behind. The newest
+	// ones go one at a time, so a store that holds the log's end has no gap.
+	batch = 8
+	// feedLimit bounds one batch.
+	feedLimit = 2 * time.Minute
+	// The pause after a failure doubles from firstPause to lastPause.
+	firstPause = 250 * time.Millisecond
+	lastPause  = 4 * time.Second
+)
+
+// side is a store and its progress, which Pair.mu guards.
+type side struct {
+	Side
+	kick chan struct{}
+
+	held    cluster.LogEnd // the store holds the chain up to here, without a gap; zero: not known
+	behind  time.Time      // of the oldest entry that it is known to lack; zero: none
+	failure error
+}
+
+// Follow tells the feeders where the log ends. A node that does not ship passes the zero LogEnd.
+func (p *Pair) Follow(end cluster.LogEnd) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if end.Epoch > 0 {
+		p.extend(end)
+		return
+	}
+	p.end, p.recent = end, nil
+	for _, s := range p.sides {
+		s.held, s.behind, s.failure = end, time.Time{}, nil
+	}
+}
+
+// extend moves the end forward. The caller holds mu.
+func (p *Pair) extend(end cluster.LogEnd) {
+	if p.end.Before(end) {
+		p.end = end
+	}
+	for _, s := range p.sides {
+		if p.end.Number == 0 || s.held.Same(p.end) {
+			s.behind = time.Time{}
+			continue
+		}
+		if s.behind.IsZero() {
+			s.behind = time.Now()
+		}
+		select {
+		case s.kick <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Lags returns how far the store and the copy are behind what this node has shipped.
+func (p *Pair) Lags() (first, second cluster.Lag) { return p.lagOf(p.sides[0]), p.lagOf(p.sides[1]) }
+
+func (p *Pair) lagOf(s *side) (lag cluster.Lag) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !s.behind.IsZero() {
+		lag.Behind = max(time.Since(s.behind), 1)
+	}
+	if s.failure != nil {
+		lag.Failing = s.failure.Error()
+	}
+	return lag
+}
+
+func (p *Pair) heldBy(s *side) cluster.LogEnd {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return s.held
+}
+
+func (p *Pair) noteResult(s *side, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s.failure = err
+}
+
+// Run feeds both stores until ctx ends.
+func (p *Pair) Run(ctx context.Context) {
+	var feeders sync.WaitGroup
+	for _, s := range p.sides {
+		feeders.Go(func() {
+			for pause := firstPause; ctx.Err() == nil; {
+				if p.catchUp(ctx, s) != nil {
+					clock.Sleep(ctx, pause)
+					pause = min(2*pause, lastPause)
+					continue
+				}
+				pause = firstPause
+				select {
+				case <-ctx.Done():
+				case <-s.kick:
+				}
+			}
+		})
+	}
+	feeders.Wait()
+}
+
+// Flush feeds both stores once, after the shipper's last segment.
+func (p *Pair) Flush(ctx context.Context) {
+	var feeders sync.WaitGroup
+	for _, s := range p.sides {
+		feeders.Go(func() { _ = p.catchUp(ctx, s) })
+	}
+	feeders.Wait()
+}
+
+var (
+	errDiffers = errors.New("the two stores hold different segments")
+	// errSource marks a failure that is not the fault of the store that is being fed.
+	errSource = errors.New("reading the other store")
+)
+
+// catchUp feeds one store until it holds the log's end, or fails.
+func (p *Pair) catchUp(ctx context.Context, s *side) error {
+	for {
+		p.mu.Lock()
+		held, end := s.held, p.end
+		p.mu.Unlock()
+		if end.Number == 0 || held.Same(end) {
+			return nil
+		}
+		now, err := p.feed(ctx, s, held, end)
+		if errors.Is(err, errDiffers) || errors.Is(err, chain.ErrDamaged) {
+			p.giveUp(end, err.Error())
+		}
+		p.mu.Lock()
+		if s.held.Same(held) && p.end.Epoch > 0 { // Create or Follow may know better by now
+			if s.held, s.failure = now, err; errors.Is(err, errSource) {
+				s.failure = nil
+			}
+			p.extend(p.end)
+		}
+		p.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// feed takes one step, and returns what the store holds after it. After an error that is not known.
+func (p *Pair) feed(ctx context.Context, s *side, held, end cluster.LogEnd) (cluster.LogEnd, error) {
+	if err := s.Down(); err != nil {
+		return cluster.LogEnd{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, feedLimit)
+	defer cancel()
+	ctx, done := store.UntilDown(ctx, func() bool { return s.Down() != nil })
+	defer done()
+	if !sameChain(held, end) {
+		return locate(ctx, s.Store, end)
+	}
+	if held.Number >= end.Number {
+		return cluster.LogEnd{}, fmt.Errorf("%w at %s", errDiffers, keyOf(end, end.Number))
+	}
+	segs := make([]segment, 1)
+	if end.Number-held.Number > 2*batch {
+		segs = make([]segment, batch)
+	}
+	if err := inParallel(len(segs), func(i int) (err error) {
+		segs[i], err = p.fetch(ctx, p.other(s), end, held.Number+1+uint64(i))
+		return err
+	}); err != nil {
+		return cluster.LogEnd{}, fmt.Errorf("%w: %w", errSource, err)
+	}
+	for _, seg := range segs {
+		if held.Number > 0 && seg.previous != held.SHA256 {
+			return cluster.LogEnd{}, fmt.Errorf("%w before %s", errDiffers, seg.key)
+		}
+		held = seg.end
+	}
+	p.noteOldest(s, segs[0].from)
+	if err := inParallel(len(segs), func(i int) error { return write(ctx, s.Store, segs[i]) }); err != nil {
+		return cluster.LogEnd{}, err
+	}
+	return held, nil
+}
+
+func inParallel(n int, do func(i int) error) error {
+	var all errgroup.Group
+	for i := range n {
+		all.Go(func() error { return do(i) })
+	}
+	return all.Wait()
+}
+
+func (p *Pair) noteOldest(s *side, at time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !s.behind.IsZero() {
+		s.behind = at
+	}
+}
+
+func (p *Pair) fetch(ctx context.Context, from *side, in cluster.LogEnd, number uint64) (segment, error) {
+	p.mu.Lock()
+	seg, found := p.recent.find(keyOf(in, number))
+	p.mu.Unlock()
+	if found {
+		return seg, nil
+	}
+	if err := from.Down(); err != nil {
+		return seg, err
+	}
+	return read(ctx, from.Store, in, number)
+}
+
+// write creates the segment, or makes sure that the one that is there is the same.
+func write(ctx context.Context, st Store, seg segment) error {
+	if err := st.Create(ctx, seg.key, seg.data); !errors.Is(err, store.ErrExists) {
+		return err
+	}
+	there, err := read(ctx, st, seg.end, seg.end.Number)
+	if err == nil && !there.end.Same(seg.end) {
+		return fmt.Errorf("%w at %s", errDiffers, seg.key)
+	}
+	return err
+}
+
+// locate finds the last segment up to end that the store holds, in a logarithmic number of
+// requests. Its Number is 0 if there is none.
+func locate(ctx context.Context, st Store, end cluster.LogEnd) (cluster.LogEnd, error) {
+	var failure error
+	has := func(n uint64) bool {
+		if failure != nil {
+			return true // ends the search
+		}
+		_, err := st.Size(ctx, keyOf(end, n))
+		if !errors.Is(err, store.ErrNotFound) {
+			failure = err
+		}
+		return err == nil
+	}
+	found, missing := end.Number, end.Number+1
+	for step := uint64(1); found > 0 && !has(found); step *= 2 {
+		missing, found = found, found-min(step, found)
+	}
+	for missing-found > 1 {
+		if middle := found + (missing-found)/2; has(middle) {
+			found = middle
+		} else {
+			missing = middle
+		}
+	}
+	if last := found; end.Number-last > batch { // an interrupted batch may have left a gap
+		for n := last; n > 0 && last-n < batch; n-- {
+			if !has(n) {
+				found = n - 1
+			}
+		}
+	}
+	if failure != nil {
+		return cluster.LogEnd{}, failure
+	}
+	if found == 0 {
+		return cluster.LogEnd{Epoch: end.Epoch, Chain: end.Chain}, nil
+	}
+	seg, err := read(ctx, st, end, found)
+	if err != nil {
+		return cluster.LogEnd{}, err
+	}
+	return seg.end, nil
+}

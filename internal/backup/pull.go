@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// Tailed is a store whose listings can leave out the keys up to one.
+type Tailed interface {
+	Store
+	ListAfter(ctx context.Context, prefix, after string) ([]store.Object, error)
+}
+
+// Pull copies back what a second store has received of an epoch while the first was down: the
+// snapshots after the first's newest, and the segments after its last. Nothing older is copied,
+// because it may have been pruned. It refuses another etcd cluster's data, and segments that do
+// not continue the first store's.
+func Pull(ctx context.Context, from Tailed, to Store, epoch cluster.Epoch) (done int, err error) {
+	newest, err := Newest(ctx, to, epoch)
+	if err != nil {
+		return 0, err
+	}
+	snapshots, err := newerSnapshots(ctx, from, newest, epoch)
+	if err != nil {
+		return 0, err
+	}
+	segments, err := laterSegments(ctx, from, to, newest, epoch)
+	if err != nil {
+		return 0, err
+	}
+	done, errs := copyThese(ctx, from, to, snapshots, false, nil)
+	n, failed := copyThese(ctx, from, to, segments, true, nil)
+	return done + n, errors.Join(append(errs, failed...)...)
+}
+
+func errOtherCluster(key string) error {
+	return fmt.Errorf("%s in the second store belongs to another etcd cluster", key)
+}
+
+// newerSnapshots returns the objects and manifests to copy, oldest first.
+func newerSnapshots(ctx context.Context, from Store, than cluster.Backup, epoch cluster.Epoch) (all []lack, err error) {
+	objects, err := from.List(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range objects {
+		if b, known := Named(o.Key); !known || !isManifest(o.Key) || b.Epoch != epoch || than.Key != "" && CompareKeys(o.Key, than.Key) <= 0 {
+			continue
+		}
+		data, err := from.Read(ctx, o.Key)
+		if err != nil {
+			return nil, err
+		}
+		switch b, err := peek(data); {
+		case err != nil: // nobody can restore it
+		case than.Key != "" && b.ClusterID != than.ClusterID:
+			return nil, errOtherCluster(o.Key)
+		default:
+			all = append(all, lack{key: b.Object}, lack{key: o.Key})
+		}
+	}
+	return all, nil
+}
+
+func laterSegments(ctx context.Context, from Tailed, to Store, newest cluster.Backup, epoch cluster.Epoch) (all []lack, err error) {
+	chains, err := chain.List(ctx, to, epoch)
+	if err != nil {
+		return nil, err
+	}
+	last := ""
+	if n := len(chains); n > 0 {
+		last = chains[n-1].Key(chains[n-1].Last())
+	}
+	objects, err := from.ListAfter(ctx, chain.EpochPrefix(epoch), last)
+	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !chain.IsKey(o.Key) })
+	if err != nil || len(objects) == 0 {
+		return nil, err
+	}
+	for _, o := range objects {
+		all = append(all, lack{key: o.Key})
+	}
+	key := all[len(all)-1].key
+	data, err := from.Read(ctx, key)
+	if h, _, bad := chain.Peek(key, data); err == nil && bad == nil && newest.Key != "" && h.ClusterID != newest.ClusterID {
+		return nil, errOtherCluster(key)
+	}
+	return all, err
+}
