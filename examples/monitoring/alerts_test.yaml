@@ -18,6 +18,7 @@ tests:
       - {series: 'quorate_backup_shipping_stopped{job="quorate",instance="a"}', values: 0x90}
       - {series: 'quorate_backup_damaged{job="quorate",instance="a"}', values: 0x90}
       - {series: 'quorate_backup_log_unpruned{job="quorate",instance="a"}', values: 0x90}
+      - {series: 'quorate_backup_copy_behind{job="quorate",instance="a"}', values: 0x90}
       - {series: 'quorate_store_rolled_back{job="quorate",instance="a"}', values: 0x90}
       - {series: 'quorate_backup_history{job="quorate",instance="a"}', values: 2x90}
       - {series: 'quorate_last_verified_restore_age_seconds{job="quorate",instance="a"}', values: 3600x90}
@@ -148,12 +149,14 @@ tests:
     input_series:
       - {series: 'quorate_backup_damaged{job="quorate",instance="a"}', values: 1x90}
       - {series: 'quorate_backup_log_unpruned{job="quorate",instance="a"}', values: 1x90}
+      - {series: 'quorate_backup_copy_behind{job="quorate",instance="a"}', values: 1x90}
       - {series: 'quorate_store_rolled_back{job="quorate",instance="a"}', values: 1x90}
     promql_expr_test:
       - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateBackupDamaged",job="quorate"}', value: 1}
+          - {labels: '{alertname="QuorateCopyBehind",job="quorate"}', value: 1}
           - {labels: '{alertname="QuorateLogUnpruned",job="quorate"}', value: 1}
           - {labels: '{alertname="QuorateStoreRolledBack",job="quorate"}', value: 1}
   - name: writes are lost

@@ -44,7 +44,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 			a.record(epoch, JournalEntry{Node: a.node.Name, Decision: d.String(), Outcome: d.Outcome(), Observation: onOneClock(o)})
 		}
 	}
-	delete(a.journalled, journalledAs(d))
+	delete(a.said.journalled, journalledAs(d))
 	return nil
 }
 
@@ -207,6 +207,9 @@ func (a *Agent) beginEpoch(ctx context.Context, s plan.WriteCharter) error {
 		}
 	}
 	if err := a.book.Unchanged(ctx, s.Ledger, s.Charter); err != nil {
+		return err
+	}
+	if err := a.stores.Unchanged(ctx, s.Charter); err != nil {
 		return err
 	}
 	if err := a.fence.Start(ctx, s.Fence, s.Charter); err != nil {

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/state"
 	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
+	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -37,7 +38,8 @@ type Agent struct {
 	node     *node.Node
 	book     state.Book
 	stored   *storewatch.Watcher
-	fence    *fence.Fence
+	fence    *fence.Both
+	stores   *takeover.Watch
 	losses   *losses.Losses
 	etcd     *supervisor.Supervisor
 	gossip   *gossip.Gossip
@@ -57,9 +59,7 @@ type Agent struct {
 
 	orders orders
 
-	// Of the loop alone.
-	said       narrator
-	journalled map[string]entered // decisions that have not been done since
+	said narrator // of the loop alone
 }
 
 // orders is what an operator can change while the agent runs.
@@ -91,7 +91,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 		}
 	})
 	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
-	a.node.Go(work, a.fence.Run, a.gossip.TellFormer, a.losses.Run, a.watchStalls, a.shedClients)
+	a.node.Go(work, a.fence.Run, a.stores.Run, a.gossip.TellFormer, a.losses.Run, a.watchStalls, a.shedClients)
 	err := a.loop(ctx, work, failed)
 	if err == nil {
 		shutdown(work)
@@ -109,8 +109,10 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 }
 
 func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
+	steps, interrupt := context.WithCancel(work) // a step may hang on the store that has lost its role
+	defer context.AfterFunc(a.stores.Swapped(), interrupt)()
 	for {
-		progress, failed := a.round(work, true)
+		progress, failed := a.round(steps, true)
 		pace, wake := a.pace(), a.node.Woken()
 		switch {
 		case progress:
@@ -126,6 +128,9 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 		case err := <-broken:
 			timer.Stop()
 			return err
+		case <-a.stores.Swapped().Done():
+			timer.Stop()
+			return ErrSwapped
 		case <-timer.C:
 		case <-wake:
 		case <-a.etcd.Done():

@@ -65,16 +65,16 @@ func (n entered) stands() bool {
 // journal writes the entry, unless the same was decided before, for the same
 // reason, and has not been done since.
 func (a *Agent) journal(ctx context.Context, o plan.Observation, d plan.Decision) error {
-	n := a.journalled[journalledAs(d)]
+	n := a.said.journalled[journalledAs(d)]
 	if !n.stands() {
 		entry := JournalEntry{Node: a.node.Name, Decision: d.String(), Outcome: d.Outcome(), Observation: onOneClock(o)}
 		if err := a.book.Journal(ctx, ledger.Entry{Epoch: o.Ledger.Charter.Value().Epoch, At: o.Now, Nonce: node.Nonce(), What: entry}); err != nil {
 			return err
 		}
-		maps.DeleteFunc(a.journalled, func(_ string, n entered) bool { return !n.stands() })
+		maps.DeleteFunc(a.said.journalled, func(_ string, n entered) bool { return !n.stands() })
 		n.written = time.Now()
 	}
-	a.journalled[journalledAs(d)] = entered{n.written, time.Now()}
+	a.said.journalled[journalledAs(d)] = entered{n.written, time.Now()}
 	return nil
 }
 
@@ -88,10 +88,14 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 		return
 	}
 	entry := ledger.Entry{Epoch: epoch, At: time.Now(), Nonce: node.Nonce(), What: e}
+	journal, until := a.book.Journal, a.stores.Swapped() // the next agent must not wait for the former store
+	if until.Err() != nil {
+		journal, until = a.stores.Journal, context.Background()
+	}
 	a.node.Work.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), recordLimit)
+		ctx, cancel := context.WithTimeout(until, recordLimit)
 		defer cancel()
-		if err := a.book.Journal(ctx, entry); err != nil {
+		if err := journal(ctx, entry); err != nil {
 			a.node.Log.Warn("could not write to the journal", "entry", plan.Readable(e.Decision), "error", err)
 		}
 	})

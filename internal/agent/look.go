@@ -31,7 +31,7 @@ func Look(ctx context.Context, opt Options, parts Parts, limit time.Duration) (c
 	work, stop := context.WithTimeout(ctx, limit)
 	defer a.node.Work.Wait()
 	defer stop()
-	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.fence.Run)
+	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.fence.Run, a.stores.Run)
 	for {
 		a.round(work, false)
 		if a.sees() || work.Err() != nil {

@@ -31,6 +31,7 @@ type metrics struct {
 	diverged   prometheus.Gauge
 	stopped    prometheus.Gauge
 	unpruned   prometheus.Gauge
+	copyBehind prometheus.Gauge
 	roll       prometheus.Gauge
 	rollState  *prometheus.GaugeVec
 }
@@ -55,6 +56,7 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	m.history = n.Gauge("backup_history", "Number of the current history in this epoch. It rises when the cluster diverges from its backups, as after a disk revert.")
 	m.diverged = n.Gauge("backup_diverged", "1 while the cluster's Raft log differs from the stored one and no new history has begun.")
 	m.stopped = n.Gauge("backup_shipping_stopped", "1 while committed writes do not reach the store.")
+	m.copyBehind = n.Gauge("backup_copy_behind", "1 while the second store fails, or lacks recent backups.")
 	m.unpruned = n.Gauge("backup_log_unpruned", "1 while the stored log grows because no restore test passes.")
 	m.roll = n.Gauge("roll_number", "Number of the latest rolling restart or upgrade; 0 if there was none.")
 	m.rollState = n.Gauges("roll_state", "1 for the state of the latest rolling restart or upgrade: open, done, failed, cancelled.", "state")
@@ -118,6 +120,7 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 	m.history.Set(float64(current))
 	m.diverged.Set(node.OneIf(st.Diverged != ""))
 	m.stopped.Set(node.OneIf(st.ShippingStopped != ""))
+	m.copyBehind.Set(node.OneIf(st.CopyBehind != ""))
 	m.unpruned.Set(node.OneIf(st.Unpruned != ""))
 	m.ails.Reset()
 	for _, ails := range plan.Ailments(s.Observation) {

@@ -23,9 +23,11 @@ import (
 	"github.com/quorate/quorate/internal/agent/state"
 	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
+	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/format"
 )
@@ -67,7 +69,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	n := node.New(node.Config{Cluster: opt.Settings.Cluster, Name: opt.Name, Zone: opt.Zone, Host: opt.Host, Version: opt.Version,
 		AgentPort: opt.AgentPort, DataDir: opt.DataDir, Etcd: opt.Etcd, Secure: parts.Secure, ReadOnly: opt.lookOnly,
 		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer})
-	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, said: narrator{log: n.Log}, journalled: map[string]entered{}}
+	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, said: narrator{log: n.Log, journalled: map[string]entered{}}}
 	a.metrics = newMetrics(n, parts.Store, a.current)
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
@@ -87,13 +89,14 @@ func newAgent(opt Options, parts Parts) *Agent {
 		a.book = state.NewLocal(n, reports)
 	}
 	fenced.Book = a.book
-	a.fence, a.losses = fence.New(n, fenced), losses.New(n, lost)
+	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal})
+	a.fence, a.losses = fence.NewBoth(n, fenced, secondFence(a.stores)), losses.New(n, lost)
 	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
 	a.care = maintenance.New(n, a.members.Defragmented)
 	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover})
-	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Take: parts.Take, Prove: parts.Prove, Reread: parts.Reread,
-		Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
+	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
+		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
@@ -106,6 +109,14 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})
 	a.cloud = cloud.New(n, cloud.Parts{Cloud: parts.Cloud, Hints: parts.Hints, Discovery: a.gossip})
 	return a
+}
+
+func secondFence(w *takeover.Watch) fence.Second {
+	if w.Copy == nil {
+		return fence.Second{}
+	}
+	return fence.Second{Store: ledger.Open(store.Lenient{Store: w.Copy}, w.Cluster), Conflicts: w.Conflicts, Takeovers: w.Takeovers,
+		StoreDown: w.Store.Down, CopyDown: w.CopyDown}
 }
 
 // lockDir makes sure that one agent works on a data directory. The lock ends
@@ -128,7 +139,7 @@ func lockDir(dir string) (unlock func(), err error) {
 func checkFormats(opt Options) error {
 	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
 	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles,
-		fence.StateFiles, losses.StateFiles) {
+		fence.StateFiles, losses.StateFiles, takeover.StateFiles) {
 		paths = append(paths, filepath.Join(opt.DataDir, name))
 	}
 	for _, path := range paths {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -61,9 +62,15 @@ func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	fenced := a.fence.Observe(o)
 	o.Fence, o.Successor, o.ToldOver = fenced.Claims, fenced.Successor, fenced.ToldOver
 	o.Fence.HoldsLoss = a.losses.Observe(o)
+	if o.Copy = a.stores.Observe(o); o.Copy.Configured {
+		o.Copy.Claims, o.Copy.Failing = fenced.CopyClaims, cmp.Or(o.Copy.Failing, fenced.CopyUnwritable)
+	}
 	o.Ledger.Backups, o.Stored = a.stored.Observe(o)
 	b := a.backups.Observe(o)
 	o.Ledger.BackupTried, o.Ledger.BackupFailed, o.Ledger.FullWanted, o.Ledger.Diverged = b.Tried, b.Failed, b.FullWanted, b.Diverged
+	if o.Copy.StoreDown {
+		o.Copy.Backup = b.Newest
+	}
 	return o
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/supervisor"
+	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/etcd"
@@ -67,6 +68,8 @@ type Parts struct {
 	Names   Names // nil: nothing is published
 	Cloud   Cloud // nil: nothing can be done to machines
 	Hints   []Hints
+	// TakeToCopy is Take for the second store.
+	TakeToCopy Taker
 	// MayBootstrap is the last check before a first bootstrap without data; nil: none.
 	MayBootstrap func(context.Context) error
 }
@@ -92,4 +95,5 @@ var (
 	WorkedFlags = supervisor.WorkedFlags
 	WayBack     = supervisor.WayBack
 	Owner       = dnssync.Owner
+	HoldsRole   = takeover.HoldsRole
 )

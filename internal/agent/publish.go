@@ -53,9 +53,13 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	return r
 }
 
-// reportStore adds a failing store. The leader's agent reports it for the cluster, and any other
+// reportStore adds the second store, and a failing store. The leader's agent reports it for the cluster, and any other
 // node only as the reason why it cannot read the ledger.
 func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
+	if o.Copy.Configured {
+		r.Copy = &cluster.CopyReport{Store: a.stores.Store.String(), Copy: a.stores.Copy.String(), Takeovers: o.Copy.Takeovers}
+		r.Copy.Lag, r.Copy.Late = a.backups.CopyLag()
+	}
 	switch why, since := a.book.Trouble(); {
 	case o.IsKeeper():
 		r.Care.Store, r.Care.StoreSince = why, since

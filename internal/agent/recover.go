@@ -72,15 +72,8 @@ func quorumAt(reports []cluster.Report) (name string, lives bool) {
 // Recover records an operator's word. It is refused while a quorum answers:
 // then nothing is lost that the keeper cannot replace.
 func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.Verdict, error) {
-	switch {
-	case control.CheckReason(q.Reason) != nil:
-		return cluster.Verdict{}, fmt.Errorf("%w: %w", control.ErrRefused, control.CheckReason(q.Reason))
-	case q.NoLog && q.Backup == "":
-		return cluster.Verdict{}, fmt.Errorf("%w: no-log: name the backup to restore without its log, with --backup", control.ErrRefused)
-	case len(q.GiveUp) > 0 && !q.Empty:
-		return cluster.Verdict{}, fmt.Errorf("%w: give-up: it requires --empty", control.ErrRefused)
-	case len(q.Lost) == 0 && !q.Empty && q.Backup == "":
-		return cluster.Verdict{}, fmt.Errorf("%w: say which members are lost (--lost), which backup to restore (--backup), or --empty", control.ErrRefused)
+	if err := checkRecover(q); err != nil {
+		return cluster.Verdict{}, err
 	}
 	if err := a.backups.MayRestore(ctx, q.Backup); err != nil {
 		return cluster.Verdict{}, err
@@ -90,37 +83,67 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 		return cluster.Verdict{}, err
 	}
 	o := plan.Remember(s.Observation)
-	c := o.Ledger.Charter.Value()
-	if err := misnamed(o, append([]cluster.Report{s.Report}, o.Reports...), q); err != nil {
-		return cluster.Verdict{}, err
+	word, err := a.authorize(o, s.Report, q)
+	if err != nil {
+		return word, err
 	}
-	word := cluster.Verdict{Epoch: c.Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog, Reason: q.Reason,
-		Via: a.node.Name, OverrideVeto: q.OverrideVeto}
-	if err := mayPassOver(o, word); err != nil {
-		return cluster.Verdict{}, err
-	}
-	if why := plan.AtStake(o, word).Obstacle; why != "" {
-		return cluster.Verdict{}, fmt.Errorf("%w: %s", control.ErrRefused, why)
-	}
-	word.By, word.At = node.Who(q.By), state.After(s.Observation.Ledger.Verdict.Value().At)
 	err = a.book.WriteVerdict(ctx, word)
 	if err == nil && o.Settings.HasLedger() { // which may have lost the charter, or gone back, unnoticed
-		err = a.book.RewriteCharter(ctx, c)
+		err = a.book.RewriteCharter(ctx, o.Ledger.Charter.Value())
 	}
 	a.node.Spread()
 	a.node.Wake()
 	return word, err
 }
 
+// checkRecover refuses a request that makes no sense in any state.
+func checkRecover(q control.RecoverRequest) error {
+	switch {
+	case control.CheckReason(q.Reason) != nil:
+		return fmt.Errorf("%w: %w", control.ErrRefused, control.CheckReason(q.Reason))
+	case q.NoLog && q.Backup == "":
+		return fmt.Errorf("%w: no-log: name the backup to restore without its log, with --backup", control.ErrRefused)
+	case len(q.GiveUp) > 0 && !q.Empty:
+		return fmt.Errorf("%w: give-up: it requires --empty", control.ErrRefused)
+	case len(q.Lost) == 0 && !q.Empty && q.Backup == "":
+		return fmt.Errorf("%w: say which members are lost (--lost), which backup to restore (--backup), or --empty", control.ErrRefused)
+	}
+	return nil
+}
+
+// authorize returns the recovery authorization for a request, or why nothing would follow from it.
+func (a *Agent) authorize(o plan.Observation, own cluster.Report, q control.RecoverRequest) (cluster.Verdict, error) {
+	if err := misnamed(o, append([]cluster.Report{own}, o.Reports...), q); err != nil {
+		return cluster.Verdict{}, err
+	}
+	v := cluster.Verdict{Epoch: o.Ledger.Charter.Value().Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog,
+		Reason: q.Reason, Via: a.node.Name, OverrideVeto: q.OverrideVeto}
+	if err := mayPassOver(o, v); err != nil {
+		return cluster.Verdict{}, err
+	}
+	if why := plan.AtStake(o, v).Obstacle; why != "" {
+		return cluster.Verdict{}, fmt.Errorf("%w: %s", control.ErrRefused, why)
+	}
+	v.By, v.At = node.Who(q.By), state.After(o.Ledger.Verdict.Value().At)
+	return v, nil
+}
+
 // Claim implements control.Fencer.
 func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.ClaimAnswer, error) {
 	o := a.node.Latest().Observation
 	claim := plan.OperatorClaim(o, cluster.Verdict{Lost: q.Lost})
+	if q.Takeover > 0 { // every member that counts as lost is named
+		claim = cluster.ClaimEntry{Epoch: q.Takeover, By: o.Self.Name}
+	}
 	if !o.Settings.HasLedger() || claim.Epoch == 0 {
 		return control.ClaimAnswer{}, fmt.Errorf("%w: no bootstrap record is known from a store, so nobody can be asked", control.ErrRefused)
 	}
-	veto, err := a.fence.Ask(ctx, claim)
-	return control.ClaimAnswer{Veto: veto, LogGrows: plan.LogGrows(a.node.Latest().Observation)}, err
+	got, err := a.fence.Ask(ctx, claim, q.Takeover > 0)
+	answer := control.ClaimAnswer{Veto: got.Veto, LogGrows: plan.LogGrows(a.node.Latest().Observation)}
+	if got.Unasked != nil {
+		answer.Unasked = got.Unasked.Error()
+	}
+	return answer, err
 }
 
 // Acknowledge implements control.Fencer.

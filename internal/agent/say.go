@@ -18,6 +18,8 @@ type narrator struct {
 	lastErr  string
 	failed   *plan.Decision // the last one, if it failed
 	failure  string         // its error, which is logged once
+
+	journalled map[string]entered // decisions that have not been done since
 }
 
 // stepFailed names the step in its error.

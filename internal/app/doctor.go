@@ -71,8 +71,8 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 		f.Store, f.Node.Backups = &s, w.readBackups(ctx, s)
 	}
 	if w.Parts.Copy != nil {
-		s := doctor.LookAtRights(ctx, w.Parts.Copy)
-		f.Node.Copy = &s
+		s := doctor.LookAtStore(ctx, w.Parts.Copy, w.Config.Cluster)
+		f.Node.Copy, f.Node.Copied = &s, w.lookAtCopy(ctx)
 	}
 	f.Certs, f.Refused, f.Open = doctor.LookAtCerts(cfg), cfg.Refused(), cfg.Exposure()
 	return f
@@ -196,6 +196,17 @@ func (w *Wiring) ownReport(ctx context.Context) cluster.Report {
 		return cluster.Report{}
 	}
 	return r
+}
+
+// lookAtCopy asks this node's agent, if one runs, how far the second store is behind.
+func (w *Wiring) lookAtCopy(ctx context.Context) doctor.Copy {
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	s, err := control.NewClient(w.agentAt(w.Config.Host, w.Config.AgentPort), w.Parts.HTTP).Status(ctx)
+	if err != nil || s.Stores == nil || s.Cluster != w.Config.Cluster {
+		return doctor.Copy{}
+	}
+	return doctor.Copy{Lag: s.Stores.CopyLag, Late: s.CopyBehind}
 }
 
 func (w *Wiring) agentAt(host string, port int) string {

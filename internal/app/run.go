@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/config"
@@ -18,6 +19,29 @@ import (
 
 // Run runs the agent until ctx ends. It logs to errOut.
 func Run(ctx context.Context, version string, c config.Config, errOut io.Writer) error {
+	var before *agent.Agent
+	for {
+		err := runOnce(ctx, version, c, errOut, func(a *agent.Agent) {
+			if before != nil {
+				a.Continue(before)
+			}
+			before = a
+		})
+		if !errors.Is(err, agent.ErrSwapped) {
+			return err
+		}
+		c, _, _ = c.Reload()  // the next agent reports what is wrong with the file
+		if ctx.Err() != nil { // it must still stop etcd, so it has to be wired first
+			var stop context.CancelFunc
+			ctx, stop = context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+			defer stop()
+		}
+	}
+}
+
+// runOnce runs one agent, with the stores in the roles that the data directory remembers.
+// It calls made before the agent runs.
+func runOnce(ctx context.Context, version string, c config.Config, errOut io.Writer, made func(*agent.Agent)) error {
 	w, err := Wire(ctx, version, c, errOut)
 	if err != nil {
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
@@ -45,6 +69,7 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 		ln.Close()
 		return input.Bad(errors.Join(err, w.checkFiles())) // of data-dir: it cannot be made, or another agent has it
 	}
+	made(a)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	stopHealth, err := w.serveHealth(func() (bool, string) {

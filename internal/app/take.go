@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/background"
 )
 
@@ -48,6 +49,7 @@ type TakeJob struct {
 	User     config.Process `json:"User"` // etcd's user, and nothing else of it
 	DB       string         `json:"DB"`   // the member's database file
 	Meta     backup.Meta    `json:"Meta"`
+	ToCopy   bool           `json:"ToCopy"` // Stored is a second store, which needs no conditional writes
 }
 
 // Taken is what it prints.
@@ -59,12 +61,15 @@ type Taken struct {
 // taker takes backups in a process that gets what etcd and its clients leave of
 // processors and disk: goroutines that a yielding one starts would not yield, and
 // one that waits for a processor would hold up the agent.
-func taker(c config.Config, files etcd.TLSFiles, log *slog.Logger) agent.Taker {
+func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) agent.Taker {
+	if toCopy {
+		c.Store = c.BackupCopy
+	}
 	if strings.HasPrefix(c.Store, "mem:") {
 		return nil // another process would have a store of its own
 	}
 	return func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error) {
-		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, TLS: files, DB: liveDatabase(c), Meta: meta,
+		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
 			User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
 		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
 			if urgent || isSmall(job.DB) {
@@ -92,6 +97,9 @@ func takeBackup(ctx context.Context, job TakeJob) (Taken, error) {
 		return Taken{}, err
 	}
 	defer st.Close()
+	if job.ToCopy {
+		st.Sealed = backup.Sealed(store.Lenient{Store: st.Store}, job.Stored.Sealer())
+	}
 	c := etcd.Dial(job.Endpoint, job.TLS, etcdUser(job.User))
 	defer c.Close()
 	b, err := backup.Take(ctx, backup.Beside(c, job.DB), st.Sealed, job.Meta)

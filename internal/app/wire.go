@@ -66,6 +66,10 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 			return nil, input.Bad(fmt.Errorf("backup-copy: %w", err))
 		}
 	}
+	if second != nil && agent.HoldsRole(w.Config.DataDir, second) { // after a takeover
+		st, second = second, st
+		w.Config.Store, w.Config.BackupCopy = w.Config.BackupCopy, w.Config.Store
+	}
 	auth := etcdUser(w.Config.Process)
 	client, peer := etcdFiles(w.Config.Files()), etcdFiles(w.Config.PeerFiles())
 	w.Options = agent.Options{Settings: settings(w.Config), Retention: retention(w.Config), Name: w.Config.Name, Zone: w.Config.Zone, Host: w.Config.Host,
@@ -79,7 +83,8 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}
-	w.Parts.Take, w.Parts.Extract = taker(w.Config, client, log), extractor(w.Config)
+	w.Parts.Take, w.Parts.Extract = taker(w.Config, false, client, log), extractor(w.Config)
+	w.Parts.TakeToCopy = taker(w.Config, true, client, log)
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them
 		w.Options.ProveEvery, w.Parts.Prove, w.Parts.Reread = w.Config.BackupVerify, prover(w.Config), rereader(w.Config)
 	}

@@ -38,6 +38,7 @@ type cli struct {
 	Pause       pauseCmd       `cmd:"" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
 	Resume      resumeCmd      `cmd:"" help:"End a pause."`
 	Recover     recoverCmd     `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
+	SwapStores  swapStoresCmd  `cmd:"" help:"Make the second store the store of a running cluster, and the store its copy."`
 	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
 	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster, or one prefix, back to an earlier revision or time."`
 	Data        dataCmd        `cmd:"" help:"Show from the store what changed and when, earlier values, and what fills the database."`

@@ -29,6 +29,7 @@ type recoverCmd struct {
 	Empty        bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
 	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
 	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop and move their data aside, so the cluster loses the writes that only they hold."`
+	FromCopy     bool     `help:"Take over after the store is lost too: make --backup-copy the cluster's store, and declare lost every member that does not respond with its data."`
 	Reason       string   `help:"Reason, recorded in the ledger."`
 	Wait         bool     `help:"Follow the recovery until the cluster has quorum. Exit code 1 if an agent needs an operator first."`
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
@@ -37,8 +38,8 @@ type recoverCmd struct {
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	switch {
-	case len(c.Lost) == 0 && !c.Empty && c.Backup == "":
-		return input.Bad(fmt.Errorf("lost: name the members whose disks will never come back, or give --backup or --empty"))
+	case len(c.Lost) == 0 && !c.Empty && c.Backup == "" && !c.FromCopy:
+		return input.Bad(fmt.Errorf("lost: name the members whose disks will never come back, or give --backup, --empty or --from-copy"))
 	case c.NoLog && c.Backup == "":
 		return input.Bad(fmt.Errorf("no-log: requires --backup"))
 	case len(c.GiveUp) > 0 && !c.Empty:
@@ -47,11 +48,17 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err := control.CheckReason(c.Reason); err != nil {
 		return input.Bad(err)
 	}
+	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator(), OverrideVeto: c.OverrideVeto}
+	if c.FromCopy {
+		return c.fromCopy(ctx, to, q)
+	}
 	e, s, err := c.atStake(ctx)
 	if err != nil {
 		return err
 	}
-	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator(), OverrideVeto: c.OverrideVeto}
+	if why := e.Observation.Copy; why.StoreDown && why.Failing == "" {
+		return fmt.Errorf("%w: the cluster's store does not answer, but the second store does; if the store is lost too, run `quorate recover --from-copy`", control.ErrRefused)
+	}
 	listed, err := c.listed(ctx)
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
 		return err
@@ -61,7 +68,7 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	}
 	fmt.Fprintf(out, "%s says: %s\n", e.Observation.Self.Name, e.Line)
 	if e.Observation.Settings.HasLedger() {
-		if err := c.askForVeto(ctx, out); err != nil {
+		if err := c.askForVeto(ctx, out, 0); err != nil {
 			return err
 		}
 	}
@@ -73,6 +80,12 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
+	return c.recorded(ctx, to, v)
+}
+
+// recorded reports the authorization and, with --wait, the recovery.
+func (c *recoverCmd) recorded(ctx context.Context, to streams, v cluster.Verdict) error {
+	out := c.text(to)
 	if !c.Wait {
 		fmt.Fprintf(out, "recorded for epoch %d; the cluster has no quorum yet: follow the recovery with `quorate status --watch`\n", v.Epoch)
 		return c.result(to, v)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -22,12 +23,19 @@ func (c *recoverCmd) patientTarget() config.Target {
 	return t
 }
 
+// slowTarget is for requests during which the agent lists the log.
+func (c *recoverCmd) slowTarget() config.Target {
+	t := c.Target
+	t.Timeout = max(t.Timeout, previewLimit)
+	return t
+}
+
 // askForVeto shows whether the epoch's members object through the store, and refuses if they do
-// and the operator has not overridden that.
-func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
+// and the operator has not overridden that. takeover is control.ClaimRequest's.
+func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover cluster.Epoch) error {
 	answer, err := withProgress(out, "Asking through the store whether the cluster is still running...", func() (control.ClaimAnswer, error) {
 		return onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
-			return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost})
+			return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost, Takeover: takeover})
 		})
 	})
 	var veto string
@@ -46,6 +54,9 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer) error {
 		veto = "the cluster is still uploading its Raft log"
 	default:
 		fmt.Fprintln(out, "No member has answered that it is.")
+		if answer.Unasked != "" {
+			fmt.Fprintf(out, "Members that reach only the other store were not asked (%s). Make sure that they are off, or that no client uses them.\n", answer.Unasked)
+		}
 		return nil
 	}
 	if !c.OverrideVeto {

@@ -100,7 +100,14 @@ func printStatus(out io.Writer, s control.Status) {
 	if places := slices.Concat(canLose("zone", s.Zones), canLose("region", s.Regions)); len(places) > 0 {
 		fmt.Fprintln(out, strings.Join(places, "  "))
 	}
-	notes := []string{s.Store, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss}
+	if st := s.Stores; st != nil {
+		fmt.Fprintf(out, "store %s  copy %s", st.Store, st.Copy)
+		if st.CopyLag != nil {
+			fmt.Fprintf(out, "  lag %s", st.CopyLag.Round(time.Second))
+		}
+		fmt.Fprintln(out)
+	}
+	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}

@@ -122,7 +122,7 @@ type Backups struct {
 	BackupKeepWeekly    int           `type:"setting" env:"QUORATE_BACKUP_KEEP_WEEKLY" default:"4" placeholder:"N" help:"Keep one snapshot for each of the last N weeks (from Monday, UTC) that have one (default ${default}). May change while running."`
 	BackupKeepMonthly   int           `type:"setting" env:"QUORATE_BACKUP_KEEP_MONTHLY" default:"0" placeholder:"N" help:"Keep one snapshot for each of the last N months (UTC) that have one (default ${default}). May change while running."`
 	BackupVerify        time.Duration `name:"backup-verify-interval" type:"setting" env:"QUORATE_BACKUP_VERIFY_INTERVAL" default:"6h" placeholder:"TIME" help:"How often to test a restore, besides once after each bootstrap, recovery or rewind: a follower restores the backups inside --data-dir, starts an etcd on them and compares it with the cluster; 0 is never (default ${default})."`
-	BackupCopy          string        `env:"QUORATE_BACKUP_COPY" placeholder:"URL" help:"A second store that receives a copy of every backup. It may lag behind, and never delays --store. Default: none."`
+	BackupCopy          string        `env:"QUORATE_BACKUP_COPY" placeholder:"URL" help:"A second store with a current copy of the backups and the ledger. It gets the backups while --store is down, and can take over. Default: none."`
 }
 
 // ServerTLS is for etcd's client port and the agent's port, and for quorate's

@@ -56,6 +56,9 @@ type Status struct {
 	ShippingStopped string `json:"shipping_stopped,omitempty"`
 	// Unpruned is why the stored log keeps growing, and the remedy.
 	Unpruned string `json:"unpruned,omitempty"`
+	// Stores is nil without a second store. CopyBehind is why that one is not current.
+	Stores     *Stores `json:"stores,omitempty"`
+	CopyBehind string  `json:"copy_behind,omitempty"`
 	// Loss describes the writes lost by the restore that began this epoch.
 	Loss string `json:"loss,omitempty"`
 	// Losses are quarantined data directories with writes that the current epoch lacks, until an
@@ -207,6 +210,10 @@ func checkNames(q any) error {
 		return checkLines("holder", q.Holder)
 	case RecoverRequest:
 		return errors.Join(checkLines("by", q.By), checkLines("lost", q.Lost...), checkLines("give_up", q.GiveUp...))
+	case TakeoverRequest:
+		return checkNames(q.RecoverRequest)
+	case SwapRequest:
+		return checkLines("by", q.By)
 	case ClaimRequest:
 		return checkLines("lost", q.Lost...)
 	case AcknowledgeRequest:

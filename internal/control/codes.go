@@ -24,6 +24,7 @@ const (
 	CodeStoreUnconditional Code = "store_unconditional"  // the store's create-if-absent is not atomic
 	CodeShippingStopped    Code = "shipping_stopped"     // committed writes do not reach the store
 	CodeSnapshotsFailing   Code = "snapshots_failing"    // snapshots fail, or an agent may not take them
+	CodeCopyBehind         Code = "copy_behind"          // the second store fails, or lacks recent backups
 	CodeBackupDamaged      Code = "backup_damaged"       // a restore test found damage in the store
 	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
 	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error

@@ -19,6 +19,8 @@ type Fencer interface {
 // ClaimRequest names the members that the operator would declare lost (POST /v1/recover/claim).
 type ClaimRequest struct {
 	Lost []string `json:"lost,omitempty"`
+	// Takeover is the epoch that a takeover would end, or 0 for a recovery in the cluster's store.
+	Takeover cluster.Epoch `json:"takeover,omitempty"`
 }
 
 // ClaimAnswer is empty if the epoch shows no sign of life.
@@ -26,6 +28,8 @@ type ClaimAnswer struct {
 	Veto *cluster.ClaimEntry `json:"veto,omitempty"`
 	// LogGrows says that the epoch's Raft log is still being uploaded.
 	LogGrows bool `json:"log_grows,omitempty"`
+	// Unasked is why the members could not be asked through the other of two stores.
+	Unasked string `json:"unasked,omitempty"`
 }
 
 // AcknowledgeRequest accepts the loss of the writes that status reports (POST /v1/acknowledge).

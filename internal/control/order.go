@@ -75,6 +75,12 @@ func orderOf(q any) (o Order, passedOn bool) {
 			o.Command += ", overriding any veto"
 		}
 		return o, false
+	case TakeoverRequest:
+		o, _ = orderOf(q.RecoverRequest)
+		o.Command = strings.Replace(o.Command, "recover", "recover from the copy", 1)
+		return o, false
+	case SwapRequest:
+		return Order{Command: "swap the stores", By: q.By, Reason: q.Reason}, false
 	case AcknowledgeRequest:
 		return Order{Command: "acknowledge lost writes", By: q.By}, false
 	case RewindRequest:

@@ -40,6 +40,9 @@ var rights = map[string]pki.Role{
 
 	"POST /v1/rewind/prefix/preview": pki.Operator,
 	"POST /v1/rewind/prefix":         pki.Operator,
+	"POST /v1/takeover/preview":      pki.Operator,
+	"POST /v1/takeover":              pki.Operator,
+	"POST /v1/stores/swap":           pki.Operator,
 
 	"POST /v1/report":         pki.Member,
 	"POST /v1/hold":           pki.Member,

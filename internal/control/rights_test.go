@@ -52,6 +52,7 @@ func TestRights(t *testing.T) {
 		"POST /v1/pause": changes, "POST /v1/resume": changes, "POST /v1/recover": changes, "POST /v1/leave": changes, "POST /v1/roll": changes,
 		"POST /v1/recover/claim": changes, "POST /v1/acknowledge": changes, "POST /v1/backup": changes, "POST /v1/rewind": changes, "POST /v1/rewind/preview": changes,
 		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes,
+		"POST /v1/takeover": changes, "POST /v1/takeover/preview": changes, "POST /v1/stores/swap": changes,
 		"POST /v1/report": internal, "POST /v1/hold": internal, "POST /v1/rewind/prepare": internal,
 	}
 	var served []string

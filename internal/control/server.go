@@ -21,6 +21,7 @@ type Agent interface {
 	Rewinder
 	PrefixRewinder
 	Fencer
+	Swapper
 	Report() cluster.Report
 	// ReportNow is Report, except that it reads where the Raft log ends now.
 	ReportNow() cluster.Report
@@ -148,6 +149,7 @@ func Handler(n Agent) http.Handler {
 	serveRewind(mux, n)
 	servePrefixRewind(mux, n)
 	serveFence(mux, n)
+	serveTakeover(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())
 		mux.Handle("GET /page/", p.Page())
@@ -228,7 +230,7 @@ func post[Q, A any](do func(context.Context, Q) (A, error)) http.HandlerFunc {
 // answer, and may have ordered the opposite since, wants it no more.
 func isOrder(q any) bool {
 	switch q := q.(type) {
-	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
+	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, TakeoverQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
 		return false
 	case RollRequest:
 		return !q.Plan

@@ -64,6 +64,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	}
 	s.Lacks, s.Store = leader.Lacks, storeTrouble(reports, leader)
 	s.noteBackups(reports, leader)
+	s.noteStores(reports, leader)
 	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
 		s.Damaged = reports[i].Name
 	}

@@ -36,6 +36,9 @@ func (s *Status) judge(led bool) {
 	}
 	degradeIf(s.Damaged, CodeBackupDamaged, "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --deep`", s.Damaged)
 	s.Degrade(CodeRestoreTestFailing, s.Untested)
+	if s.Stores != nil && !s.Stores.unattended { // which is normal while agents are restarted one at a time
+		s.Degrade(CodeCopyBehind, s.CopyBehind)
+	}
 	for _, n := range s.Nodes {
 		alarms := strings.Join(n.Alarms, ", ")
 		degradeIf(alarms, CodeEtcdAlarm, "%s: %s", n.Name, alarms)

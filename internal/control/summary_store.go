@@ -40,6 +40,8 @@ func keeperOnStore(k cluster.Report) string {
 	switch {
 	case k.Care.Store == "":
 		return ""
+	case k.Copy != nil && k.Copy.Late == "":
+		return fmt.Sprintf("the store has been unavailable since %s, so backups go to the second store and members are not replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	case k.LedgerApart:
 		return fmt.Sprintf("the ledger has been unavailable since %s, so members cannot be replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	}

@@ -165,9 +165,7 @@ func Judge(f Facts) []Check {
 	if f.Node.Backups != nil {
 		add("backups", NoGo, "not readable", f.Node.Backups.Error())
 	}
-	if f.Node.Copy != nil {
-		out = append(out, rights("second store rights", f.Node.Copy))
-	}
+	out = append(out, secondStore(f.Node.Copy, f.Node.Copied)...)
 	for _, c := range f.Certs {
 		out = append(out, cert(c, f.Now))
 	}

@@ -98,13 +98,13 @@ func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
 	probe, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	err := ledger.Open(st, cluster).Probe(probe)
-	d := LookAtRights(ctx, st)
+	d := lookAtRights(ctx, st)
 	d.Create = err
 	return d
 }
 
-// LookAtRights is LookAtStore without conditional writes, which a second store does not need.
-func LookAtRights(ctx context.Context, st *store.Store) Store {
+// lookAtRights is LookAtStore without conditional writes.
+func lookAtRights(ctx context.Context, st *store.Store) Store {
 	d := Store{Name: st.String()}
 	within := func(act func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, Limit)

@@ -15,6 +15,7 @@ type Node struct {
 	// Backups is why the store's backups cannot be read; Copy is the second store, if there is one.
 	Backups error
 	Copy    *Store
+	Copied  Copy
 }
 
 func (n Node) files() Check {

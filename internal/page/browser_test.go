@@ -23,6 +23,8 @@ func TestInBrowser(t *testing.T) {
 	s.Cluster, s.Leader, s.Nodes[0].Name, f.Reports[0].Name, f.Reports[0].Zone = markup, markup, markup, markup, markup
 	s.State, s.Code, s.Reason = control.Degraded, control.CodeStoreFailing, markup
 	s.Zones, s.Regions = &control.Spread{CanLose: true}, &control.Spread{Critical: []string{markup}}
+	lag := 42 * time.Second
+	s.Stores, s.CopyBehind = &control.Stores{Store: "s3://one", Copy: markup, CopyLag: &lag}, "the second store is not current"
 	s.Lock = &cluster.Lock{Holder: markup, Reason: markup, Expires: time.Now().Add(time.Hour)}
 	s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollUpgrade, To: cluster.Version{Major: 3, Minor: 7}, State: cluster.RollOpen, OrderedBy: "ops", Reason: markup}
 	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
@@ -41,6 +43,7 @@ func TestInBrowser(t *testing.T) {
 	b.Open(server.URL)
 	b.Shows("#health", "Degraded", markup+" store_failing", markup+" paused maintenance")
 	b.Shows("#health", "It can lose any zone. It cannot lose region "+markup)
+	b.Shows("#health", "Store s3://one, copy "+markup+". The copy is 42 s behind.", "the second store is not current")
 	b.Shows("#step", "quorate backup create", "docs/runbook.md#backups-are-failing")
 	b.Shows("#roll", "Rolling upgrade to etcd 3.7.0", "Ordered by ops: "+markup, "1 of 3 done", "b: restarting")
 	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234", "Next: run quorate resume")

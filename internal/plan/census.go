@@ -151,7 +151,7 @@ func holder(o Observation, s suspect) (cluster.Report, bool) {
 // where quorate has not stamped it yet, as the adopted cluster's.
 func holdsEpoch(o Observation, d cluster.Disk) bool {
 	if d.Stamp != nil {
-		return d.Stamp.Epoch == o.epoch()
+		return d.Stamp.Epoch == o.epoch() && !overtaken(o, d)
 	}
 	return d.ClusterID == o.Ledger.Charter.Value().Seed.ClusterID
 }

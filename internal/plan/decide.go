@@ -26,6 +26,8 @@ func decide(o Observation) Decision {
 		return wait("disk_unread", o.Disk.Detail)
 	case o.OfAnother():
 		return refuse("data_other_cluster", "the data directory says ", o.Disk.Stamp.Cluster, ", --cluster says ", o.Settings.Cluster)
+	case overtaken(o, o.Disk):
+		return yieldToTakeover(o)
 	case fenced(o) && o.Disk.Damage == "":
 		return succeed(o)
 	case original(o) != "":
@@ -124,7 +126,7 @@ func resume(o Observation) Decision {
 	k, found, _ := o.keeper()
 	sameCluster := found && k.Etcd.ClusterID == o.Disk.ClusterID
 	switch {
-	case c.Unknown() && o.Ledger.Asking && o.Now.Sub(o.Self.Since) < ledgerPatience:
+	case (c.Unknown() && o.Ledger.Asking || o.Copy.Asking && o.Copy.Failing == "") && o.Now.Sub(o.Self.Since) < ledgerPatience:
 		return wait("epoch_check")
 	case HeardOver(o) != "":
 		return wait("later_epoch_ledger_unread", HeardOver(o))

@@ -50,9 +50,12 @@ func epochObstacle(o Observation) (Decision, bool) {
 	case barredByLoss(o):
 		return refuse("loss_unacknowledged"), true
 	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), v.OverrideVeto:
-		return Decision{}, false
+		return copyObstacle(o)
 	}
 	if d, held := awaitSilence(o); held {
+		return d, true
+	}
+	if d, held := copyObstacle(o); held {
 		return d, true
 	}
 	if deaf := cannotVeto(o); len(deaf) > 0 && !authorized {

@@ -187,10 +187,10 @@ func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 	}
 	told := []cluster.Successor{r.Successor}
 	if r.Charter != nil {
-		told = append(told, successorIn(*r.Charter, r.Name))
+		told = append(told, SuccessorIn(*r.Charter, r.Name))
 	}
 	if r.Disk.Stamp != nil {
-		told = append(told, successorIn(r.Disk.Stamp.Charter, r.Name))
+		told = append(told, SuccessorIn(r.Disk.Stamp.Charter, r.Name))
 	}
 	for _, x := range told {
 		if x.Epoch > s.Epoch && x.Identity == s.Charter.Identity() {
@@ -200,8 +200,9 @@ func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 	return cluster.Successor{}, false
 }
 
-func successorIn(c cluster.Charter, by string) cluster.Successor {
-	return cluster.Successor{Identity: c.Identity(), Epoch: c.Epoch, Nonce: c.Nonce, By: by}
+// SuccessorIn returns the statement, by that node, that c's epoch exists.
+func SuccessorIn(c cluster.Charter, by string) cluster.Successor {
+	return cluster.Successor{Identity: c.Identity(), Epoch: c.Epoch, Nonce: c.Nonce, By: by, Takeovers: c.Takeovers}
 }
 
 // HeardOver names an agent that has reported a later epoch than the local data's, unless the ledger

@@ -160,6 +160,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		Cluster: o.Settings.Cluster, Epoch: e, Founders: founders, Seed: seed,
 		Token: o.Settings.Cluster + "-" + itoa(e) + "-" + o.Nonce,
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o),
+		Takeovers: max(o.Copy.Takeovers, o.Ledger.Charter.Value().Takeovers),
 	}
 	return c.After(o.Ledger.Charter.Value())
 }

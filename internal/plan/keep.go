@@ -18,6 +18,9 @@ func keep(o Observation) Decision {
 	if d, ok := tendMachines(o, torn != "" || lock.Unknown() || lock.Value().Held(o.Now)); ok {
 		return d
 	}
+	if d, ok := backUpToCopy(o, h); ok && torn == "" {
+		return d
+	}
 	if d, ok := declare(o, h); ok {
 		return d
 	}
@@ -121,7 +124,7 @@ func readySteps(o Observation) []Step {
 
 func checkpointOutdated(o Observation) bool {
 	stored, members := o.Ledger.Checkpoint.Value(), o.Members.Value()
-	return !sameMembers(stored.Members, members) || o.Settings.HasLedger() && !slices.Equal(stored.Vetoers, vetoers(o, members))
+	return stored.Copied || !sameMembers(stored.Members, members) || o.Settings.HasLedger() && !slices.Equal(stored.Vetoers, vetoers(o, members))
 }
 
 // lapseAfter is how long a quorum lives on before an operator's word that it was

@@ -25,6 +25,7 @@ type Observation struct {
 	Rewind *cluster.Charter `json:"rewind,omitempty"`
 	// Fence is what is known of the claims on the current epoch.
 	Fence Fence `json:"fence"`
+	Copy  Copy  `json:"copy,omitzero"`
 	// Successor is a later epoch that another agent has reported and the ledger has not refuted.
 	// ToldOver names that agent, once etcd must not run.
 	Successor cluster.Successor          `json:"successor,omitzero"`
@@ -193,6 +194,8 @@ type Backups struct {
 	NoKey string `json:"no_key,omitempty"`
 	// Loss describes what Backup and its log lack of a newer snapshot that cannot be used.
 	Loss string `json:"loss,omitempty"`
+	// Unpulled is why the store may lack later writes that the second store holds.
+	Unpulled string `json:"unpulled,omitempty"`
 	// Grew is when this node last saw the stored log grow while WatchesLog held. It is zero
 	// again once the node sees a quorum.
 	Grew time.Time `json:"grew,omitzero"`

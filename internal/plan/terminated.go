@@ -15,10 +15,10 @@ const logStopped = 4 * time.Second
 func (s Settings) ShipDelay() time.Duration { return max(s.ShipEvery-cluster.ShipEvery, 0) }
 
 // quorumEnded says that there is nobody to wait for during the founding wait: the quorum is
-// reported terminated, and the stored log has stopped. It shortens that wait and nothing
-// else: recovery still has to prove every loss.
+// reported terminated, and the stored log has stopped, or an operator has ordered a takeover.
+// It shortens that wait and nothing else: recovery still has to prove every loss.
 func quorumEnded(o Observation) bool {
-	return o.Ledger.Still >= logStopped+o.Settings.ShipDelay() && o.Ledger.Grew.IsZero() && quorumTerminated(o) && allAccountedFor(o)
+	return tookOver(o) || o.Ledger.Still >= logStopped+o.Settings.ShipDelay() && o.Ledger.Grew.IsZero() && quorumTerminated(o) && allAccountedFor(o)
 }
 
 // WatchesLog says that the agent should measure Ledger.Still and Ledger.Grew.

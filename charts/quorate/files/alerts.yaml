@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: The stored log grows because no restore test passes.
           runbook: docs/runbook.md#status-codes
+      - alert: QuorateCopyBehind
+        expr: max by (job) (quorate_backup_copy_behind) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The second store fails, or lacks recent backups.
+          runbook: docs/runbook.md#status-codes
       - alert: QuorateStoreRolledBack
         expr: max by (job) (quorate_store_rolled_back) > 0
         labels: {severity: critical}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/mirror"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -24,7 +25,9 @@ import (
 type Parts struct {
 	node.Vault
 	Copy       *store.Store // nil: none
+	Second     Second       // of Copy
 	Take       Taker        // nil: backups are taken in this process
+	TakeToCopy Taker        // likewise, while the store is down
 	Prove      Prover       // nil: nothing is proven
 	Reread     Rereader     // nil: nor is what is older read again
 	Deltas     bool
@@ -54,6 +57,7 @@ type Backups struct {
 	turn     chan struct{} // of room one: who takes a backup here holds it
 	look     time.Duration // lookEvery, but in tests; never changed
 	shipping *shipping     // nil: the raft log is not shipped
+	pair     *mirror.Pair  // nil: there is no second store
 	results  *prometheus.CounterVec
 
 	// Each of these synchronizes itself.
@@ -83,8 +87,9 @@ func New(n *node.Node, p Parts) *Backups {
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
-	if p.Copy != nil {
-		n.GaugeFunc("backup_copy_lag_seconds", "Age of the oldest backup missing from the second store; 0 if none is missing. Leader only.", bs.copying.seconds)
+	if bs.pair = bs.newPair(); bs.pair != nil {
+		n.GaugeFunc("backup_copy_lag_seconds", "Age of the oldest write, snapshot or ledger record missing from the second store; 0 if none is missing. Leader only.",
+			func() float64 { lag, _ := bs.CopyLag(); return lag.Behind.Seconds() })
 	}
 	return bs
 }
@@ -102,7 +107,7 @@ func (bs *Backups) Open() (err error) {
 // Run starts the background work, which ends with ctx.
 func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
-		bs.Go(ctx, bs.shipping.run)
+		bs.Go(ctx, bs.ship)
 	}
 	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchHistory, bs.readFirstTip, bs.watchProofs)
 }
@@ -119,6 +124,7 @@ type Facts struct {
 	Tried                time.Time
 	Failed               []string
 	FullWanted, Diverged bool
+	Newest               cluster.Backup // that any agent knows; no key: none
 }
 
 // Observe returns what is known of the backups. It needs the reports, the ledger and o.Stored.
@@ -130,6 +136,9 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 	f := Facts{Tried: bs.tried, Failed: bs.failed}
 	bs.mu.Unlock()
 	f.FullWanted = bs.fullWanted(o)
+	if b := bs.newestBackup(o); b != nil {
+		f.Newest = *b
+	}
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -14,118 +15,137 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
-	// copyLook is how often the keeper asks itself, not the stores, whether there
-	// is something new to copy.
+	// copyLook is how often the leader's agent checks its own facts for something new to copy.
 	copyLook = time.Second
-	// copyGap parts two comparisons of the stores: each lists both.
-	copyGap = 30 * time.Second
-	// copyRetry parts a failed one from the next, and twice as much that one from
-	// another, up to copyGap.
+	// The pause after a failed comparison doubles from copyRetry to copyGap.
 	copyRetry = 5 * time.Second
-	// copyLimit bounds one of them.
+	copyGap   = 30 * time.Second
+	// copyLimit bounds one comparison.
 	copyLimit = 6 * time.Hour
+	// wholeEvery is how often the two logs are compared without a reason.
+	wholeEvery = 6 * time.Hour
 )
 
-// lagging is how far the copy is behind, for the metric.
+// lagging is the state of the leader's comparisons of the two stores.
 type lagging struct {
-	mu    sync.Mutex
-	known string    // what is to be copied, as far as is known
-	since time.Time // since when something is; zero: nothing
+	mu       sync.Mutex
+	since    time.Time // when a snapshot that the copy lacks became known; zero: none
+	failures int       // in a row
+	failure  error
+
+	logAt atomic.Pointer[time.Time] // when the last successful comparison of the logs began
 
 	late   backup.Late // of watchCopy alone, as what follows
 	pruned pruned
 }
 
-// note says that the first store holds what mark stands for.
-func (l *lagging) note(mark string, now time.Time) (behind bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if mark != l.known && l.since.IsZero() {
-		l.since = now
-	}
-	l.known = mark
-	return !l.since.IsZero()
-}
-
-// caught says that the copy has all that was there when that mark was noted.
-// What has come since is behind from then on.
-func (l *lagging) caught(mark string, began time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.since = time.Time{}
-	if l.known != mark {
-		l.since = began
-	}
-}
-
-// seconds is the lag: 0 when the copy has all.
-func (l *lagging) seconds() float64 {
+func (l *lagging) begin() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.since.IsZero() {
-		return 0
+		l.since = time.Now()
 	}
-	return time.Since(l.since).Seconds()
 }
 
-// watchCopy brings the second store up to the first, while this node is the
-// keeper. It delays nothing else; with nothing new it asks the stores nothing.
+// end notes the result of a comparison. nil also stands for nothing to compare.
+func (l *lagging) end(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failures, l.failure = l.failures+1, err; err == nil {
+		l.since, l.failures = time.Time{}, 0
+	}
+}
+
+func (l *lagging) lag() (lag cluster.Lag, failures int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.since.IsZero() {
+		lag.Behind = time.Since(l.since)
+	}
+	if l.failure != nil {
+		lag.Failing = l.failure.Error()
+	}
+	return lag, l.failures
+}
+
+// compared is what the store held when the copy was last brought up to it.
+type compared struct {
+	snapshot string
+	chain    string // "": the logs have not been compared
+	logAt    time.Time
+}
+
+// watchCopy has the leader's agent copy each new snapshot. The shipper feeds the log, so the logs
+// are compared only after a change of leader or chain, after an outage, and while the shipper does not
+// reach one of the stores.
 func (bs *Backups) watchCopy(ctx context.Context) {
 	if bs.Copy == nil || bs.Store == nil {
 		return
 	}
+	var last compared
 	pause := copyRetry
 	bs.copying.late = backup.Late{}
 	for clock.Sleep(ctx, copyLook); ctx.Err() == nil; clock.Sleep(ctx, copyLook) {
 		s := bs.Latest()
-		if !s.Report.Keeper {
-			bs.copying.leave()
+		if !s.Report.Keeper || bs.Store.Down() != nil {
+			last = compared{}
+			bs.copying.end(nil)
 			continue
 		}
-		mark, began := bs.storedMark(s), time.Now()
-		if !bs.copying.note(mark, began) {
+		end := bs.logEnd(s)
+		now := compared{chain: fmt.Sprint(end.Epoch, end.Chain), logAt: time.Now()}
+		if b := bs.newestBackup(s.Observation); b != nil {
+			now.snapshot = b.Key
+		}
+		first, second := bs.logLags()
+		age := time.Since(last.logAt)
+		withLog := now.chain != last.chain || age >= wholeEvery || age >= copyGap && (bs.unfed() || max(first.Behind, second.Behind) >= logLate+bs.ShipDelay)
+		if !withLog && now.snapshot == last.snapshot {
 			continue
 		}
-		err := bs.copyOnce(ctx)
+		if now.snapshot != last.snapshot {
+			bs.copying.begin()
+		}
+		if bs.copyDown() != nil {
+			continue
+		}
+		err := bs.copyOnce(ctx, withLog)
 		bs.WarnOnce("could not copy backups to the second store; retrying", err, "copy", bs.Copy.String())
-		if err == nil {
-			bs.copying.caught(mark, began)
-			pause = copyRetry
-			clock.Sleep(ctx, copyGap)
+		if bs.copying.end(err); err != nil {
+			clock.Sleep(ctx, pause)
+			pause = min(2*pause, copyGap)
 			continue
 		}
-		clock.Sleep(ctx, pause)
-		pause = min(2*pause, copyGap)
+		if withLog {
+			bs.copying.logAt.Store(new(now.logAt))
+			now.logAt = time.Now()
+		} else {
+			now.logAt = last.logAt
+		}
+		last, pause = now, copyRetry
 	}
-}
-
-// leave forgets: another keeper copies.
-func (l *lagging) leave() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.known, l.since = "", time.Time{}
-}
-
-// storedMark changes whenever something new is in the store.
-func (bs *Backups) storedMark(s *node.Snapshot) string {
-	mark := "keeper" // a new keeper compares once
-	if b := bs.newestBackup(s.Observation); b != nil {
-		mark += " " + b.Key
-	}
-	return mark + bs.loggedMark(s)
 }
 
 // copyOnce compares and copies, and then lets go in the copy what retention no
 // longer wants there. It does so too if something could not be copied: there may
 // have been no room for it.
-func (bs *Backups) copyOnce(ctx context.Context) error {
+func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	ctx, cancel := context.WithTimeout(ctx, copyLimit)
 	defer cancel()
-	n, err := backup.Copy(ctx, bs.Store, bs.Copy, bs.copying.late)
+	copyAll := backup.CopySnapshots
+	if withLog {
+		copyAll = backup.Copy
+	}
+	if epoch := backupEpoch(bs.Latest().Observation); withLog && epoch > 0 {
+		_, err := bs.Pull(ctx, epoch)
+		bs.WarnOnce("the store lacks backups that the second store holds", err)
+	}
+	n, err := copyAll(ctx, bs.Store, store.Lenient{Store: bs.Copy}, bs.copying.late)
 	if n > 0 {
 		bs.Log.Info("backups copied", "copy", bs.Copy.String(), "objects", n)
 	}
@@ -137,7 +157,7 @@ func (bs *Backups) copyOnce(ctx context.Context) error {
 
 // MendLog puts back, out of the copy, what the store has lost of the log behind a backup.
 func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool {
-	if bs.Copy == nil {
+	if bs.Copy == nil || bs.copyDown() != nil {
 		return false
 	}
 	copied := src.Log
@@ -191,11 +211,16 @@ func (bs *Backups) catalog() ([]cluster.Backup, plan.Retention) {
 
 // loggedMark changes whenever a segment of the log is new in the store.
 func (bs *Backups) loggedMark(s *node.Snapshot) string {
-	var end cluster.LogEnd
+	end := bs.logEnd(s)
+	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
+}
+
+// logEnd is the farthest end of the stored log that any agent reports.
+func (bs *Backups) logEnd(s *node.Snapshot) (end cluster.LogEnd) {
 	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
 		if r.Log != nil && end.Before(r.Log.End) {
 			end = r.Log.End
 		}
 	}
-	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
+	return end
 }

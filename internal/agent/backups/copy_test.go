@@ -59,7 +59,7 @@ func copying(t *testing.T) (a *Backups, take func(revision int64) cluster.Backup
 func TestCopyKeepsTheProven(t *testing.T) {
 	a, take := copying(t)
 	proven, _, newest := take(1), take(2), take(3)
-	if err := a.copyOnce(t.Context()); err != nil {
+	if err := a.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	if err := backup.Prune(t.Context(), a.Store, []cluster.Backup{proven}); err != nil {
@@ -67,7 +67,7 @@ func TestCopyKeepsTheProven(t *testing.T) {
 	}
 	a.proofs.restored(proven.Key)
 	a.retention = plan.Retention{Last: 1}
-	if err := a.copyOnce(t.Context()); err != nil {
+	if err := a.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	left, _, err := backup.List(t.Context(), a.Copy)
@@ -82,7 +82,7 @@ func TestCopyPrunesWhateverFails(t *testing.T) {
 	a, take := copying(t)
 	take(1)
 	newest := take(2)
-	if err := a.copyOnce(t.Context()); err != nil {
+	if err := a.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	damaged := take(3)
@@ -90,7 +90,7 @@ func TestCopyPrunesWhateverFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.retention = plan.Retention{Last: 1}
-	if err := a.copyOnce(t.Context()); !errors.Is(err, backup.ErrDamaged) {
+	if err := a.copyOnce(t.Context(), true); !errors.Is(err, backup.ErrDamaged) {
 		t.Error(err)
 	}
 	left, _, err := backup.List(t.Context(), a.Copy)

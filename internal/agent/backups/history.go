@@ -35,7 +35,9 @@ type divergence struct {
 }
 
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
-	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
+	from, ctx, done := bs.better(ctx)
+	defer done()
+	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
 	if err != nil {
 		return history.Tip{}, err
 	}

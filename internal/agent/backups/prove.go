@@ -204,7 +204,7 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 		o := bs.Latest().Observation
 		p := bs.proofs.schedule(tried)
 		p.Every, p.Began, p.Newest = bs.ProveEvery, bs.Since, bs.newestBackup(o)
-		if due, _ := plan.ProvesBackup(o, p); due {
+		if due, _ := plan.ProvesBackup(o, p); due && !bs.storeLags() { // what it lacks for now would count as damage
 			tried = p.Newest.Epoch
 			bs.proofs.begin(time.Now())
 			bs.proveNow(ctx)

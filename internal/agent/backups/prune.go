@@ -72,8 +72,8 @@ func (bs *Backups) prune(ctx context.Context) {
 	if lock := s.Observation.Ledger.Lock; !s.Report.Keeper || s.Report.Care.Torn != "" || lock.Unknown() || lock.Value().Held(time.Now()) {
 		return
 	}
-	if !bs.Contents.Compared() {
-		return // a new keeper has not read yet what there is: one backup is not all
+	if !bs.Contents.Compared() || bs.storeLags() {
+		return // a new keeper has not read yet what there is, or the store lacks some of it
 	}
 	catalog, retention := bs.catalog()
 	remove := plan.Retain(catalog, retention, time.Now(), bs.proven(s)...)

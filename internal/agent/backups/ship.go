@@ -25,10 +25,21 @@ type shipping struct {
 	member *statusOf
 }
 
-// run ships until ctx ends.
-func (s *shipping) run(ctx context.Context) {
-	defer s.member.close()
-	_ = s.Run(ctx) // it ends with ctx alone
+// flushLimit bounds the copying of the last segments when the agent ends.
+const flushLimit = time.Second
+
+// ship ships until ctx ends.
+func (bs *Backups) ship(ctx context.Context) {
+	defer bs.shipping.member.close()
+	if bs.pair != nil {
+		bs.Go(ctx, bs.pair.Run, bs.followShipper)
+	}
+	_ = bs.shipping.Run(ctx) // it ends with ctx alone
+	if bs.pair != nil {
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushLimit)
+		defer cancel()
+		bs.pair.Flush(last)
+	}
 }
 
 // newShipping makes it; nil when that is not wanted, or there is no store.
@@ -41,8 +52,12 @@ func (bs *Backups) newShipping() (*shipping, error) {
 		return nil, err
 	}
 	member := &statusOf{dial: bs.Dial, url: bs.ClientURL()}
+	var st ship.Store = bs.Store
+	if bs.pair != nil {
+		st = bs.pair
+	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
-		WALDir: bs.WALDir(), Store: bs.Store, Codec: codec,
+		WALDir: bs.WALDir(), Store: st, Codec: codec,
 		Status: member.ask, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of this member's oldest committed entry that is not in the store; 0 if all are stored.",
 		func() float64 { return s.Unshipped(time.Now()).Seconds() })
@@ -120,7 +135,7 @@ func (bs *Backups) shipScene() ship.Scene {
 
 // shipEpoch is 0 where there is nothing to ship, or no epoch to ship it as.
 func shipEpoch(o plan.Observation) cluster.Epoch {
-	c := o.Ledger.Charter
+	c := plan.BackupCharter(o)
 	switch {
 	case o.OfAnother() || !c.Known() || o.Disk.State != cluster.DiskData:
 		return 0
@@ -147,6 +162,7 @@ func (bs *Backups) LogReport() *cluster.LogReport {
 		return nil
 	}
 	r := bs.shipping.Report()
+	bs.reportLags(&r)
 	return &r
 }
 
@@ -183,7 +199,7 @@ func (bs *Backups) watchEnd(ctx context.Context) {
 	var at time.Time
 	for clock.Sleep(ctx, notedEvery); ctx.Err() == nil; clock.Sleep(ctx, notedEvery) {
 		end := bs.LogReport().End
-		if !bs.Latest().Report.Keeper || end.Number == 0 || end.Same(noted) && time.Since(at) < notedAgain {
+		if !bs.Latest().Report.Keeper || end.Number == 0 || bs.storeLags() || end.Same(noted) && time.Since(at) < notedAgain {
 			continue
 		}
 		err := backup.NoteLog(ctx, bs.Sealed(), bs.Cluster, end)

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // backupLimit bounds one backup; within it the store's own limits on a stalled
@@ -209,7 +210,7 @@ func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
 // backupEpoch is the charter's, unless the data on this disk is known to be of
 // another epoch or cluster: 0, for what is stored of it would pass for what it is not.
 func backupEpoch(o plan.Observation) cluster.Epoch {
-	c := o.Ledger.Charter.Value()
+	c := plan.BackupCharter(o).Value()
 	if o.OfAnother() || o.Disk.Stamp != nil && o.Disk.Stamp.Epoch != c.Epoch {
 		return 0
 	}
@@ -225,10 +226,15 @@ func urgent(o plan.Observation) bool {
 }
 
 func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta, urgent bool) (cluster.Backup, error) {
-	if bs.Take != nil {
-		return bs.Take(ctx, bs.ClientURL(), meta, urgent)
+	take, st := bs.Take, bs.Sealed()
+	if bs.storeFails() {
+		bs.Log.Warn("the store fails, so this snapshot goes to the second store", "copy", bs.Copy.String())
+		take, st = bs.TakeToCopy, backup.Sealed(store.Lenient{Store: bs.Copy}, bs.Seal)
+	}
+	if take != nil {
+		return take(ctx, bs.ClientURL(), meta, urgent)
 	}
 	c := bs.Dial(bs.ClientURL())
 	defer c.Close()
-	return backup.Take(ctx, c, bs.Sealed(), meta)
+	return backup.Take(ctx, c, st, meta)
 }

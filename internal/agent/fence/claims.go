@@ -19,6 +19,8 @@ type claims struct {
 	read     time.Time // when the last read in facts began
 	err      error     // of that read
 	claiming bool      // by the last round
+
+	appendErr error // of this node's last entry
 }
 
 // watched returns the epoch to read, and whether somebody is waiting for its next entry. What was
@@ -184,6 +186,9 @@ func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err
 	}
 	f.mu.Unlock()
 	stands, err := f.Store.AppendClaim(ctx, e)
+	f.mu.Lock()
+	f.claims.appendErr = err
+	f.mu.Unlock()
 	if errors.Is(err, ledger.ErrNone) {
 		f.forget()
 	} else {
@@ -211,7 +216,9 @@ func (f *Fence) complete(ctx context.Context, next cluster.Charter) error {
 	if f.Book.Facts().Charter.Value().Epoch >= next.Epoch {
 		return nil
 	}
-	f.believe(next)
+	if f.believe(next); f.isCopy { // whoever uses it as the store completes it
+		return nil
+	}
 	_, err := f.Store.WriteCharter(ctx, next)
 	f.Reader.ReadSoon()
 	return err

@@ -32,6 +32,11 @@ type Parts struct {
 	}
 	// ReadsQuorum does a linearizable read on the local etcd.
 	ReadsQuorum func(context.Context) bool
+
+	// Set by NewBoth, if there is a copy.
+	takeovers func() uint64
+	isCopy    bool
+	conflicts func() bool
 }
 
 // Etcd is a running etcd that this agent may stop. Stop kills it when the context ends.
@@ -54,10 +59,17 @@ type Fence struct {
 	saved    memory
 }
 
-const stateFile = "fence.json"
+const stateFile, copyStateFile = "fence.json", "fence-copy.json"
+
+func (f *Fence) statePath() string {
+	if f.isCopy {
+		return f.Path(copyStateFile)
+	}
+	return f.Path(stateFile)
+}
 
 // StateFiles are the JSON files that a Fence keeps in the data directory.
-var StateFiles = []string{stateFile}
+var StateFiles = []string{stateFile, copyStateFile}
 
 // memory is what must outlive the agent: a restart must not undo a veto or revive an old epoch.
 type memory struct {
@@ -69,7 +81,7 @@ type memory struct {
 // New reads what earlier agents knew. It writes nothing.
 func New(n *node.Node, p Parts) *Fence {
 	f := &Fence{Node: n, Parts: p, kick: make(chan struct{}, 1)}
-	if err := node.ReadJSON(n.Path(stateFile), &f.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := node.ReadJSON(f.statePath(), &f.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of vetoes and later epochs", "error", err)
 	}
 	f.claims.facts.Veto = f.saved.Veto
@@ -82,6 +94,9 @@ type Facts struct {
 	Claims    plan.Fence
 	Successor cluster.Successor
 	ToldOver  string
+	// CopyClaims are those in the second store, and CopyUnwritable is why this node's is not there.
+	CopyClaims     plan.Fence
+	CopyUnwritable string
 }
 
 // Observe returns the claims and any later epoch. It needs the disk, the process, the ledger and the reports.
@@ -124,7 +139,7 @@ func (f *Fence) save() {
 	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Successor == old.Successor && m.Refuted == old.Refuted {
 		return
 	}
-	err := node.WriteJSON(f.Path(stateFile), m)
+	err := node.WriteJSON(f.statePath(), m)
 	if f.WarnOnce("could not save the local record of vetoes and later epochs", err); err == nil {
 		f.mu.Lock()
 		f.saved = m

@@ -32,6 +32,9 @@ type schedule struct {
 
 // poll starts the reads that are due, and returns the time until it should be called again.
 func (f *Fence) poll(ctx context.Context, s *schedule) time.Duration {
+	if f.isCopy && f.conflicts() {
+		return plan.ClaimPoll
+	}
 	o, now := f.Latest().Observation, time.Now()
 	epoch, fast := f.watched(o)
 	pace, since := plan.ClaimPoll, now.Sub(s.polled)

@@ -47,7 +47,7 @@ func (f *Fence) Hear(r cluster.Report) {
 	later, found := plan.LaterEpoch(f.Latest().Observation.Disk.Stamp, r)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !found || later.Nonce == f.told.refuted || later.Epoch <= f.told.successor.Epoch {
+	if !found || !f.judges(later) || later.Nonce == f.told.refuted || later.Epoch <= f.told.successor.Epoch {
 		return
 	}
 	f.told = told{successor: later, at: time.Now(), believed: f.Store == nil || f.told.believedSuccessor().Epoch > 0, refuted: f.told.refuted}
@@ -74,7 +74,7 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 		}
 	case errors.Is(err, ledger.ErrNone):
 		f.settle(func(t *told) {
-			if t.successor.Epoch > own && !began.Before(t.at) && f.claims.facts.Newest.Value().Kind != cluster.ClaimStart {
+			if t.successor.Epoch > own && f.judges(t.successor) && !began.Before(t.at) && f.claims.facts.Newest.Value().Kind != cluster.ClaimStart {
 				f.Log.Warn("another agent reports an epoch that this node's store does not have; ignoring it", "agent", t.successor.By, "epoch", t.successor.Epoch)
 				*t = told{refuted: t.successor.Nonce}
 			}
@@ -89,8 +89,8 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 // believe takes note of a bootstrap record from the store.
 func (f *Fence) believe(next cluster.Charter) {
 	f.settle(func(t *told) {
-		if next.Epoch > f.running.epoch && f.running.epoch > 0 && next.Epoch > t.believedSuccessor().Epoch {
-			*t = told{successor: cluster.Successor{Identity: next.Identity(), Epoch: next.Epoch, Nonce: next.Nonce, By: next.By}, at: time.Now(), believed: true}
+		if f.trusts(next) && next.Epoch > f.running.epoch && f.running.epoch > 0 && next.Epoch > t.believedSuccessor().Epoch {
+			*t = told{successor: plan.SuccessorIn(next, next.By), at: time.Now(), believed: true}
 		}
 	})
 }
@@ -123,7 +123,10 @@ func (f *Fence) observeTold(d cluster.Disk, running bool) (later cluster.Success
 // stopIfSuperseded stops an etcd of an earlier epoch in the background. Called with mu held.
 func (f *Fence) stopIfSuperseded() {
 	r := &f.running
-	current := max(f.Book.Facts().Charter.Value().Epoch, f.told.believedSuccessor().Epoch)
+	current := f.told.believedSuccessor().Epoch
+	if !f.isCopy {
+		current = max(current, f.Book.Facts().Charter.Value().Epoch)
+	}
 	if f.ReadOnly || r.proc == nil || r.stopping || r.epoch == 0 || r.epoch >= current {
 		return
 	}

@@ -78,6 +78,7 @@ func (w *Watcher) retry(err error) {
 // readCatalog lists the backups for the leader, and compares them with what was once stored.
 func (w *Watcher) readCatalog(ctx context.Context, e cluster.Epoch) error {
 	before := w.Farthest()
+	_, _ = w.Backups.Pull(ctx, e) // what it cannot bring back is missing
 	all, problems, err := backup.List(ctx, w.Sealed())
 	if err == nil {
 		err = w.compareStore(ctx, before, all)
@@ -143,13 +144,40 @@ func (w *Watcher) seekBackup(ctx context.Context, o plan.Observation, f facts) {
 	case w.ReadOnly || !plan.SeeksBackup(o):
 		w.report(nil)
 	case o.Ledger.Verdict.Unknown() && !o.Etcd.Value().Healthy: // it is being read, and may name a backup
-	case w.last.due(o, f):
+	case w.pull(ctx, o, f.epoch), w.last.due(o, f):
 		if err := w.log.check(ctx, f.epoch); err != nil { // any growth from here on makes the result stale
 			w.retry(err)
 			return
 		}
 		w.report(w.search(ctx, o))
 	}
+}
+
+// pulled is the last attempt to bring the store up to the second one.
+type pulled struct {
+	epoch cluster.Epoch
+	at    time.Time
+	done  bool
+}
+
+// pull makes sure, as often as a search is repeated, that the store holds all that the second one has. It reports
+// whether that has changed the store.
+func (w *Watcher) pull(ctx context.Context, o plan.Observation, e cluster.Epoch) bool {
+	current := w.pulled.epoch == e && !w.pulled.at.Before(o.UnhealthySince)
+	if age := time.Since(w.pulled.at); current && (age < slowPace || w.pulled.done && age < verifyGap) {
+		return false
+	}
+	if o.Copy.Configured && !current {
+		w.update(e, func(f *facts) { f.Unpulled = "it has not been compared with the store yet" })
+	}
+	n, err := w.Backups.Pull(ctx, e)
+	w.pulled = pulled{e, time.Now(), err == nil}
+	w.update(e, func(f *facts) {
+		if f.Unpulled, f.Unread = "", f.Unread || n > 0; err != nil {
+			f.Unpulled = err.Error()
+		}
+	})
+	return n > 0
 }
 
 func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
@@ -180,7 +208,7 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 	}
 	w.last = s
 	w.update(e, func(f *facts) {
-		found.Grew, found.Still, found.Unread = f.Grew, f.Still, f.growths != s.growths
+		found.Grew, found.Still, found.Unread, found.Unpulled = f.Grew, f.Still, f.growths != s.growths, f.Unpulled
 		f.Backups, f.chosen, f.searched, f.authorized = found, s.chosen, true, s.authorized
 	})
 	if found.NoKey != "" {

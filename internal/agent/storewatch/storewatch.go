@@ -47,6 +47,8 @@ type Parts struct {
 		LogReport() *cluster.LogReport
 		// RestartLog starts a new chain of segments, on a new full snapshot.
 		RestartLog(why string)
+		// Pull brings into the store what only the second store has, and returns the number of objects.
+		Pull(context.Context, cluster.Epoch) (int, error)
 	}
 	Recovery interface {
 		// Search finds the backup to recover from. It does not download verified again.
@@ -68,6 +70,7 @@ type Watcher struct {
 	job     job
 	last    search
 	looking looking
+	pulled  pulled
 }
 
 // New returns a Watcher that has not read the store yet.

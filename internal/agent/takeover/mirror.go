@@ -1,0 +1,112 @@
+package takeover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+const (
+	// mirrorLook is how often the leader checks its own facts for a change. That costs no request.
+	mirrorLook = 250 * time.Millisecond
+	// mirrorAgain is how often unchanged records are written again: the copy may have lost them.
+	mirrorAgain = 30 * time.Minute
+	mirrorRetry = 2 * time.Second
+)
+
+// mirrored is the state of the copy's ledger, as the leader's agent knows it.
+type mirrored struct {
+	behind time.Time // since when it lacks a change; zero: it is current
+	err    error
+}
+
+// LedgerLag returns how far the copy's ledger is behind. Only the leader's agent knows.
+func (w *Watch) LedgerLag() (lag cluster.Lag) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if m := w.mirrored; !m.behind.IsZero() {
+		lag.Behind = time.Since(m.behind)
+	}
+	if err := w.mirrored.err; err != nil {
+		lag.Failing = err.Error()
+	}
+	return lag
+}
+
+func (w *Watch) noteMirror(current bool, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch w.mirrored.err = err; {
+	case current:
+		w.mirrored.behind = time.Time{}
+	case w.mirrored.behind.IsZero():
+		w.mirrored.behind = time.Now()
+	}
+}
+
+// keepMirror has the leader's agent write each change of the ledger to the copy.
+func (w *Watch) keepMirror(ctx context.Context) {
+	var written string
+	var at time.Time
+	for ; ctx.Err() == nil; clock.Sleep(ctx, mirrorLook) {
+		s := w.Latest()
+		o, c := s.Observation, plan.OwnCharter(s.Observation)
+		if !s.Report.Keeper || c.Epoch == 0 || o.Disk.Stamp != nil && o.Disk.Stamp.Charter.Nonce != c.Nonce {
+			written = ""
+			w.noteMirror(true, nil)
+			continue
+		}
+		list := memberList(o)
+		now := fmt.Sprint(c.Nonce, list.Members, list.Vetoers, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number, o.Copy.Charter.Absent())
+		if now == written && time.Since(at) < mirrorAgain {
+			continue
+		}
+		err := w.CopyDown()
+		if errors.Is(err, errUnread) {
+			w.noteMirror(false, nil)
+			continue
+		}
+		if err == nil {
+			err = w.mirror(ctx, o)
+		}
+		w.WarnOnce("could not copy the ledger to the second store; retrying", err)
+		if w.noteMirror(err == nil, err); err != nil {
+			clock.Sleep(ctx, mirrorRetry)
+			continue
+		}
+		written, at = now, time.Now()
+	}
+}
+
+// memberList returns the stored member list or, while that is unread, etcd's own.
+func memberList(o plan.Observation) cluster.Checkpoint {
+	list := o.Ledger.Checkpoint.Value()
+	if !o.Ledger.Checkpoint.Known() {
+		list = cluster.Checkpoint{Members: o.Members.Value(), By: o.Self.Name, At: o.Now}
+	}
+	list.Term = max(list.Term, o.Etcd.Value().Term)
+	return list
+}
+
+// mirror writes the ledger in o to the copy. A pause and a roll go with it, so that their numbers
+// go on after a takeover.
+func (w *Watch) mirror(ctx context.Context, o plan.Observation) error {
+	err := w.second.Mirror(ctx, plan.OwnCharter(o), memberList(o), func(e cluster.Epoch) (cluster.Charter, error) {
+		ctx, done := store.UntilDown(ctx, func() bool { return w.Store.Down() != nil })
+		defer done()
+		return w.home.CharterOf(ctx, e)
+	})
+	if lock := o.Ledger.Lock; err == nil && lock.Known() {
+		err = w.second.RefillLocks(ctx, lock.Value())
+	}
+	if roll := o.Ledger.Roll; err == nil && roll.Known() {
+		err = w.second.RefillRolls(ctx, roll.Value().Number, roll.Value())
+	}
+	return err
+}

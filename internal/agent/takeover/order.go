@@ -1,0 +1,171 @@
+package takeover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+)
+
+func refused(format string, args ...any) error { return node.Refused(fmt.Errorf(format, args...)) }
+
+// fit returns why the copy cannot become the store.
+func (w *Watch) fit(ctx context.Context) error {
+	switch {
+	case w.Copy == nil:
+		return refused("this node has no second store: set --backup-copy")
+	case w.isSwapped():
+		return refused("%s has just become the cluster's store", w.Copy)
+	case w.Conflicts():
+		return node.Refused(w.CopyDown())
+	}
+	switch err := ledger.Open(w.Copy, w.Cluster).Probe(ctx); {
+	case errors.Is(err, ledger.ErrUnconditional), errors.Is(err, store.ErrNoConditions):
+		return refused("the second store cannot become the cluster's store: %w. Copy its objects to a store that has create-if-absent, and give that as --backup-copy", err)
+	case err != nil:
+		return fmt.Errorf("the second store, %s, does not work: %w", w.Copy, err)
+	}
+	return nil
+}
+
+// Preview returns the facts as they would be after a takeover. It changes nothing.
+func (w *Watch) Preview(ctx context.Context) (p control.TakeoverPreview, err error) {
+	if err := w.fit(ctx); err != nil {
+		return p, err
+	}
+	l, err := w.readLedger(ctx)
+	if err != nil {
+		return p, err
+	}
+	o := w.Latest().Observation
+	if o.Ledger.Verdict.Value().FromCopy && w.Store.Down() == nil {
+		return p, refused("the takeover has happened, and %s is the cluster's store; follow the recovery with `quorate status`, or run `quorate recover` without --from-copy", w.Store)
+	}
+	p.Store, p.Copy = w.Store.String(), w.Copy.String()
+	p.StoreAnswers = w.Store.Down() == nil && o.Ledger.Charter.Known()
+	if p.Observation, p.Lost = plan.AsTakenOver(o, l); !p.Observation.Ledger.Charter.Known() {
+		return p, refused("the second store, %s, holds no ledger of cluster %q, and no node that responds has data", w.Copy, w.Cluster)
+	}
+	if p.Backups, _, err = backup.List(ctx, backup.Sealed(w.Copy, w.Seal)); err != nil {
+		return p, err
+	}
+	p.Observation.Ledger.Backup, err = w.newest(ctx, p.Backups)
+	return p, err
+}
+
+func fact[T any](v T, err error) (cluster.Fact[T], error) {
+	if errors.Is(err, ledger.ErrNone) {
+		return cluster.Absent[T](), nil
+	}
+	return cluster.Known(v), err
+}
+
+func (w *Watch) readLedger(ctx context.Context) (l plan.Ledger, err error) {
+	if l.Charter, err = fact(w.second.Charter(ctx, 1)); err == nil && l.Charter.Known() {
+		l.Checkpoint, err = fact(w.second.Checkpoint(ctx, l.Charter.Value().Epoch))
+	}
+	if err == nil {
+		l.Lock, err = fact(w.second.Lock(ctx, 1))
+	}
+	return l, err
+}
+
+// newest returns the first of the copy's backups, with the end of its log. Neither is verified:
+// the recovery does that.
+func (w *Watch) newest(ctx context.Context, all []cluster.Backup) (cluster.Fact[cluster.Backup], error) {
+	if len(all) == 0 {
+		return cluster.Absent[cluster.Backup](), nil
+	}
+	b := all[0]
+	st, err := archive.New(w.Copy, w.Cluster, w.Seal, nil)
+	if err != nil {
+		return cluster.Known(b), err
+	}
+	end, err := st.Log.End(ctx, b.Epoch)
+	if err == nil && end.History() == b.History {
+		b.Log = end
+	}
+	if archive.IsDamage(err) {
+		err = nil
+	}
+	return cluster.Known(b), err
+}
+
+// Recover makes the copy the store, with an authorization to recover there. o is from Preview. The
+// record of the takeover is written last: until then nobody acts on the rest.
+func (w *Watch) Recover(ctx context.Context, o plan.Observation, v cluster.Verdict) error {
+	w.ordering.Lock()
+	defer w.ordering.Unlock()
+	err := w.mirror(ctx, o)
+	if err == nil {
+		err = w.second.WriteVerdict(ctx, v)
+	}
+	if err != nil {
+		return err
+	}
+	return w.commit(ctx, plan.OwnCharter(o), v.By, v.Reason)
+}
+
+// Swap exchanges the roles of the stores of a running cluster.
+func (w *Watch) Swap(ctx context.Context, q control.SwapRequest) (a control.SwapAnswer, err error) {
+	w.ordering.Lock()
+	defer w.ordering.Unlock()
+	if err := w.fit(ctx); err != nil {
+		return a, err
+	}
+	if q.Number != w.Takeovers()+1 {
+		return a, refused("the stores have changed roles since the command began; see `quorate status`")
+	}
+	s := w.Latest()
+	if err := maySwap(s); err != nil {
+		return a, err
+	}
+	if err := w.mirror(ctx, s.Observation); err != nil {
+		return a, err
+	}
+	a = control.SwapAnswer{Store: w.Copy.String(), Copy: w.Store.String(), Takeovers: q.Number}
+	return a, w.commit(ctx, plan.OwnCharter(s.Observation), node.Who(q.By), q.Reason)
+}
+
+// maySwap requires a quorum, a copy that is current, and agents that will all follow.
+func maySwap(s *node.Snapshot) error {
+	o := s.Observation
+	reports := append([]cluster.Report{s.Report}, o.Reports...)
+	leader := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Keeper })
+	switch {
+	case leader < 0:
+		return refused("the cluster has no quorum; if the region of its store is lost, run `quorate recover --from-copy`")
+	case !o.Members.Known() || plan.OwnCharter(o).Epoch == 0:
+		return refused("%s is not a healthy voter; ask another agent", o.Self.Name)
+	}
+	for _, r := range reports {
+		if r.Copy == nil {
+			return refused("%s would not follow: it has no --backup-copy, or runs an earlier release", r.Name)
+		}
+	}
+	if late := reports[leader].Copy.Late; late != "" {
+		return refused("the second store is not current: %s", late)
+	}
+	return nil
+}
+
+// Journal writes an entry to the store that has just got the role.
+func (w *Watch) Journal(ctx context.Context, e ledger.Entry) error { return w.second.Journal(ctx, e) }
+
+func (w *Watch) commit(ctx context.Context, c cluster.Charter, by, reason string) error {
+	t := cluster.Takeover{Number: w.Takeovers() + 1, Identity: c.Identity(), Epoch: c.Epoch, By: by, Reason: reason, At: time.Now()}
+	if err := w.second.WriteTakeover(ctx, t); err != nil {
+		return err
+	}
+	return w.follow(t, w.Copy)
+}

@@ -1,0 +1,307 @@
+// Package takeover tracks which of two stores is the cluster's store, and which is the copy. It
+// keeps the copy's ledger ready for a takeover, carries one out, and notices one by another node.
+//
+// A takeover is one record in the store that gets the role. An agent that finds a newer record in
+// its copy saves that choice and starts again with the roles exchanged, so no other component ever
+// sees them change.
+package takeover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/ledger"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+)
+
+const (
+	// A member of a healthy cluster hears of a takeover from other agents, and of a new epoch from the fence.
+	calmPace = time.Minute
+	busyPace = plan.ClaimPoll
+	// hintPause limits how often reports cause a read.
+	hintPause = 300 * time.Millisecond
+)
+
+// Parts are the stores in their current roles. Copy is nil if there is none.
+type Parts struct {
+	Store, Copy *store.Store
+	Seal        *seal.Sealer
+}
+
+// Watch is this node's part in takeovers. It is safe for concurrent use.
+type Watch struct {
+	*node.Node
+	Parts
+	home, second *ledger.Ledger
+	kicks        [2]chan struct{}
+	swapped      context.Context
+	swap         context.CancelFunc
+	ordering     sync.Mutex // one operator's order at a time
+
+	mu       sync.Mutex // guards what follows
+	known    uint64     // the newest takeover that this node follows
+	asked    bool       // the copy has been read
+	charter  cluster.Fact[cluster.Charter]
+	readErr  error // of the last read of the copy
+	conflict string
+	mirrored mirrored
+}
+
+const stateFile = "takeover.json"
+
+// StateFiles are the JSON files that a Watch keeps in the data directory.
+var StateFiles = []string{stateFile}
+
+// memory lets a restarted agent use the right store while the other is down.
+type memory struct {
+	Number uint64 `json:"number"`
+	Store  string `json:"store"` // URL, without secrets
+}
+
+func recall(dataDir string) (m memory, err error) {
+	if err = node.ReadJSON(filepath.Join(dataDir, stateFile), &m); errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return m, err
+}
+
+// HoldsRole reports that the last takeover that this node has followed made st the cluster's store.
+func HoldsRole(dataDir string, st *store.Store) bool {
+	m, _ := recall(dataDir)
+	return m.Store == st.String()
+}
+
+// New reads what earlier agents knew. It writes nothing.
+func New(n *node.Node, p Parts) *Watch {
+	w := &Watch{Node: n, Parts: p}
+	w.swapped, w.swap = context.WithCancel(context.Background())
+	if p.Copy == nil {
+		return w
+	}
+	w.home, w.second = ledger.Open(p.Store, n.Cluster), ledger.Open(store.Lenient{Store: p.Copy}, n.Cluster)
+	w.kicks = [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}
+	m, err := recall(n.DataDir)
+	if err != nil {
+		n.Log.Warn("could not read the local record of takeovers", "error", err)
+	}
+	if m.Store == p.Store.String() { // otherwise the stores have been replaced since
+		w.known = m.Number
+	}
+	return w
+}
+
+// Swapped ends when the agent must start again, with the copy as its store.
+func (w *Watch) Swapped() context.Context { return w.swapped }
+
+func (w *Watch) isSwapped() bool { return w.swapped.Err() != nil }
+
+// Takeovers returns the number of the newest takeover that this node follows.
+func (w *Watch) Takeovers() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.known
+}
+
+// Conflicts reports that the copy holds another cluster, or another history of this one.
+func (w *Watch) Conflicts() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.conflict != ""
+}
+
+var errUnread = errors.New("the second store has not been read yet")
+
+// CopyDown returns why backups must not be read from the copy or written to it now, or nil.
+func (w *Watch) CopyDown() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.failing(); err != nil || w.asked && !w.isSwapped() {
+		return err
+	}
+	return errUnread
+}
+
+// failing is called with mu held.
+func (w *Watch) failing() error {
+	switch down := w.Copy.Down(); {
+	case w.conflict != "":
+		return fmt.Errorf("store %s cannot be the copy: %s", w.Copy, w.conflict)
+	case down != nil:
+		return down
+	case !w.asked:
+		return w.readErr
+	}
+	return nil
+}
+
+// Observe returns the facts about the copy, but for its claims and backups. It needs the reports.
+func (w *Watch) Observe(o plan.Observation) plan.Copy {
+	if w.Copy == nil {
+		return plan.Copy{}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c := plan.Copy{Configured: true, Takeovers: w.known, Asking: !w.asked || w.isSwapped(), Charter: w.charter, StoreDown: w.Store.Down() != nil}
+	w.conflict = plan.CopyConflict(plan.OwnCharter(o), w.charter.Value(), w.known)
+	if err := w.failing(); err != nil && !w.isSwapped() {
+		c.Failing = err.Error()
+	}
+	for _, r := range o.Reports {
+		if r.Copy != nil && r.Copy.Takeovers > w.known {
+			node.Signal(w.kicks[0])
+			node.Signal(w.kicks[1])
+		}
+	}
+	return c
+}
+
+// Run reads both stores, and on the leader writes the copy's ledger, until ctx ends.
+func (w *Watch) Run(ctx context.Context) {
+	if w.Copy == nil {
+		return
+	}
+	w.Work.Go(func() { w.poll(ctx, w.kicks[0], w.readStore) })
+	if !w.ReadOnly {
+		w.Work.Go(func() { w.keepMirror(ctx) })
+	}
+	w.poll(ctx, w.kicks[1], w.readCopy)
+}
+
+// poll calls read seldom while the local etcd is healthy and the last call has succeeded.
+func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(context.Context) error) {
+	tick := time.NewTicker(hintPause)
+	defer tick.Stop()
+	for {
+		began := time.Now()
+		err := read(ctx)
+		for due := false; !due; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			pace := busyPace
+			if err == nil && w.Latest().Observation.Etcd.Value().Healthy && !w.Conflicts() {
+				pace = calmPace
+			}
+			select {
+			case <-kick:
+				due = true
+			default:
+				due = time.Since(began) >= pace
+			}
+		}
+	}
+}
+
+// readStore learns the number of the takeover that made this the store. The leader puts back a
+// record that the store has lost, so that new machines find it.
+func (w *Watch) readStore(ctx context.Context) error {
+	t, err := w.home.Takeover(ctx)
+	if err != nil && !errors.Is(err, ledger.ErrNone) {
+		return err
+	}
+	s, known := w.Latest(), w.Takeovers()
+	switch own := plan.OwnCharter(s.Observation); {
+	case t.Number > known:
+		return w.follow(t, w.Store)
+	case t.Number < known && s.Report.Keeper && !w.ReadOnly:
+		return w.home.WriteTakeover(ctx, cluster.Takeover{Number: known, Identity: own.Identity(), Epoch: own.Epoch, By: w.Name, Reason: "the record was lost", At: time.Now()})
+	}
+	return nil
+}
+
+// readCopy looks for a newer takeover, and reads the copy's newest bootstrap record.
+func (w *Watch) readCopy(ctx context.Context) (err error) {
+	defer func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.readErr, w.asked = err, w.asked || err == nil
+		w.Wake()
+	}()
+	t, err := w.second.Takeover(ctx)
+	if err == nil && t.Number > w.Takeovers() {
+		err = w.follow(t, w.Copy)
+	}
+	if err != nil && !errors.Is(err, ledger.ErrNone) {
+		return err
+	}
+	w.mu.Lock()
+	from := w.charter.Value().Epoch
+	w.mu.Unlock()
+	c, err := w.second.Charter(ctx, from)
+	if errors.Is(err, ledger.ErrNone) && from > 1 {
+		c, err = w.second.Charter(ctx, 1)
+	}
+	fact := cluster.Known(c)
+	if errors.Is(err, ledger.ErrNone) {
+		fact = cluster.Absent[cluster.Charter]()
+	} else if err != nil {
+		return err
+	}
+	o := w.Latest().Observation
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.charter, w.conflict = fact, plan.CopyConflict(plan.OwnCharter(o), c, w.known)
+	return nil
+}
+
+// Unchanged reads the copy once more before the bootstrap record next is written. It returns
+// node.ErrStale if a takeover has happened, or if that epoch has begun there. The planner has
+// decided what a copy that is down means.
+func (w *Watch) Unchanged(ctx context.Context, next cluster.Charter) error {
+	if w.Copy == nil || w.CopyDown() != nil && !w.isSwapped() {
+		return nil
+	}
+	t, err := w.second.Takeover(ctx)
+	if err == nil && t.Number > w.Takeovers() {
+		node.Signal(w.kicks[1])
+		return fmt.Errorf("%w: %s has made the second store the cluster's store", node.ErrStale, t.By)
+	}
+	if err != nil && !errors.Is(err, ledger.ErrNone) {
+		return err
+	}
+	switch c, err := w.second.CharterOf(ctx, next.Epoch); {
+	case err == nil:
+		node.Signal(w.kicks[1])
+		return fmt.Errorf("%w: the second store holds epoch %d, which %s began", node.ErrStale, c.Epoch, c.By)
+	case !errors.Is(err, ledger.ErrNone):
+		return err
+	}
+	return nil
+}
+
+// follow takes st as the cluster's store, unless the record is another cluster's.
+func (w *Watch) follow(t cluster.Takeover, st *store.Store) error {
+	if own := plan.OwnCharter(w.Latest().Observation).Identity(); own != "" && t.Identity != "" && own != t.Identity {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if t.Number <= w.known || w.isSwapped() {
+		return nil
+	}
+	if !w.ReadOnly {
+		if err := node.WriteJSON(w.Path(stateFile), memory{t.Number, st.String()}); err != nil {
+			w.WarnOnce("could not record a takeover locally; retrying", err)
+			return err
+		}
+	}
+	if st == w.Store {
+		w.known = t.Number
+		return nil
+	}
+	w.Log.Warn("the second store is now the cluster's store; the agent starts again with the roles exchanged",
+		"store", w.Copy.String(), "copy", w.Store.String(), "takeover", t.Number, "by", t.By, "reason", t.Reason)
+	w.swap()
+	return nil
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/input"
+)
+
+// swapStoresCmd exchanges the roles of a running cluster's store and its copy.
+type swapStoresCmd struct {
+	config.Target
+	nodeFile
+	report
+	Reason string `help:"Reason, recorded in the ledger."`
+	Yes    bool   `short:"y" help:"Do not ask for confirmation."`
+}
+
+func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
+	out := c.text(to)
+	if err := control.CheckReason(c.Reason); err != nil {
+		return input.Bad(err)
+	}
+	s, err := c.status(ctx)
+	if err != nil {
+		return err
+	}
+	if s.Stores == nil {
+		return fmt.Errorf("%w: the cluster has no second store (--backup-copy), or its agents run an earlier release", control.ErrRefused)
+	}
+	fmt.Fprintf(out, "%s becomes the cluster's store, and %s its copy. etcd keeps running.\n", s.Stores.Copy, s.Stores.Store)
+	if !c.Yes && !agreed(ctx, out, "Continue?") {
+		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
+	}
+	patient := c.Target
+	patient.Timeout = max(patient.Timeout, claimLimit)
+	q := control.SwapRequest{Number: s.Stores.Takeovers + 1, By: operator(), Reason: c.Reason}
+	answer, err := onAgent(ctx, patient, func(ctx context.Context, a *control.Client) (control.SwapAnswer, error) { return a.SwapStores(ctx, q) })
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.awaitAgents(ctx, out, answer), c.result(to, answer))
+}
+
+func (c *swapStoresCmd) status(ctx context.Context) (control.Status, error) {
+	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
+}
+
+// followLimit is how long the agents get to follow. They hear of it from each other at once.
+const followLimit = time.Minute
+
+// awaitAgents returns once the leader's agent and all others that respond use the new store.
+func (c *swapStoresCmd) awaitAgents(ctx context.Context, out io.Writer, swapped control.SwapAnswer) error {
+	fmt.Fprintln(out, "recorded; waiting for the agents to follow...")
+	ctx, cancel := context.WithTimeout(ctx, followLimit)
+	defer cancel()
+	awaited := "the leader's agent"
+	for clock.Sleep(ctx, 250*time.Millisecond) == nil {
+		s, err := c.status(ctx)
+		if err != nil || s.Stores == nil || s.Stores.Takeovers < swapped.Takeovers || s.Leader == "" {
+			continue
+		}
+		if awaited = strings.Join(s.Stores.NotFollowing, ", "); awaited == "" {
+			fmt.Fprintf(out, "%s is the cluster's store\n", swapped.Store)
+			return nil
+		}
+	}
+	return fmt.Errorf("the swap is recorded in %s, but has not been followed by %s; check that it can read that store", swapped.Store, awaited)
+}

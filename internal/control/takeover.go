@@ -1,0 +1,79 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Swapper is the part of an Agent that exchanges the roles of the store and its copy.
+type Swapper interface {
+	// PreviewTakeover says what a recovery from the copy would find. It changes nothing.
+	PreviewTakeover(context.Context) (TakeoverPreview, error)
+	// TakeOver makes the copy the store, and authorizes a recovery there.
+	TakeOver(context.Context, TakeoverRequest) (cluster.Verdict, error)
+	// SwapStores makes the copy the store of a running cluster.
+	SwapStores(context.Context, SwapRequest) (SwapAnswer, error)
+}
+
+// TakeoverQuery asks for a TakeoverPreview (POST /v1/takeover/preview).
+type TakeoverQuery struct{}
+
+// TakeoverRequest is a RecoverRequest for the copy (POST /v1/takeover). It has its own route,
+// because an earlier release would ignore a new field and recover from the store.
+type TakeoverRequest struct {
+	RecoverRequest
+	// Epoch is the one that was previewed, and Number that of this takeover. A repeated request is refused.
+	Epoch  cluster.Epoch `json:"epoch"`
+	Number uint64        `json:"number"`
+}
+
+// TakeoverPreview is what the copy holds.
+type TakeoverPreview struct {
+	Store string `json:"store"` // in their roles before the takeover
+	Copy  string `json:"copy"`
+	// StoreAnswers says that the store is not lost.
+	StoreAnswers bool `json:"store_answers"`
+	// Observation has the copy's ledger and newest backup.
+	Observation plan.Observation `json:"observation"`
+	// Lost are the members that do not respond with their data.
+	Lost    []string         `json:"lost"`
+	Backups []cluster.Backup `json:"backups"` // newest first, not verified
+}
+
+// SwapRequest is an order to exchange the roles (POST /v1/stores/swap).
+type SwapRequest struct {
+	Number uint64 `json:"number"` // one more than Stores.Takeovers, so that a repeated request does not swap back
+	By     string `json:"by,omitempty"`
+	Reason string `json:"reason,omitempty"`
+}
+
+// SwapAnswer names the stores in their new roles.
+type SwapAnswer struct {
+	Store     string `json:"store"`
+	Copy      string `json:"copy"`
+	Takeovers uint64 `json:"takeovers"`
+}
+
+func serveTakeover(mux *http.ServeMux, n Swapper) {
+	mux.HandleFunc("POST /v1/takeover/preview", post(func(ctx context.Context, _ TakeoverQuery) (TakeoverPreview, error) { return n.PreviewTakeover(ctx) }))
+	mux.HandleFunc("POST /v1/takeover", post(func(ctx context.Context, q TakeoverRequest) (cluster.Verdict, error) { return n.TakeOver(ctx, q) }))
+	mux.HandleFunc("POST /v1/stores/swap", post(func(ctx context.Context, q SwapRequest) (SwapAnswer, error) { return n.SwapStores(ctx, q) }))
+}
+
+// PreviewTakeover asks what the copy holds. An earlier release answers ErrNoRoute.
+func (c *Client) PreviewTakeover(ctx context.Context) (TakeoverPreview, error) {
+	return call[TakeoverPreview](ctx, c, http.MethodPost, "/v1/takeover/preview", TakeoverQuery{})
+}
+
+// TakeOver makes the copy the store, and authorizes a recovery there.
+func (c *Client) TakeOver(ctx context.Context, q TakeoverRequest) (cluster.Verdict, error) {
+	return call[cluster.Verdict](ctx, c, http.MethodPost, "/v1/takeover", q)
+}
+
+// SwapStores exchanges the roles of a running cluster's stores. An earlier release answers ErrNoRoute.
+func (c *Client) SwapStores(ctx context.Context, q SwapRequest) (SwapAnswer, error) {
+	return call[SwapAnswer](ctx, c, http.MethodPost, "/v1/stores/swap", q)
+}

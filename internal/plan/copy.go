@@ -1,0 +1,158 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Copy is what a node knows of the second store. The zero value means that there is none.
+//
+// A takeover exchanges the roles of the two stores. Agents follow it by themselves, so the rest of
+// an Observation is always about the store that holds the role now.
+type Copy struct {
+	Configured bool `json:"configured,omitempty"`
+	// Takeovers is the number of the newest takeover that this node has followed.
+	Takeovers uint64 `json:"takeovers,omitempty"`
+	// Asking says that the copy has not been read yet, or that it records a newer takeover.
+	Asking bool `json:"asking,omitempty"`
+	// Failing is why the copy cannot be read or written, or must not be used.
+	Failing string `json:"failing,omitempty"`
+	// StoreDown says that the cluster's store has not answered for some seconds.
+	StoreDown bool `json:"store_down,omitempty"`
+	// Charter is the copy's newest bootstrap record.
+	Charter cluster.Fact[cluster.Charter] `json:"charter"`
+	// Claims are those in the copy, on the same epoch as Observation.Fence.
+	Claims Fence `json:"claims"`
+	// Backup is the newest snapshot that any agent knows, in either store. Its key is empty for none.
+	Backup cluster.Backup `json:"backup,omitzero"`
+}
+
+// NoTakeoverNeeded is why a takeover is refused while a quorum can return.
+const NoTakeoverNeeded = "enough members respond with their data for a quorum; once they have one, `quorate swap-stores` makes the second store the cluster's store"
+
+// copyObstacle returns why the second store holds the next epoch back. The members may reach only
+// that store, it may hold later writes than the first, and a takeover may have happened there. So an
+// epoch begins without its answer only if an operator says so. A first bootstrap does not wait for
+// a copy that fails, because it may not exist yet.
+func copyObstacle(o Observation) (Decision, bool) {
+	c, authorized := o.Copy, o.toldWhatIsLost()
+	switch {
+	case o.Ledger.Checkpoint.Value().Copied && !authorized:
+		return refuse("ledger_is_copy"), true
+	case !c.Configured:
+		return Decision{}, false
+	case !o.Ledger.Charter.Known() && c.Charter.Known():
+		return refuse("copy_has_cluster", "epoch ", c.Charter.Value().Epoch), true
+	case c.Failing != "" && o.Ledger.Charter.Known() && !authorized:
+		return refuse("copy_unanswered", c.Failing), true
+	case c.Failing != "":
+		return Decision{}, false
+	case c.Asking:
+		return wait("copy_unread"), true
+	case !o.Ledger.Charter.Known(), o.Ledger.Verdict.Value().OverrideVeto:
+		return Decision{}, false
+	}
+	inCopy := o
+	inCopy.Fence = c.Claims
+	if d, held := awaitSilence(inCopy); held {
+		return d, true
+	}
+	return refuse("copy_unanswered", o.Ledger.Unpulled), o.Ledger.Unpulled != "" && !authorized
+}
+
+// tookOver reports that an operator has ordered a takeover, and that every discovered peer has been
+// asked since. The order names every member that did not respond, so there is nobody to wait for.
+func tookOver(o Observation) bool {
+	return o.Ledger.Verdict.Value().FromCopy && !o.Process.Surveying && len(o.Untried) == 0
+}
+
+// overtaken reports that the data is of an epoch that began in the former store after a takeover,
+// or that the copy had not heard of. Its number says nothing, because the takeover used it again.
+func overtaken(o Observation, d cluster.Disk) bool {
+	c := o.Ledger.Charter.Value()
+	return d.Stamp != nil && d.Stamp.Epoch >= c.Epoch && d.Stamp.Charter.Takeovers < c.Takeovers
+}
+
+// yieldToTakeover ends an overtaken epoch. Its data stays in place: lost writes are measured
+// against a later epoch, and there is none.
+func yieldToTakeover(o Observation) Decision {
+	if o.Process.Running && !o.Process.Foreign {
+		return do(VerbFence, "epoch_overtaken", []any{"epoch ", o.Disk.Epoch()}, StopEtcd{})
+	}
+	return refuse("epoch_overtaken", "epoch ", o.Disk.Epoch())
+}
+
+// backUpToCopy keeps the snapshots going while the store is down. The ledger may be unread then, so
+// it goes by what the agents remember.
+func backUpToCopy(o Observation, h house) (Decision, bool) {
+	if !o.Copy.StoreDown || o.Copy.Failing != "" || o.Ledger.Lock.Value().Held(o.Now) {
+		return Decision{}, false
+	}
+	o.Ledger.Ready, o.Ledger.Backup = cluster.Known(cluster.ReadyMark{}), cluster.Known(o.Copy.Backup)
+	o.Ledger.FullWanted = o.Ledger.FullWanted || o.Copy.Backup.Key == ""
+	return backUp(o, h)
+}
+
+// OwnCharter returns the bootstrap record in force: the ledger's or, while that is unread, the one
+// that the local data was made for. Its epoch is 0 if there is neither.
+func OwnCharter(o Observation) cluster.Charter {
+	if s := o.Disk.Stamp; o.Ledger.Charter.Unknown() && s != nil && !o.OfAnother() {
+		return s.Charter
+	}
+	return o.Ledger.Charter.Value()
+}
+
+// BackupCharter returns the record of the epoch that backups are stored for. While the store is
+// unread, the copy vouches for the local data's.
+func BackupCharter(o Observation) cluster.Fact[cluster.Charter] {
+	if o.Ledger.Charter.Unknown() && o.Copy.Charter.Known() && o.Copy.Charter.Value().Nonce == OwnCharter(o).Nonce {
+		return o.Copy.Charter
+	}
+	return o.Ledger.Charter
+}
+
+// CopyConflict says why a store whose newest bootstrap record is theirs must not be used as the copy
+// of a cluster whose record is own, or returns "".
+func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
+	switch ours, other := own.Identity(), theirs.Identity(); {
+	case own.Epoch == 0:
+	case ours != "" && other != "" && ours != other:
+		return "it holds another cluster of the same name; empty it, or use another --backup-copy"
+	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, theirs.Epoch > own.Epoch && theirs.Takeovers < takeovers:
+		return fmt.Sprintf("it holds another epoch %d, which %s began; save what you need from it, and empty it", theirs.Epoch, theirs.By)
+	}
+	return ""
+}
+
+// AsTakenOver returns the facts as they would be after a takeover, and the members that it would
+// declare lost: all that do not respond with their data. l is what the copy holds.
+func AsTakenOver(o Observation, l Ledger) (_ Observation, lost []string) {
+	if own := o.Ledger; own.Charter.Value().Epoch >= l.Charter.Value().Epoch && own.Charter.Known() {
+		if own.Charter.Value().Epoch > l.Charter.Value().Epoch || own.Checkpoint.Known() {
+			l.Checkpoint = own.Checkpoint
+		}
+		l.Charter = own.Charter
+	}
+	if stamped := newestStamp(o); stamped.Epoch > l.Charter.Value().Epoch {
+		l.Charter, l.Checkpoint = cluster.Known(stamped), cluster.Absent[cluster.Checkpoint]()
+	}
+	if l.Checkpoint.Unknown() {
+		l.Checkpoint = cluster.Absent[cluster.Checkpoint]()
+	}
+	if o.Ledger.Lock.Value().Number > l.Lock.Value().Number {
+		l.Lock = o.Ledger.Lock
+	}
+	l.Ready, l.Mark = cluster.Known(cluster.ReadyMark{}), cluster.Known(cluster.StartedMark{DiskID: "not known"})
+	l.Roll, l.Verdict = cluster.Absent[cluster.Roll](), cluster.Absent[cluster.Verdict]()
+	o.Ledger, o.Fence, o.Copy = l, Fence{}, Copy{Takeovers: o.Copy.Takeovers + 1}
+	for _, s := range suspects(o) {
+		if _, holds := holder(o, s); !holds {
+			lost = append(lost, s.Label())
+		}
+	}
+	slices.SortFunc(lost, cmp.Compare)
+	return o, lost
+}
