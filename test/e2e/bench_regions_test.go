@@ -78,3 +78,27 @@ func putInTurn(b *testing.B, c *clientv3.Client, n int) (took []time.Duration) {
 	slices.Sort(took)
 	return took
 }
+
+// BenchmarkTakeover measures from `recover --from-copy` to the first acknowledged write, after the
+// loss of the region with three of five voters and the store.
+func BenchmarkTakeover(b *testing.B) {
+	if benchedInOwnProcess(b) {
+		return
+	}
+	for b.Loop() {
+		w := newWAN(b, 3, 2)
+		w.forms()
+		wr := w.writes(2, "d", "e")
+		w.holds(2, wr.goesOn())
+		w.usesStore("d", 1)
+		w.powerOff(1)
+		w.losesQuorum("d")
+		before, began := len(wr.all()), time.Now()
+		w.order("d", takeOver, 0)
+		wr.goesOn()
+		took := wr.all()[before].at.Sub(began)
+		b.ReportMetric(took.Seconds(), "s/takeover")
+		b.Logf("from the takeover command to the first write: %s (target: 15 s)", round(took))
+		wr.wantNoLoss("d", "e")
+	}
+}
