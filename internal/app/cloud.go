@@ -2,8 +2,10 @@ package app
 
 import (
 	"context"
+	"log/slog"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/aws"
@@ -28,14 +30,28 @@ func (w *Wiring) cloud() error {
 	return nil
 }
 
+// tolerateOutages lets discovery go on without a region that fails. That needs a store, whose
+// ledger decides a bootstrap. Only the agent does this: `quorate doctor` is to report the failure.
+func (w *Wiring) tolerateOutages() {
+	if s, ok := w.Parts.Source.(interface{ TolerateOutages(*slog.Logger) }); ok && w.Parts.Store != nil {
+		s.TolerateOutages(w.Parts.Log)
+	}
+}
+
 // putFigures puts the keeper's figures into CloudWatch until ctx ends.
 func (w *Wiring) putFigures(ctx context.Context, a *agent.Agent) {
 	if w.Config.Cloudwatch == "" {
 		return
 	}
-	_ = cloudwatch.New(firstRegion(w.Config.Peers), w.Config.Cloudwatch, w.Config.Cluster, w.Parts.Log).Run(ctx, func() (cloudwatch.Figures, bool) {
-		return figures(a)
-	})
+	var writers sync.WaitGroup
+	for _, region := range metricsRegions(w.Config.Peers) {
+		writers.Go(func() {
+			_ = cloudwatch.New(region, w.Config.Cloudwatch, w.Config.Cluster, w.Parts.Log).Run(ctx, func() (cloudwatch.Figures, bool) {
+				return figures(a)
+			})
+		})
+	}
+	writers.Wait()
 }
 
 func figures(a *agent.Agent) (cloudwatch.Figures, bool) {
@@ -67,17 +83,17 @@ func figures(a *agent.Agent) (cloudwatch.Figures, bool) {
 	return f, true
 }
 
-// firstRegion is where a cluster of many regions puts its figures, wherever the
-// keeper is: the first that --peers names. Empty: this machine's own.
-func firstRegion(source string) string {
+// metricsRegions are where the metrics go, wherever the leader is: the first two regions that
+// --peers names, so that alarms survive the loss of one. An empty name is this machine's region.
+func metricsRegions(source string) []string {
 	_, query, _ := strings.Cut(source, "?")
 	values, err := url.ParseQuery(query)
-	if err != nil {
-		return ""
+	switch {
+	case err != nil:
+		return []string{""}
+	case values.Get("regions") == "":
+		return []string{values.Get("region")}
 	}
-	first, _, _ := strings.Cut(values.Get("regions"), ",")
-	if first == "" {
-		first = values.Get("region")
-	}
-	return first
+	regions := strings.Split(values.Get("regions"), ",")
+	return regions[:min(len(regions), 2)]
 }

@@ -46,6 +46,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	if err != nil {
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}
+	w.tolerateOutages()
 	if err := w.issueCerts(); err != nil {
 		return input.Bad(errors.Join(err, w.checkFiles()))
 	}

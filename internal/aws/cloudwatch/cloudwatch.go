@@ -70,10 +70,10 @@ func (w *Writer) Run(ctx context.Context, figures func() (Figures, bool)) error 
 		switch kind := kindOf(err); {
 		case ctx.Err() != nil, kind == said:
 		case err != nil:
-			w.log.Warn("could not publish metrics to CloudWatch; alarms may fire on missing data", "namespace", w.namespace, "error", err)
+			w.log.Warn("could not publish metrics to CloudWatch; alarms may fire on missing data", "region", w.region, "namespace", w.namespace, "error", err)
 			said = kind
 		default:
-			w.log.Info("publishing metrics to CloudWatch again", "namespace", w.namespace)
+			w.log.Info("publishing metrics to CloudWatch again", "region", w.region, "namespace", w.namespace)
 			said = kind
 		}
 	}

@@ -32,8 +32,8 @@ type clients struct {
 	page   *int32
 }
 
-// ask asks all regions at once. One that fails fails all: its machines would
-// seem to be gone.
+// ask asks all regions at once. Unless the source tolerates it, one that fails fails all:
+// its machines would seem to be gone.
 func (s *Source) ask(ctx context.Context) ([]answer, error) {
 	regions, err := s.regions(ctx)
 	if err != nil {
@@ -43,19 +43,26 @@ func (s *Source) ask(ctx context.Context) ([]answer, error) {
 	if err != nil {
 		return nil, err
 	}
+	one := func(ctx context.Context, c clients) (a answer, err error) {
+		if s.at.tag {
+			a, err = c.tagged(ctx, s.at.key, value)
+		} else {
+			a, err = c.inGroup(ctx, value)
+		}
+		if err != nil {
+			return answer{}, fmt.Errorf("%s: %w", c.region, err)
+		}
+		return a, nil
+	}
+	if s.outages != nil && len(regions) > 1 {
+		return s.outages.ask(ctx, s.at, regions, one)
+	}
 	answers := make([]answer, len(regions))
 	work, ctx := errgroup.WithContext(ctx)
 	for i, c := range regions {
 		work.Go(func() (err error) {
-			if s.at.tag {
-				answers[i], err = c.tagged(ctx, s.at.key, value)
-			} else {
-				answers[i], err = c.inGroup(ctx, value)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", c.region, err)
-			}
-			return nil
+			answers[i], err = one(ctx, c)
+			return err
 		})
 	}
 	return answers, work.Wait()

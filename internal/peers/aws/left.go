@@ -66,6 +66,9 @@ func (s *Source) left(ctx context.Context, answers []answer, view cluster.View) 
 	if len(missing) == 0 {
 		return nil, nil
 	}
+	if slices.ContainsFunc(answers, func(a answer) bool { return a.stale }) {
+		return s.presumed(missing), nil
+	}
 	regions, err := s.regions(ctx)
 	if err != nil {
 		return nil, err
@@ -84,6 +87,18 @@ func (s *Source) left(ctx context.Context, answers []answer, view cluster.View) 
 		}
 	}
 	return s.settle(missing, found, func(id string) bool { return denied[id] == len(regions) }), nil
+}
+
+// presumed are the missing machines as they were last seen. While a region fails, any of
+// them may be there, and the other regions' denials prove nothing.
+func (s *Source) presumed(missing []string) (left []cluster.Peer) {
+	s.seeing.Lock()
+	defer s.seeing.Unlock()
+	for _, id := range missing {
+		left = append(left, s.ports.Fill(cmp.Or(s.seen[id].peer, cluster.Peer{ID: id, Name: id, State: cluster.Running})))
+	}
+	cluster.SortPeers(left)
+	return left
 }
 
 func stateLeft(m instance) cluster.PeerState {

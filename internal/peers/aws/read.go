@@ -18,6 +18,7 @@ type answer struct {
 	places   map[string]membership // by instance id
 	machines map[string]instance   // by instance id
 	vacant   error                 // why nobody believes that the region has no instance at all
+	stale    bool                  // the region failed: this is its last answer, or empty
 }
 
 // group is an Auto Scaling group.
@@ -57,7 +58,7 @@ func (i instance) going() bool { return i.state == "shutting-down" || i.state ==
 // A region without an instance may be one that the cluster is only moving to,
 // and whose first machines come last. Beside others that have some it makes a view
 // that proves nothing: who is there may join, nobody counts as gone, and nobody
-// knows the size.
+// knows the size. So does a stale answer.
 func read(at place, answers []answer) (cluster.View, error) {
 	view := cluster.View{Authoritative: true}
 	desired, standby, alone := 0, 0, 0
@@ -65,7 +66,7 @@ func read(at place, answers []answer) (cluster.View, error) {
 		if a.vacant != nil && len(answers) == 1 {
 			return cluster.View{}, fmt.Errorf("%s: %w", a.region, a.vacant)
 		}
-		view.Authoritative = view.Authoritative && a.vacant == nil
+		view.Authoritative = view.Authoritative && a.vacant == nil && !a.stale
 		for _, g := range a.groups {
 			desired += g.desired
 		}

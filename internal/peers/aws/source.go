@@ -10,7 +10,8 @@
 // never a shorter group: a region that does not answer, an empty answer, an
 // instance that one API lists and the other does not know. An instance that has
 // left its group, or lost its tag, is asked for by its id: it is gone only once
-// it has been terminated.
+// it has been terminated. TolerateOutages makes one exception: a view that proves
+// nothing, for as long as only some of the regions answer.
 //
 // The calls are autoscaling:DescribeAutoScalingGroups and
 // DescribeAutoScalingInstances, and ec2:DescribeInstances.
@@ -57,6 +58,7 @@ type Source struct {
 	until   time.Time
 	clients map[string]clients // by region
 	own     string             // the value that at leaves to this machine, once found
+	outages *outages           // nil: a region that fails fails the look
 
 	seeing sync.Mutex // guards seen
 	seen   map[string]sighting
