@@ -39,14 +39,28 @@ func (c awsDeleteCmd) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	if c.DestroyBucket != "" {
-		return destroy(ctx, to.out, regions[0], c.DestroyBucket)
+		if err := destroy(ctx, to.out, regionOfBucket(ctx, regions, c.DestroyBucket), c.DestroyBucket); err != nil {
+			return err
+		}
 	}
 	for _, d := range ends {
 		for _, b := range d.Buckets {
-			fmt.Fprintf(to.out, "%s: bucket %s and its backups are kept; delete them with\n  quorate aws delete --stack %s --regions %s --destroy-bucket %s\n", d.Region, b, c.Stack, d.Region, b)
+			if b != c.DestroyBucket {
+				fmt.Fprintf(to.out, "%s: bucket %s and its backups are kept; delete them with\n  quorate aws delete --stack %s --regions %s --destroy-bucket %s\n", d.Region, b, c.Stack, d.Region, b)
+			}
 		}
 	}
 	return nil
+}
+
+// regionOfBucket is the region that has the bucket, or else the first, which then reports why not.
+func regionOfBucket(ctx context.Context, regions []*deploy.Region, bucket string) *deploy.Region {
+	for _, r := range regions[1:] {
+		if there, _ := r.HasBucket(ctx, bucket); there {
+			return r
+		}
+	}
+	return regions[0]
 }
 
 func (c awsDeleteCmd) question() string {

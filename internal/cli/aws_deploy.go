@@ -22,7 +22,7 @@ type awsDeployCmd struct {
 	stackFlags
 	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	DryRun bool `help:"Print the template and change nothing."`
-	InTurn bool `help:"Finish the first of two --regions before starting the second. Needed to extend a cluster from one region to two."`
+	InTurn bool `help:"Finish each of --regions before starting the next. Needed to add a region to a cluster."`
 }
 
 func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
@@ -31,17 +31,22 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	if c.DryRun {
+		printSurvival(to.err, p)
 		return printTemplates(to.out, p)
 	}
 	if !c.Yes && !answers() {
 		return unasked()
 	}
-	parts, err := partsOf(ctx, p)
+	parts, err := partsOf(ctx, to.out, p)
 	if err != nil {
 		return err
 	}
 	prepared := deploy.PrepareAll(ctx, parts)
+	if err := c.checkTurns(prepared); err != nil {
+		return errors.Join(failures(prepared), discard(ctx, prepared), input.Bad(err))
+	}
 	begins := showChanges(to.out, prepared)
+	printSurvival(to.out, p)
 	switch {
 	case begins == 0:
 		return failures(prepared)
@@ -60,30 +65,10 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	return nil
 }
 
-// partsOf is a part for each region. The second of a pair is lent the first
-// one's bucket, unless one is given.
-func partsOf(ctx context.Context, p stack.Params) ([]deploy.Part, error) {
-	var parts []deploy.Part
-	for _, name := range regionsOf(p) {
-		t, err := p.Template(name)
-		if err != nil {
-			return nil, input.Bad(err)
-		}
-		text, err := t.JSON()
-		if err != nil {
-			return nil, err
-		}
-		r, err := regionNamed(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		part := deploy.Part{Region: r, Input: deploy.Input{Stack: p.Stack, Template: string(text)}}
-		if _, wants := t.Parameters[stack.BucketParameter]; wants {
-			part.Loan = &deploy.Loan{Parameter: stack.BucketParameter, From: parts[0].Region, Resource: "Bucket"}
-		}
-		parts = append(parts, part)
+func printSurvival(out io.Writer, p stack.Params) {
+	for _, line := range p.Survival() {
+		fmt.Fprintln(out, line)
 	}
-	return parts, nil
 }
 
 func names(parts []deploy.Part) []string {

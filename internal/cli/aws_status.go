@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // deployed names stacks that are there.
@@ -25,7 +26,10 @@ func (d deployed) open(ctx context.Context) ([]*deploy.Region, error) {
 		names = []string{""}
 	}
 	var all []*deploy.Region
-	for _, name := range names {
+	for i, name := range names {
+		if slices.Contains(names[:i], name) {
+			return nil, input.Bad(fmt.Errorf("regions: %s is listed twice", name))
+		}
 		r, err := regionNamed(ctx, name)
 		if err != nil {
 			return nil, err
@@ -52,10 +56,10 @@ func (c awsStatusCmd) Run(ctx context.Context, to streams) error {
 		errs = append(errs, followAll(ctx, to.err, c.Stack, regions))
 	}
 	all, healthy := []deploy.Status{}, true
-	for _, r := range regions {
-		s, err := r.Status(ctx, c.Stack)
-		if err != nil {
-			errs = append(errs, err)
+	stacks, failed := inEach(regions, func(r *deploy.Region) (deploy.Status, error) { return r.Status(ctx, c.Stack) })
+	for i, s := range stacks {
+		if failed[i] != nil {
+			errs = append(errs, failed[i])
 			continue
 		}
 		all = append(all, s)

@@ -15,7 +15,7 @@ import (
 type awsTemplateCmd struct {
 	stackFlags
 	Output string `short:"o" enum:"yaml,json" default:"yaml" help:"Output format: yaml or json (default ${default})."`
-	Region string `placeholder:"REGION" help:"With two --regions: the region whose template to print."`
+	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
 }
 
 func (c awsTemplateCmd) Run(out io.Writer) error {
@@ -60,6 +60,7 @@ type awsIAMPolicyCmd struct {
 	Stack     string   `placeholder:"NAME" default:"STACK" help:"CloudFormation stack to signal, and value of the security groups' tag."`
 	Group     string   `placeholder:"NAME" default:"GROUP" help:"Auto Scaling group; may contain *."`
 	Bucket    string   `placeholder:"NAME" default:"BUCKET" help:"Bucket of --store."`
+	Copy      string   `name:"copy-bucket" placeholder:"NAME" help:"Bucket of --backup-copy, with the same prefix. Default: none."`
 	Prefix    string   `placeholder:"PREFIX" default:"CLUSTER" help:"Key prefix in the bucket: the store's prefix, if any, followed by the cluster's name."`
 	Queue     string   `placeholder:"NAME" default:"QUEUE" help:"SQS queue of --queue."`
 	ZoneID    string   `name:"hosted-zone-id" placeholder:"ID" default:"ZONE" help:"Hosted zone of --dns."`
@@ -78,7 +79,7 @@ func (c awsIAMPolicyCmd) Run(to streams) error {
 		}
 		features = append(features, f)
 	}
-	at := stack.Scope{Partition: c.Partition, Regions: c.Region, Account: c.Account, Stack: c.Stack, Group: c.Group, Bucket: c.Bucket, Prefix: strings.Trim(c.Prefix, "/"),
+	at := stack.Scope{Partition: c.Partition, Regions: c.Region, Account: c.Account, Stack: c.Stack, Group: c.Group, Bucket: c.Bucket, Copy: c.Copy, Prefix: strings.Trim(c.Prefix, "/"),
 		Queues: c.queues(), Zone: c.ZoneID, TLSPath: c.TLS, KeysPath: c.Keys, Downloads: c.Download, Keys: c.KMSKey}
 	doc := stack.Policy(at, features...)
 	if c.Explain {

@@ -40,7 +40,7 @@ func agentWords(t *testing.T, template string) []string {
 	var data struct {
 		Files []struct{ Path, Content string } `yaml:"write_files"`
 	}
-	must(t, yaml.Unmarshal([]byte(strings.NewReplacer("${AWS::Region}", "eu-central-1", "${Balancer.DNSName}", "alpha-Balanc-1A2B.elb.eu-central-1.amazonaws.com", "${Bucket}", "etcd-bucket-1a2b", "${Queue}", "https://sqs.eu-central-1.amazonaws.com/123456789012/alpha-Queue-1A2B").Replace(text)), &data))
+	must(t, yaml.Unmarshal([]byte(strings.NewReplacer("${AWS::Region}", "eu-central-1", "${Balancer.DNSName}", "alpha-Balanc-1A2B.elb.eu-central-1.amazonaws.com", "${Bucket}", "etcd-bucket-1a2b", "${CopyBucket}", "etcd-copy-1a2b", "${Queue}", "https://sqs.eu-central-1.amazonaws.com/123456789012/alpha-Queue-1A2B").Replace(text)), &data))
 	for _, f := range data.Files {
 		_, command, found := strings.Cut(strings.ReplaceAll(f.Content, "\\\n", " "), " run ")
 		if found && strings.HasSuffix(f.Path, "/quorate.service") {
@@ -60,7 +60,8 @@ func TestStackStartsTheAgent(t *testing.T) {
 		"plain": nil,
 		"full": {"--tls", "/etcd/prod", "--hosted-zone-id", "Z123", "--hosted-zone", "example.org.", "--dns-prefix", "prod", "--dns-ttl", "30s", "--dns-style", "stups",
 			"--etcd-flags=--quota-backend-bytes=8589934592", "--backup-interval", "0"},
-		"pair": {"--regions", "eu-central-1,eu-west-1", "--region", "eu-west-1", "--tls", "/etcd/prod"},
+		"pair":          {"--regions", "eu-central-1,eu-west-1", "--region", "eu-west-1", "--tls", "/etcd/prod"},
+		"three regions": {"--regions", "eu-central-1,eu-west-1,eu-north-1", "--size", "5", "--region", "eu-north-1", "--tls", "/etcd/prod"},
 	} {
 		out, _ := runAWS(t, 0, slices.Concat([]string{"template", "-o", "json"}, awsFlags, flags)...)
 		words := agentWords(t, out)

@@ -21,7 +21,7 @@ import (
 var program string
 
 // networks are two fleets', of loopback addresses: each its first region's; the
-// second region's is the next one. No other process has them.
+// next three are for further regions. No other process has them.
 var networks [2]string
 
 // held keeps them: the agents inherit it.
@@ -31,14 +31,14 @@ func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
 	for i := range networks {
-		n, file, err := loopback.Take("fleet", 128)
+		n, file, err := loopback.Take("fleet", 64)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}
 		defer file.Close()
 		held = append(held, file)
-		networks[i] = fmt.Sprintf("127.%d.%d.0/24", loopback.Fleets, 2*n)
+		networks[i] = fmt.Sprintf("127.%d.%d.0/24", loopback.Fleets, 4*n)
 	}
 	if program = os.Getenv(programVariable); program != "" {
 		return m.Run()

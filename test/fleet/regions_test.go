@@ -39,7 +39,7 @@ func twoRegions(t testing.TB) *fleet {
 	f.deploy(abroad, there)
 	f.voters(90*time.Second, 5)
 	f.inService()
-	f.oneFounding()
+	f.oneFounding(2)
 	return f
 }
 
@@ -52,7 +52,7 @@ func (f *fleet) pair() stack.Params {
 
 // oneFounding: every machine's data is of the same charter, the first, and of the
 // same etcd cluster; and no other was ever seen.
-func (f *fleet) oneFounding() {
+func (f *fleet) oneFounding(inRegions int) {
 	f.t.Helper()
 	founded := map[string][]string{}
 	for _, m := range f.running() {
@@ -68,8 +68,8 @@ func (f *fleet) oneFounding() {
 		f.t.Errorf("founded more than once: %v", founded)
 	}
 	for one, regions := range founded {
-		if slices.Sort(regions); len(regions) != 5 || len(slices.Compact(regions)) != 2 {
-			f.t.Errorf("%s in %v: want five machines of two regions", one, regions)
+		if slices.Sort(regions); len(regions) != 5 || len(slices.Compact(regions)) != inRegions {
+			f.t.Errorf("%s in %v: want five machines of %d regions", one, regions, inRegions)
 		}
 	}
 	if got := f.epochs(); !slices.Equal(got, []uint64{1}) {

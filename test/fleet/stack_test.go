@@ -34,6 +34,9 @@ type made struct {
 // ids that are none.
 const anyZone = "Z00000000000000000000"
 
+// copyBucket is the second region's bucket.
+const copyBucket = "fleet-copy"
+
 // deploy makes the stack in moto, of the very template that `quorate aws
 // deploy` would send. Its network is the loopback one given, so that the
 // instances' private addresses are hosts of this machine.
@@ -55,6 +58,9 @@ func (c *cloud) deploy(p stack.Params, region, zoneID string, given map[string]s
 	must(c.t, err)
 	in := &cloudformation.CreateStackInput{StackName: aws.String(p.Stack), TemplateBody: aws.String(strings.ReplaceAll(string(body), anyZone, zoneID)),
 		Capabilities: []cftypes.Capability{cftypes.CapabilityCapabilityIam}}
+	if len(p.Regions) > 0 {
+		in.Parameters = []cftypes.Parameter{{ParameterKey: aws.String(stack.CopyParameter), ParameterValue: aws.String(copyBucket)}}
+	}
 	for key, v := range given {
 		in.Parameters = append(in.Parameters, cftypes.Parameter{ParameterKey: aws.String(key), ParameterValue: aws.String(v)})
 	}

@@ -22,9 +22,10 @@ const blocked = "there is no quorum, and impaired instances may hold the newest 
 	"It shows what would be lost before it asks. `sudo " + controlPath + " explain` names the impaired instances"
 
 // alarms tell of trouble, by topic and e-mail. They have no names, so that two
-// stacks never meet. A pair's are in the first region, where its figures go.
+// stacks never meet. The first two regions each have a set, so that one is left when a
+// region is lost; the agents publish their metrics to both.
 func (b *builder) alarms() {
-	if !b.first(b.region) {
+	if b.position(b.region) > 1 {
 		return
 	}
 	b.add("Topic", "AWS::SNS::Topic", object{"DisplayName": "etcd cluster " + b.Stack, "Tags": tags(b.Stack)})

@@ -25,6 +25,7 @@ func TestGolden(t *testing.T) {
 		{"full.yaml", with("seven", "x86", "ssh", "clients", "binary in S3", "etcd in S3", "etcd flags", "TLS", "sealed", "KMS", "DNS", "email"), ""},
 		{"pair-first.yaml", with("pair", "clients", "email"), "eu-central-1"},
 		{"pair-second.yaml", with("pair", "clients", "email"), "eu-west-1"},
+		{"third-region.yaml", with("three regions", "clients", "email"), "eu-north-1"},
 	} {
 		made, err := c.params.Template(c.region)
 		if err != nil {

@@ -16,7 +16,7 @@ func TestSealedStack(t *testing.T) {
 			}
 		}
 		alarm, there := n.template.Resources["UnshippedAlarm"]
-		if there != (n.params.BackupInterval > 0 && n.params.first(n.region)) || there && alarm.Properties["MetricName"] != "UnshippedSeconds" {
+		if there != (n.params.BackupInterval > 0 && n.params.position(n.region) < 2) || there && alarm.Properties["MetricName"] != "UnshippedSeconds" {
 			t.Errorf("%s: the alarm on what is unshipped: %v", n.name, alarm)
 		}
 	}

@@ -20,7 +20,7 @@ func TestLint(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	for _, region := range []string{"us-east-1", "eu-central-1", "eu-west-1"} { // a pair's templates are for their own
+	for _, region := range []string{"us-east-1", "eu-central-1", "eu-west-1", "eu-north-1"} { // the templates of several regions are for their own
 		args := []string{"--regions", region, "--"}
 		for i, n := range single(t) {
 			if n.region != "" && n.region != region || n.region == "" && region != "us-east-1" {

@@ -45,6 +45,9 @@ func TestDeploysOnMoto(t *testing.T) {
 		if _, asks := n.template.Parameters[BucketParameter]; asks {
 			in.Parameters = []types.Parameter{{ParameterKey: aws.String(BucketParameter), ParameterValue: aws.String("the-first-regions")}}
 		}
+		if _, asks := n.template.Parameters[CopyParameter]; asks {
+			in.Parameters = append(in.Parameters, types.Parameter{ParameterKey: aws.String(CopyParameter), ParameterValue: aws.String(fmt.Sprint("copy-", i))})
+		}
 		twins := []string{"a", "b"}
 		if i > 0 {
 			twins = twins[:1]

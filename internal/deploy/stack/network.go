@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"encoding/binary"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -132,10 +131,10 @@ func (b *builder) firewalls() {
 const FirewallTag = "quorate:firewall"
 
 // machinesEgress is HTTPS to anywhere, which the AWS APIs and downloads need,
-// and over two regions the other's members.
+// and the members in other regions.
 func (b *builder) machinesEgress() []any {
 	out := []any{object{"IpProtocol": "tcp", "FromPort": 443, "ToPort": 443, "CidrIp": anywhere, "Description": "AWS APIs and downloads"}}
-	if b.paired() {
+	if b.multiRegion() {
 		out = append(out, object{"IpProtocol": "tcp", "FromPort": agentPort, "ToPort": peerPort, "CidrIp": anywhere, "Description": "members in the other region"})
 	}
 	return out
@@ -162,22 +161,16 @@ func from(cidr string) object {
 }
 
 // cidr is the range of a subnet of this region's VPC, a quarter of it, or of
-// the whole VPC for none (-1). The second region's is the next range of the
-// same length, so that the two can be peered.
+// the whole VPC for none (-1). Each region takes the next range of the same
+// length, so that the VPCs can be peered.
 func (b *builder) cidr(subnet int) string {
 	whole, err := netip.ParsePrefix(b.VPCCIDR)
 	if err != nil {
 		return b.VPCCIDR // refused by Validate
 	}
-	addr := whole.Addr().As4()
-	start, bits := binary.BigEndian.Uint32(addr[:]), whole.Bits()
-	if !b.first(b.region) {
-		start += 1 << (32 - bits)
+	own := rangeAfter(whole, b.position(b.region))
+	if subnet < 0 {
+		return own.String()
 	}
-	if subnet >= 0 {
-		bits += 2
-		start += uint32(subnet) << (32 - bits)
-	}
-	binary.BigEndian.PutUint32(addr[:], start)
-	return netip.PrefixFrom(netip.AddrFrom4(addr), bits).String()
+	return rangeAfter(netip.PrefixFrom(own.Addr(), own.Bits()+2), subnet).String()
 }

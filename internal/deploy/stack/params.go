@@ -1,15 +1,12 @@
 package stack
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Params say what stack is wanted. They are the flags of `quorate aws
 // template` and `deploy`; the tags are the manual. Copies share their slices.
 type Params struct {
 	Stack string `placeholder:"NAME" help:"Name of the CloudFormation stack, and of the cluster in it: a letter, then letters, digits and dashes, 63 at most. Required."`
-	Size  int    `default:"3" placeholder:"N" help:"Machines, each a voting member: 1, 3, 5 or 7; with two --regions in all, at least 3 (default ${default})."`
+	Size  int    `default:"3" placeholder:"N" help:"Machines, each a voting member: 1, 3, 5 or 7; with --regions, the total, and at least one for each region (default ${default})."`
 
 	Machines  `group:"Machines"`
 	Network   `group:"Network"`
@@ -18,7 +15,7 @@ type Params struct {
 	Security  `group:"Security"`
 	Names     `group:"DNS"`
 	Alarms    `group:"Alarms"`
-	Pair      `group:"Two regions"`
+	Spread    `group:"Several regions"`
 }
 
 // Machines are what runs.
@@ -32,7 +29,7 @@ type Machines struct {
 
 // Network is where it runs and who may reach it.
 type Network struct {
-	VPCCIDR     string   `name:"vpc-cidr" default:"10.73.0.0/16" placeholder:"CIDR" help:"IPv4 range of the new VPC, /16 to /24, with one subnet in each zone (default ${default})."`
+	VPCCIDR     string   `name:"vpc-cidr" default:"10.73.0.0/16" placeholder:"CIDR" help:"IPv4 range of the new VPC, /16 to /24, with one subnet in each zone. Each further region takes the next range of that size (default ${default})."`
 	Zones       int      `default:"3" placeholder:"N" help:"Zones of the new VPC, 1 to 3 (default ${default}): some regions show an account two alone."`
 	VPC         string   `name:"vpc" placeholder:"ID" help:"Use this VPC instead of a new one; needs --subnets."`
 	Subnets     []string `placeholder:"IDS" help:"Subnets of --vpc for the machines and the load balancer, at most one a zone, separated by commas. They must reach the AWS APIs: by an internet gateway and public addresses, a NAT or endpoints."`
@@ -43,7 +40,7 @@ type Network struct {
 // Software is what the machines install at boot. Every download has a SHA-256
 // or a digest: a wrong one stops the machine before it starts anything.
 type Software struct {
-	BinaryURL    string   `name:"binary-url" placeholder:"URL" help:"Where a machine gets quorate: https://… or s3://bucket/key (read with the machine's role). Required, unless --image."`
+	BinaryURL    string   `name:"binary-url" placeholder:"URL" help:"Where a machine gets quorate: https://… or s3://bucket/key (read with the machine's role). With --regions, {region} in this URL, --etcd-url or --image stands for the machine's region. Required, unless --image."`
 	BinarySHA256 string   `name:"binary-sha256" placeholder:"HEX" help:"SHA-256 of that file. Required with --binary-url."`
 	Image        string   `placeholder:"NAME@sha256:…" help:"Run quorate from this public container image, named with its digest, instead. A crash of the agent then takes etcd with it; the binary is better."`
 	EtcdVersion  string   `placeholder:"X.Y.Z" help:"Run this release of etcd, downloaded at boot from --etcd-url. Default: the etcd built into quorate."`
@@ -84,12 +81,13 @@ type Alarms struct {
 	Email string `placeholder:"ADDRESS" help:"Who gets the alarms by e-mail, once they have confirmed. Default: the alarms' topic has no subscriber."`
 }
 
-// Pair is one cluster over two regions.
-type Pair struct {
-	Regions   []string      `placeholder:"A,B" help:"Two regions for one cluster: a stack of the same name in each, the bucket and the alarms in the first. Default: one stack in the region of your AWS configuration."`
-	Address   string        `default:"public" placeholder:"KIND" help:"How machines of different regions reach each other: public addresses (needs --tls), or private where you have peered the VPCs (default ${default})."`
-	Heartbeat time.Duration `default:"300ms" placeholder:"TIME" help:"etcd's heartbeat interval over two regions: about the round trip between them (default ${default})."`
-	Election  time.Duration `default:"3s" placeholder:"TIME" help:"etcd's election timeout over two regions: at least five heartbeats (default ${default})."`
+// Spread is one cluster in several regions.
+type Spread struct {
+	Regions    []string      `placeholder:"A,B" help:"Two to five regions for one cluster, with a stack of the same name in each. The first has the store, and the second its copy; keep the order in later updates. Default: one stack in the region of your AWS configuration."`
+	CopyBucket string        `placeholder:"NAME" help:"Use this bucket in the second region, which you protect, for the copy of the store instead of a new one."`
+	Address    string        `default:"public" placeholder:"KIND" help:"How machines of different regions reach each other: public addresses (needs --tls), or private where you have peered the VPCs (default ${default})."`
+	Heartbeat  time.Duration `default:"300ms" placeholder:"TIME" help:"etcd's heartbeat interval with --regions: about the longest round trip between them (default ${default})."`
+	Election   time.Duration `default:"3s" placeholder:"TIME" help:"etcd's election timeout with --regions: at least five heartbeats (default ${default})."`
 }
 
 // arch is the architecture that the machines have.
@@ -98,25 +96,6 @@ func (p Params) arch() string {
 		return p.Arch
 	}
 	return archOf(p.InstanceType)
-}
-
-// paired says that the cluster is over two regions.
-func (p Params) paired() bool { return len(p.Regions) > 0 }
-
-// first says that this region's stack holds what the pair has only once: the
-// bucket and the alarms. A single stack holds it all.
-func (p Params) first(region string) bool { return !p.paired() || region == p.Regions[0] }
-
-// sizeIn is the number of machines in a region: the first region has the
-// bigger half, so that the total stays odd.
-func (p Params) sizeIn(region string) int {
-	switch {
-	case !p.paired():
-		return p.Size
-	case p.first(region):
-		return p.Size/2 + 1
-	}
-	return p.Size / 2
 }
 
 func (p Params) newVPC() bool  { return p.VPC == "" }
@@ -134,17 +113,8 @@ func Default() Params {
 		Retention: Retention{BackupInterval: time.Hour, BackupKeep: 10, BackupKeepHourly: 24, BackupKeepDaily: 7, KeepDeleted: 30},
 		Security:  Security{TLS: "off"},
 		Names:     Names{DNSTTL: time.Minute, DNSStyle: "etcd"},
-		Pair:      Pair{Address: "public", Heartbeat: 300 * time.Millisecond, Election: 3 * time.Second},
+		Spread:    Spread{Address: "public", Heartbeat: 300 * time.Millisecond, Election: 3 * time.Second},
 	}
-}
-
-// inRegions are the regions to make a template for: one without a name when
-// the stack is a single one.
-func (p Params) inRegions() []string {
-	if !p.paired() {
-		return []string{""}
-	}
-	return slices.Clone(p.Regions)
 }
 
 // etcdURL is where the etcd other than the built-in one comes from.

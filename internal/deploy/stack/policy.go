@@ -30,6 +30,7 @@ type Scope struct {
 	Stack     string   // the stack's name
 	Group     string   // the Auto Scaling group's name
 	Bucket    string   // of the store
+	Copy      string   // bucket of the store's copy, with the same prefix and rights; empty: none
 	Prefix    string   // of the store's objects, with the cluster's name: no slash at either end
 	Queues    []string // ARNs
 	Zone      string   // hosted zone's id
@@ -96,13 +97,16 @@ func (at Scope) statement(p permission) Statement {
 	return s
 }
 
-// fill replaces the placeholders: one result for each region, download, key or queue, if
+// fill replaces the placeholders: one result for each region, bucket, download, key or queue, if
 // the text has such a one.
 func (at Scope) fill(text string) []string {
-	text = strings.NewReplacer("{partition}", at.Partition, "{account}", at.Account, "{stack}", at.Stack, "{group}", at.Group, "{bucket}", at.Bucket,
+	text = strings.NewReplacer("{partition}", at.Partition, "{account}", at.Account, "{stack}", at.Stack, "{group}", at.Group,
 		"{prefix}", at.Prefix, "{zone}", at.Zone, "{tls}", at.TLSPath, "{keys}", at.KeysPath).Replace(text)
-	out := []string{text}
-	for mark, values := range map[string][]string{"{region}": at.Regions, "{download}": at.Downloads, "{key}": at.Keys, "{queue}": at.Queues} {
+	out, buckets := []string{text}, []string{at.Bucket}
+	if at.Copy != "" {
+		buckets = append(buckets, at.Copy)
+	}
+	for mark, values := range map[string][]string{"{region}": at.Regions, "{bucket}": buckets, "{download}": at.Downloads, "{key}": at.Keys, "{queue}": at.Queues} {
 		if !strings.Contains(text, mark) {
 			continue
 		}

@@ -7,7 +7,7 @@ import (
 
 // standIns are what CloudFormation would fill in.
 var standIns = strings.NewReplacer(
-	"${AWS::Region}", "eu-central-1", "${AWS::StackName}", "etcd", "${Bucket}", "etcd-bucket-1a2b3c4d5e6f",
+	"${AWS::Region}", "eu-central-1", "${AWS::StackName}", "etcd", "${Bucket}", "etcd-bucket-1a2b3c4d5e6f", "${CopyBucket}", "etcd-copy-1a2b3c4d5e6f7g2h",
 	"${Queue}", "https://sqs.eu-central-1.amazonaws.com/123456789012/etcd-Queue-1A2B3C4D5E6F",
 	"${Balancer.DNSName}", "etcd-Balan-1A2B3C4D5E6F-0123456789abcdef.elb.eu-central-1.amazonaws.com", "${!", "${")
 

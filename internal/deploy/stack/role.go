@@ -8,7 +8,7 @@ func (b *builder) features() []Feature {
 	for _, optional := range []struct {
 		wanted  bool
 		feature Feature
-	}{{b.HostedZoneID != "", DNS}, {b.paired(), Firewall}, {b.tls(), TLS}, {b.sealed(), Sealing}, {len(b.downloads()) > 0, Install}, {b.KMSKey != "", KMS}} {
+	}{{b.HostedZoneID != "", DNS}, {b.multiRegion(), Firewall}, {b.tls(), TLS}, {b.sealed(), Sealing}, {len(b.downloads()) > 0, Install}, {b.KMSKey != "", KMS}} {
 		if optional.wanted {
 			out = append(out, optional.feature)
 		}
@@ -34,11 +34,11 @@ func (b *builder) downloads() []string {
 // scope is that of the machines' policy, for Fn::Sub.
 func (b *builder) scope() Scope {
 	regions := b.Regions
-	if !b.paired() {
+	if !b.multiRegion() {
 		regions = []string{"${AWS::Region}"}
 	}
 	return Scope{Partition: "${AWS::Partition}", Regions: regions, Account: "${AWS::AccountId}", Stack: "${AWS::StackName}", Group: "${AWS::StackName}-" + GroupResource + "-*",
-		Bucket: b.bucketName(), Prefix: b.Stack, Queues: []string{"${Queue.Arn}"}, Zone: b.HostedZoneID, TLSPath: b.TLS, KeysPath: b.BackupKeys, Downloads: b.downloads(), Keys: b.keys()}
+		Bucket: b.bucketName(), Copy: b.copyName(), Prefix: b.Stack, Queues: []string{"${Queue.Arn}"}, Zone: b.HostedZoneID, TLSPath: b.TLS, KeysPath: b.BackupKeys, Downloads: b.downloads(), Keys: b.keys()}
 }
 
 // role is what the machines may do: Policy's statements, no managed policy.
@@ -83,7 +83,7 @@ func filled(text string) any {
 	return text
 }
 
-// keyIn is the KMS key's ARN in a region: a pair's key is a multi-region one,
+// keyIn is the KMS key's ARN in a region: the key of several regions is a multi-region one,
 // with the same id in each.
 func (b *builder) keyIn(region string) string {
 	parts := strings.Split(b.KMSKey, ":")

@@ -77,7 +77,10 @@ var options = []option{
 	{"email", func(p *Params) { p.Email = "ops@example.org" }},
 	{"pair", func(p *Params) { p.Regions, p.TLS = []string{"eu-central-1", "eu-west-1"}, "/etcd/prod" }},
 	{"private pair", func(p *Params) { p.Regions, p.Address = []string{"eu-central-1", "eu-west-1"}, "private" }},
+	{"three regions", func(p *Params) { p.Regions, p.Size, p.TLS = fiveRegions[:3], 5, "/etcd/prod" }},
 }
+
+var fiveRegions = []string{"eu-central-1", "eu-west-1", "eu-north-1", "ap-southeast-2", "ap-northeast-1"}
 
 // named is a template with what it was made of.
 type named struct {
@@ -91,7 +94,8 @@ type named struct {
 // nearly everything at once.
 func single(t *testing.T) []named {
 	sets := [][]string{nil, {"seven", "x86", "ssh", "clients", "binary in S3", "etcd in S3", "etcd flags", "TLS", "sealed", "KMS", "DNS", "email"},
-		{"pair", "clients", "ssh", "binary in S3", "etcd version", "KMS", "DNS", "email"}}
+		{"pair", "clients", "ssh", "binary in S3", "etcd version", "KMS", "DNS", "email"},
+		{"three regions", "seven", "sealed", "KMS"}}
 	for _, o := range options {
 		sets = append(sets, []string{o.name})
 	}

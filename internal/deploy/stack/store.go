@@ -2,19 +2,40 @@ package stack
 
 import "strings"
 
-// bucket holds the ledger and the backups. It outlives its stack: only people
-// delete backups.
+// bucket holds the ledger and the backups. It is in the first region.
 func (b *builder) bucket() {
 	switch {
 	case b.Bucket != "":
 		b.output("Bucket", "Existing bucket for the ledger and backups.", b.Bucket)
-		return
 	case !b.first(b.region):
 		b.out.Parameters[BucketParameter] = Parameter{Type: "String", Description: "Bucket created by the first region's stack (its Bucket output)."}
 		b.output("Bucket", "Ledger and backups, in the first region.", ref(BucketParameter))
+	default:
+		b.protectedBucket("Bucket")
+		b.output("Bucket", "Ledger and backups; it stays when the stack is deleted.", ref("Bucket"))
+	}
+}
+
+// copyBucket is the second store, in the second region. Its name is a parameter of every
+// region's stack: the second stack needs the first one's bucket, so the first cannot wait
+// for a name that CloudFormation generates in the second.
+func (b *builder) copyBucket() {
+	if !b.multiRegion() {
 		return
 	}
-	b.add("Bucket", "AWS::S3::Bucket", object{
+	b.out.Parameters[CopyParameter] = Parameter{Type: "String", Default: b.CopyBucket,
+		Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."}
+	b.output("CopyBucket", "Copy of the ledger and backups, in the second region; it stays when the stacks are deleted.", ref(CopyParameter))
+	if b.CopyBucket == "" && b.position(b.region) == 1 {
+		b.protectedBucket(CopyResource)
+		b.out.Resources[CopyResource].Properties["BucketName"] = ref(CopyParameter)
+	}
+}
+
+// protectedBucket adds a bucket and its policy. Both outlive the stack: only people delete
+// backups. The store and its copy are alike, because a takeover swaps their roles.
+func (b *builder) protectedBucket(id string) {
+	b.add(id, "AWS::S3::Bucket", object{
 		"BucketEncryption":               object{"ServerSideEncryptionConfiguration": []any{b.bucketEncryption()}},
 		"OwnershipControls":              object{"Rules": []any{object{"ObjectOwnership": "BucketOwnerEnforced"}}},
 		"PublicAccessBlockConfiguration": object{"BlockPublicAcls": true, "BlockPublicPolicy": true, "IgnorePublicAcls": true, "RestrictPublicBuckets": true},
@@ -26,15 +47,14 @@ func (b *builder) bucket() {
 		}},
 		"Tags": tags(b.Stack),
 	})
-	b.add("BucketRules", "AWS::S3::BucketPolicy", object{"Bucket": ref("Bucket"), "PolicyDocument": document(object{
+	b.add(id+"Rules", "AWS::S3::BucketPolicy", object{"Bucket": ref(id), "PolicyDocument": document(object{
 		"Sid": "EncryptedConnectionsOnly", "Effect": "Deny", "Principal": "*", "Action": "s3:*",
-		"Resource":  []any{attribute("Bucket", "Arn"), sub("${Bucket.Arn}/*")},
+		"Resource":  []any{attribute(id, "Arn"), sub("${" + id + ".Arn}/*")},
 		"Condition": object{"Bool": object{"aws:SecureTransport": "false"}},
 	})})
-	for _, id := range []string{"Bucket", "BucketRules"} {
+	for _, id := range []string{id, id + "Rules"} {
 		b.change(id, func(r *Resource) { r.DeletionPolicy, r.UpdateReplacePolicy = "Retain", "Retain" })
 	}
-	b.output("Bucket", "Ledger and backups; it stays when the stack is deleted.", ref("Bucket"))
 }
 
 func (b *builder) bucketEncryption() object {
@@ -53,10 +73,18 @@ func (b *builder) bucketName() string {
 	return "${Bucket}"
 }
 
+// copyName is the second bucket's name inside Fn::Sub; empty in a single stack.
+func (b *builder) copyName() string {
+	if !b.multiRegion() {
+		return ""
+	}
+	return "${" + CopyParameter + "}"
+}
+
 // bucketRegion is the bucket's region inside Fn::Sub; a given bucket is in the
-// stack's own, or the pair's first.
+// stack's own, or the first of several.
 func (b *builder) bucketRegion() string {
-	if b.paired() {
+	if b.multiRegion() {
 		return b.Regions[0]
 	}
 	return "${AWS::Region}"

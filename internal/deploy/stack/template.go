@@ -49,17 +49,23 @@ type Output struct {
 // parameters give equal bytes.
 type object = map[string]any
 
-// BucketParameter is the template parameter that the second region's stack is
-// given the first one's bucket in (its output Bucket). Other templates have no
-// parameter without a default.
-const BucketParameter = "Bucket"
+// The only template parameters without a default.
+const (
+	// BucketParameter gives the first region's bucket (its stack's output Bucket) to the other regions.
+	BucketParameter = "Bucket"
+	// CopyParameter gives the name of the second region's bucket to every region.
+	CopyParameter = "CopyBucket"
+)
+
+// CopyResource is the logical id of the second region's bucket.
+const CopyResource = "Copy"
 
 // GroupResource is the logical id of the Auto Scaling group: CloudFormation
 // is signalled about it, and puts it into the group's name.
 const GroupResource = "Group"
 
 // Template is the stack of one region; region is empty for a single stack, and
-// one of the pair's two otherwise. Its error is all of Validate's problems.
+// one of Regions otherwise. Its error is all of Validate's problems.
 func (p Params) Template(region string) (Template, error) {
 	if err := errors.Join(p.Validate()...); err != nil {
 		return Template{}, err
@@ -67,7 +73,7 @@ func (p Params) Template(region string) (Template, error) {
 	if !slices.Contains(p.inRegions(), region) {
 		return Template{}, fmt.Errorf("region: %q: want one of %q", region, p.inRegions())
 	}
-	b := builder{Params: p, region: region, out: Template{
+	b := builder{Params: p.in(region), region: region, out: Template{
 		Version:     "2010-09-09",
 		Description: "An etcd cluster managed by quorate.",
 		Parameters:  map[string]Parameter{},
@@ -78,6 +84,7 @@ func (p Params) Template(region string) (Template, error) {
 	b.network()
 	b.firewalls()
 	b.bucket()
+	b.copyBucket()
 	b.messages()
 	b.role()
 	b.balancer()

@@ -38,8 +38,8 @@ func (b *builder) agentArgs() []string {
 	if b.HostedZoneID != "" {
 		out = append(out, "--dns="+b.records())
 	}
-	if b.paired() {
-		out = append(out, "--firewall="+FirewallTag+"="+b.Stack)
+	if b.multiRegion() {
+		out = append(out, "--backup-copy=s3://"+mark(b.copyName())+"?region="+b.Regions[1], "--firewall="+FirewallTag+"="+b.Stack)
 	}
 	if b.tls() {
 		out = append(out, "--tls-dir="+tlsDir, "--tls-names="+strings.Join(b.tlsNames(), ","))
@@ -73,9 +73,9 @@ func (b *builder) tlsNames() []string {
 }
 
 // peers is the source: a single stack's own group, or all machines of the
-// stacks of this name in both regions.
+// stacks of this name in all regions.
 func (b *builder) peers() string {
-	if !b.paired() {
+	if !b.multiRegion() {
 		return "aws-asg://?region=@{AWS::Region}"
 	}
 	return "aws-tag://aws:cloudformation:stack-name=" + b.Stack + "?regions=" + strings.Join(b.Regions, ",") + "&address=" + b.Address
@@ -91,10 +91,10 @@ func (b *builder) records() string {
 	return out
 }
 
-// wanted is the number of voters: the group's own, or for a pair, of which no
-// group knows the whole, the number itself.
+// wanted is the number of voters: the group's own, or in several regions, where no
+// group knows the total, the number itself.
 func (b *builder) wanted() string {
-	if b.paired() {
+	if b.multiRegion() {
 		return fmt.Sprint(b.Size)
 	}
 	return "auto"
@@ -102,7 +102,7 @@ func (b *builder) wanted() string {
 
 func (b *builder) etcdArgs() []string {
 	var out []string
-	if b.paired() {
+	if b.multiRegion() {
 		out = append(out, fmt.Sprintf("--heartbeat-interval=%d", b.Heartbeat/time.Millisecond), fmt.Sprintf("--election-timeout=%d", b.Election/time.Millisecond))
 	}
 	return append(out, b.EtcdFlags...)

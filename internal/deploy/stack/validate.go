@@ -55,11 +55,11 @@ func (p Params) Validate() []error {
 	}
 	p.checkMachines(&bad)
 	p.checkNetwork(&bad)
-	p.checkSoftware(&bad)
+	p.in(p.inRegions()[0]).checkSoftware(&bad)
 	p.checkBackups(&bad)
 	p.checkSecurity(&bad)
 	p.checkNames(&bad)
-	p.checkPair(&bad)
+	p.checkRegions(&bad)
 	if addr, err := mail.ParseAddress(p.Email); p.Email != "" && (err != nil || addr.Address != p.Email) {
 		bad.say("email", "%q: want an address like ops@example.org", p.Email)
 	}
@@ -126,8 +126,8 @@ func (p Params) checkNetwork(bad *problems) {
 			bad.say("subnets", "%s is listed twice", subnet)
 		}
 	}
-	if p.paired() {
-		bad.say("vpc", "cannot be used with two regions, because a VPC is in one region; omit it to create a VPC in each")
+	if p.multiRegion() {
+		bad.say("vpc", "cannot be used with several regions, because a VPC is in one region; omit it to create a VPC in each")
 	}
 }
 
@@ -238,35 +238,5 @@ func (p Params) checkNames(bad *problems) {
 	}
 	if !slices.Contains([]string{"etcd", "stups", "stups-readme"}, p.DNSStyle) {
 		bad.say("dns-style", "%q: want etcd, stups or stups-readme", p.DNSStyle)
-	}
-}
-
-func (p Params) checkPair(bad *problems) {
-	if !p.paired() {
-		return
-	}
-	for _, region := range p.Regions {
-		bad.match("regions", region, regionForm, "a region's name, like eu-central-1")
-	}
-	if len(p.Regions) != 2 || p.Regions[0] == p.Regions[1] {
-		bad.say("regions", "%s: want two different regions", strings.Join(p.Regions, ","))
-	}
-	if p.Size == 1 {
-		bad.say("size", "1: want 3 or more for two regions")
-	}
-	switch p.Address {
-	case "private":
-	case "public":
-		if !p.tls() {
-			bad.say("tls", "off: traffic between the two regions would cross the internet unencrypted; give the SSM path of a certificate authority, or use address=private")
-		}
-	default:
-		bad.say("address", "%q: want public or private", p.Address)
-	}
-	if p.Heartbeat < time.Millisecond || p.Election < 5*p.Heartbeat || p.Election > 50*time.Second {
-		bad.say("election", "%s: want at least five heartbeats of %s, and at most 50s", p.Election, p.Heartbeat)
-	}
-	if p.KMSKey != "" && !strings.Contains(p.KMSKey, ":key/mrk-") {
-		bad.say("kms-key", "this key exists in one region only: want a multi-region key (mrk-…) for two regions")
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
-	"github.com/goccy/go-yaml"
 )
 
 // Deletion is what the end of a stack would take, and what it would leave.
@@ -62,32 +61,25 @@ func (r *Region) retained(ctx context.Context, stackID string, state types.Stack
 	if state == types.StackStatusReviewInProgress { // which has no template yet
 		return nil, nil
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	out, err := r.cfn.GetTemplate(ctx, &cloudformation.GetTemplateInput{StackName: aws.String(stackID), TemplateStage: types.TemplateStageOriginal})
+	template, err := r.template(ctx, stackID)
 	if err != nil {
-		return nil, fmt.Errorf("reading the template of stack %s in %s: %w", stackID, r.Name, err)
+		return nil, err
 	}
-	keep, err := policies(aws.ToString(out.TemplateBody))
+	keep, err := policies(template)
 	if err != nil {
 		return nil, fmt.Errorf("reading the template of stack %s in %s: %w", stackID, r.Name, err)
 	}
 	return keep, nil
 }
 
-// policies reads which resources of a template outlive their stack. JSON is
-// YAML too.
+// policies reads which resources of a template outlive their stack.
 func policies(template string) (map[string]bool, error) {
-	var t struct {
-		Resources map[string]struct {
-			DeletionPolicy string `yaml:"DeletionPolicy"`
-		} `yaml:"Resources"`
-	}
-	if err := yaml.Unmarshal([]byte(template), &t); err != nil {
+	resources, err := declared(template)
+	if err != nil {
 		return nil, err
 	}
 	keep := map[string]bool{}
-	for id, res := range t.Resources {
+	for id, res := range resources {
 		keep[id] = strings.HasPrefix(res.DeletionPolicy, "Retain")
 	}
 	return keep, nil

@@ -182,7 +182,7 @@ func ExecuteInTurn(ctx context.Context, parts []Prepared, show func(region strin
 			var rest []error
 			for _, r := range parts[i+1:] {
 				if r.Begins() && !r.Waits {
-					rest = append(rest, r.Changes.Discard(ctx), fmt.Errorf("%s: not started; run the same command again when the first region is done", r.name()))
+					rest = append(rest, r.Changes.Discard(ctx), fmt.Errorf("%s: not started; run the same command again when %s is done", r.name(), p.name()))
 				}
 			}
 			return errors.Join(append([]error{err}, rest...)...)

@@ -1,6 +1,9 @@
 AWSTemplateFormatVersion: "2010-09-09"
 Description: An etcd cluster managed by quorate.
 Parameters:
+  CopyBucket:
+    Type: String
+    Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: Image of the machines.
@@ -607,6 +610,7 @@ Resources:
                       --backup-keep=10 \
                       --backup-keep-hourly=24 \
                       --backup-keep-daily=7 \
+                      --backup-copy=s3://${CopyBucket}?region=eu-west-1 \
                       --firewall=quorate:firewall=etcd \
                       --tls-dir=/etc/quorate/tls \
                       --tls-names=${Balancer.DNSName} \
@@ -672,6 +676,7 @@ Resources:
                     backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
+                    backup-copy: "s3://${CopyBucket}?region=eu-west-1"
                     firewall: "quorate:firewall=etcd"
                     tls-dir: "/etc/quorate/tls"
                     tls-names: "${Balancer.DNSName}"
@@ -936,6 +941,7 @@ Resources:
                 Effect: Allow
                 Resource:
                   - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}/etcd/*
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}/etcd/*
                 Sid: ReadAndWriteStore
               - Action:
                   - s3:ListBucket
@@ -945,6 +951,7 @@ Resources:
                 Effect: Allow
                 Resource:
                   - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}
                 Sid: ListStore
               - Action:
                   - autoscaling:DescribeLifecycleHooks
@@ -1242,6 +1249,10 @@ Outputs:
     Description: Ledger and backups; it stays when the stack is deleted.
     Value:
       Ref: Bucket
+  CopyBucket:
+    Description: Copy of the ledger and backups, in the second region; it stays when the stacks are deleted.
+    Value:
+      Ref: CopyBucket
   Endpoint:
     Description: Client endpoint inside the VPC, for etcdctl --endpoints.
     Value:

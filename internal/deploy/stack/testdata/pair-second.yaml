@@ -4,11 +4,36 @@ Parameters:
   Bucket:
     Type: String
     Description: Bucket created by the first region's stack (its Bucket output).
+  CopyBucket:
+    Type: String
+    Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: Image of the machines.
     Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-arm64
 Resources:
+  BackupAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 5
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 5
+      MetricName: BackupAge
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 10800
+      TreatMissingData: breaching
   Balancer:
     Type: AWS::ElasticLoadBalancingV2::LoadBalancer
     Properties:
@@ -93,6 +118,50 @@ Resources:
           - BalancerFirewall
           - GroupId
       ToPort: 2379
+  BlockedAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 2
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 2
+      MetricName: RecoveryBlocked
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 0
+      TreatMissingData: notBreaching
+  CertificateAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: a machine's certificate expires soon or is unusable, and must be renewed."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 5
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 5
+      MetricName: Unrenewed
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 0
+      TreatMissingData: missing
   ClientRule1:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
@@ -117,6 +186,85 @@ Resources:
           - GroupId
       IpProtocol: tcp
       ToPort: 2379
+  Copy:
+    Type: AWS::S3::Bucket
+    DeletionPolicy: Retain
+    UpdateReplacePolicy: Retain
+    Properties:
+      BucketEncryption:
+        ServerSideEncryptionConfiguration:
+          - ServerSideEncryptionByDefault:
+              SSEAlgorithm: AES256
+      BucketName:
+        Ref: CopyBucket
+      LifecycleConfiguration:
+        Rules:
+          - Id: deleted
+            NoncurrentVersionExpiration:
+              NoncurrentDays: 30
+            Status: Enabled
+          - AbortIncompleteMultipartUpload:
+              DaysAfterInitiation: 2
+            ExpiredObjectDeleteMarker: true
+            Id: leftovers
+            Status: Enabled
+      OwnershipControls:
+        Rules:
+          - ObjectOwnership: BucketOwnerEnforced
+      PublicAccessBlockConfiguration:
+        BlockPublicAcls: true
+        BlockPublicPolicy: true
+        IgnorePublicAcls: true
+        RestrictPublicBuckets: true
+      Tags:
+        - Key: Name
+          Value: etcd
+      VersioningConfiguration:
+        Status: Enabled
+  CopyRules:
+    Type: AWS::S3::BucketPolicy
+    DeletionPolicy: Retain
+    UpdateReplacePolicy: Retain
+    Properties:
+      Bucket:
+        Ref: Copy
+      PolicyDocument:
+        Statement:
+          - Action: s3:*
+            Condition:
+              Bool:
+                aws:SecureTransport: "false"
+            Effect: Deny
+            Principal: "*"
+            Resource:
+              - Fn::GetAtt:
+                  - Copy
+                  - Arn
+              - Fn::Sub: ${Copy.Arn}/*
+            Sid: EncryptedConnectionsOnly
+        Version: "2012-10-17"
+  DamagedAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 1
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 1
+      MetricName: BackupDamaged
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 0
+      TreatMissingData: missing
   DeadLetters:
     Type: AWS::SQS::Queue
     Properties:
@@ -467,6 +615,7 @@ Resources:
                       --backup-keep=10 \
                       --backup-keep-hourly=24 \
                       --backup-keep-daily=7 \
+                      --backup-copy=s3://${CopyBucket}?region=eu-west-1 \
                       --firewall=quorate:firewall=etcd \
                       --tls-dir=/etc/quorate/tls \
                       --tls-names=${Balancer.DNSName} \
@@ -532,6 +681,7 @@ Resources:
                     backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
+                    backup-copy: "s3://${CopyBucket}?region=eu-west-1"
                     firewall: "quorate:firewall=etcd"
                     tls-dir: "/etc/quorate/tls"
                     tls-names: "${Balancer.DNSName}"
@@ -729,6 +879,28 @@ Resources:
         Version: "2012-10-17"
       Queues:
         - Ref: Queue
+  QuotaAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 5
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 5
+      MetricName: DBSizePercent
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 80
+      TreatMissingData: missing
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
@@ -774,6 +946,7 @@ Resources:
                 Effect: Allow
                 Resource:
                   - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}/etcd/*
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}/etcd/*
                 Sid: ReadAndWriteStore
               - Action:
                   - s3:ListBucket
@@ -783,6 +956,7 @@ Resources:
                 Effect: Allow
                 Resource:
                   - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}
                 Sid: ListStore
               - Action:
                   - autoscaling:DescribeLifecycleHooks
@@ -961,6 +1135,13 @@ Resources:
         Ref: Routes
       SubnetId:
         Ref: Subnet3
+  Subscription:
+    Type: AWS::SNS::Subscription
+    Properties:
+      Endpoint: ops@example.org
+      Protocol: email
+      TopicArn:
+        Ref: Topic
   Targets:
     Type: AWS::ElasticLoadBalancingV2::TargetGroup
     Properties:
@@ -986,6 +1167,79 @@ Resources:
       UnhealthyThresholdCount: 2
       VpcId:
         Ref: Vpc
+  ToleranceAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: the cluster will lose quorum if one more member fails."
+      ComparisonOperator: LessThanThreshold
+      DatapointsToAlarm: 5
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 5
+      MetricName: FailureTolerance
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Minimum
+      Threshold: 1
+      TreatMissingData: missing
+  Topic:
+    Type: AWS::SNS::Topic
+    Properties:
+      DisplayName: etcd cluster etcd
+      Tags:
+        - Key: Name
+          Value: etcd
+  UnhealthyAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 5
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 5
+      MetricName: UnhealthyMembers
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 0
+      TreatMissingData: breaching
+  UnshippedAlarm:
+    Type: AWS::CloudWatch::Alarm
+    DependsOn:
+      - Group
+    Properties:
+      AlarmActions:
+        - Ref: Topic
+      AlarmDescription: "etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed."
+      ComparisonOperator: GreaterThanThreshold
+      DatapointsToAlarm: 2
+      Dimensions:
+        - Name: Cluster
+          Value: etcd
+      EvaluationPeriods: 2
+      MetricName: UnshippedSeconds
+      Namespace: quorate
+      OKActions:
+        - Ref: Topic
+      Period: 60
+      Statistic: Maximum
+      Threshold: 60
+      TreatMissingData: missing
   Vpc:
     Type: AWS::EC2::VPC
     Properties:
@@ -1000,6 +1254,10 @@ Outputs:
     Description: Ledger and backups, in the first region.
     Value:
       Ref: Bucket
+  CopyBucket:
+    Description: Copy of the ledger and backups, in the second region; it stays when the stacks are deleted.
+    Value:
+      Ref: CopyBucket
   Endpoint:
     Description: Client endpoint inside the VPC, for etcdctl --endpoints.
     Value:
@@ -1012,3 +1270,7 @@ Outputs:
     Description: Queue of instance launch and termination notices.
     Value:
       Ref: Queue
+  Topic:
+    Description: SNS topic that receives the alarms.
+    Value:
+      Ref: Topic

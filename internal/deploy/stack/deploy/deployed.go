@@ -1,0 +1,84 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
+	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/goccy/go-yaml"
+)
+
+// Deployed is what a stack was last given. It is zero where there is no stack.
+type Deployed struct {
+	Parameters map[string]string
+	Resources  map[string]Declared // by logical id
+}
+
+// Declared is a resource as a template describes it.
+type Declared struct {
+	DeletionPolicy string         `yaml:"DeletionPolicy"`
+	Properties     map[string]any `yaml:"Properties"`
+}
+
+// Deployed reads a stack's parameters and template. A missing stack is no error.
+func (r *Region) Deployed(ctx context.Context, name string) (Deployed, error) {
+	found, err := r.look(ctx, name)
+	switch {
+	case errors.Is(err, ErrNoStack), found.StackStatus == types.StackStatusReviewInProgress:
+		return Deployed{}, nil
+	case err != nil:
+		return Deployed{}, err
+	}
+	template, err := r.template(ctx, aws.ToString(found.StackId))
+	if err != nil {
+		return Deployed{}, err
+	}
+	d := Deployed{Parameters: map[string]string{}}
+	for _, p := range found.Parameters {
+		d.Parameters[aws.ToString(p.ParameterKey)] = aws.ToString(p.ParameterValue)
+	}
+	if d.Resources, err = declared(template); err != nil {
+		return Deployed{}, fmt.Errorf("reading the template of stack %s in %s: %w", name, r.Name, err)
+	}
+	return d, nil
+}
+
+// template is the text that the stack was last given.
+func (r *Region) template(ctx context.Context, stackID string) (string, error) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	out, err := r.cfn.GetTemplate(ctx, &cloudformation.GetTemplateInput{StackName: aws.String(stackID), TemplateStage: types.TemplateStageOriginal})
+	if err != nil {
+		return "", fmt.Errorf("reading the template of stack %s in %s: %w", stackID, r.Name, err)
+	}
+	return aws.ToString(out.TemplateBody), nil
+}
+
+// declared reads the resources of a template. JSON is YAML too.
+func declared(template string) (map[string]Declared, error) {
+	var t struct {
+		Resources map[string]Declared `yaml:"Resources"`
+	}
+	err := yaml.Unmarshal([]byte(template), &t)
+	return t.Resources, err
+}
+
+// HasBucket says whether the bucket exists. One in another region or account is an error.
+func (r *Region) HasBucket(ctx context.Context, bucket string) (bool, error) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	_, err := r.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: aws.String(bucket)})
+	var missing *s3types.NotFound
+	switch {
+	case errors.As(err, &missing):
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("looking for bucket %s in %s: %w", bucket, r.Name, err)
+	}
+	return true, nil
+}

@@ -1,0 +1,1030 @@
+AWSTemplateFormatVersion: "2010-09-09"
+Description: An etcd cluster managed by quorate.
+Parameters:
+  Bucket:
+    Type: String
+    Description: Bucket created by the first region's stack (its Bucket output).
+  CopyBucket:
+    Type: String
+    Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."
+  Image:
+    Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
+    Description: Image of the machines.
+    Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-arm64
+Resources:
+  Balancer:
+    Type: AWS::ElasticLoadBalancingV2::LoadBalancer
+    Properties:
+      LoadBalancerAttributes:
+        - Key: load_balancing.cross_zone.enabled
+          Value: "true"
+      Scheme: internal
+      SecurityGroups:
+        - Fn::GetAtt:
+            - BalancerFirewall
+            - GroupId
+      Subnets:
+        - Ref: Subnet1
+        - Ref: Subnet2
+        - Ref: Subnet3
+      Tags:
+        - Key: Name
+          Value: etcd
+      Type: network
+  BalancerClientRule1:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      CidrIp: 10.0.0.0/8
+      Description: clients
+      FromPort: 2379
+      GroupId:
+        Fn::GetAtt:
+          - BalancerFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2379
+  BalancerClientRule2:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      CidrIpv6: 2001:db8::/32
+      Description: clients
+      FromPort: 2379
+      GroupId:
+        Fn::GetAtt:
+          - BalancerFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2379
+  BalancerFirewall:
+    Type: AWS::EC2::SecurityGroup
+    Properties:
+      GroupDescription: Load balancer of an etcd cluster.
+      SecurityGroupEgress:
+        - Description: machines
+          DestinationSecurityGroupId:
+            Fn::GetAtt:
+              - MachinesFirewall
+              - GroupId
+          FromPort: 2379
+          IpProtocol: tcp
+          ToPort: 2379
+        - Description: machines
+          DestinationSecurityGroupId:
+            Fn::GetAtt:
+              - MachinesFirewall
+              - GroupId
+          FromPort: 2377
+          IpProtocol: tcp
+          ToPort: 2377
+      Tags:
+        - Key: Name
+          Value: etcd
+      VpcId:
+        Ref: Vpc
+  BalancerRule:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      Description: clients by the load balancer
+      FromPort: 2379
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      SourceSecurityGroupId:
+        Fn::GetAtt:
+          - BalancerFirewall
+          - GroupId
+      ToPort: 2379
+  ClientRule1:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      CidrIp: 10.0.0.0/8
+      Description: clients that know the members
+      FromPort: 2379
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2379
+  ClientRule2:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      CidrIpv6: 2001:db8::/32
+      Description: clients that know the members
+      FromPort: 2379
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2379
+  DeadLetters:
+    Type: AWS::SQS::Queue
+    Properties:
+      MessageRetentionPeriod: 1209600
+      SqsManagedSseEnabled: true
+  DefaultRoute:
+    Type: AWS::EC2::Route
+    DependsOn:
+      - GatewayAttachment
+    Properties:
+      DestinationCidrBlock: 0.0.0.0/0
+      GatewayId:
+        Ref: Gateway
+      RouteTableId:
+        Ref: Routes
+  Gateway:
+    Type: AWS::EC2::InternetGateway
+    Properties:
+      Tags:
+        - Key: Name
+          Value: etcd
+  GatewayAttachment:
+    Type: AWS::EC2::VPCGatewayAttachment
+    Properties:
+      InternetGatewayId:
+        Ref: Gateway
+      VpcId:
+        Ref: Vpc
+  Group:
+    Type: AWS::AutoScaling::AutoScalingGroup
+    DependsOn:
+      - MembersRule
+      - MembersEgress
+      - HealthRule
+      - BalancerRule
+      - QueueRules
+      - Listener
+      - DefaultRoute
+      - StoreEndpoint
+      - Subnet1Routes
+      - Subnet2Routes
+      - Subnet3Routes
+    CreationPolicy:
+      ResourceSignal:
+        Count: 1
+        Timeout: PT30M
+    UpdatePolicy:
+      AutoScalingRollingUpdate:
+        MaxBatchSize: 1
+        MinInstancesInService: 1
+        PauseTime: PT30M
+        SuspendProcesses:
+          - AZRebalance
+          - AlarmNotification
+          - HealthCheck
+          - ReplaceUnhealthy
+          - ScheduledActions
+        WaitOnResourceSignals: true
+    Properties:
+      DesiredCapacity: "1"
+      HealthCheckType: EC2
+      InstanceMaintenancePolicy:
+        MaxHealthyPercentage: 200
+        MinHealthyPercentage: 100
+      LaunchTemplate:
+        LaunchTemplateId:
+          Ref: Launch
+        Version:
+          Fn::GetAtt:
+            - Launch
+            - LatestVersionNumber
+      LifecycleHookSpecificationList:
+        - DefaultResult: ABANDON
+          HeartbeatTimeout: 1800
+          LifecycleHookName: launching
+          LifecycleTransition: autoscaling:EC2_INSTANCE_LAUNCHING
+          NotificationTargetARN:
+            Fn::GetAtt:
+              - Queue
+              - Arn
+          RoleARN:
+            Fn::GetAtt:
+              - HooksRole
+              - Arn
+        - DefaultResult: CONTINUE
+          HeartbeatTimeout: 600
+          LifecycleHookName: terminating
+          LifecycleTransition: autoscaling:EC2_INSTANCE_TERMINATING
+          NotificationTargetARN:
+            Fn::GetAtt:
+              - Queue
+              - Arn
+          RoleARN:
+            Fn::GetAtt:
+              - HooksRole
+              - Arn
+      MaxSize: "2"
+      MinSize: "1"
+      Tags:
+        - Key: Name
+          PropagateAtLaunch: true
+          Value: etcd
+      TargetGroupARNs:
+        - Ref: Targets
+      TerminationPolicies:
+        - OldestLaunchTemplate
+        - OldestInstance
+      VPCZoneIdentifier:
+        - Ref: Subnet1
+        - Ref: Subnet2
+        - Ref: Subnet3
+  HealthRule:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      Description: health checks
+      FromPort: 2377
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      SourceSecurityGroupId:
+        Fn::GetAtt:
+          - BalancerFirewall
+          - GroupId
+      ToPort: 2377
+  HooksRole:
+    Type: AWS::IAM::Role
+    Properties:
+      AssumeRolePolicyDocument:
+        Statement:
+          - Action: sts:AssumeRole
+            Effect: Allow
+            Principal:
+              Service: autoscaling.amazonaws.com
+        Version: "2012-10-17"
+      Description: Lets Auto Scaling send launch and termination notices.
+      Policies:
+        - PolicyDocument:
+            Statement:
+              - Action:
+                  - sqs:SendMessage
+                  - sqs:GetQueueUrl
+                Effect: Allow
+                Resource:
+                  Fn::GetAtt:
+                    - Queue
+                    - Arn
+            Version: "2012-10-17"
+          PolicyName: queue
+  Launch:
+    Type: AWS::EC2::LaunchTemplate
+    Properties:
+      LaunchTemplateData:
+        BlockDeviceMappings:
+          - DeviceName: /dev/sdf
+            Ebs:
+              DeleteOnTermination: true
+              Encrypted: true
+              VolumeSize: 20
+              VolumeType: gp3
+          - DeviceName: /dev/xvda
+            Ebs:
+              Encrypted: true
+              VolumeSize: 8
+              VolumeType: gp3
+        IamInstanceProfile:
+          Arn:
+            Fn::GetAtt:
+              - Profile
+              - Arn
+        ImageId:
+          Ref: Image
+        InstanceType: t4g.medium
+        MetadataOptions:
+          HttpEndpoint: enabled
+          HttpPutResponseHopLimit: 1
+          HttpTokens: required
+        SecurityGroupIds:
+          - Fn::GetAtt:
+              - MachinesFirewall
+              - GroupId
+        TagSpecifications:
+          - ResourceType: instance
+            Tags:
+              - Key: Name
+                Value: etcd
+          - ResourceType: volume
+            Tags:
+              - Key: Name
+                Value: etcd
+        UserData:
+          Fn::Base64:
+            Fn::Sub: |
+              #cloud-config
+              write_files:
+                - path: /etc/quorate/setup.conf
+                  permissions: "0644"
+                  content: |
+                    STACK='${AWS::StackName}'
+                    GROUP='Group'
+                    IMAGE=''
+                    BINARY_URL='https://example.org/quorate'
+                    BINARY_SHA256='e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
+                    ETCD_URL=''
+                    ETCD_SHA256=''
+                    TLS_PATH='/etcd/prod'
+                    BACKUP_KEYS=''
+                    export AWS_REGION='${AWS::Region}' AWS_DEFAULT_REGION='${AWS::Region}'
+                - path: /usr/local/lib/quorate/setup
+                  permissions: "0755"
+                  content: |
+                    #!/bin/bash
+                    # setup: all that a new machine does before its agent starts. When it fails,
+                    # CloudFormation hears of it at once instead of waiting for its time limit.
+                    set -Eeuo pipefail
+                    . /etc/quorate/setup.conf
+                    here=/usr/local/lib/quorate
+                    
+                    failed() {
+                      trap - ERR
+                      local token id
+                      token=$(curl -fsS -m 5 -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' http://169.254.169.254/latest/api/token)
+                      id=$(curl -fsS -m 5 -H "X-aws-ec2-metadata-token: $token" http://169.254.169.254/latest/meta-data/instance-id)
+                      echo "quorate: setup failed in line $1: the log above says why" >&2
+                      aws cloudformation signal-resource --stack-name "$STACK" --logical-resource-id "$GROUP" --unique-id "$id" --status FAILURE || true
+                      exit 1
+                    }
+                    trap 'failed $LINENO' ERR
+                    
+                    # The minimal images lack Session Manager. The cluster runs without it.
+                    rpm -q --quiet amazon-ssm-agent || { dnf install -y -q amazon-ssm-agent && systemctl enable --now amazon-ssm-agent; } ||
+                      echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+                    id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --no-create-home --home-dir /var/lib/quorate --shell /sbin/nologin quorate
+                    "$here/volume"
+                    chown quorate: /var/lib/quorate
+                    chmod 0700 /var/lib/quorate
+                    if [ -n "$IMAGE" ]; then
+                      dnf install -y -q docker
+                      systemctl enable --now docker
+                      docker pull -q "$IMAGE"
+                    else
+                      "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
+                    fi
+                    if [ -n "$ETCD_URL" ]; then
+                      "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz
+                      mkdir -p /opt/etcd
+                      tar -xzf /var/tmp/etcd.tar.gz --strip-components=1 --no-same-owner -C /opt/etcd
+                      rm /var/tmp/etcd.tar.gz
+                    fi
+                    systemctl daemon-reload
+                    if [ -n "$TLS_PATH" ]; then
+                      "$here/certify"
+                      systemctl enable quorate-certify.service # for the next boots
+                      systemctl enable --now quorate-certify.timer
+                    fi
+                    if [ -n "$BACKUP_KEYS" ]; then
+                      "$here/keys"
+                    fi
+                    systemctl enable --now quorate.service
+                - path: /usr/local/lib/quorate/volume
+                  permissions: "0755"
+                  content: |
+                    #!/bin/bash
+                    # volume [DEVICE]: mounts the data volume at boot, for good. It makes a file
+                    # system only where blkid proves that there is none: any doubt ends the setup.
+                    set -euo pipefail
+                    mount=/var/lib/quorate
+                    
+                    # attached is the device that EC2 was asked to name /dev/sdf.
+                    attached() {
+                      local link
+                      for _ in $(seq 120); do
+                        for link in /dev/sdf /dev/xvdf; do
+                          if [ -b "$link" ]; then
+                            readlink -f "$link"
+                            return
+                          fi
+                        done
+                        sleep 1
+                      done
+                      echo "volume: no /dev/sdf within two minutes" >&2
+                      return 1
+                    }
+                    
+                    # format makes a file system on an empty device.
+                    format() {
+                      local found=0
+                      blkid --probe "$1" >/dev/null || found=$?
+                      case $found in
+                        0) ;;
+                        2) mkfs.ext4 -q -m 0 -L quorate "$1" ;;
+                        *) echo "volume: blkid cannot tell what is on $1 (exit code $found)" >&2; return 1 ;;
+                      esac
+                    }
+                    
+                    device=${!1:-$(attached)}
+                    format "$device"
+                    [ $# -eq 0 ] || exit 0
+                    uuid=$(blkid --probe --output value --match-tag UUID "$device")
+                    mkdir -p "$mount"
+                    grep -q " $mount " /etc/fstab || echo "UUID=$uuid $mount ext4 noatime,nofail,x-systemd.device-timeout=120 0 2" >>/etc/fstab
+                    mountpoint -q "$mount" || mount "$mount"
+                - path: /usr/local/lib/quorate/fetch
+                  permissions: "0755"
+                  content: |
+                    #!/bin/bash
+                    # fetch URL SHA256 FILE: FILE becomes what is at URL, if that has this sum.
+                    # Else there is no FILE, or the one that was there.
+                    set -euo pipefail
+                    url=$1 sum=$2 file=$3
+                    part=$(mktemp "$file.XXXXXX")
+                    trap 'rm -f "$part"' EXIT
+                    case $url in
+                      s3://*) aws s3 cp --only-show-errors "$url" "$part" ;;
+                      *) curl -fsSL --proto =https --retry 5 --retry-connrefused --connect-timeout 10 --max-time 600 -o "$part" "$url" ;;
+                    esac
+                    if ! echo "$sum  $part" | sha256sum --check --status -; then
+                      echo "fetch: $url has the SHA-256 $(sha256sum <"$part" | cut -d' ' -f1), not $sum: refused" >&2
+                      exit 1
+                    fi
+                    chmod 0755 "$part"
+                    sync "$part"
+                    mv -f "$part" "$file"
+                - path: /etc/systemd/system/quorate.service
+                  permissions: "0644"
+                  content: |
+                    [Unit]
+                    Description=quorate keeps this machine's etcd
+                    After=network-online.target
+                    Wants=network-online.target
+                    RequiresMountsFor=/var/lib/quorate
+                    StartLimitIntervalSec=0
+                    
+                    [Service]
+                    Environment=AWS_REGION=${AWS::Region}
+                    ExecStart=/usr/local/bin/quorate run \
+                      --cluster=etcd \
+                      --peers=aws-tag://aws:cloudformation:stack-name=etcd?regions=eu-central-1,eu-west-1,eu-north-1&address=public \
+                      --store=s3://${Bucket}?region=eu-central-1 \
+                      --size=5 \
+                      --data-dir=/var/lib/quorate \
+                      --listen-host=0.0.0.0 \
+                      --health-port=2377 \
+                      --queue=${Queue} \
+                      --cloudwatch=quorate \
+                      --backup-interval=1h0m0s \
+                      --backup-keep=10 \
+                      --backup-keep-hourly=24 \
+                      --backup-keep-daily=7 \
+                      --backup-copy=s3://${CopyBucket}?region=eu-west-1 \
+                      --firewall=quorate:firewall=etcd \
+                      --tls-dir=/etc/quorate/tls \
+                      --tls-names=${Balancer.DNSName} \
+                      -- \
+                      --heartbeat-interval=300 \
+                      --election-timeout=3000
+                    Restart=always
+                    RestartSec=2
+                    TimeoutStopSec=3min
+                    KillMode=process
+                    LimitNOFILE=65536
+                    OOMScoreAdjust=-900
+                    OOMPolicy=continue
+                    User=quorate
+                    Group=quorate
+                    UMask=0077
+                    NoNewPrivileges=yes
+                    CapabilityBoundingSet=
+                    AmbientCapabilities=
+                    ProtectSystem=strict
+                    ReadWritePaths=/var/lib/quorate
+                    ProtectHome=yes
+                    PrivateTmp=yes
+                    PrivateDevices=yes
+                    ProtectClock=yes
+                    ProtectHostname=yes
+                    ProtectKernelLogs=yes
+                    ProtectKernelModules=yes
+                    ProtectKernelTunables=yes
+                    ProtectControlGroups=yes
+                    RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+                    RestrictNamespaces=yes
+                    RestrictRealtime=yes
+                    RestrictSUIDSGID=yes
+                    LockPersonality=yes
+                    MemoryDenyWriteExecute=yes
+                    RemoveIPC=yes
+                    SystemCallArchitectures=native
+                    SystemCallFilter=@system-service
+                    
+                    [Install]
+                    WantedBy=multi-user.target
+                - path: /usr/local/bin/quoratectl
+                  permissions: "0755"
+                  content: |
+                    #!/bin/sh
+                    if [ "$1" = explain ]; then shift; set -- explain --agent 127.0.0.1 "$@"; fi
+                    exec env AWS_REGION=${AWS::Region} QUORATE_AGENT=127.0.0.1 QUORATE_CONFIG=/etc/quorate/config.yaml /usr/local/bin/quorate "$@"
+                - path: /etc/quorate/config.yaml
+                  permissions: "0644"
+                  content: |
+                    # Only commands read this file. The agent has the same settings as flags in quorate.service.
+                    cluster: "etcd"
+                    peers: "aws-tag://aws:cloudformation:stack-name=etcd?regions=eu-central-1,eu-west-1,eu-north-1&address=public"
+                    store: "s3://${Bucket}?region=eu-central-1"
+                    size: 5
+                    data-dir: "/var/lib/quorate"
+                    listen-host: "0.0.0.0"
+                    health-port: 2377
+                    queue: "${Queue}"
+                    cloudwatch: "quorate"
+                    backup-interval: "1h0m0s"
+                    backup-keep: 10
+                    backup-keep-hourly: 24
+                    backup-keep-daily: 7
+                    backup-copy: "s3://${CopyBucket}?region=eu-west-1"
+                    firewall: "quorate:firewall=etcd"
+                    tls-dir: "/etc/quorate/tls"
+                    tls-names: "${Balancer.DNSName}"
+                    etcd-flags:
+                      - "--heartbeat-interval=300"
+                      - "--election-timeout=3000"
+                - path: /usr/local/lib/quorate/certify
+                  permissions: "0755"
+                  content: |
+                    #!/bin/bash
+                    # certify: fetches the cluster's CAs for `quorate run --tls-dir`, which issues and
+                    # renews this machine's certificates. Without a peer CA, one CA serves all ports.
+                    set -euo pipefail
+                    umask 077
+                    . "${!SETUP_CONF:-/etc/quorate/setup.conf}"
+                    dir=${!TLS_DIR:-/etc/quorate/tls}
+                    owner=${!TLS_OWNER:-quorate}
+                    mkdir -p "$dir"
+                    new=$(mktemp -d "$dir/.new.XXXXXX")
+                    trap 'rm -rf "$new"' EXIT
+                    
+                    fetch() { aws ssm get-parameter --with-decryption --name "$TLS_PATH/$1" --query Parameter.Value --output text >"$new/$1"; }
+                    
+                    fetch ca.crt
+                    fetch ca.key
+                    if problem=$(fetch peer-ca.crt 2>&1); then
+                      fetch peer-ca.key
+                    elif [[ $problem == *ParameterNotFound* ]]; then
+                      cp "$new/ca.crt" "$new/peer-ca.crt"
+                      cp "$new/ca.key" "$new/peer-ca.key"
+                    else
+                      echo "$problem" >&2
+                      exit 1
+                    fi
+                    # A key that matches no certificate would stop the renewals. systemd retries this script.
+                    for ca in ca peer-ca; do
+                      key=$(openssl pkey -pubout -in "$new/$ca.key")
+                      certified=$(awk -v show='openssl x509 -noout -pubkey' '/BEGIN CERT/ { close(show); on = 1 } on { print | show }' "$new/$ca.crt")
+                      if [[ $certified != *"$key"* ]]; then
+                        echo "certify: $TLS_PATH/$ca.key matches no certificate in $TLS_PATH/$ca.crt; the files on this machine are unchanged" >&2
+                        exit 1
+                      fi
+                    done
+                    chown -R "$owner:" "$dir"
+                    mv -f "$new"/*.crt "$new"/*.key "$dir/"
+                - path: /etc/systemd/system/quorate-certify.service
+                  permissions: "0644"
+                  content: |
+                    [Unit]
+                    Description=certificate authorities for quorate
+                    After=network-online.target
+                    Wants=network-online.target
+                    Before=quorate.service
+                    
+                    [Service]
+                    Type=oneshot
+                    Environment=AWS_REGION=${AWS::Region}
+                    ExecStart=/usr/local/lib/quorate/certify
+                    TimeoutStartSec=1min
+                    Restart=on-failure
+                    RestartSec=1min
+                    
+                    [Install]
+                    WantedBy=multi-user.target
+                - path: /etc/systemd/system/quorate-certify.timer
+                  permissions: "0644"
+                  content: |
+                    [Unit]
+                    Description=weekly fetch of the certificate authorities for quorate
+                    
+                    [Timer]
+                    OnCalendar=weekly
+                    RandomizedDelaySec=1d
+                    Persistent=yes
+                    
+                    [Install]
+                    WantedBy=timers.target
+              runcmd:
+                - - /usr/local/lib/quorate/setup
+  Listener:
+    Type: AWS::ElasticLoadBalancingV2::Listener
+    Properties:
+      DefaultActions:
+        - TargetGroupArn:
+            Ref: Targets
+          Type: forward
+      LoadBalancerArn:
+        Ref: Balancer
+      Port: 2379
+      Protocol: TCP
+  MachinesFirewall:
+    Type: AWS::EC2::SecurityGroup
+    Properties:
+      GroupDescription: Machines of an etcd cluster.
+      SecurityGroupEgress:
+        - CidrIp: 0.0.0.0/0
+          Description: AWS APIs and downloads
+          FromPort: 443
+          IpProtocol: tcp
+          ToPort: 443
+        - CidrIp: 0.0.0.0/0
+          Description: members in the other region
+          FromPort: 2378
+          IpProtocol: tcp
+          ToPort: 2380
+      Tags:
+        - Key: Name
+          Value: etcd
+        - Key: quorate:firewall
+          Value: etcd
+      VpcId:
+        Ref: Vpc
+  MembersEgress:
+    Type: AWS::EC2::SecurityGroupEgress
+    Properties:
+      Description: members among themselves
+      DestinationSecurityGroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      FromPort: 2378
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2380
+  MembersRule:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      Description: members among themselves
+      FromPort: 2378
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      SourceSecurityGroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      ToPort: 2380
+  Profile:
+    Type: AWS::IAM::InstanceProfile
+    Properties:
+      Roles:
+        - Ref: Role
+  Queue:
+    Type: AWS::SQS::Queue
+    Properties:
+      MessageRetentionPeriod: 3600
+      ReceiveMessageWaitTimeSeconds: 20
+      RedrivePolicy:
+        deadLetterTargetArn:
+          Fn::GetAtt:
+            - DeadLetters
+            - Arn
+        maxReceiveCount: 5
+      SqsManagedSseEnabled: true
+      VisibilityTimeout: 30
+  QueueRules:
+    Type: AWS::SQS::QueuePolicy
+    Properties:
+      PolicyDocument:
+        Statement:
+          - Action: sqs:SendMessage
+            Condition:
+              ArnEquals:
+                aws:SourceArn:
+                  - Fn::GetAtt:
+                      - SpotRule
+                      - Arn
+                  - Fn::GetAtt:
+                      - RebalanceRule
+                      - Arn
+            Effect: Allow
+            Principal:
+              Service: events.amazonaws.com
+            Resource:
+              Fn::GetAtt:
+                - Queue
+                - Arn
+            Sid: Events
+          - Action: sqs:*
+            Condition:
+              Bool:
+                aws:SecureTransport: "false"
+            Effect: Deny
+            Principal: "*"
+            Resource:
+              Fn::GetAtt:
+                - Queue
+                - Arn
+            Sid: EncryptedConnectionsOnly
+        Version: "2012-10-17"
+      Queues:
+        - Ref: Queue
+  RebalanceRule:
+    Type: AWS::Events::Rule
+    Properties:
+      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      EventPattern:
+        detail-type:
+          - EC2 Instance Rebalance Recommendation
+        source:
+          - aws.ec2
+      Targets:
+        - Arn:
+            Fn::GetAtt:
+              - Queue
+              - Arn
+          Id: queue
+  Role:
+    Type: AWS::IAM::Role
+    Properties:
+      AssumeRolePolicyDocument:
+        Statement:
+          - Action: sts:AssumeRole
+            Effect: Allow
+            Principal:
+              Service: ec2.amazonaws.com
+        Version: "2012-10-17"
+      Description: What a machine of the etcd cluster may do.
+      Policies:
+        - PolicyDocument:
+            Statement:
+              - Action:
+                  - autoscaling:DescribeAutoScalingGroups
+                  - autoscaling:DescribeAutoScalingInstances
+                  - ec2:DescribeInstances
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: FindMachines
+              - Action:
+                  - s3:GetObject
+                  - s3:PutObject
+                  - s3:DeleteObject
+                  - s3:AbortMultipartUpload
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}/etcd/*
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}/etcd/*
+                Sid: ReadAndWriteStore
+              - Action:
+                  - s3:ListBucket
+                Condition:
+                  StringLikeIfExists:
+                    s3:prefix: etcd/*
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${Bucket}
+                  - Fn::Sub: arn:${AWS::Partition}:s3:::${CopyBucket}
+                Sid: ListStore
+              - Action:
+                  - autoscaling:DescribeLifecycleHooks
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: FindHooks
+              - Action:
+                  - autoscaling:RecordLifecycleActionHeartbeat
+                  - autoscaling:CompleteLifecycleAction
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-central-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-west-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-north-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                Sid: HoldAndReleaseMachines
+              - Action:
+                  - cloudformation:SignalResource
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:cloudformation:eu-central-1:${AWS::AccountId}:stack/${AWS::StackName}/*
+                  - Fn::Sub: arn:${AWS::Partition}:cloudformation:eu-west-1:${AWS::AccountId}:stack/${AWS::StackName}/*
+                  - Fn::Sub: arn:${AWS::Partition}:cloudformation:eu-north-1:${AWS::AccountId}:stack/${AWS::StackName}/*
+                Sid: SignalStack
+              - Action:
+                  - autoscaling:SetInstanceHealth
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-central-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-west-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                  - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-north-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
+                Sid: CondemnMachine
+              - Action:
+                  - cloudwatch:PutMetricData
+                Condition:
+                  StringEquals:
+                    cloudwatch:namespace: quorate
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: PutFigures
+              - Action:
+                  - sqs:ReceiveMessage
+                  - sqs:DeleteMessage
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: ${Queue.Arn}
+                Sid: ReadHints
+              - Action:
+                  - ec2:DescribeSecurityGroups
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: FindFirewall
+              - Action:
+                  - ec2:AuthorizeSecurityGroupIngress
+                  - ec2:RevokeSecurityGroupIngress
+                Condition:
+                  StringEquals:
+                    aws:ResourceTag/quorate:firewall:
+                      Fn::Sub: ${AWS::StackName}
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:ec2:eu-central-1:${AWS::AccountId}:security-group/*
+                  - Fn::Sub: arn:${AWS::Partition}:ec2:eu-west-1:${AWS::AccountId}:security-group/*
+                  - Fn::Sub: arn:${AWS::Partition}:ec2:eu-north-1:${AWS::AccountId}:security-group/*
+                Sid: KeepFirewall
+              - Action:
+                  - ssm:GetParameter
+                Effect: Allow
+                Resource:
+                  - Fn::Sub: arn:${AWS::Partition}:ssm:eu-central-1:${AWS::AccountId}:parameter/etcd/prod/*
+                  - Fn::Sub: arn:${AWS::Partition}:ssm:eu-west-1:${AWS::AccountId}:parameter/etcd/prod/*
+                  - Fn::Sub: arn:${AWS::Partition}:ssm:eu-north-1:${AWS::AccountId}:parameter/etcd/prod/*
+                Sid: ReadAuthority
+              - Action:
+                  - ssm:UpdateInstanceInformation
+                  - ssmmessages:CreateControlChannel
+                  - ssmmessages:CreateDataChannel
+                  - ssmmessages:OpenControlChannel
+                  - ssmmessages:OpenDataChannel
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: AcceptSessions
+            Version: "2012-10-17"
+          PolicyName: quorate
+  Routes:
+    Type: AWS::EC2::RouteTable
+    Properties:
+      Tags:
+        - Key: Name
+          Value: etcd
+      VpcId:
+        Ref: Vpc
+  SpotRule:
+    Type: AWS::Events::Rule
+    Properties:
+      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      EventPattern:
+        detail-type:
+          - EC2 Spot Instance Interruption Warning
+        source:
+          - aws.ec2
+      Targets:
+        - Arn:
+            Fn::GetAtt:
+              - Queue
+              - Arn
+          Id: queue
+  StoreEndpoint:
+    Type: AWS::EC2::VPCEndpoint
+    Properties:
+      RouteTableIds:
+        - Ref: Routes
+      ServiceName:
+        Fn::Sub: com.amazonaws.${AWS::Region}.s3
+      VpcEndpointType: Gateway
+      VpcId:
+        Ref: Vpc
+  Subnet1:
+    Type: AWS::EC2::Subnet
+    Properties:
+      AvailabilityZone:
+        Fn::Select:
+          - 0
+          - Fn::GetAZs: ""
+      CidrBlock: 10.75.0.0/18
+      MapPublicIpOnLaunch: true
+      Tags:
+        - Key: Name
+          Value: etcd-1
+      VpcId:
+        Ref: Vpc
+  Subnet1Routes:
+    Type: AWS::EC2::SubnetRouteTableAssociation
+    Properties:
+      RouteTableId:
+        Ref: Routes
+      SubnetId:
+        Ref: Subnet1
+  Subnet2:
+    Type: AWS::EC2::Subnet
+    Properties:
+      AvailabilityZone:
+        Fn::Select:
+          - 1
+          - Fn::GetAZs: ""
+      CidrBlock: 10.75.64.0/18
+      MapPublicIpOnLaunch: true
+      Tags:
+        - Key: Name
+          Value: etcd-2
+      VpcId:
+        Ref: Vpc
+  Subnet2Routes:
+    Type: AWS::EC2::SubnetRouteTableAssociation
+    Properties:
+      RouteTableId:
+        Ref: Routes
+      SubnetId:
+        Ref: Subnet2
+  Subnet3:
+    Type: AWS::EC2::Subnet
+    Properties:
+      AvailabilityZone:
+        Fn::Select:
+          - 2
+          - Fn::GetAZs: ""
+      CidrBlock: 10.75.128.0/18
+      MapPublicIpOnLaunch: true
+      Tags:
+        - Key: Name
+          Value: etcd-3
+      VpcId:
+        Ref: Vpc
+  Subnet3Routes:
+    Type: AWS::EC2::SubnetRouteTableAssociation
+    Properties:
+      RouteTableId:
+        Ref: Routes
+      SubnetId:
+        Ref: Subnet3
+  Targets:
+    Type: AWS::ElasticLoadBalancingV2::TargetGroup
+    Properties:
+      HealthCheckIntervalSeconds: 10
+      HealthCheckPath: /readyz
+      HealthCheckPort: "2377"
+      HealthCheckProtocol: HTTP
+      HealthCheckTimeoutSeconds: 5
+      HealthyThresholdCount: 2
+      Matcher:
+        HttpCode: "200"
+      Port: 2379
+      Protocol: TCP
+      Tags:
+        - Key: Name
+          Value: etcd
+      TargetGroupAttributes:
+        - Key: deregistration_delay.timeout_seconds
+          Value: "30"
+        - Key: deregistration_delay.connection_termination.enabled
+          Value: "true"
+      TargetType: instance
+      UnhealthyThresholdCount: 2
+      VpcId:
+        Ref: Vpc
+  Vpc:
+    Type: AWS::EC2::VPC
+    Properties:
+      CidrBlock: 10.75.0.0/16
+      EnableDnsHostnames: true
+      EnableDnsSupport: true
+      Tags:
+        - Key: Name
+          Value: etcd
+Outputs:
+  Bucket:
+    Description: Ledger and backups, in the first region.
+    Value:
+      Ref: Bucket
+  CopyBucket:
+    Description: Copy of the ledger and backups, in the second region; it stays when the stacks are deleted.
+    Value:
+      Ref: CopyBucket
+  Endpoint:
+    Description: Client endpoint inside the VPC, for etcdctl --endpoints.
+    Value:
+      Fn::Sub: https://${Balancer.DNSName}:2379
+  Group:
+    Description: Auto Scaling group of the machines.
+    Value:
+      Ref: Group
+  Queue:
+    Description: Queue of instance launch and termination notices.
+    Value:
+      Ref: Queue
