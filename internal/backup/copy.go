@@ -52,11 +52,19 @@ func copyPrefixes(ctx context.Context, from, to Store, late Late, copied ...stri
 		failed = slices.DeleteFunc(failed, func(err error) bool { return errors.Is(err, ErrDiffers) })
 		done, errs = done+n, append(errs, failed...)
 	}
-	if !slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, ErrDamaged) && !errors.Is(err, errNoObject) }) {
+	if OnlyDamage(errors.Join(errs...)) {
 		n, failed := copyThese(ctx, from, to, notes, false, late)
 		done, errs = done+n, append(errs, failed...)
 	}
 	return done, errors.Join(errs...)
+}
+
+// OnlyDamage reports that a Copy has brought over everything but what is damaged in the source.
+func OnlyDamage(err error) bool {
+	if all, joined := err.(interface{ Unwrap() []error }); joined {
+		return !slices.ContainsFunc(all.Unwrap(), func(err error) bool { return !OnlyDamage(err) })
+	}
+	return err == nil || errors.Is(err, ErrDamaged) || errors.Is(err, errNoObject)
 }
 
 // copyThese copies what it can; in order, of each chain up to the first that it cannot,

@@ -20,8 +20,9 @@ type Tailed interface {
 // Pull copies back what a second store has received of an epoch while the first was down: the
 // snapshots after the first's newest, and the segments after its last. Nothing older is copied,
 // because it may have been pruned. It refuses another etcd cluster's data, and segments that do
-// not continue the first store's.
-func Pull(ctx context.Context, from Tailed, to Store, epoch cluster.Epoch) (done int, err error) {
+// not continue the first store's. tail names the epoch and, if the caller knows it, that last segment.
+func Pull(ctx context.Context, from Tailed, to Store, tail cluster.LogEnd) (done int, err error) {
+	epoch := tail.Epoch
 	newest, err := Newest(ctx, to, epoch)
 	if err != nil {
 		return 0, err
@@ -30,7 +31,7 @@ func Pull(ctx context.Context, from Tailed, to Store, epoch cluster.Epoch) (done
 	if err != nil {
 		return 0, err
 	}
-	segments, err := laterSegments(ctx, from, to, newest, epoch)
+	segments, err := laterSegments(ctx, from, to, newest, tail)
 	if err != nil {
 		return 0, err
 	}
@@ -68,16 +69,17 @@ func newerSnapshots(ctx context.Context, from Store, than cluster.Backup, epoch 
 	return all, nil
 }
 
-func laterSegments(ctx context.Context, from Tailed, to Store, newest cluster.Backup, epoch cluster.Epoch) (all []lack, err error) {
-	chains, err := chain.List(ctx, to, epoch)
-	if err != nil {
-		return nil, err
+func laterSegments(ctx context.Context, from Tailed, to Store, newest cluster.Backup, tail cluster.LogEnd) (all []lack, err error) {
+	if tail.Number == 0 {
+		chains, err := chain.List(ctx, to, tail.Epoch)
+		if err != nil {
+			return nil, err
+		}
+		if n := len(chains); n > 0 {
+			tail.Chain, tail.Number = chains[n-1].Number, chains[n-1].Last()
+		}
 	}
-	last := ""
-	if n := len(chains); n > 0 {
-		last = chains[n-1].Key(chains[n-1].Last())
-	}
-	objects, err := from.ListAfter(ctx, chain.EpochPrefix(epoch), last)
+	objects, err := from.ListAfter(ctx, chain.EpochPrefix(tail.Epoch), chain.Key(tail.Epoch, tail.Chain, tail.Number))
 	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !chain.IsKey(o.Key) })
 	if err != nil || len(objects) == 0 {
 		return nil, err

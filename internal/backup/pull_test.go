@@ -50,7 +50,7 @@ func TestPull(t *testing.T) {
 	end = extend(t, end, b.ClusterID, "a", 2, first, second)
 	extend(t, end, b.ClusterID, "a", 3, second)
 	for _, want := range []int{5, 0} {
-		if n, err := Pull(t.Context(), second, first, 1); n != want || err != nil {
+		if n, err := Pull(t.Context(), second, first, cluster.LogEnd{Epoch: 1}); n != want || err != nil {
 			t.Errorf("pulled %d, want %d: %v", n, want, err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestDifferentChainsStayApart(t *testing.T) {
 	end := extend(t, cluster.LogEnd{}, 0, "a", 2, first, second)
 	extend(t, end, 0, "a", 1, first)
 	extend(t, end, 0, "another", 3, second)
-	if n, err := Pull(t.Context(), second, first, 1); n != 0 || !errors.Is(err, ErrDiffers) {
+	if n, err := Pull(t.Context(), second, first, cluster.LogEnd{Epoch: 1}); n != 0 || !errors.Is(err, ErrDiffers) {
 		t.Errorf("pulled %d: %v", n, err)
 	}
 	for _, pair := range [][2]*faulty{{first, second}, {second, first}} {
@@ -79,7 +79,7 @@ func TestPullRefusesAnotherCluster(t *testing.T) {
 	first, second := newStore(t), newStore(t)
 	b := mustTake(t, first, newFakeSource(7, 4096), metaAt(1, testNow))
 	extend(t, cluster.LogEnd{}, b.ClusterID+1, "a", 2, second)
-	if n, err := Pull(t.Context(), second, first, 1); n != 0 || err == nil || !strings.Contains(err.Error(), "another etcd cluster") {
+	if n, err := Pull(t.Context(), second, first, cluster.LogEnd{Epoch: 1}); n != 0 || err == nil || !strings.Contains(err.Error(), "another etcd cluster") {
 		t.Errorf("pulled %d: %v", n, err)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// downAfter is how long reads must fail or hang before a store counts as down. Agents read every
+// DownAfter is how long reads must fail or hang before a store counts as down. Agents read every
 // 2 s, so one failed read is not enough.
-const downAfter = 3 * time.Second
+const DownAfter = 3 * time.Second
 
 // silence is the time since the first read that no answer has followed.
 type silence struct {
@@ -44,7 +44,7 @@ func (s *silence) ended(err error) {
 func (s *Store) Down() error {
 	s.silence.mu.Lock()
 	defer s.silence.mu.Unlock()
-	if s.silence.since.IsZero() || time.Since(s.silence.since) < downAfter {
+	if s.silence.since.IsZero() || time.Since(s.silence.since) < DownAfter {
 		return nil
 	}
 	return s.wrap("reading", "objects", s.silence.err)

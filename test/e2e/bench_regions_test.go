@@ -97,8 +97,7 @@ func BenchmarkTakeover(b *testing.B) {
 		w.order("d", takeOver, 0)
 		wr.goesOn()
 		took := wr.all()[before].at.Sub(began)
-		b.ReportMetric(took.Seconds(), "s/takeover")
-		b.Logf("from the takeover command to the first write: %s (target: 15 s)", round(took))
+		row(b, "the region with three of five voters and the store is lost: from `recover --from-copy` to the first write", "%.1f s", took.Seconds(), 0, took.Seconds()/15, "<= 15 s")
 		wr.wantNoLoss("d", "e")
 	}
 }

@@ -105,7 +105,7 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 		first, second := bs.logLags()
 		age := time.Since(last.logAt)
 		withLog := now.chain != last.chain || age >= wholeEvery || age >= copyGap && (bs.unfed() || max(first.Behind, second.Behind) >= logLate+bs.ShipDelay)
-		if !withLog && now.snapshot == last.snapshot {
+		if _, failures := bs.copying.lag(); !withLog && now.snapshot == last.snapshot && failures == 0 {
 			continue
 		}
 		if now.snapshot != last.snapshot {
@@ -116,18 +116,16 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 		}
 		err := bs.copyOnce(ctx, withLog)
 		bs.WarnOnce("could not copy backups to the second store; retrying", err, "copy", bs.Copy.String())
+		if withLog && backup.OnlyDamage(err) { // another listing would not help
+			bs.copying.logAt.Store(&now.logAt)
+			last.chain, last.logAt = now.chain, time.Now()
+		}
 		if bs.copying.end(err); err != nil {
 			clock.Sleep(ctx, pause)
 			pause = min(2*pause, copyGap)
 			continue
 		}
-		if withLog {
-			bs.copying.logAt.Store(new(now.logAt))
-			now.logAt = time.Now()
-		} else {
-			now.logAt = last.logAt
-		}
-		last, pause = now, copyRetry
+		last.snapshot, pause = now.snapshot, copyRetry
 	}
 }
 
@@ -142,7 +140,7 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 		copyAll = backup.Copy
 	}
 	if epoch := backupEpoch(bs.Latest().Observation); withLog && epoch > 0 {
-		_, err := bs.Pull(ctx, epoch)
+		_, err := bs.Pull(ctx, cluster.LogEnd{Epoch: epoch})
 		bs.WarnOnce("the store lacks backups that the second store holds", err)
 	}
 	n, err := copyAll(ctx, bs.Store, store.Lenient{Store: bs.Copy}, bs.copying.late)

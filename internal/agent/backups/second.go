@@ -121,8 +121,8 @@ func (bs *Backups) storeFails() bool {
 }
 
 // Pull brings into the store what only the copy has of the epoch, and returns how many objects
-// that were. Without a copy it does nothing.
-func (bs *Backups) Pull(ctx context.Context, epoch cluster.Epoch) (int, error) {
+// that were; see backup.Pull. Without a copy it does nothing.
+func (bs *Backups) Pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 	if bs.Copy == nil {
 		return 0, nil
 	}
@@ -131,7 +131,7 @@ func (bs *Backups) Pull(ctx context.Context, epoch cluster.Epoch) (int, error) {
 	}
 	ctx, done := store.UntilDown(ctx, func() bool { return bs.copyDown() != nil })
 	defer done()
-	n, err := backup.Pull(ctx, bs.Copy, bs.Sealed(), epoch)
+	n, err := backup.Pull(ctx, bs.Copy, bs.Sealed(), tail)
 	if n > 0 {
 		bs.Log.Info("copied backups from the second store, which was ahead", "copy", bs.Copy.String(), "objects", n)
 	}

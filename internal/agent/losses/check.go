@@ -113,7 +113,7 @@ func (ls *Losses) report(ctx context.Context, loss cluster.Loss) error {
 
 // readCharters adds the bootstrap records from the data's epoch to the current one.
 func (ls *Losses) readCharters(ctx context.Context, n *note, current cluster.Charter) error {
-	for e := n.Disk.Epoch() + 1; e <= current.Epoch; e++ {
+	for e := n.Disk.Epoch(); e <= current.Epoch; e++ { // a takeover may have reused the data's own number
 		switch {
 		case slices.ContainsFunc(n.Charters, func(c cluster.Charter) bool { return c.Epoch == e }):
 		case e == current.Epoch:

@@ -78,7 +78,7 @@ func (w *Watcher) retry(err error) {
 // readCatalog lists the backups for the leader, and compares them with what was once stored.
 func (w *Watcher) readCatalog(ctx context.Context, e cluster.Epoch) error {
 	before := w.Farthest()
-	_, _ = w.Backups.Pull(ctx, e) // what it cannot bring back is missing
+	_, _ = w.Backups.Pull(ctx, cluster.LogEnd{Epoch: e}) // what it cannot bring back is missing
 	all, problems, err := backup.List(ctx, w.Sealed())
 	if err == nil {
 		err = w.compareStore(ctx, before, all)
@@ -170,7 +170,7 @@ func (w *Watcher) pull(ctx context.Context, o plan.Observation, e cluster.Epoch)
 	if o.Copy.Configured && !current {
 		w.update(e, func(f *facts) { f.Unpulled = "it has not been compared with the store yet" })
 	}
-	n, err := w.Backups.Pull(ctx, e)
+	n, err := w.Backups.Pull(ctx, cluster.LogEnd{Epoch: e})
 	w.pulled = pulled{e, time.Now(), err == nil}
 	w.update(e, func(f *facts) {
 		if f.Unpulled, f.Unread = "", f.Unread || n > 0; err != nil {

@@ -121,7 +121,7 @@ func (c *Contents) hasGone(ctx context.Context, key string) (bool, error) {
 func (w *Watcher) miss(ctx context.Context, witness plan.Witness) error {
 	before := w.Farthest()
 	epoch := w.job.epoch
-	_, _ = w.Backups.Pull(ctx, epoch) // it may have been stored while this store was down
+	_, _ = w.Backups.Pull(ctx, cluster.LogEnd{Epoch: epoch}) // it may have been stored while this store was down
 	all, _, err := backup.List(ctx, w.Sealed())
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ type Parts struct {
 		// RestartLog starts a new chain of segments, on a new full snapshot.
 		RestartLog(why string)
 		// Pull brings into the store what only the second store has, and returns the number of objects.
-		Pull(context.Context, cluster.Epoch) (int, error)
+		Pull(ctx context.Context, tail cluster.LogEnd) (int, error)
 	}
 	Recovery interface {
 		// Search finds the backup to recover from. It does not download verified again.
@@ -161,7 +161,10 @@ func (w *Watcher) Unchanged(ctx context.Context, decided plan.Ledger, next clust
 	case w.Store == nil, next.Seed.Rewinds(): // the cluster runs during a rewind
 		return nil
 	case last > 0 && next.Epoch == last+1:
-		return w.logUnchanged(ctx, last)
+		if err := w.logUnchanged(ctx, last); err != nil {
+			return err
+		}
+		return w.copyUnchanged(ctx, last, decided.Verdict.Value().Stands())
 	case next.Epoch == 1 && next.Seed.Kind == cluster.SeedEmpty: // machines may wait for each other for days
 		return w.stillNoBackups(ctx)
 	}
@@ -179,6 +182,20 @@ func (w *Watcher) logUnchanged(ctx context.Context, e cluster.Epoch) error {
 		return fmt.Errorf("%w: the Raft log of epoch %d is still being uploaded, so the cluster has quorum", node.ErrStale, e)
 	}
 	return nil
+}
+
+// copyUnchanged makes sure that the second store has not received more since the last pull. The
+// members may have reached only that one. An operator's authorization does without its answer.
+func (w *Watcher) copyUnchanged(ctx context.Context, e cluster.Epoch, authorized bool) error {
+	n, err := w.Backups.Pull(ctx, w.log.end(ctx, e))
+	switch {
+	case n > 0:
+		w.update(e, (*facts).noteGrowth)
+		return fmt.Errorf("%w: the second store held later backups of epoch %d", node.ErrStale, e)
+	case authorized:
+		return nil
+	}
+	return err
 }
 
 func (w *Watcher) stillNoBackups(ctx context.Context) error {

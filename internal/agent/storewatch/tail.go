@@ -108,6 +108,18 @@ func (t *tracker) recheck(ctx context.Context, e cluster.Epoch) error {
 	})
 }
 
+// end returns the last segment seen of epoch e. Its Number is 0 if there is none.
+func (t *tracker) end(ctx context.Context, e cluster.Epoch) cluster.LogEnd {
+	end := cluster.LogEnd{Epoch: e}
+	_ = t.inTurn(ctx, func() error {
+		if t.tail.Epoch == e {
+			end = t.tail
+		}
+		return nil
+	})
+	return end
+}
+
 func (t *tracker) measure(ctx context.Context, e cluster.Epoch) (err error) {
 	asked, before := time.Now(), t.tail
 	continues := t.watching && t.tail.Epoch == e

@@ -51,7 +51,8 @@ type Watch struct {
 	known    uint64     // the newest takeover that this node follows
 	asked    bool       // the copy has been read
 	charter  cluster.Fact[cluster.Charter]
-	readErr  error // of the last read of the copy
+	readErr  error     // of the last read of the copy
+	errSince time.Time // of the first of the failures in a row
 	conflict string
 	mirrored mirrored
 }
@@ -137,7 +138,7 @@ func (w *Watch) failing() error {
 		return fmt.Errorf("store %s cannot be the copy: %s", w.Copy, w.conflict)
 	case down != nil:
 		return down
-	case !w.asked:
+	case w.readErr != nil && time.Since(w.errSince) >= store.DownAfter: // for example, a corrupt record
 		return w.readErr
 	}
 	return nil
@@ -176,7 +177,8 @@ func (w *Watch) Run(ctx context.Context) {
 	w.poll(ctx, w.kicks[1], w.readCopy)
 }
 
-// poll calls read seldom while the local etcd is healthy and the last call has succeeded.
+// poll calls read seldom while the local etcd is healthy, the copy knows its epoch, and the last call
+// has succeeded.
 func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(context.Context) error) {
 	tick := time.NewTicker(hintPause)
 	defer tick.Stop()
@@ -190,7 +192,7 @@ func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(contex
 			case <-tick.C:
 			}
 			pace := busyPace
-			if err == nil && w.Latest().Observation.Etcd.Value().Healthy && !w.Conflicts() {
+			if o := w.Latest().Observation; err == nil && o.Etcd.Value().Healthy && o.Copy.Charter.Value().Nonce == plan.OwnCharter(o).Nonce {
 				pace = calmPace
 			}
 			select {
@@ -225,6 +227,9 @@ func (w *Watch) readCopy(ctx context.Context) (err error) {
 	defer func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
+		if w.readErr == nil {
+			w.errSince = time.Now()
+		}
 		w.readErr, w.asked = err, w.asked || err == nil
 		w.Wake()
 	}()
@@ -273,7 +278,7 @@ func (w *Watch) Unchanged(ctx context.Context, next cluster.Charter) error {
 	switch c, err := w.second.CharterOf(ctx, next.Epoch); {
 	case err == nil:
 		node.Signal(w.kicks[1])
-		return fmt.Errorf("%w: the second store holds epoch %d, which %s began", node.ErrStale, c.Epoch, c.By)
+		return fmt.Errorf("%w: the second store holds epoch %d, which %s began; if the store has lost it, run `quorate recover --from-copy`", node.ErrStale, c.Epoch, c.By)
 	case !errors.Is(err, ledger.ErrNone):
 		return err
 	}
