@@ -14,6 +14,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/awsproxy"
 	"github.com/quorate/quorate/internal/testutil/moto"
 	"github.com/quorate/quorate/internal/testutil/tier"
@@ -84,8 +86,8 @@ func (f *fleet) replacesDuringOutage() {
 	}
 }
 
-// losesRegion: the machines and the APIs of a region hang, its bucket too. The others serve on and
-// remove nobody; in the long tier, through a reboot too. Then the region returns with its disks.
+// losesRegion: the machines and the APIs of a region hang, its bucket too. The others serve on, take
+// backups and remove nobody; in the long tier, through a reboot too. Then the region returns with its disks.
 func (f *fleet) losesRegion(region string) {
 	began, lost := f.settled(), f.in(region)
 	f.proxy.Inject(region+":*", awsproxy.Hanging)
@@ -103,6 +105,9 @@ func (f *fleet) losesRegion(region string) {
 		eventually(f.t, time.Minute, "a new agent goes on without "+region, func() error { return others[0].discovers(len(others)) })
 		f.writer.flows(f.t)
 	}
+	if region != abroad {
+		f.copied(others[0])
+	}
 	if lists := f.since(began); len(lists) != 1 {
 		f.t.Errorf("the members changed while %s was lost: %s", region, tell(lists))
 	}
@@ -114,7 +119,7 @@ func (f *fleet) losesRegion(region string) {
 	if lists := f.since(began); len(lists) != 1 {
 		f.t.Errorf("the members changed after %s returned: %s", region, tell(lists))
 	}
-	f.copied()
+	f.copied(others[0])
 }
 
 // discovers says whether the agent has discovered n machines, and has no proof that any is gone.
@@ -142,16 +147,19 @@ func (f *fleet) checkFirewalls(machines []*machine) {
 	}
 }
 
-// copied takes a snapshot, and waits until the second region's bucket has one.
-func (f *fleet) copied() {
+// copied has a machine order a snapshot, and waits until the second region's bucket has it.
+func (f *fleet) copied(m *machine) {
 	f.t.Helper()
-	f.quorate("backup", "create")
+	var taken cluster.Backup
+	eventually(f.t, 2*time.Minute, "a snapshot", func() (err error) {
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+		defer cancel()
+		taken, err = m.api().Backup(ctx, control.BackupRequest{})
+		return err
+	})
 	client := s3.NewFromConfig(moto.Config(f.moto), func(o *s3.Options) { o.UsePathStyle = true })
-	eventually(f.t, time.Minute, "backups in the second bucket", func() error {
-		out, err := client.ListObjectsV2(f.t.Context(), &s3.ListObjectsV2Input{Bucket: aws.String(copyBucket), Prefix: aws.String("fleet/backups/")})
-		if err == nil && len(out.Contents) == 0 {
-			err = fmt.Errorf("%s has none", copyBucket)
-		}
+	eventually(f.t, 2*time.Minute, "the snapshot in the second bucket", func() error {
+		_, err := client.HeadObject(f.t.Context(), &s3.HeadObjectInput{Bucket: aws.String(copyBucket), Key: aws.String("fleet/" + taken.Key)})
 		return err
 	})
 }
