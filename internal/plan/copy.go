@@ -16,6 +16,8 @@ type Copy struct {
 	Configured bool `json:"configured,omitempty"`
 	// Takeovers is the number of the newest takeover that this node has followed.
 	Takeovers uint64 `json:"takeovers,omitempty"`
+	// TakenAt is the epoch that was current at that takeover. 0: not known.
+	TakenAt cluster.Epoch `json:"taken_at,omitempty"`
 	// Asking says that the copy has not been read yet, or that it records a newer takeover.
 	Asking bool `json:"asking,omitempty"`
 	// Failing is why the copy cannot be read or written, or must not be used.
@@ -28,6 +30,12 @@ type Copy struct {
 	Claims Fence `json:"claims"`
 	// Backup is the newest snapshot that any agent knows, in either store. Its key is empty for none.
 	Backup cluster.Backup `json:"backup,omitzero"`
+}
+
+// Overtakes reports that an epoch, which began after so many takeovers, is unknown to the takeover
+// that this node follows. It began in the former store, and ends no other epoch.
+func (c Copy) Overtakes(e cluster.Epoch, takeovers uint64) bool {
+	return c.TakenAt > 0 && e > c.TakenAt && takeovers < c.Takeovers
 }
 
 // NoTakeoverNeeded is why a takeover is refused while a quorum can return.
@@ -70,10 +78,29 @@ func tookOver(o Observation) bool {
 }
 
 // overtaken reports that the data is of an epoch that began in the former store after a takeover,
-// or that the copy had not heard of. Its number says nothing, because the takeover used it again.
+// or that the copy had not heard of. Its number says nothing, because the takeover may use it again.
 func overtaken(o Observation, d cluster.Disk) bool {
-	c := o.Ledger.Charter.Value()
-	return d.Stamp != nil && d.Stamp.Epoch >= c.Epoch && d.Stamp.Charter.Takeovers < c.Takeovers
+	s := d.Stamp
+	return s != nil && (replaces(o.Ledger.Charter.Value(), s) || s.Epoch > o.epoch() && o.Copy.Overtakes(s.Epoch, s.Charter.Takeovers))
+}
+
+// replaces reports that c followed a later takeover than the stamped epoch did, without coming after it.
+func replaces(c cluster.Charter, s *cluster.Stamp) bool {
+	return s.Epoch >= c.Epoch && s.Charter.Takeovers < c.Takeovers
+}
+
+// heardOvertaken reports that another agent has data of an epoch that replaces the local data's.
+// This node may reach that agent and not its store. While both stores answer, they decide instead:
+// the other agent may run a recovery drill on a third.
+func heardOvertaken(o Observation) bool {
+	s := o.Disk.Stamp
+	if s == nil || !o.Copy.Configured || o.Copy.Failing == "" && !o.Copy.StoreDown && o.Ledger.Charter.Known() {
+		return false
+	}
+	return slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
+		theirs := r.Disk.Stamp
+		return theirs != nil && theirs.Charter.Identity() == s.Charter.Identity() && replaces(theirs.Charter, s)
+	})
 }
 
 // yieldToTakeover ends an overtaken epoch. Its data stays in place: lost writes are measured

@@ -26,7 +26,7 @@ func decide(o Observation) Decision {
 		return wait("disk_unread", o.Disk.Detail)
 	case o.OfAnother():
 		return refuse("data_other_cluster", "the data directory says ", o.Disk.Stamp.Cluster, ", --cluster says ", o.Settings.Cluster)
-	case overtaken(o, o.Disk):
+	case overtaken(o, o.Disk), heardOvertaken(o):
 		return yieldToTakeover(o)
 	case fenced(o) && o.Disk.Damage == "":
 		return succeed(o)

@@ -180,7 +180,8 @@ func SeesQuorumOf(o Observation, e cluster.Epoch) bool {
 	return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Etcd.HasQuorum() && r.Disk.Epoch() <= e })
 }
 
-// LaterEpoch returns what a report says about a later epoch of the stamped cluster.
+// LaterEpoch returns what a report says about a later epoch of the stamped cluster. An epoch that
+// a takeover has overtaken is not later, whatever its number.
 func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 	if s == nil || s.Charter.Identity() == "" {
 		return cluster.Successor{}, false
@@ -193,7 +194,7 @@ func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 		told = append(told, SuccessorIn(r.Disk.Stamp.Charter, r.Name))
 	}
 	for _, x := range told {
-		if x.Epoch > s.Epoch && x.Identity == s.Charter.Identity() {
+		if x.Epoch > s.Epoch && x.Identity == s.Charter.Identity() && x.Takeovers >= s.Charter.Takeovers {
 			return x, true
 		}
 	}

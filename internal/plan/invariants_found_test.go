@@ -139,7 +139,7 @@ func reporter(o Observation, name string) int {
 
 func holdsItsData(o Observation, name string, epoch cluster.Epoch) bool {
 	d := diskOfNode(o, name)
-	return d.State == cluster.DiskData && (d.Stamp != nil && d.Stamp.Epoch == epoch || d.Stamp == nil && d.ClusterID == o.Ledger.Charter.Value().Seed.ClusterID)
+	return d.State == cluster.DiskData && !lostToTakeover(o, d) && (d.Stamp != nil && d.Stamp.Epoch == epoch || d.Stamp == nil && d.ClusterID == o.Ledger.Charter.Value().Seed.ClusterID)
 }
 
 // isLost is evidence: a machine that says so, an operator, or a source.
@@ -176,6 +176,8 @@ func startBreaks(o Observation, s StartEtcd, before []Step) string {
 		return "a resume without data"
 	case s.State != "resume" && o.Disk.State != cluster.DiskEmpty:
 		return "a first start on a disk that is not empty"
+	case lostToTakeover(o, o.Disk):
+		return "data of an epoch that a takeover has replaced is served"
 	case s.State == "resume" && o.Disk.Removed:
 		return "a member is started that knows of its removal"
 	case s.State == "resume" && o.Ledger.Charter.Known() && o.Disk.Stamp != nil && o.Disk.Epoch() < o.Ledger.Charter.Value().Epoch:

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -26,7 +27,7 @@ func violated(o Observation, d Decision) string {
 		why := ""
 		switch s := s.(type) {
 		case WriteCharter:
-			why = charterBreaks(o, s.Charter)
+			why = cmp.Or(charterBreaks(o, s.Charter), copyBreaks(o, s.Charter))
 		case RewriteCharter:
 			if why = rewriteBreaks(o, s.Charter); why == "" && len(d.Steps) > 1 {
 				why = "acts on a charter that is not there yet"
@@ -38,7 +39,7 @@ func violated(o Observation, d Decision) string {
 		case SetDataAside:
 			why = asideBreaks(o)
 		case StopEtcd:
-			if o.Process.Foreign || asideBreaks(o) != "" && !makesRoom(o) {
+			if o.Process.Foreign || asideBreaks(o) != "" && !makesRoom(o) && !lostToTakeover(o, o.Disk) {
 				why = restartBreaks(o, d)
 			}
 		case DrainMember:

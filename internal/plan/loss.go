@@ -26,8 +26,12 @@ func (i Inheritance) Lacks(term, index uint64) bool {
 }
 
 // Inherited follows the restore sources from the current epoch back to the disk's. charters are the
-// known bootstrap records after the disk's epoch.
+// known bootstrap records from the disk's epoch on. After a takeover, that epoch's record may be
+// another one than the disk's. The two logs are then unrelated.
 func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter) Inheritance {
+	if slices.ContainsFunc(charters, func(c cluster.Charter) bool { return replaces(c, d.Stamp) }) {
+		return Inheritance{Unknown: true, LacksBase: true}
+	}
 	for e := current; e > d.Epoch(); {
 		i := slices.IndexFunc(charters, func(c cluster.Charter) bool { return c.Epoch == e })
 		if i < 0 {

@@ -21,6 +21,7 @@ func askInherited(s succession) string {
 			charters = append(charters, cluster.Charter{Epoch: s.disk.Epoch() + cluster.Epoch(i) + 1, Seed: seed})
 		}
 	}
+	charters = append(charters, cluster.Charter{Epoch: s.disk.Epoch(), Takeovers: 1})
 	switch i := Inherited(s.disk, s.disk.Epoch()+cluster.Epoch(len(s.seeds)), charters); {
 	case i.Whole && !i.Lacks(s.disk.Term, s.disk.Index):
 		return "whole"
@@ -36,6 +37,7 @@ func askInherited(s succession) string {
 func inheritedRows() map[string]rowOf[succession] {
 	of := func(change func(*cluster.Disk), seeds ...cluster.Seed) succession {
 		d := diskOf("a", 2, 5, 100)
+		d.Stamp.Charter.Takeovers = 1
 		change(&d)
 		return succession{d, seeds}
 	}
@@ -63,6 +65,8 @@ func inheritedRows() map[string]rowOf[succession] {
 	const noBase = "not even its restore source"
 	off := func(d *cluster.Disk) { d.OffHistory = true }
 	return map[string]rowOf[succession]{
+		"a takeover has used its epoch's number again": {of(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 0 }, survivor(5, 100)), "not even its restore source"},
+
 		"the same epoch":                        {after(), "whole"},
 		"an abandoned history":                  {of(off), "unknown"},
 		"and then a recovery":                   {of(off, survivor(5, 100)), "unknown"},

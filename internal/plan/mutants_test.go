@@ -222,7 +222,7 @@ func specification() []table {
 		damageRows(), revertRows(), rewindRows(), placementRows()} {
 		out = append(out, table{rows, askDecide})
 	}
-	out = append(out, recordTables()...)
+	out = slices.Concat(out, recordTables(), copyTables())
 	out = append(out, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
@@ -402,7 +402,7 @@ var equivalent = map[string]string{
 	"consent: grant.Known() is true":                                "the nonce of no grant is empty, and no proposal's is",
 	"holder: s.ID != 0 is true":                                     "a data directory has a member id",
 	"isFounder: ok is true":                                         "the zero founder's URL is empty, and ours is not",
-	"keep: ok (4) is true":                                          "a rule that has nothing to say says the zero decision",
+	"keep: ok (5) is true":                                          "a rule that has nothing to say says the zero decision",
 	"mayStartAsFounder: o.Disk.State != cluster.DiskEmpty is false": "every caller has an empty disk; it stays because a founding must never depend on that",
 	"nextSeed: b.Known() (4) is true":                               "only founders of a backup's charter say SeedFailed",
 	"turnSick: found is true":                                       "without a keeper its cluster id is 0",
