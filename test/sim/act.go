@@ -66,7 +66,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 		}
 		return w.storeCall(m, func() error {
 			w.truth.ready[s.Epoch] = true
-			w.store.ready[s.Epoch] = cluster.ReadyMark{Epoch: s.Epoch, By: m.name, At: w.clockOf(m)}
+			w.home(m).ready[s.Epoch] = cluster.ReadyMark{Epoch: s.Epoch, By: m.name, At: w.clockOf(m)}
 			return nil
 		})
 	case plan.WriteCheckpoint:
@@ -131,6 +131,9 @@ func (w *World) actMembership(m *machine, step plan.Step) error {
 }
 
 func (w *World) actCharter(m *machine, c cluster.Charter) error {
+	if err := w.copyUnchanged(m, c); err != nil {
+		return err
+	}
 	if m.legacy {
 		c.Former, c.Seed.Epoch, c.Seed.Revision = nil, 0, 0
 	}
@@ -155,7 +158,10 @@ func (w *World) actRestore(m *machine, c cluster.Charter) error {
 	if a.seedEpoch != c.Epoch {
 		a.seedEpoch, a.seedFails = c.Epoch, 0
 	}
-	b, ok := w.store.backupByKey(c.Seed.Backup)
+	b, ok := w.home(m).backupByKey(c.Seed.Backup)
+	if !ok && w.regions != nil {
+		return errStore // the store has been emptied, or this is a copy that lags
+	}
 	if !ok {
 		w.fail("%s restores %q, which no store holds", m.name, c.Seed.Backup)
 	}
@@ -353,14 +359,15 @@ func (w *World) actBackup(m *machine, by string) error {
 	if d.stamp == nil {
 		return errTimeout
 	}
-	return w.storeCall(other, func() error {
+	to := w.backupTarget(other)
+	return w.call(other, to, func() error {
 		b := backup{writes: d.writes(d.applied), damaged: w.chance(w.profile.damagedBackups)}
 		b.Backup = cluster.Backup{Key: fmt.Sprintf("backup-%d", w.serial()), Cluster: w.settings.Cluster, Epoch: d.stamp.Epoch,
 			Revision: d.bump + int64(len(b.writes)), Index: uint64(d.applied), Term: d.term, ClusterID: d.cluster, At: w.clockOf(other), By: by}
 		if other.disk.reverted {
 			b.History, _ = w.historyOf(d)
 		}
-		w.store.backups = append(w.store.backups, b)
+		to.backups = append(to.backups, b)
 		other.disk.stored = other.disk.stored.Farther(b.Stored())
 		return nil
 	})

@@ -19,85 +19,118 @@ type claimWatch struct {
 	claiming bool
 	fence    plan.Fence // without the veto, which is on the disk
 	readAt   time.Duration
-	urgent   bool // the next read does not wait for its turn
-	asked    bool // the planner wants no claim on this observation and entry
+	urgent   bool      // the next read does not wait for its turn
+	asked    bool      // the planner wants no claim on this observation and entry
+	question *question // nil: no operator is waiting
 }
 
-// observeClaims points the watch at the epoch that the observation names, and adds what it has read.
-func (w *World) observeClaims(m *machine, o *plan.Observation) {
-	c := &m.agent.claims
-	if v := m.disk.veto; v.Kind != "" && plan.SeesQuorumOf(*o, o.Ledger.Charter.Value().Epoch) {
-		m.disk.veto = cluster.ClaimEntry{}
-	}
-	e, claiming := plan.WatchedEpoch(*o), plan.Claiming(*o)
-	if e != c.epoch {
-		*c = claimWatch{epoch: e}
-	}
-	c.urgent = c.urgent || claiming != c.claiming || c.fence.Newest.Unknown()
-	c.claiming, c.asked = claiming, false
-	o.Fence = m.fence()
+// claimsIn is one agent's view of the claims in one store.
+type claimsIn struct {
+	*claimWatch
+	store *store
+	veto  *cluster.ClaimEntry // on the disk
 }
 
-func (m *machine) fence() plan.Fence {
-	f := m.agent.claims.fence
-	f.Veto = m.disk.veto
+func (w *World) storeClaims(m *machine) claimsIn {
+	return claimsIn{&m.agent.claims, w.home(m), &m.disk.veto}
+}
+
+func (c claimsIn) facts() plan.Fence {
+	f := c.fence
+	f.Veto = *c.veto
 	return f
 }
 
+func (w *World) observeClaims(m *machine, o *plan.Observation) {
+	o.Fence = w.storeClaims(m).observe(*o)
+}
+
+// observe points the watch at the epoch that the observation names, and returns what it has read.
+func (c claimsIn) observe(o plan.Observation) plan.Fence {
+	if c.veto.Kind != "" && plan.SeesQuorumOf(o, o.Ledger.Charter.Value().Epoch) {
+		*c.veto = cluster.ClaimEntry{}
+	}
+	e, claiming := plan.WatchedEpoch(o), plan.Claiming(o)
+	if c.question != nil && c.epoch != e {
+		return plan.Fence{Veto: *c.veto}
+	}
+	if e != c.epoch {
+		*c.claimWatch = claimWatch{epoch: e}
+	}
+	c.urgent = c.urgent || claiming != c.claiming || c.fence.Newest.Unknown()
+	c.claiming, c.asked = claiming, false
+	return c.facts()
+}
+
 // pollClaims reads the claims when that is due, and then completes a start, vetoes or claims.
-func (w *World) pollClaims(m *machine) {
-	c, every := &m.agent.claims, plan.ClaimPoll
-	if kind := c.fence.Newest.Value().Kind; c.claiming && kind == "" || kind == cluster.ClaimOpen && c.fence.Silence < 2*plan.ClaimSilence {
+func (w *World) pollClaims(m *machine, c claimsIn) {
+	every := plan.ClaimPoll
+	if kind := c.fence.Newest.Value().Kind; c.question != nil || c.claiming && kind == "" || kind == cluster.ClaimOpen && c.fence.Silence < 2*plan.ClaimSilence {
 		every = fastPoll
 	}
 	if c.epoch == 0 || w.now-c.readAt < every && !c.urgent {
 		return
 	}
 	c.urgent = false
-	if !w.storeAnswers(m) {
-		c.fence, c.readAt, m.paths.noStore = c.fence.AfterFailure(), w.now, w.now
+	if !w.answers(m, c.store) {
+		c.readAt = w.now
+		w.claimsFail(m, c)
 		return
 	}
-	newest := w.store.newestClaim(c.epoch)
-	w.noteClaim(m, newest)
-	w.checkNextEpoch(m)
+	newest := c.store.newestClaim(c.epoch)
+	w.noteClaim(c, newest)
+	w.checkNextEpoch(m, c.store)
 	switch e := newest.Value(); e.Kind {
 	case cluster.ClaimStart:
-		if len(w.store.charters) < int(e.Charter.Epoch) && w.createCharter(m, *e.Charter) == nil {
+		if c.store == w.home(m) && len(c.store.charters) < int(e.Charter.Epoch) && w.createCharter(m, *e.Charter) == nil {
 			w.reasons["claims: a reader completes a start"]++
 		}
 		return
 	case cluster.ClaimOpen:
 		if v, objects := plan.Veto(m.agent.seen, e, w.readsLinearizably(m)); objects {
-			w.postClaim(m, v)
+			w.postClaim(m, c, v)
 			return
 		}
 	}
-	if c.claiming && !c.asked {
+	if q := c.question; q != nil {
+		if e, wanted := c.fence.Next(q.claim); wanted && !q.vetoed {
+			w.postClaim(m, c, e)
+		}
+	} else if c.claiming && !c.asked {
 		o := m.agent.seen
-		o.Fence = m.fence()
+		o.Fence = c.facts()
 		e, wanted := plan.WantedClaim(o)
 		if c.asked = !wanted; wanted {
-			w.postClaim(m, e)
+			w.postClaim(m, c, e)
 		}
 	}
 }
 
-func (w *World) noteClaim(m *machine, newest cluster.Fact[cluster.ClaimEntry]) {
-	c := &m.agent.claims
-	c.asked = c.asked && newest.Value().Nonce == c.fence.Newest.Value().Nonce
-	c.fence = m.fence().AfterRead(newest, w.now-c.readAt, 0, c.claiming)
-	m.disk.veto, c.readAt = c.fence.Veto, w.now
+func (w *World) claimsFail(m *machine, c claimsIn) {
+	c.fence, m.paths.noStore = c.fence.AfterFailure(), w.now
+	w.requestFails(m, c.store)
+}
+
+func (w *World) noteClaim(c claimsIn, newest cluster.Fact[cluster.ClaimEntry]) {
+	same := newest.Value().Nonce == c.fence.Newest.Value().Nonce
+	if q := c.question; q != nil && !same && !c.fence.Newest.Unknown() && plan.Binds(newest.Value(), q.claim.Gone) {
+		q.vetoed = true
+	}
+	c.asked = c.asked && same
+	c.fence = c.facts().AfterRead(newest, w.now-c.readAt, 0, c.claiming)
+	*c.veto, c.readAt = c.fence.Veto, w.now
 }
 
 // postClaim appends a claim or a veto. After a failure the next poll shows what became of it.
-func (w *World) postClaim(m *machine, e cluster.ClaimEntry) {
+func (w *World) postClaim(m *machine, c claimsIn, e cluster.ClaimEntry) {
 	e.Nonce, e.At = fmt.Sprintf("c%d", w.serial()), w.clockOf(m)
-	switch err := w.storeCall(m, func() error { return w.appendClaim(e) }); {
+	switch err := w.call(m, c.store, func() error { return w.appendClaim(c.store, e) }); {
 	case err == nil:
-		w.noteClaim(m, cluster.Known(e))
+		if w.noteClaim(c, cluster.Known(e)); e.Kind == cluster.ClaimVeto && c.store != w.home(m) {
+			w.reasons["copy: a veto"]++
+		}
 	case errors.Is(err, errStore):
-		m.agent.claims.fence, m.paths.noStore = m.agent.claims.fence.AfterFailure(), w.now
+		w.claimsFail(m, c)
 	}
 }
 
@@ -120,11 +153,11 @@ func (w *World) startEpoch(m *machine, c cluster.Charter) error {
 	}
 	e := cluster.ClaimEntry{Epoch: c.Epoch - 1, Number: newest.Value().Number + 1, Kind: cluster.ClaimStart, By: m.name, Nonce: c.Nonce, Charter: &c}
 	err := w.storeCall(m, func() error {
-		if len(w.store.charters) < int(e.Epoch) {
+		if len(w.home(m).charters) < int(e.Epoch) {
 			return errors.New("the charter before it is missing")
 		}
-		err := w.appendClaim(e)
-		if err == nil && len(w.store.charters) == int(e.Epoch) {
+		err := w.appendClaim(w.home(m), e)
+		if err == nil && len(w.home(m).charters) == int(e.Epoch) {
 			w.onCharter(m, c)
 		}
 		return err
@@ -136,11 +169,11 @@ func (w *World) startEpoch(m *machine, c cluster.Charter) error {
 }
 
 // appendClaim is create-if-absent on the entry's number.
-func (w *World) appendClaim(e cluster.ClaimEntry) error {
-	if int(e.Number) != len(w.store.claims[e.Epoch])+1 {
+func (w *World) appendClaim(s *store, e cluster.ClaimEntry) error {
+	if int(e.Number) != len(s.claims[e.Epoch])+1 {
 		return errConflict
 	}
-	w.store.claims[e.Epoch] = append(w.store.claims[e.Epoch], e)
+	s.claims[e.Epoch] = append(s.claims[e.Epoch], e)
 	w.logf("%s: %s %d on epoch %d: gone %v, quorum %v", e.By, e.Kind, e.Number, e.Epoch, e.Gone, e.Quorum)
 	switch {
 	case e.Kind != cluster.ClaimVeto:

@@ -12,4 +12,7 @@
 // Seeds from 1,000,000,000 on add wrong discovery answers, a second group of machines on the same
 // store, idle periods, agents of the release before claims and mistaken operators. rules.go states
 // what must hold then, and which cases nothing can solve.
+//
+// Seeds from 2,000,000,000 on add regions, a second store and takeovers. regions_rules.go states
+// what must hold then.
 package sim

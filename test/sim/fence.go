@@ -13,8 +13,11 @@ func (w *World) fenceTick(m *machine) {
 	if a == nil || a.frozen || m.paused || m.legacy || a.report == nil {
 		return
 	}
-	w.pollClaims(m)
-	if s := m.stamp(); s != nil && s.Epoch < w.truth.epoch && w.now-a.calledAt >= time.Second { // otherwise no report has news
+	w.pollClaims(m, w.storeClaims(m))
+	if w.regions != nil && w.copyTick(m) {
+		return
+	}
+	if s := m.stamp(); s != nil && (s.Epoch < w.truth.epoch || w.regions != nil) && w.now-a.calledAt >= time.Second { // otherwise no report has news
 		a.calledAt = w.now
 		for _, other := range w.live {
 			switch b := other.agent; {
@@ -40,17 +43,23 @@ func (w *World) hearOfEpoch(m *machine, r cluster.Report) {
 		return
 	}
 	m.disk.successor = later
-	if w.settings.HasLedger() && w.storeAnswers(m) {
-		w.checkNextEpoch(m)
+	if s := w.judgeOf(m, later); w.settings.HasLedger() && w.answers(m, s) {
+		w.checkNextEpoch(m, s)
 	} else {
 		w.reasons["fence: told by an agent, without the store"]++
 	}
 }
 
 // checkNextEpoch is a successful read of the bootstrap record after that of m's data.
-func (w *World) checkNextEpoch(m *machine) {
-	c := w.store.newestCharter()
-	m.disk.successor, _ = plan.LaterEpoch(m.stamp(), cluster.Report{Name: "the store", Charter: &c})
+// Only the store that would hold that record can refute it.
+func (w *World) checkNextEpoch(m *machine, s *store) {
+	c := s.newestCharter()
+	if s != w.home(m) && m.agent.seen.Copy.Overtakes(c.Epoch, c.Takeovers) {
+		return
+	}
+	if later, found := plan.LaterEpoch(m.stamp(), cluster.Report{Name: "the store", Charter: &c}); found || s == w.judgeOf(m, m.successor()) {
+		m.disk.successor = later
+	}
 }
 
 func (w *World) observeSuccessor(m *machine, o *plan.Observation) {

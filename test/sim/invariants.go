@@ -96,7 +96,7 @@ func (w *World) onStart(m *machine, d *data) error {
 func (w *World) onElection(p *proc) {
 	inc := w.truth.clusters[p.d.cluster]
 	inc.led = true
-	if inc.void {
+	if inc.void || w.regions != nil { // a takeover may use an epoch's number again
 		return
 	}
 	if other, ok := w.truth.epochs[inc.epoch]; ok && other != p.d.cluster {
@@ -124,6 +124,10 @@ func (w *World) owes(d *data, when string) {
 func (w *World) acknowledge(p *proc, write int) {
 	inc := w.truth.clusters[p.d.cluster]
 	if inc.void {
+		return
+	}
+	if w.regions != nil {
+		w.onRegionAck(p, write)
 		return
 	}
 	if inc.epoch < w.truth.epoch && !inc.outlived {
@@ -216,7 +220,11 @@ func (t *truth) led(id cluster.ClusterID) bool {
 // onAside checks that only data that is over is set aside.
 func (w *World) onAside(m *machine, d *data) {
 	inc := w.truth.clusters[d.cluster]
-	if inc.epoch >= w.truth.epoch && !inc.conf.removed[d.member] && len(d.log) > 0 {
+	living := inc.epoch >= w.truth.epoch
+	if w.regions != nil {
+		living = !w.regions.ended(d.cluster)
+	}
+	if living && !inc.conf.removed[d.member] && len(d.log) > 0 {
 		w.fail("%s sets the data of living member %s aside", m.name, d.member)
 	}
 }

@@ -9,6 +9,10 @@ import (
 // onCharter checks a founding against what is really lost.
 func (w *World) onCharter(m *machine, c cluster.Charter) {
 	w.logf("%s: CHARTER %d, seed %s %s%s: %s", m.name, c.Epoch, c.Seed.Kind, c.Seed.Backup, c.Seed.Survivor, c.Reason)
+	if w.regions != nil {
+		w.onRegionCharter(m, c)
+		return
+	}
 	before := w.truth.charters[c.Epoch-1]
 	w.truth.charters[c.Epoch] = c
 	w.truth.epoch = max(w.truth.epoch, c.Epoch)

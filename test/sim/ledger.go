@@ -26,7 +26,8 @@ type store struct {
 	claims      map[cluster.Epoch][]cluster.ClaimEntry // entry n at n-1
 	logEnd      map[cluster.Epoch]int
 	backups     []backup
-	deleted     *store // what a rule that deletes old objects has taken of the ledger
+	takeover    cluster.Takeover // the last one that gave it the role
+	deleted     *store           // what a rule that deletes old objects has taken of the ledger
 }
 
 type backup struct {
@@ -42,18 +43,30 @@ func newStore() store {
 }
 
 func (w *World) reachesStore(m *machine) bool {
-	return w.settings.HasLedger() && !w.store.down && !m.storeCut
+	return w.settings.HasLedger() && w.connects(m, w.home(m))
 }
 
-// storeAnswers draws whether one request from m gets through.
-func (w *World) storeAnswers(m *machine) bool {
-	return !w.store.down && !m.storeCut && !w.chance(w.faults.storeRefuse)
+// connects reports that s is up, and that m has a path to it.
+func (w *World) connects(m *machine, s *store) bool {
+	if s == &w.store {
+		return !s.down && !m.storeCut
+	}
+	return !s.down && !m.copyCut
 }
 
-// storeCall makes one call to the store from m: do is applied unless the call
+// answers draws whether one request from m gets through to s.
+func (w *World) answers(m *machine, s *store) bool {
+	return w.connects(m, s) && !w.chance(w.faults.storeRefuse)
+}
+
+func (w *World) storeAnswers(m *machine) bool { return w.answers(m, w.home(m)) }
+
+func (w *World) storeCall(m *machine, do func() error) error { return w.call(m, w.home(m), do) }
+
+// call makes one call to s from m: do is applied unless the call
 // is refused, and its answer may be lost.
-func (w *World) storeCall(m *machine, do func() error) error {
-	if !w.storeAnswers(m) {
+func (w *World) call(m *machine, s *store, do func() error) error {
+	if !w.answers(m, s) {
 		return errStore
 	}
 	err := do()
@@ -66,9 +79,9 @@ func (w *World) storeCall(m *machine, do func() error) error {
 // createCharter is create-if-absent, read back by its nonce.
 func (w *World) createCharter(m *machine, c cluster.Charter) error {
 	return w.storeCall(m, func() error {
-		have := cluster.Epoch(len(w.store.charters))
+		have := cluster.Epoch(len(w.home(m).charters))
 		switch {
-		case c.Epoch > have+1 && w.store.deleted != nil:
+		case c.Epoch > have+1 && (w.store.deleted != nil || w.regions != nil):
 			return errors.New("the charter before it is missing")
 		case c.Epoch > have+1:
 			w.fail("%s writes charter %d, but the ledger ends at %d", m.name, c.Epoch, have)
@@ -78,7 +91,7 @@ func (w *World) createCharter(m *machine, c cluster.Charter) error {
 		if w.truth.charters[c.Epoch].Nonce != c.Nonce { // otherwise its start has been checked
 			w.onCharter(m, c)
 		}
-		w.store.charters = append(w.store.charters, c)
+		w.home(m).charters = append(w.home(m).charters, c)
 		return nil
 	})
 }
@@ -115,9 +128,9 @@ func (w *World) rewriteCharter(m *machine, c cluster.Charter) error {
 	}
 	create := func(lost cluster.Charter) error {
 		return w.storeCall(m, func() error {
-			if len(w.store.charters) < int(lost.Epoch) {
+			if len(w.home(m).charters) < int(lost.Epoch) {
 				w.reasons["ledger: a lost charter is written again"]++
-				w.store.charters = append(w.store.charters, lost)
+				w.home(m).charters = append(w.home(m).charters, lost)
 			}
 			return nil
 		})
@@ -128,10 +141,10 @@ func (w *World) rewriteCharter(m *machine, c cluster.Charter) error {
 		}
 	}
 	err := w.storeCall(m, func() error {
-		w.store.ready[c.Epoch] = cluster.ReadyMark{Epoch: c.Epoch, By: m.name}
+		w.home(m).ready[c.Epoch] = cluster.ReadyMark{Epoch: c.Epoch, By: m.name}
 		for _, f := range c.Founders {
-			if k := markKey(c.Epoch, f.Name); w.store.marks[k].DiskID == "" && c.Seed.Kind != cluster.SeedAdopted {
-				w.store.marks[k] = cluster.StartedMark{Epoch: c.Epoch, Name: f.Name, DiskID: "not known"}
+			if k := markKey(c.Epoch, f.Name); w.home(m).marks[k].DiskID == "" && c.Seed.Kind != cluster.SeedAdopted {
+				w.home(m).marks[k] = cluster.StartedMark{Epoch: c.Epoch, Name: f.Name, DiskID: "not known"}
 			}
 		}
 		return nil
@@ -146,24 +159,24 @@ func markKey(e cluster.Epoch, name string) string { return fmt.Sprintf("%d/start
 
 func (w *World) createMark(m *machine, e cluster.Epoch) error {
 	return w.storeCall(m, func() error {
-		if len(w.store.charters) < int(e) {
+		if len(w.home(m).charters) < int(e) {
 			return errors.New("the charter is missing, and so may be the mark")
 		}
 		k := markKey(e, m.name)
-		if old, ok := w.store.marks[k]; ok {
+		if old, ok := w.home(m).marks[k]; ok {
 			if old.DiskID != m.disk.id {
 				return errConflict
 			}
 			return nil
 		}
-		w.store.marks[k] = cluster.StartedMark{Epoch: e, Name: m.name, DiskID: m.disk.id, At: w.clockOf(m)}
+		w.home(m).marks[k] = cluster.StartedMark{Epoch: e, Name: m.name, DiskID: m.disk.id, At: w.clockOf(m)}
 		return nil
 	})
 }
 
 func (w *World) putCheckpoint(m *machine, c cluster.Checkpoint) error {
 	return w.storeCall(m, func() error {
-		w.store.checkpoints[c.Epoch] = c
+		w.home(m).checkpoints[c.Epoch] = c
 		return nil
 	})
 }

@@ -37,12 +37,16 @@ func (w *World) observeLosses(m *machine, o *plan.Observation) {
 // readCharters adds the bootstrap records up to the current one. It fails if one needs the store
 // and the store does not answer.
 func (w *World) readCharters(m *machine, q *quarantined, current cluster.Charter) bool {
-	for e := max(q.stamp.Epoch, q.checked) + 1; e < current.Epoch && w.settings.HasLedger(); e++ {
+	from := max(q.stamp.Epoch, q.checked) + 1
+	if q.checked == 0 && current.Takeovers > q.stamp.Charter.Takeovers { // its own epoch may have been overtaken
+		from = q.stamp.Epoch
+	}
+	for e := from; e < current.Epoch && w.settings.HasLedger(); e++ {
 		if !w.storeAnswers(m) {
 			return false
 		}
-		if int(e) <= len(w.store.charters) {
-			q.charters = append(q.charters, w.store.charters[e-1])
+		if all := w.home(m).charters; int(e) <= len(all) {
+			q.charters = append(q.charters, all[e-1])
 		}
 	}
 	q.charters = append(q.charters, current)

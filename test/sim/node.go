@@ -29,6 +29,7 @@ type agent struct {
 	ledgerAt time.Duration
 	log      logWatch
 	claims   claimWatch
+	copy     copyWatch
 	calledAt time.Duration // when it last asked the other agents for a later epoch
 	unled    *proc         // the etcd that it started, until that has had a quorum
 
@@ -66,7 +67,7 @@ const exchangeEvery = time.Second
 func (w *World) startAgent(m *machine) {
 	m.agent = &agent{since: zeroTime.Add(w.now + m.clock), clock: m.clock, next: w.now + w.between(0, time.Second), heard: map[int]heard{},
 		invitations: map[cluster.MemberID]string{}, probes: map[cluster.MemberID]plan.Probe{}, settings: w.settings,
-		viewAt: -time.Hour, ledgerAt: -time.Hour}
+		viewAt: -time.Hour, ledgerAt: -time.Hour, copy: newCopyWatch(w.now)}
 	w.recallRolled(m)
 }
 

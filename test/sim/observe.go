@@ -56,6 +56,7 @@ func (w *World) observe(m *machine) plan.Observation {
 	w.listen(m, &o)
 	w.observeSuccessor(m, &o)
 	w.observeClaims(m, &o)
+	w.observeCopy(m, &o)
 	w.watchLog(m, &o)
 	w.observeLosses(m, &o)
 	if m.legacy {
@@ -266,5 +267,8 @@ func (w *World) reportOf(m *machine, o plan.Observation) *cluster.Report {
 		}
 	}
 	r.Host, r.Zone, r.Invitations = m.host, m.zone, maps.Clone(r.Invitations)
+	if w.hasCopy(m) {
+		r.Copy = &cluster.CopyReport{Takeovers: m.disk.role.takeovers}
+	}
 	return &r
 }

@@ -153,6 +153,9 @@ func (w *World) lostIn(q *quarantined, e cluster.Epoch) []int {
 
 // onLossCheck is the first half of rule 4, when m has compared q with an epoch.
 func (w *World) onLossCheck(m *machine, q *quarantined) {
+	if w.regions != nil {
+		return // see losesNothingSilently
+	}
 	lost := w.lostIn(q, q.checked)
 	for _, x := range lost {
 		if !slices.ContainsFunc(m.disk.aside, func(q *quarantined) bool { return q.reported && q.holds(x) }) {
@@ -183,6 +186,6 @@ func (w *World) restoredBy(m *machine, c cluster.Charter) []int {
 	if d := m.disk.data; c.Seed.Kind == cluster.SeedSurvivor && d != nil {
 		return d.writes(len(d.log))
 	}
-	b, _ := w.store.backupByKey(c.Seed.Backup)
+	b, _ := w.home(m).backupByKey(c.Seed.Backup)
 	return b.writes
 }

@@ -26,16 +26,20 @@ type profile struct {
 	adopts         bool // a cluster that quorate did not found runs at the start
 	resizes        bool
 	leaves         bool
-	shipsLog       bool // the stored log grows with every write
-	wrongDiscovery bool // the faults are splitFaults
-	mixesReleases  bool // some agents are of the release before claims
-	legacyRule     int  // not 0: all are, and this rule applies to them
+	shipsLog       bool  // the stored log grows with every write
+	wrongDiscovery bool  // the faults are splitFaults
+	mixesReleases  bool  // some agents are of the release before claims
+	legacyRule     int   // not 0: all are, and this rule applies to them
+	layout         []int // machines by region; nil: one region, and no second store
 	damagedBackups float64
 	storm          time.Duration // how long faults go on
 	calm           time.Duration // mean time between faults
 }
 
 func (p profile) String() string {
+	if p.layout != nil {
+		return fmt.Sprintf("regions %v, size %d, authoritative %v", p.layout, p.size, p.authoritative)
+	}
 	if p.wrongDiscovery {
 		return fmt.Sprintf("%d machines, size %d, wrong discovery, ships the log %v, mixed releases %v", p.machines, p.size, p.shipsLog, p.mixesReleases)
 	}
@@ -80,6 +84,9 @@ const tick = 250 * time.Millisecond
 // Run plays one schedule: a storm of faults, then calm, in which everything
 // must become well.
 func Run(seed uint64, trace io.Writer) Result {
+	if seed >= firstRegionSeed {
+		return newRegionWorld(seed, trace).play(seed, (*World).regionStorm)
+	}
 	if seed >= firstSplitSeed {
 		return newSplitWorld(seed, trace, 0).play(seed, (*World).splitStorm)
 	}
@@ -89,19 +96,25 @@ func Run(seed uint64, trace io.Writer) Result {
 func (w *World) play(seed uint64, storm func(*World)) (res Result) {
 	res = Result{Seed: seed, Profile: w.profile.String()}
 	defer func() {
-		if r := recover(); r != nil {
-			v, ok := r.(violation)
-			if !ok {
-				panic(r)
-			}
-			res.Broken = v.text
+		switch r := recover().(type) {
+		case nil:
+		case violation:
+			res.Broken = r.text
+		case excused:
+			w.reasons["end: "+r.reason]++
+		default:
+			panic(r)
 		}
 		res.Rounds, res.Steps, res.Acks, res.Epochs, res.Reasons = w.rounds, w.acts, w.truth.acks, int(w.truth.epoch), w.reasons
 	}()
 	w.logf("seed %d: %s", seed, w.profile)
 	storm(w)
 	w.heal()
-	w.becomesWell()
+	if w.regions != nil {
+		w.regionsSettle()
+	} else {
+		w.becomesWell()
+	}
 	return res
 }
 
@@ -175,6 +188,10 @@ func (w *World) pass() {
 	if w.profile.wrongDiscovery {
 		w.trackPaths()
 	}
+	if w.regions != nil {
+		w.trackStores()
+		w.pursueOrder()
+	}
 	w.raftTick()
 	w.listens()
 	w.publish()
@@ -241,7 +258,7 @@ func (w *World) heal() {
 	if n := len(w.store.locks); n > 0 {
 		w.store.locks = append(w.store.locks, cluster.Lock{Number: uint64(n + 1), Holder: "operator", Released: true})
 	}
-	if w.chance(0.3) {
+	if w.regions == nil && w.chance(0.3) {
 		w.orderRoll() // and nothing is in its way any more
 	}
 	w.settings.Size = min(w.settings.Size, len(w.live))

@@ -15,11 +15,14 @@ import (
 var (
 	simSchedules = flag.Int("sim.schedules", 0, "how many schedules TestSim plays (default: QUORATE_SIM_SCHEDULES, else by tier)")
 	simSeed      = flag.Uint64("sim.seed", 0, "play this one schedule and print its trace")
-	simFrom      = flag.Uint64("sim.from", 1, "the first seed; from 1000000000 on, only schedules with wrong discovery")
+	simFrom      = flag.Uint64("sim.from", 1, "the first seed; from 1000000000 on, only schedules with wrong discovery; from 2000000000 on, only those with regions")
 )
 
 // splitEvery is how many other schedules TestSim plays for each one with wrong discovery.
 const splitEvery = 8
+
+// regionsEvery is the same for the schedules with regions.
+const regionsEvery = 8
 
 // TestSim plays schedules of faults against real planners, and checks the
 // invariants of this package's doc at every step.
@@ -36,6 +39,9 @@ func TestSim(t *testing.T) {
 		seeds = append(seeds, *simFrom+s)
 		if s%splitEvery == 0 && *simFrom < firstSplitSeed {
 			seeds = append(seeds, firstSplitSeed+*simFrom+s/splitEvery)
+		}
+		if s%regionsEvery == 0 && *simFrom < firstSplitSeed {
+			seeds = append(seeds, firstRegionSeed+*simFrom+s/regionsEvery)
 		}
 	}
 	results := make(chan Result, 64)
@@ -65,9 +71,11 @@ func schedules() int {
 func report(t *testing.T, results <-chan Result) {
 	var total Result
 	reasons := map[string]int{}
-	played, broken := 0, 0
+	played, withRegions, broken := 0, 0, 0
 	for r := range results {
-		played++
+		if played++; r.Seed >= firstRegionSeed {
+			withRegions++
+		}
 		total.Rounds += r.Rounds
 		total.Steps += r.Steps
 		total.Acks += r.Acks
@@ -90,8 +98,11 @@ func report(t *testing.T, results <-chan Result) {
 	for _, k := range names {
 		t.Logf("%9d  %s", reasons[k], k)
 	}
-	if played >= 1000 {
+	if played >= 1000 && *simFrom < firstRegionSeed {
 		covered(t, reasons)
+	}
+	if withRegions >= 200 {
+		regionsCovered(t, reasons)
 	}
 }
 

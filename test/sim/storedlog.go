@@ -18,6 +18,9 @@ type logWatch struct {
 // shipLog moves the stored log's end. Only the end is modelled: restores use snapshots. In other
 // profiles the log never grows, and the invariants must hold without that evidence.
 func (w *World) shipLog(p *proc) {
+	if w.regions != nil {
+		return // see shipToBoth
+	}
 	if a := p.m.agent; w.profile.shipsLog && a != nil && !a.frozen && p.d.stamp != nil && w.reachesStore(p.m) {
 		w.store.logEnd[p.d.stamp.Epoch] = p.d.applied
 	}
@@ -29,7 +32,7 @@ func (w *World) watchLog(m *machine, o *plan.Observation) {
 	if l.epoch != e || !l.grew.IsZero() && plan.SeesQuorumOf(*o, e) {
 		*l = logWatch{epoch: e}
 	}
-	end := w.store.logEnd[e]
+	end := w.home(m).logEnd[e]
 	switch {
 	case !w.reachesStore(m) || !m.agent.claims.claiming || !plan.WatchesLog(*o):
 		l.since = time.Time{}

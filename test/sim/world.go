@@ -52,6 +52,7 @@ type World struct {
 	cut      [layers]map[[2]int]bool
 	source   source
 	store    store
+	regions  *regions // nil: there is no second store
 
 	truth     truth
 	struck    time.Duration // when a fault last hit
@@ -102,6 +103,10 @@ type machine struct {
 	legacy bool                   // its agent is of the release before claims
 	misled map[string]wrongAnswer // by machine ID
 	paths  paths
+
+	region  int
+	reach   reach
+	copyCut bool // from the store that began as the copy; storeCut is from the other
 }
 
 func (m *machine) String() string { return m.name }
@@ -124,7 +129,9 @@ type disk struct {
 	stored  cluster.Stored // the farthest that it knows of in the store
 
 	veto      cluster.ClaimEntry
+	copyVeto  cluster.ClaimEntry
 	successor cluster.Successor
+	role      role
 
 	unusable *unusable // in the place of data
 	reverted bool
