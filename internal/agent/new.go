@@ -89,8 +89,9 @@ func newAgent(opt Options, parts Parts) *Agent {
 		a.book = state.NewLocal(n, reports)
 	}
 	fenced.Book = a.book
-	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal})
-	a.fence, a.losses = fence.NewBoth(n, fenced, secondFence(a.stores)), losses.New(n, lost)
+	a.losses = losses.New(n, lost)
+	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal, Lost: a.losses.Add})
+	a.fence = fence.NewBoth(n, fenced, secondFence(a.stores))
 	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
 	a.care = maintenance.New(n, a.members.Defragmented)

@@ -58,6 +58,9 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 	if o.Copy.Configured {
 		r.Copy = &cluster.CopyReport{Store: a.stores.Store.String(), Copy: a.stores.Copy.String(), Takeovers: o.Copy.Takeovers}
+		if o.Copy.Failing == "" && (o.Copy.StoreDown || o.Ledger.Charter.Absent()) {
+			r.Copy.Holds = o.Copy.Charter.Value().Epoch
+		}
 		r.Copy.Lag, r.Copy.Late = a.backups.CopyLag()
 	}
 	switch why, since := a.book.Trouble(); {

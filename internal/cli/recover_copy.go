@@ -95,6 +95,9 @@ func showTakeover(out io.Writer, p control.TakeoverPreview, s plan.Stakes) {
 		}
 	}
 	fmt.Fprintf(out, "%s becomes the cluster's store, and %s its copy.\n", p.Copy, p.Store)
+	if l := p.Pause; l != nil {
+		fmt.Fprintf(out, "The maintenance pause by %s (%s) ends.\n", l.Holder, l.Reason)
+	}
 	if p.StoreAnswers {
 		fmt.Fprintln(out, "The present store still answers. Later writes that it holds are copied first; `quorate recover --lost` would keep it as the store.")
 	}

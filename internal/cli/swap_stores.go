@@ -36,6 +36,11 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 		return fmt.Errorf("%w: the cluster has no second store (--backup-copy), or its agents run an earlier release", control.ErrRefused)
 	}
 	fmt.Fprintf(out, "%s becomes the cluster's store, and %s its copy. etcd keeps running.\n", s.Stores.Copy, s.Stores.Store)
+	for _, n := range s.Nodes {
+		if n.Agent == "" {
+			fmt.Fprintf(out, "The agent of %s does not respond. It follows when it returns.\n", n.Name)
+		}
+	}
 	if !c.Yes && !agreed(ctx, out, "Continue?") {
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	}

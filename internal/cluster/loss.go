@@ -11,6 +11,8 @@ import (
 type Loss struct {
 	Node string `json:"node"`
 	Path string `json:"path"` // of the data on that node
+	// InStore says that the writes are in the store that a takeover has replaced. Path is its URL.
+	InStore bool `json:"in_store,omitempty"`
 	// Epoch is that of the data, and MissingIn the epoch that lacks the writes.
 	Epoch     Epoch `json:"epoch"`
 	MissingIn Epoch `json:"missing_in"`
@@ -25,7 +27,9 @@ type Loss struct {
 }
 
 // Same reports that both describe the same quarantined data.
-func (l Loss) Same(other Loss) bool { return l.Node == other.Node && l.Path == other.Path }
+func (l Loss) Same(other Loss) bool {
+	return l.Node == other.Node && l.Path == other.Path && (!l.InStore || l.Epoch == other.Epoch)
+}
 
 func (l Loss) String() string {
 	holds, what := "holds", fmt.Sprintf("revisions %d to %d", l.FirstRevision, l.LastRevision)
@@ -36,6 +40,9 @@ func (l Loss) String() string {
 		what = "changes to leases or users"
 	} else if l.LastRevision == 0 {
 		what = fmt.Sprint("revisions from ", l.FirstRevision)
+	}
+	if l.InStore {
+		return fmt.Sprintf("the former store %s writes that epoch %d lacks: %s of epoch %d, in %s until they are pruned", holds, l.MissingIn, what, l.Epoch, l.Path)
 	}
 	return fmt.Sprintf("quarantined data on %s %s writes that epoch %d lacks: %s of epoch %d, in %s", l.Node, holds, l.MissingIn, what, l.Epoch, l.Path)
 }

@@ -27,6 +27,8 @@ type CopyReport struct {
 	Copy  string `json:"copy"`
 	// Takeovers is the number of the newest takeover that this agent knows.
 	Takeovers uint64 `json:"takeovers,omitempty"`
+	// Holds is the newest epoch in the copy's ledger, while the store does not answer or has none.
+	Holds Epoch `json:"holds,omitempty"`
 	// Lag and Late are set by the leader's agent. Lag covers snapshots, the log and the ledger.
 	// Late says why the copy does not count as current; "": it does.
 	Lag  Lag    `json:"lag,omitzero"`

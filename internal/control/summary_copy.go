@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -49,10 +50,15 @@ func (s *Status) noteStores(reports []cluster.Report, leader cluster.Report) {
 	case leader.Copy != nil, leader.Name == "":
 		late = ""
 	}
-	if late != "" {
+	if behind := s.Stores.NotFollowing; len(behind) > 0 {
+		s.CopyBehind = fmt.Sprintf("the agents disagree about which store is the copy: %s cannot read the takeover in %s yet", strings.Join(behind, ", "), newest.Store)
+	} else if late != "" {
 		s.CopyBehind = "the second store is not current: " + late
 	}
 	s.Store = cmp.Or(s.Store, storeBehind(reports))
+	if leader.Name == "" && newest.Holds > 0 {
+		s.Store = fmt.Sprintf("the store does not answer or is empty, and the second store holds epoch %d; if the quorum and the store are lost, run `quorate recover --from-copy`", newest.Holds)
+	}
 }
 
 // storeLate is how long the shipper must fail to write to the store before status says so.

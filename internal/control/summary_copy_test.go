@@ -16,9 +16,9 @@ func TestStores(t *testing.T) {
 	down.Lag, down.Late = cluster.Lag{Failing: "off"}, "off"
 	for want, copies := range map[string][2]*cluster.CopyReport{
 		`one 0s [] ""`: {&current, &current},
-		`one 1m0s [] "the second store is not current: slow"`: {&slow, &current},
-		`one <nil> [] "the second store is not current: off"`: {&down, &current},
-		`two <nil> [a] ""`: {&current, &swapped},
+		`one 1m0s [] "the second store is not current: slow"`:                                                                     {&slow, &current},
+		`one <nil> [] "the second store is not current: off"`:                                                                     {&down, &current},
+		`two <nil> [a] "the agents disagree about which store is the copy: a cannot read the takeover in two yet"`:                {&current, &swapped},
 		`one <nil> [] "the second store is not current: the leader's agent, a, has no --backup-copy, or runs an earlier release"`: {nil, &current},
 	} {
 		var s Status

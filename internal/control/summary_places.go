@@ -48,7 +48,7 @@ func spread(voters int, serving []Node, place func(Node) string) *Spread {
 	for _, n := range serving {
 		in[place(n)]++
 	}
-	if in[""] > 0 {
+	if in[""] > 0 || len(serving) == 0 {
 		return nil
 	}
 	var critical []string

@@ -38,6 +38,8 @@ type TakeoverPreview struct {
 	StoreAnswers bool `json:"store_answers"`
 	// Observation has the copy's ledger and newest backup.
 	Observation plan.Observation `json:"observation"`
+	// Pause is the maintenance pause that the takeover ends; nil: none.
+	Pause *cluster.Lock `json:"pause,omitempty"`
 	// Lost are the members that do not respond with their data.
 	Lost    []string         `json:"lost"`
 	Backups []cluster.Backup `json:"backups"` // newest first, not verified

@@ -209,7 +209,7 @@ func (d *directory) checkRoot() error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	case !d.make:
-		return fmt.Errorf("%s does not exist: mount or create it, or add ?create_dir=true", d.root)
+		return fmt.Errorf("%s %w: mount or create it, or add ?create_dir=true", d.root, errNoRoot)
 	}
 	return nil // it is made by the first write: who only looks leaves no trace
 }

@@ -170,4 +170,15 @@ func azureAbsent(err error) bool {
 	return errors.As(err, &response) && response.ErrorCode == string(bloberror.BlobNotFound)
 }
 
+var errNoRoot = errors.New("does not exist")
+
+// IsMissing reports that the answer to a read was that the bucket, container or directory does not exist.
+func IsMissing(err error) bool {
+	var api smithy.APIError
+	var response *azcore.ResponseError
+	return errors.Is(err, errNoRoot) || errors.Is(err, gcs.ErrObjectNotExist) || errors.Is(err, gcs.ErrBucketNotExist) ||
+		errors.As(err, &api) && api.ErrorCode() == "NoSuchBucket" ||
+		errors.As(err, &response) && response.ErrorCode == string(bloberror.ContainerNotFound)
+}
+
 func memAbsent(err error) bool { return gcerrors.Code(err) == gcerrors.NotFound }

@@ -72,3 +72,36 @@ func TestBackupCopy(t *testing.T) {
 	a.runEtcd("m", dir)
 	r.wantValue(r.client("a"), "k", "v")
 }
+
+// TestCopyEmptied: a copy that loses everything under a running cluster can take over again.
+func TestCopyEmptied(t *testing.T) {
+	t.Parallel()
+	away := t.TempDir()
+	r := newRig(t, "--size", "1", "--backup-copy", "file://"+away)
+	a := r.machine("a", 11)
+	r.list("a")
+	a.start()
+	r.voters(40*time.Second, "a")
+	first, c := r.store, r.client("a")
+	copied := func(key string) {
+		r.put(c, key, "v")
+		r.store = "file://" + away
+		r.awaitShipped(c)
+		r.store = first
+		r.eventually(30*time.Second, "the copy has the ledger", func() error {
+			_, err := os.Stat(filepath.Join(away, "test/ledger/0000000001/charter.json"))
+			return err
+		})
+	}
+	copied("before")
+	must(t, os.Rename(filepath.Join(away, "test"), filepath.Join(away, "gone")))
+	copied("after")
+
+	a.wipe()
+	must(t, os.RemoveAll(r.object("")))
+	a.start()
+	a.holds(30*time.Second, "copy_has_cluster", 3)
+	r.does("recover", "--from-copy", "--yes", "--wait", a.agentFlag())
+	r.inEpoch(2, "a")
+	r.wantValue(r.client("a"), "after", "v")
+}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -89,8 +90,8 @@ func TestTakeoverInAPartition(t *testing.T) {
 	fresh.wantNoLoss(w.names()...)
 }
 
-// TestTakeoverOnNewMachines: a machine waits in the other region, with its own peer list. The first
-// region's machines return with empty disks, and do not recover from their store.
+// TestTakeoverOnNewMachines: a machine waits in the other region, with its own peer list. The copy is behind,
+// and maintenance is paused. The first region returns with empty disks, and does not recover from its store.
 func TestTakeoverOnNewMachines(t *testing.T) {
 	if ranInOwnProcess(t) {
 		return
@@ -108,17 +109,27 @@ func TestTakeoverOnNewMachines(t *testing.T) {
 	w.peers = ""
 	stored := first.goesOn()
 	w.holds(2, stored)
+	w.order("a", []string{"pause", "--for", "1h", "--reason", "test"}, 0)
+	w.eventually(time.Minute, "the copy has the pause", func() error {
+		if len(w.buckets[2].Keys("test/ledger/lock/")) == 0 {
+			return errors.New("not yet")
+		}
+		return nil
+	})
+	w.cut(1, 2)
+	w.holds(1, first.goesOn())
 
 	w.powerOff(1)
 	w.losesQuorum("s")
-	w.order("s", append(takeOver, "--wait"), 0, "No disk that answers holds its data", "The last write in the second store is from")
+	w.order("s", append(takeOver, "--wait"), 0, "(test) ends", "No disk that answers holds its data", "The last write in the second store is from")
 	if lost := first.missing("s"); len(lost) > 0 && lost[0].revision <= stored.revision {
 		t.Errorf("%s was stored, and is lost", lost[0].key)
 	}
 
 	must(t, os.RemoveAll(w.nodes["a"].dataDir()))
-	w.cut(1, 2)
 	w.powerOn(1)
+	w.nodes["a"].says(time.Minute, "recovery_paused")
+	w.order("a", []string{"resume"}, 0)
 	w.nodes["a"].holds(time.Minute, "copy_unanswered", 3)
 	w.heal()
 	w.eventually(time.Minute, "a follows the takeover", func() error {
@@ -128,4 +139,5 @@ func TestTakeoverOnNewMachines(t *testing.T) {
 		}
 		return err
 	})
+	w.shows("s", "the writes that only the former store holds", func(s control.Status) bool { return len(s.Losses) == 1 && s.Losses[0].InStore })
 }

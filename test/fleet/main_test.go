@@ -55,11 +55,18 @@ const programVariable = "QUORATE_TEST_PROGRAM"
 // inOwnProcess runs a test beside the others, because a fleet mostly waits. It takes a
 // process, because moto and the proxy set environment variables.
 func inOwnProcess(t *testing.T, test func(*testing.T)) {
+	if os.Getenv(programVariable) == "" {
+		t.Parallel()
+	}
+	aloneInOwnProcess(t, test)
+}
+
+// aloneInOwnProcess is for a fleet that keeps moto so busy that another one would starve.
+func aloneInOwnProcess(t *testing.T, test func(*testing.T)) {
 	if os.Getenv(programVariable) != "" {
 		test(t)
 		return
 	}
-	t.Parallel()
 	parts := strings.SplitN(flag.Lookup("test.run").Value.String(), "/", 2)
 	parts[0] = "^" + t.Name() + "$"
 	cmd := exec.Command(os.Args[0], "-test.v", "-test.run="+strings.Join(parts, "/"), "-test.timeout="+flag.Lookup("test.timeout").Value.String())

@@ -9,7 +9,7 @@ import (
 
 // TestThirdRegionJoins turns 3+2 into 2+2+1 under writes, in the order of `deploy --in-turn`.
 func TestThirdRegionJoins(t *testing.T) {
-	inOwnProcess(t, func(t *testing.T) {
+	aloneInOwnProcess(t, func(t *testing.T) {
 		f := twoRegions(t)
 		f.scenario(t, "from two regions to three", 5, f.addsThirdRegion)
 		f.oneFounding(3)

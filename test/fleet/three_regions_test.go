@@ -25,7 +25,7 @@ const third = "eu-north-1"
 
 // TestThreeRegions is a 2+2+1 cluster that loses a region. The long tier loses each in turn.
 func TestThreeRegions(t *testing.T) {
-	inOwnProcess(t, func(t *testing.T) {
+	aloneInOwnProcess(t, func(t *testing.T) {
 		f := threeRegions(t)
 		f.scenario(t, "a machine is replaced while another region's APIs fail", 5, f.replacesDuringOutage)
 		for _, region := range tier.Pick([]string{home}, []string{home, abroad, third}) {

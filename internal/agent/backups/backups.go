@@ -208,7 +208,11 @@ func (bs *Backups) List(ctx context.Context) ([]cluster.Backup, error) {
 	if bs.Store == nil {
 		return nil, fmt.Errorf("%w: this cluster has no store: set --store", control.ErrRefused)
 	}
-	all, problems, err := backup.List(ctx, bs.Sealed())
+	st := bs.Store
+	if bs.storeFails() {
+		st = bs.Copy
+	}
+	all, problems, err := backup.List(ctx, backup.Sealed(st, bs.Seal))
 	var errs []error
 	for _, p := range problems {
 		errs = append(errs, fmt.Errorf("%s: %w", p.Key, p.Err))

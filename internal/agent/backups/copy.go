@@ -29,6 +29,8 @@ const (
 	copyLimit = 6 * time.Hour
 	// wholeEvery is how often the two logs are compared without a reason.
 	wholeEvery = 6 * time.Hour
+	// lookForLoss is how often the copy is asked for the newest snapshot.
+	lookForLoss = 15 * time.Second
 )
 
 // lagging is the state of the leader's comparisons of the two stores.
@@ -78,6 +80,7 @@ type compared struct {
 	snapshot string
 	chain    string // "": the logs have not been compared
 	logAt    time.Time
+	seenAt   time.Time // when the snapshot was last found in the copy
 }
 
 // watchCopy has the leader's agent copy each new snapshot. The shipper feeds the log, so the logs
@@ -97,6 +100,11 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 			bs.copying.end(nil)
 			continue
 		}
+		if bs.copyHasLost(ctx, &last) {
+			bs.Log.Warn("the second store has lost backups; copying them again", "copy", bs.Copy.String(), "key", last.snapshot)
+			bs.RestartLog("the second store has lost backups") // a log with a lost beginning looks pruned
+			last = compared{}
+		}
 		end := bs.logEnd(s)
 		now := compared{chain: fmt.Sprint(end.Epoch, end.Chain), logAt: time.Now()}
 		if b := bs.newestBackup(s.Observation); b != nil {
@@ -111,7 +119,7 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 		if now.snapshot != last.snapshot {
 			bs.copying.begin()
 		}
-		if bs.copyDown() != nil {
+		if bs.copyUnready() != nil {
 			continue
 		}
 		err := bs.copyOnce(ctx, withLog)
@@ -125,8 +133,21 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 			pause = min(2*pause, copyGap)
 			continue
 		}
-		last.snapshot, pause = now.snapshot, copyRetry
+		last.snapshot, last.seenAt, pause = now.snapshot, time.Now(), copyRetry
 	}
+}
+
+// copyHasLost reports that the newest snapshot that was copied is no longer there. It seldom asks.
+func (bs *Backups) copyHasLost(ctx context.Context, last *compared) bool {
+	if last.snapshot == "" || time.Since(last.seenAt) < lookForLoss || bs.copyDown() != nil {
+		return false
+	}
+	last.seenAt = time.Now()
+	if _, err := bs.Copy.Size(ctx, last.snapshot); !errors.Is(err, store.ErrNotFound) {
+		return false
+	}
+	_, err := bs.Store.Size(ctx, last.snapshot)
+	return err == nil
 }
 
 // copyOnce compares and copies, and then lets go in the copy what retention no

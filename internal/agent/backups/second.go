@@ -18,6 +18,8 @@ import (
 type Second interface {
 	// CopyDown returns why it must not be used now, or nil.
 	CopyDown() error
+	// CopyUnready returns why no backup of the current epoch may be written to it now, or nil.
+	CopyUnready() error
 	// LedgerLag is how far its ledger is behind, on the leader.
 	LedgerLag() cluster.Lag
 }
@@ -29,6 +31,13 @@ func (bs *Backups) copyDown() error {
 	return bs.Second.CopyDown()
 }
 
+func (bs *Backups) copyUnready() error {
+	if bs.Second == nil {
+		return nil
+	}
+	return bs.Second.CopyUnready()
+}
+
 // newPair returns nil if there is no second store.
 func (bs *Backups) newPair() *mirror.Pair {
 	if bs.Copy == nil {
@@ -36,7 +45,7 @@ func (bs *Backups) newPair() *mirror.Pair {
 	}
 	return mirror.New(
 		mirror.Side{Store: bs.Store, Down: bs.Store.Down, Reported: func() cluster.Lag { first, _ := bs.reportedLags(); return first }},
-		mirror.Side{Store: store.Lenient{Store: bs.Copy}, Down: bs.copyDown, Reported: func() cluster.Lag { _, second := bs.reportedLags(); return second }},
+		mirror.Side{Store: store.Lenient{Store: bs.Copy}, Down: bs.copyUnready, Reported: func() cluster.Lag { _, second := bs.reportedLags(); return second }},
 		func(why string) { bs.RestartLog(why) })
 }
 

@@ -136,8 +136,9 @@ func (f *Fence) judges(s cluster.Successor) bool {
 // trusts reports that a bootstrap record in this store may end the local data's epoch. The copy
 // may hold another cluster, or an epoch that a takeover has overtaken.
 func (f *Fence) trusts(next cluster.Charter) bool {
-	s := f.Latest().Observation.Disk.Stamp
-	return !f.isCopy || s != nil && next.Identity() == s.Charter.Identity() && next.Takeovers >= s.Charter.Takeovers
+	o := f.Latest().Observation
+	s := o.Disk.Stamp
+	return !f.isCopy || s != nil && next.Identity() == s.Charter.Identity() && next.Takeovers >= s.Charter.Takeovers && !o.Copy.Overtakes(next.Epoch, next.Takeovers)
 }
 
 // unwritable returns why the last entry could not be appended, or "".

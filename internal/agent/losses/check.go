@@ -99,6 +99,15 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 }
 
 // report makes a loss known here, to the current epoch's members, and in the journal.
+// Add reports a loss that another component has found, unless it is known.
+func (ls *Losses) Add(ctx context.Context, loss cluster.Loss) error {
+	if slices.ContainsFunc(ls.All(), loss.Same) {
+		return nil
+	}
+	ls.Log.Error(loss.String() + "; salvage what you need, then run `quorate acknowledge`")
+	return ls.report(ctx, loss)
+}
+
 func (ls *Losses) report(ctx context.Context, loss cluster.Loss) error {
 	if err := ls.merge([]cluster.Loss{loss}); err != nil {
 		return err

@@ -39,6 +39,9 @@ func SameFounding(own cluster.Fact[cluster.Charter], r cluster.Report) bool {
 	if r.Charter == nil {
 		return true
 	}
+	if s := r.Disk.Stamp; s != nil && plan.Replaces(own.Value(), s) { // it has another history under our epoch's number
+		return false
+	}
 	ours, theirs := own.Value().Identity(), r.Charter.Identity()
 	return ours == "" || theirs == "" || ours == theirs
 }

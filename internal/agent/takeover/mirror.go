@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
@@ -24,6 +25,7 @@ const (
 type mirrored struct {
 	behind time.Time // since when it lacks a change; zero: it is current
 	err    error
+	lost   bool // the last read did not find the current bootstrap record
 }
 
 // LedgerLag returns how far the copy's ledger is behind. Only the leader's agent knows.
@@ -44,10 +46,16 @@ func (w *Watch) noteMirror(current bool, err error) {
 	defer w.mu.Unlock()
 	switch w.mirrored.err = err; {
 	case current:
-		w.mirrored.behind = time.Time{}
+		w.mirrored.behind, w.mirrored.lost = time.Time{}, false
 	case w.mirrored.behind.IsZero():
 		w.mirrored.behind = time.Now()
 	}
+}
+
+func (w *Watch) mirrorLost() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.mirrored.lost
 }
 
 // keepMirror has the leader's agent write each change of the ledger to the copy.
@@ -63,8 +71,8 @@ func (w *Watch) keepMirror(ctx context.Context) {
 			continue
 		}
 		list := memberList(o)
-		now := fmt.Sprint(c.Nonce, list.Members, list.Vetoers, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number, o.Copy.Charter.Absent())
-		if now == written && time.Since(at) < mirrorAgain {
+		now := fmt.Sprint(c.Nonce, list.Members, list.Vetoers, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number)
+		if now == written && time.Since(at) < mirrorAgain && !w.mirrorLost() {
 			continue
 		}
 		err := w.CopyDown()
@@ -81,6 +89,7 @@ func (w *Watch) keepMirror(ctx context.Context) {
 			continue
 		}
 		written, at = now, time.Now()
+		node.Signal(w.kicks[1])
 	}
 }
 
@@ -97,6 +106,9 @@ func memberList(o plan.Observation) cluster.Checkpoint {
 // mirror writes the ledger in o to the copy. A pause and a roll go with it, so that their numbers
 // go on after a takeover.
 func (w *Watch) mirror(ctx context.Context, o plan.Observation) error {
+	if err := w.stillCopy(ctx); err != nil {
+		return err
+	}
 	err := w.second.Mirror(ctx, plan.OwnCharter(o), memberList(o), func(e cluster.Epoch) (cluster.Charter, error) {
 		ctx, done := store.UntilDown(ctx, func() bool { return w.Store.Down() != nil })
 		defer done()

@@ -56,6 +56,11 @@ func (w *Watch) Preview(ctx context.Context) (p control.TakeoverPreview, err err
 	if p.Observation, p.Lost = plan.AsTakenOver(o, l); !p.Observation.Ledger.Charter.Known() {
 		return p, refused("the second store, %s, holds no ledger of cluster %q, and no node that responds has data", w.Copy, w.Cluster)
 	}
+	if lock := p.Observation.Ledger.Lock.Value(); lock.Held(o.Now) { // `quorate resume` would need the lost store
+		p.Pause = new(lock)
+		lock.Number, lock.Released = lock.Number+1, true
+		p.Observation.Ledger.Lock = cluster.Known(lock)
+	}
 	if p.Backups, _, err = backup.List(ctx, backup.Sealed(w.Copy, w.Seal)); err != nil {
 		return p, err
 	}
@@ -143,6 +148,8 @@ func maySwap(s *node.Snapshot) error {
 	reports := append([]cluster.Report{s.Report}, o.Reports...)
 	leader := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Keeper })
 	switch {
+	case leader < 0 && slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Etcd.HasQuorum() }):
+		return refused("the leader's agent does not respond; try again once `quorate status` shows it")
 	case leader < 0:
 		return refused("the cluster has no quorum; if the region of its store is lost, run `quorate recover --from-copy`")
 	case !o.Members.Known() || plan.OwnCharter(o).Epoch == 0:

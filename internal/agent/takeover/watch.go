@@ -25,8 +25,10 @@ import (
 
 const (
 	// A member of a healthy cluster hears of a takeover from other agents, and of a new epoch from the fence.
-	calmPace = time.Minute
-	busyPace = plan.ClaimPoll
+	// The leader's agent reads more often, to notice a copy that has been emptied.
+	calmPace   = time.Minute
+	leaderPace = 15 * time.Second
+	busyPace   = plan.ClaimPoll
 	// hintPause limits how often reports cause a read.
 	hintPause = 300 * time.Millisecond
 )
@@ -35,6 +37,8 @@ const (
 type Parts struct {
 	Store, Copy *store.Store
 	Seal        *seal.Sealer
+	// Lost reports writes that only the former store holds.
+	Lost func(context.Context, cluster.Loss) error
 }
 
 // Watch is this node's part in takeovers. It is safe for concurrent use.
@@ -47,9 +51,10 @@ type Watch struct {
 	swap         context.CancelFunc
 	ordering     sync.Mutex // one operator's order at a time
 
-	mu       sync.Mutex // guards what follows
-	known    uint64     // the newest takeover that this node follows
-	asked    bool       // the copy has been read
+	mu       sync.Mutex    // guards what follows
+	known    uint64        // the newest takeover that this node follows
+	takenAt  cluster.Epoch // and its epoch
+	asked    bool          // the copy has been read
 	charter  cluster.Fact[cluster.Charter]
 	readErr  error     // of the last read of the copy
 	errSince time.Time // of the first of the failures in a row
@@ -64,8 +69,9 @@ var StateFiles = []string{stateFile}
 
 // memory lets a restarted agent use the right store while the other is down.
 type memory struct {
-	Number uint64 `json:"number"`
-	Store  string `json:"store"` // URL, without secrets
+	Number uint64        `json:"number"`
+	Store  string        `json:"store"` // URL, without secrets
+	Epoch  cluster.Epoch `json:"epoch"` // Takeover.Epoch
 }
 
 func recall(dataDir string) (m memory, err error) {
@@ -95,7 +101,7 @@ func New(n *node.Node, p Parts) *Watch {
 		n.Log.Warn("could not read the local record of takeovers", "error", err)
 	}
 	if m.Store == p.Store.String() { // otherwise the stores have been replaced since
-		w.known = m.Number
+		w.known, w.takenAt = m.Number, m.Epoch
 	}
 	return w
 }
@@ -131,6 +137,21 @@ func (w *Watch) CopyDown() error {
 	return errUnread
 }
 
+// CopyUnready is CopyDown for writing backups. An epoch's backups follow its bootstrap record, because
+// a takeover would otherwise use the epoch's number again beside them.
+func (w *Watch) CopyUnready() error {
+	if err := w.CopyDown(); err != nil {
+		return err
+	}
+	own := plan.OwnCharter(w.Latest().Observation)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.charter.Value().Nonce != own.Nonce {
+		return fmt.Errorf("store %s does not have the bootstrap record of epoch %d yet", w.Copy, own.Epoch)
+	}
+	return nil
+}
+
 // failing is called with mu held.
 func (w *Watch) failing() error {
 	switch down := w.Copy.Down(); {
@@ -153,8 +174,9 @@ func (w *Watch) Observe(o plan.Observation) plan.Copy {
 	defer w.mu.Unlock()
 	c := plan.Copy{Configured: true, Takeovers: w.known, Asking: !w.asked || w.isSwapped(), Charter: w.charter, StoreDown: w.Store.Down() != nil}
 	w.conflict = plan.CopyConflict(plan.OwnCharter(o), w.charter.Value(), w.known)
+	c.TakenAt = w.takenAt
 	if err := w.failing(); err != nil && !w.isSwapped() {
-		c.Failing = err.Error()
+		c.Failing, c.Missing = err.Error(), store.IsMissing(w.readErr)
 	}
 	for _, r := range o.Reports {
 		if r.Copy != nil && r.Copy.Takeovers > w.known {
@@ -172,7 +194,7 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 	w.Work.Go(func() { w.poll(ctx, w.kicks[0], w.readStore) })
 	if !w.ReadOnly {
-		w.Work.Go(func() { w.keepMirror(ctx) })
+		w.Go(ctx, w.keepMirror, w.watchFormer)
 	}
 	w.poll(ctx, w.kicks[1], w.readCopy)
 }
@@ -193,7 +215,9 @@ func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(contex
 			}
 			pace := busyPace
 			if o := w.Latest().Observation; err == nil && o.Etcd.Value().Healthy && o.Copy.Charter.Value().Nonce == plan.OwnCharter(o).Nonce {
-				pace = calmPace
+				if pace = calmPace; o.IsKeeper() {
+					pace = leaderPace
+				}
 			}
 			select {
 			case <-kick:
@@ -217,7 +241,7 @@ func (w *Watch) readStore(ctx context.Context) error {
 	case t.Number > known:
 		return w.follow(t, w.Store)
 	case t.Number < known && s.Report.Keeper && !w.ReadOnly:
-		return w.home.WriteTakeover(ctx, cluster.Takeover{Number: known, Identity: own.Identity(), Epoch: own.Epoch, By: w.Name, Reason: "the record was lost", At: time.Now()})
+		return w.home.WriteTakeover(ctx, cluster.Takeover{Number: known, Identity: own.Identity(), Epoch: s.Observation.Copy.TakenAt, By: w.Name, Reason: "the record was lost", At: time.Now()})
 	}
 	return nil
 }
@@ -256,6 +280,7 @@ func (w *Watch) readCopy(ctx context.Context) (err error) {
 	o := w.Latest().Observation
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.mirrored.lost = c.Nonce != plan.OwnCharter(o).Nonce
 	w.charter, w.conflict = fact, plan.CopyConflict(plan.OwnCharter(o), c, w.known)
 	return nil
 }
@@ -267,18 +292,25 @@ func (w *Watch) Unchanged(ctx context.Context, next cluster.Charter) error {
 	if w.Copy == nil || w.CopyDown() != nil && !w.isSwapped() {
 		return nil
 	}
-	t, err := w.second.Takeover(ctx)
-	if err == nil && t.Number > w.Takeovers() {
-		node.Signal(w.kicks[1])
-		return fmt.Errorf("%w: %s has made the second store the cluster's store", node.ErrStale, t.By)
-	}
-	if err != nil && !errors.Is(err, ledger.ErrNone) {
+	if err := w.stillCopy(ctx); err != nil {
 		return err
 	}
 	switch c, err := w.second.CharterOf(ctx, next.Epoch); {
 	case err == nil:
 		node.Signal(w.kicks[1])
 		return fmt.Errorf("%w: the second store holds epoch %d, which %s began; if the store has lost it, run `quorate recover --from-copy`", node.ErrStale, c.Epoch, c.By)
+	case !errors.Is(err, ledger.ErrNone):
+		return err
+	}
+	return nil
+}
+
+// stillCopy fails if a takeover that this node has not followed yet has made the copy the store.
+func (w *Watch) stillCopy(ctx context.Context) error {
+	switch t, err := w.second.Takeover(ctx); {
+	case err == nil && t.Number > w.Takeovers():
+		node.Signal(w.kicks[1])
+		return fmt.Errorf("%w: %s has made the second store the cluster's store", node.ErrStale, t.By)
 	case !errors.Is(err, ledger.ErrNone):
 		return err
 	}
@@ -296,13 +328,13 @@ func (w *Watch) follow(t cluster.Takeover, st *store.Store) error {
 		return nil
 	}
 	if !w.ReadOnly {
-		if err := node.WriteJSON(w.Path(stateFile), memory{t.Number, st.String()}); err != nil {
+		if err := node.WriteJSON(w.Path(stateFile), memory{t.Number, st.String(), t.Epoch}); err != nil {
 			w.WarnOnce("could not record a takeover locally; retrying", err)
 			return err
 		}
 	}
 	if st == w.Store {
-		w.known = t.Number
+		w.known, w.takenAt = t.Number, t.Epoch
 		return nil
 	}
 	w.Log.Warn("the second store is now the cluster's store; the agent starts again with the roles exchanged",
