@@ -61,10 +61,10 @@ func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
 	fenced := a.fence.Observe(o)
 	o.Fence, o.Successor, o.ToldOver = fenced.Claims, fenced.Successor, fenced.ToldOver
-	o.Fence.HoldsLoss = a.losses.Observe(o)
 	if o.Copy = a.stores.Observe(o); o.Copy.Configured {
 		o.Copy.Claims, o.Copy.Failing = fenced.CopyClaims, cmp.Or(o.Copy.Failing, fenced.CopyUnwritable)
 	}
+	o.Fence.HoldsLoss = a.losses.Observe(o)
 	o.Ledger.Backups, o.Stored = a.stored.Observe(o)
 	b := a.backups.Observe(o)
 	o.Ledger.BackupTried, o.Ledger.BackupFailed, o.Ledger.FullWanted, o.Ledger.Diverged = b.Tried, b.Failed, b.FullWanted, b.Diverged

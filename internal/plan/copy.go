@@ -22,6 +22,8 @@ type Copy struct {
 	Asking bool `json:"asking,omitempty"`
 	// Failing is why the copy cannot be read or written, or must not be used.
 	Failing string `json:"failing,omitempty"`
+	// Missing says that it fails because its bucket or directory does not exist.
+	Missing bool `json:"missing,omitempty"`
 	// StoreDown says that the cluster's store has not answered for some seconds.
 	StoreDown bool `json:"store_down,omitempty"`
 	// Charter is the copy's newest bootstrap record.
@@ -43,8 +45,8 @@ const NoTakeoverNeeded = "enough members respond with their data for a quorum; o
 
 // copyObstacle returns why the second store holds the next epoch back. The members may reach only
 // that store, it may hold later writes than the first, and a takeover may have happened there. So an
-// epoch begins without its answer only if an operator says so. A first bootstrap does not wait for
-// a copy that fails, because it may not exist yet.
+// epoch begins without its answer only if an operator says so. A first bootstrap also does
+// without a copy that has not been created yet.
 func copyObstacle(o Observation) (Decision, bool) {
 	c, authorized := o.Copy, o.toldWhatIsLost()
 	switch {
@@ -54,6 +56,8 @@ func copyObstacle(o Observation) (Decision, bool) {
 		return Decision{}, false
 	case !o.Ledger.Charter.Known() && c.Charter.Known():
 		return refuse("copy_has_cluster", "epoch ", c.Charter.Value().Epoch), true
+	case c.Failing != "" && !o.Ledger.Charter.Known() && !c.Missing:
+		return refuse("copy_unchecked", c.Failing), true
 	case c.Failing != "" && o.Ledger.Charter.Known() && !authorized:
 		return refuse("copy_unanswered", c.Failing), true
 	case c.Failing != "":
@@ -81,11 +85,11 @@ func tookOver(o Observation) bool {
 // or that the copy had not heard of. Its number says nothing, because the takeover may use it again.
 func overtaken(o Observation, d cluster.Disk) bool {
 	s := d.Stamp
-	return s != nil && (replaces(o.Ledger.Charter.Value(), s) || s.Epoch > o.epoch() && o.Copy.Overtakes(s.Epoch, s.Charter.Takeovers))
+	return s != nil && (Replaces(o.Ledger.Charter.Value(), s) || s.Epoch > o.epoch() && o.Copy.Overtakes(s.Epoch, s.Charter.Takeovers))
 }
 
-// replaces reports that c followed a later takeover than the stamped epoch did, without coming after it.
-func replaces(c cluster.Charter, s *cluster.Stamp) bool {
+// Replaces reports that c followed a later takeover than the stamped epoch did, without coming after it.
+func Replaces(c cluster.Charter, s *cluster.Stamp) bool {
 	return s.Epoch >= c.Epoch && s.Charter.Takeovers < c.Takeovers
 }
 
@@ -99,7 +103,7 @@ func heardOvertaken(o Observation) bool {
 	}
 	return slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
 		theirs := r.Disk.Stamp
-		return theirs != nil && theirs.Charter.Identity() == s.Charter.Identity() && replaces(theirs.Charter, s)
+		return theirs != nil && theirs.Charter.Identity() == s.Charter.Identity() && Replaces(theirs.Charter, s)
 	})
 }
 
@@ -147,7 +151,7 @@ func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
 	switch ours, other := own.Identity(), theirs.Identity(); {
 	case own.Epoch == 0:
 	case ours != "" && other != "" && ours != other:
-		return "it holds another cluster of the same name; empty it, or use another --backup-copy"
+		return "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/second-store.md"
 	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, theirs.Epoch > own.Epoch && theirs.Takeovers < takeovers:
 		return fmt.Sprintf("it holds another epoch %d, which %s began; save what you need from it, and empty it", theirs.Epoch, theirs.By)
 	}

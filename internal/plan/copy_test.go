@@ -95,7 +95,8 @@ func copyGateRows() map[string]row {
 
 		"a first bootstrap":           {first(), bootstraps},
 		"beside an unread copy":       {first(copyUnread), "copy_unread"},
-		"beside a copy that fails":    {first(copyUnread, copyFails), bootstraps},
+		"beside a copy that fails":    {first(copyUnread, copyFails), "copy_unchecked"},
+		"before the copy is created":  {first(copyUnread, copyFails, second(func(c *Copy) { c.Missing = true })), bootstraps},
 		"beside a cluster's copy":     {first(copyHolds(charterOf(3, "x"))), "copy_has_cluster"},
 		"which has failed since then": {first(copyHolds(charterOf(3, "x")), copyFails), "copy_has_cluster"},
 	}
@@ -243,7 +244,7 @@ func copyConflictRows() map[string]row {
 		"a later epoch":                {both(own, record(3, "n3", "n1", 1)), ""},
 		"no record of our own":         {both(record(0, "", "", 1), record(1, "x", "", 0)), ""},
 		"our record has no lineage":    {both(record(2, "n2", "", 0), record(1, "n1", "", 0)), ""},
-		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds another cluster of the same name; empty it, or use another --backup-copy"},
+		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/second-store.md"},
 		"another epoch of that number": {both(own, record(2, "x", "n1", 0)), another(2)},
 		"an overtaken later epoch":     {both(own, record(3, "x", "n1", 0)), another(3)},
 	}

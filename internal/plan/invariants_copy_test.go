@@ -53,6 +53,8 @@ func copyBreaks(o Observation, next cluster.Charter) string {
 		return "a bootstrap beside the copy of a cluster"
 	case c.Asking && c.Failing == "":
 		return "an epoch before the copy has been read"
+	case next.Epoch == 1 && c.Failing != "" && !c.Missing:
+		return "a bootstrap beside a copy that may hold a cluster"
 	case next.Epoch == 1, v.OverrideVeto:
 	case !v.Stands() && (c.Failing != "" || o.Ledger.Unpulled != ""):
 		return "an automatic recovery without what the copy holds"

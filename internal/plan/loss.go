@@ -29,7 +29,7 @@ func (i Inheritance) Lacks(term, index uint64) bool {
 // known bootstrap records from the disk's epoch on. After a takeover, that epoch's record may be
 // another one than the disk's. The two logs are then unrelated.
 func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter) Inheritance {
-	if slices.ContainsFunc(charters, func(c cluster.Charter) bool { return replaces(c, d.Stamp) }) {
+	if slices.ContainsFunc(charters, func(c cluster.Charter) bool { return Replaces(c, d.Stamp) }) {
 		return Inheritance{Unknown: true, LacksBase: true}
 	}
 	for e := current; e > d.Epoch(); {

@@ -77,9 +77,10 @@ var reasons = map[Code]struct{ text, released string }{
 	// The second store.
 	"copy_unread":      {"reading the second store before starting an epoch", ""},
 	"copy_unanswered":  {"not recovering automatically: the second store may hold later writes or a takeover, and cannot be checked; repair it, or run `quorate recover`", ""},
+	"copy_unchecked":   {"not bootstrapping: the second store does not answer, and may hold this cluster; repair it, or start without --backup-copy", ""},
 	"copy_has_cluster": {"not bootstrapping: the second store holds a cluster of this name; continue it with `quorate recover --from-copy`, or use another --cluster or --backup-copy", ""},
 	"ledger_is_copy":   {"not recovering automatically: this store was a cluster's second store, and may be out of date; run `quorate recover`", ""},
-	"epoch_overtaken":  {"a takeover has replaced this node's epoch with another of the same number; save what you need from DATA-DIR/etcd, then empty DATA-DIR", ""},
+	"epoch_overtaken":  {"a takeover has replaced this node's epoch with another; save what you need from DATA-DIR/etcd, then empty DATA-DIR", ""},
 	// Starting and serving.
 	"disk_unread":               {"waiting until the data directory can be read", "the data directory is unread"},
 	"data_restored_by_hand":     {"etcd's data directory was restored by hand, and would start a second cluster", ""},

@@ -12,7 +12,7 @@ import (
 // number again, so they tell epochs apart by their bootstrap records.
 //
 //  5. Only an operator moves the cluster to the other store. No epoch begins automatically in a store
-//     that does not have the role, and no second cluster is bootstrapped beside a copy that answers.
+//     that does not have the role, and no second cluster is bootstrapped.
 //  6. A quorum is not superseded without an override if it reaches a store that the claimant reaches.
 //     An automatic recovery supersedes no quorum that reaches either store.
 //  7. A superseded member acknowledges no write soon after it reaches the store in which the later
@@ -130,8 +130,6 @@ func (w *World) onRegionCharter(m *machine, c cluster.Charter) {
 	}
 	v := m.agent.seen.Ledger.Verdict.Value()
 	switch {
-	case c.Epoch == 1 && len(r.lives) > 0 && m.agent.seen.Copy.Failing != "" && !m.agent.seen.Copy.Charter.Known():
-		panic(excused{"a new cluster is bootstrapped: the store is empty, and the copy does not answer"})
 	case c.Epoch == 1 && len(r.lives) > 0:
 		w.fail("rule 5: %s bootstraps a second cluster", m.name)
 	case s != w.current() && !v.Stands():

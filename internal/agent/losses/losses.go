@@ -72,7 +72,7 @@ func (ls *Losses) All() []cluster.Loss {
 // Observe takes in the losses in the reports and the claims, and reports whether this node holds one.
 // It needs the disk, the ledger, the fence and the reports.
 func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
-	heard := slices.Clone(o.Fence.Newest.Value().Losses)
+	heard := slices.Concat(o.Fence.Newest.Value().Losses, o.Copy.Claims.Newest.Value().Losses)
 	for _, r := range o.Reports {
 		if node.SameFounding(o.Ledger.Charter, r) {
 			heard = append(heard, r.Losses...)

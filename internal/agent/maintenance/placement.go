@@ -1,6 +1,9 @@
 package maintenance
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/plan"
@@ -8,6 +11,7 @@ import (
 
 // ObservePlacement returns o.Care with the times that leader placement waits for. o must have its probes.
 func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
+	mt.Notice("leader-zones", unmatchedZones(o))
 	misplaced := plan.Misplaced(o)
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
@@ -20,6 +24,25 @@ func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
 	c := o.Care
 	c.Misplaced, c.Placed = mt.care.misplaced, mt.care.placed
 	return c
+}
+
+// unmatchedZones has the leader's agent say that --leader-zones names no place that has a machine.
+func unmatchedZones(o plan.Observation) error {
+	wanted := o.Settings.LeaderZones
+	if len(wanted) == 0 || !o.IsKeeper() || !o.View.Known() {
+		return nil
+	}
+	places := []string{o.Self.Zone}
+	for _, p := range o.View.Value().Peers {
+		places = append(places, p.Zone, p.Region)
+	}
+	for _, r := range o.Reports {
+		places = append(places, r.Zone)
+	}
+	if slices.ContainsFunc(wanted, func(z string) bool { return slices.Contains(places, z) }) {
+		return nil
+	}
+	return fmt.Errorf("leader-zones: no machine is in %s, so the leader may be anywhere", strings.Join(wanted, " or "))
 }
 
 // NotePlacement notes that this node has just tried to transfer leadership to a better place.
