@@ -8,7 +8,7 @@ TOOLS   := $(CURDIR)/.tools
 export CGO_ENABLED := 0
 
 .PHONY: build dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
-.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-clusters record lint vulnerabilities sim bench bench-recovery clean
+.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -57,6 +57,7 @@ test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) -j2 -O test-concurrency test-dist
 	$(MAKE) $(SUBMAKE) test-chart
 	$(MAKE) $(SUBMAKE) test-deadlines
+	$(MAKE) $(SUBMAKE) test-regions
 	$(MAKE) $(SUBMAKE) test-clusters
 	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos
 
@@ -71,7 +72,7 @@ test-models:
 	GOGC=400 $(TIMED) nice $(TEST) -tags integration -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
 
 # The packages with the most goroutines, the slowest first.
-CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/chain control etcd/deaf etcd/gate \
+CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
 	etcd/progress ledger peers/... proxy store sys/background)
 
 compile-race:
@@ -87,8 +88,14 @@ UNLOADED := ^Test(NoRequestFails|Proxy|JoinerDies|FrozenClient)
 test-deadlines: test-deps
 	$(IN_MEMORY) $(TEST) -tags integration -parallel 3 -timeout 20m -run '$(UNLOADED)' ./test/e2e
 
+# In these tests the test process carries the packets between regions, so it must not be starved.
+REGIONS := ^Test(Takeover|BothStoresDown|RegionOfTheStoreLost|LeaderPlacement|WANFaults)
+
+test-regions: test-deps
+	$(IN_MEMORY) $(TEST) -tags integration -parallel 3 -timeout 30m -run '$(REGIONS)' ./test/e2e
+
 test-clusters: test-deps
-	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) -parallel 6 -timeout 45m -skip $(UNLOADED)' ./test/e2e
+	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
 
 # The flags, fields, codes and metrics of a release; see CONTRIBUTING.md.
 record: ## add the current names to the lists of released ones

@@ -104,6 +104,14 @@ func (wr *wanWriter) wantNoLoss(names ...string) {
 	}
 }
 
+// wantUpTo is wantNoLoss for the writes up to one.
+func (wr *wanWriter) wantUpTo(stored ack, names ...string) {
+	wr.w.t.Helper()
+	if lost := wr.missing(names...); len(lost) > 0 && lost[0].revision <= stored.revision {
+		wr.w.t.Errorf("revision %d was stored, and %d is lost", stored.revision, lost[0].revision)
+	}
+}
+
 // wantOneEpochAtATime fails if an epoch has acknowledged a write after a later one has.
 func (w *wan) wantOneEpochAtATime(writers ...*wanWriter) {
 	w.t.Helper()
@@ -123,23 +131,21 @@ func (w *wan) wantOneEpochAtATime(writers ...*wanWriter) {
 	}
 }
 
-// holds waits until a restore from a region's store includes the write.
+// holds waits until a restore from a region's store includes the write. Stored revisions are lower
+// bounds, so the writer must go on meanwhile.
 func (w *wan) holds(region int, a ack) {
 	w.t.Helper()
-	dryRun := []string{"restore", "--dry-run", "-o", "json", "--cluster", "test", "--store", w.storeURL(region)}
 	w.eventually(time.Minute, fmt.Sprintf("the store of region %d holds revision %d", region, a.revision), func() error {
-		out, errOut, code := w.quorate(dryRun...)
+		out, errOut, code := w.quorate("restore", "--dry-run", "-o", "json", "--cluster", "test", "--store", w.storeURL(region))
 		if code == 0 {
-			if p := parsed[restorePlan](w.t, out); max(p.Base.Revision, p.Last.Revision) >= a.revision {
+			p := parsed[restorePlan](w.t, out)
+			if max(p.Base.Revision, p.Last.Revision) >= a.revision {
 				return nil
 			}
-			_, errOut, code = w.quorate(append(dryRun, "--at", fmt.Sprint(a.revision))...) // those are lower bounds
+			errOut = fmt.Sprint("it reaches revision ", max(p.Base.Revision, p.Last.Revision))
 		}
-		if code != 0 {
-			time.Sleep(time.Second) // each attempt starts two processes
-			return errors.New(errOut)
-		}
-		return nil
+		time.Sleep(time.Second) // each attempt reads the whole log
+		return errors.New(errOut)
 	})
 }
 

@@ -96,15 +96,13 @@ func TestBothStoresDown(t *testing.T) {
 	w.powerOn(2)
 	a.killAgent() // the next one has never read the store
 	a.run(a.ran)
-	wr.goesOn()
-	wr.stop()
-	all := wr.all()
-	w.holds(2, all[len(all)-1])
+	stored := wr.goesOn()
+	w.holds(2, stored)
 
 	a.wipe()
 	w.powerOn(1)
 	a.run(a.ran)
 	w.voters(2*time.Minute, "a")
 	w.inEpoch(2, "a")
-	wr.wantNoLoss("a")
+	wr.wantUpTo(stored, "a")
 }

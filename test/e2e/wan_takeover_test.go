@@ -122,9 +122,7 @@ func TestTakeoverOnNewMachines(t *testing.T) {
 	w.powerOff(1)
 	w.losesQuorum("s")
 	w.order("s", append(takeOver, "--wait"), 0, "(test) ends", "No disk that answers holds its data", "The last write in the second store is from")
-	if lost := first.missing("s"); len(lost) > 0 && lost[0].revision <= stored.revision {
-		t.Errorf("%s was stored, and is lost", lost[0].key)
-	}
+	first.wantUpTo(stored, "s")
 
 	must(t, os.RemoveAll(w.nodes["a"].dataDir()))
 	w.powerOn(1)
