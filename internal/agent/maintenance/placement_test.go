@@ -4,13 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
 
 // A new leader continues the back-off of earlier ones, and ignores a clock that is far ahead.
 func TestPlacementAcrossLeaders(t *testing.T) {
-	now, mt := time.Now(), &Maintenance{}
+	now, mt := time.Now(), &Maintenance{Node: node.New(node.Config{})}
 	told := func(ago time.Duration, inARow int) cluster.Report {
 		return cluster.Report{Care: cluster.Care{Placed: cluster.Placement{At: now.Add(-ago), InARow: inARow}}}
 	}
