@@ -156,7 +156,7 @@ func (n *Node) act(ctx context.Context, source Source, o plan.Print, steps []pla
 		if _, sync := s.(plan.SyncRegistry); sync {
 			_ = source.(Syncer).Sync(ctx, o.Members.Value()) // no registry keeps an etcd from starting; the next run does it
 		} else {
-			err = n.take(ctx, source, s)
+			err = n.take(ctx, source, s, o.Members.Value())
 		}
 		cancel()
 		if err != nil {
@@ -169,7 +169,7 @@ func (n *Node) act(ctx context.Context, source Source, o plan.Print, steps []pla
 	return rest, nil
 }
 
-func (n *Node) take(ctx context.Context, source Source, s plan.Step) error {
+func (n *Node) take(ctx context.Context, source Source, s plan.Step, seen []cluster.Member) error {
 	switch s := s.(type) {
 	case plan.StartEtcd:
 		return nil
@@ -188,7 +188,7 @@ func (n *Node) take(ctx context.Context, source Source, s plan.Step) error {
 			_, _, err := c.AddLearner(ctx, s.PeerURL)
 			return err
 		case plan.AddVoter:
-			return c.AddVoter(ctx, s.PeerURL)
+			return c.AddVoter(ctx, s.PeerURL, seen)
 		case plan.UpdateMember:
 			return c.Update(ctx, s.ID, []string{s.PeerURL})
 		case plan.PromoteLearner:
