@@ -47,6 +47,12 @@ func TestRollRests(t *testing.T) {
 	}
 	r.does("resume", a.agentFlag())
 	order.until(t, "restarts")
+	r.eventually(time.Minute, "one etcd has restarted", func() error {
+		if got := pids.generations(); !strings.Contains(got, "2") {
+			return errors.New(got)
+		}
+		return nil
+	})
 	if out := r.does("roll", "--cancel", "--reason", "enough", c.agentFlag()); !strings.HasPrefix(out, "roll 1 is cancelled") {
 		t.Errorf("the cancellation says %q", out)
 	}

@@ -187,7 +187,7 @@ func regionsCovered(t *testing.T, reasons map[string]int) {
 		"copy: a veto",
 		"copy: a recovery pulls later writes",
 		"copy: a snapshot while the store is down",
-		"refuse: copy_has_cluster",
+		"region: a store is emptied",
 		"refuse: copy_unanswered",
 		"refuse: ledger_is_copy",
 		"a quorum is superseded: it shares no store with the claimant",

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -45,15 +46,22 @@ type node struct {
 // hosts are this package's own: other tests of the machine use others.
 const hosts = "127.0.8."
 
+// addresses have been given to a node. The kernel may offer a port again until that node listens.
+var addresses sync.Map
+
 func newNode(t testing.TB, host, dir string) *node {
 	t.Helper()
 	url := func() string {
-		l, err := net.Listen("tcp", hosts+host+":0")
-		if err != nil {
-			t.Fatal(err)
+		for {
+			l, err := net.Listen("tcp", hosts+host+":0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			l.Close()
+			if _, used := addresses.LoadOrStore(l.Addr().String(), true); !used {
+				return "http://" + l.Addr().String()
+			}
 		}
-		defer l.Close()
-		return "http://" + l.Addr().String()
 	}
 	self, err := os.Executable()
 	if err != nil {
