@@ -22,12 +22,7 @@ type Tailed interface {
 // because it may have been pruned. It refuses another etcd cluster's data, and segments that do
 // not continue the first store's. tail names the epoch and, if the caller knows it, that last segment.
 func Pull(ctx context.Context, from Tailed, to Store, tail cluster.LogEnd) (done int, err error) {
-	epoch := tail.Epoch
-	newest, err := Newest(ctx, to, epoch)
-	if err != nil {
-		return 0, err
-	}
-	snapshots, err := newerSnapshots(ctx, from, newest, epoch)
+	newest, snapshots, err := newerSnapshots(ctx, from, to, tail.Epoch)
 	if err != nil {
 		return 0, err
 	}
@@ -40,15 +35,28 @@ func Pull(ctx context.Context, from Tailed, to Store, tail cluster.LogEnd) (done
 	return done + n, errors.Join(append(errs, failed...)...)
 }
 
+// PullSnapshots is Pull without the log.
+func PullSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (done int, err error) {
+	_, snapshots, err := newerSnapshots(ctx, from, to, epoch)
+	if err != nil {
+		return 0, err
+	}
+	done, errs := copyThese(ctx, from, to, snapshots, false, nil)
+	return done, errors.Join(errs...)
+}
+
 func errOtherCluster(key string) error {
 	return fmt.Errorf("%s in the second store belongs to another etcd cluster", key)
 }
 
-// newerSnapshots returns the objects and manifests to copy, oldest first.
-func newerSnapshots(ctx context.Context, from Store, than cluster.Backup, epoch cluster.Epoch) (all []lack, err error) {
+// newerSnapshots returns the first store's newest snapshot, and the objects and manifests to copy, oldest first.
+func newerSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (than cluster.Backup, all []lack, err error) {
+	if than, err = Newest(ctx, to, epoch); err != nil {
+		return than, nil, err
+	}
 	objects, err := from.List(ctx, prefix)
 	if err != nil {
-		return nil, err
+		return than, nil, err
 	}
 	for _, o := range objects {
 		if b, known := Named(o.Key); !known || !isManifest(o.Key) || b.Epoch != epoch || than.Key != "" && CompareKeys(o.Key, than.Key) <= 0 {
@@ -56,17 +64,17 @@ func newerSnapshots(ctx context.Context, from Store, than cluster.Backup, epoch 
 		}
 		data, err := from.Read(ctx, o.Key)
 		if err != nil {
-			return nil, err
+			return than, nil, err
 		}
 		switch b, err := peek(data); {
 		case err != nil: // nobody can restore it
 		case than.Key != "" && b.ClusterID != than.ClusterID:
-			return nil, errOtherCluster(o.Key)
+			return than, nil, errOtherCluster(o.Key)
 		default:
 			all = append(all, lack{key: b.Object}, lack{key: o.Key})
 		}
 	}
-	return all, nil
+	return than, all, nil
 }
 
 func laterSegments(ctx context.Context, from Tailed, to Store, newest cluster.Backup, tail cluster.LogEnd) (all []lack, err error) {

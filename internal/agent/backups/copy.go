@@ -160,9 +160,14 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	if withLog {
 		copyAll = backup.Copy
 	}
-	if epoch := backupEpoch(bs.Latest().Observation); withLog && epoch > 0 {
-		_, err := bs.Pull(ctx, cluster.LogEnd{Epoch: epoch})
-		bs.WarnOnce("the store lacks backups that the second store holds", err)
+	var unpulled error
+	if epoch := backupEpoch(bs.Latest().Observation); epoch > 0 {
+		// A snapshot can go to the copy at any time, and a new chain in the store may begin on it.
+		_, unpulled = backup.PullSnapshots(ctx, bs.Copy, bs.Sealed(), epoch)
+		if withLog {
+			_, err := bs.Pull(ctx, cluster.LogEnd{Epoch: epoch})
+			bs.WarnOnce("the store lacks backups that the second store holds", err)
+		}
 	}
 	n, err := copyAll(ctx, bs.Store, store.Lenient{Store: bs.Copy}, bs.copying.late)
 	if n > 0 {
@@ -171,7 +176,7 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, bs.pruneCopy(ctx))
+	return errors.Join(unpulled, err, bs.pruneCopy(ctx))
 }
 
 // MendLog puts back, out of the copy, what the store has lost of the log behind a backup.

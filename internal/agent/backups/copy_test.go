@@ -76,6 +76,20 @@ func TestCopyKeepsTheProven(t *testing.T) {
 	}
 }
 
+// TestSnapshotReturnsFromTheCopy: every comparison brings back a snapshot that only the copy received.
+func TestSnapshotReturnsFromTheCopy(t *testing.T) {
+	a, take := copying(t)
+	take(1)
+	a.Publish(&node.Snapshot{Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 1})}}})
+	b, err := backup.Take(t.Context(), atRevision(2), a.Copy, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
+	if err := errors.Join(err, a.copyOnce(t.Context(), false)); err != nil {
+		t.Fatal(err)
+	}
+	if err := backup.Verify(t.Context(), a.Store, b); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestCopyPrunesWhateverFails: where a backup cannot be copied, for it is damaged or
 // the copy is full, what retention lets go leaves the copy all the same.
 func TestCopyPrunesWhateverFails(t *testing.T) {

@@ -56,6 +56,9 @@ func (p *Pair) extend(end cluster.LogEnd) {
 		p.end = end
 	}
 	for _, s := range p.sides {
+		if p.end.Number == 0 && errors.Is(s.failure, errDiffers) { // that chain has been given up
+			s.failure = nil
+		}
 		if p.end.Number == 0 || s.held.Same(p.end) {
 			s.behind = time.Time{}
 			continue

@@ -256,6 +256,10 @@ func TestChainsAreNeverMixed(t *testing.T) {
 		if len(first.objects) != 4 || string(first.objects[key]) != string(data) || len(r.restarts) != 1 {
 			r.t.Errorf("the store holds %d segments; %d new chains", len(first.objects), len(r.restarts))
 		}
+		r.Follow(cluster.LogEnd{Epoch: 1, Chain: 2})
+		if r.UsesCopy() {
+			r.t.Error("the store still counts as failing, so the new chain's snapshot would go to the copy")
+		}
 	})
 }
 
