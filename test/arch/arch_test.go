@@ -159,9 +159,10 @@ var arrows = map[string][]string{
 		"internal/backup/timeline", "internal/etcd/keyfile", "internal/etcd/keytable", "internal/etcd/putback"},
 	"internal/deploy/bundle": {"internal/config", "internal/deploy/hosts", "internal/deploy/hosts/deploy", "internal/deploy/unit", "internal/dns/publish",
 		"internal/etcd", "internal/sys/smallfile", "internal/sys/pki"},
-	"internal/dev":          {"internal/cluster", "internal/sys/durable", "internal/sys/format", "internal/sys/input", "internal/sys/tlsfiles", "internal/sys/pki"},
-	"internal/etcd/builtin": {"internal/kube", "internal/cluster", "internal/etcd", "internal/etcd/gate"},
-	"cmd/quorate":           {"internal/cli", "internal/sys/pid1"},
+	"internal/dev": {"internal/cluster", "internal/sys/durable", "internal/sys/format", "internal/sys/input", "internal/sys/tlsfiles", "internal/sys/pki"},
+	"internal/etcd/builtin": {"internal/kube", "internal/cluster", "internal/etcd", "internal/etcd/gate",
+		"internal/etcd/split"},
+	"cmd/quorate": {"internal/cli", "internal/sys/pid1"},
 
 	"internal/testutil/storefixture": {"internal/backup", "internal/backup/chain", "internal/cluster", "internal/backup/replay", "internal/backup/seal", "internal/store"},
 	"internal/page":                  {"internal/backup/archive", "internal/backup", "internal/backup/chain", "internal/backup/seal", "internal/cluster", "internal/control", "internal/ledger", "internal/plan", "internal/store"},

@@ -98,6 +98,7 @@ func (f *fixture) packDataDir(a *host, to string) {
 	a.term()
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "etcd.log")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "gate.sock")))
+	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "sockets")))
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
 	must(f.t, archive.AddFS(os.DirFS(a.dataDir())))

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -46,6 +47,7 @@ type gated struct {
 	etcd  *embed.Etcd
 	log   *zap.Logger
 	gate  gate.Gate
+	ports tlsPorts
 	up    chan struct{}   // closed once etcd is there
 	ctx   context.Context // ends with the signal that ends etcd
 	stops context.CancelFunc
@@ -67,7 +69,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	cues := map[string]func(){reads: peers.close, serves: peers.open, unpublished: func() { time.Sleep(publishPause) }}
 	g := &gated{up: make(chan struct{})}
 	log := cfg.GetLogger().WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(c)), cues}
+		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{c, &g.ports})), cues}
 	}))
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(log)
 	g.log = log
@@ -78,7 +80,10 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, g.gate.Options()...)
 	cfg.ServiceRegister = g.note
 	cfg.UserHandlers = map[string]http.Handler{cluster.LineagePath: http.HandlerFunc(g.serveLineage)}
-	signals := make(chan os.Signal, 1)
+	if err := g.ports.takeOver(cfg, filepath.Dir(socket)); err != nil { // etcd reports a port that is in use
+		g.log.Warn("could not open the TLS client port for gRPC's own server; leaving the port to etcd", zap.Error(err))
+	}
+	signals, failed := make(chan os.Signal, 1), make(chan error, 1)
 	var err error
 	if g.etcd, err = embed.StartEtcd(cfg); err != nil {
 		g.log.Error("could not start etcd", zap.Error(err))
@@ -87,12 +92,18 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.gate.CheckTokens(g.etcd.Server)
 	g.gate.TurnAwayWhen(g.gone)
 	close(g.up)
+	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {
+		failed <- err
+	}
 	if err := g.gate.Serve(socket, g.etcd.Server); err != nil { // then it is as a stock etcd
 		g.log.Warn("could not open the request gate; client requests may fail during a leadership transfer", zap.Error(err))
 	}
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	select {
 	case err := <-g.etcd.Err():
+		g.log.Error("listener failed", zap.Error(err))
+		return 1
+	case err := <-failed:
 		g.log.Error("listener failed", zap.Error(err))
 		return 1
 	case <-g.etcd.Server.StopNotify(): // it has been removed
@@ -160,11 +171,12 @@ func (g *gated) closeDown() {
 	drained := make(chan struct{})
 	go func() {
 		defer close(drained)
-		g.drain()
+		g.ports.drain(g.drain)
 	}()
 	select {
 	case <-drained:
 	case <-time.After(g.etcd.Server.Cfg.ReqTimeout()):
+		g.ports.cut()
 		for _, s := range g.servers() {
 			s.Stop() // else Close would wait as long again
 		}
@@ -182,14 +194,11 @@ func (g *gated) end(s os.Signal) int {
 	return 0
 }
 
-// drain has each gRPC server say GOAWAY and waits for what is under way. One
-// that serves below an HTTP server, as with TLS, cannot: there Close does both.
+// drain has each of etcd's own gRPC servers send GOAWAY, and waits for their requests. If etcd
+// serves TLS itself they cannot, and Close ends them.
 func (g *gated) drain() {
-	cfg := g.etcd.Config()
-	for _, u := range cfg.ListenClientUrls {
-		if u.Scheme == "https" || u.Scheme == "unixs" {
-			return
-		}
+	if slices.ContainsFunc(g.etcd.Config().ListenClientUrls, isTLS) {
+		return
 	}
 	var all sync.WaitGroup
 	for _, s := range g.servers() {

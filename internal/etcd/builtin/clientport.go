@@ -1,0 +1,242 @@
+package builtin
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	"go.etcd.io/etcd/pkg/v3/runtime"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/keepalive"
+
+	"github.com/quorate/quorate/internal/etcd/split"
+)
+
+const (
+	// handlerPath is where the request goes that obtains etcd's HTTP handler.
+	handlerPath = "/quorate/handler"
+	// reservedFiles is how many file descriptors etcd keeps from its clients.
+	reservedFiles = 150
+)
+
+// tlsPorts serve etcd's https client addresses in its place; see internal/etcd/split/DESIGN.md.
+// The zero value has no ports, and does nothing.
+type tlsPorts struct {
+	ports []*split.Port
+	inner string            // the socket that etcd listens on instead
+	found chan *http.Server // etcd's server on that socket
+
+	grpc      *grpc.Server
+	http      *http.Server
+	belowHTTP *grpc.Server // for gRPC requests that reach the HTTP server; it cannot drain
+}
+
+func isTLS(u url.URL) bool { return u.Scheme == "https" || u.Scheme == "unixs" }
+
+// canSplit reports that there are TLS addresses, and that all of them are ordinary.
+func canSplit(cfg *embed.Config) bool {
+	all := cfg.ListenClientUrls
+	return len(cfg.ListenClientHttpUrls) == 0 && !cfg.ClientTLSInfo.Empty() && slices.ContainsFunc(all, isTLS) &&
+		!slices.ContainsFunc(all, func(u url.URL) bool {
+			return u.Scheme == "unixs" || slices.ContainsFunc(all, func(v url.URL) bool { return v.Host == u.Host && isTLS(v) != isTLS(u) })
+		})
+}
+
+// takeOver listens on cfg's https addresses, and replaces them by a socket below dir. After an
+// error cfg is unchanged.
+func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
+	if !canSplit(cfg) {
+		return nil
+	}
+	inner, err := privateSocket(dir)
+	if err != nil {
+		return err
+	}
+	kept := []url.URL{{Scheme: "unix", Path: inner}}
+	for _, u := range cfg.ListenClientUrls {
+		if !isTLS(u) {
+			kept = append(kept, u)
+			continue
+		}
+		l, err := transport.NewListenerWithOpts(u.Host, u.Scheme, transport.WithSocketOpts(&cfg.SocketOpts), transport.WithSkipTLSInfoCheck(true))
+		if err != nil {
+			t.closePorts()
+			t.ports = nil
+			return err
+		}
+		if files, err := runtime.FDLimit(); err == nil && files > reservedFiles {
+			l = transport.LimitListener(l, int(min(files-reservedFiles, math.MaxInt32)))
+		}
+		t.ports = append(t.ports, split.New(l))
+	}
+	t.inner, t.found, cfg.ListenClientUrls = inner, make(chan *http.Server, 1), kept
+	cfg.UserHandlers[handlerPath] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case t.found <- r.Context().Value(http.ServerContextKey).(*http.Server):
+		default:
+		}
+		http.NotFound(w, r)
+	})
+	return nil
+}
+
+// privateSocket returns a path in a directory that only this user can enter. Whoever connects
+// there needs no certificate.
+func privateSocket(dir string) (string, error) {
+	dir, err := filepath.Abs(filepath.Join(dir, "sockets"))
+	if err != nil {
+		return "", err
+	}
+	if err := cmp.Or(os.MkdirAll(dir, 0o700), os.Chmod(dir, 0o700)); err != nil {
+		return "", err
+	}
+	// A path through a descriptor fits a socket address, and needs no escaping in the gateway's URL.
+	fd, err := syscall.Open(dir, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return "", err
+	}
+	short := fmt.Sprint("/proc/self/fd/", fd)
+	if _, err := os.Stat(short); err == nil {
+		dir = short
+	}
+	return filepath.Join(dir, "client.sock"), nil
+}
+
+// start serves the ports from the moment at which etcd serves its own addresses.
+func (t *tlsPorts) start(ctx context.Context, e *embed.Etcd, failed chan<- error) error {
+	if t.ports == nil {
+		return nil
+	}
+	cfg := e.Config()
+	config, err := cfg.ClientTLSInfo.ServerConfig()
+	if err != nil {
+		return err
+	}
+	cfg.ClientTLSInfo.ConfigureCRLVerification(config)
+	t.grpc, t.belowHTTP = grpcServer(e, grpc.Creds(split.Credentials())), grpcServer(e)
+	var etcds http.Handler
+	t.http = &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.ProtoMajor == 2 && r.Method != http.MethodOptions && strings.Contains(r.Header.Get("Content-Type"), "application/grpc") {
+				t.belowHTTP.ServeHTTP(w, r)
+			} else {
+				etcds.ServeHTTP(w, r)
+			}
+		}),
+		ReadHeaderTimeout: 5 * time.Minute,
+		ErrorLog:          log.New(io.Discard, "", 0),
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: int(min(cfg.MaxConcurrentStreams, math.MaxInt32))},
+	}
+	split.Prepare(t.http)
+	go func() {
+		var err error
+		if etcds, err = t.etcdHandler(ctx, cfg.HostWhitelist); err != nil {
+			if ctx.Err() == nil {
+				failed <- fmt.Errorf("reaching etcd's HTTP API on its inner socket: %w", err)
+			}
+			return
+		}
+		for _, p := range t.ports {
+			go func() { _ = t.grpc.Serve(p.GRPC) }() // both end only when they are stopped
+			go func() { _ = t.http.Serve(p.HTTP) }()
+			go p.Serve(config, rejected(cfg.ClientTLSInfo))
+			e.GetLogger().Info("serving client traffic securely", zap.String("traffic", "grpc+http"), zap.Stringer("address", p.GRPC.Addr()))
+		}
+	}()
+	return nil
+}
+
+func rejected(info transport.TLSInfo) func(*tls.Conn, error) {
+	if info.HandshakeFailure == nil {
+		return func(*tls.Conn, error) {}
+	}
+	return info.HandshakeFailure
+}
+
+// grpcServer returns a server with all of etcd's services.
+func grpcServer(e *embed.Etcd, options ...grpc.ServerOption) *grpc.Server {
+	cfg := e.Config()
+	options = append(options, grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Nanosecond, PermitWithoutStream: true}))
+	if cfg.GRPCKeepAliveInterval > 0 && cfg.GRPCKeepAliveTimeout > 0 {
+		options = append(options, grpc.KeepaliveParams(keepalive.ServerParameters{Time: cfg.GRPCKeepAliveInterval, Timeout: cfg.GRPCKeepAliveTimeout}))
+	}
+	s, client := v3rpc.Server(e.Server, nil, nil, append(options, cfg.GRPCAdditionalServerOptions...)...), v3client.New(e.Server)
+	v3electionpb.RegisterElectionServer(s, v3election.NewElectionServer(client))
+	v3lockpb.RegisterLockServer(s, v3lock.NewLockServer(client))
+	return s
+}
+
+// etcdHandler waits until etcd serves the inner socket, and returns the handler that it uses there.
+func (t *tlsPorts) etcdHandler(ctx context.Context, allowedHosts map[string]struct{}) (http.Handler, error) {
+	host := "localhost"
+	for allowed := range allowedHosts {
+		host = allowed
+	}
+	request := &http.Request{URL: &url.URL{Scheme: "http", Host: "localhost", Path: handlerPath}, Host: net.JoinHostPort(host, "80"), Header: http.Header{}}
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", t.inner)
+	}
+	reply, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request.WithContext(ctx))
+	if err != nil {
+		return nil, err
+	}
+	reply.Body.Close()
+	select {
+	case s := <-t.found:
+		return s.Handler, nil
+	default:
+		return nil, errors.New(reply.Status)
+	}
+}
+
+func (t *tlsPorts) closePorts() {
+	for _, p := range t.ports {
+		_ = p.Close()
+	}
+}
+
+// drain tells the clients to go elsewhere, and waits for their requests. It calls afterHTTP once the
+// HTTP/JSON gateway needs etcd's own gRPC servers no more.
+func (t *tlsPorts) drain(afterHTTP func()) {
+	var draining sync.WaitGroup
+	if t.ports != nil {
+		t.closePorts()
+		draining.Go(t.grpc.GracefulStop)
+		_ = t.http.Shutdown(context.Background())
+	}
+	afterHTTP()
+	draining.Wait()
+}
+
+// cut ends all requests.
+func (t *tlsPorts) cut() {
+	if t.ports != nil {
+		_ = t.http.Close()
+		t.grpc.Stop()
+		t.belowHTTP.Stop()
+	}
+}
