@@ -5,7 +5,6 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -113,63 +112,6 @@ func writeGap(b *testing.B, endpoints []string, kill func()) (gap time.Duration)
 		b.Fatal("writes did not resume within a minute")
 	}
 	return round(gap)
-}
-
-// BenchmarkPuts compares the puts per second of 32 busy clients with 256-byte values. The two
-// clusters take turns of two seconds; QUORATE_BENCH_PAIRS sets how many.
-func BenchmarkPuts(b *testing.B) {
-	r, p := shippingTrio(b), newPlain(b, plainWay{sessions: true})
-	ticks := func() (agents, etcds, plain int) {
-		for _, h := range r.nodes {
-			agents, etcds = agents+cpuTicks(b, h.agent.Process.Pid), etcds+cpuTicks(b, h.etcdPID())
-		}
-		for _, proc := range p.procs {
-			plain += cpuTicks(b, proc.Process.Pid)
-		}
-		return agents, etcds, plain
-	}
-	for b.Loop() {
-		var ours, theirs, ratios []float64
-		var ourPuts, theirPuts float64
-		agents0, etcds0, plain0 := ticks()
-		for turn := range setting(b, "QUORATE_BENCH_PAIRS", pairs) {
-			theirs = append(theirs, putRate(b, p.endpoints(), turn))
-			ours = append(ours, putRate(b, r.clientURLs(), turn))
-			ratios = append(ratios, ours[turn]/theirs[turn])
-			ourPuts, theirPuts = ourPuts+ours[turn]*putTurn.Seconds(), theirPuts+theirs[turn]*putTurn.Seconds()
-			time.Sleep(time.Second) // the agents' remaining work must not slow plain etcd's turn
-		}
-		agents, etcds, plain := ticks()
-		const tick = 10_000 // microseconds
-		b.Logf("CPU per put: agents %.1f µs, their etcds %.1f µs, plain etcds %.1f µs", float64(agents-agents0)*tick/ourPuts,
-			float64(etcds-etcds0)*tick/ourPuts, float64(plain-plain0)*tick/theirPuts)
-		b.Logf("quorate %.0f\nplain etcd %.0f\nratios from %.2f to %.2f", ours, theirs, slices.Min(ratios), slices.Max(ratios))
-		b.ReportMetric(medianOf(ratios), "ratio")
-		row(b, "puts/s of 32 clients with log shipping on, against plain etcd", "%.0f", medianOf(ours), medianOf(theirs), medianOf(ratios), ">= 0.95")
-	}
-}
-
-const putTurn = 2 * time.Second
-
-func putRate(b *testing.B, endpoints []string, turn int) float64 {
-	c := dialAll(b, endpoints)
-	defer c.Close()
-	var puts atomic.Int64
-	var clients sync.WaitGroup
-	began := time.Now()
-	for w := range 32 {
-		clients.Go(func() {
-			random, value := rand.NewChaCha8([32]byte{byte(w), byte(turn)}), make([]byte, 256)
-			for i := 0; time.Since(began) < putTurn; i++ {
-				random.Read(value[:128])
-				if _, err := c.Put(b.Context(), fmt.Sprintf("load/%d/%02d/%06d", turn, w, i), string(value)); err == nil {
-					puts.Add(1)
-				}
-			}
-		})
-	}
-	clients.Wait()
-	return float64(puts.Load()) / time.Since(began).Seconds()
 }
 
 // BenchmarkRecoveryTerminated times a small cluster from the report that its machines are

@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
 // plain is three etcd without agents, kept by a script.
@@ -40,6 +41,10 @@ type plainWay struct {
 	moves bool // the lead, before a SIGTERM of the leader
 	holds bool // requests, while the lead moves: each has a gate
 	ca    *authority
+	// peerTLS uses the same certificate between the members.
+	peerTLS bool
+	// stock runs etcd's own binary, which is compiled without quorate's profile.
+	stock bool
 	// sessions starts each in its own session, as an agent does: Linux shares CPU time by session.
 	sessions bool
 }
@@ -52,7 +57,7 @@ func newPlain(t testing.TB, way plainWay) *plain {
 		p.hosts = append(p.hosts, fmt.Sprintf("%s.%d", net, 11+i))
 	}
 	if way.ca != nil {
-		way.ca.issue("server", 10, p.hosts...)
+		way.ca.issue("server", 10, append([]string{"127.0.0.1"}, p.hosts...)...) // peers connect from there
 		way.ca.issue("client", 20)
 	}
 	for _, h := range p.hosts {
@@ -78,18 +83,28 @@ func (p *plain) dataDir(h string) string { return filepath.Join(p.dir, h) }
 func (p *plain) start(h string) {
 	p.t.Helper()
 	var initial []string
+	peer := "http://"
+	if p.way.peerTLS {
+		peer = "https://"
+	}
 	for i, each := range p.hosts {
-		initial = append(initial, fmt.Sprintf("m%d=http://%s:2380", i, each))
+		initial = append(initial, fmt.Sprintf("m%d=%s%s:2380", i, peer, each))
 	}
 	must(p.t, os.MkdirAll(p.dataDir(h), 0o700))
 	args := []string{"etcd", "--name", "m" + strconv.Itoa(slices.Index(p.hosts, h)), "--data-dir", filepath.Join(p.dataDir(h), "etcd"),
 		"--listen-client-urls", p.clientURL(h), "--advertise-client-urls", p.clientURL(h), "--initial-cluster", strings.Join(initial, ","),
-		"--listen-peer-urls", "http://" + h + ":2380", "--initial-advertise-peer-urls", "http://" + h + ":2380",
+		"--listen-peer-urls", peer + h + ":2380", "--initial-advertise-peer-urls", peer + h + ":2380",
 		"--listen-metrics-urls", "http://" + h + ":2381"}
 	if ca := p.way.ca; ca != nil {
 		args = append(args, "--cert-file", ca.file("server"), "--key-file", ca.file("server-key"), "--trusted-ca-file", ca.file("ca"), "--client-cert-auth")
+		if p.way.peerTLS {
+			args = append(args, "--peer-cert-file", ca.file("server"), "--peer-key-file", ca.file("server-key"), "--peer-trusted-ca-file", ca.file("ca"), "--peer-client-cert-auth")
+		}
 	}
 	cmd := exec.Command(program, args...)
+	if p.way.stock {
+		cmd = exec.Command(etcdbin.Etcd(p.t, etcdbin.V37), args[1:]...)
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: p.way.sessions}
 	if p.way.holds {
 		cmd.Env = append(os.Environ(), gate.Env(p.dataDir(h)))

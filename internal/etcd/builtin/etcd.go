@@ -61,6 +61,10 @@ const (
 	serves = "starting etcd server"
 )
 
+// streamWorkers is how many goroutines a gRPC server keeps for requests. A new goroutine must grow
+// its stack for each request, which costs a twentieth of etcd's CPU time. Further requests get new ones.
+const streamWorkers = 64
+
 // serveEtcd runs the server until a signal or a failure ends it, and gives the
 // exit code. It is etcdmain's way, with another end: see stop.
 func serveEtcd(cfg *embed.Config, socket string, args []string) int {
@@ -78,6 +82,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.log.Info("Running: ", zap.Strings("args", args))
 	cfg.SetupGlobalLoggers()
 	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, g.gate.Options()...)
+	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, grpc.NumStreamWorkers(streamWorkers))
 	cfg.ServiceRegister = g.note
 	cfg.UserHandlers = map[string]http.Handler{cluster.LineagePath: http.HandlerFunc(g.serveLineage)}
 	if err := g.ports.takeOver(cfg, filepath.Dir(socket)); err != nil { // etcd reports a port that is in use
