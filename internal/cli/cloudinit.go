@@ -96,7 +96,7 @@ func (c *cloudInitCmd) userData() (string, error) {
 	d := bundle.Deployment{Spec: bundle.Spec{Config: cfg}}
 	program := filepath.Clean(c.Program)
 	conf := fmt.Sprintf("PROGRAM='%s'\nURL='%s'\nSHA256='%s'\nDATA_DIR='%s'\n", program, shellSafe(c.URL), c.SHA256, filepath.Clean(c.DataDir))
-	service := unit.Service{DataDir: filepath.Clean(c.DataDir), Environment: []string{"EnvironmentFile=-/etc/quorate/environment"},
+	service := unit.Service{DataDir: filepath.Clean(c.DataDir), EtcdDir: c.EtcdDataDir, Environment: []string{"EnvironmentFile=-/etc/quorate/environment"},
 		Command: program + " run --config=" + cloudConfigPath, Confinement: d.Confinement()}
 	return unit.CloudConfig{
 		WriteFiles: []unit.File{

@@ -143,7 +143,8 @@ func clientTLS(c config.Config) []string {
 }
 
 func (d *Deployment) unit() string {
-	return unit.Service{Note: deploy.UnitNote, DataDir: filepath.Clean(d.Spec.DataDir), Environment: []string{"EnvironmentFile=" + deploy.Current + "/environment"},
+	return unit.Service{Note: deploy.UnitNote, DataDir: filepath.Clean(d.Spec.DataDir), EtcdDir: d.Spec.EtcdDataDir,
+		Environment: []string{"EnvironmentFile=" + deploy.Current + "/environment"},
 		Command:     deploy.Current + "/quorate run --config=" + deploy.Current + "/config.yaml",
 		Confinement: d.Confinement()}.Text()
 }

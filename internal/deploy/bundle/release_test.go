@@ -22,6 +22,11 @@ func TestSSHUnit(t *testing.T) {
 			t.Errorf("want %s in\n%s", want, text)
 		}
 	}
+	apart := d
+	apart.Spec.EtcdDataDir = "/mnt/etcd/"
+	if want := "RequiresMountsFor=/var/lib/quorate /mnt/etcd\n"; !strings.Contains(apart.unit(), want) {
+		t.Errorf("want %s in\n%s", want, apart.unit())
+	}
 	for etcd, want := range map[string]bool{"built-in": false, "/usr/bin/etcd": true} {
 		d.Spec.Etcd = etcd
 		if got := strings.Contains(d.unit(), "\n"+unit.HoldsClients); got != want {

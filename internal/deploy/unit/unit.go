@@ -5,6 +5,7 @@ package unit
 
 import (
 	"fmt"
+	"path"
 	"strings"
 )
 
@@ -15,8 +16,9 @@ type Service struct {
 	Note string
 	// After are services to start after, beside the network.
 	After []string
-	// DataDir is mounted before the start.
-	DataDir string
+	// DataDir is mounted before the start, and so is EtcdDir unless it is empty. A disk that is
+	// not mounted would count as lost.
+	DataDir, EtcdDir string
 	// Environment are lines Environment=… and EnvironmentFile=…, whole.
 	Environment []string
 	// Command is the whole command line.
@@ -35,6 +37,10 @@ func (s Service) Text() string {
 	}
 	for _, line := range s.Environment {
 		environment += line + "\n"
+	}
+	mounts := s.DataDir
+	if s.EtcdDir != "" {
+		mounts += " " + path.Clean(s.EtcdDir)
 	}
 	return fmt.Sprintf(`%s[Unit]
 Description=quorate keeps this machine's etcd
@@ -55,7 +61,7 @@ OOMPolicy=continue
 %s
 [Install]
 WantedBy=multi-user.target
-`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), s.DataDir, environment, s.Command, s.Confinement)
+`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), mounts, environment, s.Command, s.Confinement)
 }
 
 // Hardening takes from the agent and etcd what they can do without. Only the
