@@ -104,6 +104,9 @@ type View struct {
 	// Left are machines that do not belong here, or not any more, and that exist:
 	// others may take their places, and their disks are not lost.
 	Left []Peer `json:"left,omitempty"`
+	// Terminated names last members that the provider says it has destroyed, and that are in
+	// neither list. Only a provider that never reuses a name may fill it.
+	Terminated []string `json:"terminated,omitempty"`
 	// Authoritative says that a machine missing from both lists is gone. Only a
 	// source that can prove it (a group's API, a file) may say so.
 	Authoritative bool `json:"authoritative"`

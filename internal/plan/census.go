@@ -218,10 +218,14 @@ func nobodyLeft(o Observation) bool {
 		return false
 	}
 	members := suspects(o)
-	return len(members) > 0 && !slices.ContainsFunc(members, func(s suspect) bool {
-		lost, _ := ownWord(o, s)
-		return !lost || s.ID == 0 && !s.founder
-	})
+	return len(members) > 0 && !slices.ContainsFunc(members, func(s suspect) bool { return !wiped(o, s) })
+}
+
+// wiped says that the member's own machine reports its disk as permanently lost. The empty disk of
+// a joining node that has no member yet may still be used.
+func wiped(o Observation, s suspect) bool {
+	lost, _ := ownWord(o, s)
+	return lost && (s.ID != 0 || s.founder)
 }
 
 // goneFromSource says that a source which can prove it says that the member's

@@ -199,8 +199,8 @@ type Backups struct {
 	// Grew is when this node last saw the stored log grow while WatchesLog held. It is zero
 	// again once the node sees a quorum.
 	Grew time.Time `json:"grew,omitzero"`
-	// Still is how long this node has watched the stored log without seeing it grow. It is 0 if
-	// no log is stored, or the last check failed.
+	// Still is how long this node has watched the stored log without seeing it grow. A log that has
+	// no segment yet stands still too. It is 0 if the last check failed.
 	Still time.Duration `json:"still,omitempty"`
 }
 

@@ -14,24 +14,25 @@ const logStopped = 4 * time.Second
 // ShipDelay is how much longer than by default a write may wait for its upload.
 func (s Settings) ShipDelay() time.Duration { return max(s.ShipEvery-cluster.ShipEvery, 0) }
 
-// quorumEnded says that there is nobody to wait for during the founding wait: the quorum is
-// reported terminated, and the stored log has stopped, or an operator has ordered a takeover.
+// quorumEnded says that there is nobody to wait for during the founding wait: an operator has
+// ordered a takeover, or there is positive evidence of the quorum's end. That evidence may mislead,
+// so it counts only if the members would veto a claim and the stored log stands still.
 // It shortens that wait and nothing else: recovery still has to prove every loss.
 func quorumEnded(o Observation) bool {
-	return tookOver(o) || o.Ledger.Still >= logStopped+o.Settings.ShipDelay() && o.Ledger.Grew.IsZero() && quorumTerminated(o) && allAccountedFor(o)
+	return tookOver(o) || o.Ledger.Still >= logStopped+o.Settings.ShipDelay() && o.Ledger.Grew.IsZero() &&
+		quorumDestroyed(o) && allAccountedFor(o) && wouldHaveVetoed(o, goneMembers(o))
 }
 
 // WatchesLog says that the agent should measure Ledger.Still and Ledger.Grew.
 func WatchesLog(o Observation) bool { return wouldRecover(o) }
 
-// quorumTerminated says that the discovery provider lists so many of the last voters as
-// terminated that the rest are no quorum, and that each of the rest answers with its data.
-// A machine that is merely absent from the list does not count.
-func quorumTerminated(o Observation) bool {
+// quorumDestroyed says that so many of the last voters' disks are destroyed that the rest are no
+// quorum, and that each of the rest answers with its data.
+func quorumDestroyed(o Observation) bool {
 	voters, left := 0, 0
 	for _, s := range suspects(o) {
 		_, holds := holder(o, s)
-		if !holds && !listedTerminated(o, s.Member) {
+		if !holds && !destroyed(o, s) {
 			return false
 		}
 		if s.Learner {
@@ -45,6 +46,15 @@ func quorumTerminated(o Observation) bool {
 	return left < cluster.Quorum(voters)
 }
 
+// destroyed says that the member's machine is reported terminated, or reports an empty disk itself.
+// A machine that is merely absent from the list does not count. Nor does an empty disk while any
+// node has data: after a power failure, the other disks may only be mounted later than that one.
+func destroyed(o Observation, s suspect) bool {
+	v := o.View.Value()
+	return listedTerminated(o, s.Member) || v.Authoritative && slices.Contains(v.Terminated, s.Name) ||
+		wiped(o, s) && newestHolder(o).Name == ""
+}
+
 func listedTerminated(o Observation, m cluster.Member) bool {
 	p, _ := o.View.Value().Peer(m.Name)
 	return o.View.Value().Authoritative && p.State == cluster.Terminated && m.Listens(p.PeerURL(o.Self.Scheme))
@@ -55,10 +65,13 @@ func listedTerminated(o Observation, m cluster.Member) bool {
 // lack a member, and the founding wait would give that one time to answer.
 func allAccountedFor(o Observation) bool {
 	v := o.View.Value()
-	if len(o.Untried)+len(o.Strangers)+len(o.Others)+len(o.Distrusted)+len(v.Left) > 0 {
+	if !o.View.Known() || len(o.Untried)+len(o.Strangers)+len(o.Others)+len(o.Distrusted)+len(v.Left) > 0 {
 		return false
 	}
 	answers := o.answers()
+	if slices.ContainsFunc(answers, func(r cluster.Report) bool { return slices.Contains(v.Terminated, r.Name) }) {
+		return false
+	}
 	return !slices.ContainsFunc(v.Peers, func(p cluster.Peer) bool {
 		i := slices.IndexFunc(answers, func(r cluster.Report) bool { return r.Name == p.Name })
 		if p.State == cluster.Terminated {

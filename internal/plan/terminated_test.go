@@ -46,6 +46,20 @@ func quorumEndedRows() map[string]row {
 		justAlone := func(o *Observation) { o.UnhealthySince = o.Now.Add(-5 * time.Second) }
 		return leftover(justAlone, terminated("b", "c"), still(4*time.Second), and(opts...))
 	}
+	reported := func(names ...string) opt {
+		return func(o *Observation) {
+			v := o.View.Value()
+			v.Terminated = names
+			o.View = cluster.Known(v)
+		}
+	}
+	ec2 := func(opts ...opt) Observation {
+		return total(peers("d", "e", "f"), reported("a", "b", "c"), and(opts...))
+	}
+	static := func(opts ...opt) Observation {
+		return ended(justStarted, listOnly, mark("x"), saysLost("b"), saysLost("c"), still(4*time.Second), and(opts...))
+	}
+	older := answeringClaims("a", "b")
 	const restores, waits = "all_disks_lost true", "recovery_grace false"
 	const survives, stays = "recover_from_survivor true", "etcd_not_ready false"
 	return map[string]row{
@@ -57,6 +71,8 @@ func quorumEndedRows() map[string]row {
 		"an operator gives up the absent":   {total(listing("a", "b", "d", "e", "f"), lost("c")), waits},
 		"one is terminating":                {total(state("c", cluster.Terminating)), waits},
 		"one runs, with an empty disk":      {total(state("c", cluster.Running), empty("c")), waits},
+		"one runs, and disowns its disk":    {total(state("c", cluster.Running), saysLost("c")), restores},
+		"one cannot veto":                   {total(older), waits},
 		"a mere list":                       {total(listOnly), waits},
 		"the provider is down":              {total(sourceDown), waits},
 		"its namesake elsewhere":            {total(movedTo("c", "x")), waits},
@@ -74,6 +90,24 @@ func quorumEndedRows() map[string]row {
 		"the log grew a moment ago":         {total(func(o *Observation) { o.Ledger.Grew = o.Now.Add(-time.Minute) }), "recovery_grace false"},
 		"recovery is paused":                {total(paused), "recovery_paused true"},
 
+		"EC2 reports all as terminated":  {ec2(), restores},
+		"EC2 has only forgotten one":     {ec2(reported("a", "b")), waits},
+		"one EC2 region does not answer": {ec2(listOnly), waits},
+		"a terminated instance answers":  {ec2(empty("c")), waits},
+
+		"a static list, all are wiped":         {static(), restores},
+		"wiped, the log has only just stopped": {static(still(3 * time.Second)), waits},
+		"wiped, and one is unresponsive":       {static(silent("c")), waits},
+		"wiped, and one does not disown":       {static(says("c", func(r *cluster.Report) { r.Disowns = nil })), waits},
+		"wiped, another name at the address":   {static(says("c", func(r *cluster.Report) { r.Name = "x" })), waits},
+		"wiped, and one could not veto":        {static(older), waits},
+		"wiped, and the provider is down":      {static(sourceDown), waits},
+		"wiped, a listed spare is silent":      {static(peers("a", "b", "c", "d"), listOnly), waits},
+		"wiped, and one was just joining":      {static(checkpoint(voter("a"), voter("b"), cluster.Member{PeerURLs: []string{at("c")}, Learner: true})), waits},
+		"wiped, and a claim was vetoed":        {static(isVetoed(cluster.ClaimEntry{Kind: cluster.ClaimVeto, Quorum: true})), "recovery_vetoed true"},
+
+		"one survivor, the others wiped":    {survivor(peers("a", "b", "c"), saysLost("b"), saysLost("c")), stays},
+		"one survivor, on EC2":              {survivor(peers("a"), reported("b", "c")), survives},
 		"one survivor":                      {survivor(), survives},
 		"one survivor, just restarted":      {survivor(justStarted), survives},
 		"one survivor, the log grows":       {survivor(still(0)), stays},

@@ -113,7 +113,7 @@ func (w *World) agentRound(m *machine) {
 	}
 	if o.Ledger.Still > 0 && d.Verb == plan.VerbRecover {
 		if o.Ledger.Still = 0; plan.Decide(o).Verb != d.Verb {
-			w.reasons["recover: terminated machines shorten the wait"]++
+			w.reasons["recover: "+evidence(o.View.Value())+" shorten the wait"]++
 		}
 		o = a.seen
 	}
@@ -138,6 +138,17 @@ func (w *World) agentRound(m *machine) {
 // others to answer.
 func early(o plan.Observation, d plan.Decision) bool {
 	return d.Verb == plan.VerbRecover && o.Disk.State == cluster.DiskEmpty && len(d.Steps) > 0 && o.Now.Sub(o.Self.Since) < o.Settings.FoundingWait
+}
+
+// evidence names what has shortened a founding wait under this view.
+func evidence(v cluster.View) string {
+	switch {
+	case !v.Authoritative:
+		return "wiped disks"
+	case len(v.Terminated) > 0:
+		return "terminated instances"
+	}
+	return "terminated machines"
 }
 
 // actFresh is how old an observation may be when a change of the membership is

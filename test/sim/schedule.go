@@ -125,6 +125,7 @@ func newWorld(seed uint64, trace io.Writer) *World {
 		w.settings.HasStore, w.settings.LedgerApart = false, true
 	}
 	w.source.keepsEnded = seed%2 == 0 && w.profile.hasStore // without a store, bootstrap waits for every listed peer
+	w.source.namesEnded = seed%4 == 0 && w.source.keepsEnded
 	return w
 }
 

@@ -125,6 +125,8 @@ func covered(t *testing.T, reasons map[string]int) {
 		"recover: all_disks_lost",
 		"recover: an agent that has just started founds the next epoch",
 		"recover: terminated machines shorten the wait",
+		"recover: terminated instances shorten the wait",
+		"recover: wiped disks shorten the wait",
 		"refuse: nothing_to_restore",
 		"refuse: recovery_disabled",
 		"wait: member_may_be_newer",

@@ -11,6 +11,7 @@ import (
 type source struct {
 	authoritative bool
 	keepsEnded    bool // it lists terminated machines as such
+	namesEnded    bool // it names them apart from its list, as the AWS provider does
 	down          bool
 	lag           time.Duration // how old the answers are
 	static        []cluster.Peer
@@ -67,8 +68,25 @@ func (w *World) view(m *machine) cluster.Fact[cluster.View] {
 		}
 	}
 	v := cluster.View{Peers: w.answerFor(m, w.source.history[at].peers), Authoritative: w.source.authoritative}
+	if w.source.namesEnded {
+		v = namedApart(v)
+	}
 	if m.seesLess && len(v.Peers) > 1 {
 		v.Peers = v.Peers[:len(v.Peers)-1]
 	}
 	return cluster.Known(v)
+}
+
+// namedApart moves the terminated machines out of the list.
+func namedApart(v cluster.View) cluster.View {
+	all := v.Peers
+	v.Peers = nil
+	for _, p := range all {
+		if p.State == cluster.Terminated {
+			v.Terminated = append(v.Terminated, p.Name)
+		} else {
+			v.Peers = append(v.Peers, p)
+		}
+	}
+	return v
 }

@@ -52,7 +52,7 @@ func newSplitWorld(seed uint64, trace io.Writer, legacyRule int) *World {
 	p.calm = time.Duration(4+rng.IntN(10)) * time.Second
 	p.mixesReleases = rng.IntN(4) == 0 && legacyRule == 0
 	w := build(rng, trace, p)
-	w.source.keepsEnded = seed%2 == 0
+	w.source.keepsEnded, w.source.namesEnded = seed%2 == 0, seed%4 == 0
 	for _, m := range w.live {
 		m.legacy = m.legacy || p.mixesReleases && w.chance(0.6)
 	}

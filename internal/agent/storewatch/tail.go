@@ -131,7 +131,7 @@ func (t *tracker) measure(ctx context.Context, e cluster.Epoch) (err error) {
 	var still time.Duration
 	if !continues || err != nil || t.tail != before {
 		t.since = time.Now()
-	} else if t.tail.Chain > 0 { // without a stored log there is no evidence
+	} else {
 		still = asked.Sub(t.since)
 	}
 	t.watching = t.watching && t.reason().epoch == e // a check for a caller must not outlast the watch

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// TestStill: Still is the time for which a stored log was watched without growth or a failure.
+// TestStill: Still is the time for which the log, even an empty one, was watched without growth or a failure.
 func TestStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := inEpoch(t, 1)
@@ -28,7 +28,7 @@ func TestStill(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 		}
-		watch("no log", watching, 0, 0, 0)
+		watch("no log", watching, 0, 1, 2)
 		r.add(t, chain.Key(1, 1, 1))
 		watch("a first segment", watching, 0, 1, 2)
 		watch("no reason to watch", waiting, 0, 0, 0)

@@ -23,6 +23,8 @@ type sighting struct {
 	peer  cluster.Peer
 	at    time.Time
 	ended bool // it is gone, for good: its id is never given again
+	// terminated says that EC2 has described it as terminated, and not merely forgotten it.
+	terminated bool
 
 	omissions int       // consecutive answers by id that left it out
 	omitted   time.Time // when the first of these came
@@ -50,12 +52,25 @@ var instanceID = regexp.MustCompile(`^i-[0-9a-f]{8,17}$`)
 func (s *Source) Ask(names []string) {
 	s.seeing.Lock()
 	defer s.seeing.Unlock()
+	s.asked = slices.Clone(names)
 	for _, id := range names {
 		if _, known := s.seen[id]; !known && instanceID.MatchString(id) {
 			s.seen[id] = sighting{}
 			s.Refresh()
 		}
 	}
+}
+
+// terminated returns the machines of the last Ask that EC2 has described as terminated.
+func (s *Source) terminated() (ids []string) {
+	s.seeing.Lock()
+	defer s.seeing.Unlock()
+	for _, id := range s.asked {
+		if s.seen[id].terminated {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // left are the machines that the view lacks and that exist all the same, by
@@ -121,7 +136,8 @@ func (s *Source) missing(answers []answer, view cluster.View) (ids []string) {
 	}
 	for id, was := range s.seen {
 		_, here := view.Peer(id)
-		was.ended = was.ended || slices.ContainsFunc(answers, func(a answer) bool { return a.machines[id].state == "terminated" })
+		was.terminated = was.terminated || slices.ContainsFunc(answers, func(a answer) bool { return a.machines[id].state == "terminated" })
+		was.ended = was.ended || was.terminated
 		s.seen[id] = was
 		if !here && !was.ended {
 			ids = append(ids, id)
@@ -140,7 +156,8 @@ func (s *Source) settle(missing []string, found map[string]cluster.Peer, denied 
 		p, known := found[id]
 		was.count(known)
 		forgotten := !known && (denied(id) || was.omissions >= omissionsNeeded && time.Since(was.omitted) >= omissionLasts)
-		was.ended = p.State == cluster.Terminated || forgotten && time.Since(was.at) > deniable
+		was.terminated = p.State == cluster.Terminated
+		was.ended = was.terminated || forgotten && time.Since(was.at) > deniable
 		s.seen[id] = was
 		switch {
 		case was.ended:

@@ -33,6 +33,14 @@ func (r rig) leaves(s *Source, ids ...string) {
 	}
 }
 
+// ends wants the view to report exactly these machines as terminated.
+func (r rig) ends(s *Source, ids ...string) {
+	r.Helper()
+	if got := r.view(s).Terminated; !slices.Equal(got, ids) {
+		r.Errorf("terminated are %v, want %v", got, ids)
+	}
+}
+
 func (r rig) detach(region, group string, ids ...string) {
 	r.Helper()
 	if _, err := r.groups(region).DetachInstances(r.Context(), &autoscaling.DetachInstancesInput{AutoScalingGroupName: &group,
@@ -91,6 +99,15 @@ func askedFor(r rig) {
 	r.leaves(s, ids[0], denied)
 	s.seen[denied] = sighting{at: time.Now().Add(-deniable)}
 	r.leaves(s, ids[0])
+	r.ends(s) // neither a detached machine nor a denied id
+	r.terminate(home, ids[0])
+	r.ends(s, ids[0])
+	s.Ask(ids[1:])
+	r.ends(s) // it is no member any more
+
+	opened := r.source("aws-asg://g?regions=us-east-1,eu-west-1")
+	opened.Ask(ids)
+	r.ends(opened, ids[0])
 }
 
 // A group that was scaled to zero overnight: EC2 no longer describes the last members,
@@ -120,6 +137,7 @@ func terminatedLongAgo(r rig) {
 	wantLeft("time alone proves nothing", ids[:2]...)
 	age(ids[1], -time.Hour) // however slow this test runs
 	wantLeft("only the first was omitted for long", ids[1])
+	r.ends(s) // it is gone, but EC2 has not said so
 
 	age(ids[1], omissionLasts)
 	r.Remember(ids[1])

@@ -10,7 +10,8 @@
 // never a shorter group: a region that does not answer, an empty answer, an
 // instance that one API lists and the other does not know. An instance that has
 // left its group, or lost its tag, is asked for by its id: it is gone only once
-// it has been terminated. TolerateOutages makes one exception: a view that proves
+// it has been terminated, and the view then names it if it was asked about.
+// TolerateOutages makes one exception: a view that proves
 // nothing, for as long as only some of the regions answer.
 //
 // The calls are autoscaling:DescribeAutoScalingGroups and
@@ -60,8 +61,9 @@ type Source struct {
 	own     string             // the value that at leaves to this machine, once found
 	outages *outages           // nil: a region that fails fails the look
 
-	seeing sync.Mutex // guards seen
+	seeing sync.Mutex // guards what follows
 	seen   map[string]sighting
+	asked  []string // the names of the last Ask
 }
 
 // Refresh makes the next View ask AWS: something may have happened.
@@ -89,6 +91,9 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	}
 	view := s.held
 	view.Peers, view.Left = slices.Clone(view.Peers), slices.Clone(view.Left)
+	if s.heldErr == nil {
+		view.Terminated = s.terminated()
+	}
 	return view, s.heldErr
 }
 
