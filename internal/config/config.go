@@ -90,7 +90,7 @@ type Membership struct {
 
 	LeaderZones Words `env:"QUORATE_LEADER_ZONES" placeholder:"ZONES" help:"Zones or regions in which the leader should be, best first, separated by commas. Use one value on all nodes. Default: the region with the most voters. May change while running."`
 
-	FoundingWait time.Duration `type:"setting" env:"QUORATE_FOUNDING_WAIT" default:"30s" placeholder:"TIME" help:"How long to wait for all --size nodes before a majority of them may bootstrap the cluster (default ${default})."`
+	FoundingWait time.Duration `type:"setting" env:"QUORATE_FOUNDING_WAIT" default:"30s" placeholder:"TIME" help:"How long to wait for all --size nodes before a majority of them may bootstrap the cluster, and for unresponsive agents before a recovery (default ${default})."`
 	DeadAfter    time.Duration `type:"setting" env:"QUORATE_DEAD_AFTER" default:"5m" placeholder:"TIME" help:"How long a member must be unhealthy before a joining node may replace it, unless --peers shows that its machine is gone (default ${default}). May change while running."`
 	HashCheck    time.Duration `name:"hash-check-interval" type:"setting" env:"QUORATE_HASH_CHECK_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to compare the members' key hashes; each member reads its whole database. A minority that differs is replaced, and its data is kept. With 0, they are compared only after an etcd alarm or differing compaction hashes (default ${default}). May change while running."`
 	LearnerWait  time.Duration `name:"learner-patience" type:"setting" env:"QUORATE_LEARNER_PATIENCE" default:"1m" placeholder:"TIME" help:"Remove a learner that makes no progress, in entries or bytes, for this long (default ${default}). May change while running."`
