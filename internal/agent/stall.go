@@ -82,7 +82,7 @@ func (a *Agent) current() *node.Snapshot {
 // watchStalls logs a stall and keeps the metrics current during it. While a step waits for the
 // store or a member, it asks etcd in the loop's place, so that a node that serves stays ready.
 func (a *Agent) watchStalls(ctx context.Context) {
-	for ; ctx.Err() == nil; clock.Sleep(ctx, 500*time.Millisecond) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
 		s := a.current()
 		if f := a.stallFacts(a.node.Latest()); f.ready && f.Step && time.Since(f.observed) > staleAfter/3 {
 			asked := time.Now()
@@ -106,7 +106,7 @@ func (a *Agent) watchStalls(ctx context.Context) {
 // because the log may be on that disk.
 func (a *Agent) shedClients(ctx context.Context) {
 	serves := func(r cluster.Report) bool { return r.Etcd.Healthy && !r.Etcd.Learner && r.Stall == "" }
-	for said := false; ctx.Err() == nil; clock.Sleep(ctx, stallCheck) {
+	for said := false; ctx.Err() == nil; clock.Pause(ctx, stallCheck) {
 		writing := a.care.Writing()
 		if writing < hungAfter || writing < hungAloneAfter && !slices.ContainsFunc(a.gossip.Reports(), serves) {
 			said = false

@@ -30,7 +30,7 @@ func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 	for _, path := range w.readOnce() {
 		read[path] = versionOf(path)
 	}
-	for ; ctx.Err() == nil; clock.Sleep(ctx, filesEvery) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		a.Notice("access", w.checkFiles())
 		a.Notice("keys", w.checkKeys())
 		a.Notice("stray", w.strayData())

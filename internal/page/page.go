@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Facts are what the agent knows now.
@@ -53,16 +54,12 @@ func (p *Page) Run(ctx context.Context) {
 	if p.read != nil {
 		wg.Go(func() { p.watchArchive(ctx) })
 	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		p.mu.Lock()
 		p.observe()
 		p.mu.Unlock()
-		select {
-		case <-ctx.Done():
+		if clock.Pause(ctx, time.Second) != nil {
 			return
-		case <-tick.C:
 		}
 	}
 }

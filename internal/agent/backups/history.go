@@ -113,7 +113,7 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 		number uint64
 	}
 	var checked term
-	for ; bs.Store != nil && ctx.Err() == nil; clock.Sleep(ctx, 250*time.Millisecond) {
+	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
 		s := bs.Latest()
 		epoch, now := backupEpoch(s.Observation), term{s.Report.Etcd.PID, s.Report.Etcd.Term}
 		if !s.Report.Keeper || epoch == 0 || now == checked && shipperDiverged(s, epoch, s.Observation.Stored.History) == "" {

@@ -199,7 +199,7 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 		return
 	}
 	var tried cluster.Epoch
-	for clock.Sleep(ctx, proofLook); ctx.Err() == nil; clock.Sleep(ctx, proofLook) {
+	for clock.Sleep(ctx, proofLook); ctx.Err() == nil; clock.Pause(ctx, proofLook) {
 		bs.noteProven()
 		o := bs.Latest().Observation
 		p := bs.proofs.schedule(tried)

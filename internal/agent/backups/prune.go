@@ -163,7 +163,7 @@ func (bs *Backups) watchChains(ctx context.Context) {
 		return
 	}
 	var noted cluster.LogEnd
-	for ; ctx.Err() == nil; clock.Sleep(ctx, 500*time.Millisecond) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
 		end := bs.LogReport().End
 		if !bs.Latest().Report.Keeper || end.Number == 0 || end.Epoch == noted.Epoch && end.Chain == noted.Chain {
 			continue

@@ -96,7 +96,7 @@ func (bs *Backups) reportLags(r *cluster.LogReport) {
 
 // followShipper tells the feeders where the log ends, while this node ships.
 func (bs *Backups) followShipper(ctx context.Context) {
-	for ; ctx.Err() == nil; clock.Sleep(ctx, 250*time.Millisecond) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
 		var end cluster.LogEnd
 		if r := bs.shipping.Report(); r.Shipping {
 			end = r.End

@@ -79,7 +79,7 @@ func (gs *Gossip) Run(ctx context.Context) {
 		late.Stop()
 		cancel()
 		gs.setView(v, err, asked...)
-		clock.Sleep(ctx, time.Second)
+		clock.Pause(ctx, time.Second)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // neither side to the other. A call that hangs does not delay the next.
 func (gs *Gossip) TellFormer(ctx context.Context) {
 	var informed sync.Map // peer URL to the epoch that its agent no longer needs to hear of
-	for ; ctx.Err() == nil; clock.Sleep(ctx, time.Second) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, time.Second) {
 		o := gs.Latest().Observation
 		c := o.Ledger.Charter.Value()
 		for _, peerURL := range c.Former {

@@ -27,7 +27,7 @@ func (mt *Maintenance) watchCompactions(ctx context.Context) {
 			}
 			last = now
 		}
-		clock.Sleep(ctx, compactionLook)
+		clock.Pause(ctx, compactionLook)
 	}
 }
 

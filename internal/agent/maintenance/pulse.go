@@ -40,7 +40,7 @@ func (mt *Maintenance) watchPulse(ctx context.Context) {
 			took, err := fsyncIn(mt.Etcd.DataDir)
 			mt.pulse.end(took, err == nil)
 		}
-		clock.Sleep(ctx, pulseEvery)
+		clock.Pause(ctx, pulseEvery)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // How often the store is read: seldom while all is well (news comes from the
@@ -152,7 +153,7 @@ func (b *Remote) Run(ctx context.Context) {
 				waiting = false
 			case <-b.kick:
 				waiting = false
-			case <-time.After(time.Second):
+			case <-time.After(clock.Aligned(time.Second)):
 				waiting = pace != calmPace || b.calm() // trouble ends the calm
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -63,7 +64,7 @@ func (w *Watcher) readBackups(ctx context.Context) time.Duration {
 	if d := time.Until(w.job.retryAt); d > 0 {
 		return d
 	}
-	return time.Second
+	return clock.Aligned(time.Second)
 }
 
 func (w *Watcher) report(err error) { w.Ledger.NoteResult("backups", err) }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -56,7 +57,7 @@ func (t *tracker) run(ctx context.Context, report func(error)) {
 		if now != was {
 			began, due = time.Now(), time.Time{}
 		}
-		pause := time.Second
+		pause := clock.Aligned(time.Second)
 		if now.epoch > 0 {
 			if !time.Now().Before(due) {
 				report(t.check(ctx, now.epoch))

@@ -73,7 +73,7 @@ func (sv *Supervisor) watchV2(ctx context.Context) {
 		if plan.PassesLog(o) {
 			sv.passLog(ctx)
 		}
-		clock.Sleep(ctx, v2Pace)
+		clock.Pause(ctx, v2Pace)
 	}
 }
 

@@ -62,7 +62,7 @@ func (w *Watch) mirrorLost() bool {
 func (w *Watch) keepMirror(ctx context.Context) {
 	var written string
 	var at time.Time
-	for ; ctx.Err() == nil; clock.Sleep(ctx, mirrorLook) {
+	for ; ctx.Err() == nil; clock.Pause(ctx, mirrorLook) {
 		s := w.Latest()
 		o, c := s.Observation, plan.OwnCharter(s.Observation)
 		if !s.Report.Keeper || c.Epoch == 0 || o.Disk.Stamp != nil && o.Disk.Stamp.Charter.Nonce != c.Nonce {

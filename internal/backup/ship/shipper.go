@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -137,9 +138,8 @@ func New(p Parts) *Shipper {
 func (s *Shipper) Run(ctx context.Context) error {
 	defer s.drop()
 	defer s.hashing.Wait()
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
 	for {
+		due := time.After(clock.Aligned(pollEvery))
 		s.round(ctx)
 		s.keep(keptEvery)
 		select {
@@ -150,7 +150,7 @@ func (s *Shipper) Run(ctx context.Context) error {
 		case apply := <-s.tasks:
 			s.busy = false
 			apply()
-		case <-tick.C:
+		case <-due:
 		}
 	}
 }

@@ -15,3 +15,21 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return context.Cause(ctx)
 	}
 }
+
+// beat is the interval at which periodic work shares a wake-up. Waking an idle process costs
+// more than most of that work does.
+const beat = 250 * time.Millisecond
+
+// Aligned shortens d by less than 250 ms, so that it ends together with other aligned pauses.
+// A d below 250 ms is unchanged.
+func Aligned(d time.Duration) time.Duration {
+	if d < beat {
+		return d
+	}
+	end := time.Now().Add(d)
+	return d - end.Sub(end.Truncate(beat))
+}
+
+// Pause is Sleep for Aligned(d). Use it in a loop that runs while the agent is idle, and that
+// may come round early.
+func Pause(ctx context.Context, d time.Duration) error { return Sleep(ctx, Aligned(d)) }

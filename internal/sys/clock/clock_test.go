@@ -21,3 +21,23 @@ func TestSleep(t *testing.T) {
 		}
 	})
 }
+
+// TestPause: a pause ends on a beat, never later than a Sleep would, and less than a beat earlier.
+func TestPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, d := range []time.Duration{beat, 300 * time.Millisecond, time.Second} {
+			for _, work := range []time.Duration{0, time.Nanosecond, beat - time.Nanosecond, 3 * beat / 2} {
+				time.Sleep(work)
+				began := time.Now()
+				err := Pause(t.Context(), d)
+				if now, took := time.Now(), time.Since(began); err != nil || took > d || took <= d-beat || !now.Truncate(beat).Equal(now) {
+					t.Errorf("a pause of %s after %s of work took %s and ended at %s: %v", d, work, took, now, err)
+				}
+			}
+		}
+		time.Sleep(time.Millisecond)
+		if got := Aligned(beat / 2); got != beat/2 {
+			t.Errorf("a short pause became %s", got)
+		}
+	})
+}
