@@ -52,13 +52,14 @@ func (bs *Backups) newShipping() (*shipping, error) {
 		return nil, err
 	}
 	member := &statusOf{dial: bs.Dial, url: bs.ClientURL()}
+	quiet := &quietStatus{walDir: bs.WALDir(), status: member.ask}
 	var st ship.Store = bs.Store
 	if bs.pair != nil {
 		st = bs.pair
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: codec,
-		Status: member.ask, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: quiet.ask, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of this member's oldest committed entry that is not in the store; 0 if all are stored.",
 		func() float64 { return s.Unshipped(time.Now()).Seconds() })
 	return &shipping{s, member}, nil
