@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -51,6 +52,9 @@ type Compaction struct {
 func ReadCompaction(metrics io.Reader) (c Compaction, err error) {
 	lines := bufio.NewScanner(metrics)
 	for lines.Scan() {
+		if !bytes.HasPrefix(lines.Bytes(), []byte("etcd_debugging_mvcc_")) { // copy no other line
+			continue
+		}
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		into := map[string]*int64{"etcd_debugging_mvcc_compact_revision": &c.Revision, "etcd_debugging_mvcc_db_compaction_last": &c.Ended}[name]
 		if into == nil {

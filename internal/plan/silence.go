@@ -19,6 +19,7 @@ const hungPatience = 10
 // dead: all who could tell have found no life for as long.
 func Listen(o Observation, passed time.Duration) map[cluster.MemberID]Probe {
 	out := maps.Clone(o.Probes)
+	o = o.withAnswers()
 	h := survey(o)
 	for _, s := range slices.Concat(h.voters, h.learners) {
 		p, known := out[s.ID]

@@ -51,7 +51,7 @@ type Gossip struct {
 	viewErrSince time.Time
 	tracing      tracing
 	heard        map[string]*contact // other agents, by agent URL
-	guests       map[string]heardReport
+	guests       map[string]*heardReport
 	speeds       map[string]*lateness // of their reports, by peer URL
 	reached      bool                 // every voter has connected to this agent once
 	others       map[string]bool      // agents of other clusters that have been logged, by peer URL
@@ -59,7 +59,7 @@ type Gossip struct {
 
 // New returns a Gossip that has heard of nobody yet.
 func New(n *node.Node, p Parts) *Gossip {
-	return &Gossip{Node: n, Parts: p, heard: map[string]*contact{}, guests: map[string]heardReport{}, speeds: map[string]*lateness{}, others: map[string]bool{},
+	return &Gossip{Node: n, Parts: p, heard: map[string]*contact{}, guests: map[string]*heardReport{}, speeds: map[string]*lateness{}, others: map[string]bool{},
 		silent: n.Counters("silent_exchanges_total", "Status exchanges that another agent did not answer.").WithLabelValues()}
 }
 
@@ -281,7 +281,7 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 		return
 	}
 	old, known := gs.guests[r.PeerURL]
-	gs.guests[r.PeerURL] = heardReport{r, now}
+	gs.guests[r.PeerURL] = &heardReport{r, now}
 	gs.learn(r, !known || Matters(old.report, r))
 }
 
@@ -331,10 +331,14 @@ func Matters(a, b cluster.Report) bool {
 // the peer URLs where only an etcd answers, as far as the last try tells: the next
 // may take longer than that. Called with mu held.
 func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strangers []string) {
-	newest := map[string]heardReport{}
+	type heard struct {
+		report *cluster.Report // a report is too large to copy twice
+		at     time.Time
+	}
+	newest := map[string]heard{}
 	for _, c := range gs.heard {
 		if !c.at.IsZero() {
-			newest[c.report.PeerURL] = heardReport{c.report, c.at}
+			newest[c.report.PeerURL] = heard{&c.report, c.at}
 		}
 		if !c.seen.IsZero() && (c.seen.Equal(c.tried) || now.Sub(c.seen) <= node.ReportFresh) {
 			strangers = append(strangers, c.peerURL)
@@ -346,12 +350,12 @@ func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strange
 			continue
 		}
 		if h, ok := newest[u]; !ok || g.report.At.After(h.report.At) {
-			newest[u] = g
+			newest[u] = heard{&g.report, g.at}
 		}
 	}
 	for u, h := range newest {
 		if now.Sub(h.at) <= node.ReportFresh && u != gs.PeerURL() {
-			reports = append(reports, h.report)
+			reports = append(slices.Grow(reports, len(newest)-len(reports)), *h.report)
 		}
 	}
 	slices.SortFunc(reports, func(x, y cluster.Report) int { return cmp.Compare(x.PeerURL, y.PeerURL) })

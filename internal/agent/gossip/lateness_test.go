@@ -126,7 +126,7 @@ func TestNewestReport(t *testing.T) {
 	for _, sent := range []time.Duration{-time.Second, time.Second} {
 		a := listener(t, node.Config{})
 		a.heard["http://b:2378"] = &contact{report: report(0), at: now}
-		a.guests["http://b:2380"] = heardReport{report(sent), now.Add(-sent / 2)}
+		a.guests["http://b:2380"] = &heardReport{report(sent), now.Add(-sent / 2)}
 		reports, _ := a.freshReports(now)
 		if want := now.Add(max(0, sent)).Round(0); len(reports) != 1 || !reports[0].At.Equal(want) {
 			t.Errorf("sent %s after the answer: %+v", sent, reports)

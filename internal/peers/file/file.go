@@ -25,6 +25,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -40,6 +42,13 @@ type Source struct {
 	path   string
 	ports  entry.Ports
 	steady entry.Steady
+	last   atomic.Pointer[parsed]
+}
+
+// parsed is a file's content, and the peers in it.
+type parsed struct {
+	data  []byte
+	peers []cluster.Peer
 }
 
 // Open takes file:///path and does not look at the file, which may come later.
@@ -73,11 +82,23 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	if cut(data) && time.Since(at) < settled {
 		return cluster.View{}, fmt.Errorf("reading peers from %s: no newline at the end of the last line, and the file has just changed; it may be half written", s.path)
 	}
-	peers, err := parse(data, s.ports)
+	peers, err := s.peersIn(data)
 	if err != nil {
 		return cluster.View{}, fmt.Errorf("reading peers from %s: %w", s.path, err)
 	}
 	return s.steady.Hold(cluster.View{Peers: peers, Authoritative: true}, time.Now()), nil
+}
+
+// peersIn parses data, unless the file was the same last time.
+func (s *Source) peersIn(data []byte) ([]cluster.Peer, error) {
+	if last := s.last.Load(); last != nil && bytes.Equal(last.data, data) {
+		return slices.Clone(last.peers), nil
+	}
+	peers, err := parse(data, s.ports)
+	if err == nil {
+		s.last.Store(&parsed{data, slices.Clone(peers)})
+	}
+	return peers, err
 }
 
 // steady is the content of a file that nobody touched meanwhile: the open file

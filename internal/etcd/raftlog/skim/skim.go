@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+	"sync"
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -16,6 +17,9 @@ const skimLimit = 16 << 20
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// readers are reused, because an idle agent looks for new records every second.
+var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 32<<10) }}
+
 // Records tells of each record of a segment that is beyond doubt, its checksum included:
 // its wal type, and its data until take returns. It stops where take says so, whose
 // record is not counted then, and before anything else: the log's end, a torn or a
@@ -23,7 +27,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // entries that a segment may hold. sum is the running checksum, 0 where it is not known;
 // n is how many bytes it has gone on.
 func Records(segment io.Reader, sum uint32, take func(kind int64, data []byte) (bool, error)) (n int64, _ uint32, err error) {
-	in := bufio.NewReaderSize(segment, 32<<10)
+	in := readers.Get().(*bufio.Reader)
+	in.Reset(segment)
+	defer func() { in.Reset(nil); readers.Put(in) }()
 	var length [8]byte
 	var buf, data []byte
 	var kind int64
