@@ -149,6 +149,7 @@ func Ailments(o Observation) (all []Ailment) {
 	if !o.IsKeeper() {
 		return nil
 	}
+	o = o.withAnswers()
 	for _, s := range survey(o).voters {
 		if a := s.ailment(o); a.Kind != "" {
 			all = append(all, Ailment{s.Label(), a})

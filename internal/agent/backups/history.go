@@ -97,8 +97,12 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 
 // shipperDiverged returns the difference that some node's shipper has found from that history.
 func shipperDiverged(s *node.Snapshot, epoch cluster.Epoch, h cluster.History) string {
-	for _, r := range append([]cluster.Report{s.Report}, s.Observation.Reports...) {
-		if l := r.Log; l != nil && l.Diverged != "" && l.End.Epoch == epoch && l.End.History() == h {
+	logs := []*cluster.LogReport{s.Report.Log}
+	for i := range s.Observation.Reports {
+		logs = append(logs, s.Observation.Reports[i].Log)
+	}
+	for _, l := range logs {
+		if l != nil && l.Diverged != "" && l.End.Epoch == epoch && l.End.History() == h {
 			return l.Diverged
 		}
 	}

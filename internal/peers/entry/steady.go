@@ -36,6 +36,9 @@ func (s *Steady) Hold(v cluster.View, now time.Time) cluster.View {
 	}
 	held := slices.Clone(v.Peers)
 	for name, m := range was {
+		if _, listed := s.known[name]; listed {
+			continue
+		}
 		if m.missing.IsZero() {
 			m.missing = now
 		}
