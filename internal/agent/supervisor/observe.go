@@ -86,6 +86,8 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, now time.Time, f *Facts) 
 		sv.closeOwn()
 		return
 	}
+	ctx, cancel := untilExit(ctx, sv.Done())
+	defer cancel()
 	s, members, err := sv.askOwn(ctx)
 	sv.keepLocal(ctx, s, members)
 	switch {
@@ -175,6 +177,8 @@ func (sv *Supervisor) askOwn(ctx context.Context) (cluster.EtcdState, []cluster.
 			return s, nil, err
 		}
 	}
+	ctx, stop := whileLed(ctx, sv.own.Status)
+	defer stop()
 	members, _, err := sv.own.Members(ctx)
 	return s, members, err
 }
