@@ -77,9 +77,6 @@ func (s Survivor) seed(ctx context.Context) error {
 	if err := etcd.ForceCommit(copied); err != nil {
 		return err
 	}
-	if err := etcd.RenewIdentity(copied); err != nil {
-		return err
-	}
 	disk := etcd.ReadDisk(s.Scratch, copied)
 	if disk.State != cluster.DiskData {
 		return fmt.Errorf("the copied data directory is %q: %s", disk.State, disk.Detail)

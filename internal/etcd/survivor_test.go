@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -51,8 +52,8 @@ func TestTheSurvivorKeepsEveryAcknowledgedWrite(t *testing.T) {
 	if forced.Applied < disk.Index || forced.Revision < plain.Revision {
 		t.Errorf("applied %d of %d; revision %d, without ForceCommit %d", forced.Applied, disk.Index, forced.Revision, plain.Revision)
 	}
-	if list, _, err := with.agent.Members(limit(t)); err != nil || len(list) != 1 || list[0].ID != disk.MemberID {
-		t.Errorf("the new cluster of one: %v, %v", list, err)
+	if list, _, err := with.agent.Members(limit(t)); err != nil || len(list) != 1 || list[0].ID == disk.MemberID {
+		t.Errorf("the new cluster of one, under a new member ID: %v, %v", list, err)
 	}
 }
 
@@ -212,7 +213,9 @@ func appendUncommitted(t *testing.T, dir string, disk cluster.Disk, n int) {
 	t.Helper()
 	from, err := lastSnapshot(dir)
 	must(t, err)
-	w, _, _, err := openLogForWriting(dir, from)
+	w, err := wal.Open(zap.NewNop(), dir, from)
+	must(t, err)
+	_, _, _, err = w.ReadAll()
 	must(t, err)
 	must(t, w.Save(nil, markedEntries(t, disk, n)))
 	must(t, w.Close())
