@@ -10,16 +10,19 @@ import (
 	"time"
 )
 
-// bySize runs a benchmark on three voters with default settings, for each database size.
-// mib is the size of the values, which is 70% of the database.
+// bySize runs a benchmark on three voters, for each database size. The settings are the defaults,
+// except for a quota that holds 2 GB.
 func bySize(b *testing.B, targets map[string]time.Duration, run func(b *testing.B, r *rig, size string, target time.Duration)) {
 	for _, size := range []struct {
 		name string
-		mib  int
+		mib  int // of values, which take 70% of the database
 	}{{"small", 0}, {"200MB", 140}, {"2GB", 1400}} {
 		b.Run(size.name, func(b *testing.B) {
 			for b.Loop() {
-				r := shippingTrio(b)
+				r := newRig(b, "--etcd-flags=--quota-backend-bytes=8589934592")
+				startAll(r.trio())
+				r.voters(time.Minute, abc...)
+				r.writeMany(r.client(abc...), "before-", 20)
 				fill(b, r.client(abc...), size.mib)
 				r.awaitShipped(r.client(abc...))
 				time.Sleep(6 * time.Second) // etcd changes no membership within 5 s of a new connection
