@@ -22,8 +22,10 @@ func bySize(b *testing.B, targets map[string]time.Duration, run func(b *testing.
 				r := newRig(b, "--etcd-flags=--quota-backend-bytes=8589934592")
 				startAll(r.trio())
 				r.voters(time.Minute, abc...)
-				r.writeMany(r.client(abc...), "before-", 20)
 				fill(b, r.client(abc...), size.mib)
+				must(b, r.patiently(b.Context(), "backup", "create", r.leader(abc...).agentFlag())) // the fill may outrun log shipping
+				r.ships(5*time.Minute, r.nodes["a"], r.nodes["b"], r.nodes["c"])
+				r.writeMany(r.client(abc...), "before-", 20)
 				r.awaitShipped(r.client(abc...))
 				time.Sleep(6 * time.Second) // etcd changes no membership within 5 s of a new connection
 				syscall.Sync()
