@@ -1,8 +1,8 @@
 // Package split divides the connections of one TLS port between a gRPC server and an HTTP server.
 //
-// gRPC's own transport is faster than Go's HTTP server, shares a connection fairly between streams,
-// and can drain. It serves nothing but gRPC, so it gets only the connections of gRPC clients. The HTTP
-// server gets all others, and must serve gRPC too. See DESIGN.md.
+// gRPC's own transport is faster than Go's HTTP server, and can drain. It serves nothing but gRPC,
+// so it gets only the connections of gRPC clients. The HTTP server gets all others, and must serve
+// gRPC too. See DESIGN.md.
 package split
 
 import (
