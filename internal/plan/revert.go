@@ -26,16 +26,20 @@ func delayStart(o Observation) (Decision, bool) {
 // may be from before the reverted members went down.
 //
 // Members that start together would each take the first place while the other's agent is not
-// listening yet. So an agent that has just started waits to hear from every voter.
+// listening yet. So an agent that has just started waits to hear from every voter. It also waits
+// for an outdated report to be replaced, because that may lack the last entries.
 func yieldElection(o Observation) (Decision, bool) {
 	v := sortVoters(o)
 	place := slices.IndexFunc(v.behind, func(r cluster.Report) bool { return r.PeerURL == o.Self.PeerURL })
+	surveying := o.Now.Sub(o.Self.Since) < ledgerPatience
 	switch {
+	case v.outdated && surveying:
+		return wait("startup_survey"), true
 	case place < 0, len(v.behind)+len(v.silent) < v.quorum:
 	case len(v.current) > 0 && place >= v.quorum-1:
 		return wait("reverted_awaits_leader", join2(v.current)), true
 	case len(v.current) > 0:
-		return wait("startup_survey", join2(v.silent)), len(v.silent) > 0 && o.Now.Sub(o.Self.Since) < ledgerPatience
+		return wait("startup_survey", join2(v.silent)), len(v.silent) > 0 && surveying
 	case len(v.silent) == 0: // no disk has more, and the leader starts a new history
 	case v.agentless >= v.quorum: // they have elected a leader without this vote
 	case v.agentless > 0 && place+len(v.silent) < v.quorum: // no quorum forms without the disk that has the writes
@@ -67,10 +71,12 @@ type voterDisks struct {
 	silent  []string
 	// agentless counts the silent ones whose etcd answers.
 	agentless int
+	// outdated says that a voter reports a quorum, although a quorum of the others does not.
+	outdated bool
 }
 
 func sortVoters(o Observation) (v voterDisks) {
-	committed, voters := knownCommit(o), 0
+	committed, voters, led := knownCommit(o), 0, 0
 	for _, s := range suspects(o) {
 		r, holds := holder(o, s)
 		if s.Learner || r.Disk.Removed {
@@ -83,6 +89,9 @@ func sortVoters(o Observation) (v voterDisks) {
 			v.behind = append(v.behind, r)
 		case holds && !namedLost(o, s):
 			v.current = append(v.current, r.Name)
+			if r.Etcd.HasQuorum() {
+				led++
+			}
 		case !provenLost(o, s):
 			v.silent = append(v.silent, s.Label())
 			if slices.ContainsFunc(o.Strangers, s.Listens) {
@@ -98,6 +107,7 @@ func sortVoters(o Observation) (v voterDisks) {
 	}
 	slices.SortFunc(v.behind, func(a, b cluster.Report) int { return cmp.Or(stopped(a)-stopped(b), cmp.Compare(a.Name, b.Name)) })
 	v.quorum = cluster.Quorum(voters)
+	v.outdated = led > 0 && voters-led >= v.quorum
 	return v
 }
 

@@ -24,6 +24,7 @@ func revertRows() map[string]row {
 	diverged := ledger(func(l *Ledger) { l.Diverged = true })
 	unled := func(o *Observation) { o.Process.Unled = true }
 	stoppedB := says("b", func(r *cluster.Report) { r.Etcd.Running = false })
+	follows := func(name string) opt { return says(name, func(r *cluster.Report) { r.Etcd.Healthy = true }) }
 	etcdAt := func(names ...string) opt {
 		return func(o *Observation) {
 			for _, n := range names {
@@ -82,9 +83,14 @@ func revertRows() map[string]row {
 		"the other has just decided to start":                {old(justStarted, oldB, stoppedB, says("b", func(r *cluster.Report) { r.Code = "data_usable" }), newC), yields},
 		"the unheard one could not complete a quorum":        {old(justStarted, newC, holds("d", 1, 5, 150), checkpoint(voters("a", "b", "c", "d")...), peers("a", "b", "c", "d")), start},
 
+		"a report of a quorum is outdated":      {ended(data(1), justStarted, oldB, holds("c", 1, 5, 100), follows("c")), asking},
+		"and nothing confirms the leader's":     {ended(data(1), justStarted, leads("b", abc...)), asking},
+		"the outdated report stays":             {ended(data(1), oldB, holds("c", 1, 5, 100), follows("c")), start},
+		"the others could not elect without it": {ended(data(1), justStarted, oldB, follows("b"), checkpoint(voters("a", "b")...), peers("a", "b")), start},
+
 		"others have not been asked":         {ended(data(1), justStarted, surveying), asking},
 		"asking takes too long":              {ended(data(1), surveying), start},
-		"the leader has answered":            {ended(data(1), justStarted, surveying, leads("b", abc...)), start},
+		"the leader has answered":            {ended(data(1), justStarted, surveying, leads("b", abc...), holds("c", 1, 5, 100), follows("c")), start},
 		"it lists another address":           {ended(copyOfC, justStarted, surveying, leads("b", abc...)), asking},
 		"a clone":                            {ended(copyOfC, newC), clone + "MarkClone{http://c:2380}"},
 		"a running clone":                    {ended(copyOfC, newC, running), clone + "StopEtcd{}, MarkClone{http://c:2380}"},
