@@ -36,6 +36,10 @@ type Proxy struct {
 	t    testing.TB
 	moto *url.URL
 
+	// turns limit the requests that moto serves at once, for the services that agents poll. moto
+	// finishes abandoned requests too, so a burst of timeouts and retries would otherwise never end.
+	turns map[string]chan struct{}
+
 	// moment is held while moto and the proxy change one after the other what a
 	// group looks like: nobody sees it half done, as a smaller group.
 	moment sync.RWMutex
@@ -68,6 +72,7 @@ func New(t testing.TB, motoEndpoint string) *Proxy {
 	p := &Proxy{t: t, moto: target, faults: map[string]Fault{}, cleared: make(chan struct{}), addresses: map[string]addresses{},
 		forgotten: map[string]bool{}, machines: map[string]*machine{}, queues: map[string]string{}, surplus: map[string]int{},
 		launchFirst: map[string]bool{}, connected: map[string]bool{}, onTerminated: func(string) {}}
+	p.turns = map[string]chan struct{}{"s3": make(chan struct{}, 4), "ec2": make(chan struct{}, 2)}
 	srv := httptest.NewServer(p)
 	p.URL = srv.URL
 	t.Cleanup(func() { p.Heal(); srv.CloseClientConnections(); srv.Close() })
@@ -166,6 +171,14 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if c.Service == "autoscaling" {
 		p.moment.RLock()
 		defer p.moment.RUnlock()
+	}
+	if turns := p.turns[c.Service]; turns != nil {
+		select {
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
+		case <-r.Context().Done():
+			return
+		}
 	}
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(pr *httputil.ProxyRequest) {

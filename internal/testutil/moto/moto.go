@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -129,6 +130,7 @@ var running = regexp.MustCompile(`Running on (http://127\.0\.0\.1:[0-9]+)`)
 
 func serve(python string) (string, error) {
 	cmd := exec.Command(python, "-c", script)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if _, err := cmd.StdinPipe(); err != nil {
 		return "", err
 	}
@@ -139,6 +141,9 @@ func serve(python string) (string, error) {
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
+	// Linux shares CPU time by session, and each etcd has its own. One moto serves them all, so it
+	// gets a larger share where this user may grant it.
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", cmd.Process.Pid), []byte("-10"), 0)
 	said := make(chan string, 1)
 	go func() {
 		drain(bufio.NewScanner(stderr), said)
