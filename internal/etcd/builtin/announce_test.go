@@ -20,24 +20,36 @@ import (
 	"github.com/quorate/quorate/internal/testutil/process"
 )
 
+// timedJoiner gets its entries, and begins to stop, so long after it began.
+type timedJoiner struct {
+	began          time.Time
+	entries, stops time.Duration
+}
+
+func (j timedJoiner) hasEntries() bool { return time.Since(j.began) >= j.entries }
+func (j timedJoiner) stopping() bool   { return time.Since(j.began) >= j.stops }
+
 func TestAnnouncementIsHeld(t *testing.T) {
-	const never = time.Hour
+	const never, s, joins = time.Hour, time.Second, embed.ClusterStateFlagExisting
 	for name, row := range map[string]struct {
-		state                   string
-		snapshot, entries, want time.Duration
+		state                                  string
+		arrives, applied, entries, stops, want time.Duration
 	}{
-		"until a snapshot arrives": {embed.ClusterStateFlagExisting, time.Second, never, time.Second},
-		"until entries arrive":     {embed.ClusterStateFlagExisting, never, time.Second, time.Second},
-		"until the limit":          {embed.ClusterStateFlagExisting, never, never, announceLimit},
-		"not unless it joins":      {embed.ClusterStateFlagNew, never, never, 0},
+		"until a snapshot is applied":     {joins, s, 9 * s, 2 * s, never, 9 * s},
+		"until the limit for a snapshot":  {joins, s, never, never, never, s + snapshotLimit},
+		"until etcd stops":                {joins, s, never, never, 3 * s, 3 * s},
+		"until entries arrive":            {joins, never, never, s, never, s},
+		"until the limit for any message": {joins, never, never, never, never, announceLimit},
+		"not unless it joins":             {embed.ClusterStateFlagNew, never, never, never, never, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cfg, began, opened := embed.NewConfig(), time.Now(), false
 				cfg.ClusterState = row.state
 				cues := map[string]func(){serves: func() { opened = true }}
-				holdAnnouncement(cfg, cues, func() bool { return time.Since(began) >= row.entries })
-				defer time.AfterFunc(row.snapshot, func() { cues[receiving]() }).Stop()
+				holdAnnouncement(cfg, cues, timedJoiner{began, row.entries, row.stops})
+				defer time.AfterFunc(row.arrives-time.Millisecond, func() { cues[receiving]() }).Stop()
+				defer time.AfterFunc(row.applied-time.Millisecond, func() { cues[applied]() }).Stop()
 				propose := func(when string, want time.Duration) {
 					if on := cfg.ServerFeatureGate.Enabled(features.PriorityRequest); on || time.Since(began) != want {
 						t.Errorf("%s: answered %t after %s, want false after %s", when, on, time.Since(began), want)
@@ -122,6 +134,9 @@ func TestSnapshotPrecedesAnnouncement(t *testing.T) {
 		m.awaitStatus(t)
 		if got := m.snapshotIndex(t); got != added {
 			t.Fatalf("%s got a snapshot at index %d, want %d", name, got, added)
+		}
+		if log, _ := os.ReadFile(m.log); !strings.Contains(string(log), `"msg":"`+applied+`"`) {
+			t.Fatalf("%s has not logged %q, which ends the hold", name, applied)
 		}
 		must(t, m.process.Kill())
 		must(t, leader.Remove(t.Context(), id))

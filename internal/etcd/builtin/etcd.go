@@ -72,7 +72,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	peers := doorsOf(cfg.ListenPeerUrls)
 	cues := map[string]func(){reads: peers.close, serves: peers.open, unpublished: func() { time.Sleep(publishPause) }}
 	g := &gated{up: make(chan struct{})}
-	holdAnnouncement(cfg, cues, g.hasEntries)
+	holdAnnouncement(cfg, cues, g)
 	log := cfg.GetLogger().WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
 		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{c, &g.ports})), cues}
 	}))
