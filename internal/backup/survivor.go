@@ -67,14 +67,7 @@ func (s Survivor) check() error {
 
 func (s Survivor) seed(ctx context.Context) error {
 	copied := filepath.Join(s.Scratch, "etcd")
-	if err := os.MkdirAll(copied, 0o700); err != nil {
-		return err
-	}
-	// What else is in there is not etcd's, and may be this very directory.
-	if err := etcd.CopyDir(filepath.Join(copied, "member"), filepath.Join(s.DataDir, "member")); err != nil {
-		return err
-	}
-	if err := etcd.ForceCommit(copied); err != nil {
+	if err := etcd.ForceCommit(copied, s.DataDir); err != nil {
 		return err
 	}
 	disk := etcd.ReadDisk(s.Scratch, copied)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -14,40 +13,57 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/quorate/quorate/internal/sys/durable"
 )
 
-// ForceCommit makes every entry in a stopped member's log committed. It is
-// for a copy of the survivor that seeds the next epoch: started with
-// --force-new-cluster, etcd throws away what lies above the commit index in
-// the file, and that index lags, so acknowledged writes would be lost. An
-// entry that never had a quorum comes to life too: a write that nobody was
-// told about, which is no lie to anyone.
+// ForceCommit copies a stopped member's data from etcdDir into the empty directory dst, with every
+// entry of its log committed. It only reads etcdDir. A crash leaves a copy that is of no use.
+//
+// The copy is for the survivor that starts the next epoch. With --force-new-cluster, etcd drops the
+// entries above the commit index in the file, and that index lags, so acknowledged writes would be
+// lost. An entry that never had a quorum is applied too: no client was told that it had failed.
 //
 // The log is written anew under a member ID that was never used. etcd exits when it
 // applies, or has applied, the removal of its own ID, and --force-new-cluster cannot
 // add a removed ID: under its old one, a removed member's log could never be replayed.
-//
-// A crash in it leaves a copy that is of no use. Doing it twice is fine.
-func ForceCommit(etcdDir string) error {
-	if err := forceCommit(walDir(etcdDir)); err != nil {
+func ForceCommit(dst, etcdDir string) error {
+	if err := forceCommit(dst, etcdDir); err != nil {
 		return fmt.Errorf("committing the whole log of %s: %w", etcdDir, err)
 	}
 	return nil
 }
 
-func forceCommit(dir string) error {
-	from, err := lastSnapshot(dir)
-	if err != nil {
+func forceCommit(dst, etcdDir string) error {
+	if err := os.MkdirAll(filepath.Join(dst, memberDir), 0o700); err != nil {
 		return err
 	}
-	metadata, state, entries, err := readLog(dir, from)
-	if err != nil {
+	var all errgroup.Group
+	var copied entryID
+	var whole logEnd
+	all.Go(func() error { return CopyDir(filepath.Dir(dbFile(dst)), filepath.Dir(dbFile(etcdDir))) })
+	all.Go(func() (err error) { copied, err = commitLog(walDir(dst), etcdDir); return err })
+	all.Go(func() (err error) { whole, err = (&walReader{dir: walDir(etcdDir)}).read(); return err })
+	if err := all.Wait(); err != nil {
 		return err
 	}
-	last := entryID{from.GetTerm(), from.GetIndex()}
+	if last := whole.last(); copied != last { // etcd's reader takes a cut in any file for the end
+		return fmt.Errorf("the log ends at entry %d, but could be copied only up to entry %d", last.Index, copied.Index)
+	}
+	return nil
+}
+
+// commitLog writes the new log into dst, and returns its last entry.
+func commitLog(dst, etcdDir string) (last entryID, _ error) {
+	from, err := lastSnapshot(walDir(etcdDir))
+	if err != nil {
+		return last, err
+	}
+	metadata, state, entries, err := readLog(walDir(etcdDir), from)
+	if err != nil {
+		return last, err
+	}
+	last = entryID{from.GetTerm(), from.GetIndex()}
 	if n := len(entries); n > 0 {
 		last = entryID{entries[n-1].GetTerm(), entries[n-1].GetIndex()}
 	}
@@ -55,9 +71,23 @@ func forceCommit(dir string) error {
 		state = committed(state, last)
 	}
 	if metadata, err = strangerOf(metadata); err != nil {
-		return err
+		return last, err
 	}
-	return replaceLog(dir, metadata, from, state, entries)
+	if applied, _, err := Position(etcdDir); err == nil { // otherwise etcd judges the database
+		emptyAppliedWrites(entries, applied)
+	}
+	return last, writeLog(dst, metadata, from, state, entries)
+}
+
+// emptyAppliedWrites drops the content of the writes that the database already holds. They are most
+// of a log, and etcd would read them several times only to skip them.
+func emptyAppliedWrites(entries []*raftpb.Entry, applied uint64) {
+	for _, e := range entries {
+		var r etcdserverpb.InternalRaftRequest
+		if e.GetIndex() <= applied && e.GetType() == raftpb.EntryNormal && proto.Unmarshal(e.Data, &r) == nil && (r.Put != nil || r.Txn != nil) {
+			e.Data = nil
+		}
+	}
 }
 
 // committed is the hard state that has everything up to last committed. A
@@ -82,28 +112,19 @@ func lastSnapshot(dir string) (*walpb.Snapshot, error) {
 	return snaps[len(snaps)-1], nil
 }
 
-// readLog reads a log as etcd does at its start: a torn last record,
-// which was never acknowledged, is cut off once.
+// readLog reads a log as etcd does at its start. It leaves out a torn last record, which was never
+// acknowledged.
 func readLog(dir string, from *walpb.Snapshot) (metadata []byte, _ *raftpb.HardState, _ []*raftpb.Entry, _ error) {
-	for repaired := false; ; repaired = true {
-		w, err := wal.Open(zap.NewNop(), dir, from)
-		if err != nil {
-			return nil, nil, nil, err
-		}
-		metadata, state, entries, err := w.ReadAll()
-		if err = errors.Join(err, w.Close()); err == nil {
-			return metadata, state, entries, nil
-		}
-		if repaired || !errors.Is(err, io.ErrUnexpectedEOF) || !wal.Repair(zap.NewNop(), dir) {
-			return nil, nil, nil, err
-		}
+	w, err := wal.OpenForRead(zap.NewNop(), dir, from)
+	if err != nil {
+		return nil, nil, nil, err
 	}
+	defer w.Close()
+	return w.ReadAll()
 }
 
-// replaceLog writes a new log and puts it in the place of dir.
-func replaceLog(dir string, metadata []byte, from *walpb.Snapshot, state *raftpb.HardState, entries []*raftpb.Entry) error {
-	renewed := filepath.Join(filepath.Dir(dir), "wal.renewed")
-	w, err := wal.Create(zap.NewNop(), renewed, metadata)
+func writeLog(dir string, metadata []byte, from *walpb.Snapshot, state *raftpb.HardState, entries []*raftpb.Entry) error {
+	w, err := wal.Create(zap.NewNop(), dir, metadata)
 	if err != nil {
 		return err
 	}
@@ -113,13 +134,7 @@ func replaceLog(dir string, metadata []byte, from *walpb.Snapshot, state *raftpb
 	if err == nil {
 		err = w.Save(state, entries)
 	}
-	if err = errors.Join(err, w.Close()); err != nil {
-		return err
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		return err
-	}
-	return durable.Rename(renewed, dir)
+	return errors.Join(err, w.Close())
 }
 
 // strangerOf is the metadata of a log in the same cluster, under another member id.

@@ -35,8 +35,8 @@ func TestTheSurvivorKeepsEveryAcknowledgedWrite(t *testing.T) {
 		t.Fatalf("the survivor's disk: %+v", disk)
 	}
 	with, without := copyOf(t, survivor, "with", "127.0.0.75"), copyOf(t, survivor, "without", "127.0.0.76")
-	must(t, ForceCommit(with.cfg.DataDir))
-	must(t, ForceCommit(with.cfg.DataDir)) // twice is once
+	forceCommitInPlace(t, with)
+	forceCommitInPlace(t, with) // twice is once
 	end := (&walReader{dir: walDir(with.cfg.DataDir)})
 	if got, err := end.read(); err != nil || got.commit != disk.Index || got.last() != (entryID{disk.Term, disk.Index}) {
 		t.Fatalf("after ForceCommit: %+v, %v; want everything up to %d committed", got, err, disk.Index)
@@ -71,7 +71,7 @@ func TestForceCommitAppliesWhatTheFileCallsUncommitted(t *testing.T) {
 	}
 	with, without := copyOf(t, m, "with", "127.0.0.78"), copyOf(t, m, "without", "127.0.0.79")
 	tear(t, walDir(with.cfg.DataDir)) // a power cut tears the end, too
-	must(t, ForceCommit(with.cfg.DataDir))
+	forceCommitInPlace(t, with)
 	startAlone(t, with)
 	startAlone(t, without)
 	if kept := logHolds(t, with, before.Index+5); kept != 5 {
@@ -82,8 +82,60 @@ func TestForceCommitAppliesWhatTheFileCallsUncommitted(t *testing.T) {
 	}
 }
 
+func forceCommitInPlace(t *testing.T, m *member) {
+	t.Helper()
+	original := t.TempDir()
+	must(t, os.Rename(filepath.Join(m.cfg.DataDir, memberDir), filepath.Join(original, memberDir)))
+	must(t, ForceCommit(m.cfg.DataDir, original))
+}
+
+func TestOnlyAppliedWritesAreEmptied(t *testing.T) {
+	put := &etcdserverpb.InternalRaftRequest{Put: &etcdserverpb.PutRequest{Key: []byte("k")}}
+	txn := &etcdserverpb.InternalRaftRequest{Txn: &etcdserverpb.TxnRequest{}}
+	grant := &etcdserverpb.InternalRaftRequest{LeaseGrant: &etcdserverpb.LeaseGrantRequest{ID: 1}}
+	var entries []*raftpb.Entry
+	for i, r := range []*etcdserverpb.InternalRaftRequest{put, grant, put, txn, put} {
+		data, err := proto.Marshal(r)
+		must(t, err)
+		entries = append(entries, &raftpb.Entry{Index: new(uint64(i + 1)), Data: data})
+	}
+	entries[2].Type = raftpb.EntryConfChange.Enum()
+	emptyAppliedWrites(entries, 4)
+	for i, emptied := range []bool{true, false, false, true, false} {
+		if got := len(entries[i].Data) == 0; got != emptied {
+			t.Errorf("entry %d emptied: %t, want %t", i+1, got, emptied)
+		}
+	}
+}
+
+// A file that is cut short in the middle of the log is damage, and not a torn end.
+func TestForceCommitRefusesACutLog(t *testing.T) {
+	defer func(size int64) { wal.SegmentSizeBytes = size }(wal.SegmentSizeBytes)
+	wal.SegmentSizeBytes = 16 << 10
+	dir := t.TempDir()
+	must(t, os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700))
+	metadata, err := proto.Marshal(&etcdserverpb.Metadata{NodeID: new(uint64(1)), ClusterID: new(uint64(1))})
+	must(t, err)
+	w, err := wal.Create(zap.NewNop(), walDir(dir), metadata)
+	must(t, err)
+	for i := range uint64(12) {
+		must(t, w.Save(&raftpb.HardState{Term: new(uint64(1))}, []*raftpb.Entry{{Term: new(uint64(1)), Index: new(i + 1), Data: slices.Repeat([]byte{1}, 4<<10)}}))
+	}
+	must(t, w.Close())
+	must(t, ForceCommit(t.TempDir(), dir))
+
+	files, err := filepath.Glob(filepath.Join(walDir(dir), "*.wal"))
+	if err != nil || len(files) < 3 {
+		t.Fatalf("the log's files: %v, %v", files, err)
+	}
+	must(t, os.Truncate(files[1], 6<<10))
+	if err := ForceCommit(t.TempDir(), dir); err == nil {
+		t.Error("the entries after the cut were dropped without an error")
+	}
+}
+
 func TestForceCommitOfNothing(t *testing.T) {
-	if err := ForceCommit(t.TempDir()); err == nil {
+	if err := ForceCommit(t.TempDir(), t.TempDir()); err == nil {
 		t.Error("no log, and no error")
 	}
 }
