@@ -83,7 +83,17 @@ func SeeksBackup(o Observation) bool {
 	if o.Etcd.Value().HasQuorum() || o.Disk.State != cluster.DiskData && !Bereft(o) {
 		return false
 	}
-	return nobodyLeft(o) || quorumEnded(o) || o.Now.Sub(o.Self.Since) >= wait && o.Now.Sub(o.UnhealthySince) >= wait
+	waited := o.Now.Sub(o.Self.Since) >= wait && o.Now.Sub(o.UnhealthySince) >= wait
+	if o.Disk.State != cluster.DiskData { // an empty node restores nothing while a survivor does
+		_, lost, _, survivors := census(o)
+		if o.Ledger.Charter.Value().Seed.Kind == cluster.SeedSurvivor && o.Ledger.Ready.Absent() && lost == 0 {
+			return false
+		}
+		if len(survivors) > 0 {
+			return waited // for the preview of `quorate recover`
+		}
+	}
+	return nobodyLeft(o) || quorumEnded(o) || waited
 }
 
 // Bereft says that this node has nothing to start with, and nobody to join.

@@ -227,7 +227,12 @@ func seeksRows() map[string]row {
 		return func(o *Observation) { o.UnhealthySince = o.Now.Add(-d) }
 	}
 	founder := and(charter(2, "a", "b", "c"), seed(cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1"}), checkpoint())
+	bySurvivor := and(charter(2, "a"), seed(cluster.Seed{Kind: cluster.SeedSurvivor, Survivor: "a"}), checkpoint(),
+		ledger(func(l *Ledger) { l.Ready = cluster.Absent[cluster.ReadyMark]() }))
 	return map[string]row{
+		"a survivor restores":                     {fresh(bySurvivor, holds("a", 1, 2, 100)), "false"},
+		"the restoring survivor is lost":          {fresh(bySurvivor, empty("a"), says("a", func(r *cluster.Report) { r.Lost = 2 })), "true"},
+		"a survivor waits for an operator":        {fresh(holds("a", 1, 2, 100)), "true"},
 		"a new machine":                           {fresh(), "true"},
 		"it has just started":                     {fresh(justStarted), "false"},
 		"it has started half a founding wait ago": {fresh(func(o *Observation) { o.Self.Since = o.Now.Add(-15 * time.Second) }), "true"},
