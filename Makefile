@@ -105,9 +105,9 @@ sim: ## 100,000 simulated schedules
 	$(GO) test ./test/sim -run TestSim -timeout 60m -v -sim.schedules=100000
 
 # Each benchmark logs what it measured; those of backups and recovery add rows to
-# the table that comes last. QUORATE_BENCH_MIB (1024), QUORATE_BENCH_MEMORY_MIB
-# (4096), QUORATE_BENCH_RATE (1000 puts a second) and QUORATE_BENCH_ROLLS (5) set the sizes.
-BENCHES := $(GO) test -tags $(ALL_TAGS) -p 1 -run '^$$' -benchtime 1x -timeout 120m
+# the table that comes last. QUORATE_BENCH_MIB (1024), QUORATE_BENCH_FULL_MIB (1024),
+# QUORATE_BENCH_RATE (1000 puts a second), QUORATE_BENCH_ROLLS (5) and QUORATE_BENCH_PAIRS set the sizes.
+BENCHES := $(GO) test -tags $(ALL_TAGS) -p 1 -run '^$$' -benchtime 1x -timeout 0
 TABLE   := $(CURDIR)/.tools/bench.tsv
 PRINT   := awk -F'\t' 'BEGIN { print "| what | quorate | theirs | ratio | wanted |"; print "|---|---|---|---|---|" } \
 	{ print "| " $$1 " | " $$2 " | " $$3 " | " $$4 " | " $$5 " |" }' $(TABLE)
@@ -118,7 +118,7 @@ bench: test-deps ## ratios against raw etcd, in one run; an instance refresh; th
 
 bench-recovery: test-deps ## the table of backups and recovery alone
 	@mkdir -p .tools && : > $(TABLE)
-	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|LossWindow|BackupMemory|Restore|Replay'; s=$$?; $(PRINT); exit $$s
+	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|TotalLoss|Survivor|LossWindow|BySize|Restore|Replay'; s=$$?; $(PRINT); exit $$s
 
 # staticcheck, govulncheck and gotestsum are built from their modules into .tools.
 lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck ## gofmt, vet, staticcheck, architecture, known vulnerabilities

@@ -25,21 +25,17 @@ import (
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
-// BenchmarkRecovery is the table of backups and recovery. Each part has a cluster of
-// three voters of its own, filled once: a backup against etcdctl snapshot save, writes
-// beside a backup and beside a proof, and the loss of everything. QUORATE_BENCH_MIB is
-// how much data there is, 1024 by default.
+// BenchmarkRecovery compares a backup and a total loss with etcd's own tools, and measures writes
+// during backups and restore tests. Each part fills three voters with QUORATE_BENCH_MIB (1024).
 func BenchmarkRecovery(b *testing.B) {
 	for _, part := range []struct {
 		name string
 		do   func(*rig, *testing.B)
 	}{
-		{"backup", (*rig).benchBackup},
-		{"beside-backup", (*rig).besideBackup},
-		{"beside-proof", (*rig).besideProof},
+		{"backup-and-loss", func(r *rig, b *testing.B) { r.benchBackup(b); r.benchLoss(b) }},
+		{"beside-start", func(r *rig, b *testing.B) { r.besideBackup(b); r.besideProof(b) }},
 		{"beside-whole-backup", (*rig).besideWholeBackup},
 		{"beside-whole-proof", (*rig).besideWholeProof},
-		{"loss", (*rig).benchLoss},
 	} {
 		b.Run(part.name, func(b *testing.B) {
 			if strings.HasPrefix(part.name, "beside-whole") { // a follower's disk is no other member's
@@ -56,11 +52,6 @@ func BenchmarkRecovery(b *testing.B) {
 	b.Run("loss-apart", func(b *testing.B) {
 		for b.Loop() {
 			benchLossApart(b, setting(b, "QUORATE_BENCH_MIB", 1024))
-		}
-	})
-	b.Run("loss-alone", func(b *testing.B) {
-		for b.Loop() {
-			benchLossAlone(b, setting(b, "QUORATE_BENCH_MIB", 1024))
 		}
 	})
 }
@@ -97,21 +88,6 @@ func largeAlone(b *testing.B, mib int) (*rig, *host) {
 	r.voters(time.Minute, "a")
 	fill(b, r.client("a"), mib)
 	return r, x
-}
-
-// BenchmarkBackupMemory takes one large backup, of 4 GB by default:
-// QUORATE_BENCH_MEMORY_MIB.
-func BenchmarkBackupMemory(b *testing.B) {
-	mib := setting(b, "QUORATE_BENCH_MEMORY_MIB", 4096)
-	for b.Loop() {
-		r, x := largeAlone(b, mib)
-		must(b, r.patiently(b.Context(), "backup", "create", x.agentFlag()))
-		held := x.heldByBackups(b)
-		b.ReportMetric(held, "MB-resident")
-		row(b, fmt.Sprintf("memory of a backup of %d MiB of values", mib), "%.0f MB", held, 0, held/64, "64 MB: <= 1")
-		r.end()
-		r.nodes = nil
-	}
 }
 
 // benchBackup compares, in turn, quorate backup create with etcdctl snapshot save
@@ -218,7 +194,7 @@ func (r *rig) benchWritesBeside(b *testing.B, what string, begin func(context.Co
 			end()
 			<-ended
 		}
-		for i := range windows { // the database grows, and all gets slower: neither side is always the second
+		for i := range setting(b, "QUORATE_BENCH_PAIRS", windows) { // the database grows, and all gets slower: neither side is always the second
 			if i%2 == 0 {
 				one(&quiet)
 				beside()

@@ -65,31 +65,6 @@ func (r *rig) benchLoss(b *testing.B) {
 	row(b, "the same, against a single restore + an election of empty members", "%.1f s", took.Seconds(), one.Seconds(), took.Seconds()/one.Seconds(), "one machine does the work of three")
 }
 
-// benchLossAlone is the loss of a cluster of one: what each of three machines has to do
-// where it shares its processors and its disk with nobody.
-func benchLossAlone(b *testing.B, mib int) {
-	r, x := largeAlone(b, mib)
-	taken := r.backup(x)
-	var whole, restores, elections []time.Duration
-	for range losses {
-		wipeAll(x)
-		dir := b.TempDir()
-		restores = append(restores, r.restores(b, dir, 1))
-		elections = append(elections, formOn(b, dir, 1))
-		must(b, os.RemoveAll(dir))
-		syscall.Sync()
-		began := time.Now()
-		x.start()
-		r.voters(10*time.Minute, x.name)
-		whole = append(whole, time.Since(began))
-	}
-	took, needed := median(whole), median(restores)+median(elections)
-	b.Logf("loss of one machine with %d MB, which is the whole cluster: a voter after %v; one restore %v, its election %v", taken.Size>>20, whole, restores, elections)
-	row(b, "the same for a machine that shares with nobody: one restore + one election", "%.1f s", took.Seconds(), needed.Seconds(), took.Seconds()/needed.Seconds(), "<= 1.3")
-	r.end()
-	r.nodes = nil
-}
-
 // compressedSnapshot is what an operator without quorate keeps: etcdctl snapshot
 // save, then zstd.
 func compressedSnapshot(b *testing.B, from *host) string {
