@@ -125,7 +125,9 @@ func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.
 func (f *Fence) respond(ctx context.Context, epoch cluster.Epoch) error {
 	o := f.Latest().Observation
 	f.mu.Lock()
+	holdsLoss := o.Fence.HoldsLoss // only the loop knows this
 	o.Fence = f.claims.facts
+	o.Fence.HoldsLoss = holdsLoss
 	current := f.claims.epoch == epoch
 	claim, wanted := plan.WantedClaim(o)
 	if q := f.question; q != nil {

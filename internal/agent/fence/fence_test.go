@@ -57,6 +57,7 @@ type machine struct {
 	*Fence
 	path            *path
 	member          bool
+	holdsLoss       bool
 	quorum, stopped atomic.Bool
 	revision        atomic.Int64
 	end             func()
@@ -99,6 +100,7 @@ func (m *machine) round() plan.Observation {
 	}
 	f := m.Observe(o)
 	o.Fence, o.Successor, o.ToldOver = f.Claims, f.Successor, f.ToldOver
+	o.Fence.HoldsLoss = m.holdsLoss
 	m.Publish(&node.Snapshot{Observation: o})
 	m.Watch(o, proc)
 	return o
@@ -139,7 +141,7 @@ func (w *world) start(name string) *machine {
 	if w.dirs[name] == "" {
 		w.dirs[name] = w.t.TempDir()
 	}
-	m := &machine{path: &path{Store: w.store}, member: name == "a", charter: first}
+	m := &machine{path: &path{Store: w.store}, member: name == "a", holdsLoss: name == "loser", charter: first}
 	m.quorum.Store(true)
 	m.Fence = New(node.New(node.Config{Cluster: "test", Name: name, DataDir: w.dirs[name]}),
 		Parts{Store: ledger.Open(m.path, "test"), Book: m, Reader: m, ReadsQuorum: func(context.Context) bool { return m.quorum.Load() }})
@@ -177,6 +179,34 @@ func TestMemberVetoes(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNodeWithLostWritesPostsNoClaim(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		m := w.start("loser")
+		time.Sleep(2 * plan.ClaimSilence)
+		if newest := m.round().Fence.Newest; !newest.Absent() {
+			t.Errorf("the newest entry is %+v, want none", newest.Value())
+		}
+	})
+}
+
+// A member answers only the newest entry, so a claim that another entry follows must count for nothing.
+func TestLossEntryEndsAClaim(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		d := w.start("d")
+		time.Sleep(plan.ClaimSilence - time.Second)
+		_, err := ledger.Open(w.store, "test").AppendClaim(t.Context(), cluster.ClaimEntry{Epoch: 1, Number: 2, Kind: cluster.ClaimLoss, By: "e", Nonce: "loss"})
+		must(t, err)
+		time.Sleep(plan.ClaimSilence - time.Second)
+		if d.mayStart() {
+			t.Error("the silence before the loss entry still counts")
+		}
+		time.Sleep(plan.ClaimSilence)
+		if !d.mayStart() {
+			t.Error("no new claim has stayed unanswered")
+		}
+	})
 }
 
 func TestSilenceNeedsTheStore(t *testing.T) {
