@@ -17,12 +17,13 @@ const compactionLook = 5 * time.Second
 // the members' own, too; but once it finds a difference it serves nobody.
 func (mt *Maintenance) watchCompactions(ctx context.Context) {
 	var last etcd.Compaction
-	told := false
+	failures := 0
 	for ctx.Err() == nil {
 		if s := mt.Latest().Observation.Etcd.Value(); s.Healthy {
 			now, err := mt.hashCompaction(ctx, last, s.MemberID)
-			if err != nil && ctx.Err() == nil && !told {
-				told = true
+			if failures++; err == nil {
+				failures = 0
+			} else if failures == 2 && ctx.Err() == nil { // the first may be an etcd that has just stopped
 				mt.Log.Warn("could not read etcd's compaction hashes; a corrupt member may be detected later", "error", err)
 			}
 			last = now
