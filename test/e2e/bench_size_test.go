@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"strings"
 	"syscall"
@@ -18,7 +19,7 @@ import (
 // BenchmarkBySize backs up one member and recovers it from a wiped disk, for each database size.
 // Three members of the largest size would not fit on one machine.
 func BenchmarkBySize(b *testing.B) {
-	for _, mb := range []int64{100, 1000, 4000, 8000} {
+	for _, mb := range []int64{100, 1000, 8000} {
 		b.Run(fmt.Sprint(mb, "MB"), func(b *testing.B) {
 			for b.Loop() {
 				benchSize(b, mb*1e6)
@@ -44,9 +45,16 @@ func benchSize(b *testing.B, size int64) {
 	b.ReportMetric(peakMB(b, a.agent.Process.Pid), "MB-agent-serving")
 
 	a.wipe()
+	r.eventually(time.Minute, "the killed etcd has closed its port", func() error { // unmapping gigabytes takes a while
+		l, err := net.Listen("tcp", a.addr+":2380")
+		if err != nil {
+			return err
+		}
+		return l.Close()
+	})
 	syscall.Sync()
 	a.start()
-	b.ReportMetric(r.voters(20*time.Minute, "a").Seconds(), "s-recovery")
+	b.ReportMetric(r.voters(2*time.Minute, "a").Seconds(), "s-recovery")
 	b.ReportMetric(peakMB(b, a.agent.Process.Pid), "MB-agent-recovering")
 	r.wantMany(r.client("a"), "before-", 20)
 	r.end()
