@@ -177,7 +177,7 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 		login := backup.Login{User: c.EtcdUser, Password: secret.Reveal()}
 		if files := c.Files(); err == nil && files.ClientCertAuth {
 			var pair tls.Certificate
-			if pair, err = tls.LoadX509KeyPair(files.Cert, files.Key); err == nil {
+			if pair, err = tlsfiles.LoadPair(files.Cert, files.Key); err == nil {
 				login.CommonName = pair.Leaf.Subject.CommonName
 			}
 		}

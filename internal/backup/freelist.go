@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"math"
 	"os"
 )
@@ -61,7 +62,7 @@ func withEmptyFreelist(name string) (err error) {
 }
 
 // newestMeta finds the meta that counts and where it stands in the file.
-func newestMeta(f *os.File) (at int64, newest []byte, err error) {
+func newestMeta(f io.ReaderAt) (at int64, newest []byte, err error) {
 	first, err := headAt(f, pageHeader)
 	if err != nil {
 		return 0, nil, err
@@ -79,7 +80,7 @@ func newestMeta(f *os.File) (at int64, newest []byte, err error) {
 
 // headAt reads one meta. Both of a database that etcd has closed or sent are
 // sound; one that is not is no database for us.
-func headAt(f *os.File, at int64) ([]byte, error) {
+func headAt(f io.ReaderAt, at int64) ([]byte, error) {
 	meta := make([]byte, metaSize)
 	if _, err := f.ReadAt(meta, at); err != nil {
 		return nil, err

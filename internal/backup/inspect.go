@@ -3,7 +3,9 @@ package backup
 import (
 	"fmt"
 	"hash/maphash"
+	"os"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -25,14 +27,27 @@ type Contents struct {
 }
 
 // Inspect reads every key of a database that no etcd has open. A bad file is ErrDamaged.
-func Inspect(db string) (c Contents, err error) {
+func Inspect(db string) (Contents, error) { return inspect(db, os.OpenFile) }
+
+// inspectFile is Inspect for an open file, which may have no name.
+func inspectFile(f *os.File) (Contents, error) {
+	return inspect(f.Name(), func(name string, _ int, _ os.FileMode) (*os.File, error) {
+		fd, err := syscall.Dup(int(f.Fd())) // bbolt closes it
+		if err != nil {
+			return nil, err
+		}
+		return os.NewFile(uintptr(fd), name), nil
+	})
+}
+
+func inspect(db string, open func(string, int, os.FileMode) (*os.File, error)) (c Contents, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: reading the database: %v", ErrDamaged, p)
 		}
 	}()
-	err = inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second}, func(b *bbolt.DB) error { return b.View(c.read) })
+	err = inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second, OpenFile: open}, func(b *bbolt.DB) error { return b.View(c.read) })
 	return c, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -31,7 +32,7 @@ func CheckFile(f *os.File) (Contents, error) {
 		return Contents{}, err
 	}
 	if info.Size()%page != sha256.Size {
-		return Contents{}, fmt.Errorf("%w: it does not end with a checksum: it is truncated, or a copy of member/snap/db; use `etcdctl snapshot save`", ErrDamaged)
+		return Contents{}, fmt.Errorf("%w: it does not end with a checksum: it is truncated, or a copy of member/snap/db, which needs --skip-hash-check", ErrDamaged)
 	}
 	h, want, size := sha256.New(), make([]byte, sha256.Size), info.Size()-sha256.Size
 	if _, err := io.Copy(h, io.NewSectionReader(f, 0, size)); err != nil {
@@ -43,7 +44,7 @@ func CheckFile(f *os.File) (Contents, error) {
 	if !bytes.Equal(h.Sum(nil), want) {
 		return Contents{}, fmt.Errorf("%w: its SHA-256 does not match", ErrDamaged)
 	}
-	return Inspect(f.Name())
+	return inspectFile(f)
 }
 
 // Import stores a checked snapshot file as a backup of epoch 0, which every backup of a running
@@ -54,7 +55,9 @@ func Import(ctx context.Context, st Store, f *os.File, c Contents, meta Meta) (c
 		return b, err
 	}
 	b.Keys, b.Imported = c.Keys, true
-	open := func(context.Context) (io.ReadCloser, error) { return os.Open(f.Name()) }
+	open := func(context.Context) (io.ReadCloser, error) {
+		return io.NopCloser(io.NewSectionReader(f, 0, math.MaxInt64)), nil
+	}
 	if err := upload(ctx, open, st, &b); err != nil {
 		return b, err
 	}

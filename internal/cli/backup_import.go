@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"strings"
 	"time"
 
@@ -23,14 +22,17 @@ import (
 
 // backupImport brings v2 keys into v3, or a snapshot file into the store.
 type backupImport struct {
-	File string `arg:"" placeholder:"FILE" help:"A file from etcdctl snapshot save, which goes to --store; or an etcd-aws backup (JSON lines, optionally gzipped), which goes to --endpoints."`
+	File string `arg:"" placeholder:"FILE" help:"A file from etcdctl snapshot save, plain or in gzip, zstd, zip or tar, which goes to --store; or an etcd-aws backup (JSON lines, optionally gzipped), which goes to --endpoints. - is standard input."`
 	reach
 	config.Stored
 	nodeFile
-	User         string `key:"etcd-user" placeholder:"USER" help:"etcd user that may write these keys."`
-	PasswordFile string `key:"etcd-password-file" placeholder:"FILE" help:"File that contains only the user's password."`
-	DryRun       bool   `help:"Check the file and report its contents; change nothing."`
-	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+	User          string `key:"etcd-user" placeholder:"USER" help:"etcd user that may write these keys."`
+	PasswordFile  string `key:"etcd-password-file" placeholder:"FILE" help:"File that contains only the user's password."`
+	SkipHashCheck bool   `help:"Accept a database without a valid hash, such as member/snap/db of a stopped etcd. Its pages are checked instead."`
+	MaxSize       string `default:"16GiB" placeholder:"SIZE" help:"Refuse input that unpacks to more than this (default ${default})."`
+	Scratch       string `placeholder:"DIR" help:"Directory for the unpacked copy. Default: the system's temporary directory."`
+	DryRun        bool   `help:"Check the file and report its contents; change nothing."`
+	Output        string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 // problems is everything that is wrong with the flags.
@@ -39,6 +41,9 @@ func (c *backupImport) problems(context.Context) []error {
 	if (c.User == "") != (c.PasswordFile == "") {
 		all = append(all, errors.New("user, password-file: want both or none"))
 	}
+	if _, err := c.limit(); err != nil {
+		all = append(all, err)
+	}
 	return all
 }
 
@@ -46,19 +51,13 @@ func (c *backupImport) Run(ctx context.Context, to streams) error {
 	if err := errors.Join(c.problems(ctx)...); err != nil {
 		return input.Bad(err)
 	}
-	if info, err := os.Stat(c.File); err == nil && !info.Mode().IsRegular() { // a pipe would be waited for
-		return input.Bad(fmt.Errorf("file: %s: want a regular file, because it is read twice", c.File))
-	}
-	file, err := os.Open(c.File)
+	file, err := c.open(ctx, to.err)
 	if err != nil {
-		return input.Bad(fmt.Errorf("file: %w", err))
+		return err
 	}
 	defer file.Close()
 	if backup.IsDatabase(file) {
 		return c.importSnapshot(ctx, file, to)
-	}
-	if c.Store != "" && c.Store != os.Getenv("QUORATE_STORE") && !c.inherited["store"] {
-		return input.Bad(fmt.Errorf("file: %s is not an etcd snapshot; --store takes an uncompressed file of `etcdctl snapshot save`", c.File))
 	}
 	// All of it is read before anything is written.
 	result, err := v2backup.Import(ctx, file, nil, time.Now, true)

@@ -26,9 +26,19 @@ func (c *backupImport) importSnapshot(ctx context.Context, file *os.File, to str
 	if err := st.Unused(ctx, ""); err != nil {
 		return err
 	}
-	contents, err := withProgress(to.err, "checking "+c.File, func() (backup.Contents, error) { return backup.CheckFile(file) })
+	contents, err := withProgress(to.err, "checking "+c.File, func() (backup.Contents, error) {
+		if c.SkipHashCheck { // file is a copy
+			if err := backup.Rehash(ctx, file); err != nil {
+				return backup.Contents{}, err
+			}
+		}
+		return backup.CheckFile(file)
+	})
 	if err != nil {
 		return input.Bad(fmt.Errorf("file: %s: %w", c.File, err))
+	}
+	if c.SkipHashCheck {
+		fmt.Fprintln(to.err, "warning: the pages are sound, but without a hash a changed value goes unnoticed; a member's database also lacks the writes that were only in its WAL")
 	}
 	b, verb := cluster.Backup{Cluster: st.Cluster, Revision: contents.Revision, Keys: contents.Keys, Etcd: contents.Version}, "would import"
 	if !c.DryRun {

@@ -7,16 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 
 	"google.golang.org/grpc/credentials"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // clientConfig reads the files as they are now.
 func (t TLSFiles) clientConfig() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.CA != "" {
-		pem, err := os.ReadFile(t.CA)
+		pem, err := smallfile.ReadKeys(t.CA)
 		if err != nil {
 			return nil, fmt.Errorf("reading the certificate authority: %w", err)
 		}
@@ -26,7 +28,7 @@ func (t TLSFiles) clientConfig() (*tls.Config, error) {
 		}
 	}
 	if t.Cert != "" || t.Key != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
+		pair, err := tlsfiles.LoadPair(t.Cert, t.Key)
 		if err != nil {
 			return nil, fmt.Errorf("reading the client certificate: %w", err)
 		}

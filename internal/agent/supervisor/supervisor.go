@@ -39,6 +39,7 @@ type Supervisor struct {
 	disks *etcd.DiskReader
 	flags etcdFlags
 	v2    v2Look // has a lock of its own
+	pems  pemCopies
 
 	proc      *etcd.Process
 	foreign   bool
@@ -74,7 +75,9 @@ func New(n *node.Node, p Parts) *Supervisor {
 }
 
 // Run starts the background work, which ends with ctx.
-func (sv *Supervisor) Run(ctx context.Context) { sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2) }
+func (sv *Supervisor) Run(ctx context.Context) {
+	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs)
+}
 
 // Adopt takes over an etcd that already runs on the data directory.
 func (sv *Supervisor) Adopt() error {
@@ -141,6 +144,10 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err != nil {
 		return err
 	}
+	settings := sv.Etcd
+	if err := sv.usePEMCopies(&settings); err != nil {
+		return err
+	}
 	dir := sv.Etcd.DataDir
 	start := etcd.Start{State: s.State, InitialCluster: s.Initial, Token: s.Token}
 	if s.State == "resume" {
@@ -158,7 +165,6 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err := etcd.SweepCopies(dir); err != nil {
 		sv.Log.Warn("could not delete the files of an interrupted defragmentation", "error", err)
 	}
-	settings := sv.Etcd
 	var news bool
 	settings.Extra, news = sv.flagsFor(s)
 	if err := errors.Join(sv.recordRun(chosen.Version), sv.noteStart(s, chosen.Version, news)); err != nil {

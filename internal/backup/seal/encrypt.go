@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 const (
@@ -95,7 +97,7 @@ func (s *Sealer) identities(ctx context.Context) ([]age.Identity, error) {
 			return nil, fmt.Errorf("unwrapping %s: %w", s.keys.IdentityFile, err)
 		}
 	}
-	all, err := age.ParseIdentities(bytes.NewReader(text))
+	all, err := age.ParseIdentities(bytes.NewReader(smallfile.Tidy(text)))
 	if err != nil || len(all) == 0 { // age's own error may quote the line
 		return nil, fmt.Errorf("%s: want age identities (AGE-SECRET-KEY-1…), one per line", s.keys.IdentityFile)
 	}

@@ -8,6 +8,8 @@ import (
 	"encoding/pem"
 	"fmt"
 	"slices"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // Sign returns the ed25519 signature of the message, 64 bytes; nil when no
@@ -88,7 +90,7 @@ func signKey(name string) (ed25519.PrivateKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	block, _ := pem.Decode(text)
+	block, _ := pem.Decode(smallfile.Tidy(text))
 	if block == nil || block.Type != "PRIVATE KEY" {
 		return nil, fmt.Errorf("%s: want a PEM PRIVATE KEY, as written by `openssl genpkey -algorithm ed25519`", name)
 	}
@@ -106,7 +108,7 @@ func verifyKeys(name string) ([]ed25519.PublicKey, error) {
 		return nil, err
 	}
 	var all []ed25519.PublicKey
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(smallfile.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
 		key, err := x509.ParsePKIXPublicKey(block.Bytes)
 		public, ok := key.(ed25519.PublicKey)
 		if err != nil || !ok {

@@ -82,7 +82,7 @@ func Shared(dir string) bool {
 
 // TrustedAsPeer reports whether the peer port trusts a certificate, given with its intermediates.
 func TrustedAsPeer(dir string, chain ...*x509.Certificate) bool {
-	bundle, err := smallfile.Read(filepath.Join(dir, peerCA+".crt"))
+	bundle, err := smallfile.ReadKeys(filepath.Join(dir, peerCA+".crt"))
 	return err == nil && trusts(bundle, chain...)
 }
 
@@ -106,8 +106,8 @@ type authority struct {
 // load finds the certificate that belongs to the key. During a replacement the bundle has two.
 func load(dir, name string) (authority, error) {
 	path := filepath.Join(dir, name)
-	bundle, err := smallfile.Read(path + ".crt")
-	key, keyErr := smallfile.Read(path + ".key")
+	bundle, err := smallfile.ReadKeys(path + ".crt")
+	key, keyErr := smallfile.ReadKeys(path + ".key")
 	if err == nil {
 		err = keyErr
 	}

@@ -19,7 +19,7 @@ func Fingerprint(paths []string) (string, error) {
 	for _, path := range paths {
 		pem, err := smallfile.Read(path)
 		if err == nil {
-			_, err = certificates(pem)
+			_, err = certificates(smallfile.Tidy(pem))
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("reading the certificate authority %s: %w", path, err))

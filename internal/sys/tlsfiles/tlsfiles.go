@@ -13,6 +13,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // Files names PEM files. The zero value is plain text.
@@ -155,6 +157,19 @@ func pairFrom(cert, key []byte) (*tls.Certificate, error) {
 		return nil, err
 	}
 	return &pair, nil
+}
+
+// LoadPair reads a certificate and its key as they are now.
+func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := smallfile.ReadKeys(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := smallfile.ReadKeys(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 func poolFrom(pem []byte) (*x509.CertPool, error) {

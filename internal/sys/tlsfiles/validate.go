@@ -48,7 +48,7 @@ func read(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	return smallfile.Read(path)
+	return smallfile.ReadKeys(path)
 }
 
 func checkCert(path string, pem []byte, now time.Time) error {

@@ -101,7 +101,7 @@ func (c *cached[T]) refresh(stats []os.FileInfo) error {
 	pems := make([][]byte, len(c.paths))
 	for i, path := range c.paths {
 		var err error
-		if pems[i], err = smallfile.Read(path); err != nil {
+		if pems[i], err = smallfile.ReadKeys(path); err != nil {
 			return err
 		}
 	}
