@@ -215,7 +215,7 @@ func etcdFiles(f tlsfiles.Files) etcd.TLSFiles {
 func etcdConfig(c config.Config) etcd.Config {
 	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
 		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: etcdFiles(c.Files()), Peer: etcdFiles(c.PeerFiles()),
-		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Environ: os.Environ()}
+		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }
 
 func settings(c config.Config) plan.Settings {

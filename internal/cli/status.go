@@ -129,6 +129,7 @@ func printStatus(out io.Writer, s control.Status) {
 	printWhy(out, "%s is stalled: %s", s.Nodes, func(n control.Node) string { return n.Stall })
 	printWhy(out, "requests to %s may fail during a leadership transfer: %s", s.Nodes, func(n control.Node) string { return n.Unheld })
 	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return n.FlagsRefused })
+	printWhy(out, "etcd flags carried over on %s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.AdoptedFlags, " ") })
 	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.Notices, "; ") })
 	printWhy(out, "renew a certificate of %s: %s", s.Nodes, func(n control.Node) string { return n.Unrenewed })
 	printWhy(out, "etcd exited on %s: %s", s.Nodes, func(n control.Node) string { return n.LastExit })

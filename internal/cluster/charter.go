@@ -88,6 +88,8 @@ type Charter struct {
 	Former []string `json:"former,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`
+	// EtcdFlags are the adopted etcd's flags that suit any member. Each epoch inherits them.
+	EtcdFlags []string `json:"etcd_flags,omitempty"`
 }
 
 // Identity tells a cluster from all others, whatever their names, in every epoch:
@@ -98,15 +100,23 @@ func (c Charter) Identity() string {
 	case c.Lineage != "" || c.Epoch != 1:
 		return c.Lineage
 	case c.Seed.Kind == SeedAdopted:
-		return "etcd " + c.Seed.ClusterID.String()
+		return adoptedIdentity + c.Seed.ClusterID.String()
 	}
 	return c.Nonce
 }
 
-// After is the charter with the lineage of the one that was in force before it:
+const adoptedIdentity = "etcd "
+
+// Adopted reports that quorate adopted the cluster, in this epoch or an earlier one.
+func (c Charter) Adopted() bool { return strings.HasPrefix(c.Identity(), adoptedIdentity) }
+
+// After is the charter with the lineage and flags of the one that was in force before it:
 // an older agent that writes it, or passes it on, leaves that out.
 func (c Charter) After(last Charter) Charter {
 	c.Lineage = cmp.Or(c.Lineage, last.Identity())
+	if c.EtcdFlags == nil {
+		c.EtcdFlags = last.EtcdFlags
+	}
 	return c
 }
 

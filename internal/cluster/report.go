@@ -76,6 +76,8 @@ type Report struct {
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// FlagsUnknown says that it does not know one of them: no restart would change that.
 	FlagsUnknown bool `json:"flags_unknown,omitempty"`
+	// AdoptedFlags are the settings of an adopted etcd that this node carries over.
+	AdoptedFlags []string `json:"adopted_flags,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
 	// Unrenewed is which of this node's certificates somebody has to renew, and why; "": none.

@@ -107,6 +107,7 @@ type Process struct {
 	EtcdPasswordFile string `env:"QUORATE_ETCD_PASSWORD_FILE" placeholder:"FILE" help:"File that contains only the password of --etcd-user."`
 	EtcdEnableAuth   bool   `type:"setting" env:"QUORATE_ETCD_ENABLE_AUTH" help:"When bootstrapping a cluster, add the user root with the password in --etcd-password-file, and enable authentication before any node is ready. Needs --etcd-user root."`
 	EtcdFlags        Words  `env:"QUORATE_ETCD_FLAGS" placeholder:"FLAGS" help:"Extra flags for etcd, separated by spaces, or a list in the file. On the command line they can also follow --. May change while running, in the file; quorate roll applies them."`
+	AdoptIgnore      Words  `env:"QUORATE_ADOPT_IGNORE" placeholder:"NAMES" help:"Flags of an adopted etcd not to carry over, by name and separated by spaces, or all. Default: none."`
 	// Args are the words after --. Filled makes EtcdFlags of them.
 	Args []string `arg:"" optional:"" name:"etcd flags" help:"Extra flags for etcd after --, such as --quota-backend-bytes=8589934592."`
 }
@@ -239,6 +240,7 @@ func (w *Words) Decode(ctx *kong.DecodeContext) error {
 
 func (c Config) clone() Config {
 	c.EtcdFlags, c.Args = slices.Clone(c.EtcdFlags), slices.Clone(c.Args)
+	c.AdoptIgnore = slices.Clone(c.AdoptIgnore)
 	c.BackupRecipient, c.BackupVerifyKeyFile = slices.Clone(c.BackupRecipient), slices.Clone(c.BackupVerifyKeyFile)
 	c.asRead, c.byFlag = maps.Clone(c.asRead), maps.Clone(c.byFlag)
 	c.TLSNames, c.Operators = slices.Clone(c.TLSNames), slices.Clone(c.Operators)

@@ -207,6 +207,7 @@ func (c Config) checkEtcd(p *problems) {
 	} else if filepath.Dir(filepath.Clean(c.EtcdDataDir)) != filepath.Clean(c.DataDir) {
 		p.add("etcd-data-dir", creatable(c.EtcdDataDir)) // else data-dir's problem is this one
 	}
+	p.add("adopt-ignore", etcd.CheckIgnored(c.AdoptIgnore))
 	p.add("etcd-flags", etcd.CheckExtra(slices.Concat(c.EtcdFlags, c.Args)))
 	if c.EtcdUser != "" && c.EtcdPasswordFile == "" {
 		p.say("etcd-password-file", "%w, and etcd-user is", input.ErrNotGiven)

@@ -129,6 +129,8 @@ type Node struct {
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// LastExit is how its etcd last exited, with the last error and the place of the log.
 	LastExit string `json:"last_exit,omitempty"`
+	// AdoptedFlags are the settings of an adopted etcd that it carries over.
+	AdoptedFlags []string `json:"adopted_flags,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
 	// Stall says that its disk hangs or its agent is stuck, and in which step.

@@ -40,6 +40,10 @@ type Config struct {
 	// Environ is the operator's environment: an ETCD_* setting in it, like a
 	// flag in Extra, beats a default of quorate's.
 	Environ []string
+	// Carried are the settings kept from an adopted etcd, as Candidate.Fit returns them. They beat
+	// quorate's defaults. Ignored names the flags that the operator does not want kept.
+	Carried []Setting
+	Ignored []string
 	// MetricsApart has etcd tell its metrics on a loopback port of their own, too:
 	// the clients' port is closed at the beginning of a stop, this one at its end.
 	MetricsApart bool
@@ -116,6 +120,9 @@ func Settings(v Version, c Config, s Start) []Setting {
 		own = append(own, Setting{"snapshot-catchup-entries", strconv.FormatUint(c.CatchUp, 10)})
 	}
 	all = append(all, unless(taken, own)...)
+	for _, s := range c.Carried {
+		all = withCarried(all, s)
+	}
 	return append(withValues(all), extra...)
 }
 

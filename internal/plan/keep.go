@@ -150,7 +150,9 @@ func adoption(o Observation) cluster.Charter {
 		}
 	}
 	seed := cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: o.Etcd.Value().ClusterID}
-	return newCharter(o, 1, founders, seed, "adopting a running cluster")
+	c := newCharter(o, 1, founders, seed, "adopting a running cluster")
+	c.EtcdFlags = o.Process.AdoptedFlags
+	return c
 }
 
 func sameMembers(a, b []cluster.Member) bool {

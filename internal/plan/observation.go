@@ -131,6 +131,8 @@ type Process struct {
 	ElderUnread bool `json:"elder_unread,omitempty"`
 	// Reconnecting says that etcd has just restarted and its clients may not be back yet.
 	Reconnecting bool `json:"reconnecting,omitempty"`
+	// AdoptedFlags are the flags of an etcd that quorate did not start, for the bootstrap record.
+	AdoptedFlags []string `json:"adopted_flags,omitempty"`
 	// Surveying says that the agent has not yet asked the store and every discovered peer once.
 	Surveying bool `json:"surveying,omitempty"`
 	// Unreached says that this node is a pod that the other voters have not all connected to yet.

@@ -36,7 +36,7 @@ func (f *etcdFlags) ofRunning(atStart []string) []string { return either(f.run.L
 
 // Compacts says that the running etcd has been told what to forget.
 func (sv *Supervisor) Compacts() bool {
-	return slices.ContainsFunc(sv.flags.ofRunning(sv.Etcd.Extra), func(f string) bool { return strings.HasPrefix(strings.TrimLeft(f, "-"), "auto-compaction-") })
+	return slices.ContainsFunc(sv.withAdopted(sv.flags.ofRunning(sv.Etcd.Extra)), func(f string) bool { return strings.HasPrefix(strings.TrimLeft(f, "-"), "auto-compaction-") })
 }
 
 // SetFlags sets the operator's flags for the next start of etcd.

@@ -49,6 +49,7 @@ func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self
 	disk.State = sv.lookForForeign(ctx, disk.State)
 	f := Facts{Disk: disk, Process: plan.Process{Running: sv.proc != nil || sv.foreign, Foreign: sv.foreign, NotBefore: sv.launch.notBefore,
 		Crashes: sv.launch.crashes}}
+	f.Process.AdoptedFlags = sv.observeAdopted(now, disk)
 	f.Disk.Removed = sv.removedHere(f)
 	sv.examineDisk(ctx, self.PeerURL, &f)
 	f.Process.Stale, f.Process.CAGap = sv.observeAuthorities(ctx, now, f.Disk.MemberID)
@@ -186,7 +187,7 @@ func (sv *Supervisor) askOwn(ctx context.Context) (cluster.EtcdState, []cluster.
 // Quota is what our etcd's database may grow to by our settings: before 3.6 it does
 // not tell.
 func (sv *Supervisor) Quota() int64 {
-	return cmp.Or(etcd.Quota(sv.flags.ofRunning(sv.Etcd.Extra), sv.Etcd.Environ), -1)
+	return cmp.Or(etcd.Quota(sv.withAdopted(sv.flags.ofRunning(sv.Etcd.Extra)), sv.Etcd.Environ), -1)
 }
 
 // keepLocal notes the member list in our own data: the linearizable one, or

@@ -41,6 +41,8 @@ type Supervisor struct {
 	v2    v2Look // has a lock of its own
 	pems  pemCopies
 
+	adopted adopted
+
 	proc      *etcd.Process
 	foreign   bool
 	own       *etcd.Client
@@ -63,7 +65,7 @@ type Supervisor struct {
 }
 
 // StateFiles are the JSON files that a Supervisor keeps in the data directory.
-var StateFiles = []string{flagsFile, rolledFile}
+var StateFiles = []string{flagsFile, rolledFile, adoptedFile}
 
 // New reads what earlier agents have recorded. It writes nothing.
 func New(n *node.Node, p Parts) *Supervisor {
@@ -71,12 +73,13 @@ func New(n *node.Node, p Parts) *Supervisor {
 		disks: etcd.NewDiskReader(n.DataDir, n.Etcd.DataDir), v2: v2Look{reader: etcd.NewV2Reader(n.Etcd.DataDir)}}
 	sv.recallRolled()
 	sv.recallFlags()
+	sv.recallAdopted()
 	return sv
 }
 
 // Run starts the background work, which ends with ctx.
 func (sv *Supervisor) Run(ctx context.Context) {
-	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs)
+	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted)
 }
 
 // Adopt takes over an etcd that already runs on the data directory.
@@ -148,6 +151,11 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err := sv.usePEMCopies(&settings); err != nil {
 		return err
 	}
+	var news bool
+	settings.Extra, news = sv.flagsFor(s)
+	if settings.Carried, err = sv.carryOver(ctx, chosen, settings, s.Charter); err != nil {
+		return err
+	}
 	dir := sv.Etcd.DataDir
 	start := etcd.Start{State: s.State, InitialCluster: s.Initial, Token: s.Token}
 	if s.State == "resume" {
@@ -165,8 +173,6 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err := etcd.SweepCopies(dir); err != nil {
 		sv.Log.Warn("could not delete the files of an interrupted defragmentation", "error", err)
 	}
-	var news bool
-	settings.Extra, news = sv.flagsFor(s)
 	if err := errors.Join(sv.recordRun(chosen.Version), sv.noteStart(s, chosen.Version, news)); err != nil {
 		return err
 	}
@@ -232,6 +238,7 @@ func (sv *Supervisor) Spend(d cluster.Disk, disowns []cluster.MemberID) []cluste
 func (sv *Supervisor) Report(r *cluster.Report) {
 	r.Etcd.Restarts, r.Etcd.PID, r.Crashes, r.LastExit = sv.launch.restarts, sv.PID(), sv.launch.blamed, sv.launch.lastExit
 	sv.tellFlags(r)
+	r.AdoptedFlags = sv.carriedFlags()
 	if sv.role.lacks != nil && r.Etcd.Healthy {
 		r.BackupFails = sv.role.lacks.Error()
 	}

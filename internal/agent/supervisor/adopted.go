@@ -1,0 +1,188 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// adoptedFile holds the flags of the etcd that ran on this machine before quorate's.
+const adoptedFile = "adopted-flags.json"
+
+// rereadAfter is the pause after the running etcd's settings could not be read.
+const rereadAfter = 30 * time.Second
+
+type adoptedNote struct {
+	Flags []string `json:"flags"`
+}
+
+// adopted is what quorate keeps of an etcd that it did not start.
+type adopted struct {
+	// Of the loop alone.
+	old      etcd.Running // the process last read
+	readAt   time.Time    // of a failed read
+	recorded bool         // own is in the file
+
+	mu    sync.Mutex
+	facts adoptedFacts
+	shown []string // what the next etcd gets, or the last one got
+}
+
+// adoptedFacts are replaced, never changed in place.
+type adoptedFacts struct {
+	own     *adoptedNote    // of this machine's etcd; nil: unread
+	charter cluster.Charter // the current one, as far as known
+	foreign bool            // the old etcd still runs
+	lost    []string        // while it does: what quorate leaves behind, or could not read
+}
+
+// applies is false if quorate bootstrapped the cluster: an etcd run by hand there sets nothing.
+func (f adoptedFacts) applies() bool { return f.charter.Identity() == "" || f.charter.Adopted() }
+
+// flags are this machine's own, or on a replacement those of the bootstrap record.
+func (f adoptedFacts) flags() []string {
+	if f.own != nil && f.applies() {
+		return f.own.Flags
+	}
+	portable, _ := etcd.Portable(f.charter.EtcdFlags) // the store does not get to name files
+	return portable
+}
+
+func (a *adopted) load() adoptedFacts {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.facts
+}
+
+func (a *adopted) store(f adoptedFacts) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.facts = f
+}
+
+// show reports whether the flags differ from the last ones.
+func (a *adopted) show(flags []string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	changed := !slices.Equal(a.shown, flags)
+	a.shown = flags
+	return changed
+}
+
+// carriedFlags are for status. Of an etcd that an earlier agent started, they are what it was to get.
+func (sv *Supervisor) carriedFlags() []string {
+	a := &sv.adopted
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.shown != nil || a.facts.foreign || sv.proc == nil {
+		return a.shown
+	}
+	return etcd.Wanted(sv.Etcd, a.facts.flags())
+}
+
+func (sv *Supervisor) recallAdopted() {
+	var n adoptedNote
+	if err := node.ReadJSON(sv.Path(adoptedFile), &n); err == nil {
+		sv.adopted.facts.own, sv.adopted.recorded = &n, true
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		sv.Log.Warn("could not read the adopted etcd's flags; using those of the bootstrap record", "error", err)
+	}
+}
+
+// observeAdopted reads each etcd that quorate did not start, once. It returns the flags for the
+// bootstrap record.
+func (sv *Supervisor) observeAdopted(now time.Time, disk cluster.Disk) (portable []string) {
+	a := &sv.adopted
+	f := a.load()
+	if c := sv.Ledger.Facts().Charter; c.Known() {
+		f.charter = c.Value()
+	} else if disk.Stamp != nil {
+		f.charter = disk.Stamp.Charter
+	}
+	f.foreign = sv.foreign && f.applies()
+	if f.foreign && !a.old.Alive() && now.Sub(a.readAt) > rereadAfter {
+		if err := sv.readOld(&f); err != nil {
+			a.readAt = now
+			f.lost = []string{fmt.Sprintf("any setting that could not be read (%v); run the agent as etcd's user, or copy the settings to etcd-flags", err)}
+		}
+	}
+	if f.own != nil && !a.recorded && !sv.ReadOnly {
+		err := node.WriteJSON(sv.Path(adoptedFile), f.own)
+		a.recorded = err == nil
+		sv.WarnOnce("could not record the adopted etcd's flags", err)
+	}
+	a.store(f)
+	if f.own == nil || f.charter.Epoch > 0 {
+		return nil
+	}
+	portable, _ = etcd.Portable(etcd.Wanted(etcd.Config{Ignored: sv.Etcd.Ignored}, f.own.Flags))
+	return portable
+}
+
+func (sv *Supervisor) readOld(f *adoptedFacts) (err error) {
+	pid := sv.PID()
+	if pid == 0 {
+		if pid, err = etcd.Listener(sv.Etcd); err != nil {
+			return err
+		}
+	}
+	old, err := etcd.ReadRunning(pid)
+	if err != nil {
+		return err
+	}
+	found := old.Adoption(sv.Etcd)
+	sv.adopted.old, sv.adopted.recorded = old, false
+	f.own, f.lost = &adoptedNote{found.Flags}, slices.Clone(old.Doubts)
+	for _, o := range found.Lost {
+		if !sv.Etcd.Ignores(o.Flag) {
+			f.lost = append(f.lost, o.String())
+		}
+	}
+	for _, variable := range old.Runtime {
+		if !slices.Contains(sv.Environ, variable) {
+			f.lost = append(f.lost, variable+" (set it in the agent's environment)")
+		}
+	}
+	return nil
+}
+
+// withAdopted puts the adopted flags before the operator's, which win.
+func (sv *Supervisor) withAdopted(extra []string) []string {
+	c := sv.Etcd
+	c.Extra = extra
+	return append(etcd.Wanted(c, sv.adopted.load().flags()), extra...)
+}
+
+// carryOver returns the adopted settings for an etcd that is about to start with c.
+func (sv *Supervisor) carryOver(ctx context.Context, e etcd.Candidate, c etcd.Config, starts cluster.Charter) ([]etcd.Setting, error) {
+	if old := sv.adopted.old; old.Alive() { // it has closed its client port, but holds the data and other ports
+		return nil, fmt.Errorf("the etcd that quorate did not start has not exited yet (pid %d)", old.PID())
+	}
+	f := sv.adopted.load()
+	if starts.Epoch > f.charter.Epoch {
+		f.charter = starts
+	}
+	carried, omitted, err := e.Fit(ctx, c, f.flags())
+	if err != nil {
+		return nil, err
+	}
+	carried, unbound := etcd.Bindable(carried)
+	sv.showCarried(carried)
+	sv.Notice("carried", listed("etcd runs without these settings of the adopted etcd: %s; list them in adopt-ignore to accept that", texts(append(omitted, unbound...))))
+	return carried, nil
+}
+
+func (sv *Supervisor) showCarried(carried []etcd.Setting) {
+	if flags := etcd.Flags(carried); sv.adopted.show(flags) {
+		sv.Log.Info("carrying over the adopted etcd's settings", "flags", flags)
+		sv.Wake()
+	}
+}
