@@ -56,7 +56,8 @@ func (sv *Supervisor) usePEMCopies(c *etcd.Config) error {
 
 func (sv *Supervisor) watchPEMs(ctx context.Context) {
 	for ; ctx.Err() == nil; clock.Sleep(ctx, pemPace) {
-		sv.Notice("pem", sv.renewPEMCopies(sv.Latest().Report.Etcd.Running))
+		e := sv.Latest().Report.Etcd
+		sv.Notice("pem", sv.renewPEMCopies(e.Running && !e.Foreign))
 	}
 }
 
