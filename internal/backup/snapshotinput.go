@@ -57,7 +57,7 @@ func (u Unpacker) Unpack(ctx context.Context, r io.Reader) (found *os.File, err 
 	return found, nil
 }
 
-// database copies no more than the database's header announces, and refuses too much at once.
+// database copies little more than the database's header announces, and refuses too much at once.
 func (u Unpacker) database(f packed.File) (*os.File, error) {
 	_, _, size, err := announced(bytes.NewReader(f.Head))
 	if err != nil {
@@ -69,19 +69,13 @@ func (u Unpacker) database(f packed.File) (*os.File, error) {
 	if err := roomFor(u.Dir, size+scratchSpare); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoRoom, err)
 	}
-	db, err := u.Spool(io.LimitReader(f, size+sha256.Size))
+	rest := &io.LimitedReader{R: f, N: size + maxTail}
+	db, err := u.Spool(rest)
 	if err != nil {
 		return nil, err
 	}
-	tail, err := io.Copy(io.Discard, io.LimitReader(f, maxTail+1))
-	switch {
-	case err != nil:
-	case tail > maxTail:
+	if rest.N == 0 {
 		err = fmt.Errorf("%w: it is much longer than the %d bytes in its header", ErrDamaged, size)
-	case tail > 0: // unused pages: the last bytes copied are no hash
-		err = db.Truncate(size)
-	}
-	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil

@@ -139,7 +139,7 @@ func TestAdoptKubeadmFlags(t *testing.T) {
 		must(t, os.WriteFile(edited.file(name), []byte("\ufeff"+strings.ReplaceAll(string(text), "\n", " \r\n")), 0o600))
 	}
 	a.start(append(secure(edited), "--etcd", etcd, "--etcd-data-dir", a.oldDir())...)
-	a.logs("carrying over the adopted etcd's settings", "and quorate uses "+edited.file("node"), "AdoptData")
+	a.logs("carrying over the adopted etcd's settings", "and quorate uses "+edited.file("node"), "adopt_data")
 	stop()
 	a.runsEtcdWith(append(kept, "--listen-client-urls="+client+",https://"+loopback+":2379")...)
 	r.accepts(loopback+":2379", loopback+":2381")
@@ -168,7 +168,7 @@ log-outputs: [stderr, %[5]s/old.log]
 	stop := a.oldService([]string{"ETCD_MAX_WALS=9"}, program, "etcd", "--config-file", "etcd.yml")
 	a.start("--etcd-data-dir", a.oldDir())
 	r.voters(30*time.Second, "a")
-	a.logs("kept on this machine only: --log-outputs", "AdoptData")
+	a.logs("kept on this machine only: --log-outputs", "adopt_data")
 	if strings.Contains(a.log(), "not carried over") {
 		t.Errorf("everything can be carried over:\n%s", a.log())
 	}
