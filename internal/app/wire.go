@@ -177,7 +177,7 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 		login := backup.Login{User: c.EtcdUser, Password: secret.Reveal()}
 		if files := c.Files(); err == nil && files.ClientCertAuth {
 			var pair tls.Certificate
-			if pair, err = tls.LoadX509KeyPair(files.Cert, files.Key); err == nil {
+			if pair, err = tlsfiles.LoadPair(files.Cert, files.Key); err == nil {
 				login.CommonName = pair.Leaf.Subject.CommonName
 			}
 		}
@@ -215,7 +215,7 @@ func etcdFiles(f tlsfiles.Files) etcd.TLSFiles {
 func etcdConfig(c config.Config) etcd.Config {
 	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
 		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: etcdFiles(c.Files()), Peer: etcdFiles(c.PeerFiles()),
-		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Environ: os.Environ()}
+		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }
 
 func settings(c config.Config) plan.Settings {
