@@ -19,7 +19,7 @@ import (
 
 const (
 	pageSize = 1000
-	// attempts of a create that conflicts with another under way, or to go on with a
+	// attempts of a write that conflicts with another under way, or to go on with a
 	// stream that broke off, and the first pause between them; the pauses double and
 	// sum up to 3 s.
 	attempts   = 6
@@ -44,24 +44,29 @@ type bucket struct {
 }
 
 func (b *bucket) create(ctx context.Context, key string, data []byte) error {
-	for n := range attempts {
+	err := repeated(ctx, func() error {
 		b.tally.add("create")
-		err := b.write(ctx, key, data, true)
-		switch {
-		case err == nil:
-			return nil
-		case gcerrors.Code(err) == gcerrors.FailedPrecondition:
-			return ErrExists
-		case rejectsConditions(err):
-			return fmt.Errorf("%w: %w", ErrNoConditions, err)
-		case !undecided(err) || n == attempts-1:
+		return b.write(ctx, key, data, true)
+	})
+	switch {
+	case gcerrors.Code(err) == gcerrors.FailedPrecondition:
+		return ErrExists
+	case err != nil && rejectsConditions(err):
+		return fmt.Errorf("%w: %w", ErrNoConditions, err)
+	}
+	return err
+}
+
+// repeated tries a write again while the store leaves it undecided.
+func repeated(ctx context.Context, write func() error) error {
+	for n := 0; ; n++ {
+		if err := write(); !undecided(err) || n == attempts-1 {
 			return err
 		}
 		if err := pause(ctx, firstPause<<n); err != nil {
 			return err
 		}
 	}
-	panic("unreachable")
 }
 
 // pause waits for half of d and a random part of the other half.
@@ -70,8 +75,10 @@ func pause(ctx context.Context, d time.Duration) error {
 }
 
 func (b *bucket) put(ctx context.Context, key string, data []byte) error {
-	b.tally.add("put")
-	return b.write(ctx, key, data, false)
+	return repeated(ctx, func() error {
+		b.tally.add("put")
+		return b.write(ctx, key, data, false)
+	})
 }
 
 // write hands the bytes over as a reader: gocloud.dev's Azure writer, when it

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+
+	"github.com/quorate/quorate/internal/store"
 )
 
 // withoutChecksums is an S3 server that, like older Ceph, rejects the SDK's optional checksums.
@@ -169,5 +171,25 @@ func TestSmallWriteToGCSAllocatesLittle(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / writes; each > 4<<20 || requests.Load() != writes {
 		t.Errorf("%d writes made %d requests, and allocated %d bytes each", writes, requests.Load(), each)
+	}
+}
+
+// Cloudflare R2 answers 429 to a second write of one key within a second.
+func TestWriteOutlastsTheLimitOfAKey(t *testing.T) {
+	var puts atomic.Int32
+	s := fresh(t, providers(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		switch {
+		case puts.Add(1)%2 == 1:
+			answer{429, "TooManyRequests", "Reduce your concurrent request rate for the same object."}.ServeHTTP(w, r)
+		case r.Header.Get("If-None-Match") != "":
+			answer{412, "PreconditionFailed", "exists"}.ServeHTTP(w, r)
+		}
+	}))["s3"])
+	if err := s.Put(t.Context(), "key", []byte("x")); err != nil {
+		t.Errorf("put: %v", err)
+	}
+	if err := s.Create(t.Context(), "key", []byte("y")); !errors.Is(err, store.ErrExists) {
+		t.Errorf("create: %v, want that it exists", err)
 	}
 }

@@ -134,7 +134,8 @@ func findRegion(ctx context.Context, profile string, elsewhere bool) (string, er
 	return found.Region, nil
 }
 
-// undecided says that a conditional write met another one under way: S3's 409.
+// undecided says that a write met another one: S3's 409, or the 429 of Cloudflare R2, which
+// takes one write to a key each second and which the SDK does not retry.
 // It is neither written nor refused, so it is tried again.
 func undecided(err error) bool {
 	var api smithy.APIError
@@ -145,7 +146,7 @@ func undecided(err error) bool {
 		}
 	}
 	var response *awshttp.ResponseError
-	return errors.As(err, &response) && response.HTTPStatusCode() == http.StatusConflict
+	return errors.As(err, &response) && (response.HTTPStatusCode() == http.StatusConflict || response.HTTPStatusCode() == http.StatusTooManyRequests)
 }
 
 // The proofs of absence. gocloud.dev's own NotFound is none: it holds a missing
