@@ -6,6 +6,7 @@ package cloudflare
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -63,7 +64,7 @@ type srvData struct {
 
 // List is every set at or below domain.
 func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
-	records, err := z.records(ctx)
+	records, err := z.records(ctx, domain)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 // Apply makes the changes in one batch. The records that go are found first,
 // so a set that is not as it was listed is noticed, up to a moment before.
 func (z *Zone) Apply(ctx context.Context, changes []publish.Change) error {
-	all, err := z.records(ctx)
+	all, err := z.records(ctx, commonDomain(changes))
 	if err != nil {
 		return err
 	}
@@ -130,6 +131,19 @@ func (z *Zone) Apply(ctx context.Context, changes []publish.Change) error {
 	return nil
 }
 
+// commonDomain is the longest name that all changes are at or below.
+func commonDomain(changes []publish.Change) (domain string) {
+	for i, c := range changes {
+		if i == 0 {
+			domain = c.Set().Name
+		}
+		for domain != "" && !publish.Below(c.Set().Name, domain) {
+			_, domain, _ = strings.Cut(domain, ".")
+		}
+	}
+	return domain
+}
+
 func values(s *publish.Set) []string {
 	if s == nil {
 		return nil
@@ -169,11 +183,12 @@ func wanted(s publish.Set, value string) (record, error) {
 }
 
 // perPage is how many records the API is asked for at once; it may give fewer.
-const perPage = 100
+// Calls are scarce: more than 1,200 in five minutes block all of the token's user's.
+const perPage = 5000
 
-// records are all of the zone's, or an error: a page that is missing would be
+// records are all whose names end with suffix, or an error: a page that is missing would be
 // records that are not there.
-func (z *Zone) records(ctx context.Context) ([]record, error) {
+func (z *Zone) records(ctx context.Context, suffix string) ([]record, error) {
 	id, err := z.find(ctx)
 	if err != nil {
 		return nil, err
@@ -181,7 +196,7 @@ func (z *Zone) records(ctx context.Context) ([]record, error) {
 	var out []record
 	for page := 1; ; page++ {
 		var part []record
-		all, err := z.api.page(ctx, "GET", fmt.Sprintf("/zones/%s/dns_records?per_page=%d&page=%d", id, perPage, page), nil, &part)
+		all, err := z.api.page(ctx, "GET", fmt.Sprintf("/zones/%s/dns_records?name.endswith=%s&per_page=%d&page=%d", id, url.QueryEscape(suffix), perPage, page), nil, &part)
 		if err != nil {
 			return nil, fmt.Errorf("listing zone %s: %w", z.cfg.Zone, err)
 		}

@@ -121,10 +121,13 @@ func (c *canned) list(w http.ResponseWriter, r *http.Request) {
 	if c.most > 0 {
 		per = min(per, c.most)
 	}
-	from := min((page-1)*per, len(c.records))
-	to := min(from+per, len(c.records))
-	answer(w, c.records[from:to], map[string]int{"page": page, "per_page": per, "count": to - from,
-		"total_count": len(c.records) + c.hide, "total_pages": (len(c.records) + per - 1) / per})
+	found := slices.DeleteFunc(slices.Clone(c.records), func(record map[string]any) bool {
+		return !strings.HasSuffix(strings.ToLower(record["name"].(string)), r.URL.Query().Get("name.endswith"))
+	})
+	from := min((page-1)*per, len(found))
+	to := min(from+per, len(found))
+	answer(w, found[from:to], map[string]int{"page": page, "per_page": per, "count": to - from,
+		"total_count": len(found) + c.hide, "total_pages": (len(found) + per - 1) / per})
 }
 
 // batch is deletes, then posts, all or nothing; an identical record is refused.
@@ -210,6 +213,25 @@ func TestPages(t *testing.T) {
 	c.hide = 1
 	if sets, err := z.List(t.Context(), "example.org"); err == nil || sets != nil || !strings.Contains(err.Error(), "received 23 records, expected 24") {
 		t.Errorf("%d sets, %v", len(sets), err)
+	}
+}
+
+// The calls must not grow with the rest of the zone: the rate limit is that of the token's user.
+func TestCallsInALargeZone(t *testing.T) {
+	c, api := serve(t, "example.org")
+	c.most = 100
+	for i := range 2000 {
+		c.records = append(c.records, map[string]any{"id": fmt.Sprint(i), "type": "A", "name": fmt.Sprintf("n%d.example.org", i), "content": "10.0.0.1", "ttl": 60})
+	}
+	z := cloudflare.Open(cloudflare.Config{Zone: "example.org", Token: fixed(token), API: api})
+	set := func(name string) publish.Change {
+		return publish.Change{After: &publish.Set{Name: name, Type: "A", TTL: time.Minute, Values: []string{"10.0.0.2"}}}
+	}
+	if err := z.Apply(t.Context(), []publish.Change{set("a.etcd.example.org"), set("b.etcd.example.org")}); err != nil {
+		t.Fatal(err)
+	}
+	if sets, err := z.List(t.Context(), "etcd.example.org"); err != nil || len(sets) != 2 || len(c.calls) != 4 {
+		t.Errorf("%v, %v, in %d calls; want the zone, a listing, the batch and a listing", sets, err, len(c.calls))
 	}
 }
 
