@@ -192,7 +192,7 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 		a.cloud.Ask(ctx, s, s.On, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Cloud.Condemn(ctx, p, s.Why) })
 		return nil
 	case plan.AnnounceReady:
-		a.cloud.Ask(ctx, s, s.On, a.cloud.Announce)
+		a.cloud.Ask(ctx, s, s.On, func(ctx context.Context, p cluster.Peer) error { return a.cloud.Announce(ctx, p, s.As) })
 		return nil
 	}
 	return a.changeMembership(ctx, a.etcd.Client(), s)

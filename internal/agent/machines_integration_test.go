@@ -86,7 +86,7 @@ func (c *cloudOf) Condemn(_ context.Context, p cluster.Peer, _ string) error {
 	return nil
 }
 
-func (c *cloudOf) Announce(_ context.Context, p cluster.Peer) error {
+func (c *cloudOf) Announce(_ context.Context, p cluster.Peer, _ cluster.Duty) error {
 	c.note("announce " + p.ID)
 	if c.count("announce "+p.ID) == 1 {
 		return errors.New("throttled")

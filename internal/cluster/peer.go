@@ -98,6 +98,18 @@ type Notice struct {
 // ErrGroupStops marks a discovery error that means that every machine of the group is being stopped.
 var ErrGroupStops = errors.New("all its machines are stopping")
 
+// Duty is what a machine that announces itself does for the cluster.
+type Duty int
+
+// The duties.
+const (
+	Serves   Duty = iota // a voter
+	StandsBy             // a spare
+)
+
+// ErrNotBalanced marks an announcement that waits for the load balancer. It is no failure.
+var ErrNotBalanced = errors.New("the load balancer does not use this machine yet")
+
 // View is one reading of a peers source.
 type View struct {
 	Peers []Peer `json:"peers"` // sorted by SortPeers, names unique

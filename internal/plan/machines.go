@@ -268,7 +268,7 @@ func announceSpare(o Observation, d Decision, voters []cluster.Member) Decision 
 		}
 	}
 	if mayAnnounce(o) {
-		d = do(VerbSpare, d.Code, []any{d.Detail}, AnnounceReady{})
+		d = do(VerbSpare, d.Code, []any{d.Detail}, AnnounceReady{As: cluster.StandsBy})
 	}
 	return d
 }

@@ -362,6 +362,9 @@ func machineBreaks(o Observation, s Step) string {
 		if o.Machines.Announced || !p.Alive() || o.Disk.State == cluster.DiskData && !o.Etcd.Value().Healthy {
 			return "a node announces itself that is not ready"
 		}
+		if (s.As == cluster.Serves) != (o.Disk.State == cluster.DiskData) {
+			return "a spare waits for traffic, or a voter does not"
+		}
 	case CondemnMachine:
 		return condemnBreaks(o, s.Name)
 	}

@@ -98,7 +98,7 @@ func (o Observation) withMachine(step Step) Step {
 		s.On = o.machineNamed(s.Name)
 		return s
 	case AnnounceReady:
-		return AnnounceReady{On: o.machineNamed(o.Self.Name)}
+		return AnnounceReady{As: s.As, On: o.machineNamed(o.Self.Name)}
 	}
 	return step
 }

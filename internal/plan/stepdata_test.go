@@ -40,6 +40,7 @@ func TestStepData(t *testing.T) {
 		{HoldMachine{Name: "b"}, HoldMachine{Name: "b", On: Machine{&b, noon}}},
 		{ReleaseMachine{Name: "b"}, ReleaseMachine{Name: "b", On: Machine{&b, noon}}},
 		{CondemnMachine{Name: "c"}, CondemnMachine{Name: "c", On: Machine{At: noon}}},
+		{AnnounceReady{As: cluster.StandsBy}, AnnounceReady{As: cluster.StandsBy, On: Machine{&a, noon}}},
 		{AnnounceReady{}, AnnounceReady{On: Machine{&a, noon}}},
 	} {
 		got := WithStepData(o, Decision{Steps: c[:1]}).Steps[0]

@@ -198,7 +198,8 @@ type (
 	// AnnounceReady says that this machine is here for good: to its group's
 	// launching hook and to the stack that made it.
 	AnnounceReady struct {
-		On Machine `json:"-"`
+		As cluster.Duty `json:"-"`
+		On Machine      `json:"-"`
 	}
 )
 

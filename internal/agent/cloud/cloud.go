@@ -4,6 +4,7 @@ package cloud
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -28,8 +29,9 @@ type Cloud interface {
 	Release(ctx context.Context, p cluster.Peer) error
 	// Condemn has the machine replaced.
 	Condemn(ctx context.Context, p cluster.Peer, why string) error
-	// Announce says that this machine is here for good.
-	Announce(ctx context.Context, self cluster.Peer) error
+	// Announce says that this machine is here for good. It returns cluster.ErrNotBalanced
+	// while it has to be called again.
+	Announce(ctx context.Context, self cluster.Peer, duty cluster.Duty) error
 }
 
 // Hints tells of machines before the peers source does. Run calls hear, one
@@ -201,6 +203,10 @@ func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call f
 		ctx, cancel := context.WithTimeout(ctx, cloudCall)
 		defer cancel()
 		err := call(ctx, p)
+		if errors.Is(err, cluster.ErrNotBalanced) {
+			cl.Log.Info("waiting to signal the stack", "reason", err)
+			return
+		}
 		cl.calls.WithLabelValues(plan.KindOf(s), node.Result(err)).Inc()
 		cl.sayCloud(plan.Describe(s), p, err)
 	})
@@ -216,8 +222,8 @@ func (cl *Machines) sayCloud(step string, p cluster.Peer, err error) {
 
 // Announce is AnnounceReady: what has been announced is kept, so that the next
 // agent on this machine does not do it again.
-func (cl *Machines) Announce(ctx context.Context, p cluster.Peer) error {
-	if err := cl.Cloud.Announce(ctx, p); err != nil {
+func (cl *Machines) Announce(ctx context.Context, p cluster.Peer, duty cluster.Duty) error {
+	if err := cl.Cloud.Announce(ctx, p, duty); err != nil {
 		return err
 	}
 	if err := durable.WriteFile(cl.Path(announcedFile), []byte(announcedAs(p)+"\n"), 0o600); err != nil {

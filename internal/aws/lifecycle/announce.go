@@ -8,6 +8,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
+	astypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	cftypes "github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
 	"github.com/aws/smithy-go"
@@ -23,15 +24,20 @@ const (
 
 // Announce completes the launching hooks of this machine, so that its group
 // counts it in, and signals the stack that made the group, which may be
-// waiting for it. Both are tried, whatever becomes of the other.
-func (c *Cloud) Announce(ctx context.Context, self cluster.Peer) error {
+// waiting for it. Both are tried, whatever becomes of the other. The group registers
+// the machine with its load balancer after the hooks, and the signal waits for that.
+func (c *Cloud) Announce(ctx context.Context, self cluster.Peer, duty cluster.Duty) error {
 	launched := self
 	launched.State = cluster.Pending
-	return errors.Join(c.Release(ctx, launched), c.signal(ctx, self))
+	released, signalled := c.Release(ctx, launched), c.signal(ctx, self, duty)
+	if released != nil && errors.Is(signalled, cluster.ErrNotBalanced) {
+		return released // the cause of the wait
+	}
+	return errors.Join(released, signalled)
 }
 
 // signal tells the stack, where the group is a stack's.
-func (c *Cloud) signal(ctx context.Context, self cluster.Peer) error {
+func (c *Cloud) signal(ctx context.Context, self cluster.Peer, duty cluster.Duty) error {
 	if self.Group == "" || self.ID == "" {
 		return nil
 	}
@@ -39,8 +45,15 @@ func (c *Cloud) signal(ctx context.Context, self cluster.Peer) error {
 	if err != nil {
 		return err
 	}
-	stack, resource, err := stackOf(ctx, api.groups, self.Group)
-	if err != nil || stack == "" || resource == "" {
+	out, err := api.groups.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{self.Group}})
+	if err != nil {
+		return fmt.Errorf("describing group %s: %w", self.Group, err)
+	}
+	stack, resource := stackOf(out.AutoScalingGroups)
+	if stack == "" || resource == "" {
+		return nil
+	}
+	if err := c.balanced(ctx, api.balancers, out.AutoScalingGroups[0].TargetGroupARNs, self.ID, duty); err != nil {
 		return err
 	}
 	_, err = api.stacks.SignalResource(ctx, &cloudformation.SignalResourceInput{StackName: &stack, LogicalResourceId: &resource,
@@ -53,12 +66,8 @@ func (c *Cloud) signal(ctx context.Context, self cluster.Peer) error {
 
 // stackOf is the stack that the group belongs to and its logical id there;
 // empty when it is no stack's.
-func stackOf(ctx context.Context, api *autoscaling.Client, group string) (stack, resource string, err error) {
-	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{group}})
-	if err != nil {
-		return "", "", fmt.Errorf("describing group %s: %w", group, err)
-	}
-	for _, g := range out.AutoScalingGroups {
+func stackOf(groups []astypes.AutoScalingGroup) (stack, resource string) {
+	for _, g := range groups {
 		for _, t := range g.Tags {
 			switch aws.ToString(t.Key) {
 			case stackTag:
@@ -68,7 +77,7 @@ func stackOf(ctx context.Context, api *autoscaling.Client, group string) (stack,
 			}
 		}
 	}
-	return stack, resource, nil
+	return stack, resource
 }
 
 // heard says that the stack does not wait for a signal, or has had this one: it

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/autoscaling"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
+	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/smithy-go"
 
 	machine "github.com/quorate/quorate/internal/aws"
@@ -24,14 +25,16 @@ import (
 type Cloud struct {
 	queue string // "ACCOUNT:NAME" of our own; empty: we have none
 
-	mu      sync.Mutex
-	clients map[string]clients    // by region
-	hooks   map[groupKey]hookList // as last described
+	mu          sync.Mutex
+	clients     map[string]clients    // by region
+	hooks       map[groupKey]hookList // as last described
+	healthFails time.Time             // since when the target health cannot be read
 }
 
 type clients struct {
-	groups *autoscaling.Client
-	stacks *cloudformation.Client
+	groups    *autoscaling.Client
+	stacks    *cloudformation.Client
+	balancers *elb.Client
 }
 
 type groupKey struct{ region, group string }
@@ -186,7 +189,7 @@ func (c *Cloud) client(ctx context.Context, region string) (clients, error) {
 	if err != nil {
 		return clients{}, err
 	}
-	have = clients{autoscaling.NewFromConfig(cfg), cloudformation.NewFromConfig(cfg)}
+	have = clients{autoscaling.NewFromConfig(cfg), cloudformation.NewFromConfig(cfg), elb.NewFromConfig(cfg)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.clients[region] = have

@@ -79,7 +79,7 @@ func TestAGroupWithoutHooks(t *testing.T) {
 	r.must(r.cloud.Release(t.Context(), p))
 	p.Group = ""
 	r.must(r.cloud.Release(t.Context(), p))
-	r.must(r.cloud.Announce(t.Context(), p))
+	r.must(r.cloud.Announce(t.Context(), p, cluster.Serves))
 	r.wants("CompleteLifecycleAction", 0)
 	r.wants("DescribeLifecycleHooks", 1)
 }
@@ -114,7 +114,7 @@ func TestAnnounce(t *testing.T) {
 	if s := r.proxy.State(id); s != "Pending:Wait" {
 		t.Fatalf("a newcomer is %q", s)
 	}
-	r.must(r.cloud.Announce(t.Context(), self))
+	r.must(r.cloud.Announce(t.Context(), self, cluster.Serves))
 	if s := r.proxy.State(id); s != "" {
 		t.Errorf("announced, it is %q", s)
 	}
@@ -125,10 +125,10 @@ func TestAnnounce(t *testing.T) {
 	for _, said := range []string{"Resource Machines is in CREATE_COMPLETE state and cannot be signaled", "Stack s does not exist", "Signal with ID i-1 for resource Machines has already been signaled",
 		"Signal with ID i-1 for resource Machines already exists.  Signals may only be updated with a FAILURE status."} {
 		r.proxy.Inject("SignalResource", awsproxy.Fault{Status: 400, Code: "ValidationError", Message: said})
-		r.must(r.cloud.Announce(t.Context(), self))
+		r.must(r.cloud.Announce(t.Context(), self, cluster.Serves))
 	}
 	r.proxy.Inject("SignalResource", awsproxy.Fault{Status: 400, Code: "ValidationError", Message: "1 validation error detected"})
-	if err := r.cloud.Announce(t.Context(), self); err == nil || !strings.Contains(err.Error(), "signalling Machines of stack s") {
+	if err := r.cloud.Announce(t.Context(), self, cluster.Serves); err == nil || !strings.Contains(err.Error(), "signalling Machines of stack s") {
 		t.Errorf("a signal that is wrong: %v", err)
 	}
 }
@@ -152,7 +152,7 @@ func TestAnnounceTriesBoth(t *testing.T) {
 	r := newRig(t, 1, "launching")
 	r.tag()
 	r.proxy.Inject("CompleteLifecycleAction", awsproxy.Denied)
-	if err := r.cloud.Announce(t.Context(), peer(r.ids[0], cluster.Pending)); err == nil || !strings.Contains(err.Error(), "AccessDenied") {
+	if err := r.cloud.Announce(t.Context(), peer(r.ids[0], cluster.Pending), cluster.Serves); err == nil || !strings.Contains(err.Error(), "AccessDenied") {
 		t.Errorf("a hook that may not be completed: %v", err)
 	}
 	r.wants("SignalResource", 1)

@@ -13,5 +13,6 @@
 // has timed out), and shows them in moto's replies. Before its terminating hooks,
 // an instance is Terminating until its load balancer has deregistered it.
 // Unhealthy instances are replaced by the group's instance maintenance policy.
+// Target health follows these states.
 // CloudFormation's SignalResource, which moto lacks too, is only recorded.
 package awsproxy

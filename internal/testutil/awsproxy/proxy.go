@@ -57,6 +57,7 @@ type Proxy struct {
 	connected    map[string]bool   // by instance id
 	hookTimeout  time.Duration
 	onTerminated func(instanceID string)
+	health       func(instanceID string) Health
 }
 
 type addresses struct{ private, public string }
@@ -166,6 +167,10 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if c.Service == "cloudformation" && c.Action == "SignalResource" {
 		succeed(w, c.Action) // moto's stacks are done at once and wait for nobody
+		return
+	}
+	if c.Action == "DescribeTargetHealth" {
+		p.targetHealth(w, c)
 		return
 	}
 	if c.Service == "autoscaling" {
