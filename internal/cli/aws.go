@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -22,9 +24,19 @@ type stackFlags struct {
 }
 
 // checked are the parameters, or all that is wrong with them.
-func (f stackFlags) checked() (stack.Params, error) {
+func (f stackFlags) checked(ctx context.Context) (stack.Params, error) {
 	if err := errors.Join(f.Validate()...); err != nil {
 		return f.Params, input.Bad(err)
+	}
+	if len(f.BuiltInFlags()) == 0 {
+		return f.Params, nil
+	}
+	builtIn, err := etcd.BuiltIn()
+	if err != nil {
+		return f.Params, err
+	}
+	if _, err := builtIn.Check(ctx, f.BuiltInFlags()); err != nil { // as the agent does
+		return f.Params, input.Bad(input.Field("etcd-flags", err))
 	}
 	return f.Params, nil
 }

@@ -20,13 +20,14 @@ import (
 // awsDeployCmd makes a cluster's stack what its flags say.
 type awsDeployCmd struct {
 	stackFlags
+	binaryFlags
 	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	DryRun bool `help:"Print the template and change nothing."`
 	InTurn bool `help:"Finish each of --regions before starting the next. Needed to add a region to a cluster."`
 }
 
 func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
-	p, err := c.checked()
+	p, binary, err := c.withBinary(ctx)
 	if err != nil {
 		return err
 	}
@@ -49,16 +50,24 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	printSurvival(to.out, p)
 	switch {
 	case begins == 0:
-		return failures(prepared)
+		if err := failures(prepared); err != nil {
+			return err
+		}
+		return binary.send(ctx, to.out, p, parts) // in case it was deleted
 	case !c.Yes && !agreed(ctx, to.out, fmt.Sprintf("Execute in %d region(s)?", begins)):
 		return errors.Join(failures(prepared), discard(ctx, prepared), input.Bad(errors.New("not confirmed: nothing was changed")))
+	}
+	if err := binary.send(ctx, to.out, p, parts); err != nil {
+		return errors.Join(err, discard(ctx, prepared))
 	}
 	execute := deploy.ExecuteAll
 	if c.InTurn {
 		execute = deploy.ExecuteInTurn
 	}
 	board := boardOf(to.out, names(parts)...)
-	if err := execute(ctx, prepared, board.Show); err != nil {
+	if err := execute(ctx, prepared, board.Show); errors.Is(err, deploy.ErrSetupFailed) {
+		return fmt.Errorf("%w\n(the machine's log is in the stack's bucket, in %s/%s/)", err, p.Stack, stack.FailedBoots)
+	} else if err != nil {
 		return err
 	}
 	fmt.Fprintf(to.out, "stack %s is up to date; `quorate aws status --stack %s --regions %s` shows it\n", p.Stack, p.Stack, strings.Join(names(parts), ","))

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,8 +19,8 @@ type awsTemplateCmd struct {
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
 }
 
-func (c awsTemplateCmd) Run(out io.Writer) error {
-	p, err := c.checked()
+func (c awsTemplateCmd) Run(ctx context.Context, out io.Writer) error {
+	p, err := c.checked(ctx)
 	if err != nil {
 		return err
 	}

@@ -123,7 +123,7 @@ var arrows = map[string][]string{
 		"internal/sys/durable", "internal/sys/tlsfiles"},
 	"internal/testutil/agenttest": {"internal/cluster", "internal/control", "internal/plan"},
 	"internal/printed":            {"internal/cluster", "internal/plan", "internal/etcd", "internal/sys/durable"},
-	"internal/deploy/stack":       {"internal/deploy/unit", "internal/cluster"},
+	"internal/deploy/stack":       {"internal/deploy/unit", "internal/cluster", "internal/etcd", "internal/backup/seal"},
 	"internal/deploy/hosts":       {"internal/cluster", "internal/peers/entry"},
 	"internal/deploy/hosts/probe": {"internal/deploy/hosts"},
 	"internal/doctor": {"internal/config", "internal/deploy/hosts/probe", "internal/etcd", "internal/ledger", "internal/store",

@@ -45,7 +45,7 @@ func releasedAWS(t *testing.T, release string, args ...string) []byte {
 }
 
 // moto does not say what CloudFormation would replace. So this compares the templates: no
-// name is lost, and the network, the bucket, the load balancer and, but for its size, the group
+// name is lost, and the network, the bucket, the load balancer and, but for its size and warmup, the group
 // are declared as before.
 func TestReleasedStacksUpdateInPlace(t *testing.T) {
 	t.Parallel()
@@ -62,7 +62,7 @@ func TestReleasedStacksUpdateInPlace(t *testing.T) {
 			must(t, json.Unmarshal(releasedAWS(t, release, c[0]...), &old))
 			out, _ := runAWS(t, 0, c[1]...)
 			must(t, json.Unmarshal([]byte(out), &now))
-			for _, size := range []string{"MinSize", "MaxSize", "DesiredCapacity", "InstanceMaintenancePolicy"} {
+			for _, size := range []string{"MinSize", "MaxSize", "DesiredCapacity", "InstanceMaintenancePolicy", "DefaultInstanceWarmup"} {
 				old.Resources[stack.GroupResource].Properties[size] = now.Resources[stack.GroupResource].Properties[size]
 			}
 			for id, was := range old.Resources {

@@ -104,6 +104,11 @@ func TestTemplateCommand(t *testing.T) {
 	second, _ := runAWS(t, 0, append(pair, "--region", "eu-west-1")...)
 	wantAll(t, second, "Bucket created by the first region's stack")
 
+	typo := slices.Concat([]string{"template", "--etcd-flags=--quota-backend-byte=1"}, awsFlags)
+	_, errOut = runAWS(t, 2, typo...)
+	wantAll(t, errOut, "etcd-flags: ", "unknown flag --quota-backend-byte")
+	runAWS(t, 0, append(typo, "--etcd-version", "3.5.21", "--etcd-sha256", zeroes)...) // only the machines know that version's flags
+
 	out, errOut := runAWS(t, 2, "template", "--size", "4", "--tls", "on", "--client-cidrs", "everybody")
 	wantAll(t, errOut, "stack: ", "size: 4", "client-cidrs: \"everybody\"", "binary-url: not given", "tls: \"on\"")
 	if out != "" {

@@ -123,27 +123,13 @@ func TestUnitsAreSystemds(t *testing.T) {
 // for a machine that was stopped comes back with another public address.
 func TestNextBoots(t *testing.T) {
 	systemctl := apt.Need(t, "/usr/bin/systemctl", "systemd")
-	root := t.TempDir()
-	for path, text := range machineFiles(t, templates(t, [][]string{{"TLS"}})[0]) {
-		if strings.HasPrefix(path, "/usr/local/lib/quorate/") && path != "/usr/local/lib/quorate/setup" {
-			text = "#!/bin/sh\n"
-		}
-		file := filepath.Join(root, path)
-		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(strings.NewReplacer(". /etc/", ". "+root+"/etc/", "here=/", "here="+root+"/").Replace(text)), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	const orders = `id() { :; }; chown() { :; }; chmod() { :; }; rpm() { false; }; dnf() { echo "dnf $*"; false; }
-systemctl() { if [ "$1" = enable ]; then "$SYSTEMCTL" --root="$ROOT" "${@/--now/--quiet}"; fi; }
-. "$ROOT/usr/local/lib/quorate/setup"`
-	if out, err := run(t, []string{"ROOT=" + root, "SYSTEMCTL=" + systemctl}, "bash", "-c", orders); err != nil || !strings.Contains(out, "dnf install -y -q amazon-ssm-agent") {
+	b := newBooting(t, "i-1")
+	const enable = `systemctl() { if [ "$1" = enable ]; then "$SYSTEMCTL" --root="$ROOT" "${@/--now/--quiet}"; fi; }`
+	if out, err := b.setup(printedAWS+enable, "SYSTEMCTL="+systemctl); err != nil || !strings.Contains(out, "dnf install -y -q amazon-ssm-agent") {
 		t.Fatalf("setup must try to install a missing SSM agent, and go on if that fails: %v: %s", err, out)
 	}
 	for _, name := range []string{"multi-user.target.wants/quorate.service", "multi-user.target.wants/quorate-certify.service", "timers.target.wants/quorate-certify.timer"} {
-		if _, err := os.Lstat(filepath.Join(root, "etc/systemd/system", name)); err != nil {
+		if _, err := os.Lstat(filepath.Join(b.root, "etc/systemd/system", name)); err != nil {
 			t.Errorf("not started at the next boot: %v", err)
 		}
 	}

@@ -34,7 +34,7 @@ func TestSetupIsRun(t *testing.T) {
 	}
 }
 
-// What went through YAML twice and Fn::Sub is still the script of the tree.
+// What went through YAML twice and Fn::Sub is still the script of the tree, less its comments.
 func TestScriptsArrive(t *testing.T) {
 	for _, n := range single(t) {
 		files := machineFiles(t, n)
@@ -43,7 +43,7 @@ func TestScriptsArrive(t *testing.T) {
 			if path == "certify" && !n.params.tls() || path == "keys" && !n.params.sealed() {
 				want = ""
 			}
-			if got != want {
+			if want = shortened(want); got != want {
 				t.Errorf("%s: %s is\n%s\nwant\n%s", n.name, path, got, want)
 			}
 		}

@@ -62,12 +62,16 @@ var permissions = map[Feature][]permission{
 		actions:   []string{"autoscaling:DescribeLifecycleHooks"},
 		resources: []string{"*"},
 	}, {
-		sid: "HoldAndReleaseMachines", why: "put an instance in service once it is a voter, and let it terminate once its member is removed",
+		sid: "HoldAndReleaseMachines", why: "put an instance in service once it is a voter, abandon one whose setup failed, and let one terminate once its member is removed",
 		actions:   []string{"autoscaling:RecordLifecycleActionHeartbeat", "autoscaling:CompleteLifecycleAction"},
 		resources: []string{groupARN},
 	}},
 	Signal: {{
-		sid: "SignalStack", why: "let a stack update continue once an instance is a voter",
+		sid: "ReadTargetHealth", why: "wait until the load balancer sends the instance traffic; IAM cannot scope it to a resource",
+		actions:   []string{"elasticloadbalancing:DescribeTargetHealth"},
+		resources: []string{"*"},
+	}, {
+		sid: "SignalStack", why: "let a stack update continue once an instance serves clients",
 		actions:   []string{"cloudformation:SignalResource"},
 		resources: []string{"arn:{partition}:cloudformation:{region}:{account}:stack/{stack}/*"},
 	}},

@@ -1,9 +1,17 @@
 package stack
 
+import (
+	"maps"
+	"slices"
+)
+
 // launch is how a machine is made.
 func (b *builder) launch() error {
 	data, err := b.userData()
 	if err != nil {
+		return err
+	}
+	if err := b.checkSize(data); err != nil {
 		return err
 	}
 	hops := 1
@@ -43,6 +51,8 @@ func (b *builder) launch() error {
 const (
 	launchingTime   = 30 * 60
 	terminatingTime = 10 * 60
+	// warmupTime lets the load balancer register a machine before an instance refresh, which reads no signals, goes on.
+	warmupTime = 5 * 60
 )
 
 // group is the Auto Scaling group. Its health is EC2's alone: a load balancer's
@@ -56,14 +66,15 @@ func (b *builder) group() {
 	}
 	b.out.Resources[GroupResource] = Resource{
 		Type:      "AWS::AutoScaling::AutoScalingGroup",
-		DependsOn: append([]string{"MembersRule", "MembersEgress", "HealthRule", "BalancerRule", "QueueRules", "Listener"}, b.routes()...),
+		DependsOn: slices.Concat([]string{"MembersRule", "MembersEgress", "HealthRule", "BalancerRule", "QueueRules", "Listener"}, b.routes(), slices.Sorted(maps.Keys(b.openings()))),
 		Properties: object{
 			"MinSize": text(size), "MaxSize": text(size + 1), "DesiredCapacity": text(size),
-			"LaunchTemplate":      object{"LaunchTemplateId": ref("Launch"), "Version": attribute("Launch", "LatestVersionNumber")},
-			"VPCZoneIdentifier":   b.subnets(),
-			"TargetGroupARNs":     []any{ref("Targets")},
-			"HealthCheckType":     "EC2",
-			"TerminationPolicies": []any{"OldestLaunchTemplate", "OldestInstance"},
+			"LaunchTemplate":        object{"LaunchTemplateId": ref("Launch"), "Version": attribute("Launch", "LatestVersionNumber")},
+			"VPCZoneIdentifier":     b.subnets(),
+			"TargetGroupARNs":       []any{ref("Targets")},
+			"DefaultInstanceWarmup": warmupTime,
+			"HealthCheckType":       "EC2",
+			"TerminationPolicies":   []any{"OldestLaunchTemplate", "OldestInstance"},
 			"LifecycleHookSpecificationList": []any{
 				hook("launching", "LAUNCHING", "ABANDON", launchingTime),
 				hook("terminating", "TERMINATING", "CONTINUE", terminatingTime),

@@ -58,6 +58,8 @@ func (b *builder) network() {
 		})
 		b.add(id+"Routes", "AWS::EC2::SubnetRouteTableAssociation", object{"SubnetId": ref(id), "RouteTableId": ref("Routes")})
 	}
+	b.output("Vpc", "The new VPC, to peer with the clients' VPC.", ref("Vpc"))
+	b.output("RouteTable", "Route table of the new VPC, for the route to the clients.", ref("Routes"))
 	b.add("StoreEndpoint", "AWS::EC2::VPCEndpoint", object{"VpcId": ref("Vpc"), "VpcEndpointType": "Gateway",
 		"ServiceName": sub("com.amazonaws.${AWS::Region}.s3"), "RouteTableIds": []any{ref("Routes")}})
 }
@@ -120,6 +122,9 @@ func (b *builder) firewalls() {
 		n := strconv.Itoa(i + 1)
 		b.allow("BalancerClientRule"+n, "BalancerFirewall", clientPort, clientPort, from(cidr), "clients")
 		b.allow("ClientRule"+n, "MachinesFirewall", clientPort, clientPort, from(cidr), "clients that know the members")
+	}
+	for i, cidr := range b.AgentCIDRs {
+		b.allow("AgentRule"+strconv.Itoa(i+1), "MachinesFirewall", agentPort, agentPort, from(cidr), "metrics, status page and agent API")
 	}
 	for i, cidr := range b.SSHCIDRs {
 		b.allow("SSHRule"+strconv.Itoa(i+1), "MachinesFirewall", 22, 22, from(cidr), "SSH")

@@ -34,13 +34,14 @@ type Network struct {
 	VPC         string   `name:"vpc" placeholder:"ID" help:"Use this VPC instead of a new one; needs --subnets."`
 	Subnets     []string `placeholder:"IDS" help:"Subnets of --vpc for the machines and the load balancer, at most one a zone, separated by commas. They must reach the AWS APIs: by an internet gateway and public addresses, a NAT or endpoints."`
 	ClientCIDRs []string `name:"client-cidrs" placeholder:"CIDRS" help:"Who may reach etcd's client port, through the load balancer or directly. Default: nobody."`
+	AgentCIDRs  []string `name:"agent-cidrs" placeholder:"CIDRS" help:"Who may reach port 2378: metrics, the status page and the agent API. Without --tls, they control the cluster. Default: nobody."`
 	SSHCIDRs    []string `name:"ssh-cidrs" placeholder:"CIDRS" help:"Who may reach port 22. Default: nobody."`
 }
 
 // Software is what the machines install at boot. Every download has a SHA-256
 // or a digest: a wrong one stops the machine before it starts anything.
 type Software struct {
-	BinaryURL    string   `name:"binary-url" placeholder:"URL" help:"Where a machine gets quorate: https://… or s3://bucket/key (read with the machine's role). With --regions, {region} in this URL, --etcd-url or --image stands for the machine's region. Required, unless --image."`
+	BinaryURL    string   `name:"binary-url" placeholder:"URL" help:"Where a machine gets quorate: https://… or s3://bucket/key (read with the machine's role). With --regions, {region} in this URL, --etcd-url or --image stands for the machine's region. Required, unless --image or deploy --binary."`
 	BinarySHA256 string   `name:"binary-sha256" placeholder:"HEX" help:"SHA-256 of that file. Required with --binary-url."`
 	Image        string   `placeholder:"NAME@sha256:…" help:"Run quorate from this public container image, named with its digest, instead. A crash of the agent then takes etcd with it; the binary is better."`
 	EtcdVersion  string   `placeholder:"X.Y.Z" help:"Run this release of etcd, downloaded at boot from --etcd-url. Default: the etcd built into quorate."`

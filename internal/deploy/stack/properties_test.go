@@ -126,6 +126,9 @@ func TestClosedByDefault(t *testing.T) {
 		for _, c := range n.params.ClientCIDRs {
 			asked[c] = clientPort
 		}
+		for _, c := range n.params.AgentCIDRs {
+			asked[c] = agentPort
+		}
 		for _, c := range n.params.SSHCIDRs {
 			asked[c] = 22
 		}
@@ -288,7 +291,7 @@ func TestAlarms(t *testing.T) {
 // IAM knows no better.
 func TestPolicyIsNarrow(t *testing.T) {
 	unscoped := []string{"autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeAutoScalingInstances", "autoscaling:DescribeLifecycleHooks", "ec2:DescribeInstances",
-		"ec2:DescribeSecurityGroups", "cloudwatch:PutMetricData", "route53:ListHostedZonesByName", "route53:GetChange",
+		"ec2:DescribeSecurityGroups", "elasticloadbalancing:DescribeTargetHealth", "cloudwatch:PutMetricData", "route53:ListHostedZonesByName", "route53:GetChange",
 		"ssm:UpdateInstanceInformation", "ssmmessages:CreateControlChannel", "ssmmessages:CreateDataChannel", "ssmmessages:OpenControlChannel", "ssmmessages:OpenDataChannel"}
 	for _, s := range Policy(full(), Features()...).Statement {
 		if s.Why == "" {

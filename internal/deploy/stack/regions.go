@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 )
 
 // maxRegions is the most regions of one cluster.
@@ -78,7 +77,7 @@ func (p Params) checkRegions(bad *problems) {
 		bad.say("address", "%q: want public or private", p.Address)
 	}
 	p.checkRanges(bad)
-	if p.Heartbeat < time.Millisecond || p.Election < 5*p.Heartbeat || p.Election > 50*time.Second {
+	if !soundTiming(p.Heartbeat, p.Election) {
 		bad.say("election", "%s: want at least five heartbeats of %s, and at most 50s", p.Election, p.Heartbeat)
 	}
 	if p.KMSKey != "" && !strings.Contains(p.KMSKey, ":key/mrk-") {

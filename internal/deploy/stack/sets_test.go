@@ -54,7 +54,9 @@ var options = []option{
 		p.AMI = "/aws/service/ami-amazon-linux-latest/al2023-ami-minimal-kernel-default-arm64"
 	}},
 	{"ssh", func(p *Params) { p.KeyPair, p.SSHCIDRs = "ops", []string{"192.0.2.0/24"} }},
-	{"clients", func(p *Params) { p.ClientCIDRs = []string{"10.0.0.0/8", "2001:db8::/32"} }},
+	{"clients", func(p *Params) {
+		p.ClientCIDRs, p.AgentCIDRs = []string{"10.0.0.0/8", "2001:db8::/32"}, []string{"10.1.0.0/24"}
+	}},
 	{"given VPC", func(p *Params) {
 		p.VPC, p.Subnets = "vpc-0123456789abcdef0", []string{"subnet-0123456789abcdef0", "subnet-0123456789abcdef1"}
 	}},

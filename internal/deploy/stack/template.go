@@ -83,6 +83,7 @@ func (p Params) Template(region string) (Template, error) {
 	b.image()
 	b.network()
 	b.firewalls()
+	b.egress()
 	b.bucket()
 	b.copyBucket()
 	b.messages()

@@ -3,6 +3,7 @@ package stack
 import (
 	_ "embed"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/quorate/quorate/internal/deploy/unit"
@@ -36,24 +37,49 @@ func (b *builder) userData() (string, error) {
 	const lib = "/usr/local/lib/quorate/"
 	files := []writtenFile{
 		{Path: "/etc/quorate/setup.conf", Permissions: "0644", Content: b.setupConf()},
-		{Path: lib + "setup", Permissions: "0755", Content: setupScript},
-		{Path: lib + "volume", Permissions: "0755", Content: volumeScript},
-		{Path: lib + "fetch", Permissions: "0755", Content: fetchScript},
+		{Path: lib + "setup", Permissions: "0755", Content: shortened(setupScript)},
+		{Path: lib + "volume", Permissions: "0755", Content: shortened(volumeScript)},
+		{Path: lib + "fetch", Permissions: "0755", Content: shortened(fetchScript)},
 		{Path: "/etc/systemd/system/quorate.service", Permissions: "0644", Content: b.unit()},
 		{Path: controlPath, Permissions: "0755", Content: b.control()},
 		{Path: configPath, Permissions: "0644", Content: b.config()},
 	}
 	if b.tls() {
 		files = append(files, []writtenFile{
-			{Path: lib + "certify", Permissions: "0755", Content: certifyScript},
+			{Path: lib + "certify", Permissions: "0755", Content: shortened(certifyScript)},
 			{Path: "/etc/systemd/system/quorate-certify.service", Permissions: "0644", Content: certifyUnit},
 			{Path: "/etc/systemd/system/quorate-certify.timer", Permissions: "0644", Content: certifyTimer}}...)
 	}
 	if b.sealed() {
-		files = append(files, writtenFile{Path: lib + "keys", Permissions: "0755", Content: keysScript})
+		files = append(files, writtenFile{Path: lib + "keys", Permissions: "0755", Content: shortened(keysScript)})
 	}
 	return cloudConfig{WriteFiles: files, RunCmd: [][]string{{lib + "setup"}}}.UserData()
 }
+
+var padding = regexp.MustCompile(`(?m)^ *(# .*\n|\n)?`)
+
+// shortened is a script without comment lines, empty lines and indentation, which leaves more
+// user data for the settings. No script may have a string of several lines.
+func shortened(script string) string { return padding.ReplaceAllString(script, "") }
+
+// userDataLimit is the most that EC2 accepts, in bytes.
+const userDataLimit = 16384
+
+// checkSize refuses user data that may exceed the limit once CloudFormation has filled it in.
+func (b *builder) checkSize(data string) error {
+	const region, bucket, queue, balancer = 16, 63, 140, 90 // the longest of each
+	var longest []string
+	for name, n := range map[string]int{"AWS::Region": region, "AWS::StackName": len(b.Stack), BucketParameter: bucket, CopyParameter: bucket, "Queue": queue, "Balancer.DNSName": balancer} {
+		longest = append(longest, "@{"+name+"}", strings.Repeat("x", n))
+	}
+	if n := len(strings.NewReplacer(longest...).Replace(data)); n > userDataLimit {
+		return fmt.Errorf("the machines' user data would have %d bytes, but EC2 accepts %d; give fewer or shorter backup-recipient and etcd-flags values (a post-quantum recipient is 2 KB)", n, userDataLimit)
+	}
+	return nil
+}
+
+// FailedBoots is the folder, below the cluster's in the store, for the logs of machines whose setup failed.
+const FailedBoots = "failed-boots"
 
 // setupConf is what the scripts are told: shell assignments whose values
 // Validate has kept free of what a shell would read.
@@ -68,7 +94,8 @@ func (b *builder) setupConf() string {
 	var out strings.Builder
 	for _, v := range [][2]string{{"STACK", "@{AWS::StackName}"}, {"GROUP", GroupResource}, {"IMAGE", b.Image}, {"BINARY_URL", b.BinaryURL}, {"BINARY_SHA256", b.BinarySHA256},
 		{"ETCD_URL", etcdURL}, {"ETCD_SHA256", b.EtcdSHA256}, {"TLS_PATH", tlsPath},
-		{"BACKUP_KEYS", b.BackupKeys}} {
+		{"BACKUP_KEYS", b.BackupKeys}, {"HEALTH_URL", fmt.Sprintf("http://127.0.0.1:%d/readyz", HealthPort)},
+		{"LOG_URL", "s3://" + mark(b.bucketName()) + "/" + b.Stack + "/" + FailedBoots}, {"LOG_REGION", mark(b.bucketRegion())}} {
 		fmt.Fprintf(&out, "%s='%s'\n", v[0], v[1])
 	}
 	out.WriteString("export AWS_REGION='@{AWS::Region}' AWS_DEFAULT_REGION='@{AWS::Region}'\n")

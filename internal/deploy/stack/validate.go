@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"errors"
 	"fmt"
 	"net/mail"
 	"net/netip"
@@ -9,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // problems collects what is wrong, each with its key.
@@ -26,23 +30,22 @@ func (p *problems) match(key, value string, form *regexp.Regexp, want string) {
 }
 
 var (
-	stackName     = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]{0,62}$`)
-	instanceType  = regexp.MustCompile(`^([a-z]+[0-9]+[a-z0-9-]*)\.[a-z0-9-]+$`)
-	amiForm       = regexp.MustCompile(`^(ami-[0-9a-f]{8,17}|/[A-Za-z0-9._/-]+)$`)
-	vpcForm       = regexp.MustCompile(`^vpc-[0-9a-f]{8,17}$`)
-	subnetForm    = regexp.MustCompile(`^subnet-[0-9a-f]{8,17}$`)
-	keyPairForm   = regexp.MustCompile(`^[A-Za-z0-9][ -~]{0,254}$`)
-	sha256Form    = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	imageForm     = regexp.MustCompile(`^[a-z0-9][A-Za-z0-9._:/-]*@sha256:[0-9a-f]{64}$`)
-	etcdForm      = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+(-[a-z0-9.]+)?$`)
-	bucketForm    = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
-	ssmPath       = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
-	recipientForm = regexp.MustCompile(`^age1[0-9a-z]{20,}$`)
-	kmsForm       = regexp.MustCompile(`^arn:aws[a-z-]*:kms:[a-z0-9-]+:[0-9]{12}:key/[A-Za-z0-9-]+$`)
-	zoneIDForm    = regexp.MustCompile(`^Z[A-Z0-9]{1,31}$`)
-	dnsForm       = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9])?$`)
-	regionForm    = regexp.MustCompile(`^[a-z]{2}(-[a-z]+)+-[0-9]$`)
-	flagForm      = regexp.MustCompile(`^--[a-z0-9-]+(=[^\s"'\\$%]*)?$`)
+	stackName    = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9-]{0,62}$`)
+	instanceType = regexp.MustCompile(`^([a-z]+[0-9]+[a-z0-9-]*)\.[a-z0-9-]+$`)
+	amiForm      = regexp.MustCompile(`^(ami-[0-9a-f]{8,17}|/[A-Za-z0-9._/-]+)$`)
+	vpcForm      = regexp.MustCompile(`^vpc-[0-9a-f]{8,17}$`)
+	subnetForm   = regexp.MustCompile(`^subnet-[0-9a-f]{8,17}$`)
+	keyPairForm  = regexp.MustCompile(`^[A-Za-z0-9][ -~]{0,254}$`)
+	sha256Form   = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	imageForm    = regexp.MustCompile(`^[a-z0-9][A-Za-z0-9._:/-]*@sha256:[0-9a-f]{64}$`)
+	etcdForm     = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+(-[a-z0-9.]+)?$`)
+	bucketForm   = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
+	ssmPath      = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
+	kmsForm      = regexp.MustCompile(`^arn:aws[a-z-]*:kms:[a-z0-9-]+:[0-9]{12}:key/[A-Za-z0-9-]+$`)
+	zoneIDForm   = regexp.MustCompile(`^Z[A-Z0-9]{1,31}$`)
+	dnsForm      = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9])?$`)
+	regionForm   = regexp.MustCompile(`^[a-z]{2}(-[a-z]+)+-[0-9]$`)
+	flagForm     = regexp.MustCompile(`^--[a-z0-9-]+(=[^\s"'\\$%]*)?$`)
 )
 
 // Validate says everything that is wrong, each problem beginning with its key
@@ -102,6 +105,7 @@ func (p Params) checkMachines(bad *problems) {
 
 func (p Params) checkNetwork(bad *problems) {
 	checkCIDRs(bad, "client-cidrs", p.ClientCIDRs)
+	checkCIDRs(bad, "agent-cidrs", p.AgentCIDRs)
 	checkCIDRs(bad, "ssh-cidrs", p.SSHCIDRs)
 	if p.newVPC() {
 		if len(p.Subnets) > 0 {
@@ -146,11 +150,14 @@ func checkCIDRs(bad *problems, key string, cidrs []string) {
 func (p Params) checkSoftware(bad *problems) {
 	switch {
 	case p.BinaryURL == "" && p.Image == "":
-		bad.say("binary-url", "not given: want the URL from which instances download quorate (or set image)")
+		bad.say("binary-url", "not given: want the URL from which instances download quorate (or set image, or deploy with binary)")
 	case p.BinaryURL != "" && p.Image != "":
 		bad.say("image", "want either image or binary-url")
 	case p.Image != "":
 		bad.match("image", p.Image, imageForm, "a name with its digest, name@sha256:…")
+		if _, valid := portOf(p.registry()); !valid {
+			bad.say("image", "want a registry port from 1 to 65535")
+		}
 	default:
 		checkDownload(bad, "binary", p.BinaryURL, p.BinarySHA256)
 	}
@@ -165,9 +172,38 @@ func (p Params) checkSoftware(bad *problems) {
 	case p.EtcdSHA256 != "":
 		bad.say("etcd-sha256", "requires etcd-version or etcd-url")
 	}
+	p.checkEtcdFlags(bad)
+}
+
+// checkEtcdFlags refuses what the agent or any etcd would. Whether a flag exists depends on the version.
+func (p Params) checkEtcdFlags(bad *problems) {
+	before := len(*bad)
 	for _, flag := range p.EtcdFlags {
 		bad.match("etcd-flags", flag, flagForm, "--flag=value without spaces, quotes, $, % and backslashes")
 	}
+	if len(*bad) > before || len(p.EtcdFlags) == 0 {
+		return
+	}
+	if err := errors.Join(etcd.CheckExtra(p.EtcdFlags), etcd.CheckValues(p.EtcdFlags)); err != nil {
+		bad.say("etcd-flags", "%w", err)
+	}
+	heartbeat, election := etcd.Timing((&builder{Params: p}).etcdArgs(), nil)
+	if !soundTiming(heartbeat, election) {
+		bad.say("etcd-flags", "an election timeout of %s: want at least five heartbeats of %s, and at most 50s", election, heartbeat)
+	}
+}
+
+// soundTiming says that etcd starts with these intervals.
+func soundTiming(heartbeat, election time.Duration) bool {
+	return heartbeat >= time.Millisecond && election >= 5*heartbeat && election <= 50*time.Second
+}
+
+// BuiltInFlags are the flags that the etcd built into quorate must know; none if another one runs.
+func (p Params) BuiltInFlags() []string {
+	if p.ownEtcd() {
+		return nil
+	}
+	return p.EtcdFlags
 }
 
 // urlForm keeps what a shell or systemd reads as its own out of downloads.
@@ -176,6 +212,8 @@ var urlForm = regexp.MustCompile(`^(https|s3)://[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]
 func checkDownload(bad *problems, what, raw, sum string) {
 	if u, err := url.Parse(raw); err != nil || !urlForm.MatchString(raw) || u.User != nil {
 		bad.say(what+"-url", "want https://host/path or s3://bucket/key, without a password") // not quoted: it may hold a secret
+	} else if _, valid := portOf(raw); !valid {
+		bad.say(what+"-url", "want a port from 1 to 65535, and none with s3://")
 	}
 	bad.match(what+"-sha256", sum, sha256Form, "64 hexadecimal digits, in lower case")
 }
@@ -185,7 +223,9 @@ func (p Params) checkBackups(bad *problems) {
 		bad.match("bucket", p.Bucket, bucketForm, "a bucket's name")
 	}
 	for i, r := range p.BackupRecipient {
-		bad.match("backup-recipient", r, recipientForm, "an age recipient, age1…")
+		for _, err := range seal.New(seal.Keys{Recipients: []string{r}}).Check() { // as the agent does
+			*bad = append(*bad, err)
+		}
 		if slices.Contains(p.BackupRecipient[:i], r) {
 			bad.say("backup-recipient", "%s is listed twice", r)
 		}

@@ -10,7 +10,7 @@ case $url in
   *) curl -fsSL --proto =https --retry 5 --retry-connrefused --connect-timeout 10 --max-time 600 -o "$part" "$url" ;;
 esac
 if ! echo "$sum  $part" | sha256sum --check --status -; then
-  echo "fetch: $url has the SHA-256 $(sha256sum <"$part" | cut -d' ' -f1), not $sum: refused" >&2
+  echo "fetch: $url has the SHA-256 $(sha256sum <"$part" | cut -d' ' -f1), not $sum: refused for a wrong SHA-256" >&2
   exit 1
 fi
 chmod 0755 "$part"

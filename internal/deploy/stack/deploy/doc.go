@@ -16,6 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -38,6 +39,7 @@ type Region struct {
 	s3      *s3.Client
 	groups  *autoscaling.Client
 	watches *cloudwatch.Client
+	sts     *sts.Client
 }
 
 // In is the region of that configuration.
@@ -47,7 +49,7 @@ func In(cfg aws.Config) *Region {
 	}
 	cfg.RetryMaxAttempts = attempts
 	return &Region{Name: cfg.Region, cfn: cloudformation.NewFromConfig(cfg), groups: autoscaling.NewFromConfig(cfg),
-		watches: cloudwatch.NewFromConfig(cfg),
+		watches: cloudwatch.NewFromConfig(cfg), sts: sts.NewFromConfig(cfg),
 		// An emulator, or any endpoint of one's own, has no host for each bucket.
 		s3: s3.NewFromConfig(cfg, func(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil })}
 }

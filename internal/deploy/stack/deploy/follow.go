@@ -17,6 +17,9 @@ import (
 // goes on.
 var ErrInterrupted = errors.New("interrupted")
 
+// ErrSetupFailed says that a machine has signalled a failure.
+var ErrSetupFailed = errors.New("a machine's setup failed")
+
 const stackType = "AWS::CloudFormation::Stack"
 
 // Operation is one piece of work of CloudFormation on a stack.
@@ -142,10 +145,23 @@ func (t *tally) verdict(region string) (ended bool, err error) {
 		culprit = last
 	}
 	err = fmt.Errorf("stack %s in %s ended in %s: %s (%s): %s", t.op.Stack, region, last.Status, culprit.Resource, culprit.Type, reasonOf(culprit))
+	if signals := failureSignals(t.events); len(signals) > 0 {
+		err = fmt.Errorf("%w\n%w: %s", err, ErrSetupFailed, strings.Join(signals, "; "))
+	}
 	if last.Status == string(types.StackStatusRollbackComplete) {
 		err = fmt.Errorf("%w\n(its resources were rolled back; delete the stack before you retry: `quorate aws delete --stack %s --regions %s`)", err, t.op.Stack, region)
 	}
 	return true, err
+}
+
+// failureSignals are the IDs of the FAILURE signals. The group's own failure only counts them.
+func failureSignals(events []Event) (ids []string) {
+	for _, e := range events {
+		if _, id, found := strings.Cut(e.Reason, "Received FAILURE signal with UniqueId "); found && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 func reasonOf(e Event) string {

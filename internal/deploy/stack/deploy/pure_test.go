@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 	"testing"
@@ -71,6 +72,16 @@ func TestVerdictKnowsWhatWasWanted(t *testing.T) {
 	}
 	if ended, _ := (&tally{events: []Event{{Status: "CREATE_COMPLETE"}}}).verdict("r"); ended {
 		t.Error("a resource's end is not the stack's")
+	}
+}
+
+func TestVerdictQuotesFailureSignals(t *testing.T) {
+	const signal = "Received FAILURE signal with UniqueId "
+	tl := tally{events: []Event{
+		{Status: "UPDATE_IN_PROGRESS", Reason: signal + "download quorate: 404"}, {Status: "UPDATE_IN_PROGRESS", Reason: signal + "i-1"},
+		{Status: "UPDATE_FAILED", Reason: "Received 1 FAILURE signal(s) out of 3"}, {Status: "UPDATE_ROLLBACK_COMPLETE", ofStack: true}}}
+	if _, err := tl.verdict("r"); !errors.Is(err, ErrSetupFailed) || !strings.Contains(err.Error(), "download quorate: 404; i-1") {
+		t.Error(err)
 	}
 }
 

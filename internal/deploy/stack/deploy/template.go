@@ -36,7 +36,7 @@ func (r *Region) place(ctx context.Context, template string) (b body, remove fun
 		return b, nothing, fmt.Errorf("the template has %d bytes, but CloudFormation accepts at most %d", len(template), bucketLimit)
 	}
 	bucket, key := "quorate-template-"+strings.ToLower(rand.Text()), "template"
-	if err := r.makeBucket(ctx, bucket); err != nil {
+	if err := r.makeBucket(ctx, bucket, fmt.Sprintf("a template over %d bytes", inlineLimit)); err != nil {
 		return b, nothing, err
 	}
 	remove = func() error { return r.removeBucket(context.WithoutCancel(ctx), bucket, key) }
@@ -47,7 +47,7 @@ func (r *Region) place(ctx context.Context, template string) (b body, remove fun
 	return body{url: aws.String(url)}, remove, nil
 }
 
-func (r *Region) makeBucket(ctx context.Context, bucket string) error {
+func (r *Region) makeBucket(ctx context.Context, bucket, purpose string) error {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	in := &s3.CreateBucketInput{Bucket: aws.String(bucket)}
@@ -55,7 +55,7 @@ func (r *Region) makeBucket(ctx context.Context, bucket string) error {
 		in.CreateBucketConfiguration = &s3types.CreateBucketConfiguration{LocationConstraint: s3types.BucketLocationConstraint(r.Name)}
 	}
 	if _, err := r.s3.CreateBucket(ctx, in); err != nil {
-		return fmt.Errorf("creating bucket %s in %s for a template over %d bytes: %w", bucket, r.Name, inlineLimit, err)
+		return fmt.Errorf("creating bucket %s in %s for %s: %w", bucket, r.Name, purpose, err)
 	}
 	return nil
 }

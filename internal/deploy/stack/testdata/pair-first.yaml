@@ -9,6 +9,18 @@ Parameters:
     Description: Image of the machines.
     Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-arm64
 Resources:
+  AgentRule1:
+    Type: AWS::EC2::SecurityGroupIngress
+    Properties:
+      CidrIp: 10.1.0.0/24
+      Description: metrics, status page and agent API
+      FromPort: 2378
+      GroupId:
+        Fn::GetAtt:
+          - MachinesFirewall
+          - GroupId
+      IpProtocol: tcp
+      ToPort: 2378
   BackupAlarm:
     Type: AWS::CloudWatch::Alarm
     DependsOn:
@@ -319,6 +331,7 @@ Resources:
           - ScheduledActions
         WaitOnResourceSignals: true
     Properties:
+      DefaultInstanceWarmup: 300
       DesiredCapacity: "2"
       HealthCheckType: EC2
       InstanceMaintenancePolicy:
@@ -468,94 +481,116 @@ Resources:
                     ETCD_SHA256=''
                     TLS_PATH='/etcd/prod'
                     BACKUP_KEYS=''
+                    HEALTH_URL='http://127.0.0.1:2377/readyz'
+                    LOG_URL='s3://${Bucket}/etcd/failed-boots'
+                    LOG_REGION='eu-central-1'
                     export AWS_REGION='${AWS::Region}' AWS_DEFAULT_REGION='${AWS::Region}'
                 - path: /usr/local/lib/quorate/setup
                   permissions: "0755"
                   content: |
                     #!/bin/bash
-                    # setup: all that a new machine does before its agent starts. When it fails,
-                    # CloudFormation hears of it at once instead of waiting for its time limit.
-                    set -Eeuo pipefail
+                    set -euo pipefail
                     . /etc/quorate/setup.conf
                     here=/usr/local/lib/quorate
-                    
+                    log=/var/log/quorate-setup.log
+                    step() { echo "setup: $1"; }
                     failed() {
-                      trap - ERR
-                      local token id
-                      token=$(curl -fsS -m 5 -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' http://169.254.169.254/latest/api/token)
-                      id=$(curl -fsS -m 5 -H "X-aws-ec2-metadata-token: $token" http://169.254.169.254/latest/meta-data/instance-id)
-                      echo "quorate: setup failed in line $1: the log above says why" >&2
-                      aws cloudformation signal-resource --stack-name "$STACK" --logical-resource-id "$GROUP" --unique-id "$id" --status FAILURE || true
-                      exit 1
+                    trap - ERR
+                    set +e
+                    local why token id unique group
+                    why=$(grep . "$log" | tail -n 1)
+                    why=$(echo "$(sed -n 's/^setup: //p' "$log" | tail -n 1): ${!why##*: }" | tr -cd ' -~' | cut -c 1-64)
+                    token=$(curl -fsS -m 5 -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' http://169.254.169.254/latest/api/token)
+                    id=$(curl -fsS -m 5 -H "X-aws-ec2-metadata-token: $token" http://169.254.169.254/latest/meta-data/instance-id)
+                    timeout 60 aws s3 cp --only-show-errors --region "$LOG_REGION" "$log" "$LOG_URL/$id.log"
+                    for unique in "$why" "$id"; do
+                    aws cloudformation signal-resource --stack-name "$STACK" --logical-resource-id "$GROUP" --unique-id "$unique" --status FAILURE
+                    done
+                    group=$(aws autoscaling describe-auto-scaling-instances --instance-ids "$id" --query 'AutoScalingInstances[0].AutoScalingGroupName' --output text)
+                    aws autoscaling complete-lifecycle-action --auto-scaling-group-name "$group" --lifecycle-hook-name launching --instance-id "$id" --lifecycle-action-result ABANDON
+                    exit 1
                     }
-                    trap 'failed $LINENO' ERR
-                    
-                    # The minimal images lack Session Manager. The cluster runs without it.
+                    started() {
+                    for _ in $(seq 300); do
+                    if curl -s -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+                    if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
+                    journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
+                    return 1
+                    fi
+                    sleep 1
+                    done
+                    }
+                    main() {
                     rpm -q --quiet amazon-ssm-agent || { dnf install -y -q amazon-ssm-agent && systemctl enable --now amazon-ssm-agent; } ||
-                      echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+                    echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+                    step "data volume"
                     id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --no-create-home --home-dir /var/lib/quorate --shell /sbin/nologin quorate
                     "$here/volume"
                     chown quorate: /var/lib/quorate
                     chmod 0700 /var/lib/quorate
+                    step "download quorate"
                     if [ -n "$IMAGE" ]; then
-                      dnf install -y -q docker
-                      systemctl enable --now docker
-                      docker pull -q "$IMAGE"
+                    dnf install -y -q docker
+                    systemctl enable --now docker
+                    docker pull -q "$IMAGE"
                     else
-                      "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
+                    "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
+                    step "run quorate"
+                    /usr/local/bin/quorate version
                     fi
                     if [ -n "$ETCD_URL" ]; then
-                      "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz
-                      mkdir -p /opt/etcd
-                      tar -xzf /var/tmp/etcd.tar.gz --strip-components=1 --no-same-owner -C /opt/etcd
-                      rm /var/tmp/etcd.tar.gz
+                    step "download etcd"
+                    "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz
+                    mkdir -p /opt/etcd
+                    tar -xzf /var/tmp/etcd.tar.gz --strip-components=1 --no-same-owner -C /opt/etcd
+                    rm /var/tmp/etcd.tar.gz
                     fi
                     systemctl daemon-reload
                     if [ -n "$TLS_PATH" ]; then
-                      "$here/certify"
-                      systemctl enable quorate-certify.service # for the next boots
-                      systemctl enable --now quorate-certify.timer
+                    step "read --tls"
+                    "$here/certify"
+                    systemctl enable quorate-certify.service # for the next boots
+                    systemctl enable --now quorate-certify.timer
                     fi
                     if [ -n "$BACKUP_KEYS" ]; then
-                      "$here/keys"
+                    step "read --backup-keys"
+                    "$here/keys"
                     fi
+                    step agent
                     systemctl enable --now quorate.service
+                    started
+                    }
+                    trap failed ERR
+                    main 2>&1 | tee "$log"
                 - path: /usr/local/lib/quorate/volume
                   permissions: "0755"
                   content: |
                     #!/bin/bash
-                    # volume [DEVICE]: mounts the data volume at boot, for good. It makes a file
-                    # system only where blkid proves that there is none: any doubt ends the setup.
                     set -euo pipefail
                     mount=/var/lib/quorate
-                    
-                    # attached is the device that EC2 was asked to name /dev/sdf.
                     attached() {
-                      local link
-                      for _ in $(seq 120); do
-                        for link in /dev/sdf /dev/xvdf; do
-                          if [ -b "$link" ]; then
-                            readlink -f "$link"
-                            return
-                          fi
-                        done
-                        sleep 1
-                      done
-                      echo "volume: no /dev/sdf within two minutes" >&2
-                      return 1
+                    local link
+                    for _ in $(seq 120); do
+                    for link in /dev/sdf /dev/xvdf; do
+                    if [ -b "$link" ]; then
+                    readlink -f "$link"
+                    return
+                    fi
+                    done
+                    sleep 1
+                    done
+                    echo "volume: no /dev/sdf within two minutes" >&2
+                    return 1
                     }
-                    
-                    # format makes a file system on an empty device.
                     format() {
-                      local found=0
-                      blkid --probe "$1" >/dev/null || found=$?
-                      case $found in
-                        0) ;;
-                        2) mkfs.ext4 -q -m 0 -L quorate "$1" ;;
-                        *) echo "volume: blkid cannot tell what is on $1 (exit code $found)" >&2; return 1 ;;
-                      esac
+                    local found=0
+                    blkid --probe "$1" >/dev/null || found=$?
+                    case $found in
+                    0) ;;
+                    2) mkfs.ext4 -q -m 0 -L quorate "$1" ;;
+                    *) echo "volume: blkid cannot tell what is on $1 (exit code $found)" >&2; return 1 ;;
+                    esac
                     }
-                    
                     device=${!1:-$(attached)}
                     format "$device"
                     [ $# -eq 0 ] || exit 0
@@ -567,19 +602,17 @@ Resources:
                   permissions: "0755"
                   content: |
                     #!/bin/bash
-                    # fetch URL SHA256 FILE: FILE becomes what is at URL, if that has this sum.
-                    # Else there is no FILE, or the one that was there.
                     set -euo pipefail
                     url=$1 sum=$2 file=$3
                     part=$(mktemp "$file.XXXXXX")
                     trap 'rm -f "$part"' EXIT
                     case $url in
-                      s3://*) aws s3 cp --only-show-errors "$url" "$part" ;;
-                      *) curl -fsSL --proto =https --retry 5 --retry-connrefused --connect-timeout 10 --max-time 600 -o "$part" "$url" ;;
+                    s3://*) aws s3 cp --only-show-errors "$url" "$part" ;;
+                    *) curl -fsSL --proto =https --retry 5 --retry-connrefused --connect-timeout 10 --max-time 600 -o "$part" "$url" ;;
                     esac
                     if ! echo "$sum  $part" | sha256sum --check --status -; then
-                      echo "fetch: $url has the SHA-256 $(sha256sum <"$part" | cut -d' ' -f1), not $sum: refused" >&2
-                      exit 1
+                    echo "fetch: $url has the SHA-256 $(sha256sum <"$part" | cut -d' ' -f1), not $sum: refused for a wrong SHA-256" >&2
+                    exit 1
                     fi
                     chmod 0755 "$part"
                     sync "$part"
@@ -687,8 +720,6 @@ Resources:
                   permissions: "0755"
                   content: |
                     #!/bin/bash
-                    # certify: fetches the cluster's CAs for `quorate run --tls-dir`, which issues and
-                    # renews this machine's certificates. Without a peer CA, one CA serves all ports.
                     set -euo pipefail
                     umask 077
                     . "${!SETUP_CONF:-/etc/quorate/setup.conf}"
@@ -697,28 +728,25 @@ Resources:
                     mkdir -p "$dir"
                     new=$(mktemp -d "$dir/.new.XXXXXX")
                     trap 'rm -rf "$new"' EXIT
-                    
                     fetch() { aws ssm get-parameter --with-decryption --name "$TLS_PATH/$1" --query Parameter.Value --output text >"$new/$1"; }
-                    
                     fetch ca.crt
                     fetch ca.key
                     if problem=$(fetch peer-ca.crt 2>&1); then
-                      fetch peer-ca.key
+                    fetch peer-ca.key
                     elif [[ $problem == *ParameterNotFound* ]]; then
-                      cp "$new/ca.crt" "$new/peer-ca.crt"
-                      cp "$new/ca.key" "$new/peer-ca.key"
+                    cp "$new/ca.crt" "$new/peer-ca.crt"
+                    cp "$new/ca.key" "$new/peer-ca.key"
                     else
-                      echo "$problem" >&2
-                      exit 1
+                    echo "$problem" >&2
+                    exit 1
                     fi
-                    # A key that matches no certificate would stop the renewals. systemd retries this script.
                     for ca in ca peer-ca; do
-                      key=$(openssl pkey -pubout -in "$new/$ca.key")
-                      certified=$(awk -v show='openssl x509 -noout -pubkey' '/BEGIN CERT/ { close(show); on = 1 } on { print | show }' "$new/$ca.crt")
-                      if [[ $certified != *"$key"* ]]; then
-                        echo "certify: $TLS_PATH/$ca.key matches no certificate in $TLS_PATH/$ca.crt; the files on this machine are unchanged" >&2
-                        exit 1
-                      fi
+                    key=$(openssl pkey -pubout -in "$new/$ca.key")
+                    certified=$(awk -v show='openssl x509 -noout -pubkey' '/BEGIN CERT/ { close(show); on = 1 } on { print | show }' "$new/$ca.crt")
+                    if [[ $certified != *"$key"* ]]; then
+                    echo "certify: $TLS_PATH/$ca.key matches no certificate in $TLS_PATH/$ca.crt; the files on this machine are unchanged" >&2
+                    exit 1
+                    fi
                     done
                     chown -R "$owner:" "$dir"
                     mv -f "$new"/*.crt "$new"/*.key "$dir/"
@@ -967,6 +995,12 @@ Resources:
                   - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-central-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
                   - Fn::Sub: arn:${AWS::Partition}:autoscaling:eu-west-1:${AWS::AccountId}:autoScalingGroup:*:autoScalingGroupName/${AWS::StackName}-Group-*
                 Sid: HoldAndReleaseMachines
+              - Action:
+                  - elasticloadbalancing:DescribeTargetHealth
+                Effect: Allow
+                Resource:
+                  - "*"
+                Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
                 Effect: Allow
@@ -1265,7 +1299,15 @@ Outputs:
     Description: Queue of instance launch and termination notices.
     Value:
       Ref: Queue
+  RouteTable:
+    Description: Route table of the new VPC, for the route to the clients.
+    Value:
+      Ref: Routes
   Topic:
     Description: SNS topic that receives the alarms.
     Value:
       Ref: Topic
+  Vpc:
+    Description: The new VPC, to peer with the clients' VPC.
+    Value:
+      Ref: Vpc
