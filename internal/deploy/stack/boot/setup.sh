@@ -11,7 +11,7 @@ step() { echo "setup: $1"; }
 failed() {
   trap - ERR
   set +e
-  local why token id unique group
+  local why token id unique asg
   # A signal has no reason, but the stack's events show its ID, of 64 characters at most.
   why=$(grep . "$log" | tail -n 1)
   why=$(echo "$(sed -n 's/^setup: //p' "$log" | tail -n 1): ${why##*: }" | tr -cd ' -~' | cut -c 1-64)
@@ -23,8 +23,8 @@ failed() {
   for unique in "$why" "$id"; do
     aws cloudformation signal-resource --stack-name "$STACK" --logical-resource-id "$GROUP" --unique-id "$unique" --status FAILURE
   done
-  group=$(aws autoscaling describe-auto-scaling-instances --instance-ids "$id" --query 'AutoScalingInstances[0].AutoScalingGroupName' --output text)
-  aws autoscaling complete-lifecycle-action --auto-scaling-group-name "$group" --lifecycle-hook-name launching --instance-id "$id" --lifecycle-action-result ABANDON
+  asg=$(aws autoscaling describe-auto-scaling-instances --instance-ids "$id" --query 'AutoScalingInstances[0].AutoScalingGroupName' --output text)
+  aws autoscaling complete-lifecycle-action --auto-scaling-group-name "$asg" --lifecycle-hook-name launching --instance-id "$id" --lifecycle-action-result ABANDON
   exit 1
 }
 

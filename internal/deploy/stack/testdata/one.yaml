@@ -363,7 +363,7 @@ Resources:
                     failed() {
                     trap - ERR
                     set +e
-                    local why token id unique group
+                    local why token id unique asg
                     why=$(grep . "$log" | tail -n 1)
                     why=$(echo "$(sed -n 's/^setup: //p' "$log" | tail -n 1): ${!why##*: }" | tr -cd ' -~' | cut -c 1-64)
                     token=$(curl -fsS -m 5 -X PUT -H 'X-aws-ec2-metadata-token-ttl-seconds: 60' http://169.254.169.254/latest/api/token)
@@ -372,8 +372,8 @@ Resources:
                     for unique in "$why" "$id"; do
                     aws cloudformation signal-resource --stack-name "$STACK" --logical-resource-id "$GROUP" --unique-id "$unique" --status FAILURE
                     done
-                    group=$(aws autoscaling describe-auto-scaling-instances --instance-ids "$id" --query 'AutoScalingInstances[0].AutoScalingGroupName' --output text)
-                    aws autoscaling complete-lifecycle-action --auto-scaling-group-name "$group" --lifecycle-hook-name launching --instance-id "$id" --lifecycle-action-result ABANDON
+                    asg=$(aws autoscaling describe-auto-scaling-instances --instance-ids "$id" --query 'AutoScalingInstances[0].AutoScalingGroupName' --output text)
+                    aws autoscaling complete-lifecycle-action --auto-scaling-group-name "$asg" --lifecycle-hook-name launching --instance-id "$id" --lifecycle-action-result ABANDON
                     exit 1
                     }
                     started() {
