@@ -268,9 +268,18 @@ func announceSpare(o Observation, d Decision, voters []cluster.Member) Decision 
 		}
 	}
 	if mayAnnounce(o) {
-		d = do(VerbSpare, d.Code, []any{d.Detail}, AnnounceReady{As: cluster.StandsBy})
+		d = do(VerbSpare, d.Code, []any{d.Detail}, AnnounceReady{As: spareDuty(o)})
 	}
 	return d
+}
+
+// spareDuty has a spare wait like a voter while a machine terminates: it may be the
+// replacement, and its signal would have the stack terminate the next one.
+func spareDuty(o Observation) cluster.Duty {
+	if slices.ContainsFunc(o.View.Value().Peers, func(p cluster.Peer) bool { return p.State == cluster.Terminating }) {
+		return cluster.Serves
+	}
+	return cluster.StandsBy
 }
 
 func mayAnnounce(o Observation) bool {

@@ -237,6 +237,16 @@ func condemnRows() map[string]row {
 
 func TestAnnounce(t *testing.T) { check(t, announceRows()) }
 
+func TestSpareWaitsForTrafficWhileAMachineTerminates(t *testing.T) {
+	for state, want := range map[cluster.PeerState]cluster.Duty{cluster.Running: cluster.StandsBy, cluster.Terminating: cluster.Serves} {
+		o := see(as("d"), peers("a", "b", "c", "d"), cloud, unannounced)
+		o.View.Value().Peers[0].State = state
+		if steps := announceSpare(o, Decision{}, nil).Steps; len(steps) != 1 || steps[0].(AnnounceReady).As != want {
+			t.Errorf("beside a machine that is %s: %#v, want duty %d", state, steps, want)
+		}
+	}
+}
+
 func announceRows() map[string]row {
 	const spare, quiet = "spare: the cluster is full: standing by as a spare (3 voters of 3): AnnounceReady{}", "wait: the cluster is full: standing by as a spare (3 voters of 3)"
 	standby := func(opts ...opt) Observation {
@@ -362,8 +372,8 @@ func machineBreaks(o Observation, s Step) string {
 		if o.Machines.Announced || !p.Alive() || o.Disk.State == cluster.DiskData && !o.Etcd.Value().Healthy {
 			return "a node announces itself that is not ready"
 		}
-		if (s.As == cluster.Serves) != (o.Disk.State == cluster.DiskData) {
-			return "a spare waits for traffic, or a voter does not"
+		if s.As == cluster.StandsBy && o.Disk.State == cluster.DiskData {
+			return "a voter does not wait for traffic"
 		}
 	case CondemnMachine:
 		return condemnBreaks(o, s.Name)
