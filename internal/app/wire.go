@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/journald"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -157,10 +158,12 @@ func ProblemsOf(ctx context.Context, c config.Config) []error {
 func (w *Wiring) logger(to io.Writer) *slog.Logger {
 	w.level.Set(w.Config.Level())
 	opts := &slog.HandlerOptions{Level: w.level}
-	if w.Config.LogFormat == "json" {
-		return slog.New(slog.NewJSONHandler(to, opts))
-	}
-	return slog.New(slog.NewTextHandler(to, opts))
+	return slog.New(journald.Handler(to, func(to io.Writer) slog.Handler {
+		if w.Config.LogFormat == "json" {
+			return slog.NewJSONHandler(to, opts)
+		}
+		return slog.NewTextHandler(to, opts)
+	}))
 }
 
 func etcdUser(p config.Process) etcd.Credentials {

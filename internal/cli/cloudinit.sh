@@ -4,7 +4,10 @@
 set -euo pipefail
 . /etc/quorate/setup.conf
 
-id -u quorate >/dev/null 2>&1 || useradd --system --user-group --no-create-home --home-dir "$DATA_DIR" --shell /usr/sbin/nologin quorate
+# The same ID on every machine lets them share a directory store.
+ids=(--uid 2379 -K SYS_UID_MAX=2379 -K SYS_GID_MIN=2379 -K SYS_GID_MAX=2379)
+if getent passwd 2379 >/dev/null || getent group 2379 >/dev/null; then ids=(); fi
+id -u quorate >/dev/null 2>&1 || useradd "${ids[@]}" --system --user-group --no-create-home --home-dir "$DATA_DIR" --shell /usr/sbin/nologin quorate
 mkdir -p "$DATA_DIR"
 chown quorate: "$DATA_DIR"
 chmod 0700 "$DATA_DIR"

@@ -56,9 +56,9 @@ func stubAgent(t *testing.T, host, answer string) string {
 }
 
 func useSystemFile(t *testing.T, text string) {
-	old := systemFile
-	t.Cleanup(func() { systemFile = old })
-	systemFile = writeFile(t, filepath.Join(t.TempDir(), "config.yaml"), text)
+	old := systemFiles
+	t.Cleanup(func() { systemFiles = old })
+	systemFiles = []string{writeFile(t, filepath.Join(t.TempDir(), "config.yaml"), text)}
 }
 
 // commands returns the commands that can be run, without the hidden ones.

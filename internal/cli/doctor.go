@@ -23,7 +23,7 @@ type doctorCmd struct {
 
 // Run prints a line for each check: exit code 0 when all is fit, else 1.
 func (c *doctorCmd) Run(ctx context.Context, to streams) error {
-	who, err := app.BecomeService(c.User, c.Filled(ctx), c.File == systemFile)
+	who, err := app.BecomeService(c.User, c.Filled(ctx), isSystemFile(c.File))
 	if err != nil {
 		return input.Bad(err)
 	}

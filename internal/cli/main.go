@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -25,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd/builtin"
 	"github.com/quorate/quorate/internal/etcd/deaf"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/journald"
 )
 
 // cli is the whole command line: one file a subcommand.
@@ -32,6 +34,7 @@ type cli struct {
 	Run         runCmd         `cmd:"" help:"Run the agent, which starts and supervises this node's etcd."`
 	Dev         devCmd         `cmd:"" help:"Run a cluster on this machine, to try quorate and break it."`
 	Status      statusCmd      `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
+	Ready       readyCmd       `cmd:"" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
 	Explain     explainCmd     `cmd:"" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
 	Journal     journalCmd     `cmd:"" help:"Show or replay the decisions recorded before each irreversible step."`
 	Doctor      doctorCmd      `cmd:"" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
@@ -70,6 +73,8 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 		args = []string{args[0], "etcd", "--help"}
 	}
 	if len(args) > 1 && args[1] == "etcd" {
+		// The agent starts it as /proc/self/exe, which ps would show as "exe".
+		_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(args[0])), 0)
 		builtin.Run(args[1:]) // ends the process itself
 		return 0
 	}
@@ -97,7 +102,7 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 	case errors.As(err, &code):
 		return int(code)
 	}
-	fmt.Fprintln(errOut, "quorate:", hint(err))
+	fmt.Fprintln(journald.Writer(errOut, slog.LevelError), "quorate:", hint(err))
 	return exitCode(err)
 }
 
@@ -140,7 +145,13 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 			return k, err
 		}
 		if needsSystemFile(k) {
-			return parse(ctx, build, slices.Insert(slices.Clone(args), 1, "--config="+systemFile))
+			args = slices.Insert(slices.Clone(args), 1, "--config="+systemFile())
+			if k, err = parse(ctx, build, args); err != nil {
+				return k, err
+			}
+		}
+		if path := inspectedFile(k); len(useServiceEnvironment(path, errOut)) > 0 {
+			return parse(ctx, build, args)
 		}
 		if command, ok := selected[operating](k); ok {
 			err = command.inherit(ctx, k, errOut)
@@ -166,7 +177,7 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 	if parsed.Selected().Path() == "status" && errors.Is(err, fs.ErrPermission) { // of a certificate
 		return keptOut{err}
 	}
-	return err
+	return withSudoHint(err)
 }
 
 // needsLinux refuses, on other systems, the commands that treat this machine as a member.

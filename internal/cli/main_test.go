@@ -13,7 +13,7 @@ func TestMain(m *testing.M) {
 		os.Exit(Main(version, os.Args, os.Stdout, os.Stderr))
 	}
 	os.Unsetenv("QUORATE_CONFIG")
-	systemFile = "/nonexistent/config.yaml"
+	systemFiles = []string{"/nonexistent/config.yaml"}
 	os.Exit(m.Run())
 }
 

@@ -20,13 +20,10 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// systemFile is the configuration that packages and cloud-init install.
-var systemFile = cloudConfigPath
-
 // hasSystemFile reports whether systemFile may be used: --config and QUORATE_CONFIG turn
 // it off, even when empty.
 func hasSystemFile(k *kong.Context) bool {
-	_, err := os.Stat(systemFile)
+	_, err := os.Stat(systemFile())
 	return err == nil && !isGiven(k, "config")
 }
 
@@ -39,7 +36,7 @@ func needsSystemFile(k *kong.Context) bool {
 // nodeFile gives an operating command --config. A flag takes its value from the file if it
 // has a `key` tag, or the name and variable of a key.
 type nodeFile struct {
-	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: /etc/quorate/config.yaml, if the command would otherwise find no cluster."`
+	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: the installed service's, such as /etc/quorate/config.yaml, if the command would otherwise find no cluster."`
 	// inherited are the flags that were set from the file.
 	inherited map[string]bool
 }
@@ -66,9 +63,11 @@ func (f *nodeFile) inherit(ctx context.Context, k *kong.Context, warnings io.Wri
 			fmt.Fprintf(warnings, "the dev cluster in %s is stopped; `quorate dev` resumes it\n", local.Dir)
 			return nil
 		}
-		path = systemFile
+		path = systemFile()
 	}
+	added := useServiceEnvironment(path, warnings)
 	node, err := config.Load(path)
+	unset(added, "QUORATE_") // node has them now, and they must not count as the operator's own
 	switch {
 	case err != nil && onCommandLine(k, "config"):
 		return err
@@ -79,6 +78,7 @@ func (f *nodeFile) inherit(ctx context.Context, k *kong.Context, warnings io.Wri
 	if f.ConfigFile != "" && !onCommandLine(k, "config") { // the variable may be meant for this machine's agent only
 		if flag := leadsElsewhere(k, node); flag != "" {
 			fmt.Fprintf(warnings, "QUORATE_CONFIG is not used, because --%s may name another cluster; pass --config to use the file\n", flag)
+			unset(added, "")
 			return nil
 		}
 		if namesItsAgent(k) && agentAnswers(ctx, k) {

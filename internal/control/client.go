@@ -47,6 +47,15 @@ func (c *Client) ReportNow(ctx context.Context) (cluster.Report, error) {
 	return call[cluster.Report](ctx, c, http.MethodGet, "/v1/report?log=now", nil)
 }
 
+// Ready returns why the node is not a healthy voter, or nil.
+func (c *Client) Ready(ctx context.Context) error {
+	code, raw, err := c.ask(ctx, http.MethodGet, "/readyz", nil)
+	if err == nil && code != http.StatusOK {
+		return remoteError(c.base, code, raw)
+	}
+	return err
+}
+
 // Status is what the agent knows of the whole cluster.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	return call[Status](ctx, c, http.MethodGet, "/v1/status", nil)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ const checkLimit = 15 * time.Second
 type Binary struct {
 	Path   string
 	Prefix []string // arguments before etcd's flags
+	self   bool     // it is the running executable, whatever is at Path by now
 }
 
 // Version is etcd's version.
@@ -38,7 +40,23 @@ func BuiltIn() (Binary, error) {
 	if err != nil {
 		return Binary{}, fmt.Errorf("finding quorate's own executable: %w", err)
 	}
-	return Binary{Path: self, Prefix: []string{"etcd"}}, nil
+	return Binary{Path: self, Prefix: []string{"etcd"}, self: true}, nil
+}
+
+// file is what is executed. A package upgrade replaces the file at Path under a running
+// agent, which must not start an etcd that it does not know.
+func (b Binary) file() string {
+	if b.self && runtime.GOOS == "linux" {
+		return "/proc/self/exe"
+	}
+	return b.Path
+}
+
+// command runs etcd with these flags.
+func (b Binary) command(ctx context.Context, flags ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, b.file(), slices.Concat(b.Prefix, flags)...)
+	cmd.Args[0] = b.Path
+	return cmd
 }
 
 // IsBuiltIn says that it is the etcd inside an executable of quorate's.
@@ -81,7 +99,7 @@ func (b Binary) wrong(ctx context.Context, v Version, given []Setting, first err
 func (b Binary) version(ctx context.Context, flags []string) (Version, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, b.Path, slices.Concat(b.Prefix, flags, []string{"--version"})...)
+	cmd := b.command(ctx, append(slices.Clip(flags), "--version")...)
 	cmd.Env = withoutSettings(os.Environ())
 	cmd.WaitDelay = time.Second
 	var out, complaint bytes.Buffer

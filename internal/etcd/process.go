@@ -57,7 +57,7 @@ func Launch(dir string, bin Binary, args, env []string) (*Process, error) {
 		return nil, fmt.Errorf("starting etcd: %w", err)
 	}
 	defer out.Close()
-	cmd := exec.Command(bin.Path, slices.Concat(bin.Prefix, args)...)
+	cmd := bin.command(context.Background(), args...)
 	cmd.Env = env
 	logStart, _ := out.Seek(0, io.SeekEnd) // fails for the journal
 	if sharesOutput() {

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ func (b Binary) TryFlags(ctx context.Context, c Config, beside bool) error {
 	ctx, cancel := context.WithTimeout(ctx, tryLimit)
 	defer cancel()
 	var log bytes.Buffer
-	cmd := exec.CommandContext(ctx, b.Path, slices.Concat(b.Prefix, args)...)
+	cmd := b.command(ctx, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, Env(environ, args), &log, &log, time.Second
 	p, err := child.Start(cmd)
 	if err != nil {

@@ -25,9 +25,9 @@ type Candidate struct {
 	Binary  Binary
 }
 
-// Command is what runs it, before etcd's own flags.
+// Command is what runs it from a process of this program, before etcd's own flags.
 func (c Candidate) Command() []string {
-	return append([]string{c.Binary.Path}, c.Binary.Prefix...)
+	return append([]string{c.Binary.file()}, c.Binary.Prefix...)
 }
 
 // Unfit is an etcd that cannot be: it does not run, or does not know a flag
@@ -281,7 +281,7 @@ func markOf(path string) (fileMark, error) {
 
 // ask runs a binary, unless it is the file that has answered before.
 func (o *Offers) ask(ctx context.Context, b Binary) answer {
-	file, err := markOf(b.Path)
+	file, err := markOf(b.file())
 	if err != nil {
 		return answer{err: fmt.Errorf("etcd: %w", err), again: true}
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -39,6 +40,8 @@ func (r release) rootFS(p platform) []entry {
 		{name: "usr/share/quorate/", mode: 0o755},
 		{name: "usr/share/quorate/LICENSE", mode: 0o644, source: "LICENSE"},
 		{name: "var/", mode: 0o755},
+		{name: "var/backups/", mode: 0o755},
+		{name: "var/backups/quorate/", mode: 0o700, owner: imageUser}, // a new volume for a directory store gets this owner
 		{name: "var/lib/", mode: 0o755},
 		{name: "var/lib/quorate/", mode: 0o700, owner: imageUser},
 	}
@@ -74,6 +77,8 @@ func (r release) image(p platform) (v1.Image, error) {
 			Env:          []string{"PATH=/usr/local/bin:/usr/bin"},
 			Volumes:      map[string]struct{}{"/var/lib/quorate": {}},
 			ExposedPorts: map[string]struct{}{"2378/tcp": {}, "2379/tcp": {}, "2380/tcp": {}},
+			Healthcheck: &v1.HealthConfig{Test: []string{"CMD", "/usr/bin/quorate", "ready"},
+				Interval: 5 * time.Second, Timeout: 10 * time.Second, StartPeriod: 2 * time.Minute, Retries: 3},
 			Labels: map[string]string{
 				"org.opencontainers.image.title":       "quorate",
 				"org.opencontainers.image.description": summary,

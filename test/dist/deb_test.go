@@ -77,7 +77,7 @@ func TestDeb(t *testing.T) {
 	for n, program := range map[*node]string{c: "/usr/bin/quorate", b: "/opt/quorate/current/quorate"} {
 		must(t, os.WriteFile(n.path("/run/path"), []byte(program), 0o644))
 		n.dpkg("--purge", "quorate")
-		if stopped := strings.Contains(read(t, n.path("/run/calls")), "disable --now quorate.service"); stopped != (n == c) {
+		if stopped := strings.Contains(read(t, n.path("/run/calls")), "stop quorate.service"); stopped != (n == c) {
 			t.Errorf("purging beside a service that runs %s: stopped it: %t", program, stopped)
 		}
 		for path, stays := range map[string]bool{"/var/lib/quorate/etcd/member/snap/db": true, "/usr/bin/quorate": false, unitFile: false, configFile: false} {

@@ -28,8 +28,8 @@ type Service struct {
 }
 
 // Text is the unit's file. KillMode=process leaves etcd serving when the agent
-// crashes; its orderly end stops etcd itself. OOMPolicy=continue leaves both running
-// when the kernel kills a restore test for memory.
+// crashes; afterAgent ends it if the service is then stopped. OOMPolicy=continue leaves
+// both running when the kernel kills a restore test for memory.
 func (s Service) Text() string {
 	var note, environment string
 	if s.Note != "" {
@@ -52,16 +52,16 @@ StartLimitIntervalSec=0
 [Service]
 %sExecStart=%s
 Restart=always
-RestartSec=2
+RestartSec=100ms
 TimeoutStopSec=3min
 KillMode=process
-LimitNOFILE=65536
+%sLimitNOFILE=65536
 OOMScoreAdjust=-900
 OOMPolicy=continue
 %s
 [Install]
 WantedBy=multi-user.target
-`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), mounts, environment, s.Command, s.Confinement)
+`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), mounts, environment, s.Command, afterAgent(), s.Confinement)
 }
 
 // Hardening takes from the agent and etcd what they can do without. Only the

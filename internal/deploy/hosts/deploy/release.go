@@ -78,8 +78,11 @@ if [ "${1:-}" = others ]; then
   export QUORATE_PEERS=%[2]s
   exec %[1]s/quorate "$@"%[3]s
 fi
-exec %[1]s/quorate "$@"%[4]s
-`, Current, ssh.Quote(r.Source), words("--agent-port="+port, r.TLS), words("--agent="+r.Agent, r.TLS))
+# ssh deploy runs these on any release, and 628f637 takes only flags.
+case ${1:-} in status | leave | dns) exec %[1]s/quorate "$@"%[4]s ;; esac
+export QUORATE_CONFIG=%[1]s/config.yaml QUORATE_AGENT=%[5]s
+exec %[1]s/quorate "$@"
+`, Current, ssh.Quote(r.Source), words("--agent-port="+port, r.TLS), words("--agent="+r.Agent, r.TLS), ssh.Quote(r.Agent))
 }
 
 // words are more words of a command in a script.

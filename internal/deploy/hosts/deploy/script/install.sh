@@ -14,7 +14,7 @@ account() {
   if getent passwd 2379 >/dev/null || getent group 2379 >/dev/null; then
     useradd "$@"
   else
-    useradd --uid 2379 "$@"
+    useradd --uid 2379 -K SYS_UID_MAX=2379 -K SYS_GID_MIN=2379 -K SYS_GID_MAX=2379 "$@"
   fi
 }
 

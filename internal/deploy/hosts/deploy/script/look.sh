@@ -34,6 +34,13 @@ started() {
   printf %s "${value:-unknown}"
 }
 
+# active is the service's state. It spends the pause before a restart in ExecStopPost.
+active() {
+  state=$(systemctl is-active quorate.service 2>/dev/null)
+  if [ "$state" = deactivating ] && ! systemctl list-jobs quorate.service | grep -q ' stop '; then state=activating; fi
+  printf %s "$state"
+}
+
 # backups are the directories that the agent keeps backups in, wherever links lead.
 backups() {
   sed -n "s/[\"']//g; s,^store: *file://[^/]*\(/[^?]*\).*,\1,p; s,^backup-copy: *file://[^/]*\(/[^?]*\).*,\1,p" "$base/current/config.yaml" 2>/dev/null |
@@ -68,7 +75,7 @@ main() {
   say unit "$(sum "$unit")"
   say unit_ours "$(yes_if grep -q '^# written by quorate ssh deploy' "$unit")"
   say linked "$(yes_if test "$(readlink /usr/local/bin/quorate 2>/dev/null)" = "$base/current/quorate")"
-  say active "$(systemctl is-active quorate.service 2>/dev/null)"
+  say active "$(active)"
   say started "$(started)"
   say enabled "$(systemctl is-enabled quorate.service 2>/dev/null)"
   say binaries "$(binaries)"
