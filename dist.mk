@@ -12,7 +12,7 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date +%s)
 HOST_PLATFORM = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
 STAGE         = $(DIST)/stage
 
-.PHONY: dist dist-clean dist-tool dist-tool-lint test-dist test-chart test-kubernetes
+.PHONY: dist dist-clean dist-tool dist-tool-lint test-dist test-chart test-kubernetes test-hosts test-hosts-short
 
 # The host's binary is always built, because it prints the shell completions.
 dist: dist-tool ## archives, deb and rpm packages, container images, the Helm chart and checksums
@@ -38,6 +38,13 @@ test-chart: test-deps ## one short scene on a real Kubernetes
 
 test-kubernetes: test-deps ## every scene on a real Kubernetes
 	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
+
+# These two install systemd-nspawn and build the hosts' root themselves.
+test-hosts-short: dist-tool ## the deb on three hosts under real systemd
+	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/hosts
+
+test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init and Compose
+	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
 test-dist: test-deps ## clusters from the installed deb and the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .

@@ -8,7 +8,7 @@ LONG_ENUMERATE := $(call parts,long-enumerate,$(ENUMERATE_PARTS))
 LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
-LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes long-loss $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
+LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-loss $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
 	long-mutants long-sim $(LONG_SUBSETS) $(LONG_ENUMERATE)
 
 .PHONY: long long-list long-deps test-race long-enumerate long-subsets long-clusters $(LONG_TARGETS)
@@ -44,7 +44,7 @@ long-unit: test-deps
 
 # Every package that no other target runs.
 long-services: test-deps
-	$(LONG) $$($(GO) list -tags $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos|kube)$$')
+	$(LONG) $$($(GO) list -tags $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos|kube|hosts)$$')
 
 long-mutants:
 	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan

@@ -1,0 +1,54 @@
+//go:build integration && long
+
+package hosts
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http"
+	"os"
+	"testing"
+)
+
+// serveFiles serves a directory by HTTPS, and returns its URL and its certificate.
+func (s *site) serveFiles(dir string) (url, certificate string) {
+	crt, key := s.dir+"/web.crt", s.dir+"/web.key"
+	s.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=files",
+		"-addext", "subjectAltName=IP:"+gateway, "-out", crt, "-keyout", key)
+	pair, err := tls.LoadX509KeyPair(crt, key)
+	must(s.t, err)
+	s.serve(443, http.FileServer(http.Dir(dir)), func(ln net.Listener) net.Listener {
+		return tls.NewListener(ln, &tls.Config{Certificates: []tls.Certificate{pair}})
+	})
+	return "https://" + gateway, s.run("cat", crt) + "\n"
+}
+
+// TestCloudInit: three machines boot from the same user data, and their leader reboots.
+func TestCloudInit(t *testing.T) {
+	scene(t, func(s *site) {
+		w := s.workstation()
+		url, certificate := s.serveFiles(w.root + "/home/op/bin")
+		userData := w.sh(documented(t, "cloud-init.md", "quorate cloud-init",
+			"https://example.org", url, "dns+srv://example.org", peers, "s3://my-bucket", "'"+s3Store+"'") + "cat user-data")
+		all := []*host{s.newHost("a"), s.newHost("b"), s.newHost("c")}
+		for _, h := range all {
+			must(t, os.Remove(h.root+"/etc/cloud/cloud-init.disabled"))
+			h.write("/var/lib/cloud/seed/nocloud/meta-data", "instance-id: "+h.name+"\n")
+			h.write("/var/lib/cloud/seed/nocloud/user-data", userData+"\n")
+			h.write("/etc/ssl/certs/ca-certificates.crt", certificate)
+			h.write("/etc/quorate/environment", credentials)
+		}
+		boot(all...)
+		for _, h := range all {
+			contains(t, h.sh("sudo cloud-init status --wait"), "status: done")
+			h.want("id -u quorate; id -g quorate; stat -c %U /var/lib/quorate", "2379\n2379\nquorate")
+		}
+		healthy(all...)
+		all[0].commandsWork("sudo quorate")
+		s.underWrites(all, func() { s.rebootLeader(all) })
+
+		// These machines are not ssh deploy's to remove.
+		contains(t, w.sh("quorate ssh destroy --yes --data --accept-new --hosts "+peers), "nothing to do: quorate is not installed on any")
+		healthy(all...)
+	})
+}

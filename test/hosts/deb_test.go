@@ -1,0 +1,41 @@
+//go:build integration
+
+package hosts
+
+import "testing"
+
+// TestDeb is the short scene: three hosts install the package, their leader reboots, and all upgrade.
+func TestDeb(t *testing.T) {
+	scene(t, func(s *site) {
+		all := s.hosts("a", "b", "c")
+		for _, h := range all {
+			h.installDeb("peers: "+peers+"\nstore: "+s3Store+"\n", "")
+		}
+		healthy(all...)
+		a := all[0]
+		a.commandsWork("sudo quorate")
+		contains(t, a.sh("! quorate backup verify"), "run this with sudo")
+		contains(t, a.sh("sudo journalctl -u quorate -p warning -o cat"), "commands are open")
+		a.want("sudo journalctl -u quorate -p warning -o cat | grep -c level=INFO || true", "0")
+
+		newer := s.newerDeb()
+		s.underWrites(all, func() {
+			s.rebootLeader(all)
+			for _, h := range all {
+				agent := h.sh("echo " + agentPID)
+				h.sh("sudo apt install " + newer)
+				h.want("echo "+agentPID, agent)
+				h.sh("sudo systemctl restart quorate")
+				h.until("quorate ready; quorate status")
+				h.want("sudo readlink /proc/"+agentPID+"/exe /proc/"+etcdPID+"/exe", "/usr/bin/quorate\n/usr/bin/quorate")
+			}
+		})
+	})
+}
+
+// newerDeb returns the path, on any host, of the package with a higher version.
+func (s *site) newerDeb() string {
+	s.run("sh", "-ec", `cd "$0"; dpkg-deb -R "$`+distVariable+`/$1" newer; sed -i 's/^Version: .*/&.1/' newer/DEBIAN/control
+		dpkg-deb -Znone -b newer share/newer.deb; rm -r newer`, s.dir, artifact(".deb"))
+	return "/srv/backups/newer.deb"
+}

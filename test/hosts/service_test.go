@@ -1,0 +1,148 @@
+//go:build integration && long
+
+package hosts
+
+import (
+	"maps"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/config/envfile"
+)
+
+const (
+	alone      = "peers: a=10.0.0.1\nsize: 1\n"
+	shareStore = "store: file:///srv/backups\n"
+	leftOver   = "ps -o pid=,args= -u quorate || true"
+)
+
+// allowShare applies the override of docs/install.md, as `systemctl edit` would.
+func (h *host) allowShare() {
+	h.write("/etc/systemd/system/quorate.service.d/override.conf", documented(h.t, "install.md", "ReadWritePaths"))
+}
+
+// TestStopAfterACrash: etcd outlives its agent's crash, but not a stop of the service.
+func TestStopAfterACrash(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.installDeb(alone, "")
+		healthy(a)
+		etcd := a.sh("echo " + etcdPID)
+		for _, then := range []string{"", "; sudo systemctl restart quorate"} {
+			a.sh("sudo kill -9 " + agentPID + then)
+			healthy(a)
+			a.want("echo "+etcdPID, etcd)
+		}
+
+		// The agent cannot come back, so each stop finds it dead.
+		crash := "echo 'no-such-key: 1' | sudo tee -a /etc/quorate/config.yaml >/dev/null; sudo kill -9 " + agentPID + "\n"
+		repair := "sudo sed -i /no-such-key/d /etc/quorate/config.yaml; sudo systemctl start quorate"
+		a.sh(crash)
+		a.until("sudo journalctl -u quorate -p err -o cat | grep no-such-key")
+		a.want("ps -o pid= -p "+etcd+" | xargs", etcd)
+		a.sh("sudo systemctl stop quorate")
+		a.until("test -z \"$(" + leftOver + ")\"")
+		contains(t, a.sh("sudo journalctl -o cat _PID="+etcd), "closed etcd server")
+
+		a.sh(repair)
+		healthy(a)
+		a.want(crash+"sudo systemctl stop quorate; "+leftOver, "")
+
+		// A stop during RestartSec, which is made long enough to hit.
+		a.write("/etc/systemd/system/quorate.service.d/slow.conf", "[Service]\nRestartSec=1h\n")
+		a.sh("sudo systemctl daemon-reload; " + repair)
+		healthy(a)
+		a.sh(crash)
+		a.until("systemctl show -p SubState quorate | grep auto-restart")
+		a.sh("sudo systemctl stop quorate")
+		a.until("test -z \"$(" + leftOver + ")\"")
+	})
+}
+
+// TestRemoveAndPurge: the service stays enabled for a reinstall, and the data always stays.
+func TestRemoveAndPurge(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.installDeb(alone, "")
+		healthy(a)
+		a.sh("sudo apt remove -y quorate")
+		a.want(leftOver, "")
+		a.sh("sudo apt install ./quorate_*.deb")
+		a.want("systemctl is-enabled quorate; systemctl is-active quorate || true", "enabled\ninactive")
+		a.sh("sudo systemctl start quorate")
+		healthy(a)
+
+		a.sh("sudo kill -9 " + agentPID + "; sudo apt purge -y quorate")
+		a.until("test -z \"$(" + leftOver + ")\"")
+		a.want("sudo find /etc /usr/bin /usr/lib/systemd -name 'quorate*' ! -path /etc/quorate; ls /etc/quorate", "environment")
+		a.sh("sudo test -s /var/lib/quorate/etcd/member/snap/db")
+	})
+}
+
+// TestUpgradeWithoutRestart: until it restarts, an agent starts the etcd of its own binary.
+func TestUpgradeWithoutRestart(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.installDeb(alone, "")
+		healthy(a)
+		a.sh("sudo apt install " + s.newerDeb())
+		old := a.sh("echo " + etcdPID)
+		a.sh("sudo kill -9 " + old)
+		a.until("test " + etcdPID + " != " + old)
+		healthy(a)
+		a.want("sudo readlink /proc/"+etcdPID+"/exe | grep -c deleted; ps -o comm= -p "+etcdPID, "1\nquorate")
+	})
+}
+
+// TestSharedDirectory: hosts with different users share a store, which root's doctor has seen first.
+func TestSharedDirectory(t *testing.T) {
+	scene(t, func(s *site) {
+		all := s.hosts("a", "b", "c")
+		all[1].sh("sudo useradd --system prometheus")
+		for _, h := range all {
+			h.allowShare()
+			h.installDeb("peers: "+peers+"\n"+shareStore, "sudo quorate doctor")
+			h.want("id -u quorate; id -g quorate", "2379\n2379")
+		}
+		healthy(all...)
+		all[1].commandsWork("sudo quorate")
+		all[0].want("sudo find /srv/backups -mindepth 1 ! -user quorate 2>/dev/null || true", "")
+	})
+}
+
+// TestDoctorAndTLS: root's doctor finds files that the service cannot read, and commands work under TLS.
+// Another user has the preferred ID.
+func TestDoctorAndTLS(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.sh("sudo useradd --uid 2379 other")
+		a.installDeb(alone+"tls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", `sudo quorate tls init /etc/quorate/tls
+			if sudo quorate doctor >verdict; then cat verdict; exit 1; fi
+			sudo chown -R quorate: /etc/quorate/tls; sudo quorate doctor`)
+		contains(t, a.sh("cat verdict"), "user quorate cannot use /etc/quorate/tls", "no-go")
+		healthy(a)
+		a.commandsWork("sudo quorate")
+		a.sh("sudo systemctl stop quorate; sudo quorate backup verify")
+		a.want("sudo quorate ready >/dev/null || echo $?", "1")
+	})
+}
+
+// TestEnvironmentFile: commands read the service's variables as systemd does.
+func TestEnvironmentFile(t *testing.T) {
+	scene(t, func(s *site) {
+		text, err := os.ReadFile("../../internal/config/envfile/testdata/environment")
+		must(t, err)
+		a := s.hosts("a")[0]
+		a.write("/etc/variables", string(text))
+		got := map[string]string{}
+		for entry := range strings.SplitSeq(a.sh("sudo systemd-run --quiet --pipe -p EnvironmentFile=/etc/variables env -0"), "\x00") {
+			if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "T_") {
+				got[name] = value
+			}
+		}
+		if want := envfile.Parse(string(text)); len(got) == 0 || !maps.Equal(got, want) {
+			t.Errorf("systemd reads %q\nquorate reads %q", got, want)
+		}
+	})
+}
