@@ -19,20 +19,20 @@ services:
     <<: *node
     hostname: a
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["a:/var/lib/quorate", "store:/var/backups/quorate"]
+    volumes: ["data-a:/var/lib/quorate", "store:/var/backups/quorate"]
   b:
     <<: *node
     hostname: b
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["b:/var/lib/quorate", "store:/var/backups/quorate"]
+    volumes: ["data-b:/var/lib/quorate", "store:/var/backups/quorate"]
   c:
     <<: *node
     hostname: c
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["c:/var/lib/quorate", "store:/var/backups/quorate"]
+    volumes: ["data-c:/var/lib/quorate", "store:/var/backups/quorate"]
 
 volumes:
-  a:
-  b:
-  c:
+  data-a:
+  data-b:
+  data-c:
   store:

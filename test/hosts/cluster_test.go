@@ -26,7 +26,7 @@ func (h *host) installDeb(settings, before string) {
 	h.t.Helper()
 	h.write("/home/op/settings", settings)
 	h.write("/home/op/credentials", credentials)
-	h.write("/usr/local/bin/edit", "#!/bin/sh\ncat /home/op/settings >>\"$2\"\n") // sudoedit passes -- FILE
+	h.write("/usr/local/bin/edit", "#!/bin/sh\nfor file; do :; done; cat /home/op/settings >>\"$file\"\n") // the last argument
 	h.sh("sudo chmod +x /usr/local/bin/edit; export EDITOR=edit; ln -s /dist/" + artifact(".deb") + " .\n" +
 		documented(h.t, "install.md", "sudoedit", "sudo systemctl enable", "sudo install -m600 credentials /etc/quorate/environment\n"+before+"\nsudo systemctl enable"))
 }

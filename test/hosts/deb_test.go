@@ -2,7 +2,11 @@
 
 package hosts
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/systemdtest"
+)
 
 // TestDeb is the short scene: three hosts install the package, their leader reboots, and all upgrade.
 func TestDeb(t *testing.T) {
@@ -13,6 +17,9 @@ func TestDeb(t *testing.T) {
 		}
 		healthy(all...)
 		a := all[0]
+		systemdtest.Verify(t, a.sh("cat /usr/lib/systemd/system/quorate.service"), "/usr/bin/quorate")
+		a.want("cd /usr/share; grep -L quorate bash-completion/completions/quorate zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish", "")
+		a.want("ps -o user= -p "+agentPID, "quorate")
 		a.commandsWork("sudo quorate")
 		contains(t, a.sh("! quorate backup verify"), "run this with sudo")
 		contains(t, a.sh("sudo journalctl -u quorate -p warning -o cat"), "commands are open")
@@ -22,9 +29,10 @@ func TestDeb(t *testing.T) {
 		s.underWrites(all, func() {
 			s.rebootLeader(all)
 			for _, h := range all {
-				agent := h.sh("echo " + agentPID)
+				const untouched = "echo " + agentPID + "; cat /etc/quorate/config.yaml"
+				before := h.sh(untouched)
 				h.sh("sudo apt install " + newer)
-				h.want("echo "+agentPID, agent)
+				h.want(untouched, before)
 				h.sh("sudo systemctl restart quorate")
 				h.until("quorate ready; quorate status")
 				h.want("sudo readlink /proc/"+agentPID+"/exe /proc/"+etcdPID+"/exe", "/usr/bin/quorate\n/usr/bin/quorate")

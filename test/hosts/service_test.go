@@ -77,6 +77,12 @@ func TestRemoveAndPurge(t *testing.T) {
 		a.until("test -z \"$(" + leftOver + ")\"")
 		a.want("sudo find /etc /usr/bin /usr/lib/systemd -name 'quorate*' ! -path /etc/quorate; ls /etc/quorate", "environment")
 		a.sh("sudo test -s /var/lib/quorate/etcd/member/snap/db")
+
+		// The example configuration asks for peers. Another service of the same name is not the package's to stop.
+		contains(t, a.sh("sudo apt install ./quorate_*.deb >/dev/null; ! quorate run"), "peers")
+		a.write("/etc/systemd/system/quorate.service", "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n")
+		a.sh("sudo systemctl enable --now quorate; sudo apt purge -y quorate")
+		a.want("systemctl is-enabled quorate; systemctl is-active quorate", "enabled\nactive")
 	})
 }
 
