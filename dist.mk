@@ -46,7 +46,7 @@ test-hosts-short: dist-tool ## the deb on three hosts under real systemd
 test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init and Compose
 	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
-test-dist: test-deps ## clusters from the installed deb and the unpacked image
+test-dist: test-deps ## the archive, and a cluster from the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .
 	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/dist
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -72,40 +71,6 @@ func TestCloudInit(t *testing.T) {
 			}
 		})
 	}
-}
-
-// TestCloudInitBoots: on a host of its own, cloud-init's own modules write the
-// files and run the setup, and the agent founds a cluster.
-func TestCloudInitBoots(t *testing.T) {
-	t.Parallel()
-	r := newSSHRig(t)
-	apt.Need(t, "/usr/bin/cloud-init", "cloud-init")
-	h := r.boot("a", 11, nil)
-	text, _ := cloudFiles(t, "--cluster", "test", "--peers", "a="+h.addr, "--size", "1", "--founding-wait", "1s", "--store", "file:///srv/store", "--program", "/usr/local/bin/quorate")
-	must(t, os.WriteFile(filepath.Join(r.dir, "user-data"), []byte(text), 0o644))
-	file := filepath.Join(r.dir, "user-data")
-	h.sh("cp " + program + " /usr/local/bin/quorate && cp " + file + " /root/user-data")
-	h.sh("mkdir -p /etc/quorate && printf 'QUORATE_NAME=a\nQUORATE_HOST=" + h.addr + "\n' > /etc/quorate/environment") // its host name is the test machine's
-	h.sh("mkdir -p /var/lib/cloud/instance/scripts /var/lib/cloud/instance/sem /run/cloud-init")
-	t.Log(h.sh(`python=$(head -1 /usr/bin/cloud-init | tr -d '#!'); $python - <<'EOF'
-import logging, os, subprocess
-from cloudinit import util
-from cloudinit.config import cc_write_files
-cfg = util.load_yaml(open('/root/user-data').read())
-cc_write_files.write_files('write_files', cfg['write_files'], 'root:root')
-script = util.shellify(cfg['runcmd'])
-open('/root/runcmd', 'w').write(script)
-os.chmod('/root/runcmd', 0o700)
-subprocess.run(['/root/runcmd'], check=True)
-EOF`))
-	r.voters(60*time.Second, "a")
-	if got := h.sh("stat -c %U /var/lib/quorate; systemctl is-enabled quorate.service"); got != "quorate\nenabled" {
-		t.Errorf("the machine is %q", got)
-	}
-
-	// What it has is not an earlier removal's.
-	r.says(r.q(0, r.ssh("destroy", []string{"a"}, "--yes", "--data", "--accept-new")...), "nothing to do: quorate is not installed on any")
-	r.voters(30*time.Second, "a")
 }
 
 // TestCloudInitForAll: the user data is every machine's, and so names none; all

@@ -126,7 +126,7 @@ func TestDoctorAndTLS(t *testing.T) {
 		a.installDeb(alone+"tls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", `sudo quorate tls init /etc/quorate/tls
 			if sudo quorate doctor >verdict; then cat verdict; exit 1; fi
 			sudo chown -R quorate: /etc/quorate/tls; sudo quorate doctor`)
-		contains(t, a.sh("cat verdict"), "user quorate cannot use /etc/quorate/tls", "no-go")
+		contains(t, a.sh("cat verdict"), "/etc/quorate/tls/ca.crt: permission denied", "give access to quorate", "no-go")
 		healthy(a)
 		a.commandsWork("sudo quorate")
 		a.sh("sudo systemctl stop quorate; sudo quorate backup verify")
