@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/journald"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -157,10 +158,12 @@ func ProblemsOf(ctx context.Context, c config.Config) []error {
 func (w *Wiring) logger(to io.Writer) *slog.Logger {
 	w.level.Set(w.Config.Level())
 	opts := &slog.HandlerOptions{Level: w.level}
-	if w.Config.LogFormat == "json" {
-		return slog.New(slog.NewJSONHandler(to, opts))
-	}
-	return slog.New(slog.NewTextHandler(to, opts))
+	return slog.New(journald.Handler(to, func(to io.Writer) slog.Handler {
+		if w.Config.LogFormat == "json" {
+			return slog.NewJSONHandler(to, opts)
+		}
+		return slog.NewTextHandler(to, opts)
+	}))
 }
 
 func etcdUser(p config.Process) etcd.Credentials {
@@ -177,7 +180,7 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 		login := backup.Login{User: c.EtcdUser, Password: secret.Reveal()}
 		if files := c.Files(); err == nil && files.ClientCertAuth {
 			var pair tls.Certificate
-			if pair, err = tls.LoadX509KeyPair(files.Cert, files.Key); err == nil {
+			if pair, err = tlsfiles.LoadPair(files.Cert, files.Key); err == nil {
 				login.CommonName = pair.Leaf.Subject.CommonName
 			}
 		}
@@ -215,7 +218,7 @@ func etcdFiles(f tlsfiles.Files) etcd.TLSFiles {
 func etcdConfig(c config.Config) etcd.Config {
 	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
 		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: etcdFiles(c.Files()), Peer: etcdFiles(c.PeerFiles()),
-		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Environ: os.Environ()}
+		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }
 
 func settings(c config.Config) plan.Settings {
