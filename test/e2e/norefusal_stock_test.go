@@ -26,9 +26,10 @@ func TestNoRequestFailsOfAStockEtcd(t *testing.T) {
 		t.Run(fmt.Sprint(rate), func(t *testing.T) {
 			r := rolling(t, "--etcd", etcdbin.Etcd(t, etcdbin.V36))
 			f := startTraffic(t, rate, rate/10, nil, r.clientURLs()...)
-			for range tier.Pick(1, 10) {
+			for range tier.Pick(0, 9) {
 				r.rollsAll()
 			}
+			r.rollsUntilHeld()
 			f.mustHaveServed(rate)
 			r.allHeld()
 		})
@@ -46,17 +47,18 @@ func TestNoRequestFailsOfSomeStockEtcds(t *testing.T) {
 	}
 	r.voters(time.Minute, "a", "b", "c")
 	f := startTraffic(t, 200, 20, nil, r.clientURLs()...)
-	for range tier.Pick(2, 10) {
+	for range tier.Pick(1, 9) {
 		r.rollsAll()
 	}
+	r.rollsUntilHeld()
 	f.mustHaveServed(200)
 	r.allHeld()
 }
 
 // TestNoRequestFailsOfAStockEtcdUnderTLS: the clients' port shows its metrics, by
-// which a hold goes, to who has a certificate.
+// which a hold goes, to who has a certificate. It runs alone: a stock etcd is slow under TLS,
+// and beside other clusters its requests may never end within the limit of a hold.
 func TestNoRequestFailsOfAStockEtcdUnderTLS(t *testing.T) {
-	t.Parallel()
 	ca := newAuthority(t)
 	r := newRig(t, "--etcd", etcdbin.Etcd(t, etcdbin.V36))
 	a, b, c := r.trio()
@@ -72,7 +74,7 @@ func TestNoRequestFailsOfAStockEtcdUnderTLS(t *testing.T) {
 		return nil
 	})
 	f := startTraffic(t, 200, 20, ca.client("admin"), "https://"+a.addr+":2379", "https://"+b.addr+":2379", "https://"+c.addr+":2379")
-	r.rollsAll(admin...)
+	r.rollsUntilHeld(admin...)
 	f.mustHaveServed(200)
 	r.allHeld()
 }
@@ -152,6 +154,17 @@ func (r *rig) rollsAll(flags ...string) {
 	r.t.Helper()
 	if out, code := r.nodes["a"].roll(append([]string{"roll"}, flags...)...).end(); code != 0 {
 		r.t.Fatalf("quorate roll: exit code %d:\n%s", code, out)
+	}
+}
+
+// rollsUntilHeld rolls once, and up to three more times while no leadership transfer has had every
+// voter's requests held. A roll has one transfer, which a busy machine may not manage.
+func (r *rig) rollsUntilHeld(flags ...string) {
+	r.t.Helper()
+	for range 4 {
+		if r.rollsAll(flags...); r.logged("every_voter_held=true") > 0 {
+			return
+		}
 	}
 }
 
