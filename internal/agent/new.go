@@ -95,7 +95,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
 	a.care = maintenance.New(n, a.members.Defragmented)
-	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover})
+	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
 		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
 	a.backups.SetRetention(opt.Retention)

@@ -43,7 +43,7 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	o.Local, o.UnhealthySince, o.Care.Own.Paused, o.Care.Own.Hung = own.Local, own.UnhealthySince, own.Paused, own.Hung
 	a.doing("save its state in " + a.node.DataDir)
 	o.Publishing, o.Settings = a.dns.Facts(), a.settings()
-	return a.withUpkeep(ctx, a.withEpoch(a.withGossip(o)))
+	return a.withUpkeep(ctx, a.withEpoch(a.etcd.ObserveConversion(a.withGossip(o))))
 }
 
 // withGossip adds the discovered peers, the other agents' reports and the ledger.
@@ -81,6 +81,7 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	m := a.members.Observe(o, a.etcd.Quota())
 	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
 	o.Process = a.etcd.ObserveRoll(o)
+	o.Process.Stale = a.etcd.ObservePorts(o)
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)

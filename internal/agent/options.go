@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
@@ -65,9 +66,12 @@ type Parts struct {
 	AtPeer  func(ctx context.Context, peerURL string) (etcd.PeerPort, error) // what an etcd tells on that peer port
 	Login   func() (backup.Login, error)                                     // what Dial logs in with
 	Secure  Schemes
-	Names   Names // nil: nothing is published
-	Cloud   Cloud // nil: nothing can be done to machines
-	Hints   []Hints
+	// PlainCallers lists who uses the agent's port without TLS. Only --tls-convert needs it.
+	PlainCallers func() []cluster.PlainClient
+
+	Names Names // nil: nothing is published
+	Cloud Cloud // nil: nothing can be done to machines
+	Hints []Hints
 	// TakeToCopy is Take for the second store.
 	TakeToCopy Taker
 	// MayBootstrap is the last check before a first bootstrap without data; nil: none.

@@ -170,7 +170,7 @@ func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverReq
 	epoch := o.Ledger.Charter.Value().Epoch
 	for _, r := range reports {
 		for _, lost := range q.Lost {
-			if (r.Name == lost || r.PeerURL == lost) && !plan.Scattered(o) && r.Disk.Damage == "" && r.Disk.State == cluster.DiskData && r.Disk.Epoch() == epoch {
+			if (r.Name == lost || cluster.SameURL(r.PeerURL, lost)) && !plan.Scattered(o) && r.Disk.Damage == "" && r.Disk.State == cluster.DiskData && r.Disk.Epoch() == epoch {
 				return fmt.Errorf("%w: %s is responding and holds data of epoch %d", control.ErrRefused, lost, epoch)
 			}
 		}

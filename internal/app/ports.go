@@ -28,7 +28,9 @@ func (w *Wiring) listen() (net.Listener, error) {
 		}
 		return nil, input.Bad(err)
 	}
-	if files := w.Config.AgentFiles(); !files.Empty() {
+	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
+		ln = w.eitherListener(ln, files)
+	} else if !files.Empty() {
 		ln = tlsListener(ln, files)
 	}
 	return ln, nil
@@ -71,11 +73,11 @@ func withPorts(err error, taken func() []error) error {
 // elsewhere. A port that is no port is told of by Validate.
 func portsTaken(ctx context.Context, c config.Config) []error {
 	cfg := c.Filled(ctx)
-	files := etcdFiles(cfg.Files())
-	w := &Wiring{Config: cfg, Parts: agent.Parts{Secure: agent.Schemes{Client: scheme(cfg.Files()), Peer: scheme(cfg.PeerFiles())},
+	files, peer := etcdFiles(cfg)
+	w := &Wiring{Config: cfg, Parts: agent.Parts{Secure: schemes(cfg),
 		Dial: func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, files, etcd.Credentials{}) },
 		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) {
-			return etcd.ProbePeerPort(ctx, u, etcdFiles(cfg.PeerFiles()))
+			return etcd.ProbePeerPort(ctx, u, peer)
 		}}}
 	if net.ParseIP(cfg.ListenHost) == nil {
 		return nil
@@ -90,7 +92,11 @@ func portsTaken(ctx context.Context, c config.Config) []error {
 
 // Barred is what keeps an agent from starting here, beside what Validate finds.
 func Barred(ctx context.Context, c config.Config) []error {
-	return append(portsTaken(ctx, c), unheard(c.Filled(ctx))...)
+	filled := c.Filled(ctx)
+	if cut := cutOff(ctx, filled); cut != nil { // the ports would only seem to be another program's
+		return cut
+	}
+	return append(portsTaken(ctx, c), unheard(filled)...)
 }
 
 // unheard refuses a newcomer whose certificate for clients nobody takes at its host: its own

@@ -47,6 +47,9 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}
 	w.tolerateOutages()
+	if cut := cutOff(ctx, w.Config); cut != nil {
+		return input.Bad(errors.Join(cut...))
+	}
 	if err := w.issueCerts(); err != nil {
 		return input.Bad(errors.Join(err, w.checkFiles()))
 	}

@@ -72,7 +72,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 		w.Config.Store, w.Config.BackupCopy = w.Config.BackupCopy, w.Config.Store
 	}
 	auth := etcdUser(w.Config.Process)
-	client, peer := etcdFiles(w.Config.Files()), etcdFiles(w.Config.PeerFiles())
+	client, peer := etcdFiles(w.Config)
 	w.Options = agent.Options{Settings: settings(w.Config), Retention: retention(w.Config), Name: w.Config.Name, Zone: w.Config.Zone, Host: w.Config.Host,
 		AgentPort: w.Config.AgentPort, DataDir: w.Config.DataDir, Etcd: etcdConfig(w.Config), Deltas: w.Config.BackupDelta, Version: version, Policy: w.Config.Policy()}
 	w.Parts = agent.Parts{Log: log, Source: source, Store: st, Seal: w.Config.Sealer(), Copy: second, Offers: offers, Environ: os.Environ(),
@@ -80,7 +80,7 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 		HTTP:   w.httpClient(),
 		Login:  loginOf(w.Config),
 		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) { return etcd.ProbePeerPort(ctx, u, peer) },
-		Secure: agent.Schemes{Client: scheme(w.Config.Files()), Peer: scheme(w.Config.PeerFiles()), Agent: scheme(w.Config.AgentFiles())}}
+		Secure: schemes(w.Config)}
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}
@@ -190,7 +190,9 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 
 // httpClient speaks to other agents; no call lasts longer than a backup may.
 func (w *Wiring) httpClient() *http.Client {
-	if files := w.Config.AgentFiles(); !files.Empty() {
+	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
+		return tlsfiles.OrPlain(files.HTTPClient(0))
+	} else if !files.Empty() {
 		return files.HTTPClient(0)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
@@ -211,13 +213,17 @@ func scheme(files tlsfiles.Files) string {
 	return "https"
 }
 
-func etcdFiles(f tlsfiles.Files) etcd.TLSFiles {
-	return etcd.TLSFiles{Cert: f.Cert, Key: f.Key, CA: f.CA}
+func etcdFiles(c config.Config) (client, peer etcd.TLSFiles) {
+	of := func(f tlsfiles.Files) etcd.TLSFiles {
+		return etcd.TLSFiles{Cert: f.Cert, Key: f.Key, CA: f.CA, OrPlain: c.TLSConvert}
+	}
+	return of(c.Files()), of(c.PeerFiles())
 }
 
 func etcdConfig(c config.Config) etcd.Config {
+	client, peer := etcdFiles(c)
 	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
-		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: etcdFiles(c.Files()), Peer: etcdFiles(c.PeerFiles()),
+		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: client, Peer: peer, Convert: c.TLSConvert,
 		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }
 

@@ -53,6 +53,9 @@ func (c *explainCmd) print(ctx context.Context, w *app.Wiring, to streams) error
 	if c.Register && w.Config.Store != "" {
 		return input.Bad(errors.New("register: cannot be combined with --store, which only agents maintain; use `quorate run` on this node"))
 	}
+	if w.Config.TLSConvert {
+		return input.Bad(errors.New("tls-convert: only agents can convert a cluster; use `quorate run` on this node"))
+	}
 	if err := c.sayable(to.out, w, etcd.Start{}); err != nil {
 		return input.Bad(err)
 	}

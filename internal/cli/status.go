@@ -111,6 +111,9 @@ func printStatus(out io.Writer, s control.Status) {
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}
+	if s.Conversion != nil {
+		notes = append(notes, s.Conversion.Describe(s.At)...)
+	}
 	for _, note := range notes {
 		if note != "" && note != s.Reason {
 			fmt.Fprintln(out, note)

@@ -61,9 +61,10 @@ func (m Member) Listens(u string) bool {
 	return slices.ContainsFunc(m.PeerURLs, func(own string) bool { return SameURL(own, u) })
 }
 
-// SameURL says that two peer URLs mean the same. etcd keeps a host's name as somebody
-// once wrote it; a name has no case, and may end with a dot.
+// SameURL says that two peer URLs have the same address, whatever their schemes. etcd keeps
+// a host's name as somebody once wrote it; a name has no case, and may end with a dot.
 func SameURL(a, b string) bool {
+	a, b = Address(a), Address(b)
 	if d := len(a) - len(b); d > 1 || d < -1 {
 		return false
 	}

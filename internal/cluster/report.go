@@ -78,6 +78,8 @@ type Report struct {
 	FlagsUnknown bool `json:"flags_unknown,omitempty"`
 	// AdoptedFlags are the settings of an adopted etcd that this node carries over.
 	AdoptedFlags []string `json:"adopted_flags,omitempty"`
+	// Conversion is nil without --tls-convert.
+	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
 	// Unrenewed is which of this node's certificates somebody has to renew, and why; "": none.

@@ -14,7 +14,7 @@ type Stale struct {
 	Roll uint64 `json:"roll,omitempty"`
 }
 
-// StaleReason is plan.StaleCA, plan.StaleDefrag, or "roll N" for the roll of that number.
+// StaleReason is plan.StaleCA, plan.StaleDefrag, plan.StaleTLS, or "roll N" for the roll of that number.
 type StaleReason string
 
 // RollKind is what a roll is for.

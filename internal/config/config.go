@@ -133,6 +133,8 @@ type ServerTLS struct {
 	TLSNames  Words  `name:"tls-names" env:"QUORATE_TLS_NAMES" placeholder:"NAMES" help:"With --tls-dir: more DNS names or IP addresses for this node's certificates, such as a load balancer's, separated by commas."`
 	Operators Words  `env:"QUORATE_OPERATORS" placeholder:"NAMES" help:"With your own CA: the common names of the certificates that may change the cluster, separated by commas. Other certificates may only read, unless they name a node's host. Default: no restriction."`
 
+	TLSConvert bool `name:"tls-convert" type:"setting" env:"QUORATE_TLS_CONVERT" help:"Convert a running plain-text cluster to TLS, one member at a time. Until you remove it, the client port and the agent's port also serve anyone who connects without TLS."`
+
 	CertFile       string `env:"QUORATE_CERT_FILE" placeholder:"FILE" help:"This node's PEM certificate for etcd's client port and the agent's port; quorate also uses it as a client certificate. All TLS files are reloaded when they change. Default: no TLS."`
 	KeyFile        string `env:"QUORATE_KEY_FILE" placeholder:"FILE" help:"PEM key of --cert-file."`
 	TrustedCAFile  string `name:"trusted-ca-file" env:"QUORATE_TRUSTED_CA_FILE" placeholder:"FILE" help:"PEM file of the CAs that sign these certificates. Default: the system's CAs."`
@@ -172,6 +174,9 @@ func (c Config) Ports() peers.Ports {
 	}
 	if c.PeerFiles().Empty() {
 		p.Scheme = "http"
+	}
+	if c.TLSConvert {
+		p.Scheme = "" // members have either
 	}
 	return p
 }

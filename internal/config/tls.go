@@ -66,6 +66,13 @@ func (c Config) checkTLS(p *problems) {
 	case !c.AgentFiles().ClientCertAuth:
 		p.say("operators", "needs client-cert-auth: operators are identified by their certificates")
 	}
+	switch {
+	case !c.TLSConvert:
+	case c.AgentFiles().Empty():
+		p.say("tls-convert", "needs tls-dir, or certificate files")
+	case slices.ContainsFunc(c.EtcdFlags, func(f string) bool { return strings.Contains(f, "listen-client-http-urls") }):
+		p.say("tls-convert", "cannot be combined with etcd's --listen-client-http-urls: etcd would not serve plain gRPC clients")
+	}
 	for _, name := range commaSeparated(c.TLSNames) {
 		_, err := entry.Host(strings.TrimPrefix(name, "*."))
 		p.add("tls-names", err)
@@ -87,6 +94,8 @@ func (c Config) Exposure() string {
 	switch {
 	case net.ParseIP(c.ListenHost).IsLoopback():
 		return ""
+	case c.TLSConvert:
+		who, remedy = "anyone who can connect", "remove --tls-convert once the cluster and its clients use TLS"
 	case !c.AgentFiles().ClientCertAuth:
 		who, remedy = "anyone who can connect", "use --tls-dir, or --client-cert-auth with --operators"
 	case len(c.Operators) > 0:

@@ -66,6 +66,8 @@ type Status struct {
 	Losses []cluster.Loss `json:"losses,omitempty"`
 	// StoreUnfit is why no epoch begins automatically on this store.
 	StoreUnfit string `json:"store_unfit,omitempty"`
+	// Conversion is nil unless a node has --tls-convert.
+	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Distrusted are the nodes from whose agents TLS keeps the one that tells this, and why.
 	Distrusted []string `json:"distrusted,omitempty"`
 	// Log is how far the raft log is stored, if it is shipped: what came after

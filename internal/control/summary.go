@@ -20,7 +20,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if s.Backup != nil {
 		s.BackupAge = now.Sub(s.Backup.At)
 	}
-	s.Log = logEnd(reports)
+	s.Log, s.Conversion = logEnd(reports), conversionOf(reports, members)
 	leader, found := leading(reports)
 	p := prove(name, reports, members, s.Epoch, now)
 	s.Proven = p.stands || denied(name, reports, now)

@@ -11,6 +11,10 @@ import (
 // OwnHost stands for a member's own address in an adopted listen URL.
 const OwnHost = "{host}"
 
+// ownScheme stands for the scheme of quorate's own address on the same flag. The extra addresses
+// of a plain etcd have it, so that they follow a later conversion to TLS.
+const ownScheme = "{scheme}"
+
 func isListen(flag string) bool {
 	return strings.HasPrefix(flag, "listen-") && strings.HasSuffix(flag, "-urls")
 }
@@ -25,11 +29,14 @@ func listenURLs(value string) []listenURL {
 			continue
 		}
 		l := listenURL{text: text}
-		if u, err := url.Parse(strings.Replace(text, OwnHost, "host", 1)); err == nil && strings.HasPrefix(u.Scheme, "http") {
+		if u, err := url.Parse(strings.NewReplacer(OwnHost, "host", ownScheme, "http").Replace(text)); err == nil && strings.HasPrefix(u.Scheme, "http") {
 			l.scheme, l.host, l.port = u.Scheme, u.Hostname(), u.Port()
 		}
 		if strings.Contains(text, OwnHost) {
 			l.host = OwnHost
+		}
+		if strings.HasPrefix(text, ownScheme) {
+			l.scheme = ownScheme
 		}
 		all = append(all, l)
 	}
@@ -47,6 +54,11 @@ func joinURLs(all []listenURL) string {
 func (l listenURL) at(host string) listenURL {
 	l.host, l.text = host, l.scheme+"://"+net.JoinHostPort(host, l.port)
 	return l
+}
+
+func (l listenURL) with(scheme string) listenURL {
+	l.scheme = scheme
+	return l.at(l.host)
 }
 
 func (l listenURL) ip() net.IP {
@@ -68,17 +80,21 @@ func (l listenURL) covers(other listenURL) bool {
 
 // ownURLs are those at which quorate has etcd listen, by flag.
 func ownURLs(c Config, flag string) []listenURL {
-	c.Extra, c.Carried, c.MetricsApart = nil, nil, false
+	c.Extra, c.Carried, c.MetricsApart, c.Convert = nil, nil, false, false
 	return listenURLs(settingOf(Settings(Version{}, c, Start{}), flag))
 }
 
 // extraURLs returns the addresses of a listen flag beside quorate's own.
 func extraURLs(c Config, s Setting) string {
 	var extra []listenURL
+	owns := ownURLs(c, s.Flag)
 	for _, l := range listenURLs(s.Value) {
+		if l.scheme == "http" && len(owns) > 0 && (c.Convert || owns[0].scheme == "http") {
+			l = l.with(ownScheme)
+		}
 		isOwn := l.scheme != "" && !l.ip().IsUnspecified() && (l.host == c.AdvertiseHost || l.host == c.ListenHost)
-		served := slices.ContainsFunc(ownURLs(c, s.Flag), func(own listenURL) bool {
-			return own.scheme == l.scheme && (own.covers(l) || isOwn && own.port == l.port)
+		served := slices.ContainsFunc(owns, func(own listenURL) bool {
+			return (own.scheme == l.scheme || l.scheme == ownScheme) && (own.covers(l) || isOwn && own.port == l.port)
 		})
 		switch {
 		case served:
@@ -118,6 +134,10 @@ func fitURLs(c Config, s Setting) (value string, omitted []Omitted) {
 		}
 		why := ""
 		switch {
+		case l.scheme == ownScheme && len(own) > 0:
+			l = l.with(own[0].scheme)
+		case c.Convert && s.Flag == "listen-client-http-urls":
+			why = "etcd would not serve plain gRPC clients during the conversion to TLS"
 		case l.scheme == "https" && !files.Enabled():
 			why = "quorate has no certificate for it"
 		case l.scheme == "http" && files.Enabled() && !l.ip().IsLoopback() && s.Flag != "listen-metrics-urls":

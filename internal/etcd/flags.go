@@ -12,10 +12,12 @@ type TLSFiles struct {
 	Cert string
 	Key  string
 	CA   string // signs the other side's certificates; empty is the system's roots
+	// OrPlain makes our connections use TLS with each server that has it, and plain text with the others.
+	OrPlain bool
 }
 
 // Enabled says that connections are encrypted.
-func (t TLSFiles) Enabled() bool { return t != TLSFiles{} }
+func (t TLSFiles) Enabled() bool { return t.Cert != "" || t.Key != "" || t.CA != "" }
 
 func (t TLSFiles) scheme() string {
 	if t.Enabled() {
@@ -44,6 +46,9 @@ type Config struct {
 	// quorate's defaults. Ignored names the flags that the operator does not want kept.
 	Carried []Setting
 	Ignored []string
+	// Convert serves clients with and without TLS. PlainPeers keeps the peer port plain although
+	// there is a peer certificate, which etcd then uses only to connect to other members.
+	Convert, PlainPeers bool
 	// MetricsApart has etcd tell its metrics on a loopback port of their own, too:
 	// the clients' port is closed at the beginning of a stop, this one at its end.
 	MetricsApart bool
@@ -86,7 +91,7 @@ func Settings(v Version, c Config, s Start) []Setting {
 	if listen == "" {
 		listen = c.AdvertiseHost
 	}
-	client, peer := c.Client.scheme(), c.Peer.scheme()
+	client, peer := c.Client.scheme(), c.peerScheme()
 	all := []Setting{
 		{"name", c.Name},
 		{"data-dir", c.DataDir},
@@ -122,6 +127,9 @@ func Settings(v Version, c Config, s Start) []Setting {
 	all = append(all, unless(taken, own)...)
 	for _, s := range c.Carried {
 		all = withCarried(all, s)
+	}
+	if c.Convert {
+		all = withPlainClients(all)
 	}
 	return append(withValues(all), extra...)
 }

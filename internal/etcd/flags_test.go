@@ -165,7 +165,7 @@ func TestQuota(t *testing.T) {
 // TestAuthorities: a CA for clients counts only where certificates are demanded
 // of them, because else etcd does not get it.
 func TestAuthorities(t *testing.T) {
-	c := Config{Client: TLSFiles{"c", "k", "client-ca"}, Peer: TLSFiles{"p", "k", "peer-ca"}}
+	c := Config{Client: TLSFiles{Cert: "c", Key: "k", CA: "client-ca"}, Peer: TLSFiles{Cert: "p", Key: "k", CA: "peer-ca"}}
 	if got := c.Authorities(); !slices.Equal(got, []string{"peer-ca"}) {
 		t.Errorf("without client certificates: %v", got)
 	}

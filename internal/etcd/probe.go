@@ -2,14 +2,17 @@ package etcd
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // PeerPort is what an etcd tells on its peer port, to anyone whose TLS it
@@ -40,10 +43,15 @@ func peerClient(files TLSFiles) (*http.Client, error) {
 		}
 		transport.TLSClientConfig = cfg
 	}
-	return &http.Client{
+	web := &http.Client{
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("unexpected redirect") },
-	}, nil
+	}
+	if files.OrPlain && files.Enabled() {
+		transport.DialContext, transport.DialTLSContext = new(net.Dialer).DialContext, (&tls.Dialer{Config: transport.TLSClientConfig}).DialContext
+		web = tlsfiles.OrPlain(web)
+	}
+	return web, nil
 }
 
 func probe(ctx context.Context, base string, files TLSFiles) (PeerPort, error) {

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/quorate/quorate/internal/sys/smallfile"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -51,7 +52,14 @@ func (f freshTLS) ClientHandshake(ctx context.Context, authority string, raw net
 	if err != nil {
 		return nil, nil, err
 	}
-	return credentials.NewTLS(cfg).ClientHandshake(ctx, authority, raw)
+	conn, info, err := credentials.NewTLS(cfg).ClientHandshake(ctx, authority, raw)
+	if !f.files.OrPlain || !tlsfiles.NoTLS(err) {
+		return conn, info, err
+	}
+	if conn, err = new(net.Dialer).DialContext(ctx, "tcp", raw.RemoteAddr().String()); err != nil {
+		return nil, nil, err
+	}
+	return insecure.NewCredentials().ClientHandshake(ctx, authority, conn)
 }
 
 func (f freshTLS) ServerHandshake(net.Conn) (net.Conn, credentials.AuthInfo, error) {

@@ -181,7 +181,7 @@ func provenLost(o Observation, s suspect) bool {
 	if lost, told := ownWord(o, s); told {
 		return lost
 	}
-	return goneFromSource(o, s.Member) && !slices.ContainsFunc(s.PeerURLs, func(u string) bool { return slices.Contains(o.Strangers, u) })
+	return goneFromSource(o, s.Member) && !slices.ContainsFunc(o.Strangers, s.Listens)
 }
 
 // ownWord is what the suspect's own machine says of its disk: that it is lost,

@@ -177,12 +177,12 @@ func invited(o Observation, m cluster.Member, invitations map[cluster.MemberID]s
 }
 
 // moved says that our kept data belongs to a member whose entry still has
-// another address.
+// another address, or another scheme that no conversion will change.
 func moved(o Observation) bool {
 	if o.Disk.State != cluster.DiskData {
 		return false
 	}
 	members, _ := o.knownMembers()
 	m, ok := cluster.ByID(members, o.Disk.MemberID)
-	return ok && !m.Listens(o.Self.PeerURL)
+	return ok && (!m.Listens(o.Self.PeerURL) || o.Process.Conversion == nil && !m.ListensAs(o.Self.PeerURL))
 }

@@ -48,7 +48,7 @@ func Unheard(o Observation, lost []string) string {
 		return "discovery does not list any machines"
 	}
 	for _, f := range c.Founders {
-		if _, answers := o.reportAt(f.PeerURL); !answers && f.PeerURL != o.Self.PeerURL && !slices.Contains(lost, f.Name) {
+		if _, answers := o.reportAt(f.PeerURL); !answers && !cluster.SameURL(f.PeerURL, o.Self.PeerURL) && !slices.Contains(lost, f.Name) {
 			return f.Name + " is unresponsive and may hold the cluster's data: wait for it, or name it with --lost if it will never return"
 		}
 	}

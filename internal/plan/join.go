@@ -39,6 +39,8 @@ func join(o Observation) Decision {
 		return wait("old_member_pending", "member ", old.ID, ", leader ", k.Name)
 	case o.Settings.Join == cluster.JoinPrepared:
 		return wait("member_not_prepared", "the join strategy is prepared")
+	case lacksTLS(o.answers()[0], k.Members):
+		return refuse("join_needs_tls")
 	case len(learners) > 0:
 		return wait("other_learner_joining", learners[0].Label())
 	case o.size() > 0 && len(voters) >= o.size():

@@ -169,7 +169,8 @@ func tendMoved(o Observation, _ house) (Decision, bool) {
 	for _, r := range o.answers() {
 		m, ok := cluster.ByID(o.Members.Value(), r.Disk.MemberID)
 		taken := slices.ContainsFunc(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(r.PeerURL) })
-		if r.Moved && ok && !taken && !o.heldAtItsAddress(m) && r.Disk.ClusterID == o.Etcd.Value().ClusterID {
+		otherScheme := m.Listens(r.PeerURL) && !m.ListensAs(r.PeerURL) && r.Conversion == nil
+		if r.Moved && ok && (otherScheme || !taken && !o.heldAtItsAddress(m)) && r.Disk.ClusterID == o.Etcd.Value().ClusterID {
 			return do(VerbKeep, "member_moved", nil, UpdateMember{m.ID, m.Label(), r.PeerURL}), true
 		}
 	}

@@ -141,6 +141,8 @@ type Process struct {
 	Unled bool `json:"unled,omitempty"`
 	// CAGap is the step of a CA replacement that is missing, so that a restart would cut etcd off.
 	CAGap string `json:"ca_gap,omitempty"`
+	// Conversion is nil without --tls-convert.
+	Conversion *cluster.Conversion `json:"tls_conversion,omitempty"`
 	// Twin is the peer URL in our data, if that is not ours and an etcd of our cluster answers there.
 	Twin string `json:"twin,omitempty"`
 }
@@ -262,7 +264,7 @@ func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
-		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit}
+		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion}
 }
 
 // withAnswers returns o with answers worked out once, which a decision asks for dozens of times.

@@ -76,9 +76,9 @@ func Unreaching(o Observation) (names []string) {
 	for _, m := range otherVoters(o) {
 		r, responds := o.reportOf(m)
 		heardOf := slices.ContainsFunc(o.Reports, func(other cluster.Report) bool {
-			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return !other.Reaches[u].IsZero() })
+			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return !reachedAt(other, u).IsZero() })
 		})
-		if (responds || heardOf) && !r.Reaches[o.Self.PeerURL].Equal(o.Self.Since) {
+		if (responds || heardOf) && !reachedAt(r, o.Self.PeerURL).Equal(o.Self.Since) {
 			names = append(names, m.Label())
 		}
 	}
@@ -95,4 +95,14 @@ func withHint(o Observation, d Decision) Decision {
 		return d.adding(hint)
 	}
 	return d
+}
+
+// reachedAt returns the start of the agent at that address, as r's agent has seen it.
+func reachedAt(r cluster.Report, peerURL string) time.Time {
+	for u, started := range r.Reaches {
+		if cluster.SameURL(u, peerURL) {
+			return started
+		}
+	}
+	return time.Time{}
 }

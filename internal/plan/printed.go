@@ -149,7 +149,7 @@ func (o Print) resume() Decision {
 		return refuse("print_member_removed", "member ", o.Disk.MemberID)
 	case taken && tenant.ID != own.ID:
 		return refuse("print_address_taken", tenant.Label())
-	case !taken:
+	case !own.ListensAs(o.PeerURL):
 		return do(VerbUpdate, "print_member_moved", []any{strings.Join(own.PeerURLs, ",")}, UpdateMember{own.ID, own.Label(), o.PeerURL})
 	case o.Registry && o.View.Known() && !o.listed() && o.Register:
 		return do(VerbRegister, "print_register", nil, RegisterSelf{o.Name, o.PeerURL})

@@ -141,6 +141,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"other_learner_joining":     {"waiting for another learner to finish joining", "another learner is joining"},
 	"standby_spare":             {"the cluster is full: standing by as a spare", "the cluster is full: standing by as a spare"},
 	"no_joinable_version":       {"this node has no etcd version that can join the cluster now", "no etcd that this node has may join now"},
+	"join_needs_tls":            {"the members use TLS, and this node has no peer certificate; give it the same TLS settings", ""},
 	"join_requested":            {"waiting for the leader's agent to add this node", "the keeper has been asked for an entry"},
 	"join_start":                {"starting etcd to join the cluster", "an entry awaits this disk"},
 	// The leader's agent.

@@ -142,13 +142,14 @@ type endpoint struct {
 	tls        bool
 }
 
-// split takes the first of the URLs apart; it is empty when there is none.
-func split(urls []string) []endpoint {
+// split takes apart the first URL of each scheme.
+func split(urls []string) (all []endpoint) {
 	for _, raw := range urls {
 		scheme, address, _ := strings.Cut(raw, "://")
-		if i := strings.LastIndexByte(address, ':'); i > 0 {
-			return []endpoint{{host: strings.Trim(address[:i], "[]"), port: address[i+1:], tls: scheme == "https"}}
+		i, tls := strings.LastIndexByte(address, ':'), scheme == "https"
+		if i > 0 && !slices.ContainsFunc(all, func(e endpoint) bool { return e.tls == tls }) {
+			all = append(all, endpoint{host: strings.Trim(address[:i], "[]"), port: address[i+1:], tls: tls})
 		}
 	}
-	return nil
+	return all
 }

@@ -170,6 +170,9 @@ func joiners(o Observation, h house) []cluster.Report {
 		if slices.ContainsFunc(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(r.PeerURL) }) {
 			continue // has an entry already, or an old one that must go first
 		}
+		if lacksTLS(r, o.Members.Value()) {
+			continue
+		}
 		out = append(out, r)
 	}
 	inZone := func(zone string) int {

@@ -19,7 +19,7 @@ const (
 
 // staleText says why our etcd must restart.
 func (o Observation) staleText() string {
-	text := map[cluster.StaleReason]string{StaleCA: "the CA has changed", StaleDefrag: "the database needs defragmenting"}
+	text := map[cluster.StaleReason]string{StaleCA: "the CA has changed", StaleDefrag: "the database needs defragmenting", StaleTLS: "conversion to TLS"}
 	return cmp.Or(text[o.Process.Stale.Why], string(o.Process.Stale.Why))
 }
 
@@ -131,6 +131,9 @@ func (o Observation) turn() []Step {
 	}
 	if o.Process.Stale.Why == StaleDefrag {
 		return []Step{StopEtcd{}, DefragmentData{}}
+	}
+	if o.Process.Stale.Why == StaleTLS {
+		return append(o.convertsEntry(), StopEtcd{})
 	}
 	return []Step{StopEtcd{}}
 }

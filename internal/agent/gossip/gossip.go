@@ -50,11 +50,11 @@ type Gossip struct {
 	viewErr      error
 	viewErrSince time.Time
 	tracing      tracing
-	heard        map[string]*contact // other agents, by agent URL
-	guests       map[string]*heardReport
-	speeds       map[string]*lateness // of their reports, by peer URL
-	reached      bool                 // every voter has connected to this agent once
-	others       map[string]bool      // agents of other clusters that have been logged, by peer URL
+	heard        map[string]*contact     // other agents, by agent URL
+	guests       map[string]*heardReport // by peer address
+	speeds       map[string]*lateness    // of their reports, by peer URL
+	reached      bool                    // every voter has connected to this agent once
+	others       map[string]bool         // agents of other clusters that have been logged, by peer URL
 }
 
 // New returns a Gossip that has heard of nobody yet.
@@ -154,11 +154,11 @@ func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 // targets maps agent URLs to peer URLs.
 func (gs *Gossip) targets(o plan.Observation) map[string]string {
 	out := map[string]string{}
-	atPeer := map[string]bool{gs.PeerURL(): true}
+	atPeer := map[string]bool{cluster.Address(gs.PeerURL()): true}
 	add := func(agentURL, peerURL string) {
-		if !atPeer[peerURL] {
+		if !atPeer[cluster.Address(peerURL)] {
 			out[agentURL] = peerURL
-			atPeer[peerURL] = true
+			atPeer[cluster.Address(peerURL)] = true
 		}
 	}
 	for _, p := range o.View.Value().Peers {
@@ -224,7 +224,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 func (gs *Gossip) noteRefusal(c *contact, refused bool) {
 	if refused && !c.refused && !c.at.IsZero() {
 		c.at = time.Time{}
-		delete(gs.guests, c.report.PeerURL)
+		delete(gs.guests, cluster.Address(c.report.PeerURL))
 		gs.Wake()
 	}
 	c.refused = refused
@@ -267,7 +267,7 @@ func (gs *Gossip) etcdAnswers(ctx context.Context, peerURL string) bool {
 
 // Exchange takes note of a report that another agent has sent us.
 func (gs *Gossip) Exchange(r cluster.Report) {
-	if r.PeerURL == "" || r.PeerURL == gs.PeerURL() {
+	if r.PeerURL == "" || cluster.SameURL(r.PeerURL, gs.PeerURL()) {
 		return
 	}
 	r = r.WithTypedFields()
@@ -280,8 +280,8 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 	if gs.Fence(r); gs.isLate(r, now) {
 		return
 	}
-	old, known := gs.guests[r.PeerURL]
-	gs.guests[r.PeerURL] = &heardReport{r, now}
+	old, known := gs.guests[cluster.Address(r.PeerURL)]
+	gs.guests[cluster.Address(r.PeerURL)] = &heardReport{r, now}
 	gs.learn(r, !known || Matters(old.report, r))
 }
 
@@ -338,7 +338,7 @@ func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strange
 	newest := map[string]heard{}
 	for _, c := range gs.heard {
 		if !c.at.IsZero() {
-			newest[c.report.PeerURL] = heard{&c.report, c.at}
+			newest[cluster.Address(c.report.PeerURL)] = heard{&c.report, c.at}
 		}
 		if !c.seen.IsZero() && (c.seen.Equal(c.tried) || now.Sub(c.seen) <= node.ReportFresh) {
 			strangers = append(strangers, c.peerURL)
@@ -354,7 +354,7 @@ func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strange
 		}
 	}
 	for u, h := range newest {
-		if now.Sub(h.at) <= node.ReportFresh && u != gs.PeerURL() {
+		if now.Sub(h.at) <= node.ReportFresh && u != cluster.Address(gs.PeerURL()) {
 			reports = append(slices.Grow(reports, len(newest)-len(reports)), *h.report)
 		}
 	}
@@ -365,15 +365,15 @@ func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strange
 // untried are the machines of the view of which it is not clear yet whether anybody
 // answers there. Called with mu held.
 func (gs *Gossip) untried(reports []cluster.Report) (names []string) {
-	known := map[string]bool{gs.PeerURL(): true}
+	known := map[string]bool{cluster.Address(gs.PeerURL()): true}
 	for _, r := range reports {
-		known[r.PeerURL] = true
+		known[cluster.Address(r.PeerURL)] = true
 	}
 	for _, c := range gs.heard {
-		known[c.peerURL] = known[c.peerURL] || !c.tried.IsZero()
+		known[cluster.Address(c.peerURL)] = known[cluster.Address(c.peerURL)] || !c.tried.IsZero()
 	}
 	for _, p := range gs.view.Value().Peers {
-		if !known[p.PeerURL(gs.Secure.Peer)] {
+		if !known[cluster.Address(p.PeerURL(gs.Secure.Peer))] {
 			names = append(names, p.Name)
 		}
 	}

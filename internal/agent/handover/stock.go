@@ -199,7 +199,7 @@ func (ho *Handover) ReadyToSeeOff(ctx context.Context, pid int) func(context.Con
 		if _, err := own.Status(ctx); err != nil { // there is a connection
 			return nothing
 		}
-		told, end, err := holder.SeeOff(ctx, pid, port, ho.Secure.Client == "https", gate.HoldLimit)
+		told, end, err := holder.SeeOff(ctx, pid, port, ho.Etcd.Client.Enabled(), gate.HoldLimit)
 		if err != nil {
 			return nothing
 		}

@@ -76,7 +76,7 @@ func (ms *Members) listedAt(ctx context.Context, at, id string) error {
 func others(initial, own string) []string {
 	var urls []string
 	for _, part := range strings.Split(initial, ",") {
-		if _, u, _ := strings.Cut(part, "="); u != "" && u != own {
+		if _, u, _ := strings.Cut(part, "="); u != "" && !cluster.SameURL(u, own) {
 			urls = append(urls, u)
 		}
 	}

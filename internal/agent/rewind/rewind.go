@@ -206,7 +206,7 @@ func (rw *Rewinder) prepareAll(ctx context.Context, o plan.Observation, next clu
 	var all sync.WaitGroup
 	for _, f := range next.Founders {
 		prepare := rw.Recovery.PrepareRewind
-		if i := slices.IndexFunc(o.Reports, func(r cluster.Report) bool { return r.PeerURL == f.PeerURL }); i >= 0 {
+		if i := slices.IndexFunc(o.Reports, func(r cluster.Report) bool { return cluster.SameURL(r.PeerURL, f.PeerURL) }); i >= 0 {
 			prepare = control.NewClient(o.Reports[i].Agent, rw.HTTP).PrepareRewind
 		}
 		all.Go(func() {

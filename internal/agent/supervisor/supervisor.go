@@ -29,6 +29,7 @@ type Parts struct {
 		ReadyToSeeOff(ctx context.Context, pid int) func(context.Context)
 		Exclusive() sync.Locker
 	}
+	PlainCallers func() []cluster.PlainClient // of the agent's port; called only with --tls-convert
 }
 
 // Supervisor is the etcd process of this node and its data directory. It has no lock: only the
@@ -42,6 +43,7 @@ type Supervisor struct {
 	pems  pemCopies
 
 	adopted adopted
+	convert conversion
 
 	proc      *etcd.Process
 	foreign   bool
@@ -79,7 +81,7 @@ func New(n *node.Node, p Parts) *Supervisor {
 
 // Run starts the background work, which ends with ctx.
 func (sv *Supervisor) Run(ctx context.Context) {
-	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted)
+	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted, sv.watchConversion)
 }
 
 // Adopt takes over an etcd that already runs on the data directory.
@@ -93,6 +95,7 @@ func (sv *Supervisor) Adopt() error {
 		sv.proc, sv.foreign, sv.launch.at = proc, isForeign(proc), proc.Started()
 		sv.sayUnrecorded()
 		sv.recallAuthorities(proc)
+		sv.recallPorts(proc)
 		sv.Clients.HeedClients(proc.PID())
 	}
 	return nil
@@ -107,6 +110,7 @@ func (sv *Supervisor) Find() error {
 	if found {
 		sv.proc, sv.foreign = proc, isForeign(proc)
 		sv.recallAuthorities(proc)
+		sv.recallPorts(proc)
 	}
 	return nil
 }
@@ -151,6 +155,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err := sv.usePEMCopies(&settings); err != nil {
 		return err
 	}
+	settings.PlainPeers = sv.startsPlain(s)
 	var news bool
 	settings.Extra, news = sv.flagsFor(s)
 	if settings.Carried, err = sv.carryOver(ctx, chosen, settings, s.Charter); err != nil {
@@ -183,7 +188,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	if err != nil {
 		return err
 	}
-	sv.proc, sv.foreign = p, false
+	sv.proc, sv.foreign, sv.convert.ports = p, false, etcd.PortsOf(etcd.Settings(chosen.Version, settings, start))
 	sv.flags.run.Store(&settings.Extra)
 	sv.sayUnrecorded()
 	sv.launch.identity, sv.launch.sawData, sv.launch.unled, sv.launch.at = s.Spends, false, true, time.Now()

@@ -33,6 +33,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/either"
 	"github.com/quorate/quorate/internal/etcd/split"
 )
 
@@ -49,6 +51,7 @@ type tlsPorts struct {
 	ports []*split.Port
 	inner string            // the socket that etcd listens on instead
 	found chan *http.Server // etcd's server on that socket
+	plain either.Clients    // of the addresses that are served with and without TLS
 
 	grpc      *grpc.Server
 	http      *http.Server
@@ -61,9 +64,12 @@ func isTLS(u url.URL) bool { return u.Scheme == "https" || u.Scheme == "unixs" }
 func canSplit(cfg *embed.Config) bool {
 	all := cfg.ListenClientUrls
 	return len(cfg.ListenClientHttpUrls) == 0 && !cfg.ClientTLSInfo.Empty() && slices.ContainsFunc(all, isTLS) &&
-		!slices.ContainsFunc(all, func(u url.URL) bool {
-			return u.Scheme == "unixs" || slices.ContainsFunc(all, func(v url.URL) bool { return v.Host == u.Host && isTLS(v) != isTLS(u) })
-		})
+		!slices.ContainsFunc(all, func(u url.URL) bool { return u.Scheme == "unixs" })
+}
+
+// hasTwin reports that u's address is served both with and without TLS.
+func hasTwin(all []url.URL, u url.URL) bool {
+	return u.Host != "" && slices.ContainsFunc(all, func(v url.URL) bool { return v.Host == u.Host && isTLS(v) != isTLS(u) })
 }
 
 // takeOver listens on cfg's https addresses, and replaces them by a socket below dir. After an
@@ -76,10 +82,13 @@ func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
 	if err != nil {
 		return err
 	}
-	kept := []url.URL{{Scheme: "unix", Path: inner}}
+	kept, converts := []url.URL{{Scheme: "unix", Path: inner}}, false
 	for _, u := range cfg.ListenClientUrls {
+		both := hasTwin(cfg.ListenClientUrls, u)
 		if !isTLS(u) {
-			kept = append(kept, u)
+			if !both {
+				kept = append(kept, u)
+			}
 			continue
 		}
 		l, err := transport.NewListenerWithOpts(u.Host, u.Scheme, transport.WithSocketOpts(&cfg.SocketOpts), transport.WithSkipTLSInfoCheck(true))
@@ -91,7 +100,13 @@ func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
 		if files, err := runtime.FDLimit(); err == nil && files > reservedFiles {
 			l = transport.LimitListener(l, int(min(files-reservedFiles, math.MaxInt32)))
 		}
+		if both {
+			l, converts = t.plain.Listen(l, t.sortClient), true
+		}
 		t.ports = append(t.ports, split.New(l))
+	}
+	if converts {
+		cfg.UserHandlers[cluster.PlainClientsPath] = http.HandlerFunc(t.listPlainClients)
 	}
 	t.inner, t.found, cfg.ListenClientUrls = inner, make(chan *http.Server, 1), kept
 	cfg.UserHandlers[handlerPath] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -1,0 +1,65 @@
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/either"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
+)
+
+// schemes are those of the node's own URLs. A converting node says http, which nodes without
+// TLS can use. Its own connections use TLS wherever they can, whatever a URL says.
+func schemes(c config.Config) agent.Schemes {
+	if c.TLSConvert {
+		return agent.Schemes{Client: "http", Peer: "http", Agent: "http"}
+	}
+	return agent.Schemes{Client: scheme(c.Files()), Peer: scheme(c.PeerFiles()), Agent: scheme(c.AgentFiles())}
+}
+
+// eitherListener serves the agent's port with and without TLS.
+func (w *Wiring) eitherListener(ln net.Listener, files tlsfiles.Files) net.Listener {
+	clients, config := new(either.Clients), files.Server()
+	w.Parts.PlainCallers = clients.List
+	return clients.Listen(ln, func(c net.Conn, isTLS bool) net.Conn {
+		if isTLS {
+			return tls.Server(c, config)
+		}
+		return c
+	})
+}
+
+// cutOff refuses TLS settings under which this member could not talk to the others. A member
+// that is alone may change them freely.
+func cutOff(ctx context.Context, c config.Config) []error {
+	self := cluster.Peer{Host: c.Host, PeerPort: c.PeerPort}.PeerURL("http")
+	hasTLS := !c.PeerFiles().Empty()
+	if c.TLSConvert && hasTLS {
+		return nil
+	}
+	members := etcd.StoredMembers(c.EtcdDataDir)
+	if members == nil && hasTLS { // a running etcd holds the database
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		plain, _ := etcd.ProbePeerPort(ctx, self, etcd.TLSFiles{})
+		members = plain.Members
+	}
+	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Listens(self) })
+	switch {
+	case i < 0 || len(members) == 1 || members[i].UsesTLS() == hasTLS:
+		return nil
+	case hasTLS:
+		return []error{fmt.Errorf("tls-convert: this member's peer URL is %s, so with TLS alone the other members could not reach it; "+
+			"add --tls-convert, and keep it on every node until `quorate status` shows the stage clients", members[i].PeerURLs[0])}
+	}
+	return []error{fmt.Errorf("peer-cert-file: this member's peer URL is %s, but the node has no peer certificate; "+
+		"set --tls-dir or --peer-cert-file again: a cluster cannot go back to plain text", members[i].PeerURLs[0])}
+}

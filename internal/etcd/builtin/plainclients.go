@@ -1,0 +1,33 @@
+package builtin
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+)
+
+// sortClient passes on a TLS connection, and relays a plain one to etcd's inner socket.
+func (t *tlsPorts) sortClient(c net.Conn, isTLS bool) net.Conn {
+	if isTLS {
+		return c
+	}
+	defer c.Close()
+	inner, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: t.inner, Net: "unix"})
+	if err != nil {
+		return nil
+	}
+	defer inner.Close()
+	go func() {
+		_, _ = io.Copy(inner, c)
+		_ = inner.CloseWrite()
+	}()
+	_, _ = io.Copy(c, inner)
+	return nil
+}
+
+// listPlainClients tells the agent who still connects without TLS.
+func (t *tlsPorts) listPlainClients(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(t.plain.List())
+}

@@ -1,0 +1,74 @@
+package etcd
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Ports says how an etcd uses TLS. The zero value is plain text.
+type Ports struct {
+	Both      bool // the client port serves clients with and without TLS
+	PeerFiles bool // it has a peer certificate, so it can connect to members that use TLS
+	PeerTLS   bool // its own peer port uses TLS
+}
+
+// PortsOf reads an etcd's settings.
+func PortsOf(all []Setting) Ports {
+	clients := strings.Split(settingOf(all, "advertise-client-urls"), ",")
+	return Ports{
+		Both:      slices.ContainsFunc(clients, cluster.IsTLS) && slices.ContainsFunc(clients, func(u string) bool { return !cluster.IsTLS(u) }),
+		PeerFiles: settingOf(all, "peer-cert-file") != "",
+		PeerTLS:   cluster.IsTLS(settingOf(all, "initial-advertise-peer-urls")),
+	}
+}
+
+func (c Config) peerScheme() string {
+	if c.PlainPeers {
+		return "http"
+	}
+	return c.Peer.scheme()
+}
+
+// withPlainClients adds a plain twin for each https client address. etcd serves both on one socket.
+func withPlainClients(all []Setting) []Setting {
+	for i, s := range all {
+		if s.Flag != "listen-client-urls" && s.Flag != "advertise-client-urls" {
+			continue
+		}
+		for u := range strings.SplitSeq(s.Value, ",") {
+			if cluster.IsTLS(u) {
+				all[i].Value += ",http://" + cluster.Address(u)
+			}
+		}
+	}
+	return all
+}
+
+// StoredMembers returns the member list in the database of a stopped etcd, or nil if it cannot be read.
+func StoredMembers(etcdDir string) (members []cluster.Member) {
+	err := inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+		list := tx.Bucket([]byte("members"))
+		if list == nil {
+			return nil
+		}
+		return list.ForEach(func(_, entry []byte) error {
+			var m struct {
+				ID       uint64
+				Name     string
+				PeerURLs []string
+			}
+			err := json.Unmarshal(entry, &m)
+			members = append(members, cluster.Member{ID: cluster.MemberID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs})
+			return err
+		})
+	})
+	if err != nil {
+		return nil
+	}
+	return members
+}
