@@ -29,6 +29,8 @@ func TestTLSSettings(t *testing.T) {
 		{ServerTLS{TLSDir: dir + "/none"}, "::1", "quorate tls init", ""},
 		{ServerTLS{TLSDir: dir, TrustedCAFile: dir + "/ca.crt"}, "::1", "tls-dir: cannot be combined", ""},
 		{ServerTLS{TLSNames: Words{"a"}}, "::1", "tls-names: needs tls-dir", ""},
+		{ServerTLS{TLSConvert: true}, "::1", "tls-convert: needs tls-dir", ""},
+		{ServerTLS{TLSDir: dir, TLSConvert: true}, "0.0.0.0", "", "remove --tls-convert"},
 		{ServerTLS{Operators: Words{"ann"}}, "::1", "operators: needs client-cert-auth", ""},
 		{ServerTLS{Operators: Words{"ann"}, TLSDir: dir}, "::1", "operators: cannot be combined with tls-dir", ""},
 	} {

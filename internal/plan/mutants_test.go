@@ -222,7 +222,7 @@ func specification() []table {
 		damageRows(), revertRows(), rewindRows(), placementRows()} {
 		out = append(out, table{rows, askDecide})
 	}
-	out = slices.Concat(out, recordTables(), copyTables())
+	out = slices.Concat(out, recordTables(), copyTables(), conversionTables())
 	out = append(out, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},

@@ -178,6 +178,7 @@ func printRows() map[string]printRow {
 		"the data is of another cluster": {printing(onData, answers(8)), "refuse: the data directory belongs to another cluster than the one responding: move it away (7, not 8)"},
 		"removed meanwhile":              {printing(onData, quorum(voters("b", "c"), "b", "c")), "refuse: this member was removed from its cluster: move the data directory away (member a)"},
 		"moved":                          {printing(onData, func(o *Print) { o.PeerURL = at("z") }, quorum(voters("a", "b", "c"), "b", "c")), "update: this member is registered under another peer URL (http://a:2380): UpdateMember{a http://z:2380}"},
+		"has TLS now":                    {printing(onData, func(o *Print) { o.PeerURL = withTLS(at("a")) }, quorum(voters("a", "b", "c"), "b", "c")), "update: this member is registered under another peer URL (http://a:2380): UpdateMember{a https://a:2380}"},
 		"moved, only asks":               {printing(onData, justAsks, func(o *Print) { o.PeerURL = at("z") }, quorum(voters("a", "b", "c"), "b", "c")), "wait: this member is registered under another peer URL (with --register: change the peer URL of a to http://z:2380)"},
 		"moved to a member's address":    {printing(onData, func(o *Print) { o.PeerURL = at("b") }, quorum(voters("a", "b", "c"), "b", "c")), "refuse: another member has this node's peer URL (b)"},
 		"its learner serves":             {printing(onData, quorum(plus(voters("b", "c"), learner("a")), "a", "b", "c")), "promote: this node's etcd is a running learner and can be promoted: PromoteLearner{a}"},
