@@ -88,7 +88,7 @@ func TestHeldUp(t *testing.T) {
 	if got := fmt.Sprint(heard()); got != fmt.Sprint([]cluster.MemberID{1}) {
 		t.Errorf("it has heard %s: want what was sent now alone", got)
 	}
-	delete(a.guests, "http://b:2380") // as a round does that comes first
+	delete(a.guests, "b:2380") // as a round does that comes first
 	send(now.Add(-10*time.Second), 2)
 	if got := heard(); len(got) != 0 {
 		t.Errorf("it has heard %v: want nothing", got)
@@ -116,6 +116,16 @@ func TestHeldUpAnswer(t *testing.T) {
 	}
 }
 
+func TestOneAgentUnderTwoSchemes(t *testing.T) {
+	a := listener(t, node.Config{})
+	for _, u := range []string{"http://b:2380", "https://b:2380"} {
+		a.Exchange(cluster.Report{Cluster: "test", Name: "b", PeerURL: u, At: time.Now().Round(0)})
+	}
+	if got := a.Reports(); len(got) != 1 || got[0].PeerURL != "https://b:2380" {
+		t.Errorf("an agent that converts to TLS has %d reports: %+v", len(got), got)
+	}
+}
+
 // TestNewestReport: of what an agent has answered and what it has sent, the later
 // word counts, whichever came first.
 func TestNewestReport(t *testing.T) {
@@ -126,7 +136,7 @@ func TestNewestReport(t *testing.T) {
 	for _, sent := range []time.Duration{-time.Second, time.Second} {
 		a := listener(t, node.Config{})
 		a.heard["http://b:2378"] = &contact{report: report(0), at: now}
-		a.guests["http://b:2380"] = &heardReport{report(sent), now.Add(-sent / 2)}
+		a.guests["b:2380"] = &heardReport{report(sent), now.Add(-sent / 2)}
 		reports, _ := a.freshReports(now)
 		if want := now.Add(max(0, sent)).Round(0); len(reports) != 1 || !reports[0].At.Equal(want) {
 			t.Errorf("sent %s after the answer: %+v", sent, reports)
