@@ -51,6 +51,7 @@ test-integration: test-deps ## the other real-process tests, with moto, BIND, ss
 # a fleet's agents poll for as long as its test lasts, so a slower run also costs more CPU.
 test-integration-1: test-deps
 	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-services
+	$(MAKE) $(SUBMAKE) test-hosts-short
 
 test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) compile-race

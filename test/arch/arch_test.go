@@ -152,7 +152,7 @@ var arrows = map[string][]string{
 	"internal/backup/mirror":   {"internal/backup/chain", "internal/cluster", "internal/store"},
 	"internal/backup/seal":     {"internal/sys/input", "internal/sys/smallfile"},
 	"internal/backup/verify":   {"internal/backup", "internal/backup/archive", "internal/backup/chain", "internal/backup/replay", "internal/cluster", "internal/config", "internal/etcd", "internal/store", "internal/sys/input"},
-	"internal/testutil/debian": {"internal/testutil/apt", "internal/testutil/pyvenv"},
+	"internal/testutil/debian": {"internal/testutil/apt", "internal/testutil/download", "internal/testutil/pyvenv"},
 	"internal/cli": {"internal/peers/kubernetes", "internal/config/human", "internal/agent", "internal/app", "internal/aws", "internal/backup", "internal/backup/archive",
 		"internal/backup/chain", "internal/backup/replay", "internal/backup/restore", "internal/backup/seal", "internal/backup/v2backup",
 		"internal/backup/verify", "internal/cluster", "internal/config", "internal/control", "internal/deploy/bundle",
@@ -173,7 +173,7 @@ var arrows = map[string][]string{
 	"internal/testutil/storefixture": {"internal/backup", "internal/backup/chain", "internal/cluster", "internal/backup/replay", "internal/backup/seal", "internal/store"},
 	"internal/page":                  {"internal/backup/archive", "internal/backup", "internal/backup/chain", "internal/backup/seal", "internal/cluster", "internal/control", "internal/ledger", "internal/plan", "internal/store"},
 	"internal/testutil/systemdtest":  {"internal/testutil/apt"},
-	"test/setup":                     {"internal/testutil/kubebin", "internal/testutil/apt", "internal/testutil/etcdbin", "internal/testutil/pyvenv", "internal/testutil/quoratebin"},
+	"test/setup":                     {"internal/testutil/kubebin", "internal/testutil/apt", "internal/testutil/debian", "internal/testutil/etcdbin", "internal/testutil/pyvenv", "internal/testutil/quoratebin"},
 }
 
 // everywhere are the small helpers that any package but the core may import.

@@ -10,6 +10,7 @@ import (
 	"os"
 
 	"github.com/quorate/quorate/internal/testutil/apt"
+	"github.com/quorate/quorate/internal/testutil/debian"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/testutil/kubebin"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
@@ -27,6 +28,7 @@ func main() {
 	}{
 		{"Debian packages", apt.InstallAll},
 		{"Prometheus", apt.UnpackPrometheus},
+		{"a Debian root for the hosts", func(ctx context.Context) error { _, err := debian.Base(ctx); return err }},
 		{"Kubernetes", kubebin.Install},
 		{"Python programs", pyvenv.InstallAll},
 		{"etcd releases (the first build takes several minutes)", etcdbin.InstallAll},

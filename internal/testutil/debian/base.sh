@@ -1,6 +1,9 @@
 # Builds a Debian root in $1 with systemd, sshd, cloud-init and the sudo user "op".
 set -eu
 R=$1
+# An interrupted build starts again, so dpkg need not sync each file.
+mkdir -p "$R/etc/dpkg/dpkg.cfg.d"
+echo force-unsafe-io >"$R/etc/dpkg/dpkg.cfg.d/test"
 debootstrap --variant=minbase \
   --include=systemd,systemd-sysv,udev,dbus,openssh-server,sudo,iproute2,procps,curl,ca-certificates,ifupdown bookworm "$R"
 printf '#!/bin/sh\nexit 101\n' >"$R/usr/sbin/policy-rc.d"
@@ -9,7 +12,7 @@ cp /etc/resolv.conf /etc/hosts "$R/etc/"
 # debootstrap cannot resolve the dependencies of these.
 unshare -m sh -ec 'mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"
   DEBIAN_FRONTEND=noninteractive chroot "$0" sh -ec "apt-get update -q
-    apt-get install -qy --no-install-recommends -o Dpkg::Options::=--force-unsafe-io cloud-init jq libpam-systemd; apt-get clean"' "$R"
+    apt-get install -qy --no-install-recommends -o Acquire::Retries=3 cloud-init jq libpam-systemd; apt-get clean"' "$R"
 rm "$R/usr/sbin/policy-rc.d"
 
 chroot "$R" useradd -m -s /bin/bash -p '*' op

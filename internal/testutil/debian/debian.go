@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/testutil/apt"
+	"github.com/quorate/quorate/internal/testutil/download"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 )
 
@@ -27,7 +28,7 @@ var (
 
 // Base returns a root with systemd, sshd and cloud-init. It builds it if necessary, which needs root.
 func Base(ctx context.Context) (string, error) {
-	if err := apt.Install(ctx, "debootstrap", "systemd-container", "openssh-client", "iproute2"); err != nil {
+	if err := apt.Install(ctx, "debian-archive-keyring", "debootstrap", "iproute2", "mount", "openssh-client", "openssl", "systemd-container"); err != nil {
 		return "", err
 	}
 	return build(ctx, "debian", baseScript)
@@ -59,10 +60,16 @@ func build(ctx context.Context, name, script string, args ...string) (string, er
 	fmt.Fprintf(os.Stderr, "building %s, which takes a few minutes\n", root)
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
-	// In a mount namespace, so that an interrupted build leaves no mount for the next to delete.
-	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--mount", "sh", "-c", `rm -rf --one-file-system "$1"` + "\n" + script, "sh", root}, args...)...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building %s: %w\n%s", root, err, out[max(0, len(out)-4000):])
+	// In mount and PID namespaces, so that an interrupted build leaves no mount or process behind.
+	command := append([]string{"--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", `umask 022; rm -rf --one-file-system "$1"` + "\n" + script, "sh", root}, args...)
+	err = download.Try(ctx, func() error {
+		if out, err := exec.CommandContext(ctx, "unshare", command...).CombinedOutput(); err != nil {
+			return fmt.Errorf("building %s: %w\n%s", root, err, out[max(0, len(out)-4000):])
+		}
+		return nil
+	})
+	if err != nil {
+		return "", err
 	}
 	return root, os.WriteFile(done, nil, 0o644)
 }
