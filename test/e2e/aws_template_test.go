@@ -3,12 +3,13 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/kong"
 	"github.com/goccy/go-yaml"
 
 	"github.com/quorate/quorate/internal/config"
@@ -21,8 +22,8 @@ const zeroes = "0000000000000000000000000000000000000000000000000000000000000000
 // awsFlags are the least that a stack needs.
 var awsFlags = []string{"--stack", "alpha", "--binary-url", "https://example.org/quorate", "--binary-sha256", zeroes}
 
-// agentWords are the words of the agent in a template's user data.
-func agentWords(t *testing.T, template string) []string {
+// agentConfig is the configuration file of the agent in a template's user data.
+func agentConfig(t *testing.T, template string) string {
 	t.Helper()
 	var parsed struct {
 		Resources struct {
@@ -42,18 +43,16 @@ func agentWords(t *testing.T, template string) []string {
 	}
 	must(t, yaml.Unmarshal([]byte(strings.NewReplacer("${AWS::Region}", "eu-central-1", "${Balancer.DNSName}", "alpha-Balanc-1A2B.elb.eu-central-1.amazonaws.com", "${Bucket}", "etcd-bucket-1a2b", "${CopyBucket}", "etcd-copy-1a2b", "${Queue}", "https://sqs.eu-central-1.amazonaws.com/123456789012/alpha-Queue-1A2B").Replace(text)), &data))
 	for _, f := range data.Files {
-		_, command, found := strings.Cut(strings.ReplaceAll(f.Content, "\\\n", " "), " run ")
-		if found && strings.HasSuffix(f.Path, "/quorate.service") {
-			command, _, _ = strings.Cut(command, "\n")
-			return strings.Fields(strings.ReplaceAll(command, "%%", "%"))
+		if f.Path == "/etc/quorate/config.yaml" {
+			return f.Content
 		}
 	}
 	t.Fatalf("no agent in %s", text)
-	return nil
+	return ""
 }
 
 // What a stack's machines are started with is what `quorate run` takes: every
-// flag is known, and the values of those that need no machine are right.
+// key is known, and the values of those that need no machine are right.
 func TestStackStartsTheAgent(t *testing.T) {
 	awstest.Serve(t, awstest.Instance{ID: "i-0123456789abcdef0", Region: "eu-central-1", Zone: "eu-central-1a", PrivateIPv4: "10.73.0.10", PublicIPv4: "203.0.113.10"}).Point(t)
 	for name, flags := range map[string][]string{
@@ -64,12 +63,11 @@ func TestStackStartsTheAgent(t *testing.T) {
 		"three regions": {"--regions", "eu-central-1,eu-west-1,eu-north-1", "--size", "5", "--region", "eu-north-1", "--tls", "/etcd/prod"},
 	} {
 		out, _ := runAWS(t, 0, slices.Concat([]string{"template", "-o", "json"}, awsFlags, flags)...)
-		words := agentWords(t, out)
-		var c struct{ config.Config }
-		k, err := kong.New(&c, config.Lenient())
-		must(t, err)
-		if _, err := k.Parse(words); err != nil {
-			t.Errorf("%s: %v\n%v", name, err, words)
+		file := filepath.Join(t.TempDir(), "config.yaml")
+		must(t, os.WriteFile(file, []byte(agentConfig(t, out)), 0o600))
+		c, err := config.Load(file)
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
 			continue
 		}
 		for _, problem := range c.Filled(t.Context()).Validate() {

@@ -4,6 +4,7 @@ package fleet
 
 import (
 	"encoding/base64"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -81,7 +82,7 @@ func (c *cloud) deploy(p stack.Params, region, zoneID string, given map[string]s
 			m.subnets = append(m.subnets, physical)
 		case id == "Launch":
 			files := c.files(physical)
-			m.args, m.control, m.config = c.agentArgs(files["quorate.service"]), files["quoratectl"], files["config.yaml"]
+			m.args, m.control, m.config = c.agentArgs(files["config.yaml"]), files["quoratectl"], files["config.yaml"]
 		}
 	}
 	c.hooks(m.group, template)
@@ -137,17 +138,29 @@ func (c *cloud) files(launch string) map[string]string {
 	return files
 }
 
-// agentArgs are the words of the agent's unit.
-func (c *cloud) agentArgs(unit string) []string {
+// agentArgs are the machines' configuration file as flags, which a test can change one by one.
+func (c *cloud) agentArgs(file string) (args []string) {
 	c.t.Helper()
-	_, command, _ := strings.Cut(strings.ReplaceAll(unit, "\\\n", " "), "\nExecStart=")
-	command, _, _ = strings.Cut(command, "\n")
-	words := strings.Fields(strings.ReplaceAll(command, "%%", "%"))
-	i := slices.Index(words, "run")
-	if i <= 0 {
-		c.t.Fatalf("no agent's unit in the user data:\n%s", unit)
+	var settings yaml.MapSlice
+	must(c.t, yaml.Unmarshal([]byte(file), &settings))
+	var etcdFlags []string
+	for _, s := range settings {
+		values, isList := s.Value.([]any)
+		if !isList {
+			values = []any{s.Value}
+		}
+		for _, v := range values {
+			if s.Key == "etcd-flags" {
+				etcdFlags = append(etcdFlags, fmt.Sprint(v))
+			} else {
+				args = append(args, fmt.Sprintf("--%s=%v", s.Key, v))
+			}
+		}
 	}
-	return words[i+1:]
+	if len(etcdFlags) > 0 {
+		args = slices.Concat(args, []string{"--"}, etcdFlags)
+	}
+	return args
 }
 
 // hooks puts the lifecycle hooks that the template specifies: moto's

@@ -119,22 +119,6 @@ func TestUnitsAreSystemds(t *testing.T) {
 	}
 }
 
-// After the first boot only systemd remembers what to start: the certificate too,
-// for a machine that was stopped comes back with another public address.
-func TestNextBoots(t *testing.T) {
-	systemctl := apt.Need(t, "/usr/bin/systemctl", "systemd")
-	b := newBooting(t, "i-1")
-	const enable = `systemctl() { if [ "$1" = enable ]; then "$SYSTEMCTL" --root="$ROOT" "${@/--now/--quiet}"; fi; }`
-	if out, err := b.setup(printedAWS+enable, "SYSTEMCTL="+systemctl); err != nil || !strings.Contains(out, "dnf install -y -q amazon-ssm-agent") {
-		t.Fatalf("setup must try to install a missing SSM agent, and go on if that fails: %v: %s", err, out)
-	}
-	for _, name := range []string{"multi-user.target.wants/quorate.service", "multi-user.target.wants/quorate-certify.service", "timers.target.wants/quorate-certify.timer"} {
-		if _, err := os.Lstat(filepath.Join(b.root, "etc/systemd/system", name)); err != nil {
-			t.Errorf("not started at the next boot: %v", err)
-		}
-	}
-}
-
 // fetch is the guard between a download and a running binary: run for real.
 func TestFetch(t *testing.T) {
 	const body = "#!/bin/sh\necho hello\n"

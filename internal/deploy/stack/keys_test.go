@@ -9,10 +9,10 @@ import (
 // alarm on what is not stored, wherever there are backups.
 func TestSealedStack(t *testing.T) {
 	for _, n := range single(t) {
-		unit := machineFiles(t, n)["/etc/systemd/system/quorate.service"]
-		for _, flag := range []string{"--backup-recipient=" + someRecipient, "--backup-identity-file=/etc/quorate/backup/identity", "--backup-sign-key-file=/etc/quorate/backup/sign.key"} {
-			if strings.Contains(unit, flag) != n.params.sealed() {
-				t.Errorf("%s: %s in\n%s", n.name, flag, unit)
+		file := machineFiles(t, n)[configPath]
+		for _, setting := range []string{"backup-recipient:\n  - \"" + someRecipient, `backup-identity-file: "/etc/quorate/backup/identity"`, `backup-sign-key-file: "/etc/quorate/backup/sign.key"`} {
+			if strings.Contains(file, setting) != n.params.sealed() {
+				t.Errorf("%s: %s in\n%s", n.name, setting, file)
 			}
 		}
 		alarm, there := n.template.Resources["UnshippedAlarm"]

@@ -139,8 +139,8 @@ func TestEveryAgentHasBothStores(t *testing.T) {
 		files := machineFiles(t, n)
 		for _, url := range []string{"store=s3://etcd-bucket-1a2b3c4d5e6f?region=eu-central-1", "backup-copy=s3://etcd-copy-1a2b3c4d5e6f7g2h?region=eu-west-1"} {
 			key, value, _ := strings.Cut(url, "=")
-			if !strings.Contains(files["/etc/systemd/system/quorate.service"], "--"+url+" ") || !strings.Contains(files[configPath], fmt.Sprintf("\n%s: %q\n", key, value)) {
-				t.Errorf("%s: the agent or quoratectl lacks %s", n.name, url)
+			if !strings.Contains(files[configPath], fmt.Sprintf("\n%s: %q\n", key, value)) {
+				t.Errorf("%s: the configuration lacks %s", n.name, url)
 			}
 		}
 		b := builder{Params: n.params, region: n.region}

@@ -5,10 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-
-	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config"
 )
@@ -19,9 +18,9 @@ func TestOperatorCanRecover(t *testing.T) {
 		if role := fmt.Sprint(n.template.Resources["Role"]); !strings.Contains(role, "ssmmessages:OpenDataChannel") {
 			t.Errorf("%s: the role does not allow Session Manager", n.name)
 		}
-		script := machineFiles(t, n)[controlPath]
-		if !strings.Contains(script, "QUORATE_CONFIG="+configPath) || strings.Contains(script, "docker run") != (n.params.Image != "") {
-			t.Errorf("%s: %s", n.name, script)
+		files := machineFiles(t, n)
+		if !strings.Contains(files[controlPath], "QUORATE_CONFIG="+configPath) || strings.Contains(files[binPath], "docker run") != (n.params.Image != "") {
+			t.Errorf("%s: quoratectl is %q, and quorate is %q", n.name, files[controlPath], files[binPath])
 		}
 	}
 	alarm := single(t)[0].template.Resources["BlockedAlarm"].Properties["AlarmDescription"].(string)
@@ -52,33 +51,25 @@ func TestControlScriptPassesArguments(t *testing.T) {
 }
 
 // The commands on a machine must use the store, the keys and the CA of its agent.
-func TestConfigFileIsTheAgentsFlags(t *testing.T) {
+func TestAgentAndCommandsShareTheirFiles(t *testing.T) {
 	for _, n := range single(t) {
 		files := machineFiles(t, n)
+		service := files["/etc/systemd/system/quorate.service"]
+		if !strings.Contains(service, " run --config=/etc/quorate/config.yaml\n") || !strings.Contains(service, "\nEnvironmentFile=/etc/quorate/environment\n") ||
+			files["/etc/quorate/environment"] != "AWS_REGION=eu-central-1\n" {
+			t.Errorf("%s: the variables %q, and the service\n%s", n.name, files["/etc/quorate/environment"], service)
+		}
 		path := filepath.Join(t.TempDir(), "config.yaml")
-		if err := os.WriteFile(path, []byte(files[configPath]), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(files["/etc/quorate/config.yaml"]), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, command, _ := strings.Cut(strings.ReplaceAll(files["/etc/systemd/system/quorate.service"], "\\\n", " "), " run  ")
-		command, _, _ = strings.Cut(strings.ReplaceAll(command, "%%", "%"), "\n")
-		flags, etcdFlags, _ := strings.Cut(command, " -- ")
-		var agent config.Config
-		parser, err := kong.New(&agent, config.Lenient())
-		if err == nil {
-			_, err = parser.Parse(strings.Fields(flags))
-		}
+		c, err := config.Load(path)
 		if err != nil {
 			t.Fatalf("%s: %v", n.name, err)
 		}
-		agent.EtcdFlags = strings.Fields(etcdFlags)
-		commands, err := config.Load(path)
-		if err != nil {
-			t.Fatalf("%s: %v", n.name, err)
-		}
-		want, _ := agent.Values()
-		got, _ := commands.Values()
-		if fmt.Sprint(got) != fmt.Sprint(want) || agent.Store == "" {
-			t.Errorf("%s: the file says\n%v\nand the agent's flags say\n%v", n.name, got, want)
+		b := builder{Params: n.params, region: n.region}
+		if c.Cluster != b.Stack || !strings.HasPrefix(c.Store, "s3://") || c.BackupInterval != b.BackupInterval || !slices.Equal(c.EtcdFlags, b.etcdArgs()) {
+			t.Errorf("%s: the agent reads %+v", n.name, c)
 		}
 	}
 }

@@ -17,22 +17,20 @@ import (
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 )
 
-// booting is a machine's files below a directory. Only setup is the real script: the others do
-// nothing, and the metadata service and the agent's health port are the test's.
+// booting is a machine's files below a directory, for failures before the service starts; test/hosts
+// boots whole machines. Only setup is the real script, and the metadata service is the test's.
 type booting struct {
-	t     *testing.T
-	root  string
-	agent *httptest.Server
+	t    *testing.T
+	root string
 }
 
 func newBooting(t *testing.T, id string) booting {
 	t.Helper()
 	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, id) }))
-	b := booting{t, t.TempDir(), httptest.NewServer(http.NotFoundHandler())}
+	b := booting{t, t.TempDir()}
 	t.Cleanup(metadata.Close)
-	t.Cleanup(b.agent.Close)
 	local := strings.NewReplacer(". /etc/", ". "+b.root+"/etc/", "here=/", "here="+b.root+"/", "log=/var/log/", "log="+b.root+"/", binPath, b.root+binPath,
-		"http://169.254.169.254", metadata.URL, "http://127.0.0.1:"+text(HealthPort), b.agent.URL)
+		"http://169.254.169.254", metadata.URL, "http://127.0.0.1:"+text(HealthPort), metadata.URL)
 	for path, content := range machineFiles(t, templates(t, [][]string{{"TLS"}})[0]) {
 		if strings.HasPrefix(path, "/usr/local/lib/quorate/") && path != "/usr/local/lib/quorate/setup" {
 			content = "#!/bin/sh\n"
@@ -59,7 +57,7 @@ func (b booting) write(path, content string) {
 
 // setup runs the script after these shell functions.
 func (b booting) setup(functions string, env ...string) (string, error) {
-	const harmless = `id() { :; }; chown() { :; }; chmod() { :; }; rpm() { false; }; dnf() { echo "dnf $*"; false; }; systemctl() { :; }` + "\n"
+	const harmless = `id() { :; }; chown() { :; }; chmod() { :; }; ln() { :; }; rpm() { false; }; dnf() { echo "dnf $*"; false; }; systemctl() { :; }` + "\n"
 	return run(b.t, append(env, "ROOT="+b.root), "bash", "-c", harmless+functions+"\n"+`. "$ROOT/usr/local/lib/quorate/setup"`)
 }
 
@@ -75,11 +73,10 @@ func TestSetupNamesItsFailure(t *testing.T) {
 		"read --tls: " + strings.Repeat("x", 52): func(b booting) {
 			b.write("/usr/local/lib/quorate/certify", "#!/bin/sh\necho "+strings.Repeat("x", 99)+"; echo; exit 1")
 		},
-		"agent: unknown flag --quota": func(b booting) { b.agent.Close() },
 	} {
 		b := newBooting(t, "i-1")
 		breaks(b)
-		out, err := b.setup(printedAWS + `systemctl() { echo 30; }; journalctl() { echo "quorate: etcd 3.6.5: unknown flag --quota"; }`)
+		out, err := b.setup(printedAWS)
 		if err == nil || !strings.Contains(out, "--unique-id "+want+" --status FAILURE") || strings.Count(out, "--unique-id i-1 --status FAILURE") != 1 {
 			t.Errorf("want a failure for %q: %v: %s", want, err, out)
 		}

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,48 +16,63 @@ const (
 	keysDir  = "/etc/quorate/backup"
 	binPath  = "/usr/local/bin/quorate"
 	etcdPath = "/opt/etcd/etcd"
+
+	configPath      = "/etc/quorate/config.yaml"
+	environmentPath = "/etc/quorate/environment"
 )
 
-// agentArgs are the words after `quorate`: the agent's whole configuration.
+// config is the configuration file of the agent and of the operator's commands.
 // Marks (see marked) stand for what only CloudFormation knows.
-func (b *builder) agentArgs() []string {
-	out := []string{"run",
-		"--cluster=" + b.Stack,
-		"--peers=" + b.peers(),
-		"--store=s3://" + mark(b.bucketName()) + "?region=" + mark(b.bucketRegion()),
-		"--size=" + b.wanted(),
-		"--data-dir=" + dataDir,
-		"--listen-host=0.0.0.0",
-		fmt.Sprintf("--health-port=%d", HealthPort),
-		"--queue=@{Queue}",
-		"--cloudwatch=" + MetricsNamespace,
-		"--backup-interval=" + b.BackupInterval.String(),
-		fmt.Sprintf("--backup-keep=%d", b.BackupKeep),
-		fmt.Sprintf("--backup-keep-hourly=%d", b.BackupKeepHourly),
-		fmt.Sprintf("--backup-keep-daily=%d", b.BackupKeepDaily),
+func (b *builder) config() string {
+	var out strings.Builder
+	set := func(key string, value any) {
+		if _, err := strconv.Atoi(fmt.Sprint(value)); err != nil { // release 628f637 rejects a quoted number
+			value = strconv.Quote(fmt.Sprint(value))
+		}
+		fmt.Fprintf(&out, "%s: %v\n", key, value)
 	}
+	list := func(key string, values []string) {
+		if len(values) > 0 {
+			fmt.Fprintf(&out, "%s:\n", key)
+		}
+		for _, v := range values {
+			fmt.Fprintf(&out, "  - %q\n", v)
+		}
+	}
+	set("cluster", b.Stack)
+	set("peers", b.peers())
+	set("store", "s3://"+mark(b.bucketName())+"?region="+mark(b.bucketRegion()))
+	set("size", b.wanted())
+	set("data-dir", dataDir)
+	set("listen-host", "0.0.0.0")
+	set("health-port", HealthPort)
+	set("queue", "@{Queue}")
+	set("cloudwatch", MetricsNamespace)
+	set("backup-interval", b.BackupInterval)
+	set("backup-keep", b.BackupKeep)
+	set("backup-keep-hourly", b.BackupKeepHourly)
+	set("backup-keep-daily", b.BackupKeepDaily)
 	if b.HostedZoneID != "" {
-		out = append(out, "--dns="+b.records())
+		set("dns", b.records())
 	}
 	if b.multiRegion() {
-		out = append(out, "--backup-copy=s3://"+mark(b.copyName())+"?region="+b.Regions[1], "--firewall="+FirewallTag+"="+b.Stack)
+		set("backup-copy", "s3://"+mark(b.copyName())+"?region="+b.Regions[1])
+		set("firewall", FirewallTag+"="+b.Stack)
 	}
 	if b.tls() {
-		out = append(out, "--tls-dir="+tlsDir, "--tls-names="+strings.Join(b.tlsNames(), ","))
+		set("tls-dir", tlsDir)
+		set("tls-names", strings.Join(b.tlsNames(), ","))
 	}
 	if b.sealed() {
-		for _, r := range b.BackupRecipient {
-			out = append(out, "--backup-recipient="+r)
-		}
-		out = append(out, "--backup-identity-file="+keysDir+"/identity", "--backup-sign-key-file="+keysDir+"/sign.key")
+		set("backup-identity-file", keysDir+"/identity")
+		set("backup-sign-key-file", keysDir+"/sign.key")
 	}
 	if b.ownEtcd() {
-		out = append(out, "--etcd="+etcdPath)
+		set("etcd", etcdPath)
 	}
-	if extra := b.etcdArgs(); len(extra) > 0 {
-		out = append(append(out, "--"), extra...)
-	}
-	return out
+	list("backup-recipient", b.BackupRecipient)
+	list("etcd-flags", b.etcdArgs())
+	return out.String()
 }
 
 // tlsNames are the names by which clients reach any machine.
@@ -110,26 +126,17 @@ func (b *builder) etcdArgs() []string {
 
 // unit is the agent's service.
 func (b *builder) unit() string {
-	s := unit.Service{DataDir: dataDir, Environment: []string{"Environment=AWS_REGION=@{AWS::Region}"}, Confinement: unit.Hardening(dataDir)}
+	s := unit.Service{DataDir: dataDir, Environment: []string{"EnvironmentFile=" + environmentPath}, Confinement: unit.Hardening(dataDir)}
 	if b.ownEtcd() {
 		s.Confinement += unit.HoldsClients
 	}
 	command := binPath
 	if b.Image != "" {
-		command = "/usr/bin/docker run --name quorate " + strings.Join(b.containerArgs(), " ")
+		command = "/usr/bin/docker run --name quorate --read-only --tmpfs /tmp --cap-drop ALL --security-opt no-new-privileges --ulimit nofile=65536 " + b.containerArgs()
 		s.Confinement, s.After = container, []string{"docker.service"}
 	}
-	s.Command = command + " " + strings.Join(b.systemdArgs(), " \\\n  ")
+	s.Command = command + " run --config=" + configPath
 	return s.Text()
-}
-
-// systemdArgs are the agent's words as systemd reads them: % is its own mark.
-func (b *builder) systemdArgs() []string {
-	var out []string
-	for _, a := range b.agentArgs() {
-		out = append(out, strings.ReplaceAll(a, "%", "%%"))
-	}
-	return out
 }
 
 // container replaces the hardening: docker does it.
@@ -137,9 +144,10 @@ const container = `ExecStartPre=-/usr/bin/docker rm --force quorate
 ExecStop=/usr/bin/docker stop --time 150 quorate
 `
 
-func (b *builder) containerArgs() []string {
-	return []string{"--rm", "--network host", "--user 2379:2379", "--read-only", "--tmpfs /tmp", "--cap-drop ALL", "--security-opt no-new-privileges",
-		"--ulimit nofile=65536", "--env AWS_REGION", "--volume " + dataDir + ":" + dataDir, "--volume /etc/quorate:/etc/quorate:ro", b.Image}
+// containerArgs end a `docker run` of the agent or of a command.
+func (b *builder) containerArgs() string {
+	return "--rm --network host --user 2379:2379 --env-file " + environmentPath +
+		" --volume " + dataDir + ":" + dataDir + " --volume /etc/quorate:/etc/quorate:ro " + b.Image
 }
 
 // certifyUnit and certifyTimer fetch the CAs each week and at each boot, so that a replaced CA

@@ -41,8 +41,12 @@ func (b *builder) userData() (string, error) {
 		{Path: lib + "volume", Permissions: "0755", Content: shortened(volumeScript)},
 		{Path: lib + "fetch", Permissions: "0755", Content: shortened(fetchScript)},
 		{Path: "/etc/systemd/system/quorate.service", Permissions: "0644", Content: b.unit()},
-		{Path: controlPath, Permissions: "0755", Content: b.control()},
+		{Path: controlPath, Permissions: "0755", Content: controlScript},
 		{Path: configPath, Permissions: "0644", Content: b.config()},
+		{Path: environmentPath, Permissions: "0600", Content: "AWS_REGION=@{AWS::Region}\n"},
+	}
+	if b.Image != "" {
+		files = append(files, writtenFile{Path: binPath, Permissions: "0755", Content: b.wrapper()})
 	}
 	if b.tls() {
 		files = append(files, []writtenFile{

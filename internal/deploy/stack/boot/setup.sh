@@ -28,16 +28,23 @@ failed() {
   exit 1
 }
 
-# started fails if the agent keeps exiting, for over a minute: a new role can take a while to work.
-# One that is only slow is left to the launch hook's time limit.
+# started fails if the agent or its etcd keeps exiting, for over a minute: a new role or firewall rule
+# can take a while to work. A machine that is only slow is left to the launch hook's time limit.
 started() {
+  local exits
   for _ in $(seq 300); do
-    if curl -s -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+    if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+    exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
+    if [ "$(wc -l <<<"$exits")" -ge 8 ]; then
+      step etcd
+      echo "$exits"
+      return 1
+    fi
     if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
       journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
       return 1
     fi
-    sleep 1
+    sleep 2
   done
 }
 
@@ -45,8 +52,9 @@ main() {
   # The minimal images lack Session Manager. The cluster runs without it.
   rpm -q --quiet amazon-ssm-agent || { dnf install -y -q amazon-ssm-agent && systemctl enable --now amazon-ssm-agent; } ||
     echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+  step user
+  id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --user-group -K SYS_UID_MAX=2379 -K SYS_GID_MIN=2379 -K SYS_GID_MAX=2379 -M -d /var/lib/quorate -s /sbin/nologin quorate
   step "data volume"
-  id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --no-create-home --home-dir /var/lib/quorate --shell /sbin/nologin quorate
   "$here/volume"
   chown quorate: /var/lib/quorate
   chmod 0700 /var/lib/quorate
@@ -57,9 +65,11 @@ main() {
     docker pull -q "$IMAGE"
   else
     "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
-    step "run quorate"
-    /usr/local/bin/quorate version
   fi
+  step "run quorate"
+  /usr/local/bin/quorate version
+  # sudo's path may lack /usr/local/bin.
+  ln -sf /usr/local/bin/quorate /usr/bin/
   if [ -n "$ETCD_URL" ]; then
     step "download etcd"
     "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz

@@ -426,20 +426,28 @@ Resources:
                     exit 1
                     }
                     started() {
+                    local exits
                     for _ in $(seq 300); do
-                    if curl -s -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+                    if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+                    exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
+                    if [ "$(wc -l <<<"$exits")" -ge 8 ]; then
+                    step etcd
+                    echo "$exits"
+                    return 1
+                    fi
                     if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
                     journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
                     return 1
                     fi
-                    sleep 1
+                    sleep 2
                     done
                     }
                     main() {
                     rpm -q --quiet amazon-ssm-agent || { dnf install -y -q amazon-ssm-agent && systemctl enable --now amazon-ssm-agent; } ||
                     echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+                    step user
+                    id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --user-group -K SYS_UID_MAX=2379 -K SYS_GID_MIN=2379 -K SYS_GID_MAX=2379 -M -d /var/lib/quorate -s /sbin/nologin quorate
                     step "data volume"
-                    id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --no-create-home --home-dir /var/lib/quorate --shell /sbin/nologin quorate
                     "$here/volume"
                     chown quorate: /var/lib/quorate
                     chmod 0700 /var/lib/quorate
@@ -450,9 +458,10 @@ Resources:
                     docker pull -q "$IMAGE"
                     else
                     "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
+                    fi
                     step "run quorate"
                     /usr/local/bin/quorate version
-                    fi
+                    ln -sf /usr/local/bin/quorate /usr/bin/
                     if [ -n "$ETCD_URL" ]; then
                     step "download etcd"
                     "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz
@@ -543,21 +552,8 @@ Resources:
                     StartLimitIntervalSec=0
                     
                     [Service]
-                    Environment=AWS_REGION=${AWS::Region}
-                    ExecStart=/usr/bin/docker run --name quorate --rm --network host --user 2379:2379 --read-only --tmpfs /tmp --cap-drop ALL --security-opt no-new-privileges --ulimit nofile=65536 --env AWS_REGION --volume /var/lib/quorate:/var/lib/quorate --volume /etc/quorate:/etc/quorate:ro registry.example.org/quorate@sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 run \
-                      --cluster=etcd \
-                      --peers=aws-asg://?region=${AWS::Region} \
-                      --store=s3://ours-already?region=${AWS::Region} \
-                      --size=auto \
-                      --data-dir=/var/lib/quorate \
-                      --listen-host=0.0.0.0 \
-                      --health-port=2377 \
-                      --queue=${Queue} \
-                      --cloudwatch=quorate \
-                      --backup-interval=1h0m0s \
-                      --backup-keep=10 \
-                      --backup-keep-hourly=24 \
-                      --backup-keep-daily=7
+                    EnvironmentFile=/etc/quorate/environment
+                    ExecStart=/usr/bin/docker run --name quorate --read-only --tmpfs /tmp --cap-drop ALL --security-opt no-new-privileges --ulimit nofile=65536 --rm --network host --user 2379:2379 --env-file /etc/quorate/environment --volume /var/lib/quorate:/var/lib/quorate --volume /etc/quorate:/etc/quorate:ro registry.example.org/quorate@sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 run --config=/etc/quorate/config.yaml
                     Restart=always
                     RestartSec=100ms
                     TimeoutStopSec=3min
@@ -586,11 +582,10 @@ Resources:
                   content: |
                     #!/bin/sh
                     if [ "$1" = explain ]; then shift; set -- explain --agent 127.0.0.1 "$@"; fi
-                    exec docker run --rm -i --network host --user 2379:2379 --volume /etc/quorate:/etc/quorate:ro --volume /var/lib/quorate:/var/lib/quorate --env AWS_REGION=${AWS::Region} --env QUORATE_AGENT=127.0.0.1 --env QUORATE_CONFIG=/etc/quorate/config.yaml registry.example.org/quorate@sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 "$@"
+                    exec env AWS_REGION=${AWS::Region} QUORATE_AGENT=127.0.0.1 QUORATE_CONFIG=/etc/quorate/config.yaml /usr/local/bin/quorate "$@"
                 - path: /etc/quorate/config.yaml
                   permissions: "0644"
                   content: |
-                    # Only commands read this file. The agent has the same settings as flags in quorate.service.
                     cluster: "etcd"
                     peers: "aws-asg://?region=${AWS::Region}"
                     store: "s3://ours-already?region=${AWS::Region}"
@@ -604,6 +599,15 @@ Resources:
                     backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
+                - path: /etc/quorate/environment
+                  permissions: "0600"
+                  content: |
+                    AWS_REGION=${AWS::Region}
+                - path: /usr/local/bin/quorate
+                  permissions: "0755"
+                  content: |
+                    #!/bin/sh
+                    exec docker run -i --env QUORATE_AGENT --env QUORATE_CONFIG --rm --network host --user 2379:2379 --env-file /etc/quorate/environment --volume /var/lib/quorate:/var/lib/quorate --volume /etc/quorate:/etc/quorate:ro registry.example.org/quorate@sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 "$@"
               runcmd:
                 - - /usr/local/lib/quorate/setup
   Listener:

@@ -516,20 +516,28 @@ Resources:
                     exit 1
                     }
                     started() {
+                    local exits
                     for _ in $(seq 300); do
-                    if curl -s -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+                    if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
+                    exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
+                    if [ "$(wc -l <<<"$exits")" -ge 8 ]; then
+                    step etcd
+                    echo "$exits"
+                    return 1
+                    fi
                     if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
                     journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
                     return 1
                     fi
-                    sleep 1
+                    sleep 2
                     done
                     }
                     main() {
                     rpm -q --quiet amazon-ssm-agent || { dnf install -y -q amazon-ssm-agent && systemctl enable --now amazon-ssm-agent; } ||
                     echo "quorate: could not install amazon-ssm-agent, so Session Manager cannot reach this machine" >&2
+                    step user
+                    id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --user-group -K SYS_UID_MAX=2379 -K SYS_GID_MIN=2379 -K SYS_GID_MAX=2379 -M -d /var/lib/quorate -s /sbin/nologin quorate
                     step "data volume"
-                    id -u quorate >/dev/null 2>&1 || useradd --system --uid 2379 --no-create-home --home-dir /var/lib/quorate --shell /sbin/nologin quorate
                     "$here/volume"
                     chown quorate: /var/lib/quorate
                     chmod 0700 /var/lib/quorate
@@ -540,9 +548,10 @@ Resources:
                     docker pull -q "$IMAGE"
                     else
                     "$here/fetch" "$BINARY_URL" "$BINARY_SHA256" /usr/local/bin/quorate
+                    fi
                     step "run quorate"
                     /usr/local/bin/quorate version
-                    fi
+                    ln -sf /usr/local/bin/quorate /usr/bin/
                     if [ -n "$ETCD_URL" ]; then
                     step "download etcd"
                     "$here/fetch" "$ETCD_URL" "$ETCD_SHA256" /var/tmp/etcd.tar.gz
@@ -633,28 +642,8 @@ Resources:
                     StartLimitIntervalSec=0
                     
                     [Service]
-                    Environment=AWS_REGION=${AWS::Region}
-                    ExecStart=/usr/local/bin/quorate run \
-                      --cluster=etcd \
-                      --peers=aws-tag://aws:cloudformation:stack-name=etcd?regions=eu-central-1,eu-west-1&address=public \
-                      --store=s3://${Bucket}?region=eu-central-1 \
-                      --size=3 \
-                      --data-dir=/var/lib/quorate \
-                      --listen-host=0.0.0.0 \
-                      --health-port=2377 \
-                      --queue=${Queue} \
-                      --cloudwatch=quorate \
-                      --backup-interval=1h0m0s \
-                      --backup-keep=10 \
-                      --backup-keep-hourly=24 \
-                      --backup-keep-daily=7 \
-                      --backup-copy=s3://${CopyBucket}?region=eu-west-1 \
-                      --firewall=quorate:firewall=etcd \
-                      --tls-dir=/etc/quorate/tls \
-                      --tls-names=${Balancer.DNSName} \
-                      -- \
-                      --heartbeat-interval=300 \
-                      --election-timeout=3000
+                    EnvironmentFile=/etc/quorate/environment
+                    ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
                     Restart=always
                     RestartSec=100ms
                     TimeoutStopSec=3min
@@ -711,7 +700,6 @@ Resources:
                 - path: /etc/quorate/config.yaml
                   permissions: "0644"
                   content: |
-                    # Only commands read this file. The agent has the same settings as flags in quorate.service.
                     cluster: "etcd"
                     peers: "aws-tag://aws:cloudformation:stack-name=etcd?regions=eu-central-1,eu-west-1&address=public"
                     store: "s3://${Bucket}?region=eu-central-1"
@@ -732,6 +720,10 @@ Resources:
                     etcd-flags:
                       - "--heartbeat-interval=300"
                       - "--election-timeout=3000"
+                - path: /etc/quorate/environment
+                  permissions: "0600"
+                  content: |
+                    AWS_REGION=${AWS::Region}
                 - path: /usr/local/lib/quorate/certify
                   permissions: "0755"
                   content: |
