@@ -39,11 +39,11 @@ test-chart: test-deps ## one short scene on a real Kubernetes
 test-kubernetes: test-deps ## every scene on a real Kubernetes
 	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
 
-# These two install systemd-nspawn and build the hosts' root themselves.
+# Without test-deps, these two install systemd-nspawn and build the hosts' root themselves.
 test-hosts-short: dist-tool ## the deb on three hosts under real systemd
 	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/hosts
 
-test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init and Compose
+test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init, AWS user data and Compose
 	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
 test-dist: test-deps ## the archive, and a cluster from the unpacked image

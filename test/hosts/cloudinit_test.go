@@ -23,6 +23,13 @@ func (s *site) serveFiles(dir string) (url, certificate string) {
 	return "https://" + gateway, s.run("cat", crt) + "\n"
 }
 
+// seed has cloud-init run this user data at the host's first boot.
+func (h *host) seed(userData string) {
+	must(h.t, os.Remove(h.root+"/etc/cloud/cloud-init.disabled"))
+	h.write("/var/lib/cloud/seed/nocloud/meta-data", "instance-id: "+h.name+"\n")
+	h.write("/var/lib/cloud/seed/nocloud/user-data", userData)
+}
+
 // TestCloudInit: three machines boot from the same user data, and their leader reboots.
 func TestCloudInit(t *testing.T) {
 	scene(t, func(s *site) {
@@ -32,9 +39,7 @@ func TestCloudInit(t *testing.T) {
 			"https://example.org", url, "dns+srv://example.org", peers, "s3://my-bucket", "'"+s3Store+"'") + "cat user-data")
 		all := []*host{s.newHost("a"), s.newHost("b"), s.newHost("c")}
 		for _, h := range all {
-			must(t, os.Remove(h.root+"/etc/cloud/cloud-init.disabled"))
-			h.write("/var/lib/cloud/seed/nocloud/meta-data", "instance-id: "+h.name+"\n")
-			h.write("/var/lib/cloud/seed/nocloud/user-data", userData+"\n")
+			h.seed(userData + "\n")
 			h.write("/etc/ssl/certs/ca-certificates.crt", certificate)
 			h.write("/etc/quorate/environment", credentials)
 		}

@@ -47,7 +47,7 @@ func (h *host) commandsWork(quorate string) {
 		"pause --for 1m --reason test", "resume"} {
 		h.sh(quorate + " " + command)
 	}
-	h.want("sudo find /var/lib/quorate ! -user quorate 2>/dev/null || true", "") // files come and go
+	h.want("sudo find /var/lib/quorate ! -user quorate ! -name lost+found 2>/dev/null || true", "") // files come and go
 }
 
 func (s *site) client(all ...*host) *clientv3.Client {

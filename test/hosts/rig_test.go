@@ -38,7 +38,9 @@ type site struct {
 
 // scene runs test in its own network, PID and mount namespaces.
 func scene(t *testing.T, test func(*site)) {
-	t.Parallel()
+	if !netns.Isolated() { // there it is alone, and may set variables
+		t.Parallel()
+	}
 	netns.Isolate(t, func(_ *netns.Network, dir string) {
 		s := &site{t: t, dir: t.TempDir(), sockets: dir}
 		must(t, unix.Mount("none", "/sys/fs/cgroup", "cgroup2", 0, "")) // the machine may mix both versions
@@ -130,7 +132,7 @@ func (h *host) write(path, text string) {
 func (h *host) discard() {
 	if h.off != nil {
 		if h.t.Failed() {
-			log, _ := h.try("sudo journalctl -u quorate -u docker -o cat | grep -v '^{' | tail -30 | cut -c-400")
+			log, _ := h.try("{ sudo journalctl -u quorate -u docker -o cat | grep -v '^{' | tail -30; tail /var/log/quorate-setup.log 2>/dev/null; } | cut -c-400")
 			h.t.Logf("journal of %s:\n%s", h.name, log)
 		}
 		h.removeCgroup(h.cgroup + "/" + h.name)
