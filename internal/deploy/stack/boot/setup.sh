@@ -31,11 +31,12 @@ failed() {
 # started fails if the agent or its etcd keeps exiting, for over a minute: a new role or firewall rule
 # can take a while to work. A machine that is only slow is left to the launch hook's time limit.
 started() {
-  local exits
+  local exits down=0
   for _ in $(seq 300); do
     if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
     exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
-    if [ "$(wc -l <<<"$exits")" -ge 8 ]; then
+    # The agent may stop starting etcd, so after five exits this counts the time for which etcd is down.
+    if [ "$(wc -l <<<"$exits")" -ge 5 ] && ! (: </dev/tcp/127.0.0.1/2380) 2>/dev/null && ((++down > 30)); then
       step etcd
       echo "$exits"
       return 1

@@ -371,11 +371,11 @@ Resources:
                     exit 1
                     }
                     started() {
-                    local exits
+                    local exits down=0
                     for _ in $(seq 300); do
                     if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
                     exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
-                    if [ "$(wc -l <<<"$exits")" -ge 8 ]; then
+                    if [ "$(wc -l <<<"$exits")" -ge 5 ] && ! (: </dev/tcp/127.0.0.1/2380) 2>/dev/null && ((++down > 30)); then
                     step etcd
                     echo "$exits"
                     return 1
