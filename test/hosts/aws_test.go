@@ -37,7 +37,7 @@ func TestAWS(t *testing.T) {
 		h.commandsWork("sudo /usr/local/bin/quoratectl")
 		a.underWrites(all, func() { a.rebootLeader(all) })
 		for _, h := range all {
-			h.want("findmnt -no FSTYPE,LABEL /var/lib/quorate | xargs", "ext4 quorate")
+			h.want("findmnt -no FSTYPE,FSROOT --mountpoint /var/lib/quorate | xargs", "ext4 /")
 		}
 	})
 }
