@@ -238,12 +238,22 @@ func condemnRows() map[string]row {
 func TestAnnounce(t *testing.T) { check(t, announceRows()) }
 
 func TestSpareWaitsForTrafficWhileAMachineTerminates(t *testing.T) {
-	for state, want := range map[cluster.PeerState]cluster.Duty{cluster.Running: cluster.StandsBy, cluster.Terminating: cluster.Serves} {
-		o := see(as("d"), peers("a", "b", "c", "d"), cloud, unannounced)
-		o.View.Value().Peers[0].State = state
-		if steps := announceSpare(o, Decision{}, nil).Steps; len(steps) != 1 || steps[0].(AnnounceReady).As != want {
-			t.Errorf("beside a machine that is %s: %#v, want duty %d", state, steps, want)
+	for name, r := range spareDutyRows() {
+		if got := askSpareDuty(r.see); got != r.want {
+			t.Errorf("%s: got %q, want %q", name, got, r.want)
 		}
+	}
+}
+
+func askSpareDuty(o Observation) string {
+	step := announceSpare(o, Decision{}, nil).Steps[0].(AnnounceReady)
+	return map[cluster.Duty]string{cluster.StandsBy: "stands by", cluster.Serves: "waits for traffic"}[step.As]
+}
+
+func spareDutyRows() map[string]row {
+	return map[string]row{
+		"every machine stays":  {see(as("d"), peers("a", "b", "c", "d"), cloud, unannounced), "stands by"},
+		"a machine terminates": {see(as("d"), peers("a", "b", "c", "d"), cloud, unannounced, state("a", cluster.Terminating)), "waits for traffic"},
 	}
 }
 

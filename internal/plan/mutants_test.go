@@ -226,7 +226,7 @@ func specification() []table {
 	out = append(out, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
-		table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})
+		table{spareDutyRows(), askSpareDuty}, table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})
 	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
 		table{successorRows(), askSuccessor}, table{misplacedRows(), askMisplaced}, table{nextPlacementRows(), askNextPlacement}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
