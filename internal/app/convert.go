@@ -37,6 +37,23 @@ func (w *Wiring) eitherListener(ln net.Listener, files tlsfiles.Files) net.Liste
 	})
 }
 
+// cannotConvert refuses a conversion with an etcd that would cut off plain clients.
+func (w *Wiring) cannotConvert() error {
+	versions := w.Parts.Offers.Versions() // oldest first
+	if !w.Config.TLSConvert || w.Config.Files().Empty() || len(versions) == 0 {
+		return nil
+	}
+	runs := versions[0]
+	if last := agent.LastRun(w.Config.EtcdDataDir); slices.Contains(versions, last) {
+		runs = last
+	}
+	if etcd.ServesBoth(runs) {
+		return nil
+	}
+	return fmt.Errorf("tls-convert: etcd %s cannot serve plain and TLS clients on one port; "+
+		"start without the TLS settings, and upgrade the cluster to 3.5.8 or later first", runs)
+}
+
 // cutOff refuses TLS settings under which this member could not talk to the others. A member
 // that is alone may change them freely.
 func cutOff(ctx context.Context, c config.Config) []error {

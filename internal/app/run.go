@@ -47,8 +47,8 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}
 	w.tolerateOutages()
-	if cut := cutOff(ctx, w.Config); cut != nil {
-		return input.Bad(errors.Join(cut...))
+	if err := errors.Join(append(cutOff(ctx, w.Config), w.cannotConvert())...); err != nil {
+		return input.Bad(err)
 	}
 	if err := w.issueCerts(); err != nil {
 		return input.Bad(errors.Join(err, w.checkFiles()))

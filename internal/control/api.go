@@ -133,6 +133,8 @@ type Node struct {
 	LastExit string `json:"last_exit,omitempty"`
 	// AdoptedFlags are the settings of an adopted etcd that it carries over.
 	AdoptedFlags []string `json:"adopted_flags,omitempty"`
+	// Stopping says that its agent is about to stop etcd.
+	Stopping bool `json:"stopping,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
 	// Stall says that its disk hangs or its agent is stuck, and in which step.

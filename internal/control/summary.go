@@ -192,7 +192,7 @@ func fill(n *Node, r cluster.Report) {
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
 	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
 	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
-	n.AdoptedFlags = r.AdoptedFlags
+	n.AdoptedFlags, n.Stopping = r.AdoptedFlags, r.Restarting && !r.Ready
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already
 			n.Alarms = append(n.Alarms, e)

@@ -23,6 +23,11 @@ func (s *Status) judge(led bool) {
 		}
 	}
 	s.Degrade(short(*s, led))
+	for _, n := range s.Nodes {
+		if n.Stopping && (n.Role == "voter" || n.Role == "leader") {
+			s.Degrade(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping")
+		}
+	}
 	s.Degrade(CodeHistoryDiverged, s.Diverged)
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
 	s.Degrade(CodeStoreFailing, s.Store)

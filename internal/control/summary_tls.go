@@ -26,7 +26,8 @@ type Conversion struct {
 	Members   int `json:"members"`
 	// Nodes still have --tls-convert.
 	Nodes []string `json:"nodes"`
-	// PlainClients are connected without TLS, or were in the last hour. The most recent is first.
+	// PlainClients are connected without TLS, or were in the last hour and since an agent last
+	// started: before that, the agents themselves may have been. The most recent is first.
 	PlainClients []cluster.PlainClient `json:"plain_clients"`
 	// Uncounted are the nodes whose plain clients are not known.
 	Uncounted []string `json:"uncounted,omitempty"`
@@ -38,8 +39,11 @@ func conversionOf(reports []cluster.Report, members []cluster.Member) *Conversio
 		return nil
 	}
 	c := &Conversion{Stage: ConversionClients, Members: len(members), PlainClients: []cluster.PlainClient{}}
-	peers := false
+	peers, lastStart := false, time.Time{}
 	for _, r := range reports {
+		if r.Launched.After(lastStart) {
+			lastStart = r.Launched
+		}
 		if r.Conversion != nil {
 			c.add(r)
 			peers = peers || r.Conversion.Peers
@@ -54,6 +58,7 @@ func conversionOf(reports []cluster.Report, members []cluster.Member) *Conversio
 			c.Converted++
 		}
 	}
+	c.PlainClients = slices.DeleteFunc(c.PlainClients, func(p cluster.PlainClient) bool { return p.Open == 0 && p.Last.Before(lastStart) })
 	slices.Sort(c.Nodes)
 	slices.Sort(c.Uncounted)
 	slices.SortFunc(c.PlainClients, func(a, b cluster.PlainClient) int {
@@ -106,5 +111,5 @@ func (c Conversion) Describe(now time.Time) []string {
 	if len(c.Uncounted) > 0 {
 		clients = append(clients, "not known for "+strings.Join(c.Uncounted, ", ")+" (only a running built-in etcd lists them)")
 	}
-	return []string{stage, "plain clients: " + cmp.Or(strings.Join(clients, ", "), "none in the last hour, or since the members restarted")}
+	return []string{stage, "plain clients: " + cmp.Or(strings.Join(clients, ", "), "none in the last hour, or since a member last restarted")}
 }

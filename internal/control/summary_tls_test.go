@@ -35,6 +35,9 @@ func TestConversionStatus(t *testing.T) {
 		"remove --tls-convert from a\n":                                             func(p *pair) { convertAll(p); p.b.Conversion = nil },
 		"stage clients: 0 of 2":                                                     func(p *pair) { p.a.Conversion.Peers, p.b.Conversion.Peers = false, false },
 		"plain clients: not known for a (":                                          func(p *pair) { p.a.Conversion.Counted = false },
+		"plain clients: none in": func(p *pair) { // b's agent, before it had the flag
+			p.a.Conversion.PlainClients, p.b.Launched = []cluster.PlainClient{{Host: "b", Last: now.Add(-time.Minute)}}, now.Add(-time.Second)
+		},
 		"plain clients: y (connected), x (1m0s ago)": func(p *pair) {
 			p.a.Conversion.PlainClients = []cluster.PlainClient{{Host: "x", Last: now.Add(-time.Hour)}, {Host: "y", Last: now.Add(-time.Hour)}}
 			p.b.Conversion.PlainClients = []cluster.PlainClient{{Host: "x", Last: now.Add(-time.Minute)}, {Host: "y", Open: 1, Last: now}}
@@ -58,5 +61,17 @@ func TestConversionStatus(t *testing.T) {
 	}
 	if c := conversionOf([]cluster.Report{{Name: "a"}}, nil); c != nil {
 		t.Errorf("without the flag: %+v", c)
+	}
+}
+
+// TestStoppingVoterDegrades: a script that restarts members in turn must not go on.
+func TestStoppingVoterDegrades(t *testing.T) {
+	s := Status{Voters: 2, Healthy: 2, Epoch: 1, Proven: true, Nodes: []Node{{Name: "a", Role: "leader"}, {Name: "b", Role: "voter"}}}
+	if s.judge(true); s.State != Healthy {
+		t.Fatalf("%s: %s", s.State, s.Reason)
+	}
+	fill(&s.Nodes[1], cluster.Report{Name: "b", Restarting: true})
+	if s.judge(true); s.State != Degraded || s.Reason != "etcd on b is stopping" {
+		t.Errorf("%s: %s", s.State, s.Reason)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // Adoption sorts the settings of an etcd that quorate did not start.
@@ -63,7 +65,8 @@ func (r Running) differs(c Config, s Setting) string {
 			return fmt.Sprintf("quorate needs the WAL in %s: stop the agent and etcd, then move it there", walDir(c.DataDir))
 		}
 	case "advertise-client-urls", "initial-advertise-peer-urls":
-		if strings.TrimSuffix(s.Value, "/") != ours {
+		converts := c.Convert && cluster.SameURL(strings.TrimSuffix(s.Value, "/"), strings.Split(ours, ",")[0])
+		if strings.TrimSuffix(s.Value, "/") != ours && !converts {
 			return fmt.Sprintf("it is %s, and quorate advertises only %s", s.Value, ours)
 		}
 	case "cert-file", "key-file", "trusted-ca-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file":

@@ -154,6 +154,17 @@ func fitURLs(c Config, s Setting) (value string, omitted []Omitted) {
 	return joinURLs(fit), omitted
 }
 
+// Shown returns adopted flags with the addresses that c's etcd opens for them.
+func Shown(c Config, flags []string) []string {
+	settings, _ := parseExtra(flags)
+	for i, s := range settings {
+		if isListen(s.Flag) {
+			settings[i].Value, _ = fitURLs(c, s)
+		}
+	}
+	return flagArgs(withValues(settings))
+}
+
 // mergeURLs joins two lists, without the addresses that another one covers.
 func mergeURLs(own, carried string) string {
 	var all []listenURL

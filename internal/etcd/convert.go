@@ -27,6 +27,10 @@ func PortsOf(all []Setting) Ports {
 	}
 }
 
+// ServesBoth reports that an etcd can serve one client address with and without TLS. Earlier
+// ones give plain gRPC connections to the server for TLS.
+func ServesBoth(v Version) bool { return !v.Less(Version{Major: 3, Minor: 5, Patch: 8}) }
+
 func (c Config) peerScheme() string {
 	if c.PlainPeers {
 		return "http"

@@ -47,7 +47,7 @@ var stepKinds = map[string]stepKind{
 	"Compact":            {reversible, "compact to revision $1"}, // it follows the retention policy each time
 	"Defragment":         {reversible, "defragment $0"},
 	"DefragmentData":     {reversible, "defragment the local database"},
-	"HoldMachine":        {reversible, "delay the termination of $0"},
+	"HoldMachine":        {reversible, "extend the lifecycle hook of $0"},
 	"ReleaseMachine":     {reversible, "let $0 terminate"}, // its group has decided it
 	"CondemnMachine":     {irreversible, "mark the machine of $0 as unhealthy"},
 	"AnnounceReady":      {reversible, "tell the cloud that this machine is ready"},

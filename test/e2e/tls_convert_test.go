@@ -165,6 +165,7 @@ func TestConvertAnAdoptedEtcd(t *testing.T) {
 	dir := filepath.Join(r.dir, "ca")
 	r.does("tls", "init", dir)
 	r.flags = append(r.flags, "--etcd", etcd, "--etcd-data-dir", a.oldDir(), "--tls-dir", dir, "--tls-names", extra.addr)
+	a.refusesToRun("cannot serve plain and TLS clients", "--tls-convert", "--etcd", etcdbin.Etcd(t, etcdbin.V34))
 	a.start("--tls-convert")
 	a.conversionWaits("stop the old etcd service on a")
 	r.put(r.client("a"), "k", "v")

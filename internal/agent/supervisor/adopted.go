@@ -85,7 +85,7 @@ func (sv *Supervisor) carriedFlags() []string {
 	if a.shown != nil || a.facts.foreign || sv.proc == nil {
 		return a.shown
 	}
-	return etcd.Wanted(sv.Etcd, a.facts.flags())
+	return etcd.Shown(sv.Etcd, etcd.Wanted(sv.Etcd, a.facts.flags()))
 }
 
 func (sv *Supervisor) recallAdopted() {

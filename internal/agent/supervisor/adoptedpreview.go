@@ -57,7 +57,7 @@ func (sv *Supervisor) preview(ctx context.Context, next etcd.Candidate, c etcd.C
 	if sv.adopted.load().foreign { // else the start has shown what it used
 		sv.Notice("adoption", errors.Join(trial,
 			listed("check before you stop the old etcd; not carried over: %s", slices.Concat(f.lost, texts(omitted))),
-			listed("kept on this machine only: %s; give replacement members theirs in etcd-flags", f.unshared(c))))
+			listed("kept on this machine only: %s; give replacement members theirs in etcd-flags", etcd.Shown(c, f.unshared(c)))))
 		sv.showCarried(carried)
 	}
 	return nil

@@ -1,9 +1,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -120,7 +122,7 @@ func (sv *Supervisor) checkPeers(ctx context.Context, own [][]byte) map[string]s
 		}
 		all.Go(func() {
 			why := ""
-			if err := sv.checkPeer(ctx, r); err != nil {
+			if err := sv.checkPeer(ctx, own, r); err != nil {
 				why = err.Error()
 			}
 			mu.Lock()
@@ -132,23 +134,38 @@ func (sv *Supervisor) checkPeers(ctx context.Context, own [][]byte) map[string]s
 	return checked
 }
 
-// checkPeer verifies a node's certificate. If its etcd uses TLS already, it also connects as ours
-// would: only that shows whether our certificate names the address that we connect from.
-func (sv *Supervisor) checkPeer(ctx context.Context, r cluster.Report) error {
-	oneCertificate := etcd.DialsAsPeer(sv.Etcd.Extra, sv.Etcd.Environ)
+// checkPeer makes the checks that our etcd and that node's will make of each other's certificates.
+// If that etcd uses TLS already, it also connects as ours would.
+func (sv *Supervisor) checkPeer(ctx context.Context, own [][]byte, r cluster.Report) error {
+	flags := sv.withAdopted(sv.flags.forNext(sv.Etcd.Extra))
+	showsIt := etcd.DialsAsPeer(flags, sv.Etcd.Environ) && sv.Etcd.Peer.CA != "" // else it serves with this certificate only
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	if oneCertificate && sv.Etcd.Peer.CA != "" {
+	if showsIt {
 		uses = append(uses, x509.ExtKeyUsageClientAuth)
 	}
-	if err := sv.peerFiles().Accepts(r.Conversion.Chain, r.Host, uses...); err != nil || !r.Conversion.PeerTLS || !oneCertificate || !r.Etcd.Healthy {
+	theirs, err := sv.peerFiles().Accepts(r.Conversion.Chain, r.Host, uses...)
+	if err != nil || !showsIt || r.Name == sv.Name || len(own) == 0 { // our own check reports an unreadable certificate
+		return err
+	}
+	ours, err := x509.ParseCertificate(own[0])
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
 	defer cancel()
+	address := cluster.Address(r.PeerURL)
+	if err := cmp.Or(etcd.AllowsPeer(theirs, flags, sv.Etcd.Environ), etcd.NamesSource(ctx, ours, address, flags, sv.Etcd.Environ)); err != nil {
+		return err
+	}
+	if !r.Conversion.PeerTLS || !r.Etcd.Healthy {
+		return nil
+	}
 	strict := sv.Etcd.Peer
 	strict.OrPlain = false
-	_, err := etcd.ProbePeerPort(ctx, "https://"+cluster.Address(r.PeerURL), strict)
-	return err
+	if _, err := etcd.ProbePeerPort(ctx, "https://"+address, strict); err != nil {
+		return fmt.Errorf("%w; etcd's log on %s says why it rejects a connection", err, r.Name)
+	}
+	return nil
 }
 
 // plainClients asks our etcd who connects without TLS. Only the built-in one can tell.

@@ -168,6 +168,9 @@ func (p Params) checkSoftware(bad *problems) {
 		if p.EtcdVersion == "" && p.EtcdURL == "" || p.EtcdVersion != "" && !etcdForm.MatchString(p.EtcdVersion) {
 			bad.say("etcd-version", "%q: want a version like 3.6.5", p.EtcdVersion)
 		}
+		if v, err := etcd.ParseVersion(p.EtcdVersion); err == nil && v.Less(etcd.Version{Major: 3, Minor: 4}) {
+			bad.say("etcd-version", "%q: want 3.4 or later", p.EtcdVersion)
+		}
 		checkDownload(bad, "etcd", p.etcdURL(), p.EtcdSHA256)
 	case p.EtcdSHA256 != "":
 		bad.say("etcd-sha256", "requires etcd-version or etcd-url")

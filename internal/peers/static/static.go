@@ -101,7 +101,7 @@ func parseAddress(address string, ports entry.Ports) (host string, peerPort int,
 	case !isURL:
 	case scheme != "http" && scheme != "https":
 		return "", 0, errors.New("expected a host or an http:// or https:// peer URL")
-	case ports.Scheme != "" && scheme != ports.Scheme:
+	case ports.Scheme == "http" && scheme == "https": // a list with http stays valid after a conversion to TLS
 		return "", 0, fmt.Errorf("the URL has %s, but this node's peer port uses %s; --peer-cert-file turns https on", scheme, ports.Scheme)
 	}
 	if h, port, err := net.SplitHostPort(address); err == nil && !strings.ContainsAny(address, "@/") {

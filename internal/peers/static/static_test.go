@@ -44,6 +44,9 @@ func TestSpellings(t *testing.T) {
 			t.Errorf("%q: %+v, %v", raw, s, err)
 		}
 	}
+	if _, err := Open("a=http://h:2380", entry.Ports{Client: 1, Peer: 2, Agent: 3, Scheme: "https"}); err != nil {
+		t.Errorf("the list of a cluster that has converted to TLS: %v", err)
+	}
 	if _, err := Open("a=https://h:2380", entry.Ports{Client: 1, Peer: 2, Agent: 3, Scheme: "http"}); err == nil || !strings.Contains(err.Error(), "--peer-cert-file") {
 		t.Errorf("https without certificates: %v", err)
 	}

@@ -44,30 +44,31 @@ func (f Files) Chain() ([][]byte, error) {
 }
 
 // Accepts checks another node's Chain as a handshake with that host would, for each use.
-func (f Files) Accepts(chain [][]byte, host string, uses ...x509.ExtKeyUsage) error {
+// It returns the certificate.
+func (f Files) Accepts(chain [][]byte, host string, uses ...x509.ExtKeyUsage) (*x509.Certificate, error) {
 	if len(chain) == 0 {
-		return errors.New("its certificate is unreadable")
+		return nil, errors.New("its certificate is unreadable")
 	}
 	certs := make([]*x509.Certificate, len(chain))
 	for i, der := range chain {
 		var err error
 		if certs[i], err = x509.ParseCertificate(der); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	o := x509.VerifyOptions{DNSName: host, Intermediates: pool(certs[1:])}
 	if f.CA != "" {
 		bundle, err := readCerts(f.CA)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		o.Roots = pool(bundle)
 	}
 	for _, use := range uses {
 		o.KeyUsages = []x509.ExtKeyUsage{use}
 		if _, err := certs[0].Verify(o); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return certs[0], nil
 }
