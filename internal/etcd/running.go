@@ -48,7 +48,9 @@ func Listener(c Config) (pid int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	//lint:ignore SA1019 netlink is faster, which does not matter once for each adoption
 	v4, _ := machine.NetTCP() // either family may be off
+	//lint:ignore SA1019 as above
 	v6, _ := machine.NetTCP6()
 	own, _ := net.LookupIP(c.AdvertiseHost)
 	own = append(own, net.ParseIP(c.ListenHost))
