@@ -110,7 +110,7 @@ func (h *sshHost) runs() string {
 // etcds is the process id of the host's etcd; there must be one.
 func (h *sshHost) etcds() string {
 	h.r.t.Helper()
-	got := h.sh(`pgrep -f '^/opt/quorate/bin/[0-9a-f]* etcd'`)
+	got := h.sh(`pgrep -f '^/opt/quorate/bin/[0-9a-f]* etcd --name=` + h.name + ` '`) // not a restore test's etcd
 	if len(strings.Fields(got)) != 1 {
 		h.r.t.Fatalf("%s: want one etcd, have %q", h.name, got)
 	}
