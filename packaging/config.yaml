@@ -1,5 +1,5 @@
 # quorate's configuration. Each key is a flag of `quorate run` without the leading
-# dashes; `quorate run --help` lists them all. Only `peers` is required.
+# dashes; `quorate run --help-all` lists them all. Only `peers` is required.
 #
 # Every user can read this file. Put credentials in /etc/quorate/environment.
 

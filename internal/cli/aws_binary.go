@@ -15,7 +15,7 @@ import (
 
 // binaryFlags have deploy upload the machines' quorate.
 type binaryFlags struct {
-	Binary       string `group:"Software" placeholder:"FILE" help:"Upload this quorate, built for the machines, to S3 under its SHA-256, instead of using --binary-url."`
+	Binary       string `group:"Software" placeholder:"FILE" help:"A quorate binary for the machines' architecture. It is uploaded to S3, and replaces --binary-url."`
 	BinaryBucket string `group:"Software" placeholder:"NAME" help:"Existing bucket for --binary; with --regions, {region} stands for each region. Default: quorate-binaries-ACCOUNT-REGION, created if missing."`
 }
 

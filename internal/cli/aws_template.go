@@ -55,20 +55,20 @@ type awsIAMPolicyCmd struct {
 	Features  []string `placeholder:"FEATURES" default:"discovery,store,lifecycle,signal,condemn,metrics,messages" help:"Features in use, from: ${features} (default ${default})."`
 	Output    string   `short:"o" enum:"json" default:"json" help:"Output format: only json."`
 	Explain   bool     `help:"Explain each statement instead of printing JSON."`
-	Partition string   `default:"aws" help:"aws, aws-cn or aws-us-gov."`
+	Partition string   `default:"aws" placeholder:"NAME" help:"AWS partition: aws, aws-cn or aws-us-gov (default ${default})."`
 	Region    []string `placeholder:"REGIONS" default:"REGION" help:"Regions of the machines."`
 	Account   string   `placeholder:"ID" default:"ACCOUNT" help:"AWS account ID."`
 	Stack     string   `placeholder:"NAME" default:"STACK" help:"CloudFormation stack to signal, and value of the security groups' tag."`
 	Group     string   `placeholder:"NAME" default:"GROUP" help:"Auto Scaling group; may contain *."`
-	Bucket    string   `placeholder:"NAME" default:"BUCKET" help:"Bucket of --store."`
+	Bucket    string   `placeholder:"NAME" default:"BUCKET" help:"Bucket of the agents' --store."`
 	Copy      string   `name:"copy-bucket" placeholder:"NAME" help:"Bucket of --backup-copy, with the same prefix. Default: none."`
 	Prefix    string   `placeholder:"PREFIX" default:"CLUSTER" help:"Key prefix in the bucket: the store's prefix, if any, followed by the cluster's name."`
-	Queue     string   `placeholder:"NAME" default:"QUEUE" help:"SQS queue of --queue."`
-	ZoneID    string   `name:"hosted-zone-id" placeholder:"ID" default:"ZONE" help:"Hosted zone of --dns."`
+	Queue     string   `placeholder:"NAME" default:"QUEUE" help:"SQS queue of the agents' --queue."`
+	ZoneID    string   `name:"hosted-zone-id" placeholder:"ID" default:"ZONE" help:"Route 53 hosted zone of the agents' --dns."`
 	TLS       string   `name:"tls" placeholder:"/PATH" default:"/PATH" help:"Parameter Store path of the CA."`
 	Keys      string   `name:"backup-keys" placeholder:"/PATH" default:"/PATH" help:"Parameter Store path of the backup keys."`
 	Download  []string `placeholder:"BUCKET/KEY" default:"BUCKET/KEY" help:"S3 objects that the machines download."`
-	KMSKey    []string `name:"kms-key" placeholder:"ARN" default:"KEY" help:"KMS keys."`
+	KMSKey    []string `name:"kms-key" placeholder:"ARN" default:"KEY" help:"KMS keys that the machines use."`
 }
 
 func (c awsIAMPolicyCmd) Run(to streams) error {

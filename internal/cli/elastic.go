@@ -20,6 +20,9 @@ const elasticHelp = `Usage: elastic-etcd [flags]
 Join an etcd cluster through a discovery URL, and print the settings to start etcd with.
 This is quorate's replacement for elastic-etcd. Flags take one dash or two.
 
+Example:
+  elastic-etcd --name a --discovery https://example.org/TOKEN
+
 Flags:
   -o FORMAT                     env, dropin (systemd) or flags (default env).
   --discovery URL               etcd discovery URL. Required.

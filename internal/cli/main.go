@@ -29,39 +29,46 @@ import (
 	"github.com/quorate/quorate/internal/sys/journald"
 )
 
-// cli is the whole command line: one file a subcommand.
+// cli is the whole command line: one file a subcommand. `quorate --help` lists the commands in this order, with their brief tags.
 type cli struct {
-	Run         runCmd         `cmd:"" help:"Run the agent, which starts and supervises this node's etcd."`
-	Dev         devCmd         `cmd:"" help:"Run a cluster on this machine, to try quorate and break it."`
-	Status      statusCmd      `cmd:"" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
-	Ready       readyCmd       `cmd:"" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
-	Explain     explainCmd     `cmd:"" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
-	Journal     journalCmd     `cmd:"" help:"Show or replay the decisions recorded before each irreversible step."`
-	Doctor      doctorCmd      `cmd:"" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
-	Pause       pauseCmd       `cmd:"" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
-	Resume      resumeCmd      `cmd:"" help:"End a pause."`
-	Recover     recoverCmd     `cmd:"" help:"Authorize a recovery after quorum is permanently lost."`
-	SwapStores  swapStoresCmd  `cmd:"" help:"Make the second store the store of a running cluster, and the store its copy."`
-	Acknowledge acknowledgeCmd `cmd:"" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
-	Rewind      rewindCmd      `cmd:"" help:"Take the running cluster, or one prefix, back to an earlier revision or time."`
-	Data        dataCmd        `cmd:"" help:"Show from the store what changed and when, earlier values, and what fills the database."`
-	Leave       leaveCmd       `cmd:"" help:"Permanently remove a node from the cluster."`
-	Roll        rollCmd        `cmd:"" help:"Restart every member's etcd, one at a time, without failing requests."`
-	Upgrade     upgradeCmd     `cmd:"" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`
-	Backup      backupCmd      `cmd:"" help:"Create, list, verify, prune, import and export backups."`
-	Restore     restoreCmd     `cmd:"" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself."`
-	Proxy       proxyCmd       `cmd:"" help:"Serve the whole cluster on one local address, for clients that take only one."`
-	TLS         tlsCmd         `cmd:"" name:"tls" help:"Create the cluster's certificate authorities, and issue certificates."`
-	AWS         awsCmd         `cmd:"" name:"aws" help:"Deploy and manage a cluster on AWS."`
-	SSH         sshCmd         `cmd:"" name:"ssh" help:"Deploy and manage a cluster on hosts reached by SSH."`
-	CloudInit   cloudInitCmd   `cmd:"" name:"cloud-init" help:"Print cloud-init user data that installs, configures and starts quorate."`
-	DNS         dnsCmd         `cmd:"" name:"dns" help:"Compare, publish or wait for the cluster's DNS records."`
-	Discovery   discoveryCmd   `cmd:"" help:"Manage discovery tokens in another etcd."`
-	Etcd        etcdCmd        `cmd:"" passthrough:"" help:"Run the built-in etcd, with etcd's own flags."`
-	Elastic     elasticCmd     `cmd:"" name:"elastic-etcd" passthrough:"" help:"Replace elastic-etcd, with the same flags, variables and output."`
-	Completion  completionCmd  `cmd:"" help:"Print a shell completion script."`
-	Help        helpCmd        `cmd:"" help:"Show the help of a command."`
-	Version     versionCmd     `cmd:"" help:"Print the versions of quorate and of the built-in etcd."`
+	HelpAll helpAllFlag `help:"Show the help with every command or flag."`
+
+	Dev   devCmd   `cmd:"" group:"Run" brief:"Run a cluster on this machine, to try it and break it" help:"Run a cluster on this machine, to try quorate and break it."`
+	Run   runCmd   `cmd:"" group:"Run" brief:"Run the agent and its etcd on this node" help:"Run the agent, which starts and supervises this node's etcd."`
+	TLS   tlsCmd   `cmd:"" name:"tls" group:"Run" brief:"Create certificate authorities, and issue certificates" help:"Create the cluster's certificate authorities, and issue certificates."`
+	Proxy proxyCmd `cmd:"" group:"Run" brief:"Serve the whole cluster on one local address" help:"Serve the whole cluster on one local address, for clients that take only one."`
+
+	Status  statusCmd  `cmd:"" group:"Inspect" brief:"Show the cluster's health" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
+	Explain explainCmd `cmd:"" group:"Inspect" brief:"Show what a node does, and why" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
+	Doctor  doctorCmd  `cmd:"" group:"Inspect" brief:"Check this machine's disk, clock, network and store" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
+	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`
+	Ready   readyCmd   `cmd:"" group:"Inspect" brief:"Check that this node is a healthy voter" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
+
+	Roll    rollCmd    `cmd:"" group:"Operate" brief:"Restart the members, one at a time" help:"Restart every member's etcd, one at a time, without failing requests."`
+	Upgrade upgradeCmd `cmd:"" group:"Operate" brief:"Upgrade or downgrade etcd" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`
+	Leave   leaveCmd   `cmd:"" group:"Operate" brief:"Remove a node permanently" help:"Permanently remove a node from the cluster."`
+	Pause   pauseCmd   `cmd:"" group:"Operate" brief:"Pause repairs and maintenance" help:"Temporarily pause member replacement, full backups, recovery and space reclamation."`
+	Resume  resumeCmd  `cmd:"" group:"Operate" brief:"End a pause" help:"End a pause."`
+
+	Backup      backupCmd      `cmd:"" group:"Back up and recover" brief:"Create, list, verify, prune, import and export backups" help:"Create, list, verify, prune, import and export backups."`
+	Data        dataCmd        `cmd:"" group:"Back up and recover" brief:"Show what changed and when, and earlier values" help:"Show from the store what changed and when, earlier values, and what fills the database."`
+	Rewind      rewindCmd      `cmd:"" group:"Back up and recover" brief:"Take the cluster, or one prefix, back in time" help:"Take the running cluster, or one prefix, back to an earlier revision or time."`
+	Restore     restoreCmd     `cmd:"" group:"Back up and recover" brief:"Restore a data directory from the store" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself."`
+	Recover     recoverCmd     `cmd:"" group:"Back up and recover" brief:"Authorize a recovery after quorum is lost" help:"Authorize a recovery after quorum is permanently lost."`
+	Acknowledge acknowledgeCmd `cmd:"" group:"Back up and recover" brief:"Accept the lost writes that status reports" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
+	SwapStores  swapStoresCmd  `cmd:"" group:"Back up and recover" brief:"Swap the store and the second store" help:"Make the second store the store of a running cluster, and the store its copy."`
+
+	SSH       sshCmd       `cmd:"" name:"ssh" group:"Deploy" brief:"Deploy and manage a cluster over SSH" help:"Deploy and manage a cluster on hosts reached by SSH."`
+	AWS       awsCmd       `cmd:"" name:"aws" group:"Deploy" brief:"Deploy and manage a cluster on AWS" help:"Deploy and manage a cluster on AWS."`
+	CloudInit cloudInitCmd `cmd:"" name:"cloud-init" group:"Deploy" brief:"Print user data that installs and starts quorate" help:"Print cloud-init user data that installs, configures and starts quorate."`
+	DNS       dnsCmd       `cmd:"" name:"dns" group:"Deploy" brief:"Compare, publish or wait for the DNS records" help:"Compare, publish or wait for the cluster's DNS records."`
+
+	Discovery  discoveryCmd  `cmd:"" group:"Other" help:"Manage discovery tokens in another etcd."`
+	Etcd       etcdCmd       `cmd:"" passthrough:"" group:"Other" help:"Run the built-in etcd, with etcd's own flags."`
+	Elastic    elasticCmd    `cmd:"" name:"elastic-etcd" passthrough:"" group:"Other" help:"Replace elastic-etcd, with the same flags, variables and output."`
+	Completion completionCmd `cmd:"" group:"Other" help:"Print a shell completion script."`
+	Help       helpCmd       `cmd:"" group:"Other" help:"Show the help of a command."`
+	Version    versionCmd    `cmd:"" group:"Other" help:"Print the versions of quorate and of the built-in etcd."`
 }
 
 // Main is main with its exit code as a result: 0 done, 2 bad input, else what
@@ -109,7 +116,8 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 // newParser builds the model of the command line.
 func newParser(options ...kong.Option) (*kong.Kong, error) {
 	return kong.New(&cli{}, append(options, kong.Name("quorate"), kong.Description("Keeps an etcd cluster alive on any group of machines."),
-		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), config.Lenient(), kong.Vars{"features": featureNames()})...)
+		kong.UsageOnError(), kong.ConfigureHelp(kong.HelpOptions{Compact: true}), kong.Help(printHelp), kong.PostBuild(addSpellings),
+		config.Lenient(), kong.Vars{"features": featureNames()})...)
 }
 
 func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
@@ -126,7 +134,9 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 	}
 	switch args[0] {
 	case "help":
-		args = append(slices.Clone(args[1:]), "--help")
+		if !slices.Equal(args[1:], []string{"--help"}) {
+			args = append(slices.Clone(args[1:]), "--help")
+		}
 	case completeCommand:
 		return complete(out, args[1:])
 	}

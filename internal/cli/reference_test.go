@@ -48,39 +48,85 @@ func code(text string) string {
 
 func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\n`quorate help COMMAND` prints the same text. Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
+	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints the same text. Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
 		"With `-o json`, standard output holds only JSON; prompts and progress go to standard error.\n" +
 		"[Configuration](configuration.md) lists the agent's settings and the accepted spellings of values.\n\n| Command | Purpose |\n|---|---|\n")
 	for _, n := range all {
 		fmt.Fprintf(&b, "| [%s](#quorate-%s) | %s |\n", n.Path(), strings.ReplaceAll(n.Path(), " ", "-"), cell(n.Help))
+	}
+	b.WriteString("\n## Spellings\n\nA command that has one flag of a line accepts the others too. Variables and configuration keys have one spelling.\n\n")
+	for _, s := range spellings {
+		fmt.Fprintf(&b, "- `--%s`\n", strings.Join(s.names, "`, `--"))
+	}
+	shared := sharedFlags(all)
+	for _, set := range shared {
+		fmt.Fprintf(&b, "\n## %s flags\n%s", set.title, flagTable(nil, set.flags))
 	}
 	for _, n := range all {
 		fmt.Fprintf(&b, "\n## quorate %s\n\n%s\n", n.Path(), cell(n.Help))
 		if n.Parent.DefaultCmd == n {
 			fmt.Fprintf(&b, "`quorate %s` runs this command.\n", n.Parent.Path())
 		}
+		fmt.Fprintf(&b, "\n```sh\n%s\n```\n", strings.Join(examplesOf(n), "\n"))
 		if n.Name == "elastic-etcd" {
 			fmt.Fprintf(&b, "\n```text\n%s```\n", elasticHelp)
 			continue
 		}
 		flags := slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.Hidden })
 		if slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == "log-level" }) {
-			b.WriteString("It takes every [agent setting](configuration.md#settings) as a flag.\n")
+			b.WriteString("\nIt takes every [agent setting](configuration.md#settings) as a flag.\n")
 			flags = slices.DeleteFunc(flags, func(f *kong.Flag) bool {
 				return f.Name != "config" && slices.ContainsFunc(settings, func(s *kong.Flag) bool { return s.Name == f.Name })
 			})
 		}
-		b.WriteString("\n| Argument or flag | Variable | Meaning |\n|---|---|---|\n")
-		for _, p := range n.Positional {
-			fmt.Fprintf(&b, "| %s | | %s |\n", code(p.Summary()), cell(p.Help))
-		}
-		for _, f := range flags {
-			help := cell(f.Help)
-			if f.Required {
-				help += " Required."
+		for _, set := range shared {
+			if !slices.ContainsFunc(set.flags, func(f *kong.Flag) bool { return !slices.ContainsFunc(flags, same(f)) }) {
+				fmt.Fprintf(&b, "\nIt takes the [%s flags](#%s-flags).\n", strings.ToLower(set.title), strings.ToLower(set.title))
+				flags = slices.DeleteFunc(flags, func(f *kong.Flag) bool { return slices.ContainsFunc(set.flags, same(f)) })
 			}
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", code(f.String()), code(strings.Join(f.Envs, " ")), help)
 		}
+		b.WriteString(flagTable(n.Positional, flags))
+	}
+	return b.String()
+}
+
+func same(f *kong.Flag) func(*kong.Flag) bool {
+	return func(g *kong.Flag) bool { return f.Name == g.Name && f.Help == g.Help }
+}
+
+// flagSet is flags that many commands share. The reference lists them once.
+type flagSet struct {
+	title string
+	flags []*kong.Flag
+}
+
+func sharedFlags(all []*kong.Node) []flagSet {
+	of := func(path string, but ...string) []*kong.Flag {
+		n := all[slices.IndexFunc(all, func(n *kong.Node) bool { return n.Path() == path })]
+		return slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.Hidden || slices.Contains(but, f.Name) })
+	}
+	return []flagSet{
+		{"Connection", of("ready", "output")},
+		{"Store", of("backup export", "config", "at", "etcd", "output")},
+		{"Stack", of("aws template", "output", "region")},
+	}
+}
+
+func flagTable(arguments []*kong.Positional, flags []*kong.Flag) string {
+	if len(arguments)+len(flags) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\n| Argument or flag | Variable | Meaning |\n|---|---|---|\n")
+	for _, p := range arguments {
+		fmt.Fprintf(&b, "| %s | | %s |\n", code(p.Summary()), cell(p.Help))
+	}
+	for _, f := range flags {
+		help := cell(f.Help)
+		if f.Required {
+			help += " Required."
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", code(f.String()), code(strings.Join(f.Envs, " ")), help)
 	}
 	return b.String()
 }

@@ -29,7 +29,7 @@ import (
 
 // TestReleasedCLI: no released command, flag, variable or configuration key disappears.
 func TestReleasedCLI(t *testing.T) {
-	parser, err := kong.New(&cli{}, kong.Name("quorate"), config.Lenient(), kong.Vars{"features": featureNames()})
+	parser, err := newParser()
 	must(t, err)
 	names := commandNames("quorate", parser.Model.Node)
 	names = append(names, "quorate "+app.TakeSubcommand, "quorate "+replay.Subcommand, "quorate "+deaf.Subcommand)

@@ -37,7 +37,7 @@ func TestArchive(t *testing.T) {
 			t.Errorf("%s is missing or empty: %v", name, err)
 		}
 	}
-	help := output(t, exec.Command(dir+"/quorate", "run", "--help"))
+	help := output(t, exec.Command(dir+"/quorate", "run", "--help-all"))
 	keys := regexp.MustCompile(`(?m)^#([a-z-]+):`).FindAllStringSubmatch(read(t, dir+"/config.yaml"), -1)
 	if len(keys) == 0 {
 		t.Error("the example configuration has no keys")

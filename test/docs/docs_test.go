@@ -113,9 +113,18 @@ func reference(t *testing.T) commands {
 	}
 	settings := flags(read(t, "docs/reference/configuration.md"))
 	all := commands{}
-	for _, section := range strings.Split(read(t, "docs/reference/cli.md"), "\n## quorate ")[1:] {
-		name, text, _ := strings.Cut(section, "\n")
-		all[name] = append(flags(text), "help")
+	shared := map[string][]string{} // by heading; these sections come first
+	for _, section := range strings.Split(read(t, "docs/reference/cli.md"), "\n## ")[1:] {
+		heading, text, _ := strings.Cut(section, "\n")
+		name, isCommand := strings.CutPrefix(heading, "quorate ")
+		if !isCommand {
+			shared[strings.ToLower(heading)] = flags(text)
+			continue
+		}
+		all[name] = append(flags(text), "help", "help-all")
+		for _, set := range find(`It takes the \[(.+)\]`, text) {
+			all[name] = append(all[name], shared[set]...)
+		}
 		if strings.Contains(text, "(configuration.md#settings)") {
 			all[name] = append(all[name], settings...)
 		}
