@@ -32,7 +32,7 @@ var examples = map[string][]string{
 		"quorate run    # with the settings in /etc/quorate/config.yaml",
 	},
 	"tls init":  {"quorate tls init /etc/quorate/tls"},
-	"tls issue": {"quorate tls issue --tls-dir /etc/quorate/tls --role client --out app app"},
+	"tls issue": {"quorate tls issue --tls-dir /etc/quorate/tls --role client --out app app", "quorate tls issue --role viewer --pkcs12 --out ann ann    # for a browser"},
 	"proxy":     {"quorate proxy --endpoints 10.0.0.1:2379,10.0.0.2:2379 --tls-dir app"},
 
 	"status": {"quorate status", "quorate status --agent 10.0.0.1 --tls-dir ann --watch"},

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/quorate/quorate/internal/config/human"
@@ -40,6 +41,7 @@ type tlsIssue struct {
 	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reaches etcd only; viewer also reads status and metrics; operator also changes the cluster."`
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
+	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and its password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
 }
 
 func (c *tlsIssue) Run(to streams) error {
@@ -66,5 +68,14 @@ func (c *tlsIssue) Run(to streams) error {
 	}
 	files, until := pki.Issued(c.Out), time.Now().Add(c.Valid).UTC().Format(time.RFC3339)
 	fmt.Fprintf(c.text(to), "wrote ca.crt, tls.crt and tls.key to %s: %s, role %s, valid until %s\n", c.Out, c.Name, c.Role, until)
-	return c.result(to, map[string]string{"cert_file": files.Cert, "key_file": files.Key, "trusted_ca_file": files.CA, "expires": until})
+	result := map[string]string{"cert_file": files.Cert, "key_file": files.Key, "trusted_ca_file": files.CA, "expires": until}
+	packed, password := pki.PKCS12(c.Out)
+	if _, err := os.Stat(packed); err == nil || c.PKCS12 {
+		if err := pki.WritePKCS12(c.Out); err != nil {
+			return err
+		}
+		fmt.Fprintf(c.text(to), "wrote %s for a browser; its password is in %s\n", packed, password)
+		result["pkcs12_file"], result["pkcs12_password_file"] = packed, password
+	}
+	return c.result(to, result)
 }

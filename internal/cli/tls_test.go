@@ -2,9 +2,16 @@ package cli
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/tls"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 func TestTLSCommands(t *testing.T) {
@@ -32,6 +39,45 @@ func TestTLSCommands(t *testing.T) {
 		}
 		if !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s: %s", c.line, &out)
+		}
+	}
+}
+
+// TestPKCS12: the file holds the issued certificate, also after a renewal without the flag.
+func TestPKCS12(t *testing.T) {
+	ca, out := t.TempDir(), t.TempDir()
+	must(t, pki.Init(ca))
+	file, passwordFile := pki.PKCS12(out)
+	issue := func(more ...string) string {
+		t.Helper()
+		said, errOut, err := quorate(append([]string{"tls", "issue", "--tls-dir", ca, "--role", "viewer", "--out", out, "ann"}, more...)...)
+		must(t, err)
+		return said + errOut
+	}
+	if said := issue(); strings.Contains(said, "p12") {
+		t.Errorf("without --pkcs12: %s", said)
+	}
+	for _, flags := range [][]string{{"--pkcs12"}, {"-o", "json"}} {
+		said := issue(flags...)
+		packed, err := os.ReadFile(file)
+		must(t, err)
+		text, err := os.ReadFile(passwordFile)
+		must(t, err)
+		password := strings.TrimSpace(string(text))
+		key, cert, err := pkcs12.Decode(packed, password)
+		must(t, err)
+		pair, err := tls.LoadX509KeyPair(pki.Issued(out).Cert, pki.Issued(out).Key)
+		must(t, err)
+		if !cert.Equal(pair.Leaf) || !pair.PrivateKey.(*ecdsa.PrivateKey).Equal(key) {
+			t.Errorf("%v: the file holds another certificate or key", flags)
+		}
+		if !strings.Contains(said, passwordFile) || strings.Contains(said, password) {
+			t.Errorf("%v: want the password's file and not the password: %s", flags, said)
+		}
+		for _, name := range []string{file, passwordFile} {
+			if info, err := os.Stat(name); err != nil || info.Mode() != 0o600 {
+				t.Errorf("%s: %v, %v", name, info, err)
+			}
 		}
 	}
 }

@@ -35,7 +35,7 @@ type Tab struct {
 type args = map[string]any
 
 // Start runs Chromium until the test ends.
-func Start(t *testing.T) *Tab {
+func Start(t *testing.T, prepare ...Prepare) *Tab {
 	t.Helper()
 	must := func(err error) {
 		t.Helper()
@@ -51,6 +51,9 @@ func Start(t *testing.T) *Tab {
 	dir, err := os.MkdirTemp("", "chromium")
 	must(err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	for _, p := range prepare {
+		p(t, dir)
+	}
 	cmd := exec.Command(path, "--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
 		"--disable-component-update", "--disable-sync", "--disable-extensions", "--disable-dev-shm-usage", "--no-proxy-server",
 		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*", "--hide-scrollbars", "--remote-debugging-pipe", "--user-data-dir="+dir, "about:blank")
