@@ -43,6 +43,7 @@ type cli struct {
 	Doctor  doctorCmd  `cmd:"" group:"Inspect" brief:"Check this machine's disk, clock, network and store" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
 	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`
 	Ready   readyCmd   `cmd:"" group:"Inspect" brief:"Check that this node is a healthy voter" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
+	Manual  manualCmd  `cmd:"" group:"Inspect" brief:"Print the runbook, or another page of the manual" help:"Print a page of the manual, which is built in."`
 
 	Roll    rollCmd    `cmd:"" group:"Operate" brief:"Restart the members, one at a time" help:"Restart every member's etcd, one at a time, without failing requests."`
 	Upgrade upgradeCmd `cmd:"" group:"Operate" brief:"Upgrade or downgrade etcd" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`

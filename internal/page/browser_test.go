@@ -63,5 +63,10 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#stale", "Stale", "60 s ago")
 	age.Store(0)
 	b.Shows("#live", "live")
+	b.Eval(`document.querySelector("#step a").click()`)
+	b.Shows("h2:target", "Backups are failing")
+	b.Shoot("runbook")
+	b.Eval(`document.querySelector("nav a").click()`)
+	b.Shows("#health", "Degraded")
 	b.StayedAt(server.URL)
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -141,10 +142,11 @@ func (p *Page) state() state {
 var assets embed.FS
 
 var files = map[string]struct{ name, kind string }{
-	"/":               {"assets/index.html", "text/html; charset=utf-8"},
-	"/page/app.js":    {"assets/app.js", "text/javascript; charset=utf-8"},
-	"/page/style.css": {"assets/style.css", "text/css; charset=utf-8"},
-	"/page/icon.svg":  {"assets/icon.svg", "image/svg+xml"},
+	"/":                {"assets/index.html", "text/html; charset=utf-8"},
+	"/page/app.js":     {"assets/app.js", "text/javascript; charset=utf-8"},
+	"/page/style.css":  {"assets/style.css", "text/css; charset=utf-8"},
+	"/page/manual.css": {"assets/manual.css", "text/css; charset=utf-8"},
+	"/page/icon.svg":   {"assets/icon.svg", "image/svg+xml"},
 }
 
 // policy allows only the page's own files. Trusted Types make the browser refuse to parse
@@ -165,6 +167,13 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Set("Content-Type", f.kind)
 		_, _ = w.Write(body)
 		return
+	}
+	if name, ok := strings.CutPrefix(r.URL.Path, manualPath); ok {
+		if body, kind, err := manualFile(name); err == nil {
+			h.Set("Content-Type", kind)
+			_, _ = w.Write(body)
+			return
+		}
 	}
 	h.Set("Content-Type", "application/json")
 	if r.URL.Path != "/page/state" {

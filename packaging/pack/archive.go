@@ -28,6 +28,9 @@ func (r release) writeArchive(p platform, w io.Writer) error {
 		{name: "completions/_quorate", mode: 0o644, source: r.staged("quorate.zsh")},
 		{name: "completions/quorate.fish", mode: 0o644, source: r.staged("quorate.fish")},
 	}
+	for _, name := range r.manual {
+		entries = append(entries, entry{name: name, mode: 0o644, source: name})
+	}
 	if p.os == "linux" {
 		entries = append(entries, entry{name: "quorate.service", mode: 0o644, source: r.staged("quorate.service")})
 	}

@@ -20,6 +20,7 @@ type release struct {
 	version string // from packageVersion
 	time    time.Time
 	gzip    int
+	manual  []string // paths below the repository's root
 }
 
 type platform struct{ os, arch string }
@@ -49,6 +50,9 @@ func main() {
 	r.time = time.Unix(*seconds, 0).UTC()
 	var err error
 	if r.version, err = packageVersion(*described, r.time); err == nil {
+		r.manual, err = manual()
+	}
+	if err == nil {
 		err = r.writeAll(*out, flag.Args())
 	}
 	if err != nil {

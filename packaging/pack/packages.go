@@ -40,7 +40,7 @@ func (r release) writeRPM(p platform, w io.Writer) error {
 
 // describe returns what the deb and the rpm have in common.
 func (r release) describe(p platform) *nfpm.Info {
-	return &nfpm.Info{
+	info := &nfpm.Info{
 		Name: "quorate", Platform: p.os, Arch: p.arch, Version: r.version, VersionSchema: "none", MTime: r.time,
 		Maintainer: "The quorate authors", License: license,
 		Description: summary + "\nOne binary with etcd built in. It bootstraps the cluster, replaces failed\nmembers, takes backups and recovers from the loss of quorum.",
@@ -61,6 +61,10 @@ func (r release) describe(p platform) *nfpm.Info {
 			},
 		},
 	}
+	for _, name := range r.manual {
+		info.Contents = append(info.Contents, r.file(name, "/usr/share/doc/quorate/"+name, files.TypeFile, 0o644))
+	}
+	return info
 }
 
 func (r release) file(source, destination, kind string, mode os.FileMode) *files.Content {

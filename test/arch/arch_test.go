@@ -155,7 +155,7 @@ var arrows = map[string][]string{
 	"internal/backup/seal":     {"internal/sys/input", "internal/sys/smallfile"},
 	"internal/backup/verify":   {"internal/backup", "internal/backup/archive", "internal/backup/chain", "internal/backup/replay", "internal/cluster", "internal/config", "internal/etcd", "internal/store", "internal/sys/input"},
 	"internal/testutil/debian": {"internal/testutil/apt", "internal/testutil/download", "internal/testutil/pyvenv"},
-	"internal/cli": {"internal/peers/kubernetes", "internal/config/human", "internal/agent", "internal/app", "internal/aws", "internal/backup", "internal/backup/archive",
+	"internal/cli": {"docs", "internal/peers/kubernetes", "internal/config/human", "internal/agent", "internal/app", "internal/aws", "internal/backup", "internal/backup/archive",
 		"internal/backup/chain", "internal/backup/replay", "internal/backup/restore", "internal/backup/seal", "internal/backup/v2backup",
 		"internal/backup/verify", "internal/cluster", "internal/config", "internal/control", "internal/deploy/bundle",
 		"internal/deploy/hosts", "internal/deploy/hosts/deploy", "internal/deploy/hosts/probe", "internal/deploy/hosts/ssh", "internal/deploy/stack",
@@ -174,7 +174,7 @@ var arrows = map[string][]string{
 	"cmd/quorate": {"internal/cli", "internal/sys/pid1"},
 
 	"internal/testutil/storefixture": {"internal/backup", "internal/backup/chain", "internal/cluster", "internal/backup/replay", "internal/backup/seal", "internal/store"},
-	"internal/page":                  {"internal/backup/archive", "internal/backup", "internal/backup/chain", "internal/backup/seal", "internal/cluster", "internal/control", "internal/ledger", "internal/plan", "internal/store"},
+	"internal/page":                  {"docs", "internal/backup/archive", "internal/backup", "internal/backup/chain", "internal/backup/seal", "internal/cluster", "internal/control", "internal/ledger", "internal/plan", "internal/store"},
 	"internal/testutil/systemdtest":  {"internal/testutil/apt"},
 	"test/setup":                     {"internal/testutil/kubebin", "internal/testutil/apt", "internal/testutil/debian", "internal/testutil/etcdbin", "internal/testutil/pyvenv", "internal/testutil/quoratebin"},
 }

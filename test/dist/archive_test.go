@@ -23,6 +23,15 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
+func TestDebHasTheRunbook(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	output(t, exec.Command("dpkg-deb", "--extract", artifact(".deb"), dir))
+	if shipped := read(t, dir+"/usr/share/doc/quorate/docs/runbook.md"); shipped != output(t, exec.Command(dir+"/usr/bin/quorate", "manual", "runbook")) {
+		t.Error("the package's runbook differs from the binary's")
+	}
+}
+
 // TestArchive: the binary reports the release's version, and has a flag for every key
 // of the example configuration.
 func TestArchive(t *testing.T) {
@@ -32,7 +41,7 @@ func TestArchive(t *testing.T) {
 	if got := output(t, exec.Command(dir+"/quorate", "version")); !strings.HasPrefix(got, "quorate "+version+"\n") {
 		t.Errorf("version: %s", got)
 	}
-	for _, name := range []string{"LICENSE", "quorate.service", "completions/quorate.bash", "completions/_quorate", "completions/quorate.fish"} {
+	for _, name := range []string{"LICENSE", "docs/runbook.md", "quorate.service", "completions/quorate.bash", "completions/_quorate", "completions/quorate.fish"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Size() == 0 {
 			t.Errorf("%s is missing or empty: %v", name, err)
 		}

@@ -99,7 +99,7 @@ function step({step: s}) {
     el("h2", "Next step"),
     el("p", prose(s.detail || capital(s.action) + ".")),
     s.commands && el("pre", s.commands),
-    el("p.muted", s.detail && [prose(capital(s.action)), ": "], el("code", s.source))]);
+    el("p.muted", s.detail && [prose(capital(s.action)), ": "], Object.assign(el("a", s.source), {href: "page/" + s.source}))]);
 }
 
 function roll({status: {roll: r}, members}) {
