@@ -16,16 +16,8 @@
 #size: 3
 
 # The object store for the ledger and backups. Without one there are no backups.
-#store: s3://my-bucket?prefix=etcd&region=eu-central-1
+#store: s3://my-bucket?region=eu-central-1
 
-# TLS for clients and the agent's API. The user quorate must be able to read the files.
-#cert-file: /etc/quorate/tls/node.crt
-#key-file: /etc/quorate/tls/node.key
-#trusted-ca-file: /etc/quorate/tls/ca.crt
-#client-cert-auth: true
-
-# TLS between members.
-#peer-cert-file: /etc/quorate/tls/node.crt
-#peer-key-file: /etc/quorate/tls/node.key
-#peer-trusted-ca-file: /etc/quorate/tls/ca.crt
-#peer-client-cert-auth: true
+# Mutual TLS on every port: a copy of the directory that `quorate tls init` writes,
+# readable by the user quorate. For your own CA, see `quorate manual tls`.
+#tls-dir: /etc/quorate/tls

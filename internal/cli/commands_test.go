@@ -272,6 +272,7 @@ func TestHelpAndCompletion(t *testing.T) {
 	for line, want := range map[string]string{
 		"help": "Usage: quorate <command>", "help backup list": "Usage: quorate backup list", "help elastic-etcd": "--join-strategy", "elastic-etcd -h": "Usage: elastic-etcd",
 		"__complete help backup pr": "prune\n", "__complete status -o j": "json\n", "__complete dev --base": "--base-port\n", "__complete completion f": "fish\n",
+		"proxy --help": "none ($QUORATE_CONFIG)", "status --help": "/etc/quorate/config.yaml",
 		"completion zsh": "#compdef quorate\n", "journal --keep_it": "unknown flag --keep-it",
 		"cloud-init --peers=a=h --data_dir=/srv/a_b": "data-dir: /srv/a_b",
 	} {

@@ -36,7 +36,7 @@ type cli struct {
 	Dev   devCmd   `cmd:"" group:"Run" brief:"Run a cluster on this machine, to try it and break it" help:"Run a cluster on this machine, to try quorate and break it."`
 	Run   runCmd   `cmd:"" group:"Run" brief:"Run the agent and its etcd on this node" help:"Run the agent, which starts and supervises this node's etcd."`
 	TLS   tlsCmd   `cmd:"" name:"tls" group:"Run" brief:"Create certificate authorities, and issue certificates" help:"Create the cluster's certificate authorities, and issue certificates."`
-	Proxy proxyCmd `cmd:"" group:"Run" brief:"Serve the whole cluster on one local address" help:"Serve the whole cluster on one local address, for clients that take only one."`
+	Proxy proxyCmd `cmd:"" group:"Run" set:"config_default=none" brief:"Serve the whole cluster on one local address" help:"Serve the whole cluster on one local address, for clients that take only one."`
 
 	Status  statusCmd  `cmd:"" group:"Inspect" brief:"Show the cluster's health" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
 	Explain explainCmd `cmd:"" group:"Inspect" brief:"Show what a node does, and why" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`

@@ -36,7 +36,7 @@ func needsSystemFile(k *kong.Context) bool {
 // nodeFile gives an operating command --config. A flag takes its value from the file if it
 // has a `key` tag, or the name and variable of a key.
 type nodeFile struct {
-	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: the installed service's, such as /etc/quorate/config.yaml, if the command would otherwise find no cluster."`
+	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: ${config_default=the installed service's, such as /etc/quorate/config.yaml, if the command would otherwise find no cluster}."`
 	// inherited are the flags that were set from the file.
 	inherited map[string]bool
 }
