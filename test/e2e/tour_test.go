@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -14,8 +15,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestTour runs the README's commands in one directory. Only the ports differ, so that
-// the test does not meet an etcd or an agent of this machine.
+// TestTour runs the dev commands in one directory, and then pastes the README's tour. The ports
+// differ, so that the test does not meet an etcd or an agent of this machine.
 func TestTour(t *testing.T) {
 	t.Parallel()
 	const port = 25379
@@ -68,6 +69,21 @@ func TestTour(t *testing.T) {
 	until("status", "3/3", "\nn4 ")
 	until("dev status", "3/3", "\nn4 ")
 	until("backup verify", "good")
+	r.wantValue(etcd, "hello", "world")
+
+	readme, err := os.ReadFile("../../README.md")
+	must(t, err)
+	_, tour, _ := strings.Cut(string(readme), "## Break it")
+	_, tour, _ = strings.Cut(tour, "```sh\n")
+	tour, _, _ = strings.Cut(tour, "```")
+	tour = strings.NewReplacer("bin/quorate", program, "n1", "n2", "n4", "n5", ":2408", fmt.Sprint(":", port+39)).Replace(tour) // n1 is gone already
+	paste := exec.Command("timeout", "120", "sh", "-ec", tour)
+	paste.Dir, paste.Env = r.dir, dev.Env
+	shown, err := paste.CombinedOutput()
+	last := string(shown[max(0, bytes.LastIndex(shown, []byte("cluster dev  "))):])
+	if err != nil || !strings.Contains(last, "3/3") || !strings.Contains(last, "\nn5 ") || strings.Contains(last, "\nn2 ") {
+		t.Errorf("the tour does not end with the repaired cluster: %v\n%s", err, shown)
+	}
 	r.wantValue(etcd, "hello", "world")
 
 	must(t, says("dev down", "stopped"))
