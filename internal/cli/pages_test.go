@@ -22,7 +22,7 @@ var theirFlags = []string{
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-count",
 	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-", "--no-healthcheck", "--volumes",
 	"--set", "--force-conflicts", "--reuse-values", "--from-literal",
-	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password",
+	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--command-timeout",
 	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
 	"--watch-progress-notify-interval", "--etcd-servers", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile",
 }
