@@ -1,8 +1,13 @@
 # `make build` and `make test` need only Go. CONTRIBUTING.md describes the test targets.
 GO      ?= go
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 BIN     := bin/quorate
 TOOLS   := $(CURDIR)/.tools
+
+# The version is the release's number on its tag and without git. Elsewhere the commit follows it.
+RELEASE := $(shell sed -n 's/^const thisRelease = "\(.*\)"/\1/p' internal/cli/version.go)
+COMMIT  := $(shell git describe --tags --match 'v$(RELEASE)' --exact-match --dirty 2>/dev/null | grep -qx 'v$(RELEASE)' || \
+	git describe --always --exclude '*' --abbrev=12 --dirty=.dirty 2>/dev/null)
+VERSION ?= $(RELEASE)$(if $(COMMIT),+g$(COMMIT))
 
 # One setting for all targets, so that they share the build cache. Only -race needs cgo.
 export CGO_ENABLED := 0

@@ -1,4 +1,4 @@
-# `make dist` writes the release files to $(DIST); docs/install.md describes them.
+# `make dist` writes the release files to $(DIST); docs/start/install.md describes them.
 # Each platform compiles all dependencies once, which takes minutes.
 DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64

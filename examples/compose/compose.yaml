@@ -1,5 +1,5 @@
 # A three-node cluster on one machine, to try quorate or to develop against.
-# docs/install.md says how to build the image and start it.
+# docs/start/install.md says how to build the image and start it.
 name: quorate
 
 x-node: &node

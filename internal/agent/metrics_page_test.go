@@ -52,10 +52,10 @@ func TestReleasedMetrics(t *testing.T) {
 	released.Check(t, "metrics", names)
 }
 
-// TestMetricsPage: docs/metrics.md lists every metric of ours, in its own words, and no
+// TestMetricsPage: docs/monitor/metrics.md lists every metric of ours, in its own words, and no
 // other.
 func TestMetricsPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/monitor/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -289,10 +290,23 @@ func TestHelpAndCompletion(t *testing.T) {
 }
 
 func TestVersionOf(t *testing.T) {
-	for _, c := range [][3]string{{"dev", "v1.2.3", "v1.2.3"}, {"dev", "(devel)", "dev"}, {"dev", "", "dev"}, {"1.0", "v1.2.3", "1.0"}} {
+	for _, c := range [][3]string{
+		{"dev", "v" + thisRelease, thisRelease},
+		{"dev", "v0.0.0-20260102030405-628f6376872f", thisRelease + "+dev"},
+		{"dev", "(devel)", thisRelease + "+dev"},
+		{"1.0", "v1.2.3", "1.0"},
+	} {
 		if got := versionOf(c[0], &debug.BuildInfo{Main: debug.Module{Version: c[1]}}); got != c[2] {
 			t.Errorf("%q: %s", c, got)
 		}
+	}
+}
+
+func TestChangelogNamesThisRelease(t *testing.T) {
+	text, err := os.ReadFile("../../CHANGELOG.md")
+	must(t, err)
+	if newest := regexp.MustCompile(`(?m)^## (\d\S*)`).FindSubmatch(text); newest == nil || string(newest[1]) != thisRelease {
+		t.Errorf("the changelog's newest release is %q, and the binary's is %s", newest, thisRelease)
 	}
 }
 

@@ -47,7 +47,7 @@ var examples = map[string][]string{
 	"ready":          {"quorate ready"},
 
 	"roll":    {"quorate roll --plan", `quorate roll --reason "new etcd flags"`},
-	"upgrade": {"quorate upgrade --plan", "quorate upgrade --to 3.7.3"},
+	"upgrade": {"quorate upgrade --plan", "quorate upgrade --to 3.7.5"},
 	"leave":   {"quorate leave --agent 10.0.0.3", "quorate leave --agent 10.0.0.3 --undo"},
 	"pause":   {`quorate pause --for 1h --reason "storage migration"`},
 	"resume":  {"quorate resume"},

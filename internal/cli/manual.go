@@ -19,7 +19,7 @@ func (c *manualCmd) Run(out io.Writer) error {
 		return listPages(out)
 	}
 	name, anchor, _ := strings.Cut(strings.TrimPrefix(c.Page, "docs/"), "#")
-	raw, err := docs.Files.ReadFile(strings.TrimSuffix(name, ".md") + ".md")
+	raw, err := docs.Files.ReadFile(docs.Find(name))
 	if err != nil {
 		return input.Bad(fmt.Errorf("page: there is no page %q; `quorate manual` lists them", name))
 	}
@@ -38,7 +38,7 @@ func listPages(out io.Writer) error {
 		raw, _ := docs.Files.ReadFile(name) // embedded
 		_, title, _ := strings.Cut(string(raw), "# ")
 		title, _, _ = strings.Cut(title, "\n")
-		if _, err := fmt.Fprintf(out, "%-25s %s\n", strings.TrimSuffix(name, ".md"), title); err != nil {
+		if _, err := fmt.Fprintf(out, "%-26s %s\n", strings.TrimSuffix(name, ".md"), title); err != nil {
 			return err
 		}
 	}

@@ -1,13 +1,16 @@
 package cli
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
 
 func TestManual(t *testing.T) {
 	for _, c := range []struct{ page, want, not string }{
-		{"", "runbook                   Runbook\n", "docs.go"},
+		{"", "runbook                    Runbook\n", "\npeers "},
+		{"tls", "## Renew a certificate", "Moved"},
+		{"concepts", "# Concepts", "# Runbook"},
 		{"runbook", "## Status codes", "# Concepts"},
 		{"reference/cli.md", "## quorate run", "# Runbook"},
 		{"docs/runbook.md#no-quorum", "quorate recover --lost b,c", "## Every disk is lost"},
@@ -24,5 +27,21 @@ func TestManual(t *testing.T) {
 	}
 	if got := section("# A\n```sh\n# B\n```\ntext\n# C\n", "a"); got != "# A\n```sh\n# B\n```\ntext\n" {
 		t.Errorf("a comment in code ends the section: %q", got)
+	}
+}
+
+// TestReleasedLinks: the paths that released binaries and alert rules print still lead to their sections.
+func TestReleasedLinks(t *testing.T) {
+	for _, link := range strings.Fields(`disks.md#cloned-disks disks.md#histories dns.md#commands install.md metrics.md peers.md
+		tls.md#certificate-requirements tls.md#renew-a-certificate runbook.md#a-member-is-unhealthy runbook.md#a-node-does-not-join
+		runbook.md#a-rolling-restart-is-stuck runbook.md#backups-are-failing runbook.md#bootstrap-is-stuck runbook.md#etcd-alarms
+		runbook.md#no-quorum runbook.md#status-codes`) {
+		file, _, _ := strings.Cut(link, "#")
+		if _, err := os.Stat("../../docs/" + file); err != nil {
+			t.Error(err)
+		}
+		if out, errOut, err := quorate("manual", "docs/"+link); err != nil || !strings.HasPrefix(out, "#") {
+			t.Errorf("%s: %s%s", link, out, errOut)
+		}
 	}
 }

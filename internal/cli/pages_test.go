@@ -2,13 +2,14 @@ package cli
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/quorate/quorate/docs"
 	"github.com/quorate/quorate/internal/config"
 )
 
@@ -20,7 +21,6 @@ var theirFlags = []string{
 	"--destination-cidr-block", "--logical-resource-id", "--peer-region", "--peer-vpc-id", "--route-table-id", "--stack-name", "--vpc-id", "--vpc-peering-connection-id", "--key-id", "--query", "--output",
 	"--advertise-client-urls", "--initial-advertise-peer-urls", "--listen-client-urls", "--listen-client-http-urls", "--listen-peer-urls", "--initial-cluster-state", "--initial-cluster-token",
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-count",
-	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-", "--no-healthcheck", "--volumes",
 	"--set", "--force-conflicts", "--reuse-values", "--from-literal",
 	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--command-timeout",
 	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
@@ -47,18 +47,17 @@ func TestPagesFlags(t *testing.T) {
 		}
 	}
 	walk(parser.Model.Node)
-	pages, err := filepath.Glob("../../docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("docs: %v, %v", pages, err)
-	}
-	for _, page := range append(pages, "../../README.md") {
-		raw, err := os.ReadFile(page)
+	for _, page := range append(docs.Pages(), "../README.md") {
+		raw, err := os.ReadFile("../../docs/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
+		if strings.HasPrefix(page, "reference/c") { // generated from the flags themselves
+			continue
+		}
 		for _, flag := range regexp.MustCompile(`--[a-z][a-z0-9-]+`).FindAllString(string(raw), -1) {
 			if !known[flag] && !slices.Contains(theirFlags, flag) {
-				t.Errorf("%s names %s: there is no such flag", filepath.Base(page), flag)
+				t.Errorf("%s names %s: there is no such flag", page, flag)
 			}
 		}
 	}

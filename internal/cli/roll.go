@@ -50,7 +50,7 @@ func (c *upgradeCmd) Run(ctx context.Context, to streams) error {
 	if c.To != nil {
 		to, err := cluster.ParseVersion(*c.To)
 		if err != nil || to.String() != strings.TrimPrefix(*c.To, "v") {
-			return input.Bad(fmt.Errorf("to: %q: want a version such as 3.7.3", *c.To))
+			return input.Bad(fmt.Errorf("to: %q: want a version such as 3.7.5", *c.To))
 		}
 		q.To = to
 	}

@@ -5,20 +5,25 @@ import (
 	"io"
 	"runtime"
 	"runtime/debug"
-	"strings"
 
 	etcdversion "go.etcd.io/etcd/api/v3/version"
 )
 
-// version is quorate's own. Main sets it.
-var version = "dev"
+// thisRelease is the release that this source is, or follows. The Makefile reads this line.
+const thisRelease = "0.1.0"
 
-// versionOf prefers the version that the linker set, then the module's, which `go install` records.
+// version is quorate's own. Main sets it.
+var version = thisRelease + "+dev"
+
+// versionOf prefers the version that the linker set, then the module's tag, which `go install` records.
 func versionOf(linked string, info *debug.BuildInfo) string {
-	if linked == "dev" && info != nil && strings.HasPrefix(info.Main.Version, "v") {
-		return info.Main.Version
+	switch {
+	case linked != "dev":
+		return linked
+	case info != nil && info.Main.Version == "v"+thisRelease:
+		return thisRelease
 	}
-	return linked
+	return thisRelease + "+dev"
 }
 
 type versionCmd struct{ report }

@@ -40,12 +40,12 @@ func TestOffersOfADirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33 3.7.3")
+	wantOffers(t, o, "3.5.33 3.7.5")
 	etcdbin.Add(t, dir, etcdbin.V36)
 	if err := o.Refresh(limit(t)); err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.5.33 3.6.14 3.7.3")
+	wantOffers(t, o, "3.5.33 3.6.14 3.7.5")
 	if c, ok := o.Exact(Version{Major: 3, Minor: 6, Patch: 14}); !ok || c.Binary.Path != filepath.Join(dir, "3.6.14", "etcd") {
 		t.Errorf("3.6.14: %v %v", c, ok)
 	}
@@ -77,7 +77,7 @@ func TestTakeFlags(t *testing.T) {
 			t.Errorf("%s runs, and 3.5 does not know it: %v", ran, err)
 		}
 	}
-	for want, flags := range map[string][]string{"3.5.33 3.7.3": {"--snapshot-count=7"}, "3.7.3": gates} {
+	for want, flags := range map[string][]string{"3.5.33 3.7.5": {"--snapshot-count=7"}, "3.7.5": gates} {
 		if err := o.TakeFlags(limit(t), sevenThree, flags); err != nil {
 			t.Error(err)
 		}
@@ -136,7 +136,7 @@ func TestOffersNameTheFlagAndTheVersion(t *testing.T) {
 		t.Errorf("unfit: %s", all)
 	}
 	_, err = OpenOffers(limit(t), BuiltInSpec, t.TempDir(), flags)
-	if err == nil || !strings.Contains(err.Error(), "etcd 3.7.3: reading the version of") || strings.Count(err.Error(), "etcd-flags:") != 2 {
+	if err == nil || !strings.Contains(err.Error(), "etcd 3.7.5: reading the version of") || strings.Count(err.Error(), "etcd-flags:") != 2 {
 		t.Errorf("built in: %v; want both flags named", err)
 	}
 }
@@ -146,7 +146,7 @@ func TestOffersOfOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantOffers(t, o, "3.7.3")
+	wantOffers(t, o, "3.7.5")
 	if o, err = OpenOffers(limit(t), etcdbin.Etcd(t, etcdbin.V35), t.TempDir(), nil); err != nil {
 		t.Fatal(err)
 	}

@@ -157,6 +157,6 @@ func probeContent(key string, writer int) []byte {
 }
 
 func (l *Ledger) unconditional(evidence string) error {
-	return fmt.Errorf("%w: store %s: %s, so two clusters could start; upgrade the store's server or use another store (see docs/stores.md)",
+	return fmt.Errorf("%w: store %s: %s, so two clusters could start; upgrade the store's server or use another store (see docs/configure/object-stores.md)",
 		ErrUnconditional, l.store, evidence)
 }

@@ -40,7 +40,7 @@ func TestManual(t *testing.T) {
 	if page := served[manualPath+"runbook.md"]; !strings.Contains(page, "<td><code>quorum_lost</code></td>") {
 		t.Errorf("the runbook has no table of codes:\n%s", page)
 	}
-	if page := served[manualPath+"install.md"]; !strings.Contains(page, "examples/compose/compose.yaml") {
+	if page := served[manualPath+"start/install.md"]; !strings.Contains(page, "examples/compose/compose.yaml") {
 		t.Error("a link to a file outside the manual has lost its text")
 	}
 	for _, name := range []string{"", "docs.go", "reference", "none.md", "../go.mod"} {

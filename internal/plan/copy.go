@@ -151,7 +151,7 @@ func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
 	switch ours, other := own.Identity(), theirs.Identity(); {
 	case own.Epoch == 0:
 	case ours != "" && other != "" && ours != other:
-		return "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/second-store.md"
+		return "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/backup/second-store.md"
 	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, theirs.Epoch > own.Epoch && theirs.Takeovers < takeovers:
 		return fmt.Sprintf("it holds another epoch %d, which %s began; save what you need from it, and empty it", theirs.Epoch, theirs.By)
 	}

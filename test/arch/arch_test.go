@@ -250,32 +250,6 @@ func TestArchitecturePage(t *testing.T) {
 	}
 }
 
-// TestPages: what the pages for users link to is there, and so is each test that
-// they name as their proof.
-func TestPages(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	if err != nil || len(pages) == 0 {
-		t.Fatalf("docs: %v, %v", pages, err)
-	}
-	known := symbols(t)
-	for _, page := range append(pages, filepath.Join(root, "README.md")) {
-		raw, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, link := range regexp.MustCompile(`\]\(([^)#:]+)[^):]*\)`).FindAllStringSubmatch(string(raw), -1) {
-			if _, err := os.Stat(filepath.Join(filepath.Dir(page), link[1])); err != nil {
-				t.Errorf("%s links to %s: there is none", page, link[1])
-			}
-		}
-		for _, test := range regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(string(raw), -1) {
-			if !known[test[1]] {
-				t.Errorf("%s names %s: there is no such test", page, test[1])
-			}
-		}
-	}
-}
-
 // TestInvariantsRunInCI: no test that ARCHITECTURE.md names is only in `make long`.
 func TestInvariantsRunInCI(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "ARCHITECTURE.md"))

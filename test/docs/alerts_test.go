@@ -24,7 +24,7 @@ func TestAlerts(t *testing.T) {
 			t.Errorf("%s fires in no test", name)
 		}
 	}
-	metrics := read(t, "docs/metrics.md")
+	metrics := read(t, "docs/monitor/metrics.md")
 	for _, name := range find(`\b(quorate_\w+)`, rules+read(t, "examples/monitoring/dashboard.json")) {
 		if !strings.Contains(metrics, "\n| `"+name+"` |") {
 			t.Errorf("there is no metric %s", name)

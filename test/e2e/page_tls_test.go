@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/browser"
 )
 
-// TestPageUnderTLS runs the commands of docs/status.md, and opens the page with what they import.
+// TestPageUnderTLS runs the commands of docs/monitor/status.md, and opens the page with what they import.
 func TestPageUnderTLS(t *testing.T) {
 	t.Parallel()
 	apt.Need(t, "/usr/bin/pk12util", "libnss3-tools")
@@ -24,12 +24,12 @@ func TestPageUnderTLS(t *testing.T) {
 	a.start("--size", "1", "--tls-dir", ca)
 	r.secureVoters(r.issued(ca, "viewer", "probe"), a)
 
-	page, err := os.ReadFile("../../docs/status.md")
+	page, err := os.ReadFile("../../docs/monitor/status.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n### Under TLS\n")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 2)
 	if len(blocks) != 2 {
-		t.Fatalf("docs/status.md has %d blocks of commands under the heading, want 2", len(blocks))
+		t.Fatalf("docs/monitor/status.md has %d blocks of commands under the heading, want 2", len(blocks))
 	}
 	// The test starts the browser itself, in its own home directory.
 	script := strings.NewReplacer("quorate tls", program+" tls", "/etc/quorate/tls", ca, "$PWD/browser", "$HOME", "chromium ", "true ").Replace(blocks[0][1] + blocks[1][1])

@@ -115,11 +115,11 @@ func TestRolledBack(t *testing.T) {
 		}
 		return err
 	})
-	if want := "upgrade etcd from 3.6.14 to 3.7.3"; code != 0 || !strings.Contains(out, want) || strings.Count(out, "restart ") != 3 || strings.Count(out, "backup") != 1 {
+	if want := "upgrade etcd from 3.6.14 to 3.7.5"; code != 0 || !strings.Contains(out, want) || strings.Count(out, "restart ") != 3 || strings.Count(out, "backup") != 1 {
 		t.Errorf("exit code %d, want %q, a backup and three restarts:\n%s", code, want, out)
 	}
 	out, code = a.roll("upgrade", "--to", etcdbin.V37).end()
-	if code != 1 || !strings.Contains(out, "roll 1 has failed: "+bad.name+": etcd 3.7.3: ") || !strings.Contains(out, "ordered as roll 1;") {
+	if code != 1 || !strings.Contains(out, "roll 1 has failed: "+bad.name+": etcd 3.7.5: ") || !strings.Contains(out, "ordered as roll 1;") {
 		t.Errorf("exit code %d, want that %s has failed in roll 1:\n%s", code, bad.name, out)
 	}
 	t.Log(out)
@@ -138,7 +138,7 @@ func TestRolledBack(t *testing.T) {
 		}
 		return err
 	})
-	if table, _, _ := r.quorate("status", a.agentFlag()); !strings.Contains(table, "roll 1 (upgrade to 3.7.3) failed") {
+	if table, _, _ := r.quorate("status", a.agentFlag()); !strings.Contains(table, "roll 1 (upgrade to 3.7.5) failed") {
 		t.Errorf("status does not tell of roll 1:\n%s", table)
 	}
 }

@@ -66,7 +66,7 @@ func TestUpgradeInPlace(t *testing.T) {
 	for _, h := range []*host{a, b, c} {
 		h.versions(etcdbin.V35, etcdbin.V36, etcdbin.V37)
 	}
-	r.plans(a, etcdbin.V37, 0, "from 3.4", "as 3.5.33", "as 3.6.14", "as 3.7.3")
+	r.plans(a, etcdbin.V37, 0, "from 3.4", "as 3.5.33", "as 3.6.14", "as 3.7.5")
 	// In CI, TestNoRequestFailsInAnUpgrade covers the downgrades.
 	for i, to := range []string{etcdbin.V37, etcdbin.V36, etcdbin.V35}[:tier.Pick(1, 3)] {
 		prefix := fmt.Sprintf("u%d/", i)
@@ -201,7 +201,7 @@ func TestDowngradeRefused(t *testing.T) {
 	a.start("--etcd", a.versions(etcdbin.OldV35, etcdbin.V35, etcdbin.V36, etcdbin.V37))
 	r.voters(60*time.Second, "a")
 	r.runs(10*time.Second, etcdbin.V37, "a") // founded as the newest
-	r.plans(a, etcdbin.V35, 3, "3.7.3 to 3.5.33 is more than one minor version down")
+	r.plans(a, etcdbin.V35, 3, "3.7.5 to 3.5.33 is more than one minor version down")
 	r.plans(a, etcdbin.V36, 0, "as 3.6.14")
 	if text, code := r.upgrade(a, 4*time.Minute, "--to", etcdbin.V36, "--yes"); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, text)
@@ -234,7 +234,7 @@ func TestUpgradeRefused(t *testing.T) {
 	for _, h := range all {
 		h.versions(etcdbin.V35, etcdbin.V37)
 	}
-	r.plans(b, etcdbin.V37, 0, "as 3.5.33", "as 3.6.14", "as 3.7.3")
+	r.plans(b, etcdbin.V37, 0, "as 3.5.33", "as 3.6.14", "as 3.7.5")
 
 	resp, err := http.PostForm(c.url(2379)+"/v2/keys/queue", url.Values{"value": {"x"}})
 	must(t, err)

@@ -81,7 +81,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 	r.runs(10*time.Second, etcdbin.V35, "a")
 	r.eventually(30*time.Second, "a tells what it could run", func() error {
 		rep, err := a.report()
-		if err == nil && fmt.Sprint(rep.Offers) != "[3.5.33 3.6.14 3.7.3]" {
+		if err == nil && fmt.Sprint(rep.Offers) != "[3.5.33 3.6.14 3.7.5]" {
 			err = fmt.Errorf("offers %v", rep.Offers)
 		}
 		return err
@@ -97,7 +97,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 	d.crash()
 	r.list("a", "b", "e")
 	e.start("--etcd", e.versions(etcdbin.V37))
-	e.says(60*time.Second, "the cluster runs etcd 3.5.33, and --etcd provides 3.7.3: a joining node needs the cluster's minor version or the next")
+	e.says(60*time.Second, "the cluster runs etcd 3.5.33, and --etcd provides 3.7.5: a joining node needs the cluster's minor version or the next")
 	if pid := e.etcdPID(); pid != 0 {
 		t.Errorf("an etcd runs, pid %d", pid)
 	}
@@ -108,7 +108,7 @@ func TestJoinersRunWhatTheClusterRuns(t *testing.T) {
 
 	// From there on it takes its turns like any other.
 	b.versions(etcdbin.V36, etcdbin.V37)
-	r.plans(a, etcdbin.V37, 0, "as 3.6.14", "as 3.7.3")
+	r.plans(a, etcdbin.V37, 0, "as 3.6.14", "as 3.7.5")
 	if text, code := r.upgrade(a, 6*time.Minute, "--to", etcdbin.V37, "--yes"); code != 0 {
 		t.Errorf("exit code %d\n%s", code, text)
 	}

@@ -77,7 +77,7 @@ func (f *fleet) oneFounding(inRegions int) {
 	}
 }
 
-// migrates follows docs/multi-region.md, the earlier system's migration without an
+// migrates follows docs/deploy/regions.md, the earlier system's migration without an
 // outage and without a new epoch: the agents of the first region are
 // told of both regions, one after the other, and then the second region's
 // machines start.

@@ -32,7 +32,7 @@ func TestAWS(t *testing.T) {
 		// Debian has no dnf, which must not stop the setup.
 		contains(t, h.sh("cat /var/log/quorate-setup.log"), "dnf: command not found", "could not install amazon-ssm-agent")
 		h.want("id -u quorate; id -g quorate; ps -o user= -p "+agentPID, "2379\n2379\nquorate")
-		contains(t, h.sh(documented(t, "aws.md", "ssm start-session", "aws ssm", "# aws ssm")), "voters 3/3 healthy")
+		contains(t, h.sh(documented(t, "deploy/aws.md", "ssm start-session", "aws ssm", "# aws ssm")), "voters 3/3 healthy")
 		h.commandsWork("sudo quorate")
 		h.commandsWork("sudo /usr/local/bin/quoratectl")
 		a.underWrites(all, func() { a.rebootLeader(all) })

@@ -35,7 +35,7 @@ func TestCloudInit(t *testing.T) {
 	scene(t, func(s *site) {
 		w := s.workstation()
 		url, certificate := s.serveFiles(w.root + "/home/op/bin")
-		userData := w.sh(documented(t, "cloud-init.md", "quorate cloud-init",
+		userData := w.sh(documented(t, "deploy/cloud-init.md", "quorate cloud-init",
 			"https://example.org", url, "dns+srv://example.org", peers, "s3://my-bucket", "'"+s3Store+"'") + "cat user-data")
 		all := []*host{s.newHost("a"), s.newHost("b"), s.newHost("c")}
 		for _, h := range all {

@@ -21,14 +21,14 @@ const (
 	etcdPID  = "$(sudo jq .pid /var/lib/quorate/etcd.pid.json)"
 )
 
-// installDeb follows docs/install.md. Its editor adds settings to the configuration, and before runs ahead of the start.
+// installDeb follows docs/start/install.md. Its editor adds settings to the configuration, and before runs ahead of the start.
 func (h *host) installDeb(settings, before string) {
 	h.t.Helper()
 	h.write("/home/op/settings", settings)
 	h.write("/home/op/credentials", credentials)
 	h.write("/usr/local/bin/edit", "#!/bin/sh\nfor file; do :; done; cat /home/op/settings >>\"$file\"\n") // the last argument
 	h.sh("sudo chmod +x /usr/local/bin/edit; export EDITOR=edit; ln -s /dist/" + artifact(".deb") + " .\n" +
-		documented(h.t, "install.md", "sudoedit", "sudo systemctl enable", "sudo install -m600 credentials /etc/quorate/environment\n"+before+"\nsudo systemctl enable"))
+		documented(h.t, "start/install.md", "sudoedit", "sudo systemctl enable", "sudo install -m600 credentials /etc/quorate/environment\n"+before+"\nsudo systemctl enable"))
 }
 
 // healthy waits until each host is ready, and sees a healthy cluster of them all.

@@ -21,7 +21,7 @@ func TestCompose(t *testing.T) {
 		s.run("chroot", h.root, "usermod", "-aG", "docker", "op")
 		boot(h)
 		h.until("docker info")
-		start := documented(t, "install.md", "docker compose", "=TAG", "="+version)
+		start := documented(t, "start/install.md", "docker compose", "=TAG", "="+version)
 		contains(t, h.sh("ln -s /dist dist\n"+start), "voters 3/3 healthy")
 
 		const compose = "QUORATE_TAG=" + version + " docker compose -f examples/compose/compose.yaml "

@@ -17,9 +17,9 @@ const (
 	leftOver   = "ps -o pid=,args= -u quorate || true"
 )
 
-// allowShare applies the override of docs/install.md, as `systemctl edit` would.
+// allowShare applies the override of docs/start/install.md, as `systemctl edit` would.
 func (h *host) allowShare() {
-	h.write("/etc/systemd/system/quorate.service.d/override.conf", documented(h.t, "install.md", "ReadWritePaths"))
+	h.write("/etc/systemd/system/quorate.service.d/override.conf", documented(h.t, "start/install.md", "ReadWritePaths"))
 }
 
 // TestStopAfterACrash: etcd outlives its agent's crash, but not a stop of the service.

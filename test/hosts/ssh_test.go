@@ -20,10 +20,10 @@ func (s *site) workstation() *host {
 	return w
 }
 
-// deployment returns the first example of docs/ssh.md, with more flags for deploy.
+// deployment returns the first example of docs/deploy/ssh.md, with more flags for deploy.
 func deployment(t *testing.T, flags string) string {
 	return "export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") +
-		"\n" + documented(t, "ssh.md", "ssh deploy", "s3://my-bucket?prefix=etcd", s3Store, "--accept-new", "--accept-new "+flags)
+		"\n" + documented(t, "deploy/ssh.md", "ssh deploy", "s3://my-bucket?prefix=etcd", s3Store, "--accept-new", "--accept-new "+flags)
 }
 
 // TestSSH: a cluster is deployed, survives its leader's reboot, gets a new binary, rejects a broken one and is destroyed.

@@ -28,7 +28,7 @@ const (
 	OldV35 = "3.5.21"
 	V35    = "3.5.33" // the newest patch of its minor that may go to the next one, like those below
 	V36    = "3.6.14"
-	V37    = "3.7.3"
+	V37    = "3.7.5"
 )
 
 // buildLimit bounds one build, of which a loaded machine has needed five minutes.
