@@ -12,11 +12,14 @@ VERSION ?= $(RELEASE)$(if $(COMMIT),+g$(COMMIT))
 # One setting for all targets, so that they share the build cache. Only -race needs cgo.
 export CGO_ENABLED := 0
 
-.PHONY: build dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
+.PHONY: build version dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
 .PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
+
+version: ## the version that a build would get
+	@echo $(VERSION)
 
 dev: build ## a 3-member cluster on this machine; Ctrl-C stops it, the data stays
 	$(BIN) dev
@@ -126,11 +129,12 @@ bench-recovery: test-deps ## the table of backups and recovery alone
 	@mkdir -p .tools && : > $(TABLE)
 	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|TotalLoss|Survivor|LossWindow|BySize|Restore|Replay'; s=$$?; $(PRINT); exit $$s
 
-# staticcheck, govulncheck and gotestsum are built from their modules into .tools.
-lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck ## gofmt, vet, staticcheck, architecture, known vulnerabilities
+# staticcheck, govulncheck, actionlint and gotestsum are built from their modules into .tools.
+lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck $(TOOLS)/actionlint ## gofmt, vet, staticcheck, workflows, architecture, known vulnerabilities
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 	$(GO) vet -tags $(ALL_TAGS) ./...
 	$(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
+	$(TOOLS)/actionlint
 	$(GO) test ./test/arch
 	@.ci/govulncheck $(TOOLS)/govulncheck
 
@@ -142,6 +146,9 @@ $(TOOLS)/gotestsum:
 
 $(TOOLS)/staticcheck:
 	GOBIN=$(TOOLS) $(GO) install honnef.co/go/tools/cmd/staticcheck@v0.7.0
+
+$(TOOLS)/actionlint:
+	GOBIN=$(TOOLS) $(GO) install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 $(TOOLS)/govulncheck:
 	GOBIN=$(TOOLS) $(GO) install golang.org/x/vuln/cmd/govulncheck@v1.1.4

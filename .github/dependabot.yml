@@ -1,0 +1,17 @@
+version: 2
+updates:
+  - package-ecosystem: gomod
+    directories: [/, /packaging/pack]
+    schedule:
+      interval: weekly
+    groups:
+      # These must move together, and need "A new etcd version" in CONTRIBUTING.md.
+      etcd:
+        patterns: ['go.etcd.io/*']
+      others:
+        patterns: ['*']
+        exclude-patterns: ['go.etcd.io/*']
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: monthly

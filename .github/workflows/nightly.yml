@@ -1,0 +1,41 @@
+# Runs each long target, and the chaos seeds, on a machine of its own.
+name: Nightly
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  list:
+    runs-on: ubuntu-latest
+    outputs:
+      targets: ${{ steps.list.outputs.targets }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: list
+        run: echo "targets=$(make -s long-list | jq -Rnc '[inputs, "chaos", "vulnerabilities"]')" >> "$GITHUB_OUTPUT"
+  long:
+    needs: list
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init # for mounts, network namespaces and systemd
+      volumes: [/tmp, /root/.cache] # overlays cannot be mounted on the container's own
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        target: ${{ fromJSON(needs.list.outputs.targets) }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+      - run: make "$TARGET"
+        env:
+          TARGET: ${{ matrix.target }}
