@@ -160,7 +160,7 @@ func TestWithoutAQuorum(t *testing.T) {
 		return nil
 	})
 	port, err := ProbePeerPort(limit(t), a.peerURL(), TLSFiles{})
-	if self := a.status(); err != nil || port.ClusterID != self.ClusterID || len(port.Members) != 2 || port.Version != sevenThree.String() {
+	if self := a.status(); err != nil || port.ClusterID != self.ClusterID || len(port.Members) != 2 || port.Version != builtInVersion.String() {
 		t.Errorf("ProbePeerPort: %+v, %v; status %+v", port, err, self)
 	}
 	if _, err := ProbePeerPort(limit(t), b.peerURL(), TLSFiles{}); err == nil {
@@ -199,7 +199,7 @@ func TestReads(t *testing.T) {
 		a.put(fmt.Sprint("key", i), "value")
 	}
 	s := a.status()
-	if !s.Running || s.Version != sevenThree.String() || s.Leader != s.MemberID || s.Term == 0 || s.Applied == 0 || s.Revision != 11 || s.DBSize == 0 || s.DBInUse == 0 || len(s.Errors) != 0 {
+	if !s.Running || s.Version != builtInVersion.String() || s.Leader != s.MemberID || s.Term == 0 || s.Applied == 0 || s.Revision != 11 || s.DBSize == 0 || s.DBInUse == 0 || len(s.Errors) != 0 {
 		t.Errorf("Status: %+v", s)
 	}
 	now, err := a.agent.KeyCount(limit(t), 0)

@@ -38,7 +38,7 @@ func TestCheckOnTheRealBinary(t *testing.T) {
 		{nil, ""},
 		{[]string{"--quota-backend-bytes=8589934592", "--snapshot-count", "5000", "-pre-vote"}, ""},
 		{[]string{"--pre-vote", "false"}, ""},
-		{[]string{"--max-wals=7", "--enable-v2=true"}, "etcd 3.7.3: reading the version of "},
+		{[]string{"--max-wals=7", "--enable-v2=true"}, "etcd " + builtInVersion.String() + ": reading the version of "},
 		{[]string{"--max-wals=7", "--enable-v2=true"}, "unknown flag --enable-v2"},
 		{[]string{"--experimental-initial-corrupt-check"}, "unknown flag --experimental-initial-corrupt-check"},
 		{[]string{"--snapshot-count=many"}, "snapshot-count"},
@@ -48,8 +48,8 @@ func TestCheckOnTheRealBinary(t *testing.T) {
 	for _, c := range cases {
 		v, err := builtIn(t).Check(limit(t), c.flags)
 		switch {
-		case c.wants == "" && (err != nil || v != sevenThree):
-			t.Errorf("Check(%q) = %s, %v; want %s", c.flags, v, err, sevenThree)
+		case c.wants == "" && (err != nil || v != builtInVersion):
+			t.Errorf("Check(%q) = %s, %v; want %s", c.flags, v, err, builtInVersion)
 		case c.wants != "" && (err == nil || !strings.Contains(err.Error(), c.wants)):
 			t.Errorf("Check(%q): %v; want %q in it", c.flags, err, c.wants)
 		}
@@ -72,7 +72,7 @@ func TestCheckBoundsABinaryThatHangs(t *testing.T) {
 func TestArgsAreKnownToTheBinary(t *testing.T) {
 	files := TLSFiles{Cert: "c", Key: "k", CA: "a"}
 	c := Config{Name: "a", DataDir: "/d", AdvertiseHost: "127.0.0.60", ClientPort: 1, PeerPort: 2, Client: files, Peer: files, ClientCertAuth: true}
-	args := Args(sevenThree, c, Start{State: StateNew, InitialCluster: "a=https://127.0.0.60:2", Token: "t", ForceNewCluster: true})
+	args := Args(builtInVersion, c, Start{State: StateNew, InitialCluster: "a=https://127.0.0.60:2", Token: "t", ForceNewCluster: true})
 	if _, err := builtIn(t).Check(limit(t), args); err != nil {
 		t.Error(err)
 	}

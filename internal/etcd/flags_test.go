@@ -49,7 +49,7 @@ func TestArgsWithEverything(t *testing.T) {
 		Extra: []string{"--max-wals", "7", "--pre-vote=false", "--feature-gates=InitialCorruptCheck=false"},
 	}
 	s := Start{State: StateExisting, InitialCluster: "a=https://a.example:12380", Token: "tok"}
-	wantStrings(t, "everything", Args(sevenThree, c, s), []string{
+	wantStrings(t, "everything", Args(builtInVersion, c, s), []string{
 		"--name=a",
 		"--data-dir=/d",
 		"--listen-client-urls=https://[::]:12379",
@@ -78,7 +78,7 @@ func TestArgsWithEverything(t *testing.T) {
 // too, it would be lost, because Env withholds what is a flag.
 func TestTheEnvironmentBeatsADefault(t *testing.T) {
 	c := Config{Name: "a", DataDir: "/d", AdvertiseHost: "h", ClientPort: 1, PeerPort: 2, Environ: []string{"ETCD_FEATURE_GATES=InitialCorruptCheck=false"}}
-	args := Args(sevenThree, c, Start{})
+	args := Args(builtInVersion, c, Start{})
 	if joined := strings.Join(args, " "); strings.Contains(joined, "feature-gates") {
 		t.Errorf("quorate's default stands: %s", joined)
 	}

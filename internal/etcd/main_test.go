@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	etcdversion "go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 	"golang.org/x/sys/unix"
 
@@ -53,7 +54,7 @@ func launchAndHang(dir string, args []string) {
 	select {}
 }
 
-var sevenThree = Version{Major: 3, Minor: 7, Patch: 3}
+var builtInVersion, _ = ParseVersion(etcdversion.Version)
 
 // member is one etcd under test.
 type member struct {
@@ -91,7 +92,7 @@ func (m *member) initialCluster() string { return m.cfg.Name + "=" + m.peerURL()
 // start launches the member; the test's end kills it.
 func (m *member) start(s Start) {
 	m.t.Helper()
-	args := Args(sevenThree, m.cfg, s)
+	args := Args(builtInVersion, m.cfg, s)
 	proc, err := Launch(m.dir, builtIn(m.t), args, Env(os.Environ(), args))
 	if err != nil {
 		m.t.Fatal(err)

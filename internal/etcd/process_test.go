@@ -83,7 +83,7 @@ func TestAdopt(t *testing.T) {
 	for name, spoil := range spoil {
 		t.Run(name, func(t *testing.T) {
 			m := newMember(t, "a", "127.0.0.61")
-			args := Args(sevenThree, m.cfg, Start{State: StateNew, InitialCluster: m.initialCluster(), Token: "t"})
+			args := Args(builtInVersion, m.cfg, Start{State: StateNew, InitialCluster: m.initialCluster(), Token: "t"})
 			pid := launchAndKillTheAgent(t, m.dir, args)
 			t.Cleanup(func() { _ = killPID(pid) }) // in case nobody adopts it
 			m.waitHealthy()

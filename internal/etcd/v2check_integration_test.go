@@ -117,7 +117,7 @@ func wantEtcdutl(t *testing.T, dir, ours string) {
 	}
 }
 
-// TestElderLog: a log that etcd 3.5 began makes 3.7 panic, though 3.6 ran in
+// TestElderLog: a log that etcd 3.5 began makes 3.7.3 panic, though 3.6 ran in
 // between; after a snapshot, and enough entries behind it, it does not.
 func TestElderLog(t *testing.T) {
 	m := newMember(t, "a", "127.0.59.1")
@@ -130,7 +130,7 @@ func TestElderLog(t *testing.T) {
 		t.Fatalf("of a log that 3.5 began: %+v %v", v, err)
 	}
 	m.stop()
-	m.startDoomed(etcdbin.V37)
+	m.startDoomed(etcdbin.OldV37)
 	m.startAs(etcdbin.V36, Start{})
 	for calls := 0; v.Elder() != "" && calls < 100; calls++ { // some 20 are enough
 		if err := m.agent.Propose(limit(t), 500, 8); err != nil {
@@ -144,7 +144,7 @@ func TestElderLog(t *testing.T) {
 		t.Errorf("not elder: %+v", v)
 	}
 	m.stop()
-	m.startAs(etcdbin.V37, Start{})
+	m.startAs(etcdbin.OldV37, Start{})
 	if got := m.status().Revision; got != 1 {
 		t.Errorf("the proposals have changed something: revision %d", got)
 	}
@@ -153,7 +153,7 @@ func TestElderLog(t *testing.T) {
 // startDoomed launches the member as a version that is to end with a panic.
 func (m *member) startDoomed(version string) {
 	m.t.Helper()
-	args := Args(sevenThree, m.cfg, Start{})
+	args := Args(builtInVersion, m.cfg, Start{})
 	proc, err := Launch(m.dir, Binary{Path: etcdbin.Etcd(m.t, version)}, args, Env(nil, args))
 	if err != nil {
 		m.t.Fatal(err)

@@ -58,7 +58,7 @@ func TestOffersOfADirectory(t *testing.T) {
 	if c, ok := o.OfMinor(Version{Major: 3, Minor: 4, Patch: 1}); ok {
 		t.Errorf("3.4: %v", c)
 	}
-	if c := o.Newest(); c.Version != sevenThree {
+	if c := o.Newest(); c.Version != builtInVersion {
 		t.Errorf("newest: %v", c)
 	}
 }
@@ -78,7 +78,7 @@ func TestTakeFlags(t *testing.T) {
 		}
 	}
 	for want, flags := range map[string][]string{"3.5.33 3.7.5": {"--snapshot-count=7"}, "3.7.5": gates} {
-		if err := o.TakeFlags(limit(t), sevenThree, flags); err != nil {
+		if err := o.TakeFlags(limit(t), builtInVersion, flags); err != nil {
 			t.Error(err)
 		}
 		if err := o.Refresh(limit(t)); err != nil {

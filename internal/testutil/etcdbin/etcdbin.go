@@ -28,6 +28,7 @@ const (
 	OldV35 = "3.5.21"
 	V35    = "3.5.33" // the newest patch of its minor that may go to the next one, like those below
 	V36    = "3.6.14"
+	OldV37 = "3.7.3" // panics on the v2 entries that 3.5 wrote
 	V37    = "3.7.5"
 )
 
@@ -97,7 +98,7 @@ func InstallAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range []program{server(OldV35), server(V35), server(V36), server(V37), etcdutl(V35), etcdctl(V37)} {
+	for _, p := range []program{server(OldV35), server(V35), server(V36), server(OldV37), server(V37), etcdutl(V35), etcdctl(V37)} {
 		if _, err := p.build(ctx, cache); err != nil {
 			return fmt.Errorf("building %s %s: %w", p.name, p.version, err)
 		}
