@@ -64,7 +64,7 @@ func TestContract(t *testing.T) {
 	addr, server := startRegistry(t)
 	c := client(t, clientv3.Config{Endpoints: []string{addr}})
 	s, raw := token(t, addr, 2)
-	if !strings.HasPrefix(raw, "etcd://"+addr+"/") || !strings.HasSuffix(raw, "?every=0s") || len(s.token) != 32 {
+	if !strings.HasPrefix(raw, "etcd://"+addr+"/") || !strings.HasSuffix(raw, "?every=0s") || len(s.protocol.token) != 32 {
 		t.Errorf("%q", raw)
 	}
 	if v, err := s.View(t.Context()); err != nil || v.Size != 2 || len(v.Peers) != 0 {
@@ -73,7 +73,7 @@ func TestContract(t *testing.T) {
 	var want cluster.View
 	for _, name := range []string{"z", "a", "m"} { // one more than the size: it joins later
 		must(t, s.Register(t.Context(), name, "http://"+name+".example:2380"))
-		kvs, err := c.Get(t.Context(), root+s.token+membersKey, clientv3.WithPrefix())
+		kvs, err := c.Get(t.Context(), root+s.protocol.token+membersKey, clientv3.WithPrefix())
 		must(t, err)
 		order := slices.MaxFunc(kvs.Kvs, func(a, b *kv) int { return int(a.CreateRevision - b.CreateRevision) }).CreateRevision
 		want.Peers = append(want.Peers, cluster.Peer{ID: name, Name: name, Host: name + ".example", State: cluster.Running,
@@ -125,7 +125,8 @@ func TestUnknownToken(t *testing.T) {
 	c := client(t, clientv3.Config{Endpoints: []string{addr}})
 	s := open(t, "etcd://"+addr+"/not-made?every=0s")
 	_, err := s.View(t.Context())
-	for _, err := range []error{err, s.Register(t.Context(), "a", "http://a:1"), s.Sync(t.Context(), []cluster.Member{{Name: "a", PeerURLs: []string{"http://a:1"}}})} {
+	for _, err := range []error{err, s.Register(t.Context(), "a", "http://a:1"), s.SetFounders(t.Context(), []cluster.Founder{{Name: "a", PeerURL: "http://a:1"}}),
+		s.Sync(t.Context(), []cluster.Member{{Name: "a", PeerURLs: []string{"http://a:1"}}})} {
 		if !errors.Is(err, errNoToken) {
 			t.Errorf("%v", err)
 		}
@@ -157,7 +158,7 @@ func TestSync(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	// Another keeper, after the machine of b is gone and one has a new address.
-	s2 := open(t, "etcd://"+addr+"/"+s.token+"?every=0s")
+	s2 := open(t, "etcd://"+addr+"/"+s.protocol.token+"?every=0s")
 	moved := cluster.Member{Name: "adopted", PeerURLs: []string{"http://moved:2380"}}
 	for range 2 {
 		must(t, s2.Sync(t.Context(), []cluster.Member{member("a"), moved}))
@@ -166,13 +167,13 @@ func TestSync(t *testing.T) {
 		}
 	}
 	must(t, s2.Sync(t.Context(), nil)) // nor is it now, when all have been noted
-	b, err := s.read(t.Context())
+	b, err := s.protocol.Read(t.Context())
 	must(t, err)
-	if len(b.entries) != 3 || len(b.noted) != 2 {
-		t.Errorf("notes %v", b.noted)
+	if len(b.Entries) != 3 || len(b.Noted) != 2 {
+		t.Errorf("notes %v", b.Noted)
 	}
 	must(t, s.Register(t.Context(), "later", "http://later:2380"))
-	if err := s.write(t.Context(), registry.Changes{Drop: []string{b.entries[0].ID}}, b); err == nil || !strings.Contains(names(t, s), "a=") {
+	if err := s.protocol.Apply(t.Context(), b, registry.Changes{Drop: []string{b.Entries[0].ID}}); err == nil || !strings.Contains(names(t, s), "a=") {
 		t.Errorf("an old reading was written: %v", err)
 	}
 }
@@ -239,7 +240,7 @@ func TestSecured(t *testing.T) {
 	}
 	must(t, os.WriteFile(password, []byte("wrong-one\n"), 0o600))
 	_, err = s.View(t.Context())
-	if err == nil || strings.Contains(err.Error(), "wrong-one") || strings.Contains(err.Error(), s.token) {
+	if err == nil || strings.Contains(err.Error(), "wrong-one") || strings.Contains(err.Error(), s.protocol.token) {
 		t.Errorf("%v", err)
 	}
 	must(t, os.Remove(password))
@@ -247,7 +248,7 @@ func TestSecured(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	// Without the certificate nobody is let in.
-	if _, err := open(t, "etcd://"+addr+"/"+s.token+"?cacert="+cert).View(t.Context()); err == nil {
+	if _, err := open(t, "etcd://"+addr+"/"+s.protocol.token+"?cacert="+cert).View(t.Context()); err == nil {
 		t.Error("let in without a certificate")
 	}
 }
@@ -265,7 +266,7 @@ func TestWithEtcdsOwn(t *testing.T) {
 	}
 	for i := range 2 {
 		flags, _, _ := node(i)
-		start(t, append(flags, "--discovery-token", s.token, "--discovery-endpoints", "http://"+addr)...)
+		start(t, append(flags, "--discovery-token", s.protocol.token, "--discovery-endpoints", "http://"+addr)...)
 	}
 	flags, ours, peer := node(2)
 	eventually(t, func() error { // those two are the first, as in life
@@ -280,7 +281,7 @@ func TestWithEtcdsOwn(t *testing.T) {
 	if len(v.Peers) != v.Size || v.Peers[2].Name != "n2" {
 		t.Fatalf("%+v", v)
 	}
-	start(t, append(flags, "--initial-cluster", names(t, s), "--initial-cluster-token", s.token)...)
+	start(t, append(flags, "--initial-cluster", names(t, s), "--initial-cluster-token", s.protocol.token)...)
 	c := client(t, clientv3.Config{Endpoints: []string{ours}})
 	eventually(t, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -363,10 +364,10 @@ func FuzzOpen(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if len(s.at.hosts) == 0 || !tokenForm.MatchString(s.token) || (s.at.user == "") != (s.at.passwordFile == "") {
-			t.Fatalf("%q: %+v", raw, s.at)
+		if len(s.protocol.at.hosts) == 0 || !tokenForm.MatchString(s.protocol.token) || (s.protocol.at.user == "") != (s.protocol.at.passwordFile == "") {
+			t.Fatalf("%q: %+v", raw, s.protocol.at)
 		}
-		for _, h := range s.at.hosts {
+		for _, h := range s.protocol.at.hosts {
 			if again, err := endpoint(h); err != nil || again != h {
 				t.Fatalf("%q: host %q, again %q, %v", raw, h, again, err)
 			}

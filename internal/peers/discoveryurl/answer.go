@@ -40,6 +40,7 @@ var (
 	errExists  = errors.New("the key already exists")
 	errDiffers = errors.New("the registry was changed concurrently")
 	errNoKey   = errors.New("there is no such key")
+	errNoNode  = errors.New("the response has no node")
 	errNoToken = errors.New("there is no such token")
 )
 

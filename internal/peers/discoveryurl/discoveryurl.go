@@ -26,9 +26,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
-	"github.com/quorate/quorate/internal/peers/pace"
 	"github.com/quorate/quorate/internal/peers/query"
 	"github.com/quorate/quorate/internal/peers/registry"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -36,11 +34,8 @@ import (
 
 // Source reads one token's registrations. Safe for concurrent use.
 type Source struct {
-	*pace.Source
-	base  string // the URL of the token, without a slash at its end
-	host  string // for errors
-	ports entry.Ports
-	http  *http.Client
+	*registry.Source
+	protocol protocol
 }
 
 // patience is how long one request may take.
@@ -68,92 +63,19 @@ func Open(raw string, ports entry.Ports) (*Source, error) {
 		return nil, err
 	}
 	u.RawQuery, u.ForceQuery = "", false
-	s := &Source{base: strings.TrimRight(u.String(), "/"), host: u.Host, ports: ports, http: &http.Client{}}
+	p := protocol{base: strings.TrimRight(u.String(), "/"), http: &http.Client{}}
 	if !files.Empty() {
-		s.http = files.HTTPClient(patience)
+		p.http = files.HTTPClient(patience)
 	}
-	s.Source = pace.New(every, s.look)
-	return s, nil
-}
-
-func (s *Source) look(ctx context.Context) (cluster.View, error) {
-	v, err := s.read(ctx)
-	if err != nil {
-		return cluster.View{}, fmt.Errorf("reading the discovery URL at %s: %w", s.host, err)
-	}
-	return v, nil
-}
-
-func (s *Source) read(ctx context.Context) (cluster.View, error) {
-	answer, err := s.ask(ctx, http.MethodGet, "/_config/size", "", nil)
-	if err != nil {
-		return cluster.View{}, fmt.Errorf("reading the cluster size: %w", err)
-	}
-	if answer.Node == nil {
-		return cluster.View{}, errors.New("reading the cluster size: the response has no node")
-	}
-	size, err := registry.Size(answer.Node.Value)
-	if err != nil {
-		return cluster.View{}, err
-	}
-	if answer, err = s.ask(ctx, http.MethodGet, "", "", nil); err != nil {
-		return cluster.View{}, fmt.Errorf("reading the registrations: %w", err)
-	}
-	entries, err := answer.entries()
-	if err != nil {
-		return cluster.View{}, fmt.Errorf("reading the registrations: %w", err)
-	}
-	v, err := registry.View(entries, size, s.ports)
-	if err == nil {
-		err = s.founding(ctx, entries)
-	}
-	if err != nil {
-		return cluster.View{}, err
-	}
-	return v, nil
-}
-
-// founding says who cannot found, until that is recorded: later, members may
-// change one by one.
-func (s *Source) founding(ctx context.Context, entries []registry.Entry) error {
-	bad := registry.Founding(entries, s.ports.Scheme)
-	if bad == nil {
-		return nil
-	}
-	record, err := s.hidden(ctx, foundersKey)
-	switch {
-	case err != nil:
-		return fmt.Errorf("reading the initial members: %w", err)
-	case record == "":
-		return bad
-	}
-	return nil
-}
-
-// Register puts this node into the registry. The one of that name and address
-// that is there already stays as it is, with its place in the order; one of
-// another name that waits at the address is not replaced.
-func (s *Source) Register(ctx context.Context, name, peerURL string) error {
-	e := registry.Of(name, peerURL)
-	b, err := s.book(ctx)
-	if err == nil {
-		err = registry.Free(b.entries, b.ids(), e)
-	}
-	if err != nil {
-		return fmt.Errorf("registering at the discovery URL at %s: %w", s.host, err)
-	}
-	_, err = s.ask(ctx, http.MethodPut, "/"+e.ID, "prevExist=false", url.Values{"value": {e.Value}})
-	if err != nil && !errors.Is(err, errExists) {
-		return fmt.Errorf("registering at the discovery URL at %s: %w", s.host, err)
-	}
-	return nil
+	keys := registry.Keys{Founders: foundersKey, MemberPrefix: membersKey, MarkPrefix: diskKey}
+	return &Source{registry.NewSource(p, keys, "the discovery URL at "+u.Host, ports, every), p}, nil
 }
 
 // ask sends one request of the v2 keys API.
-func (s *Source) ask(ctx context.Context, method, part, query string, form url.Values) (answer, error) {
+func (p protocol) ask(ctx context.Context, method, part, query string, form url.Values) (answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %s", patience))
 	defer cancel()
-	u := s.base + part
+	u := p.base + part
 	if query != "" {
 		u += "?" + query
 	}
@@ -164,7 +86,7 @@ func (s *Source) ask(ctx context.Context, method, part, query string, form url.V
 	if form != nil {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
-	resp, err := s.http.Do(req)
+	resp, err := p.http.Do(req)
 	if err != nil && ctx.Err() != nil {
 		return answer{}, context.Cause(ctx)
 	}

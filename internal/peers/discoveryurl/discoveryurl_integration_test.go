@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/peers/registry"
 	"github.com/quorate/quorate/internal/testutil/etcd34"
 	"github.com/quorate/quorate/internal/testutil/peerstest"
 	"github.com/quorate/quorate/internal/testutil/process"
@@ -107,10 +108,11 @@ func TestSync(t *testing.T) {
 				t.Errorf("recorded twice: %v %v", f, err)
 			}
 			// Notes that another has changed meanwhile are not overwritten.
-			b, c, err := s.compare(t.Context(), []cluster.Member{member("a", "a"), member("b", "b")})
+			b, err := s.protocol.Read(t.Context())
 			must(t, err)
+			c := registry.InStep(b.Entries, b.Noted, []cluster.Member{member("a", "a"), member("b", "b")})
 			must(t, second.Sync(t.Context(), []cluster.Member{member("a", "a"), member("adopted", "moved"), member("waits", "waits")}))
-			if err := s.bring(t.Context(), b, c); !errors.Is(err, errDiffers) {
+			if err := s.protocol.Apply(t.Context(), b, c); !errors.Is(err, errDiffers) {
 				t.Errorf("an old reading was written: %v", err)
 			}
 			shows("a waits adopted b")
