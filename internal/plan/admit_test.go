@@ -147,12 +147,12 @@ func learnerRows() map[string]row {
 		"has applied nothing":                   {house(learner("d"), probe("d", behind)), "keep: waiting for the learner to catch up (d)"},
 		"stalled":                               {house(learner("d"), probe("d", stale), silent("d")), "keep: removing a learner that has stopped catching up: RemoveMember{d}"},
 		"stalled, though its etcd runs":         {house(learner("d"), probe("d", stale), runs), "keep: removing a learner that has stopped catching up: RemoveMember{d}"},
-		"loading a large database":              {house(learner("d"), probe("d", stale), runs, loads), "keep: waiting for the learner to catch up (d)"}, // J3
+		"loading a large database":              {house(learner("d"), probe("d", stale), runs, loads), "keep: waiting for the learner to catch up (d)"},
 		"loaded one once, and its etcd is down": {house(learner("d"), probe("d", stale), loads, says("d", func(r *cluster.Report) { r.Etcd.Running = false })), "keep: removing a learner that has stopped catching up: RemoveMember{d}"},
 		"loading for ever":                      {house(learner("d"), runs, loads, probe("d", func(o *Observation, p *Probe) { stale(o, p); p.ProgressAt = o.Now.Add(-time.Hour) })), "keep: removing a learner that has stopped catching up: RemoveMember{d}"},
 		"never started, just added":             {house(unstarted(learner("d")), probe("d", justAdded), invite), "keep: waiting for the learner to catch up (http://d:2380)"},
-		"never started":                         {house(unstarted(learner("d")), probe("d", never), invite), "keep: removing a learner that has stopped catching up: RemoveMember{http://d:2380}"}, // J2
-		"never started, a new keeper":           {house(unstarted(learner("d")), probe("d", never)), "keep: removing a learner that has stopped catching up: RemoveMember{http://d:2380}"},         // J1: it outlived its inviter
+		"never started":                         {house(unstarted(learner("d")), probe("d", never), invite), "keep: removing a learner that has stopped catching up: RemoveMember{http://d:2380}"},
+		"never started, a new keeper":           {house(unstarted(learner("d")), probe("d", never)), "keep: removing a learner that has stopped catching up: RemoveMember{http://d:2380}"}, // it outlived its inviter
 		"never started, prepared":               {house(unstarted(learner("d")), probe("d", never), strategy(cluster.JoinPrepared)), "keep: waiting for the learner to catch up (http://d:2380)"},
 		"prepared, invited all the same":        {house(unstarted(learner("d")), probe("d", never), strategy(cluster.JoinPrepared), invite), "keep: removing a learner that has stopped catching up: RemoveMember{http://d:2380}"},
 		"prepared, started, stalled":            {house(learner("d"), probe("d", stale), silent("d"), strategy(cluster.JoinPrepared)), "keep: removing a learner that has stopped catching up: RemoveMember{d}"},

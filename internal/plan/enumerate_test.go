@@ -195,7 +195,7 @@ func without1(name string) opt {
 }
 
 // TestEnumerate asks for the decision of every observation of the spaces, and
-// holds it against the invariants of DESIGN 3 to 5: a fixed sample, every
+// holds it against the invariants in invariants_test.go: a fixed sample, every
 // stride-th with a stride prime to the axes; all of them with -all.
 func TestEnumerate(t *testing.T) {
 	if d := Decide(Observation{}); d.Verb != "wait" || len(d.Steps) > 0 {

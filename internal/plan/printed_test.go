@@ -156,7 +156,7 @@ func printRows() map[string]printRow {
 		"a list that names this node otherwise":             {printing(aList, func(o *Print) { o.Name = "z" }), "refuse: discovery lists this machine under another name: check --name (a, not z)"},
 		"late, the others wait":                             {printing(fellow(unpublished("a"), unpublished("b"), unpublished("c"))), "found: the other initial members are waiting for this node: MarkDisk{}, StartEtcd{new}"},
 		"late, on a lost disk":                              {printing(fellow(unpublished("a"), unpublished("b"), unpublished("c")), marked(MarkOther)), "wait: an etcd responds, but its cluster has no quorum (x)"},
-		"late, but it has run: lost":                        {printing(fellow(voters("a", "b", "c")...)), "wait: an etcd responds, but its cluster has no quorum (x)"}, // ETCD-FACTS 6.4
+		"late, but it has run: lost":                        {printing(fellow(voters("a", "b", "c")...)), "wait: an etcd responds, but its cluster has no quorum (x)"},
 		"a cluster without a quorum, of others":             {printing(fellow(voters("b", "c", "d")...)), "wait: an etcd responds, but its cluster has no quorum (x)"},
 		"the second voter, after its entry":                 {printing(marked(MarkOurs), lone(unstarted(voter("a")))), "join: joining as the second voter, which the first needs for quorum: StartEtcd{existing}"},
 		"the second voter, prepared":                        {printing(justAsks, byStrategy(cluster.JoinPrepared), lone(unstarted(voter("a")))), "join: joining as the second voter, which the first needs for quorum: StartEtcd{existing}"},

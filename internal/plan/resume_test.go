@@ -12,7 +12,7 @@ func TestResume(t *testing.T) { check(t, resumeRows()) }
 func resumeRows() map[string]row {
 	abc := voters("a", "b", "c")
 	return map[string]row{
-		"data, store down, peers silent":        {see(data(1), storeDown, sourceDown), "start: starting etcd on the existing data: StartEtcd{resume}"}, // issue 2, 9
+		"data, store down, peers silent":        {see(data(1), storeDown, sourceDown), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"data, a charter, nobody answers":       {see(data(1), charter(1, "a", "b", "c")), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"data, and a backup":                    {see(data(1), charter(1, "a", "b", "c"), snapshot("k1", 0)), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"data, the cluster lives":               {see(data(1), charter(1, "a", "b", "c"), leads("b", abc...)), "start: starting etcd on the existing data: StartEtcd{resume}"},
