@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -56,8 +58,8 @@ func (w *Wiring) checkKeys() error {
 
 // strayData notices a snapshot that was restored by hand into --data-dir itself.
 func (w *Wiring) strayData() error {
-	stray := filepath.Join(w.Config.DataDir, "member")
-	if _, err := os.Stat(filepath.Join(stray, "snap", "db")); err != nil || w.Config.DataDir == w.Config.EtcdDataDir {
+	stray := datadir.ToMemberDir(w.Config.DataDir)
+	if _, err := os.Stat(datadir.ToBackendFileName(w.Config.DataDir)); err != nil || w.Config.DataDir == w.Config.EtcdDataDir {
 		return nil
 	}
 	return fmt.Errorf("%s holds etcd data that is not used, because etcd's data directory is %s; move it away, and use `quorate rewind` to go back to a snapshot's state",

@@ -6,8 +6,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
@@ -102,7 +103,7 @@ func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
 }
 
 func liveDatabase(c config.Config) string {
-	return filepath.Join(c.EtcdDataDir, "member", "snap", "db")
+	return datadir.ToBackendFileName(c.EtcdDataDir)
 }
 
 // isSmall says that a database is known to be of those whose backup, and whose

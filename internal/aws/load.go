@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
 
-	"github.com/quorate/quorate/internal/aws/sdklog"
+	"github.com/quorate/quorate/internal/aws/sdkconfig"
 )
 
 // The limits of a call. With all its attempts a call to a service that is
@@ -38,16 +38,8 @@ func Load(ctx context.Context, region string) (aws.Config, error) {
 	if err != nil {
 		return aws.Config{}, err
 	}
-	options := []func(*config.LoadOptions) error{
-		config.WithHTTPClient(httpClient()),
-		config.WithRetryer(newRetryer),
-		config.WithLogger(sdklog.Logger),
-		config.WithEC2RoleCredentialOptions(func(o *ec2rolecreds.Options) { o.Client = metadata.client }),
-	}
-	if region != "" {
-		options = append(options, config.WithRegion(region))
-	}
-	cfg, err := config.LoadDefaultConfig(ctx, options...)
+	cfg, err := sdkconfig.Load(ctx, region, config.WithHTTPClient(httpClient()), config.WithRetryer(newRetryer),
+		config.WithEC2RoleCredentialOptions(func(o *ec2rolecreds.Options) { o.Client = metadata.client }))
 	if err != nil {
 		return aws.Config{}, fmt.Errorf("loading the AWS configuration: %w", err)
 	}

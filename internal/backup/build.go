@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 )
 
 // build makes data directories around one database, which fill writes to the
@@ -40,7 +42,7 @@ func build(ctx context.Context, into []Target, fill func(db string) error) (err 
 }
 
 // newDB is where a target's database waits for its graft.
-func newDB(t Target) string { return dbOf(t.DataDir) + ".new" }
+func newDB(t Target) string { return datadir.ToBackendFileName(t.DataDir) + ".new" }
 
 func finish(ctx context.Context, t Target, db string, copied bool) error {
 	if copied {

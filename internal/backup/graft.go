@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
@@ -71,7 +71,7 @@ func graft(db string, into Target) (err error) {
 			err = fmt.Errorf("%w: bbolt panicked: %v", ErrDamaged, p)
 		}
 	}()
-	own := dbOf(into.DataDir)
+	own := datadir.ToBackendFileName(into.DataDir)
 	planted, err := bbolt.Open(own, 0o600, &bbolt.Options{ReadOnly: true})
 	if err != nil {
 		return err
@@ -92,8 +92,6 @@ func graft(db string, into Target) (err error) {
 	}
 	return os.Rename(db, own)
 }
-
-func dbOf(dataDir string) string { return filepath.Join(dataDir, "member", "snap", "db") }
 
 func adopt(from, to *bbolt.Tx, bump uint64) error {
 	for _, bucket := range [][]byte{schema.Members.Name(), schema.MembersRemoved.Name()} {

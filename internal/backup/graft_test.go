@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.uber.org/zap"
@@ -117,7 +118,7 @@ func TestARestoreIsEtcdutls(t *testing.T) {
 
 func sameDirectories(t *testing.T, ours, theirs string) {
 	t.Helper()
-	got, want := contents(t, dbOf(ours)), contents(t, dbOf(theirs))
+	got, want := contents(t, datadir.ToBackendFileName(ours)), contents(t, datadir.ToBackendFileName(theirs))
 	if !maps.Equal(got, want) {
 		t.Errorf("the databases differ:%s", difference(got, want))
 	}

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
 	"go.etcd.io/etcd/server/v3/storage/backend"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.uber.org/zap"
@@ -160,16 +161,16 @@ func (t Trial) prove(ctx context.Context, st Store) (Proof, error) {
 	if err != nil {
 		return Proof{}, err
 	}
-	if t.Revision, err = t.comparable(dbOf(data)); err != nil {
+	if t.Revision, err = t.comparable(datadir.ToBackendFileName(data)); err != nil {
 		return Proof{}, err
 	}
 	if err := replay(ctx, t.Etcd, data, filepath.Join(t.Scratch, "etcd.log")); err != nil {
 		if ctx.Err() == nil {
-			err = errors.Join(err, within(dbOf(data), readAll)) // whether that is why
+			err = errors.Join(err, within(datadir.ToBackendFileName(data), readAll)) // whether that is why
 		}
 		return Proof{}, err
 	}
-	p, err := hashOf(ctx, dbOf(data), t)
+	p, err := hashOf(ctx, datadir.ToBackendFileName(data), t)
 	if err == nil && p.Revision < t.Backup.Revision {
 		err = fmt.Errorf("%w: it ends at revision %d, but its manifest says %d", ErrDamaged, p.Revision, t.Backup.Revision)
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,11 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
@@ -24,6 +22,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/metrics"
 )
 
 const (
@@ -34,8 +33,8 @@ const (
 	walBatch = 4 << 20
 	// appliedMetric tells the last entry applied, commitMetric how often the database
 	// was committed.
-	appliedMetric = "etcd_server_proposals_applied_total "
-	commitMetric  = "etcd_disk_backend_commit_duration_seconds_count "
+	appliedMetric = "etcd_server_proposals_applied_total"
+	commitMetric  = "etcd_disk_backend_commit_duration_seconds_count"
 	// commitLooks is how often a commit is looked for: etcd commits ten times a
 	// second what there is to commit.
 	commitLooks = 25
@@ -108,7 +107,7 @@ func Reapply(ctx context.Context, etcd []string, db string, entries []*raftpb.En
 	if err != nil {
 		return err
 	}
-	last, err := appendLog(filepath.Join(data, "member", "wal"), slices.Concat(entries, tail))
+	last, err := appendLog(datadir.ToWALDir(data), slices.Concat(entries, tail))
 	if err != nil {
 		return fmt.Errorf("writing the WAL for the replay: %w", err)
 	}
@@ -116,10 +115,10 @@ func Reapply(ctx context.Context, etcd []string, db string, entries []*raftpb.En
 		return err
 	}
 	end := entries[len(entries)-1]
-	if err := setIndex(dbOf(data), end.GetIndex(), end.GetTerm()); err != nil {
+	if err := setIndex(datadir.ToBackendFileName(data), end.GetIndex(), end.GetTerm()); err != nil {
 		return err
 	}
-	return os.Rename(dbOf(data), db)
+	return os.Rename(datadir.ToBackendFileName(data), db)
 }
 
 // appendLog writes entries behind a planted log, renumbered, and is the index of
@@ -201,7 +200,7 @@ func applied(ctx context.Context, etcd []string, dataDir, logFile string, last u
 		if err != nil {
 			return err
 		}
-		if err = holds(dbOf(dataDir), last); err == nil {
+		if err = holds(datadir.ToBackendFileName(dataDir), last); err == nil {
 			return nil
 		}
 	}
@@ -211,11 +210,11 @@ func applied(ctx context.Context, etcd []string, dataDir, logFile string, last u
 // untilCommitted waits until an entry is applied, and then for a commit, or as
 // long as one takes.
 func (p process) untilCommitted(ctx context.Context, client *http.Client, last uint64) error {
-	var before uint64
+	var before int64
 	err := p.until(ctx, "it had applied all entries", func() bool {
-		m, err := metrics(ctx, client, appliedMetric, commitMetric)
-		before = m[1]
-		return err == nil && m[0] >= last
+		applied, commits, err := readProgress(ctx, client)
+		before = commits
+		return err == nil && applied >= last
 	})
 	if err != nil {
 		return err
@@ -223,8 +222,8 @@ func (p process) untilCommitted(ctx context.Context, client *http.Client, last u
 	looks := 0
 	return p.until(ctx, "it had committed all entries to its database", func() bool {
 		looks++
-		m, err := metrics(ctx, client, appliedMetric, commitMetric)
-		return err == nil && m[1] > before || looks > commitLooks
+		_, commits, err := readProgress(ctx, client)
+		return err == nil && commits > before || looks > commitLooks
 	})
 }
 
@@ -248,33 +247,20 @@ func silentFlags(dataDir string) []string {
 	}
 }
 
-// metrics are whole numbers out of etcd's metrics, by the beginnings of their lines.
-func metrics(ctx context.Context, client *http.Client, names ...string) ([]uint64, error) {
-	all := make([]uint64, len(names))
+// readProgress returns the index that etcd has applied, and how often it has committed its database.
+func readProgress(ctx context.Context, client *http.Client) (applied uint64, commits int64, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://etcd/metrics", nil)
 	if err != nil {
-		return all, err
+		return 0, 0, err
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return all, err
+		return 0, 0, err
 	}
 	defer resp.Body.Close()
-	found := 0
-	lines := bufio.NewScanner(resp.Body)
-	for lines.Scan() {
-		for i, name := range names {
-			if text, ok := strings.CutPrefix(lines.Text(), name); ok {
-				v, err := strconv.ParseFloat(text, 64)
-				if err != nil {
-					return all, err
-				}
-				all[i], found = uint64(v), found+1
-			}
-		}
+	values, err := metrics.Values(resp.Body, appliedMetric, commitMetric)
+	if err == nil && len(values) < 2 {
+		err = fmt.Errorf("etcd does not report both %s and %s", appliedMetric, commitMetric)
 	}
-	if found < len(names) {
-		err = fmt.Errorf("etcd reports only %d of the metrics %q", found, names)
-	}
-	return all, errors.Join(err, lines.Err())
+	return uint64(values[appliedMetric]), values[commitMetric], err
 }

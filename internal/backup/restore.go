@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const (
@@ -159,11 +159,11 @@ func vacant(dir string) error {
 // roomFor refuses before a disk fills up: inside a restore, a full disk is a
 // panic in a goroutine of etcd's that nobody can catch.
 func roomFor(dir string, bytes int64) error {
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
+	free, err := volume.Free(dir)
+	if err != nil {
 		return fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
-	if free := int64(st.Bavail) * int64(st.Bsize); free < bytes {
+	if free < bytes {
 		return fmt.Errorf("%s has %d MiB free and %d MiB are needed", dir, free>>20, bytes>>20)
 	}
 	return nil

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
 )
@@ -67,7 +69,7 @@ func Import(ctx context.Context, st Store, f *os.File, c Contents, meta Meta) (c
 // Export turns the database of a restored data directory into a snapshot file on the same file
 // system. The file appears whole or not at all, and an existing one is never overwritten.
 func Export(dataDir, file string) error {
-	f, err := os.OpenFile(dbOf(dataDir), os.O_RDWR|os.O_APPEND, 0)
+	f, err := os.OpenFile(datadir.ToBackendFileName(dataDir), os.O_RDWR|os.O_APPEND, 0)
 	if err != nil {
 		return err
 	}

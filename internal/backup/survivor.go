@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -53,7 +54,7 @@ func (s Survivor) check() error {
 	if len(s.Etcd) == 0 {
 		return errors.New("no etcd binary is available")
 	}
-	size, err := dirSize(filepath.Join(s.DataDir, "member"))
+	size, err := dirSize(datadir.ToMemberDir(s.DataDir))
 	if err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (s Survivor) seed(ctx context.Context) error {
 	if err := replay(ctx, s.Etcd, copied, filepath.Join(s.Scratch, "etcd.log")); err != nil {
 		return err
 	}
-	db := filepath.Join(copied, "member", "snap", "db")
+	db := datadir.ToBackendFileName(copied)
 	if err := holds(db, disk.Index); err != nil {
 		return err
 	}

@@ -23,6 +23,9 @@ func (s Stored) Farther(t Stored) Stored {
 	return s
 }
 
+// Covers reports whether s goes at least as far as t.
+func (s Stored) Covers(t Stored) bool { return s.compare(t) >= 0 }
+
 func (s Stored) compare(t Stored) int {
 	return cmp.Or(cmp.Compare(s.Epoch, t.Epoch), cmp.Compare(s.History, t.History), cmp.Compare(s.Index, t.Index))
 }

@@ -8,21 +8,13 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // creatable says why dir could not be used or made, without making it: the
 // nearest directory that exists must be writable for this process.
-func creatable(dir string) error { return creatableBy(dir, writable) }
-
-const procMagic, sysfsMagic = 0x9fa0, 0x62656572 // statfs(2) types on Linux
-
-func writable(dir string) error {
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir, &fs); err == nil && (fs.Type == procMagic || fs.Type == sysfsMagic) {
-		return errors.New("it is a kernel file system") // who lets root think that it may
-	}
-	return unix.Access(dir, unix.W_OK|unix.X_OK)
-}
+func creatable(dir string) error { return creatableBy(dir, volume.Writable) }
 
 func creatableBy(dir string, writable func(string) error) error {
 	switch {

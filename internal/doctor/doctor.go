@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
+	"github.com/quorate/quorate/internal/deploy/hosts"
 )
 
 // Facts are what has been measured on one machine. A field that was not
@@ -115,15 +117,12 @@ type Check struct {
 	Say      string  `json:"say,omitempty"` // what to do, when it is not go
 }
 
-// What is too much, or too little. Etcd's own guide asks for a 99th percentile
-// of fsync below 10 ms; its election timeout is a second.
+// What is too much, or too little. Package hosts has the limits of fsync and of clocks.
 const (
-	fsyncWarn, FsyncNo = 10 * time.Millisecond, 500 * time.Millisecond
-	clockWarn, ClockNo = 250 * time.Millisecond, 5 * time.Second
-	storeClock         = 2 * time.Minute // signed requests are refused beyond minutes
-	leastMTU           = 1280
-	roomNo             = 1 << 30
-	storeSlow          = 2 * time.Second
+	storeClock = 2 * time.Minute // signed requests are refused beyond minutes
+	leastMTU   = 1280
+	roomNo     = 1 << 30
+	storeSlow  = 2 * time.Second
 )
 
 // Judge gives a line for each thing that was looked at, in the order in which a
@@ -186,10 +185,10 @@ func disk(d Disk) []Check {
 	}
 	fsync := Check{"fsync", Go, fmt.Sprintf("p99 %s, median %s of %d writes", round(d.P99), round(d.P50), d.N), ""}
 	switch {
-	case d.P99 >= FsyncNo:
-		fsync.Verdict, fsync.Say = NoGo, fmt.Sprintf("a leader on this disk would lose leadership; etcd recommends less than %s", fsyncWarn)
-	case d.P99 >= fsyncWarn:
-		fsync.Verdict, fsync.Say = Warn, fmt.Sprintf("every write waits for fsync; etcd recommends less than %s", fsyncWarn)
+	case d.P99 >= hosts.FsyncLimit:
+		fsync.Verdict, fsync.Say = NoGo, fmt.Sprintf("a leader on this disk would lose leadership; etcd recommends less than %s", hosts.FsyncWarning)
+	case d.P99 >= hosts.FsyncWarning:
+		fsync.Verdict, fsync.Say = Warn, fmt.Sprintf("every write waits for fsync; etcd recommends less than %s", hosts.FsyncWarning)
 	}
 	// Beside the database there must be room for it to grow, for its copy while it
 	// is defragmented or restored, and for the log.
@@ -300,9 +299,9 @@ func clocks(f Facts) Check {
 		}
 	}
 	switch {
-	case worst >= ClockNo:
+	case worst >= hosts.ClockLimit:
 		c.Verdict, c.Say = NoGo, "leases, backups and certificates depend on the clock: run NTP"
-	case worst >= clockWarn:
+	case worst >= hosts.ClockWarning:
 		c.Verdict, c.Say = Warn, "run NTP"
 	case who == "" && f.Unkept:
 		c.Verdict, c.Measured, c.Say = Warn, "no peer to compare with, and the clock is not synchronized", "run NTP"

@@ -7,11 +7,10 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
@@ -19,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // Limit bounds each look at another machine or the store.
@@ -41,19 +41,11 @@ func LookAtDisk(c config.Config) Disk {
 
 func measureDisk(c config.Config) Disk {
 	d := Disk{Path: c.EtcdDataDir, Quota: etcd.Quota(c.EtcdFlags, os.Environ())}
-	at := d.Path
-	for at != filepath.Dir(at) {
-		if info, err := os.Stat(at); err == nil && info.IsDir() {
-			break
-		}
-		at = filepath.Dir(at)
-	}
-	var fs unix.Statfs_t
-	if d.Err = unix.Statfs(at, &fs); d.Err != nil {
+	at := volume.Nearest(d.Path)
+	if d.Free, d.Err = volume.Free(at); d.Err != nil {
 		return d
 	}
-	d.Free = int64(fs.Bavail) * int64(fs.Bsize)
-	if info, err := os.Stat(filepath.Join(d.Path, "member", "snap", "db")); err == nil {
+	if info, err := os.Stat(datadir.ToBackendFileName(d.Path)); err == nil {
 		d.DB = info.Size()
 	}
 	latency, err := probe.Fsync(at)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 )
 
 const (
@@ -19,13 +21,13 @@ const (
 // seconds, and whoever is away for longer is sent the whole database, which it loads
 // while it has clients already. 0: etcd's own number.
 func CatchUpEntries(dataDir string) uint64 {
-	names, err := segments(walDir(dataDir))
+	names, err := segments(datadir.ToWALDir(dataDir))
 	if err != nil || len(names) < 2 {
 		return unseenKept
 	}
 	n := uint64(mostKept)
 	for i, full := range names[:len(names)-1] {
-		info, err := os.Stat(filepath.Join(walDir(dataDir), full))
+		info, err := os.Stat(filepath.Join(datadir.ToWALDir(dataDir), full))
 		if err != nil || info.Size() == 0 {
 			return 0
 		}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 )
 
 func TestCatchUpEntries(t *testing.T) {
@@ -27,11 +29,11 @@ func TestCatchUpEntries(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := os.MkdirAll(walDir(dir), 0o700); err != nil {
+			if err := os.MkdirAll(datadir.ToWALDir(dir), 0o700); err != nil {
 				t.Fatal(err)
 			}
 			for i, f := range row.log {
-				path := filepath.Join(walDir(dir), fmt.Sprintf("%016x-%016x.wal", i, f.index))
+				path := filepath.Join(datadir.ToWALDir(dir), fmt.Sprintf("%016x-%016x.wal", i, f.index))
 				if err := os.WriteFile(path, nil, 0o600); err != nil {
 					t.Fatal(err)
 				}

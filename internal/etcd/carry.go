@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -61,8 +63,8 @@ func (r Running) differs(c Config, s Setting) string {
 			return fmt.Sprintf("it is %s, and quorate's --etcd-data-dir is %s", s.Value, ours)
 		}
 	case "wal-dir":
-		if s.Value != "" && !r.sameFile(s.Value, walDir(c.DataDir)) {
-			return fmt.Sprintf("quorate needs the WAL in %s: stop the agent and etcd, then move it there", walDir(c.DataDir))
+		if s.Value != "" && !r.sameFile(s.Value, datadir.ToWALDir(c.DataDir)) {
+			return fmt.Sprintf("quorate needs the WAL in %s: stop the agent and etcd, then move it there", datadir.ToWALDir(c.DataDir))
 		}
 	case "advertise-client-urls", "initial-advertise-peer-urls":
 		converts := c.Convert && cluster.SameURL(strings.TrimSuffix(s.Value, "/"), strings.Split(ours, ",")[0])

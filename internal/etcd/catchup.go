@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -18,7 +20,7 @@ const newbornSize = 20 << 20
 // the database, which it loads before it applies anything. What cannot be read
 // has not arrived.
 func CatchingUp(etcdDir string) cluster.CatchUp {
-	dir := filepath.Dir(dbFile(etcdDir))
+	dir := filepath.Dir(datadir.ToBackendFileName(etcdDir))
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return cluster.CatchUp{}
@@ -33,7 +35,7 @@ func CatchingUp(etcdDir string) cluster.CatchUp {
 			c.Bytes, arriving = max(c.Bytes, info.Size()), true
 		case strings.HasSuffix(e.Name(), ".snap.db"):
 			c.Bytes, c.Whole = max(c.Bytes, info.Size()), true
-		case e.Name() == filepath.Base(dbFile(etcdDir)) && info.Size() > newbornSize:
+		case e.Name() == filepath.Base(datadir.ToBackendFileName(etcdDir)) && info.Size() > newbornSize:
 			c.Bytes, c.Whole = max(c.Bytes, info.Size()), true
 		}
 	}

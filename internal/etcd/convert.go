@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -55,7 +56,7 @@ func withPlainClients(all []Setting) []Setting {
 
 // StoredMembers returns the member list in the database of a stopped etcd, or nil if it cannot be read.
 func StoredMembers(etcdDir string) (members []cluster.Member) {
-	err := inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+	err := inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
 		list := tx.Bucket([]byte("members"))
 		if list == nil {
 			return nil

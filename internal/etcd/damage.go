@@ -15,6 +15,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -53,7 +54,7 @@ func (r *DiskReader) Examine(d *cluster.Disk) {
 	}
 	var applied uint64
 	members := 0
-	_ = inDatabase(dbFile(r.etcdDir), func(tx *bolt.Tx) error { // a bad database is for CheckDatabase
+	_ = inDatabase(datadir.ToBackendFileName(r.etcdDir), func(tx *bolt.Tx) error { // a bad database is for CheckDatabase
 		meta, list := tx.Bucket([]byte("meta")), tx.Bucket([]byte("members"))
 		if meta == nil || list == nil {
 			return nil
@@ -90,7 +91,7 @@ func (r *DiskReader) Rewind() { r.wal.at = walCursor{} }
 // CheckDatabase reads every used page of a stopped etcd's database. It returns the damage that
 // it finds, or "".
 func CheckDatabase(etcdDir string) string {
-	err := inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+	err := inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
 		return tx.ForEach(func(name []byte, b *bolt.Bucket) error {
 			var previous []byte
 			return b.ForEach(func(k, v []byte) error {
@@ -128,7 +129,7 @@ func BlamesData(lastError string) bool {
 // Signature changes whenever one of etcd's data files does.
 func Signature(etcdDir string) string {
 	var s strings.Builder
-	for _, dir := range []string{walDir(etcdDir), filepath.Dir(dbFile(etcdDir))} {
+	for _, dir := range []string{datadir.ToWALDir(etcdDir), filepath.Dir(datadir.ToBackendFileName(etcdDir))} {
 		entries, _ := os.ReadDir(dir)
 		for _, e := range entries {
 			if info, err := e.Info(); err == nil {

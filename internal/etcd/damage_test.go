@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -21,10 +22,10 @@ func TestCheckDatabaseNeedsEvidence(t *testing.T) {
 		"a link loop": {func(db string) error { return os.Symlink(db, db) }, false},
 	} {
 		dir := t.TempDir()
-		if err := os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700); err != nil {
+		if err := os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(dir)), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.create(dbFile(dir)); err != nil {
+		if err := c.create(datadir.ToBackendFileName(dir)); err != nil {
 			t.Fatal(err)
 		}
 		if got := CheckDatabase(dir); (got != "") != c.damaged {
@@ -37,8 +38,8 @@ func TestCheckDatabaseNeedsEvidence(t *testing.T) {
 func TestFirstStartIsNoDamage(t *testing.T) {
 	dir := t.TempDir()
 	etcdDir := filepath.Join(dir, "etcd")
-	must(t, os.MkdirAll(filepath.Dir(dbFile(etcdDir)), 0o700))
-	db, err := bolt.Open(dbFile(etcdDir), 0o600, nil)
+	must(t, os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(etcdDir)), 0o700))
+	db, err := bolt.Open(datadir.ToBackendFileName(etcdDir), 0o600, nil)
 	must(t, err)
 	defer db.Close()
 	r := NewDiskReader(dir, etcdDir)

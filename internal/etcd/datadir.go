@@ -17,6 +17,7 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
@@ -56,14 +57,11 @@ type DiskReader struct {
 
 // NewDiskReader reads quorate's directory dir and etcd's data directory.
 func NewDiskReader(dir, etcdDir string) *DiskReader {
-	return &DiskReader{dir: dir, etcdDir: etcdDir, wal: walReader{dir: walDir(etcdDir)}}
+	return &DiskReader{dir: dir, etcdDir: etcdDir, wal: walReader{dir: datadir.ToWALDir(etcdDir)}}
 }
 
 // ReadDisk reads them once.
 func ReadDisk(dir, etcdDir string) cluster.Disk { return NewDiskReader(dir, etcdDir).Read() }
-
-func walDir(etcdDir string) string { return filepath.Join(etcdDir, memberDir, "wal") }
-func dbFile(etcdDir string) string { return filepath.Join(etcdDir, memberDir, "snap", "db") }
 
 // Read never fails: what it cannot read or make sense of is DiskUnread with
 // the reason in Detail, and whoever decides waits. It takes no locks and may
@@ -85,7 +83,7 @@ func (r *DiskReader) Refresh(d *cluster.Disk) {
 	if at == nil || d.State != cluster.DiskData {
 		return
 	}
-	wal := walReader{dir: walDir(r.etcdDir), at: *at}
+	wal := walReader{dir: datadir.ToWALDir(r.etcdDir), at: *at}
 	wal.at.end.snapshots = slices.Clone(at.end.snapshots)
 	if wal.advance() == nil && cluster.MemberID(wal.at.end.memberID) == d.MemberID {
 		last := wal.at.end.last()
@@ -126,12 +124,12 @@ func (r *DiskReader) read(d *cluster.Disk) error {
 
 // readData tells data, nothing, and what is neither apart.
 func (r *DiskReader) readData(d *cluster.Disk) error {
-	for _, path := range []string{r.etcdDir, filepath.Join(r.etcdDir, memberDir), walDir(r.etcdDir), filepath.Dir(dbFile(r.etcdDir))} {
+	for _, path := range []string{r.etcdDir, datadir.ToMemberDir(r.etcdDir), datadir.ToWALDir(r.etcdDir), datadir.ToSnapDir(r.etcdDir)} {
 		if err := noDanglingLink(path); err != nil {
 			return err
 		}
 	}
-	names, err := segments(walDir(r.etcdDir))
+	names, err := segments(datadir.ToWALDir(r.etcdDir))
 	if err != nil {
 		return err
 	}
@@ -149,7 +147,7 @@ func (r *DiskReader) readData(d *cluster.Disk) error {
 	case end.metadata == nil:
 		return badData{errors.New("etcd's WAL has no metadata")}
 	}
-	if _, err := os.Stat(dbFile(r.etcdDir)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(datadir.ToBackendFileName(r.etcdDir)); errors.Is(err, fs.ErrNotExist) {
 		return badData{fmt.Errorf("there is a WAL but no database: %w", err)}
 	} else if err != nil {
 		return err
@@ -174,14 +172,14 @@ var errCreating = errors.New("etcd is still creating its files")
 // cluster stops in between: so a database in which nothing was ever applied is
 // no trace. Any other database, and any snapshot, is.
 func noTrace(etcdDir string) error {
-	entries, err := os.ReadDir(filepath.Dir(dbFile(etcdDir)))
+	entries, err := os.ReadDir(filepath.Dir(datadir.ToBackendFileName(etcdDir)))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, e := range entries {
 		switch {
-		case e.Name() == filepath.Base(dbFile(etcdDir)):
-			if err := newborn(dbFile(etcdDir)); errors.Is(err, bolterrors.ErrTimeout) {
+		case e.Name() == filepath.Base(datadir.ToBackendFileName(etcdDir)):
+			if err := newborn(datadir.ToBackendFileName(etcdDir)); errors.Is(err, bolterrors.ErrTimeout) {
 				return errCreating
 			} else if err != nil {
 				return fmt.Errorf("there is a database but no WAL: %w", err)
@@ -218,7 +216,7 @@ func newborn(path string) error {
 // that a running etcd holds is not waited for: that is an error.
 func Removed(etcdDir string, id cluster.MemberID) (bool, error) {
 	removed := false
-	err := inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+	err := inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
 		if b := tx.Bucket([]byte("members_removed")); b != nil {
 			removed = b.Get([]byte(id.String())) != nil
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -85,14 +86,14 @@ func TestANewbornDatabaseIsEmpty(t *testing.T) {
 	nobody := "b=" + hostURL("http", "127.0.0.70", freePort(t, "127.0.0.70"))
 	m.start(Start{State: StateExisting, InitialCluster: m.initialCluster() + "," + nobody})
 	<-m.proc.Done()
-	mustExist(t, dbFile(m.cfg.DataDir), true)
-	mustExist(t, walDir(m.cfg.DataDir), false)
+	mustExist(t, datadir.ToBackendFileName(m.cfg.DataDir), true)
+	mustExist(t, datadir.ToWALDir(m.cfg.DataDir), false)
 	if d := m.disk(); d.State != cluster.DiskEmpty || d.Detail != "" {
 		t.Errorf("after a start that failed: %+v", d)
 	}
 	m.found()
 	m.stop() // not a crash: its database has then been written
-	must(t, os.RemoveAll(walDir(m.cfg.DataDir)))
+	must(t, os.RemoveAll(datadir.ToWALDir(m.cfg.DataDir)))
 	if d := m.disk(); d.State != cluster.DiskUnread || !strings.Contains(d.Detail, "Raft entries") {
 		t.Errorf("data without its log: %+v", d)
 	}
@@ -102,8 +103,8 @@ func TestANewbornDatabaseIsEmpty(t *testing.T) {
 // and not the end of the agent: etcd is to say itself what is wrong.
 func TestRemovedOfADamagedDatabase(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700))
-	db, err := bolt.Open(dbFile(dir), 0o600, nil)
+	must(t, os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(dir)), 0o700))
+	db, err := bolt.Open(datadir.ToBackendFileName(dir), 0o600, nil)
 	must(t, err)
 	must(t, db.Update(func(tx *bolt.Tx) error {
 		b, err := tx.CreateBucket([]byte("members_removed"))
@@ -113,7 +114,7 @@ func TestRemovedOfADamagedDatabase(t *testing.T) {
 		return err
 	}))
 	must(t, db.Close())
-	whole, err := os.ReadFile(dbFile(dir))
+	whole, err := os.ReadFile(datadir.ToBackendFileName(dir))
 	must(t, err)
 	if said, err := Removed(dir, 7); err != nil || !said {
 		t.Errorf("the whole database: %v, %v", said, err)
@@ -123,7 +124,7 @@ func TestRemovedOfADamagedDatabase(t *testing.T) {
 		"bad pages": append(slices.Clone(whole[:pages]), bytes.Repeat([]byte{0xee}, len(whole)-pages)...),
 		"cut short": whole[:pages],
 	} {
-		must(t, os.WriteFile(dbFile(dir), damaged, 0o600))
+		must(t, os.WriteFile(datadir.ToBackendFileName(dir), damaged, 0o600))
 		if said, err := Removed(dir, 7); err == nil || said {
 			t.Errorf("%s: %v, %v", name, said, err)
 		}
@@ -170,7 +171,7 @@ func TestReadDiskOnARunningEtcd(t *testing.T) {
 	}
 
 	// The database gone, the log alone is not what etcd may start on.
-	must(t, os.Rename(dbFile(m.cfg.DataDir), dbFile(m.cfg.DataDir)+".away"))
+	must(t, os.Rename(datadir.ToBackendFileName(m.cfg.DataDir), datadir.ToBackendFileName(m.cfg.DataDir)+".away"))
 	if d := reader.Read(); d.State != cluster.DiskUnread || !strings.Contains(d.Detail, "no database") {
 		t.Errorf("a log alone: %+v", d)
 	}
@@ -179,7 +180,7 @@ func TestReadDiskOnARunningEtcd(t *testing.T) {
 	if err != nil || aside != filepath.Join(m.dir, "aside", "epoch_3-20260102T030405Z") {
 		t.Errorf("SetAside: %q, %v", aside, err)
 	}
-	mustExist(t, walDir(aside), true)
+	mustExist(t, datadir.ToWALDir(aside), true)
 	if d := reader.Read(); d.State != cluster.DiskEmpty || d.ID != id || !slices.Equal(d.Spent, []string{"e3"}) || d.Stamp != nil {
 		t.Errorf("after SetAside: %+v", d)
 	}

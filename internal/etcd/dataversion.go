@@ -6,13 +6,14 @@ import (
 	"io/fs"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 )
 
 // DataVersion is what a stopped etcd's database says: which minor the cluster
 // had agreed on, and of which minor its own format is (etcd tells since 3.6).
 // Both may be zero: not told. No database is none told.
 func DataVersion(etcdDir string) (agreed, format Version, err error) {
-	err = inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+	err = inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
 		var errs []error
 		for _, f := range []struct {
 			into        *Version

@@ -12,9 +12,10 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sys/unix"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const (
@@ -40,7 +41,7 @@ type Defragmented struct {
 // many at most.
 func DefragmentData(etcdDir string, inUse int64, progress func(done, most int64)) (Defragmented, error) {
 	began := time.Now()
-	path := dbFile(etcdDir)
+	path := datadir.ToBackendFileName(etcdDir)
 	tmp := filepath.Join(filepath.Dir(path), defragTmp)
 	d, err := defragment(path, tmp, inUse, progress)
 	if err != nil {
@@ -53,7 +54,7 @@ func DefragmentData(etcdDir string, inUse int64, progress func(done, most int64)
 // SweepCopies removes what a defragmentation that was cut short has left in the data
 // directory of an etcd that does not run: ours, or etcd's own (db.tmp.…).
 func SweepCopies(etcdDir string) error {
-	path := dbFile(etcdDir)
+	path := datadir.ToBackendFileName(etcdDir)
 	left, err := filepath.Glob(path + ".tmp.*")
 	for _, f := range append(left, filepath.Join(filepath.Dir(path), defragTmp)) {
 		err = errors.Join(err, removeIfThere(f))
@@ -101,7 +102,7 @@ func defragment(path, tmp string, inUse int64, progress func(done, most int64)) 
 
 // roomFor says why the disk cannot hold another n bytes.
 func roomFor(n int64, dir string) error {
-	free, err := Room(dir)
+	free, err := volume.Free(dir)
 	if err != nil {
 		return fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
@@ -109,13 +110,6 @@ func roomFor(n int64, dir string) error {
 		return fmt.Errorf("the disk has %d bytes free, and the copy may need %d", free, n+defragRoom)
 	}
 	return nil
-}
-
-// Room is how many bytes the directory's disk has free.
-func Room(dir string) (int64, error) {
-	var s unix.Statfs_t
-	err := unix.Statfs(dir, &s)
-	return int64(s.Bavail) * int64(s.Bsize), err
 }
 
 func removeIfThere(path string) error {

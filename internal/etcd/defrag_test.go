@@ -13,16 +13,17 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"golang.org/x/sys/unix"
 )
 
 // holes is a database of which most has been deleted; it returns what is left.
 func holes(t *testing.T, dir string) map[string]string {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(dir)), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	db, err := bolt.Open(dbFile(dir), 0o600, nil)
+	db, err := bolt.Open(datadir.ToBackendFileName(dir), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func holes(t *testing.T, dir string) map[string]string {
 func contents(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	got := map[string]string{}
-	err := inDatabase(dbFile(dir), func(tx *bolt.Tx) error {
+	err := inDatabase(datadir.ToBackendFileName(dir), func(tx *bolt.Tx) error {
 		return tx.Bucket([]byte("key")).ForEach(func(k, v []byte) error { got[string(k)] = string(v); return nil })
 	})
 	if err != nil {
@@ -82,7 +83,7 @@ func nobody(int64, int64) {}
 func TestDefragmentData(t *testing.T) {
 	dir := t.TempDir()
 	want := holes(t, dir)
-	left := filepath.Join(filepath.Dir(dbFile(dir)), defragTmp)
+	left := filepath.Join(filepath.Dir(datadir.ToBackendFileName(dir)), defragTmp)
 	if err := os.WriteFile(left, []byte("half of it"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -127,11 +128,11 @@ func TestSweepCopies(t *testing.T) {
 
 func TestDefragmentDataWhole(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(dir)), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	want := map[string]int{"alarm": 0, "key": 3*defragTx/1000 + 1, "meta": 2}
-	db, err := bolt.Open(dbFile(dir), 0o600, nil)
+	db, err := bolt.Open(datadir.ToBackendFileName(dir), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +154,7 @@ func TestDefragmentDataWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.LetGo(t.Context())
-	if db, err = bolt.Open(dbFile(dir), 0o600, &bolt.Options{NoFreelistSync: true}); err != nil {
+	if db, err = bolt.Open(datadir.ToBackendFileName(dir), 0o600, &bolt.Options{NoFreelistSync: true}); err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
@@ -186,11 +187,11 @@ func TestDefragmentDataWhole(t *testing.T) {
 func TestDefragmentDataRefuses(t *testing.T) {
 	dir := t.TempDir()
 	holes(t, dir)
-	whole, err := os.ReadFile(dbFile(dir))
+	whole, err := os.ReadFile(datadir.ToBackendFileName(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
-	db, err := bolt.Open(dbFile(dir), 0o600, nil)
+	db, err := bolt.Open(datadir.ToBackendFileName(dir), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,25 +203,25 @@ func TestDefragmentDataRefuses(t *testing.T) {
 	for i := len(damaged) / 4; i < len(damaged); i++ {
 		damaged[i] = 0xff
 	}
-	if err := os.WriteFile(dbFile(dir), damaged, 0o600); err != nil {
+	if err := os.WriteFile(datadir.ToBackendFileName(dir), damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := DefragmentData(dir, 0, nobody); err == nil {
 		t.Error("a damaged one was defragmented")
 	}
-	if now, _ := os.ReadFile(dbFile(dir)); !bytes.Equal(now, damaged) {
+	if now, _ := os.ReadFile(datadir.ToBackendFileName(dir)); !bytes.Equal(now, damaged) {
 		t.Error("it was changed")
 	}
-	if err := os.WriteFile(dbFile(dir), whole, 0o600); err != nil {
+	if err := os.WriteFile(datadir.ToBackendFileName(dir), whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(dbFile(dir), 1<<43); err != nil { // a file with a hole, larger than what the disk has free
+	if err := os.Truncate(datadir.ToBackendFileName(dir), 1<<43); err != nil { // a file with a hole, larger than what the disk has free
 		t.Fatal(err)
 	}
 	if _, err := DefragmentData(dir, 0, nobody); err == nil || !strings.Contains(err.Error(), "bytes free, and the copy may need") {
 		t.Errorf("there is room for everything: %v", err)
 	}
-	if left, err := os.Stat(filepath.Join(filepath.Dir(dbFile(dir)), defragTmp)); err == nil {
+	if left, err := os.Stat(filepath.Join(filepath.Dir(datadir.ToBackendFileName(dir)), defragTmp)); err == nil {
 		t.Errorf("a copy of %d bytes is left", left.Size())
 	}
 }
@@ -229,7 +230,7 @@ func TestDefragmentDataRefuses(t *testing.T) {
 func TestDefragmentDataNested(t *testing.T) {
 	dir := t.TempDir()
 	holes(t, dir)
-	db, err := bolt.Open(dbFile(dir), 0o600, nil)
+	db, err := bolt.Open(datadir.ToBackendFileName(dir), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

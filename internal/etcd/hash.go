@@ -1,16 +1,14 @@
 package etcd
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/internal/etcd/metrics"
 )
 
 // Hash is what a member says of its keys: etcd's HashKV up to Revision, of what
@@ -49,22 +47,8 @@ type Compaction struct {
 }
 
 // ReadCompaction finds it in etcd's metrics, the zero value where they do not tell.
-func ReadCompaction(metrics io.Reader) (c Compaction, err error) {
-	lines := bufio.NewScanner(metrics)
-	for lines.Scan() {
-		if !bytes.HasPrefix(lines.Bytes(), []byte("etcd_debugging_mvcc_")) { // copy no other line
-			continue
-		}
-		name, value, _ := strings.Cut(lines.Text(), " ")
-		into := map[string]*int64{"etcd_debugging_mvcc_compact_revision": &c.Revision, "etcd_debugging_mvcc_db_compaction_last": &c.Ended}[name]
-		if into == nil {
-			continue
-		}
-		n, err := strconv.ParseFloat(value, 64) // large ones have an exponent
-		if err != nil {
-			return Compaction{}, fmt.Errorf("reading etcd's metrics: %w", err)
-		}
-		*into = int64(n)
-	}
-	return c, lines.Err()
+func ReadCompaction(r io.Reader) (Compaction, error) {
+	const revision, ended = "etcd_debugging_mvcc_compact_revision", "etcd_debugging_mvcc_db_compaction_last"
+	values, err := metrics.Values(r, revision, ended)
+	return Compaction{Revision: values[revision], Ended: values[ended]}, err
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/sys/durable"
 )
 
@@ -32,7 +34,7 @@ func within(etcdDir string) string { return filepath.Join(etcdDir, "quorate") }
 // HoldsData says that there is something of etcd's in a data directory, or in one
 // that is staged.
 func HoldsData(etcdDir string) (bool, error) {
-	_, err := os.Lstat(filepath.Join(etcdDir, memberDir))
+	_, err := os.Lstat(datadir.ToMemberDir(etcdDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -51,7 +53,7 @@ func SetAside(dir, etcdDir, label string, now time.Time) (string, error) {
 }
 
 func setAside(aside, etcdDir, label string, now time.Time) (string, error) {
-	if _, err := os.Lstat(filepath.Join(etcdDir, memberDir)); err != nil {
+	if _, err := os.Lstat(datadir.ToMemberDir(etcdDir)); err != nil {
 		return "", err
 	}
 	if err := durable.MkdirAll(aside, 0o700); err != nil {
@@ -141,7 +143,7 @@ func move(to, from string) error {
 	if err := durable.SyncDir(filepath.Dir(to)); err != nil {
 		return err
 	}
-	return durable.Rename(filepath.Join(from, memberDir), filepath.Join(to, memberDir))
+	return durable.Rename(datadir.ToMemberDir(from), datadir.ToMemberDir(to))
 }
 
 // notes are the names of the files that quorate keeps in a data directory.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 )
 
@@ -18,7 +19,7 @@ func Position(etcdDir string) (applied uint64, revision int64, err error) {
 		}
 		return binary.BigEndian.Uint64(b)
 	}
-	err = inDatabase(dbFile(etcdDir), func(tx *bolt.Tx) error {
+	err = inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
 		meta, keys := tx.Bucket(schema.Meta.Name()), tx.Bucket(schema.Key.Name())
 		if meta == nil || keys == nil {
 			return errors.New("it lacks etcd's buckets")

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -35,15 +36,17 @@ func ForceCommit(dst, etcdDir string) error {
 }
 
 func forceCommit(dst, etcdDir string) error {
-	if err := os.MkdirAll(filepath.Join(dst, memberDir), 0o700); err != nil {
+	if err := os.MkdirAll(datadir.ToMemberDir(dst), 0o700); err != nil {
 		return err
 	}
 	var all errgroup.Group
 	var copied entryID
 	var whole logEnd
-	all.Go(func() error { return CopyDir(filepath.Dir(dbFile(dst)), filepath.Dir(dbFile(etcdDir))) })
-	all.Go(func() (err error) { copied, err = commitLog(walDir(dst), etcdDir); return err })
-	all.Go(func() (err error) { whole, err = (&walReader{dir: walDir(etcdDir)}).read(); return err })
+	all.Go(func() error {
+		return CopyDir(filepath.Dir(datadir.ToBackendFileName(dst)), filepath.Dir(datadir.ToBackendFileName(etcdDir)))
+	})
+	all.Go(func() (err error) { copied, err = commitLog(datadir.ToWALDir(dst), etcdDir); return err })
+	all.Go(func() (err error) { whole, err = (&walReader{dir: datadir.ToWALDir(etcdDir)}).read(); return err })
 	if err := all.Wait(); err != nil {
 		return err
 	}
@@ -55,11 +58,11 @@ func forceCommit(dst, etcdDir string) error {
 
 // commitLog writes the new log into dst, and returns its last entry.
 func commitLog(dst, etcdDir string) (last entryID, _ error) {
-	from, err := lastSnapshot(walDir(etcdDir))
+	from, err := lastSnapshot(datadir.ToWALDir(etcdDir))
 	if err != nil {
 		return last, err
 	}
-	metadata, state, entries, err := readLog(walDir(etcdDir), from)
+	metadata, state, entries, err := readLog(datadir.ToWALDir(etcdDir), from)
 	if err != nil {
 		return last, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -37,7 +38,7 @@ func TestTheSurvivorKeepsEveryAcknowledgedWrite(t *testing.T) {
 	with, without := copyOf(t, survivor, "with", "127.0.0.75"), copyOf(t, survivor, "without", "127.0.0.76")
 	forceCommitInPlace(t, with)
 	forceCommitInPlace(t, with) // twice is once
-	end := (&walReader{dir: walDir(with.cfg.DataDir)})
+	end := (&walReader{dir: datadir.ToWALDir(with.cfg.DataDir)})
 	if got, err := end.read(); err != nil || got.commit != disk.Index || got.last() != (entryID{disk.Term, disk.Index}) {
 		t.Fatalf("after ForceCommit: %+v, %v; want everything up to %d committed", got, err, disk.Index)
 	}
@@ -65,12 +66,12 @@ func TestForceCommitAppliesWhatTheFileCallsUncommitted(t *testing.T) {
 	m.put("key", "value")
 	m.stop()
 	before := m.disk()
-	appendUncommitted(t, walDir(m.cfg.DataDir), before, 5)
+	appendUncommitted(t, datadir.ToWALDir(m.cfg.DataDir), before, 5)
 	if now := m.disk(); now.Index != before.Index+5 || now.Term != before.Term {
 		t.Fatalf("the disk after five more entries: %+v; before %+v", now, before)
 	}
 	with, without := copyOf(t, m, "with", "127.0.0.78"), copyOf(t, m, "without", "127.0.0.79")
-	tear(t, walDir(with.cfg.DataDir)) // a power cut tears the end, too
+	tear(t, datadir.ToWALDir(with.cfg.DataDir)) // a power cut tears the end, too
 	forceCommitInPlace(t, with)
 	startAlone(t, with)
 	startAlone(t, without)
@@ -113,10 +114,10 @@ func TestForceCommitRefusesACutLog(t *testing.T) {
 	defer func(size int64) { wal.SegmentSizeBytes = size }(wal.SegmentSizeBytes)
 	wal.SegmentSizeBytes = 16 << 10
 	dir := t.TempDir()
-	must(t, os.MkdirAll(filepath.Dir(dbFile(dir)), 0o700))
+	must(t, os.MkdirAll(filepath.Dir(datadir.ToBackendFileName(dir)), 0o700))
 	metadata, err := proto.Marshal(&etcdserverpb.Metadata{NodeID: new(uint64(1)), ClusterID: new(uint64(1))})
 	must(t, err)
-	w, err := wal.Create(zap.NewNop(), walDir(dir), metadata)
+	w, err := wal.Create(zap.NewNop(), datadir.ToWALDir(dir), metadata)
 	must(t, err)
 	for i := range uint64(12) {
 		must(t, w.Save(&raftpb.HardState{Term: new(uint64(1))}, []*raftpb.Entry{{Term: new(uint64(1)), Index: new(i + 1), Data: slices.Repeat([]byte{1}, 4<<10)}}))
@@ -124,7 +125,7 @@ func TestForceCommitRefusesACutLog(t *testing.T) {
 	must(t, w.Close())
 	must(t, ForceCommit(t.TempDir(), dir))
 
-	files, err := filepath.Glob(filepath.Join(walDir(dir), "*.wal"))
+	files, err := filepath.Glob(filepath.Join(datadir.ToWALDir(dir), "*.wal"))
 	if err != nil || len(files) < 3 {
 		t.Fatalf("the log's files: %v, %v", files, err)
 	}
@@ -286,7 +287,7 @@ func tear(t *testing.T, dir string) {
 // which entries cut off are written over.
 func logHolds(t *testing.T, m *member, upTo uint64) int {
 	t.Helper()
-	dir := walDir(m.cfg.DataDir)
+	dir := datadir.ToWALDir(m.cfg.DataDir)
 	from, err := lastSnapshot(dir)
 	must(t, err)
 	w, err := wal.OpenForRead(nil, dir, from)

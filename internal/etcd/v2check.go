@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v2store"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -32,7 +33,7 @@ type V2Reader struct {
 
 // NewV2Reader reads etcd's data directory.
 func NewV2Reader(etcdDir string) *V2Reader {
-	return &V2Reader{snaps: filepath.Dir(dbFile(etcdDir)), wal: walReader{dir: walDir(etcdDir), v2: true}}
+	return &V2Reader{snaps: filepath.Dir(datadir.ToBackendFileName(etcdDir)), wal: walReader{dir: datadir.ToWALDir(etcdDir), v2: true}}
 }
 
 // V2 is what data holds of the v2 store.

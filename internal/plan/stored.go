@@ -77,7 +77,7 @@ func missed(o Observation, best cluster.Backup, d cluster.Disk) bool {
 		return false
 	case far.Epoch > o.epoch():
 		return true
-	case now.Farther(far) == now:
+	case now.Covers(far):
 		return false
 	}
 	was := cluster.Backup{Epoch: far.Epoch, Index: far.Index, Term: far.Term}
@@ -191,4 +191,4 @@ func LooksForWitness(w, newest Witness, ago time.Duration) bool {
 
 // Outlived says that a witness that has gone is no loss: a full snapshot that the
 // store holds reaches as far.
-func (w Witness) Outlived(full cluster.Stored) bool { return full.Farther(w.Stored) == full }
+func (w Witness) Outlived(full cluster.Stored) bool { return full.Covers(w.Stored) }

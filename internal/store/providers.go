@@ -26,7 +26,7 @@ import (
 	"gocloud.dev/blob/s3blob"
 	"gocloud.dev/gcerrors"
 
-	"github.com/quorate/quorate/internal/aws/sdklog"
+	"github.com/quorate/quorate/internal/aws/sdkconfig"
 )
 
 func (at location) open(ctx context.Context, t *tally) (backend, error) {
@@ -116,7 +116,7 @@ func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
 
 // findRegion looks in the environment, in AWS's own files, and on EC2.
 func findRegion(ctx context.Context, profile string, elsewhere bool) (string, error) {
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(profile), config.WithLogger(sdklog.Logger))
+	cfg, err := sdkconfig.Load(ctx, "", config.WithSharedConfigProfile(profile))
 	switch {
 	case err != nil:
 		return "", err

@@ -15,7 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/middleware"
 
-	"github.com/quorate/quorate/internal/aws/sdklog"
+	"github.com/quorate/quorate/internal/aws/sdkconfig"
 )
 
 // abortLimit is how long the abort of a multipart upload may take.
@@ -24,7 +24,7 @@ const abortLimit = 3 * time.Second
 // tuneS3 routes the SDK's log, and turns its optional checksums off for a server that is
 // not Amazon's: some reject them. A parameter or the SDK's variable overrides that.
 func (at location) tuneS3(o *s3.Options) {
-	o.Logger = sdklog.Logger
+	o.Logger = sdkconfig.Logger
 	o.APIOptions = append(slices.Clip(o.APIOptions), abortAfterCancel)
 	endpoint := cmp.Or(at.query.Get("endpoint"), aws.ToString(o.BaseEndpoint))
 	elsewhere := endpoint != "" && !strings.Contains(endpoint, ".amazonaws.com")
@@ -45,14 +45,14 @@ func (at location) tuneS3(o *s3.Options) {
 // credentialsS3 finds the credentials as gocloud.dev does. Its clients for them take no logger,
 // and write plain text to standard error, for example when they fall back to IMDSv1.
 func (at location) credentialsS3(ctx context.Context, region string) (aws.CredentialsProvider, error) {
-	options := []func(*config.LoadOptions) error{config.WithRegion(region), config.WithSharedConfigProfile(at.query.Get("profile")), config.WithLogger(sdklog.Logger)}
+	options := []sdkconfig.Option{config.WithSharedConfigProfile(at.query.Get("profile"))}
 	if at.flag("fips") {
 		options = append(options, config.WithUseFIPSEndpoint(aws.FIPSEndpointStateEnabled))
 	}
 	if at.flag("dualstack") {
 		options = append(options, config.WithUseDualStackEndpoint(aws.DualStackEndpointStateEnabled))
 	}
-	cfg, err := config.LoadDefaultConfig(ctx, options...)
+	cfg, err := sdkconfig.Load(ctx, region, options...)
 	if err != nil || at.query.Get("role") == "" {
 		return cfg.Credentials, err
 	}

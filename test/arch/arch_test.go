@@ -28,7 +28,7 @@ var arrows = map[string][]string{
 	"internal/plan":           {"internal/cluster"},
 	"internal/control":        {"internal/cluster", "internal/plan", "internal/sys/pki", "internal/etcd/putback"},
 	"internal/aws/firewall":   {"internal/cluster", "internal/sys/failure", "internal/aws"},
-	"internal/store":          {"internal/sys/access", "internal/aws/sdklog", "internal/sys/durable"},
+	"internal/store":          {"internal/sys/access", "internal/aws/sdkconfig", "internal/sys/durable"},
 	"internal/ledger":         {"internal/sys/format", "internal/cluster", "internal/store"},
 	"internal/sys/background": {"internal/sys/child"},
 	"internal/sys/failure":    {},
@@ -78,12 +78,12 @@ var arrows = map[string][]string{
 		"internal/peers/dns", "internal/peers/discovery", "internal/peers/discoveryurl", "internal/peers/exec"},
 	"internal/config":               {"internal/config/human", "internal/config/yamlfile", "internal/peers/static", "internal/sys/input", "internal/cluster", "internal/peers", "internal/peers/entry", "internal/sys/tlsfiles", "internal/sys/smallfile", "internal/store", "internal/etcd", "internal/aws", "internal/dns/publish", "internal/aws/lifecycle", "internal/aws/firewall", "internal/backup/seal", "internal/backup/seal/kms", "internal/sys/pki"},
 	"internal/testutil/storetest":   {"internal/store"},
-	"internal/aws":                  {"internal/aws/sdklog"},
+	"internal/aws":                  {"internal/aws/sdkconfig"},
 	"internal/aws/lifecycle":        {"internal/aws", "internal/cluster"},
 	"internal/aws/cloudwatch":       {"internal/aws"},
 	"internal/dns/publish":          {"internal/cluster", "internal/sys/smallfile"},
 	"internal/dns/lookup":           {"internal/cluster"},
-	"internal/dns/route53":          {"internal/aws/sdklog", "internal/dns/publish"},
+	"internal/dns/route53":          {"internal/aws/sdkconfig", "internal/dns/publish"},
 	"internal/dns/rfc2136":          {"internal/dns/publish"},
 	"internal/dns/cloudflare":       {"internal/dns/publish"},
 	"internal/dns/clouddns":         {"internal/dns/publish"},
@@ -129,7 +129,7 @@ var arrows = map[string][]string{
 	"internal/deploy/stack":       {"internal/deploy/unit", "internal/cluster", "internal/etcd", "internal/backup/seal"},
 	"internal/deploy/hosts":       {"internal/cluster", "internal/peers/entry"},
 	"internal/deploy/hosts/probe": {"internal/deploy/hosts"},
-	"internal/doctor": {"internal/config", "internal/deploy/hosts/probe", "internal/etcd", "internal/ledger", "internal/store",
+	"internal/doctor": {"internal/config", "internal/deploy/hosts", "internal/deploy/hosts/probe", "internal/etcd", "internal/ledger", "internal/store",
 		"internal/sys/tlsfiles"},
 	"internal/proxy":               {"internal/etcd/progress", "internal/cluster", "internal/sys/failure"},
 	"internal/deploy/hosts/deploy": {"internal/control", "internal/deploy/hosts", "internal/deploy/hosts/probe", "internal/deploy/hosts/ssh"},
@@ -180,7 +180,7 @@ var arrows = map[string][]string{
 }
 
 // everywhere are the small helpers that any package but the core may import.
-var everywhere = []string{"internal/sys/clock", "internal/sys/flock"}
+var everywhere = []string{"internal/sys/clock", "internal/sys/flock", "internal/sys/volume", "internal/etcd/metrics"}
 
 // pure is all that the core may import of the standard library.
 var pure = []string{"cmp", "encoding/json", "fmt", "slices", "strconv", "strings", "time", "maps", "sort", "math", "net/netip"}

@@ -1,7 +1,7 @@
 package losses
 
 import (
-	"path/filepath"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -15,7 +15,7 @@ func measure(dir string, kept plan.Inheritance) (loss cluster.Loss, lost bool) {
 	if kept.Whole {
 		return loss, false
 	}
-	marks, walErr := raftlog.Outline(filepath.Join(dir, "member", "wal"))
+	marks, walErr := raftlog.Outline(datadir.ToWALDir(dir))
 	applied, revision, dbErr := etcd.Position(dir)
 	loss, lost = revisions(marks, applied, revision, kept)
 	unread := walErr != nil || len(marks) == 0 || dbErr != nil && lost

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // Maintenance is the state of this node's maintenance work.
@@ -102,7 +103,7 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 		c.Own.Catching = etcd.CatchingUp(mt.Etcd.DataDir)
 	}
 	if o.Disk.State == cluster.DiskData {
-		if free, err := etcd.Room(mt.Etcd.DataDir); err == nil {
+		if free, err := volume.Free(mt.Etcd.DataDir); err == nil {
 			c.Own.Room = max(free, 1)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -125,7 +126,7 @@ func (n *Node) Path(name string) string { return filepath.Join(n.DataDir, name) 
 // Beside is where what is to become etcd's data is made.
 func (n *Node) Beside() string { return etcd.Beside(n.DataDir, n.Etcd.DataDir) }
 
-func (n *Node) WALDir() string { return filepath.Join(n.Etcd.DataDir, "member", "wal") }
+func (n *Node) WALDir() string { return datadir.ToWALDir(n.Etcd.DataDir) }
 
 func (n *Node) Stamp(c cluster.Charter) cluster.Stamp {
 	return cluster.Stamp{Cluster: n.Cluster, Epoch: c.Epoch, Charter: c, Name: n.Name}

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -68,7 +70,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 		return cmp.Or(err, archive.Incomplete(r))
 	})
 	if err == nil {
-		c, err = backup.Inspect(filepath.Join(into.DataDir, "member", "snap", "db"))
+		c, err = backup.Inspect(datadir.ToBackendFileName(into.DataDir))
 	}
 	return r, c, err
 }

@@ -86,7 +86,7 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 func (b *search) noteReached(ctx context.Context, st *archive.Archive, p replay.Plan) (why string, err error) {
 	why, now := p.Damage(), p.Backup().Stored()
 	far, err := replay.Reached(ctx, st.Source(), p.Backup(), why)
-	if why == "" && now.Farther(far) != now {
+	if why == "" && !now.Covers(far) {
 		why = fmt.Sprintf("the log continues to index %d of epoch %d, but no usable snapshot leads there", far.Index, far.Epoch)
 	}
 	if why != "" {

@@ -71,7 +71,7 @@ func (m *memory) hold(s cluster.Stored) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known = m.known.Farther(s)
-	if s.Farther(m.owed) == s {
+	if s.Covers(m.owed) {
 		m.lacks = ""
 	}
 }
@@ -151,7 +151,7 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 	if len(all) > 0 {
 		now = all[0].Stored()
 	}
-	if w.Deltas && now.Farther(before) != now {
+	if w.Deltas && !now.Covers(before) {
 		st, err := archive.New(w.Store, w.Cluster, w.Seal, nil)
 		if err != nil {
 			return err
@@ -162,7 +162,7 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		}
 		now = now.Farther(end.Stored())
 	}
-	if now.Farther(before) == now {
+	if now.Covers(before) {
 		return nil
 	}
 	why := fmt.Sprintf("the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)

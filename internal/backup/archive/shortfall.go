@@ -80,7 +80,7 @@ func unusable(b replay.Passed) error {
 // store once reached.
 func (c *Choice) addRollbacks(ctx context.Context, st backup.Store, noted cluster.LogEnd) error {
 	b := c.Plan.Backup()
-	if now := b.Stored(); now.Farther(noted.Stored()) != now {
+	if now := b.Stored(); !now.Covers(noted.Stored()) {
 		c.add(LogRolledBack, fmt.Errorf("%w: the stored log previously reached epoch %d, index %d, but now ends at epoch %d, index %d",
 			backup.ErrUntrusted, noted.Epoch, noted.Index, now.Epoch, now.Index))
 	}

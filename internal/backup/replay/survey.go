@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,13 +39,6 @@ func beside(err, bad error) error {
 		return err
 	}
 	return fmt.Errorf("%w: %w", err, bad)
-}
-
-func cmpErr(first, second error) error {
-	if first != nil {
-		return first
-	}
-	return second
 }
 
 // heldBy says that the snapshot alone leads to the cut.
@@ -104,7 +98,7 @@ func from(ctx context.Context, log chain.Reader, c chain.Chain, index uint64) (c
 		h, _, err := log.Header(ctx, c.Epoch, c.Number, s.Number)
 		switch {
 		case chain.IsBad(err):
-			bad = cmpErr(bad, err)
+			bad = cmp.Or(bad, err)
 		case err != nil:
 			return cluster.LogEnd{}, err
 		case h.Last > index && h.First > index+1:

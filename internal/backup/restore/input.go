@@ -12,7 +12,8 @@ import (
 	"strings"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
-	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // membersOf reads --initial-cluster. A password in it is refused, and never said:
@@ -111,12 +112,7 @@ func makeable(dir string) error {
 	case !info.IsDir():
 		return fmt.Errorf("%s is not a directory", at)
 	}
-	const procMagic, sysfsMagic = 0x9fa0, 0x62656572 // statfs(2) types on Linux
-	var of unix.Statfs_t
-	if err := unix.Statfs(at, &of); err == nil && (of.Type == procMagic || of.Type == sysfsMagic) {
-		return fmt.Errorf("%s is not writable: it is in procfs or sysfs", at) // who lets root think that it may
-	}
-	if err := unix.Access(at, unix.W_OK|unix.X_OK); err != nil {
+	if err := volume.Writable(at); err != nil {
 		return fmt.Errorf("%s is not writable: %w", at, err)
 	}
 	return nil

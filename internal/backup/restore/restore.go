@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -167,7 +168,7 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say r
 	for _, t := range targets {
 		from, into := t.DataDir, filepath.Join(c.To, t.Name)
 		if c.alone() {
-			from, into = filepath.Join(from, "member"), filepath.Join(c.To, "member")
+			from, into = datadir.ToMemberDir(from), datadir.ToMemberDir(c.To)
 		}
 		if err := durable.Rename(from, into); err != nil {
 			return r, err

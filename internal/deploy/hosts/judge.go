@@ -17,12 +17,8 @@ type Limits struct {
 	Program int64         // bytes, for the program
 }
 
-// What is only worth a warning.
-const (
-	slowFsync  = 10 * time.Millisecond // etcd's own advice
-	scarceFree = 8 << 30
-	wrongClock = 250 * time.Millisecond
-)
+// scarceFree is the free space below which a host gets a warning.
+const scarceFree = 8 << 30
 
 // Looked is one host, and all that is known of it. Where Failed is set, nothing
 // else is known.
@@ -140,8 +136,8 @@ func (j *judge) measured(l Looked) {
 	switch {
 	case m.Fsync.N > 0 && m.Fsync.P99 > limits.Fsync:
 		j.no(name, "its disk is too slow: p99 fsync latency is %s, and the limit is %s (--max-fsync)", round(m.Fsync.P99), limits.Fsync)
-	case m.Fsync.P99 > slowFsync:
-		j.warn(name, "its disk is slow: p99 fsync latency is %s; etcd recommends less than %s", round(m.Fsync.P99), slowFsync)
+	case m.Fsync.P99 > FsyncWarning:
+		j.warn(name, "its disk is slow: p99 fsync latency is %s; etcd recommends less than %s", round(m.Fsync.P99), FsyncWarning)
 	}
 	switch {
 	case m.Free < limits.Free:
@@ -210,7 +206,7 @@ func (j *judge) clocks(all []Looked) {
 			j.warn(l.Host.Name, "its clock cannot be read")
 		case off > j.wanted.Limits.Clock:
 			j.no(l.Host.Name, "its clock is %s %s %s, and %s is the limit: is NTP running?", round((c.Offset - norm).Abs()), ahead(c.Offset-norm), measure(len(offsets)), j.wanted.Limits.Clock)
-		case off > wrongClock:
+		case off > ClockWarning:
 			j.warn(l.Host.Name, "its clock is %s %s %s", round((c.Offset - norm).Abs()), ahead(c.Offset-norm), measure(len(offsets)))
 		}
 	}

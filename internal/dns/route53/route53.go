@@ -17,7 +17,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/route53/types"
 
-	"github.com/quorate/quorate/internal/aws/sdklog"
+	"github.com/quorate/quorate/internal/aws/sdkconfig"
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -47,11 +47,7 @@ type Zone struct {
 func Open(ctx context.Context, c Config) (*Zone, error) {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
-	opts := []func(*config.LoadOptions) error{config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(callLimit)), config.WithLogger(sdklog.Logger)}
-	if c.Region != "" {
-		opts = append(opts, config.WithRegion(c.Region))
-	}
-	loaded, err := config.LoadDefaultConfig(ctx, opts...)
+	loaded, err := sdkconfig.Load(ctx, c.Region, config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(callLimit)))
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", publish.WithoutPath("one of its files", err))
 	}

@@ -1,15 +1,13 @@
 package gate
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/etcd/metrics"
 )
 
 // Stock is an etcd without a gate: its clients are held from outside.
@@ -145,35 +143,20 @@ const (
 var errNoTraffic = errors.New("etcd's metrics have no request counters")
 
 func readTraffic(r io.Reader, these func(fullMethod string) bool) (t traffic, err error) {
-	told := 0
-	lines := bufio.NewScanner(r)
-	for lines.Scan() {
-		name, value, _ := strings.Cut(lines.Text(), " ")
-		name, labels, _ := strings.Cut(name, "{")
-		into := map[string]*int64{begunMetric: &t.begun, doneMetric: &t.done, pendingMetric: &t.pending}[name]
-		if into == nil || name != pendingMetric && !these(methodOf(labels)) {
-			continue
-		}
-		n, err := strconv.ParseFloat(value, 64) // as Prometheus writes large ones
-		if err != nil {
-			return t, cmp.Or(lines.Err(), err) // the last line may have been cut
-		}
-		*into += int64(n)
-		told++
+	samples, err := metrics.Read(r, begunMetric, doneMetric, pendingMetric)
+	if err != nil {
+		return t, err
 	}
-	if told < 3 && lines.Err() == nil {
+	sums := map[string]*int64{begunMetric: &t.begun, doneMetric: &t.done, pendingMetric: &t.pending}
+	counted := 0
+	for _, s := range samples {
+		if s.Name == pendingMetric || these("/"+s.Label("grpc_service")+"/"+s.Label("grpc_method")) {
+			*sums[s.Name] += s.Value
+			counted++
+		}
+	}
+	if counted < len(sums) {
 		return t, errNoTraffic
 	}
-	return t, lines.Err()
-}
-
-// methodOf is the method that a metric with these labels counts calls of.
-func methodOf(labels string) string {
-	return "/" + label(labels, "grpc_service") + "/" + label(labels, "grpc_method")
-}
-
-func label(labels, name string) string {
-	_, rest, _ := strings.Cut(labels, name+`="`)
-	value, _, _ := strings.Cut(rest, `"`)
-	return value
+	return t, nil
 }

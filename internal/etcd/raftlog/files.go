@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // maxHeld is how many segments are held open: etcd may purge what is not read
@@ -92,9 +92,8 @@ func (f *files) costs(names []name) (bool, error) {
 	if len(names) == 0 || f.held[0].seq >= names[0].seq {
 		return false, nil
 	}
-	var disk unix.Statfs_t
-	err := unix.Statfs(f.dir, &disk)
-	return disk.Bavail*uint64(disk.Bsize) < leastRoom, err
+	free, err := volume.Free(f.dir)
+	return free < leastRoom, err
 }
 
 func (f *files) open(n name) error {

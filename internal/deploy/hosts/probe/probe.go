@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // Ready is what the probe prints once it listens, and Go what it then waits
@@ -79,21 +80,12 @@ func within(ctx context.Context, read func() error) error {
 
 // disk measures where the data will be: the nearest directory that is there.
 func disk(task hosts.Task, m *hosts.Measured) {
-	at := filepath.Clean(task.DataDir)
-	for {
-		if info, err := os.Stat(at); err == nil && info.IsDir() {
-			break
-		}
-		if at == filepath.Dir(at) {
-			break
-		}
-		at = filepath.Dir(at)
-	}
-	var fs unix.Statfs_t
-	if err := unix.Statfs(at, &fs); err != nil {
+	at := volume.Nearest(task.DataDir)
+	free, err := volume.Free(at)
+	if err != nil {
 		m.Errors = append(m.Errors, fmt.Sprintf("free space of %s: %v", at, err))
 	}
-	m.Free = int64(fs.Bavail) * int64(fs.Bsize)
+	m.Free = free
 	if _, err := os.Stat(filepath.Join(task.DataDir, "etcd", "member")); err == nil {
 		m.Data = true
 	}

@@ -1,0 +1,42 @@
+// Package volume answers questions about the file system that holds a directory.
+package volume
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// Free returns the bytes that a user other than root may still write below dir.
+func Free(dir string) (int64, error) {
+	var fs unix.Statfs_t
+	if err := unix.Statfs(dir, &fs); err != nil {
+		return 0, err
+	}
+	return int64(fs.Bavail) * int64(fs.Bsize), nil
+}
+
+// Nearest returns dir, or its closest ancestor that is an existing directory.
+func Nearest(dir string) string {
+	at := filepath.Clean(dir)
+	for at != filepath.Dir(at) {
+		if info, err := os.Stat(at); err == nil && info.IsDir() {
+			break
+		}
+		at = filepath.Dir(at)
+	}
+	return at
+}
+
+// Writable returns why this process cannot create files in dir, without creating any.
+func Writable(dir string) error {
+	// access(2) tells root that procfs and sysfs are writable.
+	const procfs, sysfs = 0x9fa0, 0x62656572 // statfs(2) types on Linux
+	var fs unix.Statfs_t
+	if err := unix.Statfs(dir, &fs); err == nil && (fs.Type == procfs || fs.Type == sysfs) {
+		return errors.New("it is in procfs or sysfs")
+	}
+	return unix.Access(dir, unix.W_OK|unix.X_OK)
+}
