@@ -22,7 +22,7 @@ func TestReference(t *testing.T) {
 	all := commands(t)
 	intro, err := os.ReadFile("testdata/configuration.md")
 	must(t, err)
-	settings := all[slices.IndexFunc(all, func(n *kong.Node) bool { return n.Path() == "run" })].Flags
+	settings := commandNamed(all, "run").Flags
 	for name, text := range map[string]string{
 		"cli.md":           commandReference(all, settings),
 		"configuration.md": strings.Replace(string(intro), "SETTINGS\n", settingsReference(settings), 1),
@@ -37,64 +37,89 @@ func TestReference(t *testing.T) {
 	}
 }
 
-var cell = strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`).Replace
-
-func code(text string) string {
-	if text == "" {
-		return ""
-	}
-	return "`" + strings.ReplaceAll(text, "|", `\|`) + "`"
-}
+var escape = strings.NewReplacer("<", "&lt;", "*", `\*`).Replace
 
 func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints the same text. Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
+	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints a command's examples and all its flags.\n" +
+		"Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
 		"With `-o json`, standard output holds only JSON; prompts and progress go to standard error.\n" +
-		"[Configuration](configuration.md) lists the agent's settings and the accepted spellings of values.\n\n| Command | Purpose |\n|---|---|\n")
-	for _, n := range all {
-		fmt.Fprintf(&b, "| [%s](#quorate-%s) | %s |\n", n.Path(), strings.ReplaceAll(n.Path(), " ", "-"), cell(n.Help))
-	}
+		"A flag's variable, if it has one, follows it in parentheses.\n\n" + commandIndex(all))
 	b.WriteString("\n## Spellings\n\nA command that has one flag of a line accepts the others too. Variables and configuration keys have one spelling.\n\n")
 	for _, s := range spellings {
 		fmt.Fprintf(&b, "- `--%s`\n", strings.Join(s.names, "`, `--"))
 	}
 	shared := sharedFlags(all)
+	common := slices.Concat(flagsOf(all, "leave", "config", "output", "yes"), flagsOf(all, "rewind", "quoted"), flagsOf(all, "dev down", "dir"))
+	b.WriteString("\n## Common flags\n\nEach command names those that it takes.\n" + flagList(nil, common))
+	run := commandNamed(all, "run")
+	b.WriteString("\n## Agent flags\n\nThese are all the [agent's settings](configuration.md#settings), and:\n" + flagList(run.Positional, flagsOf(all, "run", "config")))
 	for _, set := range shared {
-		fmt.Fprintf(&b, "\n## %s flags\n%s", set.title, flagTable(nil, set.flags))
+		fmt.Fprintf(&b, "\n## %s flags\n%s", set.title, describeFlags(nil, set.flags, nil, nil, settings))
 	}
 	for _, n := range all {
-		fmt.Fprintf(&b, "\n## quorate %s\n\n%s\n", n.Path(), cell(n.Help))
+		fmt.Fprintf(&b, "\n## quorate %s\n\n%s\n", n.Path(), escape(n.Help))
 		if n.Parent.DefaultCmd == n {
 			fmt.Fprintf(&b, "`quorate %s` runs this command.\n", n.Parent.Path())
 		}
-		fmt.Fprintf(&b, "\n```sh\n%s\n```\n", strings.Join(examplesOf(n), "\n"))
 		if n.Name == "elastic-etcd" {
-			fmt.Fprintf(&b, "\n```text\n%s```\n", elasticHelp)
+			_, flags, _ := strings.Cut(elasticHelp, "Flags:\n")
+			fmt.Fprintf(&b, "Flags take one dash or two.\n\n```text\n%s```\n", flags)
 			continue
 		}
-		flags := slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.Hidden })
-		if slices.ContainsFunc(flags, func(f *kong.Flag) bool { return f.Name == "log-level" }) {
-			b.WriteString("\nIt takes every [agent setting](configuration.md#settings) as a flag.\n")
+		var links []string
+		arguments, flags := n.Positional, flagsNotIn(n.Flags, nil)
+		if len(flagsOf(all, n.Path(), "log-level")) > 0 {
+			links, arguments = append(links, setLink("Agent")), nil
 			flags = slices.DeleteFunc(flags, func(f *kong.Flag) bool {
-				return f.Name != "config" && slices.ContainsFunc(settings, func(s *kong.Flag) bool { return s.Name == f.Name })
+				return slices.ContainsFunc(settings, func(s *kong.Flag) bool { return s.Name == f.Name })
 			})
 		}
 		for _, set := range shared {
-			if !slices.ContainsFunc(set.flags, func(f *kong.Flag) bool { return !slices.ContainsFunc(flags, same(f)) }) {
-				fmt.Fprintf(&b, "\nIt takes the [%s flags](#%s-flags).\n", strings.ToLower(set.title), strings.ToLower(set.title))
-				flags = slices.DeleteFunc(flags, func(f *kong.Flag) bool { return slices.ContainsFunc(set.flags, same(f)) })
+			if len(flagsNotIn(set.flags, flags)) == 0 {
+				links, flags = append(links, setLink(set.title)), flagsNotIn(flags, set.flags)
 			}
 		}
-		b.WriteString(flagTable(n.Positional, flags))
+		b.WriteString(describeFlags(arguments, flags, links, common, settings))
 	}
 	return b.String()
 }
 
-func same(f *kong.Flag) func(*kong.Flag) bool {
-	return func(g *kong.Flag) bool { return f.Name == g.Name && f.Help == g.Help }
+// commandIndex links to every command, in the groups of quorate --help.
+func commandIndex(all []*kong.Node) string {
+	var titles []string
+	links := map[string][]string{}
+	for _, n := range all {
+		title := n.ClosestGroup().Title
+		if links[title] == nil {
+			titles = append(titles, title)
+		}
+		links[title] = append(links[title], fmt.Sprintf("[%s](#quorate-%s)", n.Path(), strings.ReplaceAll(n.Path(), " ", "-")))
+	}
+	var b strings.Builder
+	for _, title := range titles {
+		fmt.Fprintf(&b, "- %s: %s\n", strings.TrimSuffix(title, ":"), strings.Join(links[title], ", "))
+	}
+	return b.String()
 }
 
-// flagSet is flags that many commands share. The reference lists them once.
+func commandNamed(all []*kong.Node, path string) *kong.Node {
+	return all[slices.IndexFunc(all, func(n *kong.Node) bool { return n.Path() == path })]
+}
+
+// flagsOf returns the named flags of a command.
+func flagsOf(all []*kong.Node, path string, names ...string) []*kong.Flag {
+	return slices.DeleteFunc(flagsNotIn(commandNamed(all, path).Flags, nil), func(f *kong.Flag) bool { return !slices.Contains(names, f.Name) })
+}
+
+// flagsNotIn returns the visible flags that have no equal in others.
+func flagsNotIn(flags, others []*kong.Flag) []*kong.Flag {
+	return slices.DeleteFunc(slices.Clone(flags), func(f *kong.Flag) bool {
+		return f.Hidden || slices.ContainsFunc(others, func(g *kong.Flag) bool { return flagItem(f) == flagItem(g) })
+	})
+}
+
+// flagSet is flags that several commands share. The reference lists them once.
 type flagSet struct {
 	title string
 	flags []*kong.Flag
@@ -102,49 +127,84 @@ type flagSet struct {
 
 func sharedFlags(all []*kong.Node) []flagSet {
 	of := func(path string, but ...string) []*kong.Flag {
-		n := all[slices.IndexFunc(all, func(n *kong.Node) bool { return n.Path() == path })]
-		return slices.DeleteFunc(slices.Clone(n.Flags), func(f *kong.Flag) bool { return f.Hidden || slices.Contains(but, f.Name) })
+		return flagsNotIn(commandNamed(all, path).Flags, flagsOf(all, path, append(but, "config", "output", "yes")...))
 	}
 	return []flagSet{
-		{"Connection", of("ready", "output")},
-		{"Store", of("backup export", "config", "at", "etcd", "output")},
-		{"Stack", of("aws template", "output", "region")},
+		{"Connection", of("ready")},
+		{"Store", of("backup export", "at", "etcd")},
+		{"Endpoint", of("proxy", "listen", "user", "agent-port")},
+		{"Journal", of("journal list")},
+		{"Restart", flagsNotIn(of("roll"), of("ready"))},
+		{"SSH", of("ssh status")},
+		{"Stack", of("aws template", "region")},
 	}
 }
 
-func flagTable(arguments []*kong.Positional, flags []*kong.Flag) string {
-	if len(arguments)+len(flags) == 0 {
-		return ""
+func setLink(title string) string {
+	return fmt.Sprintf("[%s flags](#%s-flags)", title, strings.ToLower(title))
+}
+
+// describeFlags lists the flags. Those that are among the common flags or the settings are only named, after the links.
+func describeFlags(arguments []*kong.Positional, flags []*kong.Flag, links []string, common, settings []*kong.Flag) string {
+	own := flagsNotIn(flags, slices.Concat(common, settings))
+	for _, f := range flagsNotIn(flags, flagsNotIn(flags, settings)) {
+		links = append(links, "[`--"+f.Name+"`](configuration.md#settings)")
 	}
-	var b strings.Builder
-	b.WriteString("\n| Argument or flag | Variable | Meaning |\n|---|---|---|\n")
+	for _, f := range flagsNotIn(common, flagsNotIn(common, flags)) {
+		links = append(links, "[`--"+f.Name+"`](#common-flags)")
+	}
+	if len(links) == 0 {
+		return flagList(arguments, own)
+	}
+	return "\nTakes " + strings.Join(links, ", ") + ".\n" + flagList(arguments, own)
+}
+
+func flagList(arguments []*kong.Positional, flags []*kong.Flag) string {
+	var items string
 	for _, p := range arguments {
-		fmt.Fprintf(&b, "| %s | | %s |\n", code(p.Summary()), cell(p.Help))
+		items += fmt.Sprintf("- `%s`: %s\n", p.Summary(), escape(p.Help))
 	}
 	for _, f := range flags {
-		help := cell(f.Help)
-		if f.Required {
-			help += " Required."
-		}
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", code(f.String()), code(strings.Join(f.Envs, " ")), help)
+		items += flagItem(f)
 	}
-	return b.String()
+	if items == "" {
+		return ""
+	}
+	return "\n" + items
 }
 
+func flagItem(f *kong.Flag) string {
+	item := "- `" + f.String() + "`"
+	if len(f.Envs) > 0 {
+		item += " (`" + strings.Join(f.Envs, "`, `") + "`)"
+	}
+	item += ": " + escape(f.Help)
+	if f.Required {
+		item += " Required."
+	}
+	return item + "\n"
+}
+
+// settingsReference lists the settings by group. A dagger stands for the help's "May change while running."
 func settingsReference(settings []*kong.Flag) string {
 	var groups []string
-	rows := map[string]string{}
+	items := map[string]string{}
 	for _, f := range settings {
 		if f.Group == nil {
 			continue
 		}
-		if rows[f.Group.Title] == "" {
+		if items[f.Group.Title] == "" {
 			groups = append(groups, f.Group.Title)
 		}
-		rows[f.Group.Title] += fmt.Sprintf("| %s | %s | %s |\n", code("--"+f.Name), code(f.Envs[0]), cell(f.Help))
+		help, live := strings.CutSuffix(f.Help, " May change while running.")
+		name := "`--" + f.Name + "`"
+		if live {
+			name += "†"
+		}
+		items[f.Group.Title] += fmt.Sprintf("- %s (`%s`): %s\n", name, f.Envs[0], escape(help))
 	}
 	for i, title := range groups {
-		groups[i] = "### " + title + "\n\n| Flag and key | Variable | Meaning |\n|---|---|---|\n" + rows[title]
+		groups[i] = "### " + title + "\n\n" + items[title]
 	}
 	return strings.Join(groups, "\n")
 }
