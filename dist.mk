@@ -14,19 +14,21 @@ STAGE         = $(DIST)/stage
 
 .PHONY: dist dist-clean dist-tool dist-tool-lint test-dist test-chart test-kubernetes test-hosts test-hosts-short
 
-# The host's binary is always built, because it prints the shell completions.
+# The host's binary is always built, because it prints the shell completions and the manual pages.
+# With -buildvcs, untracked files and the tags of a clone would change the binary.
 dist: dist-tool ## archives, deb and rpm packages, container images, the Helm chart and checksums
 	rm -rf '$(STAGE)'
 	for p in $(sort $(HOST_PLATFORM) $(PLATFORMS)); do \
-		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build $(DIST_FLAGS) -ldflags '-s -w -X main.version=$(VERSION)' \
+		GOOS=$${p%/*} GOARCH=$${p#*/} $(GO) build -buildvcs=false $(DIST_FLAGS) -ldflags '-s -w -X main.version=$(VERSION)' \
 			-o '$(STAGE)'/$$p/quorate ./cmd/quorate || exit; \
 	done
 	for s in bash zsh fish; do '$(STAGE)/$(HOST_PLATFORM)/quorate' completion $$s > '$(STAGE)'/quorate.$$s || exit; done
+	'$(STAGE)/$(HOST_PLATFORM)/quorate' __man '$(STAGE)/man' $(SOURCE_DATE_EPOCH)
 	$(GO) run ./packaging/unit > '$(STAGE)/quorate.service'
-	$(TOOLS)/pack -stage '$(STAGE)' -out '$(DIST)' -version '$(VERSION)' -time $(SOURCE_DATE_EPOCH) -gzip $(DIST_GZIP) $(PLATFORMS)
+	$(TOOLS)/pack -go '$(GO)' -stage '$(STAGE)' -out '$(DIST)' -version '$(VERSION)' -time $(SOURCE_DATE_EPOCH) -gzip $(DIST_GZIP) $(PLATFORMS)
 	rm -rf '$(STAGE)'
 
-# A module of its own keeps nfpm and go-containerregistry out of quorate's go.mod.
+# A module of its own keeps the packaging libraries out of quorate's go.mod.
 dist-tool:
 	$(GO) build -C packaging/pack -ldflags '-s -w' -o $(TOOLS)/pack .
 
@@ -46,7 +48,7 @@ test-hosts-short: dist-tool ## the deb on three hosts under real systemd
 test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init, AWS user data and Compose
 	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
-test-dist: test-deps ## the archive, and a cluster from the unpacked image
+test-dist: test-deps ## the archive, notices, manual pages, lintian, a second build, and a cluster from the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .
 	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/dist
 

@@ -140,6 +140,8 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		}
 	case completeCommand:
 		return complete(out, args[1:])
+	case manCommand:
+		return writeManPages(args[1:])
 	}
 	if isElastic(args) {
 		var err error

@@ -22,6 +22,7 @@ func (r release) writeArchive(p platform, w io.Writer) error {
 	entries := []entry{
 		{name: "quorate", mode: 0o755, source: r.binary(p)},
 		{name: "LICENSE", mode: 0o644, source: "LICENSE"},
+		{name: "CHANGELOG.md", mode: 0o644, source: "CHANGELOG.md"},
 		{name: "config.yaml", mode: 0o644, source: "packaging/config.yaml"},
 		{name: "completions/", mode: 0o755},
 		{name: "completions/quorate.bash", mode: 0o644, source: r.staged("quorate.bash")},
@@ -34,7 +35,11 @@ func (r release) writeArchive(p platform, w io.Writer) error {
 	if p.os == "linux" {
 		entries = append(entries, entry{name: "quorate.service", mode: 0o644, source: r.staged("quorate.service")})
 	}
-	return r.writeTarGz(w, entries)
+	documents, err := r.documents(p, "", "man/man1/")
+	if err != nil {
+		return err
+	}
+	return r.writeTarGz(w, append(entries, documents...))
 }
 
 func (r release) writeTarGz(w io.Writer, entries []entry) error {

@@ -5,16 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
-	"strings"
 )
 
 var chartVersions = regexp.MustCompile("(?m)^#.*\nversion: .*\nappVersion: .*$")
-
-// chartVersion is the version in the form that Helm accepts.
-func (r release) chartVersion() string { return strings.ReplaceAll(r.version, "~", "-") }
-
-// imageTag is the version in the form that registries accept.
-func (r release) imageTag() string { return strings.ReplaceAll(r.chartVersion(), "+", "_") }
 
 // writeChart packages charts/quorate as `helm package` would, with the image's tag as its appVersion.
 func (r release) writeChart(w io.Writer) error {

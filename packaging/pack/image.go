@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -22,7 +24,7 @@ import (
 // imageUser is the user and group ID that `quorate aws deploy --image` runs the image as.
 const imageUser = 2379
 
-// rootFS is the image's whole file system. There is no base image.
+// rootFS is the image's file system, without the documents. There is no base image.
 func (r release) rootFS(p platform) []entry {
 	return []entry{
 		{name: "etc/", mode: 0o755},
@@ -37,6 +39,8 @@ func (r release) rootFS(p platform) []entry {
 		{name: "usr/bin/", mode: 0o755},
 		{name: "usr/bin/quorate", mode: 0o755, source: r.binary(p)},
 		{name: "usr/share/", mode: 0o755},
+		{name: "usr/share/man/", mode: 0o755},
+		{name: "usr/share/man/man1/", mode: 0o755},
 		{name: "usr/share/quorate/", mode: 0o755},
 		{name: "usr/share/quorate/LICENSE", mode: 0o644, source: "LICENSE"},
 		{name: "var/", mode: 0o755},
@@ -58,9 +62,40 @@ func rootCertificates() (text []byte) {
 	return text
 }
 
+// rootsNotice covers the one third-party file that is not in the binary.
+const rootsNotice = `/etc/ssl/certs/ca-certificates.crt is generated from Mozilla's root store, the
+file certdata.txt of NSS: https://hg.mozilla.org/projects/nss
+
+This Source Code Form is subject to the terms of the Mozilla Public
+License, v. 2.0. If a copy of the MPL was not distributed with this
+file, You can obtain one at http://mozilla.org/MPL/2.0/.
+`
+
+// rootsModule describes the source of rootCertificates.
+func rootsModule() (module, error) {
+	const path = "golang.org/x/crypto/x509roots/fallback"
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, dep := range info.Deps {
+			if dep.Path == path {
+				return module{path, dep.Version, dep.Sum, []legalFile{{"LICENSE.certificates", rootsNotice}}}, nil
+			}
+		}
+	}
+	return module{}, fmt.Errorf("pack's build information has no version of %s", path)
+}
+
 func (r release) image(p platform) (v1.Image, error) {
+	roots, err := rootsModule()
+	if err != nil {
+		return nil, err
+	}
+	p.modules = append(slices.Clone(p.modules), roots)
+	documents, err := r.documents(p, "usr/share/quorate/", "usr/share/man/man1/")
+	if err != nil {
+		return nil, err
+	}
 	var packed bytes.Buffer
-	if err := r.writeTarGz(&packed, r.rootFS(p)); err != nil {
+	if err := r.writeTarGz(&packed, append(r.rootFS(p), documents...)); err != nil {
 		return nil, err
 	}
 	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed.Bytes())), nil }

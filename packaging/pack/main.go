@@ -16,14 +16,19 @@ import (
 
 // release is what all files of one run share.
 type release struct {
-	stage   string // holds OS/ARCH/quorate, quorate.service and quorate.SHELL
-	version string // from packageVersion
-	time    time.Time
-	gzip    int
-	manual  []string // paths below the repository's root
+	stage     string // holds OS/ARCH/quorate, quorate.service, quorate.SHELL and man/
+	goCommand string // the one that built the binaries
+	version   string // from packageVersion
+	time      time.Time
+	gzip      int
+	manual    []string // paths below the repository's root
 }
 
-type platform struct{ os, arch string }
+// platform is one staged binary.
+type platform struct {
+	os, arch string
+	modules  []module // what the binary links
+}
 
 // format is one kind of release file.
 type format struct {
@@ -42,9 +47,10 @@ var formats = []format{
 func main() {
 	var r release
 	flag.StringVar(&r.stage, "stage", "dist/stage", "directory of the staged files")
+	flag.StringVar(&r.goCommand, "go", "go", "the go command that built the staged binaries")
 	flag.IntVar(&r.gzip, "gzip", 6, "gzip level, from 0 to 9")
 	out := flag.String("out", "dist", "directory to write to")
-	described := flag.String("version", "dev", "version, as git describe prints it")
+	described := flag.String("version", "dev", "version, as make version prints it")
 	seconds := flag.Int64("time", time.Now().Unix(), "Unix time of all packaged files")
 	flag.Parse()
 	r.time = time.Unix(*seconds, 0).UTC()
@@ -72,12 +78,17 @@ func (r release) writeAll(dir string, platforms []string) error {
 		if !ok {
 			return fmt.Errorf("platform %q: want OS/ARCH, such as linux/amd64", given)
 		}
+		p := platform{os: goos, arch: arch}
+		var err error
+		if p.modules, err = r.linkedModules(p); err != nil {
+			return fmt.Errorf("collecting the licences for %s: %w", given, err)
+		}
 		for _, f := range formats {
 			if f.linuxOnly && goos != "linux" {
 				continue
 			}
 			name := fmt.Sprintf("quorate_%s_%s_%s%s", r.version, goos, arch, f.suffix)
-			sum, err := create(filepath.Join(dir, name), func(w io.Writer) error { return f.write(r, platform{goos, arch}, w) })
+			sum, err := create(filepath.Join(dir, name), func(w io.Writer) error { return f.write(r, p, w) })
 			if err != nil {
 				return fmt.Errorf("writing %s: %w", name, err)
 			}

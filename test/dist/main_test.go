@@ -64,11 +64,15 @@ func withDist(m *testing.M) (int, error) {
 		return 0, err
 	}
 	defer os.RemoveAll(distDir)
-	build := exec.Command("make", "-C", "../..", "dist", "DIST="+distDir, "VERSION="+version, "PLATFORMS=linux/"+runtime.GOARCH, "DIST_FLAGS=", "DIST_GZIP=0")
-	if out, err := build.CombinedOutput(); err != nil {
+	build := makeDist(distDir)
+	if out, err := exec.Command(build[0], build[1:]...).CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("make dist: %w\n%s", err, out)
 	}
 	return m.Run(), nil
+}
+
+func makeDist(dir string) []string {
+	return []string{"make", "-C", "../..", "dist", "DIST=" + dir, "VERSION=" + version, "PLATFORMS=linux/" + runtime.GOARCH, "DIST_FLAGS=", "DIST_GZIP=0"}
 }
 
 // artifact is the path of the release file with that suffix.

@@ -27,6 +27,7 @@ func main() {
 		install func(context.Context) error
 	}{
 		{"Debian packages", apt.InstallAll},
+		{"lintian and man", func(ctx context.Context) error { return apt.Install(ctx, "lintian", "man-db") }},
 		{"Prometheus", apt.UnpackPrometheus},
 		{"a Debian root for the hosts", func(ctx context.Context) error { _, err := debian.Base(ctx); return err }},
 		{"Kubernetes", kubebin.Install},
