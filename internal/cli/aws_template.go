@@ -19,6 +19,8 @@ type awsTemplateCmd struct {
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
 }
 
+func (awsTemplateCmd) needs() need { return needNothing }
+
 func (c awsTemplateCmd) Run(ctx context.Context, out io.Writer) error {
 	p, err := c.checked(ctx)
 	if err != nil {
@@ -70,6 +72,8 @@ type awsIAMPolicyCmd struct {
 	Download  []string `placeholder:"BUCKET/KEY" default:"BUCKET/KEY" help:"S3 objects that the machines download."`
 	KMSKey    []string `name:"kms-key" placeholder:"ARN" default:"KEY" help:"KMS keys that the machines use."`
 }
+
+func (awsIAMPolicyCmd) needs() need { return needNothing }
 
 func (c awsIAMPolicyCmd) Run(to streams) error {
 	var features []stack.Feature

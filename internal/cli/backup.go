@@ -31,6 +31,8 @@ type backupCreate struct {
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
+func (*backupCreate) needs() need { return needAgent }
+
 func (c *backupCreate) Run(ctx context.Context, to streams) error {
 	out, t := to.out, c.Target
 	t.Timeout = max(t.Timeout, 6*time.Hour) // of the agent: a large database takes its time
@@ -60,6 +62,8 @@ type backupList struct {
 	config.Stored
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
+
+func (*backupList) needs() need { return needAgent | needStore }
 
 func (c *backupList) Run(ctx context.Context, to streams) error {
 	out := to.out

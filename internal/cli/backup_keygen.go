@@ -14,6 +14,8 @@ type backupKeygen struct {
 	Dir string `arg:"" placeholder:"DIR" help:"Directory for the secret identity.txt and sign.pem, and the public recipient.txt and verify.pem."`
 }
 
+func (*backupKeygen) needs() need { return needNothing }
+
 func (c *backupKeygen) Run(to streams) error {
 	if err := seal.Generate(c.Dir); err != nil {
 		return input.Bad(fmt.Errorf("dir: %w", err))

@@ -30,6 +30,8 @@ type backupPrune struct {
 	Yes         bool `short:"y" help:"Do not ask for confirmation."`
 }
 
+func (*backupPrune) needs() need { return needStore }
+
 func (c *backupPrune) policy() plan.Retention {
 	return plan.Retention{Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
 }

@@ -48,8 +48,15 @@ func useCADir(k *kong.Context) (remove func(), err error) {
 // the variable of this machine's agent applies.
 func asksLocalAgentPlainly(k *kong.Context) bool {
 	t, _ := selected[asksAgents](k)
-	_, dev := devCluster(k)
-	return os.Getenv("QUORATE_TLS_DIR") != "" && t.Self().Files().Empty() && !dev && !isGiven(k, "agent") && !onCommandLine(k, "peers")
+	flags := flagsOf(k)
+	if flags.has("agent") || flags.typed("peers") {
+		return false
+	}
+	if os.Getenv("QUORATE_TLS_DIR") == "" || !t.Self().Files().Empty() {
+		return false
+	}
+	_, found := readDevCluster()
+	return !found || !flags.allowDevCluster()
 }
 
 // lifeOf outlasts the command.

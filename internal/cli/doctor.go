@@ -21,6 +21,8 @@ type doctorCmd struct {
 	report
 }
 
+func (*doctorCmd) needs() need { return needSettings }
+
 // Run prints a line for each check: exit code 0 when all is fit, else 1.
 func (c *doctorCmd) Run(ctx context.Context, to streams) error {
 	who, err := app.BecomeService(c.User, c.Filled(ctx), isSystemFile(c.File))

@@ -27,6 +27,8 @@ type explainCmd struct {
 	Look   time.Duration `default:"4s" help:"How long to wait for other agents and the store. If you run etcd yourself, also how long a member must be unresponsive to count as dead (default ${default})."`
 }
 
+func (*explainCmd) needs() need { return needSettings }
+
 func (c *explainCmd) problems(ctx context.Context) []error {
 	if c.Agent != "" {
 		return c.times()

@@ -35,6 +35,8 @@ type recorded struct {
 	Last  int    `short:"n" placeholder:"N" help:"Only the newest N (default: all)."`
 }
 
+func (*recorded) needs() need { return needStore }
+
 // journalled is one entry: as it is stored, and what it says.
 type journalled struct {
 	ledger.Entry

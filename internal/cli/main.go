@@ -155,8 +155,8 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		if err != nil || ended {
 			return k, err
 		}
-		if needsSystemFile(k) {
-			args = slices.Insert(slices.Clone(args), 1, "--config="+systemFile())
+		if in := gather(k); in.needs == needSettings && choose(in) == fromSystemFile {
+			args = slices.Insert(slices.Clone(args), 1, "--config="+in.systemFile)
 			if k, err = parse(ctx, build, args); err != nil {
 				return k, err
 			}
@@ -206,6 +206,8 @@ type helpCmd struct {
 	Command []string `arg:"" optional:"" help:"The command, such as: backup list."`
 }
 
+func (helpCmd) needs() need { return needNothing }
+
 var errStopped = errors.New("interrupted while reading the settings")
 
 // untilStopped is what read gives, unless a signal comes before: a file on a mount
@@ -236,3 +238,5 @@ type streams struct{ out, err io.Writer }
 type etcdCmd struct {
 	Flags []string `arg:"" optional:"" help:"etcd's own flags."`
 }
+
+func (etcdCmd) needs() need { return needNothing }

@@ -14,6 +14,8 @@ type manualCmd struct {
 	Page string `arg:"" optional:"" help:"A page, such as runbook, or a section as alerts name it: docs/runbook.md#no-quorum. Default: list the pages."`
 }
 
+func (*manualCmd) needs() need { return needNothing }
+
 func (c *manualCmd) Run(out io.Writer) error {
 	if c.Page == "" {
 		return listPages(out)

@@ -20,17 +20,37 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// hasSystemFile reports whether systemFile may be used: --config and QUORATE_CONFIG turn
-// it off, even when empty.
-func hasSystemFile(k *kong.Context) bool {
-	_, err := os.Stat(systemFile())
-	return err == nil && !isGiven(k, "config")
+// declaring is a command that says what it needs. Every command is one.
+type declaring interface {
+	needs() need
 }
 
-// needsSystemFile reports whether a command with an agent's settings falls back to
-// systemFile. With --peers it works without the file, which must then not add a store to it.
-func needsSystemFile(k *kong.Context) bool {
-	return slices.Contains([]string{"run", "explain", "doctor"}, k.Selected().Path()) && !isGiven(k, "peers") && hasSystemFile(k)
+// gather collects the inputs that cost nothing to read.
+func gather(k *kong.Context) inputs {
+	in := inputs{flags: flagsOf(k)}
+	if command, ok := selected[declaring](k); ok {
+		in.needs = command.needs()
+	}
+	path := systemFile()
+	if _, err := os.Stat(path); err == nil {
+		in.systemFile = path
+	}
+	return in
+}
+
+func flagsOf(k *kong.Context) givenFlags {
+	given := givenFlags{}
+	for _, flag := range k.Flags() {
+		if !isGiven(k, flag.Name) {
+			continue
+		}
+		value := flag.Target.String()
+		if flag.Name == "store" {
+			value = store.Canonical(value)
+		}
+		given[flag.Name] = givenFlag{value: value, typed: onCommandLine(k, flag.Name)}
+	}
+	return given
 }
 
 // nodeFile gives an operating command --config. A flag takes its value from the file if it
@@ -46,51 +66,95 @@ type operating interface {
 	inherit(ctx context.Context, k *kong.Context, warnings io.Writer) error
 }
 
+// inherit looks up what choose asks for, and then sets the command's flags from the chosen source.
 func (f *nodeFile) inherit(ctx context.Context, k *kong.Context, warnings io.Writer) error {
-	path := f.ConfigFile
-	if path == "" {
-		local, found := devCluster(k)
-		if !found && !hasSystemFile(k) || namesItsCluster(ctx, k) {
-			return nil
-		}
-		if found && local.Running() {
-			fmt.Fprintln(warnings, "using the dev cluster in", local.Dir)
-			files := local.OperatorFiles()
-			return f.use(k, config.Config{ServerTLS: config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA},
-				Membership: config.Membership{Cluster: dev.Cluster, Peers: local.PeersURL(), Store: local.StoreURL()}})
-		}
-		if !hasSystemFile(k) {
-			fmt.Fprintf(warnings, "the dev cluster in %s is stopped; `quorate dev` resumes it\n", local.Dir)
-			return nil
-		}
-		path = systemFile()
-	}
-	added := useServiceEnvironment(path, warnings)
-	node, err := config.Load(path)
-	unset(added, "QUORATE_") // node has them now, and they must not count as the operator's own
-	switch {
-	case err != nil && onCommandLine(k, "config"):
-		return err
-	case err != nil: // a typo in the file must not lock the operator out
-		fmt.Fprintf(warnings, "warning: ignoring %s: %v\n", path, err)
-		return nil
-	}
-	if f.ConfigFile != "" && !onCommandLine(k, "config") { // the variable may be meant for this machine's agent only
-		if flag := leadsElsewhere(k, node); flag != "" {
-			fmt.Fprintf(warnings, "QUORATE_CONFIG is not used, because --%s may name another cluster; pass --config to use the file\n", flag)
-			unset(added, "")
-			return nil
-		}
-		if namesItsAgent(k) && agentAnswers(ctx, k) {
-			return nil
+	g := gathered{inputs: gather(k)}
+	for {
+		switch chosen := choose(g.inputs); chosen {
+		case findDevCluster:
+			g.findDevCluster()
+		case probeAgent:
+			g.probeAgent(ctx, k)
+		case loadFile:
+			g.loadFile(warnings)
+		default:
+			return f.apply(ctx, k, chosen, g, warnings)
 		}
 	}
-	if r, ok := selected[asksEtcd](k); ok && f.ConfigFile != "" {
-		r.useNode(ctx, k, node)
-	} else if ok {
-		node.ServerTLS, node.EtcdUser, node.EtcdPasswordFile = config.ServerTLS{}, "", "" // the default endpoint works without a file
+}
+
+// gathered is the inputs, and what was read to learn them.
+type gathered struct {
+	inputs
+	local   dev.State
+	path    string
+	node    config.Config
+	invalid error    // why the file at path is invalid
+	added   []string // the variables that came with the file
+}
+
+func (g *gathered) findDevCluster() {
+	var found bool
+	switch g.local, found = readDevCluster(); {
+	case !found:
+		g.dev = devAbsent
+	case g.local.Running():
+		g.dev = devRunning
+	default:
+		g.dev = devStopped
 	}
-	return f.use(k, node)
+}
+
+func (g *gathered) probeAgent(ctx context.Context, k *kong.Context) {
+	g.agent = agentUnreachable
+	report := func(ctx context.Context, a *control.Client) error { _, err := a.Report(ctx); return err }
+	if t, ok := selected[asksAgents](k); ok && withAgent(ctx, t.Self(), report) == nil {
+		g.agent = agentReachable
+	}
+}
+
+// loadFile also gives this process the service's variables, if the file is the service's.
+func (g *gathered) loadFile(warnings io.Writer) {
+	g.path = cmp.Or(g.flags["config"].value, g.systemFile)
+	g.added = useServiceEnvironment(g.path, warnings)
+	g.node, g.invalid = config.Load(g.path)
+	unset(g.added, "QUORATE_") // node has them now, and they must not count as the operator's own
+	if g.invalid != nil {
+		g.file = fileInvalid
+		return
+	}
+	g.file, g.store, g.cluster, g.dns = fileValid, store.Canonical(g.node.Store), g.node.Cluster, g.node.DNS
+}
+
+// apply carries out a final choice.
+func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g gathered, warnings io.Writer) error {
+	switch chosen {
+	case fromDevCluster:
+		fmt.Fprintln(warnings, "using the dev cluster in", g.local.Dir)
+		files := g.local.OperatorFiles()
+		return f.use(k, config.Config{ServerTLS: config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA},
+			Membership: config.Membership{Cluster: dev.Cluster, Peers: g.local.PeersURL(), Store: g.local.StoreURL()}})
+	case fromNamedFile:
+		if r, ok := selected[asksEtcd](k); ok {
+			r.useNode(ctx, k, g.node)
+		}
+		return f.use(k, g.node)
+	case fromSystemFile:
+		if g.needs.has(needEtcd) { // the default endpoint works without a file
+			g.node.ServerTLS, g.node.EtcdUser, g.node.EtcdPasswordFile = config.ServerTLS{}, "", ""
+		}
+		return f.use(k, g.node)
+	case refuseInvalidFile:
+		return g.invalid
+	case ignoreInvalidFile:
+		fmt.Fprintf(warnings, "warning: ignoring %s: %v\n", g.path, g.invalid)
+	case ignoreStoppedDev:
+		fmt.Fprintf(warnings, "the dev cluster in %s is stopped; `quorate dev` resumes it\n", g.local.Dir)
+	case ignoreVariable:
+		fmt.Fprintf(warnings, "QUORATE_CONFIG is not used, because --%s may name another cluster; pass --config to use the file\n", g.leadsElsewhere())
+		unset(g.added, "")
+	}
+	return nil
 }
 
 // use sets the flags that were not given from the node's settings.
@@ -127,59 +191,8 @@ func (r *reach) useNode(ctx context.Context, k *kong.Context, node config.Config
 	}
 }
 
-// namesItsCluster reports whether the command works without a file. A default file must
-// not redirect such a command to another cluster, or add keys to it.
-func namesItsCluster(ctx context.Context, k *kong.Context) bool {
-	if k.Selected().Parent.Name == "tls" {
-		return isGiven(k, "tls-dir")
-	}
-	return isGiven(k, "store", "file", "dns") || k.Selected().Name == "proxy" || k.Selected().Parent.Name != "dns" && agentAnswers(ctx, k)
-}
-
-// agentAnswers reports whether the command reaches an agent without a file.
-func agentAnswers(ctx context.Context, k *kong.Context) bool {
-	t, asks := selected[asksAgents](k)
-	return asks && withAgent(ctx, t.Self(), func(ctx context.Context, a *control.Client) error { _, err := a.Report(ctx); return err }) == nil
-}
-
-// namesItsAgent reports whether the command says how to reach an agent, and needs nothing else from a file.
-func namesItsAgent(k *kong.Context) bool {
-	if isGiven(k, "store") || k.Selected().Parent.Name == "dns" && !isGiven(k, "dns") {
-		return false
-	}
-	return isGiven(k, "agent", "peers") || onCommandLine(k, "agent-port", "cert-file", "trusted-ca-file", "tls-dir")
-}
-
-// leadsElsewhere returns a flag on the command line that may name another cluster than the
-// node's. That cluster must not get the node's name, keys, credentials or retention rules.
-func leadsElsewhere(k *kong.Context, node config.Config) string {
-	for _, flag := range k.Flags() {
-		other := false
-		switch value := flag.Target.String(); flag.Name {
-		case "endpoints", "cacert", "cert":
-			other = true
-		case "tls-dir":
-			_, other = selected[asksEtcd](k)
-		case "store":
-			other = store.Canonical(value) != store.Canonical(node.Store)
-		case "cluster":
-			other = value != node.Cluster && onCommandLine(k, "store")
-		case "dns":
-			other = value != node.DNS
-		}
-		if other && onCommandLine(k, flag.Name) {
-			return flag.Name
-		}
-	}
-	return ""
-}
-
-// devCluster returns the dev cluster, unless the command names other agents or another cluster.
-func devCluster(k *kong.Context) (dev.State, bool) {
-	another := func(f *kong.Flag) bool { return f.Name == "cluster" && f.Target.String() != dev.Cluster }
-	if isGiven(k, "agent", "peers") || isGiven(k, "cluster") && slices.ContainsFunc(k.Flags(), another) {
-		return dev.State{}, false
-	}
+// readDevCluster returns the dev cluster of QUORATE_DEV_DIR, or else of the working directory.
+func readDevCluster() (dev.State, bool) {
 	dir, _ := filepath.Abs(cmp.Or(os.Getenv("QUORATE_DEV_DIR"), "quorate-dev"))
 	s, err := dev.Read(dir)
 	return s, err == nil

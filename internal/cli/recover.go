@@ -35,6 +35,8 @@ type recoverCmd struct {
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
 }
 
+func (*recoverCmd) needs() need { return needAgent }
+
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	switch {

@@ -30,6 +30,8 @@ type rewindCmd struct {
 	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
+func (*rewindCmd) needs() need { return needAgent }
+
 // rewound is the JSON output. A dry run has no result.
 type rewound struct {
 	control.RewindPreview

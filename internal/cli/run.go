@@ -12,6 +12,8 @@ type runCmd struct {
 	config.Config
 }
 
+func (*runCmd) needs() need { return needSettings }
+
 func (c *runCmd) problems(ctx context.Context) []error {
 	return append(app.ProblemsOf(ctx, c.Config), app.Barred(ctx, c.Config)...)
 }

@@ -28,6 +28,8 @@ type statusCmd struct {
 	Watch  bool   `short:"w" help:"Refresh every second until interrupted."`
 }
 
+func (*statusCmd) needs() need { return needAgent }
+
 func (c *statusCmd) Run(ctx context.Context, out io.Writer) error {
 	for {
 		s, err := c.ask(ctx)

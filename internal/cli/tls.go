@@ -22,6 +22,8 @@ type tlsInit struct {
 	Dir string `arg:"" help:"Directory for the CAs; it is created if needed."`
 }
 
+func (*tlsInit) needs() need { return needNothing }
+
 func (c *tlsInit) Run(to streams) error {
 	if c.Dir == "" {
 		return input.Bad(errors.New("dir: empty: want a directory"))
@@ -43,6 +45,8 @@ type tlsIssue struct {
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
 	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and its password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
 }
+
+func (*tlsIssue) needs() need { return needCA }
 
 func (c *tlsIssue) Run(to streams) error {
 	var problems []error
