@@ -50,10 +50,10 @@ func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 		fmt.Fprintf(&b, "- `--%s`\n", strings.Join(s.names, "`, `--"))
 	}
 	shared := sharedFlags(all)
-	common := slices.Concat(flagsOf(all, "leave", "config", "output", "yes"), flagsOf(all, "rewind", "quoted"), flagsOf(all, "dev down", "dir"))
+	common := slices.Concat(commandFlags(all, "leave", "config", "output", "yes"), commandFlags(all, "rewind", "quoted"), commandFlags(all, "dev down", "dir"))
 	b.WriteString("\n## Common flags\n\nEach command names those that it takes.\n" + flagList(nil, common))
 	run := commandNamed(all, "run")
-	b.WriteString("\n## Agent flags\n\nThese are all the [agent's settings](configuration.md#settings), and:\n" + flagList(run.Positional, flagsOf(all, "run", "config")))
+	b.WriteString("\n## Agent flags\n\nThese are all the [agent's settings](configuration.md#settings), and:\n" + flagList(run.Positional, commandFlags(all, "run", "config")))
 	for _, set := range shared {
 		fmt.Fprintf(&b, "\n## %s flags\n%s", set.title, describeFlags(nil, set.flags, nil, nil, settings))
 	}
@@ -69,7 +69,7 @@ func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 		}
 		var links []string
 		arguments, flags := n.Positional, flagsNotIn(n.Flags, nil)
-		if len(flagsOf(all, n.Path(), "log-level")) > 0 {
+		if len(commandFlags(all, n.Path(), "log-level")) > 0 {
 			links, arguments = append(links, setLink("Agent")), nil
 			flags = slices.DeleteFunc(flags, func(f *kong.Flag) bool {
 				return slices.ContainsFunc(settings, func(s *kong.Flag) bool { return s.Name == f.Name })
@@ -107,8 +107,8 @@ func commandNamed(all []*kong.Node, path string) *kong.Node {
 	return all[slices.IndexFunc(all, func(n *kong.Node) bool { return n.Path() == path })]
 }
 
-// flagsOf returns the named flags of a command.
-func flagsOf(all []*kong.Node, path string, names ...string) []*kong.Flag {
+// commandFlags returns the named flags of a command.
+func commandFlags(all []*kong.Node, path string, names ...string) []*kong.Flag {
 	return slices.DeleteFunc(flagsNotIn(commandNamed(all, path).Flags, nil), func(f *kong.Flag) bool { return !slices.Contains(names, f.Name) })
 }
 
@@ -127,7 +127,7 @@ type flagSet struct {
 
 func sharedFlags(all []*kong.Node) []flagSet {
 	of := func(path string, but ...string) []*kong.Flag {
-		return flagsNotIn(commandNamed(all, path).Flags, flagsOf(all, path, append(but, "config", "output", "yes")...))
+		return flagsNotIn(commandNamed(all, path).Flags, commandFlags(all, path, append(but, "config", "output", "yes")...))
 	}
 	return []flagSet{
 		{"Connection", of("ready")},

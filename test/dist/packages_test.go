@@ -18,8 +18,12 @@ import (
 // TestLintian allows one error, which the package overrides: the binary is statically linked.
 func TestLintian(t *testing.T) {
 	t.Parallel()
-	report := output(t, exec.Command("lintian", "--no-cfg", "--allow-root", "--show-overrides", "--fail-on=error", artifact(".deb")))
+	// With --show-overrides, --fail-on=error also fails on an error that is overridden.
+	report := output(t, exec.Command("lintian", "--no-cfg", "--allow-root", "--show-overrides", "--fail-on=none", artifact(".deb")))
 	t.Log(report)
+	if strings.Contains("\n"+report, "\nE: ") {
+		t.Error("lintian reports an error")
+	}
 	if strings.Count("\n"+report, "\nO: ") != 1 || !strings.Contains(report, "O: quorate: statically-linked-binary") {
 		t.Error("want static linking as the only override")
 	}
