@@ -89,21 +89,29 @@ func TestRewindPrefix(t *testing.T) {
 // Without log shipping, the undo needs a snapshot. The quota is checked before anything is written.
 func TestRewindPrefixFromSnapshots(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "--no-backup-delta", "--etcd-flags=--quota-backend-bytes=16000000")
+	r := newRig(t, "--no-backup-delta", "--defragment-below=0", "--etcd-flags=--quota-backend-bytes=16000000")
 	hosts, names := r.backedUp(1)
 	agent, client := hosts[0].agentFlag(), r.client(names...)
-	for i := range 6 {
-		r.put(client, fmt.Sprint("big/", i), strings.Repeat("x", 1<<20))
+	// Each commit copies the last few values, so larger ones can grow the file to its quota.
+	for i := range 96 {
+		r.put(client, fmt.Sprint("big/", i), strings.Repeat("x", 64<<10))
 	}
-	r.backup(hosts[0])
-	_, errOut, code := r.quorate("rewind", agent, "--prefix", "big/", "--into", "copy/", "--at", "17", "--yes")
+	at := fmt.Sprint(r.backup(hosts[0]).Revision)
+	r.eventually(20*time.Second, "the agent sees the database's size", func() error {
+		report, err := hosts[0].report()
+		if err == nil && report.Etcd.DBInUse < 6<<20 {
+			err = fmt.Errorf("%d bytes in use", report.Etcd.DBInUse)
+		}
+		return err
+	})
+	_, errOut, code := r.quorate("rewind", agent, "--prefix", "big/", "--into", "copy/", "--at", at, "--yes")
 	if code != 1 || !strings.Contains(errOut, "--quota-backend-bytes") {
 		t.Errorf("beyond the quota: exit code %d: %s", code, errOut)
 	}
 	r.wantMany(client, "copy/", 0)
 
 	r.put(client, "a/000", "later")
-	out := r.does("rewind", agent, "--prefix", "a/", "--at", "17", "--yes")
+	out := r.does("rewind", agent, "--prefix", "a/", "--at", at, "--yes")
 	r.wantValue(client, "a/000", "0")
 	r.does(append(strings.Fields(undoOfPrefix.FindStringSubmatch(out)[1]), agent, "--yes")...)
 	r.wantValue(client, "a/000", "later")
