@@ -128,6 +128,10 @@ func (g *gathered) loadFile(warnings io.Writer) {
 
 // apply carries out a final choice.
 func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g gathered, warnings io.Writer) error {
+	if g.dev == devStopped { // the operator may still mean that cluster
+		instead := map[choice]string{fromSystemFile: "using the cluster of " + g.path, fromFlags: "using the agent that runs on this machine"}
+		fmt.Fprintf(warnings, "the dev cluster in %s is stopped; %s\n", g.local.Dir, cmp.Or(instead[chosen], "`quorate dev` resumes it"))
+	}
 	switch chosen {
 	case fromDevCluster:
 		fmt.Fprintln(warnings, "using the dev cluster in", g.local.Dir)
@@ -148,8 +152,6 @@ func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g 
 		return g.invalid
 	case ignoreInvalidFile:
 		fmt.Fprintf(warnings, "warning: ignoring %s: %v\n", g.path, g.invalid)
-	case ignoreStoppedDev:
-		fmt.Fprintf(warnings, "the dev cluster in %s is stopped; `quorate dev` resumes it\n", g.local.Dir)
 	case ignoreVariable:
 		fmt.Fprintf(warnings, "QUORATE_CONFIG is not used, because --%s may name another cluster; pass --config to use the file\n", g.leadsElsewhere())
 		unset(g.added, "")

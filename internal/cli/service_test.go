@@ -2,6 +2,8 @@ package cli
 
 import (
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -38,5 +40,27 @@ func TestServiceEnvironment(t *testing.T) {
 	useServiceEnvironment(systemFile(), io.Discard)
 	if token, region := os.Getenv("AWS_SESSION_TOKEN"), os.Getenv("AWS_REGION"); token != "" || region != "operator" {
 		t.Errorf("beside the operator's own key and region: token %q, region %q", token, region)
+	}
+}
+
+// TestInsteadOfTheDevCluster: a command that meant the dev cluster a moment ago says which one it means now.
+func TestInsteadOfTheDevCluster(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, dir+"/dev.json", `{"size": 1}`)
+	t.Setenv("QUORATE_DEV_DIR", dir)
+	useSystemFile(t, "cluster: prod\nstore: "+t.TempDir()+"\n")
+	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") }))
+	defer agent.Close()
+	for line, want := range map[string]string{
+		"journal":                        "using the cluster of " + systemFile(),
+		"journal --config=":              "`quorate dev` resumes it",
+		"journal --store " + t.TempDir(): "",
+		"resume --agent-port " + strings.TrimPrefix(agent.URL, "http://127.0.0.1:"): "using the agent that runs on this machine",
+	} {
+		_, errOut, _ := quorate(strings.Fields(line)...)
+		_, got, _ := strings.Cut(errOut, " is stopped; ")
+		if got, _, _ = strings.Cut(got, "\n"); got != want {
+			t.Errorf("%s: want %q in\n%s", line, want, errOut)
+		}
 	}
 }
