@@ -4,15 +4,26 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
+	"slices"
 )
 
-// manual returns the paths of the manual's pages and images, in order.
+// relativeLink matches a Markdown link to a file of the repository.
+var relativeLink = regexp.MustCompile(`\]\(([^):#]+)[)#]`)
+
+// manual returns the paths of the manual's pages and of the files that they link to, in order.
 func manual() (names []string, err error) {
-	err = fs.WalkDir(os.DirFS("."), "docs", func(name string, _ fs.DirEntry, err error) error {
-		if ext := path.Ext(name); ext == ".md" || ext == ".png" {
-			names = append(names, name)
+	err = fs.WalkDir(os.DirFS("."), "docs", func(page string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(page) != ".md" {
+			return err
+		}
+		text, err := os.ReadFile(page)
+		names = append(names, page)
+		for _, link := range relativeLink.FindAllStringSubmatch(string(text), -1) {
+			names = append(names, path.Join(path.Dir(page), link[1]))
 		}
 		return err
 	})
-	return names, err
+	slices.Sort(names)
+	return slices.Compact(names), err
 }

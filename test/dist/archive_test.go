@@ -32,6 +32,26 @@ func TestDebHasTheRunbook(t *testing.T) {
 	}
 }
 
+// TestShippedLinks: the manual's links, such as the one to the alert rules, work without the repository.
+func TestShippedLinks(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	output(t, exec.Command("dpkg-deb", "--extract", artifact(".deb"), dir))
+	output(t, exec.Command("tar", "-xf", artifact(".tar.gz"), "-C", dir))
+	for _, root := range []string{dir, dir + "/usr/share/doc/quorate"} {
+		pages, err := filepath.Glob(root + "/docs/*/*.md")
+		must(t, err)
+		for _, page := range append(pages, root+"/docs/production.md", root+"/docs/runbook.md") {
+			for _, link := range regexp.MustCompile(`\]\(([^):]+)\)`).FindAllStringSubmatch(read(t, page), -1) {
+				file, _, _ := strings.Cut(link[1], "#")
+				if _, err := os.Stat(filepath.Join(filepath.Dir(page), file)); err != nil {
+					t.Errorf("%s: %v", page, err)
+				}
+			}
+		}
+	}
+}
+
 // TestArchive: the binary reports the release's version, and has a flag for every key
 // of the example configuration.
 func TestArchive(t *testing.T) {
