@@ -41,6 +41,9 @@ func TestSnapshotFileRefusals(t *testing.T) {
 	refuses("cannot write to", append([]string{"export", filepath.Join(bad, "x")}, from...)...)
 	refuses("want history=EPOCH/N", append([]string{"export", bad, "--at", "history=1"}, from...)...)
 	refuses("store: not given", "import", file)
+	if out := r.does("backup", "import", file, "--dry-run"); !strings.HasPrefix(out, "would import ") {
+		t.Errorf("a dry run without a store: %s", out)
+	}
 	refuses("already exists", append([]string{"import", file}, from...)...)
 	good, err := os.ReadFile(file)
 	must(t, err)
@@ -49,6 +52,7 @@ func TestSnapshotFileRefusals(t *testing.T) {
 	for want, data := range map[string][]byte{"truncated": good[:len(good)-32], "does not match": flipped, "not an etcd snapshot": nil} {
 		must(t, os.WriteFile(bad, data, 0o600))
 		refuses(want, append([]string{"import", bad}, r.storeFlags(nil)...)...)
+		refuses("file: ", "import", bad, "--dry-run") // without a store, it may be meant as an etcd-aws backup
 	}
 	imports := append([]string{"backup", "import", file}, r.storeFlags(nil)...)
 	r.does(append(imports, "--dry-run")...)
