@@ -12,6 +12,6 @@ updates:
         patterns: ['*']
         exclude-patterns: ['go.etcd.io/*']
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/prepare]
     schedule:
       interval: monthly
