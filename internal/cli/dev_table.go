@@ -71,6 +71,9 @@ func pageURL(s dev.State) (url string) {
 			url = fmt.Sprintf("%s://127.0.0.1:%d/", s.Scheme(), n.Client-1)
 		}
 	}
+	if s.TLS {
+		url += " (needs a certificate: quorate manual status#under-tls)"
+	}
 	return url
 }
 

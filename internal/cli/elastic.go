@@ -78,7 +78,7 @@ func fromElastic(args []string, environ func(string) (string, bool)) ([]string, 
 	if err != nil {
 		return nil, err
 	}
-	asksHelp := slices.ContainsFunc(rest, func(a string) bool { return a == "-h" || a == "--help" || a == "-help" })
+	asksHelp := slices.ContainsFunc(rest, func(a string) bool { return slices.Contains([]string{"-h", "--help", "-help", "--help-all"}, a) })
 	if asksHelp || len(rest) > 0 && (rest[0] == "help" || rest[0] == "h") {
 		return nil, flag.ErrHelp
 	}

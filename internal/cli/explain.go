@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/app"
@@ -14,7 +17,6 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
-	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // explainCmd looks at what `quorate run` would look at, and decides without
@@ -22,7 +24,7 @@ import (
 type explainCmd struct {
 	config.Config
 	printFlags
-	Agent  string        `placeholder:"HOST:PORT" help:"Ask this running agent for its last decision, instead of deciding here."`
+	Agent  string        `placeholder:"HOST:PORT" help:"Ask this running agent for its last decision, instead of deciding here. Default without settings: the local one."`
 	Output string        `short:"o" enum:"text,json,env,dropin,flags" default:"text" help:"Output format: text or json; to start etcd yourself, env, dropin (systemd) or flags."`
 	Look   time.Duration `default:"4s" help:"How long to wait for other agents and the store. If you run etcd yourself, also how long a member must be unresponsive to count as dead (default ${default})."`
 }
@@ -47,12 +49,16 @@ func (c *explainCmd) times() (problems []error) {
 	return problems
 }
 
-func (c *explainCmd) Run(ctx context.Context, to streams) error {
+func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
 	if problems := c.times(); len(problems) > 0 {
 		return input.Bad(errors.Join(append(problems, app.ProblemsOf(ctx, c.Config)...)...))
 	}
 	if c.TLSDir != "" && c.Output != "text" && c.Output != "json" {
 		return input.Bad(errors.New("tls-dir: only a running agent renews these certificates; to run etcd yourself, give certificate files"))
+	}
+	asks := c.Agent != "" || c.describesNoNode(flagsOf(k))
+	if asks && c.AgentFiles().Empty() {
+		c.TLSDir = os.Getenv("QUORATE_AGENT_TLS_DIR")
 	}
 	with, remove, err := app.WithTemporaryCerts(ctx, c.Config)
 	defer remove()
@@ -61,6 +67,9 @@ func (c *explainCmd) Run(ctx context.Context, to streams) error {
 	}
 	if c.Agent != "" {
 		return c.askAgent(ctx, to.out)
+	}
+	if asks {
+		return c.askDefaultAgent(ctx, to)
 	}
 	w, err := app.Wire(ctx, version, c.Config, to.err)
 	if err != nil {
@@ -77,42 +86,14 @@ func (c *explainCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	switch c.Output {
-	case "text":
-		printExplanation(to.out, e)
-		return nil
-	case "json":
-		return writeJSON(to.out, e)
+	if c.Output == "text" || c.Output == "json" {
+		return c.show(to.out, e)
 	}
 	start, ok := startOf(e)
 	if !ok {
 		return fmt.Errorf("etcd cannot be started yet: %s", e.Line)
 	}
 	return c.write(to.out, w, start)
-}
-
-// askAgent prints a running agent's own explanation.
-func (c *explainCmd) askAgent(ctx context.Context, out io.Writer) error {
-	if c.printFlags != (printFlags{}) || c.Output != "text" && c.Output != "json" {
-		return input.Bad(errors.New("agent: works with -o text or json only, and without the flags for running etcd yourself"))
-	}
-	if err := c.Unread(); err != nil {
-		return input.Bad(err)
-	}
-	tls := c.AgentFiles()
-	t := config.Target{Agent: c.Agent, AgentPort: c.AgentPort, Timeout: c.Look, CertFile: tls.Cert, KeyFile: tls.Key, TrustedCAFile: tls.CA}
-	if c.TLSDir != "" && pki.Check(c.TLSDir) != nil { // an issued certificate, as for other commands
-		t.TLSDir = c.TLSDir
-	}
-	e, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (control.Explanation, error) { return a.Explain(ctx) })
-	switch {
-	case err != nil:
-		return err
-	case c.Output == "json":
-		return writeJSON(out, e)
-	}
-	printExplanation(out, e)
-	return nil
 }
 
 // startOf is the start of etcd that the decision asks for, or that what runs

@@ -130,3 +130,14 @@ func TestSpellings(t *testing.T) {
 		}
 	}
 }
+
+func TestWaysToTheHelp(t *testing.T) {
+	for line, want := range map[string]string{
+		"backup": "`quorate backup --help` lists", "backup shred": "`quorate backup --help` lists",
+		"heal": "`quorate --help` lists", "help heal": "`quorate --help` lists", "elastic-etcd --help-all": elasticHelp,
+	} {
+		if out, errOut, _ := quorate(strings.Fields(line)...); !strings.Contains(out+errOut, want) {
+			t.Errorf("%s: want %q in\n%s%s", line, want, out, errOut)
+		}
+	}
+}

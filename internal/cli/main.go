@@ -77,7 +77,8 @@ type cli struct {
 func Main(release string, args []string, out, errOut io.Writer) int {
 	info, _ := debug.ReadBuildInfo()
 	version = versionOf(release, info)
-	if len(args) == 3 && args[1] == "help" && args[2] == "etcd" {
+	if slices.Contains([]string{"help etcd", "etcd --help", "etcd -h", "etcd --help-all"}, strings.Join(args[1:], " ")) {
+		fmt.Fprintf(errOut, "Example: %s\n\n", examples["etcd"][0]) // standard output is etcd's alone
 		args = []string{args[0], "etcd", "--help"}
 	}
 	if len(args) > 1 && args[1] == "etcd" {

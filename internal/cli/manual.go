@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"path"
 	"strings"
 
 	"github.com/quorate/quorate/docs"
@@ -20,14 +21,14 @@ func (c *manualCmd) Run(out io.Writer) error {
 	if c.Page == "" {
 		return listPages(out)
 	}
-	name, anchor, _ := strings.Cut(strings.TrimPrefix(c.Page, "docs/"), "#")
-	raw, err := docs.Files.ReadFile(docs.Find(name))
+	name, anchor, _ := strings.Cut(c.Page, "#")
+	raw, err := docs.Files.ReadFile(docs.Find(strings.ToLower(path.Base(name)))) // the pages' own links are relative
 	if err != nil {
 		return input.Bad(fmt.Errorf("page: there is no page %q; `quorate manual` lists them", name))
 	}
 	text := string(raw)
 	if anchor != "" {
-		if text = section(text, anchor); text == "" {
+		if text = section(text, docs.Anchor(anchor)); text == "" {
 			return input.Bad(fmt.Errorf("page: %s has no section %q", name, anchor))
 		}
 	}

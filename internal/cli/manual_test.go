@@ -4,12 +4,16 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/docs"
 )
 
 func TestManual(t *testing.T) {
 	for _, c := range []struct{ page, want, not string }{
 		{"", "runbook                    Runbook\n", "\npeers "},
 		{"tls", "## Renew a certificate", "Moved"},
+		{"../configure/tls.md", "## Renew a certificate", "Moved"},
+		{"./docs/Runbook.md#No quorum", "quorate recover --lost b,c", "## Every disk is lost"},
 		{"concepts", "# Concepts", "# Runbook"},
 		{"runbook", "## Status codes", "# Concepts"},
 		{"reference/cli.md", "## quorate run", "# Runbook"},
@@ -27,6 +31,16 @@ func TestManual(t *testing.T) {
 	}
 	if got := section("# A\n```sh\n# B\n```\ntext\n# C\n", "a"); got != "# A\n```sh\n# B\n```\ntext\n" {
 		t.Errorf("a comment in code ends the section: %q", got)
+	}
+}
+
+// TestEveryPageIsFound fails if two pages have the same file name.
+func TestEveryPageIsFound(t *testing.T) {
+	for _, page := range docs.Pages() {
+		want, _ := docs.Files.ReadFile(page)
+		if out, errOut, _ := quorate("manual", page); out != string(want) {
+			t.Errorf("%s: got %.40q: %s", page, out, errOut)
+		}
 	}
 }
 

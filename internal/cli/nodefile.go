@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
@@ -87,6 +88,7 @@ func (f *nodeFile) inherit(ctx context.Context, k *kong.Context, warnings io.Wri
 type gathered struct {
 	inputs
 	local   dev.State
+	probed  cluster.Report // of the agent that answered
 	path    string
 	node    config.Config
 	invalid error    // why the file at path is invalid
@@ -107,7 +109,7 @@ func (g *gathered) findDevCluster() {
 
 func (g *gathered) probeAgent(ctx context.Context, k *kong.Context) {
 	g.agent = agentUnreachable
-	report := func(ctx context.Context, a *control.Client) error { _, err := a.Report(ctx); return err }
+	report := func(ctx context.Context, a *control.Client) (err error) { g.probed, err = a.Report(ctx); return err }
 	if t, ok := selected[asksAgents](k); ok && withAgent(ctx, t.Self(), report) == nil {
 		g.agent = agentReachable
 	}
@@ -126,17 +128,35 @@ func (g *gathered) loadFile(warnings io.Writer) {
 	g.file, g.store, g.cluster, g.dns = fileValid, store.Canonical(g.node.Store), g.node.Cluster, g.node.DNS
 }
 
+// devNotice is the line that says which cluster a command acts on, if the operator may mean a dev cluster.
+func (g gathered) devNotice(chosen choice) string {
+	name := "the dev cluster in " + g.local.Dir
+	switch reached := g.agent == agentReachable; {
+	case chosen == fromDevCluster:
+		return "using " + name + "\n"
+	case g.dev == devRunning && reached && !g.local.HasPeerURL(g.probed.PeerURL):
+		return fmt.Sprintf("warning: using cluster %q, whose agent runs on this machine; for %s, add --peers %s\n", g.probed.Cluster, name, g.local.PeersURL())
+	case g.dev != devStopped:
+		return ""
+	case reached:
+		return fmt.Sprintf("%s is stopped; using cluster %q, whose agent runs on this machine\n", name, g.probed.Cluster)
+	case chosen == fromSystemFile:
+		return fmt.Sprintf("%s is stopped; using the cluster of %s\n", name, g.path)
+	}
+	return name + " is stopped; `quorate dev` resumes it\n"
+}
+
 // apply carries out a final choice.
 func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g gathered, warnings io.Writer) error {
-	if g.dev == devStopped { // the operator may still mean that cluster
-		instead := map[choice]string{fromSystemFile: "using the cluster of " + g.path, fromFlags: "using the agent that runs on this machine"}
-		fmt.Fprintf(warnings, "the dev cluster in %s is stopped; %s\n", g.local.Dir, cmp.Or(instead[chosen], "`quorate dev` resumes it"))
-	}
+	fmt.Fprint(warnings, g.devNotice(chosen))
 	switch chosen {
 	case fromDevCluster:
-		fmt.Fprintln(warnings, "using the dev cluster in", g.local.Dir)
 		files := g.local.OperatorFiles()
-		return f.use(k, config.Config{ServerTLS: config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA},
+		tls := config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA}
+		if g.needs.has(needCA) && g.local.TLS {
+			tls = config.ServerTLS{TLSDir: g.local.CADir()}
+		}
+		return f.use(k, config.Config{ServerTLS: tls,
 			Membership: config.Membership{Cluster: dev.Cluster, Peers: g.local.PeersURL(), Store: g.local.StoreURL()}})
 	case fromNamedFile:
 		if r, ok := selected[asksEtcd](k); ok {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ func parse(ctx context.Context, build func() (*kong.Kong, error), args []string)
 			unknown, args = append(unknown, withEtcdHint(untold(err))), rest
 			continue
 		case len(unknown) == 0:
-			return parsed, untold(err)
+			return parsed, withHelpHint(untold(err))
 		case err != nil:
 			return nil, errors.Join(append(unknown, untold(err))...)
 		}
@@ -88,6 +89,18 @@ func withEtcdHint(err error) error {
 	}
 	if hint := etcd.FlagHint(strings.TrimLeft(m[1], "-")); hint != "" {
 		return fmt.Errorf("unknown flag %s; %s", m[1], hint)
+	}
+	return err
+}
+
+// withHelpHint points to the list of commands if err is about a missing or unknown one.
+func withHelpHint(err error) error {
+	parsing, ok := errors.AsType[*kong.ParseError](err)
+	if !ok || parsing.Context == nil {
+		return err
+	}
+	if group := cmp.Or(parsing.Context.Selected(), parsing.Context.Model.Node); len(group.Children) > 0 {
+		return fmt.Errorf("%w\n`%s --help` lists the commands", err, group.FullPath())
 	}
 	return err
 }

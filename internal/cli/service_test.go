@@ -2,8 +2,6 @@ package cli
 
 import (
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -49,13 +47,12 @@ func TestInsteadOfTheDevCluster(t *testing.T) {
 	writeFile(t, dir+"/dev.json", `{"size": 1}`)
 	t.Setenv("QUORATE_DEV_DIR", dir)
 	useSystemFile(t, "cluster: prod\nstore: "+t.TempDir()+"\n")
-	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") }))
-	defer agent.Close()
+	port := stubAgent(t, "127.0.0.1", `{"cluster": "prod"}`)
 	for line, want := range map[string]string{
 		"journal":                        "using the cluster of " + systemFile(),
 		"journal --config=":              "`quorate dev` resumes it",
 		"journal --store " + t.TempDir(): "",
-		"resume --agent-port " + strings.TrimPrefix(agent.URL, "http://127.0.0.1:"): "using the agent that runs on this machine",
+		"resume --agent-port " + port:    `using cluster "prod", whose agent runs on this machine`,
 	} {
 		_, errOut, _ := quorate(strings.Fields(line)...)
 		_, got, _ := strings.Cut(errOut, " is stopped; ")

@@ -43,7 +43,7 @@ type tlsIssue struct {
 	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reaches etcd only; viewer also reads status and metrics; operator also changes the cluster."`
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
-	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and its password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
+	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and a new password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
 }
 
 func (*tlsIssue) needs() need { return needCA }
@@ -72,13 +72,16 @@ func (c *tlsIssue) Run(to streams) error {
 	}
 	files, until := pki.Issued(c.Out), time.Now().Add(c.Valid).UTC().Format(time.RFC3339)
 	fmt.Fprintf(c.text(to), "wrote ca.crt, tls.crt and tls.key to %s: %s, role %s, valid until %s\n", c.Out, c.Name, c.Role, until)
+	if end, err := pki.CAExpiry(c.TLSDir); err == nil && time.Until(end) < c.Valid {
+		fmt.Fprintf(to.err, "warning: the certificate stops working on %s, when its CA expires; see `quorate manual tls#replace-the-ca`\n", end.UTC().Format(time.RFC3339))
+	}
 	result := map[string]string{"cert_file": files.Cert, "key_file": files.Key, "trusted_ca_file": files.CA, "expires": until}
 	packed, password := pki.PKCS12(c.Out)
 	if _, err := os.Stat(packed); err == nil || c.PKCS12 {
 		if err := pki.WritePKCS12(c.Out); err != nil {
 			return err
 		}
-		fmt.Fprintf(c.text(to), "wrote %s for a browser; its password is in %s\n", packed, password)
+		fmt.Fprintf(c.text(to), "wrote %s for a browser; its new password is in %s\n", packed, password)
 		result["pkcs12_file"], result["pkcs12_password_file"] = packed, password
 	}
 	return c.result(to, result)

@@ -25,6 +25,7 @@ func TestTLSCommands(t *testing.T) {
 		{"tls issue --tls-dir D/v --role viewer --out D/w v", "quorate tls init"},
 		{"tls issue --tls-dir D/ca --role member --out D/v v", "must be one of"},
 		{"tls issue --tls-dir D/ca --role client --out D/v --valid 0s v", "want 1m or more"},
+		{"tls issue --tls-dir D/ca --role client --out D/v --valid 9000d v", "when its CA expires"},
 		{"status --config= --agent 127.0.0.1:1 --tls-dir D/none", "quorate tls issue --out"},
 	} {
 		var out bytes.Buffer

@@ -55,6 +55,11 @@ func (s State) Running() bool {
 	return slices.ContainsFunc(s.Nodes, func(n Node) bool { _, runs := n.agent(s.Dir); return runs })
 }
 
+// HasPeerURL reports whether url is the peer URL of one of the nodes.
+func (s State) HasPeerURL(url string) bool {
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return url == fmt.Sprintf("%s://127.0.0.1:%d", s.Scheme(), n.Client+1) })
+}
+
 // openDev reads a dev cluster, or makes a new one. A size or a port of 0 is not
 // given.
 func openDev(dir string, size, basePort int, tls bool) (State, error) {

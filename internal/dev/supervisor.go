@@ -174,7 +174,7 @@ func (d *devSupervisor) start(s State, n Node) (*devAgent, error) {
 		"--size", strconv.Itoa(s.Size), "--client-port", strconv.Itoa(n.Client), "--peer-port", strconv.Itoa(n.Client+1),
 		"--agent-port", strconv.Itoa(n.Client-1), "--founding-wait", "5s", "--dead-after", "15s", "--backup-interval", "1m")
 	if s.TLS {
-		cmd.Args = append(cmd.Args, "--tls-dir", s.caDir())
+		cmd.Args = append(cmd.Args, "--tls-dir", s.CADir())
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = withoutQuorateEnv(os.Environ())

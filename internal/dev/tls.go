@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
-func (s State) caDir() string { return filepath.Join(s.Dir, "tls") }
+// CADir is the nodes' --tls-dir, if they use TLS.
+func (s State) CADir() string { return filepath.Join(s.Dir, "tls") }
 
 // Scheme is that of every port.
 func (s State) Scheme() string {
@@ -41,8 +42,8 @@ func (s State) certify() error {
 	if !s.TLS {
 		return nil
 	}
-	if err := pki.Init(s.caDir()); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := pki.Init(s.CADir()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return pki.Issue(s.caDir(), s.OperatorDir(), "dev", pki.Operator, 365*24*time.Hour)
+	return pki.Issue(s.CADir(), s.OperatorDir(), "dev", pki.Operator, 365*24*time.Hour)
 }

@@ -228,6 +228,10 @@ func TestDevTLS(t *testing.T) {
 		return nil
 	})
 	r.does("pause", "--for", "1m", "--reason", "test")
+	r.does("explain")
+	ann := filepath.Join(r.dir, "ann")
+	r.does("tls", "issue", "--role", "viewer", "--pkcs12", "--out", ann, "ann")
+	r.does("explain", "--agent", fmt.Sprint("127.0.0.1:", devPort+699), "--tls-dir", ann)
 }
 
 // TestSSHTLSDir: one flag deploys with TLS, and a second run changes nothing.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,6 +56,12 @@ func TestTour(t *testing.T) {
 	defer etcd.Close()
 	r.put(etcd, "hello", "world")
 	until("backup list", "backups/")
+	if out, _ := command(fmt.Sprint("status --agent-port ", port-1)).CombinedOutput(); !bytes.HasPrefix(out, []byte("cluster dev")) {
+		t.Errorf("the local agent is the dev cluster's own:\n%s", out)
+	}
+	prod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"cluster": "prod"}`) }))
+	defer prod.Close()
+	must(t, says("resume --agent-port "+strings.TrimPrefix(prod.URL, "http://127.0.0.1:"), `warning: using cluster "prod"`))
 
 	must(t, says("dev kill n2", "n2"))
 	until("status -o json", `"etcd_restarts": 1`)
@@ -65,6 +73,7 @@ func TestTour(t *testing.T) {
 	if out, _ := command("leave --yes").CombinedOutput(); !strings.Contains(string(out), "agent: not given") {
 		t.Errorf("leave must not choose a node:\n%s", out)
 	}
+	must(t, says("explain", "asked the agent of n"))
 	must(t, says("dev add n4", "n4"))
 	until("status", "3/3", "\nn4 ")
 	until("dev status", "3/3", "\nn4 ")

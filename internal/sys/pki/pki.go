@@ -200,6 +200,15 @@ func Issue(dir, out, name string, role Role, life time.Duration) error {
 	return errors.Join(durable.WriteFile(f.CA, a.bundle, 0o644), durable.WriteFile(f.Key, key, 0o600), durable.WriteFile(f.Cert, cert, 0o644))
 }
 
+// CAExpiry returns when the CA that Issue signs with expires.
+func CAExpiry(dir string) (time.Time, error) {
+	a, err := load(dir, mainCA)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return a.cert.NotAfter, nil
+}
+
 // signed reports whether this very CA signed c, rather than another one in the bundle.
 func (a authority) signed(c *x509.Certificate) bool {
 	return bytes.Equal(c.RawIssuer, a.cert.RawSubject) && c.CheckSignatureFrom(a.cert) == nil

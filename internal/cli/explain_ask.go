@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+)
+
+// describesNoNode reports that explain has no settings to decide with, so it can only mean a running agent.
+func (c *explainCmd) describesNoNode(given givenFlags) bool {
+	asking := []string{"output", "look", "config", "agent-port", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
+	for name := range given {
+		if given.typed(name) && !slices.Contains(asking, name) {
+			return false
+		}
+	}
+	return c.Peers == "" && c.File == "" && (c.Output == "text" || c.Output == "json")
+}
+
+// askAgent prints the explanation of the agent that --agent names.
+func (c *explainCmd) askAgent(ctx context.Context, out io.Writer) error {
+	if c.printFlags != (printFlags{}) || c.Output != "text" && c.Output != "json" {
+		return input.Bad(errors.New("agent: works with -o text or json only, and without the flags for running etcd yourself"))
+	}
+	if err := c.Unread(); err != nil {
+		return input.Bad(err)
+	}
+	e, err := explanationOf(ctx, c.target(c.Agent))
+	if err != nil {
+		return err
+	}
+	return c.show(out, e)
+}
+
+// askDefaultAgent prints the explanation of the agent that `quorate status` would ask.
+func (c *explainCmd) askDefaultAgent(ctx context.Context, to streams) error {
+	if err := c.Unread(); err != nil {
+		return input.Bad(err)
+	}
+	t := c.target(os.Getenv("QUORATE_AGENT"))
+	e, err := explanationOf(ctx, t)
+	if local, found := readDevCluster(); err != nil && t.Agent == "" && found && local.Running() {
+		fmt.Fprintln(to.err, "using the dev cluster in", local.Dir)
+		e, err = explanationOf(ctx, config.Target{Peers: local.PeersURL(), TLSDir: local.OperatorDir(), AgentPort: c.AgentPort, Timeout: c.Look})
+	}
+	if err != nil {
+		return input.Bad(fmt.Errorf("no agent answers: %w\nName one with --agent, or give --peers to see what an agent would do on this machine", err))
+	}
+	fmt.Fprintf(to.err, "asked the agent of %s; --agent names another\n", e.Observation.Self.Name)
+	return c.show(to.out, e)
+}
+
+func (c *explainCmd) target(agent string) config.Target {
+	tls := c.AgentFiles()
+	t := config.Target{Agent: agent, AgentPort: c.AgentPort, Timeout: c.Look, CertFile: tls.Cert, KeyFile: tls.Key, TrustedCAFile: tls.CA}
+	if c.TLSDir != "" && pki.Check(c.TLSDir) != nil { // an issued certificate, as for other commands
+		t.TLSDir = c.TLSDir
+	}
+	return t
+}
+
+func explanationOf(ctx context.Context, t config.Target) (control.Explanation, error) {
+	return onAgent(ctx, t, func(ctx context.Context, a *control.Client) (control.Explanation, error) { return a.Explain(ctx) })
+}
+
+func (c *explainCmd) show(out io.Writer, e control.Explanation) error {
+	if c.Output == "json" {
+		return writeJSON(out, e)
+	}
+	printExplanation(out, e)
+	return nil
+}
