@@ -23,10 +23,13 @@ type excuses struct {
 	mayLose map[uint64]time.Duration
 	// mayServe is the time until which a superseded cluster may acknowledge writes.
 	mayServe map[uint64]time.Duration
+	// forked are the failed writes on a survivor that was cut off. If it was the leader, they are
+	// in its log alone, and take revisions that the superseded quorum gave to other writes.
+	forked map[string]bool
 }
 
 func newExcuses() excuses {
-	return excuses{map[uint64]int64{}, map[uint64]time.Duration{}, map[uint64]time.Duration{}}
+	return excuses{map[uint64]int64{}, map[uint64]time.Duration{}, map[uint64]time.Duration{}, map[string]bool{}}
 }
 
 // oneClusterAtATime fails if a cluster acknowledged a write that was sent after a later
@@ -52,8 +55,10 @@ func (r record) oneClusterAtATime(x excuses) error {
 // a cluster may lose must be its last ones.
 func (r record) durable(held map[string]int64, x excuses) error {
 	newest := map[int64]int64{} // held revision, by generation
-	for _, revision := range held {
-		newest[generation(revision)] = max(newest[generation(revision)], revision)
+	for value, revision := range held {
+		if !x.forked[value] {
+			newest[generation(revision)] = max(newest[generation(revision)], revision)
+		}
 	}
 	var lost []op
 	for _, o := range r.acks() {

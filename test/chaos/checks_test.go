@@ -40,6 +40,8 @@ func TestChecks(t *testing.T) {
 		"a loss in the window":       {ops: []op{a, b}, held: held{"a": 2}, excuses: excuses{mayLose: times{1: 2 * s}}},
 		"a loss before the window":   {ops: []op{a, b}, excuses: excuses{mayLose: times{1: 2 * s}}, want: "are lost"},
 		"a hole in the window":       {ops: []op{a, b}, held: held{"b": 3}, excuses: excuses{mayLose: times{1: 0}}, want: "are lost"},
+		"a hole before a failure":    {ops: []op{a, failedB}, held: held{"b": 3}, excuses: excuses{mayLose: times{1: 0}}, want: "are lost"},
+		"a survivor's own log":       {ops: []op{a, failedB}, held: held{"b": 3}, excuses: excuses{mayLose: times{1: 0}, forked: map[string]bool{"b": true}}},
 		"a rewind":                   {ops: []op{a, b}, held: held{"a": 2}, excuses: excuses{rewound: map[uint64]int64{1: 2}}},
 		"a rewind too far":           {ops: []op{a, b}, excuses: excuses{rewound: map[uint64]int64{1: 2}}, want: "are lost"},
 		"a rewind too short":         {ops: []op{a, b}, held: ab, excuses: excuses{rewound: map[uint64]int64{1: 2}}, want: "kept the"},

@@ -34,6 +34,11 @@ func (r *rig) supersede(survivor *machine, isolate func()) split {
 	survivor.authorizeRecovery(r.others(survivor))
 	r.await("the next epoch", r.inEpoch(epoch+1))
 	r.writeThrough(survivor)
+	for _, o := range r.history.snapshot().ops {
+		if o.write && !o.acknowledged() && o.node == survivor.name && o.call >= r.excuses.mayLose[old] {
+			r.excuses.forked[o.value] = true
+		}
+	}
 	return split{r, survivor, r.others(survivor), old}
 }
 
