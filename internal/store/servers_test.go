@@ -64,7 +64,8 @@ func TestAzurite(t *testing.T) {
 	home := install(t, "azurite-3.35.0", func(dir string) *exec.Cmd {
 		return exec.Command("npm", "install", "--prefix", dir, "--ignore-scripts", "--no-audit", "--no-fund", "azurite@3.35.0")
 	})
-	key := base64.StdEncoding.EncodeToString([]byte("secret"))
+	// gocloud.dev reads the key once in a process, so it must be that of the stub server's tests.
+	key := base64.StdEncoding.EncodeToString([]byte("hunter2"))
 	t.Setenv("AZURITE_ACCOUNTS", "account:"+key)
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "account")
 	t.Setenv("AZURE_STORAGE_KEY", key)
