@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -205,7 +206,7 @@ func TestEnumerate(t *testing.T) {
 	if part < 1 || part > parts {
 		t.Fatalf("there is no part %d of %d", part, parts)
 	}
-	total := 0
+	var total atomic.Int64
 	for _, s := range spaces() {
 		t.Run(s.name, func(t *testing.T) {
 			n := s.size()
@@ -214,8 +215,9 @@ func TestEnumerate(t *testing.T) {
 			for half := range 2 {
 				wg.Go(func() {
 					s := spacesNamed(s.name)
-					for i := (2*(part-1) + half) * stride; i < n; i += 2 * parts * stride {
-						if why := judge(s, i); why != "" {
+					for i, o := range s.every(stride, 2*(part-1)+half, 2*parts) {
+						total.Add(1)
+						if why := judge(s, i, o); why != "" {
 							t.Errorf("%s: %s", s.describe(i), why)
 							return
 						}
@@ -224,10 +226,9 @@ func TestEnumerate(t *testing.T) {
 			}
 			wg.Wait()
 			t.Logf("%s: %d observations, every %d", s.name, n, stride)
-			total += n / stride / parts
 		})
 	}
-	fmt.Printf("plan: enumerated %d observations\n", total)
+	fmt.Printf("plan: enumerated %d observations\n", total.Load())
 }
 
 func spacesNamed(name string) space {
@@ -239,30 +240,30 @@ func spacesNamed(name string) space {
 	panic(name)
 }
 
-// judge is why the decision of observation i is wrong; empty when it is right.
-func judge(s space, i int) string {
-	o := s.at(i)
-	d := Decide(o)
-	if why := violated(o, d); why != "" {
+// judge returns why the decision for o, which is observation i, is wrong, or "" if it is right.
+func judge(s space, i int, o *Observation) string {
+	d := Decide(*o)
+	if why := violated(*o, d); why != "" {
 		return why + ": " + d.String()
 	}
-	if i%17 != 0 {
+	if i%17 != 0 { // the other checks are slow
 		return ""
 	}
-	// The dearer ones, for a part of them: a blindfold allows nothing new.
-	switch {
-	case !reflect.DeepEqual(o, s.at(i)):
-		return "the input was changed"
-	case !reflect.DeepEqual(d, Decide(s.at(i))):
-		return "two answers to one question"
-	}
+	fresh := s.at(i)
+	var blinded Observation
 	for k, blind := range blindfolds {
-		o := s.at(i)
-		blind(&o)
-		// What is decided blindly must be right whatever the truth is.
-		if dark := Decide(o); violated(s.at(i), dark) != "" && destroys(dark) {
-			return fmt.Sprintf("without fact %d: %s: %s", k, violated(s.at(i), dark), dark)
+		blinded = *o
+		blind(&blinded)
+		// A destructive decision without a fact must be right whatever that fact is.
+		if dark := Decide(blinded); destroys(dark) && violated(fresh, dark) != "" {
+			return fmt.Sprintf("without fact %d: %s: %s", k, violated(fresh, dark), dark)
 		}
+	}
+	switch {
+	case !reflect.DeepEqual(o, &fresh):
+		return "the input was changed, by Decide or by an answer that observationCopy does not allow for"
+	case !reflect.DeepEqual(d, Decide(fresh)):
+		return "two answers to one question"
 	}
 	return ""
 }
