@@ -36,7 +36,7 @@ func (t *devTable) show(ctx context.Context, out io.Writer, s dev.State, refusal
 		}
 		printStatus(out, st)
 		fmt.Fprintf(out, "\nTry:  %s\n", pasteLine(s))
-		fmt.Fprintf(out, "Watch it in a browser:  %s\n", pageURL(s))
+		printPage(out, "Watch it in a browser: ", s)
 		fmt.Fprintf(out, "Break it, from another terminal:  quorate dev kill|wipe|lose|add NODE --dir %s\nCtrl-C or `quorate dev down` stops the cluster and keeps its data.\n", s.Dir)
 		return
 	}
@@ -64,17 +64,22 @@ func pasteLine(s dev.State) string {
 	return "etcdctl " + flags + " put hello world"
 }
 
-// pageURL is the status page of the last node that is not lost. The README's tour breaks the first two.
-func pageURL(s dev.State) (url string) {
+// devAgent is the agent address of the last node that is not lost. The README's tour breaks the first two.
+func devAgent(s dev.State) (address string) {
 	for _, n := range s.Nodes {
 		if !n.Lost {
-			url = fmt.Sprintf("%s://127.0.0.1:%d/", s.Scheme(), n.Client-1)
+			address = fmt.Sprintf("127.0.0.1:%d", n.Client-1)
 		}
 	}
+	return address
+}
+
+// printPage prints the status page's URL. Nothing follows it on its line, which scripts read.
+func printPage(out io.Writer, label string, s dev.State) {
+	fmt.Fprintf(out, "%s %s://%s/\n", label, s.Scheme(), devAgent(s))
 	if s.TLS {
-		url += " (needs a certificate: quorate manual status#under-tls)"
+		fmt.Fprintln(out, "The browser needs a client certificate; see `quorate manual status#under-tls`.")
 	}
-	return url
 }
 
 // ask takes the first answer with a leader, else any.
@@ -122,6 +127,6 @@ func (t *devTable) lines(out io.Writer, s dev.State, st control.Status) {
 	if st.State == control.Healthy && !t.pasted {
 		t.pasted = true
 		fmt.Fprintln(out, "try: ", pasteLine(s))
-		fmt.Fprintln(out, "page:", pageURL(s))
+		printPage(out, "page:", s)
 	}
 }

@@ -24,7 +24,7 @@ import (
 type explainCmd struct {
 	config.Config
 	printFlags
-	Agent  string        `placeholder:"HOST:PORT" help:"Ask this running agent for its last decision, instead of deciding here. Default without settings: the local one."`
+	Agent  string        `placeholder:"HOST:PORT" help:"Ask this running agent for its last decision, instead of deciding here. If you give no settings, explain asks the local agent."`
 	Output string        `short:"o" enum:"text,json,env,dropin,flags" default:"text" help:"Output format: text or json; to start etcd yourself, env, dropin (systemd) or flags."`
 	Look   time.Duration `default:"4s" help:"How long to wait for other agents and the store. If you run etcd yourself, also how long a member must be unresponsive to count as dead (default ${default})."`
 }

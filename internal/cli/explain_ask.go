@@ -46,11 +46,16 @@ func (c *explainCmd) askDefaultAgent(ctx context.Context, to streams) error {
 		return input.Bad(err)
 	}
 	t := c.target(os.Getenv("QUORATE_AGENT"))
-	e, err := explanationOf(ctx, t)
-	if local, found := readDevCluster(); err != nil && t.Agent == "" && found && local.Running() {
-		fmt.Fprintln(to.err, "using the dev cluster in", local.Dir)
-		e, err = explanationOf(ctx, config.Target{Peers: local.PeersURL(), TLSDir: local.OperatorDir(), AgentPort: c.AgentPort, Timeout: c.Look})
+	g := gathered{inputs: inputs{needs: needAgent}}
+	if t.Agent != "" {
+		g.flags = givenFlags{"agent": {value: t.Agent}}
 	}
+	chosen := g.resolve(ctx, &t, to.err)
+	fmt.Fprint(to.err, g.devNotice(chosen, "--agent "+devAgent(g.local))) // with --peers, explain asks no agent
+	if chosen == fromDevCluster {
+		t = config.Target{Peers: g.local.PeersURL(), TLSDir: g.local.OperatorDir(), AgentPort: c.AgentPort, Timeout: c.Look}
+	}
+	e, err := explanationOf(ctx, t)
 	if err != nil {
 		return input.Bad(fmt.Errorf("no agent answers: %w\nName one with --agent, or give --peers to see what an agent would do on this machine", err))
 	}

@@ -67,19 +67,26 @@ type operating interface {
 	inherit(ctx context.Context, k *kong.Context, warnings io.Writer) error
 }
 
-// inherit looks up what choose asks for, and then sets the command's flags from the chosen source.
+// inherit sets the command's flags from the chosen source.
 func (f *nodeFile) inherit(ctx context.Context, k *kong.Context, warnings io.Writer) error {
 	g := gathered{inputs: gather(k)}
+	command, _ := selected[asksAgents](k)
+	chosen := g.resolve(ctx, command, warnings)
+	return f.apply(ctx, k, chosen, g, warnings)
+}
+
+// resolve looks up what choose asks for, and returns its final choice. command is nil if it asks no agent.
+func (g *gathered) resolve(ctx context.Context, command asksAgents, warnings io.Writer) choice {
 	for {
 		switch chosen := choose(g.inputs); chosen {
 		case findDevCluster:
 			g.findDevCluster()
 		case probeAgent:
-			g.probeAgent(ctx, k)
+			g.probeAgent(ctx, command)
 		case loadFile:
 			g.loadFile(warnings)
 		default:
-			return f.apply(ctx, k, chosen, g, warnings)
+			return chosen
 		}
 	}
 }
@@ -107,10 +114,10 @@ func (g *gathered) findDevCluster() {
 	}
 }
 
-func (g *gathered) probeAgent(ctx context.Context, k *kong.Context) {
+func (g *gathered) probeAgent(ctx context.Context, command asksAgents) {
 	g.agent = agentUnreachable
 	report := func(ctx context.Context, a *control.Client) (err error) { g.probed, err = a.Report(ctx); return err }
-	if t, ok := selected[asksAgents](k); ok && withAgent(ctx, t.Self(), report) == nil {
+	if command != nil && withAgent(ctx, command.Self(), report) == nil {
 		g.agent = agentReachable
 	}
 }
@@ -129,13 +136,14 @@ func (g *gathered) loadFile(warnings io.Writer) {
 }
 
 // devNotice is the line that says which cluster a command acts on, if the operator may mean a dev cluster.
-func (g gathered) devNotice(chosen choice) string {
+// devFlag is what selects the dev cluster for this command.
+func (g gathered) devNotice(chosen choice, devFlag string) string {
 	name := "the dev cluster in " + g.local.Dir
 	switch reached := g.agent == agentReachable; {
 	case chosen == fromDevCluster:
 		return "using " + name + "\n"
 	case g.dev == devRunning && reached && !g.local.HasPeerURL(g.probed.PeerURL):
-		return fmt.Sprintf("warning: using cluster %q, whose agent runs on this machine; for %s, add --peers %s\n", g.probed.Cluster, name, g.local.PeersURL())
+		return fmt.Sprintf("warning: using cluster %q, whose agent runs on this machine; for %s, add %s\n", g.probed.Cluster, name, devFlag)
 	case g.dev != devStopped:
 		return ""
 	case reached:
@@ -148,7 +156,7 @@ func (g gathered) devNotice(chosen choice) string {
 
 // apply carries out a final choice.
 func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g gathered, warnings io.Writer) error {
-	fmt.Fprint(warnings, g.devNotice(chosen))
+	fmt.Fprint(warnings, g.devNotice(chosen, "--peers "+g.local.PeersURL()))
 	switch chosen {
 	case fromDevCluster:
 		files := g.local.OperatorFiles()

@@ -49,10 +49,11 @@ func TestInsteadOfTheDevCluster(t *testing.T) {
 	useSystemFile(t, "cluster: prod\nstore: "+t.TempDir()+"\n")
 	port := stubAgent(t, "127.0.0.1", `{"cluster": "prod"}`)
 	for line, want := range map[string]string{
-		"journal":                        "using the cluster of " + systemFile(),
-		"journal --config=":              "`quorate dev` resumes it",
-		"journal --store " + t.TempDir(): "",
-		"resume --agent-port " + port:    `using cluster "prod", whose agent runs on this machine`,
+		"journal":                                "using the cluster of " + systemFile(),
+		"journal --config=":                      "`quorate dev` resumes it",
+		"journal --store " + t.TempDir():         "",
+		"explain --config= --agent-port " + port: `using cluster "prod", whose agent runs on this machine`,
+		"resume --agent-port " + port:            `using cluster "prod", whose agent runs on this machine`,
 	} {
 		_, errOut, _ := quorate(strings.Fields(line)...)
 		_, got, _ := strings.Cut(errOut, " is stopped; ")
