@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // agent is the process of the node's agent, if it runs.
@@ -18,7 +20,7 @@ func (n Node) agent(dir string) (pid int, runs bool) {
 	return pid, err == nil && keeps(pid, n.dataDir(dir))
 }
 
-// etcd is the process that the node's agent has recorded, if it runs.
+// etcd is the node's etcd process, if it runs.
 func (n Node) etcd(dir string) (pid int, runs bool) {
 	var id struct {
 		PID int `json:"pid"`
@@ -27,7 +29,11 @@ func (n Node) etcd(dir string) (pid int, runs bool) {
 	if err == nil {
 		err = json.Unmarshal(raw, &id)
 	}
-	return id.PID, err == nil && keeps(id.PID, filepath.Join(n.dataDir(dir), "etcd"))
+	etcdDir := filepath.Join(n.dataDir(dir), "etcd")
+	if err == nil && keeps(id.PID, etcdDir) {
+		return id.PID, true
+	}
+	return etcd.ServerPID(etcdDir)
 }
 
 // keeps says that a process was started on this data directory, whichever copy of

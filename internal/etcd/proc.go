@@ -72,6 +72,12 @@ func startTime(ticks uint64) time.Time {
 	return time.Unix(int64(stat.BootTime), 0).Add(time.Duration(ticks) * (time.Second / perSecond))
 }
 
+// ServerPID finds the etcd that runs on the data directory, even if its agent died before it wrote the pid file.
+func ServerPID(etcdDir string) (pid int, found bool) {
+	id, found, _ := findServer(etcdDir) // fails only without /proc
+	return id.PID, found
+}
+
 // findServer looks through all processes for an etcd server on the data
 // directory; of several, the one started last, for a wrapper starts first.
 func findServer(etcdDir string) (found identity, ok bool, err error) {

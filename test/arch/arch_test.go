@@ -167,7 +167,7 @@ var arrows = map[string][]string{
 		"internal/backup/packed", "internal/config/envfile", "internal/sys/journald", "internal/sys/smallfile"},
 	"internal/deploy/bundle": {"internal/config", "internal/deploy/hosts", "internal/deploy/hosts/deploy", "internal/deploy/unit", "internal/dns/publish",
 		"internal/etcd", "internal/sys/smallfile", "internal/sys/pki"},
-	"internal/dev": {"internal/cluster", "internal/sys/durable", "internal/sys/format", "internal/sys/input", "internal/sys/tlsfiles", "internal/sys/pki"},
+	"internal/dev": {"internal/cluster", "internal/etcd", "internal/sys/durable", "internal/sys/format", "internal/sys/input", "internal/sys/tlsfiles", "internal/sys/pki"},
 	"internal/etcd/builtin": {"internal/kube", "internal/cluster", "internal/etcd", "internal/etcd/gate",
 		"internal/etcd/split",
 		"internal/either"},

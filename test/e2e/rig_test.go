@@ -24,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // rig is a group of hosts on loopback addresses: real agents, real etcd, the
@@ -224,13 +225,21 @@ func (h *host) killEtcd() {
 	}
 }
 
+// killOrphan kills the etcd of a dead agent, with or without a pid file, and reports whether there was one.
+func (h *host) killOrphan() bool {
+	pid := h.etcdPID()
+	if pid == 0 {
+		pid, _ = etcd.ServerPID(filepath.Join(h.dataDir(), "etcd"))
+	}
+	return pid > 0 && syscall.Kill(pid, syscall.SIGKILL) == nil
+}
+
 // crash is a power cut: agent and etcd end at once, the disk stays.
 func (h *host) crash() {
 	h.r.t.Helper()
 	h.killAgent()
-	h.killEtcd()
 	h.r.eventually(10*time.Second, "etcd of "+h.name+" ends", func() error {
-		if h.etcdPID() != 0 {
+		if h.killOrphan() {
 			return errors.New("still there")
 		}
 		return nil
@@ -411,8 +420,7 @@ func (r *rig) end() {
 	for _, h := range r.nodes {
 		h.await(10 * time.Second)
 		// Its ports are the next test's.
-		for deadline := time.Now().Add(10 * time.Second); h.etcdPID() != 0 && time.Now().Before(deadline); {
-			h.killEtcd()
+		for deadline := time.Now().Add(10 * time.Second); h.killOrphan() && time.Now().Before(deadline); {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
