@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -206,7 +205,7 @@ func TestEnumerate(t *testing.T) {
 	if part < 1 || part > parts {
 		t.Fatalf("there is no part %d of %d", part, parts)
 	}
-	var total atomic.Int64
+	total := 0
 	for _, s := range spaces() {
 		t.Run(s.name, func(t *testing.T) {
 			n := s.size()
@@ -215,9 +214,8 @@ func TestEnumerate(t *testing.T) {
 			for half := range 2 {
 				wg.Go(func() {
 					s := spacesNamed(s.name)
-					for i, o := range s.every(stride, 2*(part-1)+half, 2*parts) {
-						total.Add(1)
-						if why := judge(s, i, o); why != "" {
+					for i := (2*(part-1) + half) * stride; i < n; i += 2 * parts * stride {
+						if why := judge(s, i); why != "" {
 							t.Errorf("%s: %s", s.describe(i), why)
 							return
 						}
@@ -226,9 +224,10 @@ func TestEnumerate(t *testing.T) {
 			}
 			wg.Wait()
 			t.Logf("%s: %d observations, every %d", s.name, n, stride)
+			total += n / stride / parts
 		})
 	}
-	fmt.Printf("plan: enumerated %d observations\n", total.Load())
+	fmt.Printf("plan: enumerated %d observations\n", total)
 }
 
 func spacesNamed(name string) space {
@@ -240,19 +239,19 @@ func spacesNamed(name string) space {
 	panic(name)
 }
 
-// judge returns why the decision for o, which is observation i, is wrong, or "" if it is right.
-func judge(s space, i int, o *Observation) string {
-	d := Decide(*o)
-	if why := violated(*o, d); why != "" {
+// judge returns why the decision for observation i is wrong, or "" if it is right.
+func judge(s space, i int) string {
+	o := s.at(i)
+	d := Decide(o)
+	if why := violated(o, d); why != "" {
 		return why + ": " + d.String()
 	}
 	if i%17 != 0 { // the other checks are slow
 		return ""
 	}
 	fresh := s.at(i)
-	var blinded Observation
 	for k, blind := range blindfolds {
-		blinded = *o
+		blinded := o // a blindfold replaces a whole field
 		blind(&blinded)
 		// A destructive decision without a fact must be right whatever that fact is.
 		if dark := Decide(blinded); destroys(dark) && violated(fresh, dark) != "" {
@@ -260,8 +259,8 @@ func judge(s space, i int, o *Observation) string {
 		}
 	}
 	switch {
-	case !reflect.DeepEqual(o, &fresh):
-		return "the input was changed, by Decide or by an answer that observationCopy does not allow for"
+	case !reflect.DeepEqual(o, fresh):
+		return "the input was changed"
 	case !reflect.DeepEqual(d, Decide(fresh)):
 		return "two answers to one question"
 	}
