@@ -51,6 +51,10 @@ type Remote struct {
 	listDue time.Time          // when the keeper reads its list again; zero: it is none
 	failing map[string]failing // by reader; only those whose last request failed
 
+	// noting logs results in the order in which they were recorded. It is separate from mu, so
+	// that a blocked log does not block Facts.
+	noting sync.Mutex
+
 	witnessed atomic.Bool
 }
 

@@ -18,6 +18,8 @@ func (b *Remote) fail(err error) { b.NoteResult(ledgerReader, err) }
 // NoteResult records how the store answered one of its readers. A success ends only that reader's
 // failure. The failure that has lasted longest is logged, once until it changes or ends.
 func (b *Remote) NoteResult(reader string, err error) {
+	b.noting.Lock()
+	defer b.noting.Unlock()
 	b.mu.Lock()
 	if err == nil {
 		delete(b.failing, reader)

@@ -1,7 +1,12 @@
 package state
 
 import (
+	"bytes"
 	"errors"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,4 +77,30 @@ func TestFailingAtOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestOneWarningBesideSuccesses: each outage of one reader is logged once, however its failures
+// interleave with another reader's successes.
+func TestOneWarningBesideSuccesses(t *testing.T) {
+	var log bytes.Buffer
+	b := remote(nil)
+	b.Log = slog.New(slog.NewTextHandler(&log, nil))
+	var done atomic.Bool
+	var other sync.WaitGroup
+	other.Go(func() {
+		for !done.Load() {
+			b.NoteResult("backups", nil)
+		}
+	})
+	const outages = 20000
+	for range outages {
+		b.fail(errors.New("denied"))
+		b.fail(errors.New("denied"))
+		b.fail(nil)
+	}
+	done.Store(true)
+	other.Wait()
+	if got := strings.Count(log.String(), "level=WARN"); got != outages {
+		t.Errorf("%d warnings for %d outages", got, outages)
+	}
 }
