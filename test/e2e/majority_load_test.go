@@ -106,11 +106,11 @@ func (r *rig) powerCut(hosts ...*host) {
 // TestMajorityLostUnderLoad: three machines lose power in the midst of some
 // thousand writes a second, and two of the disks are gone. Of what had been
 // acknowledged, all that the third disk holds is there again. Its database file
-// alone lacks some of it: the write-ahead log has the rest. (Etcd commits to that
-// file each 100 ms, or 10,000 writes: on a machine that stalls for so long, it would
-// lack nothing. Here it does so by the writes alone.)
+// alone lacks some of it: the write-ahead log has the rest.
 func TestMajorityLostUnderLoad(t *testing.T) { // not parallel: it wants the processors
-	r := newRig(t, "--", "--backend-batch-interval=1m")
+	// etcd commits to its database file by time, by number of writes and at each Raft snapshot.
+	// A commit just before the power cut would leave nothing that only the WAL holds.
+	r := newRig(t, "--", "--backend-batch-interval=10m", "--backend-batch-limit=1000000", "--snapshot-count=1000000")
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")
