@@ -114,6 +114,7 @@ func TestMajorityLostUnderLoad(t *testing.T) { // not parallel: it wants the pro
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")
+	r.firstBackup(a) // a backup commits too
 	f := r.flood(192, "a", "b", "c")
 	rate := f.reaches(r, 3000)
 	r.powerCut(a, b, c)
