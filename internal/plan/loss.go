@@ -54,6 +54,15 @@ func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter
 	return Inheritance{Whole: !d.OffHistory, Unknown: d.OffHistory}
 }
 
+// StillValid returns the remembered bootstrap records, or none after another takeover. A takeover
+// may use their epoch numbers again, with other restore sources.
+func StillValid(remembered []cluster.Charter, current cluster.Charter) []cluster.Charter {
+	if slices.ContainsFunc(remembered, func(c cluster.Charter) bool { return c.Takeovers == current.Takeovers }) {
+		return remembered
+	}
+	return nil
+}
+
 // sameSource reports that later restores everything that earlier did.
 func sameSource(earlier, later cluster.Seed) bool {
 	sameBackup := earlier.Kind == cluster.SeedBackup && earlier.Backup == later.Backup && !later.Log.Before(earlier.Log)

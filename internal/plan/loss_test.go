@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -95,5 +96,19 @@ func inheritedRows() map[string]rowOf[succession] {
 		"an earlier release's record":           {after(cluster.Seed{Kind: cluster.SeedBackup}), "unknown"},
 		"one without an index":                  {after(snapshot(2, 0, 0)), "unknown"},
 		"an unreadable WAL":                     {of(func(d *cluster.Disk) { d.State, d.MemberID, d.Term, d.Index = "", 0, 0, 0 }, logged(5, 98)), "unknown"},
+	}
+}
+
+func TestStillValid(t *testing.T) { checkAs(t, stillValidRows(), askStillValid) }
+
+// askStillValid counts what is left of two records, from before and after the first takeover.
+func askStillValid(current cluster.Charter) string {
+	return fmt.Sprint(len(StillValid([]cluster.Charter{{Epoch: 1}, {Epoch: 2, Takeovers: 1}}, current)))
+}
+
+func stillValidRows() map[string]rowOf[cluster.Charter] {
+	return map[string]rowOf[cluster.Charter]{
+		"another epoch":    {cluster.Charter{Epoch: 3, Takeovers: 1}, "2"},
+		"another takeover": {cluster.Charter{Epoch: 2, Takeovers: 2}, "0"},
 	}
 }

@@ -21,6 +21,9 @@ type quarantined struct {
 func (w *World) observeLosses(m *machine, o *plan.Observation) {
 	current := o.Ledger.Charter.Value()
 	for _, q := range m.disk.aside {
+		if current.Epoch > 0 && plan.StillValid(q.charters, current) == nil {
+			q.charters, q.checked = nil, 0
+		}
 		if q.checked < current.Epoch && !q.reported && q.stamp != nil && w.judged(m, 4) && w.readCharters(m, q, current) {
 			q.checked = current.Epoch
 			if q.reported = !m.legacy && q.lacked(plan.Inherited(q.fact, current.Epoch, q.charters)); q.reported {

@@ -40,7 +40,8 @@ func (ls *Losses) BeforeQuarantine(d *cluster.Disk) error {
 }
 
 func scopeOf(o plan.Observation) scope {
-	return scope{o.Ledger.Charter.Value().Epoch, strings.Join(o.Disk.Aside, "/")}
+	c := o.Ledger.Charter.Value()
+	return scope{c.Epoch, c.Takeovers, strings.Join(o.Disk.Aside, "/")}
 }
 
 // Run checks the quarantined data after each quarantine and in each new epoch, until ctx ends.
@@ -80,6 +81,7 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	case n.Loss != nil, current.Epoch == 0, !node.SameFounding(cluster.Known(current), cluster.Report{Charter: &n.Disk.Stamp.Charter}):
 		return nil
 	}
+	n.Charters = plan.StillValid(n.Charters, current)
 	known := len(n.Charters)
 	if err := ls.readCharters(ctx, &n, current); err != nil {
 		return err
@@ -98,7 +100,6 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	return node.WriteJSON(path, n)
 }
 
-// report makes a loss known here, to the current epoch's members, and in the journal.
 // Add reports a loss that another component has found, unless it is known.
 func (ls *Losses) Add(ctx context.Context, loss cluster.Loss) error {
 	if slices.ContainsFunc(ls.All(), loss.Same) {
@@ -108,6 +109,7 @@ func (ls *Losses) Add(ctx context.Context, loss cluster.Loss) error {
 	return ls.report(ctx, loss)
 }
 
+// report makes a loss known here, to the current epoch's members, and in the journal.
 func (ls *Losses) report(ctx context.Context, loss cluster.Loss) error {
 	if err := ls.merge([]cluster.Loss{loss}); err != nil {
 		return err
@@ -122,7 +124,7 @@ func (ls *Losses) report(ctx context.Context, loss cluster.Loss) error {
 
 // readCharters adds the bootstrap records from the data's epoch to the current one.
 func (ls *Losses) readCharters(ctx context.Context, n *note, current cluster.Charter) error {
-	for e := n.Disk.Epoch(); e <= current.Epoch; e++ { // a takeover may have reused the data's own number
+	for e := min(n.Disk.Epoch(), current.Epoch); e <= current.Epoch; e++ { // a takeover may have reused the data's number, or an earlier one
 		switch {
 		case slices.ContainsFunc(n.Charters, func(c cluster.Charter) bool { return c.Epoch == e }):
 		case e == current.Epoch:

@@ -35,10 +35,11 @@ type Losses struct {
 	checked scope
 }
 
-// scope is what a check covers. Another quarantine or another epoch needs a new one.
+// scope is what a check covers. Another quarantine, epoch or takeover needs a new one.
 type scope struct {
-	epoch cluster.Epoch
-	dirs  string
+	epoch     cluster.Epoch
+	takeovers uint64
+	dirs      string
 }
 
 const stateFile = "losses.json"
