@@ -123,8 +123,12 @@ func newestHolder(o Observation) (newest cluster.Report) {
 // compareLogs orders data as raft elects: by last term, then index. Of equals a
 // member comes before one that has been removed.
 func compareLogs(a, b cluster.Report) int {
-	return cmp.Or(cmp.Compare(a.Disk.Term, b.Disk.Term), cmp.Compare(a.Disk.Index, b.Disk.Index),
-		cmp.Compare(standingOf(a), standingOf(b)), cmp.Compare(b.Name, a.Name))
+	return cmp.Or(compareLastEntries(a.Disk, b.Disk), cmp.Compare(standingOf(a), standingOf(b)), cmp.Compare(b.Name, a.Name))
+}
+
+// compareLastEntries orders two logs as a Raft election does.
+func compareLastEntries(a, b cluster.Disk) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
 func standingOf(r cluster.Report) int {
@@ -163,6 +167,11 @@ func (o Observation) toldWhatIsLost() bool { return o.Ledger.Verdict.Value().Sta
 // entry without a name, by peer URL.
 func namedLost(o Observation, s suspect) bool {
 	return slices.Contains(o.Ledger.Verdict.Value().Lost, s.Label())
+}
+
+// ownMemberGivenUp reports that an operator has named the member at this node's address as lost.
+func ownMemberGivenUp(o Observation) bool {
+	return slices.ContainsFunc(suspects(o), func(s suspect) bool { return s.Listens(o.Self.PeerURL) && namedLost(o, s) })
 }
 
 // holdsLog says that the disk has something of this epoch to lose. A learner

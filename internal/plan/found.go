@@ -175,6 +175,8 @@ func execute(o Observation) Decision {
 		return do(VerbFound, "restore_staged", detail, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
 	case c.Seed.Kind == cluster.SeedBackup:
 		return do(VerbFound, "restore_backup", append(detail, ", ", c.Seed.Backup), RestoreSeed{c})
+	case o.Ledger.Checkpoint.Known() && awaitsSurvey(o): // it is late, and must learn which etcd the others run
+		return wait("startup_survey")
 	}
 	return do(VerbFound, "start_initial_member", detail, WriteStartedMark{Epoch: c.Epoch}, StartEtcd{
 		State: "new", Initial: c.InitialCluster(), Token: c.Token, Spends: founderIdentity(c.Epoch), Charter: c, Roll: o.joinsFor()})

@@ -13,10 +13,15 @@ func delayStart(o Observation) (Decision, bool) {
 	switch {
 	case o.Process.Twin != "" && !agentThere:
 		return refuse("disk_maybe_clone", o.Process.Twin), true
-	case o.Process.Surveying && o.Now.Sub(o.Self.Since) < ledgerPatience && (!o.quorumAnswers() || moved(o)):
+	case awaitsSurvey(o):
 		return wait("startup_survey"), true
 	}
 	return yieldElection(o)
+}
+
+// awaitsSurvey reports that an agent that has just started should hear the others before it starts etcd.
+func awaitsSurvey(o Observation) bool {
+	return o.Process.Surveying && o.Now.Sub(o.Self.Since) < ledgerPatience && (!o.quorumAnswers() || moved(o))
 }
 
 // yieldElection keeps a quorum of members that lack committed entries from running without a
@@ -40,7 +45,7 @@ func yieldElection(o Observation) (Decision, bool) {
 		return wait("reverted_awaits_leader", join2(v.current)), true
 	case len(v.current) > 0:
 		return wait("startup_survey", join2(v.silent)), len(v.silent) > 0 && surveying
-	case len(v.silent) == 0: // no disk has more, and the leader starts a new history
+	case len(v.silent) == 0: // every disk is of an abandoned history, or has been given up
 	case v.agentless >= v.quorum: // they have elected a leader without this vote
 	case v.agentless > 0 && place+len(v.silent) < v.quorum: // no quorum forms without the disk that has the writes
 	case len(v.behind) >= v.quorum:
@@ -66,7 +71,7 @@ func startedBehind(o Observation) bool {
 // only towards the quorum's size.
 type voterDisks struct {
 	quorum  int
-	current []string         // have every entry that is known to be committed, or follow a leader
+	current []string         // have every committed entry that a disk may hold, or follow a leader
 	behind  []cluster.Report // lack some; running and starting ones first, then by name
 	silent  []string
 	// agentless counts the silent ones whose etcd answers.
@@ -99,6 +104,9 @@ func sortVoters(o Observation) (v voterDisks) {
 			}
 		}
 	}
+	if len(v.current)+len(v.silent) == 0 {
+		v.current, v.behind = newestLogs(o, v.behind)
+	}
 	stopped := func(r cluster.Report) int {
 		if r.Etcd.Running || Code(r.Code) == codeResume {
 			return 0
@@ -109,6 +117,23 @@ func sortVoters(o Observation) (v voterDisks) {
 	v.quorum = cluster.Quorum(voters)
 	v.outdated = led > 0 && voters-led >= v.quorum
 	return v
+}
+
+// newestLogs picks the disks that lack least, when all were reverted, perhaps to different moments.
+// One of them must lead the new history.
+func newestLogs(o Observation, disks []cluster.Report) (newest []string, others []cluster.Report) {
+	counts := func(r cluster.Report) bool {
+		return !r.Disk.OffHistory && !slices.Contains(o.Ledger.Verdict.Value().Lost, r.Name)
+	}
+	for _, r := range disks {
+		newer := func(x cluster.Report) bool { return counts(x) && compareLastEntries(x.Disk, r.Disk) > 0 }
+		if counts(r) && !slices.ContainsFunc(disks, newer) {
+			newest = append(newest, r.Name)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return newest, others
 }
 
 // knownCommit returns the highest index of the current history that the store or a disk shows

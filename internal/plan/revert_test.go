@@ -76,6 +76,15 @@ func revertRows() map[string]row {
 		"the leader has diverged":                     {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
 		"its snapshot was just tried":                 {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
 
+		"all are behind, and one less so":             {old(oldB, holds("c", 1, 5, 120)), yields},
+		"all are behind, and one has a later term":    {old(oldB, holds("c", 1, 6, 90)), yields},
+		"all are behind, and this one least":          {old(holds("b", 1, 5, 90), holds("c", 1, 5, 90)), start},
+		"the newest log needs this vote":              {old(oldB, stoppedB, holds("c", 1, 5, 120)), start},
+		"the newest log is given up":                  {old(oldB, holds("c", 1, 5, 120), lost("c")), start},
+		"the newest log is of an abandoned history":   {old(oldB, holds("c", 1, 5, 120), off("c")), start},
+		"only an older log is of the current history": {old(oldB, holds("c", 1, 5, 90), off("a"), off("b")), yields},
+		"all are of an abandoned history":             {old(oldB, holds("c", 1, 5, 120), off("a"), off("b"), off("c")), start},
+
 		"two start together, and the other is not heard yet": {old(justStarted, newC), asking + " (b)"},
 		"the other stays unheard":                            {old(newC), start},
 		"the other is heard, and we are first":               {old(justStarted, oldB, stoppedB, newC), start},
@@ -88,10 +97,14 @@ func revertRows() map[string]row {
 		"the outdated report stays":             {ended(data(1), oldB, holds("c", 1, 5, 100), follows("c")), start},
 		"the others could not elect without it": {ended(data(1), justStarted, oldB, follows("b"), checkpoint(voters("a", "b")...), peers("a", "b")), start},
 
+		"a late initial member has not asked": {see(charter(1, "a", "b", "c"), checkpoint(unpublished("a"), voter("b"), voter("c")), justStarted, surveying), asking},
+		"a bootstrap does not wait for that":  {see(charter(1, "a", "b", "c"), justStarted, surveying), "found: starting etcd as an initial member (initial member of epoch 1): WriteStartedMark{1}, StartEtcd{new}"},
+
 		"others have not been asked":         {ended(data(1), justStarted, surveying), asking},
 		"asking takes too long":              {ended(data(1), surveying), start},
 		"the leader has answered":            {ended(data(1), justStarted, surveying, leads("b", abc...), holds("c", 1, 5, 100), follows("c")), start},
 		"it lists another address":           {ended(copyOfC, justStarted, surveying, leads("b", abc...)), asking},
+		"and a quorum confirms the leader":   {ended(copyOfC, justStarted, surveying, leads("b", voters("b", "c", "d")...), holds("d", 1, 5, 100), follows("d"), checkpoint(voters("b", "c", "d")...)), asking},
 		"a clone":                            {ended(copyOfC, newC), clone + "MarkClone{http://c:2380}"},
 		"a running clone":                    {ended(copyOfC, newC, running), clone + "StopEtcd{}, MarkClone{http://c:2380}"},
 		"a clone that is not ours to stop":   {ended(copyOfC, newC, foreign), "wait: etcd is starting or has no leader"},

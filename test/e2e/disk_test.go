@@ -173,6 +173,30 @@ func (r *rig) wantNewHistory(hosts []*host, names, keys []string) {
 	r.wantABC(names, 10, 0, 50)
 }
 
+// Every disk is reverted, but c's to a later moment. Its etcd is the last to campaign, and must still lead.
+func TestRevertToDifferentMoments(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	hosts, names := r.aheadOfSavedDisks(3)
+	c := hosts[2]
+	r.wantABC(names, 10, 30, 0)
+	stopAll(c)
+	c.saveDisk()
+	c.start()
+	r.voters(40*time.Second, names...)
+	client := r.client(names...)
+	r.writeMany(client, "c/", 5)
+	r.awaitShipped(client)
+	stopAll(c)
+	c.revertDisk()
+	revertAll(hosts[:2]...)
+	hosts[0].statusSays("recover --lost c")
+	c.start("--etcd-flags=--election-timeout=5000", "--etcd-flags=--initial-election-tick-advance=false")
+	r.voters(60*time.Second, names...)
+	r.wantABC(names, 10, 30, 0)
+	r.onlyEpochOne()
+}
+
 // A member that was down while the others were reverted holds the abandoned history.
 func TestMemberOfAbandonedHistory(t *testing.T) {
 	t.Parallel()
