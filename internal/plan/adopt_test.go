@@ -2,6 +2,7 @@ package plan
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -27,10 +28,13 @@ func TestAdoptedElsewhere(t *testing.T) {
 
 func adoptedRows() map[string]row {
 	abc := voters("a", "b", "c")
-	const elsewhere = "refuse: an adopted member's data may be in another directory on this machine: set --etcd-data-dir, or remove the member with etcdctl"
+	const elsewhere = "refuse: an adopted member's data may be in another directory on this machine: set --etcd-data-dir; if it is lost, remove the member with etcdctl, or without a quorum run `quorate recover --lost`"
 	return map[string]row{
 		"its member is listed, its data is not here": {adopting(leads("b", abc...)), elsewhere},
 		"no leader, the store lists it":              {adopting(checkpoint(abc...)), elsewhere},
+		"an operator gives up every member":          {adopting(checkpoint(abc...), ready, snapshot("k1", time.Hour), empty("b", "c"), lost("a", "b", "c")), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup a+b+c}"},
+		"an operator gives up only the others":       {adopting(checkpoint(abc...), lost("b", "c")), elsewhere},
+		"it was given up, but a quorum lists it":     {adopting(checkpoint(abc...), leads("b", abc...), lost("a")), elsewhere},
 		"its member was removed by hand":             {adopting(leads("b", voters("b", "c")...)), "wait: waiting for the leader's agent to add this node (leader b)"},
 		"an agent has held its data here":            {adopting(mark("disk-z"), leads("b", abc...)), "wait: waiting for the leader's agent to remove this node's previous member, whose disk was lost (member a, leader b)"},
 		"invited":                                    {adopting(leads("b", voter("b"), voter("c"), unstarted(cluster.Member{ID: 9, PeerURLs: []string{at("a")}, Learner: true})), invites("b", 9, "disk-a")), "join: starting etcd to join the cluster (member 9): WriteStartedMark{1}, StartEtcd{existing}"},

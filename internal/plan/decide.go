@@ -54,7 +54,7 @@ func decide(o Observation) Decision {
 		return execute(o)
 	case isFounder(o) && o.Ledger.Mark.Unknown() && !o.quorumAnswers():
 		return wait("start_record_unread")
-	case unclaimed(o):
+	case unclaimed(o) && (o.quorumAnswers() || !ownMemberGivenUp(o)):
 		return refuse("adopted_data_missing")
 	case o.quorumAnswers():
 		return join(o)

@@ -152,6 +152,35 @@ func adopt(t *testing.T, dirKnown bool) {
 	}
 }
 
+// TestAdoptedClusterLosesEveryDisk: no agent has held the data, so an empty disk proves nothing
+// until an operator names the members as lost.
+func TestAdoptedClusterLosesEveryDisk(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a, b, c := r.trio()
+	hand := r.byHand(a, b, c)
+	r.put(r.client(abc...), "before", "yes")
+	startAll(a, b, c)
+	r.voters(40*time.Second, abc...)
+	a.statusSays("cluster test +healthy")
+	r.backup(a)
+	for _, h := range []*host{a, b, c} {
+		h.killAgent()
+	}
+	for _, cmd := range hand {
+		must(t, cmd.Process.Kill())
+	}
+	wipeAll(a, b, c)
+	startAll(a, b, c)
+	for _, h := range []*host{a, b, c} {
+		h.says(20*time.Second, "an adopted member's data may be in another directory")
+	}
+	r.onlyEpochOne()
+	r.does("recover", "--lost", "a,b,c", "--yes", a.agentFlag())
+	r.voters(60*time.Second, abc...)
+	r.wantValue(r.client(abc...), "before", "yes")
+}
+
 // TestFoundBesideEtcd: a firewall lets only the etcds of a cluster through that was
 // started by hand, and new machines are listed beside it. None of them founds
 // another, not even the one that starts last and finds enough others waiting.
