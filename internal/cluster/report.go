@@ -71,6 +71,8 @@ type Report struct {
 	Unusable []Unusable `json:"unusable,omitempty"`
 	// ElderUnread says that Elder is set only because the log has not been read.
 	ElderUnread bool `json:"elder_unread,omitempty"`
+	// LastEtcd is the version that last ran on the data. It is set only while etcd reports none.
+	LastEtcd Version `json:"last_etcd,omitzero"`
 
 	// FlagsRefused is why this etcd is not started with the operator's flags; "": it is.
 	FlagsRefused string `json:"flags_refused,omitempty"`

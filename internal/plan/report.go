@@ -31,6 +31,9 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Roll, r.Rolled, r.RollFailed = ifKnown(o.Ledger.Roll), o.Process.Rolled.Number, o.Process.Rolled.Failed
 	r.Lock, r.Verdict = ifKnown(o.Ledger.Lock), ifKnown(o.Ledger.Verdict)
 	o.Process.reportVersions(&r)
+	if r.Etcd.Version == "" {
+		r.LastEtcd = o.Process.LastRun.Version
+	}
 	r.Care, r.Successor, r.LedgerApart = reportedCare(o), o.Successor, o.Settings.LedgerApart
 	return r
 }

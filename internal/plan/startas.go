@@ -231,12 +231,19 @@ func (o Observation) foundersOffer(c cluster.Charter) []cluster.Version {
 	return all
 }
 
-// foundersRun is the oldest etcd that another founder runs, with a leader or
-// without: a founder that is late is one of theirs, whatever it offers.
+// foundersRun is the oldest etcd that another initial member runs, or has run in this epoch.
+// A late one must match them, whatever it offers. Their etcd may not answer before it has a leader.
 func (o Observation) foundersRun(c cluster.Charter) (oldest cluster.Version) {
 	for _, f := range c.Founders {
 		r, _ := o.reportAt(f.PeerURL)
-		if v := versionOf(r.Etcd); r.Etcd.Running && !v.Zero() && (oldest.Zero() || v.Less(oldest)) {
+		var v cluster.Version
+		if r.Etcd.Running {
+			v = versionOf(r.Etcd)
+		}
+		if v.Zero() && holdsLog(o, r.Disk) {
+			v = r.LastEtcd
+		}
+		if !v.Zero() && (oldest.Zero() || v.Less(oldest)) {
 			oldest = v
 		}
 	}

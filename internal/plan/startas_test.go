@@ -127,3 +127,24 @@ func TestPassesLog(t *testing.T) {
 		}
 	}
 }
+
+func TestLateFounder(t *testing.T) { checkAs(t, lateFounderRows(), askLateFounder) }
+
+// askLateFounder prints what b reports as its last etcd, and which one a then starts.
+func askLateFounder(b Observation) string {
+	b.Process.LastRun.Version = version("3.5.33")
+	a := see(charter(2, "a", "b", "c"))
+	a.Reports, a.Process.Offers = []cluster.Report{Report(b, Decision{})}, versions("3.5.33 3.6.14 3.7.3")
+	v, _ := StartAs(a, StartEtcd{State: "new", Charter: a.Ledger.Charter.Value()}, LastRun{})
+	return a.Reports[0].LastEtcd.String() + " " + v.String()
+}
+
+func lateFounderRows() map[string]row {
+	b := and(as("b"), charter(2, "a", "b", "c"))
+	return map[string]row{
+		"etcd answers":                    {see(b, data(2), leaderless, etcd(func(e *cluster.EtcdState) { e.Version = "3.5.33" })), "0.0.0 3.5.33"},
+		"etcd does not answer":            {see(b, data(2), running), "3.5.33 3.5.33"},
+		"etcd is stopped":                 {see(b, data(2)), "3.5.33 3.5.33"},
+		"the data is of an earlier epoch": {see(b, data(1)), "3.5.33 3.7.3"},
+	}
+}
