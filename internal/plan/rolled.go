@@ -24,6 +24,27 @@ type Rolled struct {
 	Failed *cluster.RollFailure `json:"failed,omitempty"`
 }
 
+// AfterStart returns the record once step s starts etcd as version v. newFlags says that its flags
+// have not worked before. The start counts for a roll only if v is what the roll wants.
+func (r Rolled) AfterStart(s StartEtcd, v cluster.Version, newFlags bool, now time.Time) Rolled {
+	// A member that was replaced during a roll rejoins on the old version, and takes a second turn.
+	attempt := s.Roll > r.Number || s.Roll > 0 && s.Roll == r.Turn
+	if attempt && (s.Version.Zero() || s.Version == v) {
+		return Rolled{Number: s.Roll, At: now, Runs: v, Before: r.Runs, Flags: newFlags, Size: r.Size}
+	}
+	if r.onTrial() && r.Runs != r.Before && s.State != "resume" && v != r.Runs {
+		r.Failed = &cluster.RollFailure{Number: r.Number, Why: fmt.Sprintf("etcd %s: the member was replaced before it became healthy", r.Runs)}
+	}
+	if r.Failed != nil {
+		r.Before = v // it goes back only once
+	}
+	r.Turn, r.Runs = 0, v
+	return r
+}
+
+// onTrial reports that a roll has restarted etcd, which has neither been healthy nor been given up.
+func (r Rolled) onTrial() bool { return !r.Before.Zero() && !r.Up && r.Failed == nil }
+
 // RollStale is why our etcd must restart for the newest roll, without since
 // when. An etcd that runs what the roll wants has been rolled, however it came to.
 func RollStale(o Observation) cluster.Stale {
@@ -80,7 +101,7 @@ func (o Observation) comesUp() (yes bool, why string) {
 		limit += time.Duration(p.Size/slowRead) * time.Second
 	}
 	switch {
-	case p.Before.Zero() || p.Up || p.Failed != nil || o.Process.Foreign || o.Etcd.Value().Healthy:
+	case !p.onTrial() || o.Process.Foreign || o.Etcd.Value().Healthy:
 		return true, ""
 	case took >= crashedLimit && o.Process.Crashes >= 2, p.Flags && o.Process.Crashes >= flagsEnd:
 		return false, fmt.Sprintf("it exited %d times", o.Process.Crashes)

@@ -63,3 +63,46 @@ func rollStaleRows() map[string]row {
 		"down, there":                      {see(down, run("a", v36)), none},
 	}
 }
+
+func TestAfterStart(t *testing.T) { checkAs(t, afterStartRows(), askAfterStart) }
+
+type startCase struct {
+	record  Rolled
+	step    StartEtcd
+	version cluster.Version
+}
+
+func askAfterStart(c startCase) string {
+	r := c.record.AfterStart(c.step, c.version, false, noon)
+	text := fmt.Sprintf("entry %d, 3.%d after 3.%d", r.Number, r.Runs.Minor, r.Before.Minor)
+	if r.At.Equal(noon) && !r.Up {
+		text += ", new attempt"
+	}
+	if r.Failed != nil {
+		text += fmt.Sprintf(", %d failed: %s", r.Failed.Number, r.Failed.Why)
+	}
+	return text
+}
+
+func afterStartRows() map[string]rowOf[startCase] {
+	old, next := version("3.6.14"), version("3.7.3")
+	upgrade, resume, join := StartEtcd{State: "resume", Roll: 4, Version: next}, StartEtcd{State: "resume"}, StartEtcd{State: "existing"}
+	trial := Rolled{Number: 4, Runs: next, Before: old}
+	healthy, failed := trial, trial
+	healthy.Up, failed.Failed = true, &cluster.RollFailure{Number: 4, Why: "it exited"}
+	return map[string]rowOf[startCase]{
+		"no roll":                                {startCase{Rolled{Runs: old}, resume, old}, "entry 0, 3.6 after 3.0"},
+		"its turn":                               {startCase{Rolled{Turn: 4, Runs: old}, upgrade, next}, "entry 4, 3.7 after 3.6, new attempt"},
+		"its turn, without the version":          {startCase{Rolled{Turn: 4, Runs: old}, upgrade, old}, "entry 0, 3.6 after 3.0"},
+		"a restart out of turn":                  {startCase{Rolled{Runs: old}, StartEtcd{State: "resume", Roll: 4}, old}, "entry 4, 3.6 after 3.6, new attempt"},
+		"again after a crash":                    {startCase{trial, upgrade, next}, "entry 4, 3.7 after 3.6"},
+		"the old version after a cancellation":   {startCase{trial, resume, old}, "entry 4, 3.6 after 3.6"},
+		"back after a failure":                   {startCase{failed, resume, version("3.5.33")}, "entry 4, 3.5 after 3.5, 4 failed: it exited"},
+		"replaced before it was healthy":         {startCase{trial, join, old}, "entry 4, 3.6 after 3.6, 4 failed: etcd 3.7.3: the member was replaced before it became healthy"},
+		"replaced after a failure":               {startCase{failed, join, old}, "entry 4, 3.6 after 3.6, 4 failed: it exited"},
+		"replaced, and joins on the new version": {startCase{trial, join, next}, "entry 4, 3.7 after 3.6"},
+		"replaced after a plain restart":         {startCase{Rolled{Number: 4, Runs: old, Before: old}, join, next}, "entry 4, 3.7 after 3.6"},
+		"replaced after it was healthy":          {startCase{healthy, join, old}, "entry 4, 3.6 after 3.6"},
+		"the replacement's turn":                 {startCase{Rolled{Number: 4, Turn: 4, Runs: old, Before: old, Up: true}, upgrade, next}, "entry 4, 3.7 after 3.6, new attempt"},
+	}
+}

@@ -93,17 +93,9 @@ func (sv *Supervisor) GiveUpRoll(s plan.GiveUpRoll) error {
 	return sv.noteRolled(r)
 }
 
-// noteStart says durably, before etcd is started, what is started and for which roll:
-// for none, if it is not what the roll wants; and whether with flags that have not worked yet.
-func (sv *Supervisor) noteStart(s plan.StartEtcd, v cluster.Version, news bool) error {
-	r := sv.roll.done
-	r.Turn, r.Runs = 0, v
-	switch {
-	case s.Roll > r.Number && (s.Version.Zero() || s.Version == v):
-		r = plan.Rolled{Number: s.Roll, At: time.Now(), Runs: v, Before: sv.roll.done.Runs, Flags: news, Size: r.Size}
-	case r.Failed != nil:
-		r.Before = v // the way back has been gone, once
-	}
+// noteStart records a start of etcd before it happens.
+func (sv *Supervisor) noteStart(s plan.StartEtcd, v cluster.Version, newFlags bool) error {
+	r := sv.roll.done.AfterStart(s, v, newFlags, time.Now())
 	if r == sv.roll.done {
 		return nil
 	}
