@@ -54,6 +54,7 @@ func declareRows() map[string]row {
 		"the list is old":                         {house3(checkpoint(voters("a", "b")...)), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},
 		"the list has another address":            {house3(checkpoint(of(voters("a", "b"), cluster.Member{ID: id("c"), Name: "c", PeerURLs: []string{at("x")}})...)), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},
 		"the list has another name":               {house3(checkpoint(of(voters("a", "b"), unstarted(voter("c")))...)), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},
+		"the list differs only in a name":         {house3(checkpoint(voters("a", "b", "c")...), ledger(func(l *Ledger) { l.Checkpoint.Value().Members[2].Name = "x" })), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},
 		"the list has another role":               {house3(checkpoint(of(voters("a", "b"), learner("c"))...)), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},
 		"the list is of another order":            {house3(checkpoint(voters("c", "b", "a")...)), "keep: no membership change is needed (3 of 3 voters healthy)"},
 		"no list yet":                             {house3(ledger(func(l *Ledger) { l.Checkpoint = cluster.Absent[cluster.Checkpoint]() })), "keep: updating the member list in the store: WriteCheckpoint{3 members}"},

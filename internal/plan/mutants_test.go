@@ -247,7 +247,7 @@ func notices(tables []table, sample []Observation) (noticed bool) {
 			return true
 		}
 	}
-	if wrong(inheritedRows(), askInherited) || len(wrongFenceReads()) > 0 {
+	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 {
 		return true
 	}
 	if wrong(printRows(), askPrint) || wrong(printStartRows(), askPrintStart) || wrong(provesRows(), askProves) || wrong(retainLogRows(), askRetainLog) ||

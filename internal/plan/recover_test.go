@@ -232,6 +232,8 @@ func seeksRows() map[string]row {
 	return map[string]row{
 		"a survivor restores":                     {fresh(bySurvivor, holds("a", 1, 2, 100)), "false"},
 		"the restoring survivor is lost":          {fresh(bySurvivor, empty("a"), says("a", func(r *cluster.Report) { r.Lost = 2 })), "true"},
+		"the survivor's epoch was ready":          {fresh(bySurvivor, ready, holds("a", 2, 2, 100)), "true"},
+		"others restore a backup":                 {fresh(bySurvivor, seed(cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1"}), holds("a", 2, 2, 100)), "true"},
 		"a survivor waits for an operator":        {fresh(holds("a", 1, 2, 100)), "true"},
 		"a new machine":                           {fresh(), "true"},
 		"it has just started":                     {fresh(justStarted), "false"},

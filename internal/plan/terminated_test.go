@@ -63,6 +63,8 @@ func quorumEndedRows() map[string]row {
 	const restores, waits = "all_disks_lost true", "recovery_grace false"
 	const survives, stays = "recover_from_survivor true", "etcd_not_ready false"
 	return map[string]row{
+		"an empty node beside a survivor": {total(state("a", cluster.Running), holds("a", 1, 5, 100)), "survivor_awaited false"},
+
 		"all are terminated":                {total(), restores},
 		"the log has only just stopped":     {total(still(3 * time.Second)), waits},
 		"nothing is known of the log":       {total(still(0)), waits},
