@@ -182,6 +182,7 @@ func (w *World) actSurvivor(m *machine, c cluster.Charter) error {
 		w.fail("%s seeds from its data: running %v, data %v", m.name, m.etcd != nil, m.disk.data != nil)
 	}
 	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: m.disk.data.writes(len(m.disk.data.log))}
+	w.truth.restored[c.Epoch] = m.disk.staged.base // its etcd ran on after the bootstrap record was written
 	return nil
 }
 
@@ -233,7 +234,7 @@ func (w *World) actStart(m *machine, s plan.StartEtcd) error {
 	if v.Zero() {
 		return errors.New(s.Etcd.Why)
 	}
-	w.noteStart(m, s, v)
+	m.disk.rolled = m.disk.rolled.AfterStart(s, v, false, w.clockOf(m))
 	switch s.State {
 	case "resume":
 		if m.disk.data == nil {
@@ -359,14 +360,20 @@ func (w *World) actBackup(m *machine, by string) error {
 	if d.stamp == nil {
 		return errTimeout
 	}
+	var history cluster.History
+	if other.disk.reverted { // package history compares after a linearizable read, so lag is no divergence
+		leader := w.leaderFor(other.etcd)
+		if leader == nil {
+			return errNoLeader
+		}
+		history, _ = w.historyOf(leader.d)
+	}
 	to := w.backupTarget(other)
 	return w.call(other, to, func() error {
 		b := backup{writes: d.writes(d.applied), damaged: w.chance(w.profile.damagedBackups)}
 		b.Backup = cluster.Backup{Key: fmt.Sprintf("backup-%d", w.serial()), Cluster: w.settings.Cluster, Epoch: d.stamp.Epoch,
 			Revision: d.bump + int64(len(b.writes)), Index: uint64(d.applied), Term: d.term, ClusterID: d.cluster, At: w.clockOf(other), By: by}
-		if other.disk.reverted {
-			b.History, _ = w.historyOf(d)
-		}
+		b.History, b.stored = history, w.now
 		to.backups = append(to.backups, b)
 		other.disk.stored = other.disk.stored.Farther(b.Stored())
 		return nil

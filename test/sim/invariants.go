@@ -197,9 +197,10 @@ func (w *World) onRenew(m *machine) {
 	const known = actFresh + 2*reportAge + time.Second
 	voters := p.d.conf.voters()
 	// Where two are wanted one cannot be spared, nor where a newcomer may have only the
-	// new CA, or cannot come before a downgrade has ended.
+	// new CA, or cannot come before a downgrade has ended. The only voter restarts at once: it may
+	// have to be upgraded before anyone can join.
 	seen := m.agent.seen
-	spares := len(voters) > 2 || w.settings.Size > 2 && seen.Process.Stale.Why != plan.StaleCA && seen.Etcd.Value().DowngradeTo.Zero()
+	spares := len(voters) > 2 || len(voters) == 2 && w.settings.Size > 2 && seen.Process.Stale.Why != plan.StaleCA && seen.Etcd.Value().DowngradeTo.Zero()
 	if n := w.reaches(p, voters) - 1; spares && w.now-w.struck > known && n < cluster.Quorum(len(voters)) {
 		w.fail("%s stops its etcd, and leaves %d healthy of %d voters", m.name, n, len(voters))
 	}

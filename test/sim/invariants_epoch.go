@@ -111,6 +111,9 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 			w.fail("%s seeds epoch %d from member %s, whose data nobody has", m.name, c.Epoch, c.Seed.Member)
 		}
 		for _, b := range w.store.backups {
+			if m.legacy && w.truth.clusters[was].outlived && b.stored >= m.agent.observed {
+				continue // an earlier release supersedes a running quorum, which stored this after the decision
+			}
 			for _, x := range b.writes {
 				if !b.damaged && b.Epoch == c.Epoch-1 && w.truth.must[x] {
 					owed[x] = true

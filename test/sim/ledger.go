@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -34,6 +35,7 @@ type backup struct {
 	cluster.Backup
 	writes  []int
 	damaged bool
+	stored  time.Duration
 }
 
 func newStore() store {

@@ -153,17 +153,6 @@ func (w *World) recallRolled(m *machine) {
 	}
 }
 
-func (w *World) noteStart(m *machine, s plan.StartEtcd, v cluster.Version) {
-	r := &m.disk.rolled
-	switch {
-	case s.Roll > r.Number && (s.Version.Zero() || s.Version == v):
-		*r = plan.Rolled{Number: s.Roll, At: w.clockOf(m), Before: r.Runs}
-	case r.Failed != nil:
-		r.Before = v
-	}
-	r.Turn, r.Runs = 0, v
-}
-
 // actRoll takes a roll's steps, and says whether s was one.
 func (w *World) actRoll(m *machine, step plan.Step) (bool, error) {
 	switch s := step.(type) {
