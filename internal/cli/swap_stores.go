@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,9 +39,12 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 		return fmt.Errorf("%w: the cluster has no second store (--backup-copy), or its agents run an earlier release", control.ErrRefused)
 	}
 	fmt.Fprintf(out, "%s becomes the cluster's store, and %s its copy. etcd keeps running.\n", s.Stores.Copy, s.Stores.Store)
+	var responding []string
 	for _, n := range s.Nodes {
 		if n.Agent == "" {
-			fmt.Fprintf(out, "The agent of %s does not respond. It follows when it returns.\n", n.Name)
+			fmt.Fprintf(out, followsLater, n.Name)
+		} else {
+			responding = append(responding, n.Name)
 		}
 	}
 	if !c.Yes && !agreed(ctx, out, "Continue?") {
@@ -53,7 +57,7 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.awaitAgents(ctx, out, answer), c.result(to, answer))
+	return errors.Join(c.awaitAgents(ctx, out, answer, responding), c.result(to, answer))
 }
 
 func (c *swapStoresCmd) status(ctx context.Context) (control.Status, error) {
@@ -63,21 +67,30 @@ func (c *swapStoresCmd) status(ctx context.Context) (control.Status, error) {
 // followLimit is how long the agents get to follow. They hear of it from each other at once.
 const followLimit = time.Minute
 
+const followsLater = "The agent of %s does not respond. It follows when it returns.\n"
+
 // awaitAgents returns once the leader's agent and all others that respond use the new store.
-func (c *swapStoresCmd) awaitAgents(ctx context.Context, out io.Writer, swapped control.SwapAnswer) error {
+// An agent restarts to follow, so those that responded before the swap get followLimit to return.
+func (c *swapStoresCmd) awaitAgents(ctx context.Context, out io.Writer, swapped control.SwapAnswer, responded []string) error {
 	fmt.Fprintln(out, "recorded; waiting for the agents to follow...")
 	ctx, cancel := context.WithTimeout(ctx, followLimit)
 	defer cancel()
 	awaited := "the leader's agent"
-	for clock.Sleep(ctx, 250*time.Millisecond) == nil {
+	var silent []control.Node
+	for (awaited != "" || len(silent) > 0) && clock.Sleep(ctx, 250*time.Millisecond) == nil {
 		s, err := c.status(ctx)
 		if err != nil || s.Stores == nil || s.Stores.Takeovers < swapped.Takeovers || s.Leader == "" {
 			continue
 		}
-		if awaited = strings.Join(s.Stores.NotFollowing, ", "); awaited == "" {
-			fmt.Fprintf(out, "%s is the cluster's store\n", swapped.Store)
-			return nil
-		}
+		awaited = strings.Join(s.Stores.NotFollowing, ", ")
+		silent = slices.DeleteFunc(s.Nodes, func(n control.Node) bool { return n.Agent != "" || !slices.Contains(responded, n.Name) })
 	}
-	return fmt.Errorf("the swap is recorded in %s, but has not been followed by %s; check that it can read that store", swapped.Store, awaited)
+	if awaited != "" {
+		return fmt.Errorf("the swap is recorded in %s, but has not been followed by %s; check that it can read that store", swapped.Store, awaited)
+	}
+	for _, n := range silent {
+		fmt.Fprintf(out, followsLater, n.Name)
+	}
+	fmt.Fprintf(out, "%s is the cluster's store\n", swapped.Store)
+	return nil
 }

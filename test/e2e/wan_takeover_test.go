@@ -43,6 +43,19 @@ func TestTakeover(t *testing.T) {
 	w.order("a", []string{"acknowledge"}, 0) // the last writes may have reached only region 1
 	w.shows("a", "a current copy", func(s control.Status) bool { return s.CopyBehind == "" })
 	w.order("a", []string{"swap-stores", "--yes"}, 0, "s3://r1")
+	for _, h := range w.nodes { // the command returns only when every agent has restarted
+		if r, err := h.report(); err != nil || r.Copy.Takeovers != 2 {
+			t.Fatalf("%s has not followed the swap: %+v, %v", h.name, r.Copy, err)
+		}
+	}
+	w.eventually(time.Minute, "every agent has read the ledger", func() error {
+		for _, h := range w.nodes {
+			if r, err := h.report(); err != nil || r.Charter == nil {
+				return fmt.Errorf("%s has not (%v)", h.name, err)
+			}
+		}
+		return nil
+	})
 	last := far.goesOn()
 	w.holds(1, last)
 	w.holds(2, last)
