@@ -91,7 +91,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"store_unconditional":       {"the store has no atomic create-if-absent, which the ledger needs: upgrade it or use another --store", "the store cannot hold a ledger"},
 	"ledger_unread":             {"the disk is empty: waiting to read the ledger from the store", "the ledger is unreadable, and the disk is empty"},
 	"start_record_unread":       {"this node is an initial member: waiting to read from the store whether it has started before", "the charter names this node, and whether it has started is unread"},
-	"adopted_data_missing":      {"an adopted member's data may be in another directory on this machine: set --etcd-data-dir; if it is lost, remove the member with etcdctl, or without a quorum run `quorate recover --lost`", "an adopted member's data may lie elsewhere on this machine: give --etcd-data-dir, or remove that member by hand"},
+	"adopted_data_missing":      {"an adopted member's data may be in another directory on this machine: set --etcd-data-dir. If it is lost, remove the member with etcdctl. Without a quorum, run `quorate recover --lost`", "an adopted member's data may lie elsewhere on this machine: give --etcd-data-dir, or remove that member by hand"},
 	"old_epoch_unmanaged_etcd":  {"an etcd that quorate did not start is serving an earlier epoch here: stop it", "an etcd of an older epoch runs here that quorate did not start: stop it"},
 	"epoch_superseded":          {"a newer epoch has begun, so the local data is no longer served", "a newer epoch is in force"},
 	"restore_from_disk":         {"restoring the new epoch from this node's data", "this disk seeds the new epoch"},
