@@ -38,6 +38,9 @@ type Disk struct {
 	OffHistory bool    `json:"off_history,omitempty"`
 	// PeerURLs are the member's addresses in its own database. Not read while etcd runs.
 	PeerURLs []string `json:"peer_urls,omitempty"`
+	// Members is the member list in the database, which may lag behind the WAL. It is
+	// reported from when etcd stops until a running etcd has given its list.
+	Members []Member `json:"members,omitempty"`
 	// CloneOf is the peer URL of the member that this data was found to be a copy of. Such a
 	// disk is reported as DiskUnread, so that nobody counts it as the member's.
 	CloneOf string `json:"clone_of,omitempty"`

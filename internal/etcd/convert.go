@@ -1,12 +1,8 @@
 package etcd
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
-
-	bolt "go.etcd.io/bbolt"
-	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -52,28 +48,4 @@ func withPlainClients(all []Setting) []Setting {
 		}
 	}
 	return all
-}
-
-// StoredMembers returns the member list in the database of a stopped etcd, or nil if it cannot be read.
-func StoredMembers(etcdDir string) (members []cluster.Member) {
-	err := inDatabase(datadir.ToBackendFileName(etcdDir), func(tx *bolt.Tx) error {
-		list := tx.Bucket([]byte("members"))
-		if list == nil {
-			return nil
-		}
-		return list.ForEach(func(_, entry []byte) error {
-			var m struct {
-				ID       uint64
-				Name     string
-				PeerURLs []string
-			}
-			err := json.Unmarshal(entry, &m)
-			members = append(members, cluster.Member{ID: cluster.MemberID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs})
-			return err
-		})
-	})
-	if err != nil {
-		return nil
-	}
-	return members
 }

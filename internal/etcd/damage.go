@@ -3,7 +3,6 @@ package etcd
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -46,14 +45,13 @@ func evidence(err error) string {
 // Commit returns the WAL's commit index as of the last Read.
 func (r *DiskReader) Commit() uint64 { return r.wal.at.end.commit }
 
-// Examine adds to the last Read what only a stopped etcd's files show: the member's own
-// addresses, and damage that takes no time to find.
+// Examine adds to the last Read what only a stopped etcd's files show: the member list,
+// and damage that takes no time to find.
 func (r *DiskReader) Examine(d *cluster.Disk) {
 	if d.Damage = evidence(r.err); d.State != cluster.DiskData {
 		return
 	}
 	var applied uint64
-	members := 0
 	_ = inDatabase(datadir.ToBackendFileName(r.etcdDir), func(tx *bolt.Tx) error { // a bad database is for CheckDatabase
 		meta, list := tx.Bucket([]byte("meta")), tx.Bucket([]byte("members"))
 		if meta == nil || list == nil {
@@ -62,14 +60,14 @@ func (r *DiskReader) Examine(d *cluster.Disk) {
 		if index := meta.Get([]byte("consistent_index")); len(index) == 8 {
 			applied = binary.BigEndian.Uint64(index)
 		}
-		var own struct{ PeerURLs []string }
-		err := json.Unmarshal(list.Get([]byte(d.MemberID.String())), &own)
-		d.PeerURLs, members = own.PeerURLs, list.Stats().KeyN
-		return err
+		d.Members = decodeMembers(list)
+		return nil
 	})
+	own, _ := cluster.ByID(d.Members, d.MemberID)
+	d.PeerURLs = own.PeerURLs
 	// etcd would start, and skip every new entry up to that index. A follower may also apply an
 	// entry just before a power cut keeps it from the WAL, but then the WAL ends cleanly.
-	if applied > d.Index && (members == 1 || !r.EndsCleanly()) {
+	if applied > d.Index && (len(d.Members) == 1 || !r.EndsCleanly()) {
 		d.Damage = fmt.Sprintf("the WAL breaks off at index %d, but the database has applied %d", d.Index, applied)
 	}
 }

@@ -80,7 +80,26 @@ type voterDisks struct {
 	outdated bool
 }
 
+// withLedgerFromDisks takes the epoch and its member list from the disks, where the ledger is
+// unread or has lost the epoch. etcd starts without the store, so the guard must work without it
+// too. The result may hold a start back, but must never justify a recovery.
+func withLedgerFromDisks(o Observation) Observation {
+	if o.Disk.Epoch() > o.epoch() {
+		o.Ledger = Ledger{Charter: cluster.Known(o.Disk.Stamp.Charter)}
+	}
+	if o.Ledger.Checkpoint.Unknown() {
+		members := newestHolder(o).Disk.Members
+		if len(members) == 0 { // an earlier release does not report them
+			members = o.Disk.Members
+		}
+		o.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Members: members})
+	}
+	return o
+}
+
 func sortVoters(o Observation) (v voterDisks) {
+	o = withLedgerFromDisks(o)
+	var eligible []cluster.Report // are behind, but may lead if no disk is current
 	committed, voters, led := knownCommit(o), 0, 0
 	for _, s := range suspects(o) {
 		r, holds := holder(o, s)
@@ -92,6 +111,9 @@ func sortVoters(o Observation) (v voterDisks) {
 		case o.damageOf(s.Member) != "":
 		case holds && !r.Etcd.HasQuorum() && (r.Disk.OffHistory || r.Disk.Index < committed):
 			v.behind = append(v.behind, r)
+			if !r.Disk.OffHistory && !namedLost(o, s) {
+				eligible = append(eligible, r)
+			}
 		case holds && !namedLost(o, s):
 			v.current = append(v.current, r.Name)
 			if r.Etcd.HasQuorum() {
@@ -105,7 +127,8 @@ func sortVoters(o Observation) (v voterDisks) {
 		}
 	}
 	if len(v.current)+len(v.silent) == 0 {
-		v.current, v.behind = newestLogs(o, v.behind)
+		v.current = newestLogs(eligible)
+		v.behind = slices.DeleteFunc(v.behind, func(r cluster.Report) bool { return slices.Contains(v.current, r.Name) })
 	}
 	stopped := func(r cluster.Report) int {
 		if r.Etcd.Running || Code(r.Code) == codeResume {
@@ -121,19 +144,13 @@ func sortVoters(o Observation) (v voterDisks) {
 
 // newestLogs picks the disks that lack least, when all were reverted, perhaps to different moments.
 // One of them must lead the new history.
-func newestLogs(o Observation, disks []cluster.Report) (newest []string, others []cluster.Report) {
-	counts := func(r cluster.Report) bool {
-		return !r.Disk.OffHistory && !slices.Contains(o.Ledger.Verdict.Value().Lost, r.Name)
-	}
+func newestLogs(disks []cluster.Report) (names []string) {
 	for _, r := range disks {
-		newer := func(x cluster.Report) bool { return counts(x) && compareLastEntries(x.Disk, r.Disk) > 0 }
-		if counts(r) && !slices.ContainsFunc(disks, newer) {
-			newest = append(newest, r.Name)
-		} else {
-			others = append(others, r)
+		if !slices.ContainsFunc(disks, func(x cluster.Report) bool { return compareLastEntries(x.Disk, r.Disk) > 0 }) {
+			names = append(names, r.Name)
 		}
 	}
-	return newest, others
+	return names
 }
 
 // knownCommit returns the highest index of the current history that the store or a disk shows

@@ -32,6 +32,14 @@ func revertRows() map[string]row {
 			}
 		}
 	}
+	storeDown := func(o *Observation) { o.Ledger, o.Stored = Ledger{}, cluster.Stored{} }
+	ledgerGone := and(storeDown, ledger(func(l *Ledger) { l.Charter = cluster.Absent[cluster.Charter]() }))
+	lists := func(name string, members ...string) opt {
+		return diskAt(name, func(d *cluster.Disk) { d.Members = voters(members...) })
+	}
+	twoReverted := and(oldB, newC, committed("c", 150))
+	// None of the initial members is left.
+	replaced := and(charter(1, "x", "y", "z"), disk(func(d *cluster.Disk) { d.Stamp.Charter = charterOf(1, "x", "y", "z") }))
 	const (
 		behind  = "wait: this disk lacks committed writes: waiting for a member that has them (start one of them, or go on without them: `quorate recover --lost b,c`)"
 		refuses = "refuse: a majority of the disks lack committed writes, as after a revert, and an unresponsive member may have them (start it, or go on without it: `quorate recover --lost c`)"
@@ -75,6 +83,18 @@ func revertRows() map[string]row {
 		"a survivor of an abandoned history":          {leftover(peers("a"), off("a")), "recover: quorum is permanently lost: recovering from a backup that is newer than any surviving log (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 backup a}"},
 		"the leader has diverged":                     {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
 		"its snapshot was just tried":                 {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
+
+		"two are behind, and the store is down":        {old(twoReverted, storeDown), yields},
+		"two are behind, and the ledger is gone":       {old(twoReverted, ledgerGone), yields},
+		"the ledger has only an earlier epoch":         {ended(data(2), lost("c"), holds("b", 2, 5, 100), holds("c", 2, 5, 150), committed("c", 150)), yields},
+		"the store is down, and we are first":          {old(twoReverted, stoppedB, storeDown), start},
+		"the store is down, and one is behind":         {old(twoReverted, holds("b", 1, 5, 150), storeDown), start},
+		"the store is down, and nobody answers":        {old(storeDown), start},
+		"the store is down, and its end is remembered": {old(oldB, storeDown, storeAt(1)), refuses},
+		"only this disk lists the members":             {old(twoReverted, replaced, storeDown, lists("a", "a", "b", "c")), yields},
+		"the newest disk lists a later member":         {old(twoReverted, replaced, storeDown, lists("a", "a", "b", "z"), lists("c", "a", "b", "c")), yields},
+		"the store fails after the bootstrap record":   {old(twoReverted, replaced, unknownCheckpoint, lists("c", "a", "b", "c")), yields},
+		"the store's list outranks a reverted disk's":  {old(oldB, lists("a", "a", "b", "z")), refuses},
 
 		"all are behind, and one less so":             {old(oldB, holds("c", 1, 5, 120)), yields},
 		"all are behind, and one has a later term":    {old(oldB, holds("c", 1, 6, 90)), yields},

@@ -3,7 +3,9 @@
 package chaos
 
 import (
+	"errors"
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -116,6 +118,45 @@ func TestRevertedDiskLate(t *testing.T) {
 		must(t, decided([]*machine{reverted}, "reverted_member_unresponsive"))
 		r.heal()
 		boot(good)
+		r.settle()
+		must(t, r.inEpoch(1)())
+	})
+}
+
+// TestRevertedInStoreOutage: two disks are reverted while the store hangs. The third member is
+// not an initial one, and its etcd is stopped by a signal, so it cannot win an election by luck.
+func TestRevertedInStoreOutage(t *testing.T) {
+	onRig(t, 3, func(r *rig) {
+		r.replace(r.members[0])
+		r.settle()
+		reverted, good := r.members[:2], r.members[2]
+		r.ageDisks(reverted...)
+		resume := r.replicated()
+		r.setStore(faultys3.Hangs, r.members...)
+		powerOff(r.members...)
+		resume()
+		boot(good)
+		var pid int
+		r.await("the intact member's etcd to start", func() error {
+			if pid = good.etcdPID(); pid == 0 {
+				return errors.New("it does not run")
+			}
+			return nil
+		})
+		must(t, syscall.Kill(pid, syscall.SIGSTOP))
+		for _, m := range reverted {
+			m.revertDisk()
+		}
+		boot(reverted...)
+		r.await("a reverted member to wait", func() error {
+			if o, err := reverted[0].client.write(); err == nil {
+				t.Fatalf("two disks that lack acknowledged writes acknowledged the %s", o)
+			}
+			return decided(reverted, "reverted_awaits_leader")
+		})
+		good.Thaw()
+		r.writeThrough(r.members...)
+		r.setStore(faultys3.Works, r.members...)
 		r.settle()
 		must(t, r.inEpoch(1)())
 	})

@@ -16,7 +16,7 @@ import (
 // Raft's assumptions, and quorate can guard against them only while agents reach each other, so
 // unlike damage they are not mixed with TestSim's partitions.
 func TestSimDisks(t *testing.T) {
-	for name, fault := range map[string]func(*World, []*machine){"damage": damageAll, "revert": revertDisks, "clone": cloneDisks} {
+	for name, fault := range map[string]func(*World, []*machine){"damage": damageAll, "revert": revertDisks, "revert in a store outage": revertDisksInOutage, "clone": cloneDisks} {
 		for _, size := range []int{1, 3, 5} {
 			for hit := 1; hit <= size; hit++ {
 				t.Run(fmt.Sprintf("%s %d of %d", name, hit, size), func(t *testing.T) {
@@ -64,8 +64,8 @@ func (d disk) copy() *disk {
 	return &d
 }
 
-// revertDisks powers the machines on in random order, some of them on disks that are a minute old.
-func revertDisks(w *World, members []*machine) {
+// powerOffAndRevert powers all machines off, and gives these members disks that are a minute old.
+func powerOffAndRevert(w *World, members []*machine) {
 	saved := map[*machine]*disk{}
 	for _, m := range members {
 		saved[m] = m.disk.copy()
@@ -78,6 +78,35 @@ func revertDisks(w *World, members []*machine) {
 	maps.DeleteFunc(w.truth.must, func(x int, _ bool) bool {
 		return !slices.ContainsFunc(w.live, func(m *machine) bool { return m.disk.data.holds(x) })
 	})
+}
+
+// revertDisksInOutage starts the intact disks first: without the store, nothing
+// else shows the revert. The cluster must have a leader before the store returns.
+func revertDisksInOutage(w *World, members []*machine) {
+	// Only the store could show that an entry in flight at the snapshot was committed later.
+	w.passUntil(time.Minute, func() bool {
+		return !slices.ContainsFunc(w.live, func(m *machine) bool { return len(m.disk.data.log) != len(w.live[0].disk.data.log) })
+	})
+	powerOffAndRevert(w, members)
+	w.store.down = true
+	intact := slices.DeleteFunc(slices.Clone(w.live), func(m *machine) bool { return slices.Contains(members, m) })
+	for _, m := range intact {
+		w.powerOn(m)
+	}
+	w.passFor(10 * time.Second)
+	for _, m := range members {
+		w.powerOn(m)
+	}
+	w.passFor(time.Minute)
+	if !slices.ContainsFunc(w.live, func(m *machine) bool { return m.agent.seen.IsKeeper() }) {
+		w.fail("no leader while the store is down")
+	}
+	w.store.down = false
+}
+
+// revertDisks powers the machines on in random order.
+func revertDisks(w *World, members []*machine) {
+	powerOffAndRevert(w, members)
 	for _, i := range w.rng.Perm(len(w.live)) {
 		w.powerOn(w.live[i])
 		w.passFor(w.between(0, 20*time.Second))

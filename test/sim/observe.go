@@ -100,6 +100,9 @@ func (w *World) diskFact(m *machine) cluster.Disk {
 		if own, ok := cluster.ByID(x.conf.members, x.member); ok && m.etcd == nil {
 			d.PeerURLs = own.PeerURLs
 		}
+		if m.etcd == nil {
+			d.Members = x.conf.members
+		}
 		d.Removed = m.etcd == nil && x.conf.removed[x.member] // a running etcd locks its database
 		if id := x.member.String(); !slices.Contains(m.disk.spent, id) {
 			m.disk.spent = append(slices.Clone(m.disk.spent), id) // what a disk has held, it has spent

@@ -60,6 +60,7 @@ func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self
 	f.Process.Unled = sv.proc != nil && sv.launch.unled
 	sv.observeAgreed(ctx, &f)
 	f.Local = sv.ownList(f.Disk)
+	sv.keepStoredList(&f)
 	sv.observeVersions(self, &f)
 	f.Paused = sv.proc != nil && sv.proc.Paused()
 	f.Hung = f.Process.Running && f.Etcd.Unknown() && now.Sub(sv.launch.at) > hungAfter
@@ -207,10 +208,20 @@ func (sv *Supervisor) keepLocal(ctx context.Context, s cluster.EtcdState, member
 // holds now: the one before may have been in another epoch.
 func (sv *Supervisor) ownList(d cluster.Disk) []cluster.Member {
 	if d.State != cluster.DiskData || d.MemberID != sv.localOf {
-		sv.local = nil
+		sv.local, sv.stored = nil, nil
 	}
 	sv.localOf = d.MemberID
 	return sv.local
+}
+
+// keepStoredList covers the time in which a starting etcd locks its database but does not answer yet.
+func (sv *Supervisor) keepStoredList(f *Facts) {
+	switch {
+	case !f.Process.Running:
+		sv.stored = f.Disk.Members
+	case len(f.Local) == 0:
+		f.Disk.Members = sv.stored
+	}
 }
 
 func (sv *Supervisor) closeOwn() {

@@ -50,6 +50,7 @@ type Supervisor struct {
 	own       *etcd.Client
 	local     []cluster.Member // the member list in our own data
 	localOf   cluster.MemberID // whose data that is
+	stored    []cluster.Member // the list in the database when etcd was last stopped
 	ran       cluster.Version  // as recorded for the etcd that runs, or ran last
 	stopped   stoppedData
 	launch    launchState
