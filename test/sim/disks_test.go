@@ -94,8 +94,15 @@ func revertDisksInOutage(w *World, members []*machine) {
 		w.powerOn(m)
 	}
 	w.passFor(10 * time.Second)
+	for _, m := range intact {
+		m.etcd.stopped = true // or it would win the election by its head start
+	}
 	for _, m := range members {
 		w.powerOn(m)
+	}
+	w.passFor(15 * time.Second)
+	for _, m := range intact {
+		m.etcd.stopped = false
 	}
 	w.passFor(time.Minute)
 	if !slices.ContainsFunc(w.live, func(m *machine) bool { return m.agent.seen.IsKeeper() }) {
