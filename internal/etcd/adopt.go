@@ -77,7 +77,8 @@ func readPID(dir string) (identity, bool, error) {
 func attach(id identity) (*Process, error) {
 	fd, err := pidfdOpen(id.PID)
 	switch {
-	case errors.Is(err, unix.ESRCH), errors.Is(err, unix.EINVAL):
+	// The ID of a thread gives EINVAL or ENOENT, depending on the kernel version.
+	case errors.Is(err, unix.ESRCH), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ENOENT):
 		return nil, errNoProcess
 	case err != nil:
 		return nil, fmt.Errorf("watching it: %w", err)
