@@ -112,9 +112,14 @@ func TestConvertToTLS(t *testing.T) {
 		return len(c.Uncounted) == 0 && slices.ContainsFunc(c.PlainClients, func(p cluster.PlainClient) bool { return p.Open > 0 })
 	})
 	viewer := r.issued(dir, "viewer", "prometheus")
-	if err := containsAll(r.does("status", c.agentFlag(), "--tls-dir", viewer), []string{"stage clients: 3 of 3", "remove --tls-convert from a, b, c", "(connected)"}); err != nil {
-		t.Error(err)
-	}
+	// The status can be degraded until the leader has probed the member that restarted last.
+	r.eventually(10*time.Second, "the status is healthy and shows the conversion", func() error {
+		out, errOut, code := r.quorate("status", c.agentFlag(), "--tls-dir", viewer)
+		if code != 0 {
+			return fmt.Errorf("exit code %d\n%s%s", code, out, errOut)
+		}
+		return containsAll(out, []string{"stage clients: 3 of 3", "remove --tls-convert from a, b, c", "(connected)"})
+	})
 	plain.Close()
 
 	b.wipe()
