@@ -28,7 +28,7 @@ func (r *release) bucket() []string {
 // losesSome loses one claim, then two, and wants every write back.
 func (r *release) losesSome() *load {
 	writes := r.write(r.client("", ""))
-	r.step("forced deletion", func() { r.kubectl("delete", "pod", "q-0", "--force", "--grace-period=0") })
+	r.step("forced deletion", func() { r.deletePods([]string{"q-0"}, "--force", "--grace-period=0") })
 	r.step("one claim is lost", func() { r.lose("q-2") })
 	r.wantEpoch(1)
 	writes.awaitWrites()
@@ -54,7 +54,7 @@ func TestLostClaims(t *testing.T) {
 
 	// An empty bucket must not pass for a new cluster's.
 	must(t, r.helm(r.bucket()...))
-	r.kubectl("delete", "pod", "--all")
+	r.deletePods(nil, "--all")
 	r.eventually("an agent refuses the empty store", func() error {
 		if out, err := r.try("logs", "-l", "app.kubernetes.io/instance=q", "--tail=100"); !strings.Contains(out, "the store is empty, but") {
 			return fmt.Errorf("%s %v", out, err)
@@ -62,7 +62,7 @@ func TestLostClaims(t *testing.T) {
 		return nil
 	})
 	must(t, r.helm("store.url="))
-	r.kubectl("delete", "pod", "--all")
+	r.deletePods(nil, "--all")
 
 	r.step("recover --empty", func() { r.says("recorded for epoch 2", "recover", "--empty", "--yes") })
 	r.wantEpoch(3)

@@ -206,5 +206,22 @@ func (r *release) lose(pods ...string) {
 	for _, pod := range pods {
 		r.kubectl("delete", "pvc", "data-"+pod, "--wait=false")
 	}
-	r.kubectl(slices.Concat([]string{"delete", "pod"}, pods)...)
+	r.deletePods(pods)
+}
+
+// deletePods waits for the pods by UID. kubectl waits by name, and can hang on a pod's replacement.
+func (r *release) deletePods(pods []string, flags ...string) {
+	r.t.Helper()
+	getUIDs := []string{"get", "pod", "--ignore-not-found", "--no-headers", "-o", "custom-columns=UID:.metadata.uid"}
+	deleted := strings.Fields(r.kubectl(slices.Concat(getUIDs, pods)...))
+	r.kubectl(slices.Concat([]string{"delete", "pod", "--wait=false"}, flags, pods)...)
+	r.eventually("the deleted pods are gone", func() error {
+		present, err := r.try(getUIDs...)
+		for _, uid := range deleted {
+			if strings.Contains(present, uid) {
+				return fmt.Errorf("pod %s still exists", uid)
+			}
+		}
+		return err
+	})
 }
