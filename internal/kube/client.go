@@ -164,6 +164,7 @@ func provesAbsence(err error, r Ref) bool {
 type Meta struct {
 	Name            string            `json:"name"`
 	ResourceVersion string            `json:"resourceVersion,omitempty"`
+	Generation      int64             `json:"generation,omitempty"`
 	Labels          map[string]string `json:"labels,omitempty"`
 	Annotations     map[string]string `json:"annotations,omitempty"`
 	Deleted         string            `json:"deletionTimestamp,omitempty"`

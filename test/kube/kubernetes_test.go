@@ -24,7 +24,7 @@ const (
 	volumes = 80
 )
 
-var apiServer *exec.Cmd
+var apiServer, controllerManager *exec.Cmd
 
 // startKubernetes starts a control plane and one node. They end with the PID namespace.
 func startKubernetes() error {
@@ -110,7 +110,8 @@ func startAPIServer() (err error) {
 
 func startControllers() error {
 	const common = " --kubeconfig kubeconfig --leader-elect=false --secure-port 0"
-	_, manager := daemon("kube-controller-manager --root-ca-file api.crt --service-account-private-key-file accounts.key " +
+	var manager error
+	controllerManager, manager = daemon("kube-controller-manager --root-ca-file api.crt --service-account-private-key-file accounts.key " +
 		"--flex-volume-plugin-dir flex --pvclaimbinder-sync-period 2s" + common)
 	_, scheduler := daemon("kube-scheduler" + common)
 	_, dns := daemon("coredns -conf Corefile")

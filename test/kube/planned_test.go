@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -21,6 +22,24 @@ func TestRollingUpdates(t *testing.T) {
 	writes.wantNoFailure()
 	writes.wantNoLoss()
 	r.wantEpoch(1)
+}
+
+// TestUpdateBeforeStatus runs alone. The controller deletes an update's first pod before it
+// writes the StatefulSet's status. The test pauses the controller and deletes the pod in its place.
+func TestUpdateBeforeStatus(t *testing.T) {
+	r := newRelease(t)
+	r.install()
+	r.step("two pods get new addresses", func() { r.deletePods([]string{"q-0", "q-1"}) })
+	must(t, controllerManager.Process.Signal(syscall.SIGSTOP))
+	defer func() { must(t, controllerManager.Process.Signal(syscall.SIGCONT)) }()
+	r.kubectl("rollout", "restart", "statefulset", "q")
+	r.kubectl("delete", "pod", "q-2", "--wait=false")
+	r.eventually("q-2 delays its stop", func() error {
+		if log := r.kubectl("logs", "q-2"); !strings.Contains(log, "first waits for clients") {
+			return fmt.Errorf("its log: %s", log)
+		}
+		return nil
+	})
 }
 
 func (r *release) evict(pod string) error {

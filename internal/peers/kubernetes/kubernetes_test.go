@@ -88,6 +88,18 @@ func TestStatefulSets(t *testing.T) {
 	}
 }
 
+func TestOutdatedWhileStatusIsBehind(t *testing.T) {
+	for observed, want := range map[int]bool{6: true, 7: false} {
+		api, s := start(t)
+		api.Set(setPath, strings.NewReplacer(`"name": "q",`, `"name": "q", "generation": 7,`,
+			`"status": {`, fmt.Sprintf(`"status": {"observedGeneration": %d, `, observed)).Replace(set(3, "")))
+		v, err := s.View(t.Context())
+		if pod, _ := v.Peer("q-2"); err != nil || pod.Outdated != want {
+			t.Errorf("generation 7, observed %d: outdated is %t, want %t: %v", observed, pod.Outdated, want, err)
+		}
+	}
+}
+
 // TestSelf: a container that restarts while the API server is down still knows who it is.
 func TestSelf(t *testing.T) {
 	const name = "q-1.svc.ns.svc.example.org"

@@ -32,7 +32,10 @@ type statefulSet struct {
 		Selector             struct{ MatchLabels map[string]string }
 		VolumeClaimTemplates []kube.Object
 	}
-	Status struct{ UpdateRevision string }
+	Status struct {
+		ObservedGeneration int64
+		UpdateRevision     string
+	}
 }
 
 // parts are the objects that belong to one version of the StatefulSet.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kube"
 )
 
 // view lists the ordinals:
@@ -38,7 +39,7 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 		}
 		m.Zone = cmp.Or(pod.Metadata.Labels[zoneLabel], p.zones[pod.Spec.NodeName])
 		m.Grace = time.Duration(pod.Spec.TerminationGracePeriodSeconds) * time.Second
-		m.Outdated = set.Status.UpdateRevision != "" && pod.Metadata.Labels[revisionLabel] != set.Status.UpdateRevision
+		m.Outdated = outdated(set, pod)
 		machines[i] = m
 	}
 	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas}
@@ -58,6 +59,15 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 	cluster.SortPeers(v.Left)
 	v.Hint = hint(set, p, v.Left)
 	return v
+}
+
+// outdated reports that a rolling update may have to restart the pod. The controller deletes an
+// update's first pod before it writes the status, so every pod counts while the status is behind.
+func outdated(set statefulSet, pod kube.Pod) bool {
+	if set.Status.ObservedGeneration < set.Metadata.Generation {
+		return true
+	}
+	return set.Status.UpdateRevision != "" && pod.Metadata.Labels[revisionLabel] != set.Status.UpdateRevision
 }
 
 func ordinalOf(name, prefix string) (int, bool) {
