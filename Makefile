@@ -9,14 +9,21 @@ COMMIT  := $(shell git describe --tags --match 'v$(RELEASE)' --exact-match --dir
 	git describe --always --exclude '*' --abbrev=12 --dirty=.dirty 2>/dev/null)
 VERSION ?= $(RELEASE)$(if $(COMMIT),+g$(COMMIT))
 
-# One setting for all targets, so that they share the build cache. Only -race needs cgo.
+# One setting for all targets, so that they share the build cache. Only -race needs cgo, and only
+# `make dist` passes -trimpath. The tag drops what only Google's gRPC storage client needs.
+BUILD_TAG := disable_grpc_modules
 export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BUILD_TAG)
+
+# A -tags flag replaces the one in GOFLAGS, so these repeat the tag.
+INTEGRATION := -tags $(BUILD_TAG),integration
+ALL_TAGS    := $(INTEGRATION),long
 
 .PHONY: build version dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
 .PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
-	$(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
+	$(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
 
 version: ## the version that a build would get
 	@echo $(VERSION)
@@ -28,7 +35,6 @@ dev: build ## a 3-member cluster on this machine; Ctrl-C stops it, the data stay
 export RAPID_SEED ?= 1
 GOTEST   ?= $(GO) test
 TEST     := $(GOTEST) -count=1 -shuffle=on -vet=off $(TESTFLAGS)
-ALL_TAGS := integration,long
 
 # Prefixes for a recipe's command. The first prints its time; the second also puts its
 # temporary directories in memory.
@@ -40,13 +46,13 @@ COMPILE := $(GO) list -test -deps -export -f '{{/* no output */}}'
 
 compile:
 	$(COMPILE) ./...
-	$(COMPILE) -tags integration ./...
+	$(COMPILE) $(INTEGRATION) ./...
 
 test: ## unit, property and CLI tests, and the core scenarios on real clusters
 	GOGC=200 $(TIMED) $(TEST) -p 6 -timeout 15m ./test/... ./cmd/... ./internal/...
 
 test-deps: ## install what the integration tests run; needs root on Debian
-	$(TIMED) $(GO) run -tags integration ./test/setup
+	$(TIMED) $(GO) run $(INTEGRATION) ./test/setup
 
 SUBMAKE := --no-print-directory -o test-deps
 
@@ -71,14 +77,14 @@ test-integration-2: test-deps
 	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos
 
 test-fleet: test-deps
-	$(TIMED) test/integration.sh '$(TEST) -timeout 30m' ./test/fleet
+	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/fleet
 
 test-services: test-deps
-	$(TIMED) test/integration.sh '$(TEST) -p 4 -timeout 30m -skip ^TestMutants$$' ./internal
+	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -p 4 -timeout 30m -skip ^TestMutants$$' ./internal
 
 # Larger samples than in `make test`, and some of the planner's mutants.
 test-models:
-	GOGC=400 $(TIMED) nice $(TEST) -tags integration -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
+	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
 
 # The packages with the most goroutines, the slowest first.
 CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
@@ -95,16 +101,16 @@ test-concurrency:
 UNLOADED := ^Test(NoRequestFails|Proxy|JoinerDies|FrozenClient)
 
 test-deadlines: test-deps
-	$(IN_MEMORY) $(TEST) -tags integration -parallel 3 -timeout 20m -run '$(UNLOADED)' ./test/e2e
+	$(IN_MEMORY) $(TEST) $(INTEGRATION) -parallel 3 -timeout 20m -run '$(UNLOADED)' ./test/e2e
 
 # In these tests the test process carries the packets between regions, so it must not be starved.
 REGIONS := ^Test(Takeover|BothStoresDown|RegionOfTheStoreLost|LeaderPlacement|WANFaults)
 
 test-regions: test-deps
-	$(IN_MEMORY) $(TEST) -tags integration -parallel 3 -timeout 30m -run '$(REGIONS)' ./test/e2e
+	$(IN_MEMORY) $(TEST) $(INTEGRATION) -parallel 3 -timeout 30m -run '$(REGIONS)' ./test/e2e
 
 test-clusters: test-deps
-	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
+	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
 
 # The flags, fields, codes and metrics of a release; see CONTRIBUTING.md.
 record: ## add the current names to the lists of released ones
@@ -116,7 +122,7 @@ sim: ## 100,000 simulated schedules
 # Each benchmark logs what it measured; those of backups and recovery add rows to
 # the table that comes last. QUORATE_BENCH_MIB (1024), QUORATE_BENCH_FULL_MIB (1024),
 # QUORATE_BENCH_RATE (1000 puts a second), QUORATE_BENCH_ROLLS (5) and QUORATE_BENCH_PAIRS set the sizes.
-BENCHES := $(GO) test -tags $(ALL_TAGS) -p 1 -run '^$$' -benchtime 1x -timeout 0
+BENCHES := $(GO) test $(ALL_TAGS) -p 1 -run '^$$' -benchtime 1x -timeout 0
 TABLE   := $(CURDIR)/.tools/bench.tsv
 PRINT   := awk -F'\t' 'BEGIN { print "| what | quorate | theirs | ratio | wanted |"; print "|---|---|---|---|---|" } \
 	{ print "| " $$1 " | " $$2 " | " $$3 " | " $$4 " | " $$5 " |" }' $(TABLE)
@@ -132,8 +138,8 @@ bench-recovery: test-deps ## the table of backups and recovery alone
 # staticcheck, govulncheck, actionlint and gotestsum are built from their modules into .tools.
 lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck $(TOOLS)/actionlint ## gofmt, vet, staticcheck, workflows, architecture, known vulnerabilities
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
-	$(GO) vet -tags $(ALL_TAGS) ./...
-	$(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
+	$(GO) vet $(ALL_TAGS) ./...
+	$(TOOLS)/staticcheck $(ALL_TAGS) ./...
 	$(TOOLS)/actionlint
 	$(GO) test ./test/arch
 	@.ci/govulncheck $(TOOLS)/govulncheck

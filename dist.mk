@@ -36,21 +36,21 @@ dist-tool-lint:
 	$(GO) vet -C packaging/pack .
 
 test-chart: test-deps ## one short scene on a real Kubernetes
-	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/kube
+	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/kube
 
 test-kubernetes: test-deps ## every scene on a real Kubernetes
-	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
+	$(TIMED) $(TEST) -v $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
 
 # Without test-deps, these two install systemd-nspawn and build the hosts' root themselves.
 test-hosts-short: dist-tool ## the deb on three hosts under real systemd
-	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/hosts
+	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/hosts
 
 test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init, AWS user data and Compose
-	$(TIMED) $(TEST) -v -tags $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
+	$(TIMED) $(TEST) -v $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
 test-dist: test-deps ## the archive, notices, manual pages, lintian, a second build, and a cluster from the unpacked image
 	$(GO) test -C packaging/pack -count=1 -vet=off .
-	$(TIMED) $(TEST) -tags integration -timeout 20m ./test/dist
+	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/dist
 
 dist-clean:
 	rm -rf dist

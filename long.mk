@@ -20,14 +20,14 @@ long-list: ## the names of the long targets, one a line, for a scheduler
 	@printf '%s\n' $(LONG_TARGETS)
 
 long-deps: test-deps ## install kube-apiserver, Patroni and PostgreSQL; needs micromamba
-	$(GO) run -tags $(ALL_TAGS) ./test/setup/apps
+	$(GO) run $(ALL_TAGS) ./test/setup/apps
 
 long-enumerate: $(LONG_ENUMERATE)
 long-subsets: $(LONG_SUBSETS)
 long-clusters: $(LONG_CLUSTERS)
 
 # One test at a time, on the disk, with random seeds. The timeout only detects a hang.
-LONG = RAPID_SEED=0 $(TIMED) $(TEST) -tags $(ALL_TAGS) -p 1 -parallel 1 -timeout 90m
+LONG = RAPID_SEED=0 $(TIMED) $(TEST) $(ALL_TAGS) -p 1 -parallel 1 -timeout 90m
 
 RACE_SCENARIOS := Form|Replace|Roll|TotalLoss|MajorityLost|AgentKilled|Leave|SealedRecovery|TLS|DNS
 
@@ -37,14 +37,14 @@ long-race-unit: test-deps
 	CGO_ENABLED=1 $(TIMED) $(TEST) -race -timeout 30m ./cmd/... ./internal/...
 
 long-race-clusters: test-deps
-	QUORATE_TEST_RACE=1 $(TIMED) $(TEST) -tags integration -parallel 2 -timeout 60m -run '^Test($(RACE_SCENARIOS))$$' ./test/e2e
+	QUORATE_TEST_RACE=1 $(TIMED) $(TEST) $(INTEGRATION) -parallel 2 -timeout 60m -run '^Test($(RACE_SCENARIOS))$$' ./test/e2e
 
 long-unit: test-deps
 	$(LONG) -skip '^Test(Enumerate|Mutants)$$' ./cmd/... ./internal/...
 
 # Every package that no other target runs.
 long-services: test-deps
-	$(LONG) $$($(GO) list -tags $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos|kube|hosts)$$')
+	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos|kube|hosts)$$')
 
 long-mutants:
 	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -37,12 +38,24 @@ func Build(pkg, dir string) (string, error) {
 	if err := errors.Join(err, os.WriteFile(file, []byte(importsHook), 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
 		return "", err
 	}
-	cmd := exec.Command("go", "build", "-tags=integration", "-buildvcs=false", "-overlay="+overlay, "-ldflags=-s -w -checklinkname=0", "-o", binary, pkg)
+	cmd := exec.Command("go", "build", "-tags="+ownTags(), "-buildvcs=false", "-overlay="+overlay, "-ldflags=-s -w -checklinkname=0", "-o", binary, pkg)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("building %s: %w\n%s", pkg, err, out)
 	}
 	return binary, nil
+}
+
+// ownTags returns the running binary's build tags. They include the hook's.
+func ownTags() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "-tags" {
+				return s.Value
+			}
+		}
+	}
+	return "integration"
 }
 
 // Supported reports whether a Clock has any effect on this architecture.
