@@ -44,9 +44,8 @@ func layer(pkg string) int {
 	return layerJob
 }
 
-// TestLayers holds whatever the table of arrows allows. Imports run downwards, so product
-// code cannot import test support, and no component can hold an Agent. Components do not
-// import each other, and only the agent imports them.
+// TestLayers: imports run downwards, so product code cannot import test support, and no
+// component can hold an Agent. Components do not import each other, and only the agent imports them.
 func TestLayers(t *testing.T) {
 	for file, imports := range sources(t, false) {
 		from := layer(path.Dir(file))
