@@ -52,11 +52,6 @@ func Leads(o plan.Observation) bool {
 	return e.Healthy && e.Leader != 0 && e.Leader == e.MemberID
 }
 
-// OwnPeer is this node's machine, as the source tells of it.
-func OwnPeer(o plan.Observation) (cluster.Peer, bool) {
-	return o.View.Value().PeerAt(o.Self.Scheme, o.Self.PeerURL)
-}
-
 // Founders returns the initial members of a bootstrap record.
 func Founders(c cluster.Charter) []cluster.Member {
 	var out []cluster.Member
