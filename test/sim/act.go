@@ -182,6 +182,9 @@ func (w *World) actSurvivor(m *machine, c cluster.Charter) error {
 		w.fail("%s seeds from its data: running %v, data %v", m.name, m.etcd != nil, m.disk.data != nil)
 	}
 	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: m.disk.data.writes(len(m.disk.data.log))}
+	if len(m.disk.staged.base) > len(w.truth.restored[c.Epoch]) {
+		w.reasons[rareWriteAfterRecord]++
+	}
 	w.truth.restored[c.Epoch] = m.disk.staged.base // its etcd ran on after the bootstrap record was written
 	return nil
 }
@@ -234,7 +237,10 @@ func (w *World) actStart(m *machine, s plan.StartEtcd) error {
 	if v.Zero() {
 		return errors.New(s.Etcd.Why)
 	}
-	m.disk.rolled = m.disk.rolled.AfterStart(s, v, false, w.clockOf(m))
+	before := m.disk.rolled
+	if m.disk.rolled = before.AfterStart(s, v, false, w.clockOf(m)); before.Failed == nil && m.disk.rolled.Failed != nil {
+		w.reasons[rareReplacedOnTrial]++
+	}
 	switch s.State {
 	case "resume":
 		if m.disk.data == nil {
@@ -367,6 +373,9 @@ func (w *World) actBackup(m *machine, by string) error {
 			return errNoLeader
 		}
 		history, _ = w.historyOf(leader.d)
+		if own, _ := w.historyOf(d); own != history {
+			w.reasons[rareLaggingBackup]++
+		}
 	}
 	to := w.backupTarget(other)
 	return w.call(other, to, func() error {

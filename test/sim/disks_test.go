@@ -29,7 +29,8 @@ func TestSimDisks(t *testing.T) {
 	}
 }
 
-func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*machine)) {
+// playDisks returns the reasons that occurred.
+func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*machine)) map[string]int {
 	defer func() {
 		if p := recover(); p != nil {
 			t.Errorf("seed %d: %v", seed, p)
@@ -48,6 +49,7 @@ func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*m
 	if 2*hit < size && w.truth.epoch != 1 {
 		w.fail("a minority's fault ended the epoch")
 	}
+	return w.reasons
 }
 
 func (w *World) passFor(d time.Duration) { w.passUntil(d, func() bool { return false }) }

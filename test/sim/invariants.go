@@ -201,6 +201,9 @@ func (w *World) onRenew(m *machine) {
 	// have to be upgraded before anyone can join.
 	seen := m.agent.seen
 	spares := len(voters) > 2 || len(voters) == 2 && w.settings.Size > 2 && seen.Process.Stale.Why != plan.StaleCA && seen.Etcd.Value().DowngradeTo.Zero()
+	if len(voters) == 1 && w.settings.Size > 2 && w.truth.epoch > 1 {
+		w.reasons[rareOnlyVoter]++
+	}
 	if n := w.reaches(p, voters) - 1; spares && w.now-w.struck > known && n < cluster.Quorum(len(voters)) {
 		w.fail("%s stops its etcd, and leaves %d healthy of %d voters", m.name, n, len(voters))
 	}

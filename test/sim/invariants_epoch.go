@@ -112,6 +112,7 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 		}
 		for _, b := range w.store.backups {
 			if m.legacy && w.truth.clusters[was].outlived && b.stored >= m.agent.observed {
+				w.reasons[rareLateBackup]++
 				continue // an earlier release supersedes a running quorum, which stored this after the decision
 			}
 			for _, x := range b.writes {

@@ -13,6 +13,7 @@ type quarantined struct {
 	fact         cluster.Disk
 	charters     []cluster.Charter // the later ones that the agent has read
 	checked      cluster.Epoch     // the newest that it was compared with
+	rechecked    bool              // a takeover has replaced that epoch
 	reported     bool
 	acknowledged bool
 }
@@ -22,6 +23,7 @@ func (w *World) observeLosses(m *machine, o *plan.Observation) {
 	current := o.Ledger.Charter.Value()
 	for _, q := range m.disk.aside {
 		if current.Epoch > 0 && plan.StillValid(q.charters, current) == nil {
+			q.rechecked = q.rechecked || q.checked >= current.Epoch
 			q.charters, q.checked = nil, 0
 		}
 		if q.checked < current.Epoch && !q.reported && q.stamp != nil && w.judged(m, 4) && w.readCharters(m, q, current) {
@@ -29,6 +31,9 @@ func (w *World) observeLosses(m *machine, o *plan.Observation) {
 			if q.reported = !m.legacy && q.lacked(plan.Inherited(q.fact, current.Epoch, q.charters)); q.reported {
 				w.logf("%s: LOSS: its data of epoch %d may hold writes that epoch %d lacks", m.name, q.stamp.Epoch, current.Epoch)
 				w.reasons["loss: reported"]++
+				if q.rechecked {
+					w.reasons[rareRecheckedLoss]++
+				}
 			}
 			w.onLossCheck(m, q)
 		}

@@ -108,6 +108,7 @@ func (w *World) agentRound(m *machine) {
 	a.seen = o
 	d := decide(m, o)
 	w.reasons[string(d.Verb)+": "+string(d.Code)]++
+	w.noteRare(m, o, d)
 	if early(o, d) {
 		w.reasons["recover: an agent that has just started founds the next epoch"]++
 	}

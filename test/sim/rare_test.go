@@ -3,21 +3,28 @@ package sim
 import "testing"
 
 // TestRareSchedules plays schedules beyond CI's range of seeds. A change to the simulator's
-// random draws makes them other schedules, so each rule of the product also has a unit test.
+// random draws makes them other schedules, so each must still reach its situation. To find a new
+// seed, run TestSim with -sim.find and a part of the situation's text.
 func TestRareSchedules(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"an adopted member loses its start record and its disk":         6520,
-		"a member is replaced while its upgrade fails":                  13890,
-		"a late initial member has a much newer etcd":                   14735,
-		"the only voter restarts after a recovery":                      17091,
-		"a survivor gets a write after the bootstrap record":            firstSplitSeed + 514,
-		"a backup arrives while an earlier release recovers":            firstSplitSeed + 2443,
-		"a takeover replaces the epoch that had the quarantined writes": firstRegionSeed + 299,
+	for situation, seed := range map[string]uint64{
+		rareAdoptedGivenUp:   6520,
+		rareReplacedOnTrial:  13890,
+		rareLateMember:       14735,
+		rareOnlyVoter:        17091,
+		rareWriteAfterRecord: firstSplitSeed + 514,
+		rareLateBackup:       firstSplitSeed + 2443,
+		rareRecheckedLoss:    firstRegionSeed + 299,
 	} {
-		if r := Run(seed, nil); r.Broken != "" {
-			t.Errorf("%s (seed %d): %s", name, seed, r.Broken)
+		if r := Run(seed, nil); r.Broken != "" || r.Reasons[situation] == 0 {
+			t.Errorf("seed %d: %q occurs %d times; broken: %q", seed, situation, r.Reasons[situation], r.Broken)
 		}
 	}
-	t.Run("a reverted member takes a backup while it catches up", func(t *testing.T) { playDisks(t, 25, 3, 1, revertDisks) })
-	t.Run("all disks are reverted, and one has more", func(t *testing.T) { playDisks(t, 5, 3, 3, revertDisks) })
+	for situation, c := range map[string]struct {
+		seed     uint64
+		reverted int
+	}{rareLaggingBackup: {25, 1}, rareNewestRevert: {5, 3}} {
+		if playDisks(t, c.seed, 3, c.reverted, revertDisks)[situation] == 0 {
+			t.Errorf("seed %d: %q never occurs", c.seed, situation)
+		}
+	}
 }

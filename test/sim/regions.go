@@ -28,6 +28,7 @@ var layouts = []struct {
 
 var regionFaults = []fault{
 	{"lose a region", 12, (*World).loseRegion},
+	{"lose all but the copy", 2, (*World).loseAllButTheCopy},
 	{"cut off a region", 14, (*World).cutOffRegion},
 	{"regions return", 7, (*World).regionsReturn},
 	{"heal network", 4, (*World).healNetwork},
@@ -130,13 +131,33 @@ func (w *World) loseRegion() {
 	if s != nil && w.chance(0.7) {
 		w.logf("FAULT: the store in region %d is down", r)
 		s.down = true
-		if other := w.otherThan(s); disksLost && w.chance(0.3) && s.takeover.Number == 0 && other.charter().Value().Nonce == s.newestCharter().Nonce && len(other.backups) > 0 {
+		if disksLost && w.chance(0.3) && w.replaceable(s) {
 			w.emptyStore(s)
 		}
 	}
 	if w.source.authoritative && w.chance(0.6) {
 		w.mislead(w.group(false), machines, saidTerminated)
 	}
+}
+
+// replaceable reports that the other store can stand in for s.
+func (w *World) replaceable(s *store) bool {
+	other := w.otherThan(s)
+	return s.takeover.Number == 0 && other.charter().Value().Nonce == s.newestCharter().Nonce && len(other.backups) > 0
+}
+
+// loseAllButTheCopy loses every disk, and the objects of the cluster's store. The machines return
+// to what looks like a new cluster, unless they read the copy.
+func (w *World) loseAllButTheCopy() {
+	s := w.current()
+	if !w.replaceable(s) {
+		return
+	}
+	for r := range w.profile.layout {
+		w.stopRegion(r, true)
+	}
+	w.emptyStore(s)
+	w.regionsReturn()
 }
 
 func (w *World) stopRegion(r int, disksLost bool) {

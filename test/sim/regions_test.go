@@ -188,6 +188,7 @@ func regionsCovered(t *testing.T, reasons map[string]int) {
 		"copy: a recovery pulls later writes",
 		"copy: a snapshot while the store is down",
 		"region: a store is emptied",
+		"refuse: copy_has_cluster",
 		"refuse: copy_unanswered",
 		"refuse: ledger_is_copy",
 		"a quorum is superseded: it shares no store with the claimant",

@@ -2,10 +2,12 @@ package sim
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"runtime"
 	"sort"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -15,6 +17,7 @@ import (
 var (
 	simSchedules = flag.Int("sim.schedules", 0, "how many schedules TestSim plays (default: QUORATE_SIM_SCHEDULES, else by tier)")
 	simSeed      = flag.Uint64("sim.seed", 0, "play this one schedule and print its trace")
+	simFind      = flag.String("sim.find", "", "print the seeds that reach a reason with this text")
 	simFrom      = flag.Uint64("sim.from", 1, "the first seed; from 1000000000 on, only schedules with wrong discovery; from 2000000000 on, only those with regions")
 )
 
@@ -81,7 +84,9 @@ func report(t *testing.T, results <-chan Result) {
 		total.Acks += r.Acks
 		total.Epochs += r.Epochs
 		for k, v := range r.Reasons {
-			reasons[k] += v
+			if reasons[k] += v; *simFind != "" && strings.Contains(k, *simFind) {
+				fmt.Printf("seed %d: %s\n", r.Seed, k)
+			}
 		}
 		if r.Broken != "" {
 			if broken++; broken <= 20 {
