@@ -159,13 +159,16 @@ func (r *rig) rollsAll(flags ...string) {
 
 // rollsUntilHeld rolls once, and up to three more times while no leadership transfer has had every
 // voter's requests held. A roll has one transfer, which a busy machine may not manage.
+// .ci/run prints the count, so that a decline shows although the test passes.
 func (r *rig) rollsUntilHeld(flags ...string) {
 	r.t.Helper()
-	for range 4 {
-		if r.rollsAll(flags...); r.logged("every_voter_held=true") > 0 {
-			return
-		}
+	const most = 4
+	rolls := 0
+	for held := false; !held && rolls < most; rolls++ {
+		r.rollsAll(flags...)
+		held = r.logged("every_voter_held=true") > 0
 	}
+	r.t.Logf("%s took %d of at most %d rolls to hold a transfer", r.t.Name(), rolls, most)
 }
 
 // allHeld fails the test unless the lead was handed over, each time with every
