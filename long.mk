@@ -2,18 +2,24 @@
 # 30 minutes on two cores that it has to itself. CONTRIBUTING.md lists them.
 ENUMERATE_PARTS := 16
 CLUSTER_PARTS   := 6
+SIM_PARTS       := 3
 parts = $(addprefix $(1)-,$(shell seq $(2)))
 
+# Seeds follow from the date, so that each night plays new ones. To repeat a night, set DAY as it printed.
+DAY ?= $(shell echo $$(($$(date +%s) / 86400)))
+
+LONG_SIM       := $(call parts,long-sim,$(SIM_PARTS))
 LONG_ENUMERATE := $(call parts,long-enumerate,$(ENUMERATE_PARTS))
 LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
-LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-loss $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
-	long-mutants long-sim $(LONG_SUBSETS) $(LONG_ENUMERATE)
+LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
+	long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
 
-.PHONY: long long-list long-deps test-race long-enumerate long-subsets long-clusters $(LONG_TARGETS)
+.PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters
+.PHONY: $(sort $(LONG_TARGETS) $(LONG_ENUMERATE) long-enumerate-tenth)
 
-long: long-deps ## every long target in turn, also after a failure; takes hours
+long: long-deps ## every long target in turn, also after a failure; takes hours. QUORATE_RELEASE=1 adds the whole enumeration
 	$(MAKE) $(SUBMAKE) -o long-deps -j1 -k $(LONG_TARGETS)
 
 long-list: ## the names of the long targets, one a line, for a scheduler
@@ -23,6 +29,7 @@ long-deps: test-deps ## install kube-apiserver, Patroni and PostgreSQL; needs mi
 	$(GO) run $(ALL_TAGS) ./test/setup/apps
 
 long-enumerate: $(LONG_ENUMERATE)
+long-sim: long-sim-scenes $(LONG_SIM)
 long-subsets: $(LONG_SUBSETS)
 long-clusters: $(LONG_CLUSTERS)
 
@@ -52,11 +59,26 @@ long-mutants:
 $(LONG_ENUMERATE): long-enumerate-%:
 	GOGC=400 $(LONG) -run '^TestEnumerate$$' ./internal/plan -enumerate.part=$* -enumerate.parts=$(ENUMERATE_PARTS)
 
-long-sim:
-	GOGC=400 $(LONG) -skip '^TestSubsets$$' ./test/sim
+long-enumerate-tenth:
+	@echo '$@: DAY=$(DAY)'
+	GOGC=400 $(LONG) -run '^TestEnumerate$$' ./internal/plan -enumerate.tenth=$(DAY)
+
+long-sim-scenes:
+	GOGC=400 $(LONG) -skip '^Test(Sim|Subsets)$$' ./test/sim
+
+# Each day has 100,000 seeds, and each part 20,000 of them. They stay below 1,000,000,000,
+# where the seeds of other kinds of schedule begin.
+FIRST_SEED = $(shell echo $$(($(DAY) % 10000 * 100000 + ($* - 1) * 20000 + 1)))
+
+$(LONG_SIM): long-sim-%:
+	@echo '$@: DAY=$(DAY), seeds from $(FIRST_SEED)'
+	GOGC=400 $(LONG) -run '^TestSim$$' ./test/sim -sim.from=$(FIRST_SEED) -sim.schedules=20000
 
 $(LONG_SUBSETS): long-subsets-%:
 	GOGC=400 $(LONG) -run '^TestSubsets$$' ./test/sim -subsets.part=$*
+
+long-fencing: test-deps
+	$(LONG) -skip '^TestChaos$$' ./test/chaos
 
 long-loss: test-deps
 	$(LONG) -run '^$$' -bench '^BenchmarkLossWindow$$' -benchtime 1x -count 5 ./test/e2e

@@ -5,6 +5,11 @@ on:
     - cron: '17 2 * * *'
   workflow_dispatch:
   workflow_call:
+    inputs:
+      release:
+        description: Run the whole enumeration, not a tenth.
+        type: boolean
+        default: false
 permissions:
   contents: read
 jobs:
@@ -18,6 +23,8 @@ jobs:
           persist-credentials: false
       - id: list
         run: echo "targets=$(make -s long-list | jq -Rnc '[inputs, "chaos", "vulnerabilities"]')" >> "$GITHUB_OUTPUT"
+        env:
+          QUORATE_RELEASE: ${{ inputs.release && '1' || '' }}
   long:
     needs: list
     runs-on: ubuntu-latest

@@ -11,6 +11,8 @@ jobs:
     uses: ./.github/workflows/ci.yml
   long:
     uses: ./.github/workflows/nightly.yml
+    with:
+      release: true
   draft:
     needs: [ci, long]
     runs-on: ubuntu-latest

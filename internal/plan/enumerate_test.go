@@ -3,6 +3,7 @@ package plan
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"sync"
 	"testing"
@@ -58,6 +59,7 @@ var all = flag.Bool("all", false, "enumerate all observations, some minutes")
 var (
 	enumerateParts = flag.Int("enumerate.parts", 1, "split each space into this many parts")
 	enumeratePart  = flag.Int("enumerate.part", 1, "enumerate this part, counted from 1")
+	enumerateTenth = flag.Uint64("enumerate.tenth", 0, "enumerate a random tenth of each space, chosen by this seed")
 )
 
 func asIs(*Observation) {}
@@ -197,6 +199,7 @@ func without1(name string) opt {
 // TestEnumerate asks for the decision of every observation of the spaces, and
 // holds it against the invariants in invariants_test.go: a fixed sample, every
 // stride-th with a stride prime to the axes; all of them with -all.
+// With -enumerate.tenth, it takes a random one of every ten.
 func TestEnumerate(t *testing.T) {
 	if d := Decide(Observation{}); d.Verb != "wait" || len(d.Steps) > 0 {
 		t.Errorf("the zero observation: %s", d)
@@ -210,11 +213,19 @@ func TestEnumerate(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			n := s.size()
 			stride := stride(n)
+			if *enumerateTenth != 0 {
+				stride = 10
+			}
 			var wg sync.WaitGroup
 			for half := range 2 {
 				wg.Go(func() {
 					s := spacesNamed(s.name)
-					for i := (2*(part-1) + half) * stride; i < n; i += 2 * parts * stride {
+					random := rand.New(rand.NewPCG(*enumerateTenth, uint64(half)))
+					for first := (2*(part-1) + half) * stride; first < n; first += 2 * parts * stride {
+						i := first
+						if *enumerateTenth != 0 {
+							i += random.IntN(min(stride, n-first))
+						}
 						if why := judge(s, i); why != "" {
 							t.Errorf("%s: %s", s.describe(i), why)
 							return

@@ -101,7 +101,7 @@ func (r *rig) startRoll(m *machine) (wait func()) {
 	return func() { _, _ = ended() }
 }
 
-// TestSchedules: a seed always gives the same schedule, and the default seeds of `make chaos`
+// TestSchedules: a seed always gives the same schedule, and 50 seeds, as many as `make chaos` plays,
 // contain every fault and condition.
 func TestSchedules(t *testing.T) {
 	var rounds []round
