@@ -74,7 +74,7 @@ test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) test-deadlines
 	$(MAKE) $(SUBMAKE) test-regions
 	$(MAKE) $(SUBMAKE) test-clusters
-	test/timed.sh test-chaos $(MAKE) $(SUBMAKE) test-chaos
+	$(MAKE) $(SUBMAKE) test-chaos
 
 test-fleet: test-deps
 	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/fleet
@@ -84,7 +84,7 @@ test-services: test-deps
 
 # Larger samples than in `make test`, and some of the planner's mutants.
 test-models:
-	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
+	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Regions|SplitsBreakLegacy|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
 
 # The packages with the most goroutines, the slowest first.
 CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
@@ -101,13 +101,13 @@ test-concurrency:
 UNLOADED := ^Test(NoRequestFails|Proxy|JoinerDies|FrozenClient)
 
 test-deadlines: test-deps
-	$(IN_MEMORY) $(TEST) $(INTEGRATION) -parallel 3 -timeout 20m -run '$(UNLOADED)' ./test/e2e
+	ONLY='$(UNLOADED)' $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 3 -timeout 20m' ./test/e2e
 
 # In these tests the test process carries the packets between regions, so it must not be starved.
 REGIONS := ^Test(Takeover|BothStoresDown|RegionOfTheStoreLost|LeaderPlacement|WANFaults)
 
 test-regions: test-deps
-	$(IN_MEMORY) $(TEST) $(INTEGRATION) -parallel 3 -timeout 30m -run '$(REGIONS)' ./test/e2e
+	ONLY='$(REGIONS)' $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 3 -timeout 30m' ./test/e2e
 
 test-clusters: test-deps
 	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e

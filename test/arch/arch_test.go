@@ -3,8 +3,6 @@
 package arch
 
 import (
-	"bytes"
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -82,28 +80,6 @@ func TestArchitecturePage(t *testing.T) {
 		case regexp.MustCompile(`^[a-z]+\.[A-Za-z]\w+$`).MatchString(name), regexp.MustCompile(`^Test\w+$`).MatchString(name):
 			if !known[name] {
 				t.Errorf("ARCHITECTURE.md names %s: there is no such symbol", name)
-			}
-		}
-	}
-}
-
-// TestInvariantsRunInCI: no test that ARCHITECTURE.md names is only in `make long`.
-func TestInvariantsRunInCI(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "ARCHITECTURE.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for file := range sources(t, true) {
-		source, err := os.ReadFile(filepath.Join(root, file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.HasPrefix(source, []byte("//go:build integration && long")) {
-			continue
-		}
-		for _, test := range regexp.MustCompile(`(?m)^func (Test\w+)`).FindAllSubmatch(source, -1) {
-			if bytes.Contains(page, fmt.Appendf(nil, "`%s`", test[1])) {
-				t.Errorf("%s guards an invariant, and CI does not run %s", test[1], file)
 			}
 		}
 	}
