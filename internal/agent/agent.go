@@ -68,7 +68,7 @@ type orders struct {
 	settings plan.Settings
 	leaving  bool
 
-	rolling sync.Mutex // held while an order for a roll is carried out
+	rolling node.Turn // held while an order for a roll is carried out
 }
 
 // Run serves the agent API on ln and keeps the node, until ctx ends; then it

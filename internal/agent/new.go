@@ -93,13 +93,13 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal, Lost: a.losses.Add})
 	a.fence = fence.NewBoth(n, fenced, secondFence(a.stores))
 	contents := storewatch.NewContents(n, vault, a.book)
-	a.members, a.handover, a.failover = members.New(n), handover.New(n), failover.New(n)
+	a.members, a.handover, a.failover = members.New(n), handover.New(n, parts.StartHolder), failover.New(n, parts.Nominate)
 	a.care = maintenance.New(n, a.members.Defragmented)
-	a.etcd = supervisor.New(n, supervisor.Parts{Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers})
+	a.etcd = supervisor.New(n, supervisor.Parts{Launcher: parts.Launcher, Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
 		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
 	a.backups.SetRetention(opt.Retention)
-	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Ledger: a.book, Contents: contents, Backups: a.backups,
+	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)

@@ -9,8 +9,11 @@ import (
 	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/cloud"
 	"github.com/quorate/quorate/internal/agent/dnssync"
+	"github.com/quorate/quorate/internal/agent/failover"
 	"github.com/quorate/quorate/internal/agent/gossip"
+	"github.com/quorate/quorate/internal/agent/handover"
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/agent/takeover"
@@ -76,6 +79,12 @@ type Parts struct {
 	TakeToCopy Taker
 	// MayBootstrap is the last check before a first bootstrap without data; nil: none.
 	MayBootstrap func(context.Context) error
+
+	// These reach other processes. Each that is nil uses the operating system's.
+	Launcher    Launcher
+	Builder     Builder
+	Nominate    Nominator
+	StartHolder HolderStarter
 }
 
 // The types of Parts. The components that use them document them.
@@ -91,6 +100,12 @@ type (
 	Names      = dnssync.Names
 	Cloud      = cloud.Cloud
 	Hints      = cloud.Hints
+
+	Launcher      = supervisor.Launcher
+	Process       = node.Process
+	Builder       = recovery.Builder
+	Nominator     = failover.Nominator
+	HolderStarter = handover.HolderStarter
 )
 
 // What other commands read without a running agent.

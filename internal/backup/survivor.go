@@ -28,6 +28,8 @@ type Survivor struct {
 	// file system, which has room for a copy. It is removed whatever happens.
 	Scratch string
 	Target  Target
+	// Replay applies the whole log of a copy of the data to its database. If it is nil, Etcd does.
+	Replay func(ctx context.Context, dataDir string) error
 }
 
 // SeedFromSurvivor builds the target's data directory from everything that the
@@ -75,7 +77,7 @@ func (s Survivor) seed(ctx context.Context) error {
 	if disk.State != cluster.DiskData {
 		return fmt.Errorf("the copied data directory is %q: %s", disk.State, disk.Detail)
 	}
-	if err := replay(ctx, s.Etcd, copied, filepath.Join(s.Scratch, "etcd.log")); err != nil {
+	if err := s.replay(ctx, copied); err != nil {
 		return err
 	}
 	db := datadir.ToBackendFileName(copied)
@@ -83,6 +85,13 @@ func (s Survivor) seed(ctx context.Context) error {
 		return err
 	}
 	return build(ctx, []Target{s.Target}, func(own string) error { return os.Rename(db, own) })
+}
+
+func (s Survivor) replay(ctx context.Context, dataDir string) error {
+	if s.Replay != nil {
+		return s.Replay(ctx, dataDir)
+	}
+	return replay(ctx, s.Etcd, dataDir, filepath.Join(s.Scratch, "etcd.log"))
 }
 
 // holds checks that a stopped member's database has applied every entry up to

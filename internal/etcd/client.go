@@ -35,11 +35,11 @@ type Client struct {
 	endpoint string
 	tls      TLSFiles
 	auth     Credentials
-	voters   func() []string // see Beside; nil: nobody else is asked
-	dialer   grpc.DialOption // see Keys; nil: gRPC's own
-	guest    atomic.Bool     // its token is another endpoint's
-	bare     atomic.Bool     // it has none: nobody needed one when it was made
-	worn     atomic.Bool     // it needs another
+	voters   func() []string   // see Beside; nil: nobody else is asked
+	options  []grpc.DialOption // see Dial
+	guest    atomic.Bool       // its token is another endpoint's
+	bare     atomic.Bool       // it has none: nobody needed one when it was made
+	worn     atomic.Bool       // it needs another
 
 	// turn guards the two below: who puts a token in holds it. A channel,
 	// because fetching the first user's token takes time, and nobody waits for
@@ -50,9 +50,9 @@ type Client struct {
 }
 
 // Dial makes a client for an endpoint such as https://10.0.0.1:2379. It does
-// no IO and cannot fail.
-func Dial(endpoint string, files TLSFiles, auth Credentials) *Client {
-	return &Client{endpoint: endpoint, tls: files, auth: auth, turn: make(chan struct{}, 1)}
+// no IO and cannot fail. options are added to those of each connection.
+func Dial(endpoint string, files TLSFiles, auth Credentials, options ...grpc.DialOption) *Client {
+	return &Client{endpoint: endpoint, tls: files, auth: auth, options: options, turn: make(chan struct{}, 1)}
 }
 
 // Endpoint is the URL that was dialled.
@@ -115,9 +115,7 @@ func (c *Client) config(ctx context.Context) clientv3.Config {
 			MinConnectTimeout: 3 * time.Second,
 		}),
 	}
-	if c.dialer != nil {
-		dial = append(dial, c.dialer)
-	}
+	dial = append(dial, c.options...)
 	if c.tls.Enabled() {
 		dial = append(dial, grpc.WithTransportCredentials(freshTLS{c.tls}))
 	}

@@ -54,7 +54,7 @@ func dialOnce() grpc.DialOption {
 func (k *Keys) open(ctx context.Context) (*clientv3.Client, error) {
 	if k.client == nil {
 		k.client = k.dial()
-		k.client.dialer = dialOnce()
+		k.client.options = append(k.client.options, dialOnce())
 		state, err := k.client.Status(ctx)
 		if err != nil {
 			return nil, err

@@ -81,6 +81,10 @@ type backend interface {
 // or a directory's path, with a prefix (s3://bucket/a/b or ?prefix=a/b) and the parameters of gocloud.dev. A mem store lives in
 // this process, shared by name, for tests.
 func Open(ctx context.Context, rawURL, cluster string) (*Store, error) {
+	return openWith(rawURL, cluster, func(at location, t *tally) (backend, error) { return at.open(ctx, t) })
+}
+
+func openWith(rawURL, cluster string, open func(location, *tally) (backend, error)) (*Store, error) {
 	at, err := parse(rawURL)
 	if err != nil {
 		return nil, fmt.Errorf("opening store: %w", err)
@@ -89,7 +93,7 @@ func Open(ctx context.Context, rawURL, cluster string) (*Store, error) {
 		return nil, fmt.Errorf("opening store %s: %w", at, err)
 	}
 	t := newTally()
-	back, err := at.open(ctx, t)
+	back, err := open(at, t)
 	if err != nil {
 		return nil, fmt.Errorf("opening store %s: %w", at, redact(err))
 	}

@@ -22,20 +22,29 @@ const (
 	grace = 25 * time.Millisecond
 )
 
+// Nominator sends a nomination to a follower's peer port; see etcd.Nominate.
+type Nominator func(ctx context.Context, peerURL string, files etcd.TLSFiles, n etcd.Nomination) error
+
 // Failover watches this node's etcd. Only the loop calls it.
 type Failover struct {
 	*node.Node
+	send  Nominator
 	limit time.Duration
-	proc  *etcd.Process
+	proc  node.Process
 	led   *atomic.Pointer[plan.Observation] // the last in which proc was the leader
 }
 
-// New returns a Failover that watches no process yet.
-func New(n *node.Node) *Failover { return &Failover{Node: n, limit: limit} }
+// New returns a Failover that watches no process yet. A nil send is etcd.Nominate.
+func New(n *node.Node, send Nominator) *Failover {
+	if send == nil {
+		send = etcd.Nominate
+	}
+	return &Failover{Node: n, send: send, limit: limit}
+}
 
 // Watch takes a round's observation of proc, which is nil if no etcd runs. Each process gets
 // one goroutine, which acts at most once and does not wait for the loop. A read-only node never acts.
-func (f *Failover) Watch(ctx context.Context, o plan.Observation, proc *etcd.Process) {
+func (f *Failover) Watch(ctx context.Context, o plan.Observation, proc node.Process) {
 	if proc == nil || f.ReadOnly {
 		return
 	}
@@ -67,7 +76,7 @@ func (f *Failover) nominate(ctx context.Context, o plan.Observation) {
 		return
 	}
 	n := etcd.Nomination{Cluster: led.ClusterID, From: led.MemberID, To: next.ID, Term: led.Term}
-	if err := etcd.Nominate(ctx, next.PeerURLs[0], f.Etcd.Peer, n); err != nil {
+	if err := f.send(ctx, next.PeerURLs[0], f.Etcd.Peer, n); err != nil {
 		f.Log.Warn("fast failover failed; etcd elects a leader after its election timeout", "error", err)
 		return
 	}

@@ -72,7 +72,7 @@ func sleeper(t *testing.T) *etcd.Process {
 func TestFailover(t *testing.T) {
 	type scene struct {
 		*testing.T
-		watch   func(plan.Observation, *etcd.Process)
+		watch   func(plan.Observation, node.Process)
 		leading plan.Observation
 		proc    *etcd.Process
 		end     context.CancelFunc
@@ -126,9 +126,9 @@ func TestFailover(t *testing.T) {
 			fs, n := &followers{term: row.term}, node.New(node.Config{HTTP: http.DefaultClient})
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			f := New(n)
+			f := New(n, nil)
 			f.limit = time.Minute
-			row.play(scene{t, func(o plan.Observation, p *etcd.Process) { f.Watch(ctx, o, p) }, fs.observation(t), sleeper(t), cancel, n})
+			row.play(scene{t, func(o plan.Observation, p node.Process) { f.Watch(ctx, o, p) }, fs.observation(t), sleeper(t), cancel, n})
 			n.Work.Wait()
 			fs.mu.Lock()
 			defer fs.mu.Unlock()

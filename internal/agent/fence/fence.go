@@ -49,7 +49,7 @@ type Fence struct {
 	kick      chan struct{}
 	answering atomic.Bool
 	saving    sync.Mutex // orders the writes of stateFile
-	asking    sync.Mutex // one operator's question at a time
+	asking    node.Turn  // one operator's question at a time
 
 	mu       sync.Mutex // guards what follows
 	claims   claims

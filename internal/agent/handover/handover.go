@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/deaf"
 	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -24,6 +25,7 @@ import (
 // Handover transfers leadership, and holds this node's clients for another node's transfer.
 type Handover struct {
 	*node.Node
+	start   HolderStarter
 	passing passing
 	holding holding
 	stock   stock
@@ -31,9 +33,16 @@ type Handover struct {
 	results *prometheus.CounterVec
 }
 
-// New returns a Handover that holds nothing.
-func New(n *node.Node) *Handover {
-	return &Handover{Node: n, stock: stock{turn: make(chan struct{}, 1)},
+// HolderStarter starts the process that pauses an external etcd's client connections; see deaf.Start.
+// deaf.ErrRefused says that this machine cannot pause them.
+type HolderStarter func() (*deaf.Holder, error)
+
+// New returns a Handover that holds nothing. A nil start is deaf.Start.
+func New(n *node.Node, start HolderStarter) *Handover {
+	if start == nil {
+		start = deaf.Start
+	}
+	return &Handover{Node: n, start: start, stock: stock{turn: make(chan struct{}, 1)},
 		results: n.Counters("handovers_total", "Leadership transfers by this agent, by result: held (every voter held requests), unheld (some did not), failed.", "result")}
 }
 
@@ -62,7 +71,7 @@ const (
 
 // passing is held by a hand-over, and while entries that change nothing are written.
 type passing struct {
-	sync.Mutex
+	node.Turn
 	busy   time.Time // since when a hand-over waits for a quieter moment
 	denied bool      // etcd has refused the last one to our user
 }

@@ -47,7 +47,7 @@ func beside(t *testing.T, gated bool) *Handover {
 			t.Fatal(err)
 		}
 	}
-	return New(node.New(node.Config{DataDir: dir, HTTP: http.DefaultClient}))
+	return New(node.New(node.Config{DataDir: dir, HTTP: http.DefaultClient}), nil)
 }
 
 // holder is an agent's API that only holds.

@@ -143,7 +143,7 @@ func (ho *Handover) getReady(ctx context.Context, pid int) (*deaf.Holder, *etcd.
 // whether it has the right to hold; if not, that is said once. The caller has the turn,
 // or the agent does not run yet.
 func (ho *Handover) startHolder(ctx context.Context, pid int) error {
-	holder, err := deaf.Start()
+	holder, err := ho.start()
 	if err != nil {
 		return fmt.Errorf("starting the process that pauses client connections: %w", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime/debug"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -24,6 +23,7 @@ import (
 // Parts are what a Recovery restores from, and whom it asks.
 type Parts struct {
 	node.Vault
+	Builder  Builder // nil: logs are applied in child processes
 	Ledger   interface{ Facts() plan.Ledger }
 	Contents interface{ HearStored(cluster.Stored) }
 	Backups  interface {
@@ -41,7 +41,7 @@ type Recovery struct {
 	unpacked  unpacked
 	spooled   spooled
 	fetching  chan struct{} // held by a search that fills unpacked and spooled
-	preparing sync.Mutex    // held while a rewind's restore is prepared
+	preparing node.Turn     // held while a rewind's restore is prepared
 	seedFails seedFailures  // of the loop alone
 }
 
@@ -50,6 +50,9 @@ var StateFiles = []string{seedFailsFile}
 
 // New reads how often earlier agents have failed to restore. It writes nothing.
 func New(n *node.Node, p Parts) *Recovery {
+	if p.Builder == nil {
+		p.Builder = inChildren{}
+	}
 	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile))}
 }
 
@@ -147,7 +150,7 @@ func (rc *Recovery) buildSeed(ctx context.Context, seed cluster.Seed, t backup.T
 	}
 	p.Cut.Index = seed.Rewind.Index
 	rc.Log.Info("restoring the backup", "backup", b.Key, "bytes", b.Size, "revision", b.Revision, "segments", p.Segments, "index", max(p.Last.Index, b.Index), "unpacked", t.Unpacked.Is(b))
-	r, err := replay.Build(ctx, src, p, rc.restoring(), t)
+	r, err := rc.Builder.Build(ctx, src, p, rc.restoring(), t)
 	if r.Entries > 0 {
 		rc.Log.Info("replayed the log", "entries", r.Entries, "index", r.Index, "revision", r.Revision, "checked_revision", r.Checked)
 		debug.FreeOSMemory() // the etcd that comes next has use for it
@@ -199,7 +202,7 @@ func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivo
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
 	return rc.stage(c, func(t backup.Target) (cluster.Version, error) {
-		return wrote.Version, backup.SeedFromSurvivor(ctx, backup.Survivor{
+		return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
 			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir,
 			Scratch: filepath.Join(rc.Beside(), scratchPrefix+fmt.Sprint(c.Epoch)), Target: t})
 	})

@@ -66,7 +66,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	into := backup.Target{DataDir: filepath.Join(rc.Beside(), partialPrefix+"trial"), Name: "trial", PeerURL: url, InitialCluster: "trial=" + url, Token: "trial", Scratch: true}
 	defer os.RemoveAll(into.DataDir)
 	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) (err error) {
-		r, err = replay.Build(ctx, st.Source(), p, rc.restoring(), into)
+		r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)
 		return cmp.Or(err, archive.Incomplete(r))
 	})
 	if err == nil {

@@ -5,8 +5,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -44,7 +44,7 @@ func (sv *Supervisor) noteAuthorities() {
 
 // recallAuthorities is noteAuthorities for an etcd that is adopted. Where no
 // agent has recorded it, files that are older than the process are what it read.
-func (sv *Supervisor) recallAuthorities(p *etcd.Process) {
+func (sv *Supervisor) recallAuthorities(p node.Process) {
 	sv.ca = authorities{read: notKnown}
 	files := sv.Etcd.Authorities()
 	if raw, err := os.ReadFile(sv.Path(caFile)); err == nil {

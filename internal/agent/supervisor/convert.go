@@ -36,7 +36,7 @@ type conversion struct {
 
 // recallPorts reads how an etcd that was running already uses TLS. Unreadable settings count as
 // plain text, which costs a converting node one restart.
-func (sv *Supervisor) recallPorts(p *etcd.Process) {
+func (sv *Supervisor) recallPorts(p node.Process) {
 	running, _ := etcd.ReadRunning(p.PID())
 	sv.convert.ports = etcd.PortsOf(running.Settings)
 }

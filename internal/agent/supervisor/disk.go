@@ -23,7 +23,7 @@ type diagnosis struct {
 
 // noteExit logs why etcd exited, and checks its data after the second exit in a row. An exit
 // by a signal, such as the OOM killer's, says nothing about the data.
-func (sv *Supervisor) noteExit(ctx context.Context, p *etcd.Process) {
+func (sv *Supervisor) noteExit(ctx context.Context, p node.Process) {
 	line, log := p.LastError(sv.DataDir)
 	line = cmp.Or(line, "no error logged")
 	sv.Log.Warn("etcd exited", "pid", p.PID(), "exit", p.Exit(), "after", time.Since(sv.launch.at).Round(time.Millisecond), "last_error", line, "log", log)

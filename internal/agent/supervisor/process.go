@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"os"
 	"time"
 
@@ -96,7 +94,7 @@ func backoff(crashes int) time.Duration {
 
 // unspend gives an identity back: an etcd that ended by itself before it wrote
 // a WAL has voted for nobody. One that was killed may have.
-func (sv *Supervisor) unspend(ended *etcd.Process) {
+func (sv *Supervisor) unspend(ended node.Process) {
 	id := sv.launch.identity
 	sv.launch.identity = ""
 	if id == "" || sv.launch.sawData || !ended.ExitedWithStatus() || sv.disks.Read().State != cluster.DiskEmpty {
@@ -139,11 +137,9 @@ func (sv *Supervisor) lookForForeign(ctx context.Context, disk cluster.DiskState
 
 func (sv *Supervisor) answersHere(ctx context.Context) bool {
 	if sv.own == nil {
-		conn, err := dialer.DialContext(ctx, "tcp", hostPort(sv.ClientURL()))
-		if err != nil {
+		if !sv.Launcher.Listens(ctx, sv.ClientURL()) {
 			return false
 		}
-		conn.Close()
 		sv.own = sv.Dial(sv.ClientURL())
 	}
 	call, cancel := context.WithTimeout(ctx, node.EtcdLook)
@@ -167,20 +163,10 @@ func (sv *Supervisor) runs(ctx context.Context, err error) bool {
 // isForeign says that an etcd found on our data directory was not started by quorate,
 // which records its own, and tells each where to have a gate. The data says nothing: it
 // is stamped when it is adopted. One that we may not ask is somebody else's.
-func isForeign(p *etcd.Process) bool {
+func isForeign(p node.Process) bool {
 	if p.Ours() {
 		return false
 	}
 	environ, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", p.PID()))
 	return err != nil || !bytes.Contains(append([]byte{0}, environ...), []byte("\x00"+gate.SocketVar+"="))
-}
-
-var dialer = net.Dialer{Timeout: 500 * time.Millisecond}
-
-func hostPort(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return raw
-	}
-	return u.Host
 }

@@ -18,9 +18,10 @@ import (
 
 // Parts are the etcd versions to choose from, and what a Supervisor asks of the other components.
 type Parts struct {
-	Offers  *etcd.Offers
-	Environ []string
-	Ledger  interface {
+	Launcher Launcher // nil: the operating system's
+	Offers   *etcd.Offers
+	Environ  []string
+	Ledger   interface {
 		Facts() plan.Ledger
 		Reread()
 	}
@@ -45,7 +46,7 @@ type Supervisor struct {
 	adopted adopted
 	convert conversion
 
-	proc      *etcd.Process
+	proc      node.Process
 	foreign   bool
 	own       *etcd.Client
 	local     []cluster.Member // the member list in our own data
@@ -72,6 +73,9 @@ var StateFiles = []string{flagsFile, rolledFile, adoptedFile}
 
 // New reads what earlier agents have recorded. It writes nothing.
 func New(n *node.Node, p Parts) *Supervisor {
+	if p.Launcher == nil {
+		p.Launcher = system{}
+	}
 	sv := &Supervisor{Node: n, Parts: p, ran: LastRun(n.Etcd.DataDir),
 		disks: etcd.NewDiskReader(n.DataDir, n.Etcd.DataDir), v2: v2Look{reader: etcd.NewV2Reader(n.Etcd.DataDir)}}
 	sv.recallRolled()
@@ -87,11 +91,11 @@ func (sv *Supervisor) Run(ctx context.Context) {
 
 // Adopt takes over an etcd that already runs on the data directory.
 func (sv *Supervisor) Adopt() error {
-	proc, found, err := etcd.Adopt(sv.DataDir, sv.Etcd.DataDir)
+	proc, err := sv.Launcher.Adopt(sv.DataDir, sv.Etcd.DataDir)
 	if err != nil {
 		return err
 	}
-	if found {
+	if proc != nil {
 		sv.Log.Info("adopted the running etcd", "pid", proc.PID())
 		sv.proc, sv.foreign, sv.launch.at = proc, isForeign(proc), proc.Started()
 		sv.sayUnrecorded()
@@ -104,11 +108,11 @@ func (sv *Supervisor) Adopt() error {
 
 // Find is Adopt for a read-only agent.
 func (sv *Supervisor) Find() error {
-	proc, found, err := etcd.Find(sv.DataDir, sv.Etcd.DataDir)
+	proc, err := sv.Launcher.Find(sv.DataDir, sv.Etcd.DataDir)
 	if err != nil {
 		return err
 	}
-	if found {
+	if proc != nil {
 		sv.proc, sv.foreign = proc, isForeign(proc)
 		sv.recallAuthorities(proc)
 		sv.recallPorts(proc)
@@ -128,7 +132,7 @@ func (sv *Supervisor) PID() int {
 }
 
 // Process returns our etcd's process, or nil.
-func (sv *Supervisor) Process() *etcd.Process { return sv.proc }
+func (sv *Supervisor) Process() node.Process { return sv.proc }
 
 // RefreshDisk updates where the log on d ends. Any goroutine may call it.
 func (sv *Supervisor) RefreshDisk(d *cluster.Disk) { sv.disks.Refresh(d) }
@@ -185,7 +189,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	settings.Compared = true
 	settings.MetricsApart, settings.CatchUp = !chosen.Binary.IsBuiltIn(), etcd.CatchUpEntries(dir)
 	args := etcd.Args(chosen.Version, settings, start)
-	p, err := etcd.Launch(sv.DataDir, chosen.Binary, args, append(etcd.Env(sv.Environ, args), gate.Env(sv.DataDir)))
+	p, err := sv.Launcher.Launch(sv.DataDir, chosen.Binary, args, append(etcd.Env(sv.Environ, args), gate.Env(sv.DataDir)))
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ type Watch struct {
 	kicks        [2]chan struct{}
 	swapped      context.Context
 	swap         context.CancelFunc
-	ordering     sync.Mutex // one operator's order at a time
+	ordering     node.Turn // one operator's order at a time
 
 	mu       sync.Mutex    // guards what follows
 	known    uint64        // the newest takeover that this node follows
