@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
@@ -14,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/restore"
+	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/backup/v2backup"
 	"github.com/quorate/quorate/internal/backup/verify"
 	"github.com/quorate/quorate/internal/cluster"
@@ -98,41 +103,97 @@ func TestReleasedJSON(t *testing.T) {
 	entry.What = agent.JournalEntry{} // "explain" has the full observation
 	var fields []string
 	for name, document := range map[string]any{
-		"aws-status":      released.Filled[deploy.Status](),
-		"backup":          released.Filled[cluster.Backup](),
-		"backup-export":   released.Filled[exported](),
-		"backup-import":   released.Filled[v2backup.Result](),
-		"backup-prune":    released.Filled[pruned](),
-		"backup-request":  released.Filled[control.BackupRequest](),
-		"backup-verify":   released.Filled[verify.Verdict](),
-		"decision":        decision,
-		"dns":             released.Filled[dnsChanges](),
-		"doctor":          json.RawMessage(checks.Bytes()),
-		"error":           released.Filled[control.Error](),
-		"explain":         released.Filled[control.Explanation](),
-		"hold-request":    released.Filled[control.HoldRequest](),
-		"journal":         entry,
-		"journal-order":   released.Filled[control.Order](),
-		"journal-replay":  released.Filled[replayed](),
-		"leave-request":   released.Filled[control.LeaveRequest](),
-		"pause":           released.Filled[control.PauseAnswer](),
-		"pause-request":   released.Filled[control.PauseRequest](),
-		"recover":         released.Filled[cluster.Verdict](),
-		"recover-request": released.Filled[control.RecoverRequest](),
-		"report":          released.Filled[cluster.Report](),
-		"restore":         released.Filled[restore.Result](),
-		"restore-dry-run": released.Filled[restorePlan](),
-		"resume-request":  released.Filled[control.ResumeRequest](),
-		"rewind":          released.Filled[rewound](), // with the answers of both routes
-		"rewind-query":    released.Filled[control.RewindQuery](),
-		"rewind-request":  released.Filled[control.RewindRequest](),
-		"roll":            released.Filled[control.RollAnswer](),
-		"roll-request":    released.Filled[control.RollRequest](),
-		"status":          released.Filled[control.Status](),
-		"take-backup":     released.Filled[app.Taken](),
-		"take-backup-job": released.Filled[app.TakeJob](),
+		"acknowledge":           released.Filled[control.AcknowledgeAnswer](),
+		"acknowledge-request":   released.Filled[control.AcknowledgeRequest](),
+		"aws-status":            released.Filled[deploy.Status](),
+		"backup":                released.Filled[cluster.Backup](),
+		"backup-export":         released.Filled[exported](),
+		"backup-import":         released.Filled[v2backup.Result](),
+		"backup-prune":          released.Filled[pruned](),
+		"backup-request":        released.Filled[control.BackupRequest](),
+		"backup-verify":         released.Filled[verify.Verdict](),
+		"claim":                 released.Filled[control.ClaimAnswer](),
+		"claim-request":         released.Filled[control.ClaimRequest](),
+		"decision":              decision,
+		"dns":                   released.Filled[dnsChanges](),
+		"doctor":                json.RawMessage(checks.Bytes()),
+		"error":                 released.Filled[control.Error](),
+		"explain":               released.Filled[control.Explanation](),
+		"hold-request":          released.Filled[control.HoldRequest](),
+		"journal":               entry,
+		"journal-order":         released.Filled[control.Order](),
+		"journal-replay":        released.Filled[replayed](),
+		"leave-request":         released.Filled[control.LeaveRequest](),
+		"pause":                 released.Filled[control.PauseAnswer](),
+		"pause-request":         released.Filled[control.PauseRequest](),
+		"recover":               released.Filled[cluster.Verdict](),
+		"recover-request":       released.Filled[control.RecoverRequest](),
+		"report":                released.Filled[cluster.Report](),
+		"restore":               released.Filled[restore.Result](),
+		"restore-dry-run":       released.Filled[restorePlan](),
+		"resume-request":        released.Filled[control.ResumeRequest](),
+		"rewind":                released.Filled[rewound](), // with the answers of both routes
+		"rewind-prefix":         released.Filled[putBack](), // likewise
+		"rewind-prefix-query":   released.Filled[control.PrefixQuery](),
+		"rewind-prefix-request": released.Filled[control.PrefixRequest](),
+		"rewind-query":          released.Filled[control.RewindQuery](),
+		"rewind-request":        released.Filled[control.RewindRequest](),
+		"roll":                  released.Filled[control.RollAnswer](),
+		"roll-request":          released.Filled[control.RollRequest](),
+		"status":                released.Filled[control.Status](),
+		"swap-stores":           released.Filled[control.SwapAnswer](),
+		"swap-stores-request":   released.Filled[control.SwapRequest](),
+		"take-backup":           released.Filled[app.Taken](),
+		"take-backup-job":       released.Filled[app.TakeJob](),
+		"takeover-preview":      released.Filled[control.TakeoverPreview](),
+		"takeover-request":      released.Filled[control.TakeoverRequest](),
 	} {
 		fields = append(fields, released.JSONFields(t, name, document)...)
 	}
 	released.Check(t, "json", fields)
+}
+
+// TestReleasedCommandJSON is TestReleasedJSON for the commands whose output has no named type.
+func TestReleasedCommandJSON(t *testing.T) {
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("../../test/e2e/testdata/628f637/plain/store")))
+	stored, ca := []string{"--store", "file://" + dir, "--cluster", "test"}, filepath.Join(dir, "ca")
+	unready := httptest.NewServer(http.NotFoundHandler())
+	defer unready.Close()
+	var fields []string
+	for _, c := range []struct {
+		name string
+		args []string
+	}{
+		{"backup-keygen", []string{"backup", "keygen", filepath.Join(dir, "keys")}},
+		{"data-diff", append([]string{"data", "diff", "--from", "5", "--values"}, stored...)},
+		{"data-get", append([]string{"data", "get", "--prefix", "0/"}, stored...)},
+		{"data-log", append([]string{"data", "log"}, stored...)},
+		{"data-usage", append([]string{"data", "usage"}, stored...)},
+		{"ready", []string{"ready", "--agent", unready.URL}},
+		{"tls-init", []string{"tls", "init", ca}},
+		{"tls-issue", []string{"tls", "issue", "--tls-dir", ca, "--role", "viewer", "--pkcs12", "--out", filepath.Join(dir, "ann"), "ann"}},
+		{"version", []string{"version"}},
+	} {
+		var out, errOut bytes.Buffer
+		if err := dispatch(t.Context(), append(c.args, "-o", "json"), &out, &errOut); (err != nil) != (c.name == "ready") {
+			t.Fatalf("%s: %v\n%s", c.name, err, &errOut)
+		}
+		fields = append(fields, released.JSONFields(t, c.name, json.RawMessage(out.Bytes()))...)
+	}
+	for name, part := range map[string]any{ // with the fields that this store does not show
+		"data-diff.keys[]":     released.Filled[jsonKey](),
+		"data-diff.keys[].new": released.Filled[jsonVersion](),
+		"data-diff.keys[].old": released.Filled[jsonVersion](),
+		"data-get.keys[]": released.Filled[struct {
+			jsonKey
+			jsonVersion
+		}](),
+		"data-log.changes[]":    released.Filled[loggedChange](),
+		"data-log.gaps[]":       released.Filled[timeline.Gap](),
+		"data-usage.prefixes[]": released.Filled[jsonPrefix](),
+	} {
+		fields = append(fields, released.JSONFields(t, name, part)...)
+	}
+	released.Check(t, "command-json", fields)
 }

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
+	"github.com/quorate/quorate/internal/testutil/tier"
 )
 
 func releasedProgram(t testing.TB, release string) string {
@@ -24,15 +25,21 @@ func releasedProgram(t testing.TB, release string) string {
 
 // laterRoutes are the released routes that a release does not have yet.
 var laterRoutes = map[string][]string{
-	"628f637": {"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"},
+	"628f637": append([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b...),
+	"2dc5007": routesOfE291b4b,
 }
+
+var routesOfE291b4b = []string{"POST /v1/acknowledge", "POST /v1/recover/claim", "POST /v1/rewind/prefix", "POST /v1/rewind/prefix/preview",
+	"POST /v1/stores/swap", "POST /v1/takeover", "POST /v1/takeover/preview"}
 
 // TestUpgradeFromReleased replaces three released agents with the current binary, one at
 // a time and under writes. The mixed cluster takes backups and replaces a member, once
 // led by each version. No acknowledged write is lost, in the cluster or in the store.
+// The releases between the oldest and the newest are left to `make long`.
 func TestUpgradeFromReleased(t *testing.T) {
 	t.Parallel()
-	for _, release := range quoratebin.Releases() {
+	all := quoratebin.Releases()
+	for _, release := range tier.Pick([]string{all[0], all[len(all)-1]}, all) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			upgradeFrom(t, release)

@@ -1,6 +1,6 @@
 // Package released holds the names that released versions of quorate offer to other
-// programs: commands, flags, variables, routes, JSON fields and metrics. Each list in
-// lists/ has one name a line. Lines may be added, and never changed or removed.
+// programs: commands, flags, variables, routes, JSON fields, metrics and the chart's values.
+// Each list in lists/ has one name a line. Lines may be added, and never changed or removed.
 package released
 
 import (
