@@ -305,7 +305,7 @@ func TestVersionOf(t *testing.T) {
 func TestChangelogNamesThisRelease(t *testing.T) {
 	text, err := os.ReadFile("../../CHANGELOG.md")
 	must(t, err)
-	if newest := regexp.MustCompile(`(?m)^## (\d\S*)`).FindSubmatch(text); newest == nil || string(newest[1]) != thisRelease {
+	if newest := regexp.MustCompile(`(?m)^## (\d\S*)`).FindSubmatch(text); newest == nil || string(newest[1]) != strings.TrimSuffix(thisRelease, "-dev") {
 		t.Errorf("the changelog's newest release is %q, and the binary's is %s", newest, thisRelease)
 	}
 }

@@ -9,8 +9,9 @@ import (
 	etcdversion "go.etcd.io/etcd/api/v3/version"
 )
 
-// thisRelease is the release that this source is, or follows. The Makefile reads this line.
-const thisRelease = "0.1.0"
+// thisRelease is the release that this source is. Between releases it is the next one with "-dev",
+// so that builds sort before that release. The Makefile reads this line.
+const thisRelease = "0.2.0-dev"
 
 // version is quorate's own. Main sets it.
 var version = thisRelease + "+dev"

@@ -40,7 +40,8 @@ func TestVersionsSort(t *testing.T) {
 	label := regexp.MustCompile(`^[0-9A-Za-z][\w.-]{0,61}[0-9A-Za-z]$`) // a Kubernetes label's value, which is also a valid tag
 	var earlier release
 	for i, described := range []string{"0.1.0", "0.1.0+gffffffffffff", "0.1.0+g999999999999.dirty", "0.1.0+g000000000001", "0.1.1-rc.1",
-		"0.1.1-rc.1+gbbbbbbbbbbbb", "0.1.1-rc.1+gaaaaaaaaaaaa", "0.1.1-rc.2", "0.1.1", "0.1.9+gaaaaaaaaaaaa", "0.1.10"} {
+		"0.1.1-rc.1+gbbbbbbbbbbbb", "0.1.1-rc.1+gaaaaaaaaaaaa", "0.1.1-rc.2", "0.1.1", "0.1.9+gaaaaaaaaaaaa", "0.1.10",
+		"0.2.0-dev+gbbbbbbbbbbbb", "0.2.0-dev+gaaaaaaaaaaaa.dirty", "0.2.0-rc.1", "0.2.0"} {
 		version, err := packageVersion(described, time.Date(2026, 1, 1+i, 0, 0, 0, 0, time.UTC))
 		if err != nil {
 			t.Fatal(err)
