@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path"
@@ -30,7 +31,12 @@ const fixtures = "testdata"
 
 // fixtureHosts are the addresses of the single members in the data directory fixtures.
 // etcd stores its peer URL, so these cannot come from a rig's network.
-var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14"}
+var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14",
+	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18"}
+
+// writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
+// takeovers hold paths below it.
+const writtenIn = "/tmp/quorate-fixture"
 
 // keyState is the content of etcd at one revision. A fixture's states.json lists the
 // states that the released cluster served, oldest first.
@@ -76,16 +82,20 @@ func (h *host) wantState(want keyState) {
 // fixture is a rig whose directory is a copy of one fixture.
 type fixture struct {
 	*rig
+	kind   string
 	states []keyState
 	keys   []string // the flags that name its backup keys
 }
 
 func openFixture(t *testing.T, root, name string) fixture {
 	t.Helper()
-	f := fixture{rig: newRig(t, "--size", "1")}
+	f := fixture{rig: newRig(t, "--size", "1"), kind: path.Base(name)}
 	must(t, os.CopyFS(f.dir, os.DirFS(filepath.Join(root, name))))
-	f.states = parsed[[]keyState](t, f.read("states.json"))
-	switch path.Base(name) {
+	f.relocate(f.dir)
+	if f.kind != "configmaps" { // which holds no keys
+		f.states = parsed[[]keyState](t, f.read("states.json"))
+	}
+	switch f.kind {
 	case "sealed", "rewound":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
@@ -93,6 +103,21 @@ func openFixture(t *testing.T, root, name string) fixture {
 		f.store = ""
 	}
 	return f
+}
+
+// relocate makes the paths in the JSON files below dir name this copy of the fixture.
+func (f fixture) relocate(dir string) {
+	f.t.Helper()
+	must(f.t, filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(file) != ".json" {
+			return err
+		}
+		raw, err := os.ReadFile(file)
+		if moved := strings.ReplaceAll(string(raw), writtenIn, f.dir); moved != string(raw) {
+			err = os.WriteFile(file, []byte(moved), 0o600)
+		}
+		return err
+	}))
 }
 
 func (f fixture) last() keyState { return f.states[len(f.states)-1] }
@@ -115,6 +140,18 @@ func (f fixture) unpackDataDir(h *host) {
 	must(f.t, err)
 	defer archive.Close()
 	must(f.t, os.CopyFS(h.dataDir(), archive))
+	f.relocate(h.dataDir())
+}
+
+// packed returns a file of the fixture's data directory, as unpackDataDir writes it.
+func (f fixture) packed(name string) string {
+	f.t.Helper()
+	archive, err := zip.OpenReader(filepath.Join(f.dir, "data-dir.zip"))
+	must(f.t, err)
+	defer archive.Close()
+	raw, err := fs.ReadFile(archive, name)
+	must(f.t, err)
+	return strings.ReplaceAll(string(raw), writtenIn, f.dir)
 }
 
 // useTLS gives the agents the CA directory, and commands and etcd clients the issued certificate.

@@ -28,6 +28,13 @@ func checkFixtures(t *testing.T, root string) {
 		"628f637/storeless": {"data-dir": fixture.resumesWithoutStore},
 		"2dc5007/rewound":   {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }, "data-dir": fixture.resumesItsHistory},
 		"2dc5007/tls":       {"verify": fixture.verifies, "data-dir": fixture.resumesWithTLS},
+
+		"e291b4b/vetoed": {"ledger": readsLedgerIn("store", "*1/claims/*2.json"), "recover": fixture.recoversPastVeto, "data-dir": fixture.remembersVeto},
+		"e291b4b/lost":   {"ledger": readsLedgerIn("store", "*1/claims/*", "*2/claims/*", "*2/journal/*"), "verify": fixture.verifies, "data-dir": fixture.reportsLostWrites},
+		"e291b4b/takeover": {"ledger": readsLedgerIn("store", "takeover.json", "*1/verdict/*", "*2/claims/*"), "former-ledger": readsLedgerIn("former", "*2/checkpoint.json"),
+			"recover": fixture.followsTakeover, "data-dir": fixture.remembersTakeover},
+		"e291b4b/adopted":    {"ledger": readsLedgerIn("store", "*1/charter.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.keepsAdoptedFlags},
+		"e291b4b/configmaps": {"ledger": fixture.readsConfigMaps},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,12 +31,17 @@ func TestWriteFixtures(t *testing.T) {
 	for name, write := range map[string]func(*fixture, string){
 		"628f637/plain": (*fixture).writePlain, "628f637/sealed": (*fixture).writeSealed, "628f637/storeless": (*fixture).writeStoreless,
 		"2dc5007/rewound": (*fixture).writeRewound, "2dc5007/tls": (*fixture).writeTLS,
+		"e291b4b/vetoed": (*fixture).writeVetoed, "e291b4b/lost": (*fixture).writeLost, "e291b4b/takeover": (*fixture).writeTakeover,
+		"e291b4b/adopted": (*fixture).writeAdopted, "e291b4b/configmaps": (*fixture).writeConfigMaps,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
 			continue
 		}
 		t.Run("write "+name, func(t *testing.T) {
+			must(t, os.Mkdir(writtenIn, 0o700))
+			t.Cleanup(func() { must(t, os.RemoveAll(writtenIn)) })
 			f, to := &fixture{rig: newRig(t)}, filepath.Join(root, name)
+			f.dir, f.store = writtenIn, strings.Replace(f.store, f.dir, writtenIn, 1)
 			f.net = "127.0.63" // no rig has it, so an agent on a fixture finds nobody at the old addresses
 			f.program = releasedProgram(t, path.Dir(name))
 			must(t, os.MkdirAll(to, 0o755))
@@ -43,6 +49,9 @@ func TestWriteFixtures(t *testing.T) {
 			f.end()
 			if f.store != "" {
 				must(t, os.CopyFS(filepath.Join(to, "store"), os.DirFS(filepath.Join(f.dir, "store"))))
+			}
+			if f.states == nil {
+				return
 			}
 			states, err := json.MarshalIndent(f.states, "", "  ")
 			must(t, err)
