@@ -1,0 +1,186 @@
+package agents
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/store"
+)
+
+// bucket is an object store.
+type bucket struct {
+	name    string
+	objects contents
+	down    bool // every request hangs
+	racy    bool // create-if-absent checks first and writes later
+}
+
+// contents are a bucket's objects by key. The data is never changed.
+type contents map[string]object
+
+type object struct {
+	data    []byte
+	written time.Time
+	keys    func() []string // of the clients, that it holds
+}
+
+func newBucket(name string) *bucket { return &bucket{name: name, objects: contents{}} }
+
+// link is one machine's path to a bucket. The zero value is fast and works.
+type link struct {
+	latency time.Duration // of each request, besides baseLatency
+	fault   linkFault
+}
+
+type linkFault string
+
+const (
+	works linkFault = ""
+	fails linkFault = "fails"
+	hangs linkFault = "hangs"
+	flaky linkFault = "fails every third request"
+	lies  linkFault = "reports failure for writes that succeed"
+)
+
+const (
+	baseLatency = 20 * time.Millisecond
+	// storeLimit is how long the product waits for a request.
+	storeLimit = 10 * time.Second
+)
+
+func (l link) String() string {
+	if l.fault == works {
+		return fmt.Sprintf("takes %s", l.latency+baseLatency)
+	}
+	return string(l.fault)
+}
+
+// setLink changes the machines' path to a bucket.
+func (w *world) setLink(b *bucket, l link, ms ...*machine) {
+	w.change(fmt.Sprintf("%s %s for %s", b.name, l, names(ms)), func() {
+		for _, m := range ms {
+			m.links[b] = l
+		}
+	})
+}
+
+func (w *world) setDown(b *bucket, down bool) {
+	w.change(fmt.Sprintf("%s is down: %t", b.name, down), func() { b.down = down })
+}
+
+func (w *world) copyOf(b *bucket) contents {
+	return locked(w, func() contents { return maps.Clone(b.objects) })
+}
+
+// restore replaces everything in a bucket.
+func (w *world) restore(b *bucket, c contents) {
+	w.change(fmt.Sprintf("%s is replaced by %d earlier objects", b.name, len(c)), func() {
+		b.objects = contents{}
+		maps.Copy(b.objects, c)
+	})
+}
+
+// deletePrefix deletes a part of the cluster's objects.
+func (w *world) deletePrefix(b *bucket, prefix string) {
+	w.change(fmt.Sprintf("%s loses %q", b.name, prefix), func() {
+		maps.DeleteFunc(b.objects, func(key string, _ object) bool { return strings.HasPrefix(key, clusterName+"/"+prefix) })
+	})
+}
+
+// keys returns the sorted keys that begin with the prefix.
+func (b *bucket) keys(prefix string) (keys []string) {
+	for key := range b.objects {
+		if strings.HasPrefix(key, prefix) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// bucketPath is one agent's store.Objects.
+type bucketPath struct {
+	run *run
+	*bucket
+}
+
+var errUnavailable = errors.New("503 Service Unavailable")
+
+// do carries out a request halfway through the link's latency. A request that has been sent
+// arrives, even if its sender has given up or crashed.
+func (p bucketPath) do(ctx context.Context, q request, apply func() error) error {
+	r, w := p.run, p.run.m.w
+	q.to, q.bucket = toStore, p.bucket
+	if err := errors.Join(r.send(q), ctx.Err()); err != nil {
+		return err
+	}
+	var l link
+	var failing bool
+	w.with(func() {
+		if l = r.m.links[p.bucket]; p.down {
+			l.fault = hangs
+		}
+		failing = l.fault == fails || l.fault == flaky && w.nextID()*2654435761>>8%3 == 0
+	})
+	if l.fault == hangs {
+		return errors.Join(r.wait(ctx, tcpLimit), errUnavailable)
+	}
+	half, err := (l.latency+baseLatency)/2, errUnavailable
+	if time.Sleep(half); !failing {
+		err = locked(w, apply)
+	}
+	if q.changes && l.fault == lies {
+		err = errUnavailable
+	}
+	if lost := r.wait(ctx, half); lost != nil {
+		return lost
+	}
+	return err
+}
+
+func (p bucketPath) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
+	w, data := p.run.m.w, slices.Clone(data)
+	wasFree := locked(w, func() bool { return p.racy && p.objects[key].data == nil })
+	return p.do(ctx, request{what: key, data: data, changes: true}, func() error {
+		if _, exists := p.objects[key]; exists && onlyIfAbsent && !wasFree {
+			return store.ErrExists
+		}
+		p.objects[key] = object{data, time.Now(), sync.OnceValue(func() []string { return keysIn(key, data) })}
+		w.noteWrite(p.run.m, p.bucket, key, data)
+		return nil
+	})
+}
+
+func (p bucketPath) Read(ctx context.Context, key string) (data []byte, err error) {
+	err = p.do(ctx, request{what: key}, func() error {
+		o, exists := p.objects[key]
+		if data = o.data; !exists || p.run.m.blindTo != "" && strings.Contains(key, p.run.m.blindTo) {
+			return store.ErrNotFound
+		}
+		return nil
+	})
+	return data, err
+}
+
+func (p bucketPath) Delete(ctx context.Context, key string) error {
+	return p.do(ctx, request{what: key, changes: true}, func() error {
+		delete(p.objects, key)
+		return nil
+	})
+}
+
+func (p bucketPath) List(ctx context.Context, prefix string) (all []store.Object, err error) {
+	err = p.do(ctx, request{what: prefix}, func() error {
+		for _, key := range p.keys(prefix) {
+			all = append(all, store.Object{Key: key, Size: int64(len(p.objects[key].data)), ModTime: p.objects[key].written})
+		}
+		return nil
+	})
+	return all, err
+}

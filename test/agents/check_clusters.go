@@ -1,0 +1,156 @@
+package agents
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// reactWithin is how long the manual gives a member once it can reach a store or a newer agent.
+const reactWithin = 3 * time.Second
+
+// reactionTime adds the time that some requests to a slow store take.
+func (m *machine) reactionTime(b *bucket, requests int) time.Duration {
+	return reactWithin + time.Duration(requests)*m.slowest[b]
+}
+
+// checkAck is rule 1. A write breaks it if it was sent after a later cluster had acknowledged one.
+func (w *world) checkAck(x write) {
+	if by := w.overtakerOf(x.life.beginning); by != nil {
+		w.checkOvertaken(x, by)
+		return
+	}
+	m := x.through
+	var first *life // of the later ones
+	for _, l := range w.lives {
+		order := cmp.Or(l.compare(x.life.beginning), l.firstAck.Compare(x.life.firstAck))
+		if !w.ofProduction(l.beginning) || w.overtakerOf(l.beginning) != nil || order <= 0 || l.firstAck.IsZero() || x.sent.Before(l.firstAck) {
+			continue
+		}
+		if first == nil || l.compare(first.beginning) < 0 {
+			first = l
+		}
+		in := l.stores[0]
+		if since := m.storeSince[in]; l.id != x.life.id && lasted(since, m.reactionTime(in, 2)) && lasted(l.at, m.reactionTime(in, 2)) && in.holds(l.beginning) {
+			f := w.fail(twoClusters, "%s is acknowledged beside %s, whose record %s has been able to read for %s", x, l, m.label, min(time.Since(since), time.Since(l.at)))
+			f.about, f.victim = l.beginning, m
+		}
+	}
+	switch {
+	case first == nil:
+	case lasted(m.newsSince, reactWithin):
+		f := w.fail(twoClusters, "%s is acknowledged, although %s has reached an agent of a later epoch for %s", x, m.label, time.Since(m.newsSince))
+		f.about, f.victim = first.beginning, m
+	case first.beginning == x.life.beginning, first.cause == nil:
+		f := w.fail(twoClusters, "%s is acknowledged beside %s, and no limit allows that cluster", x, first)
+		f.about, f.victim = first.beginning, m
+	case !m.newsSince.IsZero() || !m.storeSince[first.stores[0]].IsZero():
+		w.excuse(stoppingOldEpoch)
+	default:
+		w.excuse(first.cause)
+	}
+}
+
+// holds reports that the bucket has not lost an epoch's bootstrap record.
+func (b *bucket) holds(epoch *beginning) bool {
+	return slices.ContainsFunc(b.keys(epochPrefix(epoch.Epoch)+"charter.json"), func(key string) bool {
+		return decode[struct{ Nonce string }](b.objects[key].data).Nonce == epoch.Nonce
+	})
+}
+
+// overtakeWithin replaces reactWithin for an epoch that a takeover has left behind. Its agent
+// starts again with the stores exchanged before it stops etcd.
+const overtakeWithin = 10 * time.Second
+
+// checkOvertaken is rule 1 for such an epoch.
+func (w *world) checkOvertaken(x write, by *takeover) {
+	m := x.through
+	if !slices.ContainsFunc(w.lives, func(l *life) bool {
+		return w.ofProduction(l.beginning) && w.overtakerOf(l.beginning) == nil && l.lastAck.After(by.At) && l.lastAck.After(x.life.at)
+	}) {
+		return
+	}
+	need := overtakeWithin + 8*m.slowest[by.to]
+	if recorded := len(by.to.keys(clusterName+"/ledger/takeover.json")) > 0; recorded && lasted(m.storeSince[by.to], need) && lasted(by.At, need) {
+		w.fail(twoClusters, "%s is acknowledged, although %s has long been able to read takeover %d", x, m.label, by.Number).victim = m
+	} else {
+		w.excuse(leftBehind)
+	}
+}
+
+// couldObject returns a store through which a member has long been able to say that it has quorum.
+func (m *machine) couldObject(stores ...*bucket) *bucket {
+	for _, b := range stores {
+		if need := m.reactionTime(b, 4); lasted(m.quorumSince, need) && lasted(m.storeSince[b], need) {
+			return b
+		}
+	}
+	return nil
+}
+
+// checkBeginning is rule 3 for a new epoch, which stops every earlier one.
+func (w *world) checkBeginning(b *beginning) {
+	stores := w.production.stores()
+	if b.cause == declaredLost { // the operator is told that the other store was not asked
+		stores = slices.DeleteFunc(stores, func(s *bucket) bool { return s != b.stores[0] && !lasted(b.by.storeSince[s], time.Minute) })
+	}
+	var excuse *limit
+	for _, m := range w.machines {
+		if m.quorumSince.IsZero() || !w.supersedes(b, m.etcd.life.beginning) || w.superseded(m.etcd.life, b) || w.overtakerOf(m.etcd.life.beginning) != nil {
+			continue
+		}
+		switch through := m.couldObject(stores...); {
+		case through == nil, b.cause == rewound, b.cause == overridden:
+			excuse = b.cause
+		case m.oldRelease && b.cause == declaredLost:
+			excuse = oldRelease
+		default:
+			f := w.fail(quorumStopped, "%s begins epoch %d while %s has quorum, and reaches %s, which %s", b.by.label, b.Epoch, m.label, through.name, m.links[through])
+			f.about, f.victim, f.through = b, m, through
+		}
+	}
+	if excuse != nil {
+		w.excuse(excuse)
+	}
+}
+
+// superseded reports that a later epoch has begun, other than that one.
+func (w *world) superseded(l *life, except *beginning) bool {
+	return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b != except && w.supersedes(b, l.beginning) })
+}
+
+// checkStop is rule 3 for an agent that stops its etcd, and with it the quorum.
+func (w *world) checkStop(s *server, by *run) {
+	if by.stopping || !s.hasQuorum() || !w.ofProduction(s.life.beginning) || w.superseded(s.life, nil) || s.peer(s.leader).reachesMajority(s) {
+		return
+	}
+	if !slices.ContainsFunc(w.machines, func(m *machine) bool {
+		return m.etcd.runs() && m.etcd.life == s.life && m.couldObject(w.production.stores()...) != nil
+	}) {
+		return
+	}
+	var stranger *beginning // a later epoch of a copy of the store
+	for _, b := range w.beginnings {
+		if b.Identity() == s.life.Identity() && b.Epoch > s.life.Epoch && !w.ofProduction(b) {
+			stranger = b
+		}
+	}
+	contradicts := !slices.ContainsFunc(w.production.stores(), func(b *bucket) bool {
+		return !lasted(s.m.storeSince[b], reactWithin) || s.m.slowest[b] > 300*time.Millisecond
+	})
+	switch {
+	case w.overtakerOf(s.life.beginning) != nil:
+		w.excuse(leftBehind)
+	case stranger != nil && stranger.cause == overridden && slices.Contains(stranger.stores, w.second):
+		w.excuse(overridden)
+	case stranger != nil && !contradicts:
+		w.excuse(toldByDrill)
+	case s.m.reverted && time.Since(s.started) < time.Minute:
+		w.excuse(revertedStops)
+	case stranger == nil && time.Since(w.faultAt) < 2*reactWithin:
+		w.excuse(staleReports)
+	default:
+		f := w.fail(quorumStopped, "%s stops its etcd and with it the quorum of %s, which no epoch has superseded", s.m.label, s.life)
+		f.about, f.victim = stranger, s.m
+	}
+}

@@ -1,0 +1,211 @@
+package agents
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// finish ends every fault, and checks rules 4 and 2.
+func (w *world) finish() {
+	w.calm()
+	w.pass(2 * reactWithin) // an old epoch that fails to stop shows by then
+	w.awaitService()
+	w.awaitVoters()
+	w.awaitService()
+	w.checkWrites()
+}
+
+// patience is how long the operator waits before each command.
+func (w *world) patience() time.Duration { return w.production.foundingWait + 2*storeLimit }
+
+// awaitService is rule 4.
+func (w *world) awaitService() {
+	for commands := 0; !w.until(w.patience(), w.serves); commands++ {
+		if commands < maxCommands && (w.followStatus() || w.until(w.patience(), w.serves) || w.followStatus()) {
+			continue
+		}
+		if why := w.describe(); !w.until(writeLimit, w.serves) {
+			w.with(func() { w.fail(staysDown, "%s", why) })
+		}
+	}
+}
+
+// awaitVoters gives the cluster time to replace members, whose quarantined data may hold lost writes.
+func (w *world) awaitVoters() {
+	if s := locked(w, w.serving); s != nil {
+		if status, _ := s.m.status(); status.Lock != nil {
+			_ = w.resume(s.m) // it is in the trace
+		}
+	}
+	whole := w.until(deadAfter+w.patience(), w.isWhole)
+	w.with(func() { w.whole = whole })
+}
+
+// checkWrites is rule 2. A loss may take a while to reach the status.
+func (w *world) checkWrites() {
+	for end := time.Now().Add(w.patience()); ; w.pass(5 * time.Second) {
+		w.awaitService()
+		w.readStatus()
+		lost := w.lostNow()
+		i := slices.IndexFunc(lost, func(m missing) bool { return m.excuse == nil })
+		if i >= 0 && time.Now().Before(end) {
+			continue
+		}
+		w.with(func() {
+			if i >= 0 {
+				w.fail(writeLost, "%s is neither served nor reported, although %s holds it", lost[i].write, lost[i].heldBy).lost = &lost[i]
+				return
+			}
+			for _, m := range lost {
+				w.excuse(m.excuse)
+			}
+		})
+		return
+	}
+}
+
+// calm repairs everything that can be repaired. Strangers are switched off, but a standby group stays.
+func (w *world) calm() {
+	var ours, strangers, misconfigured []*machine
+	w.with(func() {
+		w.note(nil, "ALL FAULTS END")
+		for _, m := range w.machines {
+			if m.before = nil; m.g.role > standby {
+				strangers = append(strangers, m)
+				continue
+			}
+			if ours = append(ours, m); m.config != m.g.config {
+				misconfigured = append(misconfigured, m)
+			}
+			clear(m.links)
+			m.g.idle = false
+		}
+		for _, b := range w.production.stores() {
+			b.down = false
+		}
+	})
+	if len(strangers) > 0 {
+		w.destroy(strangers...)
+	}
+	for _, m := range misconfigured {
+		w.reconfigure(func(c *config) { *c = m.g.config }, m)
+	}
+	w.reconnect(ours...)
+	w.correctDiscovery(ours...)
+	w.thaw(ours...)
+	w.mount(ours...)
+	w.boot(ours...)
+}
+
+// serving returns a member of production's newest cluster that has just acknowledged a write, or nil.
+func (w *world) serving() *server {
+	for _, x := range slices.Backward(w.writes) {
+		if s := x.through.etcd; time.Since(x.acked) > writeLimit {
+			break
+		} else if s.hasQuorum() && s.life == x.life && w.isCurrent(s.life) {
+			return s
+		}
+	}
+	return nil
+}
+
+// isCurrent reports that no takeover has left the cluster behind, and that no later one runs.
+func (w *world) isCurrent(l *life) bool {
+	return w.overtakerOf(l.beginning) == nil && !slices.ContainsFunc(w.machines, func(m *machine) bool {
+		return m.etcd.runs() && w.supersedes(m.etcd.life.beginning, l.beginning) && w.overtakerOf(m.etcd.life.beginning) == nil
+	})
+}
+
+func (w *world) serves() bool { return locked(w, w.serving) != nil }
+
+// isWhole reports that the serving cluster has all its voters, and that they are healthy.
+func (w *world) isWhole() bool {
+	s := locked(w, w.serving)
+	if s == nil {
+		return false
+	}
+	status, _ := s.m.status()
+	return status.Size > 0 && status.Healthy == status.Size && status.Voters == status.Size
+}
+
+func (w *world) lostNow() []missing {
+	return locked(w, func() []missing {
+		if s := w.serving(); s != nil {
+			return w.missingWrites(s)
+		}
+		return []missing{{write: w.writes[len(w.writes)-1], heldBy: "a cluster that has just stopped"}}
+	})
+}
+
+// describe says what each agent is doing.
+func (w *world) describe() string {
+	var all []string
+	for _, m := range w.all() {
+		all = append(all, fmt.Sprintf("%s: %s", m.label, m.code()))
+	}
+	return strings.Join(all, ", ")
+}
+
+// code is that of the last decision of the machine's agent, or "".
+func (m *machine) code() plan.Code {
+	if a := m.agent(); a != nil {
+		return a.Explain().Decision.Code
+	}
+	return ""
+}
+
+// maxCommands is how many commands the operator tries.
+const maxCommands = 4
+
+var quotedCommand = regexp.MustCompile("`quorate (recover|resume|acknowledge)([^`]*)`")
+
+// byRunbook are the codes whose message has no command, and for which the runbook says to declare
+// the named members lost.
+var byRunbook = []plan.Code{"quorum_may_return", "member_may_be_newer"}
+
+// followStatus runs the first command that an agent's status names and accepts. It reports whether there was one.
+func (w *world) followStatus() bool {
+	for _, m := range w.all() {
+		s, _ := m.status()
+		advice := s.Reason + s.Store
+		if i := slices.IndexFunc(s.Nodes, func(n control.Node) bool { return n.Name == m.name }); i >= 0 {
+			if advice = s.Nodes[i].Doing + advice; slices.Contains(byRunbook, s.Nodes[i].Code) {
+				advice += "`quorate recover`"
+			}
+		}
+		for _, named := range quotedCommand.FindAllStringSubmatch(advice, -1) {
+			if w.follow(m, named[1], strings.Fields(named[2])) == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// follow runs a command, and fills in what the message leaves to the operator.
+func (w *world) follow(m *machine, command string, flags []string) error {
+	switch command {
+	case "resume":
+		return w.resume(m)
+	case "acknowledge":
+		return w.acknowledge(m)
+	}
+	r := m.unheard()
+	if i := slices.Index(flags, "--lost"); i >= 0 && i+1 < len(flags) {
+		r.lost = strings.Split(flags[i+1], ",")
+	}
+	r.fromCopy, r.empty = slices.Contains(flags, "--from-copy"), slices.Contains(flags, "--empty")
+	if slices.Contains(flags, "--backup") || slices.Contains(needBackup, m.code()) {
+		r.backup = w.newestBackup(m)
+	}
+	return w.recover(m, r)
+}
+
+// needBackup are the codes for which the runbook adds --backup KEY.
+var needBackup = []plan.Code{"store_rolled_back", "restore_failed", "restore_survivor_lost", "restore_backup_gone"}

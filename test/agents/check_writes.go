@@ -1,0 +1,177 @@
+package agents
+
+import (
+	"context"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+)
+
+// reports are the losses that production's status has shown. A new history after a disk revert is
+// not among them, because the status is healthy again within a second.
+type reports struct {
+	losses    []cluster.Loss
+	overtaken map[*life]bool         // a member has told the operator to save its data
+	partial   map[cluster.Epoch]bool // the restore that began the epoch has lost writes
+}
+
+// readStatus takes note of what each of production's agents says.
+func (w *world) readStatus() {
+	for _, m := range w.all() {
+		if s, answers := m.status(); answers && m.g.role <= standby {
+			w.with(func() { w.noteStatus(m, s) })
+		}
+	}
+}
+
+func (w *world) noteStatus(m *machine, s control.Status) {
+	if slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Name == m.name && n.Code == "epoch_overtaken" }) {
+		w.overtaken[m.lastLife] = true
+	}
+	for _, l := range s.Losses {
+		if !slices.Contains(w.losses, l) {
+			w.losses = append(w.losses, l)
+			w.note(nil, "status: %s", strings.ReplaceAll(l.String(), w.root, ""))
+		}
+	}
+	w.partial[s.Epoch] = w.partial[s.Epoch] || s.Loss != ""
+}
+
+func (w *world) reported(x write) bool {
+	return w.overtaken[x.life] || w.partial[x.life.Epoch+1] || slices.ContainsFunc(w.losses, func(l cluster.Loss) bool {
+		// Quarantined data also holds the earlier epochs that it was restored from.
+		inRange := l.FirstRevision > 0 && l.FirstRevision <= x.revision && (x.revision <= l.LastRevision || l.LastRevision == 0)
+		return l.Epoch >= x.life.Epoch && (inRange || l.Uncertain)
+	})
+}
+
+// undone returns the limit under which an operator has given the write up, or nil.
+func (w *world) undone(x write) *limit {
+	if slices.ContainsFunc(w.orders, func(o order) bool { return o.continues && o.epoch == x.life.Epoch && x.acked.Before(o.given) }) {
+		return discarded
+	}
+	for _, b := range w.beginnings {
+		switch {
+		case !w.supersedes(b, x.life.beginning):
+		case b.Seed.Rewinds() && x.revision > b.Seed.Rewind.Revision:
+			return rewound
+		case slices.ContainsFunc(w.ordersFor(b), func(o order) bool { return o.discards }):
+			return discarded
+		}
+	}
+	return nil
+}
+
+// missing is an acknowledged write that the cluster lacks, and that nobody was told of.
+type missing struct {
+	write
+	excuse *limit
+	heldBy string // if there is no excuse
+}
+
+// missingWrites is rule 2, for the member that serves in the end.
+func (w *world) missingWrites(final *server) (all []missing) {
+	served := map[string]bool{}
+	for _, kv := range final.db.puts {
+		served[string(kv.Key)] = true
+	}
+	var holders map[string]string
+	for _, x := range w.writes {
+		if served[x.key] || w.reported(x) || x.life == final.life && x.revision > final.db.revision && !x.acked.Before(final.started) {
+			continue
+		}
+		if l := w.undone(x); l != nil {
+			all = append(all, missing{write: x, excuse: l})
+			continue
+		}
+		if holders == nil {
+			holders = w.holders()
+		}
+		lost := missing{write: x, heldBy: holders[x.key]}
+		if lost.heldBy == "" {
+			lost.excuse = lostWithDisks
+		}
+		all = append(all, lost)
+	}
+	return all
+}
+
+// holders names, for each key, a disk or a store that has it.
+func (w *world) holders() map[string]string {
+	found := map[string]string{}
+	for _, m := range w.machines {
+		for _, dir := range append([]string{m.volume}, m.covered...) {
+			_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // its agent may be moving files
+				if strings.HasSuffix(path, ".wal") || filepath.Base(path) == "db" {
+					data, _ := os.ReadFile(path)
+					for _, key := range findKeys(data) {
+						found[key] = "the disk of " + m.label
+					}
+				}
+				return nil
+			})
+		}
+	}
+	for _, b := range w.production.stores() {
+		for key := range b.restorable() {
+			found[key] = b.name
+		}
+	}
+	return found
+}
+
+// restorable yields the keys in the bucket's complete snapshots, and in the logs of their epochs.
+func (b *bucket) restorable() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		based := map[string]bool{}                       // by epoch
+		for _, name := range b.keys(clusterName + "/") { // the backups come before the log
+			parts := strings.Split(name, "/")
+			_, complete := b.objects[strings.TrimSuffix(name, snapshotSuffix)+".json"]
+			if parts[1] == "backups" && complete {
+				based[parts[2]] = true
+			} else if parts[1] != "log" || !based[parts[2]] {
+				continue
+			}
+			for _, key := range b.objects[name].keys() {
+				if !yield(key) {
+					return
+				}
+			}
+		}
+	}
+}
+
+const snapshotSuffix = ".db.zst"
+
+// keysIn returns the keys that a snapshot or a segment holds, or nil for another object.
+func keysIn(name string, data []byte) (keys []string) {
+	if strings.HasSuffix(name, snapshotSuffix) {
+		snapshot := must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1)))
+		defer snapshot.Close()
+		return findKeys(must(snapshot.DecodeAll(data, nil)))
+	}
+	if chain.IsKey(strings.TrimPrefix(name, clusterName+"/")) {
+		segment, _, err := must(chain.NewCodec(nil)).Decode(context.Background(), data)
+		check(err)
+		for _, e := range segment.Entries {
+			keys = append(keys, findKeys(e.Data)...)
+		}
+	}
+	return keys
+}
+
+func findKeys(data []byte) (keys []string) {
+	for _, key := range keyPattern.FindAll(data, -1) {
+		keys = append(keys, string(key))
+	}
+	return keys
+}

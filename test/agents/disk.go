@@ -1,0 +1,89 @@
+package agents
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+// Disks are real directories. Apart from images and mount, the functions here need the machines off.
+
+func (w *world) newDir() string {
+	dir := filepath.Join(w.root, fmt.Sprint("disk-", w.nextID()))
+	check(os.Mkdir(dir, 0o700))
+	return dir
+}
+
+// show makes the data directory lead to dir. A crashed agent gets os.DevNull, where nothing can be written.
+func (m *machine) show(dir string) {
+	next := m.dataDir() + ".next"
+	check(os.Symlink(dir, next))
+	check(os.Rename(next, m.dataDir()))
+}
+
+// wipe replaces the disks with empty ones.
+func (w *world) wipe(ms ...*machine) {
+	w.change("lose the disk: "+names(ms), func() {
+		for _, m := range ms {
+			m.swapVolume(w.newDir())
+			m.wiped = true
+		}
+	})
+}
+
+func (m *machine) swapVolume(dir string) {
+	check(os.RemoveAll(m.volume))
+	m.volume, m.mounted, m.covered = dir, dir, nil
+}
+
+// images are copies of disks, by the name of their machine.
+type images map[string]string
+
+// image copies the disks at one instant.
+func (w *world) image(ms ...*machine) images {
+	time.Sleep(time.Nanosecond) // no agent is awake at that instant
+	taken := images{}
+	w.with(func() {
+		w.note(nil, "take disk images: %s", names(ms))
+		for _, m := range ms {
+			taken[m.name] = w.newDir()
+			check(os.CopyFS(taken[m.name], os.DirFS(m.volume)))
+		}
+	})
+	return taken
+}
+
+// revert gives each machine a copy of the image of its name, if there is one.
+func (w *world) revert(from images, ms ...*machine) {
+	w.change("boot from an image: "+names(ms), func() {
+		for _, m := range ms {
+			if image, has := from[m.name]; has {
+				m.swapVolume(w.newDir())
+				check(os.CopyFS(m.volume, os.DirFS(image)))
+				m.reverted = true
+			}
+		}
+	})
+}
+
+// unmount leaves the machines an empty data directory, until mount.
+func (w *world) unmount(ms ...*machine) {
+	w.change("the volume is not mounted: "+names(ms), func() {
+		for _, m := range ms {
+			m.mounted = w.newDir()
+			m.covered = append(m.covered, m.mounted)
+		}
+	})
+}
+
+// mount puts the volumes over the directories in use.
+func (w *world) mount(ms ...*machine) {
+	w.change("mount: "+names(ms), func() {
+		for _, m := range ms {
+			if m.mounted = m.volume; m.run.lives() && m.run.began {
+				m.show(m.mounted)
+			}
+		}
+	})
+}

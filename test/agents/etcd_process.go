@@ -1,0 +1,157 @@
+package agents
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/client/pkg/v3/types"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
+	"go.etcd.io/raft/v3"
+
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+const (
+	bootTime = 137 * time.Millisecond
+	// drainTime is how long etcd goes on serving after SIGTERM.
+	drainTime = 400 * time.Millisecond
+	// firstPID is above the kernel's limit, because the agent looks its etcd up in /proc.
+	firstPID = 1 << 30
+)
+
+// Launch implements agent.Launcher.
+func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (agent.Process, error) {
+	flags := map[string]string{}
+	for _, arg := range args {
+		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
+		flags[name] = value
+	}
+	if err := r.send(request{to: toEtcd, changes: true, what: "start"}); err != nil {
+		return nil, err
+	}
+	w, m := r.m.w, r.m
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r.crashed() {
+		return nil, errCrashed
+	}
+	s := &server{w: w, m: m, pid: firstPID + int(w.nextID()), dir: filepath.Join(m.mounted, "etcd"), started: time.Now(), log: raft.NewMemoryStorage(),
+		remotes: map[types.ID]string{}, connected: map[types.ID]time.Time{}, waiting: map[uint64]*outcome{}, reads: map[string]uint64{}, done: make(chan struct{})}
+	if m.etcd != nil {
+		s.end("exit status 1", "listen tcp: address already in use")
+		return &process{server: s, parent: r}, nil
+	}
+	m.etcd = s
+	w.after(bootTime, func() {
+		if s.exit != "" {
+			return
+		}
+		if err := s.boot(flags); err != nil {
+			s.end("exit status 1", err.Error())
+			return
+		}
+		s.life = w.lifeOf(s)
+		m.lastLife = s.life
+		s.step(func() {})
+		if s.runs() && len(s.db.members) == 1 && s.db.members[s.id] != nil { // etcd skips the election timeout
+			s.step(func() { _ = s.raft.Campaign() })
+		}
+	})
+	return &process{server: s, parent: r}, nil
+}
+
+// Adopt implements agent.Launcher.
+func (r *run) Adopt(dir, etcdDir string) (agent.Process, error) { return r.Find(dir, etcdDir) }
+
+// Find implements agent.Launcher.
+func (r *run) Find(_, _ string) (agent.Process, error) {
+	s := locked(r.m.w, func() *server { return r.m.etcd })
+	if s == nil {
+		return nil, nil
+	}
+	return &process{server: s, parent: r, adopted: true}, nil
+}
+
+// Listens implements agent.Launcher.
+func (r *run) Listens(context.Context, string) bool {
+	return locked(r.m.w, func() bool { return r.m.etcd != nil })
+}
+
+// process is one agent's handle of a server. It implements agent.Process.
+type process struct {
+	server  *server
+	parent  *run
+	adopted bool
+	stopped bool
+}
+
+func (p *process) PID() int              { return p.server.pid }
+func (p *process) Ours() bool            { return true }
+func (p *process) Unrecorded() error     { return nil }
+func (p *process) Started() time.Time    { return p.server.started }
+func (p *process) Done() <-chan struct{} { return p.server.done }
+
+func (p *process) Paused() bool {
+	return locked(p.server.w, func() bool { return p.server.paused })
+}
+
+func (p *process) Crashed() bool {
+	return locked(p.server.w, func() bool { return p.server.exit != "" && !p.stopped })
+}
+
+func (p *process) Exit() string {
+	<-p.server.done
+	return p.server.exit
+}
+
+func (p *process) ExitedWithStatus() bool {
+	return !p.adopted && strings.HasPrefix(p.Exit(), "exit status")
+}
+
+func (p *process) LastError(string) (line, log string) {
+	<-p.server.done
+	return p.server.lastError, "the trace"
+}
+
+func (p *process) Stop(ctx context.Context) error {
+	s, w := p.server, p.server.w
+	if err := p.parent.send(request{to: toEtcd, changes: true, what: "stop"}); err != nil {
+		return err
+	}
+	w.with(func() {
+		if p.stopped = true; s.exit != "" || s.stopping {
+			return
+		}
+		w.checkStop(s, p.parent)
+		s.stopping = true
+		s.yield()
+		if !s.paused {
+			w.after(drainTime, s.terminate)
+		}
+	})
+	select {
+	case <-s.done:
+	case <-p.parent.dead:
+		return errCrashed
+	case <-ctx.Done():
+		w.with(func() { s.end("signal: killed", "") })
+	}
+	return nil
+}
+
+// asPeerPort is what the server says of itself on its peer port.
+func (s *server) asPeerPort() etcd.PeerPort {
+	port := etcd.PeerPort{ClusterID: cluster.ClusterID(s.cluster), Version: etcdVersion, Agreed: must(etcd.ParseVersion(clusterVersion))}
+	for _, m := range s.members() {
+		port.Members = append(port.Members, asMember(m))
+	}
+	return port
+}
+
+func asMember(m *membership.Member) cluster.Member {
+	return cluster.Member{ID: cluster.MemberID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner}
+}

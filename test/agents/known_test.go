@@ -1,0 +1,59 @@
+package agents
+
+import (
+	"slices"
+	"strings"
+)
+
+// knownFailure is a fault of the product that is not fixed yet. Its scene must fail. A random
+// schedule that fails in the same way is counted, and does not fail the test.
+type knownFailure struct {
+	scene    string // of TestEpochs
+	explains func(*world, *failure) bool
+}
+
+var knownFailures = []knownFailure{
+	{"standby takes over", func(_ *world, f *failure) bool {
+		return f.rule == twoClusters && f.about != nil && f.about.cause == nil && f.about.by.g.role == standby
+	}},
+	{"late mount", func(w *world, f *failure) bool {
+		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.unmounted })
+	}},
+	{"namespace restored", func(w *world, f *failure) bool {
+		return slices.ContainsFunc(w.lives, func(l *life) bool { return l.realm != 0 && !l.firstAck.IsZero() })
+	}},
+	{"site restored", func(w *world, f *failure) bool {
+		intact := slices.DeleteFunc(slices.Clone(w.production.listed), func(m *machine) bool { return m.reverted || m.wiped })
+		return f.rule == writeLost && slices.ContainsFunc(w.production.listed, func(m *machine) bool { return m.reverted }) && len(intact) <= w.production.size/2
+	}},
+	{"slow store", func(_ *world, f *failure) bool { return f.outranVeto() && f.about.cause != declaredLost }},
+	{"recover after veto", func(_ *world, f *failure) bool { return f.outranVeto() && f.about.cause == declaredLost }},
+	{"veto in the second store", func(w *world, f *failure) bool {
+		return f.rule == quorumStopped && f.about != nil && f.through != nil && f.through != f.about.stores[0]
+	}},
+	{"wrong store", func(w *world, _ *failure) bool {
+		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.Epoch > 1 && slices.Contains(w.wrongStores, b.stores[0]) })
+	}},
+	{"drill shares the copy", func(w *world, f *failure) bool {
+		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return !w.ofProduction(b) && slices.Contains(b.stores, w.second) })
+	}},
+	{"overtaken after swap", func(w *world, f *failure) bool {
+		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.inFormerStore && b.Takeovers > 0 })
+	}},
+}
+
+// outranVeto reports that an epoch has begun beside a quorum whose store is slow.
+func (f *failure) outranVeto() bool {
+	return f.rule == quorumStopped && f.about != nil && f.through != nil && f.victim.slowest[f.through] > 0
+}
+
+func knownByScene(test string) *knownFailure {
+	return findKnown(func(k knownFailure) bool { return test == "TestEpochs/"+strings.ReplaceAll(k.scene, " ", "_") })
+}
+
+func findKnown(is func(knownFailure) bool) *knownFailure {
+	if i := slices.IndexFunc(knownFailures, is); i >= 0 {
+		return &knownFailures[i]
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package agents
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// setup describes production before anything goes wrong.
+type setup struct {
+	size         int // 0: 3
+	twoStores    bool
+	static, idle bool          // see group
+	foundingWait time.Duration // 0: 10 s, because waiting agents cost the most time
+}
+
+// play runs a story in a new world, inside a bubble of testing/synctest. The story begins with a
+// healthy cluster whose writes are in its stores. root is an empty directory.
+func play(root string, offers *etcd.Offers, t *trace, s setup, story func(*world)) (w *world) {
+	ctx, cancel := context.WithCancel(context.Background())
+	t.began = time.Now()
+	w = &world{trace: t, root: root, offers: offers, ctx: ctx, store: newBucket("store"),
+		history: history{reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
+		verdict: verdict{excused: map[*limit]int{}}}
+	defer func() {
+		p := recover()
+		w.with(func() { w.over = true })
+		w.powerOff(w.all()...)
+		cancel()
+		w.work.Wait()
+		time.Sleep(2 * tcpLimit) // requests that their agents have abandoned end by then
+		if _, is := p.(ended); p != nil && !is {
+			panic(p)
+		}
+	}()
+	w.begin(s)
+	story(w)
+	w.finish()
+	return w
+}
+
+func (w *world) begin(s setup) {
+	if s.twoStores {
+		w.second = newBucket("copy")
+	}
+	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
+	g, ms := w.found(group{config: c, prefix: "n", static: s.static}, c.size)
+	w.production = g
+	w.every(heartbeat, w.tick)
+	w.every(writeEvery, w.writeEverywhere)
+	w.every(2*time.Second, w.readStatus)
+	w.boot(ms...)
+	w.await(time.Minute, "a healthy cluster", w.isWhole)
+	w.setIdle(g, s.idle)
+	w.awaitStored(w.writeThrough(ms[0]), w.production.stores()...)
+	w.note(nil, "THE STORY BEGINS")
+}
+
+// awaitStored waits until the buckets have a write.
+func (w *world) awaitStored(x *write, in ...*bucket) {
+	w.await(time.Minute, x.key+" is stored", func() bool {
+		return locked(w, func() bool {
+			return !slices.ContainsFunc(in, func(b *bucket) bool { return !b.has(x.key) })
+		})
+	})
+}
+
+func (b *bucket) has(key string) bool {
+	return slices.Contains(slices.Collect(b.restorable()), key)
+}

@@ -1,0 +1,79 @@
+package agents
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/tier"
+)
+
+var (
+	firstSeed = flag.Uint64("agents.seed", 1, "the seed of the first random schedule")
+	schedules = flag.Int("agents.schedules", tier.Of(4, 30, 600), "how many random schedules to play")
+)
+
+// TestSchedules plays random schedules, and logs what they came to.
+func TestSchedules(t *testing.T) {
+	t.Parallel()
+	sum := summary{counts: map[string]int{}, began: time.Now()}
+	t.Cleanup(func() { t.Log(&sum) })
+	for seed := *firstSeed; seed < *firstSeed+uint64(*schedules); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			var s storm
+			w := playIn(t, randomSetup(seed), func(w *world) {
+				s.world = w
+				s.play(seed)
+			})
+			f := w.failure
+			known := findKnown(func(k knownFailure) bool { return f != nil && f.isOfProduct() && k.explains(w, f) })
+			switch sum.add(w, known); {
+			case known != nil:
+				t.Logf("known failure, %s: %s (faults: %s)", known.scene, f, strings.Join(s.played, ", "))
+			case f != nil:
+				t.Errorf("seed %d: %s (faults: %s)\n%s\nto play it again: go test ./test/agents -run TestSchedules -agents.seed %[1]d -agents.schedules 1 -count 10",
+					seed, f, strings.Join(s.played, ", "), w.trace)
+			}
+		})
+	}
+}
+
+// summary counts the outcomes of schedules, and how many needed each limit.
+type summary struct {
+	mu     sync.Mutex
+	began  time.Time
+	played int
+	counts map[string]int
+}
+
+func (s *summary) add(w *world, known *knownFailure) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch s.played++; {
+	case known != nil:
+		s.counts["known failure: "+known.scene]++
+	case w.failure != nil:
+		s.counts["failed: "+w.failure.rule.String()]++
+	case !w.whole:
+		s.counts["passed, with a voter missing"]++
+	default:
+		s.counts["passed"]++
+	}
+	for l := range w.excused {
+		s.counts["excused: "+l.name]++
+	}
+}
+
+func (s *summary) String() string {
+	text := fmt.Sprintf("%d schedules in %s", s.played, time.Since(s.began).Round(time.Second))
+	for _, what := range slices.Sorted(maps.Keys(s.counts)) {
+		text += fmt.Sprintf("\n%5d %s", s.counts[what], what)
+	}
+	return text
+}
