@@ -65,7 +65,7 @@ func (l link) String() string {
 func (w *world) setLink(b *bucket, l link, ms ...*machine) {
 	w.change(fmt.Sprintf("%s %s for %s", b.name, l, names(ms)), func() {
 		for _, m := range ms {
-			m.links[b] = l
+			m.links[b], w.worstLatency = l, max(w.worstLatency, l.latency)
 		}
 	})
 }

@@ -151,6 +151,6 @@ func (w *world) checkStop(s *server, by *run) {
 		w.excuse(staleReports)
 	default:
 		f := w.fail(quorumStopped, "%s stops its etcd and with it the quorum of %s, which no epoch has superseded", s.m.label, s.life)
-		f.about, f.victim = stranger, s.m
+		f.about, f.victim, f.hidden = stranger, s.m, !s.m.seesItsEtcd()
 	}
 }

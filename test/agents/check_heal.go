@@ -26,8 +26,10 @@ func (w *world) patience() time.Duration { return w.production.foundingWait + 2*
 
 // awaitService is rule 4.
 func (w *world) awaitService() {
+	// A claim must stay unanswered for a multiple of the slowest read, also once the store is fast again.
+	longer := w.patience() + 16*locked(w, func() time.Duration { return w.worstLatency })
 	for commands := 0; !w.until(w.patience(), w.serves); commands++ {
-		if commands < maxCommands && (w.followStatus() || w.until(w.patience(), w.serves) || w.followStatus()) {
+		if commands < maxCommands && (w.followStatus() || w.until(longer, w.serves) || w.followStatus()) {
 			continue
 		}
 		if why := w.describe(); !w.until(writeLimit, w.serves) {

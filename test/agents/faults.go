@@ -15,7 +15,7 @@ type fault struct {
 }
 
 var faults = []fault{
-	{"slow store", 12, (*storm).slowStore},
+	{"slow store", 6, (*storm).slowStore},
 	{"failing store", 7, (*storm).failingStore},
 	{"store outage", 3, (*storm).storeOutage},
 
@@ -31,7 +31,7 @@ var faults = []fault{
 	{"cloned disks", 3, (*storm).clonedDisks},
 	{"lost region", 4, (*storm).lostRegion},
 
-	{"standby", 5, func(s *storm, _ dice) func() { s.standby(); return nil }},
+	{"standby", 3, (*storm).waitingStandby},
 	{"drill", 7, (*storm).drill},
 	{"cluster of the same name", 4, (*storm).namesake},
 	{"wrong discovery", 9, (*storm).wrongDiscovery},
@@ -42,6 +42,20 @@ var faults = []fault{
 	{"rewind", 3, (*storm).operatorRewinds},
 	{"pause", 2, (*storm).operatorPauses},
 	{"roll", 3, (*storm).operatorRolls},
+}
+
+// conditions last for a whole schedule, because they do harm only together with another fault.
+// Here the weight is the percentage of schedules that have it.
+var conditions = []fault{
+	{"earlier swaps", 15, (*storm).operatorSwaps},
+	{"waiting standby", 8, (*storm).waitingStandby},
+	{"distant store", 30, (*storm).slowStore},
+	{"unreachable store", 15, (*storm).failingStore},
+}
+
+func (s *storm) waitingStandby(dice) func() {
+	s.standby()
+	return nil
 }
 
 func drawFault(d dice) fault {
@@ -63,7 +77,8 @@ func (s *storm) someStores(d dice) []*bucket {
 
 // impair gives some members a path of their own to some stores.
 func (s *storm) impair(d dice, path func() link) func() {
-	ms, stores := d.some(s.members()), s.someStores(d)
+	all := d.shuffled(s.members())
+	ms, stores := all[:pick(d, 1, len(all)-1, len(all)-1, len(all))], s.someStores(d)
 	for _, m := range ms {
 		l := path()
 		for _, b := range stores {
@@ -74,12 +89,8 @@ func (s *storm) impair(d dice, path func() link) func() {
 }
 
 func (s *storm) slowStore(d dice) func() {
-	worst := pick(d, time.Second, 4*time.Second, storeLimit)
-	undo := s.impair(d, func() link { return link{latency: d.between(worst/2, worst)} })
-	if d.percent(50) {
-		return nil // it is far away
-	}
-	return undo
+	worst := pick(d, time.Second, 4*time.Second, 4*time.Second, storeLimit)
+	return s.impair(d, func() link { return link{latency: d.between(worst/2, worst)} })
 }
 
 func (s *storm) failingStore(d dice) func() {
@@ -274,7 +285,7 @@ func (s *storm) namesake(d dice) func() {
 
 // wrongDiscovery tells some machines that members are gone, mostly across a partition.
 func (s *storm) wrongDiscovery(d dice) func() {
-	members := d.shuffled(s.members())
+	members := s.bestConnectedFirst(d)
 	askers := members[:pick(d, 1, 1, 1, len(members)-1)]
 	if d.percent(80) {
 		s.isolate(askers...)
@@ -286,9 +297,22 @@ func (s *storm) wrongDiscovery(d dice) func() {
 	}
 }
 
+// bestConnectedFirst shuffles the members. Mostly it puts those first whose stores work well,
+// because only they can end an epoch.
+func (s *storm) bestConnectedFirst(d dice) []*machine {
+	ms := d.shuffled(s.members())
+	if d.percent(25) {
+		return ms
+	}
+	impaired := slices.DeleteFunc(slices.Clone(ms), func(m *machine) bool {
+		return locked(s.world, func() bool { return m.links[s.store] == link{} })
+	})
+	return append(without(ms, impaired...), impaired...)
+}
+
 // stranded returns a member for an operator's command, which is mostly cut off.
 func (s *storm) stranded(d dice) (m *machine, undo func()) {
-	if m = pick(d, s.members()...); d.percent(70) {
+	if m = s.bestConnectedFirst(d)[0]; d.percent(70) {
 		s.isolate(m)
 	}
 	return m, func() { s.reconnect(m) }

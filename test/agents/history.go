@@ -24,7 +24,8 @@ type history struct {
 	orders     []order
 	writes     []write // of production
 	reports
-	wrongStores []*bucket // that members were given by mistake
+	worstLatency time.Duration // of any link so far
+	wrongStores  []*bucket     // that members were given by mistake
 }
 
 // beginning is the first write of a bootstrap record.
@@ -33,7 +34,7 @@ type beginning struct {
 	at     time.Time
 	by     *machine
 	stores []*bucket // that have held it; the first is where it began
-	// unmounted says that its author did not see its own volume.
+	// unmounted says that a member did not see its own volume then.
 	unmounted bool
 	// inFormerStore says that a takeover had given the other store the role. It supersedes nothing.
 	inFormerStore bool
@@ -135,7 +136,8 @@ func (w *world) noteCharter(m *machine, in *bucket, c cluster.Charter) {
 	if c.Seed.Kind == cluster.SeedLost { // it stands in for a lost ledger, and starts nothing
 		return
 	}
-	b := &beginning{Charter: c, at: time.Now(), by: m, stores: []*bucket{in}, unmounted: m.mounted != m.volume}
+	b := &beginning{Charter: c, at: time.Now(), by: m, stores: []*bucket{in},
+		unmounted: slices.ContainsFunc(w.machines, func(m *machine) bool { return m.mounted != m.volume })}
 	b.cause, b.inFormerStore = w.causeOf(b), w.overtakerOf(b) != nil
 	w.note(nil, "%s BEGINS EPOCH %d in %s, from: %s", m.label, c.Epoch, in.name, c.Seed.Kind)
 	if w.beginnings = append(w.beginnings, b); w.ofProduction(b) {

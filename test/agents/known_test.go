@@ -17,7 +17,7 @@ var knownFailures = []knownFailure{
 		return f.rule == twoClusters && f.about != nil && f.about.cause == nil && f.about.by.g.role == standby
 	}},
 	{"late mount", func(w *world, f *failure) bool {
-		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.unmounted })
+		return f.hidden || slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.unmounted })
 	}},
 	{"namespace restored", func(w *world, f *failure) bool {
 		return slices.ContainsFunc(w.lives, func(l *life) bool { return l.realm != 0 && !l.firstAck.IsZero() })
@@ -39,6 +39,9 @@ var knownFailures = []knownFailure{
 	}},
 	{"overtaken after swap", func(w *world, f *failure) bool {
 		return slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.inFormerStore && b.Takeovers > 0 })
+	}},
+	{"veto outlives its cluster", func(_ *world, f *failure) bool {
+		return f.rule == staysDown && strings.Contains(f.text, "recovery_vetoed")
 	}},
 }
 

@@ -25,6 +25,7 @@ type failure struct {
 	// about is the epoch that has ended another wrongly, and victim the machine that shows it. Either may be nil.
 	about   *beginning
 	victim  *machine
+	hidden  bool     // for rule 3: a volume was mounted over the data of the etcd that stops
 	lost    *missing // for rule 2
 	through *bucket  // for rule 3: where the victim could have objected
 }
@@ -92,7 +93,7 @@ var (
 	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", neverTwo, "Otherwise it stops etcd until it can read the store.")
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "its epoch began in the former store without the copy knowing")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
-	staleReports     = stated("a member stops just after another has failed", "../ARCHITECTURE.md", "A report may be seconds old")
+	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
 	lostWithDisks = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
 	discarded     = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")

@@ -94,5 +94,11 @@ func TestEpochs(t *testing.T) {
 			w.setDown(w.store, false)
 			w.pass(time.Minute)
 		}},
+		{name: "veto outlives its cluster", setup: setup{size: 1}, epochs: 2, play: func(w *world, ms []*machine) {
+			w.isolate(ms...)
+			spare := w.bootStandby(1)[0]
+			w.decides("recovery_vetoed", spare)
+			w.destroy(ms...)
+		}},
 	})
 }

@@ -69,7 +69,8 @@ type moment struct {
 	store contents
 }
 
-// play plays two to five faults. Each lasts for up to 45 s, and most overlap.
+// play sets some lasting conditions, and then plays two to four faults. Each of those lasts for up
+// to 45 s, and most overlap.
 func (s *storm) play(seed uint64) {
 	d := newDice(seed, 1)
 	type repair struct {
@@ -86,12 +87,17 @@ func (s *storm) play(seed uint64) {
 		s.pass(time.Until(t))
 	}
 	s.remember()
+	for _, c := range conditions {
+		if own := newDice(d.Uint64(), 2); d.percent(c.weight) {
+			s.announce(c)
+			c.begin(s, own)
+		}
+	}
 	end := time.Now()
-	for range 2 + d.IntN(4) {
+	for range 2 + d.IntN(3) {
 		f, own, pause, lasts := drawFault(d), newDice(d.Uint64(), 2), d.upTo(30*time.Second), d.between(time.Second, 45*time.Second)
 		passUntil(time.Now().Add(pause))
-		s.note(nil, "FAULT: %s", f.name)
-		s.played = append(s.played, f.name)
+		s.announce(f)
 		if undo := f.begin(s, own); undo != nil {
 			repairs = append(repairs, repair{time.Now().Add(lasts), undo})
 		}
@@ -101,6 +107,11 @@ func (s *storm) play(seed uint64) {
 	}
 	passUntil(end)
 	s.commands.Wait()
+}
+
+func (s *storm) announce(f fault) {
+	s.note(nil, "FAULT: %s", f.name)
+	s.played = append(s.played, f.name)
 }
 
 func (s *storm) remember() {
