@@ -19,7 +19,7 @@ export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BUILD
 INTEGRATION := -tags $(BUILD_TAG),integration
 ALL_TAGS    := $(INTEGRATION),long
 
-.PHONY: build version dev compile test test-deps test-integration test-services test-models compile-race test-concurrency
+.PHONY: build version dev compile test test-slow test-deps test-integration test-services test-models compile-race test-concurrency
 .PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim bench bench-recovery clean
 
 build: ## one static binary, etcd built in
@@ -48,8 +48,15 @@ compile:
 	$(COMPILE) ./...
 	$(COMPILE) $(INTEGRATION) ./...
 
+# These need only Go too, but would add a minute to `make test`. test-slow runs them.
+SLOW          := ^Test(RestoreRefuses|Scripts|SnapshotForms|Examples|HelpAllHasEveryFlag|SimDisks|NewImages)$$
+SLOW_PACKAGES := ./test/e2e ./internal/cli ./test/sim
+
 test: ## unit, property and CLI tests, and the core scenarios on real clusters
-	GOGC=200 $(TIMED) $(TEST) -p 6 -timeout 15m ./test/... ./cmd/... ./internal/...
+	GOGC=200 $(TIMED) $(TEST) -p 6 -timeout 15m -skip '$(SLOW)' ./test/... ./cmd/... ./internal/...
+
+test-slow:
+	GOGC=200 $(TIMED) $(TEST) -parallel 2 -timeout 15m -run '$(SLOW)' $(SLOW_PACKAGES)
 
 test-deps: ## install what the integration tests run; needs root on Debian
 	$(TIMED) $(GO) run $(INTEGRATION) ./test/setup
@@ -65,7 +72,7 @@ test-integration: test-deps ## the other real-process tests, with moto, BIND, ss
 # a fleet's agents poll for as long as its test lasts, so a slower run also costs more CPU.
 test-integration-1: test-deps
 	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-services
-	$(MAKE) $(SUBMAKE) test-hosts-short
+	$(MAKE) $(SUBMAKE) -j2 -O test-hosts-short test-slow
 
 test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) compile-race
