@@ -38,8 +38,7 @@ func (at location) open(ctx context.Context, t *tally) (backend, error) {
 	case "s3":
 		return at.openS3(ctx, t)
 	case "gs":
-		b, err := blob.OpenBucket(ctx, at.url(at.query))
-		return &bucket{blob: b, tally: t, absent: gcsAbsent, vague: true, sized: true}, err
+		return at.openGCS(ctx, t)
 	case "azblob":
 		b, err := blob.OpenBucket(ctx, at.url(at.query))
 		return &bucket{blob: b, tally: t, absent: azureAbsent}, err
