@@ -10,7 +10,7 @@ COMMIT  := $(shell git describe --tags --match 'v$(RELEASE)' --exact-match --dir
 VERSION ?= $(RELEASE)$(if $(COMMIT),+g$(COMMIT))
 
 # One setting for all targets, so that they share the build cache. Only -race needs cgo, and only
-# `make dist` passes -trimpath. The tag drops what only Google's gRPC storage client needs.
+# `make dist` passes -trimpath. The tag drops what only Google's Direct Connectivity needs.
 BUILD_TAG := disable_grpc_modules
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BUILD_TAG)
@@ -19,8 +19,8 @@ export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BUILD
 INTEGRATION := -tags $(BUILD_TAG),integration
 ALL_TAGS    := $(INTEGRATION),long
 
-.PHONY: build version dev compile test test-slow test-deps test-integration test-services test-models compile-race test-concurrency
-.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim bench bench-recovery clean
+.PHONY: build version dev compile test test-slow test-deps test-integration test-services test-models test-agents compile-race test-concurrency
+.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim agents bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -71,7 +71,7 @@ test-integration: test-deps ## the other real-process tests, with moto, BIND, ss
 # The models run at low priority, beside test-fleet and then test-services. Those two take turns:
 # a fleet's agents poll for as long as its test lasts, so a slower run also costs more CPU.
 test-integration-1: test-deps
-	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-services
+	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-agents test-services
 	$(MAKE) $(SUBMAKE) -j2 -O test-hosts-short test-slow
 
 test-integration-2: test-deps
@@ -92,6 +92,10 @@ test-services: test-deps
 # Larger samples than in `make test`, and some of the planner's mutants.
 test-models:
 	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Regions|SplitsBreakLegacy|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
+
+# The scenes that `make test` leaves out, and some random schedules.
+test-agents:
+	$(TIMED) nice test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/agents
 
 # The packages with the most goroutines, the slowest first.
 CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
@@ -125,6 +129,12 @@ record: ## add the current names to the lists of released ones
 
 sim: ## 100,000 simulated schedules
 	$(GO) test ./test/sim -run TestSim -timeout 60m -v -sim.schedules=100000
+
+SCHEDULES ?= 600
+
+agents: ## SCHEDULES random schedules on whole agents, starting at SEED, which follows from the date
+	@echo '$@: $(SCHEDULES) schedules from SEED=$(SEED)'
+	$(TIMED) $(GO) test $(INTEGRATION) -count=1 -timeout 0 -v -run '^TestSchedules$$' ./test/agents -agents.seed=$(SEED) -agents.schedules=$(SCHEDULES)
 
 # Each benchmark logs what it measured; those of backups and recovery add rows to
 # the table that comes last. QUORATE_BENCH_MIB (1024), QUORATE_BENCH_FULL_MIB (1024),

@@ -14,7 +14,7 @@ LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
 LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
-	long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
+	long-agents long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
 
 .PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters
 .PHONY: $(sort $(LONG_TARGETS) $(LONG_ENUMERATE) long-enumerate-tenth)
@@ -51,7 +51,7 @@ long-unit: test-deps
 
 # Every package that no other target runs.
 long-services: test-deps
-	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|chaos|kube|hosts)$$')
+	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|agents|chaos|kube|hosts)$$')
 
 long-mutants:
 	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan
@@ -62,6 +62,8 @@ $(LONG_ENUMERATE): long-enumerate-%:
 long-enumerate-tenth:
 	@echo '$@: DAY=$(DAY)'
 	GOGC=400 $(LONG) -run '^TestEnumerate$$' ./internal/plan -enumerate.tenth=$(DAY)
+
+long-agents: agents
 
 long-sim-scenes:
 	GOGC=400 $(LONG) -skip '^Test(Sim|Subsets)$$' ./test/sim

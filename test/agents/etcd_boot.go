@@ -42,7 +42,7 @@ func (s *server) boot(flags map[string]string) (err error) {
 		return err
 	}
 	s.wal.SetUnsafeNoFsync()
-	s.raft, err = raft.NewRawNode(&raft.Config{ID: uint64(s.id), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: raftStorage{s.log, s.db.confState()},
+	s.raft, err = raft.NewRawNode(&raft.Config{ID: uint64(s.id), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: raftStorage{s.log, s},
 		Applied: s.db.applied, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: noRaftLog})
 	if err == nil && initial != nil {
 		err = s.raft.Bootstrap(initial)
@@ -50,15 +50,20 @@ func (s *server) boot(flags map[string]string) (err error) {
 	return err
 }
 
-// raftStorage gives Raft the membership of the database, which has applied more than the last snapshot.
+// raftStorage gives Raft the membership and the snapshot of the database as it is now.
 type raftStorage struct {
 	*raft.MemoryStorage
-	members *raftpb.ConfState
+	*server
 }
 
 func (r raftStorage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	state, _, err := r.MemoryStorage.InitialState()
-	return state, r.members, err
+	return state, r.db.confState(), err
+}
+
+func (r raftStorage) Snapshot() (*raftpb.Snapshot, error) {
+	at := &raftpb.SnapshotMetadata{Index: new(r.db.applied), Term: new(r.db.term), ConfState: r.db.confState()}
+	return &raftpb.Snapshot{Metadata: at, Data: r.db.image()}, nil
 }
 
 // savedLog is the content of a WAL, from its last snapshot on.

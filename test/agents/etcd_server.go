@@ -196,13 +196,14 @@ func (s *server) flush(entries []*raftpb.Entry) {
 	s.unsaved = nil
 }
 
-// send puts a message on the wire. A snapshot carries the database as it is now.
+// send puts a message on the wire.
 func (s *server) send(m *raftpb.Message) {
-	if m.GetType() == raftpb.MsgSnap {
-		m.Snapshot = &raftpb.Snapshot{Data: s.db.image(), Metadata: &raftpb.SnapshotMetadata{Index: new(s.db.applied), Term: new(s.db.term), ConfState: s.db.confState()}}
+	to, carry := s.peer(types.ID(m.GetTo())), s.w.onWire
+	if m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgAppResp && m.GetReject() {
+		// A leader and a reverted follower repeat these as fast as the network lets them.
+		carry = func(deliver func()) { s.w.after(heartbeat/2, deliver) }
 	}
-	to := s.peer(types.ID(m.GetTo()))
-	s.w.onWire(func() {
+	carry(func() {
 		arrives := to.runs() && s.w.linked(s.m, to.m) && !to.db.removed[s.id]
 		if arrives {
 			to.remotes[s.id] = s.m.peerURL()

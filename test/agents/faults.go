@@ -338,6 +338,9 @@ func (s *storm) operatorTakesOver(d dice) func() {
 
 // operatorSwaps often swaps back as well.
 func (s *storm) operatorSwaps(d dice) func() {
+	if s.second == nil {
+		return nil
+	}
 	for range pick(d, 1, 2, 2) {
 		m := pick(d, s.members()...)
 		s.later(0, func() error { return s.swapStores(m) })

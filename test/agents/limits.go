@@ -97,5 +97,4 @@ var (
 
 	lostWithDisks = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
 	discarded     = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
-	revertUnseen  = stated("a reverted majority is not noticed", diskFaults, "While no store answers, a reverted majority is noticed only if")
 )

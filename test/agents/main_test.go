@@ -50,18 +50,30 @@ func inMemory() string {
 	return dir
 }
 
-// hangsAfter is in real time. A bubble's clock stops if a goroutine waits for a mutex whose holder sleeps.
-const hangsAfter = 5 * time.Minute
+// watch ends the process if a run's clock stands still for two real minutes, as it does when a
+// goroutine waits for a mutex whose holder sleeps.
+func watch(name string, events *trace) (stop func()) {
+	done := make(chan struct{})
+	go func() {
+		for last := int64(-1); events.ticks.Load() != last; {
+			last = events.ticks.Load()
+			select {
+			case <-done:
+				return
+			case <-time.After(2 * time.Minute):
+			}
+		}
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("%s hangs; its trace:\n%s", name, events))
+	}()
+	return func() { close(done) }
+}
 
 // playIn runs a story in a bubble of its own.
 func playIn(t *testing.T, s setup, story func(*world)) (w *world) {
 	root, events := must(os.MkdirTemp(scratch, "")), new(trace)
 	defer os.RemoveAll(root)
-	watchdog := time.AfterFunc(hangsAfter, func() {
-		debug.SetTraceback("all")
-		panic(fmt.Sprintf("%s hangs; its trace:\n%s", t.Name(), events))
-	})
-	defer watchdog.Stop()
+	defer watch(t.Name(), events)()
 	defer func() {
 		if p := recover(); p != nil {
 			panic(fmt.Sprintf("%s: %v; its trace:\n%s", t.Name(), p, events))

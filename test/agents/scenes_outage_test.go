@@ -1,3 +1,5 @@
+//go:build integration
+
 package agents
 
 import (
@@ -9,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// The tests in this file have namesakes on real processes in test/e2e.
+// All but the last test in this file have namesakes on real processes in test/e2e.
 
 // A partition parts two members from the third, which an operator wants to continue from the copy.
 func TestTakeoverInAPartition(t *testing.T) {
@@ -154,16 +156,13 @@ func TestStoreRolledBack(t *testing.T) {
 	isSegment := func(q request) bool { return q.changes && strings.Contains(q.what, "/log/") }
 	listsBackups := func(q request) bool { return strings.HasSuffix(q.what, "/backups/") }
 	runScenes(t, []scene{
-		{name: "the leader compares first", epochs: 2, play: storeRolledBack(isSegment, func(w *world, ms []*machine) {
-			w.await(patience, "the status names the loss", func() bool {
-				return strings.Contains(w.trace.String(), "the store has lost")
-			})
-		})},
-		{name: "a shipper refills first", epochs: 2, play: storeRolledBack(listsBackups, nil)},
+		{name: "the leader compares first", epochs: 2, play: storeRolledBack(isSegment, true)},
+		{name: "a shipper refills first", epochs: 2, play: storeRolledBack(listsBackups, false)},
 	})
 }
 
-func storeRolledBack(late func(request) bool, then func(*world, []*machine)) func(*world, []*machine) {
+// storeRolledBack delays some requests after the restart. alarms says that the leader's agent comes first.
+func storeRolledBack(late func(request) bool, alarms bool) func(*world, []*machine) {
 	return func(w *world, ms []*machine) {
 		old := w.copyOf(w.store)
 		w.pass(5 * time.Second)
@@ -176,10 +175,9 @@ func storeRolledBack(late func(request) bool, then func(*world, []*machine)) fun
 		w.restore(w.store, old)
 		w.delay(late, 8*time.Second, ms...)
 		w.boot(ms...)
-		if then != nil {
-			then(w, ms)
-		}
 		w.awaitStored(last, w.store)
+		alarmed := strings.Contains(w.trace.String(), "the store has lost backups or log segments")
+		w.expect(alarmed == alarms, "an alarm before the store is refilled: %t", alarms)
 		w.delay(nil, 0, ms...)
 		w.shows(ms[0], "health", func(s control.Status) bool {
 			return s.State == control.Healthy && s.Log != nil && s.Log.Index > newest.Index

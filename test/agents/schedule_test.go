@@ -1,3 +1,5 @@
+//go:build integration
+
 package agents
 
 import (
@@ -9,13 +11,11 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/testutil/tier"
 )
 
 var (
 	firstSeed = flag.Uint64("agents.seed", 1, "the seed of the first random schedule")
-	schedules = flag.Int("agents.schedules", tier.Of(4, 30, 600), "how many random schedules to play")
+	schedules = flag.Int("agents.schedules", 20, "how many random schedules to play")
 )
 
 // TestSchedules plays random schedules, and logs what they came to.
@@ -37,7 +37,7 @@ func TestSchedules(t *testing.T) {
 			case known != nil:
 				t.Logf("known failure, %s: %s (faults: %s)", known.scene, f, strings.Join(s.played, ", "))
 			case f != nil:
-				t.Errorf("seed %d: %s (faults: %s)\n%s\nto play it again: go test ./test/agents -run TestSchedules -agents.seed %[1]d -agents.schedules 1 -count 10",
+				t.Errorf("seed %d: %s (faults: %s)\n%s\nto play it again: go test -tags integration ./test/agents -run TestSchedules -agents.seed %[1]d -agents.schedules 1 -count 10",
 					seed, f, strings.Join(s.played, ", "), w.trace)
 			}
 		})

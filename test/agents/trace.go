@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +16,7 @@ type trace struct {
 	mu    sync.Mutex
 	began time.Time
 	lines []string
+	ticks atomic.Int64 // heartbeats of virtual time
 }
 
 const longestLine = 360

@@ -112,6 +112,7 @@ func (w *world) every(interval time.Duration, f func()) {
 }
 
 func (w *world) tick() {
+	w.trace.ticks.Add(1)
 	w.with(func() {
 		for _, m := range w.machines {
 			if m.etcd.runs() {

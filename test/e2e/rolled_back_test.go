@@ -10,52 +10,7 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/cluster"
 )
-
-// TestStoreRolledBack: while every machine was down, somebody has put an old copy
-// of the store in its place. The keeper knows how far the store once reached, and
-// says so, until a new full snapshot holds it all again.
-func TestStoreRolledBack(t *testing.T) {
-	t.Parallel()
-	r, a, b, c := formed(t, "--backup-interval", "1h")
-	client := r.client("a", "b", "c")
-	r.firstBackup(a) // two at a time are refused
-	r.put(client, "k", "1")
-	r.backup(a)
-	r.awaitShipped(client)
-	store, old := filepath.Join(r.dir, "store"), filepath.Join(r.dir, "old")
-	must(t, os.CopyFS(old, os.DirFS(store)))
-	r.put(client, "k", "2")
-	newest := r.backup(b)
-	r.awaitShipped(client)
-	for _, h := range []*host{a, b, c} {
-		r.eventually(30*time.Second, h.name+" remembers", func() error {
-			raw, err := os.ReadFile(filepath.Join(h.dataDir(), "stored.json"))
-			if err != nil {
-				return err
-			}
-			if s := parsed[cluster.Stored](t, string(raw)); s.Epoch != 1 || s.Index < newest.Index {
-				return fmt.Errorf("%+v, and not %d", s, newest.Index)
-			}
-			return nil
-		})
-	}
-	for _, h := range []*host{a, b, c} {
-		h.crash()
-	}
-	must(t, os.Rename(store, store+"-new"))
-	must(t, os.Rename(old, store))
-
-	// A shipper can refill the log from its WAL, on the old copy's snapshot, before the leader's agent
-	// has compared. Then nothing is missing and nothing is said. The longest interval keeps it back.
-	for _, h := range []*host{a, b, c} {
-		h.start("--backup-delta-interval", "30s")
-	}
-	r.voters(60*time.Second, "a", "b", "c")
-	r.madeUpFor(40*time.Second, func(index uint64, _ int64) bool { return index >= newest.Index })
-}
 
 // firstBackup waits until the keeper has taken the one that it takes by itself.
 func (r *rig) firstBackup(h *host) {
