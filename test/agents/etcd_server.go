@@ -48,6 +48,7 @@ type server struct {
 	joined      []*membership.Member // the list at its first start, until it has applied its own entry
 	remotes     map[types.ID]string  // peer URLs that the member list may lack
 	connected   map[types.ID]time.Time
+	rejections  int // since the last tick
 
 	publishing uint64 // the request that announces its name
 	publishAt  time.Time
@@ -92,6 +93,7 @@ func (s *server) peer(id types.ID) *server {
 
 // tick is one heartbeat interval.
 func (s *server) tick() {
+	s.rejections = 0
 	check(s.db.commit())
 	for _, m := range s.members() {
 		switch other := s.peer(m.ID); {
@@ -196,14 +198,19 @@ func (s *server) flush(entries []*raftpb.Entry) {
 	s.unsaved = nil
 }
 
+// maxRejections is how many appends a follower rejects in one heartbeat interval. It drops the rest,
+// because it and a leader with another history would otherwise answer each other without end.
+const maxRejections = 3
+
 // send puts a message on the wire.
 func (s *server) send(m *raftpb.Message) {
-	to, carry := s.peer(types.ID(m.GetTo())), s.w.onWire
-	if m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgAppResp && m.GetReject() {
-		// A leader and a reverted follower repeat these as fast as the network lets them.
-		carry = func(deliver func()) { s.w.after(heartbeat/2, deliver) }
+	if m.GetType() == raftpb.MsgAppResp && m.GetReject() {
+		if s.rejections++; s.rejections > maxRejections {
+			return
+		}
 	}
-	carry(func() {
+	to := s.peer(types.ID(m.GetTo()))
+	s.w.onWire(func() {
 		arrives := to.runs() && s.w.linked(s.m, to.m) && !to.db.removed[s.id]
 		if arrives {
 			to.remotes[s.id] = s.m.peerURL()
