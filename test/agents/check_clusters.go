@@ -58,9 +58,9 @@ func (b *bucket) holds(epoch *beginning) bool {
 	})
 }
 
-// overtakeWithin replaces reactWithin for an epoch that a takeover has left behind. Its agent
-// starts again with the stores exchanged before it stops etcd.
-const overtakeWithin = 10 * time.Second
+// overtakeWithin replaces reactWithin for an epoch that a takeover has left behind, for which the
+// manual gives no time. A request that hangs delays the news, and etcd then drains its clients.
+const overtakeWithin = storeLimit + drainTime + 2*reactWithin
 
 // checkOvertaken is rule 1 for such an epoch.
 func (w *world) checkOvertaken(x write, by *takeover) {
@@ -145,7 +145,7 @@ func (w *world) checkStop(s *server, by *run) {
 		w.excuse(overridden)
 	case stranger != nil && !contradicts:
 		w.excuse(toldByDrill)
-	case s.m.reverted && time.Since(s.started) < time.Minute:
+	case !s.m.revertedAt.IsZero() && time.Since(s.started) < time.Minute:
 		w.excuse(revertedStops)
 	case stranger == nil && time.Since(w.faultAt) < 2*reactWithin:
 		w.excuse(staleReports)

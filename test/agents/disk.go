@@ -61,7 +61,7 @@ func (w *world) revert(from images, ms ...*machine) {
 			if image, has := from[m.name]; has {
 				m.swapVolume(w.newDir())
 				check(os.CopyFS(m.volume, os.DirFS(image)))
-				m.reverted = true
+				m.revertedAt = time.Now()
 			}
 		}
 	})

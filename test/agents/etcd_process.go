@@ -17,8 +17,8 @@ import (
 
 const (
 	bootTime = 137 * time.Millisecond
-	// drainTime is how long etcd goes on serving after SIGTERM.
-	drainTime = 400 * time.Millisecond
+	// After SIGTERM, etcd serves for drainTime while it has clients, and otherwise for exitTime.
+	drainTime, exitTime = 5 * time.Second, 400 * time.Millisecond
 	// firstPID is above the kernel's limit, because the agent looks its etcd up in /proc.
 	firstPID = 1 << 30
 )
@@ -129,8 +129,12 @@ func (p *process) Stop(ctx context.Context) error {
 		w.checkStop(s, p.parent)
 		s.stopping = true
 		s.yield()
-		if !s.paused {
+		switch {
+		case s.paused:
+		case s.serves && !s.m.g.idle:
 			w.after(drainTime, s.terminate)
+		default:
+			w.after(exitTime, s.terminate)
 		}
 	})
 	select {

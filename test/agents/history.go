@@ -25,7 +25,6 @@ type history struct {
 	writes     []write // of production
 	reports
 	worstLatency time.Duration // of any link so far
-	wrongStores  []*bucket     // that members were given by mistake
 }
 
 // beginning is the first write of a bootstrap record.
@@ -69,8 +68,11 @@ type order struct {
 	given        time.Time
 }
 
+// ofProduction reports that an epoch has begun in one of production's stores, and not for a drill
+// that has a store of its own.
 func (w *world) ofProduction(b *beginning) bool {
-	return b.stores[0] == w.store || b.stores[0] == w.second
+	isOurs := func(s *bucket) bool { return s == w.store || s == w.second }
+	return isOurs(b.stores[0]) && (b.by.g.role != drill || isOurs(b.by.g.store))
 }
 
 // compare orders epochs as the manual does: by the takeover that they followed, and then by number.

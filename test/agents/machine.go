@@ -16,13 +16,14 @@ const (
 
 // machine is one host, with its disk, its agent and its etcd.
 type machine struct {
-	w          *world
-	g          *group
-	name, host string
-	label      string // in the trace, where it differs from machines of the same name
-	peerAt     string
-	config          // of the next agent
-	oldRelease bool // its reports say that it answers no claims, as those of 0.0.2 do
+	w           *world
+	g           *group
+	name, host  string
+	label       string // in the trace, where it differs from machines of the same name
+	peerAt      string
+	config                // of the next agent
+	wrongStores []*bucket // that it was given by mistake
+	oldRelease  bool      // its reports say that it answers no claims, as those of 0.0.2 do
 
 	on, destroyed bool
 	frozen        bool
@@ -37,10 +38,11 @@ type machine struct {
 	// before is called before each request of its agent, without the lock. It may let time pass.
 	before func(request)
 
-	volume          string   // the directory that is its disk
-	mounted         string   // what its data directory shows: the volume, or an empty directory under it
-	covered         []string // directories that the volume was mounted over
-	reverted, wiped bool     // at some time
+	volume     string    // the directory that is its disk
+	mounted    string    // what its data directory shows: the volume, or an empty directory under it
+	covered    []string  // directories that the volume was mounted over
+	revertedAt time.Time // when it last booted from an image
+	wiped      bool      // at some time
 
 	run      *run // the latest, which may have ended
 	etcd     *server
@@ -153,7 +155,7 @@ func (w *world) reconfigure(change func(*config), ms ...*machine) {
 	w.change("restart with other flags: "+names(ms), func() {
 		for _, m := range ms {
 			if change(&m.config); m.store != m.g.store {
-				w.wrongStores = append(w.wrongStores, m.store)
+				m.wrongStores = append(m.wrongStores, m.store)
 			}
 			if m.run.lives() {
 				m.run.stop()

@@ -36,7 +36,10 @@ func TestMain(m *testing.M) {
 		debug.SetGCPercent(400)
 	}
 	offers = must(etcd.OpenOffers(context.Background(), etcd.BuiltInSpec, "", nil))
-	scratch = must(os.MkdirTemp(inMemory(), "quorate-agents"))
+	var err error
+	if scratch, err = os.MkdirTemp(inMemory(), "quorate-agents"); err != nil {
+		scratch = must(os.MkdirTemp("", "quorate-agents"))
+	}
 	defer os.RemoveAll(scratch)
 	m.Run()
 }

@@ -131,7 +131,7 @@ func (r *run) main(ctx context.Context) {
 
 func (r *run) serve(ctx context.Context, a *agent.Agent) error {
 	api, stop := context.WithCancel(context.Background())
-	defer stop()
+	defer time.AfterFunc(time.Second, stop) // the agent lets its handlers finish for that long
 	return a.Run(ctx, &listener{run: r, closed: make(chan struct{}), opened: func() {
 		r.m.w.with(func() { r.agent, r.api, r.apiCtx = a, control.Handler(a), api })
 	}})

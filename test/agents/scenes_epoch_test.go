@@ -26,6 +26,8 @@ func TestEpochs(t *testing.T) {
 			w.unmount(ms...)
 			w.boot(ms...)
 			w.pass(15 * time.Second)
+			w.cutStores(fails, ms...) // whatever serves now has writes that are not stored
+			w.pass(3 * time.Second)
 			w.mount(ms...)
 		}},
 		{name: "namespace restored", epochs: 1, play: func(w *world, ms []*machine) {

@@ -51,6 +51,7 @@ func (w *world) bootUnrelated(rewound bool) *machine {
 	m := w.bootGroup(group{config: config{size: 1, store: own, foundingWait: w.production.foundingWait}, prefix: "u", role: unrelated}, 1)[0]
 	if x := w.writeThrough(m); rewound {
 		w.awaitStored(x, own)
+		x = w.writeThrough(m) // the first snapshot may be later than the first write
 		w.await(time.Minute, "the other cluster is rewound", func() bool { return w.rewind(m, x.revision) == nil })
 	}
 	return m
