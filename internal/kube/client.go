@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
@@ -20,7 +21,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/rest"
+
+	"github.com/quorate/quorate/internal/sys/redial"
 )
 
 // ErrNotFound means that the API server itself said that there is no such object.
@@ -80,8 +84,26 @@ func (c *Client) connect() (*rest.RESTClient, error) {
 	config.GroupVersion, config.NegotiatedSerializer = &v1, serializer.NewCodecFactory(scheme).WithoutConversion()
 	config.UserAgent, config.ContentType = "quorate", runtime.ContentTypeJSON
 	config.QPS = -1 // the callers pace themselves, and a veto must not queue behind discovery
-	c.rest, err = rest.RESTClientFor(config)
+	authenticated, err := rest.HTTPWrappersForConfig(config, transport(config))
+	if err != nil {
+		return nil, err
+	}
+	c.rest, err = rest.RESTClientForConfigAndClient(config, &http.Client{Transport: authenticated})
 	return c.rest, err
+}
+
+// transport uses new connections after a request hangs. client-go makes each of its transports,
+// and so still reloads the CA file.
+func transport(config *rest.Config) http.RoundTripper {
+	return redial.New(func(life context.Context) (http.RoundTripper, error) {
+		return rest.TransportFor(&rest.Config{
+			TLSClientConfig: config.TLSClientConfig,
+			Transport:       config.Transport,
+			Dial:            redial.Dialer(life, config.Dial),
+			// This is the default. Naming it keeps the transport out of client-go's global cache.
+			Proxy: utilnet.NewProxierWithNoProxyCIDR(http.ProxyFromEnvironment),
+		})
+	})
 }
 
 // Ref names an object, or without Name all objects of a resource.

@@ -15,6 +15,7 @@ import (
 	"gocloud.dev/gcerrors"
 
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/redial"
 )
 
 const (
@@ -41,6 +42,8 @@ type bucket struct {
 	vague bool
 	// sized says that a write allocates its whole buffer, 16 MiB unless it is told less.
 	sized bool
+	// transport is closed with the bucket. It is nil unless the store speaks HTTP.
+	transport *redial.Transport
 }
 
 func (b *bucket) create(ctx context.Context, key string, data []byte) error {
@@ -186,6 +189,9 @@ func (b *bucket) list(ctx context.Context, prefix, after string, page func([]Obj
 func (b *bucket) close() error {
 	if b.shared {
 		return nil
+	}
+	if b.transport != nil {
+		defer b.transport.Close()
 	}
 	return b.blob.Close()
 }

@@ -19,9 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"gocloud.dev/blob"
-	_ "gocloud.dev/blob/azureblob" // azblob://, for blob.OpenBucket: its opener finds the credentials
-	_ "gocloud.dev/blob/gcsblob"   // gs://, likewise
 	"gocloud.dev/blob/memblob"
 	"gocloud.dev/blob/s3blob"
 	"gocloud.dev/gcerrors"
@@ -40,8 +39,7 @@ func (at location) open(ctx context.Context, t *tally) (backend, error) {
 	case "gs":
 		return at.openGCS(ctx, t)
 	case "azblob":
-		b, err := blob.OpenBucket(ctx, at.url(at.query))
-		return &bucket{blob: b, tally: t, absent: azureAbsent}, err
+		return at.openAzure(ctx, t)
 	}
 	panic("scheme without a store: " + at.scheme)
 }
@@ -107,10 +105,12 @@ func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
 			return nil, err
 		}
 	}
+	transport := s3Transport(options.HTTPClient.(*awshttp.BuildableClient))
+	options.HTTPClient = smithyhttp.ClientDoFunc(transport.RoundTrip)
 	client = s3.New(options, at.tuneS3)
 	opener.Options.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
 	tuned, err := s3blob.OpenBucket(ctx, client, at.bucket, &opener.Options)
-	return &bucket{blob: tuned, tally: t, absent: s3Absent}, err
+	return &bucket{blob: tuned, tally: t, absent: s3Absent, transport: transport}, err
 }
 
 // findRegion looks in the environment, in AWS's own files, and on EC2.

@@ -3,12 +3,14 @@ package store
 import (
 	"cmp"
 	"context"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -16,6 +18,7 @@ import (
 	"github.com/aws/smithy-go/middleware"
 
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
+	"github.com/quorate/quorate/internal/sys/redial"
 )
 
 // abortLimit is how long the abort of a multipart upload may take.
@@ -41,6 +44,20 @@ func (at location) tuneS3(o *s3.Options) {
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 	}
 }
+
+// s3Transport sends requests through copies of the SDK's HTTP client, which has the CA bundle,
+// the proxy and the rules for redirects.
+func s3Transport(model *awshttp.BuildableClient) *redial.Transport {
+	return redial.New(func(life context.Context) (http.RoundTripper, error) {
+		return s3Sender{model.WithTransportOptions(func(t *http.Transport) {
+			t.DialContext = redial.Dialer(life, t.DialContext)
+		})}, nil
+	})
+}
+
+type s3Sender struct{ client aws.HTTPClient }
+
+func (s s3Sender) RoundTrip(r *http.Request) (*http.Response, error) { return s.client.Do(r) }
 
 // credentialsS3 finds the credentials as gocloud.dev does. Its clients for them take no logger,
 // and write plain text to standard error, for example when they fall back to IMDSv1.
