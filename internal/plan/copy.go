@@ -179,11 +179,7 @@ func AsTakenOver(o Observation, l Ledger) (_ Observation, lost []string) {
 	l.Ready, l.Mark = cluster.Known(cluster.ReadyMark{}), cluster.Known(cluster.StartedMark{DiskID: "not known"})
 	l.Roll, l.Verdict = cluster.Absent[cluster.Roll](), cluster.Absent[cluster.Verdict]()
 	o.Ledger, o.Fence, o.Copy = l, Fence{}, Copy{Takeovers: o.Copy.Takeovers + 1}
-	for _, s := range suspects(o) {
-		if _, holds := holder(o, s); !holds {
-			lost = append(lost, s.Label())
-		}
-	}
+	lost = o.lastMembers().labels(func(m lastMember) bool { return !m.holds() })
 	slices.SortFunc(lost, cmp.Compare)
 	return o, lost
 }

@@ -145,16 +145,12 @@ func logSilence(o Observation) time.Duration {
 // a node must not take over during the cluster's next outage.
 func discredited(o Observation) bool {
 	return o.Disk.State == cluster.DiskEmpty && !o.toldWhatIsLost() &&
-		!slices.ContainsFunc(suspects(o), func(s suspect) bool { return listedTerminated(o, s.Member) })
+		!o.lastMembers().any(func(m lastMember) bool { return listedTerminated(o, m.Member) })
 }
 
 // cannotVeto returns the members that only the provider calls gone, if their silence proves nothing.
-func cannotVeto(o Observation) (names []string) {
-	for _, s := range suspects(o) {
-		if _, answers := ownWord(o, s); !answers {
-			names = append(names, s.Label())
-		}
-	}
+func cannotVeto(o Observation) []string {
+	names := o.lastMembers().labels(func(m lastMember) bool { return !m.responds })
 	if wouldHaveVetoed(o, names) {
 		return nil
 	}
@@ -188,21 +184,11 @@ func vetoers(o Observation, members []cluster.Member) (labels []string) {
 	return labels
 }
 
-// unheardMembers returns the last known members that do not answer with their data.
-func unheardMembers(o Observation) []suspect {
-	return slices.DeleteFunc(suspects(o), func(s suspect) bool {
-		return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == s.Name && holdsLog(o, r.Disk) })
-	})
-}
-
 // goneMembers returns what a claim lists: the members that count as lost without an operator's word.
-func goneMembers(o Observation) (labels []string) {
-	for _, s := range unheardMembers(o) {
-		if provenLost(o, s) && !namedLost(o, s) {
-			labels = append(labels, s.Label())
-		}
-	}
-	return labels
+func goneMembers(o Observation) []string {
+	return o.lastMembers().labels(func(m lastMember) bool {
+		return m.lost() && !m.givenUp && !slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == m.Name && holdsLog(o, r.Disk) })
+	})
 }
 
 // maxFormer bounds the addresses that agents keep calling, over many recoveries.
@@ -211,9 +197,9 @@ const maxFormer = 12
 // formerMembers returns the peer URLs at which the ending epoch or an earlier one may still be
 // running, the most recent first.
 func formerMembers(o Observation) (urls []string) {
-	for _, s := range suspects(o) {
-		if _, answers := ownWord(o, s); !answers {
-			urls = append(urls, s.PeerURLs...)
+	for _, m := range o.lastMembers() {
+		if !m.responds {
+			urls = append(urls, m.PeerURLs...)
 		}
 	}
 	for _, u := range o.Ledger.Charter.Value().Former {

@@ -60,8 +60,9 @@ type Observation struct {
 	Machines    Machines                    `json:"machines,omitzero"`
 	Care        Care                        `json:"care,omitzero"`
 
-	// answered caches answers during one call into this package. See withAnswers.
+	// answered and table are caches for one call into this package. See withAnswers.
 	answered []cluster.Report
+	table    *lastMembers
 }
 
 // Settings are the operator's wishes.
@@ -270,7 +271,7 @@ func (o Observation) me() cluster.Report {
 // withAnswers returns o with answers worked out once, which a decision asks for dozens of times.
 // Call it again after changing a fact.
 func (o Observation) withAnswers() Observation {
-	o.answered = o.collectAnswers()
+	o.answered, o.table = o.collectAnswers(), new(lastMembers)
 	return o
 }
 

@@ -85,14 +85,14 @@ type voterDisks struct {
 // too. The result may hold a start back, but must never justify a recovery.
 func withLedgerFromDisks(o Observation) Observation {
 	if o.Disk.Epoch() > o.epoch() {
-		o.Ledger = Ledger{Charter: cluster.Known(o.Disk.Stamp.Charter)}
+		o.Ledger, o.table = Ledger{Charter: cluster.Known(o.Disk.Stamp.Charter)}, nil
 	}
 	if o.Ledger.Checkpoint.Unknown() {
 		members := newestHolder(o).Disk.Members
 		if len(members) == 0 { // an earlier release does not report them
 			members = o.Disk.Members
 		}
-		o.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Members: members})
+		o.Ledger.Checkpoint, o.table = cluster.Known(cluster.Checkpoint{Members: members}), nil
 	}
 	return o
 }
@@ -100,28 +100,26 @@ func withLedgerFromDisks(o Observation) Observation {
 func sortVoters(o Observation) (v voterDisks) {
 	o = withLedgerFromDisks(o)
 	var eligible []cluster.Report // are behind, but may lead if no disk is current
-	committed, voters, led := knownCommit(o), 0, 0
-	for _, s := range suspects(o) {
-		r, holds := holder(o, s)
-		if s.Learner || r.Disk.Removed {
+	voters, led := 0, 0
+	for _, m := range o.lastMembers() {
+		if m.vote != isVoter {
 			continue
 		}
 		voters++
-		switch {
-		case o.damageOf(s.Member) != "":
-		case holds && !r.Etcd.HasQuorum() && (r.Disk.OffHistory || r.Disk.Index < committed):
-			v.behind = append(v.behind, r)
-			if !r.Disk.OffHistory && !namedLost(o, s) {
-				eligible = append(eligible, r)
+		switch r := m.holder; m.disk {
+		case diskBehind:
+			v.behind = append(v.behind, *r)
+			if !r.Disk.OffHistory && !m.givenUp {
+				eligible = append(eligible, *r)
 			}
-		case holds && !namedLost(o, s):
+		case diskCurrent:
 			v.current = append(v.current, r.Name)
 			if r.Etcd.HasQuorum() {
 				led++
 			}
-		case !provenLost(o, s):
-			v.silent = append(v.silent, s.Label())
-			if slices.ContainsFunc(o.Strangers, s.Listens) {
+		case diskSilent:
+			v.silent = append(v.silent, m.Label())
+			if slices.ContainsFunc(o.Strangers, m.Listens) {
 				v.agentless++
 			}
 		}

@@ -57,11 +57,13 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	}
 	voters, lost, _, _ := census(o)
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
-	for _, x := range suspects(o) {
-		r, holds := holder(o, x)
-		answers := slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return x.Listens(r.PeerURL) })
-		s.Members = append(s.Members, Stake{Name: x.Label(), Answers: answers, Learner: x.Learner, Holds: holds && r.Disk.Damage == "", Damaged: o.damageOf(x.Member) != "", Lost: provenLost(o, x),
-			Term: r.Disk.Term, Index: r.Disk.Index, Revision: r.Etcd.Revision})
+	for _, m := range o.lastMembers() {
+		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost(),
+			Answers: slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
+		if r := m.holder; m.holds() {
+			stake.Holds, stake.Term, stake.Index, stake.Revision = r.Disk.Damage == "", r.Disk.Term, r.Disk.Index, r.Etcd.Revision
+		}
+		s.Members = append(s.Members, stake)
 	}
 	slices.SortStableFunc(s.Members, func(a, b Stake) int {
 		if b.behind(a) {

@@ -30,8 +30,8 @@ func WatchesLog(o Observation) bool { return wouldRecover(o) }
 // quorum, and that each of the rest answers with its data.
 func quorumDestroyed(o Observation) bool {
 	voters, left := 0, 0
-	for _, s := range suspects(o) {
-		_, holds := holder(o, s)
+	for _, s := range o.lastMembers() {
+		holds := s.holds()
 		if !holds && !destroyed(o, s) {
 			return false
 		}
@@ -49,10 +49,10 @@ func quorumDestroyed(o Observation) bool {
 // destroyed says that the member's machine is reported terminated, or reports an empty disk itself.
 // A machine that is merely absent from the list does not count. Nor does an empty disk while any
 // node has data: after a power failure, the other disks may only be mounted later than that one.
-func destroyed(o Observation, s suspect) bool {
+func destroyed(o Observation, s lastMember) bool {
 	v := o.View.Value()
 	return listedTerminated(o, s.Member) || v.Authoritative && slices.Contains(v.Terminated, s.Name) ||
-		wiped(o, s) && newestHolder(o).Name == ""
+		s.wiped() && newestHolder(o).Name == ""
 }
 
 func listedTerminated(o Observation, m cluster.Member) bool {
