@@ -77,16 +77,11 @@ func copiesDatabase(s plan.Step) bool {
 	return false
 }
 
-// actFresh is how old the facts of a decision may be when a step is taken that
-// others' votes depend on. A slow store, or a machine that was held up, may part
-// the two.
-const actFresh = 5 * time.Second
-
 var errNoEtcd = errors.New("the local etcd is not running")
 
 // timely fails for a step that changes the membership or the store's copy of
 // it, ends an etcd or a machine that may be a voter's, or begins a next epoch, when
-// what it was decided on is older than actFresh. Both clocks count: the monotonic one is not
+// what it was decided on is older than plan.ActFresh. Both clocks count: the monotonic one is not
 // set, the other one passes while a machine is suspended.
 func (a *Agent) timely(o plan.Observation, s plan.Step) error {
 	switch s := s.(type) {
@@ -99,7 +94,7 @@ func (a *Agent) timely(o plan.Observation, s plan.Step) error {
 		return nil
 	}
 	now := time.Now()
-	if age := max(now.Sub(o.Now), now.Round(0).Sub(o.Now.Round(0))); age > actFresh {
+	if age := max(now.Sub(o.Now), now.Round(0).Sub(o.Now.Round(0))); age > plan.ActFresh {
 		return fmt.Errorf("%w: observed %s ago", node.ErrStale, age.Round(time.Millisecond))
 	}
 	return nil
@@ -120,6 +115,9 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 	case plan.WriteCharter: // the charter, a start entry that any reader completes, or neither
 		return a.beginEpoch(ctx, s)
 	case plan.RewriteCharter: // charters before it, by which nobody founds
+		if err := a.checkPermit(ctx, s.Permit, false); err != nil {
+			return err
+		}
 		return a.book.RewriteCharter(ctx, s.Charter)
 	case plan.GrantCharter: // the grant, or none
 		return a.book.Grant(s.Charter)
@@ -159,7 +157,8 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 	case plan.WriteReadyMark: // the mark, or none
 		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: s.At})
 	case plan.WriteCheckpoint: // the old list or the new
-		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Term: s.Term, By: a.node.Name, At: s.At})
+		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Site: s.Site, Volumes: s.Volumes,
+			Term: s.Term, By: a.node.Name, At: s.At})
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves
@@ -196,26 +195,6 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 		return nil
 	}
 	return a.changeMembership(ctx, a.etcd.Client(), s)
-}
-
-// beginEpoch checks the store once more, ends the current epoch unless a veto comes first, and
-// writes the bootstrap record.
-func (a *Agent) beginEpoch(ctx context.Context, s plan.WriteCharter) error {
-	if !s.Ledger.Verdict.Value().OverrideVeto {
-		if err := a.stored.Unchanged(ctx, s.Ledger, s.Charter); err != nil {
-			return err
-		}
-	}
-	if err := a.book.Unchanged(ctx, s.Ledger, s.Charter); err != nil {
-		return err
-	}
-	if err := a.stores.Unchanged(ctx, s.Charter); err != nil {
-		return err
-	}
-	if err := a.fence.Start(ctx, s.Fence, s.Charter); err != nil {
-		return err
-	}
-	return a.book.WriteCharter(ctx, s.Charter)
 }
 
 // changeMembership takes the steps that etcd itself carries out: each is one
@@ -260,6 +239,9 @@ func (a *Agent) noteTransfer(d plan.Decision, err error) {
 
 // start starts etcd. A joining node first checks that the members list its entry.
 func (a *Agent) start(ctx context.Context, s plan.StartEtcd) error {
+	if err := a.checkPermit(ctx, s.Permit, false); err != nil {
+		return err
+	}
 	if s.State == etcd.StateExisting {
 		if err := a.members.Vouched(ctx, s); err != nil {
 			return err

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/agent/takeover"
+	"github.com/quorate/quorate/internal/agent/volume"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -41,6 +42,7 @@ type Agent struct {
 	fence    *fence.Both
 	stores   *takeover.Watch
 	losses   *losses.Losses
+	volume   *volume.Watch
 	etcd     *supervisor.Supervisor
 	gossip   *gossip.Gossip
 	members  *members.Members
@@ -55,7 +57,6 @@ type Agent struct {
 
 	policy  pki.Policy
 	metrics *metrics
-	unlock  func() // releases the data directory
 
 	orders orders
 
@@ -104,7 +105,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 	_ = srv.Close()
 	a.node.Work.Wait()
 	a.recovery.Close()
-	a.unlock()
+	a.volume.Unlock()
 	return err
 }
 
@@ -113,6 +114,9 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 	defer context.AfterFunc(a.stores.Swapped(), interrupt)()
 	for {
 		progress, failed := a.round(steps, true)
+		if a.volume.Replaced() {
+			return a.leaveHiddenDisk(work)
+		}
 		pace, wake := a.pace(), a.node.Woken()
 		switch {
 		case progress:
@@ -130,7 +134,7 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 			return err
 		case <-a.stores.Swapped().Done():
 			timer.Stop()
-			return ErrSwapped
+			return ErrRestart
 		case <-timer.C:
 		case <-wake:
 		case <-a.etcd.Done():
@@ -159,7 +163,7 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	if mayAct {
 		a.members.Nudge(ctx, o, a.etcd.Client())
 	}
-	if !mayAct || len(d.Steps) == 0 {
+	if !mayAct || len(d.Steps) == 0 || a.volume.Replaced() {
 		return false, false
 	}
 	err := a.act(ctx, o, d)
@@ -171,6 +175,19 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.said.setError(nil)
 	a.said.failed = nil
 	return true, false
+}
+
+// ErrRestart ends Run when the store and its copy have changed roles, or another disk has appeared.
+// The caller makes a new agent, which adopts an etcd that still runs.
+var ErrRestart = errors.New("the agent must start again")
+
+// leaveHiddenDisk stops an etcd whose files a volume has been mounted over.
+func (a *Agent) leaveHiddenDisk(ctx context.Context) error {
+	a.node.Log.Warn("a disk with data has appeared in the data directory; the agent starts again on it")
+	if proc := a.etcd.Process(); proc != nil && !a.node.Latest().Observation.Process.Foreign {
+		a.node.WarnOnce("could not stop etcd", proc.Stop(ctx))
+	}
+	return ErrRestart
 }
 
 // watchEpoch gives the fence the etcd that it may have to stop.

@@ -13,7 +13,7 @@ import (
 // store is, and so have the others, to hear of it.
 func TestDrainCountsFromItsJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := withBook(slowBook{takes: actFresh})
+		a := withBook(slowBook{takes: plan.ActFresh})
 		if err := a.act(t.Context(), plan.Observation{Now: time.Now()}, plan.Decision{Steps: []plan.Step{plan.DrainMember{ID: 2}}}); err != nil {
 			t.Fatal(err)
 		}

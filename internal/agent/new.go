@@ -24,11 +24,11 @@ import (
 	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/agent/takeover"
+	"github.com/quorate/quorate/internal/agent/volume"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -39,8 +39,7 @@ func New(opt Options, parts Parts) (*Agent, error) {
 		return nil, err
 	}
 	a := newAgent(opt, parts)
-	var err error
-	if a.unlock, err = lockDir(opt.DataDir); err != nil {
+	if err := a.volume.Lock(); err != nil {
 		return nil, err
 	}
 	if _, err := etcd.EnsureDiskID(opt.DataDir); err != nil {
@@ -89,7 +88,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 		a.book = state.NewLocal(n, reports)
 	}
 	fenced.Book = a.book
-	a.losses = losses.New(n, lost)
+	a.losses, a.volume = losses.New(n, lost), volume.New(n, parts.Volumes)
 	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal, Lost: a.losses.Add})
 	a.fence = fence.NewBoth(n, fenced, secondFence(a.stores))
 	contents := storewatch.NewContents(n, vault, a.book)
@@ -97,7 +96,8 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.care = maintenance.New(n, a.members.Defragmented)
 	a.etcd = supervisor.New(n, supervisor.Parts{Launcher: parts.Launcher, Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
-		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents})
+		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents,
+		Lost: a.losses.Add})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
@@ -120,27 +120,13 @@ func secondFence(w *takeover.Watch) fence.Second {
 		StoreDown: w.Store.Down, CopyDown: w.CopyDown}
 }
 
-// lockDir makes sure that one agent works on a data directory. The lock ends
-// with the process.
-func lockDir(dir string) (unlock func(), err error) {
-	if err = os.MkdirAll(dir, 0o700); err == nil {
-		unlock, err = flock.Lock(filepath.Join(dir, "agent.lock"), flock.Create)
-	}
-	if errors.Is(err, flock.ErrHeld) {
-		return nil, fmt.Errorf("data-dir: another agent is using %s", dir)
-	} else if err != nil {
-		return nil, fmt.Errorf("data-dir: %w", err)
-	}
-	return unlock, nil
-}
-
 // checkFormats refuses a data directory with state in a newer format. It runs before the
 // agent writes anything, because most readers replace a file that they cannot parse.
 // Other read errors are left to those readers.
 func checkFormats(opt Options) error {
 	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
 	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles,
-		fence.StateFiles, losses.StateFiles, takeover.StateFiles) {
+		fence.StateFiles, losses.StateFiles, takeover.StateFiles, volume.StateFiles) {
 		paths = append(paths, filepath.Join(opt.DataDir, name))
 	}
 	for _, path := range paths {

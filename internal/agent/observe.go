@@ -13,7 +13,7 @@ import (
 // here, within a time limit; everything else was asked in the background, so
 // that a black-holed peer or store delays no round:
 //
-//	disk, process    read here; an error makes the disk unread
+//	disk, process    read here; an error or a volume that is not mounted makes the disk unread
 //	removed          read here while no etcd holds the database; an error says nothing
 //	offers, v2       found in the background; v2 content that is unread is said to be
 //	authorities      their files are read here; half-written ones have not changed; changed ones are tried on the voters
@@ -50,8 +50,9 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 	tipRead := a.backups.TipRead() // first, so that the facts read after it include its result
 	heard := a.gossip.Observe(o)
-	o.View, o.Reports, o.Ledger = heard.View, heard.Reports, heard.Ledger
+	o.View, o.Reports, o.Ledger = heard.View, heard.Reports, plan.Screen(heard.Ledger, o.Disk)
 	o.Strangers, o.Untried, o.Others, o.Distrusted = heard.Strangers, heard.Untried, heard.Others, heard.Distrusted
+	o.Disk = a.volume.Observe(o)
 	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || heard.Surveying)
 	return o
 }
@@ -60,7 +61,7 @@ func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
 	fenced := a.fence.Observe(o)
-	o.Fence, o.Successor, o.ToldOver = fenced.Claims, fenced.Successor, fenced.ToldOver
+	o.Fence, o.Sight, o.Successor, o.ToldOver = fenced.Claims, fenced.Sight, fenced.Successor, fenced.ToldOver
 	if o.Copy = a.stores.Observe(o); o.Copy.Configured {
 		o.Copy.Claims, o.Copy.Failing = fenced.CopyClaims, cmp.Or(o.Copy.Failing, fenced.CopyUnwritable)
 	}

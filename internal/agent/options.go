@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/agent/takeover"
+	"github.com/quorate/quorate/internal/agent/volume"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
@@ -80,11 +81,12 @@ type Parts struct {
 	// MayBootstrap is the last check before a first bootstrap without data; nil: none.
 	MayBootstrap func(context.Context) error
 
-	// These reach other processes. Each that is nil uses the operating system's.
+	// These reach other processes and the mounts. Each that is nil uses the operating system's.
 	Launcher    Launcher
 	Builder     Builder
 	Nominate    Nominator
 	StartHolder HolderStarter
+	Volumes     VolumeProbe
 }
 
 // The types of Parts. The components that use them document them.
@@ -106,6 +108,7 @@ type (
 	Builder       = recovery.Builder
 	Nominator     = failover.Nominator
 	HolderStarter = handover.HolderStarter
+	VolumeProbe   = volume.Probe
 )
 
 // What other commands read without a running agent.

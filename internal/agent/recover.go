@@ -161,6 +161,9 @@ func Misnamed(o plan.Observation, q control.RecoverRequest) error {
 }
 
 func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverRequest) error {
+	if why := o.Ledger.Foreign; why != "" {
+		return fmt.Errorf("%w: %s: check --store and --data-dir", control.ErrRefused, why)
+	}
 	if !o.Ledger.Charter.Known() {
 		return fmt.Errorf("%w: no bootstrap record is known, so there is nothing to recover", control.ErrRefused)
 	}
@@ -170,7 +173,7 @@ func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverReq
 	epoch := o.Ledger.Charter.Value().Epoch
 	for _, r := range reports {
 		for _, lost := range q.Lost {
-			if (r.Name == lost || cluster.SameURL(r.PeerURL, lost)) && !plan.Scattered(o) && r.Disk.Damage == "" && r.Disk.State == cluster.DiskData && r.Disk.Epoch() == epoch {
+			if (r.Name == lost || cluster.SameURL(r.PeerURL, lost)) && r.Disk.Damage == "" && plan.HoldsEpoch(o, r.Disk) && !plan.MayNameHolders(o) {
 				return fmt.Errorf("%w: %s is responding and holds data of epoch %d", control.ErrRefused, lost, epoch)
 			}
 		}

@@ -151,7 +151,7 @@ func (n *rigNode) startWith(change func(*Agent)) {
 func (r *rig) joiner(host string) *Agent {
 	r.t.Helper()
 	a := r.agentOf("j", host, io.Discard)
-	r.t.Cleanup(func() { a.unlock() })
+	r.t.Cleanup(func() { a.volume.Unlock() })
 	return a
 }
 

@@ -35,7 +35,7 @@ func TestSeedFromSurvivorEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := r.agentOf("a", n.host, io.Discard)
-	defer a.unlock()
+	defer a.volume.Unlock()
 	var err error
 	if a.etcd.Offers, err = etcd.OpenOffers(t.Context(), hangs, r.dir, nil); err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -13,11 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-// ErrSwapped ends Run when the store and its copy have changed roles. etcd keeps running, and the
-// caller makes a new agent, which adopts it.
-var ErrSwapped = errors.New("the store and its copy have changed roles")
-
-// Continue takes over what an agent that has ended with ErrSwapped knew of the stores. Call it before Run.
+// Continue takes over what an agent that has ended with ErrRestart knew of the stores. Call it before Run.
 func (a *Agent) Continue(before *Agent) {
 	if now, was := a.stores, before.stores; now.Copy != nil && now.Copy.String() == was.Store.String() {
 		now.Copy.Continue(was.Store)

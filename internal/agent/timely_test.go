@@ -65,7 +65,7 @@ func TestStaleFacts(t *testing.T) {
 		"condemn":  {plan.CondemnMachine{}}, // journalled
 		"recover":  {plan.WriteCharter{Charter: cluster.Charter{Epoch: 2}}},
 	} {
-		for takes, stale := range map[time.Duration]bool{0: false, actFresh: false, actFresh + time.Millisecond: true} {
+		for takes, stale := range map[time.Duration]bool{0: false, plan.ActFresh: false, plan.ActFresh + time.Millisecond: true} {
 			t.Run(name+" after "+takes.String(), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					a := withBook(slowBook{takes: takes})

@@ -27,7 +27,7 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 			}
 			before = a
 		})
-		if !errors.Is(err, agent.ErrSwapped) {
+		if !errors.Is(err, agent.ErrRestart) {
 			return err
 		}
 		c, _, _ = c.Reload()  // the next agent reports what is wrong with the file

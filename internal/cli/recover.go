@@ -149,6 +149,7 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 	if c.Empty && !any {
 		c.showPassed(out, s.Passed)
 	}
+	c.showFence(out, s)
 	fmt.Fprintf(out, "Then: %s\n", s.Then.Text())
 }
 

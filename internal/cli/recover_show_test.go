@@ -35,6 +35,9 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		"a backup and a log":   {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Backup: cluster.Known(withLog)}, []string{"the log stored after it up to term 2 index 90 (revision 80)", "what was written after the end of the log stored after the backup (revision 80) is gone"}, []string{"(revision 7) is gone"}},
 		"a backup is named":    {recoverCmd{Empty: true, Backup: b.Key}, plan.Stakes{}, []string{holds, givenUp, b.Key}, []string{loses}},
 		"a disk survives":      {recoverCmd{Empty: true}, plan.Stakes{Members: survivor}, nil, []string{holds, givenUp, loses}},
+		"members of 0.0.x":     {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: b, c may run quorate 0.0.x", "may serve on beside the new epoch"}, []string{"more to veto"}},
+		"a young claim":        {recoverCmd{}, plan.Stakes{Wait: 26 * time.Second}, []string{"up to 26s more to veto"}, []string{"WARNING"}},
+		"an override":          {recoverCmd{OverrideVeto: true}, plan.Stakes{Wait: time.Second}, nil, []string{"more to veto"}},
 		"it is not for empty":  {recoverCmd{Lost: []string{"d"}}, plan.Stakes{}, nil, []string{holds, givenUp, loses}},
 	} {
 		t.Run(name, func(t *testing.T) {

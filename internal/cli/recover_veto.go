@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -65,4 +66,14 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover clu
 	}
 	fmt.Fprintf(out, "VETO: %s. You override it: those members stop and move their data aside, so the cluster loses the writes that only they hold.\n", veto)
 	return nil
+}
+
+// showFence says whom the claim cannot reach, and for how long a veto can still stop the recovery.
+func (c *recoverCmd) showFence(out io.Writer, s plan.Stakes) {
+	if len(s.Deaf) > 0 {
+		fmt.Fprintf(out, "WARNING: %s may run quorate 0.0.x, which does not veto and may serve on beside the new epoch. Make sure that those machines are off.\n", strings.Join(s.Deaf, ", "))
+	}
+	if s.Wait > 0 && !c.OverrideVeto {
+		fmt.Fprintf(out, "The members have up to %s more to veto. A veto cancels this recovery.\n", max(s.Wait.Round(time.Second), time.Second))
+	}
 }

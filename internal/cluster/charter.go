@@ -88,6 +88,8 @@ type Charter struct {
 	Former []string `json:"former,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`
+	// Previous is the nonce of the record that this one follows. Empty: not recorded.
+	Previous string `json:"previous,omitempty"`
 	// EtcdFlags are the adopted etcd's flags that suit any member. Each epoch inherits them.
 	EtcdFlags []string `json:"etcd_flags,omitempty"`
 }
@@ -110,10 +112,10 @@ const adoptedIdentity = "etcd "
 // Adopted reports that quorate adopted the cluster, in this epoch or an earlier one.
 func (c Charter) Adopted() bool { return strings.HasPrefix(c.Identity(), adoptedIdentity) }
 
-// After is the charter with the lineage and flags of the one that was in force before it:
-// an older agent that writes it, or passes it on, leaves that out.
+// After returns the record with the lineage, takeovers and flags of the one before it. An older
+// agent that writes it, or passes it on, leaves them out.
 func (c Charter) After(last Charter) Charter {
-	c.Lineage = cmp.Or(c.Lineage, last.Identity())
+	c.Lineage, c.Takeovers = cmp.Or(c.Lineage, last.Identity()), max(c.Takeovers, last.Takeovers)
 	if c.EtcdFlags == nil {
 		c.EtcdFlags = last.EtcdFlags
 	}
@@ -176,6 +178,10 @@ type Checkpoint struct {
 	At      time.Time `json:"at"`
 	// Copied marks the list in a second store. It may be out of date, and so may the backups beside it.
 	Copied bool `json:"copied,omitempty"`
+	// Site is the View.Site in which the members run.
+	Site string `json:"site,omitempty"`
+	// Volumes are, by member, the data directories that have a mount of their own.
+	Volumes map[string]Volume `json:"volumes,omitempty"`
 }
 
 // Lock is the maintenance lock: while it is held, housekeeping rests.

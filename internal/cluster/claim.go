@@ -21,6 +21,8 @@ type ClaimEntry struct {
 	By     string    `json:"by"`
 	At     time.Time `json:"at"` // the writer's clock; for people only
 	Nonce  string    `json:"nonce"`
+	// Identity is the Charter.Identity of a veto's author. Empty: not known.
+	Identity string `json:"identity,omitempty"`
 	// Gone lists the members that a claim takes for lost although no operator has named them.
 	Gone []string `json:"gone,omitempty"`
 	// Quorum says that the author of a veto did a linearizable read after it saw the claim.
@@ -41,4 +43,5 @@ type Successor struct {
 	By       string `json:"by"`
 	// Takeovers is that record's. It tells which of two stores holds the record.
 	Takeovers uint64 `json:"takeovers,omitempty"`
+	Previous  string `json:"previous,omitempty"` // Charter.Previous
 }

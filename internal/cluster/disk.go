@@ -50,6 +50,11 @@ type Disk struct {
 	// any more. Not looked at while etcd runs.
 	Removed bool `json:"removed,omitempty"`
 
+	// Volume is where the data lies.
+	Volume Volume `json:"volume,omitzero"`
+	// Copied says that the files are copies of those on which this member last had quorum.
+	Copied bool `json:"copied,omitempty"`
+
 	// Aside are the names of what was set aside beside the data directory: its label,
 	// such as epoch-1, and when. Nothing deletes it.
 	Aside []string `json:"aside,omitempty"`

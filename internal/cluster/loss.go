@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -11,7 +12,7 @@ import (
 type Loss struct {
 	Node string `json:"node"`
 	Path string `json:"path"` // of the data on that node
-	// InStore says that the writes are in the store that a takeover has replaced. Path is its URL.
+	// InStore says that the writes are in a store. Path is its URL, or an abandoned history as --at names it.
 	InStore bool `json:"in_store,omitempty"`
 	// Epoch is that of the data, and MissingIn the epoch that lacks the writes.
 	Epoch     Epoch `json:"epoch"`
@@ -24,6 +25,14 @@ type Loss struct {
 	Uncertain      bool      `json:"uncertain,omitempty"`
 	At             time.Time `json:"at"`
 	AcknowledgedBy string    `json:"acknowledged_by,omitempty"`
+}
+
+const historyPrefix = "history="
+
+// AbandonedHistory returns the loss of a stored history that the epoch's members no longer continue.
+// Where the two diverge is not known.
+func AbandonedHistory(e Epoch, h History, now time.Time) Loss {
+	return Loss{InStore: true, Path: fmt.Sprint(historyPrefix, e, "/", h), Epoch: e, MissingIn: e, FirstRevision: 1, Uncertain: true, At: now.UTC()}
 }
 
 // Same reports that both describe the same quarantined data.
@@ -41,8 +50,11 @@ func (l Loss) String() string {
 	} else if l.LastRevision == 0 {
 		what = fmt.Sprint("revisions from ", l.FirstRevision)
 	}
+	if l.InStore && strings.HasPrefix(l.Path, historyPrefix) {
+		return fmt.Sprintf("the cluster continues from reverted disks, and the store %s writes that it lacks; `quorate rewind --at %s` returns to them", holds, l.Path)
+	}
 	if l.InStore {
-		return fmt.Sprintf("the former store %s writes that epoch %d lacks: %s of epoch %d, in %s until they are pruned", holds, l.MissingIn, what, l.Epoch, l.Path)
+		return fmt.Sprintf("the second store %s writes that epoch %d lacks: %s of epoch %d, in %s until they are pruned", holds, l.MissingIn, what, l.Epoch, l.Path)
 	}
 	return fmt.Sprintf("quarantined data on %s %s writes that epoch %d lacks: %s of epoch %d, in %s", l.Node, holds, l.MissingIn, what, l.Epoch, l.Path)
 }

@@ -116,6 +116,10 @@ type Report struct {
 
 	// Vetoes says that this agent answers claims on its epoch. Earlier releases do not.
 	Vetoes bool `json:"vetoes,omitempty"`
+	// Stranger says that this node has seen the cluster alive against its discovery provider's word.
+	Stranger bool `json:"stranger,omitempty"`
+	// Volumes is the stored member list's, from the leader's agent.
+	Volumes map[string]Volume `json:"volumes,omitempty"`
 	// Successor passes on what another agent said about a later epoch, while the store is unread.
 	Successor Successor `json:"successor,omitzero"`
 	// LedgerApart says that this node has a ledger, but no store.

@@ -11,7 +11,7 @@ const (
 	CodeQuorumLost      Code = "quorum_lost"      // fewer than a majority of the voters are healthy
 
 	// Degraded.
-	CodeWritesLost         Code = "writes_lost"          // quarantined data holds writes that the current epoch lacks
+	CodeWritesLost         Code = "writes_lost"          // quarantined data or an abandoned history holds writes that the cluster lacks
 	CodeNodeStalled        Code = "node_stalled"         // a node's disk hangs, or its agent is stuck
 	CodeVotersUnhealthy    Code = "voters_unhealthy"     // some voters are unhealthy
 	CodeAgentStarting      Code = "agent_starting"       // the agent that answers has not heard from the others yet

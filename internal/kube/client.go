@@ -185,6 +185,7 @@ func provesAbsence(err error, r Ref) bool {
 // Meta is an object's metadata.
 type Meta struct {
 	Name            string            `json:"name"`
+	UID             string            `json:"uid,omitempty"`
 	ResourceVersion string            `json:"resourceVersion,omitempty"`
 	Generation      int64             `json:"generation,omitempty"`
 	Labels          map[string]string `json:"labels,omitempty"`

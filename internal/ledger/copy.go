@@ -8,29 +8,51 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// takeoverKey is overwritten. Only its newest content matters, and both stores are read.
-const takeoverKey = "ledger/takeover.json"
+// A takeover is recorded in both stores, so that either tells which has the role. The keys differ,
+// because 0.1.0 takes any record under the first for a grant. Each is overwritten.
+const (
+	takeoverKey = "ledger/takeover.json"
+	yieldedKey  = "ledger/yielded.json"
+)
 
 // Takeover returns the record of the last takeover that made this the cluster's store, or ErrNone.
 func (l *Ledger) Takeover(ctx context.Context) (cluster.Takeover, error) {
-	t, err := read[cluster.Takeover](ctx, l, takeoverKey)
+	return l.readTakeover(ctx, takeoverKey)
+}
+
+// Yielded returns the record of the last takeover that made this the copy, or ErrNone.
+func (l *Ledger) Yielded(ctx context.Context) (cluster.Takeover, error) {
+	return l.readTakeover(ctx, yieldedKey)
+}
+
+// WriteTakeover makes this the cluster's store, for every agent that reads it and knows no higher
+// number. It is safe to repeat.
+func (l *Ledger) WriteTakeover(ctx context.Context, t cluster.Takeover) error {
+	return l.writeTakeover(ctx, takeoverKey, t)
+}
+
+// WriteYielded records a takeover that the other store already holds. It is safe to repeat.
+func (l *Ledger) WriteYielded(ctx context.Context, t cluster.Takeover) error {
+	return l.writeTakeover(ctx, yieldedKey, t)
+}
+
+func (l *Ledger) readTakeover(ctx context.Context, key string) (cluster.Takeover, error) {
+	t, err := read[cluster.Takeover](ctx, l, key)
 	if err != nil {
 		return cluster.Takeover{}, fmt.Errorf("reading the takeover record: %w", err)
 	}
 	return t, nil
 }
 
-// WriteTakeover makes this the cluster's store, for every agent that reads it and knows no higher
-// number. It is safe to repeat.
-func (l *Ledger) WriteTakeover(ctx context.Context, t cluster.Takeover) error {
-	there, err := l.Takeover(ctx)
+func (l *Ledger) writeTakeover(ctx context.Context, key string, t cluster.Takeover) error {
+	there, err := l.readTakeover(ctx, key)
 	if err == nil && there.Number >= t.Number || err != nil && !errors.Is(err, ErrNone) {
 		return err
 	}
 	t.At = stamp(t.At)
 	data, err := encode(t)
 	if err == nil {
-		err = l.store.Put(ctx, takeoverKey, data)
+		err = l.store.Put(ctx, key, data)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the takeover record: %w", err)

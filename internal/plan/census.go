@@ -74,7 +74,7 @@ func standingOf(r cluster.Report) int {
 // where quorate has not stamped it yet, as the adopted cluster's.
 func holdsEpoch(o Observation, d cluster.Disk) bool {
 	if d.Stamp != nil {
-		return d.Stamp.Epoch == o.epoch() && !overtaken(o, d)
+		return d.Stamp.Place().Compare(o.Ledger.Charter.Value().Place()) == cluster.Same
 	}
 	return d.ClusterID == o.Ledger.Charter.Value().Seed.ClusterID
 }
@@ -143,4 +143,9 @@ func holdsAnother(o Observation, peerURL string, id cluster.MemberID) bool {
 	return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool {
 		return cluster.SameURL(r.PeerURL, peerURL) && (r.Disk.State == cluster.DiskEmpty || r.Disk.State != cluster.DiskUnread && r.Disk.MemberID != id)
 	})
+}
+
+// HoldsEpoch reports that the disk has data of the current epoch.
+func HoldsEpoch(o Observation, d cluster.Disk) bool {
+	return d.State == cluster.DiskData && d.Stamp != nil && holdsEpoch(o, d)
 }

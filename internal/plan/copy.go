@@ -34,10 +34,10 @@ type Copy struct {
 	Backup cluster.Backup `json:"backup,omitzero"`
 }
 
-// Overtakes reports that an epoch, which began after so many takeovers, is unknown to the takeover
-// that this node follows. It began in the former store, and ends no other epoch.
-func (c Copy) Overtakes(e cluster.Epoch, takeovers uint64) bool {
-	return c.TakenAt > 0 && e > c.TakenAt && takeovers < c.Takeovers
+// Overtakes reports that an epoch is unknown to the takeover that this node follows. It began in
+// the former store, and ends no other epoch.
+func (c Copy) Overtakes(p cluster.Place) bool {
+	return c.TakenAt > 0 && p.Compare(cluster.Place{Takeovers: c.Takeovers, Epoch: c.TakenAt + 1}) == cluster.Overtaken
 }
 
 // NoTakeoverNeeded is why a takeover is refused while a quorum can return.
@@ -64,15 +64,26 @@ func copyObstacle(o Observation) (Decision, bool) {
 		return Decision{}, false
 	case c.Asking:
 		return wait("copy_unread"), true
-	case !o.Ledger.Charter.Known(), o.Ledger.Verdict.Value().OverrideVeto:
-		return Decision{}, false
 	}
-	inCopy := o
-	inCopy.Fence = c.Claims
-	if d, held := awaitSilence(inCopy); held {
-		return d, true
+	return laterInCopy(o)
+}
+
+// copyAhead returns the copy's epoch if that is later than the store's and the local data's, or 0.
+// Either the store has lost it, or a drill has written it.
+func copyAhead(o Observation) cluster.Epoch {
+	own, theirs := o.Ledger.Charter.Value().Place(), o.Copy.Charter.Value().Place()
+	if o.Disk.Epoch() > own.Epoch {
+		own = o.Disk.Stamp.Place()
 	}
-	return refuse("copy_unanswered", o.Ledger.Unpulled), o.Ledger.Unpulled != "" && !authorized
+	if own.Compare(theirs) != cluster.Earlier || o.Copy.Overtakes(theirs) {
+		return 0
+	}
+	return theirs.Epoch
+}
+
+func laterInCopy(o Observation) (Decision, bool) {
+	e := copyAhead(o)
+	return refuse("copy_has_later_epoch", "epoch ", e, ", begun by ", o.Copy.Charter.Value().By), e > 0
 }
 
 // tookOver reports that an operator has ordered a takeover, and that every discovered peer has been
@@ -85,12 +96,12 @@ func tookOver(o Observation) bool {
 // or that the copy had not heard of. Its number says nothing, because the takeover may use it again.
 func overtaken(o Observation, d cluster.Disk) bool {
 	s := d.Stamp
-	return s != nil && (Replaces(o.Ledger.Charter.Value(), s) || s.Epoch > o.epoch() && o.Copy.Overtakes(s.Epoch, s.Charter.Takeovers))
+	return s != nil && (replaces(o.Ledger.Charter.Value(), s) || s.Epoch > o.epoch() && o.Copy.Overtakes(s.Place()))
 }
 
-// Replaces reports that c followed a later takeover than the stamped epoch did, without coming after it.
-func Replaces(c cluster.Charter, s *cluster.Stamp) bool {
-	return s.Epoch >= c.Epoch && s.Charter.Takeovers < c.Takeovers
+// replaces reports that c has overtaken the stamped epoch.
+func replaces(c cluster.Charter, s *cluster.Stamp) bool {
+	return s.Place().Compare(c.Place()) == cluster.Overtaken
 }
 
 // heardOvertaken reports that another agent has data of an epoch that replaces the local data's.
@@ -103,17 +114,24 @@ func heardOvertaken(o Observation) bool {
 	}
 	return slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
 		theirs := r.Disk.Stamp
-		return theirs != nil && theirs.Charter.Identity() == s.Charter.Identity() && Replaces(theirs.Charter, s)
+		return theirs != nil && replaces(theirs.Charter, s)
 	})
 }
 
-// yieldToTakeover ends an overtaken epoch. Its data stays in place: lost writes are measured
-// against a later epoch, and there is none.
+// yieldToTakeover ends an overtaken epoch. Its data may be the best that is left, so it stays in
+// place until an operator decides to recover without it.
 func yieldToTakeover(o Observation) Decision {
-	if o.Process.Running && !o.Process.Foreign {
-		return do(VerbFence, "epoch_overtaken", []any{"epoch ", o.Disk.Epoch()}, StopEtcd{})
+	detail := []any{"epoch ", o.Disk.Epoch()}
+	switch known := o.Ledger.Charter.Known() && overtaken(o, o.Disk); {
+	case o.Process.Foreign:
+	case o.Process.Running:
+		return do(VerbFence, "epoch_overtaken", detail, StopEtcd{})
+	case known && o.toldWhatIsLost() && !o.Ledger.Verdict.Value().FromCopy:
+		return do(VerbFence, "epoch_overtaken", detail, SetDataAside{Label: aside(o.Disk.Epoch())})
+	case known && !o.quorumLives():
+		detail = append(detail, "; if the other is lost, ", recoverCommand(toGiveUp(o)), " quarantines this data and restores from the store")
 	}
-	return refuse("epoch_overtaken", "epoch ", o.Disk.Epoch())
+	return refuse("epoch_overtaken", detail...)
 }
 
 // backUpToCopy keeps the snapshots going while the store is down. The ledger may be unread then, so
@@ -139,21 +157,23 @@ func OwnCharter(o Observation) cluster.Charter {
 // BackupCharter returns the record of the epoch that backups are stored for. While the store is
 // unread, the copy vouches for the local data's.
 func BackupCharter(o Observation) cluster.Fact[cluster.Charter] {
-	if o.Ledger.Charter.Unknown() && o.Copy.Charter.Known() && o.Copy.Charter.Value().Nonce == OwnCharter(o).Nonce {
+	if o.Ledger.Charter.Unknown() && o.Ledger.Foreign == "" && o.Copy.Charter.Known() && o.Copy.Charter.Value().Nonce == OwnCharter(o).Nonce {
 		return o.Copy.Charter
 	}
 	return o.Ledger.Charter
 }
 
 // CopyConflict says why a store whose newest bootstrap record is theirs must not be used as the copy
-// of a cluster whose record is own, or returns "".
+// of a cluster whose record is own, or returns "". takeovers is the newest that this node follows.
 func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
-	switch ours, other := own.Identity(), theirs.Identity(); {
+	next := cluster.Place{Takeovers: takeovers, Epoch: own.Epoch + 1}
+	switch order := theirs.Place().Compare(own.Place()); {
 	case own.Epoch == 0:
-	case ours != "" && other != "" && ours != other:
-		return "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/backup/second-store.md"
-	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, theirs.Epoch > own.Epoch && theirs.Takeovers < takeovers:
-		return fmt.Sprintf("it holds another epoch %d, which %s began; save what you need from it, and empty it", theirs.Epoch, theirs.By)
+	case order == cluster.AnotherCluster:
+		return "it holds " + describeEpoch(theirs) + ", but this is " + describeEpoch(own) +
+			"; its backups may be the ones that you need, so use another --backup-copy, or see docs/backup/second-store.md"
+	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, order == cluster.Rival, theirs.Place().Compare(next) == cluster.Overtaken:
+		return fmt.Sprintf("it holds another epoch %d, which %s began and whose writes may be nowhere else; use another --backup-copy", theirs.Epoch, theirs.By)
 	}
 	return ""
 }

@@ -65,6 +65,7 @@ func TestAsTakenOver(t *testing.T)    { checkAs(t, takenOverRows(), askTakenOver
 
 func copyGateRows() map[string]row {
 	const survives, bootstraps = "recover_from_survivor: WriteCharter{2 survivor a}", "bootstrap_new: WriteCharter{1 empty a+b+c}"
+	const voided, resumes = "authorization_vetoed: LapseVerdict{by }", "data_usable: StartEtcd{resume}"
 	survivor := func(opts ...opt) Observation { return leftover(peers("a"), withCopy, and(opts...)) }
 	first := func(opts ...opt) Observation {
 		return see(empty("b", "c"), withCopy, noClaim, inCopy(noClaim), and(opts...))
@@ -73,14 +74,21 @@ func copyGateRows() map[string]row {
 	return map[string]row{
 		"both stores are silent":           {survivor(), survives},
 		"no claim in the copy":             {survivor(inCopy(noClaim)), "claim_pending"},
-		"a young claim in the copy":        {survivor(inCopy(openFor(ClaimSilence - 1))), "claim_pending"},
+		"a young claim in the copy":        {survivor(inCopy(openFor(29 * time.Second))), "claim_pending"},
 		"no claim in the store":            {survivor(noClaim), "claim_pending"},
 		"a veto in the copy":               {survivor(inCopy(isVetoed(quorum))), "recovery_vetoed"},
-		"an operator against that veto":    {survivor(inCopy(isVetoed(quorum)), named), "recovery_vetoed"},
+		"an operator against that veto":    {survivor(inCopy(isVetoed(quorum)), named), voided},
+		"the copy fails after it":          {survivor(inCopy(isVetoed(quorum)), named, copyFails), voided},
+		"the copy has a later epoch":       {survivor(named, copyHolds(charterOf(2, "x"))), "copy_has_later_epoch"},
+		"one that a takeover left behind":  {survivor(copyHolds(charterOf(2, "x")), second(func(c *Copy) { c.Takeovers, c.TakenAt = 1, 1 })), survives},
+		"a cold start beside it":           {ended(data(1), withCopy, copyHolds(charterOf(2, "x"))), "copy_has_later_epoch"},
+		"etcd has only crashed":            {ended(data(1), withCopy, copyHolds(charterOf(2, "x")), func(o *Observation) { o.Sight.Seen = true }), resumes},
+		"the others serve":                 {ended(data(1), withCopy, copyHolds(charterOf(2, "x")), leads("b", voters("a", "b", "c")...)), resumes},
+		"the data has that epoch too":      {ended(data(2), withCopy, copyHolds(charterOf(2, "x"))), resumes},
 		"an operator overrides it":         {survivor(inCopy(isVetoed(quorum)), named, overridden), survives},
 		"the copy fails":                   {survivor(copyFails), "copy_unanswered"},
 		"an operator does without it":      {survivor(copyFails, copyUnread, inCopy(noClaim), named), survives},
-		"but not against a store's veto":   {survivor(copyFails, named, isVetoed(quorum)), "recovery_vetoed"},
+		"but not against a store's veto":   {survivor(copyFails, named, isVetoed(quorum)), voided},
 		"an expired authorization":         {survivor(copyFails, lapsed), "copy_unanswered"},
 		"the copy is unread":               {survivor(copyUnread), "copy_unread"},
 		"an override waits for that too":   {survivor(copyUnread, named, overridden), "copy_unread"},
@@ -104,9 +112,12 @@ func copyGateRows() map[string]row {
 
 func copyDetailRows() map[string]row {
 	return map[string]row{
-		"the copy fails":     {fresh(withCopy, copyFails), "503"},
-		"the pull failed":    {fresh(withCopy, unpulled), "timeout"},
-		"it holds a cluster": {see(empty("b", "c"), withCopy, copyHolds(charterOf(3, "x"))), "epoch 3"},
+		"the copy fails":               {fresh(withCopy, copyFails), "503"},
+		"the pull failed":              {fresh(withCopy, unpulled), "timeout"},
+		"an overtaken epoch":           {see(data(2), charter(2, "d"), afterTakeovers(1)), "epoch 2; if the other is lost, `quorate recover --lost d` quarantines this data and restores from the store"},
+		"the other serves":             {see(data(2), charter(2, "d"), afterTakeovers(1), leads("d", voter("d"))), "epoch 2"},
+		"the other's ledger is unread": {see(data(2), storeDown, second(func(c *Copy) { c.Takeovers, c.TakenAt = 1, 1 })), "epoch 2"},
+		"it holds a cluster":           {see(empty("b", "c"), withCopy, copyHolds(charterOf(3, "x"))), "epoch 3"},
 	}
 }
 
@@ -132,7 +143,7 @@ func takeoverRows() map[string]row {
 		"another authorization does not":       {ordered(lost("b", "c")), "etcd_not_ready"},
 		"the peers are being asked":            {ordered(func(o *Observation) { o.Process.Surveying = true }), "etcd_not_ready"},
 		"one peer has not been asked":          {ordered(untried("d")), "etcd_not_ready"},
-		"a quorum vetoes after the takeover":   {ordered(isVetoed(vetoBy("b", true))), "recovery_vetoed"},
+		"a quorum vetoes after the takeover":   {ordered(isVetoed(vetoBy("b", true))), "authorization_vetoed: LapseVerdict{by }"},
 		"standby machines restore at once":     {fresh(justStarted, copiedList, lost("a", "b", "c"), fromCopy), "all_disks_lost: WriteCharter{2 backup d+e+f}"},
 		"data waits for the copy's first read": {restarted(copyUnread), "epoch_check"},
 		"but not for long":                     {ended(data(1), withCopy, copyUnread), resumes},
@@ -157,13 +168,16 @@ func takeoverRows() map[string]row {
 		"an overtaken epoch is not a later one": {serving(unknownCharter, disk(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 1 }),
 			says("d", func(r *cluster.Report) { r.Successor = cluster.Successor{Identity: "e1", Epoch: 2, By: "d"} })), serves},
 
-		"an overtaken epoch stops":        {replaced(data(2), following), "epoch_overtaken: StopEtcd{}"},
-		"its data stays in place":         {replaced(data(2)), "epoch_overtaken"},
-		"so does that of a later epoch":   {replaced(data(3)), "epoch_overtaken"},
-		"an unmanaged etcd keeps running": {replaced(data(2), foreign), "epoch_overtaken"},
-		"the epoch that was taken over":   {replaced(data(1)), "epoch_superseded: SetDataAside{epoch-1}"},
-		"the takeover's own epoch":        {replaced(data(2), disk(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 1 })), resumes},
-		"stores swapped during the epoch": {ended(data(1), withCopy, second(func(c *Copy) { c.Takeovers = 1 })), resumes},
+		"an overtaken epoch stops":         {replaced(data(2), following), "epoch_overtaken: StopEtcd{}"},
+		"its data stays in place":          {replaced(data(2)), "epoch_overtaken"},
+		"also at the takeover's own order": {replaced(data(2), lost("d"), fromCopy), "epoch_overtaken"},
+		"until an operator recovers":       {replaced(data(2), lost("d")), "epoch_overtaken: SetDataAside{epoch-2}"},
+		"but not on another agent's word":  {ended(data(1), withCopy, copyFails, rival(same), lost("b")), "epoch_overtaken"},
+		"so does that of a later epoch":    {replaced(data(3)), "epoch_overtaken"},
+		"an unmanaged etcd keeps running":  {replaced(data(2), foreign), "epoch_overtaken"},
+		"the epoch that was taken over":    {replaced(data(1)), "epoch_superseded: SetDataAside{epoch-1}"},
+		"the takeover's own epoch":         {replaced(data(2), disk(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 1 })), resumes},
+		"stores swapped during the epoch":  {ended(data(1), withCopy, second(func(c *Copy) { c.Takeovers = 1 })), resumes},
 		"an overtaken log is not the restore source": {leftover(peers("a", "b"), afterTakeovers(1), disk(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 1 }),
 			holds("b", 1, 9, 900), lost("b", "c")), survives},
 	}
@@ -234,7 +248,7 @@ func copyConflictRows() map[string]row {
 		return see(copyHolds(theirs), func(o *Observation) { o.Ledger.Charter, o.Copy.Takeovers = cluster.Known(own), own.Takeovers })
 	}
 	another := func(e int) string {
-		return fmt.Sprintf("it holds another epoch %d, which b began; save what you need from it, and empty it", e)
+		return fmt.Sprintf("it holds another epoch %d, which b began and whose writes may be nowhere else; use another --backup-copy", e)
 	}
 	own := record(2, "n2", "n1", 1)
 	return map[string]row{
@@ -244,8 +258,9 @@ func copyConflictRows() map[string]row {
 		"a later epoch":                {both(own, record(3, "n3", "n1", 1)), ""},
 		"no record of our own":         {both(record(0, "", "", 1), record(1, "x", "", 0)), ""},
 		"our record has no lineage":    {both(record(2, "n2", "", 0), record(1, "n1", "", 0)), ""},
-		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds another cluster of the same name, whose backups may be the ones that you need; use another --backup-copy, or see docs/backup/second-store.md"},
+		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds epoch 1 of cluster x with token , but this is epoch 2 of cluster n1 with token ; its backups may be the ones that you need, so use another --backup-copy, or see docs/backup/second-store.md"},
 		"another epoch of that number": {both(own, record(2, "x", "n1", 0)), another(2)},
+		"a rival's successor":          {both(own, cluster.Charter{Epoch: 3, Previous: "x", Takeovers: 1, By: "b"}), another(3)},
 		"an overtaken later epoch":     {both(own, record(3, "x", "n1", 0)), another(3)},
 	}
 }

@@ -56,7 +56,7 @@ func heldElsewhere(o Observation) bool {
 	}
 	return slices.ContainsFunc(intactDisks(o), func(r cluster.Report) bool {
 		// Damage shows only when etcd exits, so the other etcd must have run for a while.
-		tried := r.Etcd.Running && r.Crashes == 0 && r.At.Sub(r.Launched) >= o.Settings.FoundingWait
+		tried := r.Etcd.Running && r.Crashes == 0 && r.At.Sub(r.Launched) >= o.Settings.damageShows()
 		asNew := cmp.Or(cmp.Compare(r.Disk.Term, o.Disk.Term), cmp.Compare(r.Disk.Index, o.Disk.Index)) >= 0
 		return tried && (asNew || r.Disk.Commit >= o.Disk.LastWrite)
 	})

@@ -8,16 +8,16 @@ import (
 
 // Decide says what this node does next, and why.
 func Decide(o Observation) Decision {
+	o.Ledger = Screen(o.Ledger, o.Disk)
 	o = o.withAnswers()
 	d := withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
 	return WithStepData(o, d)
 }
 
-// decide is Decide but for our own machine's hook and an etcd that a roll broke. The order of the cases is the
-// safety argument: what is unread is not touched, nor what is another cluster's; data of an epoch that is over
-// is never served, nor is a clone or damaged data; what runs is left to run; data on disk comes before every
-// way to do without it; a living cluster is joined before anything is founded;
-// and founding comes last, behind a ledger that is proven empty.
+// decide chooses what to do; guardEpoch then decides whether a choice may leave the stored history.
+// The order of the cases matters. Nothing touches an unread disk or another cluster's data. Data of
+// an epoch that is over, a clone and damaged data are never served. A running etcd is left running.
+// Local data comes before every way to do without it, and a bootstrap or a recovery comes last.
 func decide(o Observation) Decision {
 	switch {
 	case o.Disk.CloneOf != "":
@@ -26,6 +26,8 @@ func decide(o Observation) Decision {
 		return wait("disk_unread", o.Disk.Detail)
 	case o.OfAnother():
 		return refuse("data_other_cluster", "the data directory says ", o.Disk.Stamp.Cluster, ", --cluster says ", o.Settings.Cluster)
+	case o.Ledger.Foreign != "" && !o.Process.Running:
+		return refuse("data_other_bootstrap", o.Ledger.Foreign)
 	case overtaken(o, o.Disk), heardOvertaken(o):
 		return yieldToTakeover(o)
 	case fenced(o) && o.Disk.Damage == "":
@@ -72,10 +74,17 @@ func (o Observation) quorumAnswers() bool {
 // Led says that a cluster answers.
 func Led(o Observation) bool { return o.quorumAnswers() }
 
-// fenced says that our data is of an epoch that is over.
+// ownOrder returns what the local data's epoch is to the ledger's. Without either it is the same.
+func ownOrder(o Observation) cluster.Order {
+	if o.Disk.Stamp == nil || !o.Ledger.Charter.Known() {
+		return cluster.Same
+	}
+	return o.Disk.Stamp.Place().Compare(o.Ledger.Charter.Value().Place())
+}
+
+// fenced reports that the local data is of an earlier epoch than the ledger's.
 func fenced(o Observation) bool {
-	s := o.Disk.Stamp
-	return o.Disk.State == cluster.DiskData && s != nil && s.Epoch < o.epoch()
+	return o.Disk.State == cluster.DiskData && ownOrder(o) == cluster.Earlier
 }
 
 // succeed ends our part in an older epoch: the data goes aside, unless the new
@@ -136,8 +145,6 @@ func resume(o Observation) Decision {
 		return refuse(CodeRestoredByHand, byHandRemedy[o.Settings.HasStore])
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", not that of epoch ", o.epoch())
-	case s != nil && s.Epoch == o.epoch() && s.Charter.Nonce != c.Value().Nonce:
-		return refuse("data_other_bootstrap", "token ", s.Charter.Token, ", the ledger says ", c.Value().Token)
 	case found && !sameCluster:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", ", k.Name, " leads ", k.Etcd.ClusterID)
 	case sameCluster && k.Etcd.Term >= o.Disk.Term && !listed(k.Members, o.Disk.MemberID):
@@ -156,6 +163,9 @@ func resume(o Observation) Decision {
 	// been stopped to make room.
 	if d := recovery(o); d.Verb == VerbRecover && (o.Process.Crashes >= crashLoop || o.Disk.Index == 0) {
 		return d
+	}
+	if wouldRecover(o) && astray(o) { // an operator has given up these disks, which must not form a quorum
+		return recovery(o)
 	}
 	if d, held := delayStart(o); held {
 		return d
@@ -199,6 +209,8 @@ func attend(o Observation) Decision {
 		return do(VerbDrain, "drain_self", []any{"member ", o.Disk.MemberID}, StopEtcd{})
 	case o.IsKeeper() && (torn || found && k.Etcd.ClusterID != e.ClusterID):
 		return refuse("two_clusters")
+	case o.Ledger.Foreign != "":
+		return refuse("etcd_wrong_epoch", o.Ledger.Foreign)
 	case o.IsKeeper() && !inForce(o):
 		return refuse("etcd_wrong_epoch", "current epoch ", o.epoch(), ", the local data is from epoch ", o.Disk.Epoch())
 	case o.IsKeeper():
@@ -209,7 +221,7 @@ func attend(o Observation) Decision {
 		return do(VerbServe, "serving_voter", nil)
 	case startedBehind(o):
 		return do(VerbFence, "disk_behind_stopping", nil, StopEtcd{})
-	case o.UnhealthySince.IsZero() || o.Now.Sub(o.UnhealthySince) < o.Settings.FoundingWait && !quorumEnded(o):
+	case o.UnhealthySince.IsZero() || o.Now.Sub(o.UnhealthySince) < o.Settings.recoveryGrace() && !quorumEnded(o):
 		return wait("etcd_not_ready")
 	case found:
 		return wait("leader_not_followed", k.Name, " leads")
@@ -217,18 +229,16 @@ func attend(o Observation) Decision {
 	return recovery(o)
 }
 
-// inForce says that our running etcd is of the charter in force, as far as the
-// ledger tells: an unreadable one is no reason to doubt, and one whose newest charter
-// is older than ours has lost that, or is another one.
+// inForce reports that the running etcd is of the current epoch, as far as the ledger tells. A
+// ledger that is unread, or has lost that epoch, is no reason to doubt it.
 func inForce(o Observation) bool {
-	s, c := o.Disk.Stamp, o.Ledger.Charter
-	switch {
-	case c.Unknown(), c.Absent():
-		return true
-	case s != nil:
-		return s.Epoch > c.Value().Epoch || s.Charter.Nonce == c.Value().Nonce
+	switch c := o.Ledger.Charter; {
+	case !c.Known():
+		return o.Ledger.Foreign == ""
+	case o.Disk.Stamp == nil:
+		return c.Value().Seed.ClusterID == o.Etcd.Value().ClusterID
 	}
-	return c.Value().Seed.ClusterID == o.Etcd.Value().ClusterID
+	return ownOrder(o) == cluster.Same || ownOrder(o) == cluster.Later
 }
 
 // claimData stamps an adopted member's data. The mark comes first: from then on

@@ -9,22 +9,30 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// guardEpoch is the one gate for every decision that begins an epoch. The rules before it work
-// out what is lost from the discovery provider's answers, which may be wrong. This gate requires
-// evidence that does not depend on the provider.
+// guardEpoch is the one gate for every decision that leaves the stored history: a new epoch, a
+// ledger that is rewritten over an earlier one, and a departure. The rules before it trust the
+// discovery provider and the disks, which may be wrong. The gate asks the epoch itself.
 func guardEpoch(o Observation, d Decision) Decision {
-	if o.Fence.Legacy {
-		return d
-	}
 	held, isHeld := Decision{}, false
+	starts := d.Code == codeResume
 	switch {
+	case o.Fence.Legacy, d.StopsEtcd():
 	case d.Verb == VerbRewind: // an operator's order, which the quorum itself carries out
+	case starts && !isDeparture(o):
+		held, isHeld = laterInCopy(o)
+		isHeld = isHeld && !o.Sight.Seen && !o.quorumLives()
+	case authorizationVetoed(o):
+		held, isHeld = do(VerbRefuse, "authorization_vetoed", nil, LapseVerdict{o.Ledger.Verdict.Value()}), true
+	case starts:
+		held, isHeld = departureObstacle(o)
 	case hasStep[WriteCharter](d):
 		held, isHeld = epochObstacle(o)
 	case hasStep[RewriteCharter](d) && overtakesLedger(o):
-		held, isHeld = awaitSilence(o)
+		held, isHeld = awaitSilence(o, o.Fence)
 	case len(d.Steps) == 0 && wouldRecover(o):
-		held, isHeld = vetoed(o) // say so at once, not after the founding wait
+		held, isHeld = contradicted(o) // say so at once, not after the founding wait
+	case d.Verb == VerbWait && !cmp.Or(o.Fence.Voids, o.Copy.Claims.Voids).IsZero():
+		held, isHeld = vetoed(o) // the operator must learn why nothing follows
 	}
 	if isHeld {
 		return held
@@ -41,33 +49,70 @@ func hasStep[S Step](d Decision) bool {
 
 // epochObstacle returns why this node must not write the next bootstrap record now.
 func epochObstacle(o Observation) (Decision, bool) {
-	v, authorized := o.Ledger.Verdict.Value(), o.toldWhatIsLost()
 	switch unfit := storeUnfit(o); {
 	case unfit != "" && !o.Ledger.Charter.Known():
 		return refuse("store_unconditional", unfit), true
-	case unfit != "" && v.Via != o.Self.Name: // two writers could both succeed
+	case unfit != "" && o.Ledger.Verdict.Value().Via != o.Self.Name: // two writers could both succeed
 		return refuse("store_unconditional", unfit, "; to start the next epoch on it anyway, run `quorate recover` against this node"), true
 	case barredByLoss(o):
 		return refuse("loss_unacknowledged"), true
-	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), v.OverrideVeto:
+	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known():
 		return copyObstacle(o)
 	}
-	if d, held := awaitSilence(o); held {
+	if d, held := contradicted(o); held {
+		return d, true
+	}
+	if d, held := storesObstacle(o); held {
+		return d, true
+	}
+	deaf := cannotVeto(o)
+	return refuse("claim_unanswerable", "if they are gone, run ", recoverCommand(deaf)), len(deaf) > 0 && !o.toldWhatIsLost()
+}
+
+// departureObstacle returns why reverted or copied disks must not start now.
+func departureObstacle(o Observation) (Decision, bool) {
+	switch {
+	case o.Ledger.Charter.Unknown(), o.Ledger.Charter.Known() && o.Ledger.Checkpoint.Unknown():
+		return wait("departure_ledger_unread"), true
+	case o.Ledger.Charter.Absent(): // no member can be asked, and no history is stored
+		return laterInCopy(o)
+	}
+	d, held := storesObstacle(o)
+	switch d.Code {
+	case "claim_pending":
+		d = wait("departure_pending")
+	case "copy_unanswered", "ledger_is_copy":
+		d = d.adding("name every member: " + recoverCommand(toGiveUp(o)))
+	}
+	return d, held
+}
+
+// storesObstacle requires an unanswered claim in each store. Only an operator can do without the copy.
+func storesObstacle(o Observation) (Decision, bool) {
+	if d, held := awaitSilence(o, o.Fence); held {
 		return d, true
 	}
 	if d, held := copyObstacle(o); held {
 		return d, true
 	}
-	if deaf := cannotVeto(o); len(deaf) > 0 && !authorized {
-		return refuse("claim_unanswerable", "if they are gone, run ", recoverCommand(deaf)), true
+	if d, held := awaitSilence(o, o.answeringStores()...); held {
+		return d, true
 	}
-	return Decision{}, false
+	return refuse("copy_unanswered", o.Ledger.Unpulled), o.Ledger.Unpulled != "" && !o.toldWhatIsLost()
+}
+
+// answeringStores returns the claims in the store, and those in the copy unless that fails.
+func (o Observation) answeringStores() []Fence {
+	if o.Copy.Configured && o.Copy.Failing == "" {
+		return []Fence{o.Fence, o.Copy.Claims}
+	}
+	return []Fence{o.Fence}
 }
 
 // barredByLoss reports that this node begins no epoch until an operator has looked at its lost writes.
-// A leader that only rewrites the ledger begins none.
+// A leader that only rewrites the ledger begins none, and neither does a departure.
 func barredByLoss(o Observation) bool {
-	return o.Fence.HoldsLoss && !o.toldWhatIsLost() && !overtakesLedger(o)
+	return o.Fence.HoldsLoss && !o.toldWhatIsLost() && !overtakesLedger(o) && !astray(o)
 }
 
 // storeUnfit returns why create-if-absent cannot be trusted. A race shows only now and then, so
@@ -79,19 +124,25 @@ func storeUnfit(o Observation) (why string) {
 	return why
 }
 
-// awaitSilence holds the next epoch back until the current one has shown no sign of life for long
-// enough: no veto on an open claim, and no growth of its stored log.
-func awaitSilence(o Observation) (Decision, bool) {
-	if d, held := vetoed(o); held {
-		return d, true
+// awaitSilence holds back until the current epoch has shown no sign of life for long enough: no
+// veto, no growth of its stored log, and an unanswered claim in each of these stores.
+func awaitSilence(o Observation, stores ...Fence) (Decision, bool) {
+	if d, held := vetoed(o); held || o.Ledger.Verdict.Value().OverrideVeto {
+		return d, held
 	}
-	switch {
-	case !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o)+o.Settings.ShipDelay():
+	if !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o)+o.Settings.ShipDelay() {
 		return refuse("log_still_shipping"), true
-	case !o.Fence.Unanswered(goneMembers(o), ClaimSilence):
-		return wait("claim_pending"), true
 	}
-	return Decision{}, false
+	gone, window := goneMembers(o), ClaimWindow(o)
+	return wait("claim_pending"), slices.ContainsFunc(stores, func(f Fence) bool { return !f.Unanswered(gone, window) })
+}
+
+// ClaimWindow is how long this node's claim must stay unanswered. Only the platform can shorten it.
+func ClaimWindow(o Observation) time.Duration {
+	if o.Fence.Brief || quorumDestroyed(o) {
+		return ClaimSilence
+	}
+	return o.Settings.ClaimWait()
 }
 
 // LogGrows reports that the stored log has grown within the last few seconds.
@@ -99,16 +150,60 @@ func LogGrows(o Observation) bool {
 	return o.Now.Sub(o.Ledger.Grew) < ClaimPoll+o.Settings.ShipDelay()
 }
 
-// vetoed holds the next epoch back after a veto, until a new claim has stayed unanswered for longer.
-func vetoed(o Observation) (Decision, bool) {
-	v := o.Fence.Veto
+// logSilence is how long a stored log that has grown must stand still.
+func logSilence(o Observation) time.Duration {
 	switch {
-	case !Binds(v, goneMembers(o)):
-		return Decision{}, false
-	case discredited(o):
-		return refuse("recovery_vetoed", DescribeVeto(v), "; this node will not try again by itself until it reaches that cluster"), true
+	case o.toldWhatIsLost():
+		return logStopped
+	case !wouldHaveVetoed(o, goneMembers(o)):
+		return o.Settings.unvetoedLogWait()
 	}
-	return refuse("recovery_vetoed", DescribeVeto(v)), !o.Fence.Unanswered(goneMembers(o), silenceAfterLife(o))
+	return o.Settings.ClaimWait()
+}
+
+// contradicted holds back a node that has seen the cluster alive while it took it for lost.
+func contradicted(o Observation) (Decision, bool) {
+	if d, held := vetoed(o); held {
+		return d, true
+	}
+	return refuse("members_unlisted", "if the cluster is lost, run ", recoverCommand(toGiveUp(o))), amongStrangers(o) && !o.toldWhatIsLost()
+}
+
+// standingVeto returns a veto that this node has seen in either store. It stands until the node
+// reaches that cluster, or an operator authorizes the recovery after it.
+func standingVeto(o Observation) (cluster.ClaimEntry, bool) {
+	v := o.Ledger.Verdict.Value()
+	for _, f := range []Fence{o.Fence, o.Copy.Claims} {
+		outdated := v.Stands() && (v.OverrideVeto || !v.At.Equal(f.Voids))
+		if f.Veto.Kind != "" && !outdated && Binds(f.Veto, goneMembers(o)) {
+			return f.Veto, true
+		}
+	}
+	return cluster.ClaimEntry{}, false
+}
+
+// authorizationVetoed reports that a veto has followed the operator's authorization.
+func authorizationVetoed(o Observation) bool {
+	_, stands := standingVeto(o)
+	return stands && o.toldWhatIsLost()
+}
+
+func vetoed(o Observation) (Decision, bool) {
+	v, stands := standingVeto(o)
+	if !stands {
+		return Decision{}, false
+	}
+	d := refuse("recovery_vetoed", DescribeVeto(v))
+	if !o.quorumLives() {
+		d = d.adding("if that cluster has since been lost, run " + recoverCommand(toGiveUp(o)))
+	}
+	return d, true
+}
+
+// toGiveUp returns the members that an operator must declare lost, for this node to recover.
+func toGiveUp(o Observation) []string {
+	all := astray(o)
+	return o.lastMembers().labels(func(m lastMember) bool { return all || !m.holds() })
 }
 
 // DescribeVeto says who objected to a claim, and why.
@@ -118,94 +213,4 @@ func DescribeVeto(v cluster.ClaimEntry) string {
 		return fmt.Sprintf("%s answered through the store at %s that epoch %d has quorum", v.By, at, v.Epoch)
 	}
 	return fmt.Sprintf("%s answered through the store at %s that it is running and holds data of epoch %d", v.By, at, v.Epoch)
-}
-
-// silenceAfterLife is how long an epoch that has shown a sign of life must stay silent. The
-// provider has then been wrong once, and a short pause must not pass for the epoch's end.
-func silenceAfterLife(o Observation) time.Duration {
-	if o.toldWhatIsLost() {
-		return ClaimSilence
-	}
-	return max(ClaimSilence, o.Settings.FoundingWait)
-}
-
-// aloneAfter is how many founding waits the stored log must stand still when its writers may not
-// answer claims.
-const aloneAfter = 10
-
-func logSilence(o Observation) time.Duration {
-	if !o.toldWhatIsLost() && !wouldHaveVetoed(o, goneMembers(o)) {
-		return aloneAfter * o.Settings.FoundingWait
-	}
-	return silenceAfterLife(o)
-}
-
-// discredited reports that this node looks like a machine of another group that was given this
-// cluster's store: it has no data, and its provider lists no member as terminated. After a veto, such
-// a node must not take over during the cluster's next outage.
-func discredited(o Observation) bool {
-	return o.Disk.State == cluster.DiskEmpty && !o.toldWhatIsLost() &&
-		!o.lastMembers().any(func(m lastMember) bool { return listedTerminated(o, m.Member) })
-}
-
-// cannotVeto returns the members that only the provider calls gone, if their silence proves nothing.
-func cannotVeto(o Observation) []string {
-	names := o.lastMembers().labels(func(m lastMember) bool { return !m.responds })
-	if wouldHaveVetoed(o, names) {
-		return nil
-	}
-	return names
-}
-
-// wouldHaveVetoed reports that a quorum among these members would answer a claim, whichever of
-// them reaches the store. Without a stored member list, no leader's agent has ever reached it.
-func wouldHaveVetoed(o Observation, labels []string) bool {
-	list := o.Ledger.Checkpoint.Value()
-	voters := cluster.Voters(list.Members)
-	among := slices.DeleteFunc(slices.Clone(voters), func(m cluster.Member) bool { return !slices.Contains(labels, m.Label()) })
-	return len(among) < cluster.Quorum(len(voters)) ||
-		!slices.ContainsFunc(among, func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
-}
-
-// vetoers returns the members whose agents answer claims, for the stored member list. An
-// unresponsive agent keeps its last entry.
-func vetoers(o Observation, members []cluster.Member) (labels []string) {
-	answers := o.answers()
-	for _, m := range members {
-		vetoes := slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label())
-		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) }); i >= 0 {
-			vetoes = answers[i].Vetoes
-		}
-		if vetoes {
-			labels = append(labels, m.Label())
-		}
-	}
-	slices.Sort(labels)
-	return labels
-}
-
-// goneMembers returns what a claim lists: the members that count as lost without an operator's word.
-func goneMembers(o Observation) []string {
-	return o.lastMembers().labels(func(m lastMember) bool {
-		return m.lost() && !m.givenUp && !slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == m.Name && holdsLog(o, r.Disk) })
-	})
-}
-
-// maxFormer bounds the addresses that agents keep calling, over many recoveries.
-const maxFormer = 12
-
-// formerMembers returns the peer URLs at which the ending epoch or an earlier one may still be
-// running, the most recent first.
-func formerMembers(o Observation) (urls []string) {
-	for _, m := range o.lastMembers() {
-		if !m.responds {
-			urls = append(urls, m.PeerURLs...)
-		}
-	}
-	for _, u := range o.Ledger.Charter.Value().Former {
-		if _, answers := o.reportAt(u); !answers && !slices.Contains(urls, u) {
-			urls = append(urls, u)
-		}
-	}
-	return urls[:min(len(urls), maxFormer)]
 }

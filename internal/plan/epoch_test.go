@@ -57,7 +57,34 @@ func grewThenStill(d time.Duration) opt {
 	return ledger(func(l *Ledger) { l.Grew, l.Still = noon.Add(-d), d })
 }
 
+// voids says that the veto came while an authorization of that age stood.
+func voids(age time.Duration) opt { return fence(func(f *Fence) { f.Voids = noon.Add(-age) }) }
+
+func storedList(f func(*cluster.Checkpoint)) opt {
+	return ledger(func(l *Ledger) {
+		c := l.Checkpoint.Value()
+		f(&c)
+		l.Checkpoint = cluster.Known(c)
+	})
+}
+
+func onEC2(terminated ...string) opt {
+	return view(func(v *cluster.View) { v.Terminated = terminated })
+}
+
+// sites sets the Kubernetes namespace of this node, and that of the members.
+func sites(here, theirs string) opt {
+	return and(view(func(v *cluster.View) { v.Site = here }), storedList(func(c *cluster.Checkpoint) { c.Site = theirs }))
+}
+
+func stranger(o *Observation) { o.Sight.Stranger = true }
+
+func strangerAt(name string) opt { return says(name, func(r *cluster.Report) { r.Stranger = true }) }
+
+func missesFor(d time.Duration) opt { return func(o *Observation) { o.Sight.LostAt = noon.Add(-d) } }
+
 var (
+	asReleased = fence(func(f *Fence) { f.Brief = true })
 	overridden = order(func(v *cluster.Verdict) { v.OverrideVeto = true })
 	racy       = ledger(func(l *Ledger) { l.Unfit = "two creates won" })
 	holdsLoss  = fence(func(f *Fence) { f.HoldsLoss = true })
@@ -84,44 +111,69 @@ func gateRows() map[string]row {
 	const (
 		restores = "all_disks_lost: WriteCharter{2 backup d+e+f}"
 		survives = "recover_from_survivor: WriteCharter{2 survivor a}"
+		voided   = "authorization_vetoed: LapseVerdict{by op}"
 		rewrites = "rewrite_record: RewriteCharter{2 empty a+b+c}"
 	)
 	quorum, holder, abc := vetoBy("b", true), vetoBy("b", false), lost("a", "b", "c")
 	survivor := func(opts ...opt) Observation { return leftover(peers("a"), and(opts...)) }
 	via := func(name string) opt { return order(func(v *cluster.Verdict) { v.Via = name }) }
 	return map[string]row{
-		"an unanswered claim":           {fresh(openFor(ClaimSilence)), restores},
-		"a young claim":                 {fresh(openFor(ClaimSilence - 1)), "claim_pending"},
-		"no claim":                      {fresh(noClaim), "claim_pending"},
-		"unread claims":                 {fresh(fence(func(f *Fence) { f.Newest = cluster.Unknown[cluster.ClaimEntry]() })), "claim_pending"},
-		"a claim that spares a member":  {fresh(claimLists("a", "b")), "claim_pending"},
-		"a slow store":                  {fresh(openFor(6*time.Second), fence(func(f *Fence) { f.Slowest = time.Second })), "claim_pending"},
-		"a survivor claims too":         {survivor(noClaim), "claim_pending"},
-		"a survivor does not list self": {survivor(claimLists("b", "c")), survives},
-		"an operator's word too":        {survivor(lost("b", "c"), noClaim), "claim_pending"},
-		"named members are not listed":  {survivor(lost("b", "c"), claimLists()), survives},
-		"wiped disks too":               {ended(wipedInPlace, noClaim), "claim_pending"},
-		"without a store":               {survivor(noStore, lost("b", "c"), noClaim), survives},
-		"a first bootstrap":             {see(empty("b", "c"), noClaim), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
-		"a release without claims":      {fresh(noClaim, fence(func(f *Fence) { f.Legacy = true })), restores},
+		"an unanswered claim":                {fresh(openFor(30 * time.Second)), restores},
+		"a young claim":                      {fresh(openFor(30*time.Second - 1)), "claim_pending"},
+		"a list that says terminated":        {fresh(terminatedABC, openFor(29*time.Second)), "claim_pending"},
+		"disks that are wiped in place":      {ended(wipedInPlace, openFor(29*time.Second)), "claim_pending"},
+		"an operator waits as long":          {fresh(abc, openFor(29*time.Second)), "claim_pending"},
+		"EC2 has terminated them":            {fresh(onEC2("a", "b", "c"), openFor(ClaimSilence)), restores},
+		"but not at once":                    {fresh(onEC2("a", "b", "c"), openFor(ClaimSilence-1)), "claim_pending"},
+		"EC2 has forgotten one":              {fresh(onEC2("a", "b"), openFor(29*time.Second)), "claim_pending"},
+		"volumes deleted in their namespace": {ended(wipedInPlace, sites("k", "k"), openFor(ClaimSilence)), "all_disks_lost: WriteCharter{2 backup a+b+c}"},
+		"two of them":                        {leftover(saysLost("b"), saysLost("c"), sites("k", "k"), openFor(ClaimSilence)), survives},
+		"a pod only does not respond":        {leftover(saysLost("b"), lost("c"), sites("k", "k"), openFor(29*time.Second)), "claim_pending"},
+		"empty volumes in another namespace": {ended(wipedInPlace, sites("k", "l"), openFor(29*time.Second)), "claim_pending"},
+		"0.1.0 waited less":                  {fresh(asReleased, openFor(ClaimSilence)), restores},
+		"no founding wait":                   {fresh(func(o *Observation) { o.Settings.FoundingWait = 0 }, openFor(ClaimSilence-1)), "claim_pending"},
+		"no claim":                           {fresh(noClaim), "claim_pending"},
+		"unread claims":                      {fresh(fence(func(f *Fence) { f.Newest = cluster.Unknown[cluster.ClaimEntry]() })), "claim_pending"},
+		"a claim that spares a member":       {fresh(claimLists("a", "b")), "claim_pending"},
+		"a slow store":                       {fresh(openFor(34*time.Second), fence(func(f *Fence) { f.Slowest = 8 * time.Second })), "claim_pending"},
+		"a survivor claims too":              {survivor(noClaim), "claim_pending"},
+		"a survivor does not list self":      {survivor(claimLists("b", "c")), survives},
+		"an operator's word too":             {survivor(lost("b", "c"), noClaim), "claim_pending"},
+		"named members are not listed":       {survivor(lost("b", "c"), claimLists()), survives},
+		"wiped disks too":                    {ended(wipedInPlace, noClaim), "claim_pending"},
+		"without a store":                    {survivor(noStore, lost("b", "c"), noClaim), survives},
+		"a first bootstrap":                  {see(empty("b", "c"), noClaim), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
+		"a release without claims":           {fresh(noClaim, fence(func(f *Fence) { f.Legacy = true })), restores},
 
-		"a veto":                              {survivor(isVetoed(quorum)), "recovery_vetoed"},
-		"a veto during the founding wait":     {fresh(justStarted, isVetoed(quorum)), "recovery_vetoed"},
-		"a veto while the quorum may return":  {leftover(isVetoed(quorum)), "quorum_may_return"},
-		"a member without quorum objects":     {survivor(isVetoed(holder)), "recovery_vetoed"},
-		"an operator has named that member":   {survivor(lost("b"), wasVetoed(holder), openFor(ClaimSilence)), survives},
-		"that member answers by now":          {fresh(wasVetoed(vetoBy("g", false))), restores},
-		"silence after a veto":                {survivor(wasVetoed(quorum), openFor(29*time.Second)), "recovery_vetoed"},
-		"a founding wait of silence":          {survivor(wasVetoed(quorum), openFor(30*time.Second)), survives},
-		"an operator after a veto":            {survivor(wasVetoed(quorum), lost("b", "c"), openFor(ClaimSilence)), survives},
-		"an operator against a veto":          {survivor(isVetoed(quorum), lost("b", "c")), "recovery_vetoed"},
-		"an operator overrides":               {survivor(isVetoed(quorum), lost("b", "c"), overridden, grewThenStill(0)), survives},
-		"another group never tries again":     {fresh(wasVetoed(quorum)), "recovery_vetoed"},
-		"nor one with the same addresses":     {ended(wipedInPlace, wasVetoed(quorum)), "recovery_vetoed"},
-		"unless the members are terminated":   {fresh(wasVetoed(quorum), terminatedABC), restores},
-		"or an operator says so":              {fresh(wasVetoed(quorum), order(func(v *cluster.Verdict) { v.Backup = "k1" })), restores},
-		"data still starts beside a veto":     {ended(data(1), peers("a"), isVetoed(quorum)), "data_usable: StartEtcd{resume}"},
-		"data is still cleared beside a veto": {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
+		"a veto":                                        {survivor(isVetoed(quorum)), "recovery_vetoed"},
+		"a veto during the founding wait":               {fresh(justStarted, isVetoed(quorum)), "recovery_vetoed"},
+		"a veto while the quorum may return":            {leftover(isVetoed(quorum)), "quorum_may_return"},
+		"a member without quorum objects":               {survivor(isVetoed(holder)), "recovery_vetoed"},
+		"an operator has named that member":             {survivor(lost("b"), wasVetoed(holder)), survives},
+		"that member answers by now":                    {fresh(wasVetoed(vetoBy("g", false))), restores},
+		"a veto stands":                                 {survivor(wasVetoed(quorum)), "recovery_vetoed"},
+		"an operator after a veto":                      {survivor(wasVetoed(quorum), word(time.Second, "b", "c")), survives},
+		"a veto after the operator":                     {survivor(word(time.Second, "b", "c"), isVetoed(quorum), voids(time.Second)), voided},
+		"the operator learns of it":                     {leftover(lapsed, wasVetoed(quorum), voids(time.Second)), "recovery_vetoed"},
+		"an expired authorization is not the later one": {survivor(word(time.Second), wasVetoed(quorum)), "recovery_vetoed"},
+		"data starts beside a void authorization":       {ended(data(1), lost("b"), isVetoed(quorum)), "data_usable: StartEtcd{resume}"},
+		"damaged data is not given up on it":            {ended(data(1), disk(func(d *cluster.Disk) { d.Damage = "bad" }), word(time.Second, "a"), isVetoed(quorum), voids(time.Second)), voided},
+		"etcd is stopped first":                         {survivor(blank, lost("b", "c"), isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
+		"a member that serves is not held":              {ended(data(1), following, wasVetoed(quorum), voids(time.Second)), "serving_voter"},
+		"an operator overrides":                         {survivor(isVetoed(quorum), lost("b", "c"), overridden, grewThenStill(0)), survives},
+		"another group never tries again":               {fresh(wasVetoed(quorum)), "recovery_vetoed"},
+		"nor one with the same addresses":               {ended(wipedInPlace, wasVetoed(quorum)), "recovery_vetoed"},
+		"nor one whose list says terminated":            {fresh(wasVetoed(quorum), terminatedABC), "recovery_vetoed"},
+		"until an operator says so":                     {fresh(wasVetoed(quorum), order(func(v *cluster.Verdict) { v.Backup, v.At = "k1", noon })), restores},
+
+		"a node that saw the cluster unlisted": {fresh(stranger), "members_unlisted"},
+		"it says so at once":                   {fresh(stranger, justStarted), "members_unlisted"},
+		"a new machine among such nodes":       {fresh(strangerAt("e")), "members_unlisted"},
+		"such a node of another group":         {fresh(empty("x"), strangerAt("x")), restores},
+		"a survivor beside such a node":        {survivor(peers("a", "d"), empty("d"), strangerAt("d")), survives},
+		"an operator starts it there":          {fresh(stranger, abc), restores},
+		"data still starts beside a veto":      {ended(data(1), peers("a"), isVetoed(quorum)), "data_usable: StartEtcd{resume}"},
+		"data is still cleared beside a veto":  {survivor(blank, isVetoed(quorum)), "unused_data_stopping: StopEtcd{}"},
 
 		"a survivor beside a growing log": {survivor(grewThenStill(29 * time.Second)), "log_still_shipping"},
 		"it is shipped less often":        {survivor(grewThenStill(39*time.Second), shipsEvery(10*time.Second)), "log_still_shipping"},
@@ -167,13 +219,16 @@ func askDetail(o Observation) string { return Decide(o).Detail }
 
 func gateDetailRows() map[string]row {
 	const when = "b answered through the store at 2026-01-02T12:00:00Z that "
+	const remedy = "; if that cluster has since been lost, run `quorate recover --lost "
 	return map[string]row{
-		"a quorum":      {leftover(peers("a"), isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum"},
-		"a member":      {leftover(peers("a"), isVetoed(vetoBy("b", false))), when + "it is running and holds data of epoch 1"},
-		"another group": {fresh(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum; this node will not try again by itself until it reaches that cluster"},
-		"old releases":  {leftover(peers("a"), answeringClaims()), "if they are gone, run `quorate recover --lost b,c`"},
-		"a first epoch": {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "two creates won"},
-		"a next epoch":  {fresh(racy), "two creates won; to start the next epoch on it anyway, run `quorate recover` against this node"},
+		"a quorum":        {leftover(peers("a"), isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum" + remedy + "b,c`"},
+		"a member":        {leftover(peers("a"), isVetoed(vetoBy("b", false))), when + "it is running and holds data of epoch 1" + remedy + "b,c`"},
+		"another group":   {fresh(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum" + remedy + "a,b,c`"},
+		"a restored copy": {copyOfEpoch2(isVetoed(vetoBy("b", true))), when + "epoch 1 has quorum"},
+		"a stranger":      {fresh(stranger), "if the cluster is lost, run `quorate recover --lost a,b,c`"},
+		"old releases":    {leftover(peers("a"), answeringClaims()), "if they are gone, run `quorate recover --lost b,c`"},
+		"a first epoch":   {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "two creates won"},
+		"a next epoch":    {fresh(racy), "two creates won; to start the next epoch on it anyway, run `quorate recover` against this node"},
 	}
 }
 
@@ -197,10 +252,17 @@ func wantedRows() map[string]row {
 		"or widened":                       {survivor(claimLists("a", "b")), "watches 1, claims 1/2 a,b,c"},
 		"unread claims":                    {fresh(fence(func(f *Fence) { *f = Fence{} })), "watches 1"},
 		"after a start":                    {fresh(fence(func(f *Fence) { f.Newest = cluster.Known(cluster.ClaimEntry{Kind: cluster.ClaimStart}) })), "watches 1"},
-		"just vetoed":                      {survivor(isVetoed(quorum), openFor(9*time.Second)), "watches 1"},
-		"vetoed a while ago":               {survivor(isVetoed(quorum), openFor(10*time.Second)), "watches 1, claims 1/3 b,c"},
+		"after a veto":                     {survivor(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
+		"an operator after that":           {survivor(isVetoed(quorum), word(time.Second, "b")), "watches 1, claims 1/3 c"},
+		"the quorum is missed":             {leftover(noClaim, missesFor(electionTime)), "watches 1, claims 1/1 "},
+		"only for an election":             {leftover(noClaim, missesFor(electionTime-1)), "watches 1"},
+		"the node has asked once":          {leftover(noClaim, missesFor(time.Hour), fence(func(f *Fence) { f.Asked = true })), "watches 1"},
+		"the epoch never served":           {leftover(noClaim, missesFor(time.Hour), ledger(func(l *Ledger) { l.Ready = cluster.Absent[cluster.ReadyMark]() })), "watches 1"},
+		"a new machine beside a mere list": {fresh(noClaim, listOnly, missesFor(time.Hour)), "watches 1, claims 1/1 "},
+		"a standby whose store is down":    {fresh(noClaim, withCopy, storeDown, second(func(c *Copy) { c.StoreDown = true }), missesFor(time.Hour)), "watches 1, claims 1/1 "},
+		"a foreign ledger":                 {survivor(storeDown, ledger(func(l *Ledger) { l.Foreign = "x" })), "watches 0"},
 		"a veto of somebody else's":        {fresh(isVetoed(quorum), wasVetoed(cluster.ClaimEntry{})), "watches 1, claims 1/3 a,b,c"},
-		"a veto in an earlier epoch":       {survivor(wasVetoed(quorum), openFor(0)), "watches 1, claims 1/1 b,c"},
+		"a veto in an earlier epoch":       {survivor(wasVetoed(quorum), openFor(0)), "watches 1"},
 		"another group":                    {fresh(isVetoed(quorum), openFor(time.Hour)), "watches 1"},
 		"a node with lost writes":          {survivor(holdsLoss), "watches 1"},
 		"a leader with lost writes":        {copyOfEpoch2(noClaim, holdsLoss), "watches 1, claims 1/1 "},
@@ -268,13 +330,13 @@ func wrongFenceReads() (wrong []string) {
 		}
 	}
 	read := func(f Fence, e cluster.ClaimEntry, passed time.Duration, claiming bool) Fence {
-		return f.AfterRead(cluster.Known(e), passed, time.Millisecond, claiming)
+		return f.AfterRead(cluster.Known(e), passed, time.Millisecond, Intent{Claiming: claiming, Identity: "e1"})
 	}
 	claim, quorum, holder := claimOn("b"), vetoBy("b", true), vetoBy("c", false)
 	holder.Nonce = "v4"
 	open := read(read(Fence{}, claim, time.Hour, true), claim, time.Second, true)
 	expect("silence counts from the first sight", open.Silence == time.Second && open.Veto.Kind == "")
-	expect("a first read counts no silence", Fence{}.AfterRead(cluster.Absent[cluster.ClaimEntry](), time.Second, 0, true).Silence == 0)
+	expect("a first read counts no silence", Fence{}.AfterRead(cluster.Absent[cluster.ClaimEntry](), time.Second, 0, Intent{}).Silence == 0)
 	expect("a freeze counts as one poll", read(open, claim, time.Hour, true).Silence == time.Second+ClaimPoll)
 	expect("a failure restarts the silence", open.AfterFailure().Silence == 0)
 	expect("a new entry restarts the silence", read(open, quorum, time.Second, true).Silence == 0)
@@ -286,6 +348,12 @@ func wrongFenceReads() (wrong []string) {
 	later := vetoBy("a", true)
 	later.Nonce = "v6"
 	expect("a quorum's veto replaces another", read(read(open, quorum, 0, true), later, 0, true).Veto.By == "a")
+	foreign := later
+	foreign.Identity = "x"
+	expect("another cluster's is not kept", read(open, foreign, 0, true).Veto.Kind == "")
+	ordered := read(open, quorum, 0, true).AfterRead(cluster.Known(holder), 0, 0, Intent{Claiming: true, Authorized: noon})
+	expect("any veto voids a later authorization", ordered.Veto.By == "c" && ordered.Voids.Equal(noon))
+	expect("an open claim is noted", read(open, quorum, 0, false).Asked && !read(Fence{}, quorum, 0, false).Asked)
 	return wrong
 }
 
@@ -327,10 +395,10 @@ func TestObservationWithoutClaims(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for text, legacy := range map[string]bool{string(current): false, `{"nonce": "n"}`: true} {
+	for text, want := range map[string]Fence{string(current): {}, `{"fence": {}}`: {Brief: true}, `{"nonce": "n"}`: {Legacy: true, Brief: true}} {
 		var o Observation
-		if err := json.Unmarshal([]byte(text), &o); err != nil || o.Fence.Legacy != legacy {
-			t.Errorf("%s: legacy is %t, error %v", text, o.Fence.Legacy, err)
+		if err := json.Unmarshal([]byte(text), &o); err != nil || o.Fence.Legacy != want.Legacy || o.Fence.Brief != want.Brief {
+			t.Errorf("%s: %+v, error %v", text, o.Fence, err)
 		}
 	}
 }

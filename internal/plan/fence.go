@@ -1,18 +1,12 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
-
-// ClaimPoll is how often a member reads the ledger for a claim on its epoch.
-const ClaimPoll = 2 * time.Second
-
-// ClaimSilence is how long a claim must stay unanswered: one poll, and as long again for the
-// member's read and its veto.
-const ClaimSilence = 2 * ClaimPoll
 
 // Fence is what this node knows of the claims on the epoch that WatchedEpoch names.
 type Fence struct {
@@ -21,28 +15,54 @@ type Fence struct {
 	Silence time.Duration                    `json:"silence,omitempty"`
 	// Slowest is the longest of those reads.
 	Slowest time.Duration `json:"slowest,omitempty"`
-	// Veto answered a claim that this node relied on. It is kept until the node sees that epoch's quorum.
-	Veto cluster.ClaimEntry `json:"veto,omitzero"`
+	// Asked says that a claim has been open since this node last saw a quorum.
+	Asked bool `json:"asked,omitempty"`
+	// Veto answered a claim that this node relied on. It is kept until the node reaches that cluster.
+	// Voids is the time of the recovery authorization that stood then.
+	Veto  cluster.ClaimEntry `json:"veto,omitzero"`
+	Voids time.Time          `json:"voids,omitzero"`
 	// HoldsLoss says that this node's quarantined data holds lost writes that no operator has
 	// acknowledged, or has not been checked yet.
 	HoldsLoss bool `json:"holds_loss,omitempty"`
 	// Legacy marks an observation from a release without claims, so that its journal still replays.
 	Legacy bool `json:"legacy,omitempty"`
+	// Brief marks one from 0.1.0 or earlier, for which any provider could shorten the wait.
+	Brief bool `json:"brief,omitempty"`
+}
+
+// Remembered returns the part of f that outlives an epoch and an agent.
+func (f Fence) Remembered() Fence { return Fence{Veto: f.Veto, Voids: f.Voids} }
+
+// Intent is what a node is about to do when it reads the claims.
+type Intent struct {
+	Claiming   bool
+	Authorized time.Time // of the recovery authorization; zero: none stands
+	Identity   string    // of the cluster; empty: not known
+}
+
+// IntentOf returns the node's intent.
+func IntentOf(o Observation) Intent {
+	in := Intent{Claiming: Claiming(o), Identity: OwnCharter(o).Place().Identity}
+	if o.toldWhatIsLost() {
+		in.Authorized = o.Ledger.Verdict.Value().At
+	}
+	return in
 }
 
 // AfterRead returns f after a read that found newest and lasted for took. The previous read began
 // passed earlier. A long gap means that this node was frozen, and the members may have been too.
-func (f Fence) AfterRead(newest cluster.Fact[cluster.ClaimEntry], passed, took time.Duration, claiming bool) Fence {
+func (f Fence) AfterRead(newest cluster.Fact[cluster.ClaimEntry], passed, took time.Duration, in Intent) Fence {
 	e, before := newest.Value(), f.Newest
-	f.Newest = newest
+	f.Newest, f.Asked = newest, f.Asked || e.Kind == cluster.ClaimOpen
 	if !before.Unknown() && e.Nonce == before.Value().Nonce {
 		f.Silence, f.Slowest = f.Silence+min(passed, ClaimPoll), max(f.Slowest, took)
 		return f
 	}
 	f.Silence, f.Slowest = 0, took
-	witnessed := claiming && !before.Unknown() && e.Kind == cluster.ClaimVeto
-	if witnessed && (e.Quorum || !f.Veto.Quorum) {
-		f.Veto = e
+	foreign := cluster.Place{Identity: e.Identity}.Compare(cluster.Place{Identity: in.Identity}) == cluster.AnotherCluster
+	witnessed := in.Claiming && !before.Unknown() && e.Kind == cluster.ClaimVeto && !foreign
+	if witnessed && (e.Quorum || !f.Veto.Quorum || !f.Voids.Equal(in.Authorized)) {
+		f.Veto, f.Voids = e, in.Authorized
 	}
 	return f
 }
@@ -56,8 +76,7 @@ func (f Fence) AfterFailure() Fence {
 // Unanswered reports that a claim that lists these members has been open for at least d, and long
 // enough for members to answer through a store that is as slow for them as for this node.
 func (f Fence) Unanswered(gone []string, d time.Duration) bool {
-	const requestsToVeto, margin = 4, 500 * time.Millisecond
-	return f.Covers(gone) && f.Silence >= max(d, ClaimPoll+margin+requestsToVeto*f.Slowest)
+	return f.Covers(gone) && f.Silence >= max(d, ClaimPoll+vetoMargin+RequestsToVeto*f.Slowest)
 }
 
 // Covers reports that the newest entry is an open claim that lists these members.
@@ -72,21 +91,28 @@ func Binds(e cluster.ClaimEntry, gone []string) bool {
 }
 
 // WatchedEpoch returns the epoch whose claims this node reads, or 0. A node reads them while it
-// has data to defend, or intends to end the epoch.
+// has data to defend, or sees no quorum.
 func WatchedEpoch(o Observation) cluster.Epoch {
 	switch {
-	case !o.Settings.HasLedger(), o.OfAnother():
+	case !o.Settings.HasLedger(), o.OfAnother(), o.Ledger.Foreign != "":
 		return 0
-	case !o.Ledger.Charter.Known():
-		return o.Disk.Epoch()
-	case o.Disk.State == cluster.DiskEmpty && !wouldRecover(o):
+	case o.Disk.State == cluster.DiskEmpty && !missesQuorum(o) && !wouldRecover(o):
 		return 0
+	case o.Ledger.Charter.Known():
+		return o.epoch()
 	}
-	return o.epoch()
+	return cmp.Or(o.Disk.Epoch(), o.Copy.Charter.Value().Epoch)
 }
 
-// Claiming reports that this node intends to end the ledger's current epoch.
-func Claiming(o Observation) bool { return wouldRecover(o) || overtakesLedger(o) }
+// Claiming reports that this node intends to end the ledger's current epoch, or to depart from its history.
+func Claiming(o Observation) bool { return wouldRecover(o) || overtakesLedger(o) || isDeparture(o) }
+
+// missesQuorum reports that an epoch which once served has had no quorum here for longer than an
+// election takes. While the store is down, the copy stands in for the ledger.
+func missesQuorum(o Observation) bool {
+	served := o.Ledger.Ready.Known() || o.Copy.StoreDown
+	return served && !o.Sight.LostAt.IsZero() && o.Now.Sub(o.Sight.LostAt) >= electionTime
+}
 
 // wouldRecover reports that the quorum counts as lost here. Recovery may still have to wait.
 func wouldRecover(o Observation) bool {
@@ -100,7 +126,7 @@ func wouldRecover(o Observation) bool {
 	case !Bereft(o) && !holdsLog(o, o.Disk):
 		return false
 	}
-	if o = o.withAnswers(); o.quorumLives() {
+	if o.quorumLives() {
 		return false
 	}
 	voters, lost, _, _ := census(o)
@@ -110,21 +136,19 @@ func wouldRecover(o Observation) bool {
 // overtakesLedger reports that the leader's data is of a later epoch than the ledger's. The store
 // may have been rolled back, or this may be a restored copy that was given the original's store.
 func overtakesLedger(o Observation) bool {
-	return o.Settings.HasLedger() && o.IsKeeper() && o.Ledger.Charter.Known() && o.Disk.Epoch() > o.epoch()
+	return o.Settings.HasLedger() && o.IsKeeper() && o.Ledger.Charter.Known() && ownOrder(o) == cluster.Later
 }
 
-// WantedClaim returns the claim that this node should append now. It is posted before the founding
-// wait ends, so that the two waits overlap.
+// WantedClaim returns the claim that this node should append now. A node that misses the quorum posts
+// one in advance, so that the wait is over when an operator comes. A veto of that one binds nobody.
 func WantedClaim(o Observation) (cluster.ClaimEntry, bool) {
-	if !Claiming(o) || o.Ledger.Verdict.Value().OverrideVeto || barredByLoss(o) {
+	o = o.withAnswers()
+	_, vetoed := standingVeto(o)
+	inAdvance := missesQuorum(o) && !o.Fence.Asked
+	if !inAdvance && (vetoed || !Claiming(o) || barredByLoss(o)) || o.Ledger.Verdict.Value().OverrideVeto {
 		return cluster.ClaimEntry{}, false
 	}
-	f, gone := o.Fence, goneMembers(o)
-	rests := Binds(f.Newest.Value(), gone) && f.Silence < o.Settings.FoundingWait/3
-	if Binds(f.Veto, gone) && (rests || discredited(o)) {
-		return cluster.ClaimEntry{}, false
-	}
-	return f.Next(cluster.ClaimEntry{Epoch: o.epoch(), By: o.Self.Name, Gone: gone})
+	return o.Fence.Next(cluster.ClaimEntry{Epoch: WatchedEpoch(o), By: o.Self.Name, Gone: goneMembers(o)})
 }
 
 // OperatorClaim returns the claim that a recovery with this authorization would rely on.
@@ -147,7 +171,8 @@ func (f Fence) Next(c cluster.ClaimEntry) (cluster.ClaimEntry, bool) {
 // linearizable read after the node saw that entry. A member without quorum objects only if it is
 // wrongly taken for gone: its disk may hold acknowledged writes, and an election may be under way.
 func Veto(o Observation, claim cluster.ClaimEntry, hasQuorum bool) (cluster.ClaimEntry, bool) {
-	v := cluster.ClaimEntry{Epoch: claim.Epoch, Number: claim.Number + 1, Kind: cluster.ClaimVeto, By: o.Self.Name, Quorum: hasQuorum}
+	v := cluster.ClaimEntry{Epoch: claim.Epoch, Number: claim.Number + 1, Kind: cluster.ClaimVeto, By: o.Self.Name, Quorum: hasQuorum,
+		Identity: OwnCharter(o).Place().Identity}
 	switch {
 	case claim.Kind != cluster.ClaimOpen, OwnEpoch(o) != claim.Epoch:
 		return v, false
@@ -173,46 +198,4 @@ func OwnEpoch(o Observation) cluster.Epoch {
 		return o.epoch()
 	}
 	return 0
-}
-
-// SeesQuorumOf reports that this node or an agent that answers has read from that epoch's quorum.
-func SeesQuorumOf(o Observation, e cluster.Epoch) bool {
-	return slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Etcd.HasQuorum() && r.Disk.Epoch() <= e })
-}
-
-// LaterEpoch returns what a report says about a later epoch of the stamped cluster. An epoch that
-// a takeover has overtaken is not later, whatever its number.
-func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
-	if s == nil || s.Charter.Identity() == "" {
-		return cluster.Successor{}, false
-	}
-	told := []cluster.Successor{r.Successor}
-	if r.Charter != nil {
-		told = append(told, SuccessorIn(*r.Charter, r.Name))
-	}
-	if r.Disk.Stamp != nil {
-		told = append(told, SuccessorIn(r.Disk.Stamp.Charter, r.Name))
-	}
-	for _, x := range told {
-		if x.Epoch > s.Epoch && x.Identity == s.Charter.Identity() && x.Takeovers >= s.Charter.Takeovers {
-			return x, true
-		}
-	}
-	return cluster.Successor{}, false
-}
-
-// SuccessorIn returns the statement, by that node, that c's epoch exists.
-func SuccessorIn(c cluster.Charter, by string) cluster.Successor {
-	return cluster.Successor{Identity: c.Identity(), Epoch: c.Epoch, Nonce: c.Nonce, By: by, Takeovers: c.Takeovers}
-}
-
-// HeardOver names an agent that has reported a later epoch than the local data's, unless the ledger
-// has since shown that there is none.
-func HeardOver(o Observation) string {
-	for _, r := range o.Reports {
-		if later, told := LaterEpoch(o.Disk.Stamp, r); told && o.Ledger.Charter.Unknown() {
-			return later.By
-		}
-	}
-	return o.ToldOver
 }

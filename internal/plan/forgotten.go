@@ -22,7 +22,7 @@ func Remember(o Observation) Observation {
 	}
 	// No next epoch may have a number that a backup has: the older one would be the newest.
 	c := cluster.Charter{Cluster: o.Settings.Cluster, Epoch: max(o.epoch()+1, l.Backup.Value().Epoch), Seed: cluster.Seed{Kind: cluster.SeedLost},
-		By: o.Self.Name, At: o.Now, Reason: "the ledger was lost", Nonce: o.Nonce, Lineage: cmp.Or(l.Charter.Value().Identity(), o.Nonce)}
+		By: o.Self.Name, At: o.Now, Reason: "the ledger was lost", Nonce: o.Nonce, Lineage: cmp.Or(l.Charter.Value().Identity(), stamped.Identity(), lostIdentity(l.Backup.Value().ClusterID), o.Nonce)}
 	for _, p := range o.View.Value().Peers {
 		c.Founders = append(c.Founders, cluster.Founder{Name: p.Name, PeerURL: p.PeerURL(o.Self.Scheme)})
 	}
@@ -58,7 +58,7 @@ func Unheard(o Observation, lost []string) string {
 // newestStamp is the newest charter that data of our cluster is stamped with.
 func newestStamp(o Observation) (newest cluster.Charter) {
 	for _, r := range o.answers() {
-		if s := r.Disk.Stamp; r.Disk.State == cluster.DiskData && s != nil && s.Cluster == o.Settings.Cluster && s.Epoch > newest.Epoch {
+		if s := r.Disk.Stamp; r.Disk.State == cluster.DiskData && s != nil && s.Cluster == o.Settings.Cluster && s.Epoch > newest.Epoch && IsKin(r, OwnCharter(o)) {
 			newest = s.Charter
 		}
 	}

@@ -28,7 +28,7 @@ func found(o Observation) Decision {
 	if !ok {
 		return d
 	}
-	if len(o.Untried) > 0 && o.Now.Sub(o.Self.Since) < o.Settings.FoundingWait {
+	if len(o.Untried) > 0 && o.Now.Sub(o.Self.Since) < o.Settings.peersWait() {
 		return wait("peers_unchecked", join2(o.Untried))
 	}
 	switch b := o.Ledger.Backup; {
@@ -89,7 +89,7 @@ func electFounders(o Observation, size int) ([]cluster.Founder, Decision, bool) 
 		return nil, refuse("size_unknown"), false
 	}
 	empty, others := emptyPeers(o)
-	waited := o.Now.Sub(o.Self.Since) >= o.Settings.FoundingWait
+	waited := o.Now.Sub(o.Self.Since) >= o.Settings.peersWait()
 	switch {
 	case len(empty) >= size:
 		return spread(o, empty, size), Decision{}, true
@@ -160,9 +160,13 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		Cluster: o.Settings.Cluster, Epoch: e, Founders: founders, Seed: seed,
 		Token: o.Settings.Cluster + "-" + itoa(e) + "-" + o.Nonce,
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o),
-		Takeovers: max(o.Copy.Takeovers, o.Ledger.Charter.Value().Takeovers),
+		Takeovers: o.Copy.Takeovers,
 	}
-	return c.After(o.Ledger.Charter.Value())
+	last := o.Ledger.Charter.Value()
+	if o.Settings.HasLedger() { // without one, the nodes may hold different records of one epoch
+		c.Previous = last.Place().Nonce
+	}
+	return c.After(last)
 }
 
 // execute starts a founder, as the charter says. It is reached only when this

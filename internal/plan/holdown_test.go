@@ -49,7 +49,7 @@ func holdOwnRows() map[string]row {
 		"unstamped data of the adopted cluster": {alone(unstamped, seed(cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: 0x77}), backOff), "hold: etcd exited soon after it started: waiting before the next start (this machine is terminating, and the leader's agent does not respond): HoldMachine{a}"},
 		"unstamped data of another":             {alone(unstamped, backOff), "wait: etcd exited soon after it started: waiting before the next start (until 12:00:01)"},
 		"an empty disk":                         {alone(func(o *Observation) { o.Disk = see().Disk; o.Process = Process{}; unknownEtcd(o) }, checkpoint(voters("a", "b", "c")...), mark("disk-a")), quiet},
-		"the keeper, of another founding":       {house3(cloud, ending("a"), refounded), "refuse: the running etcd does not match the ledger's current bootstrap record: check --store and --cluster (current epoch 1, the local data is from epoch 1)"}, // it answers
+		"the keeper, of another founding":       {house3(cloud, ending("a"), refounded), "refuse: the running etcd does not match the ledger's current bootstrap record: check --store and --cluster (the data is of epoch 1 of cluster e1 with token test-1-t, but the ledger holds epoch 1 of cluster x with token test-1-t)"}, // it answers
 	}
 }
 

@@ -16,7 +16,7 @@ func twoStores() space {
 		{"node", []opt{and(data(1), leaderless), data(1), and(data(2), leaderless), and(as("d"), peers("d", "e", "f"), empty("e", "f")), and(bareLedger, empty("b", "c"))}},
 		{"others", []opt{asIs, and(without1("b"), without1("c")), and(without1("c"), holds("b", 1, 5, 99))}},
 		{"copy", []opt{withCopy, and(withCopy, copyFails), and(withCopy, copyUnread), and(withCopy, copyUnread, copyFails), and(withCopy, copyHolds(charterOf(1, "x"))), and(withCopy, unpulled), asIs}},
-		{"its claims", []opt{asIs, inCopy(noClaim), inCopy(openFor(0)), inCopy(isVetoed(quorum))}},
+		{"its claims", []opt{asIs, inCopy(noClaim), inCopy(openFor(ClaimSilence)), inCopy(isVetoed(quorum))}},
 		{"claims", []opt{asIs, isVetoed(quorum)}},
 		{"takeovers", []opt{asIs, ifBootstrapped(copiedList), ifBootstrapped(afterTakeovers(1)), ifBootstrapped(and(afterTakeovers(1), current))}},
 		{"verdict", []opt{asIs, lapsed, all, and(all, fromCopy), and(all, fromCopy, overridden)}},
@@ -42,7 +42,9 @@ func lostToTakeover(o Observation, d cluster.Disk) bool {
 // copyBreaks checks a new bootstrap record against what the second store says.
 func copyBreaks(o Observation, next cluster.Charter) string {
 	c, v := o.Copy, o.Ledger.Verdict.Value()
-	silent := func(f Fence) bool { return f.Newest.Value().Kind == cluster.ClaimOpen && f.Silence >= ClaimSilence }
+	silent := func(f Fence) bool {
+		return f.Newest.Value().Kind == cluster.ClaimOpen && f.Silence >= o.Settings.FoundingWait && f.Veto.Kind == ""
+	}
 	switch {
 	case next.Takeovers < max(c.Takeovers, o.Ledger.Charter.Value().Takeovers):
 		return "an epoch that forgets a takeover"

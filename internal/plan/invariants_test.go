@@ -127,6 +127,9 @@ func asideBreaks(o Observation) string {
 	if o.Ledger.Charter.Known() && o.Disk.Stamp != nil && o.Ledger.Charter.Value().Epoch > o.Disk.Stamp.Epoch {
 		return ""
 	}
+	if lostToTakeover(o, o.Disk) && o.Ledger.Verdict.Value().Stands() {
+		return ""
+	}
 	for _, r := range o.Reports {
 		if r.Keeper && r.Etcd.Healthy && r.Etcd.ClusterID == o.Disk.ClusterID && r.Etcd.Term >= o.Disk.Term {
 			if _, in := cluster.ByID(r.Members, o.Disk.MemberID); !in {

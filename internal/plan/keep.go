@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -95,7 +96,7 @@ func declare(o Observation, h house) (Decision, bool) {
 	l := o.Ledger
 	switch {
 	case !l.Charter.Unknown() && o.Disk.Stamp != nil && o.Disk.Stamp.Epoch > o.epoch():
-		return frees(o, h, do(VerbKeep, "rewrite_record", nil, RewriteCharter{o.Disk.Stamp.Charter})), true
+		return frees(o, h, do(VerbKeep, "rewrite_record", nil, RewriteCharter{Charter: o.Disk.Stamp.Charter})), true
 	case l.Charter.Absent() && o.Settings.HasStore && l.Backup.Unknown():
 		return wait("adopt_backups_unchecked"), true
 	case l.Charter.Absent() && l.Backup.Known() && l.Backup.Value().ClusterID != o.Etcd.Value().ClusterID:
@@ -124,7 +125,8 @@ func readySteps(o Observation) []Step {
 
 func checkpointOutdated(o Observation) bool {
 	stored, members := o.Ledger.Checkpoint.Value(), o.Members.Value()
-	return stored.Copied || !sameMembers(stored.Members, members) || o.Settings.HasLedger() && !slices.Equal(stored.Vetoers, vetoers(o, members))
+	return stored.Copied || !sameMembers(stored.Members, members) || !maps.Equal(stored.Volumes, volumes(o, members)) ||
+		o.Settings.HasLedger() && (!slices.Equal(stored.Vetoers, vetoers(o, members)) || stored.Site != siteToStore(o))
 }
 
 // lapseAfter is how long a quorum lives on before an operator's word that it was

@@ -29,7 +29,7 @@ func (i Inheritance) Lacks(term, index uint64) bool {
 // known bootstrap records from the disk's epoch on. After a takeover, that epoch's record may be
 // another one than the disk's. The two logs are then unrelated.
 func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter) Inheritance {
-	if slices.ContainsFunc(charters, func(c cluster.Charter) bool { return Replaces(c, d.Stamp) }) {
+	if slices.ContainsFunc(charters, func(c cluster.Charter) bool { return replaces(c, d.Stamp) }) || d.Epoch() > current {
 		return Inheritance{Unknown: true, LacksBase: true}
 	}
 	for e := current; e > d.Epoch(); {
@@ -57,7 +57,7 @@ func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter
 // StillValid returns the remembered bootstrap records, or none after another takeover. A takeover
 // may use their epoch numbers again, with other restore sources.
 func StillValid(remembered []cluster.Charter, current cluster.Charter) []cluster.Charter {
-	if slices.ContainsFunc(remembered, func(c cluster.Charter) bool { return c.Takeovers == current.Takeovers }) {
+	if slices.ContainsFunc(remembered, func(c cluster.Charter) bool { return c.Place().InSameStore(current.Place()) }) {
 		return remembered
 	}
 	return nil

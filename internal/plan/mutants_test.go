@@ -222,7 +222,7 @@ func specification() []table {
 		damageRows(), revertRows(), rewindRows(), placementRows()} {
 		out = append(out, table{rows, askDecide})
 	}
-	out = slices.Concat(out, recordTables(), copyTables(), conversionTables())
+	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), identityTables(), sightTables(), conversionTables())
 	out = append(out, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
@@ -247,7 +247,8 @@ func notices(tables []table, sample []Observation) (noticed bool) {
 			return true
 		}
 	}
-	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 {
+	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 ||
+		wrong(outdatedRows(), askOutdated) {
 		return true
 	}
 	if wrong(printRows(), askPrint) || wrong(printStartRows(), askPrintStart) || wrong(provesRows(), askProves) || wrong(retainLogRows(), askRetainLog) ||

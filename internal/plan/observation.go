@@ -26,6 +26,7 @@ type Observation struct {
 	// Fence is what is known of the claims on the current epoch.
 	Fence Fence `json:"fence"`
 	Copy  Copy  `json:"copy,omitzero"`
+	Sight Sight `json:"sight"`
 	// Successor is a later epoch that another agent has reported and the ledger has not refuted.
 	// ToldOver names that agent, once etcd must not run.
 	Successor cluster.Successor          `json:"successor,omitzero"`
@@ -153,6 +154,8 @@ type Ledger struct {
 	// Unfit says why the store must not be trusted with a charter: its create-if-absent
 	// is ignored, or is not atomic.
 	Unfit string `json:"unfit,omitempty"`
+	// Foreign says why the ledger is not that of the local data. Everything else is then unknown.
+	Foreign string `json:"foreign,omitempty"`
 	// Asking says that the first reading since this agent's start is under way.
 	Asking     bool                              `json:"asking,omitempty"`
 	Charter    cluster.Fact[cluster.Charter]     `json:"charter"`    // the newest
@@ -207,6 +210,8 @@ type Backups struct {
 	// Still is how long this node has watched the stored log without seeing it grow. A log that has
 	// no segment yet stands still too. It is 0 if the last check failed.
 	Still time.Duration `json:"still,omitempty"`
+	// Growths counts how often this node has seen the stored log grow.
+	Growths int `json:"growths,omitempty"`
 }
 
 // Probe is the keeper's own look at a member's etcd.

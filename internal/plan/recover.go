@@ -35,7 +35,7 @@ func recovery(o Observation) Decision {
 		return wait("recovery_no_store")
 	case o.Ledger.Checkpoint.Unknown():
 		return wait("recovery_member_list_unread")
-	case o.Now.Sub(o.Self.Since) < o.Settings.FoundingWait && !nobodyLeft(o) && !quorumEnded(o):
+	case o.Now.Sub(o.Self.Since) < o.Settings.recoveryGrace() && !nobodyLeft(o) && !quorumEnded(o):
 		return wait("recovery_grace")
 	case o.Disk.State == cluster.DiskData && o.Disk.Index == 0 && !o.Process.Foreign:
 		return makeRoom(o)
@@ -76,7 +76,7 @@ func (o Observation) denied() string {
 // the newest whole, which costs as much as a restore. A founder's charter says
 // which it is, and who can join needs none.
 func SeeksBackup(o Observation) bool {
-	wait := o.Settings.FoundingWait / 2
+	wait := o.Settings.searchDelay()
 	if o.Disk.Damage != "" {
 		return !o.quorumAnswers() && o.Now.Sub(o.Self.Since) >= ledgerPatience
 	}
@@ -206,7 +206,8 @@ func strayLearners(o Observation) (learners []cluster.Report) {
 // of this epoch: the list may be older than we think.
 func strayHolder(o Observation) (string, bool) {
 	for _, r := range o.Reports {
-		holds := r.Disk.State == cluster.DiskElsewhere || r.Disk.State == cluster.DiskData && (r.Disk.Epoch() > o.epoch() || holdsLog(o, r.Disk))
+		holds := r.Disk.State == cluster.DiskElsewhere || r.Disk.State == cluster.DiskData && (r.Disk.Epoch() > o.epoch() || holdsLog(o, r.Disk)) ||
+			Foreign(o.Ledger.Charter.Value(), r.Disk) != ""
 		if holds && !slices.Contains(o.Ledger.Verdict.Value().Lost, r.Name) {
 			return r.Name, true
 		}

@@ -22,7 +22,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Reason, r.Code, r.Steps = d.Line(), string(d.Code), d.StepNames()
 	r.Members = o.Members.Value()
 	if r.Keeper = o.IsKeeper(); r.Keeper {
-		r.Invitations, r.Drains, r.Parting = o.Invitations, Drains(o), Parting(o)
+		r.Invitations, r.Drains, r.Parting, r.Volumes = o.Invitations, Drains(o), Parting(o), o.Ledger.Checkpoint.Value().Volumes
 	}
 	r.ViewHash = ViewHash(o.View.Value())
 	self, _ := o.peer()
@@ -34,7 +34,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	if r.Etcd.Version == "" {
 		r.LastEtcd = o.Process.LastRun.Version
 	}
-	r.Care, r.Successor, r.LedgerApart = reportedCare(o), o.Successor, o.Settings.LedgerApart
+	r.Care, r.Successor, r.LedgerApart, r.Stranger = reportedCare(o), o.Successor, o.Settings.LedgerApart, isStranger(o)
 	return r
 }
 

@@ -213,6 +213,14 @@ func seed(s cluster.Seed) opt {
 		c := o.Ledger.Charter.Value()
 		c.Seed = s
 		o.Ledger.Charter = cluster.Known(c)
+		if s.Kind != cluster.SeedAdopted {
+			return
+		}
+		for _, r := range append(o.Reports, cluster.Report{Disk: o.Disk}) { // the seed is then the cluster's identity
+			if r.Disk.Stamp != nil && r.Disk.Epoch() == c.Epoch {
+				r.Disk.Stamp.Charter.Seed = s
+			}
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -32,6 +33,10 @@ type Stakes struct {
 	// Passed are the nodes that answer and whose disks hold data that no seed takes
 	// over, so that an empty cluster would leave it behind.
 	Passed []Passed
+	// Deaf are the unresponsive members that are not known to answer claims.
+	Deaf []string
+	// Wait is how much longer the claim must stay unanswered.
+	Wait time.Duration
 	// Then is what this node would decide if the word were given.
 	Then Decision
 	// Obstacle is why nothing would follow from the word; "": it would.
@@ -47,10 +52,11 @@ func (o Observation) quorumLives() bool {
 // AtStake works out what hangs on the verdict v. Nothing is decided by it.
 func AtStake(o Observation, v cluster.Verdict) Stakes {
 	o = Remember(o)
+	deaf, wait := claimOutlook(o)
 	v.Via, v.OverrideVeto = o.Self.Name, true // the command asks for a veto separately
 	o.Ledger.Verdict = cluster.Known(v)
 	o.Settings.FoundingWait = 0 // what comes after it
-	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Then: Decide(o)}
+	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Then: Decide(o)}
 	s.Obstacle = obstacle(o, s.Then)
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()
@@ -72,6 +78,17 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 		return 1
 	})
 	return s
+}
+
+// claimOutlook returns Stakes.Deaf and Stakes.Wait. Without a ledger there is no claim.
+func claimOutlook(o Observation) (deaf []string, wait time.Duration) {
+	if !o.Settings.HasLedger() {
+		return nil, 0
+	}
+	if wait = ClaimWindow(o); o.Fence.Covers(nil) {
+		wait = max(0, wait-o.Fence.Silence)
+	}
+	return o.lastMembers().labels(func(m lastMember) bool { return !m.responds && !m.vetoes }), wait
 }
 
 func (s Stake) behind(other Stake) bool {

@@ -43,7 +43,14 @@ func (o Observation) withData(step Step) Step {
 	e := o.Etcd.Value()
 	switch s := step.(type) {
 	case WriteCharter:
-		s.Ledger, s.Fence = o.Ledger, o.Fence
+		s.Permit = PermitOf(o)
+		s.Permit.Alive = s.Permit.Alive || s.Charter.Seed.Rewinds() && o.IsKeeper()
+		return s
+	case RewriteCharter:
+		if overtakesLedger(o) {
+			s.Permit = new(PermitOf(o))
+			s.Permit.Claims = s.Permit.Claims[:1]
+		}
 		return s
 	case SeedFromSurvivor:
 		s.Etcd = ChooseEtcd(o, StartEtcd{State: "resume"})
@@ -52,7 +59,9 @@ func (o Observation) withData(step Step) Step {
 		s.DiskID, s.At = o.Disk.ID, o.Now
 		return s
 	case StartEtcd:
-		s.Etcd = ChooseEtcd(o, s)
+		if s.Etcd = ChooseEtcd(o, s); o.Ledger.Charter.Known() && isDeparture(o) {
+			s.Permit = new(PermitOf(o))
+		}
 		return s
 	case TakeTurn:
 		s.Runs, s.Size = versionOf(e), e.DBSize
@@ -64,7 +73,7 @@ func (o Observation) withData(step Step) Step {
 		s.At = o.Now
 		return s
 	case WriteCheckpoint:
-		s.Epoch, s.Term, s.At = o.epoch(), e.Term, o.Now
+		s.Epoch, s.Term, s.At, s.Site, s.Volumes = o.epoch(), e.Term, o.Now, siteToStore(o), volumes(o, s.Members)
 		return s
 	case PlanRemoval:
 		s.At = o.Now

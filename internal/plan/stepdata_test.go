@@ -3,7 +3,6 @@ package plan
 import (
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -12,7 +11,7 @@ func TestStepData(t *testing.T) {
 	members := []cluster.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b", ClientURLs: []string{"http://b:2379"}}, {ID: 3, Name: "c"}, {ID: 4, Name: "d", Learner: true}}
 	alarms, a, b := []cluster.Alarm{{Member: 2}}, cluster.Peer{Name: "a"}, cluster.Peer{Name: "b"}
 	data := cluster.Disk{State: cluster.DiskData, ID: "disk", Damage: "bad page", Stamp: &cluster.Stamp{Epoch: 2}}
-	o := Observation{Now: noon, Self: Self{Name: "a"}, Disk: data, Members: cluster.Known(members), Fence: Fence{Silence: time.Second},
+	o := Observation{Now: noon, Self: Self{Name: "a"}, Disk: data, Members: cluster.Known(members), Fence: Fence{Newest: cluster.Known(claimOn())},
 		Ledger: Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 2})}, View: cluster.Known(cluster.View{Peers: []cluster.Peer{a, b}}),
 		Etcd:    cluster.Known(cluster.EtcdState{MemberID: 1, Term: 5, Version: "3.6.14", DBSize: 20, DBInUse: 10, Alarms: alarms}),
 		Process: Process{Binaries: Binaries{Named: []cluster.Version{v36, v37}}, LastRun: LastRun{Version: v36}},
@@ -21,7 +20,7 @@ func TestStepData(t *testing.T) {
 	o.Disk.Spent = []string{"e1"}
 	ran := EtcdChoice{Version: v36, Why: "it ran last on this data", Among: o.Process.Binaries}
 	for _, c := range [][2]Step{
-		{WriteCharter{}, WriteCharter{Ledger: o.Ledger, Fence: o.Fence}},
+		{WriteCharter{}, WriteCharter{Permit: Permit{Epoch: 2, Claims: []cluster.ClaimEntry{claimOn()}}}},
 		{SeedFromSurvivor{}, SeedFromSurvivor{Etcd: ran}},
 		{StartEtcd{State: "resume"}, StartEtcd{State: "resume", Etcd: ran}},
 		{WriteStartedMark{}, WriteStartedMark{DiskID: "disk", At: noon}},

@@ -18,15 +18,16 @@ type Step interface {
 // The steps, in the order of a cluster's life. A rule sets the fields that say what to do, and
 // WithStepData copies the facts that are needed to do it into those tagged `json:"-"`.
 type (
-	// WriteCharter writes the charter, create-if-absent. Losing is no failure. Ledger and Fence
-	// are what it was decided on: the step fails if the store has changed since.
+	// WriteCharter writes the bootstrap record, create-if-absent. Losing is no failure.
 	WriteCharter struct {
 		Charter cluster.Charter
-		Ledger  Ledger `json:"-"`
-		Fence   Fence  `json:"-"`
+		Permit  Permit `json:"-"`
 	}
 	// RewriteCharter writes it, and what belongs to it, into a ledger that has lost it.
-	RewriteCharter struct{ Charter cluster.Charter }
+	RewriteCharter struct {
+		Charter cluster.Charter
+		Permit  *Permit `json:"-"` // nil: the ledger is empty
+	}
 	// GrantCharter persists our consent to a proposal, without a store.
 	GrantCharter struct{ Charter cluster.Charter }
 	// RestoreSeed restores the charter's backup into the staging directory.
@@ -62,6 +63,7 @@ type (
 		Version cluster.Version `json:",omitzero"`
 		Roll    uint64          `json:",omitzero"`
 		Etcd    EtcdChoice      `json:"-"` // the one that starts
+		Permit  *Permit         `json:"-"` // nil: it is no departure
 	}
 	// TakeTurn records, before etcd is stopped for a roll, that the next start is
 	// the first as what the roll wants.
@@ -94,10 +96,12 @@ type (
 	// WriteCheckpoint copies the member list to the store.
 	WriteCheckpoint struct {
 		Members []cluster.Member
-		Vetoers []string      `json:",omitempty"`
-		Epoch   cluster.Epoch `json:"-"`
-		Term    uint64        `json:"-"`
-		At      time.Time     `json:"-"`
+		Vetoers []string                  `json:",omitempty"`
+		Site    string                    `json:"-"`
+		Volumes map[string]cluster.Volume `json:"-"`
+		Epoch   cluster.Epoch             `json:"-"`
+		Term    uint64                    `json:"-"`
+		At      time.Time                 `json:"-"`
 	}
 	// LapseVerdict takes an operator's word back, unless another has been given since.
 	LapseVerdict struct{ Verdict cluster.Verdict }

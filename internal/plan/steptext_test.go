@@ -31,9 +31,9 @@ func TestEveryStepHasAText(t *testing.T) {
 func TestIrreversible(t *testing.T) {
 	first, next := cluster.Charter{Epoch: 1}, cluster.Charter{Epoch: 2}
 	for want, steps := range map[bool][]Step{
-		true: {WriteCharter{Charter: next}, RewriteCharter{next}, TakeTurn{}, WriteRoll{}, EnableDowngrade{}, SetDataAside{}, LapseVerdict{},
+		true: {WriteCharter{Charter: next}, RewriteCharter{Charter: next}, TakeTurn{}, WriteRoll{}, EnableDowngrade{}, SetDataAside{}, LapseVerdict{},
 			DrainMember{}, RemoveMember{}, CondemnMachine{}},
-		false: {WriteCharter{Charter: first}, RewriteCharter{first}, StartEtcd{}, StopEtcd{}, GiveUpRoll{}, Compact{}, ReleaseMachine{}},
+		false: {WriteCharter{Charter: first}, RewriteCharter{Charter: first}, StartEtcd{}, StopEtcd{}, GiveUpRoll{}, Compact{}, ReleaseMachine{}},
 	} {
 		for _, s := range steps {
 			if Irreversible(s) != want {

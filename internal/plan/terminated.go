@@ -2,62 +2,58 @@ package plan
 
 import (
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// logStopped is how long the stored log must stand still. Under writes it grows twice a
-// second, and another member takes over from a failed shipper within 3 s.
-const logStopped = 4 * time.Second
-
-// ShipDelay is how much longer than by default a write may wait for its upload.
-func (s Settings) ShipDelay() time.Duration { return max(s.ShipEvery-cluster.ShipEvery, 0) }
-
-// quorumEnded says that there is nobody to wait for during the founding wait: an operator has
-// ordered a takeover, or there is positive evidence of the quorum's end. That evidence may mislead,
-// so it counts only if the members would veto a claim and the stored log stands still.
-// It shortens that wait and nothing else: recovery still has to prove every loss.
+// quorumEnded reports that the recovery need not wait for other agents: an operator has ordered a
+// takeover, or the platform has destroyed the quorum and everybody else has responded. An empty
+// disk counts here only while no node has data. Recovery still has to prove every loss.
 func quorumEnded(o Observation) bool {
 	return tookOver(o) || o.Ledger.Still >= logStopped+o.Settings.ShipDelay() && o.Ledger.Grew.IsZero() &&
-		quorumDestroyed(o) && allAccountedFor(o) && wouldHaveVetoed(o, goneMembers(o))
+		quorumDestroyed(o) && (newestHolder(o).Name == "" || !o.lastMembers().any(lastMember.wiped)) &&
+		allAccountedFor(o) && wouldHaveVetoed(o, goneMembers(o))
 }
 
 // WatchesLog says that the agent should measure Ledger.Still and Ledger.Grew.
-func WatchesLog(o Observation) bool { return wouldRecover(o) }
+func WatchesLog(o Observation) bool { return wouldRecover(o) || isDeparture(o) }
 
-// quorumDestroyed says that so many of the last voters' disks are destroyed that the rest are no
-// quorum, and that each of the rest answers with its data.
+// quorumDestroyed reports that the platform has destroyed so many disks that the rest are no
+// quorum, and that each of the rest responds with its data.
 func quorumDestroyed(o Observation) bool {
 	voters, left := 0, 0
-	for _, s := range o.lastMembers() {
-		holds := s.holds()
-		if !holds && !destroyed(o, s) {
+	for _, m := range o.lastMembers() {
+		if !m.holds() && !destroyed(o, m) {
 			return false
 		}
-		if s.Learner {
+		if m.Learner {
 			continue
 		}
 		voters++
-		if holds {
+		if m.holds() {
 			left++
 		}
 	}
 	return left < cluster.Quorum(voters)
 }
 
-// destroyed says that the member's machine is reported terminated, or reports an empty disk itself.
-// A machine that is merely absent from the list does not count. Nor does an empty disk while any
-// node has data: after a power failure, the other disks may only be mounted later than that one.
-func destroyed(o Observation, s lastMember) bool {
+// destroyed reports that the platform itself vouches for the loss: EC2 calls the instance terminated,
+// or the volume is gone from the Kubernetes namespace in which the member ran. Any other list may
+// be wrong, and any other empty disk may be mounted late or belong to a namesake elsewhere.
+func destroyed(o Observation, m lastMember) bool {
 	v := o.View.Value()
-	return listedTerminated(o, s.Member) || v.Authoritative && slices.Contains(v.Terminated, s.Name) ||
-		s.wiped() && newestHolder(o).Name == ""
+	switch {
+	case m.lostBy == byProviderName:
+		return o.Fence.Brief || slices.Contains(v.Terminated, m.Name)
+	case m.wiped() && o.Fence.Brief:
+		return true
+	}
+	return m.lostBy != byNobody && v.Site != "" && v.Site == o.Ledger.Checkpoint.Value().Site
 }
 
 func listedTerminated(o Observation, m cluster.Member) bool {
 	p, _ := o.View.Value().Peer(m.Name)
-	return o.View.Value().Authoritative && p.State == cluster.Terminated && m.Listens(p.PeerURL(o.Self.Scheme))
+	return p.State == cluster.Terminated && m.Listens(p.PeerURL(o.Self.Scheme))
 }
 
 // allAccountedFor says that every listed address has been tried, that no terminated machine

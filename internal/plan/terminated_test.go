@@ -40,44 +40,40 @@ func quorumEndedRows() map[string]row {
 	}
 	listing := func(names ...string) opt { return and(peers(names...), terminated("a", "b", "c")) }
 	total := func(opts ...opt) Observation {
-		return fresh(justStarted, listing("a", "b", "c", "d", "e", "f"), still(4*time.Second), and(opts...))
+		return fresh(justStarted, listing("a", "b", "c", "d", "e", "f"), onEC2("a", "b", "c"), still(4*time.Second), and(opts...))
 	}
 	survivor := func(opts ...opt) Observation {
 		justAlone := func(o *Observation) { o.UnhealthySince = o.Now.Add(-5 * time.Second) }
-		return leftover(justAlone, terminated("b", "c"), still(4*time.Second), and(opts...))
-	}
-	reported := func(names ...string) opt {
-		return func(o *Observation) {
-			v := o.View.Value()
-			v.Terminated = names
-			o.View = cluster.Known(v)
-		}
+		return leftover(justAlone, terminated("b", "c"), onEC2("b", "c"), still(4*time.Second), and(opts...))
 	}
 	ec2 := func(opts ...opt) Observation {
-		return total(peers("d", "e", "f"), reported("a", "b", "c"), and(opts...))
+		return total(peers("d", "e", "f"), onEC2("a", "b", "c"), and(opts...))
 	}
-	static := func(opts ...opt) Observation {
-		return ended(justStarted, listOnly, mark("x"), saysLost("b"), saysLost("c"), still(4*time.Second), and(opts...))
+	pods := func(opts ...opt) Observation {
+		return ended(justStarted, listOnly, sites("k", "k"), mark("x"), saysLost("b"), saysLost("c"), still(4*time.Second), and(opts...))
 	}
 	older := answeringClaims("a", "b")
 	const restores, waits = "all_disks_lost true", "recovery_grace false"
 	const survives, stays = "recover_from_survivor true", "etcd_not_ready false"
 	return map[string]row{
-		"an empty node beside a survivor": {total(state("a", cluster.Running), holds("a", 1, 5, 100)), "survivor_awaited false"},
+		"an empty node beside a survivor": {total(state("a", cluster.Running), onEC2("b", "c"), holds("a", 1, 5, 100)), "survivor_awaited false"},
 
 		"all are terminated":                {total(), restores},
+		"only a list says so":               {total(onEC2()), waits},
+		"0.1.0 believed that list":          {total(onEC2(), asReleased), restores},
+		"but not one that omits them":       {total(onEC2(), asReleased, peers("d", "e", "f")), waits},
 		"the log has only just stopped":     {total(still(3 * time.Second)), waits},
 		"nothing is known of the log":       {total(still(0)), waits},
-		"all are absent from the list":      {total(peers("d", "e", "f")), waits},
-		"one is absent from the list":       {total(listing("a", "b", "d", "e", "f")), waits},
-		"an operator gives up the absent":   {total(listing("a", "b", "d", "e", "f"), lost("c")), waits},
+		"all are absent from the list":      {total(peers("d", "e", "f"), onEC2()), waits},
+		"one is absent from the list":       {total(listing("a", "b", "d", "e", "f"), onEC2("a", "b")), waits},
+		"an operator gives up the absent":   {total(listing("a", "b", "d", "e", "f"), onEC2("a", "b"), lost("c")), waits},
 		"one is terminating":                {total(state("c", cluster.Terminating)), waits},
 		"one runs, with an empty disk":      {total(state("c", cluster.Running), empty("c")), waits},
-		"one runs, and disowns its disk":    {total(state("c", cluster.Running), saysLost("c")), restores},
+		"one runs, and disowns its disk":    {total(state("c", cluster.Running), saysLost("c")), waits},
 		"one cannot veto":                   {total(older), waits},
 		"a mere list":                       {total(listOnly), waits},
 		"the provider is down":              {total(sourceDown), waits},
-		"its namesake elsewhere":            {total(movedTo("c", "x")), waits},
+		"its namesake elsewhere":            {total(movedTo("c", "x"), onEC2(), asReleased), waits},
 		"nobody knows the members":          {total(checkpoint(), charter(1)), waits},
 		"an old address is untried":         {total(untried("c")), waits},
 		"an etcd answers at an old address": {total(func(o *Observation) { o.Strangers = []string{at("c")} }), waits},
@@ -93,27 +89,29 @@ func quorumEndedRows() map[string]row {
 		"recovery is paused":                {total(paused), "recovery_paused true"},
 
 		"EC2 reports all as terminated":  {ec2(), restores},
-		"EC2 has only forgotten one":     {ec2(reported("a", "b")), waits},
+		"EC2 has only forgotten one":     {ec2(onEC2("a", "b")), waits},
 		"one EC2 region does not answer": {ec2(listOnly), waits},
 		"a terminated instance answers":  {ec2(empty("c")), waits},
 
-		"a static list, all are wiped":         {static(), restores},
-		"wiped, the log has only just stopped": {static(still(3 * time.Second)), waits},
-		"wiped, and one is unresponsive":       {static(silent("c")), waits},
-		"wiped, and one does not disown":       {static(says("c", func(r *cluster.Report) { r.Disowns = nil })), waits},
-		"wiped, another name at the address":   {static(says("c", func(r *cluster.Report) { r.Name = "x" })), waits},
-		"wiped, and one could not veto":        {static(older), waits},
-		"wiped, and the provider is down":      {static(sourceDown), waits},
-		"wiped, a listed spare is silent":      {static(peers("a", "b", "c", "d"), listOnly), waits},
-		"wiped, and one was just joining":      {static(checkpoint(voter("a"), voter("b"), cluster.Member{PeerURLs: []string{at("c")}, Learner: true})), waits},
-		"wiped, and a claim was vetoed":        {static(isVetoed(cluster.ClaimEntry{Kind: cluster.ClaimVeto, Quorum: true})), "recovery_vetoed true"},
+		"a static list, all are wiped":         {pods(sites("", "")), waits},
+		"0.1.0 believed that":                  {pods(sites("", ""), asReleased), restores},
+		"all volumes are deleted":              {pods(), restores},
+		"wiped, the log has only just stopped": {pods(still(3 * time.Second)), waits},
+		"wiped, and one is unresponsive":       {pods(silent("c")), waits},
+		"wiped, and one does not disown":       {pods(says("c", func(r *cluster.Report) { r.Disowns = nil })), waits},
+		"wiped, another name at the address":   {pods(says("c", func(r *cluster.Report) { r.Name = "x" })), waits},
+		"wiped, and one could not veto":        {pods(older), waits},
+		"wiped, and the provider is down":      {pods(sourceDown), waits},
+		"wiped, a listed spare is silent":      {pods(peers("a", "b", "c", "d"), listOnly), waits},
+		"wiped, and one was just joining":      {pods(checkpoint(voter("a"), voter("b"), cluster.Member{PeerURLs: []string{at("c")}, Learner: true})), waits},
+		"wiped, and a claim was vetoed":        {pods(isVetoed(cluster.ClaimEntry{Kind: cluster.ClaimVeto, Quorum: true})), "recovery_vetoed true"},
 
-		"one survivor, the others wiped":    {survivor(peers("a", "b", "c"), saysLost("b"), saysLost("c")), stays},
-		"one survivor, on EC2":              {survivor(peers("a"), reported("b", "c")), survives},
+		"one survivor, the others wiped":    {survivor(peers("a", "b", "c"), saysLost("b"), saysLost("c"), sites("k", "k")), stays},
+		"one survivor, on EC2":              {survivor(peers("a"), onEC2("b", "c")), survives},
 		"one survivor":                      {survivor(), survives},
 		"one survivor, just restarted":      {survivor(justStarted), survives},
 		"one survivor, the log grows":       {survivor(still(0)), stays},
-		"one survivor, the others absent":   {survivor(peers("a")), stays},
+		"one survivor, the others absent":   {survivor(peers("a"), onEC2()), stays},
 		"two survivors":                     {survivor(state("b", cluster.Running), holds("b", 1, 5, 50)), stays},
 		"two, and an operator gives one up": {survivor(state("b", cluster.Running), holds("b", 1, 5, 50), lost("b", "c")), stays},
 		"a learner survives too":            {survivor(checkpoint(voter("a"), voter("b"), learner("d")), peers("a", "b", "d"), terminated("b"), holds("d", 1, 5, 50)), survives},

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -22,14 +21,6 @@ func (o Observation) staleText() string {
 	text := map[cluster.StaleReason]string{StaleCA: "the CA has changed", StaleDefrag: "the database needs defragmenting", StaleTLS: "conversion to TLS"}
 	return cmp.Or(text[o.Process.Stale.Why], string(o.Process.Stale.Why))
 }
-
-// turnAfter is how long the reason for a restart must have stood at every node
-// that has one before the first restarts: long enough that all know of all (see
-// takeTurn), and that an operator's copying is over.
-const turnAfter = 10 * time.Second
-
-// turnAge is how old another agent's word on its etcd may be when it is sent.
-const turnAge = 3 * time.Second
 
 // takeTurn restarts our etcd, if it is stale, in a round in which d has nothing
 // else to do. The voters take turns, the leader last and not before it has handed

@@ -17,8 +17,9 @@ import (
 type bucket struct {
 	name    string
 	objects contents
-	down    bool // every request hangs
-	racy    bool // create-if-absent checks first and writes later
+	down    bool      // every request hangs
+	upAt    time.Time // when that last ended
+	racy    bool      // create-if-absent checks first and writes later
 }
 
 // contents are a bucket's objects by key. The data is never changed.
@@ -65,13 +66,13 @@ func (l link) String() string {
 func (w *world) setLink(b *bucket, l link, ms ...*machine) {
 	w.change(fmt.Sprintf("%s %s for %s", b.name, l, names(ms)), func() {
 		for _, m := range ms {
-			m.links[b], w.worstLatency = l, max(w.worstLatency, l.latency)
+			m.links[b], m.linkedAt, w.worstLatency = l, time.Now(), max(w.worstLatency, l.latency)
 		}
 	})
 }
 
 func (w *world) setDown(b *bucket, down bool) {
-	w.change(fmt.Sprintf("%s is down: %t", b.name, down), func() { b.down = down })
+	w.change(fmt.Sprintf("%s is down: %t", b.name, down), func() { b.down, b.upAt = down, time.Now() })
 }
 
 func (w *world) copyOf(b *bucket) contents {

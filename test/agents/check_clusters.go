@@ -2,6 +2,7 @@ package agents
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -32,18 +33,17 @@ func (w *world) checkAck(x write) {
 		}
 		in := l.stores[0]
 		if since := m.storeSince[in]; l.id != x.life.id && lasted(since, m.reactionTime(in, 2)) && lasted(l.at, m.reactionTime(in, 2)) && in.holds(l.beginning) {
-			f := w.fail(twoClusters, "%s is acknowledged beside %s, whose record %s has been able to read for %s", x, l, m.label, min(time.Since(since), time.Since(l.at)))
-			f.about, f.victim = l.beginning, m
+			w.fail(twoClusters, "%s is acknowledged beside %s, whose record %s has been able to read for %s", x, l, m.label, min(time.Since(since), time.Since(l.at)))
 		}
 	}
 	switch {
 	case first == nil:
 	case lasted(m.newsSince, reactWithin):
-		f := w.fail(twoClusters, "%s is acknowledged, although %s has reached an agent of a later epoch for %s", x, m.label, time.Since(m.newsSince))
-		f.about, f.victim = first.beginning, m
+		w.fail(twoClusters, "%s is acknowledged, although %s has reached an agent of a later epoch for %s", x, m.label, time.Since(m.newsSince))
+	case first.beginning == x.life.beginning && twinExcuse(first, x.life) != nil:
+		w.excuse(twinExcuse(first, x.life))
 	case first.beginning == x.life.beginning, first.cause == nil:
-		f := w.fail(twoClusters, "%s is acknowledged beside %s, and no limit allows that cluster", x, first)
-		f.about, f.victim = first.beginning, m
+		w.fail(twoClusters, "%s is acknowledged beside %s, and no limit allows that cluster", x, first)
 	case !m.newsSince.IsZero() || !m.storeSince[first.stores[0]].IsZero():
 		w.excuse(stoppingOldEpoch)
 	default:
@@ -59,8 +59,8 @@ func (b *bucket) holds(epoch *beginning) bool {
 }
 
 // overtakeWithin replaces reactWithin for an epoch that a takeover has left behind, for which the
-// manual gives no time. A request that hangs delays the news, and etcd then drains its clients.
-const overtakeWithin = storeLimit + drainTime + 2*reactWithin
+// manual gives no time. A request that hangs delays the news.
+const overtakeWithin = storeLimit + 2*reactWithin
 
 // checkOvertaken is rule 1 for such an epoch.
 func (w *world) checkOvertaken(x write, by *takeover) {
@@ -72,7 +72,7 @@ func (w *world) checkOvertaken(x write, by *takeover) {
 	}
 	need := overtakeWithin + 8*m.slowest[by.to]
 	if recorded := len(by.to.keys(clusterName+"/ledger/takeover.json")) > 0; recorded && lasted(m.storeSince[by.to], need) && lasted(by.At, need) {
-		w.fail(twoClusters, "%s is acknowledged, although %s has long been able to read takeover %d", x, m.label, by.Number).victim = m
+		w.fail(twoClusters, "%s is acknowledged, although %s has long been able to read takeover %d", x, m.label, by.Number)
 	} else {
 		w.excuse(leftBehind)
 	}
@@ -81,11 +81,25 @@ func (w *world) checkOvertaken(x write, by *takeover) {
 // couldObject returns a store through which a member has long been able to say that it has quorum.
 func (m *machine) couldObject(stores ...*bucket) *bucket {
 	for _, b := range stores {
-		if need := m.reactionTime(b, 4); lasted(m.quorumSince, need) && lasted(m.storeSince[b], need) {
+		if m.hadObjected(b, 0) {
 			return b
 		}
 	}
 	return nil
+}
+
+// hadObjected reports that a veto in that store would be at least so old.
+func (m *machine) hadObjected(b *bucket, ago time.Duration) bool {
+	need := m.reactionTime(b, 4) + ago
+	return lasted(m.quorumSince, need) && lasted(m.storeSince[b], need)
+}
+
+// blindFor is how long ago a claimant may have last read the copy, when its epoch begins.
+func (m *machine) blindFor() time.Duration {
+	if !m.thawedAt.IsZero() && !lasted(m.thawedAt, 3*storeLimit) {
+		return time.Hour
+	}
+	return 3 * slices.Max(append(slices.Collect(maps.Values(m.slowest)), 0))
 }
 
 // checkBeginning is rule 3 for a new epoch, which stops every earlier one.
@@ -104,9 +118,12 @@ func (w *world) checkBeginning(b *beginning) {
 			excuse = b.cause
 		case m.oldRelease && b.cause == declaredLost:
 			excuse = oldRelease
+		case m.reactionTime(through, 4) >= b.by.foundingWait:
+			excuse = slowQuorum
+		case through != b.stores[0] && !m.hadObjected(through, b.by.blindFor()):
+			excuse = lateVeto
 		default:
-			f := w.fail(quorumStopped, "%s begins epoch %d while %s has quorum, and reaches %s, which %s", b.by.label, b.Epoch, m.label, through.name, m.links[through])
-			f.about, f.victim, f.through = b, m, through
+			w.fail(quorumStopped, "%s begins epoch %d while %s has quorum, and reaches %s, which %s", b.by.label, b.Epoch, m.label, through.name, m.links[through])
 		}
 	}
 	if excuse != nil {
@@ -141,8 +158,8 @@ func (w *world) checkStop(s *server, by *run) {
 	switch {
 	case w.overtakerOf(s.life.beginning) != nil:
 		w.excuse(leftBehind)
-	case stranger != nil && stranger.cause == overridden && slices.Contains(stranger.stores, w.second):
-		w.excuse(overridden)
+	case !s.m.seesItsEtcd():
+		w.excuse(mountedOver)
 	case stranger != nil && !contradicts:
 		w.excuse(toldByDrill)
 	case !s.m.revertedAt.IsZero() && time.Since(s.started) < time.Minute:
@@ -150,7 +167,6 @@ func (w *world) checkStop(s *server, by *run) {
 	case stranger == nil && time.Since(w.faultAt) < 2*reactWithin:
 		w.excuse(staleReports)
 	default:
-		f := w.fail(quorumStopped, "%s stops its etcd and with it the quorum of %s, which no epoch has superseded", s.m.label, s.life)
-		f.about, f.victim, f.hidden = stranger, s.m, !s.m.seesItsEtcd()
+		w.fail(quorumStopped, "%s stops its etcd and with it the quorum of %s, which no epoch has superseded", s.m.label, s.life)
 	}
 }

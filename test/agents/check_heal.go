@@ -61,7 +61,7 @@ func (w *world) checkWrites() {
 		}
 		w.with(func() {
 			if i >= 0 {
-				w.fail(writeLost, "%s is neither served nor reported, although %s holds it", lost[i].write, lost[i].heldBy).lost = &lost[i]
+				w.fail(writeLost, "%s is neither served nor reported, although %s holds it", lost[i].write, lost[i].heldBy)
 				return
 			}
 			for _, m := range lost {
@@ -89,12 +89,15 @@ func (w *world) calm() {
 			m.g.idle = false
 		}
 		for _, b := range w.production.stores() {
-			b.down = false
+			if b.down {
+				b.down, b.upAt = false, time.Now()
+			}
 		}
 	})
 	if len(strangers) > 0 {
 		w.destroy(strangers...)
 	}
+	w.removeDrillsFromCopy()
 	for _, m := range misconfigured {
 		w.reconfigure(func(c *config) { *c = m.g.config }, m)
 	}
@@ -103,6 +106,20 @@ func (w *world) calm() {
 	w.thaw(ours...)
 	w.mount(ours...)
 	w.boot(ours...)
+}
+
+// removeDrillsFromCopy is an operator who deletes the epochs that a drill has written to one of
+// production's stores. It stands for giving the agents another --backup-copy.
+func (w *world) removeDrillsFromCopy() {
+	for _, b := range locked(w, func() []*beginning { return slices.Clone(w.beginnings) }) {
+		for _, in := range w.production.stores() {
+			if locked(w, func() bool { return !w.ofProduction(b) && in.holds(b) }) {
+				for _, kind := range []string{"ledger", "backups", "log"} {
+					w.deletePrefix(in, fmt.Sprintf("%s/%010d/", kind, b.Epoch))
+				}
+			}
+		}
+	}
 }
 
 // serving returns a member of production's newest cluster that has just acknowledged a write, or nil.

@@ -16,8 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// reports are the losses that production's status has shown. A new history after a disk revert is
-// not among them, because the status is healthy again within a second.
+// reports are the losses that production's status has shown.
 type reports struct {
 	losses    []cluster.Loss
 	overtaken map[*life]bool         // a member has told the operator to save its data
@@ -97,24 +96,33 @@ func (w *world) missingWrites(final *server) (all []missing) {
 			holders = w.holders()
 		}
 		lost := missing{write: x, heldBy: holders[x.key]}
-		if lost.heldBy == "" {
+		switch lost.heldBy {
+		case "":
 			lost.excuse = lostWithDisks
+		case underAVolume:
+			lost.excuse = mountedOver
 		}
 		all = append(all, lost)
 	}
 	return all
 }
 
+const underAVolume = "a directory that a volume was mounted over"
+
 // holders names, for each key, a disk or a store that has it.
 func (w *world) holders() map[string]string {
 	found := map[string]string{}
 	for _, m := range w.machines {
-		for _, dir := range append([]string{m.volume}, m.covered...) {
+		for _, dir := range append(slices.Clone(m.covered), m.volume) {
 			_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // its agent may be moving files
 				if strings.HasSuffix(path, ".wal") || filepath.Base(path) == "db" {
 					data, _ := os.ReadFile(path)
 					for _, key := range findKeys(data) {
-						found[key] = "the disk of " + m.label
+						if dir == m.volume {
+							found[key] = "the disk of " + m.label
+						} else if found[key] == "" {
+							found[key] = underAVolume
+						}
 					}
 				}
 				return nil

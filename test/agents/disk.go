@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // Disks are real directories. Apart from images and mount, the functions here need the machines off.
@@ -27,14 +29,13 @@ func (w *world) wipe(ms ...*machine) {
 	w.change("lose the disk: "+names(ms), func() {
 		for _, m := range ms {
 			m.swapVolume(w.newDir())
-			m.wiped = true
 		}
 	})
 }
 
 func (m *machine) swapVolume(dir string) {
 	check(os.RemoveAll(m.volume))
-	m.volume, m.mounted, m.covered = dir, dir, nil
+	m.volume, m.mounted, m.covered, m.knowsBetter = dir, dir, nil, false
 }
 
 // images are copies of disks, by the name of their machine.
@@ -49,6 +50,7 @@ func (w *world) image(ms ...*machine) images {
 		for _, m := range ms {
 			taken[m.name] = w.newDir()
 			check(os.CopyFS(taken[m.name], os.DirFS(m.volume)))
+			w.imageTimes[taken[m.name]] = time.Now()
 		}
 	})
 	return taken
@@ -71,7 +73,7 @@ func (w *world) revert(from images, ms ...*machine) {
 func (w *world) unmount(ms ...*machine) {
 	w.change("the volume is not mounted: "+names(ms), func() {
 		for _, m := range ms {
-			m.mounted = w.newDir()
+			m.mounted, m.knowsBetter = w.newDir(), false
 			m.covered = append(m.covered, m.mounted)
 		}
 	})
@@ -86,4 +88,27 @@ func (w *world) mount(ms ...*machine) {
 			}
 		}
 	})
+}
+
+// asFiles makes the machines' disks copies of files, as a backup tool restores them. Otherwise a
+// disk from an image is a copy of the whole device, which no agent can tell from the original.
+func (w *world) asFiles(ms ...*machine) {
+	w.change("the disks were restored file by file: "+names(ms), func() {
+		for _, m := range ms {
+			m.fileID = fmt.Sprint("-copy-", w.nextID())
+		}
+	})
+}
+
+// FileID implements agent.VolumeProbe.
+func (r *run) FileID(string) string {
+	return locked(r.m.w, func() string { return "inode" + r.m.fileID })
+}
+
+// Volume implements agent.VolumeProbe.
+func (r *run) Volume(string) cluster.Volume {
+	if locked(r.m.w, func() bool { return r.m.mounted == r.m.volume }) {
+		return cluster.Volume{Path: "/data/etcd", Mount: "/data", Inner: "/etcd"}
+	}
+	return cluster.Volume{Path: "/data/etcd", Mount: "/", Inner: "/data/etcd"}
 }

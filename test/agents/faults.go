@@ -205,6 +205,9 @@ func (s *storm) revertedDisks(d dice) func() {
 	if s.revert(then.disks, ms...); len(ms) == len(all) && s.second != nil && d.percent(50) {
 		s.restore(s.store, then.store)
 	}
+	if d.percent(30) {
+		s.asFiles(ms...)
+	}
 	s.boot(ms...)
 	return func() { s.boot(all...) }
 }
@@ -222,7 +225,7 @@ func (s *storm) clonedDisks(d dice) func() {
 	if d.percent(50) {
 		copies = []*machine{s.bootClone(pick(d, s.members()...))}
 	} else {
-		copies = s.bootDuplicates(pick(d, s.past...).disks)
+		copies = s.bootDuplicates(pick(d, s.past...).disks, d.percent(50))
 	}
 	return func() { s.destroy(copies...) }
 }

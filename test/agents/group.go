@@ -41,6 +41,7 @@ type group struct {
 	role   role
 	realm  int  // groups in different realms never reach each other, and may use the same addresses
 	static bool // its provider is a list of addresses, which cannot say that a machine is gone
+	onEC2  bool // its provider is the platform, which names the machines that it has destroyed
 	idle   bool // its clients do not write
 	listed []*machine
 }
@@ -111,7 +112,9 @@ func (r *run) View(context.Context) (cluster.View, error) {
 		if gone {
 			p.State = cluster.Terminated
 		}
-		if m.misled[other] != omitted && !(gone && m.g.static) {
+		if other.destroyed && other.g == m.g && m.g.onEC2 {
+			v.Terminated = append(v.Terminated, other.name)
+		} else if m.misled[other] != omitted && !(gone && m.g.static) {
 			v.Peers = append(v.Peers, p)
 		}
 	}

@@ -22,7 +22,8 @@ type history struct {
 	lives      []*life
 	takeovers  []takeover
 	orders     []order
-	writes     []write // of production
+	writes     []write              // of production
+	imageTimes map[string]time.Time // by directory
 	reports
 	worstLatency time.Duration // of any link so far
 }
@@ -33,8 +34,6 @@ type beginning struct {
 	at     time.Time
 	by     *machine
 	stores []*bucket // that have held it; the first is where it began
-	// unmounted says that a member did not see its own volume then.
-	unmounted bool
 	// inFormerStore says that a takeover had given the other store the role. It supersedes nothing.
 	inFormerStore bool
 	// cause is the limit under which it may end a cluster that cannot object; nil: none.
@@ -47,6 +46,7 @@ type life struct {
 	id                types.ID
 	realm             int
 	firstAck, lastAck time.Time
+	twinCause         *limit // under which it may serve beside an earlier cluster of the same epoch
 }
 
 func (l *life) String() string {
@@ -68,11 +68,10 @@ type order struct {
 	given        time.Time
 }
 
-// ofProduction reports that an epoch has begun in one of production's stores, and not for a drill
-// that has a store of its own.
+// ofProduction reports that an epoch has begun in one of production's stores. A drill that shares
+// only the copy does that too, after the stores were swapped.
 func (w *world) ofProduction(b *beginning) bool {
-	isOurs := func(s *bucket) bool { return s == w.store || s == w.second }
-	return isOurs(b.stores[0]) && (b.by.g.role != drill || isOurs(b.by.g.store))
+	return b.stores[0] == w.store || b.stores[0] == w.second
 }
 
 // compare orders epochs as the manual does: by the takeover that they followed, and then by number.
@@ -138,8 +137,7 @@ func (w *world) noteCharter(m *machine, in *bucket, c cluster.Charter) {
 	if c.Seed.Kind == cluster.SeedLost { // it stands in for a lost ledger, and starts nothing
 		return
 	}
-	b := &beginning{Charter: c, at: time.Now(), by: m, stores: []*bucket{in},
-		unmounted: slices.ContainsFunc(w.machines, func(m *machine) bool { return m.mounted != m.volume })}
+	b := &beginning{Charter: c, at: time.Now(), by: m, stores: []*bucket{in}}
 	b.cause, b.inFormerStore = w.causeOf(b), w.overtakerOf(b) != nil
 	w.note(nil, "%s BEGINS EPOCH %d in %s, from: %s", m.label, c.Epoch, in.name, c.Seed.Kind)
 	if w.beginnings = append(w.beginnings, b); w.ofProduction(b) {
@@ -165,17 +163,22 @@ func (w *world) causeOf(b *beginning) *limit {
 		return overridden
 	case len(orders) > 0:
 		return declaredLost
+	case b.by.knowsBetter:
 	case misled:
 		return calledGone
 	case b.by.g.role == drill:
 		return drillOnLiveStore
+	case slices.ContainsFunc(w.lives, func(l *life) bool {
+		return l.Epoch == b.Epoch-1 && w.ofProduction(l.beginning) && (l.by.g != b.by.g || l.realm != b.by.realm)
+	}):
+		return newMachines
 	}
 	return nil
 }
 
 func (w *world) noteAck(x write) {
 	if x.life.lastAck = x.acked; x.life.firstAck.IsZero() {
-		x.life.firstAck = x.acked
+		x.life.firstAck, x.life.twinCause = x.acked, w.twinCause(x.life, x.through)
 		w.note(x.through, "%s acknowledges its first write", x.life)
 	}
 	if w.ofProduction(x.life.beginning) {
@@ -189,6 +192,10 @@ type paths struct {
 	quorumSince time.Time
 	storeSince  map[*bucket]time.Time // its agent runs, and its requests succeed
 	newsSince   time.Time             // its agent runs, and reaches an agent of a later epoch
+	// strangeSince is since when it reaches its store and a quorum of another group. After a while it
+	// knowsBetter than its provider, until it meets a quorum of its own group.
+	strangeSince time.Time
+	knowsBetter  bool
 	// slowest is the latency of the slowest request that may still be under way, and slowAt when that last applied.
 	slowest map[*bucket]time.Duration
 	slowAt  map[*bucket]time.Time
@@ -214,6 +221,13 @@ func (w *world) trackPaths() {
 			answers := !b.down && (l.fault == works || l.fault == lies) && l.latency+baseLatency < storeLimit
 			m.storeSince[b] = track(m.storeSince[b], r.lives() && answers && slices.Contains(r.stores(), b) && m.seesItsEtcd())
 		}
+		meets := func(ownGroup bool) bool {
+			return r.lives() && slices.ContainsFunc(w.machines, func(x *machine) bool {
+				return x.etcd.hasQuorum() && w.ofProduction(x.etcd.life.beginning) && (x.g == m.g) == ownGroup && w.linked(m, x) && x.listening().lives()
+			})
+		}
+		m.strangeSince = track(m.strangeSince, m.g.role == standby && len(m.misled) == 0 && len(w.takeovers) == 0 && !m.storeSince[w.store].IsZero() && meets(false))
+		m.knowsBetter = (m.knowsBetter || lasted(m.strangeSince, 4*reactWithin+30*m.slowest[w.store])) && !meets(true)
 		m.quorumSince = track(m.quorumSince, m.etcd.hasQuorum())
 		m.newsSince = track(m.newsSince, r.lives() && m.etcd.runs() && m.seesItsEtcd() && slices.ContainsFunc(w.machines, func(other *machine) bool {
 			return other.etcd.runs() && w.supersedes(other.etcd.life.beginning, m.etcd.life.beginning) && w.linked(m, other) && other.listening().lives()

@@ -22,18 +22,9 @@ func (r rule) String() string {
 type failure struct {
 	rule rule
 	text string
-	// about is the epoch that has ended another wrongly, and victim the machine that shows it. Either may be nil.
-	about   *beginning
-	victim  *machine
-	hidden  bool     // for rule 3: a volume was mounted over the data of the etcd that stops
-	lost    *missing // for rule 2
-	through *bucket  // for rule 3: where the victim could have objected
 }
 
 func (f *failure) String() string { return fmt.Sprintf("%s: %s", f.rule, f.text) }
-
-// isOfProduct reports that one of the four rules is broken.
-func (f *failure) isOfProduct() bool { return f.rule != rigBroken && f.rule != sceneBroken }
 
 // verdict is the result of a run.
 type verdict struct {
@@ -43,14 +34,12 @@ type verdict struct {
 	over    bool // the machines are being switched off, so nothing counts
 }
 
-// fail records a broken rule, and returns it for details. Only the first counts.
-func (w *world) fail(r rule, format string, args ...any) *failure {
-	f := &failure{rule: r, text: fmt.Sprintf(format, args...)}
+// fail records a broken rule. Only the first counts.
+func (w *world) fail(r rule, format string, args ...any) {
 	if w.failure == nil && !w.over {
-		w.failure = f
-		w.note(nil, "FAILED: %s", f)
+		w.failure = &failure{rule: r, text: fmt.Sprintf(format, args...)}
+		w.note(nil, "FAILED: %s", w.failure)
 	}
-	return f
 }
 
 // excuse counts what would break a rule, but for a limit.
@@ -85,10 +74,21 @@ var (
 	declaredLost     = stated("an operator gives up a quorum that reaches no common store", "backup/second-store.md", "A quorum that runs on behind a partition cannot be stopped from outside.")
 	calledGone       = stated("discovery gives up a quorum that reaches no store", neverTwo, "A quorum that reaches neither the store nor a newer agent, and is wrongly declared terminated, is superseded")
 	drillOnLiveStore = stated("a drill on the live store meets no veto", "backup/restore.md", "but only while they run and reach the store")
+	newMachines      = stated("new machines find only a silent store", neverTwo, "New machines that find only a silent store restore it unattended")
+	slowQuorum       = stated("a quorum's store is too slow for a veto", neverTwo, "A veto takes up to 3 s and four store requests")
+	lateVeto         = stated("a veto reaches the copy after its last read", neverTwo, "A veto in the second store counts until the claimant's last read of it")
 	oldRelease       = stated("an operator gives up members of an earlier release", neverTwo, "cannot veto")
 )
 
+// These let copies of the disks serve beside the originals.
 var (
+	exactCopy       = stated("a device is copied from an idle cluster", diskFaults, "A copy of whole devices looks like the original until the store holds a later write")
+	uncheckedStart  = stated("a copy starts before the store answers", diskFaults, "wait up to 3 s for the store")
+	unheardOriginal = stated("copies start while the original cannot veto", diskFaults, "If the original cannot veto, both serve")
+)
+
+var (
+	mountedOver      = stated("a volume is mounted over a running member", diskFaults, "counts as the loss of that disk")
 	stoppingOldEpoch = stated("an old epoch serves for its last 3 s", neverTwo, "acknowledges no write later than 3 s after it can reach the store or any agent of the later epoch")
 	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", neverTwo, "Otherwise it stops etcd until it can read the store.")
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "its epoch began in the former store without the copy knowing")

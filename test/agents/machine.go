@@ -16,14 +16,13 @@ const (
 
 // machine is one host, with its disk, its agent and its etcd.
 type machine struct {
-	w           *world
-	g           *group
-	name, host  string
-	label       string // in the trace, where it differs from machines of the same name
-	peerAt      string
-	config                // of the next agent
-	wrongStores []*bucket // that it was given by mistake
-	oldRelease  bool      // its reports say that it answers no claims, as those of 0.0.2 do
+	w          *world
+	g          *group
+	name, host string
+	label      string // in the trace, where it differs from machines of the same name
+	peerAt     string
+	config          // of the next agent
+	oldRelease bool // its reports say that it answers no claims, as those of 0.0.2 do
 
 	on, destroyed bool
 	frozen        bool
@@ -31,6 +30,8 @@ type machine struct {
 	realm         int
 	side          uint64 // of a partition
 	links         map[*bucket]link
+	linkedAt      time.Time // when a link last changed
+	thawedAt      time.Time
 	misled        map[*machine]answer
 	misledUntil   time.Time
 	// blindTo is a part of the keys that its agent finds absent, whatever the store holds.
@@ -42,11 +43,12 @@ type machine struct {
 	mounted    string    // what its data directory shows: the volume, or an empty directory under it
 	covered    []string  // directories that the volume was mounted over
 	revertedAt time.Time // when it last booted from an image
-	wiped      bool      // at some time
+	fileID     string    // changes when its files are copied one by one
 
 	run      *run // the latest, which may have ended
 	etcd     *server
 	lastLife *life // of its latest etcd
+	copyOrigin
 	paths
 }
 
@@ -154,9 +156,7 @@ func (w *world) killEtcd(ms ...*machine) {
 func (w *world) reconfigure(change func(*config), ms ...*machine) {
 	w.change("restart with other flags: "+names(ms), func() {
 		for _, m := range ms {
-			if change(&m.config); m.store != m.g.store {
-				m.wrongStores = append(m.wrongStores, m.store)
-			}
+			change(&m.config)
 			if m.run.lives() {
 				m.run.stop()
 				m.startAgent()
@@ -186,7 +186,7 @@ func (w *world) thaw(ms ...*machine) {
 
 func (m *machine) thaw() {
 	if m.frozen {
-		m.frozen = false
+		m.frozen, m.thawedAt = false, time.Now()
 		close(m.thawed)
 	}
 }

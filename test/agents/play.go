@@ -14,6 +14,7 @@ import (
 type setup struct {
 	size         int // 0: 3
 	twoStores    bool
+	onEC2        bool
 	static, idle bool          // see group
 	foundingWait time.Duration // 0: 10 s, because waiting agents cost the most time
 }
@@ -24,7 +25,7 @@ func play(root string, offers *etcd.Offers, t *trace, s setup, story func(*world
 	ctx, cancel := context.WithCancel(context.Background())
 	t.began = time.Now()
 	w = &world{trace: t, root: root, offers: offers, ctx: ctx, store: newBucket("store"),
-		history: history{reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
+		history: history{imageTimes: map[string]time.Time{}, reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
 		verdict: verdict{excused: map[*limit]int{}}}
 	defer func() {
 		p := recover()
@@ -48,7 +49,7 @@ func (w *world) begin(s setup) {
 		w.second = newBucket("copy")
 	}
 	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
-	g, ms := w.found(group{config: c, prefix: "n", static: s.static}, c.size)
+	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2}, c.size)
 	w.production = g
 	w.every(heartbeat, w.tick)
 	w.every(writeEvery, w.writeEverywhere)

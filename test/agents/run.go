@@ -105,7 +105,7 @@ func (m *machine) startAgent() {
 	})
 }
 
-// main is app.Run: a new agent follows each exchange of the stores' roles.
+// main is app.Run: a new agent follows each exchange of the stores' roles, and each late mount.
 func (r *run) main(ctx context.Context) {
 	var before *agent.Agent
 	for !r.crashed() {
@@ -117,7 +117,7 @@ func (r *run) main(ctx context.Context) {
 			before, err = a, r.serve(ctx, a)
 		}
 		switch {
-		case errors.Is(err, agent.ErrSwapped):
+		case errors.Is(err, agent.ErrRestart):
 		case err == nil, r.crashed():
 			return
 		default: // systemd starts it again
@@ -178,7 +178,7 @@ func (r *run) options() agent.Options {
 func (r *run) parts() agent.Parts {
 	p := agent.Parts{Log: slog.New(agentLog{run: r}), Source: r, Store: r.open(r.store), Offers: r.m.w.offers,
 		Secure: agent.Schemes{Client: "http", Peer: "http", Agent: "http"}, HTTP: &http.Client{Transport: r},
-		Dial: r.dial, AtPeer: r.atPeer, Nominate: r.nominate, Launcher: r, Builder: builder{},
+		Dial: r.dial, AtPeer: r.atPeer, Nominate: r.nominate, Launcher: r, Builder: builder{}, Volumes: r,
 		StartHolder: func() (*deaf.Holder, error) { return nil, deaf.ErrRefused }}
 	if r.second != nil {
 		if p.Copy = r.open(r.second); agent.HoldsRole(r.m.dataDir(), p.Copy) {

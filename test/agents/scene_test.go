@@ -25,13 +25,6 @@ func (s scene) run(t *testing.T) {
 	t.Parallel()
 	w := playIn(t, s.setup, func(w *world) { s.play(w, w.byLead(w.production)) })
 	f := w.failure
-	if known := knownByScene(t.Name()); known != nil {
-		if f == nil || !known.explains(w, f) {
-			t.Errorf("this scene is on the list of known failures, but its result is: %v\n%s", f, w.trace)
-		}
-		t.Log("known failure:", f)
-		return
-	}
 	switch {
 	case f != nil:
 		t.Error(f)

@@ -57,6 +57,7 @@ func TestRegions(t *testing.T) {
 			last := w.writeThrough(ms[0])
 			w.awaitStored(last, w.second)
 			w.destroy(ms...)
+			w.recovers(spares[0], lost(ms...)) // the veto stands
 			w.servesEpoch(spares[0], 2)
 			w.keeps(spares[0], last)
 		}},

@@ -46,6 +46,7 @@ func (d dice) shuffled(ms []*machine) []*machine {
 func randomSetup(seed uint64) setup {
 	d := newDice(seed, 0)
 	s := setup{twoStores: d.percent(65), static: d.percent(15), idle: d.percent(35)}
+	s.onEC2 = !s.static && seed%4 == 0
 	if d.percent(7) {
 		s.size = 5
 	}

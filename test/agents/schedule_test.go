@@ -31,14 +31,9 @@ func TestSchedules(t *testing.T) {
 				s.world = w
 				s.play(seed)
 			})
-			f := w.failure
-			known := findKnown(func(k knownFailure) bool { return f != nil && f.isOfProduct() && k.explains(w, f) })
-			switch sum.add(w, known); {
-			case known != nil:
-				t.Logf("known failure, %s: %s (faults: %s)", known.scene, f, strings.Join(s.played, ", "))
-			case f != nil:
+			if sum.add(w); w.failure != nil {
 				t.Errorf("seed %d: %s (faults: %s)\n%s\nto play it again: go test -tags integration ./test/agents -run TestSchedules -agents.seed %[1]d -agents.schedules 1 -count 10",
-					seed, f, strings.Join(s.played, ", "), w.trace)
+					seed, w.failure, strings.Join(s.played, ", "), w.trace)
 			}
 		})
 	}
@@ -52,12 +47,10 @@ type summary struct {
 	counts map[string]int
 }
 
-func (s *summary) add(w *world, known *knownFailure) {
+func (s *summary) add(w *world) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch s.played++; {
-	case known != nil:
-		s.counts["known failure: "+known.scene]++
 	case w.failure != nil:
 		s.counts["failed: "+w.failure.rule.String()]++
 	case !w.whole:

@@ -58,7 +58,7 @@ func (w *world) bootUnrelated(rewound bool) *machine {
 }
 
 // bootDuplicates boots copies of the disks under the same names and addresses, in a network of their own.
-func (w *world) bootDuplicates(from images) []*machine {
+func (w *world) bootDuplicates(from images, fileByFile bool) []*machine {
 	realm := locked(w, func() int { return len(w.groups) })
 	g, ms := w.found(group{config: w.production.config, prefix: w.production.prefix, role: duplicate, realm: realm, static: w.production.static},
 		locked(w, func() int { return len(w.production.listed) }))
@@ -68,7 +68,10 @@ func (w *world) bootDuplicates(from images) []*machine {
 		}
 	}
 	ms = w.machinesOf(g)
-	w.revert(from, ms...)
+	if w.revert(from, ms...); fileByFile {
+		w.asFiles(ms...)
+	}
+	w.with(func() { w.noteCopies(from, ms) })
 	w.boot(ms...)
 	return ms
 }

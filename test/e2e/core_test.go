@@ -121,11 +121,10 @@ func TestRoll(t *testing.T) {
 
 // TestTotalLoss: every machine and every disk is gone, the store is left. The
 // same machines come back, empty, and found epoch 2 from the newest good backup
-// and the log behind it. They have all said that their disks are lost, so nobody
-// waits; and each reads the snapshot once.
+// and the log behind it. Each reads the snapshot once.
 func TestTotalLoss(t *testing.T) {
 	t.Parallel()
-	r := withAuth(t, "--founding-wait", "10m")
+	r := withAuth(t)
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

@@ -16,7 +16,7 @@ const fastPoll = 300 * time.Millisecond
 // the loop's last observation.
 type claimWatch struct {
 	epoch    cluster.Epoch
-	claiming bool
+	intent   plan.Intent
 	fence    plan.Fence // without the veto, which is on the disk
 	readAt   time.Duration
 	urgent   bool      // the next read does not wait for its turn
@@ -28,7 +28,7 @@ type claimWatch struct {
 type claimsIn struct {
 	*claimWatch
 	store *store
-	veto  *cluster.ClaimEntry // on the disk
+	veto  *plan.Fence // what the disk remembers
 }
 
 func (w *World) storeClaims(m *machine) claimsIn {
@@ -37,7 +37,7 @@ func (w *World) storeClaims(m *machine) claimsIn {
 
 func (c claimsIn) facts() plan.Fence {
 	f := c.fence
-	f.Veto = *c.veto
+	f.Veto, f.Voids = c.veto.Veto, c.veto.Voids
 	return f
 }
 
@@ -47,25 +47,25 @@ func (w *World) observeClaims(m *machine, o *plan.Observation) {
 
 // observe points the watch at the epoch that the observation names, and returns what it has read.
 func (c claimsIn) observe(o plan.Observation) plan.Fence {
-	if c.veto.Kind != "" && plan.SeesQuorumOf(o, o.Ledger.Charter.Value().Epoch) {
-		*c.veto = cluster.ClaimEntry{}
+	if c.veto.Veto.Kind != "" && plan.SeesQuorumOf(o, o.Ledger.Charter.Value().Epoch) {
+		*c.veto = plan.Fence{}
 	}
-	e, claiming := plan.WatchedEpoch(o), plan.Claiming(o)
+	e, intent := plan.WatchedEpoch(o), plan.IntentOf(o)
 	if c.question != nil && c.epoch != e {
-		return plan.Fence{Veto: *c.veto}
+		return *c.veto
 	}
 	if e != c.epoch {
 		*c.claimWatch = claimWatch{epoch: e}
 	}
-	c.urgent = c.urgent || claiming != c.claiming || c.fence.Newest.Unknown()
-	c.claiming, c.asked = claiming, false
+	c.urgent = c.urgent || intent != c.intent || c.fence.Newest.Unknown()
+	c.intent, c.asked = intent, false
 	return c.facts()
 }
 
 // pollClaims reads the claims when that is due, and then completes a start, vetoes or claims.
 func (w *World) pollClaims(m *machine, c claimsIn) {
 	every := plan.ClaimPoll
-	if kind := c.fence.Newest.Value().Kind; c.question != nil || c.claiming && kind == "" || kind == cluster.ClaimOpen && c.fence.Silence < 2*plan.ClaimSilence {
+	if kind := c.fence.Newest.Value().Kind; c.question != nil || c.intent.Claiming && kind == "" || kind == cluster.ClaimOpen && c.fence.Silence < 2*plan.ClaimSilence {
 		every = fastPoll
 	}
 	if c.epoch == 0 || w.now-c.readAt < every && !c.urgent {
@@ -96,7 +96,7 @@ func (w *World) pollClaims(m *machine, c claimsIn) {
 		if e, wanted := c.fence.Next(q.claim); wanted && !q.vetoed {
 			w.postClaim(m, c, e)
 		}
-	} else if c.claiming && !c.asked {
+	} else if c.intent.Claiming && !c.asked {
 		o := m.agent.seen
 		o.Fence = c.facts()
 		e, wanted := plan.WantedClaim(o)
@@ -117,8 +117,8 @@ func (w *World) noteClaim(c claimsIn, newest cluster.Fact[cluster.ClaimEntry]) {
 		q.vetoed = true
 	}
 	c.asked = c.asked && same
-	c.fence = c.facts().AfterRead(newest, w.now-c.readAt, 0, c.claiming)
-	*c.veto, c.readAt = c.fence.Veto, w.now
+	c.fence = c.facts().AfterRead(newest, w.now-c.readAt, 0, c.intent)
+	*c.veto, c.readAt = c.fence.Remembered(), w.now
 }
 
 // postClaim appends a claim or a veto. After a failure the next poll shows what became of it.

@@ -54,7 +54,7 @@ func (w *World) hearOfEpoch(m *machine, r cluster.Report) {
 // Only the store that would hold that record can refute it.
 func (w *World) checkNextEpoch(m *machine, s *store) {
 	c := s.newestCharter()
-	if s != w.home(m) && m.agent.seen.Copy.Overtakes(c.Epoch, c.Takeovers) {
+	if s != w.home(m) && m.agent.seen.Copy.Overtakes(c.Place()) {
 		return
 	}
 	if later, found := plan.LaterEpoch(m.stamp(), cluster.Report{Name: "the store", Charter: &c}); found || s == w.judgeOf(m, m.successor()) {

@@ -19,7 +19,7 @@ func decide(m *machine, o plan.Observation) plan.Decision {
 // observeAsLegacy removes what an agent of the release before claims does not know. Like that
 // release, it then rewrites the stored member list only when the members change.
 func observeAsLegacy(o *plan.Observation) {
-	o.Fence, o.Process.Unled = plan.Fence{Legacy: true}, false
+	o.Fence, o.Process.Unled = plan.Fence{Legacy: true, Brief: true}, false
 	for i := range o.Reports {
 		o.Reports[i].Vetoes, o.Reports[i].Successor = false, cluster.Successor{}
 	}

@@ -144,12 +144,12 @@ func early(o plan.Observation, d plan.Decision) bool {
 // evidence names what has shortened a founding wait under this view.
 func evidence(v cluster.View) string {
 	switch {
-	case !v.Authoritative:
-		return "wiped disks"
+	case v.Site != "":
+		return "deleted volumes"
 	case len(v.Terminated) > 0:
 		return "terminated instances"
 	}
-	return "terminated machines"
+	return "an earlier release's rules"
 }
 
 // actFresh is how old an observation may be when a change of the membership is

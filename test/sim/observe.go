@@ -36,7 +36,7 @@ func (w *World) observe(m *machine) plan.Observation {
 	if a.seedEpoch == a.ledger.Charter.Value().Epoch {
 		o.Process.SeedFails = a.seedFails
 	}
-	o.Ledger = a.ledger
+	o.Ledger = plan.Screen(a.ledger, o.Disk)
 	if term := o.Etcd.Value().Term; term != 0 && term != a.drainTerm {
 		a.drain, a.drainTerm = plan.Drain{}, term
 	}

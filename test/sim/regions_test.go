@@ -56,9 +56,13 @@ var regionCases = []regionCase{
 		w.expect("no takeover", w.current() == &w.store)
 	}},
 	{"the last writes are only in the copy", 3, []int{3, 3}, []string{"copy: a recovery pulls later writes", "epoch: automatic, with two stores"}, func(w *World) {
-		w.strandStandbys()
+		members, standbys := w.isolate(0, false, false)
+		for _, m := range members {
+			w.cutStore(m, true)
+		}
 		w.passFor(20 * time.Second)
 		w.stopRegion(0, true)
+		w.mislead(standbys, members, saidTerminated)
 		w.passFor(40 * time.Second)
 	}},
 	{"the old region hears nothing of a takeover", 3, []int{3, 3}, []string{"refuse: copy_unanswered", "a superseded quorum acknowledges a write, with two stores"}, func(w *World) {

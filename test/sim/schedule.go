@@ -126,6 +126,9 @@ func newWorld(seed uint64, trace io.Writer) *World {
 	}
 	w.source.keepsEnded = seed%2 == 0 && w.profile.hasStore // without a store, bootstrap waits for every listed peer
 	w.source.namesEnded = seed%4 == 0 && w.source.keepsEnded
+	if w.source.authoritative && !w.source.keepsEnded && seed%4 != 3 {
+		w.source.site = "namespace"
+	}
 	return w
 }
 

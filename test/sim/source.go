@@ -10,8 +10,9 @@ import (
 // source is the environment's list of machines.
 type source struct {
 	authoritative bool
-	keepsEnded    bool // it lists terminated machines as such
-	namesEnded    bool // it names them apart from its list, as the AWS provider does
+	keepsEnded    bool   // it lists terminated machines as such
+	namesEnded    bool   // it names them apart from its list, as the AWS provider does
+	site          string // it is Kubernetes
 	down          bool
 	lag           time.Duration // how old the answers are
 	static        []cluster.Peer
@@ -67,7 +68,7 @@ func (w *World) view(m *machine) cluster.Fact[cluster.View] {
 			at = i
 		}
 	}
-	v := cluster.View{Peers: w.answerFor(m, w.source.history[at].peers), Authoritative: w.source.authoritative}
+	v := cluster.View{Peers: w.answerFor(m, w.source.history[at].peers), Authoritative: w.source.authoritative, Site: w.source.site}
 	if w.source.namesEnded {
 		v = namedApart(v)
 	}

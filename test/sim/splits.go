@@ -189,7 +189,7 @@ func (w *World) voterOfUnknownRelease() bool {
 // gateNeedsOperator reports that the design leaves a lost quorum to `quorate recover`: the members
 // ran a release that cannot veto, or an empty node was vetoed and discovery only omits them.
 func (w *World) gateNeedsOperator() bool {
-	vetoed := func(m *machine) bool { return m.disk.data == nil && m.disk.veto.Kind != "" }
+	vetoed := func(m *machine) bool { return m.disk.veto.Veto.Kind != "" }
 	return (w.profile.mixesReleases || w.voterOfUnknownRelease()) && w.anyDecides("claim_unanswerable") ||
 		w.profile.wrongDiscovery && slices.ContainsFunc(w.live, vetoed) && w.anyDecides("recovery_vetoed")
 }

@@ -34,7 +34,7 @@ func (w *World) watchLog(m *machine, o *plan.Observation) {
 	}
 	end := w.home(m).logEnd[e]
 	switch {
-	case !w.reachesStore(m) || !m.agent.claims.claiming || !plan.WatchesLog(*o):
+	case !w.reachesStore(m) || !m.agent.claims.intent.Claiming || !plan.WatchesLog(*o):
 		l.since = time.Time{}
 	case l.since.IsZero():
 		l.since, l.end = o.Now, end

@@ -128,8 +128,8 @@ type disk struct {
 	rolled  plan.Rolled
 	stored  cluster.Stored // the farthest that it knows of in the store
 
-	veto      cluster.ClaimEntry
-	copyVeto  cluster.ClaimEntry
+	veto      plan.Fence
+	copyVeto  plan.Fence
 	successor cluster.Successor
 	role      role
 

@@ -35,6 +35,8 @@ type Parts struct {
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
 	Contents   Contents
+	// Lost reports stored writes that the cluster lacks. It may be nil.
+	Lost func(context.Context, cluster.Loss) error
 }
 
 // Contents is what this node knows of the store. It is safe for concurrent use.
@@ -109,7 +111,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchHistory, bs.readFirstTip, bs.watchProofs)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchHistory, bs.readFirstTips, bs.watchProofs)
 }
 
 // SetRetention says which backups to keep.
@@ -184,7 +186,7 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && node.SameFounding(o.Ledger.Charter, r) && (bs.newest == nil || node.NewerBackup(*b, *bs.newest)) {
+		if b := r.Backup; b != nil && plan.SharesHistory(r, plan.OwnCharter(o)) && (bs.newest == nil || node.NewerBackup(*b, *bs.newest)) {
 			bs.newest = b
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
@@ -21,9 +20,10 @@ import (
 
 // histories is what the agent knows about the stored history.
 type histories struct {
-	diverged  atomic.Pointer[divergence] // found by this node as the leader
-	tipRead   atomic.Bool                // readFirstTip has made its first attempt
-	hadQuorum atomic.Bool                // our etcd has, since the agent started
+	diverged      atomic.Pointer[divergence] // found by this node as the leader
+	tipsTried     atomic.Int32               // stores for which readFirstTips has made its first attempt, or needs none
+	copyUnchecked atomic.Bool                // see checkCopy
+	hadQuorum     atomic.Bool                // our etcd has, since the agent started
 
 	fork forkCheck // of the loop alone
 }
@@ -37,11 +37,7 @@ type divergence struct {
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
 	from, ctx, done := bs.better(ctx)
 	defer done()
-	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return history.Tip{}, err
-	}
-	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
+	return bs.tipOf(ctx, from, epoch, hint)
 }
 
 func (bs *Backups) asMember(state cluster.EtcdState) history.Member {
@@ -87,6 +83,7 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	case !node.Leads(o):
 		return 0, cluster.Fork{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
 	}
+	bs.reportLoss(ctx, cluster.AbandonedHistory(epoch, r.History, time.Now()))
 	if old := bs.histories.diverged.Swap(&divergence{epoch, r}); old == nil || old.epoch != epoch || old.History != r.History {
 		bs.Log.Error("the cluster's history has diverged from the stored one, as after a disk revert; a full snapshot starts a new history",
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))
@@ -141,43 +138,6 @@ func (bs *Backups) divergedNow(o plan.Observation) string {
 	return d.Diverged
 }
 
-// tipRetry is the pause after a failure of readFirstTip.
-const tipRetry = 2 * time.Second
-
-// readFirstTip learns, at the agent's start, how far the store goes in the epoch of the local
-// data. A reverted disk has forgotten that. It tries until it succeeds or our etcd has had quorum.
-func (bs *Backups) readFirstTip(ctx context.Context) {
-	o := bs.Latest().Observation
-	done := bs.Store == nil || o.Disk.Stamp == nil || o.OfAnother() || o.Process.Running
-	for {
-		done = done || bs.hearTip(ctx, o) == nil // the ledger's reader reports a failing store
-		bs.histories.tipRead.Store(true)
-		if bs.Wake(); done {
-			return
-		}
-		if clock.Sleep(ctx, tipRetry); ctx.Err() != nil || bs.histories.hadQuorum.Load() {
-			return
-		}
-	}
-}
-
-func (bs *Backups) hearTip(ctx context.Context, o plan.Observation) error {
-	tip, err := bs.readTip(ctx, o.Disk.Epoch(), cluster.LogEnd{})
-	if err != nil {
-		return err
-	}
-	if h := tip.Segment; h.Number > 0 && h.ClusterID == o.Disk.ClusterID {
-		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
-	}
-	if b := tip.Snapshot; b.Key != "" && (b.ClusterID == o.Disk.ClusterID || o.Disk.Damage != "") {
-		bs.Contents.HearStored(b.Stored())
-		bs.mu.Lock()
-		defer bs.mu.Unlock()
-		bs.newest = cmp.Or(bs.newest, &b)
-	}
-	return nil
-}
-
 // forkCheck is the last comparison of the WAL with the first entries of the current history.
 type forkCheck struct {
 	entries cluster.Fingerprint
@@ -212,9 +172,6 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) clust
 	}
 	return d
 }
-
-// TipRead reports whether the first attempt to read the store has ended. If so, Contents has its result.
-func (bs *Backups) TipRead() bool { return bs.histories.tipRead.Load() }
 
 // NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.
 func (bs *Backups) NewestWitness(s *node.Snapshot) (w plan.Witness) {

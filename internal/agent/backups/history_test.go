@@ -31,7 +31,7 @@ func TestFirstTipIsRetried(t *testing.T) {
 			if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
-			go a.readFirstTip(t.Context())
+			go a.readFirstTips(t.Context())
 			time.Sleep(time.Minute + tipRetry/2)
 			if !a.TipRead() || a.Contents.Farthest().Index != 0 {
 				t.Errorf("while the store fails: read %v, %+v", a.TipRead(), a.Contents.Farthest())

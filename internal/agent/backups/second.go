@@ -35,7 +35,10 @@ func (bs *Backups) copyUnready() error {
 	if bs.Second == nil {
 		return nil
 	}
-	return bs.Second.CopyUnready()
+	if err := bs.Second.CopyUnready(); err != nil || !bs.histories.copyUnchecked.Load() {
+		return err
+	}
+	return errCopyUnchecked
 }
 
 // newPair returns nil if there is no second store.

@@ -25,7 +25,7 @@ type Second struct {
 }
 
 // Both is a Fence in the cluster's store and one in its copy. Claims are posted and answered in
-// both, and a later epoch in either stops etcd. Only the store settles which epoch comes next.
+// both. Only the store settles which epoch comes next, so it can refute a later epoch in the copy.
 type Both struct {
 	*Fence
 	second *Fence // nil: there is no copy
@@ -40,7 +40,15 @@ func NewBoth(n *node.Node, p Parts, s Second) *Both {
 	p.takeovers = s.Takeovers
 	inCopy := p
 	inCopy.Store, inCopy.StoreAnswered, inCopy.isCopy, inCopy.conflicts = s.Store, nil, true, s.Conflicts
-	return &Both{New(n, p), New(n, inCopy), s}
+	first := New(n, p)
+	inCopy.first = first
+	b := &Both{first, New(n, inCopy), s}
+	if saved := b.second.told.successor; saved.Epoch > 0 && !b.second.judges(saved) { // 0.1.0 kept it where nothing refutes it
+		if b.second.told = (told{}); first.told.successor.Epoch == 0 {
+			first.told = told{successor: saved, believed: true}
+		}
+	}
+	return b
 }
 
 // Observe is Fence.Observe for both.
@@ -85,6 +93,18 @@ func (b *Both) Continue(before *Both) {
 	before.second.mu.Lock()
 	defer before.second.mu.Unlock()
 	b.claims = before.second.claims
+	before.mu.Lock()
+	defer before.mu.Unlock()
+	b.second.claims.facts = before.claims.facts.Remembered()
+}
+
+// Reread returns the last entry on an epoch in the store and, if stores is 2, in the copy.
+func (b *Both) Reread(ctx context.Context, epoch cluster.Epoch, stores int) ([]cluster.ClaimEntry, error) {
+	last, errs := make([]cluster.ClaimEntry, stores), make([]error, stores)
+	for i, f := range []*Fence{b.Fence, b.second}[:stores] {
+		last[i], errs[i] = f.read(ctx, epoch, false)
+	}
+	return last, errors.Join(errs...)
 }
 
 // Answer is the result of asking through both stores.
@@ -130,22 +150,14 @@ func (b *Both) Ask(ctx context.Context, claim cluster.ClaimEntry, takeover bool)
 // judges reports that this store holds the successor's record, if anybody does. An epoch that began
 // after a takeover that this node has not followed yet is in the copy.
 func (f *Fence) judges(s cluster.Successor) bool {
-	return f.takeovers == nil || f.isCopy == (s.Takeovers > f.takeovers())
-}
-
-// trusts reports that a bootstrap record in this store may end the local data's epoch. The copy
-// may hold another cluster, or an epoch that a takeover has overtaken.
-func (f *Fence) trusts(next cluster.Charter) bool {
-	o := f.Latest().Observation
-	s := o.Disk.Stamp
-	return !f.isCopy || s != nil && next.Identity() == s.Charter.Identity() && next.Takeovers >= s.Charter.Takeovers && !o.Copy.Overtakes(next.Epoch, next.Takeovers)
+	return f.takeovers == nil || f.isCopy == s.Place().After(f.takeovers())
 }
 
 // unwritable returns why the last entry could not be appended, or "".
 func (f *Fence) unwritable() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if err := f.claims.appendErr; err != nil && f.claims.claiming {
+	if err := f.claims.appendErr; err != nil && f.claims.intent.Claiming {
 		return err.Error()
 	}
 	return ""

@@ -14,11 +14,11 @@ import (
 
 // claims is what has been read of one epoch's claims.
 type claims struct {
-	epoch    cluster.Epoch // 0: none is watched
-	facts    plan.Fence
-	read     time.Time // when the last read in facts began
-	err      error     // of that read
-	claiming bool      // by the last round
+	epoch  cluster.Epoch // 0: none is watched
+	facts  plan.Fence
+	read   time.Time   // when the last read in facts began
+	err    error       // of that read
+	intent plan.Intent // by the last round
 
 	appendErr error // of this node's last entry
 }
@@ -27,6 +27,7 @@ type claims struct {
 // read of another epoch is forgotten.
 func (f *Fence) watched(o plan.Observation) (epoch cluster.Epoch, fast bool) {
 	epoch = plan.WatchedEpoch(o)
+	window := plan.ClaimWindow(o)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.question != nil {
@@ -34,17 +35,27 @@ func (f *Fence) watched(o plan.Observation) (epoch cluster.Epoch, fast bool) {
 	}
 	c := &f.claims
 	if c.epoch != epoch {
-		*c = claims{epoch: epoch, facts: plan.Fence{Veto: c.facts.Veto}, claiming: c.claiming}
+		*c = claims{epoch: epoch, facts: c.facts.Remembered(), intent: c.intent}
 	}
-	newest := c.facts.Newest
-	young := newest.Value().Kind == cluster.ClaimOpen && c.facts.Silence < 2*plan.ClaimSilence
-	starting := c.claiming && newest.Value().Kind == ""
-	return epoch, c.err == nil && (young || starting || f.question != nil)
+	kind, silence := c.facts.Newest.Value().Kind, c.facts.Silence
+	young := kind == cluster.ClaimOpen && silence < 2*plan.ClaimSilence
+	maturing := kind == cluster.ClaimOpen && silence < window && silence >= window-plan.ClaimPoll
+	return epoch, c.err == nil && (young || c.intent.Claiming && (kind == "" || maturing) || f.question != nil)
 }
 
-// readClaims reads the entries after the newest known one, and responds to the last. With recheck
-// it also makes sure that the known one is still there.
+// readClaims reads the claims, and responds to the last entry.
 func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck bool) error {
+	if _, err := f.read(ctx, epoch, recheck); err != nil {
+		return err
+	}
+	err := f.respond(ctx, epoch)
+	f.WarnOnce("could not answer a claim in the ledger; retrying", err)
+	return err
+}
+
+// read returns the last entry; zero for none. With recheck it also makes sure that the newest
+// known one is still there.
+func (f *Fence) read(ctx context.Context, epoch cluster.Epoch, recheck bool) (cluster.ClaimEntry, error) {
 	f.mu.Lock()
 	began, known := time.Now(), f.claims.facts.Newest.Value()
 	f.mu.Unlock()
@@ -65,12 +76,8 @@ func (f *Fence) readClaims(ctx context.Context, epoch cluster.Epoch, recheck boo
 		f.forget()
 	}
 	f.note(epoch, newest, began, err)
-	if f.noteStore(err); err != nil {
-		return err
-	}
-	err = f.respond(ctx, epoch)
-	f.WarnOnce("could not answer a claim in the ledger; retrying", err)
-	return err
+	f.noteStore(err)
+	return newest, err
 }
 
 func (f *Fence) noteStore(err error) {
@@ -83,7 +90,7 @@ func (f *Fence) noteStore(err error) {
 func (f *Fence) forget() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.claims.facts = plan.Fence{Veto: f.claims.facts.Veto}
+	f.claims.facts = f.claims.facts.Remembered()
 	f.claims.read = time.Time{}
 }
 
@@ -110,7 +117,7 @@ func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.
 	if newest.Number == 0 {
 		fact = cluster.Absent[cluster.ClaimEntry]()
 	}
-	c.facts = c.facts.AfterRead(fact, passed, time.Since(began), c.claiming)
+	c.facts = c.facts.AfterRead(fact, passed, time.Since(began), c.intent)
 	if newest.Nonce != before.Value().Nonce {
 		c.read = time.Now() // the entry may have been written while the request was under way
 		if q := f.question; q != nil && !before.Unknown() && plan.Binds(newest, q.claim.Gone) {
@@ -158,13 +165,10 @@ func (f *Fence) respond(ctx context.Context, epoch cluster.Epoch) error {
 	return err
 }
 
-// readLimit bounds the linearizable read for a veto, which must fit into plan.ClaimSilence.
-const readLimit = time.Second
-
 // answer vetoes a claim if it is wrong. If it cannot tell yet, the next poll tries again.
 func (f *Fence) answer(ctx context.Context, claim cluster.ClaimEntry) {
 	defer f.answering.Store(false)
-	read, cancel := context.WithTimeout(ctx, readLimit)
+	read, cancel := context.WithTimeout(ctx, plan.ReadLimit)
 	hasQuorum := f.Latest().Observation.Process.Running && f.ReadsQuorum(read)
 	cancel()
 	veto, objects := plan.Veto(f.Latest().Observation, claim, hasQuorum)
@@ -172,7 +176,11 @@ func (f *Fence) answer(ctx context.Context, claim cluster.ClaimEntry) {
 		return
 	}
 	won, err := f.append(ctx, veto)
-	if f.WarnOnce("could not veto a claim in the ledger; retrying", err); won {
+	switch f.WarnOnce("could not veto a claim in the ledger; retrying", err); {
+	case !won:
+	case len(claim.Gone) == 0: // every node that misses the quorum asks once
+		f.Log.Info("vetoed a claim: this epoch has quorum", "node", claim.By, "epoch", claim.Epoch)
+	default:
 		f.Log.Warn("vetoed another node's attempt to start a new epoch; check its --peers, --store and --cluster",
 			"node", claim.By, "epoch", claim.Epoch, "it_takes_for_gone", claim.Gone, "quorum", hasQuorum)
 	}
@@ -199,14 +207,14 @@ func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err
 	return err == nil && stands.Nonce == e.Nonce, err
 }
 
-// Start ends the current epoch in favour of next, unless an entry has followed the newest one in
-// decided. That one write settles the race with a veto. It does nothing for a first epoch, or
+// Start ends the current epoch in favour of next, unless an entry has followed the one in the
+// permit. That one write settles the race with a veto. It does nothing for a first epoch, or
 // without a store.
-func (f *Fence) Start(ctx context.Context, decided plan.Fence, next cluster.Charter) error {
+func (f *Fence) Start(ctx context.Context, p plan.Permit, next cluster.Charter) error {
 	if f.Store == nil || next.Epoch == 1 {
 		return nil
 	}
-	won, err := f.append(ctx, cluster.ClaimEntry{Epoch: next.Epoch - 1, Number: decided.Newest.Value().Number + 1, Kind: cluster.ClaimStart, Charter: &next})
+	won, err := f.append(ctx, p.Start(next))
 	if err == nil && !won {
 		return fmt.Errorf("%w: another node has vetoed the claim or started the epoch", node.ErrStale)
 	}
@@ -215,7 +223,7 @@ func (f *Fence) Start(ctx context.Context, decided plan.Fence, next cluster.Char
 
 // complete writes the bootstrap record of a start, whose author may have crashed.
 func (f *Fence) complete(ctx context.Context, next cluster.Charter) error {
-	if f.Book.Facts().Charter.Value().Epoch >= next.Epoch {
+	if f.Book.Facts().Charter.Value().Epoch >= next.Epoch || plan.Foreign(next, f.Latest().Observation.Disk) != "" {
 		return nil
 	}
 	if f.believe(next); f.isCopy { // whoever uses it as the store completes it

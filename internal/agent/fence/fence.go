@@ -37,6 +37,7 @@ type Parts struct {
 	takeovers func() uint64
 	isCopy    bool
 	conflicts func() bool
+	first     *Fence // the one in the store, for the one in the copy
 }
 
 // Etcd is a running etcd that this agent may stop. Stop kills it when the context ends.
@@ -56,6 +57,8 @@ type Fence struct {
 	question *question // nil: no operator is waiting
 	running  running
 	told     told
+	sight    plan.Sight
+	owner    node.Owner
 	saved    memory
 }
 
@@ -73,7 +76,10 @@ var StateFiles = []string{stateFile, copyStateFile}
 
 // memory is what must outlive the agent: a restart must not undo a veto or revive an old epoch.
 type memory struct {
+	node.Owner
 	Veto      cluster.ClaimEntry `json:"veto,omitzero"`
+	Voids     time.Time          `json:"voids,omitzero"`
+	Stranger  bool               `json:"stranger,omitempty"`
 	Successor cluster.Successor  `json:"successor,omitzero"`
 	Refuted   string             `json:"refuted,omitempty"`
 }
@@ -84,7 +90,7 @@ func New(n *node.Node, p Parts) *Fence {
 	if err := node.ReadJSON(f.statePath(), &f.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of vetoes and later epochs", "error", err)
 	}
-	f.claims.facts.Veto = f.saved.Veto
+	f.claims.facts, f.sight.Stranger, f.owner = plan.Fence{Veto: f.saved.Veto, Voids: f.saved.Voids}, f.saved.Stranger, f.saved.Owner
 	f.told = told{successor: f.saved.Successor, believed: true, refuted: f.saved.Refuted}
 	return f
 }
@@ -92,6 +98,7 @@ func New(n *node.Node, p Parts) *Fence {
 // Facts are the claims on the current epoch, and what plan.Observation says of a later one.
 type Facts struct {
 	Claims    plan.Fence
+	Sight     plan.Sight
 	Successor cluster.Successor
 	ToldOver  string
 	// CopyClaims are those in the second store, and CopyUnwritable is why this node's is not there.
@@ -104,10 +111,16 @@ func (f *Fence) Observe(o plan.Observation) Facts {
 	defer f.save()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if o.Ledger.Charter.Known() && plan.SeesQuorumOf(o, o.Ledger.Charter.Value().Epoch) {
-		f.claims.facts.Veto = cluster.ClaimEntry{}
+	another := f.owner.Becomes(plan.OwnCharter(o))
+	if another {
+		f.sight.Stranger = false
 	}
-	facts := Facts{Claims: plan.Fence{Veto: f.claims.facts.Veto}}
+	var reached bool
+	if f.sight, reached = f.sight.After(o); reached || another {
+		f.claims.facts.Veto, f.claims.facts.Voids = cluster.ClaimEntry{}, time.Time{}
+	}
+	f.claims.facts.Asked = f.claims.facts.Asked && !f.sight.LostAt.IsZero()
+	facts := Facts{Claims: f.claims.facts.Remembered(), Sight: f.sight}
 	if f.claims.epoch == o.Ledger.Charter.Value().Epoch {
 		facts.Claims = f.claims.facts
 	}
@@ -118,13 +131,13 @@ func (f *Fence) Observe(o plan.Observation) Facts {
 // Watch takes a round's observation, after it was published, and the etcd that it describes.
 // proc is nil unless one runs that this agent may stop.
 func (f *Fence) Watch(o plan.Observation, proc Etcd) {
-	epoch, claiming := plan.WatchedEpoch(o), plan.Claiming(o)
+	epoch, intent := plan.WatchedEpoch(o), plan.IntentOf(o)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.running = running{proc: proc, epoch: o.Disk.Epoch(), stopping: f.running.stopping && proc == f.running.proc}
+	f.running = running{proc: proc, stamp: o.Disk.Stamp, superseded: !f.isCopy && plan.Superseded(o), stopping: f.running.stopping && proc == f.running.proc}
 	f.stopIfSuperseded()
-	if f.question == nil && epoch != f.claims.epoch || claiming != f.claims.claiming {
-		f.claims.claiming = claiming
+	if f.question == nil && epoch != f.claims.epoch || intent != f.claims.intent {
+		f.claims.intent = intent
 		node.Signal(f.kick)
 	}
 }
@@ -134,9 +147,9 @@ func (f *Fence) save() {
 	f.saving.Lock()
 	defer f.saving.Unlock()
 	f.mu.Lock()
-	m, old := memory{Veto: f.claims.facts.Veto, Successor: f.told.believedSuccessor(), Refuted: f.told.refuted}, f.saved
+	m, old := memory{f.owner, f.claims.facts.Veto, f.claims.facts.Voids, f.sight.Stranger, f.told.believedSuccessor(), f.told.refuted}, f.saved
 	f.mu.Unlock()
-	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Successor == old.Successor && m.Refuted == old.Refuted {
+	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Stranger == old.Stranger && m.Successor == old.Successor && m.Refuted == old.Refuted {
 		return
 	}
 	err := node.WriteJSON(f.statePath(), m)

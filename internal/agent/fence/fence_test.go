@@ -234,7 +234,7 @@ func TestVetoBeatsAPausedClaimant(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		d := w.start("d")
 		time.Sleep(time.Minute)
-		decided := d.round().Fence
+		decided := plan.PermitOf(d.round())
 		a := w.start("a")
 		if err := d.Start(t.Context(), decided, second); !errors.Is(err, node.ErrStale) {
 			t.Errorf("starting: %v", err)
@@ -263,7 +263,7 @@ func TestVetoAfterTheStoreLostClaims(t *testing.T) {
 }
 
 func TestSupersededMemberStops(t *testing.T) {
-	const limit = 3*time.Second - stopGrace
+	const limit = 3*time.Second - plan.StopGrace
 	startOnly := func(w *world) { // its author dies before it writes the bootstrap record
 		_, err := ledger.Open(w.store, "test").AppendClaim(w.t.Context(), cluster.ClaimEntry{Epoch: 1, Number: 1, Kind: cluster.ClaimStart, Nonce: "s", Charter: &second})
 		must(w.t, err)
@@ -317,7 +317,7 @@ func TestReaderCompletesAStart(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		d := w.start("d")
 		time.Sleep(time.Minute)
-		decided := d.round().Fence
+		decided := plan.PermitOf(d.round())
 		d.end()
 		must(t, d.Start(t.Context(), decided, second))
 		e := w.start("e")

@@ -13,7 +13,6 @@ import (
 // enough to keep three idle members below $2 a month on S3.
 const (
 	fastPoll    = 200 * time.Millisecond // while a claim is new
-	charterPoll = 16 * time.Second       // of the next bootstrap record, while idle
 	recheckPoll = time.Minute            // of the newest known entry, which a rollback of the store removes
 	busyFor     = time.Minute            // after a write, the next bootstrap record is read at every poll
 )
@@ -60,7 +59,7 @@ func (f *Fence) poll(ctx context.Context, s *schedule) time.Duration {
 			}
 		})
 	}
-	if own := plan.OwnEpoch(o); own > 0 && (doubt || busy || now.Sub(s.charter) >= charterPoll) {
+	if own := plan.OwnEpoch(o); own > 0 && (f.isCopy || o.Ledger.Foreign == "") && (doubt || busy || now.Sub(s.charter) >= plan.CharterPoll) {
 		s.charter = now
 		read(func() error { return f.readSuccessor(ctx, own) })
 	}

@@ -11,20 +11,12 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-const (
-	// stopGrace is how long a superseded etcd gets to exit. It would otherwise go on acknowledging
-	// writes for up to 7 s while it drains its clients. Its WAL is durable either way.
-	stopGrace = 200 * time.Millisecond
-	// refuteWithin is how long the store gets to contradict an agent that reports a later epoch.
-	// That agent may run on a copy of the store, as in a recovery drill.
-	refuteWithin = 700 * time.Millisecond
-)
-
 // running is the local etcd and the epoch of its data, from one round.
 type running struct {
-	proc     Etcd // nil: none that this agent may stop
-	epoch    cluster.Epoch
-	stopping bool
+	proc       Etcd // nil: none that this agent may stop
+	stamp      *cluster.Stamp
+	superseded bool // by plan.Superseded
+	stopping   bool
 }
 
 // told is a later epoch that this node has heard of.
@@ -44,16 +36,22 @@ func (t told) believedSuccessor() cluster.Successor {
 
 // Hear takes note of a later epoch in a report, however old the report is. It does not block.
 func (f *Fence) Hear(r cluster.Report) {
-	later, found := plan.LaterEpoch(f.Latest().Observation.Disk.Stamp, r)
+	if later, found := plan.LaterEpoch(f.Latest().Observation.Disk.Stamp, r); found {
+		f.hear(later)
+	}
+}
+
+// hear believes in a later epoch, unless this store refutes it in time.
+func (f *Fence) hear(later cluster.Successor) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !found || !f.judges(later) || later.Nonce == f.told.refuted || later.Epoch <= f.told.successor.Epoch {
+	if !f.judges(later) || later.Nonce == f.told.refuted || later.Epoch <= f.told.successor.Epoch {
 		return
 	}
 	f.told = told{successor: later, at: time.Now(), believed: f.Store == nil || f.told.believedSuccessor().Epoch > 0, refuted: f.told.refuted}
 	f.stopIfSuperseded()
 	node.Signal(f.kick)
-	time.AfterFunc(refuteWithin, func() { f.settle(func(t *told) { t.believed = t.believed || t.successor == later }) })
+	time.AfterFunc(plan.RefuteWithin, func() { f.settle(func(t *told) { t.believed = t.believed || t.successor == later }) })
 }
 
 func (f *Fence) isTold() bool {
@@ -75,7 +73,7 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 	case errors.Is(err, ledger.ErrNone):
 		f.settle(func(t *told) {
 			if t.successor.Epoch > own && f.judges(t.successor) && !began.Before(t.at) && f.claims.facts.Newest.Value().Kind != cluster.ClaimStart {
-				f.Log.Warn("another agent reports an epoch that this node's store does not have; ignoring it", "agent", t.successor.By, "epoch", t.successor.Epoch)
+				f.Log.Warn("another agent or the second store reports an epoch that this node's store does not have; ignoring it", "agent", t.successor.By, "epoch", t.successor.Epoch)
 				*t = told{refuted: t.successor.Nonce}
 			}
 		})
@@ -86,13 +84,23 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 	return err
 }
 
-// believe takes note of a bootstrap record from the store.
+// believe takes note of a bootstrap record in this store. One in the copy is only hearsay, unless
+// it follows a takeover: a drill may have written it there.
 func (f *Fence) believe(next cluster.Charter) {
-	f.settle(func(t *told) {
-		if f.trusts(next) && next.Epoch > f.running.epoch && f.running.epoch > 0 && next.Epoch > t.believedSuccessor().Epoch {
-			*t = told{successor: plan.SuccessorIn(next, next.By), at: time.Now(), believed: true}
-		}
-	})
+	o, later := f.Latest().Observation, plan.SuccessorIn(next, next.By)
+	s := o.Disk.Stamp
+	switch {
+	case s == nil, s.Place().Compare(next.Place()) != cluster.Earlier:
+	case f.isCopy && (!plan.Succeeds(later, s) || o.Copy.Overtakes(next.Place())):
+	case f.isCopy && !f.judges(later):
+		f.first.hear(later)
+	default:
+		f.settle(func(t *told) {
+			if next.Epoch > t.believedSuccessor().Epoch {
+				*t = told{successor: later, at: time.Now(), believed: true}
+			}
+		})
+	}
 }
 
 // settle changes what this node was told, and acts on the result.
@@ -111,7 +119,7 @@ func (f *Fence) settle(change func(*told)) {
 // asked. Called with mu held.
 func (f *Fence) observeTold(d cluster.Disk, running bool) (later cluster.Successor, by string) {
 	t := &f.told
-	if d.State == cluster.DiskEmpty || d.Epoch() >= t.successor.Epoch {
+	if d.State == cluster.DiskEmpty || d.Stamp != nil && d.Stamp.Place().Compare(t.successor.Place()) != cluster.Earlier {
 		t.successor = cluster.Successor{}
 	}
 	if t.believed || !running {
@@ -123,17 +131,20 @@ func (f *Fence) observeTold(d cluster.Disk, running bool) (later cluster.Success
 // stopIfSuperseded stops an etcd of an earlier epoch in the background. Called with mu held.
 func (f *Fence) stopIfSuperseded() {
 	r := &f.running
-	current := f.told.believedSuccessor().Epoch
-	if !f.isCopy {
-		current = max(current, f.Book.Facts().Charter.Value().Epoch)
+	if f.ReadOnly || r.proc == nil || r.stopping || r.stamp == nil {
+		return
 	}
-	if f.ReadOnly || r.proc == nil || r.stopping || r.epoch == 0 || r.epoch >= current {
+	current := f.told.believedSuccessor().Place()
+	if l := f.Book.Facts().Charter.Value(); !f.isCopy && l.Epoch > current.Epoch {
+		current = l.Place()
+	}
+	if !r.superseded && r.stamp.Place().Compare(current) != cluster.Earlier {
 		return
 	}
 	r.stopping = true
 	go func(r running) {
-		f.Log.Warn("a newer epoch has begun; stopping etcd", "local_epoch", r.epoch, "epoch", current)
-		ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
+		f.Log.Warn("a newer epoch has begun; stopping etcd", "local_epoch", r.stamp.Epoch, "epoch", current.Epoch)
+		ctx, cancel := context.WithTimeout(context.Background(), plan.StopGrace)
 		defer cancel()
 		f.WarnOnce("could not stop the etcd of an earlier epoch", r.proc.Stop(ctx))
 	}(*r)

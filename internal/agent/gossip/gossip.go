@@ -243,11 +243,8 @@ func (gs *Gossip) Refusing() (urls []string) {
 	return urls
 }
 
-// exchangeLimit is how long an agent, and after it the etcd beside it, may take to answer.
-const exchangeLimit = 2 * time.Second
-
 func (gs *Gossip) hearFrom(ctx context.Context, agentURL string) (cluster.Report, error) {
-	ctx, cancel := context.WithTimeout(ctx, exchangeLimit)
+	ctx, cancel := context.WithTimeout(ctx, plan.ExchangeLimit)
 	defer cancel()
 	c := control.NewClient(agentURL, gs.HTTP)
 	if gs.ReadOnly {
@@ -259,7 +256,7 @@ func (gs *Gossip) hearFrom(ctx context.Context, agentURL string) (cluster.Report
 // etcdAnswers has time of its own: a firewall that lets only etcd's ports through
 // has the agent take all of its.
 func (gs *Gossip) etcdAnswers(ctx context.Context, peerURL string) bool {
-	ctx, cancel := context.WithTimeout(ctx, exchangeLimit)
+	ctx, cancel := context.WithTimeout(ctx, plan.ExchangeLimit)
 	defer cancel()
 	_, err := gs.AtPeer(ctx, peerURL)
 	return err == nil
@@ -287,7 +284,11 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 
 // learn passes on what a report tells of the ledger. Called with mu held.
 func (gs *Gossip) learn(r cluster.Report, news bool) {
-	if node.SameFounding(gs.Ledger.Facts().Charter, r) {
+	own := gs.Ledger.Facts().Charter.Value()
+	if own.Epoch == 0 {
+		own = plan.OwnCharter(gs.Latest().Observation)
+	}
+	if plan.IsKin(r, own) {
 		gs.Ledger.Hear(r)
 		gs.Proven(r.Proven)
 	} else if news {

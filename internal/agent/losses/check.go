@@ -78,7 +78,7 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 		return nil
 	case err != nil:
 		return fmt.Errorf("reading %s: %w", path, err)
-	case n.Loss != nil, current.Epoch == 0, !node.SameFounding(cluster.Known(current), cluster.Report{Charter: &n.Disk.Stamp.Charter}):
+	case n.Loss != nil, current.Epoch == 0, n.Disk.Stamp.Place().Compare(current.Place()) == cluster.AnotherCluster:
 		return nil
 	}
 	n.Charters = plan.StillValid(n.Charters, current)

@@ -31,6 +31,7 @@ type Losses struct {
 
 	mu      sync.Mutex // guards what follows
 	all     []cluster.Loss
+	owner   node.Owner
 	unsaved bool
 	checked scope
 }
@@ -48,6 +49,7 @@ const stateFile = "losses.json"
 var StateFiles = []string{stateFile}
 
 type state struct {
+	node.Owner
 	Losses []cluster.Loss `json:"losses"`
 }
 
@@ -57,8 +59,8 @@ func New(n *node.Node, p Parts) *Losses {
 	if err := node.ReadJSON(n.Path(stateFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of lost writes", "error", err)
 	}
-	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), all: s.Losses}
-	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories with writes that the current epoch lacks, until `quorate acknowledge`.",
+	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), all: s.Losses, owner: s.Owner}
+	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories and abandoned histories with writes that the cluster lacks, until `quorate acknowledge`.",
 		func() float64 { return float64(len(cluster.OpenLosses(ls.All()))) })
 	return ls
 }
@@ -73,9 +75,11 @@ func (ls *Losses) All() []cluster.Loss {
 // Observe takes in the losses in the reports and the claims, and reports whether this node holds one.
 // It needs the disk, the ledger, the fence and the reports.
 func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
+	own := plan.OwnCharter(o)
+	ls.belongTo(own)
 	heard := slices.Concat(o.Fence.Newest.Value().Losses, o.Copy.Claims.Newest.Value().Losses)
 	for _, r := range o.Reports {
-		if node.SameFounding(o.Ledger.Charter, r) {
+		if plan.SharesHistory(r, own) {
 			heard = append(heard, r.Losses...)
 		}
 	}
@@ -88,6 +92,16 @@ func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
 		node.Signal(ls.kick)
 	}
 	return unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
+}
+
+// belongTo forgets the losses of another cluster, whose store this node was given by mistake.
+func (ls *Losses) belongTo(c cluster.Charter) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.owner.Becomes(c) {
+		ls.all = slices.DeleteFunc(slices.Clone(ls.all), func(l cluster.Loss) bool { return l.Node != ls.Name })
+		ls.unsaved = !ls.ReadOnly
+	}
 }
 
 // Acknowledge closes every open loss and returns them. The ledger learns of it first: machines that
@@ -118,7 +132,7 @@ func (ls *Losses) merge(more []cluster.Loss) error {
 	if !ls.unsaved {
 		return nil
 	}
-	err := node.WriteJSON(ls.Path(stateFile), state{ls.all})
+	err := node.WriteJSON(ls.Path(stateFile), state{ls.owner, ls.all})
 	ls.unsaved = err != nil
 	return err
 }

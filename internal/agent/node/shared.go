@@ -22,7 +22,7 @@ import (
 
 // How old a fact may be before it is unknown again, and how long a look may take.
 const (
-	ReportFresh = 3 * time.Second
+	ReportFresh = plan.ReportFresh
 	EtcdLook    = 1500 * time.Millisecond
 )
 
@@ -31,20 +31,6 @@ const RetryPause = 500 * time.Millisecond
 
 // ErrStale means that a step was not taken because the facts behind it may have changed.
 var ErrStale = errors.New("the observation is out of date; deciding again")
-
-// SameFounding says that a report is not of another cluster that goes by our name:
-// of such a one nothing is kept or taken over. Its machine is seen, as any etcd that
-// may hold our data is: who returns after a loss must not begin to serve beside it.
-func SameFounding(own cluster.Fact[cluster.Charter], r cluster.Report) bool {
-	if r.Charter == nil {
-		return true
-	}
-	if s := r.Disk.Stamp; s != nil && plan.Replaces(own.Value(), s) { // it has another history under our epoch's number
-		return false
-	}
-	ours, theirs := own.Value().Identity(), r.Charter.Identity()
-	return ours == "" || theirs == "" || ours == theirs
-}
 
 // Leads says that our etcd leads a quorum: this node is the keeper, or about to be.
 func Leads(o plan.Observation) bool {

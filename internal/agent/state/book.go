@@ -25,8 +25,8 @@ type Book interface {
 	// Hear notes what another agent's report tells.
 	Hear(cluster.Report)
 
-	// Unchanged fails if the store no longer says what the next bootstrap record was decided on.
-	Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error
+	// RereadMembers reads an epoch's member list and recovery authorization now.
+	RereadMembers(context.Context, cluster.Epoch) (cluster.Checkpoint, cluster.Verdict, error)
 	WriteCharter(context.Context, cluster.Charter) error
 	// RewriteCharter is for a ledger that has lost the charter that our data is of.
 	RewriteCharter(context.Context, cluster.Charter) error

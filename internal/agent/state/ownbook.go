@@ -176,7 +176,10 @@ func putLocked[T any](b *Local, name string, v T, at func(*plan.Ledger) *cluster
 	return nil
 }
 
-func (b *Local) Unchanged(context.Context, plan.Ledger, cluster.Charter) error { return nil }
+func (b *Local) RereadMembers(context.Context, cluster.Epoch) (cluster.Checkpoint, cluster.Verdict, error) {
+	l := b.Facts()
+	return l.Checkpoint.Value(), l.Verdict.Value(), nil
+}
 
 func (b *Local) WriteCharter(_ context.Context, c cluster.Charter) error {
 	b.mu.Lock()

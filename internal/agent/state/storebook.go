@@ -73,7 +73,7 @@ func (b *Remote) SetWitnessed(yes bool) { b.witnessed.Store(yes) }
 func (b *Remote) Facts() plan.Ledger {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.cached
+	return plan.Screen(b.cached, b.Latest().Observation.Disk)
 }
 
 func (b *Remote) update(change func(*plan.Ledger)) {
@@ -98,10 +98,12 @@ func (b *Remote) updateOf(e cluster.Epoch, change func(*plan.Ledger)) {
 func (b *Remote) Hear(r cluster.Report) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if l := r.Lock; l != nil && l.Number > b.cached.Lock.Value().Number {
+	own := b.cached.Charter.Value()
+	ours := plan.SharesHistory(r, own)
+	if l := r.Lock; ours && l != nil && l.Number > b.cached.Lock.Value().Number {
 		b.cached.Lock = cluster.Known(*l)
 	}
-	if r := r.Roll; r != nil && r.Number > b.cached.Roll.Value().Number {
+	if r := r.Roll; ours && r != nil && r.Number > b.cached.Roll.Value().Number {
 		b.cached.Roll = cluster.Known(*r)
 	}
 	// A newcomer, or the ledger has lost it.
@@ -228,6 +230,7 @@ func (b *Remote) probe(ctx context.Context) bool {
 // readCharter finds the newest charter. One that was there and is missing the ledger has
 // lost, says the keeper whose data is stamped with it: plan has it written again.
 func (b *Remote) readCharter(ctx context.Context, keeper bool) (cluster.Epoch, error) {
+	b.dropIfForeign()
 	have := b.Facts().Charter
 	from := have.Value().Epoch
 	switch {
@@ -239,7 +242,7 @@ func (b *Remote) readCharter(ctx context.Context, keeper bool) (cluster.Epoch, e
 	c, err := b.ledger.Charter(ctx, from)
 	switch {
 	case errors.Is(err, ledger.ErrNone) && !have.Known():
-		b.updateOf(0, func(l *plan.Ledger) { l.Charter = cluster.Absent[cluster.Charter]() })
+		b.updateOf(0, func(l *plan.Ledger) { l.Charter, l.Foreign = cluster.Absent[cluster.Charter](), "" })
 		return 0, nil
 	case errors.Is(err, ledger.ErrNone), err == nil && c.Epoch < have.Value().Epoch:
 		if keeper {
@@ -249,10 +252,7 @@ func (b *Remote) readCharter(ctx context.Context, keeper bool) (cluster.Epoch, e
 		}
 		return 0, fmt.Errorf("reading the ledger: the bootstrap record of epoch %d has disappeared", have.Value().Epoch)
 	case err == nil:
-		if have.Unknown() || have.Absent() || c.Epoch > have.Value().Epoch {
-			b.setCharter(c)
-		}
-		return c.Epoch, nil
+		return b.accept(ctx, c)
 	}
 	if have.Absent() {
 		b.updateOf(0, func(l *plan.Ledger) { l.Charter = cluster.Unknown[cluster.Charter]() })
@@ -277,10 +277,38 @@ func (b *Remote) readLaterCharter(ctx context.Context, than cluster.Epoch) (clus
 	case errors.Is(err, ledger.ErrNone):
 		return than, nil
 	case err == nil:
-		b.setCharter(c)
-		return c.Epoch, nil
+		return b.accept(ctx, c)
 	}
 	return 0, err
+}
+
+// accept makes the store's newest record the current one, unless the ledger is not that of the
+// local data. Nothing else is then read from it.
+func (b *Remote) accept(ctx context.Context, c cluster.Charter) (cluster.Epoch, error) {
+	d := b.Latest().Observation.Disk
+	why := plan.Foreign(c, d)
+	if why == "" && d.State == cluster.DiskData && d.Stamp != nil && c.Epoch > d.Epoch()+1 { // only the next record names its predecessor
+		next, err := b.ledger.CharterOf(ctx, d.Epoch()+1)
+		if err != nil {
+			return 0, err
+		}
+		why = plan.Foreign(next, d)
+	}
+	if why != "" {
+		b.update(func(l *plan.Ledger) { *l = plan.Ledger{Foreign: why, Unfit: l.Unfit} })
+		return 0, errors.New(why + ": check --store and --data-dir")
+	}
+	b.setCharter(c)
+	return c.Epoch, nil
+}
+
+// dropIfForeign forgets a ledger that was accepted before the data could be read.
+func (b *Remote) dropIfForeign() {
+	if why := b.Facts().Foreign; why != "" {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.cached, b.lockAt, b.rollAt = plan.Ledger{Foreign: why, Unfit: b.cached.Unfit}, time.Time{}, time.Time{}
+	}
 }
 
 // setCharter puts a charter in force, unless it is or a later one is: what was

@@ -123,18 +123,19 @@ func TestDecidedOnAnOldList(t *testing.T) {
 	b.probed = true
 	b.Publish(&node.Snapshot{Observation: plan.Observation{Disk: cluster.Disk{State: cluster.DiskData}}})
 	b.pass(ctx)
-	begins := func(what string, want error) {
+	begins := func(what string, outdated bool) {
 		t.Helper()
-		next := cluster.Charter{Cluster: "test", Epoch: first.Epoch + 1, Nonce: node.Nonce(), By: "a"}
-		if err := b.Unchanged(ctx, b.Facts(), next); !errors.Is(err, want) {
-			t.Errorf("%s: %v, want %v", what, err, want)
+		p := plan.PermitOf(plan.Observation{Ledger: b.Facts()})
+		now := p
+		if now.Members, now.Authorization, err = b.RereadMembers(ctx, first.Epoch); err != nil || (p.Outdated(now) != "") != outdated {
+			t.Errorf("%s: %q, %v", what, p.Outdated(now), err)
 		}
 	}
 	list.Members = append(list.Members, cluster.Member{ID: 2, Name: "c"})
 	if err := l.WriteCheckpoint(ctx, list); err != nil {
 		t.Fatal(err)
 	}
-	begins("another member", node.ErrStale)
+	begins("another member", true)
 	if got := b.Facts().Checkpoint.Value().Members; len(got) != 2 {
 		t.Errorf("the list is still %v", got)
 	}
@@ -142,15 +143,15 @@ func TestDecidedOnAnOldList(t *testing.T) {
 	if err := l.WriteCheckpoint(ctx, list); err != nil {
 		t.Fatal(err)
 	}
-	begins("another release", node.ErrStale)
-	if err := l.WriteVerdict(ctx, cluster.Verdict{Epoch: 1, Lost: []string{"b"}}); err != nil {
+	begins("another release", true)
+	if err := l.WriteVerdict(ctx, cluster.Verdict{Epoch: 1, Lost: []string{"b"}, At: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	begins("a verdict", node.ErrStale)
+	begins("a verdict", true)
 	if err := b.WriteVerdict(ctx, cluster.Verdict{Epoch: 1, Lost: []string{"b"}, GiveUp: []string{}, At: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	begins("what the store tells, and a word of our own", nil)
+	begins("what the store tells, and a word of our own", false)
 }
 
 // TestOnWhatIsThere: a founder that marks its disk

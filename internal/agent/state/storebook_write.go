@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -15,28 +13,16 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// Unchanged rereads the member list and the recovery authorization on which next was decided.
-// Verifying a backup in between may have taken minutes.
-func (b *Remote) Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error {
-	last := decided.Charter.Value().Epoch
-	if last == 0 || next.Epoch != last+1 {
-		return nil
-	}
-	list, err := read(b.ledger.Checkpoint(ctx, last))
+func (b *Remote) RereadMembers(ctx context.Context, e cluster.Epoch) (cluster.Checkpoint, cluster.Verdict, error) {
+	list, err := read(b.ledger.Checkpoint(ctx, e))
 	if err != nil {
-		return err
+		return cluster.Checkpoint{}, cluster.Verdict{}, err
 	}
-	verdict, err := read(b.ledger.Verdict(ctx, last))
-	if err != nil {
-		return err
+	verdict, err := read(b.ledger.Verdict(ctx, e))
+	if err == nil {
+		b.updateOf(e, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
 	}
-	was := decided.Checkpoint.Value()
-	sameList := equalMembers(list.Value().Members, was.Members) && slices.Equal(list.Value().Vetoers, was.Vetoers)
-	if !sameList || !reflect.DeepEqual(verdict, decided.Verdict) {
-		b.updateOf(last, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
-		return fmt.Errorf("%w: the member list or the recovery authorization in the store has changed", node.ErrStale)
-	}
-	return nil
+	return list.Value(), verdict.Value(), err
 }
 
 // WriteCharter writes c if its epoch has none. Whoever wins, the winner's is

@@ -25,19 +25,36 @@ const (
 type memory struct {
 	mu      sync.Mutex
 	known   cluster.Stored
+	owner   node.Owner
 	written cluster.Stored
 	at      time.Time      // of the last write
 	lacks   string         // what the store lacks of it, as this node has found as the keeper
 	owed    cluster.Stored // a full snapshot that reaches as far makes up for it
 }
 
+// storedState is the content of storedFile.
+type storedState struct {
+	cluster.Stored
+	node.Owner
+}
+
+// belongTo forgets what was stored by another cluster.
+func (m *memory) belongTo(c cluster.Charter) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.owner.Becomes(c) {
+		m.known, m.at = cluster.Stored{}, time.Time{}
+	}
+}
+
 // recall reads what an earlier agent has known. A file that makes no sense is no
 // memory: it says nothing of the store.
 func (m *memory) recall(n *node.Node) {
-	if err := node.ReadJSON(n.Path(storedFile), &m.known); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	var saved storedState
+	if err := node.ReadJSON(n.Path(storedFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of how far the store reached", "error", err)
 	}
-	m.written = m.known
+	m.known, m.written, m.owner = saved.Stored, saved.Stored, saved.Owner
 	n.GaugeFunc("store_rolled_back", "1 after the leader's agent found stored data missing from the store, until a new full snapshot replaces it.",
 		func() float64 { return node.OneIf(m.lacking() != "") })
 }
@@ -92,14 +109,14 @@ func (m *memory) hear(s cluster.Stored) {
 }
 
 // due is what is to be written now; false for nothing.
-func (m *memory) due(now time.Time) (cluster.Stored, bool) {
+func (m *memory) due(now time.Time) (storedState, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.known == m.written || now.Sub(m.at) < storedEvery {
-		return m.known, false
+		return storedState{}, false
 	}
 	m.at = now
-	return m.known, true
+	return storedState{m.known, m.owner}, true
 }
 
 func (m *memory) wrote(s cluster.Stored) {
@@ -110,12 +127,14 @@ func (m *memory) wrote(s cluster.Stored) {
 
 // remember takes in what is told of the store.
 func (w *Watcher) remember(o plan.Observation) cluster.Stored {
+	charter := plan.OwnCharter(o)
+	w.memory.belongTo(charter)
 	far := w.memory.farthest()
 	if own := w.Backups.LogReport(); own != nil {
 		far = far.Farther(own.End.Stored())
 	}
 	for _, r := range o.Reports {
-		if !node.SameFounding(o.Ledger.Charter, r) {
+		if charter.Epoch == 0 || !plan.SharesHistory(r, charter) {
 			continue
 		}
 		far = far.Farther(r.Stored)
@@ -138,7 +157,7 @@ func (w *Watcher) keepStored(now time.Time) {
 	}
 	err := node.WriteJSON(w.Path(storedFile), s)
 	if w.WarnOnce("could not record locally how far the store reaches", err); err == nil {
-		w.memory.wrote(s)
+		w.memory.wrote(s.Stored)
 	}
 }
 

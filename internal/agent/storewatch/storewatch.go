@@ -64,8 +64,6 @@ type Watcher struct {
 	log  *tracker
 	kick chan struct{}
 
-	observed int // facts.growths at the last Observe; only the loop uses it
-
 	// Only the goroutine that reads backups uses these.
 	job     job
 	last    search
@@ -132,7 +130,7 @@ func (w *Watcher) Observe(o plan.Observation) (plan.Backups, cluster.Stored) {
 	f := w.facts
 	w.mu.Unlock()
 
-	w.observed = f.growths
+	f.Growths = f.growths
 	if f.epoch != o.Ledger.Charter.Value().Epoch {
 		f = facts{}
 	}
@@ -153,52 +151,34 @@ func (w *Watcher) Observe(o plan.Observation) (plan.Backups, cluster.Stored) {
 	return f.Backups, farthest
 }
 
-// Unchanged checks the store once more before the bootstrap record next is written. decided is
-// the ledger of the last Observe. It returns node.ErrStale if the log has grown since then, or
-// if backups have appeared before an empty first bootstrap. Only the loop calls it.
-func (w *Watcher) Unchanged(ctx context.Context, decided plan.Ledger, next cluster.Charter) error {
-	switch last := decided.Charter.Value().Epoch; {
-	case w.Store == nil, next.Seed.Rewinds(): // the cluster runs during a rewind
-		return nil
-	case last > 0 && next.Epoch == last+1:
-		if err := w.logUnchanged(ctx, last); err != nil {
-			return err
-		}
-		return w.copyUnchanged(ctx, last, decided.Verdict.Value().Stands())
-	case next.Epoch == 1 && next.Seed.Kind == cluster.SeedEmpty: // machines may wait for each other for days
-		return w.stillNoBackups(ctx)
+// RereadLog looks for growth of the epoch's log in both stores, and returns plan.Backups.Growths.
+// The members may have reached only the copy, so its failure is an error if needsCopy is set.
+func (w *Watcher) RereadLog(ctx context.Context, e cluster.Epoch, needsCopy bool) (growths int, err error) {
+	if w.Store == nil {
+		return 0, nil
 	}
-	return nil
-}
-
-func (w *Watcher) logUnchanged(ctx context.Context, e cluster.Epoch) error {
 	if err := w.log.recheck(ctx, e); err != nil {
-		return err
+		return 0, err
 	}
-	switch _, f := w.current(); {
-	case f.epoch != e:
-		return fmt.Errorf("%w: the current epoch is now %d", node.ErrStale, f.epoch)
-	case f.growths != w.observed:
-		return fmt.Errorf("%w: the Raft log of epoch %d is still being uploaded, so the cluster has quorum", node.ErrStale, e)
+	n, err := w.Backups.Pull(ctx, w.log.end(ctx, e))
+	if n > 0 {
+		w.update(e, (*facts).noteGrowth)
+	} else if err != nil && needsCopy {
+		return 0, err
 	}
-	return nil
+	_, f := w.current()
+	if f.epoch != e {
+		return 0, fmt.Errorf("%w: the current epoch is now %d", node.ErrStale, f.epoch)
+	}
+	return f.growths, nil
 }
 
-// copyUnchanged makes sure that the second store has not received more since the last pull. The
-// members may have reached only that one. An operator's authorization does without its answer.
-func (w *Watcher) copyUnchanged(ctx context.Context, e cluster.Epoch, authorized bool) error {
-	n, err := w.Backups.Pull(ctx, w.log.end(ctx, e))
-	switch {
-	case n > 0:
-		w.update(e, (*facts).noteGrowth)
-		return fmt.Errorf("%w: the second store held later backups of epoch %d", node.ErrStale, e)
-	case authorized:
+// MayBeginEmpty is the last check before a first bootstrap without data. It returns node.ErrStale
+// if backups have appeared.
+func (w *Watcher) MayBeginEmpty(ctx context.Context) error {
+	if w.Store == nil {
 		return nil
 	}
-	return err
-}
-
-func (w *Watcher) stillNoBackups(ctx context.Context) error {
 	found, err := w.leftovers(ctx)
 	if err == nil && found {
 		return fmt.Errorf("%w: the store now holds backups", node.ErrStale)

@@ -179,8 +179,8 @@ func TestGrowthRepeatsTheSearch(t *testing.T) {
 	})
 }
 
-// TestUnchangedLog: no next epoch begins if the log has grown since the decision, whether or not
-// the tracker has seen that already. A rewind is exempt.
+// TestUnchangedLog: the last check finds that the log has grown since the decision, whether or not
+// the tracker has seen that already.
 func TestUnchangedLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := inEpoch(t, 1)
@@ -190,18 +190,13 @@ func TestUnchangedLog(t *testing.T) {
 			decided := r.seen()
 			r.add(t, chain.Key(1, 1, uint64(n+1)))
 			time.Sleep(pause)
-			rewind := charter(2)
-			rewind.Seed.Kind, rewind.Seed.Rewind.Revision = cluster.SeedBackup, 1
-			if err := r.Unchanged(t.Context(), decided, rewind); err != nil {
-				t.Errorf("a rewind: %v", err)
-			}
-			if err := r.Unchanged(t.Context(), decided, charter(2)); !errors.Is(err, node.ErrStale) {
+			if now, err := r.RereadLog(t.Context(), 1, true); err != nil || now == decided.Growths {
 				t.Errorf("%s after a new segment: %v", pause, err)
 			}
 			if l := r.seen(); l.Grew.IsZero() || !l.Unread {
 				t.Errorf("the growth is not known: %+v", l.Backups)
 			}
-			if err := r.Unchanged(t.Context(), r.seen(), charter(2)); err != nil {
+			if now, err := r.RereadLog(t.Context(), 1, true); err != nil || now != r.seen().Growths {
 				t.Errorf("decided again: %v", err)
 			}
 		}
@@ -210,14 +205,13 @@ func TestUnchangedLog(t *testing.T) {
 
 // TestUnchangedEmptyStore: the store is listed once more before an empty first bootstrap.
 func TestUnchangedEmptyStore(t *testing.T) {
-	r, first := inEpoch(t, 0), charter(1)
-	first.Seed.Kind = cluster.SeedEmpty
+	r := inEpoch(t, 0)
 	left := "backups/0000000001/20261201T000000Z-1-" + strings.Repeat("a", 16) + ".json"
 	r.add(t, left)
-	if err := r.Unchanged(t.Context(), plan.Ledger{}, first); !errors.Is(err, node.ErrStale) || !r.seen().Backup.Known() {
+	if err := r.MayBeginEmpty(t.Context()); !errors.Is(err, node.ErrStale) || !r.seen().Backup.Known() {
 		t.Errorf("beside a backup: %v, known %v", err, r.seen().Backup)
 	}
-	if err := errors.Join(r.Store.Delete(t.Context(), left), r.Unchanged(t.Context(), plan.Ledger{}, first)); err != nil {
+	if err := errors.Join(r.Store.Delete(t.Context(), left), r.MayBeginEmpty(t.Context())); err != nil {
 		t.Error(err)
 	}
 }

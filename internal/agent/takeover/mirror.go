@@ -71,7 +71,7 @@ func (w *Watch) keepMirror(ctx context.Context) {
 			continue
 		}
 		list := memberList(o)
-		now := fmt.Sprint(c.Nonce, list.Members, list.Vetoers, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number)
+		now := fmt.Sprint(c.Nonce, o.Copy.Takeovers, list.Members, list.Vetoers, list.Site, list.Volumes, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number)
 		if now == written && time.Since(at) < mirrorAgain && !w.mirrorLost() {
 			continue
 		}
@@ -79,6 +79,9 @@ func (w *Watch) keepMirror(ctx context.Context) {
 		if errors.Is(err, errUnread) {
 			w.noteMirror(false, nil)
 			continue
+		}
+		if n := o.Copy.Takeovers; err == nil && n > 0 {
+			err = w.second.WriteYielded(ctx, w.record(n, c, o.Copy.TakenAt, "recorded afterwards"))
 		}
 		if err == nil {
 			err = w.mirror(ctx, o)

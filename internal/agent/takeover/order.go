@@ -174,5 +174,10 @@ func (w *Watch) commit(ctx context.Context, c cluster.Charter, by, reason string
 	if err := w.second.WriteTakeover(ctx, t); err != nil {
 		return err
 	}
+	former, done := store.UntilDown(ctx, func() bool { return w.Store.Down() != nil })
+	defer done()
+	if w.Store.Down() == nil && w.Latest().Observation.Ledger.Foreign == "" { // otherwise the leader's agent does it later
+		w.WarnOnce("could not record the takeover in the former store yet", w.home.WriteYielded(former, t))
+	}
 	return w.follow(t, w.Copy)
 }

@@ -1,9 +1,9 @@
 // Package takeover tracks which of two stores is the cluster's store, and which is the copy. It
 // keeps the copy's ledger ready for a takeover, carries one out, and notices one by another node.
 //
-// A takeover is one record in the store that gets the role. An agent that finds a newer record in
-// its copy saves that choice and starts again with the roles exchanged, so no other component ever
-// sees them change.
+// A takeover is a numbered record in the store that gets the role, which is then repeated in the other.
+// An agent that finds that its copy has the role saves that choice and starts again with the roles
+// exchanged, so no other component ever sees them change.
 package takeover
 
 import (
@@ -143,7 +143,11 @@ func (w *Watch) CopyUnready() error {
 	if err := w.CopyDown(); err != nil {
 		return err
 	}
-	own := plan.OwnCharter(w.Latest().Observation)
+	o := w.Latest().Observation
+	if why := o.Ledger.Foreign; why != "" { // its backups must not reach the copy
+		return errors.New(why)
+	}
+	own := plan.OwnCharter(o)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.charter.Value().Nonce != own.Nonce {
@@ -172,9 +176,8 @@ func (w *Watch) Observe(o plan.Observation) plan.Copy {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	c := plan.Copy{Configured: true, Takeovers: w.known, Asking: !w.asked || w.isSwapped(), Charter: w.charter, StoreDown: w.Store.Down() != nil}
+	c := plan.Copy{Configured: true, Takeovers: w.known, TakenAt: w.takenAt, Asking: !w.asked || w.isSwapped(), Charter: w.charter, StoreDown: w.Store.Down() != nil}
 	w.conflict = plan.CopyConflict(plan.OwnCharter(o), w.charter.Value(), w.known)
-	c.TakenAt = w.takenAt
 	if err := w.failing(); err != nil && !w.isSwapped() {
 		c.Failing, c.Missing = err.Error(), store.IsMissing(w.readErr)
 	}
@@ -229,23 +232,6 @@ func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(contex
 	}
 }
 
-// readStore learns the number of the takeover that made this the store. The leader puts back a
-// record that the store has lost, so that new machines find it.
-func (w *Watch) readStore(ctx context.Context) error {
-	t, err := w.home.Takeover(ctx)
-	if err != nil && !errors.Is(err, ledger.ErrNone) {
-		return err
-	}
-	s, known := w.Latest(), w.Takeovers()
-	switch own := plan.OwnCharter(s.Observation); {
-	case t.Number > known:
-		return w.follow(t, w.Store)
-	case t.Number < known && s.Report.Keeper && !w.ReadOnly:
-		return w.home.WriteTakeover(ctx, cluster.Takeover{Number: known, Identity: own.Identity(), Epoch: s.Observation.Copy.TakenAt, By: w.Name, Reason: "the record was lost", At: time.Now()})
-	}
-	return nil
-}
-
 // readCopy looks for a newer takeover, and reads the copy's newest bootstrap record.
 func (w *Watch) readCopy(ctx context.Context) (err error) {
 	defer func() {
@@ -257,13 +243,23 @@ func (w *Watch) readCopy(ctx context.Context) (err error) {
 		w.readErr, w.asked = err, w.asked || err == nil
 		w.Wake()
 	}()
-	t, err := w.second.Takeover(ctx)
-	if err == nil && t.Number > w.Takeovers() {
-		err = w.follow(t, w.Copy)
-	}
-	if err != nil && !errors.Is(err, ledger.ErrNone) {
+	if err := w.followCopy(ctx); err != nil {
 		return err
 	}
+	newest, err := w.copysRecord(ctx)
+	if err != nil {
+		return err
+	}
+	c, o := newest.Value(), w.Latest().Observation
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mirrored.lost = c.Nonce != plan.OwnCharter(o).Nonce
+	w.charter, w.conflict = newest, plan.CopyConflict(plan.OwnCharter(o), c, w.known)
+	return nil
+}
+
+// copysRecord reads the copy's newest bootstrap record.
+func (w *Watch) copysRecord(ctx context.Context) (cluster.Fact[cluster.Charter], error) {
 	w.mu.Lock()
 	from := w.charter.Value().Epoch
 	w.mu.Unlock()
@@ -271,74 +267,5 @@ func (w *Watch) readCopy(ctx context.Context) (err error) {
 	if errors.Is(err, ledger.ErrNone) && from > 1 {
 		c, err = w.second.Charter(ctx, 1)
 	}
-	fact := cluster.Known(c)
-	if errors.Is(err, ledger.ErrNone) {
-		fact = cluster.Absent[cluster.Charter]()
-	} else if err != nil {
-		return err
-	}
-	o := w.Latest().Observation
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.mirrored.lost = c.Nonce != plan.OwnCharter(o).Nonce
-	w.charter, w.conflict = fact, plan.CopyConflict(plan.OwnCharter(o), c, w.known)
-	return nil
-}
-
-// Unchanged reads the copy once more before the bootstrap record next is written. It returns
-// node.ErrStale if a takeover has happened, or if that epoch has begun there. The planner has
-// decided what a copy that is down means.
-func (w *Watch) Unchanged(ctx context.Context, next cluster.Charter) error {
-	if w.Copy == nil || w.CopyDown() != nil && !w.isSwapped() {
-		return nil
-	}
-	if err := w.stillCopy(ctx); err != nil {
-		return err
-	}
-	switch c, err := w.second.CharterOf(ctx, next.Epoch); {
-	case err == nil:
-		node.Signal(w.kicks[1])
-		return fmt.Errorf("%w: the second store holds epoch %d, which %s began; if the store has lost it, run `quorate recover --from-copy`", node.ErrStale, c.Epoch, c.By)
-	case !errors.Is(err, ledger.ErrNone):
-		return err
-	}
-	return nil
-}
-
-// stillCopy fails if a takeover that this node has not followed yet has made the copy the store.
-func (w *Watch) stillCopy(ctx context.Context) error {
-	switch t, err := w.second.Takeover(ctx); {
-	case err == nil && t.Number > w.Takeovers():
-		node.Signal(w.kicks[1])
-		return fmt.Errorf("%w: %s has made the second store the cluster's store", node.ErrStale, t.By)
-	case !errors.Is(err, ledger.ErrNone):
-		return err
-	}
-	return nil
-}
-
-// follow takes st as the cluster's store, unless the record is another cluster's.
-func (w *Watch) follow(t cluster.Takeover, st *store.Store) error {
-	if own := plan.OwnCharter(w.Latest().Observation).Identity(); own != "" && t.Identity != "" && own != t.Identity {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if t.Number <= w.known || w.isSwapped() {
-		return nil
-	}
-	if !w.ReadOnly {
-		if err := node.WriteJSON(w.Path(stateFile), memory{t.Number, st.String(), t.Epoch}); err != nil {
-			w.WarnOnce("could not record a takeover locally; retrying", err)
-			return err
-		}
-	}
-	if st == w.Store {
-		w.known, w.takenAt = t.Number, t.Epoch
-		return nil
-	}
-	w.Log.Warn("the second store is now the cluster's store; the agent starts again with the roles exchanged",
-		"store", w.Copy.String(), "copy", w.Store.String(), "takeover", t.Number, "by", t.By, "reason", t.Reason)
-	w.swap()
-	return nil
+	return fact(c, err)
 }

@@ -117,3 +117,15 @@ func TestOpenRefuses(t *testing.T) {
 		}
 	}
 }
+
+// TestSite: a namespace keeps its identity when the release is installed again.
+func TestSite(t *testing.T) {
+	for root, want := range map[string]string{`{"metadata": {"uid": "of the namespace"}}`: "of the namespace", "": "of the set"} {
+		api, s := start(t)
+		api.Set(setPath, strings.Replace(set(2, ""), `"name": "q",`, `"name": "q", "uid": "of the set",`, 1))
+		api.Set(core+"configmaps/kube-root-ca.crt", root)
+		if v, err := s.View(t.Context()); err != nil || v.Site != want {
+			t.Errorf("the site is %q, want %q: %v", v.Site, want, err)
+		}
+	}
+}

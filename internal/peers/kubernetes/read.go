@@ -45,6 +45,7 @@ type parts struct {
 	pods    []kube.Pod
 	claims  []kube.Object
 	zones   map[string]string // by node
+	site    string            // see cluster.View; "": not read yet
 	// unpublished says that the headless Service hides pods that are not Ready.
 	unpublished bool
 }
@@ -73,7 +74,7 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	p := s.held
 	s.mu.Unlock()
 	if p.version != set.Metadata.ResourceVersion || time.Since(p.at) >= listEvery {
-		if p, err = s.read(ctx, namespace, set, p.zones); err != nil {
+		if p, err = s.read(ctx, namespace, set, p); err != nil {
 			return cluster.View{}, err
 		}
 		s.mu.Lock()
@@ -88,8 +89,8 @@ type stopping struct{ error }
 
 func (stopping) Is(target error) bool { return target == cluster.ErrGroupStops }
 
-func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zones map[string]string) (p parts, err error) {
-	p = parts{version: set.Metadata.ResourceVersion, at: time.Now(), zones: map[string]string{}}
+func (s *Source) read(ctx context.Context, namespace string, set statefulSet, last parts) (p parts, err error) {
+	p = parts{version: set.Metadata.ResourceVersion, at: time.Now(), zones: map[string]string{}, site: last.site}
 	var selector []string
 	for _, key := range slices.Sorted(maps.Keys(set.Spec.Selector.MatchLabels)) {
 		selector = append(selector, key+"="+set.Spec.Selector.MatchLabels[key])
@@ -101,6 +102,9 @@ func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zo
 	if p.claims, err = kube.List[kube.Object](ctx, s.client, kube.Ref{Resource: "persistentvolumeclaims", Namespace: namespace}, ""); err != nil {
 		return p, err
 	}
+	if p.site == "" {
+		p.site = s.readSite(ctx, namespace, set)
+	}
 	// The rights to read the Service and the nodes are optional.
 	var service struct {
 		Spec struct{ PublishNotReadyAddresses bool }
@@ -109,7 +113,7 @@ func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zo
 	p.unpublished = err == nil && !service.Spec.PublishNotReadyAddresses
 	for _, pod := range p.pods {
 		name := pod.Spec.NodeName
-		zone, known := zones[name]
+		zone, known := last.zones[name]
 		if !known && name != "" && pod.Metadata.Labels[zoneLabel] == "" {
 			var node kube.Object
 			if err := s.client.Get(ctx, kube.Ref{Resource: "nodes", Name: name}, &node); err != nil && !kube.IsForbidden(err) {
@@ -120,4 +124,15 @@ func (s *Source) read(ctx context.Context, namespace string, set statefulSet, zo
 		p.zones[name] = zone
 	}
 	return p, nil
+}
+
+// readSite returns the UID of the ConfigMap that Kubernetes creates with each namespace. It outlives
+// a release, and no restore keeps it. Without the right to read it, the StatefulSet's must do.
+func (s *Source) readSite(ctx context.Context, namespace string, set statefulSet) string {
+	var root kube.Object
+	err := s.client.Get(ctx, kube.Ref{Resource: "configmaps", Namespace: namespace, Name: "kube-root-ca.crt"}, &root)
+	if kube.IsForbidden(err) || errors.Is(err, kube.ErrNotFound) {
+		return set.Metadata.UID
+	}
+	return root.Metadata.UID
 }

@@ -1,0 +1,128 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/history"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// This file learns, at the agent's start, how far each store goes in the epoch of the local data.
+// A reverted disk has forgotten that, and the store may have been reverted with it.
+
+// tipRetry is the pause after a failed read.
+const tipRetry = 2 * time.Second
+
+// readFirstTips reads each store until that succeeds, or the local etcd has had quorum.
+func (bs *Backups) readFirstTips(ctx context.Context) {
+	o := bs.Latest().Observation
+	if bs.Store == nil || o.Disk.Stamp == nil || o.OfAnother() || o.Process.Running {
+		bs.histories.tipsTried.Store(2)
+		bs.Wake()
+		return
+	}
+	if bs.Copy == nil {
+		bs.histories.tipsTried.Add(1)
+	} else {
+		bs.histories.copyUnchecked.Store(true)
+		bs.Go(ctx, func(ctx context.Context) { bs.checkCopy(ctx, o) })
+	}
+	bs.readFirstTip(ctx, bs.Store, o)
+}
+
+// readFirstTip reports whether it has read the tip before etcd started.
+func (bs *Backups) readFirstTip(ctx context.Context, from *store.Store, o plan.Observation) bool {
+	for first := true; ; first = false {
+		err := bs.hearTip(ctx, from, o) // the ledger's reader reports a failing store
+		inTime := !bs.histories.hadQuorum.Load() && !bs.Latest().Observation.Process.Running
+		if first {
+			bs.histories.tipsTried.Add(1)
+		}
+		if bs.Wake(); err == nil {
+			return inTime
+		}
+		if clock.Sleep(ctx, tipRetry); ctx.Err() != nil || bs.histories.hadQuorum.Load() {
+			return false
+		}
+	}
+}
+
+// TipRead reports whether the first attempt to read each store has ended. If so, Contents has the result.
+func (bs *Backups) TipRead() bool { return bs.histories.tipsTried.Load() == 2 }
+
+func (bs *Backups) tipOf(ctx context.Context, from *store.Store, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
+	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
+	if err != nil {
+		return history.Tip{}, err
+	}
+	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
+}
+
+func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observation) error {
+	tip, err := bs.tipOf(ctx, from, o.Disk.Epoch(), cluster.LogEnd{})
+	if err != nil {
+		return err
+	}
+	if h := tip.Segment; h.Number > 0 && h.ClusterID == o.Disk.ClusterID {
+		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
+	}
+	walUnread := o.Disk.ClusterID == 0 && from == bs.Store
+	if b := tip.Snapshot; b.Key != "" && (b.ClusterID == o.Disk.ClusterID || walUnread) {
+		bs.Contents.HearStored(b.Stored())
+		bs.mu.Lock()
+		defer bs.mu.Unlock()
+		if bs.newest == nil || b.History > bs.newest.History {
+			bs.newest = &b
+		}
+	}
+	return nil
+}
+
+var errCopyUnchecked = errors.New("the second store has not been compared with this member's Raft log yet")
+
+// checkCopy reads the copy's tip. If etcd has started without it, the copy may hold writes that
+// the cluster has left behind. They are reported before this node adds to the copy.
+func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
+	defer bs.histories.copyUnchecked.Store(false)
+	if bs.readFirstTip(ctx, bs.Copy, first) {
+		return
+	}
+	for ; ctx.Err() == nil; clock.Sleep(ctx, 250*time.Millisecond) {
+		o := bs.Latest().Observation
+		switch {
+		case o.Disk.Epoch() != first.Disk.Epoch():
+			return
+		case !o.Etcd.Value().Healthy || bs.copyDown() != nil:
+		case bs.compareCopy(ctx, o) == nil:
+			return
+		default:
+			clock.Sleep(ctx, tipRetry)
+		}
+	}
+}
+
+func (bs *Backups) compareCopy(ctx context.Context, o plan.Observation) error {
+	e := o.Disk.Epoch()
+	tip, err := bs.tipOf(ctx, bs.Copy, e, cluster.LogEnd{})
+	if far := bs.Contents.Farthest(); err != nil || far.Epoch == e && far.History > tip.History { // abandoned, and reported as such
+		return err
+	}
+	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
+	if err == nil && r.Diverged != "" {
+		bs.reportLoss(ctx, cluster.Loss{InStore: true, Path: bs.Copy.String(), Epoch: e, MissingIn: e, FirstRevision: 1, Uncertain: true, At: time.Now().UTC()})
+	}
+	return err
+}
+
+// reportLoss does not wait for the store: the loss is saved locally and in the reports first.
+func (bs *Backups) reportLoss(ctx context.Context, l cluster.Loss) {
+	if bs.Lost != nil {
+		bs.WarnOnce("could not record lost writes in the store", bs.Lost(ctx, l))
+	}
+}

@@ -1,0 +1,79 @@
+package volume
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+type probe struct {
+	volume cluster.Volume
+	id     string
+}
+
+func (p *probe) Volume(string) cluster.Volume { return p.volume }
+func (p *probe) FileID(string) string         { return p.id }
+
+var (
+	mounted   = cluster.Volume{Path: "/data/etcd", Mount: "/data", Inner: "/etcd"}
+	unmounted = cluster.Volume{Path: "/data/etcd", Mount: "/", Inner: "/data/etcd"}
+	empty     = plan.Observation{Self: plan.Self{Name: "a"}, Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "root"}}
+)
+
+func withData(e cluster.Epoch, hasQuorum bool) plan.Observation {
+	return plan.Observation{Disk: cluster.Disk{State: cluster.DiskData, ID: "volume", Stamp: &cluster.Stamp{Epoch: e}},
+		Etcd: cluster.Known(cluster.EtcdState{Healthy: hasQuorum})}
+}
+
+func TestVolumeNotMounted(t *testing.T) {
+	n, p, listed := node.New(node.Config{DataDir: t.TempDir()}), &probe{volume: unmounted}, empty
+	listed.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Volumes: map[string]cluster.Volume{"a": mounted}})
+	pod := listed
+	pod.Settings.Pods = true
+	if New(n, p).Observe(empty).State != cluster.DiskEmpty || New(n, p).Observe(pod).State != cluster.DiskEmpty {
+		t.Error("a new machine or a pod waits for a volume")
+	}
+	if d := New(n, p).Observe(listed); d.State != cluster.DiskUnread || !strings.Contains(d.Detail, "touch "+n.Path(waiverFile)) {
+		t.Errorf("a member's directory is %q: %s", d.State, d.Detail)
+	}
+	w := New(n, p)
+	if w.Observe(empty).State != cluster.DiskUnread {
+		t.Error("it counts as empty once the member is replaced")
+	}
+	if w.Observe(withData(1, false)); !w.Replaced() {
+		t.Error("the agent does not start again on the volume")
+	}
+	if New(n, &probe{volume: mounted}).Observe(listed).State != cluster.DiskEmpty {
+		t.Error("an empty replacement does not count as empty")
+	}
+	if err := os.WriteFile(n.Path(waiverFile), nil, 0o600); err != nil || New(n, p).Observe(listed).State != cluster.DiskEmpty {
+		t.Errorf("the command in the status does not work: %v", err)
+	}
+}
+
+func TestCopiedFiles(t *testing.T) {
+	n := node.New(node.Config{DataDir: t.TempDir()})
+	for i, step := range []struct {
+		id     string
+		sees   plan.Observation
+		copied bool
+	}{
+		{"original", withData(1, false), false}, // as after an upgrade
+		{"copy", withData(1, false), true},
+		{"copy", withData(1, false), true},
+		{"", withData(1, true), false},
+		{"original", withData(1, true), false},
+		{"copy", withData(1, true), false},
+		{"copy", withData(1, false), false},
+		{"another", withData(2, false), false},
+	} {
+		w := New(n, &probe{id: step.id})
+		if d := w.Observe(step.sees); d.Copied != step.copied || w.Replaced() {
+			t.Errorf("start %d: copied is %t, replaced %t", i, d.Copied, w.Replaced())
+		}
+	}
+}

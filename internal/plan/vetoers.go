@@ -1,0 +1,71 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// This file says whom a claim is about, and who would answer it.
+
+// cannotVeto returns the members that only the provider calls gone, if their silence proves nothing.
+func cannotVeto(o Observation) []string {
+	names := o.lastMembers().labels(func(m lastMember) bool { return !m.responds })
+	if wouldHaveVetoed(o, names) {
+		return nil
+	}
+	return names
+}
+
+// wouldHaveVetoed reports that a quorum among these members would answer a claim, whichever of
+// them reaches the store. Without a stored member list, no leader's agent has ever reached it.
+func wouldHaveVetoed(o Observation, labels []string) bool {
+	list := o.Ledger.Checkpoint.Value()
+	voters := cluster.Voters(list.Members)
+	among := slices.DeleteFunc(slices.Clone(voters), func(m cluster.Member) bool { return !slices.Contains(labels, m.Label()) })
+	return len(among) < cluster.Quorum(len(voters)) ||
+		!slices.ContainsFunc(among, func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
+}
+
+// vetoers returns the members whose agents answer claims, for the stored member list. An
+// unresponsive agent keeps its last entry.
+func vetoers(o Observation, members []cluster.Member) (labels []string) {
+	answers := o.answers()
+	for _, m := range members {
+		vetoes := slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label())
+		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) }); i >= 0 {
+			vetoes = answers[i].Vetoes
+		}
+		if vetoes {
+			labels = append(labels, m.Label())
+		}
+	}
+	slices.Sort(labels)
+	return labels
+}
+
+// goneMembers returns what a claim lists: the members that count as lost without an operator's word.
+func goneMembers(o Observation) []string {
+	return o.lastMembers().labels(func(m lastMember) bool {
+		return m.lost() && !m.givenUp && !slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == m.Name && holdsLog(o, r.Disk) })
+	})
+}
+
+// maxFormer bounds the addresses that agents keep calling, over many recoveries.
+const maxFormer = 12
+
+// formerMembers returns the peer URLs at which the ending epoch or an earlier one may still be
+// running, the most recent first.
+func formerMembers(o Observation) (urls []string) {
+	for _, m := range o.lastMembers() {
+		if !m.responds {
+			urls = append(urls, m.PeerURLs...)
+		}
+	}
+	for _, u := range o.Ledger.Charter.Value().Former {
+		if _, answers := o.reportAt(u); !answers && !slices.Contains(urls, u) {
+			urls = append(urls, u)
+		}
+	}
+	return urls[:min(len(urls), maxFormer)]
+}
