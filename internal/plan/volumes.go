@@ -29,7 +29,9 @@ func volumes(o Observation, members []cluster.Member) map[string]cluster.Volume 
 }
 
 // siteToStore returns the Kubernetes namespace's identity, for the stored member list.
-func siteToStore(o Observation) string { return cmp.Or(o.View.Value().Site, o.Ledger.Checkpoint.Value().Site) }
+func siteToStore(o Observation) string {
+	return cmp.Or(o.View.Value().Site, o.Ledger.Checkpoint.Value().Site)
+}
 
 // OwnVolume returns where the cluster knows this node's data to be. The leader's agent may be heard
 // before the store.
