@@ -55,23 +55,27 @@ func checkClaim(e cluster.ClaimEntry, epoch cluster.Epoch, n uint64) error {
 // ErrEnded says that an epoch's claims end with a start, and take no more entries.
 var ErrEnded = errors.New("the epoch has ended")
 
-// AnnounceLoss appends a loss, or its acknowledgement, to the claims on the epoch that lacks the
-// writes. Its members read them, even if they cannot reach the node that holds the data. It is
-// safe to repeat.
-func (l *Ledger) AnnounceLoss(ctx context.Context, loss cluster.Loss) error {
+// AnnounceLoss appends losses, or their acknowledgements, to the claims on the one epoch that lacks
+// their writes. Its members read them, even if they cannot reach the node that holds the data. It
+// is safe to repeat.
+func (l *Ledger) AnnounceLoss(ctx context.Context, losses ...cluster.Loss) error {
+	loss := losses[0]
 	for range contended {
 		last, err := l.NewestClaim(ctx, loss.MissingIn, 1)
-		i := slices.IndexFunc(last.Losses, loss.Same)
+		isNews := func(loss cluster.Loss) bool {
+			i := slices.IndexFunc(last.Losses, loss.Same)
+			return i < 0 || loss.AcknowledgedBy != "" && last.Losses[i].AcknowledgedBy == ""
+		}
 		switch {
 		case err != nil && !errors.Is(err, ErrNone):
 			return err
-		case i >= 0 && (loss.AcknowledgedBy == "" || last.Losses[i].AcknowledgedBy != ""):
+		case !slices.ContainsFunc(losses, isNews):
 			return nil
 		case last.Kind == cluster.ClaimStart:
 			return fmt.Errorf("announcing lost writes to epoch %d: %w", loss.MissingIn, ErrEnded)
 		}
 		_, err = l.AppendClaim(ctx, cluster.ClaimEntry{Epoch: loss.MissingIn, Number: last.Number + 1, Kind: cluster.ClaimLoss,
-			By: loss.Node, At: loss.At, Nonce: rand.Text(), Losses: cluster.MergeLosses(last.Losses, []cluster.Loss{loss})})
+			By: loss.Node, At: loss.At, Nonce: rand.Text(), Losses: cluster.MergeLosses(last.Losses, losses)})
 		if err != nil {
 			return err
 		}

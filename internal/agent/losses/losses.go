@@ -108,11 +108,14 @@ func (ls *Losses) belongTo(c cluster.Charter) {
 // replace all of these would otherwise report the loss again.
 func (ls *Losses) Acknowledge(ctx context.Context, by string) ([]cluster.Loss, error) {
 	open := cluster.OpenLosses(ls.All())
+	byEpoch := map[cluster.Epoch][]cluster.Loss{} // one entry each, because the store may be far away
 	for i := range open {
-		if open[i].AcknowledgedBy = by; ls.Store == nil {
-			continue
+		if open[i].AcknowledgedBy = by; ls.Store != nil {
+			byEpoch[open[i].MissingIn] = append(byEpoch[open[i].MissingIn], open[i])
 		}
-		if err := ls.Store.AnnounceLoss(ctx, open[i]); err != nil && !errors.Is(err, ledger.ErrEnded) {
+	}
+	for _, all := range byEpoch {
+		if err := ls.Store.AnnounceLoss(ctx, all...); err != nil && !errors.Is(err, ledger.ErrEnded) {
 			return nil, err
 		}
 	}
