@@ -40,7 +40,7 @@ func bySize(b *testing.B, targets map[string]time.Duration, run func(b *testing.
 // BenchmarkSurvivor terminates two of three machines. It times the first write and three healthy
 // voters, from the start of the new machines.
 func BenchmarkSurvivor(b *testing.B) {
-	targets := map[string]time.Duration{"small": 10 * time.Second, "200MB": 12 * time.Second, "2GB": 30 * time.Second}
+	targets := map[string]time.Duration{"small": foundingWait + 6*time.Second, "200MB": foundingWait + 8*time.Second, "2GB": foundingWait + 26*time.Second}
 	bySize(b, targets, func(b *testing.B, r *rig, size string, target time.Duration) {
 		wipeAll(r.nodes["b"], r.nodes["c"])
 		d, e := r.machine("d", 21), r.machine("e", 22)

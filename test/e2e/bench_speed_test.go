@@ -122,8 +122,8 @@ func BenchmarkRecoveryTerminated(b *testing.B) {
 		lost       []string
 		target     time.Duration
 	}{
-		{"All", "all machines", abc, 8 * time.Second},
-		{"OneSurvivor", "two of three machines", abc[1:], 15 * time.Second},
+		{"All", "all machines", abc, totalLossTarget},
+		{"OneSurvivor", "two of three machines", abc[1:], foundingWait + 11*time.Second},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			for b.Loop() {

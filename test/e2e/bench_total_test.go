@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
+// foundingWait is the default of --founding-wait. No peers file shortens it, so it is part of every
+// target for a recovery.
+const foundingWait = 30 * time.Second
+
 // totalLossTarget is the time from the start of empty machines to three healthy voters.
-const totalLossTarget = 8 * time.Second
+const totalLossTarget = foundingWait + 4*time.Second
 
 // BenchmarkTotalLoss times the recovery of a small cluster that has lost every disk.
 // BenchmarkRecoveryTerminated has the case of terminated machines with a stored log.
