@@ -183,7 +183,7 @@ var ErrRestart = errors.New("the agent must start again")
 
 // leaveHiddenDisk stops an etcd whose files a volume has been mounted over.
 func (a *Agent) leaveHiddenDisk(ctx context.Context) error {
-	a.node.Log.Warn("a disk with data has appeared in the data directory; the agent starts again on it")
+	a.node.Log.Warn("another disk has appeared in the data directory; the agent starts again on it")
 	if proc := a.etcd.Process(); proc != nil && !a.node.Latest().Observation.Process.Foreign {
 		a.node.WarnOnce("could not stop etcd", proc.Stop(ctx))
 	}

@@ -65,6 +65,7 @@ func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	if o.Copy = a.stores.Observe(o); o.Copy.Configured {
 		o.Copy.Claims, o.Copy.Failing = fenced.CopyClaims, cmp.Or(o.Copy.Failing, fenced.CopyUnwritable)
 	}
+	o.Disk.Copied = o.Disk.Copied || plan.VetoedCopy(o)
 	o.Fence.HoldsLoss = a.losses.Observe(o)
 	o.Ledger.Backups, o.Stored = a.stored.Observe(o)
 	b := a.backups.Observe(o)

@@ -17,7 +17,11 @@ func (a *Agent) beginEpoch(ctx context.Context, s plan.WriteCharter) error {
 	if err := a.fence.Start(ctx, s.Permit, s.Charter); err != nil {
 		return err
 	}
-	return a.book.WriteCharter(ctx, s.Charter)
+	if err := a.book.WriteCharter(ctx, s.Charter); err != nil || s.Charter.Seed.Kind != cluster.SeedSurvivor {
+		return err
+	}
+	// The survivor takes its place now. An outdated copy of its disk might finish the restore first.
+	return a.book.MarkStarted(ctx, cluster.StartedMark{Epoch: s.Charter.Epoch, Name: a.node.Name, DiskID: a.node.Latest().Observation.Disk.ID, At: s.Charter.At})
 }
 
 // checkPermit reads again what the gate has read, and fails if any of it has changed. Verifying a

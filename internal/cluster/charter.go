@@ -157,6 +157,8 @@ type StartedMark struct {
 	Name   string    `json:"name"`
 	DiskID string    `json:"disk_id"`
 	At     time.Time `json:"at"`
+	// Nonce tells the disk from copies of it, which have the same ID.
+	Nonce string `json:"nonce,omitempty"`
 }
 
 // ReadyMark is written by the keeper once a majority of an epoch's founders

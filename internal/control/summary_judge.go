@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -63,7 +64,7 @@ func (s *Status) judge(led bool) {
 // lost is why there is no quorum, as far as is known; empty: there is one.
 func lost(s Status, led bool) (Code, string) {
 	switch {
-	case s.Voters == 0 && s.Epoch == 0:
+	case s.Voters == 0 && s.Epoch == 0 && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Epoch > 0 }):
 		return CodeNotBootstrapped, "the cluster has not been bootstrapped yet"
 	case s.Proven:
 	case !led:

@@ -62,6 +62,9 @@ type Ledger struct {
 // keys are relative to <prefix>/<cluster>/. It makes no request.
 func Open(s Store, cluster string) *Ledger { return &Ledger{store: s, cluster: cluster} }
 
+// String names the store, without secrets.
+func (l *Ledger) String() string { return l.store.String() }
+
 // create writes the entry only if absent, and is whatever stands there
 // afterwards: what we wrote, in its stored form, or what another did. The
 // caller tells them apart by the entry's nonce. After an error that is no

@@ -179,7 +179,7 @@ func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
 }
 
 // AsTakenOver returns the facts as they would be after a takeover, and the members that it would
-// declare lost: all that do not respond with their data. l is what the copy holds.
+// declare lost: all that do not respond with their original data. l is what the copy holds.
 func AsTakenOver(o Observation, l Ledger) (_ Observation, lost []string) {
 	if own := o.Ledger; own.Charter.Value().Epoch >= l.Charter.Value().Epoch && own.Charter.Known() {
 		if own.Charter.Value().Epoch > l.Charter.Value().Epoch || own.Checkpoint.Known() {
@@ -199,7 +199,7 @@ func AsTakenOver(o Observation, l Ledger) (_ Observation, lost []string) {
 	l.Ready, l.Mark = cluster.Known(cluster.ReadyMark{}), cluster.Known(cluster.StartedMark{DiskID: "not known"})
 	l.Roll, l.Verdict = cluster.Absent[cluster.Roll](), cluster.Absent[cluster.Verdict]()
 	o.Ledger, o.Fence, o.Copy = l, Fence{}, Copy{Takeovers: o.Copy.Takeovers + 1}
-	lost = o.lastMembers().labels(func(m lastMember) bool { return !m.holds() })
+	lost = toGiveUp(o)
 	slices.SortFunc(lost, cmp.Compare)
 	return o, lost
 }

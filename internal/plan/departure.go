@@ -45,6 +45,12 @@ func isDeparture(o Observation) bool {
 	return !held
 }
 
+// VetoedCopy reports that a running original has answered this node's departure. Its disk then
+// counts as a copy, also when the store that showed it cannot be read or is emptied.
+func VetoedCopy(o Observation) bool {
+	return slices.ContainsFunc([]Fence{o.Fence, o.Copy.Claims}, func(f Fence) bool { return f.Departed && f.Veto.Epoch == o.Disk.Epoch() })
+}
+
 // inAnotherSite reports that the members last ran in another Kubernetes cluster or namespace.
 func (o Observation) inAnotherSite() bool {
 	here, theirs := o.View.Value().Site, o.Ledger.Checkpoint.Value().Site

@@ -42,6 +42,9 @@ func (s space) at(n int) Observation {
 		a.answers[n%len(a.answers)](&o)
 		n /= len(a.answers)
 	}
+	if s := o.Ledger.Charter.Value().Seed; s.Kind == cluster.SeedAdopted {
+		seed(s)(&o) // a later axis may have added disks
+	}
 	return o
 }
 

@@ -74,6 +74,8 @@ func departureObstacle(o Observation) (Decision, bool) {
 	switch {
 	case o.Ledger.Charter.Unknown(), o.Ledger.Charter.Known() && o.Ledger.Checkpoint.Unknown():
 		return wait("departure_ledger_unread"), true
+	case o.Ledger.Charter.Absent() && VetoedCopy(o):
+		return vetoed(o)
 	case o.Ledger.Charter.Absent(): // no member can be asked, and no history is stored
 		return laterInCopy(o)
 	}

@@ -21,6 +21,8 @@ type Fence struct {
 	// Voids is the time of the recovery authorization that stood then.
 	Veto  cluster.ClaimEntry `json:"veto,omitzero"`
 	Voids time.Time          `json:"voids,omitzero"`
+	// Departed says that a quorum has vetoed this node's departure, in the store that it still uses.
+	Departed bool `json:"departed,omitempty"`
 	// HoldsLoss says that this node's quarantined data holds lost writes that no operator has
 	// acknowledged, or has not been checked yet.
 	HoldsLoss bool `json:"holds_loss,omitempty"`
@@ -31,18 +33,19 @@ type Fence struct {
 }
 
 // Remembered returns the part of f that outlives an epoch and an agent.
-func (f Fence) Remembered() Fence { return Fence{Veto: f.Veto, Voids: f.Voids} }
+func (f Fence) Remembered() Fence { return Fence{Veto: f.Veto, Voids: f.Voids, Departed: f.Departed} }
 
 // Intent is what a node is about to do when it reads the claims.
 type Intent struct {
 	Claiming   bool
+	Departing  bool      // the claim is for a departure
 	Authorized time.Time // of the recovery authorization; zero: none stands
 	Identity   string    // of the cluster; empty: not known
 }
 
 // IntentOf returns the node's intent.
 func IntentOf(o Observation) Intent {
-	in := Intent{Claiming: Claiming(o), Identity: OwnCharter(o).Place().Identity}
+	in := Intent{Claiming: Claiming(o), Departing: isDeparture(o), Identity: OwnCharter(o).Place().Identity}
 	if o.toldWhatIsLost() {
 		in.Authorized = o.Ledger.Verdict.Value().At
 	}
@@ -62,7 +65,7 @@ func (f Fence) AfterRead(newest cluster.Fact[cluster.ClaimEntry], passed, took t
 	foreign := cluster.Place{Identity: e.Identity}.Compare(cluster.Place{Identity: in.Identity}) == cluster.AnotherCluster
 	witnessed := in.Claiming && !before.Unknown() && e.Kind == cluster.ClaimVeto && !foreign
 	if witnessed && (e.Quorum || !f.Veto.Quorum || !f.Voids.Equal(in.Authorized)) {
-		f.Veto, f.Voids = e, in.Authorized
+		f.Veto, f.Voids, f.Departed = e, in.Authorized, in.Departing && e.Quorum || f.Departed && f.Veto.Epoch == e.Epoch
 	}
 	return f
 }

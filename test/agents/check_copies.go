@@ -9,8 +9,8 @@ import (
 
 // copyOrigin is what a machine's agent can find out about a copied disk.
 type copyOrigin struct {
-	bootedAt time.Time
-	behind   bool // a store then held a write that came after the image
+	takenAt, bootedAt time.Time
+	behind            bool // a store then held a write that came after the image
 }
 
 // noteCopies is called before machines boot from those images.
@@ -18,7 +18,7 @@ func (w *world) noteCopies(from images, ms []*machine) {
 	for _, m := range ms {
 		taken := w.imageTimes[from[m.name]]
 		i := slices.IndexFunc(w.writes, func(x write) bool { return x.sent.After(taken) })
-		m.copyOrigin = copyOrigin{time.Now(), i >= 0 && slices.ContainsFunc(w.production.stores(), func(b *bucket) bool { return b.has(w.writes[i].key) })}
+		m.copyOrigin = copyOrigin{taken, time.Now(), i >= 0 && slices.ContainsFunc(w.production.stores(), func(b *bucket) bool { return b.has(w.writes[i].key) })}
 	}
 }
 
@@ -27,6 +27,8 @@ func (w *world) noteCopies(from images, ms []*machine) {
 func (w *world) twinCause(l *life, m *machine) *limit {
 	storeFailed := slices.ContainsFunc(w.production.stores(), func(b *bucket) bool { return b.down || b.upAt.After(m.bootedAt) })
 	switch {
+	case w.copiedBefore(l.beginning): // a start record admits only one disk
+		return nil
 	case l.realm == 0: // the original had not served yet
 		return unheardOriginal
 	case m.fileID == "" && storeFailed:
@@ -39,6 +41,14 @@ func (w *world) twinCause(l *life, m *machine) *limit {
 		return nil
 	}
 	return unheardOriginal
+}
+
+// copiedBefore reports that members of this epoch run on copies, and that all of those were taken before it began.
+func (w *world) copiedBefore(b *beginning) bool {
+	copies := slices.DeleteFunc(slices.Clone(w.machines), func(x *machine) bool {
+		return x.takenAt.IsZero() || !x.etcd.runs() || x.etcd.life.beginning != b
+	})
+	return len(copies) > 0 && !slices.ContainsFunc(copies, func(x *machine) bool { return !x.takenAt.Before(b.At) })
 }
 
 // objectsWithin reports that a member answers a claim within that time, and has been able to for so long.

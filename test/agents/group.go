@@ -37,13 +37,14 @@ func (c config) stores() []*bucket {
 // group is the machines that one discovery provider lists.
 type group struct {
 	config
-	prefix string // of its machines' names
-	role   role
-	realm  int  // groups in different realms never reach each other, and may use the same addresses
-	static bool // its provider is a list of addresses, which cannot say that a machine is gone
-	onEC2  bool // its provider is the platform, which names the machines that it has destroyed
-	idle   bool // its clients do not write
-	listed []*machine
+	prefix     string // of its machines' names
+	role       role
+	realm      int  // groups in different realms never reach each other, and may use the same addresses
+	static     bool // its provider is a list of addresses, which cannot say that a machine is gone
+	onEC2      bool // its provider is the platform, which names the machines that it has destroyed
+	namespaced bool // its provider names the realm, as Kubernetes names a namespace
+	idle       bool // its clients do not write
+	listed     []*machine
 }
 
 // found adds a group with that many machines, which are still off.
@@ -100,6 +101,9 @@ func (r *run) View(context.Context) (cluster.View, error) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
 	v := cluster.View{Authoritative: !m.g.static}
+	if m.g.namespaced {
+		v.Site = fmt.Sprint("namespace ", m.realm)
+	}
 	listed := slices.Clone(m.g.listed)
 	for other := range m.misled {
 		if other.g != m.g {

@@ -170,6 +170,32 @@ func TestMistakes(t *testing.T) {
 			w.holdsBack(30*time.Second, "recovery_vetoed members_unlisted", spares...)
 			w.boot(ms...)
 		}},
+		{name: "an idle namespace is restored elsewhere and restarts without the store", setup: setup{idle: true, namespaced: true}, play: func(w *world, ms []*machine) {
+			w.pass(15 * time.Second)
+			copies := w.bootDuplicates(w.image(ms...), false)
+			for _, m := range copies {
+				w.decides("recovery_vetoed", m)
+			}
+			w.powerOff(copies...)
+			w.cutStores(fails, copies...)
+			w.boot(copies...)
+			w.staysStopped(copies)
+		}},
+		{name: "vetoed copies are given a store of their own", play: func(w *world, ms []*machine) {
+			copies, own := w.vetoedCopies(ms), newBucket("own")
+			w.with(func() { copies[0].g.idle = true })
+			w.reconfigure(func(c *config) { c.store = own }, copies...)
+			w.await(time.Minute, "the copies to start", func() bool { return locked(w, copies[0].etcd.runs) })
+			w.destroy(copies...)
+		}},
+		{name: "the original recovers from a survivor beside vetoed copies", epochs: 2, play: func(w *world, ms []*machine) {
+			copies := w.vetoedCopies(ms)
+			w.replace(ms[1:]...)
+			w.decides("recovery_vetoed", ms[0]) // the copies hold data of the members that it takes for gone
+			w.recovers(ms[0], lost(ms[1:]...))
+			w.servesEpoch(ms[0], 2)
+			w.staysStopped(copies)
+		}},
 		{name: "all directories are moved", epochs: 1, play: func(w *world, ms []*machine) {
 			w.moveFiles(ms...)
 			w.boot(ms...)

@@ -12,11 +12,11 @@ import (
 
 // setup describes production before anything goes wrong.
 type setup struct {
-	size         int // 0: 3
-	twoStores    bool
-	onEC2        bool
-	static, idle bool          // see group
-	foundingWait time.Duration // 0: 10 s, because waiting agents cost the most time
+	size                     int // 0: 3
+	twoStores                bool
+	onEC2                    bool
+	static, idle, namespaced bool          // see group
+	foundingWait             time.Duration // 0: 10 s, because waiting agents cost the most time
 }
 
 // play runs a story in a new world, inside a bubble of testing/synctest. The story begins with a
@@ -49,7 +49,7 @@ func (w *world) begin(s setup) {
 		w.second = newBucket("copy")
 	}
 	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
-	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2}, c.size)
+	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2, namespaced: s.namespaced}, c.size)
 	w.production = g
 	w.every(heartbeat, w.tick)
 	w.every(writeEvery, w.writeEverywhere)

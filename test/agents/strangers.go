@@ -60,7 +60,8 @@ func (w *world) bootUnrelated(rewound bool) *machine {
 // bootDuplicates boots copies of the disks under the same names and addresses, in a network of their own.
 func (w *world) bootDuplicates(from images, fileByFile bool) []*machine {
 	realm := locked(w, func() int { return len(w.groups) })
-	g, ms := w.found(group{config: w.production.config, prefix: w.production.prefix, role: duplicate, realm: realm, static: w.production.static},
+	g, ms := w.found(group{config: w.production.config, prefix: w.production.prefix, role: duplicate, realm: realm, static: w.production.static,
+		namespaced: w.production.namespaced},
 		locked(w, func() int { return len(w.production.listed) }))
 	for _, m := range ms {
 		if _, has := from[m.name]; !has {

@@ -77,11 +77,13 @@ var StateFiles = []string{stateFile, copyStateFile}
 // memory is what must outlive the agent: a restart must not undo a veto or revive an old epoch.
 type memory struct {
 	node.Owner
-	Veto      cluster.ClaimEntry `json:"veto,omitzero"`
-	Voids     time.Time          `json:"voids,omitzero"`
-	Stranger  bool               `json:"stranger,omitempty"`
-	Successor cluster.Successor  `json:"successor,omitzero"`
-	Refuted   string             `json:"refuted,omitempty"`
+	Veto  cluster.ClaimEntry `json:"veto,omitzero"`
+	Voids time.Time          `json:"voids,omitzero"`
+	// Departed names the store in which the veto answered a departure.
+	Departed  string            `json:"departed,omitempty"`
+	Stranger  bool              `json:"stranger,omitempty"`
+	Successor cluster.Successor `json:"successor,omitzero"`
+	Refuted   string            `json:"refuted,omitempty"`
 }
 
 // New reads what earlier agents knew. It writes nothing.
@@ -91,6 +93,7 @@ func New(n *node.Node, p Parts) *Fence {
 		n.Log.Warn("could not read the local record of vetoes and later epochs", "error", err)
 	}
 	f.claims.facts, f.sight.Stranger, f.owner = plan.Fence{Veto: f.saved.Veto, Voids: f.saved.Voids}, f.saved.Stranger, f.saved.Owner
+	f.claims.facts.Departed = f.Store != nil && f.saved.Departed == f.Store.String()
 	f.told = told{successor: f.saved.Successor, believed: true, refuted: f.saved.Refuted}
 	return f
 }
@@ -117,7 +120,7 @@ func (f *Fence) Observe(o plan.Observation) Facts {
 	}
 	var reached bool
 	if f.sight, reached = f.sight.After(o); reached || another {
-		f.claims.facts.Veto, f.claims.facts.Voids = cluster.ClaimEntry{}, time.Time{}
+		f.claims.facts.Veto, f.claims.facts.Voids, f.claims.facts.Departed = cluster.ClaimEntry{}, time.Time{}, false
 	}
 	f.claims.facts.Asked = f.claims.facts.Asked && !f.sight.LostAt.IsZero()
 	facts := Facts{Claims: f.claims.facts.Remembered(), Sight: f.sight}
@@ -147,7 +150,10 @@ func (f *Fence) save() {
 	f.saving.Lock()
 	defer f.saving.Unlock()
 	f.mu.Lock()
-	m, old := memory{f.owner, f.claims.facts.Veto, f.claims.facts.Voids, f.sight.Stranger, f.told.believedSuccessor(), f.told.refuted}, f.saved
+	m, old := memory{f.owner, f.claims.facts.Veto, f.claims.facts.Voids, "", f.sight.Stranger, f.told.believedSuccessor(), f.told.refuted}, f.saved
+	if f.claims.facts.Departed {
+		m.Departed = f.Store.String()
+	}
 	f.mu.Unlock()
 	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Stranger == old.Stranger && m.Successor == old.Successor && m.Refuted == old.Refuted {
 		return

@@ -39,8 +39,8 @@ type Local struct {
 	own plan.Ledger
 }
 
-// StateFiles are the JSON files that a Local keeps in the data directory.
-var StateFiles = []string{charterFile, grantFile, lockFile, membersFile, readyFile, rollsFile, verdictFile}
+// StateFiles are the JSON files that a book keeps in the data directory.
+var StateFiles = []string{charterFile, grantFile, lockFile, membersFile, readyFile, rollsFile, verdictFile, attemptFile}
 
 // NewLocal reads the node's files. reports returns the other agents' fresh reports.
 func NewLocal(n *node.Node, reports func() []cluster.Report) *Local {

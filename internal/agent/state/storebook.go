@@ -296,7 +296,7 @@ func (b *Remote) accept(ctx context.Context, c cluster.Charter) (cluster.Epoch, 
 	}
 	if why != "" {
 		b.update(func(l *plan.Ledger) { *l = plan.Ledger{Foreign: why, Unfit: l.Unfit} })
-		return 0, errors.New(why + ": check --store and --data-dir")
+		return 0, errors.New("the ledger belongs to another cluster, or to a rival epoch")
 	}
 	b.setCharter(c)
 	return c.Epoch, nil
@@ -319,7 +319,7 @@ func (b *Remote) setCharter(c cluster.Charter) {
 	c = c.After(b.cached.Charter.Value())
 	if newer {
 		l := b.cached
-		b.cached = plan.Ledger{Charter: cluster.Known(c), Lock: l.Lock, Roll: l.Roll, Unfit: l.Unfit}
+		b.cached = plan.Ledger{Asking: l.Asking, Charter: cluster.Known(c), Lock: l.Lock, Roll: l.Roll, Unfit: l.Unfit}
 	}
 	b.mu.Unlock()
 	if newer {
@@ -333,6 +333,9 @@ func (b *Remote) readMarks(ctx context.Context, e cluster.Epoch, s *node.Snapsho
 	var errs []error
 	if d := s.Observation.Disk; !f.Mark.Known() && (d.State == cluster.DiskEmpty || f.Charter.Value().Seed.Rewinds() && d.Epoch() < e) {
 		m, err := read(b.ledger.Started(ctx, e, b.Name))
+		if m.Known() {
+			m = cluster.Known(b.tellFromCopy(m.Value()))
+		}
 		b.updateOf(e, func(l *plan.Ledger) { l.Mark = m })
 		errs = append(errs, err)
 	}

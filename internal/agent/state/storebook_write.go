@@ -3,7 +3,6 @@ package state
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -60,23 +59,6 @@ func (b *Remote) RewriteCharter(ctx context.Context, c cluster.Charter) error {
 
 func (b *Remote) Grant(cluster.Charter) error {
 	return errors.New("consent is not used when there is a store")
-}
-
-// MarkStarted writes the mark only beside its charter: where that has been deleted, an
-// older mark may have been, too, and an etcd that has voted would start anew.
-func (b *Remote) MarkStarted(ctx context.Context, m cluster.StartedMark) error {
-	if _, err := b.ledger.Charter(ctx, m.Epoch); err != nil {
-		return err
-	}
-	there, err := b.ledger.MarkStarted(ctx, m)
-	if err != nil {
-		return err
-	}
-	b.updateOf(m.Epoch, func(l *plan.Ledger) { l.Mark = cluster.Known(there) })
-	if there.DiskID != m.DiskID {
-		return fmt.Errorf("another disk has started as %s in epoch %d", m.Name, m.Epoch)
-	}
-	return nil
 }
 
 func (b *Remote) MarkReady(ctx context.Context, m cluster.ReadyMark) error {

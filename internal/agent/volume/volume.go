@@ -50,6 +50,7 @@ type Watch struct {
 	found     memory // by the probe, for the data on last
 	unmounted bool   // in the last round
 	replaced  bool
+	spent     bool // the waiver is known to be gone
 }
 
 // New reads what earlier agents knew. It writes nothing. A nil probe is the operating system's.
@@ -61,7 +62,7 @@ func New(n *node.Node, p Probe) *Watch {
 	return w
 }
 
-// Replaced reports that another disk with data has appeared in the data directory. What the agent
+// Replaced reports that another disk has appeared in the data directory. What the agent
 // has read there since its start is then of the wrong disk.
 func (w *Watch) Replaced() bool { return w.replaced }
 
@@ -79,9 +80,11 @@ func (w *Watch) Observe(o plan.Observation) cluster.Disk {
 		if before.State != cluster.DiskData {
 			w.found = memory{Volume: w.volume(o), FileID: w.probe.FileID(w.DataDir)}
 		}
+		w.spendWaiver(o)
 		return w.withData(d, o.Etcd.Value().HasQuorum())
 	case cluster.DiskEmpty:
-		return w.withoutData(d, o)
+		d, w.spent = w.withoutData(d, o), false
+		w.replaced = w.replaced || wasUnmounted && !w.unmounted // the lock may be on a directory that is now hidden
 	}
 	return d
 }
@@ -117,6 +120,17 @@ func (w *Watch) withoutData(d cluster.Disk, o plan.Observation) cluster.Disk {
 	d.Detail = fmt.Sprintf("this member's data is on a volume at %s, which is not mounted; mount it or its replacement, or run `touch %s` to go on without a volume",
 		was.Mount, w.Path(waiverFile))
 	return d
+}
+
+// spendWaiver removes the operator's file once the member serves, so that it does not cover a later volume too.
+func (w *Watch) spendWaiver(o plan.Observation) {
+	if w.spent || w.ReadOnly || !o.Etcd.Value().HasQuorum() {
+		return
+	}
+	err := os.Remove(w.Path(waiverFile))
+	if w.spent = err == nil || errors.Is(err, fs.ErrNotExist); !w.spent {
+		w.WarnOnce("could not remove the file "+waiverFile, err)
+	}
 }
 
 func (w *Watch) save(m memory) {

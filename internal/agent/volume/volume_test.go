@@ -55,6 +55,36 @@ func TestVolumeNotMounted(t *testing.T) {
 	}
 }
 
+func TestEmptyVolumeIsMounted(t *testing.T) {
+	p, listed := &probe{volume: unmounted}, empty
+	listed.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Volumes: map[string]cluster.Volume{"a": mounted}})
+	w := New(node.New(node.Config{DataDir: t.TempDir()}), p)
+	w.Observe(listed)
+	if w.Observe(listed); w.Replaced() {
+		t.Error("the agent starts again while it waits")
+	}
+	p.volume = mounted
+	if w.Observe(listed); !w.Replaced() {
+		t.Error("the agent keeps its lock on the hidden directory")
+	}
+}
+
+func TestWaiverCountsOnce(t *testing.T) {
+	n := node.New(node.Config{DataDir: t.TempDir()})
+	w := New(n, &probe{volume: unmounted})
+	for range 2 {
+		if err := os.WriteFile(n.Path(waiverFile), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for i, o := range []plan.Observation{empty, withData(1, false), withData(1, true)} {
+			w.Observe(o)
+			if _, err := os.Stat(n.Path(waiverFile)); (err == nil) != (i < 2) {
+				t.Errorf("after round %d: %v", i, err)
+			}
+		}
+	}
+}
+
 func TestCopiedFiles(t *testing.T) {
 	n := node.New(node.Config{DataDir: t.TempDir()})
 	for i, step := range []struct {
