@@ -247,7 +247,7 @@ func notices(tables []table, sample []Observation) (noticed bool) {
 			return true
 		}
 	}
-	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 ||
+	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 || len(wrongEdges()) > 0 ||
 		wrong(outdatedRows(), askOutdated) {
 		return true
 	}
@@ -389,6 +389,15 @@ func rewrite(src []byte, sites []site, k int) []byte {
 // equivalent are the mutants that no test can kill, and why. The second guard of
 // the same words in functions of one name is numbered 2.
 var equivalent = map[string]string{
+	"lastMembers: o.table == nil is true":                           "the cache only saves time",
+	"lastMembers: *o.table == nil is true":                          "likewise",
+	"census: m.vote == isRemoved is false":                          "a removed member holds data or is given up, and has no vote",
+	"copyObstacle: !c.Configured is false":                          "the zero copy is no obstacle",
+	"astray: o.Disk.Epoch() < o.epoch() is false":                   "such a disk holds no member of the table; the guard saves building it",
+	"astray: o.Disk.State != cluster.DiskData is false":             "likewise",
+	"standingVeto: f.Veto.Kind != \"\" is true":                     "the zero entry binds nobody",
+	"overtakesLedger: o.Ledger.Charter.Known() is true":             "ownOrder says the same",
+	"Foreign: c.Epoch == 0 is false":                                "the zero record has no identity, and is nobody's rival",
 	"answers: o.answered != nil is false":                           "the cache only saves time",
 	"wouldRecover: o.Etcd.Value().HasQuorum() is false":             "quorumLives says the same, at more cost",
 	"onReportClock: s.Why != \"\" is false":                         "it matters only after the clock is set: see the agent's TestStoodThroughAClockSet",
@@ -401,13 +410,11 @@ var equivalent = map[string]string{
 	"hearers: name != \"\" is true":                                 "no agent is without a name",
 	"holdsUp: o.Process.Stale.Roll > 0 (2) is true":                 "no roll has the number 0",
 	"consent: grant.Known() is true":                                "the nonce of no grant is empty, and no proposal's is",
-	"holder: s.ID != 0 is true":                                     "a data directory has a member id",
 	"isFounder: ok is true":                                         "the zero founder's URL is empty, and ours is not",
 	"keep: ok (5) is true":                                          "a rule that has nothing to say says the zero decision",
 	"mayStartAsFounder: o.Disk.State != cluster.DiskEmpty is false": "every caller has an empty disk; it stays because a founding must never depend on that",
 	"nextSeed: b.Known() (4) is true":                               "only founders of a backup's charter say SeedFailed",
 	"turnSick: found is true":                                       "without a keeper its cluster id is 0",
-	"ownWord: s.ID != 0 (2) is true":                                "nobody disowns the id 0",
 	"resume: found is true":                                         "without a keeper its cluster id is 0",
 	"attend: found (2) is true":                                     "without a keeper its cluster id is 0",
 	"attend: o.Disk.State == cluster.DiskData (2) is true":          "an etcd that runs on a directory elsewhere is foreign",
