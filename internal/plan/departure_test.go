@@ -87,8 +87,9 @@ func departureRows() map[string]row {
 		"it waits for a newer disk":      {stoppedThree(storeAhead, silent("c")), "reverted_member_unresponsive claims=false astray=true"},
 		"it is of an earlier epoch":      {copies(charter(2, "a", "b", "c")), "epoch_superseded claims=false astray=false"},
 
-		"an operator gives them all up": {copies(unanswered, lost("a", "b", "c")), "recover_from_survivor claims=false astray=true"},
-		"or only the unresponsive one":  {stoppedThree(storeAhead, silent("c"), lost("c"), unanswered), permitted},
+		"an operator gives them all up":  {copies(unanswered, lost("a", "b", "c")), "recover_from_survivor claims=false astray=true"},
+		"after a veto it must ask again": {stoppedThree(storeAhead, silent("c"), lost("c"), authorizedAt(noon), wasVetoed(quorum), departed(1)), asks},
+		"or only the unresponsive one":   {stoppedThree(storeAhead, silent("c"), lost("c"), unanswered), permitted},
 	}
 }
 

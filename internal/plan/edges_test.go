@@ -70,6 +70,7 @@ func wrongEdges() (wrong []string) {
 	expect("only a quorum's veto of a departure marks a copy",
 		departed.Departed && !answered(open, vetoBy("b", false), true).Departed && !answered(open, again, false).Departed)
 	expect("the mark outlasts another veto", answered(departed, again, false).Departed)
+	expect("two vetoes of a recovery make no mark", !answered(answered(open, vetoBy("b", true), false), again, false).Departed)
 	again.Epoch++
 	expect("but not one of the next epoch", !answered(departed, again, false).Departed)
 	return wrong

@@ -45,6 +45,7 @@ type Intent struct {
 
 // IntentOf returns the node's intent.
 func IntentOf(o Observation) Intent {
+	o = o.withAnswers()
 	in := Intent{Claiming: Claiming(o), Departing: isDeparture(o), Identity: OwnCharter(o).Place().Identity}
 	if o.toldWhatIsLost() {
 		in.Authorized = o.Ledger.Verdict.Value().At

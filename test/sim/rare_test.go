@@ -7,11 +7,11 @@ import "testing"
 // seed, run TestSim with -sim.find and a part of the situation's text.
 func TestRareSchedules(t *testing.T) {
 	for situation, seed := range map[string]uint64{
-		rareAdoptedGivenUp:   6520,
+		rareAdoptedGivenUp:   22565,
 		rareReplacedOnTrial:  13890,
 		rareLateMember:       14735,
 		rareOnlyVoter:        17091,
-		rareWriteAfterRecord: firstSplitSeed + 514,
+		rareWriteAfterRecord: firstRegionSeed + 6,
 		rareLateBackup:       firstSplitSeed + 2443,
 		rareRecheckedLoss:    firstRegionSeed + 299,
 	} {
