@@ -126,12 +126,19 @@ func yieldToTakeover(o Observation) Decision {
 	case o.Process.Foreign:
 	case o.Process.Running:
 		return do(VerbFence, "epoch_overtaken", detail, StopEtcd{})
-	case known && o.toldWhatIsLost() && !o.Ledger.Verdict.Value().FromCopy:
+	case known && givenUpHere(o):
 		return do(VerbFence, "epoch_overtaken", detail, SetDataAside{Label: aside(o.Disk.Epoch())})
 	case known && !o.quorumLives():
 		detail = append(detail, "; if the other is lost, ", recoverCommand(toGiveUp(o)), " quarantines this data and restores from the store")
 	}
 	return refuse("epoch_overtaken", detail...)
+}
+
+// givenUpHere reports that an operator has ordered a recovery at an agent that responds here, and so
+// could see this node's data. The takeover's own order came before that data was known.
+func givenUpHere(o Observation) bool {
+	v := o.Ledger.Verdict.Value()
+	return o.toldWhatIsLost() && !v.FromCopy && slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return r.Name == v.Via })
 }
 
 // backUpToCopy keeps the snapshots going while the store is down. The ledger may be unread then, so

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,8 @@ func wrongEdges() (wrong []string) {
 	gone := and(state("b", cluster.Terminated), state("c", cluster.Terminated))
 	cleaning := do(VerbRecover, "unused_data_quarantine", nil, SetDataAside{})
 	expect("a veto holds back no other step", guardEpoch(leftover(gone, wasVetoed(vetoBy("b", true))), cleaning).Code == cleaning.Code)
+	nobodyLost, _ := vetoed(stoppedThree(wasVetoed(vetoBy("b", true))))
+	expect("no advice has an empty list", nobodyLost.Code != "" && !strings.Contains(nobodyLost.String(), "--lost"))
 	expect("a running machine is not terminated", !listedTerminated(o, voter("b")) && listedTerminated(leftover(gone), voter("b")))
 	rejoined := and(holds("b", 1, 5, 100), says("b", func(r *cluster.Report) { r.Disk.MemberID, r.Disowns = 99, []cluster.MemberID{id("b")} }))
 	expect("a claim does not list a name that holds data", len(goneMembers(leftover(rejoined))) == 0)
@@ -80,6 +83,14 @@ func authorizedAt(t time.Time) opt {
 	return ledger(func(l *Ledger) {
 		v := l.Verdict.Value()
 		v.At = t
+		l.Verdict = cluster.Known(v)
+	})
+}
+
+func orderedAt(name string) opt {
+	return ledger(func(l *Ledger) {
+		v := l.Verdict.Value()
+		v.Via = name
 		l.Verdict = cluster.Known(v)
 	})
 }

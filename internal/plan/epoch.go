@@ -196,8 +196,8 @@ func vetoed(o Observation) (Decision, bool) {
 		return Decision{}, false
 	}
 	d := refuse("recovery_vetoed", DescribeVeto(v))
-	if !o.quorumLives() {
-		d = d.adding("if that cluster has since been lost, run " + recoverCommand(toGiveUp(o)))
+	if lost := toGiveUp(o); len(lost) > 0 && !o.quorumLives() {
+		d = d.adding("if that cluster has since been lost, run " + recoverCommand(lost))
 	}
 	return d, true
 }
