@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -101,13 +102,27 @@ func (w *world) missingWrites(final *server) (all []missing) {
 			lost.excuse = lostWithDisks
 		case underAVolume:
 			lost.excuse = mountedOver
+		default:
+			if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.blindAfter.After(x.acked) }) && strings.HasPrefix(lost.heldBy, onADisk) {
+				lost.excuse = blindRevert
+			}
 		}
 		all = append(all, lost)
 	}
 	return all
 }
 
-const underAVolume = "a directory that a volume was mounted over"
+const underAVolume, onADisk = "a directory that a volume was mounted over", "the disk of "
+
+// noteBlindStart records that a machine starts etcd soon after a revert, while it is cut off from a
+// member and no store answers it in time.
+func (w *world) noteBlindStart(m *machine) {
+	answers := func(b *bucket) bool { return !m.storeSince[b].IsZero() && m.reactionTime(b, 4) < 2*reactWithin }
+	cutOff := func(x *machine) bool { return x.g == m.g && !w.linked(m, x) }
+	if time.Since(m.revertedAt) < time.Minute && !slices.ContainsFunc(m.stores(), answers) && slices.ContainsFunc(w.machines, cutOff) {
+		m.blindAfter = m.revertedAt
+	}
+}
 
 // holders names, for each key, a disk or a store that has it.
 func (w *world) holders() map[string]string {
@@ -119,7 +134,7 @@ func (w *world) holders() map[string]string {
 					data, _ := os.ReadFile(path)
 					for _, key := range findKeys(data) {
 						if dir == m.volume {
-							found[key] = "the disk of " + m.label
+							found[key] = onADisk + m.label
 						} else if found[key] == "" {
 							found[key] = underAVolume
 						}

@@ -45,6 +45,7 @@ func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (agent.Process, 
 		s.end("exit status 1", "listen tcp: address already in use")
 		return &process{server: s, parent: r}, nil
 	}
+	w.noteBlindStart(m)
 	m.etcd = s
 	w.after(bootTime, func() {
 		if s.exit != "" {

@@ -96,5 +96,6 @@ var (
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
 	lostWithDisks = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
+	blindRevert   = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
 	discarded     = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
 )

@@ -43,6 +43,7 @@ type machine struct {
 	mounted    string    // what its data directory shows: the volume, or an empty directory under it
 	covered    []string  // directories that the volume was mounted over
 	revertedAt time.Time // when it last booted from an image
+	blindAfter time.Time // of the last revert after which it started without any means to notice
 	fileID     string    // changes when its files are copied one by one
 
 	run      *run // the latest, which may have ended
