@@ -173,7 +173,8 @@ func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverReq
 	epoch := o.Ledger.Charter.Value().Epoch
 	for _, r := range reports {
 		for _, lost := range q.Lost {
-			if (r.Name == lost || cluster.SameURL(r.PeerURL, lost)) && r.Disk.Damage == "" && plan.HoldsEpoch(o, r.Disk) && !plan.MayNameHolders(o) {
+			named := r.Name == lost || cluster.SameURL(r.PeerURL, lost)
+			if named && r.Disk.Damage == "" && plan.HoldsEpoch(o, r.Disk) && !plan.MayNameHolders(o) && !plan.IsNamesake(o, r) {
 				return fmt.Errorf("%w: %s is responding and holds data of epoch %d", control.ErrRefused, lost, epoch)
 			}
 		}

@@ -57,6 +57,9 @@ func wrongEdges() (wrong []string) {
 	expect("a running machine is not terminated", !listedTerminated(o, voter("b")) && listedTerminated(leftover(gone), voter("b")))
 	rejoined := and(holds("b", 1, 5, 100), says("b", func(r *cluster.Report) { r.Disk.MemberID, r.Disowns = 99, []cluster.MemberID{id("b")} }))
 	expect("a claim does not list a name that holds data", len(goneMembers(leftover(rejoined))) == 0)
+	for name, want := range map[string]bool{"a": false, "b": true, "x": false} {
+		expect("only a name that a lost member has taken is a namesake", IsNamesake(leftover(rejoined), cluster.Report{Name: name}) == want)
+	}
 	wiped := leftover(listOnly, sites("k", "k"), saysLost("b"), saysLost("c"), ledger(func(l *Ledger) { l.Still = time.Minute }))
 	expect("beside a survivor, wiped volumes do not end the wait for other agents", !quorumEnded(wiped))
 	expect("a departure watches the stored log", WatchesLog(stoppedThree(storeAhead)))

@@ -200,3 +200,11 @@ func LastMembers(o Observation) (all []cluster.Member) {
 	}
 	return all
 }
+
+// IsNamesake reports that r has the name of a last member, but not the data of any. Another machine
+// has then joined under that name, and an operator may declare that one lost.
+func IsNamesake(o Observation, r cluster.Report) bool {
+	t := o.lastMembers()
+	return t.any(func(m lastMember) bool { return m.Name == r.Name }) &&
+		!t.any(func(m lastMember) bool { return m.holds() && m.holder.Name == r.Name })
+}
