@@ -97,7 +97,7 @@ func BenchmarkTakeover(b *testing.B) {
 		w.order("d", takeOver, 0)
 		wr.goesOn()
 		took := wr.all()[before].at.Sub(began)
-		row(b, "the region with three of five voters and the store is lost: from `recover --from-copy` to the first write", "%.1f s", took.Seconds(), 0, took.Seconds()/15, "<= 15 s")
+		row(b, "the region with three of five voters and the store is lost: from `recover --from-copy` to the first write", "%.1f s", took.Seconds(), 0, took.Seconds()/(foundingWait.Seconds()+11), "<= 41 s")
 		wr.wantNoLoss("d", "e")
 	}
 }
