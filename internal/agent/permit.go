@@ -21,7 +21,7 @@ func (a *Agent) beginEpoch(ctx context.Context, s plan.WriteCharter) error {
 		return err
 	}
 	// The survivor takes its place now. An outdated copy of its disk might finish the restore first.
-	return a.book.MarkStarted(ctx, cluster.StartedMark{Epoch: s.Charter.Epoch, Name: a.node.Name, DiskID: a.node.Latest().Observation.Disk.ID, At: s.Charter.At})
+	return a.book.MarkStarted(ctx, cluster.StartedMark{Epoch: s.Charter.Epoch, Name: a.node.Name, DiskID: s.DiskID, At: s.Charter.At})
 }
 
 // checkPermit reads again what the gate has read, and fails if any of it has changed. Verifying a

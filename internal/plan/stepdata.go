@@ -43,7 +43,7 @@ func (o Observation) withData(step Step) Step {
 	e := o.Etcd.Value()
 	switch s := step.(type) {
 	case WriteCharter:
-		s.Permit = PermitOf(o)
+		s.Permit, s.DiskID = PermitOf(o), o.Disk.ID
 		s.Permit.Alive = s.Permit.Alive || s.Charter.Seed.Rewinds() && o.IsKeeper()
 		return s
 	case RewriteCharter:

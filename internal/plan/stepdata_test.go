@@ -20,7 +20,7 @@ func TestStepData(t *testing.T) {
 	o.Disk.Spent = []string{"e1"}
 	ran := EtcdChoice{Version: v36, Why: "it ran last on this data", Among: o.Process.Binaries}
 	for _, c := range [][2]Step{
-		{WriteCharter{}, WriteCharter{Permit: Permit{Epoch: 2, Claims: []cluster.ClaimEntry{claimOn()}}}},
+		{WriteCharter{}, WriteCharter{DiskID: "disk", Permit: Permit{Epoch: 2, Claims: []cluster.ClaimEntry{claimOn()}}}},
 		{SeedFromSurvivor{}, SeedFromSurvivor{Etcd: ran}},
 		{StartEtcd{State: "resume"}, StartEtcd{State: "resume", Etcd: ran}},
 		{WriteStartedMark{}, WriteStartedMark{DiskID: "disk", At: noon}},

@@ -22,6 +22,7 @@ type (
 	WriteCharter struct {
 		Charter cluster.Charter
 		Permit  Permit `json:"-"`
+		DiskID  string `json:"-"` // of a survivor, which writes its start record at once
 	}
 	// RewriteCharter writes it, and what belongs to it, into a ledger that has lost it.
 	RewriteCharter struct {
