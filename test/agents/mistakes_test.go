@@ -196,6 +196,20 @@ func TestMistakes(t *testing.T) {
 			w.servesEpoch(ms[0], 2)
 			w.staysStopped(copies)
 		}},
+		{name: "copies add to the log of an idle cluster", setup: setup{idle: true}, play: func(w *world, ms []*machine) {
+			for _, m := range ms { // each takes a turn at shipping, and compares its log
+				w.awaitStored(w.writeThrough(m), w.store)
+				w.cutStores(fails, m)
+				w.awaitStored(w.writeThrough(m), w.store)
+				w.cutStores(works, m)
+			}
+			w.pass(15 * time.Second)
+			copies := w.bootDuplicates(w.image(ms...), false)
+			w.awaitStored(w.writeThrough(copies[0]), w.store)
+			w.destroy(copies...)
+			w.with(func() { ms[0].g.idle = false })
+			w.showsLoss(ms[0])
+		}},
 		{name: "all directories are moved", epochs: 1, play: func(w *world, ms []*machine) {
 			w.moveFiles(ms...)
 			w.boot(ms...)

@@ -59,6 +59,9 @@ func (s *Shipper) heed() {
 
 // take moves the end on. What was read goes on behind it, if it reaches so far.
 func (s *Shipper) take(end cluster.LogEnd) {
+	if own := s.sent != nil && end.Same(s.sent.end); !own && end.Number > 0 && !end.Same(s.end) {
+		s.verified = false // its writer may be a copy of the cluster, with other entries
+	}
 	s.end, s.sent, s.gaps, s.damages, s.wantsFull = end, nil, 0, 0, false
 	if s.hole { // it was before this end
 		s.unable, s.hole = "", false

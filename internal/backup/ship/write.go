@@ -114,10 +114,7 @@ func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd
 	case err != nil:
 		return func() { s.fail("reading from the store", err) }
 	}
-	return func() {
-		s.verified = s.verified && end.Same(sent.end)
-		s.arrived(end, int64(len(sent.object)))
-	}
+	return func() { s.arrived(end, int64(len(sent.object))) }
 }
 
 // fits says whether the segment that is there instead of ours may be built upon.
