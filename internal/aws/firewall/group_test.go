@@ -54,8 +54,15 @@ func namedSide(t *testing.T, region, name, clusterName, self string) *side {
 	out, err := s.client.CreateSecurityGroup(t.Context(), &ec2.CreateSecurityGroupInput{GroupName: aws.String(name), Description: aws.String("d"),
 		VpcId: s.vpc(), TagSpecifications: []types.TagSpecification{{ResourceType: types.ResourceTypeSecurityGroup,
 			Tags: []types.Tag{{Key: aws.String("quorate:firewall"), Value: aws.String(clusterName)}}}}})
-	must(t, err)
-	s.id = *out.GroupId
+	if err != nil && strings.Contains(err.Error(), "InvalidGroup.Duplicate") { // the SDK has retried after a lost response
+		found, err := s.client.DescribeSecurityGroups(t.Context(), &ec2.DescribeSecurityGroupsInput{
+			Filters: []types.Filter{{Name: aws.String("group-name"), Values: []string{name}}}})
+		must(t, err)
+		s.id = *found.SecurityGroups[0].GroupId
+	} else {
+		must(t, err)
+		s.id = *out.GroupId
+	}
 	s.keeper = &Keeper{Cluster: clusterName, Self: self, Group: Open(s.load, Which{Key: "quorate:firewall", Value: clusterName}), Log: slog.New(slog.NewTextHandler(s.log, nil))}
 	return s
 }
