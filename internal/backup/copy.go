@@ -194,7 +194,7 @@ func copyOne(ctx context.Context, from, to Store, l lack) error {
 	case isObject(l.key):
 		return copyObject(ctx, from, to, l.key)
 	case chain.IsKey(l.key):
-		return copySegment(ctx, from, to, l)
+		return copySegment(ctx, from, to, l.key)
 	}
 	return stream(ctx, from, to, l.key, nil)
 }
@@ -203,53 +203,22 @@ func copyOne(ctx context.Context, from, to Store, l lack) error {
 // the shipper changed while one of them was down. Each chain is valid, and they are never mixed.
 var ErrDiffers = errors.New("the two stores hold different segments")
 
-// copySegment writes a segment only after the one whose hash it records, and replaces only a damaged one.
-func copySegment(ctx context.Context, from, to Store, l lack) error {
-	data, err := from.Read(ctx, l.key)
+func copySegment(ctx context.Context, from, to Store, key string) error {
+	data, err := from.Read(ctx, key)
 	if errors.Is(err, store.ErrNotFound) { // pruned since it was listed
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	h, _, damage := chain.Peek(l.key, data)
-	if damage != nil && l.cut { // the destination's may be the good one
-		return fmt.Errorf("%w: %w", ErrDamaged, damage)
-	}
-	if h.Number > 1 {
-		before, err := goodSegment(ctx, to, chain.Key(h.Epoch, h.Chain, h.Number-1))
-		if err != nil {
-			return err
-		}
-		if before.Number > 0 && before.SHA256 != h.Previous {
-			return ErrDiffers
-		}
-	}
-	if !l.cut {
-		if err := to.Create(ctx, l.key, data); !errors.Is(err, store.ErrExists) {
-			return err
-		}
-		return nil // the feeder was faster
-	}
-	there, err := goodSegment(ctx, to, l.key)
-	switch {
-	case err != nil:
-		return err
-	case there.Number > 0:
+	switch outcome, err := chain.Put(ctx, to, key, data, chain.Known{}); {
+	case errors.Is(err, chain.ErrDamaged): // the destination's may be the good one
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	case outcome == chain.Differs:
 		return ErrDiffers
+	default:
+		return err
 	}
-	_, err = to.Upload(ctx, l.key, bytes.NewReader(data))
-	return err
-}
-
-// goodSegment returns where the log ends with a segment, or the zero value if it is absent or damaged.
-func goodSegment(ctx context.Context, st Store, key string) (cluster.LogEnd, error) {
-	data, err := st.Read(ctx, key)
-	if err != nil && !errors.Is(err, store.ErrNotFound) {
-		return cluster.LogEnd{}, err
-	}
-	_, end, _ := chain.Peek(key, data)
-	return end, nil
 }
 
 // errNoObject follows from another error, that of the object; where there is none, the

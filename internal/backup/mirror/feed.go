@@ -231,13 +231,10 @@ func (p *Pair) fetch(ctx context.Context, from *side, in cluster.LogEnd, number 
 	return read(ctx, from.Store, in, number)
 }
 
-// write creates the segment, or makes sure that the one that is there is the same.
+// write puts a segment into a store that is known to hold the one before it, or is about to.
 func write(ctx context.Context, st Store, seg segment) error {
-	if err := st.Create(ctx, seg.key, seg.data); !errors.Is(err, store.ErrExists) {
-		return err
-	}
-	there, err := read(ctx, st, seg.end, seg.end.Number)
-	if err == nil && !there.end.Same(seg.end) {
+	outcome, err := chain.Put(ctx, st, seg.key, seg.data, chain.Known{Previous: seg.previous})
+	if outcome == chain.Differs {
 		return fmt.Errorf("%w at %s", errDiffers, seg.key)
 	}
 	return err

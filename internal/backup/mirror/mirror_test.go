@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"sync"
 	"testing"
@@ -71,6 +72,14 @@ func (b *bucket) Size(ctx context.Context, key string) (int64, error) {
 
 func (b *bucket) List(ctx context.Context, _ string) ([]store.Object, error) {
 	return nil, b.do(ctx, "list", func() error { return nil })
+}
+
+func (b *bucket) Upload(ctx context.Context, key string, r io.Reader) (int64, error) {
+	data, _ := io.ReadAll(r)
+	return int64(len(data)), b.do(ctx, "upload", func() error {
+		b.objects[key] = data
+		return nil
+	})
 }
 
 func (b *bucket) Create(ctx context.Context, key string, data []byte) error {

@@ -22,7 +22,7 @@ import (
 // Store is what a Pair needs of each store; see store.Store for the contract.
 type Store interface {
 	chain.Objects
-	Create(ctx context.Context, key string, data []byte) error
+	chain.Writable
 	Size(ctx context.Context, key string) (int64, error)
 }
 

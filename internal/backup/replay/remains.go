@@ -1,7 +1,6 @@
 package replay
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -93,15 +92,9 @@ func mend(ctx context.Context, src Source, copied chain.Reader, c chain.Chain, n
 		return false, nil
 	case err != nil:
 		return false, err
-	case errors.Is(ill, store.ErrNotFound):
-		err = src.Store.Create(ctx, key, object)
-	default:
-		_, err = src.Store.Upload(ctx, key, bytes.NewReader(object))
 	}
-	if errors.Is(err, store.ErrExists) {
-		return false, nil
-	}
-	return err == nil, err
+	outcome, err := chain.Put(ctx, src.Store, key, object, chain.Known{Damaged: !errors.Is(ill, store.ErrNotFound)})
+	return outcome == chain.Written, err
 }
 
 // wrong says what is: a segment is gone, or damaged, or it is not the one that the next was
