@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/raft/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -135,6 +136,9 @@ func (g *Gate) Options() []grpc.ServerOption {
 }
 
 func (g *Gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+	if crashesEtcd(req) {
+		return nil, rpctypes.ErrGRPCDuplicateKey
+	}
 	kind, handle := kindOf(info.FullMethod, req), g.unlessGone(handle)
 	if kind == free {
 		return handle(ctx, req)
