@@ -7,6 +7,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
@@ -19,15 +21,18 @@ import (
 type rewindCmd struct {
 	config.Target
 	nodeFile
-	At      point    `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
-	Prefix  *keyText `placeholder:"PREFIX" help:"Put back only the keys under this prefix, with ordinary transactions. No epoch begins, and other keys stay. It is not atomic across batches."`
-	KeepNew bool     `help:"With --prefix: keep the keys that did not exist at the target."`
-	Into    *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
+	At          point    `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
+	Prefix      *keyText `placeholder:"PREFIX" help:"Put back only the keys under this prefix, with ordinary transactions. No epoch begins, and other keys stay. It is not atomic across batches."`
+	KeepNew     bool     `help:"With --prefix: keep the keys that did not exist at the target. Other keys are still overwritten."`
+	OnlyMissing bool     `help:"With --prefix: only create the keys that do not exist now. Nothing is overwritten or deleted."`
+	Into        *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
 	quoting
 	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
 	AllowLockout bool   `help:"Rewind even if etcd rejects the agents' login at the target. etcd serves, but nothing is backed up or repaired until every agent has the login of that time."`
 	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
 	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+
+	sameCluster string // the flags that make a printed command reach the same cluster
 }
 
 func (*rewindCmd) needs() need { return needAgent }
@@ -38,15 +43,16 @@ type rewound struct {
 	Result *control.RewindAnswer `json:"result,omitempty"`
 }
 
-func (c *rewindCmd) Run(ctx context.Context, to streams) error {
+func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
+	c.sameCluster = clusterFlags(k)
 	if _, err := replay.ParseCut(string(c.At)); err != nil {
 		return input.Bad(fmt.Errorf("at: %w", err))
 	}
 	if c.Prefix != nil {
 		return c.runPrefix(ctx, to)
 	}
-	if c.KeepNew || c.Into != nil || c.Quoted {
-		return input.Bad(errors.New("--keep-new, --into and --quoted need --prefix; without it, the whole cluster is rewound"))
+	if c.KeepNew || c.OnlyMissing || c.Into != nil || c.Quoted {
+		return input.Bad(errors.New("--keep-new, --only-missing, --into and --quoted need --prefix; without it, the whole cluster is rewound"))
 	}
 	a, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (*control.Client, error) {
 		_, err := a.Report(ctx)
@@ -92,7 +98,7 @@ func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.Rew
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(to.out, "Switching to epoch %d. To undo: quorate rewind --at %s\n", done.Epoch, done.Undo)
+	fmt.Fprintf(to.out, "Switching to epoch %d. To undo: quorate rewind --at %s%s\n", done.Epoch, done.Undo, c.sameCluster)
 	if p.LockedOut != "" {
 		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. Backups need it, and so does the undo, with --allow-lockout again.\n"+
 			"The agents reread --etcd-password-file; a new --etcd-user needs a restart.")
@@ -142,6 +148,9 @@ func printPreview(out io.Writer, p control.RewindPreview) {
 		fmt.Fprintln(out, "The target is in an earlier epoch or history. Everything written in the current one is undone.")
 	}
 	fmt.Fprintln(out, "Leases, users and roles go back too. Writes stop for a few seconds, and every watch ends as compacted.")
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(out, "WARNING:", warning)
+	}
 	if p.LockedOut != "" {
 		fmt.Fprintf(out, "The agents will be LOCKED OUT: at the target, %s.\n", p.LockedOut)
 	}

@@ -37,7 +37,7 @@ func (c *rewindCmd) prefixQuery() (q control.PrefixQuery, err error) {
 	if err != nil {
 		return q, input.Bad(err)
 	}
-	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, DryRun: c.DryRun}, nil
+	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, OnlyMissing: c.OnlyMissing, DryRun: c.DryRun}, nil
 }
 
 func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
@@ -64,12 +64,18 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	} else if err != nil {
 		return err
 	}
+	if q.OnlyMissing && !r.Preview.OnlyMissing {
+		return fmt.Errorf("agent %s runs a release without --only-missing, so nothing was written; upgrade it, or use another --agent", a.Base())
+	}
 	for _, warning := range r.Preview.Warnings {
 		fmt.Fprintln(to.err, "WARNING:", warning)
 	}
 	output := report{c.Output}
 	text := output.text(to)
 	c.printPrefixPreview(text, r.Preview)
+	if r.Preview.Wanted() == 0 {
+		fmt.Fprintf(text, "No key began with %s at the target. Check the prefix and --at.\n", human.Escaped(string(q.Prefix)))
+	}
 	switch {
 	case r.Preview.NoSpace != "":
 		err = fmt.Errorf("the keys do not fit, so nothing was written: %s", r.Preview.NoSpace)
@@ -79,7 +85,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	case !c.Yes && !agreed(ctx, text, "Write these keys?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
-		r.Result, err = writePrefix(ctx, a, r.Preview, streams{text, to.err})
+		r.Result, err = c.writePrefix(ctx, a, r.Preview, streams{text, to.err})
 	}
 	return errors.Join(err, output.result(to, r))
 }
@@ -88,6 +94,9 @@ func (c *rewindCmd) printPrefixPreview(out io.Writer, p control.PrefixPreview) {
 	fmt.Fprintf(out, "target     %s\n", pointText(p.Target))
 	fmt.Fprintf(out, "create     %s\noverwrite  %s\ndelete     %s\n", counted(p.Created, "key"), counted(p.Overwritten, "key"), counted(p.Deleted, "key"))
 	fmt.Fprintf(out, "leave      %d unchanged, %d new\n", p.Unchanged, p.Kept)
+	printKeys(out, "To be overwritten", p.Overwrites)
+	printKeys(out, "To be deleted", p.Deletes)
+	printKeys(out, "Left alone, although they differ from the target", p.Differing)
 	printKeys(out, "Skipped, because their lease has ended", p.LeaseEnded)
 	if at, err := target("at", &c.At); err == nil {
 		fmt.Fprint(out, timeNote(at))
@@ -98,7 +107,7 @@ func (c *rewindCmd) printPrefixPreview(out io.Writer, p control.PrefixPreview) {
 }
 
 // writePrefix carries out a preview. It fails unless every key was written or had lost its lease.
-func writePrefix(ctx context.Context, a *control.Client, p control.PrefixPreview, to streams) (*control.PrefixAnswer, error) {
+func (c *rewindCmd) writePrefix(ctx context.Context, a *control.Client, p control.PrefixPreview, to streams) (*control.PrefixAnswer, error) {
 	again := "to finish, run the command again with --at " + p.Target.At()
 	done, err := withProgress(to.err, "writing "+counted(p.Total(), "key"), func() (control.PrefixAnswer, error) {
 		return a.RewindPrefix(ctx, control.PrefixRequest{ID: p.ID, By: operator()})
@@ -108,6 +117,7 @@ func writePrefix(ctx context.Context, a *control.Client, p control.PrefixPreview
 	} else if err != nil {
 		return nil, err
 	}
+	done.Undo += c.sameCluster
 	fmt.Fprintf(to.out, "Created %d, overwrote %d and deleted %d. To undo: %s\n", done.Created, done.Overwritten, done.Deleted, done.Undo)
 	printKeys(to.out, "Skipped, because their lease ended meanwhile", done.LeaseEnded)
 	printKeys(to.out, "Left alone, because a client changed them meanwhile", done.Conflicts)
@@ -115,7 +125,7 @@ func writePrefix(ctx context.Context, a *control.Client, p control.PrefixPreview
 	switch {
 	case done.Failed != "":
 		err = fmt.Errorf("stopped before the end: %s; %s", done.Failed, again)
-	case done.Conflicts.Count > 0:
+	case done.Conflicts.Count > 0 && !c.OnlyMissing:
 		err = fmt.Errorf("a client changed %s meanwhile; to overwrite that, run the command again with --at %s", counted(done.Conflicts.Count, "key"), p.Target.At())
 	case done.TooLarge.Count > 0:
 		err = fmt.Errorf("%s did not fit in a request; `quorate data get --raw` prints a value", counted(done.TooLarge.Count, "key"))

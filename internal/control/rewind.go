@@ -23,7 +23,8 @@ type RewindPreview struct {
 	Now    KeySpace      `json:"now"`
 	Target KeySpace      `json:"target"`
 	// LockedOut is why etcd rejects the agents' login at the target.
-	LockedOut string `json:"locked_out,omitempty"`
+	LockedOut string   `json:"locked_out,omitempty"`
+	Warnings  []string `json:"warnings,omitempty"`
 }
 
 // KeySpace summarises the keys at one revision. It names none, because the agent API is

@@ -15,17 +15,21 @@ type PrefixQuery struct {
 	Prefix  []byte `json:"prefix_base64"`
 	Into    []byte `json:"into_base64,omitempty"`
 	KeepNew bool   `json:"keep_new,omitempty"`
+	// OnlyMissing leaves every live key as it is.
+	OnlyMissing bool `json:"only_missing,omitempty"`
 	// DryRun says that no PrefixRequest follows, so the agent keeps no plan.
 	DryRun bool `json:"dry_run,omitempty"`
 }
 
 // PrefixPreview compares a prefix at the target with the live one. It names the keys that are
-// skipped, and holds no values.
+// overwritten, deleted or skipped, and holds no values.
 type PrefixPreview struct {
 	ID     string        `json:"id,omitempty"` // of the plan that the agent keeps
 	Target cluster.Point `json:"target"`
 	putback.Preview
-	Warnings []string `json:"warnings,omitempty"`
+	// OnlyMissing repeats the query's. An agent of an earlier release ignores that, and leaves this out.
+	OnlyMissing bool     `json:"only_missing,omitempty"`
+	Warnings    []string `json:"warnings,omitempty"`
 	// NoSpace is why the writes do not fit in etcd's quota. The agent then keeps no plan.
 	NoSpace string `json:"no_space,omitempty"`
 }

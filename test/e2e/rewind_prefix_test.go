@@ -58,10 +58,10 @@ func TestRewindPrefix(t *testing.T) {
 		t.Errorf("a watcher saw %v", events)
 	}
 	undo := undoOfPrefix.FindStringSubmatch(out)[1]
-	if journal := r.journal(); !regexp.MustCompile(`order: rewind --prefix a/ --at history=1/0@41, by ".+".*to undo: quorate ` + undo).MatchString(journal) {
+	if journal := r.journal(); !regexp.MustCompile(`order: rewind --prefix a/ --at history=1/0@41, by ".+".*to undo: quorate ` + strings.TrimSuffix(undo, " "+agent)).MatchString(journal) {
 		t.Errorf("the journal lacks the order:\n%s", journal)
 	}
-	r.does(append(strings.Fields(undo), agent, "--yes")...)
+	r.does(append(strings.Fields(undo), "--yes")...)
 	r.wantValue(client, "a/new", "later")
 	r.does("rewind", agent, "--prefix", "a/", "--into", "old/", "--at", "41", "--yes")
 	r.wantMany(client, "old/", 10)

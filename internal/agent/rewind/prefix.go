@@ -104,7 +104,7 @@ func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQue
 	if err != nil {
 		return none, node.Refused(errors.Join(err, p.Close()))
 	}
-	preview := control.PrefixPreview{Target: p.target.Point, Warnings: p.target.Warnings, Preview: p.Preview, NoSpace: pr.noSpace(now, p)}
+	preview := control.PrefixPreview{Target: p.target.Point, Warnings: p.target.Warnings, Preview: p.Preview, OnlyMissing: q.OnlyMissing, NoSpace: pr.noSpace(now, p)}
 	if q.DryRun || preview.NoSpace != "" || p.Total() == 0 {
 		return preview, p.Close()
 	}
@@ -149,7 +149,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew}}
+	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew, OnlyMissing: q.OnlyMissing}}
 	job := Extraction{At: q.At, Prefix: q.Prefix, File: filepath.Join(dir, "keys")}
 	if p.target, err = pr.Extract(ctx, job); err != nil {
 		return nil, err
@@ -247,6 +247,9 @@ func (pr *PrefixRewinder) begin(ctx context.Context, c *etcd.Client, p *prefixPl
 	}
 	if p.request.KeepNew {
 		order.Command += " --keep-new"
+	}
+	if p.request.OnlyMissing {
+		order.Command += " --only-missing"
 	}
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()

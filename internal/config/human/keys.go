@@ -29,8 +29,13 @@ func KeyFlag(flag, key string) string {
 	if escaped := Escaped(key); escaped != key {
 		key, quoted = escaped, " --quoted"
 	}
-	if !plainWord.MatchString(key) {
-		key = "'" + strings.ReplaceAll(key, "'", `'\''`) + "'"
+	return flag + separator + ShellWord(key) + quoted
+}
+
+// ShellWord quotes text for a POSIX shell, if it needs that.
+func ShellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
 	}
-	return flag + separator + key + quoted
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

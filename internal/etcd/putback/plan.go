@@ -36,6 +36,8 @@ type Request struct {
 	Into string
 	// KeepNew keeps the live keys that the wanted state lacks.
 	KeepNew bool
+	// OnlyMissing leaves every live key as it is.
+	OnlyMissing bool
 }
 
 // Written is the prefix under which keys change.
@@ -77,8 +79,18 @@ type Preview struct {
 	Unchanged  int64 `json:"unchanged"`
 	Kept       int64 `json:"kept"` // live keys that the wanted state lacks
 	LeaseEnded List  `json:"lease_ended"`
+	// Overwrites and Deletes name the live keys that would be changed. Differing names those that
+	// OnlyMissing leaves with another value or lease.
+	Overwrites List `json:"overwrites"`
+	Deletes    List `json:"deletes"`
+	Differing  List `json:"differing"`
 	// Growth estimates by how many bytes the database grows.
 	Growth int64 `json:"growth_bytes"`
+}
+
+// Wanted is the number of keys in the wanted state.
+func (p Preview) Wanted() int64 {
+	return p.Created + p.Overwritten + p.Unchanged + p.LeaseEnded.Count + p.Differing.Count
 }
 
 // Plan is a prepared set of writes. The caller closes it.
@@ -140,15 +152,22 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 	case pair.Same():
 		p.Unchanged++
 		return nil, nil
-	case wanted == nil && (q.KeepNew || q.Into != ""):
+	case wanted == nil && (q.KeepNew || q.OnlyMissing || q.Into != ""):
 		p.Kept++
 		return nil, nil
+	case now != nil && q.OnlyMissing:
+		p.Differing.add(now.Key)
+		return nil, nil
 	case wanted == nil:
+		p.Deletes.add(now.Key)
 		w = &write{Key: now.Key, ModRevision: now.ModRevision}
 	default:
 		if exists, err := leases.exists(ctx, wanted.Lease); err != nil || !exists {
 			p.LeaseEnded.add(wanted.Key)
 			return nil, err
+		}
+		if now != nil {
+			p.Overwrites.add(now.Key)
 		}
 		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
 	}
