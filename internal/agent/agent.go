@@ -92,7 +92,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 		}
 	})
 	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
-	a.node.Go(work, a.fence.Run, a.stores.Run, a.gossip.TellFormer, a.losses.Run, a.watchStalls, a.shedClients)
+	a.node.Go(work, a.fence.Run, a.stores.Run, a.gossip.TellFormer, a.losses.Run, a.losses.RunUploads, a.recovery.Run, a.watchStalls, a.shedClients)
 	err := a.loop(ctx, work, failed)
 	if err == nil {
 		shutdown(work)

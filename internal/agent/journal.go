@@ -104,7 +104,7 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 // journalLoss records lost writes, with what this node knew and decided at the time.
 func (a *Agent) journalLoss(ctx context.Context, l cluster.Loss) error {
 	o := onOneClock(a.node.Latest().Observation)
-	entry := JournalEntry{Node: a.node.Name, Decision: "loss: " + l.String(), Loss: &l, Outcome: plan.Decide(o).Outcome(), Observation: o}
+	entry := JournalEntry{Node: a.node.Name, Decision: "loss: " + l.WithNextStep(), Loss: &l, Outcome: plan.Decide(o).Outcome(), Observation: o}
 	return a.book.Journal(ctx, ledger.Entry{Epoch: l.MissingIn, At: l.At, Nonce: node.Nonce(), What: entry})
 }
 

@@ -74,7 +74,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
 	watched := storewatch.Parts{Deltas: opt.Deltas, MayBootstrap: parts.MayBootstrap}
-	fenced, lost := fence.Parts{ReadsQuorum: n.HasQuorum}, losses.Parts{Journal: a.journalLoss}
+	fenced, lost := fence.Parts{ReadsQuorum: n.HasQuorum}, losses.Parts{Journal: a.journalLoss, Vault: vault, LastRun: supervisor.LastRun}
 	if parts.Store != nil {
 		parts.Ledger = parts.Store
 	}

@@ -88,6 +88,7 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
 	o.Process.Unreached = a.gossip.Unreached(o)
+	o.Process.Fatal = a.recovery.ObserveFatal(ctx, o)
 	return o
 }
 

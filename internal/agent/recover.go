@@ -105,7 +105,7 @@ func checkRecover(q control.RecoverRequest) error {
 		return fmt.Errorf("%w: no-log: name the backup to restore without its log, with --backup", control.ErrRefused)
 	case len(q.GiveUp) > 0 && !q.Empty:
 		return fmt.Errorf("%w: give-up: it requires --empty", control.ErrRefused)
-	case len(q.Lost) == 0 && !q.Empty && q.Backup == "":
+	case len(q.Lost) == 0 && !q.Empty && q.Backup == "" && q.BeforeEntry == 0:
 		return fmt.Errorf("%w: say which members are lost (--lost), which backup to restore (--backup), or --empty", control.ErrRefused)
 	}
 	return nil
@@ -118,6 +118,9 @@ func (a *Agent) authorize(o plan.Observation, own cluster.Report, q control.Reco
 	}
 	v := cluster.Verdict{Epoch: o.Ledger.Charter.Value().Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog,
 		Reason: q.Reason, Via: a.node.Name, OverrideVeto: q.OverrideVeto}
+	if q.BeforeEntry > 0 {
+		v.Before = plan.KnownFatal(o)
+	}
 	if err := mayPassOver(o, v); err != nil {
 		return cluster.Verdict{}, err
 	}
@@ -169,6 +172,12 @@ func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverReq
 	}
 	if why := plan.Unheard(o, q.Lost); why != "" {
 		return fmt.Errorf("%w: the ledger is lost, and %s", control.ErrRefused, why)
+	}
+	switch f := plan.KnownFatal(o); {
+	case q.BeforeEntry > 0 && f.Index == 0:
+		return fmt.Errorf("%w: before-entry: no agent has found an entry on which etcd crashes; `quorate status` names one when it is found", control.ErrRefused)
+	case q.BeforeEntry > 0 && f.Index != q.BeforeEntry:
+		return fmt.Errorf("%w: before-entry: etcd crashes on entry %d, not %d", control.ErrRefused, f.Index, q.BeforeEntry)
 	}
 	epoch := o.Ledger.Charter.Value().Epoch
 	for _, r := range reports {

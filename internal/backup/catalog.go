@@ -29,7 +29,7 @@ const (
 
 // ours is how the package names both objects of a backup. Nothing else under
 // the prefix is ever read or deleted.
-var ours = regexp.MustCompile(`^backups/(\d{10,})/(\d{8}T\d{6}Z)-(\d+)-[0-9a-f]{16}(?:-h([1-9]\d{0,8}))?(\.db\.zst(\.age)?|\.json)$`)
+var ours = regexp.MustCompile(`^(?:` + cluster.SalvagePrefix + `)?backups/(\d{10,})/(\d{8}T\d{6}Z)-(\d+)-[0-9a-f]{16}(?:-h([1-9]\d{0,8}))?(\.db\.zst(\.age)?|\.json)$`)
 
 // keyTime is how a key tells when its backup was taken.
 const keyTime = "20060102T150405Z"
@@ -120,6 +120,15 @@ func (p Problem) String() string { return p.Key + ": " + p.Err.Error() }
 // error. A manifest never changes, so what a caller knows already is not read
 // again: then a listing is one request.
 func List(ctx context.Context, st Store, known ...cluster.Backup) ([]cluster.Backup, []Problem, error) {
+	return listUnder(ctx, st, prefix, known)
+}
+
+// ListSalvaged is List for the snapshots of an epoch's salvaged histories.
+func ListSalvaged(ctx context.Context, st Store, epoch cluster.Epoch) ([]cluster.Backup, []Problem, error) {
+	return listUnder(ctx, st, fmt.Sprintf("%s%s%010d/", cluster.SalvagePrefix, prefix, epoch), nil)
+}
+
+func listUnder(ctx context.Context, st Store, prefix string, known []cluster.Backup) ([]cluster.Backup, []Problem, error) {
 	objects, err := st.List(ctx, prefix)
 	if err != nil {
 		return nil, nil, fmt.Errorf("listing backups: %w", err)
@@ -180,7 +189,7 @@ func sound(b cluster.Backup, key string) error {
 		return fmt.Errorf("%w: the manifest gives its own key as %q", ErrDamaged, b.Key)
 	case !isObject(b.Object) || manifestOf(b.Object) != key || strings.HasSuffix(b.Object, sealedSuffix) != (b.Encryption != ""):
 		return fmt.Errorf("%w: the manifest names an unexpected object, %q", ErrDamaged, b.Object)
-	case !strings.HasPrefix(key, newStem(b.Epoch, b.At.UTC(), b.Revision, "")):
+	case !strings.HasPrefix(key, named.History.Prefix()+newStem(b.Epoch, b.At.UTC(), b.Revision, "")):
 		return fmt.Errorf("%w: the manifest's contents (epoch %d, revision %d, taken at %s) do not match its key", ErrDamaged, b.Epoch, b.Revision, b.At.UTC().Format(time.RFC3339))
 	case b.History != named.History:
 		return fmt.Errorf("%w: the manifest's history %d does not match its key", ErrDamaged, b.History)

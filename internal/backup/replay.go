@@ -11,10 +11,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/child"
 	"github.com/quorate/quorate/internal/sys/socket"
 )
@@ -49,7 +51,7 @@ const (
 
 // privately runs etcd in a directory of its own for sockets, which done is told,
 // until that returns, and stops it.
-func privately(ctx context.Context, etcd, flags []string, logFile string, done func(p process, sockets string) error) error {
+func privately(ctx context.Context, argv, flags []string, logFile string, done func(p process, sockets string) error) error {
 	sockets, err := os.MkdirTemp("", "quorate-")
 	if err != nil {
 		return err
@@ -61,7 +63,7 @@ func privately(ctx context.Context, etcd, flags []string, logFile string, done f
 	}
 	defer log.Close()
 
-	cmd := exec.Command(etcd[0], append(etcd[1:len(etcd):len(etcd)], flags...)...)
+	cmd := exec.Command(argv[0], slices.Concat(argv[1:], flags)...)
 	cmd.Env = withoutEtcd(os.Environ())
 	cmd.Dir = sockets
 	cmd.Stdout, cmd.Stderr = log, log
@@ -74,11 +76,18 @@ func privately(ctx context.Context, etcd, flags []string, logFile string, done f
 	if stopErr := p.stop(ctx); err == nil && stopErr != nil {
 		err = fmt.Errorf("stopping it: %w", stopErr)
 	}
-	if err != nil {
-		return fmt.Errorf("replaying the log in a temporary etcd: %w%s", err, tailOf(log))
+	if err == nil {
+		return nil
 	}
-	return nil
+	said := tailOf(log)
+	if ctx.Err() == nil && p.State().ExitCode() > 0 && !etcd.BlamesMachine(said) {
+		err = fmt.Errorf("%w: %w", ErrCrashed, err)
+	}
+	return fmt.Errorf("replaying the log in a temporary etcd: %w%s", err, said)
 }
+
+// ErrCrashed says that a temporary etcd exited with an error, which does not blame the machine.
+var ErrCrashed = errors.New("etcd crashed")
 
 // aloneFlags are understood by every etcd since 3.5. The short election spares
 // a second, for there is nobody to elect but itself. A quota would raise an

@@ -28,6 +28,8 @@ type Survivor struct {
 	// file system, which has room for a copy. It is removed whatever happens.
 	Scratch string
 	Target  Target
+	// Last is the last entry to apply. 0: the whole log.
+	Last uint64
 	// Replay applies the whole log of a copy of the data to its database. If it is nil, Etcd does.
 	Replay func(ctx context.Context, dataDir string) error
 }
@@ -70,7 +72,7 @@ func (s Survivor) check() error {
 
 func (s Survivor) seed(ctx context.Context) error {
 	copied := filepath.Join(s.Scratch, "etcd")
-	if err := etcd.ForceCommit(copied, s.DataDir); err != nil {
+	if err := etcd.ForceCommitUpTo(copied, s.DataDir, s.Last); err != nil {
 		return err
 	}
 	disk := etcd.ReadDisk(s.Scratch, copied)
@@ -140,4 +142,20 @@ func dirSize(dir string) (n int64, err error) {
 		return err
 	})
 	return n, err
+}
+
+// CopyMember copies a member's WAL and database into a new data directory, if there is room for a
+// restore from that copy too.
+func CopyMember(dst, dataDir string) error {
+	size, err := dirSize(datadir.ToMemberDir(dataDir))
+	if err == nil {
+		err = roomFor(filepath.Dir(dst), 2*size+2*walRoom)
+	}
+	if err == nil {
+		err = os.MkdirAll(dst, 0o700)
+	}
+	if err != nil {
+		return err
+	}
+	return etcd.CopyDir(datadir.ToMemberDir(dst), datadir.ToMemberDir(dataDir))
 }

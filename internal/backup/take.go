@@ -103,7 +103,7 @@ func catchUp(ctx context.Context, src Source) {
 // snapshot holds at least what the manifest says.
 func describe(state cluster.EtcdState, meta Meta, keys *seal.Sealer) (cluster.Backup, error) {
 	at := meta.Now.UTC()
-	stem := newStem(meta.Epoch, at, state.Revision, nonce()) + historySuffix(meta.History)
+	stem := meta.History.Prefix() + newStem(meta.Epoch, at, state.Revision, nonce()) + historySuffix(meta.History)
 	b := cluster.Backup{
 		Key:         stem + manifestSuffix,
 		Object:      stem + objectSuffix,

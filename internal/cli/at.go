@@ -41,3 +41,30 @@ func pointOf(text string, now time.Time) (point, error) {
 	}
 	return point(at.UTC().Format(time.RFC3339Nano)), err
 }
+
+// since is the value of --since: a point, or a duration before now.
+type since point
+
+func (s *since) Decode(ctx *kong.DecodeContext) error {
+	token, err := ctx.Scan.PopValue("string")
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprint(token.Value)
+	if _, err := replay.ParseCut(text); err != nil { // a number is a revision
+		if _, err := human.Duration(text); err == nil {
+			text += " ago"
+		}
+	}
+	p, err := pointOf(text, time.Now())
+	*s = since(p)
+	return err
+}
+
+// fromOrSince returns the start that --from or --since gives, and the name of that flag.
+func fromOrSince(from *point, s *since) (flag string, start *point) {
+	if s != nil {
+		return "since", (*point)(s)
+	}
+	return "from", from
+}

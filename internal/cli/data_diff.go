@@ -5,24 +5,23 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keyfile"
 )
 
 type dataDiff struct {
-	From   point   `required:"" placeholder:"REVISION|TIME" help:"The first state, given as for restore --at."`
+	From   *point  `xor:"start" required:"" placeholder:"REVISION|TIME" help:"The first state, given as for restore --at. A time before every snapshot means the oldest one."`
+	Since  *since  `xor:"start" required:"" placeholder:"DURATION|TIME" help:"The same as --from, and it also takes a duration such as 1h."`
 	To     *point  `placeholder:"REVISION|TIME" help:"The second state. Default: the newest stored state."`
 	Prefix keyText `placeholder:"PREFIX" help:"Compare only the keys under this prefix."`
-	Values bool    `help:"Print the old and the new values. They may be secrets."`
+	Values bool    `help:"Print the old and the new values; of a long or binary one, the part that has changed. They may be secrets."`
 	dataSource
 }
 
 func (c *dataDiff) Run(ctx context.Context, to streams) error {
 	keys, badKeys := c.prefix(c.Prefix)
-	from, badFrom := target("from", &c.From)
+	from, badFrom := target(fromOrSince(c.From, c.Since))
 	end, badEnd := target("to", c.To)
 	if err := errors.Join(badKeys, badFrom, badEnd); err != nil {
 		return err
@@ -68,10 +67,8 @@ func (c *dataDiff) print(out *listing, kind, key string, p keyfile.Pair) error {
 		note = "  (its lease changed)"
 	}
 	err := out.line("", "%-8s %s%s", kind, human.Escaped(key), note)
-	for i, kv := range []*mvccpb.KeyValue{p.Old, p.New} {
-		if c.Values && kv != nil {
-			_, err = fmt.Fprintf(out, "       %c %s\n", "-+"[i], human.Escaped(string(kv.Value)))
-		}
+	if c.Values {
+		_, err = out.WriteString(valueLines(p.Old, p.New))
 	}
 	return err
 }

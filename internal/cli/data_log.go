@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,15 +23,20 @@ import (
 const largeDelete = 10
 
 type dataLog struct {
+	Named  *keyText `arg:"" optional:"" name:"key" placeholder:"KEY" help:"List the changes of this key. The same as --key."`
 	Key    *keyText `xor:"keys" placeholder:"KEY" help:"List the changes of this key."`
 	Prefix keyText  `xor:"keys" placeholder:"PREFIX" help:"List the changes of the keys under this prefix. Default: all keys."`
-	From   *point   `placeholder:"REVISION|TIME" help:"List the changes after this point, given as for restore --at. Default: the oldest stored log."`
+	From   *point   `xor:"start" placeholder:"REVISION|TIME" help:"List the changes after this point, given as for restore --at. Default: the oldest stored log, which an earlier time also means."`
+	Since  *since   `xor:"start" placeholder:"DURATION|TIME" help:"The same as --from, and it also takes a duration such as 1h."`
 	To     *point   `placeholder:"REVISION|TIME" help:"List the changes up to and including this point. Default: the newest stored state."`
 	dataSource
 }
 
 func (c *dataLog) keys() (keytable.Range, error) {
-	if c.Key == nil {
+	if c.Named != nil && (c.Key != nil || c.Prefix != "") {
+		return keytable.Range{}, input.Bad(errors.New("key: give only one of KEY, --key and --prefix"))
+	}
+	if c.Key = cmp.Or(c.Key, c.Named); c.Key == nil {
 		return c.prefix(c.Prefix)
 	}
 	key, err := c.key("key", *c.Key)
@@ -42,13 +48,14 @@ func (c *dataLog) keys() (keytable.Range, error) {
 
 func (c *dataLog) Run(ctx context.Context, to streams) error {
 	keys, badKeys := c.keys()
-	start, badStart := target("from", c.From)
+	flag, begin := fromOrSince(c.From, c.Since)
+	start, badStart := target(flag, begin)
 	end, badEnd := target("to", c.To)
 	if err := errors.Join(badKeys, badStart, badEnd); err != nil {
 		return err
 	}
 	from := &start
-	if c.From == nil {
+	if begin == nil {
 		from = nil
 	}
 	return c.read(ctx, to, func(r *timeline.Reader, out *listing) error {
@@ -76,6 +83,8 @@ type loggedChange struct {
 	User       string `json:"user,omitempty"`
 	Cause      string `json:"cause,omitempty"`   // lease_ended
 	BackTo     int64  `json:"back_to,omitempty"` // of a delete: the last revision with its keys
+	// Unconfirmed marks a write in an abandoned history that may never have been acknowledged.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
 	name string // the key or the prefix
 }
@@ -112,7 +121,7 @@ func commonPrefix(a, b string) string {
 	return a[:n]
 }
 
-func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted int) error {
+func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted int) func() error {
 	changes := p.pending
 	if p.deletes.Keys > largeDelete {
 		isDelete := func(c loggedChange) bool { return c.Type == "delete" }
@@ -120,8 +129,12 @@ func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted in
 		changes = slices.Insert(slices.DeleteFunc(changes, isDelete), first, p.deletes)
 	}
 	p.pending, p.deletes, p.widest = nil, loggedChange{}, max(p.widest, origin.To.Sub(origin.From))
+	return func() error { return p.show(changes, at, origin, deleted) }
+}
+
+func (p *logPrinter) show(changes []loggedChange, at cluster.Point, origin replay.Origin, deleted int) error {
 	for _, c := range changes {
-		c.Epoch, c.History, c.Time, c.User = at.Epoch, at.History, origin.To, origin.User
+		c.Epoch, c.History, c.Time, c.User, c.Unconfirmed = at.Epoch, at.History, origin.To, origin.User, origin.Unconfirmed
 		if origin.EndedLease != 0 {
 			c.Cause, c.Lease = "lease_ended", leaseText(origin.EndedLease)
 		}
@@ -163,6 +176,9 @@ func (p *logPrinter) print(c loggedChange, deleted int) error {
 		}
 		notes = append(notes, fmt.Sprintf("go back to revision %d", c.BackTo))
 	}
+	if c.Unconfirmed {
+		notes = append(notes, "may never have been acknowledged")
+	}
 	if len(notes) > 0 {
 		what += "  (" + strings.Join(notes, "; ") + ")"
 	}
@@ -186,7 +202,9 @@ func (p *logPrinter) finish(span timeline.Span, note string) error {
 		}{span, list(p.gaps), accuracy.Seconds()})
 	}
 	fmt.Fprintf(p.out, "%s after %s, up to %s.\n", counted(p.changes, "change"), pointText(span.From), pointText(span.To))
-	if p.changes > 0 {
+	if span.To.History.Salvaged() {
+		note = "This history comes from a disk, which records no times. Each time is that of the disk's last write.\n"
+	} else if p.changes > 0 {
 		note = fmt.Sprintf("Each time is the end of a log segment. The change was committed up to about %.1f s earlier, or more if its agent was held up.\n",
 			accuracy.Seconds())
 	}

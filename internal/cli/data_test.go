@@ -56,7 +56,8 @@ func TestDataCommands(t *testing.T) {
 		"diff --from 41 --to 51 --values":   {0, "changed  k\n       - 39\n       + 49\n", ""},
 		"diff --from 41 -o json":            {0, `"changed":1`, `"value"`},
 		"diff --from 41 --to 41 -o json":    {0, `"keys": [`, ""},
-		"diff --from 2020-01-01T00:00:00Z":  {2, "the earliest is revision 1", ""},
+		"diff --from 2020-01-01T00:00:00Z":  {0, "(revision 1); starting there", ""},
+		"get k --at 2020-01-01T00:00:00Z":   {2, "the earliest is revision 1", ""},
 		"get k --at 41":                     {0, "k\n39\n1 key at revision 41", ""},
 		"get k --at 2026-03-10T12:00:40Z":   {0, "A time selects whole log segments", ""},
 		`get "\x6b" --quoted --at 41 --raw`: {0, "391 key at", ""},
@@ -83,7 +84,7 @@ func TestLargeDeleteIsOneLine(t *testing.T) {
 		p.Change(keytable.Change{Revision: 9, Key: fmt.Sprint("a/\x1b", i), Deleted: true, Size: 2})
 	}
 	p.Change(keytable.Change{Revision: 9, Key: "b\n"})
-	must(t, p.Revision(cluster.Point{}, replay.Origin{User: "ann"}, 600))
+	must(t, p.Revision(cluster.Point{}, replay.Origin{User: "ann"}, 600)())
 	must(t, p.out.Flush())
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 4 || !strings.HasSuffix(lines[1], `1000 B    500 keys that begin with "a/\x1b"  (user ann; 600 keys in all; go back to revision 8)`) ||

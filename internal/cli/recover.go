@@ -28,6 +28,7 @@ type recoverCmd struct {
 	NoLog        bool     `help:"Restore --backup without the Raft log stored after it, for example to undo a mistake. Default: replay all of the log."`
 	Empty        bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
 	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
+	BeforeEntry  uint64   `help:"Continue from just before the Raft entry on which etcd keeps crashing. Status gives its index. That entry and all after it are dropped." placeholder:"INDEX"`
 	OverrideVeto bool     `help:"Recover even if members answer through the store that the cluster is running. They stop and move their data aside, so the cluster loses the writes that only they hold."`
 	FromCopy     bool     `help:"Take over after the store is lost too: make --backup-copy the cluster's store, and declare lost every member that does not respond with its data."`
 	Reason       string   `help:"Reason, recorded in the ledger."`
@@ -40,8 +41,10 @@ func (*recoverCmd) needs() need { return needAgent }
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	switch {
-	case len(c.Lost) == 0 && !c.Empty && c.Backup == "" && !c.FromCopy:
-		return input.Bad(fmt.Errorf("lost: name the members whose disks will never come back, or give --backup, --empty or --from-copy"))
+	case len(c.Lost) == 0 && !c.Empty && c.Backup == "" && !c.FromCopy && c.BeforeEntry == 0:
+		return input.Bad(fmt.Errorf("lost: name the members whose disks will never come back, or give --backup, --empty, --from-copy or --before-entry"))
+	case c.BeforeEntry > 0 && (c.FromCopy || c.Empty || c.Backup != ""):
+		return input.Bad(fmt.Errorf("before-entry: cannot be combined with --backup, --empty or --from-copy"))
 	case c.NoLog && c.Backup == "":
 		return input.Bad(fmt.Errorf("no-log: requires --backup"))
 	case len(c.GiveUp) > 0 && !c.Empty:
@@ -50,7 +53,8 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err := control.CheckReason(c.Reason); err != nil {
 		return input.Bad(err)
 	}
-	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator(), OverrideVeto: c.OverrideVeto}
+	q := control.RecoverRequest{Lost: c.Lost, Empty: c.Empty, GiveUp: c.GiveUp, Backup: c.Backup, NoLog: c.NoLog, Reason: c.Reason, By: operator(), OverrideVeto: c.OverrideVeto,
+		BeforeEntry: c.BeforeEntry}
 	if c.FromCopy {
 		return c.fromCopy(ctx, to, q)
 	}
@@ -107,7 +111,11 @@ func (c *recoverCmd) atStake(ctx context.Context) (control.Explanation, plan.Sta
 		if err != nil {
 			return e, plan.Stakes{}, err
 		}
-		s := plan.AtStake(e.Observation, cluster.Verdict{Lost: c.Lost, Backup: c.Backup, NoLog: c.NoLog, Empty: c.Empty, GiveUp: c.GiveUp})
+		v := cluster.Verdict{Lost: c.Lost, Backup: c.Backup, NoLog: c.NoLog, Empty: c.Empty, GiveUp: c.GiveUp}
+		if c.BeforeEntry > 0 {
+			v.Before = plan.KnownFatal(e.Observation)
+		}
+		s := plan.AtStake(e.Observation, v)
 		switch {
 		case !s.Lives:
 			return e, s, nil
@@ -134,7 +142,9 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 		fmt.Fprintf(out, "These disks will never come back: %s. If one returns, its data is quarantined.\n", strings.Join(c.Lost, ", "))
 	}
 	newest, any := s.Newest()
-	if s.Continues {
+	if s.Dropped.Index > 0 {
+		showDropped(out, s.Dropped)
+	} else if s.Continues {
 		showContinues(out, s)
 	} else if any {
 		fmt.Fprintf(out, "Epoch %d ends. Writes that neither %s's log nor a newer backup holds are gone.\n", s.Epoch, newest.Name)

@@ -98,3 +98,15 @@ func showContinues(out io.Writer, s plan.Stakes) {
 			"and `quorate rewind --at history=%d/%d` brings them back.\n", max(b.Revision, b.Log.Revision), s.Epoch, b.Stored().History)
 	}
 }
+
+// showDropped says what is lost with an entry on which etcd crashes.
+func showDropped(out io.Writer, f cluster.FatalEntry) {
+	where := "the store"
+	if f.Node != "" {
+		where = "the log of " + f.Node
+	}
+	fmt.Fprintf(out, "The cluster continues from entry %d of epoch %d, in %s.\n", f.Index-1, f.Epoch, where)
+	fmt.Fprintf(out, "It loses entry %d, which is %s, and %s after it. An etcd that crashes on that entry has acknowledged none of them.\n",
+		f.Index, f.Request, counted(f.Later, "write"))
+	fmt.Fprintln(out, "The old data is kept: the members quarantine theirs, and the stored log is not changed.")
+}

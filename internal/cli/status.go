@@ -97,6 +97,9 @@ func printStatus(out io.Writer, s control.Status) {
 	}
 	if s.Log != nil {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
+		if !s.LogSince.IsZero() {
+			fmt.Fprintf(out, "  log reaches back %s", max(0, s.At.Sub(s.LogSince)).Round(time.Second))
+		}
 	}
 	fmt.Fprintln(out)
 	if places := slices.Concat(canLose("zone", s.Zones), canLose("region", s.Regions)); len(places) > 0 {

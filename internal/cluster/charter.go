@@ -45,7 +45,8 @@ type Seed struct {
 	// Bump is added to the seed's revision, and everything up to there marked
 	// compacted, so that a watcher from before gets an error, not silence.
 	Bump uint64 `json:"bump,omitempty"`
-	// Rewind is set if an operator took a running cluster back to this seed (SeedBackup).
+	// Rewind is set if an operator took a running cluster back to this seed (SeedBackup). With only
+	// its Index set, the seed ends before a FatalEntry, whose term is Term.
 	Rewind Rewind `json:"rewind,omitzero"`
 	// Loss describes the writes that are lost because a newer snapshot could not be used.
 	Loss string `json:"loss,omitempty"`
@@ -61,6 +62,20 @@ type Rewind struct {
 
 // Rewinds reports that the seed is a rewind's.
 func (s Seed) Rewinds() bool { return s.Rewind.Revision > 0 }
+
+// Dropped returns the fatal entry before which the seed ends, if any.
+func (s Seed) Dropped() (f FatalEntry) {
+	if s.Rewind.Index > 0 && !s.Rewinds() {
+		f.Term, f.Index = s.Term, s.Rewind.Index+1
+	}
+	return f
+}
+
+// EndingBefore returns the seed without a fatal entry and all after it.
+func (s Seed) EndingBefore(f FatalEntry) Seed {
+	s.Term, s.Index, s.Rewind.Index = f.Term, f.Index-1, f.Index-1
+	return s
+}
 
 // Founder is one first member of an epoch.
 type Founder struct {
@@ -218,7 +233,11 @@ type Verdict struct {
 	OverrideVeto bool `json:"override_veto,omitempty"`
 	// FromCopy says that it was given with a takeover.
 	FromCopy bool `json:"from_copy,omitempty"`
+	// Before gives up this entry and all after it.
+	Before FatalEntry `json:"before,omitzero"`
 }
 
 // Stands is false of a verdict that says nothing: the one before has lapsed.
-func (v Verdict) Stands() bool { return len(v.Lost) > 0 || v.Empty || v.Backup != "" }
+func (v Verdict) Stands() bool {
+	return len(v.Lost) > 0 || v.Empty || v.Backup != "" || v.Before.Index > 0
+}

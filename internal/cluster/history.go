@@ -7,6 +7,25 @@ import "time"
 // for different entries. A restore uses snapshots and log of one history only.
 type History int
 
+// FirstSalvaged is the number of an epoch's first salvaged history. Such a history holds lost writes
+// that an agent has uploaded from quarantined data. No cluster has ever continued it.
+const FirstSalvaged History = 1001
+
+// SalvagePrefix is where salvaged histories are stored. Listings of the backups and of the log do not
+// cover it, so no release restores or prunes one by itself.
+const SalvagePrefix = "abandoned/"
+
+// Salvaged reports whether the history was uploaded from quarantined data.
+func (h History) Salvaged() bool { return h >= FirstSalvaged }
+
+// Prefix begins the keys of the history's snapshots and segments.
+func (h History) Prefix() string {
+	if h.Salvaged() {
+		return SalvagePrefix
+	}
+	return ""
+}
+
 // chainsPerHistory divides the chain numbers among the histories. A segment's key therefore
 // tells its history, and a later history sorts after an earlier one.
 const chainsPerHistory = 1_000_000
@@ -33,4 +52,6 @@ type Fork struct {
 	Reason string    `json:"reason"`
 	// Entries are in this history and in no earlier one.
 	Entries Fingerprint `json:"entries,omitzero"`
+	// Shared is the last index of a salvaged history that the cluster is known to have kept.
+	Shared uint64 `json:"shared_index,omitempty"`
 }

@@ -25,6 +25,46 @@ type Loss struct {
 	Uncertain      bool      `json:"uncertain,omitempty"`
 	At             time.Time `json:"at"`
 	AcknowledgedBy string    `json:"acknowledged_by,omitempty"`
+	AcknowledgedAt time.Time `json:"acknowledged_at,omitzero"`
+	Salvage        Salvage   `json:"salvage,omitzero"`
+}
+
+// Salvage says what has become of the upload of a loss. It is zero without a store, and from earlier releases.
+type Salvage struct {
+	// History holds the writes, and At is that history as --at takes it. Both are zero during the upload.
+	History History `json:"history,omitempty"`
+	At      string  `json:"at,omitempty"`
+	// Logged says that the history has a log of the writes, and not only the state after them.
+	Logged bool `json:"logged,omitempty"`
+	// Failed is why the data cannot be uploaded.
+	Failed string `json:"failed,omitempty"`
+	// Since orders the versions of this value.
+	Since time.Time `json:"since"`
+}
+
+// Salvaged returns the Salvage for a finished upload.
+func Salvaged(e Epoch, h History, logged bool) Salvage {
+	return Salvage{History: h, At: fmt.Sprint(historyPrefix, e, "/", h), Logged: logged}
+}
+
+// WithNextStep describes the loss, and how an operator gets at the writes.
+func (l Loss) WithNextStep() string {
+	switch s := l.Salvage; {
+	case s.Logged:
+		return fmt.Sprintf("%s; they are stored as %s, and `quorate data log --to %[2]s` lists them", l, s.At)
+	case s.At != "":
+		return fmt.Sprintf("%s; they are stored as %s, and `quorate data diff --from %[2]s` shows what differs", l, s.At)
+	case s.Failed != "":
+		return fmt.Sprintf("%s; they cannot be uploaded: %s", l, s.Failed)
+	case !s.Since.IsZero():
+		return l.String() + "; its agent is uploading them"
+	}
+	return l.String()
+}
+
+// Updates reports that l tells more about the same loss than old does.
+func (l Loss) Updates(old Loss) bool {
+	return l.AcknowledgedBy != "" && old.AcknowledgedBy == "" || l.Salvage.Since.After(old.Salvage.Since)
 }
 
 const historyPrefix = "history="
@@ -66,11 +106,16 @@ const keptAcknowledged = 32
 // back, so every order of merging gives the same open losses.
 func MergeLosses(lists ...[]Loss) (all []Loss) {
 	for _, l := range slices.Concat(lists...) {
-		switch i := slices.IndexFunc(all, l.Same); {
-		case i < 0:
+		i := slices.IndexFunc(all, l.Same)
+		if i < 0 {
 			all = append(all, l)
-		case all[i].AcknowledgedBy == "":
-			all[i].AcknowledgedBy = l.AcknowledgedBy
+			continue
+		}
+		if all[i].AcknowledgedBy == "" {
+			all[i].AcknowledgedBy, all[i].AcknowledgedAt = l.AcknowledgedBy, l.AcknowledgedAt
+		}
+		if l.Salvage.Since.After(all[i].Salvage.Since) {
+			all[i].Salvage = l.Salvage
 		}
 	}
 	slices.SortFunc(all, func(a, b Loss) int {

@@ -128,6 +128,8 @@ type Report struct {
 	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Losses are all that this agent has heard of, acknowledged or not.
 	Losses []Loss `json:"losses,omitempty"`
+	// Fatal is an entry that crashes this node's etcd, or its restore.
+	Fatal FatalEntry `json:"fatal_entry,omitzero"`
 
 	Backup *Backup     `json:"backup,omitempty"` // the newest good backup it knows
 	Copy   *CopyReport `json:"copy,omitempty"`   // nil: it has no second store
@@ -142,6 +144,8 @@ type Report struct {
 	Diverged string `json:"diverged,omitempty"`
 	// Unpruned is set by the leader's agent: why the stored log keeps growing, and the remedy.
 	Unpruned string `json:"unpruned,omitempty"`
+	// LogSince is set by the leader's agent: when the oldest segment in the store was written.
+	LogSince time.Time `json:"log_since,omitzero"`
 	// Damaged says that this node has found what is stored damaged, and has not heard
 	// of a newer backup that was restored since.
 	Damaged bool `json:"damaged,omitempty"`

@@ -64,6 +64,10 @@ type Status struct {
 	// Losses are quarantined data directories with writes that the current epoch lacks, until an
 	// operator acknowledges them.
 	Losses []cluster.Loss `json:"losses,omitempty"`
+	// Fatal is an entry on which the members keep crashing, while there is no quorum.
+	Fatal cluster.FatalEntry `json:"fatal_entry,omitzero"`
+	// LogSince is how far back the stored log reaches. Zero: not known.
+	LogSince time.Time `json:"log_since,omitzero"`
 	// StoreUnfit is why no epoch begins automatically on this store.
 	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Conversion is nil unless a node has --tls-convert.
@@ -247,6 +251,8 @@ type RecoverRequest struct {
 	By     string   `json:"by,omitempty"`
 	// OverrideVeto ends the epoch even if its members answer through the store.
 	OverrideVeto bool `json:"override_veto,omitempty"`
+	// BeforeEntry is the index of an entry on which etcd crashes. The cluster continues from before it.
+	BeforeEntry uint64 `json:"before_entry,omitempty"`
 }
 
 // HoldRequest is the leader's agent asking another to hold back what clients

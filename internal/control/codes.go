@@ -7,6 +7,7 @@ type Code string
 const (
 	// Without quorum.
 	CodeNotBootstrapped Code = "not_bootstrapped" // no cluster exists yet
+	CodeFatalEntry      Code = "fatal_entry"      // etcd crashes on one Raft entry
 	CodeNoLeader        Code = "no_leader"        // no agent reports a leader
 	CodeQuorumLost      Code = "quorum_lost"      // fewer than a majority of the voters are healthy
 

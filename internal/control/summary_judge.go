@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // judge sets the state, and its reason. Without a proof of a quorum it goes by
@@ -12,9 +14,12 @@ import (
 func (s *Status) judge(led bool) {
 	if code, why := lost(*s, led); code != "" {
 		s.State, s.Code, s.Reason = NoQuorum, code, s.unsure(why)
+		if s.Fatal.Index > 0 {
+			s.Code, s.Reason = CodeFatalEntry, fmt.Sprintf("%s; to continue from just before it, run `%s`", s.Fatal, s.Fatal.Remedy)
+		}
 		return
 	}
-	s.State = Healthy
+	s.State, s.Fatal = Healthy, cluster.FatalEntry{}
 	for _, l := range s.Losses {
 		s.Degrade(CodeWritesLost, DescribeLoss(l))
 	}

@@ -53,7 +53,7 @@ func clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // noteBackups adds what the reports say about backups that have stopped, grow or lost writes.
 func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
-	s.Unpruned = leader.Unpruned
+	s.Unpruned, s.LogSince, s.Fatal = leader.Unpruned, leader.LogSince, cluster.FirstFatal(reports)
 	s.BackupsUnread = s.Backup == nil && len(reports) > 0 && !slices.ContainsFunc(reports, func(r cluster.Report) bool { return !r.BackupsUnread })
 	if leader.Diverged != "" {
 		s.Diverged = "the cluster's history has diverged from the stored one: " + leader.Diverged + "; new writes are not backed up until the next full snapshot"
@@ -77,6 +77,9 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 		}
 	}
 	s.Losses = cluster.OpenLosses(s.Losses)
+	slices.SortStableFunc(s.Losses, func(a, b cluster.Loss) int { // of each epoch, the longest first
+		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(b.LastRevision, a.LastRevision))
+	})
 	if s.Log != nil && s.Backup != nil && s.Log.Epoch == s.Backup.Epoch && s.Log.History() < s.Backup.History {
 		s.Log = nil // it is the abandoned history's
 	}
@@ -84,5 +87,5 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 
 // DescribeLoss is a loss with the next step.
 func DescribeLoss(l cluster.Loss) string {
-	return l.String() + "; salvage what you need, then run `quorate acknowledge`"
+	return l.WithNextStep() + "; salvage what you need, then run `quorate acknowledge`"
 }

@@ -124,6 +124,9 @@ func BlamesData(lastError string) bool {
 	return dataFault.MatchString(lastError) && !environmentFault.MatchString(lastError)
 }
 
+// BlamesMachine reports whether etcd's output names a lack of resources or permissions.
+func BlamesMachine(output string) bool { return environmentFault.MatchString(output) }
+
 // Signature changes whenever one of etcd's data files does.
 func Signature(etcdDir string) string {
 	var s strings.Builder

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
@@ -28,14 +29,17 @@ import (
 // The log is written anew under a member ID that was never used. etcd exits when it
 // applies, or has applied, the removal of its own ID, and --force-new-cluster cannot
 // add a removed ID: under its old one, a removed member's log could never be replayed.
-func ForceCommit(dst, etcdDir string) error {
-	if err := forceCommit(dst, etcdDir); err != nil {
+func ForceCommit(dst, etcdDir string) error { return ForceCommitUpTo(dst, etcdDir, 0) }
+
+// ForceCommitUpTo is ForceCommit without the entries after end. An end of 0 keeps them all.
+func ForceCommitUpTo(dst, etcdDir string, end uint64) error {
+	if err := forceCommit(dst, etcdDir, end); err != nil {
 		return fmt.Errorf("committing the whole log of %s: %w", etcdDir, err)
 	}
 	return nil
 }
 
-func forceCommit(dst, etcdDir string) error {
+func forceCommit(dst, etcdDir string, end uint64) error {
 	if err := os.MkdirAll(datadir.ToMemberDir(dst), 0o700); err != nil {
 		return err
 	}
@@ -45,19 +49,19 @@ func forceCommit(dst, etcdDir string) error {
 	all.Go(func() error {
 		return CopyDir(filepath.Dir(datadir.ToBackendFileName(dst)), filepath.Dir(datadir.ToBackendFileName(etcdDir)))
 	})
-	all.Go(func() (err error) { copied, err = commitLog(datadir.ToWALDir(dst), etcdDir); return err })
+	all.Go(func() (err error) { copied, err = commitLog(datadir.ToWALDir(dst), etcdDir, end); return err })
 	all.Go(func() (err error) { whole, err = (&walReader{dir: datadir.ToWALDir(etcdDir)}).read(); return err })
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	if last := whole.last(); copied != last { // etcd's reader takes a cut in any file for the end
+	if last := whole.last(); copied != last && (end == 0 || copied.Index != end) { // etcd's reader takes a cut in any file for the end
 		return fmt.Errorf("the log ends at entry %d, but could be copied only up to entry %d", last.Index, copied.Index)
 	}
 	return nil
 }
 
 // commitLog writes the new log into dst, and returns its last entry.
-func commitLog(dst, etcdDir string) (last entryID, _ error) {
+func commitLog(dst, etcdDir string, end uint64) (last entryID, _ error) {
 	from, err := lastSnapshot(datadir.ToWALDir(etcdDir))
 	if err != nil {
 		return last, err
@@ -66,17 +70,24 @@ func commitLog(dst, etcdDir string) (last entryID, _ error) {
 	if err != nil {
 		return last, err
 	}
+	applied, _, unread := Position(etcdDir)
+	if end > 0 {
+		if past := max(applied, from.GetIndex()); past > end {
+			return last, fmt.Errorf("it cannot end at entry %d, because entry %d has been applied", end, past)
+		}
+		entries = slices.DeleteFunc(entries, func(e *raftpb.Entry) bool { return e.GetIndex() > end })
+	}
 	last = entryID{from.GetTerm(), from.GetIndex()}
 	if n := len(entries); n > 0 {
 		last = entryID{entries[n-1].GetTerm(), entries[n-1].GetIndex()}
 	}
-	if last.Index > state.GetCommit() {
+	if last.Index > state.GetCommit() || end > 0 {
 		state = committed(state, last)
 	}
 	if metadata, err = strangerOf(metadata); err != nil {
 		return last, err
 	}
-	if applied, _, err := Position(etcdDir); err == nil { // otherwise etcd judges the database
+	if unread == nil { // otherwise etcd judges the database
 		emptyAppliedWrites(entries, applied)
 	}
 	return last, writeLog(dst, metadata, from, state, entries)

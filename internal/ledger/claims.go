@@ -64,7 +64,7 @@ func (l *Ledger) AnnounceLoss(ctx context.Context, losses ...cluster.Loss) error
 		last, err := l.NewestClaim(ctx, loss.MissingIn, 1)
 		isNews := func(loss cluster.Loss) bool {
 			i := slices.IndexFunc(last.Losses, loss.Same)
-			return i < 0 || loss.AcknowledgedBy != "" && last.Losses[i].AcknowledgedBy == ""
+			return i < 0 || loss.Updates(last.Losses[i])
 		}
 		switch {
 		case err != nil && !errors.Is(err, ErrNone):

@@ -38,6 +38,8 @@ func decide(o Observation) Decision {
 		return damaged(o)
 	case o.Process.Running:
 		return serve(o)
+	case o.Process.Fatal.Index > 0 && o.endsAtFatal():
+		return recovery(o)
 	case o.Now.Before(o.Process.NotBefore):
 		return wait("etcd_backoff", "until ", o.Process.NotBefore.UTC().Format(time.TimeOnly))
 	case o.Disk.State == cluster.DiskElsewhere:
@@ -99,7 +101,7 @@ func succeed(o Observation) Decision {
 	case o.Process.Running:
 		return do(VerbFence, "epoch_superseded", detail, StopEtcd{})
 	case seeds && o.Staged != c.Epoch:
-		return do(VerbRecover, "restore_from_disk", detail, SeedFromSurvivor{Charter: c})
+		return restoreOwnLog(o, detail)
 	case seeds:
 		return do(VerbRecover, "restore_from_disk", detail,
 			SetDataAside{Label: aside(o.Disk.Epoch())}, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
@@ -161,7 +163,7 @@ func resume(o Observation) Decision {
 	// A member that the others have removed while a quorum lived ends at once, and
 	// its log may yet be the newest that is left. One that never had an entry has
 	// been stopped to make room.
-	if d := recovery(o); d.Verb == VerbRecover && (o.Process.Crashes >= crashLoop || o.Disk.Index == 0) {
+	if d := recovery(o); d.Verb == VerbRecover && (o.Process.Crashes >= crashLoop || o.Disk.Index == 0) || d.Code == codeSurvivorFatal {
 		return d
 	}
 	if wouldRecover(o) && astray(o) { // an operator has given up these disks, which must not form a quorum

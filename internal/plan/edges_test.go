@@ -21,6 +21,7 @@ func wrongEdges() (wrong []string) {
 			wrong = append(wrong, what)
 		}
 	}
+	wrongFatalEdges(expect)
 	o, own := leftover(), diskOf("a", 1, 5, 100)
 	unread, bare := own, cluster.Disk{State: cluster.DiskData}
 	unread.State = cluster.DiskUnread

@@ -49,7 +49,7 @@ type lastMember struct {
 	disk    diskState
 	holder  *cluster.Report // the node that responds with its log; nil: none
 	lostBy  witness
-	givenUp bool // an operator has declared it lost
+	givenUp bool // an operator has declared it lost, or given up an entry that it cannot get past
 	// responds says that its machine has reported on its disk, whatever that holds.
 	responds bool
 	// vetoes says that its agent answers claims. Those of 0.0.1 and 0.0.2 do not.
@@ -95,7 +95,7 @@ func buildTable(o Observation) lastMembers {
 	for i := range t {
 		m := &t[i]
 		m.holder = holderOf(o, *m, answers)
-		m.givenUp = slices.Contains(o.Ledger.Verdict.Value().Lost, m.Label())
+		m.givenUp = slices.Contains(o.Ledger.Verdict.Value().Lost, m.Label()) || m.holds() && o.endsAtFatal()
 		m.vetoes = slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label())
 		m.lostBy, m.responds = lossOf(o, *m, answers)
 		switch {

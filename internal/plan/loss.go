@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -10,6 +11,10 @@ import (
 type Inheritance struct {
 	// Whole says that nothing is missing, or that an operator dropped the rest with a rewind.
 	Whole bool
+	// Rewound says that it is the latter.
+	Rewound bool
+	// Fatal is the entry before which the cluster was continued, if any. It is no lost write.
+	Fatal cluster.FatalEntry
 	// Unknown says that the point where the two diverge is not recorded.
 	Unknown bool
 	// LacksBase says that even the data from which the disk's epoch was restored may be missing.
@@ -41,7 +46,7 @@ func Inherited(d cluster.Disk, current cluster.Epoch, charters []cluster.Charter
 		from, known := sourceEpoch(charters[i])
 		switch {
 		case seed.Rewinds() && from <= d.Epoch():
-			return Inheritance{Whole: true}
+			return Inheritance{Whole: true, Rewound: true}
 		case !known:
 			return Inheritance{Unknown: true}
 		case from < d.Epoch():
@@ -85,6 +90,9 @@ func sourceEpoch(c cluster.Charter) (e cluster.Epoch, known bool) {
 func inheritedFrom(s cluster.Seed, d cluster.Disk) Inheritance {
 	i := Inheritance{Term: s.Term, Index: s.Index, Revision: max(s.Revision, s.Log.Revision)}
 	termOfEntry := s.Kind == cluster.SeedSurvivor // a snapshot has only its member's term
+	if i.Fatal = s.Dropped(); i.Fatal.Index > 0 && !d.OffHistory && d.State == cluster.DiskData {
+		return i
+	}
 	if s.Log.Index >= s.Index && s.Log.Number > 0 {
 		i.Term, i.Index, termOfEntry = s.Log.Term, s.Log.Index, true
 	}
@@ -98,4 +106,24 @@ func inheritedFrom(s cluster.Seed, d cluster.Disk) Inheritance {
 	superseded := termOfEntry && d.Term < i.Term && d.Commit <= i.Index
 	i.Whole = superseded || !i.Lacks(d.Term, d.Index)
 	return i
+}
+
+// SalvageKept is how long a salvaged history is kept after its loss has been acknowledged.
+const SalvageKept = 7 * 24 * time.Hour
+
+// SpentSalvage returns the losses whose salvaged history this node may delete now. Members share
+// histories, so every loss of that epoch must have been acknowledged for long enough.
+func SpentSalvage(o Observation, losses []cluster.Loss) (spent []cluster.Loss) {
+	if lock := o.Ledger.Lock; !o.IsKeeper() || lock.Unknown() || lock.Value().Held(o.Now) || o.Stored.Epoch != o.epoch() {
+		return nil // without a backup of its own, the epoch may have to be restored from such a history again
+	}
+	for _, l := range losses {
+		needed := slices.ContainsFunc(losses, func(other cluster.Loss) bool {
+			return other.Epoch == l.Epoch && (other.AcknowledgedAt.IsZero() || o.Now.Sub(other.AcknowledgedAt) < SalvageKept)
+		})
+		if l.Salvage.History.Salvaged() && !needed {
+			spent = append(spent, l)
+		}
+	}
+	return spent
 }

@@ -145,6 +145,8 @@ type Process struct {
 	CAGap string `json:"ca_gap,omitempty"`
 	// Conversion is nil without --tls-convert.
 	Conversion *cluster.Conversion `json:"tls_conversion,omitempty"`
+	// Fatal is an entry that crashes this node's etcd, or the restore that this node is to make.
+	Fatal cluster.FatalEntry `json:"fatal_entry,omitzero"`
 	// Twin is the peer URL in our data, if that is not ours and an etcd of our cluster answers there.
 	Twin string `json:"twin,omitempty"`
 }
@@ -270,7 +272,7 @@ func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
-		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion}
+		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal}
 }
 
 // withAnswers returns o with answers worked out once, which a decision asks for dozens of times.

@@ -52,6 +52,8 @@ func recovery(o Observation) Decision {
 		return wait("quorum_may_return", missingNames(silent, survivors))
 	case len(silent) > 0:
 		return wait("member_may_be_newer", join2(silent))
+	case o.endsAtFatal() && len(survivors) > 0:
+		return surviveFatal(o)
 	case len(survivors) > 0:
 		return survive(o, survivors)
 	}
@@ -129,6 +131,9 @@ func survive(o Observation, survivors []cluster.Report) Decision {
 	}
 	if o.Process.Foreign {
 		return refuse("survivor_unmanaged_etcd")
+	}
+	if o.Process.Fatal.Index > 0 {
+		return refuseFatal(o)
 	}
 	seed, reason, d, ok := longerHistory(o)
 	if !ok {

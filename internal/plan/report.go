@@ -24,6 +24,9 @@ func Report(o Observation, d Decision) cluster.Report {
 	if r.Keeper = o.IsKeeper(); r.Keeper {
 		r.Invitations, r.Drains, r.Parting, r.Volumes = o.Invitations, Drains(o), Parting(o), o.Ledger.Checkpoint.Value().Volumes
 	}
+	if r.Fatal.Index > 0 {
+		r.Fatal.Remedy = fatalRemedy(o, r.Fatal)
+	}
 	r.ViewHash = ViewHash(o.View.Value())
 	self, _ := o.peer()
 	r.PeerID, r.Doomed, r.Uneasy = self.ID, o.Machines.Doomed, o.Machines.Uneasy

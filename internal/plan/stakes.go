@@ -37,6 +37,8 @@ type Stakes struct {
 	Deaf []string
 	// Wait is how much longer the claim must stay unanswered.
 	Wait time.Duration
+	// Dropped is the entry before which the cluster would continue, if any.
+	Dropped cluster.FatalEntry
 	// Then is what this node would decide if the word were given.
 	Then Decision
 	// Obstacle is why nothing would follow from the word; "": it would.
@@ -56,7 +58,7 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	v.Via, v.OverrideVeto = o.Self.Name, true // the command asks for a veto separately
 	o.Ledger.Verdict = cluster.Known(v)
 	o.Settings.FoundingWait = 0 // what comes after it
-	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Then: Decide(o)}
+	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Dropped: v.Before, Then: Decide(o)}
 	s.Obstacle = obstacle(o, s.Then)
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()
@@ -64,7 +66,7 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	voters, lost, _, _ := census(o)
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
 	for _, m := range o.lastMembers() {
-		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost(),
+		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost() && !(m.holds() && o.endsAtFatal()),
 			Answers: slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
 		if r := m.holder; m.holds() {
 			stake.Holds, stake.Term, stake.Index, stake.Revision = r.Disk.Damage == "", r.Disk.Term, r.Disk.Index, r.Etcd.Revision

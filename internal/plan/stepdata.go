@@ -68,6 +68,7 @@ func (o Observation) withData(step Step) Step {
 		return s
 	case SetDataAside:
 		s.At, s.Damage, s.Disk = o.Now, o.Disk.Damage, o.diskToCheck()
+		s.Fatal = o.Process.Fatal.Index > 0 || o.Ledger.Charter.Value().Seed.Dropped().Index > 0
 		return s
 	case WriteReadyMark:
 		s.At = o.Now

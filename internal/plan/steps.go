@@ -36,7 +36,8 @@ type (
 	// SeedFromSurvivor makes the staging directory out of our own data, WAL included.
 	SeedFromSurvivor struct {
 		Charter cluster.Charter
-		Etcd    EtcdChoice `json:"-"` // replays the WAL
+		Etcd    EtcdChoice `json:"-"`          // replays the WAL
+		Last    uint64     `json:",omitempty"` // the last entry to apply; 0: the whole log
 	}
 	// WriteStartedMark says in the ledger that our disk is about to vote.
 	WriteStartedMark struct {
@@ -81,6 +82,7 @@ type (
 		At     time.Time     `json:"-"`
 		Damage string        `json:"-"`
 		Disk   *cluster.Disk `json:"-"` // kept with the data, to find lost writes; nil: it can hold none
+		Fatal  bool          `json:"-"` // etcd has crashed on an entry of this data
 	}
 	// MarkClone records that the data is a copy of the member at that peer URL.
 	MarkClone struct{ Of string }

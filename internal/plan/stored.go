@@ -107,8 +107,6 @@ func MayOutrun(b cluster.Backup, d cluster.Disk) bool {
 // does one of which nobody can say whether it holds more: there an operator's
 // word lets the log win, or the backup that it names.
 func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, ok bool) {
-	log := cluster.Seed{Kind: cluster.SeedSurvivor, Survivor: o.Self.Name, Member: o.Disk.MemberID,
-		Term: o.Disk.Term, Index: o.Disk.Index, Revision: o.Etcd.Value().Revision, Bump: revisionBump}
 	b, holds := stored(o, o.Disk)
 	backup := backupSeed(o, b)
 	backup.Over = o.Self.Name
@@ -125,14 +123,24 @@ func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, o
 	case holds == storedOther && !told:
 		return cluster.Seed{}, "", refuse("survivor_or_backup", positions(o)), false
 	}
-	return log, "recover_from_survivor", Decision{}, true
+	return survivorSeed(o), "recover_from_survivor", Decision{}, true
+}
+
+// survivorSeed is the restore source for this node's log.
+func survivorSeed(o Observation) cluster.Seed {
+	return cluster.Seed{Kind: cluster.SeedSurvivor, Survivor: o.Self.Name, Member: o.Disk.MemberID,
+		Term: o.Disk.Term, Index: o.Disk.Index, Revision: o.Etcd.Value().Revision, Bump: revisionBump}
 }
 
 // backupSeed is the restore source for a backup and the log stored after it.
 func backupSeed(o Observation, b cluster.Backup) cluster.Seed {
 	term, index, _ := reach(b)
-	return cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Epoch: b.Epoch,
+	seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Epoch: b.Epoch,
 		Term: term, Index: index, Revision: b.Revision, Bump: revisionBump, Loss: o.Ledger.Loss}
+	if f, is := o.dropped(b.Epoch); is && f.Index <= index {
+		return seed.EndingBefore(f)
+	}
+	return seed
 }
 
 // positions says how far this disk's log and the store go: people read it in

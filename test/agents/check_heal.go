@@ -19,6 +19,7 @@ func (w *world) finish() {
 	w.awaitVoters()
 	w.awaitService()
 	w.checkWrites()
+	w.checkReach()
 }
 
 // patience is how long the operator waits before each command.
@@ -65,6 +66,27 @@ func (w *world) checkWrites() {
 				return
 			}
 			for _, m := range lost {
+				w.excuse(m.excuse)
+			}
+		})
+		return
+	}
+}
+
+// checkReach is rule 5. An upload may wait a minute for another member's.
+func (w *world) checkReach() {
+	for end := time.Now().Add(w.patience() + 90*time.Second); ; w.pass(5 * time.Second) {
+		unread := w.outOfReach()
+		i := slices.IndexFunc(unread, func(m missing) bool { return m.excuse == nil })
+		if i >= 0 && time.Now().Before(end) {
+			continue
+		}
+		w.with(func() {
+			if i >= 0 {
+				w.fail(writeOutOfReach, "%s is neither served nor readable, although %s holds it", unread[i].write, unread[i].heldBy)
+				return
+			}
+			for _, m := range unread {
 				w.excuse(m.excuse)
 			}
 		})

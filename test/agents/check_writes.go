@@ -2,10 +2,7 @@ package agents
 
 import (
 	"context"
-	"io/fs"
 	"iter"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -19,9 +16,10 @@ import (
 
 // reports are the losses that production's status has shown.
 type reports struct {
-	losses    []cluster.Loss
-	overtaken map[*life]bool         // a member has told the operator to save its data
-	partial   map[cluster.Epoch]bool // the restore that began the epoch has lost writes
+	losses                   []cluster.Loss
+	overtaken                map[*life]bool         // a member has told the operator to save its data
+	harmedAt, acknowledgedAt time.Time              // when a store last lost objects, and an operator last acknowledged losses
+	partial                  map[cluster.Epoch]bool // the restore that began the epoch has lost writes
 }
 
 // readStatus takes note of what each of production's agents says.
@@ -78,15 +76,25 @@ type missing struct {
 	heldBy string // if there is no excuse
 }
 
-// missingWrites is rule 2, for the member that serves in the end.
-func (w *world) missingWrites(final *server) (all []missing) {
+// unserved returns the acknowledged writes that a member lacks, and is not about to apply.
+func (w *world) unserved(final *server) (all []write) {
 	served := map[string]bool{}
 	for _, kv := range final.db.puts {
 		served[string(kv.Key)] = true
 	}
-	var holders map[string]string
 	for _, x := range w.writes {
-		if served[x.key] || w.reported(x) || x.life == final.life && x.revision > final.db.revision && !x.acked.Before(final.started) {
+		if coming := x.life == final.life && x.revision > final.db.revision && !x.acked.Before(final.started); !served[x.key] && !coming {
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+// missingWrites is rule 2, for the member that serves in the end.
+func (w *world) missingWrites(final *server) (all []missing) {
+	var holders map[string]string
+	for _, x := range w.unserved(final) {
+		if w.reported(x) {
 			continue
 		}
 		if l := w.undone(x); l != nil {
@@ -129,19 +137,13 @@ func (w *world) holders() map[string]string {
 	found := map[string]string{}
 	for _, m := range w.machines {
 		for _, dir := range append(slices.Clone(m.covered), m.volume) {
-			_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // its agent may be moving files
-				if strings.HasSuffix(path, ".wal") || filepath.Base(path) == "db" {
-					data, _ := os.ReadFile(path)
-					for _, key := range findKeys(data) {
-						if dir == m.volume {
-							found[key] = onADisk + m.label
-						} else if found[key] == "" {
-							found[key] = underAVolume
-						}
-					}
+			for _, key := range keysOnDisk(dir) {
+				if dir == m.volume {
+					found[key] = onADisk + m.label
+				} else if found[key] == "" {
+					found[key] = underAVolume
 				}
-				return nil
-			})
+			}
 		}
 	}
 	for _, b := range w.production.stores() {

@@ -2,7 +2,7 @@ package agents
 
 import "fmt"
 
-// rule is what a run can break. README.md states the four of the product.
+// rule is what a run can break. README.md states the five of the product.
 type rule int
 
 const (
@@ -11,11 +11,12 @@ const (
 	writeLost
 	quorumStopped
 	staysDown
+	writeOutOfReach
 	sceneBroken // a scene has gone differently than it says
 )
 
 func (r rule) String() string {
-	return [...]string{"the rig is broken", "rule 1, two clusters", "rule 2, a write is lost", "rule 3, a quorum is stopped", "rule 4, the cluster stays down", "the scene fails"}[r]
+	return [...]string{"the rig is broken", "rule 1, two clusters", "rule 2, a write is lost", "rule 3, a quorum is stopped", "rule 4, the cluster stays down", "rule 5, a write is out of reach", "the scene fails"}[r]
 }
 
 // failure is the first broken rule of a run.
@@ -64,6 +65,7 @@ func stated(name, page, quote string) *limit {
 
 const (
 	neverTwo   = "start/never-two-clusters.md"
+	lostWrites = "backup/lost-writes.md"
 	diskFaults = "operate/disk-faults.md"
 )
 
@@ -95,7 +97,9 @@ var (
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
-	lostWithDisks = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
-	blindRevert   = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
-	discarded     = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
+	lostWithDisks  = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
+	blindRevert    = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
+	notQuarantined = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
+	uploadedOnce   = stated("the store loses writes that an operator has given up", lostWrites, "If the store loses the history while the loss is unacknowledged")
+	discarded      = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
 )

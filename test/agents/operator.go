@@ -158,9 +158,9 @@ func (m *machine) unheard() (r recovery) {
 	return r
 }
 
-func (w *world) rewind(m *machine, revision int64) error {
-	return w.command(m, fmt.Sprint("rewind --at ", revision), func(ctx context.Context, c *control.Client) error {
-		p, err := c.PreviewRewind(ctx, control.RewindQuery{At: fmt.Sprint(revision)})
+func (w *world) rewind(m *machine, at any) error {
+	return w.command(m, fmt.Sprint("rewind --at ", at), func(ctx context.Context, c *control.Client) error {
+		p, err := c.PreviewRewind(ctx, control.RewindQuery{At: fmt.Sprint(at)})
 		if err == nil {
 			_, err = c.Rewind(ctx, control.RewindRequest{Epoch: p.Epoch, Seed: p.Seed, By: "operator"})
 		}
@@ -201,6 +201,7 @@ func (w *world) roll(m *machine) error {
 }
 
 func (w *world) acknowledge(m *machine) error {
+	w.with(func() { w.acknowledgedAt = time.Now() })
 	w.readStatus()
 	return w.command(m, "acknowledge", func(ctx context.Context, c *control.Client) error {
 		_, err := c.Acknowledge(ctx, control.AcknowledgeRequest{By: "operator"})

@@ -66,6 +66,7 @@ type Backups struct {
 	copying   lagging
 	proofs    proofs
 	pruned    pruned
+	reach     logReach
 	histories histories
 
 	mu        sync.Mutex // guards what follows
@@ -111,7 +112,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchHistory, bs.readFirstTips, bs.watchProofs)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs)
 }
 
 // SetRetention says which backups to keep.
@@ -160,7 +161,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	}
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
 	if r.Keeper {
-		r.Unpruned = bs.unpruned()
+		r.Unpruned, r.LogSince = bs.unpruned(), bs.reach.get()
 	}
 }
 

@@ -136,7 +136,14 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 	if err != nil {
 		return err
 	}
+	pruned := false
+	defer func() {
+		if pruned && st == bs.Store {
+			bs.reach.stale.Store(true)
+		}
+	}()
 	say := func(c chain.Chain, gone int) {
+		pruned = true
 		bs.Log.Info("deleted old log segments", "epoch", c.Epoch, "chain", c.Number, "segments", gone)
 	}
 	var problems []error

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/salvage"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
@@ -28,6 +29,20 @@ type note struct {
 	Charters []cluster.Charter `json:"charters,omitempty"`
 	// Loss is set once it is in the journal.
 	Loss *cluster.Loss `json:"loss,omitempty"`
+	// Upload is set by a release that uploads lost writes. Data that an earlier one has quarantined is
+	// uploaded only while its loss is open.
+	Upload bool `json:"upload,omitempty"`
+	// Diverged is nil until the data has been compared with the stored log.
+	Diverged *bool `json:"diverged,omitempty"`
+}
+
+// inherited returns how much of the data an epoch has kept.
+func (n note) inherited(e cluster.Epoch) plan.Inheritance {
+	kept := plan.Inherited(n.Disk, e, n.Charters)
+	if n.Diverged != nil && *n.Diverged && !kept.Rewound {
+		return plan.Inheritance{Unknown: true, LacksBase: kept.LacksBase}
+	}
+	return kept
 }
 
 // BeforeQuarantine records what is known about the data, which its files alone do not tell.
@@ -36,7 +51,7 @@ func (ls *Losses) BeforeQuarantine(d *cluster.Disk) error {
 	if d == nil {
 		return nil
 	}
-	return node.WriteJSON(filepath.Join(ls.Etcd.DataDir, noteFile), note{Disk: *d})
+	return node.WriteJSON(filepath.Join(ls.Etcd.DataDir, noteFile), note{Disk: *d, Upload: true})
 }
 
 func scopeOf(o plan.Observation) scope {
@@ -66,6 +81,7 @@ func (ls *Losses) Run(ctx context.Context) {
 		ls.checked = scopeOf(o)
 		ls.mu.Unlock()
 		ls.Wake()
+		node.Signal(ls.upload)
 	}
 }
 
@@ -86,18 +102,38 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	if err := ls.readCharters(ctx, &n, current); err != nil {
 		return err
 	}
-	if loss, lost := measure(dir, plan.Inherited(n.Disk, current.Epoch, n.Charters)); lost {
+	compares := n.Upload && n.Diverged == nil && n.Disk.Epoch() < current.Epoch && ls.Vault.Store != nil
+	if compares {
+		if err := ls.compare(ctx, dir, &n); err != nil {
+			return err
+		}
+	}
+	if loss, lost := measure(dir, n.inherited(current.Epoch)); lost {
 		loss.Node, loss.Path, loss.Epoch, loss.MissingIn, loss.At = ls.Name, dir, n.Disk.Epoch(), current.Epoch, time.Now().UTC()
+		if ls.Vault.Store != nil {
+			loss.Salvage.Since = loss.At
+		}
 		if err := ls.report(ctx, loss); err != nil {
 			return err
 		}
 		ls.Log.Error("quarantined data holds writes that the current epoch lacks; salvage what you need, then run `quorate acknowledge`",
 			"path", dir, "epoch", loss.Epoch, "first_revision", loss.FirstRevision, "last_revision", loss.LastRevision, "uncertain", loss.Uncertain)
 		n.Loss = &loss
-	} else if len(n.Charters) == known {
+	} else if len(n.Charters) == known && !compares {
 		return nil
 	}
 	return node.WriteJSON(path, n)
+}
+
+// compare sets n.Diverged.
+func (ls *Losses) compare(ctx context.Context, dir string, n *note) error {
+	st, err := ls.archive()
+	if err != nil {
+		return err
+	}
+	diverged, err := salvage.Read(st, ls.dataIn(dir, *n, plan.Inheritance{})).Diverged(ctx)
+	n.Diverged = &diverged
+	return err
 }
 
 // Add reports a loss that another component has found, unless it is known.

@@ -1,5 +1,6 @@
 // Package losses makes sure that no lost write goes unreported. It compares quarantined data with
-// what the current epoch was restored from, and keeps each loss until an operator acknowledges it.
+// what the current epoch was restored from, uploads the lost writes, and keeps each loss until an
+// operator acknowledges it.
 // Agents pass losses on in their reports and through the ledger, so a loss outlives the machine that found it.
 package losses
 
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
@@ -21,13 +23,17 @@ type Parts struct {
 	Store *ledger.Ledger // nil: there is no store
 	// Journal is durable when it returns nil.
 	Journal func(context.Context, cluster.Loss) error
+	// Vault is where lost writes are uploaded, and LastRun returns the etcd version that ran on a data directory.
+	Vault   node.Vault
+	LastRun func(dir string) cluster.Version
 }
 
 // Losses are those that this node has found or heard of. It is safe for concurrent use.
 type Losses struct {
 	*node.Node
 	Parts
-	kick chan struct{}
+	kick   chan struct{}
+	upload chan struct{} // signalled after each check
 
 	mu      sync.Mutex // guards what follows
 	all     []cluster.Loss
@@ -59,7 +65,7 @@ func New(n *node.Node, p Parts) *Losses {
 	if err := node.ReadJSON(n.Path(stateFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of lost writes", "error", err)
 	}
-	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), all: s.Losses, owner: s.Owner}
+	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), upload: make(chan struct{}, 1), all: s.Losses, owner: s.Owner}
 	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories and abandoned histories with writes that the cluster lacks, until `quorate acknowledge`.",
 		func() float64 { return float64(len(cluster.OpenLosses(ls.All()))) })
 	return ls
@@ -110,7 +116,7 @@ func (ls *Losses) Acknowledge(ctx context.Context, by string) ([]cluster.Loss, e
 	open := cluster.OpenLosses(ls.All())
 	byEpoch := map[cluster.Epoch][]cluster.Loss{} // one entry each, because the store may be far away
 	for i := range open {
-		if open[i].AcknowledgedBy = by; ls.Store != nil {
+		if open[i].AcknowledgedBy, open[i].AcknowledgedAt = by, time.Now().UTC(); ls.Store != nil {
 			byEpoch[open[i].MissingIn] = append(byEpoch[open[i].MissingIn], open[i])
 		}
 	}
@@ -127,7 +133,7 @@ func (ls *Losses) merge(more []cluster.Loss) error {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	merged := cluster.MergeLosses(ls.all, more)
-	if !slices.EqualFunc(merged, ls.all, func(a, b cluster.Loss) bool { return a.Same(b) && a.AcknowledgedBy == b.AcknowledgedBy }) {
+	if !slices.EqualFunc(merged, ls.all, func(a, b cluster.Loss) bool { return a.Same(b) && !a.Updates(b) }) {
 		ls.all, ls.unsaved = merged, !ls.ReadOnly
 		ls.Spread()
 		ls.Wake()

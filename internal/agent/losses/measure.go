@@ -15,7 +15,9 @@ func measure(dir string, kept plan.Inheritance) (loss cluster.Loss, lost bool) {
 	if kept.Whole {
 		return loss, false
 	}
-	marks, walErr := raftlog.Outline(datadir.ToWALDir(dir))
+	wal, walErr := raftlog.ReadStopped(datadir.ToWALDir(dir))
+	wal.Ignore(kept.Fatal)
+	marks := wal.Marks
 	applied, revision, dbErr := etcd.Position(dir)
 	loss, lost = revisions(marks, applied, revision, kept)
 	unread := walErr != nil || len(marks) == 0 || dbErr != nil && lost

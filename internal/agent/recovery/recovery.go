@@ -43,6 +43,7 @@ type Recovery struct {
 	fetching  chan struct{} // held by a search that fills unpacked and spooled
 	preparing node.Turn     // held while a rewind's restore is prepared
 	seedFails seedFailures  // of the loop alone
+	crashes   crashes
 }
 
 // StateFiles are the JSON files that a Recovery keeps in the data directory.
@@ -53,7 +54,8 @@ func New(n *node.Node, p Parts) *Recovery {
 	if p.Builder == nil {
 		p.Builder = inChildren{}
 	}
-	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile))}
+	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile)),
+		crashes: crashes{kick: make(chan struct{}, 1)}}
 }
 
 func (rc *Recovery) archive() (*archive.Archive, error) {
@@ -72,8 +74,9 @@ func (rc *Recovery) SeedFails(e cluster.Epoch) int { return rc.seedFails.of(e) }
 // seedFailures counts the restores of a charter's seed that failed in a row: a
 // founder that is started again after each must still come to say SeedFailed.
 type seedFailures struct {
-	Epoch cluster.Epoch `json:"epoch"`
-	Fails int           `json:"fails"`
+	Epoch cluster.Epoch      `json:"epoch"`
+	Fails int                `json:"fails"`
+	Fatal cluster.FatalEntry `json:"fatal_entry,omitzero"` // their cause, if it is one entry
 }
 
 func (s seedFailures) of(e cluster.Epoch) int {
@@ -120,11 +123,25 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 	case ctx.Err() != nil: // what was broken off says nothing about the seed
 		return context.Cause(ctx)
 	case archive.IsDamage(err), errors.Is(err, replay.ErrOtherMinor): // retrying here will not help
-		rc.noteSeed(seedFailures{c.Epoch, rc.seedFails.of(c.Epoch) + 1})
+		rc.noteFailedSeed(ctx, c, err)
 	case err == nil:
-		rc.noteSeed(seedFailures{c.Epoch, 0})
+		rc.noteSeed(seedFailures{Epoch: c.Epoch})
 	}
 	return err
+}
+
+// noteFailedSeed counts a failed restore, and looks for the entry on which it has crashed.
+func (rc *Recovery) noteFailedSeed(ctx context.Context, c cluster.Charter, cause error) {
+	s := seedFailures{Epoch: c.Epoch, Fails: rc.seedFails.of(c.Epoch) + 1}
+	if s.Fails > 1 {
+		s.Fatal = rc.seedFails.Fatal
+	}
+	if errors.Is(cause, replay.ErrUnreplayable) && s.Fatal.Index == 0 {
+		var err error
+		s.Fatal, err = rc.fatalInStore(ctx, c.Seed)
+		rc.WarnOnce("could not check whether one entry makes the restore crash", err)
+	}
+	rc.noteSeed(s)
 }
 
 // buildSeed restores a seed into the target and returns the etcd version to run on it.
@@ -201,9 +218,14 @@ func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivo
 	}
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
-	return rc.stage(c, func(t backup.Target) (cluster.Version, error) {
+	err = rc.stage(c, func(t backup.Target) (cluster.Version, error) {
 		return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
-			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir,
+			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Last: s.Last,
 			Scratch: filepath.Join(rc.Beside(), scratchPrefix+fmt.Sprint(c.Epoch)), Target: t})
 	})
+	if errors.Is(err, backup.ErrCrashed) && s.Last == 0 {
+		f, failed := rc.fatalInData(ctx, rc.Etcd.DataDir, c.Epoch-1, wrote.Command())
+		rc.noteFatal(c.Seed.Member, f, failed)
+	}
+	return err
 }

@@ -81,7 +81,7 @@ func TestSeedFailuresOutliveTheAgent(t *testing.T) {
 	}
 	first := agent()
 	for n := range 3 {
-		first.noteSeed(seedFailures{2, first.seedFails.of(2) + 1})
+		first.noteSeed(seedFailures{Epoch: 2, Fails: first.seedFails.of(2) + 1})
 		if got := agent().seedFails.of(2); got != n+1 {
 			t.Fatalf("after %d failures the next agent counts %d", n+1, got)
 		}
@@ -89,7 +89,7 @@ func TestSeedFailuresOutliveTheAgent(t *testing.T) {
 	if got := agent().seedFails.of(3); got != 0 {
 		t.Errorf("of another epoch: %d", got)
 	}
-	first.noteSeed(seedFailures{2, 0})
+	first.noteSeed(seedFailures{Epoch: 2})
 	if got := agent().seedFails.of(2); got != 0 {
 		t.Errorf("after a success: %d", got)
 	}

@@ -62,8 +62,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	if err = errors.Join(err, durable.MkdirAll(rc.Beside(), 0o700)); err != nil {
 		return r, c, err
 	}
-	const url = "http://localhost:2380"
-	into := backup.Target{DataDir: filepath.Join(rc.Beside(), partialPrefix+"trial"), Name: "trial", PeerURL: url, InitialCluster: "trial=" + url, Token: "trial", Scratch: true}
+	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
 	defer os.RemoveAll(into.DataDir)
 	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) (err error) {
 		r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)

@@ -117,6 +117,9 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose another target, "+
 			"or add --allow-lockout and then give every agent the login that was valid at the target", p.LockedOut)
 	}
+	if note := r.Unconfirmed(); note != "" {
+		p.Warnings = append(p.Warnings, note)
+	}
 	p.Epoch = o.Disk.Epoch()
 	p.Target = control.KeySpace{Epoch: b.Epoch, History: b.History, Revision: then.Revision, Keys: then.Keys, At: r.Plan.Reaches()}
 	p.Seed = cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Rewind: cluster.Rewind{Revision: then.Revision}}

@@ -76,11 +76,13 @@ func (sv *Supervisor) twinAt(ctx context.Context, peerURL string, id cluster.Clu
 	return peerURL
 }
 
-// Quarantine moves the data out of etcd's directory. Exits that its damage caused no longer count.
+// Quarantine moves the data out of etcd's directory. Exits that its damage or a fatal entry caused no longer count.
 func (sv *Supervisor) Quarantine(s plan.SetDataAside) error {
 	to, err := etcd.SetAside(sv.DataDir, sv.Etcd.DataDir, s.Label, s.At)
 	if err == nil && s.Damage != "" {
 		sv.Log.Warn("quarantined the damaged data; delete it when you no longer need it", "path", to, "damage", s.Damage)
+	}
+	if err == nil && (s.Damage != "" || s.Fatal) {
 		sv.launch.crashes, sv.launch.blamed, sv.launch.notBefore = 0, 0, time.Time{}
 	}
 	return err

@@ -35,6 +35,8 @@ type Header struct {
 	// and revision of one moment, so the true ones may be greater.
 	FirstRevision int64 `json:"first_revision"`
 	LastRevision  int64 `json:"last_revision"`
+	// Ceiling is an upper bound of the revision after one of the entries. It may be missing.
+	Ceiling Bound `json:"ceiling,omitzero"`
 	// From and To are when the writer saw the first and the last entry
 	// committed, by its clock.
 	From time.Time `json:"from"`
@@ -51,9 +53,18 @@ type Header struct {
 	// Digest is raftlog.Digest of the entries. Segments written by 628f637 have none.
 	Digest string `json:"digest,omitempty"`
 
+	// Committed is set in a salvaged history. Entries after that index may never have been committed.
+	Committed uint64 `json:"committed_index,omitempty"`
+
 	Check *HashKV `json:"check,omitempty"`
 	By    string  `json:"by"`           // the node that wrote it
 	Etcd  string  `json:"etcd_version"` // of its member: who replays it must be of that minor
+}
+
+// Bound is a limit of the revision after the entry with that index.
+type Bound struct {
+	Index    uint64 `json:"index"`
+	Revision int64  `json:"revision"`
 }
 
 // HashKV is what the live member said of its keys at a revision that lies in

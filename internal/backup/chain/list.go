@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,11 +27,11 @@ type Objects interface {
 // Prefix is where all segments are.
 const Prefix = "log/"
 
-var ours = regexp.MustCompile(`^log/(\d{10,})/(\d{6,})/(\d{10,})\.seg$`)
+var ours = regexp.MustCompile(`^(?:` + cluster.SalvagePrefix + `)?log/(\d{10,})/(\d{6,})/(\d{10,})\.seg$`)
 
 // Key is where a segment is stored.
 func Key(epoch cluster.Epoch, chain int, number uint64) string {
-	return fmt.Sprintf("%s%010d/%06d/%010d.seg", Prefix, epoch, chain, number)
+	return fmt.Sprintf("%s%010d/%06d/%010d.seg", cluster.HistoryOf(chain).Prefix()+Prefix, epoch, chain, number)
 }
 
 // IsKey reports that a key is a segment's.
@@ -114,6 +115,18 @@ func (c Chain) MissingBefore(number uint64) (uint64, bool) {
 // reads no segment.
 func List(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
 	objects, err := listSegments(ctx, st, epoch)
+	if err != nil {
+		return nil, fmt.Errorf("listing the log: %w", err)
+	}
+	return sorted(objects), nil
+}
+
+// ListWith is List if the history is one of the cluster's own, and otherwise lists only that salvaged history.
+func ListWith(ctx context.Context, st Objects, epoch cluster.Epoch, h cluster.History) ([]Chain, error) {
+	if !h.Salvaged() {
+		return List(ctx, st, epoch)
+	}
+	objects, err := st.List(ctx, path.Dir(Key(epoch, h.FirstChain(), 1))+"/")
 	if err != nil {
 		return nil, fmt.Errorf("listing the log: %w", err)
 	}

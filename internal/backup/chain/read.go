@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
@@ -272,4 +274,20 @@ func (r Reader) insist(ctx context.Context, epoch cluster.Epoch, chain int, numb
 		}
 	}
 	return got
+}
+
+// Entries is Walk for the entries from one index on.
+func (r Reader) Entries(ctx context.Context, previous cluster.LogEnd, last, from uint64) iter.Seq2[*raftpb.Entry, error] {
+	return func(yield func(*raftpb.Entry, error) bool) {
+		for s, err := range r.Walk(ctx, previous, last) {
+			if err != nil {
+				yield(nil, err)
+			}
+			for _, e := range s.Entries {
+				if e.GetIndex() >= from && !yield(e, nil) {
+					return
+				}
+			}
+		}
+	}
 }

@@ -53,8 +53,7 @@ type Applier struct {
 	apply  apply.UberApplier
 	lg     *zap.Logger
 	index  uint64
-	// unchecked is what the etcd that wrote the log did not check. Only a Follower sets it.
-	unchecked unchecked
+	opts   apply.ApplierOptions
 }
 
 // Open opens a member's database that nobody else uses, without making its
@@ -126,10 +125,24 @@ func (a *Applier) open(db string, newKeys func(*Applier) keys) error {
 	if err != nil {
 		return err
 	}
-	a.apply = apply.NewUberApplier(apply.ApplierOptions{Logger: a.lg, KV: a.kv, AlarmStore: alarms, AuthStore: a.auth, Lessor: a.lessor,
+	a.opts = apply.ApplierOptions{Logger: a.lg, KV: a.kv, AlarmStore: alarms, AuthStore: a.auth, Lessor: a.lessor,
 		Cluster: members, RaftStatus: alone{a}, SnapshotServer: alone{a}, ConsistentIndex: a.ci, TxnModeWriteWithSharedBuffer: true,
-		Backend: a.be, QuotaBackendBytesCfg: -1, WarningApplyDuration: time.Hour})
+		Backend: a.be, QuotaBackendBytesCfg: -1, WarningApplyDuration: time.Hour}
+	a.apply = apply.NewUberApplier(a.opts)
 	return nil
+}
+
+func (a *Applier) alarmed(kind pb.AlarmType) bool {
+	return kind != pb.AlarmType_NONE && len(a.opts.AlarmStore.Get(kind)) > 0
+}
+
+// interpreter returns one that works on this database.
+func (a *Applier) interpreter() *interpreter {
+	opts := a.opts
+	opts.AlarmStore = new(v3alarm.AlarmStore) // which stays empty
+	in := &interpreter{a: a, unalarmed: apply.NewUberApplier(opts)}
+	in.lastAlarm = in.worstAlarm()
+	return in
 }
 
 // Index is the last entry applied.
@@ -141,6 +154,11 @@ func (a *Applier) Revision() int64 { return a.kv.Rev() }
 // Apply applies the entry after the last one; one that is applied already is
 // passed over. After an error nothing more can be done but Close.
 func (a *Applier) Apply(e *raftpb.Entry) error {
+	return a.applyEntry(e, func(r *pb.InternalRaftRequest) { _ = applyWith(a.apply, r) })
+}
+
+// applyEntry is Apply, with do to carry out the entry's request.
+func (a *Applier) applyEntry(e *raftpb.Entry, do func(*pb.InternalRaftRequest)) error {
 	switch {
 	case e.GetIndex() <= a.index:
 		return nil
@@ -153,8 +171,7 @@ func (a *Applier) Apply(e *raftpb.Entry) error {
 		a.ci.SetConsistentIndex(e.GetIndex(), e.GetTerm())
 		if r != nil {
 			err = guarded(func() error {
-				a.unchecked.permit(a, r)
-				a.apply.Apply(request(r), membership.ApplyBoth)
+				do(r)
 				return nil
 			})
 		}
@@ -191,8 +208,11 @@ func (l alone) AppliedIndex() uint64   { return l.a.index }
 func (alone) Term() uint64             { return 1 }
 func (alone) ForceSnapshot()           {}
 
-// request says that nobody waits for the result: what a transaction only reads
-// is not looked up.
-func request(r *pb.InternalRaftRequest) *apply.InternalRaftRequestWrapper {
-	return &apply.InternalRaftRequestWrapper{InternalRaftRequest: r, SkipRangeExecution: r.Txn != nil}
+// applyWith returns etcd's refusal of a request, or nil. Nobody waits for the result, so what a
+// transaction only reads is not looked up.
+func applyWith(u apply.UberApplier, r *pb.InternalRaftRequest) error {
+	if result := u.Apply(&apply.InternalRaftRequestWrapper{InternalRaftRequest: r, SkipRangeExecution: r.Txn != nil}, membership.ApplyBoth); result != nil {
+		return result.Err
+	}
+	return nil
 }

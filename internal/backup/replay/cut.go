@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,8 +39,11 @@ func LineOf(b cluster.Backup) Line { return Line{b.Epoch, b.History} }
 func lineOfChain(c chain.Chain) Line { return Line{c.Epoch, c.History()} }
 
 // Before reports whether l is an earlier history than m.
-func (l Line) Before(m Line) bool {
-	return l.Epoch < m.Epoch || l.Epoch == m.Epoch && l.History < m.History
+func (l Line) Before(m Line) bool { return l.Compare(m) < 0 }
+
+// Compare orders histories, the earliest first.
+func (l Line) Compare(m Line) int {
+	return cmp.Or(cmp.Compare(l.Epoch, m.Epoch), cmp.Compare(l.History, m.History))
 }
 
 // String returns the line as --at takes it.
@@ -56,6 +60,9 @@ func parseInLine(s string) (c Cut, err error) {
 	var in Line
 	if _, err := fmt.Sscanf(line, "history=%d/%d", &in.Epoch, &in.History); err != nil || in.String() != line || in.Epoch == 0 || in.History < 0 || c.Epoch > 0 || c.In.Epoch > 0 {
 		return Cut{}, fmt.Errorf("%q: want history=EPOCH/N, such as history=1/0, optionally followed by @REVISION, @TIME or @index=N", s)
+	}
+	if in.History.Salvaged() && !c.Time.IsZero() {
+		return Cut{}, fmt.Errorf("%q: that history comes from a disk, which records no times; use @REVISION or @index=N", s)
 	}
 	c.In = in
 	return c, nil

@@ -28,7 +28,7 @@ func Fixed(ctx context.Context, src Source, b cluster.Backup, end cluster.LogEnd
 	if end == (cluster.LogEnd{}) {
 		return p, nil
 	}
-	chains, err := chain.List(ctx, src.Log.Objects, end.Epoch)
+	chains, err := chain.ListWith(ctx, src.Log.Objects, end.Epoch, end.History())
 	if err != nil {
 		return Plan{}, err
 	}

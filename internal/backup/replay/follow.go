@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -17,7 +18,8 @@ import (
 )
 
 // Follower applies a log to a keytable.Table, to read a history and not to restore it. It uses
-// the built-in etcd's apply code for every version's log, in this process. It is for one goroutine.
+// the built-in etcd's apply code for every version's log, in this process. A state may be shown only
+// once Checked has reached it; see Confirm. A Follower is for one goroutine.
 type Follower struct {
 	*keytable.Table
 	// Plan is the one that Reach was last given.
@@ -27,10 +29,13 @@ type Follower struct {
 	base    cluster.Backup
 	say     Progress
 	applier *Applier
+	as      *interpreter
+	checks
 
 	resume  cluster.LogEnd // the end of the segment before the one that was read last
-	segment chain.Header   // of the last applied entry
+	segment chain.Segment  // of the last applied entry
 	entry   *raftpb.Entry  // the last applied one
+	failed  error          // of the last entry; none can follow it
 	changed time.Time      // the end of the segment that made the current revision
 }
 
@@ -43,6 +48,8 @@ type Origin struct {
 	// EndedLease is the lease whose end deleted the keys, or 0. The log does not tell an
 	// expiry from a revocation.
 	EndedLease int64
+	// Unconfirmed says that the write may never have been acknowledged. The caller sets it from its Plan.
+	Unconfirmed bool
 }
 
 // Load reads a plan's snapshot, with temporary files in dir. For stored, see keytable.Load.
@@ -90,8 +97,11 @@ func (f *Follower) openRest(ctx context.Context, p Plan, dir string) error {
 	if err := errors.Join(p.timely(rest), p.spliced(ctx, f.src.Log, rest)); err != nil {
 		return err
 	}
-	f.applier, err = openWith(rest, func(a *Applier) keys { return f.Store(a.lessor, a.be) })
-	return err
+	if f.applier, err = openWith(rest, func(a *Applier) keys { return f.Store(a.lessor, a.be) }); err != nil {
+		return err
+	}
+	f.as, f.checks = f.applier.interpreter(), checks{checked: f.Revision()}
+	return nil
 }
 
 // Close releases the temporary files.
@@ -175,14 +185,14 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 }
 
 func (f *Follower) apply(s chain.Segment, stop Cut, made func() error) error {
-	f.resume, f.segment, f.applier.unchecked = s.Claimed(), s.Header, uncheckedBy(s.Etcd)
+	f.resume, f.segment, f.as.dialect = s.Claimed(), s, dialectOf(s.Etcd)
 	for _, f.entry = range s.Entries {
-		before := f.Revision()
-		if err := f.applier.Apply(f.entry); err != nil {
-			return unreplayable(err)
+		if f.entry.GetIndex() <= f.Index() {
+			continue
 		}
-		if err := f.Err(); err != nil {
-			return err
+		before := f.Revision()
+		if f.failed = f.applyEntry(); f.failed != nil {
+			return f.failed
 		}
 		if f.Revision() > before {
 			if f.changed = s.To; made != nil {
@@ -195,9 +205,21 @@ func (f *Follower) apply(s chain.Segment, stop Cut, made func() error) error {
 			return nil
 		}
 	}
-	if f.Revision() < s.LastRevision {
-		return fmt.Errorf("%w: the cluster had revision %d at index %d, but the built-in etcd reaches only %d with this log of etcd %s; `quorate restore --etcd` replays it with that version",
-			ErrDiverged, s.LastRevision, s.Last, f.Revision(), s.Etcd)
-	}
 	return nil
+}
+
+// applyEntry applies f.entry, and compares the result with what its segment records.
+func (f *Follower) applyEntry() error {
+	err := f.applier.applyEntry(f.entry, func(r *pb.InternalRaftRequest) {
+		if f.as.apply(r) && f.unsure == 0 {
+			f.unsure = f.entry.GetIndex()
+		}
+	})
+	if err != nil {
+		return unreplayable(err)
+	}
+	if err := f.Err(); err != nil {
+		return err
+	}
+	return f.compare(f.segment.Header, f.standing())
 }

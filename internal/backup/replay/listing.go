@@ -35,14 +35,7 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	src.Log = src.Log.Remembering() // each snapshot asks for the same headers
 	l.src, l.cut = src, cut
 	l.cut.In = Line{}
-	// The log first: the snapshots that its chains begin on are stored by now.
-	if l.chains, err = chain.List(ctx, src.Log.Objects, 0); err != nil {
-		return l, err
-	}
-	if l.all, l.Problems, err = snapshots(ctx, src); err != nil {
-		return l, err
-	}
-	if l.orphans, err = orphans(ctx, src); err != nil {
+	if err := l.read(ctx, cut.In); err != nil {
 		return l, err
 	}
 	l.chains = slices.DeleteFunc(l.chains, func(c chain.Chain) bool { return cut.excludes(lineOfChain(c)) })
@@ -69,6 +62,22 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	return l, err
 }
 
+// read lists the cluster's own histories, or else the salvaged one that is named.
+func (l *Listing) read(ctx context.Context, in Line) (err error) {
+	if !in.History.Salvaged() {
+		in = Line{}
+	}
+	// The log first: the snapshots that its chains begin on are stored by now.
+	if l.chains, err = chain.ListWith(ctx, l.src.Log.Objects, in.Epoch, in.History); err != nil {
+		return err
+	}
+	if l.all, l.Problems, err = snapshots(ctx, l.src, in); err != nil || in.History.Salvaged() {
+		return err
+	}
+	l.orphans, err = orphans(ctx, l.src)
+	return err
+}
+
 // ListOne is List for the snapshot with that key. It reads no other manifest, so that one
 // which always fails to read does not stand in an operator's way.
 func ListOne(ctx context.Context, src Source, key string, cut Cut) (l Listing, err error) {
@@ -80,7 +89,7 @@ func ListOne(ctx context.Context, src Source, key string, cut Cut) (l Listing, e
 		return l, err
 	}
 	l = Listing{src: src, cut: cut, Snapshots: []cluster.Backup{b}}
-	if l.chains, err = chain.List(ctx, src.Log.Objects, b.Epoch); err == nil {
+	if l.chains, err = chain.ListWith(ctx, src.Log.Objects, b.Epoch, b.History); err == nil && !b.History.Salvaged() {
 		l.orphans, err = orphans(ctx, src)
 	}
 	return l, err
@@ -109,6 +118,15 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 		p.past = p.past || other.Epoch > b.Epoch
 		p.Abandoned = p.Abandoned || other.Epoch == b.Epoch && other.History > b.History
 	}
+	if b.History.Salvaged() && len(l.chains) > 0 {
+		c := l.chains[0]
+		last, _, err := l.src.Log.Header(ctx, c.Epoch, c.Number, c.Last())
+		if err != nil && !chain.IsBad(err) {
+			return Plan{}, err
+		}
+		p.committed = max(b.Index, last.Committed)
+	}
+	p.Abandoned = p.Abandoned || b.History.Salvaged()
 	for _, r := range rejected {
 		p.rejected = append(p.rejected, rejection{r.Plan.Base, r.Plan.End(), r.Err})
 	}

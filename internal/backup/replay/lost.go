@@ -19,8 +19,12 @@ import (
 
 // snapshots are those of the cluster, newest first, and what is there of others
 // that cannot be used.
-func snapshots(ctx context.Context, src Source) (all []cluster.Backup, problems []backup.Problem, err error) {
-	all, problems, err = backup.List(ctx, src.Store)
+func snapshots(ctx context.Context, src Source, in Line) (all []cluster.Backup, problems []backup.Problem, err error) {
+	if in.History.Salvaged() {
+		all, problems, err = backup.ListSalvaged(ctx, src.Store, in.Epoch)
+	} else {
+		all, problems, err = backup.List(ctx, src.Store)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -28,23 +28,35 @@ type Plan struct {
 	// Passed are newer backups than the snapshot that cannot be used.
 	Passed []Passed `json:"passed_over,omitempty"`
 
-	// Abandoned says that a later history of the same epoch has replaced the plan's.
+	// Abandoned says that the plan's history is salvaged, or that a later one of its epoch has replaced it.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Quiet is the revision that the replay must reach to show that no key changed between the
 	// end of the log and the requested time. It is 0 if there is no doubt either way.
 	Quiet int64 `json:"quiet_revision,omitempty"`
 
-	open   bool           // nothing is stored of the time after the plan's end
-	past   bool           // a later epoch has begun
-	hole   string         // a moment's, of which nothing is stored
-	next   string         // names the first snapshot after the cut, for errors
-	latest uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
-	newer  string         // Broken, of a newer chain than the plan's
-	stored []chain.Stored // the segments
+	committed uint64         // of a salvaged history: the last entry that is known to be committed
+	open      bool           // nothing is stored of the time after the plan's end
+	past      bool           // a later epoch has begun
+	hole      string         // a moment's, of which nothing is stored
+	next      string         // names the first snapshot after the cut, for errors
+	latest    uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
+	newer     string         // Broken, of a newer chain than the plan's
+	stored    []chain.Stored // the segments
 
 	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
 	problems []backup.Problem // Passed is computed from these and rejected
 	rejected []rejection
+}
+
+// IsUnconfirmed reports whether an entry of the plan may never have been committed, and so never acknowledged.
+func (p Plan) IsUnconfirmed(index uint64) bool { return p.committed > 0 && index > p.committed }
+
+// Unconfirmed warns of a result that includes such entries, or returns "".
+func (r Result) Unconfirmed() string {
+	if !r.Plan.IsUnconfirmed(r.Index) {
+		return ""
+	}
+	return fmt.Sprintf("this state includes writes that may never have been acknowledged; %s@index=%d is the state before them", LineOf(r.Plan.Base), r.Plan.committed)
 }
 
 // rejection is what a plan keeps of a Rejected one.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -27,11 +28,17 @@ func (w *warnings) ofPlan(p replay.Plan) {
 	if p.Abandoned {
 		w.once("WARNING: %s", AbandonedNote(p.Base))
 	}
+	if note := (replay.Result{Plan: p, Index: cmp.Or(p.Cut.Index, p.End())}).Unconfirmed(); note != "" && p.Cut.Revision == 0 {
+		w.once("WARNING: %s", note)
+	}
 	for _, b := range p.Passed {
 		w.once("WARNING: skipping a newer backup: %s: %s", b.Key, b.Why)
 	}
 }
 
 func AbandonedNote(b cluster.Backup) string {
+	if b.History.Salvaged() {
+		return fmt.Sprintf("this state is from history %d of epoch %d, which holds lost writes from quarantined data", b.History, b.Epoch)
+	}
 	return fmt.Sprintf("this state is from history %d of epoch %d, which the cluster abandoned after a disk revert", b.History, b.Epoch)
 }

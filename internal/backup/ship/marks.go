@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/backup/chain"
 )
 
 // maxMarks bounds how finely time is remembered: at ten polls a second, some
@@ -24,9 +26,12 @@ type mark struct {
 type marks struct {
 	mu   sync.Mutex
 	list []mark
-	safe uint64    // up to here all is stored, or changes nothing
-	last mark      // as the last poll had it
-	shut time.Time // since when the member lives and tells us nothing, nor does anybody ship; zero: it does
+	safe uint64 // up to here all is stored, or changes nothing
+	last mark   // as the last poll had it
+	// polled is the index of the poll just before; 0 if that failed, because etcd may have restarted.
+	polled uint64
+	most   chain.Bound // the newest upper bound of a revision
+	shut   time.Time   // since when the member lives and tells us nothing, nor does anybody ship; zero: it does
 }
 
 // blind says so: whatever has been committed since is not stored, as far as we know.
@@ -51,7 +56,10 @@ func (m *marks) note(index uint64, revision int64, now time.Time) {
 	if !m.last.At.IsZero() {
 		late = now.Sub(m.last.At)
 	}
-	m.last = mark{Index: index, At: now, Revision: revision}
+	if m.polled > 0 && m.polled <= index { // this revision was read after that index
+		m.most = chain.Bound{Index: m.polled, Revision: revision}
+	}
+	m.last, m.polled = mark{Index: index, At: now, Revision: revision}, index
 	if n := len(m.list); n > 0 && index <= m.list[n-1].Index {
 		m.list[n-1].Revision = max(m.list[n-1].Revision, reached)
 		return
@@ -119,7 +127,7 @@ func (m *marks) safeIndex() uint64 {
 func (m *marks) forget() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.list, m.safe, m.last = nil, 0, mark{}
+	m.list, m.safe, m.last, m.polled, m.most = nil, 0, mark{}, 0, chain.Bound{}
 }
 
 // unshipped is the age of the oldest entry that is not safe; 0 when all are.
@@ -159,4 +167,21 @@ func (m *marks) revisionAt(index uint64) (revision int64) {
 		}
 	}
 	return revision
+}
+
+// missed records a poll that etcd did not answer.
+func (m *marks) missed() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.polled = 0
+}
+
+// ceilingWithin returns an upper bound of the revision at one of these entries, or the zero Bound.
+func (m *marks) ceilingWithin(first, last uint64) chain.Bound {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.most.Index < first {
+		return chain.Bound{}
+	}
+	return chain.Bound{Index: min(m.most.Index, last), Revision: m.most.Revision}
 }

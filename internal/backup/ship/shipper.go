@@ -223,6 +223,7 @@ func (s *Shipper) poll(ctx context.Context) {
 	}
 	if err != nil || s.etcd.Denied {
 		s.etcd = cluster.EtcdState{}
+		s.marks.missed()
 	} else {
 		if s.etcd.ClusterID != s.member.ClusterID {
 			s.marks.forget()

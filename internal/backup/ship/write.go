@@ -65,7 +65,7 @@ func (s *Shipper) encode() error {
 	first, last := entries[0].GetIndex(), entries[len(entries)-1].GetIndex()
 	h := chain.Header{Cluster: s.parts.Cluster, ClusterID: s.member.ClusterID, Epoch: s.epoch, Chain: s.end.Chain, Number: s.end.Number + 1,
 		FirstRevision: s.end.Revision, LastRevision: max(s.end.Revision, s.marks.revisionAt(last)),
-		From: s.dated(first), To: s.dated(last),
+		Ceiling: s.marks.ceilingWithin(first, last), From: s.dated(first), To: s.dated(last),
 		Previous: s.end.SHA256, Check: s.checkFor(last), By: s.parts.Node, Etcd: s.member.Version}
 	if h.Number == 1 {
 		h.Base = s.base

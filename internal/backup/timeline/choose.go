@@ -57,6 +57,17 @@ func (r *Reader) warn(text string) {
 	}
 }
 
+// warnNoKey keeps a mistyped key or prefix from passing for one that has not changed.
+func (r *Reader) warnNoKey(in keytable.Range, when string) {
+	switch in {
+	case keytable.Range{}:
+	case keytable.Key(in.From):
+		r.warn(fmt.Sprintf("there is no key %q %s", in.From, when))
+	default:
+		r.warn(fmt.Sprintf("no key begins with %q %s", in.From, when))
+	}
+}
+
 // watcher is called for each snapshot that is tried. It returns what is to hear of the changes
 // in that snapshot and in the log after it.
 type watcher func() func(keytable.Change)
@@ -72,7 +83,7 @@ func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.
 			return err
 		}
 		f.OnChange = onChange
-		if err := reach(ctx, f, p); err != nil {
+		if err := r.reach(ctx, f, p); err != nil {
 			return errors.Join(err, f.Close())
 		}
 		return nil
@@ -89,21 +100,24 @@ func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.
 	if at.Cut == (replay.Cut{}) {
 		r.warnWithoutLog(ctx, p)
 	}
-	if p.Abandoned {
+	if p.Abandoned && !p.Base.History.Salvaged() {
 		r.warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert", f.Point().At()))
 	}
 	return f, nil
 }
 
-func reach(ctx context.Context, f *replay.Follower, p replay.Plan) error {
+func (r *Reader) reach(ctx context.Context, f *replay.Follower, p replay.Plan) error {
 	reached, err := f.Reach(ctx, p)
 	if err != nil {
 		return err
 	}
+	if note := reached.Unconfirmed(); note != "" {
+		r.warn(note)
+	}
 	return archive.Incomplete(reached)
 }
 
-// histories lists the stored histories from first to last.
+// histories lists the stored histories from first to last. A salvaged one is listed only as one of those two.
 func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []replay.Stretches, err error) {
 	snapshots, _, err := backup.List(ctx, r.source.Store)
 	if err != nil {
@@ -115,6 +129,12 @@ func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []
 			lines = append(lines, line)
 		}
 	}
+	for _, line := range slices.Compact([]replay.Line{first, last}) {
+		if line.History.Salvaged() && !last.Before(first) {
+			lines = append(lines, line)
+		}
+	}
+	slices.SortFunc(lines, replay.Line.Compare)
 	for _, line := range lines {
 		stored, err := replay.StretchesOf(ctx, r.source, line)
 		if err != nil {
@@ -123,14 +143,6 @@ func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []
 		all = append(all, stored)
 	}
 	return all, nil
-}
-
-// readableUpTo adds to a segment's fault how far the log could be read.
-func readableUpTo(err error, f *replay.Follower) error {
-	if !chain.IsBad(err) {
-		return err
-	}
-	return fmt.Errorf("%w; to read up to the damage, use --to %s", err, f.At())
 }
 
 // explain words a restore's error for the flag that named the target.

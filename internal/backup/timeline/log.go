@@ -1,12 +1,14 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
@@ -19,8 +21,9 @@ var ErrOrder = errors.New("the start is after the end")
 type Listener interface {
 	// Change is called for each put and delete in the range, and Revision after the last one of
 	// each revision. deleted counts all keys that the revision deletes, outside the range too.
+	// Neither may show anything: show is called once the revision is checked.
 	Change(keytable.Change)
-	Revision(at cluster.Point, origin replay.Origin, deleted int) error
+	Revision(at cluster.Point, origin replay.Origin, deleted int) (show func() error)
 	Gap(Gap) error
 }
 
@@ -40,8 +43,8 @@ type Span struct {
 }
 
 // Log tells l of each change in a range after from, up to and including to. With a nil from it
-// begins with the oldest stored log, and reports each Gap. With a from, a missing part of the log
-// is an error.
+// begins with the oldest stored log, and reports each Gap; in a salvaged history it begins with the
+// lost writes. With a from, a missing part of the log is an error.
 func (r *Reader) Log(ctx context.Context, in keytable.Range, from *Target, to Target, l Listener) (span Span, err error) {
 	err = backup.Sparing(ctx, r.Dir, func(ctx context.Context) (err error) {
 		span, err = r.log(ctx, in, from, to, l)
@@ -57,11 +60,21 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 	}
 	first, last, stop := replay.Line{}, replay.LineOf(end.Base), stopOf(end)
 	if from != nil {
+		switch early, err := r.isBeforeLog(ctx, *from, last); {
+		case err != nil:
+			return Span{}, err
+		case early:
+			from = nil
+		}
+	}
+	if from != nil {
 		start, err := r.choose(ctx, *from)
 		if err != nil {
 			return Span{}, err
 		}
 		first = replay.LineOf(start.Base)
+	} else if last.History.Salvaged() {
+		first = last
 	}
 	histories, err := r.histories(ctx, first, last) // before any keys take memory
 	if err != nil {
@@ -89,7 +102,9 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 			return w.Span, err
 		}
 	}
-	err = w.finish(end)
+	if err = w.finish(end); err == nil && !w.matched {
+		r.warnNoKey(in, "in that part of the log")
+	}
 	return w.Span, err
 }
 
@@ -112,6 +127,35 @@ type walk struct {
 	reached  uint64           // the last index that was read in the history of Span.To
 	toAt     string           // Span.To, as --at takes it
 	broken   string           // the damage at Span.To, until the next gap reports it
+	held     []heldRevision   // not checked yet
+	matched  bool             // the range has had a key
+}
+
+type heldRevision struct {
+	revision int64
+	show     func() error
+}
+
+// release shows the held revisions that the follower has checked.
+func (w *walk) release() error {
+	for ; len(w.held) > 0 && w.held[0].revision <= w.follower.Checked(); w.held = w.held[1:] {
+		if err := w.held[0].show(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirm shows all held revisions, or fails. The follower cannot be used after it.
+func (w *walk) confirm(ctx context.Context) error {
+	for range w.follower.Sizes(w.in) {
+		w.matched = true
+		break
+	}
+	if err := w.follower.Confirm(ctx); err != nil {
+		return err
+	}
+	return w.release()
 }
 
 func (w *walk) close() {
@@ -130,6 +174,10 @@ func (w *walk) started() bool { return w.To != cluster.Point{} }
 // through reads a history that has ended. Its newest snapshot and its damage show what the log lacks.
 func (w *walk) through(ctx context.Context, h replay.Stretches) error {
 	err := w.along(ctx, h, replay.Cut{})
+	if errors.Is(err, replay.ErrUnreplayable) && !w.strict && len(w.held) == 0 { // a later epoch continues from before that entry
+		w.close()
+		h.Broken, err = "etcd cannot apply the next entry", nil
+	}
 	if err == nil && (w.started() || h.Broken != "") {
 		err = w.jump(pointOf(h.Newest))
 		w.broken = h.Broken
@@ -156,8 +204,10 @@ func (w *walk) along(ctx context.Context, h replay.Stretches, stop replay.Cut) e
 					return err
 				}
 			}
-			if w.reached = max(w.reached, f.Index()); f.Reached(stop) {
-				return nil
+			arrived := f.Reached(stop)
+			w.reached = max(w.reached, f.Index())
+			if err := w.confirm(ctx); err != nil || arrived {
+				return err
 			}
 		}
 		if found, err := w.loadNext(ctx, plans, stop); err != nil || !found {
@@ -192,10 +242,25 @@ func (w *walk) loadNext(ctx context.Context, plans []replay.Plan, stop replay.Cu
 			return false, f.Close()
 		default:
 			w.follower = f
-			return true, w.jump(f.Point())
+			return true, w.begin(ctx, p, stop)
 		}
 	}
 	return false, nil
+}
+
+// begin continues the history at the follower's snapshot. It passes over the part of a salvaged
+// history that the cluster has too.
+func (w *walk) begin(ctx context.Context, p replay.Plan, stop replay.Cut) error {
+	f := w.follower
+	if shared := p.Base.Fork.Shared; shared > 0 && !w.started() {
+		if stop.Index > 0 {
+			shared = min(shared, stop.Index)
+		}
+		if err := f.Follow(ctx, p, replay.Cut{Index: shared, Revision: stop.Revision}, nil); err != nil {
+			return err
+		}
+	}
+	return w.jump(f.Point())
 }
 
 // jump continues the history at a snapshot.
@@ -218,6 +283,8 @@ func (g Gap) String() string {
 	text := fmt.Sprintf("the log between revisions %d and %d is not stored", g.From.Revision, g.To.Revision)
 	if g.From.Epoch != g.To.Epoch {
 		text = fmt.Sprintf("epoch %d continues at revision %d", g.To.Epoch, g.To.Revision)
+	} else if g.To.History.Salvaged() && g.From.History != g.To.History {
+		text = fmt.Sprintf("the abandoned history %d continues at revision %d", g.To.History, g.To.Revision)
 	} else if g.From.History != g.To.History {
 		text = fmt.Sprintf("after a disk revert, history %d continues at revision %d", g.To.History, g.To.Revision)
 	}
@@ -239,24 +306,30 @@ func (w *walk) follow(ctx context.Context, p replay.Plan, stop replay.Cut) error
 			deleted++
 		}
 		if c.Revision > w.To.Revision && w.in.Contains(c.Key) {
-			listed = true
+			listed, w.matched = true, true
 			w.listener.Change(c)
 		}
 	}
-	err := f.Follow(ctx, p, stop, func() (err error) {
+	err := f.Follow(ctx, p, stop, func() error {
 		if f.Revision() > w.To.Revision {
 			w.To = f.Point()
 		}
 		if listed {
-			err = w.listener.Revision(f.Point(), f.Origin(), deleted)
+			origin := f.Origin()
+			origin.Unconfirmed = p.IsUnconfirmed(f.Index())
+			w.held = append(w.held, heldRevision{f.Revision(), w.listener.Revision(f.Point(), origin, deleted)})
 		}
 		deleted, listed = 0, false
-		return err
+		return w.release()
 	})
 	if f.Revision() == w.To.Revision {
 		w.toAt = f.At()
 	}
-	return readableUpTo(err, f)
+	if chain.IsBad(err) || errors.Is(err, replay.ErrUnreplayable) { // the log ends here, and what came before can be shown
+		err = fmt.Errorf("%w; to read up to the damage, use --to %s", err, f.At())
+		return cmp.Or(w.confirm(ctx), err)
+	}
+	return err
 }
 
 // finish checks that the log has led to the end, which a snapshot alone may hold.

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -95,13 +97,15 @@ type runs struct {
 
 func (r *runs) Change(keytable.Change) {}
 
-func (r *runs) Revision(at cluster.Point, _ replay.Origin, _ int) error {
-	if at.Revision != r.last+1 || r.first == 0 {
-		r.end()
-		r.first = at.Revision
+func (r *runs) Revision(at cluster.Point, _ replay.Origin, _ int) func() error {
+	return func() error {
+		if at.Revision != r.last+1 || r.first == 0 {
+			r.end()
+			r.first = at.Revision
+		}
+		r.last = at.Revision
+		return nil
 	}
-	r.last = at.Revision
-	return nil
 }
 
 func (r *runs) Gap(Gap) error {
@@ -133,7 +137,8 @@ func TestLog(t *testing.T) {
 		"backwards":                   {from: "40", to: "30", wantsError: "the start is after the end"},
 		"after the end":               {to: "70", want: "2-64", wantsError: "use --to history=1/0@index=73"},
 		"start after the end":         {from: "70", wantsError: "64"},
-		"before the first snapshot":   {from: moment(-5), wantsError: "the earliest is revision 1"},
+		"before the first snapshot":   {from: moment(-5), want: "2-64"},
+		"a time in the pruned part":   {damage: remove(1, 2), from: moment(5), want: "21-64"},
 		"pruned":                      {damage: remove(1, 2), want: "21-64"},
 		"start in the pruned part":    {damage: remove(1, 2), from: "5", wantsError: "20"},
 		"a gap":                       {damage: remove(2), want: "2-10 gap 21-64"},
@@ -176,6 +181,7 @@ func TestDiff(t *testing.T) {
 		from, to, want string
 	}{
 		{nil, "40", "50", "38 48"}, {nil, "50", "40", "48 38"}, {nil, "5", "", "3 62"}, {nil, "1", "2", " 0"}, {nil, "7", "7", ""},
+		{nil, "2020-01-01T00:00:00Z", "9", " 7"},
 		{remove(2), "5", "25", "3 23"}, {damageSnapshot(2), "40", "", "38 62"},
 	} {
 		got := ""
@@ -205,5 +211,47 @@ func TestAPointInAGap(t *testing.T) {
 	_, err := fixture(t, true, remove(2)).Get(t.Context(), keytable.Range{}, at(t, "at", "15"), nil)
 	if text := fmt.Sprint(err); !strings.Contains(text, "index=19") || !strings.Contains(text, "20") {
 		t.Error(err)
+	}
+}
+
+// misrecord makes the last segment record other revisions than its entries lead to.
+func misrecord(change func(*chain.Header)) harm {
+	return func(t *testing.T, dir string, _ []string) {
+		path := filepath.Join(dir, chain.Key(1, 1, 7))
+		codec, _ := chain.NewCodec(nil)
+		object, _ := os.ReadFile(path)
+		s, _, err := codec.Decode(t.Context(), object)
+		if err == nil {
+			change(&s.Header)
+			object, _, err = codec.Encode(s)
+		}
+		if err = errors.Join(err, os.WriteFile(path, object, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Revision 57 is the second of the last segment, and the reader must go on to its end.
+func TestNothingUncheckedIsShown(t *testing.T) {
+	for name, change := range map[string]func(*chain.Header){
+		"the cluster made more revisions": func(h *chain.Header) { h.LastRevision++ },
+		"the cluster made fewer":          func(h *chain.Header) { h.LastRevision, h.Ceiling = 63, chain.Bound{Index: h.Last, Revision: 63} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, all, point, shown, listed := fixture(t, true, misrecord(change)), keytable.Range{}, at(t, "at", "57"), 0, &runs{}
+			_, get := r.Get(t.Context(), all, point, func(*mvccpb.KeyValue) error { shown++; return nil })
+			_, diff := r.Diff(t.Context(), all, at(t, "from", "40"), point, func(keyfile.Pair) error { shown++; return nil })
+			_, usage := r.Usage(t.Context(), all, point, 1)
+			_, log := r.Log(t.Context(), all, new(at(t, "from", "34")), point, listed)
+			for i, err := range []error{get, diff, usage, log} {
+				if !errors.Is(err, replay.ErrDiverged) {
+					t.Errorf("command %d: %v", i, err)
+				}
+			}
+			if shown > 0 || listed.last != 46 {
+				t.Errorf("showed %d keys, and the log up to revision %d", shown, listed.last)
+			}
+		})
 	}
 }

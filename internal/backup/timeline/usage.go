@@ -69,6 +69,9 @@ func (r *Reader) Usage(ctx context.Context, in keytable.Range, at Target, depth 
 	if err != nil {
 		return Usage{}, err
 	}
+	if len(shares) == 0 {
+		r.warnNoKey(in, "at that point")
+	}
 	for s := range maps.Values(shares) {
 		u.Shares = append(u.Shares, *s)
 	}

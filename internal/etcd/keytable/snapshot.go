@@ -82,8 +82,10 @@ func (s *snapshot) unmap() error {
 
 func (s *snapshot) close() error { return errors.Join(s.unmap(), s.file.Close()) }
 
-// compacted is the revision of the last compaction, finished or not.
+// compacted is the revision of the last compaction, finished or not. Without one it is -1, as in
+// etcd, where that decides which revisions a transaction may read at.
 func (s *snapshot) compacted() (revision int64, err error) {
+	revision = -1
 	err = s.view(func(tx *bbolt.Tx, _ *bbolt.Bucket) error {
 		for _, name := range [][]byte{schema.ScheduledCompactKeyName, schema.FinishedCompactKeyName} {
 			if at := tx.Bucket(schema.Meta.Name()).Get(name); at != nil {

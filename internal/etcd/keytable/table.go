@@ -77,7 +77,7 @@ func (t *Table) Close() error { return errors.Join(t.snapshot.close(), t.spill.c
 func (t *Table) Revision() int64 { return t.revision }
 
 // Compacted is the revision of the last compaction, or 0.
-func (t *Table) Compacted() int64 { return t.compacted }
+func (t *Table) Compacted() int64 { return max(0, t.compacted) }
 
 // Err returns the first failure to read or write a value. etcd's apply code does not pass
 // such errors on, so check after each entry: the table is then wrong.

@@ -1,15 +1,13 @@
 package raftlog
 
 import (
-	"os"
-	"path/filepath"
+	"bytes"
+	"cmp"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
-	"go.etcd.io/etcd/server/v3/storage/wal"
-	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 // Effect is what an entry may change for clients.
@@ -26,8 +24,14 @@ const (
 // effects are by field of etcd's InternalRaftRequest.
 var effects = map[protowire.Number]Effect{4: MakesRevision, 5: MayRevise, 6: MayRevise, 9: MayRevise, 7: NoEffect, 10: NoEffect, 11: NoEffect}
 
-func effectOf(e *raftpb.Entry) Effect {
+// EffectOf returns what an entry may change.
+func EffectOf(e *raftpb.Entry) Effect {
 	if !Changes(e) {
+		return NoEffect
+	}
+	if path, is := v2Path(e.GetData()); is && bytes.HasPrefix(path, []byte("/1")) { // where the v2 store has its keys
+		return Writes
+	} else if is {
 		return NoEffect
 	}
 	for b := e.GetData(); len(b) > 0; {
@@ -43,45 +47,24 @@ func effectOf(e *raftpb.Entry) Effect {
 	return Writes
 }
 
-// Mark is an entry without its data.
-type Mark struct {
-	Term, Index uint64
-	Effect      Effect
+// v2Path returns the path of a request to the v2 store. Up to etcd 3.5, each starting member sends one.
+func v2Path(data []byte) (path []byte, is bool) {
+	skim.Fields(data, func(field protowire.Number, _ uint64, inner []byte) {
+		if is = is || field == 2; field == 3 { // its method and its path
+			path = inner
+		}
+	})
+	return path, is
 }
 
-// Outline returns the last unbroken run of entries in a stopped member's WAL, committed or not. It
-// ends at the first record that cannot be read.
-func Outline(dir string) (marks []Mark, err error) {
-	names, err := list(dir)
-	if err != nil {
-		return nil, err
-	}
-	var readers []fileutil.FileReader
-	for _, n := range names {
-		f, err := os.Open(filepath.Join(dir, n.file))
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		readers = append(readers, fileutil.NewFileReader(f))
-	}
-	decoder := wal.NewDecoder(readers...)
-	for rec := new(walpb.Record); decoder.Decode(rec) == nil; {
-		switch e := new(raftpb.Entry); {
-		case rec.GetType() == wal.CrcType:
-			decoder.UpdateCRC(rec.GetCrc())
-		case rec.GetType() == wal.EntryType && proto.Unmarshal(rec.GetData(), e) == nil:
-			marks = append(before(marks, e.GetIndex()), Mark{e.GetTerm(), e.GetIndex(), effectOf(e)})
-		}
-	}
-	return marks, nil
-}
+var requestNames = map[protowire.Number]string{4: "a put", 5: "a delete", 6: "a transaction", 7: "a compaction", 8: "a lease grant", 9: "a lease's end"}
 
-// before returns the marks that lead up to an entry with this index. A new leader overwrites
-// entries, and a snapshot leaves a gap.
-func before(marks []Mark, index uint64) []Mark {
-	if len(marks) == 0 || index < marks[0].Index || index > marks[len(marks)-1].Index+1 {
-		return marks[:0]
+// Describe names the kind of an entry's request, without its keys or values.
+func Describe(e *raftpb.Entry) string {
+	name := "a request"
+	skim.Fields(e.GetData(), func(field protowire.Number, _ uint64, _ []byte) { name = cmp.Or(requestNames[field], name) })
+	if e.GetType() != raftpb.EntryNormal {
+		return "a membership change"
 	}
-	return marks[:index-marks[0].Index]
+	return name
 }

@@ -1,0 +1,88 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"os"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+)
+
+// These functions store the one snapshot of a salvaged history. Like Take, they write the manifest last.
+
+// CopyAs stores a snapshot again, in the history that meta names. The object is copied as it is, so
+// no key is needed to open it. One that is damaged or gone is ErrDamaged.
+func CopyAs(ctx context.Context, st Store, original cluster.Backup, meta Meta) (cluster.Backup, error) {
+	meta.Now = original.At
+	state := cluster.EtcdState{Revision: original.Revision, Applied: original.Index, Term: original.Term, Version: original.Etcd, ClusterID: original.ClusterID}
+	b, err := describe(state, meta, sealerOf(st))
+	if err != nil {
+		return b, err
+	}
+	if (b.Encryption != "") != (original.Encryption != "") {
+		return b, fmt.Errorf("%w: %s is not encrypted as new backups are", ErrDamaged, original.Key)
+	}
+	b.Keys, b.Entries = original.Keys, original.Entries
+	b.Size, b.SHA256, b.StoredSize, b.StoredSHA = original.Size, original.SHA256, original.StoredSize, original.StoredSHA
+	r, err := st.NewReader(ctx, original.Object)
+	if errors.Is(err, store.ErrNotFound) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	if err != nil {
+		return b, err
+	}
+	defer r.Close()
+	passed := newTally()
+	if _, err := st.Upload(ctx, b.Object, &checked{io.TeeReader(r, &passed), &passed, &original}); err != nil {
+		return b, fmt.Errorf("copying %s: %w", original.Object, err)
+	}
+	return b, writeManifest(ctx, st, b)
+}
+
+// TakeStopped stores the database file of a stopped member. A bad file is ErrDamaged.
+func TakeStopped(ctx context.Context, st Store, db string, state cluster.EtcdState, meta Meta) (cluster.Backup, error) {
+	c, err := Inspect(db)
+	if err != nil {
+		return cluster.Backup{}, fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	state.Applied, state.Revision = c.Index, c.Revision
+	b, err := describe(state, meta, sealerOf(st))
+	if err != nil {
+		return b, err
+	}
+	b.Keys = c.Keys
+	open := func(context.Context) (io.ReadCloser, error) {
+		f, err := os.Open(db)
+		return &withChecksum{file: f, hash: sha256.New()}, err
+	}
+	if err := upload(ctx, open, st, &b); err != nil {
+		return b, err
+	}
+	return b, writeManifest(ctx, st, b)
+}
+
+// withChecksum reads a database as etcd streams it: followed by its SHA-256.
+type withChecksum struct {
+	file *os.File
+	hash hash.Hash
+	sum  io.Reader // nil until the file has ended
+}
+
+func (w *withChecksum) Read(p []byte) (int, error) {
+	if w.sum != nil {
+		return w.sum.Read(p)
+	}
+	n, err := w.file.Read(p)
+	if w.hash.Write(p[:n]); err == io.EOF {
+		w.sum, err = bytes.NewReader(w.hash.Sum(nil)), nil
+	}
+	return n, err
+}
+
+func (w *withChecksum) Close() error { return w.file.Close() }

@@ -1,0 +1,48 @@
+package timeline
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// A start such as "1h ago" asks for all that the store has of that hour. If the store begins
+// later, the reading begins there. A revision or an index is exact, and is never moved.
+
+// notBeforeSnapshots moves a time that is before every snapshot to the oldest one.
+func (r *Reader) notBeforeSnapshots(ctx context.Context, t Target) (Target, error) {
+	if t.Time.IsZero() {
+		return t, nil
+	}
+	all, _, err := backup.List(ctx, r.source.Store)
+	all = slices.DeleteFunc(all, func(b cluster.Backup) bool { return b.Epoch == 0 || t.In.Epoch > 0 && replay.LineOf(b) != t.In })
+	if err != nil || len(all) == 0 || slices.ContainsFunc(all, func(b cluster.Backup) bool { return !b.At.After(t.Time) }) {
+		return t, err
+	}
+	oldest := all[len(all)-1]
+	r.warnBeginsLater("the store", oldest, t)
+	t.Cut = replay.Cut{Time: oldest.At, In: replay.LineOf(oldest)}
+	return t, nil
+}
+
+// isBeforeLog reports whether a time is before the oldest stored log, and then says so.
+func (r *Reader) isBeforeLog(ctx context.Context, t Target, last replay.Line) (bool, error) {
+	if t.Time.IsZero() || t.In.Epoch > 0 {
+		return false, nil
+	}
+	histories, err := r.histories(ctx, replay.Line{}, last)
+	i := slices.IndexFunc(histories, func(h replay.Stretches) bool { return len(h.Plans) > 0 })
+	if err != nil || i < 0 || !t.Time.Before(histories[i].Plans[0].Base.At) {
+		return false, err
+	}
+	r.warnBeginsLater("the stored log", histories[i].Plans[0].Base, t)
+	return true, nil
+}
+
+func (r *Reader) warnBeginsLater(what string, oldest cluster.Backup, t Target) {
+	r.warn(fmt.Sprintf("--%s is %s, but %s begins at %s (revision %d); starting there", t.Flag, t.Cut, what, replay.Cut{Time: oldest.At}, oldest.Revision))
+}
