@@ -26,7 +26,7 @@ func KnownFatal(o Observation) cluster.FatalEntry {
 // fatalRemedy returns the command for a fatal entry. Unresponsive members must be given up by name.
 func fatalRemedy(o Observation, f cluster.FatalEntry) string {
 	command := fmt.Sprint("quorate recover --before-entry ", f.Index)
-	if lost := o.lastMembers().labels(func(m lastMember) bool { return !m.holds() && !m.lost() }); len(lost) > 0 && f.Epoch == o.epoch() {
+	if lost := o.lastMembers().labels(func(m lastMember) bool { return !m.holds() && m.lostBy == byNobody }); len(lost) > 0 && f.Epoch == o.epoch() {
 		command += " --lost " + strings.Join(lost, ",")
 	}
 	return command
