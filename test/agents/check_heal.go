@@ -131,11 +131,15 @@ func (w *world) calm() {
 }
 
 // removeDrillsFromCopy is an operator who deletes the epochs that a drill has written to one of
-// production's stores. It stands for giving the agents another --backup-copy.
+// production's stores. It stands for giving the agents another --backup-copy, so it leaves no hole
+// in a ledger that production has continued after a takeover.
 func (w *world) removeDrillsFromCopy() {
 	for _, b := range locked(w, func() []*beginning { return slices.Clone(w.beginnings) }) {
 		for _, in := range w.production.stores() {
-			if locked(w, func() bool { return !w.ofProduction(b) && in.holds(b) }) {
+			if locked(w, func() bool {
+				builtOn := slices.ContainsFunc(w.beginnings, func(later *beginning) bool { return w.ofProduction(later) && in.holds(later) && later.Epoch > b.Epoch })
+				return !w.ofProduction(b) && in.holds(b) && !builtOn
+			}) {
 				for _, kind := range []string{"ledger", "backups", "log"} {
 					w.deletePrefix(in, fmt.Sprintf("%s/%010d/", kind, b.Epoch))
 				}

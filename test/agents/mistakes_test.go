@@ -210,32 +210,10 @@ func TestMistakes(t *testing.T) {
 			w.with(func() { ms[0].g.idle = false })
 			w.showsLoss(ms[0])
 		}},
-		{name: "all directories are moved", epochs: 1, play: func(w *world, ms []*machine) {
-			w.moveFiles(ms...)
-			w.boot(ms...)
-			w.servesEpoch(ms[0], 1)
-			w.reportsNoLoss(ms[0])
-		}},
-		{name: "the only directory is moved", setup: setup{size: 1}, epochs: 1, play: func(w *world, ms []*machine) {
-			w.moveFiles(ms...)
-			w.boot(ms...)
-			w.servesEpoch(ms[0], 1)
-			w.reportsNoLoss(ms[0])
-		}},
-		{name: "directories are moved while the first store is lost", setup: twoStores, play: func(w *world, ms []*machine) {
-			w.setDown(w.store, true)
-			w.pass(10 * time.Second)
-			w.moveFiles(ms...)
-			w.boot(ms...)
-			w.findsWayOut(ms[0])
-		}},
-		{name: "directories are moved while the second store is lost", setup: twoStores, play: func(w *world, ms []*machine) {
-			w.setDown(w.second, true)
-			w.pass(10 * time.Second)
-			w.moveFiles(ms...)
-			w.boot(ms...)
-			w.findsWayOut(ms[0])
-		}},
+		{name: "all directories are moved", epochs: 1, play: (*world).servesAfterMove},
+		{name: "the only directory is moved", setup: setup{size: 1}, epochs: 1, play: (*world).servesAfterMove},
+		{name: "directories are moved while the first store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.store, ms) }},
+		{name: "directories are moved while the second store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.second, ms) }},
 		{name: "the site is restored to before a rewind", setup: twoStores, play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)
@@ -389,4 +367,19 @@ func (w *world) findsWayOut(m *machine, others ...recovery) {
 		}
 	}
 	w.expect(false, "a way out (%s)", w.describe())
+}
+
+func (w *world) servesAfterMove(ms []*machine) {
+	w.moveFiles(ms...)
+	w.boot(ms...)
+	w.servesEpoch(ms[0], 1)
+	w.reportsNoLoss(ms[0])
+}
+
+func (w *world) movesWithout(lost *bucket, ms []*machine) {
+	w.setDown(lost, true)
+	w.pass(10 * time.Second)
+	w.moveFiles(ms...)
+	w.boot(ms...)
+	w.findsWayOut(ms[0])
 }
