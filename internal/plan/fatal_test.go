@@ -83,6 +83,16 @@ func wrongFatalEdges(expect func(what string, ok bool)) {
 		stoppedThree(twice, leads("b", voters("a", "b", "c")...)), stoppedThree(twice, disk(func(d *cluster.Disk) { d.Damage = "x" }))} {
 		expect("nothing else starts one", !SeeksFatalEntry(o))
 	}
+	expect("nothing is dropped before the first epoch", !see().endsAtFatal())
+	expect("a report has a remedy only for a fatal entry", Report(stoppedThree(), Decision{}).Fatal == cluster.FatalEntry{} &&
+		Report(stoppedThree(hitsFatal, silent("c")), Decision{}).Fatal.Remedy == "quorate recover --before-entry 90 --lost c")
+	lostIn := func(v cluster.Verdict) (names string) {
+		for _, m := range AtStake(stoppedThree(hitsFatal, silent("c")), v).Members {
+			names += map[bool]string{true: m.Name}[m.Lost]
+		}
+		return names
+	}
+	expect("the preview calls only the named members lost", lostIn(cluster.Verdict{Before: fatalOn("a"), Lost: []string{"c"}}) == "c")
 	d := diskOf("a", 1, 5, 100)
 	before := cluster.Charter{Epoch: 2, Seed: cluster.Seed{Kind: cluster.SeedSurvivor, Member: d.MemberID}.EndingBefore(fatalOn("a"))}
 	kept := Inherited(d, 2, []cluster.Charter{before})
