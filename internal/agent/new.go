@@ -101,6 +101,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
+	a.losses.WorkDir = a.recovery.WorkDir
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
 	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery,

@@ -123,9 +123,13 @@ func List(ctx context.Context, st Store, known ...cluster.Backup) ([]cluster.Bac
 	return listUnder(ctx, st, prefix, known)
 }
 
-// ListSalvaged is List for the snapshots of an epoch's salvaged histories.
+// ListSalvaged is List for the snapshots of an epoch's salvaged histories, or with 0 of all.
 func ListSalvaged(ctx context.Context, st Store, epoch cluster.Epoch) ([]cluster.Backup, []Problem, error) {
-	return listUnder(ctx, st, fmt.Sprintf("%s%s%010d/", cluster.SalvagePrefix, prefix, epoch), nil)
+	under := cluster.SalvagePrefix + prefix
+	if epoch > 0 {
+		under += fmt.Sprintf("%010d/", epoch)
+	}
+	return listUnder(ctx, st, under, nil)
 }
 
 func listUnder(ctx context.Context, st Store, prefix string, known []cluster.Backup) ([]cluster.Backup, []Problem, error) {

@@ -30,16 +30,12 @@ func CopyAs(ctx context.Context, st Store, original cluster.Backup, meta Meta) (
 	}
 	b.Keys, b.Entries = original.Keys, original.Entries
 	b.Size, b.SHA256, b.StoredSize, b.StoredSHA = original.Size, original.SHA256, original.StoredSize, original.StoredSHA
-	r, err := st.NewReader(ctx, original.Object)
-	if errors.Is(err, store.ErrNotFound) {
-		err = fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
+	r, err := openChecked(ctx, st, original)
 	if err != nil {
 		return b, err
 	}
 	defer r.Close()
-	passed := newTally()
-	if _, err := st.Upload(ctx, b.Object, &checked{io.TeeReader(r, &passed), &passed, &original}); err != nil {
+	if _, err := st.Upload(ctx, b.Object, r); err != nil {
 		return b, fmt.Errorf("copying %s: %w", original.Object, err)
 	}
 	return b, writeManifest(ctx, st, b)
@@ -86,3 +82,27 @@ func (w *withChecksum) Read(p []byte) (int, error) {
 }
 
 func (w *withChecksum) Close() error { return w.file.Close() }
+
+// VerifyStored checks a snapshot's object against its manifest, without unpacking it.
+func VerifyStored(ctx context.Context, st Store, b cluster.Backup) error {
+	r, err := openChecked(ctx, st, b)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.Copy(io.Discard, r)
+	return err
+}
+
+// openChecked reads a snapshot's object as it is stored. One that is damaged or gone is ErrDamaged.
+func openChecked(ctx context.Context, st Store, b cluster.Backup) (io.ReadCloser, error) {
+	r, err := st.NewReader(ctx, b.Object)
+	if errors.Is(err, store.ErrNotFound) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	passed := newTally()
+	return struct {
+		io.Reader
+		io.Closer
+	}{&checked{io.TeeReader(r, &passed), &passed, &b}, r}, err
+}

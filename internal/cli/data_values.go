@@ -15,6 +15,8 @@ const (
 	shortValue = 100
 	// valueContext is how many unchanged bytes are printed on each side of a change.
 	valueContext = 16
+	// longestExcerpt bounds the bytes of one changed part, and mostHunks the parts of one value.
+	longestExcerpt, mostHunks = 512, 20
 )
 
 // valueLines returns the lines for a key's old and new value. Either may be nil.
@@ -29,10 +31,16 @@ func valueLines(old, now *mvccpb.KeyValue) (lines string) {
 		}
 		return lines
 	}
-	for _, h := range hunks(old.Value, now.Value) {
+	all := hunks(old.Value, now.Value)
+	cut := len(all) > mostHunks
+	for _, h := range all[:min(len(all), mostHunks)] {
 		line('@', fmt.Sprintf("byte %d of %d", h.old[0], len(old.Value)))
 		line('-', excerpt(old.Value, h.old))
 		line('+', excerpt(now.Value, h.now))
+		cut = cut || max(h.old[1]-h.old[0], h.now[1]-h.now[0]) > longestExcerpt
+	}
+	if cut {
+		line('@', "more has changed; -o json has the whole values")
 	}
 	return lines
 }
@@ -90,7 +98,7 @@ func rejoin(a, b []byte) (i, j int) {
 
 // excerpt returns a part of a value with its context, and marks where the value goes on.
 func excerpt(value []byte, part [2]int) string {
-	from, to := max(0, part[0]-valueContext), min(len(value), part[1]+valueContext)
+	from, to := max(0, part[0]-valueContext), min(len(value), part[0]+longestExcerpt+valueContext, part[1]+valueContext)
 	if utf8.Valid(value) {
 		for from > 0 && !utf8.RuneStart(value[from]) {
 			from--

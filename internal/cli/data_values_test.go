@@ -19,6 +19,7 @@ func TestValueLines(t *testing.T) {
 		"two ends": {long, "A" + long + "Z", "@ byte 0 of 119|- alpha,bravo,char...|+ Aalpha,bravo,char...|@ byte 119 of 119|- ...ec,romeo,sierra,|+ ...ec,romeo,sierra,Z"},
 		"binary":   {binary + "\x01", binary + "\x02", `@ byte 52 of 53|- ..."trot,golf,hotel,\x01"|+ ..."trot,golf,hotel,\x02"`},
 		"runes":    {umlauts, umlauts[:158] + "ö", "@ byte 159 of 160|- ...äääääääää|+ ...ääääääääö"},
+		"replaced": {strings.Repeat("a", 9000), "b", "@ byte 0 of 9000|- " + strings.Repeat("a", 528) + "...|+ b|@ more has changed; -o json has the whole values"},
 		"the same": {long, long, ""},
 	} {
 		got := valueLines(&mvccpb.KeyValue{Value: []byte(c.old)}, &mvccpb.KeyValue{Value: []byte(c.now)})

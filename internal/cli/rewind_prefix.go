@@ -74,7 +74,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	text := output.text(to)
 	c.printPrefixPreview(text, r.Preview)
 	if r.Preview.Wanted() == 0 {
-		fmt.Fprintf(text, "No key began with %s at the target. Check the prefix and --at.\n", human.Escaped(string(q.Prefix)))
+		fmt.Fprintf(text, "No key began with %s at the target.\n", human.Escaped(string(q.Prefix)))
 	}
 	switch {
 	case r.Preview.NoSpace != "":

@@ -54,4 +54,6 @@ type Fork struct {
 	Entries Fingerprint `json:"entries,omitzero"`
 	// Shared is the last index of a salvaged history that the cluster is known to have kept.
 	Shared uint64 `json:"shared_index,omitempty"`
+	// Reaches is the index up to which its log goes at least, once the upload has ended.
+	Reaches uint64 `json:"reaches_index,omitempty"`
 }

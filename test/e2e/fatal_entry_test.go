@@ -130,7 +130,7 @@ func TestFatalEntry(t *testing.T) {
 }
 
 // fatalAndAPut returns the fatal transaction and a put as the entries after one.
-func fatalAndAPut(t *testing.T, term, index uint64) (entries []*raftpb.Entry) {
+func fatalAndAPut(t testing.TB, term, index uint64) (entries []*raftpb.Entry) {
 	txn := &pb.TxnRequest{Success: []*pb.RequestOp{
 		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: []byte("b"), RangeEnd: []byte{0}}}},
 		{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("c"), IgnoreValue: true}}}}}
@@ -183,14 +183,49 @@ func TestFatalEntryInASurvivorsLog(t *testing.T) {
 	r.awaitShipped(r.client("a"))
 	hosts[0].crash()
 	wipeAll(hosts[1:]...)
-	w, err := wal.Open(zap.NewNop(), filepath.Join(hosts[0].dataDir(), "etcd", "member", "wal"), &walpb.Snapshot{})
+	index := hosts[0].appendFatal()
+	startAll(hosts...)
+	r.followsRemedy(hosts[0], fmt.Sprint(index))
+	r.wantStateBeforeFatal(names...)
+}
+
+// A client has sent the request twice to members that then were declared lost. No agent has seen them crash.
+func TestFatalEntriesAmongLostWrites(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	hosts, names := r.backedUp(3)
+	a, b, c := hosts[0], hosts[1], hosts[2]
+	r.put(r.client("a"), "c", "x")
+	r.awaitShipped(r.client("a"))
+	a.crash()
+	c.crash()
+	b.wipe()
+	a.appendFatal()
+	a.appendFatal()
+	startAll(b, c)
+	r.recoversWithout(c, "a,b")
+	a.start()
+	r.voters(60*time.Second, names...)
+	at := r.salvaged(c, 1)
+	out := r.does(append([]string{"data", "log", "--to", at}, r.storeFlags(nil)...)...)
+	if strings.Count(out, "c  (may never have been acknowledged)") != 2 {
+		t.Errorf("the log:\n%s", out)
+	}
+	r.does("rewind", c.agentFlag(), "--prefix", "c", "--at", at, "--yes")
+	r.wantValue(r.client(names...), "c", "later")
+	if out := r.does(append([]string{"backup", "verify", "--all"}, r.storeFlags(nil)...)...); !strings.Contains(out, "good  abandoned/") {
+		t.Errorf("verify:\n%s", out)
+	}
+}
+
+// appendFatal adds fatalAndAPut to a stopped member's WAL, uncommitted. It returns the fatal entry's index.
+func (h *host) appendFatal() uint64 {
+	t := h.r.t
+	w, err := wal.Open(zap.NewNop(), filepath.Join(h.dataDir(), "etcd", "member", "wal"), &walpb.Snapshot{})
 	must(t, err)
 	_, state, entries, err := w.ReadAll()
 	must(t, err)
 	last := entries[len(entries)-1]
 	must(t, errors.Join(w.Save(state, fatalAndAPut(t, last.GetTerm(), last.GetIndex())), w.Close()))
-
-	startAll(hosts...)
-	r.followsRemedy(hosts[0], fmt.Sprint(last.GetIndex()+1))
-	r.wantStateBeforeFatal(names...)
+	return last.GetIndex() + 1
 }

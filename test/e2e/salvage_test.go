@@ -13,9 +13,35 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/quorate/quorate/internal/cluster"
 )
+
+// recoversWithout declares members lost, and waits until the host serves.
+func (r *rig) recoversWithout(h *host, lost string) {
+	r.t.Helper()
+	r.eventually(60*time.Second, "the recovery is authorized", func() error {
+		if _, errOut, code := r.quorate("recover", h.agentFlag(), "--lost", lost, "--yes"); code != 0 {
+			return errors.New(errOut)
+		}
+		return nil
+	})
+	r.eventually(60*time.Second, h.name+" serves", h.ready)
+}
+
+// salvaged waits until that many losses name one history, and returns it.
+func (r *rig) salvaged(h *host, losses int) (at string) {
+	r.t.Helper()
+	r.eventually(30*time.Second, "status names a history", func() error {
+		s, err := h.status()
+		if err != nil || len(s.Losses) != losses {
+			return fmt.Errorf("%v: %v", s.Losses, err)
+		}
+		if at = s.Losses[0].Salvage.At; at == "" || at != s.Losses[losses-1].Salvage.At {
+			return fmt.Errorf("%q and %+v", at, s.Losses[losses-1].Salvage)
+		}
+		return nil
+	})
+	return at
+}
 
 // The store is encrypted and signed, and gets no log. One member then misses the last writes.
 func TestLostWritesBecomeAHistory(t *testing.T) {
@@ -32,26 +58,12 @@ func TestLostWritesBecomeAHistory(t *testing.T) {
 	a.crash()
 	b.crash()
 	c.start()
-	r.eventually(60*time.Second, "the recovery is authorized", func() error {
-		if _, errOut, code := r.quorate("recover", c.agentFlag(), "--lost", "a,b", "--yes"); code != 0 {
-			return errors.New(errOut)
-		}
-		return nil
-	})
-	r.eventually(60*time.Second, "c serves", c.ready)
+	r.recoversWithout(c, "a,b")
 	r.writeMany(r.client("c"), "new/", 3)
 	startAll(a, b)
 	r.voters(60*time.Second, names...)
 
-	var losses []cluster.Loss
-	r.eventually(30*time.Second, "both losses name one history", func() error {
-		s, err := c.status()
-		if losses = s.Losses; err == nil && (len(losses) != 2 || losses[0].Salvage.At == "" || losses[0].Salvage.At != losses[1].Salvage.At) {
-			err = fmt.Errorf("%+v", losses)
-		}
-		return err
-	})
-	at := losses[0].Salvage.At
+	at := r.salvaged(c, 2)
 	status, _, _ := r.quorate("status", c.agentFlag())
 	command := strings.Fields(strings.Split(status, "`")[1])
 	if out := r.does(append(command[1:], r.storeFlags(keys)...)...); strings.Count(out, " lost/00") != 8 || !strings.Contains(out, "8 changes") {

@@ -26,6 +26,8 @@ type Parts struct {
 	// Vault is where lost writes are uploaded, and LastRun returns the etcd version that ran on a data directory.
 	Vault   node.Vault
 	LastRun func(dir string) cluster.Version
+	// WorkDir makes an empty directory that the agent's next start removes.
+	WorkDir func() (string, error)
 }
 
 // Losses are those that this node has found or heard of. It is safe for concurrent use.

@@ -36,6 +36,15 @@ type upload struct {
 	Done  bool   `json:"done,omitempty"`
 	// Stored is zero if nothing had to be uploaded, or nothing could be.
 	Stored salvage.Result `json:"stored,omitzero"`
+	// Fatal are the entries that were found to crash etcd, and Damaged the earlier uploads that did not last.
+	Fatal   []cluster.FatalEntry `json:"fatal_entries,omitempty"`
+	Damaged []cluster.History    `json:"damaged,omitempty"`
+}
+
+// round is one pass over the quarantined directories.
+type round struct {
+	patient   bool // wait for another member's upload
+	everyByte bool // read the whole of each history whose loss is open
 }
 
 // RunUploads uploads lost writes after each check, and prunes acknowledged ones, until ctx ends.
@@ -43,26 +52,28 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 	if ls.Vault.Store == nil {
 		return
 	}
-	prune := time.NewTicker(time.Hour)
-	defer prune.Stop()
+	hourly := time.NewTicker(time.Hour)
+	defer hourly.Stop()
 	var retry <-chan time.Time
 	for began, pause := time.Now(), firstRetry; ; {
+		var r round
 		select {
 		case <-ctx.Done():
 			return
-		case <-prune.C:
+		case <-hourly.C:
+			r.everyByte = true
 			ls.WarnOnce("could not delete an acknowledged history", ls.prune(ctx))
-			continue
 		case <-ls.upload:
 			began, pause = time.Now(), firstRetry
 		case <-retry:
 		}
 		var failure error
+		r.patient = time.Since(began) < patience
 		if retry = nil; slices.ContainsFunc(cluster.OpenLosses(ls.All()), func(l cluster.Loss) bool { return l.Node == ls.Name }) {
 			retry = time.After(lastRetry)
 		}
 		for _, dir := range etcd.Quarantined(ls.DataDir, ls.Etcd.DataDir) {
-			switch err := ls.uploadFrom(ctx, dir, time.Since(began) < patience); {
+			switch err := ls.uploadFrom(ctx, dir, r); {
 			case errors.Is(err, salvage.ErrBusy):
 				retry = time.After(2 * firstRetry)
 			case err != nil && ctx.Err() == nil:
@@ -75,7 +86,7 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 }
 
 // uploadFrom uploads one directory, if it holds lost writes and that has not been done.
-func (ls *Losses) uploadFrom(ctx context.Context, dir string, patient bool) error {
+func (ls *Losses) uploadFrom(ctx context.Context, dir string, r round) error {
 	var n note
 	var u upload
 	if err := node.ReadJSON(filepath.Join(dir, noteFile), &n); err != nil {
@@ -95,19 +106,25 @@ func (ls *Losses) uploadFrom(ctx context.Context, dir string, patient bool) erro
 		return err
 	}
 	if u.Done { // perhaps to the store before a takeover
-		if remains, err := u.Stored.Remains(ctx, st); remains || err != nil {
+		if remains, err := u.Stored.Remains(ctx, st, r.everyByte); remains || err != nil {
 			return err
 		}
+		ls.Log.Warn("the store no longer holds all of an abandoned history; uploading it again", "history", u.Stored.At)
+		u = upload{Damaged: append(u.Damaged, u.Stored.History)}
 	}
+	d := ls.dataIn(dir, n, kept)
 	if u.Nonce == "" {
-		u.Nonce = node.Nonce()
+		u.Fatal, err = salvage.Read(st, d).FindFatal(ctx, ls.WorkDir)
+		ls.WarnOnce("could not check the lost writes for an entry that crashes etcd; uploading them as they are", err)
+		if u.Nonce = node.Nonce(); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		if err := node.WriteJSON(path, u); err != nil {
 			return err
 		}
 	}
-	d := ls.dataIn(dir, n, kept)
-	d.Nonce = u.Nonce
-	if u.Stored, err = ls.salvage(ctx, salvage.Read(st, d), loss, kept.Rewound, patient); err != nil {
+	d.Nonce, d.Fatal, d.Damaged = u.Nonce, append(d.Fatal, u.Fatal...), u.Damaged
+	if u.Stored, err = ls.salvage(ctx, salvage.Read(st, d), loss, kept.Rewound, r.patient); err != nil {
 		return err
 	}
 	u.Done = true
@@ -133,7 +150,11 @@ func (ls *Losses) archive() (*archive.Archive, error) {
 }
 
 func (ls *Losses) dataIn(dir string, n note, kept plan.Inheritance) salvage.Data {
-	return salvage.Data{Dir: dir, Node: ls.Name, Epoch: n.Disk.Epoch(), ClusterID: n.Disk.ClusterID, Etcd: ls.etcdOf(dir), Lacks: kept.Lacks, Fatal: kept.Fatal}
+	d := salvage.Data{Dir: dir, Node: ls.Name, Epoch: n.Disk.Epoch(), ClusterID: n.Disk.ClusterID, Etcd: ls.etcdOf(dir), Lacks: kept.Lacks}
+	if kept.Fatal.Index > 0 {
+		d.Fatal = append(d.Fatal, kept.Fatal)
+	}
+	return d
 }
 
 func (ls *Losses) etcdOf(dir string) string {

@@ -46,6 +46,9 @@ func (rc *Recovery) ObserveFatal(ctx context.Context, o plan.Observation) cluste
 	if c.member != o.Disk.MemberID || c.found.Epoch != o.Disk.Epoch() || o.Etcd.Value().Applied >= c.found.Index {
 		c.found = cluster.FatalEntry{}
 	}
+	if o.Etcd.Value().HasQuorum() { // the next crash is a new one
+		c.notBefore = time.Time{}
+	}
 	if c.found.Index == 0 && !rc.ReadOnly && !o.Now.Before(c.notBefore) && plan.SeeksFatalEntry(o) {
 		if e, err := rc.EtcdFor(ctx, plan.ChooseEtcd(o, plan.StartEtcd{State: "resume"})); err == nil {
 			c.argv = e.Command()

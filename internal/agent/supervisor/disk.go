@@ -85,5 +85,8 @@ func (sv *Supervisor) Quarantine(s plan.SetDataAside) error {
 	if err == nil && (s.Damage != "" || s.Fatal) {
 		sv.launch.crashes, sv.launch.blamed, sv.launch.notBefore = 0, 0, time.Time{}
 	}
+	if err == nil && s.Fatal {
+		sv.launch.lastExit = ""
+	}
 	return err
 }

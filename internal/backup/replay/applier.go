@@ -89,12 +89,14 @@ func (givesUp) OnWrite(e *zapcore.CheckedEntry, fields []zapcore.Field) {
 	panic(e.Message)
 }
 
+const panicked = "etcd panicked"
+
 // guarded makes etcd's panics errors: it knows no other way to say that a
 // database or a request makes no sense.
 func guarded(do func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("etcd panicked: %v", p)
+			err = fmt.Errorf("%s: %v", panicked, p)
 		}
 	}()
 	return do()

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,6 +114,9 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 	}
 	if l.cut.heldBy(b) {
 		p.Broken, p.newer = "", ""
+	}
+	if l.cut == (Cut{}) && p.End() < b.Fork.Reaches {
+		p.Broken = cmp.Or(p.Broken, fmt.Sprintf("it ends at index %d instead of %d, because it is still being uploaded or a part has been deleted", p.End(), b.Fork.Reaches))
 	}
 	for _, other := range l.all {
 		p.past = p.past || other.Epoch > b.Epoch

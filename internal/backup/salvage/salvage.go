@@ -39,29 +39,18 @@ type Data struct {
 	Etcd      string // the version that wrote it
 	// Lacks reports whether the current epoch lacks an entry.
 	Lacks func(term, index uint64) bool
-	// Fatal is an entry on which etcd crashes, if any. The history has an empty entry in its place.
-	Fatal cluster.FatalEntry
+	// Fatal are entries on which etcd crashes. The history has empty entries in their places.
+	Fatal []cluster.FatalEntry
+	// Damaged are histories that must not be relied on.
+	Damaged []cluster.History
 }
 
 // Result is a finished upload.
 type Result struct {
-	cluster.Salvage `json:"-"`
+	cluster.Salvage `json:"salvage"`
 	// Manifest is the key of the history's snapshot, and End the segment that has the data's last write.
 	Manifest string         `json:"manifest"`
 	End      cluster.LogEnd `json:"end,omitzero"`
-}
-
-// Remains reports whether the store still holds both. It may have been replaced by an older copy.
-func (r Result) Remains(ctx context.Context, a *archive.Archive) (bool, error) {
-	_, err := a.Size(ctx, r.Manifest)
-	end := r.End
-	if err == nil && end.Number > 0 {
-		_, end, err = a.Log.Header(ctx, end.Epoch, end.Chain, end.Number)
-	}
-	if isUnfit(err) {
-		return false, nil
-	}
-	return err == nil && end.SHA256 == r.End.SHA256, err
 }
 
 // Uploader holds what has been read of one directory.
@@ -81,7 +70,9 @@ func Read(a *archive.Archive, d Data) *Uploader {
 	u := &Uploader{Data: d, archive: a}
 	u.wal, _ = raftlog.ReadStopped(datadir.ToWALDir(d.Dir)) // the database may do without it
 	u.applied, u.revision, _ = etcd.Position(d.Dir)         // and the WAL without the database
-	u.wal.Ignore(d.Fatal)
+	for _, f := range d.Fatal {
+		u.wal.Ignore(f)
+	}
 	if n := len(u.wal.Marks); n > 0 && u.wal.Marks[n-1].Index >= u.applied {
 		u.last = u.wal.LastWrite(u.wal.Marks[n-1].Index)
 	}
@@ -116,7 +107,7 @@ func (u *Uploader) upload(ctx context.Context, patient bool) (none Result, err e
 		switch {
 		case h.Nonce == u.Nonce:
 			tried, err = append(tried, h.Source), u.fill(ctx, h)
-		case h.ClusterID != u.ClusterID:
+		case h.ClusterID != u.ClusterID, slices.Contains(u.Damaged, h.History):
 			continue
 		default:
 			err = u.join(ctx, h)

@@ -142,7 +142,7 @@ func TestHistoryOutlivesItsSource(t *testing.T) {
 	if n, err := Delete(t.Context(), r.Store, 1, 1001); n != 3 || err != nil {
 		t.Errorf("deleted %d objects: %v", n, err)
 	}
-	if remains, err := result.Remains(t.Context(), r.Archive); remains || err != nil {
+	if remains, err := result.Remains(t.Context(), r.Archive, false); remains || err != nil {
 		t.Errorf("it remains: %v", err)
 	}
 }
@@ -152,6 +152,9 @@ func TestUnfinishedHistory(t *testing.T) {
 	first, second := r.disk(60, 74, 75, 75, "x"), r.disk(60, 74, 76, 76, "x")
 	r.upload(first, 1001)
 	r.must(r.Store.Delete(t.Context(), chain.Key(1, cluster.FirstSalvaged.FirstChain(), 1)))
+	if _, err := r.reader(new(string)).Get(t.Context(), keytable.Range{}, end(1001), nil); err == nil || !strings.Contains(err.Error(), "still being uploaded") {
+		t.Errorf("reading it: %v", err)
+	}
 	if _, err := second.Upload(t.Context(), true); !errors.Is(err, ErrBusy) {
 		t.Errorf("beside it: %v", err)
 	}
@@ -182,8 +185,25 @@ func TestFatalEntryIsLeftOut(t *testing.T) {
 	r := newRig(t)
 	for range 2 {
 		u := r.disk(60, 74, 76, 76, "x")
-		u.Data.Fatal = cluster.FatalEntry{Term: 1, Index: 74}
+		u.Data.Fatal = []cluster.FatalEntry{{Term: 1, Index: 75}}
 		r.upload(Read(r.Archive, u.Data), 1001)
 	}
-	r.wantLog(1001, "x75 x76 ")
+	r.wantLog(1001, "x74 x76? ")
+}
+
+func TestDamagedHistoryIsReplaced(t *testing.T) {
+	r := newRig(t)
+	u := r.disk(60, 74, 75, 75, "x")
+	result := r.upload(u, 1001)
+	b, err := backup.Read(t.Context(), r.Sealed, result.Manifest)
+	r.must(err)
+	for _, intact := range []bool{true, false} {
+		if remains, err := result.Remains(t.Context(), r.Archive, true); remains != intact || err != nil {
+			t.Errorf("it remains: %t, %v", remains, err)
+		}
+		r.must(r.Put(t.Context(), b.Object, make([]byte, b.StoredSize)))
+	}
+	u.Nonce, u.Damaged = "again", []cluster.History{1001}
+	r.upload(u, 1002)
+	r.wantLog(1002, "x74 x75 ")
 }

@@ -108,12 +108,14 @@ func (u *Uploader) agrees(ctx context.Context, c chain.Chain, first, last uint64
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(stored, func(e *raftpb.Entry) bool { return u.Fatal.Is(e.GetTerm(), e.GetIndex()) && len(e.GetData()) == 0 }); i >= 0 {
-		fatal, err := collect(u.wal.Entries(u.Fatal.Index, u.Fatal.Index))
-		if err != nil {
-			return err
+	for _, e := range stored {
+		if u.isFatal(e) && len(e.GetData()) == 0 { // it was left out
+			own, err := collect(u.wal.Entries(e.GetIndex(), e.GetIndex()))
+			if err != nil {
+				return err
+			}
+			e.Data = own[0].Data
 		}
-		stored[i].Data = fatal[0].Data
 	}
 	return u.hasDigest(cluster.Fingerprint{First: first, Last: last, Digest: raftlog.Digest(stored)})
 }

@@ -57,7 +57,7 @@ func (u *Uploader) fill(ctx context.Context, h *history) error {
 func (u *Uploader) storeBase(ctx context.Context, h *history, source cluster.Backup) (cluster.Backup, error) {
 	at := cmp.Or(u.wal.Written, time.Now()).UTC()
 	meta := backup.Meta{Cluster: u.archive.Cluster, Epoch: h.Epoch, History: h.History, By: u.Node, Now: at,
-		Fork: cluster.Fork{At: at, Reason: "quarantined data on " + u.Node, Shared: u.shared}}
+		Fork: cluster.Fork{At: at, Reason: "quarantined data on " + u.Node, Shared: u.shared, Reaches: h.Last}}
 	if source.Key != "" {
 		return backup.CopyAs(ctx, u.archive.Sealed, source, meta)
 	}
@@ -116,7 +116,7 @@ func (w *writer) add(ctx context.Context, e *raftpb.Entry, etcd string) error {
 			return err
 		}
 	}
-	if w.Fatal.Is(e.GetTerm(), e.GetIndex()) {
+	if w.isFatal(e) {
 		e.Data = nil
 	}
 	w.entries, w.size, w.etcd = append(w.entries, e), w.size+raftlog.Size(e), etcd
@@ -151,7 +151,7 @@ func (w *writer) header(last uint64) chain.Header {
 	at := cmp.Or(w.wal.Written, base.At).UTC()
 	h := chain.Header{Cluster: w.archive.Cluster, ClusterID: w.ClusterID, Epoch: w.Epoch, Chain: base.History.FirstChain(), Number: before.Number + 1,
 		FirstRevision: before.Revision, LastRevision: before.Revision, From: at, To: at, Previous: before.SHA256,
-		Committed: max(w.h.committed, w.wal.Commit, w.applied), By: w.Node, Etcd: w.etcd}
+		Committed: max(w.h.committed, w.confirmed()), By: w.Node, Etcd: w.etcd}
 	if h.Number == 1 {
 		h.Base, h.Previous = base.Key, base.StoredSHA
 	}

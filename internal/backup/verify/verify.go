@@ -86,7 +86,11 @@ func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 		all = append(all, v)
 	}
 	logs, err := c.verifyLog(ctx, st, wanted)
-	return append(all, logs...), err
+	if all = append(all, logs...); err != nil || !c.All {
+		return all, err
+	}
+	salvaged, err := c.verifySalvaged(ctx, st)
+	return append(all, salvaged...), err
 }
 
 // lost says, where signatures are demanded, that the store once held more than the newest
