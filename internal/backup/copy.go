@@ -76,9 +76,14 @@ func copyThese(ctx context.Context, from, to Store, these []lack, inOrder bool, 
 		if stuck[path.Dir(key)] {
 			continue
 		}
-		err := late.try(ctx, key, func() error { return copyOne(ctx, from, to, l) })
+		err := late.try(ctx, key, func() error {
+			wrote, err := copyOne(ctx, from, to, key)
+			if wrote {
+				done++
+			}
+			return err
+		})
 		if err == nil {
-			done++
 			continue
 		}
 		if errs = append(errs, fmt.Errorf("copying %s: %w", key, err)); ctx.Err() != nil {
@@ -187,37 +192,41 @@ func orderOf(key string) string {
 	return key
 }
 
-func copyOne(ctx context.Context, from, to Store, l lack) error {
+// copyOne reports whether it has written the object. A segment that is already there does not count,
+// because a recovery takes a write for a sign that the log has grown.
+func copyOne(ctx context.Context, from, to Store, key string) (wrote bool, err error) {
 	switch {
-	case isManifest(l.key):
-		return copyManifest(ctx, from, to, l.key)
-	case isObject(l.key):
-		return copyObject(ctx, from, to, l.key)
-	case chain.IsKey(l.key):
-		return copySegment(ctx, from, to, l.key)
+	case isManifest(key):
+		err = copyManifest(ctx, from, to, key)
+	case isObject(key):
+		err = copyObject(ctx, from, to, key)
+	case chain.IsKey(key):
+		return copySegment(ctx, from, to, key)
+	default:
+		err = stream(ctx, from, to, key, nil)
 	}
-	return stream(ctx, from, to, l.key, nil)
+	return err == nil, err
 }
 
 // ErrDiffers says that the two stores continue a chain with different segments. That happens if
 // the shipper changed while one of them was down. Each chain is valid, and they are never mixed.
 var ErrDiffers = errors.New("the two stores hold different segments")
 
-func copySegment(ctx context.Context, from, to Store, key string) error {
+func copySegment(ctx context.Context, from, to Store, key string) (wrote bool, err error) {
 	data, err := from.Read(ctx, key)
 	if errors.Is(err, store.ErrNotFound) { // pruned since it was listed
-		return nil
+		return false, nil
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
 	switch outcome, err := chain.Put(ctx, to, key, data, chain.Known{}); {
 	case errors.Is(err, chain.ErrDamaged): // the destination's may be the good one
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
+		return false, fmt.Errorf("%w: %w", ErrDamaged, err)
 	case outcome == chain.Differs:
-		return ErrDiffers
+		return false, ErrDiffers
 	default:
-		return err
+		return outcome == chain.Written, err
 	}
 }
 
