@@ -94,7 +94,14 @@ func held(t *testing.T, limit time.Duration) *rig {
 	_, err := fmt.Sscan(port, &r.port)
 	r.must(err)
 	r.eventually("a server", func() bool {
-		r.client, err = net.Dial("tcp", r.addr)
+		if r.client, err = net.Dial("tcp", r.addr); err != nil {
+			return false
+		}
+		// A process that was just forked may still hold the listener that found the address.
+		fmt.Fprintln(r.client)
+		if _, err = r.client.Read(make([]byte, 1)); err != nil {
+			r.client.Close()
+		}
 		return err == nil
 	})
 	t.Cleanup(func() { r.client.Close() })
