@@ -27,6 +27,8 @@ type JournalEntry struct {
 	Order *control.Order `json:"order,omitempty"`
 	// Loss is set in the same way when quarantined data holds writes that the current epoch lacks.
 	Loss *cluster.Loss `json:"loss,omitempty"`
+	// Salvaged is a loss whose upload has ended.
+	Salvaged *cluster.Loss `json:"salvaged,omitempty"`
 }
 
 // Matches reports that d is the decision that the entry records, however either is worded.
@@ -101,11 +103,15 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 	})
 }
 
-// journalLoss records lost writes, with what this node knew and decided at the time.
+// journalLoss records lost writes or their upload, with what this node knew and decided at the time.
 func (a *Agent) journalLoss(ctx context.Context, l cluster.Loss) error {
 	o := onOneClock(a.node.Latest().Observation)
-	entry := JournalEntry{Node: a.node.Name, Decision: "loss: " + l.WithNextStep(), Loss: &l, Outcome: plan.Decide(o).Outcome(), Observation: o}
-	return a.book.Journal(ctx, ledger.Entry{Epoch: l.MissingIn, At: l.At, Nonce: node.Nonce(), What: entry})
+	entry := JournalEntry{Node: a.node.Name, Decision: "loss: " + l.String(), Loss: &l, Outcome: plan.Decide(o).Outcome(), Observation: o}
+	at := l.At
+	if l.Salvage.At != "" || l.Salvage.Failed != "" {
+		entry.Decision, entry.Loss, entry.Salvaged, at = "salvage: "+l.WithNextStep(), nil, &l, l.Salvage.Since
+	}
+	return a.book.Journal(ctx, ledger.Entry{Epoch: l.MissingIn, At: at, Nonce: node.Nonce(), What: entry})
 }
 
 // journalledAs leaves the detail out: it may tell how long something has lasted.
