@@ -158,6 +158,8 @@ func (w *world) checkStop(s *server, by *run) {
 	switch {
 	case w.overtakerOf(s.life.beginning) != nil:
 		w.excuse(leftBehind)
+	case slices.ContainsFunc(w.beginnings, func(b *beginning) bool { return b.inFormerStore && b.by.g.role > standby }):
+		w.excuse(drillAfterSwap)
 	case !s.m.seesItsEtcd():
 		w.excuse(mountedOver)
 	case stranger != nil && !contradicts:

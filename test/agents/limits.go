@@ -93,6 +93,7 @@ var (
 	mountedOver      = stated("a volume is mounted over a running member", diskFaults, "counts as the loss of that disk")
 	stoppingOldEpoch = stated("an old epoch serves for its last 3 s", neverTwo, "acknowledges no write later than 3 s after it can reach the store or any agent of the later epoch")
 	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", neverTwo, "Otherwise it stops etcd until it can read the store.")
+	drillAfterSwap   = stated("a drill shares the copy during a swap, and overrides the veto", "backup/restore.md", "A drill that shares the copy follows a `quorate swap-stores`")
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "its epoch began in the former store without the copy knowing")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")

@@ -214,6 +214,18 @@ func TestMistakes(t *testing.T) {
 		{name: "the only directory is moved", setup: setup{size: 1}, epochs: 1, play: (*world).servesAfterMove},
 		{name: "directories are moved while the first store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.store, ms) }},
 		{name: "directories are moved while the second store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.second, ms) }},
+		{name: "the site is restored, and only one member reads the copy", setup: twoStores, epochs: 1, play: func(w *world, ms []*machine) {
+			w.powerOff(ms...)
+			disks, store := w.image(ms...), w.copyOf(w.store)
+			w.boot(ms...)
+			w.awaitStored(w.writeThrough(ms[0]), w.store, w.second)
+			w.powerOff(ms...)
+			w.revert(disks, ms...)
+			w.restore(w.store, store)
+			w.setLink(w.second, link{fault: fails}, ms[:2]...)
+			w.boot(ms...)
+			w.showsLoss(ms[2])
+		}},
 		{name: "the site is restored to before a rewind", setup: twoStores, play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)

@@ -87,10 +87,12 @@ func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observ
 var errCopyUnchecked = errors.New("the second store has not been compared with this member's Raft log yet")
 
 // checkCopy reads the copy's tip. If etcd has started without it, the copy may hold writes that
-// the cluster has left behind. They are reported before this node adds to the copy.
+// the cluster has left behind. So it may if this disk is behind, because other members may have
+// started without it. They are reported before this node adds to the copy.
 func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
 	defer bs.histories.copyUnchecked.Store(false)
-	if bs.readFirstTip(ctx, bs.Copy, first) {
+	inTime := bs.readFirstTip(ctx, bs.Copy, first)
+	if far := bs.Contents.Farthest(); inTime && (far.Epoch != first.Disk.Epoch() || far.Index <= first.Disk.Index) {
 		return
 	}
 	for ; ctx.Err() == nil; clock.Sleep(ctx, 250*time.Millisecond) {
@@ -99,7 +101,7 @@ func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
 		case o.Disk.Epoch() != first.Disk.Epoch():
 			return
 		case !o.Etcd.Value().Healthy || bs.copyDown() != nil:
-		case bs.compareCopy(ctx, o) == nil:
+		case bs.compareCopy(ctx, o, inTime) == nil:
 			return
 		default:
 			clock.Sleep(ctx, tipRetry)
@@ -107,13 +109,18 @@ func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
 	}
 }
 
-func (bs *Backups) compareCopy(ctx context.Context, o plan.Observation) error {
+func (bs *Backups) compareCopy(ctx context.Context, o plan.Observation, inTime bool) error {
 	e := o.Disk.Epoch()
 	tip, err := bs.tipOf(ctx, bs.Copy, e, cluster.LogEnd{})
 	if far := bs.Contents.Farthest(); err != nil || far.Epoch == e && far.History > tip.History { // abandoned, and reported as such
 		return err
 	}
 	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
+	if err == nil && r.Diverged != "" && inTime { // after a departure the store has those writes too, and the leader reports them
+		if stored, err := bs.tipOf(ctx, bs.Store, e, cluster.LogEnd{}); err == nil && (stored.History > tip.History || stored.Segment.Digest == tip.Segment.Digest) {
+			return nil
+		}
+	}
 	if err == nil && r.Diverged != "" {
 		bs.reportLoss(ctx, cluster.Loss{InStore: true, Path: bs.Copy.String(), Epoch: e, MissingIn: e, FirstRevision: 1, Uncertain: true, At: time.Now().UTC()})
 	}
