@@ -223,7 +223,9 @@ func TestMistakes(t *testing.T) {
 			w.revert(disks, ms...)
 			w.restore(w.store, store)
 			w.setLink(w.second, link{fault: fails}, ms[:2]...)
-			w.boot(ms...)
+			w.boot(ms[:2]...)
+			w.servesEpoch(ms[0], 1)
+			w.boot(ms[2])
 			w.showsLoss(ms[2])
 		}},
 		{name: "the site is restored to before a rewind", setup: twoStores, play: func(w *world, ms []*machine) {
