@@ -98,8 +98,8 @@ type Charter struct {
 	// Lineage is the identity of the charter before this one. Empty: this is the
 	// first, or it was written before there were lineages.
 	Lineage string `json:"lineage,omitempty"`
-	// Former are the peer URLs of earlier epochs' members that did not respond. Agents keep
-	// telling them of this epoch, in case they still run.
+	// Former are the peer URLs of earlier epochs' members, other than the founders. Agents keep
+	// telling them of this epoch, in case they still run or start again.
 	Former []string `json:"former,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`

@@ -246,3 +246,8 @@ type Backup struct {
 	// manifest.
 	Log LogEnd `json:"log,omitzero"`
 }
+
+// Predates reports that the node belongs to c's cluster and has not read c or a later record.
+func (r Report) Predates(c Charter) bool {
+	return r.Cluster == c.Cluster && (r.Charter == nil || r.Charter.Epoch < c.Epoch)
+}

@@ -360,7 +360,7 @@ func wrongFenceReads() (wrong []string) {
 func TestFenceFacts(t *testing.T) { checkAs(t, fenceFactRows(), askFenceFacts) }
 
 func askFenceFacts(o Observation) string {
-	return fmt.Sprintf("quorum=%t grows=%t told=%s former=%v", SeesQuorumOf(o, 1), LogGrows(o), HeardOver(o), formerMembers(o))
+	return fmt.Sprintf("quorum=%t grows=%t told=%s", SeesQuorumOf(o, 1), LogGrows(o), HeardOver(o))
 }
 
 func fenceFactRows() map[string]row {
@@ -368,24 +368,43 @@ func fenceFactRows() map[string]row {
 		return says("b", func(r *cluster.Report) { r.Successor = cluster.Successor{Identity: identity, Epoch: e, By: "d"} })
 	}
 	allThere := and(holds("b", 1, 5, 100), holds("c", 1, 5, 100))
-	const nothing = "quorum=false grows=false told= former=[]"
+	const nothing = "quorum=false grows=false told="
 	return map[string]row{
-		"a quorum":                    {house3(), "quorum=true grows=false told= former=[]"},
-		"a quorum of a later epoch":   {copyOfEpoch2(), nothing},
-		"a growing log":               {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told= former=[]"},
-		"a log that grows less often": {leftover(allThere, grewThenStill(10*time.Second), shipsEvery(10*time.Second)), "quorum=false grows=true told= former=[]"},
-		"a log that grew":             {leftover(allThere, grewThenStill(time.Minute)), nothing},
-		"unresponsive members":        {leftover(empty("b")), "quorum=false grows=false told= former=[http://c:2380]"},
-		"members of the epochs before": {leftover(empty("b"), ledger(func(l *Ledger) {
-			c := l.Charter.Value()
-			c.Former = []string{at("b"), at("c"), at("x")}
-			l.Charter = cluster.Known(c)
-		})), "quorum=false grows=false told= former=[http://c:2380 http://x:2380]"},
-		"a later epoch is passed on":     {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
-		"after an agent that knows none": {see(data(1), storeDown, empty("c"), relays(2, "e1")), "quorum=false grows=false told=d former=[]"},
+		"a quorum":                       {house3(), "quorum=true grows=false told="},
+		"a quorum of a later epoch":      {copyOfEpoch2(), nothing},
+		"a growing log":                  {leftover(allThere, grewThenStill(time.Second)), "quorum=false grows=true told="},
+		"a log that grows less often":    {leftover(allThere, grewThenStill(10*time.Second), shipsEvery(10*time.Second)), "quorum=false grows=true told="},
+		"a log that grew":                {leftover(allThere, grewThenStill(time.Minute)), nothing},
+		"a later epoch is passed on":     {see(data(1), storeDown, relays(2, "e1")), "quorum=false grows=false told=d"},
+		"after an agent that knows none": {see(data(1), storeDown, empty("c"), relays(2, "e1")), "quorum=false grows=false told=d"},
 		"of another cluster":             {see(data(1), storeDown, relays(2, "x")), nothing},
 		"although the ledger was read before": {leftover(allThere, func(o *Observation) { o.ToldOver = "d" }),
-			"quorum=false grows=false told=d former=[]"},
+			"quorum=false grows=false told=d"},
+	}
+}
+
+func TestFormerMembers(t *testing.T) { checkAs(t, formerRows(), askFormer) }
+
+func askFormer(o Observation) string {
+	return fmt.Sprint(formerMembers(o, []cluster.Founder{{PeerURL: at("a")}}))
+}
+
+func formerRows() map[string]row {
+	earlier := ledger(func(l *Ledger) {
+		c := l.Charter.Value()
+		c.Former = []string{at("a"), at("c"), at("x")}
+		l.Charter = cluster.Known(c)
+	})
+	hasRead := func(e cluster.Epoch) opt {
+		return says("x", func(r *cluster.Report) { r.Charter = &cluster.Charter{Cluster: "test", Epoch: e} })
+	}
+	const last, withX = "[http://b:2380 http://c:2380]", "[http://b:2380 http://c:2380 http://x:2380]"
+	return map[string]row{
+		"the last members, responding or not": {leftover(empty("b")), last},
+		"an earlier member that is silent":    {leftover(earlier), withX},
+		"one that has read no record":         {leftover(earlier, empty("x")), withX},
+		"one that has read an earlier record": {leftover(earlier, hasRead(0)), withX},
+		"one that knows the ending epoch":     {leftover(earlier, hasRead(1)), last},
 	}
 }
 

@@ -159,7 +159,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 	c := cluster.Charter{
 		Cluster: o.Settings.Cluster, Epoch: e, Founders: founders, Seed: seed,
 		Token: o.Settings.Cluster + "-" + itoa(e) + "-" + o.Nonce,
-		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o),
+		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o, founders),
 		Takeovers: o.Copy.Takeovers,
 	}
 	last := o.Ledger.Charter.Value()

@@ -224,7 +224,7 @@ func specification() []table {
 	}
 	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), identityTables(), sightTables(), conversionTables())
 	out = append(out, table{fatalRows(), askSeed}, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
-		table{fenceFactRows(), askFenceFacts}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
+		table{fenceFactRows(), askFenceFacts}, table{formerRows(), askFormer}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
 		table{spareDutyRows(), askSpareDuty}, table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})

@@ -55,16 +55,24 @@ func goneMembers(o Observation) []string {
 const maxFormer = 12
 
 // formerMembers returns the peer URLs at which the ending epoch or an earlier one may still be
-// running, the most recent first.
-func formerMembers(o Observation) (urls []string) {
-	for _, m := range o.lastMembers() {
-		if !m.responds {
-			urls = append(urls, m.PeerURLs...)
+// running or may start again, the most recent first. A response does not rule that out: the
+// machine may reach no store, and mount its volume later.
+func formerMembers(o Observation, founders []cluster.Founder) (urls []string) {
+	add := func(u string) {
+		founds := func(f cluster.Founder) bool { return cluster.SameURL(f.PeerURL, u) }
+		if !slices.Contains(urls, u) && !slices.ContainsFunc(founders, founds) {
+			urls = append(urls, u)
 		}
 	}
-	for _, u := range o.Ledger.Charter.Value().Former {
-		if _, answers := o.reportAt(u); !answers && !slices.Contains(urls, u) {
-			urls = append(urls, u)
+	for _, m := range o.lastMembers() {
+		for _, u := range m.PeerURLs {
+			add(u)
+		}
+	}
+	ending := o.Ledger.Charter.Value()
+	for _, u := range ending.Former {
+		if r, answers := o.reportAt(u); !answers || r.Predates(ending) {
+			add(u)
 		}
 	}
 	return urls[:min(len(urls), maxFormer)]

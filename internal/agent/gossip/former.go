@@ -5,11 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-// TellFormer sends this node's report to earlier epochs' missing members every second, until
+// TellFormer sends this node's report to the members of earlier epochs every second, until
 // each knows the current epoch. They may be running without the store, and discovery may list
 // neither side to the other. A call that hangs does not delay the next.
 func (gs *Gossip) TellFormer(ctx context.Context) {
@@ -26,14 +25,10 @@ func (gs *Gossip) TellFormer(ctx context.Context) {
 				continue
 			}
 			gs.Work.Go(func() {
-				if r, err := gs.hearFrom(ctx, agentURL); err == nil && !needsTelling(r, c) {
+				if r, err := gs.hearFrom(ctx, agentURL); err == nil && !r.Predates(c) {
 					informed.Store(peerURL, c.Epoch)
 				}
 			})
 		}
 	}
-}
-
-func needsTelling(r cluster.Report, current cluster.Charter) bool {
-	return r.Cluster == current.Cluster && (r.Charter == nil || r.Charter.Epoch < current.Epoch)
 }
