@@ -55,6 +55,18 @@ func checkClaim(e cluster.ClaimEntry, epoch cluster.Epoch, n uint64) error {
 // ErrEnded says that an epoch's claims end with a start, and take no more entries.
 var ErrEnded = errors.New("the epoch has ended")
 
+// LossesOf returns the losses that have been announced to an epoch, also if it has ended.
+func (l *Ledger) LossesOf(ctx context.Context, epoch cluster.Epoch) ([]cluster.Loss, error) {
+	last, err := l.NewestClaim(ctx, epoch, 1)
+	if err == nil && last.Kind == cluster.ClaimStart && last.Number > 1 {
+		last, err = read[cluster.ClaimEntry](ctx, l, claimKey(epoch, last.Number-1))
+	}
+	if errors.Is(err, ErrNone) {
+		return nil, nil
+	}
+	return last.Losses, err
+}
+
 // AnnounceLoss appends losses, or their acknowledgements, to the claims on the one epoch that lacks
 // their writes. Its members read them, even if they cannot reach the node that holds the data. It
 // is safe to repeat.

@@ -83,6 +83,9 @@ func sourceEpoch(c cluster.Charter) (e cluster.Epoch, known bool) {
 		return c.Epoch - 1, true
 	}
 	e = max(c.Seed.Epoch, c.Seed.Log.Epoch)
+	if e == 0 && c.Seed.Rewinds() { // an earlier release's, to a snapshot: it excuses no loss before the epoch that it ended
+		return c.Epoch - 1, true
+	}
 	return e, e > 0
 }
 

@@ -294,6 +294,26 @@ func TestMistakes(t *testing.T) {
 			w.pass(40 * time.Second)
 			w.mount(ms...)
 		}},
+		{name: "late mount without a store after two later epochs", setup: setup{twoStores: true}, epochs: 3, play: func(w *world, ms []*machine) {
+			w.pass(5 * time.Second)
+			w.cutStores(hangs, ms...)
+			w.powerOff(ms...)
+			w.setDown(w.store, true)
+			spares := w.bootStandby(3)
+			w.pass(10 * time.Second)
+			w.takesOver(spares[0])
+			x := w.servesEpoch(spares[0], 2)
+			w.unmount(ms...)
+			w.boot(ms...)
+			w.pass(10 * time.Second)
+			w.insists(func() error { return w.rewind(spares[0], x.revision) })
+			w.servesEpoch(spares[0], 3)
+			w.pass(20 * time.Second)
+			w.mount(ms...)
+			w.pass(20 * time.Second)
+			w.expect(w.write(ms[0]) == nil, "no write in the first epoch")
+			w.setDown(w.store, false)
+		}},
 		{name: "members return after recover and are lost later", setup: setup{foundingWait: 30 * time.Second}, epochs: 2, play: func(w *world, ms []*machine) {
 			w.powerOff(ms[1:]...)
 			w.pass(5 * time.Second)

@@ -122,7 +122,7 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	}
 	p.Epoch = o.Disk.Epoch()
 	p.Target = control.KeySpace{Epoch: b.Epoch, History: b.History, Revision: then.Revision, Keys: then.Keys, At: r.Plan.Reaches()}
-	p.Seed = cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Rewind: cluster.Rewind{Revision: then.Revision}}
+	p.Seed = cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Epoch: b.Epoch, Rewind: cluster.Rewind{Revision: then.Revision}}
 	if r.Entries > 0 {
 		p.Seed.Log, p.Seed.Rewind.Index = r.Plan.Last, r.Index
 	}
