@@ -65,33 +65,6 @@ func TestTakeoverOnNewMachines(t *testing.T) {
 	}}.run(t)
 }
 
-// The former store answers again only when the epoch after the takeover has ended too.
-func TestFormerStoreReturnsLate(t *testing.T) {
-	scene{setup: setup{size: 1, twoStores: true}, epochs: 4, play: func(w *world, ms []*machine) {
-		member, spare := ms[0], w.bootStandby(1)[0]
-		w.awaitStored(w.writeThrough(member), w.second)
-		w.setLink(w.second, link{fault: hangs}, member)
-		w.awaitStored(w.writeThrough(member), w.store)
-		w.destroy(member)
-		w.setDown(w.store, true)
-		w.pass(10 * time.Second)
-		w.takesOver(spare)
-		x := w.servesEpoch(spare, 2)
-		w.awaitStored(x, w.second)
-		w.insists(func() error { return w.rewind(spare, x.revision) })
-		w.servesEpoch(spare, 3)
-		w.setDown(w.store, false)
-		w.shows(spare, "the writes that only the former store holds", func(s control.Status) bool { return len(s.Losses) == 1 && s.Losses[0].InStore })
-
-		w.insists(func() error { return w.acknowledge(spare) })
-		w.awaitStored(w.writeThrough(spare), w.second)
-		w.reinstall(spare)
-		w.servesEpoch(spare, 4)
-		w.pass(30 * time.Second)
-		w.reportsNoLoss(spare)
-	}}.run(t)
-}
-
 // A member that is cut off may come back, or hold newer writes, so nobody recovers without it.
 func TestPartitioned(t *testing.T) {
 	runScenes(t, []scene{

@@ -138,8 +138,28 @@ func (w *Watch) Swap(ctx context.Context, q control.SwapRequest) (a control.Swap
 	if err := w.mirror(ctx, s.Observation); err != nil {
 		return a, err
 	}
+	mirrored := plan.OwnCharter(s.Observation)
+	if err := w.stillCurrent(ctx, mirrored); err != nil {
+		return a, err
+	}
 	a = control.SwapAnswer{Store: w.Copy.String(), Copy: w.Store.String(), Takeovers: q.Number}
-	return a, w.commit(ctx, plan.OwnCharter(s.Observation), node.Who(q.By), q.Reason)
+	return a, w.commit(ctx, mirrored, node.Who(q.By), q.Reason)
+}
+
+// stillCurrent fails if c's epoch has ended. Mirroring it may have taken long, and a swap that is
+// recorded for an epoch overtakes the next one.
+func (w *Watch) stillCurrent(ctx context.Context, c cluster.Charter) error {
+	read, done := store.UntilDown(ctx, func() bool { return w.Store.Down() != nil })
+	defer done()
+	last, err := w.home.NewestClaim(read, c.Epoch, 1)
+	o := w.Latest().Observation
+	switch {
+	case last.Kind == cluster.ClaimStart, plan.OwnCharter(o).Nonce != c.Nonce, o.Rewind != nil:
+		return refused("epoch %d is ending or has ended; run the command again", c.Epoch)
+	case err != nil && !errors.Is(err, ledger.ErrNone) && w.Store.Down() == nil:
+		return err
+	}
+	return nil
 }
 
 // maySwap requires a quorum, a copy that is current, and agents that will all follow.

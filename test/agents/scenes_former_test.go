@@ -1,0 +1,68 @@
+//go:build integration
+
+package agents
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+)
+
+// The former store answers again only when the epoch after the takeover has ended too.
+func TestFormerStoreReturnsLate(t *testing.T) {
+	scene{setup: setup{size: 1, twoStores: true}, epochs: 4, play: func(w *world, ms []*machine) {
+		member, spare := ms[0], w.bootStandby(1)[0]
+		w.awaitStored(w.writeThrough(member), w.second)
+		w.setLink(w.second, link{fault: hangs}, member)
+		w.awaitStored(w.writeThrough(member), w.store)
+		w.destroy(member)
+		w.setDown(w.store, true)
+		w.pass(10 * time.Second)
+		w.takesOver(spare)
+		x := w.servesEpoch(spare, 2)
+		w.awaitStored(x, w.second)
+		w.insists(func() error { return w.rewind(spare, x.revision) })
+		w.servesEpoch(spare, 3)
+		w.setDown(w.store, false)
+		w.shows(spare, "the writes that only the former store holds", func(s control.Status) bool { return len(s.Losses) == 1 && s.Losses[0].InStore })
+
+		w.insists(func() error { return w.acknowledge(spare) })
+		w.awaitStored(w.writeThrough(spare), w.second)
+		w.reinstall(spare)
+		w.servesEpoch(spare, 4)
+		w.pass(30 * time.Second)
+		w.reportsNoLoss(spare)
+	}}.run(t)
+}
+
+// A rewind ends the epoch while swap-stores is still copying the ledger.
+func TestSwapDuringRewind(t *testing.T) {
+	scene{setup: twoStores, epochs: 2, play: func(w *world, _ []*machine) {
+		ms := w.byLead(w.production)
+		x := w.writeThrough(ms[0])
+		w.awaitStored(x, w.second)
+		w.pass(5 * time.Second)
+		copying, rewound := make(chan struct{}), make(chan struct{})
+		hold := sync.OnceFunc(func() { close(copying); <-rewound })
+		w.with(func() {
+			ms[1].before = func(q request) {
+				if q.changes && strings.HasSuffix(q.what, "/checkpoint.json") {
+					hold()
+				}
+			}
+		})
+		swapped := make(chan error, 1)
+		w.work.Go(func() { swapped <- w.swapStores(ms[1]) })
+		w.await(patience, "the swap copies the ledger", func() bool { return isClosed(copying) })
+		w.work.Go(func() { _ = w.rewind(ms[0], x.revision) }) // it is in the trace
+		w.await(patience, "the next epoch", func() bool { return w.epochs() == 2 })
+		close(rewound)
+		w.expect(<-swapped != nil, "the swap to be refused")
+		w.servesEpoch(ms[0], 2)
+		w.becomesWhole()
+		w.swapsStores(ms)
+	}}.run(t)
+}
