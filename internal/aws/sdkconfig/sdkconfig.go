@@ -3,13 +3,17 @@
 package sdkconfig
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/smithy-go/logging"
+
+	"github.com/quorate/quorate/internal/sys/reread"
 )
 
 // Logger logs to slog's default logger at debug level. The SDK warns once a request about
@@ -22,6 +26,20 @@ var Logger = logging.LoggerFunc(func(class logging.Classification, format string
 type Option = func(*config.LoadOptions) error
 
 // Load reads the environment and AWS's own files. An empty region leaves the choice to them.
+// The credentials follow changes of those files; the other settings do not.
 func Load(ctx context.Context, region string, options ...Option) (aws.Config, error) {
-	return config.LoadDefaultConfig(ctx, append([]Option{config.WithLogger(Logger), config.WithRegion(region)}, options...)...)
+	options = append([]Option{config.WithLogger(Logger), config.WithRegion(region)}, options...)
+	loaded := reread.New("AWS", func() (aws.Config, error) { return config.LoadDefaultConfig(ctx, options...) },
+		cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename()),
+		cmp.Or(os.Getenv("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename()))
+	ctx = context.WithoutCancel(ctx) // for the later loads
+	cfg, err := loaded.Get()
+	if err != nil {
+		return cfg, err
+	}
+	cfg.Credentials = aws.CredentialsProviderFunc(func(ctx context.Context) (aws.Credentials, error) {
+		now, _ := loaded.Get() // no error after a successful load
+		return now.Credentials.Retrieve(ctx)
+	})
+	return cfg, nil
 }

@@ -16,10 +16,11 @@ import (
 	"slices"
 	"strings"
 
+	"gocloud.dev/gcp"
 	"gocloud.dev/secrets"
 	_ "gocloud.dev/secrets/awskms"        // by their schemes
 	_ "gocloud.dev/secrets/azurekeyvault" // likewise
-	_ "gocloud.dev/secrets/gcpkms"        // likewise
+	"gocloud.dev/secrets/gcpkms"
 )
 
 var schemes = []string{"awskms", "gcpkms", "azurekeyvault"}
@@ -42,10 +43,11 @@ func Validate(rawURL string) error {
 // caller's context limits it.
 func Unwrap(rawURL string) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, ciphertext []byte) ([]byte, error) {
-		keeper, err := secrets.OpenKeeper(ctx, rawURL)
+		keeper, done, err := open(ctx, rawURL)
 		if err != nil {
 			return nil, fmt.Errorf("opening the key service: %w", err)
 		}
+		defer done()
 		defer keeper.Close()
 		text, err := keeper.Decrypt(ctx, ciphertext)
 		if err != nil {
@@ -53,4 +55,27 @@ func Unwrap(rawURL string) func(context.Context, []byte) ([]byte, error) {
 		}
 		return text, nil
 	}
+}
+
+// open reads the credentials each time, which gocloud.dev's own opener for Google does not.
+// The caller closes the keeper and then calls done.
+func open(ctx context.Context, rawURL string) (_ *secrets.Keeper, done func(), err error) {
+	u, err := url.Parse(rawURL)
+	if err != nil || u.Scheme != gcpkms.Scheme {
+		keeper, err := secrets.OpenKeeper(ctx, rawURL)
+		return keeper, func() {}, err
+	}
+	credentials, err := gcp.DefaultCredentials(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	client, done, err := gcpkms.Dial(ctx, credentials.TokenSource)
+	if err != nil {
+		return nil, nil, err
+	}
+	keeper, err := (&gcpkms.URLOpener{Client: client}).OpenKeeperURL(ctx, u)
+	if err != nil {
+		done()
+	}
+	return keeper, done, err
 }
