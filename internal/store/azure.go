@@ -8,12 +8,14 @@ import (
 	"os"
 	"time"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/azureblob"
 
-	"github.com/quorate/quorate/internal/sys/redial"
+	"github.com/quorate/quorate/internal/sys/reread"
 )
 
 // openAzure lets gocloud.dev check the URL and work out the container's address. Its opener takes
@@ -26,9 +28,9 @@ func (at location) openAzure(ctx context.Context, t *tally) (backend, error) {
 	defer b.Close()
 	var client *container.Client
 	b.As(&client)
-	transport := redial.Like(azureTransport())
+	transport := transportLike(azureTransport())
 	options := new(container.ClientOptions)
-	options.Transport = &http.Client{Transport: transport}
+	options.Transport = &http.Client{Transport: metered{transport}}
 	if client, err = at.azureClient(client.URL(), options); err != nil {
 		return nil, err
 	}
@@ -52,11 +54,25 @@ func (at location) azureClient(address string, options *container.ClientOptions)
 	case connection != "":
 		return container.NewClientFromConnectionString(connection, at.bucket, options)
 	}
-	identity, err := azidentity.NewDefaultAzureCredential(nil)
-	if err != nil {
+	identity := reread.New("Azure", func() (azcore.TokenCredential, error) { return azidentity.NewDefaultAzureCredential(nil) },
+		os.Getenv("AZURE_CLIENT_CERTIFICATE_PATH"), os.Getenv("AZURE_FEDERATED_TOKEN_FILE"))
+	if _, err := identity.Get(); err != nil {
 		return nil, err
 	}
-	return container.NewClient(address, identity, options)
+	return container.NewClient(address, azureTokens{identity}, options)
+}
+
+// azureTokens follows the files of an identity. The client keeps a token until it is due for renewal.
+type azureTokens struct {
+	identity *reread.Value[azcore.TokenCredential]
+}
+
+func (a azureTokens) GetToken(ctx context.Context, options policy.TokenRequestOptions) (azcore.AccessToken, error) {
+	identity, err := a.identity.Get()
+	if err != nil {
+		return azcore.AccessToken{}, err
+	}
+	return identity.GetToken(ctx, options)
 }
 
 // azureTransport has the settings of the SDK's own transport, which is not exported.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -11,11 +10,8 @@ import (
 	"gocloud.dev/blob/gcsblob"
 	"gocloud.dev/gcp"
 	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/google"
 	"google.golang.org/api/option"
 	"google.golang.org/grpc/resolver"
-
-	"github.com/quorate/quorate/internal/sys/redial"
 )
 
 // On Compute Engine, Google's gRPC client dials directPathScheme unless noDirectPathVar is set.
@@ -35,8 +31,8 @@ func (at location) openGCS(ctx context.Context, t *tally) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := redial.Like(http.DefaultTransport.(*http.Transport))
-	opened, err := at.gcsOpener(ctx, transport).OpenBucketURL(ctx, u)
+	transport := transportLike(http.DefaultTransport.(*http.Transport))
+	opened, err := at.gcsOpener(ctx, metered{transport}).OpenBucketURL(ctx, u)
 	b := gcsBucket(opened, t)
 	b.transport = transport
 	return b, err
@@ -64,24 +60,6 @@ func (at location) gcsOpener(ctx context.Context, transport http.RoundTripper) *
 	}
 	return &gcsblob.URLOpener{Client: client, Options: gcsblob.Options{ClientOptions: options}}
 }
-
-// gcsCredentials returns the application default credentials and their universe domain.
-// If there are none, the store still opens, and each request says why it fails.
-func gcsCredentials(ctx context.Context, universe string) (oauth2.TokenSource, string) {
-	// Tokens are refreshed with this context.
-	found, err := gcp.DefaultCredentialsWithParams(context.WithoutCancel(ctx), google.CredentialsParams{UniverseDomain: universe})
-	if err != nil {
-		return noTokens{fmt.Errorf("loading Google credentials: %w", err)}, universe
-	}
-	if own, err := found.GetUniverseDomain(); err == nil {
-		universe = own
-	}
-	return found.TokenSource, universe
-}
-
-type noTokens struct{ err error }
-
-func (n noTokens) Token() (*oauth2.Token, error) { return nil, n.err }
 
 // avoidMissingResolver keeps gRPC working in a build with the tag disable_grpc_modules, which has no
 // resolver for Direct Connectivity. The client then uses the public endpoint.

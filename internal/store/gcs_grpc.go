@@ -3,20 +3,29 @@ package store
 import (
 	"context"
 	"io"
+	"net/url"
+	"os"
 
-	"gocloud.dev/blob"
+	"gocloud.dev/blob/gcsblob"
+	"golang.org/x/oauth2"
+	"google.golang.org/api/option"
 
 	"github.com/quorate/quorate/internal/sys/redial"
 )
 
 // grpcBuckets is the backend of GCS over gRPC. That client has no transport to replace, so
-// the whole bucket is opened again after an operation hangs. gocloud.dev keeps the credentials.
+// the whole bucket is opened again after an operation hangs.
 type grpcBuckets struct{ pool *redial.Pool[*bucket] }
 
 func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
 	ctx = context.WithoutCancel(ctx) // the credentials keep it
+	u, err := url.Parse(at.url(at.query))
+	if err != nil {
+		return nil, err
+	}
+	opener := at.grpcOpener(ctx)
 	g := grpcBuckets{redial.NewPool(func(life context.Context) (*bucket, error) {
-		b, err := blob.OpenBucket(ctx, at.url(at.query))
+		b, err := opener.OpenBucketURL(ctx, u)
 		if err != nil {
 			return nil, err
 		}
@@ -25,6 +34,19 @@ func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
 	})}
 	// A bad URL is an error of Open.
 	return g, g.do(ctx, func(*bucket) error { return nil })
+}
+
+// grpcOpener finds the credentials as gocloud.dev's default opener does, which reads them only once.
+func (at location) grpcOpener(ctx context.Context) *gcsblob.URLOpener {
+	if os.Getenv("STORAGE_EMULATOR_HOST") != "" || os.Getenv("STORAGE_EMULATOR_HOST_GRPC") != "" {
+		return &gcsblob.URLOpener{TokenSource: oauth2.StaticTokenSource(new(oauth2.Token))}
+	}
+	tokens, universe := gcsCredentials(ctx, at.query.Get("universe_domain"))
+	opener := &gcsblob.URLOpener{TokenSource: tokens}
+	if universe != "" {
+		opener.Options.ClientOptions = []option.ClientOption{option.WithUniverseDomain(universe)}
+	}
+	return opener
 }
 
 func (g grpcBuckets) do(ctx context.Context, operation func(*bucket) error) error {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// opLimit bounds a small operation whose caller has set no deadline.
+	// opLimit is how long an operation may make no progress, if its caller has set no limit.
 	opLimit = 10 * time.Second
 	// maxRunning bounds the operations under way, those left behind included:
 	// on a dead file system each of these holds a thread in the kernel.
@@ -65,20 +65,21 @@ func explained(ctx context.Context, err error) error {
 	return err
 }
 
-// limited gives ctx the limit of a small operation, unless it has a deadline.
+// limited gives ctx the limit of a small operation, unless it has a deadline or is from WhileMoving.
 func limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); ok {
+	_, hasDeadline := ctx.Deadline()
+	if _, watched := progressOf(ctx); hasDeadline || watched {
 		return context.WithCancel(ctx)
 	}
-	cause := fmt.Errorf("no answer for %s: %w", opLimit, context.DeadlineExceeded)
-	return context.WithTimeoutCause(ctx, opLimit, cause)
+	return WhileMoving(ctx, opLimit)
 }
 
 // watchdog ends a context when an expected step does not come in time.
 type watchdog struct {
 	cancel context.CancelCauseFunc
 	mu     sync.Mutex
-	timer  *time.Timer
+	timer  *time.Timer // nil: nothing is expected
+	limit  time.Duration
 	ended  bool
 }
 
@@ -100,9 +101,19 @@ func (w *watchdog) expectOr(limit time.Duration, complaint error) {
 	if w.ended { // a call from an operation that was left behind
 		return
 	}
+	w.limit = limit
 	w.timer = time.AfterFunc(limit, func() {
 		w.cancel(fmt.Errorf("%w for %s: %w", complaint, limit, context.DeadlineExceeded))
 	})
+}
+
+// restart gives the expected step its whole limit again.
+func (w *watchdog) restart() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.timer != nil {
+		w.timer.Reset(w.limit)
+	}
 }
 
 // rest expects nothing until the next expect.
@@ -124,6 +135,7 @@ func (w *watchdog) end() {
 func (w *watchdog) stop() {
 	if w.timer != nil {
 		w.timer.Stop()
+		w.timer = nil
 	}
 }
 

@@ -106,7 +106,7 @@ func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
 		}
 	}
 	transport := s3Transport(options.HTTPClient.(*awshttp.BuildableClient))
-	options.HTTPClient = smithyhttp.ClientDoFunc(transport.RoundTrip)
+	options.HTTPClient = smithyhttp.ClientDoFunc(metered{transport}.RoundTrip)
 	client = s3.New(options, at.tuneS3)
 	opener.Options.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
 	tuned, err := s3blob.OpenBucket(ctx, client, at.bucket, &opener.Options)

@@ -48,9 +48,10 @@ func (at location) tuneS3(o *s3.Options) {
 // s3Transport sends requests through copies of the SDK's HTTP client, which has the CA bundle,
 // the proxy and the rules for redirects.
 func s3Transport(model *awshttp.BuildableClient) *redial.Transport {
+	path := new(link)
 	return redial.New(func(life context.Context) (http.RoundTripper, error) {
 		return s3Sender{model.WithTransportOptions(func(t *http.Transport) {
-			t.DialContext = redial.Dialer(life, t.DialContext)
+			t.DialContext = redial.Dialer(life, path.dialer(t.DialContext))
 		})}, nil
 	})
 }

@@ -130,7 +130,7 @@ func (s *Store) Close() error {
 // will be.
 func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, "creating", key, func(ctx context.Context, full string) error {
-		return s.back.create(ctx, full, data)
+		return s.back.create(upTo(ctx, len(data)), full, data)
 	})
 }
 
@@ -138,7 +138,7 @@ func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 // new one, never a mixture.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, "writing", key, func(ctx context.Context, full string) error {
-		return s.back.put(ctx, full, data)
+		return s.back.put(upTo(ctx, len(data)), full, data)
 	})
 }
 
@@ -160,28 +160,22 @@ func (s *Store) Read(ctx context.Context, key string) ([]byte, error) {
 	if err != nil {
 		return nil, s.wrap("reading", key, err)
 	}
-	moves := func() {}
-	if _, limited := ctx.Deadline(); !limited {
-		var dog *watchdog
-		ctx, dog = watch(ctx)
-		defer dog.end()
-		moves = func() { dog.expect(opLimit, "no answer") }
-	}
-	moves()
+	ctx, cancel := limited(ctx)
+	defer cancel()
 	s.silence.asked()
-	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.back, full, moves) })
+	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.back, full) })
 	s.silence.ended(err)
 	return b, s.wrap("reading", key, err)
 }
 
-// readAll calls moves whenever there are more bytes.
-func readAll(ctx context.Context, back backend, key string, moves func()) ([]byte, error) {
+func readAll(ctx context.Context, back backend, key string) ([]byte, error) {
 	r, err := back.open(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	b, err := io.ReadAll(io.LimitReader(moving{r, moves}, maxRead+1))
+	moved, _ := progressOf(ctx)
+	b, err := io.ReadAll(io.LimitReader(moving{r, moved}, maxRead+1))
 	switch {
 	case err != nil:
 		return nil, err
@@ -189,20 +183,6 @@ func readAll(ctx context.Context, back backend, key string, moves func()) ([]byt
 		return nil, fmt.Errorf("object is larger than %d bytes", maxRead)
 	}
 	return b, nil
-}
-
-// moving tells of each read that has yielded something.
-type moving struct {
-	io.Reader
-	moves func()
-}
-
-func (m moving) Read(p []byte) (int, error) {
-	n, err := m.Reader.Read(p)
-	if n > 0 {
-		m.moves()
-	}
-	return n, err
 }
 
 var errClosed = errors.New("the store is closed")
@@ -218,8 +198,7 @@ func (s *Store) full(key string) (string, error) {
 	return s.base + key, nil
 }
 
-// brief runs an operation that should take moments, within opLimit unless the
-// caller has set a deadline.
+// brief runs an operation on an object that fits into memory; see limited for its time limit.
 func brief[T any](ctx context.Context, s *Store, verb, key string, f func(ctx context.Context, full string) (T, error)) (T, error) {
 	var none T
 	full, err := s.full(key)

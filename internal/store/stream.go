@@ -10,8 +10,8 @@ import (
 // The limits on a stream. It may take as long as it likes while bytes move.
 const (
 	readStall = 30 * time.Second
-	// writeStall is longer: a store takes the bytes in parts of some MiB, and
-	// on a slow line a whole part has to leave before the next byte moves.
+	// writeStall is longer: over gRPC and in a directory, progress shows only
+	// after a whole part of some MiB, and a store may be slow to join the parts.
 	writeStall = 2 * time.Minute
 	chunk      = 128 << 10
 )
@@ -117,7 +117,7 @@ func (s *Store) Upload(ctx context.Context, key string, r io.Reader) (int64, err
 	ended := make(chan struct{})
 	_, err = await(ctx, s.slots, func() (struct{}, error) {
 		defer close(ended)
-		return struct{}{}, s.back.upload(ctx, full, src)
+		return struct{}{}, s.back.upload(reporting(ctx, dog), full, src)
 	})
 	if src.n.Load() >= partSize { // the process may exit next, and S3 must first be told to discard the parts
 		select {

@@ -19,7 +19,7 @@ const (
 	// batch is how many segments are copied at once to a store that is far behind. The newest
 	// ones go one at a time, so a store that holds the log's end has no gap.
 	batch = 8
-	// feedLimit bounds one batch.
+	// feedLimit is how long a batch may make no progress.
 	feedLimit = 2 * time.Minute
 	// The pause after a failure doubles from firstPause to lastPause.
 	firstPause = 250 * time.Millisecond
@@ -169,7 +169,7 @@ func (p *Pair) feed(ctx context.Context, s *side, held, end cluster.LogEnd) (clu
 	if err := s.Down(); err != nil {
 		return cluster.LogEnd{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, feedLimit)
+	ctx, cancel := store.WhileMoving(ctx, feedLimit)
 	defer cancel()
 	ctx, done := store.UntilDown(ctx, func() bool { return s.Down() != nil })
 	defer done()
