@@ -13,13 +13,14 @@ import (
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
 	pollEvery = 250 * time.Millisecond
 	pollLimit = 2 * time.Second
-	// taskLimit bounds what is asked of the store at once.
+	// taskLimit is how long a task may make no progress.
 	taskLimit = 30 * time.Second
 	// lastLimit bounds the last write, when the agent ends.
 	lastLimit = 3 * time.Second
@@ -97,6 +98,7 @@ type Shipper struct {
 	reading
 	trouble
 	growth growth
+	race   lostRace
 	checking
 	hashing sync.WaitGroup
 }
@@ -159,7 +161,7 @@ func (s *Shipper) Run(ctx context.Context) error {
 // what it returns is done by the loop.
 func (s *Shipper) task(ctx context.Context, do func(context.Context) func()) {
 	s.longTask(ctx, func(ctx context.Context) func() {
-		ctx, cancel := context.WithTimeout(ctx, taskLimit)
+		ctx, cancel := store.WhileMoving(ctx, taskLimit)
 		defer cancel()
 		return do(ctx)
 	})
@@ -195,7 +197,7 @@ func (s *Shipper) round(ctx context.Context) {
 	// Without a leader nothing new is committed, but what is must be shipped.
 	if s.etcd.MemberID != 0 && !s.etcd.Learner {
 		nodes = append(nodes, s.self())
-		s.duty = turn(s.parts.Node, nodes, s.overdue())
+		s.duty = !s.yields(nodes) && turn(s.parts.Node, nodes, s.overdue())
 	}
 	if s.active = s.duty && s.etcd.MemberID != 0; s.active {
 		s.ship(ctx, nodes)

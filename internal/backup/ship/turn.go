@@ -22,6 +22,7 @@ type node struct {
 	leader bool
 	unable bool
 	hole   bool
+	ships  bool // another node, which reports that it ships
 }
 
 // order is who ships before whom: a follower, because the leader has enough to
@@ -75,7 +76,7 @@ func nodesOf(epoch cluster.Epoch, reports []cluster.Report) (nodes []node) {
 		if r.Log == nil || r.Log.End.Epoch != epoch || !r.Etcd.Healthy || r.Etcd.Learner || r.Charter != nil && r.Charter.Epoch != epoch {
 			continue
 		}
-		nodes = append(nodes, node{name: r.Name, leader: r.Etcd.Leader == r.Etcd.MemberID, unable: r.Log.Unable != "", hole: r.Log.Hole})
+		nodes = append(nodes, node{name: r.Name, leader: r.Etcd.Leader == r.Etcd.MemberID, unable: r.Log.Unable != "", hole: r.Log.Hole, ships: r.Log.Shipping})
 	}
 	return nodes
 }

@@ -35,6 +35,7 @@ type world struct {
 	t      *testing.T
 	dir    string
 	store  *faulty
+	link   link
 	codec  *chain.Codec
 	nodes  []*member
 	leader int
@@ -104,6 +105,9 @@ func (v view) Create(ctx context.Context, key string, data []byte) error {
 	}
 	if before != nil {
 		return before
+	}
+	if err := v.m.send(ctx, len(data)); err != nil {
+		return err
 	}
 	return errors.Join(v.Store.Create(ctx, key, data), after)
 }

@@ -97,8 +97,8 @@ func (s *Shipper) dated(index uint64) time.Time {
 func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd) func() {
 	began := time.Now()
 	err := s.parts.Store.Create(ctx, sent.key, sent.object)
+	took := time.Since(began)
 	if err == nil {
-		took := time.Since(began)
 		return func() { s.took = took; s.arrived(sent.end, int64(len(sent.object))) }
 	}
 	if !errors.Is(err, store.ErrExists) {
@@ -114,7 +114,12 @@ func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd
 	case err != nil:
 		return func() { s.fail("reading from the store", err) }
 	}
-	return func() { s.arrived(end, int64(len(sent.object))) }
+	return func() {
+		s.arrived(end, int64(len(sent.object)))
+		if !end.Same(sent.end) {
+			s.noteLostRace(len(sent.object), took)
+		}
+	}
 }
 
 // fits says whether the segment that is there instead of ours may be built upon.
