@@ -71,7 +71,7 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 	}
 	// A log that needs another etcd is intact. Waiting for that etcd loses nothing.
 	if err = cmp.Or(err, c.Shortfall(archive.MissingEtcd)); err == nil && !target.NoLog {
-		found.Broken, err = b.noteReached(ctx, st, c.Plan)
+		found.Broken, err = b.noteReached(ctx, st, target, c)
 	}
 	if err = cmp.Or(err, c.Shortfall(archive.BackupsRolledBack)); err != nil {
 		found.Untrusted = untrusted
@@ -83,10 +83,11 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 
 // noteReached records how far the stored log once reached, so that the planner restores less
 // only with an operator's authorization. It returns why the plan ends earlier, or "".
-func (b *search) noteReached(ctx context.Context, st *archive.Archive, p replay.Plan) (why string, err error) {
+func (b *search) noteReached(ctx context.Context, st *archive.Archive, t archive.Target, c archive.Choice) (why string, err error) {
+	p := c.Plan
 	why, now := p.Damage(), p.Backup().Stored()
 	far, err := replay.Reached(ctx, st.Source(), p.Backup(), why)
-	if why == "" && !now.Covers(far) {
+	if t.Rejected = c.Rejected; why == "" && !now.Covers(far) && !leadsTo(ctx, st, t, far) {
 		why = fmt.Sprintf("the log continues to index %d of epoch %d, but no usable snapshot leads there", far.Index, far.Epoch)
 	}
 	if why != "" {
@@ -94,6 +95,13 @@ func (b *search) noteReached(ctx context.Context, st *archive.Archive, p replay.
 	}
 	b.Contents.HearStored(far)
 	return why, err
+}
+
+// leadsTo reports that a plan made now reaches far. An earlier plan that ends before it has
+// found no damage: the log has grown since that plan was made.
+func leadsTo(ctx context.Context, st *archive.Archive, t archive.Target, far cluster.Stored) bool {
+	c, err := st.Choose(ctx, t, archive.List)
+	return err == nil && c.Plan.Backup().Stored().Covers(far)
 }
 
 // lossOf describes the writes of an unusable newer backup that the plan may lack, or returns "".
