@@ -101,11 +101,12 @@ type contact struct {
 	asking  bool
 	asked   time.Time
 	report  cluster.Report
-	at      time.Time // when report came; zero: never
-	tried   time.Time // when it was last clear whether anybody answers there; zero: never yet
-	seen    time.Time // when no agent but an etcd last answered there
-	refused bool      // its machine refused the last connection
-	other   string    // which other cluster's agent last answered there
+	at      time.Time     // when report came; zero: never
+	tried   time.Time     // when it was last clear whether anybody answers there; zero: never yet
+	seen    time.Time     // when no agent but an etcd last answered there
+	skew    time.Duration // of its clock against ours, as of its last report; 0: too little to report
+	refused bool          // its machine refused the last connection
+	other   string        // which other cluster's agent last answered there
 	otherAt time.Time
 	// distrust is why TLS keeps us from that agent; told is what was last logged of that.
 	distrust, told string
@@ -127,6 +128,7 @@ func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 	}
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
+	gs.Notice("clocks", gs.skewed(time.Now()))
 	news := gs.TakeNews()
 	for agentURL, c := range gs.heard {
 		if news {
@@ -190,6 +192,7 @@ func (gs *Gossip) agentBeside(peerURL string) string {
 }
 
 func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *contact) {
+	asked := time.Now()
 	r, err := gs.hearFrom(ctx, agentURL)
 	stranger := err != nil && ctx.Err() == nil && gs.etcdAnswers(ctx, peerURL)
 	gs.mu.Lock()
@@ -210,7 +213,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		c.other, c.otherAt, c.at = gs.ofAnother(r), now, time.Time{}
 		return
 	}
-	c.other = ""
+	c.other, c.skew = "", steady(c.skew, skewOf(r, asked, now))
 	if gs.Fence(r); gs.isLate(r, now) {
 		return
 	}
