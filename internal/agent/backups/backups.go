@@ -68,6 +68,9 @@ type Backups struct {
 	pruned    pruned
 	reach     logReach
 	histories histories
+	dates     dates
+	vanished  vanished
+	pruning   node.Turn
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
@@ -112,7 +115,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore)
 }
 
 // SetRetention says which backups to keep.
@@ -127,7 +130,7 @@ type Facts struct {
 	Tried                time.Time
 	Failed               []string
 	FullWanted, Diverged bool
-	Newest               cluster.Backup // that any agent knows; no key: none
+	Newest               cluster.Backup // that any agent knows, dated by OnOwnClock; no key: none
 }
 
 // Observe returns what is known of the backups. It needs the reports, the ledger and o.Stored.
@@ -140,7 +143,7 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 	bs.mu.Unlock()
 	f.FullWanted = bs.fullWanted(o)
 	if b := bs.newestBackup(o); b != nil {
-		f.Newest = *b
+		f.Newest = bs.OnOwnClock(o, *b)
 	}
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)
@@ -170,16 +173,6 @@ func (bs *Backups) lacks() string {
 		return ""
 	}
 	return bs.Contents.Lacks()
-}
-
-// SetCatalog notes what the store holds, newest first.
-func (bs *Backups) SetCatalog(all []cluster.Backup) {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	bs.listed = all
-	if len(all) > 0 {
-		bs.newest = &all[0]
-	}
 }
 
 // newestBackup is the newest good one that this node has heard of.

@@ -44,6 +44,13 @@ func (l *pruned) due(mark string, now time.Time) bool {
 	return true
 }
 
+// makeDue ends the pauses of due and sweep.
+func (l *pruned) makeDue() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.at, l.mark, l.swept = time.Time{}, "", time.Time{}
+}
+
 // sweep deletes, now and then, the objects that no manifest speaks of.
 func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) {
 	l.mu.Lock()
@@ -64,18 +71,36 @@ func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) {
 	}
 }
 
-// prune lets go what retention no longer wants, out of the keeper's catalog: no
-// LIST of backups. While housekeeping is paused, or its lock is unread, or the
-// members' keys differ with no majority for any, nothing is deleted.
+// prune follows a snapshot. It waits while the second store is ahead of the first.
 func (bs *Backups) prune(ctx context.Context) {
+	if bs.mayPrune() && !bs.storeLags() {
+		bs.pruneStore(ctx)
+	}
+}
+
+// mayPrune is true on the leader once it has compared the store with what that once held. It is false
+// while maintenance is paused or its lock is unread, and while no majority agrees on the key hash.
+func (bs *Backups) mayPrune() bool {
 	s := bs.Latest()
-	if lock := s.Observation.Ledger.Lock; !s.Report.Keeper || s.Report.Care.Torn != "" || lock.Unknown() || lock.Value().Held(time.Now()) {
+	lock := s.Observation.Ledger.Lock
+	return s.Report.Keeper && s.Report.Care.Torn == "" && !lock.Unknown() && !lock.Value().Held(time.Now()) && bs.Contents.Compared()
+}
+
+// pruneStore deletes what retention no longer keeps. It lists the snapshots first: one that has
+// vanished must not take the place of one that is still there.
+func (bs *Backups) pruneStore(ctx context.Context) {
+	bs.pruning.Lock()
+	defer bs.pruning.Unlock()
+	catalog, err := bs.relist(ctx)
+	if err != nil {
+		bs.Log.Warn("could not list the backups to delete old ones", "error", err)
 		return
 	}
-	if !bs.Contents.Compared() || bs.storeLags() {
-		return // a new keeper has not read yet what there is, or the store lacks some of it
+	if !bs.mayPrune() { // a listing can take minutes
+		return
 	}
-	catalog, retention := bs.catalog()
+	s := bs.Latest()
+	_, retention := bs.catalog()
 	remove := plan.Retain(catalog, retention, time.Now(), bs.proven(s)...)
 	if len(remove) > 0 {
 		if err := backup.Prune(ctx, bs.Sealed(), remove); err != nil {

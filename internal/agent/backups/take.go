@@ -55,8 +55,10 @@ func (bs *Backups) backup(ctx context.Context, q control.BackupRequest) (cluster
 
 // BackupUnpruned has a backup taken, and deletes no old ones afterwards.
 func (bs *Backups) BackupUnpruned(ctx context.Context) (cluster.Backup, error) {
+	began := time.Now()
 	b, err := bs.backupAt(ctx, bs.taker())
 	if err == nil {
+		bs.dates.noteOrdered(b, began)
 		bs.Note(b)
 	}
 	return b, err
@@ -86,12 +88,14 @@ func (bs *Backups) StartBackup(ctx context.Context, by string) {
 func (bs *Backups) backupBy(ctx context.Context, by string) (cluster.Backup, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupLimit)
 	defer cancel()
+	began := time.Now()
 	b, err := bs.backupAt(ctx, by)
 	bs.results.WithLabelValues(node.Result(err)).Inc()
 	if err != nil {
 		bs.noteFailure(ctx, err)
 		return b, err
 	}
+	bs.dates.noteOrdered(b, began)
 	bs.Note(b)
 	bs.prune(ctx)
 	return b, nil

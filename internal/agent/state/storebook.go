@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -54,6 +55,7 @@ type Remote struct {
 	noting sync.Mutex
 
 	witnessed atomic.Bool
+	untested  atomic.Bool // the ledger is being read although probe has not finished
 }
 
 // NewRemote returns a book that has not read the store yet. It counts failed passes in errors.
@@ -68,10 +70,22 @@ func (b *Remote) Reread() {}
 // While one would, the current bootstrap record is not read again at each pass.
 func (b *Remote) SetWitnessed(yes bool) { b.witnessed.Store(yes) }
 
+// Recheck has the leader read all bootstrap records now, because the store has lost something.
+func (b *Remote) Recheck() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wholeAt = time.Time{}
+	b.ReadSoon()
+}
+
 func (b *Remote) Facts() plan.Ledger {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return plan.Screen(b.cached, b.Latest().Observation.Disk)
+	l := b.cached
+	if b.untested.Load() && !l.Charter.Unknown() {
+		l.Unfit = cmp.Or(l.Unfit, "the store's create-if-absent is not tested yet, because writes fail")
+	}
+	return plan.Screen(l, b.Latest().Observation.Disk)
 }
 
 func (b *Remote) update(change func(*plan.Ledger)) {
@@ -169,7 +183,7 @@ func (b *Remote) Run(ctx context.Context) {
 func (b *Remote) calm() bool {
 	f := b.Facts()
 	s := b.Latest()
-	steady := f.Charter.Known() && f.Ready.Known() && s.Observation.Etcd.Value().Healthy
+	steady := f.Charter.Known() && f.Ready.Known() && !b.untested.Load() && s.Observation.Etcd.Value().Healthy
 	if k := s.Report.Keeper; k {
 		steady = steady && !f.Checkpoint.Unknown()
 	}

@@ -14,12 +14,17 @@ import (
 
 // pass reads what this node needs to know now.
 func (b *Remote) pass(ctx context.Context) {
-	if !b.probe(ctx) {
+	unprobed := b.probe(ctx)
+	s := b.Latest()
+	keeper := s.Report.Keeper && s.Observation.Disk.Stamp != nil
+	// A full store fails the probe. The leader reads it all the same, because it must prune.
+	if unprobed != nil && !keeper {
+		b.fail(unprobed)
 		return
 	}
-	s := b.Latest()
+	b.untested.Store(unprobed != nil)
 	healthy := s.Observation.Etcd.Value().Healthy
-	e, err := b.readCharter(ctx, s.Report.Keeper && s.Observation.Disk.Stamp != nil)
+	e, err := b.readCharter(ctx, keeper)
 	if err != nil {
 		if !healthy { // what could have changed since is unknown
 			b.update(func(l *plan.Ledger) {
@@ -29,7 +34,7 @@ func (b *Remote) pass(ctx context.Context) {
 		b.fail(err)
 		return
 	}
-	var errs []error
+	errs := []error{unprobed}
 	if e > 0 {
 		errs = append(errs, b.readMarks(ctx, e, s))
 		switch {
@@ -46,9 +51,9 @@ func (b *Remote) pass(ctx context.Context) {
 // probe tests the store's create-if-absent once. A store that fails is still read: the planner only
 // begins no epoch on it. The finding stands until the agent restarts, because a race shows only
 // now and then.
-func (b *Remote) probe(ctx context.Context) bool {
+func (b *Remote) probe(ctx context.Context) error {
 	if b.probed || b.ReadOnly {
-		return true
+		return nil
 	}
 	err := b.ledger.Probe(ctx)
 	if errors.Is(err, ledger.ErrUnconditional) {
@@ -56,9 +61,10 @@ func (b *Remote) probe(ctx context.Context) bool {
 		b.update(func(l *plan.Ledger) { l.Unfit = err.Error() })
 		err = nil
 	}
-	b.probed = err == nil
-	b.fail(err)
-	return b.probed
+	if b.probed = err == nil; b.probed {
+		b.fail(nil)
+	}
+	return err
 }
 
 // readCharter finds the newest charter. One that was there and is missing the ledger has

@@ -88,14 +88,14 @@ func (w *Watcher) readCatalog(ctx context.Context, e cluster.Epoch) error {
 		w.Log.Warn("skipping a backup with an invalid manifest", "key", p.Key, "error", p.Err)
 	}
 	if err == nil {
-		w.setCatalog(e, all)
+		w.setCatalog(ctx, e, all)
 	}
 	return err
 }
 
 // setCatalog notes the store's backups, newest first, after the leader has compared them.
-func (w *Watcher) setCatalog(e cluster.Epoch, all []cluster.Backup) {
-	w.Backups.SetCatalog(all)
+func (w *Watcher) setCatalog(ctx context.Context, e cluster.Epoch, all []cluster.Backup) {
+	w.Backups.SetCatalog(ctx, all)
 	newest := cluster.Absent[cluster.Backup]()
 	if len(all) > 0 {
 		newest = cluster.Known(all[0])

@@ -48,6 +48,9 @@ func (w *Watcher) look(ctx context.Context, s *node.Snapshot) {
 		witness = newest
 	}
 	missing, err := w.missing(ctx, witness, newest)
+	if missing.Key == "" && err == nil {
+		missing, err = w.missingSnapshot(ctx, witness)
+	}
 	if missing.Key != "" {
 		err = w.miss(ctx, missing)
 	}
@@ -96,6 +99,19 @@ func (w *Watcher) missing(ctx context.Context, witness, newest plan.Witness) (pl
 	return plan.Witness{}, nil
 }
 
+// missingSnapshot is the newest snapshot if the store has lost it. The log is of no use without one.
+func (w *Watcher) missingSnapshot(ctx context.Context, checked plan.Witness) (plan.Witness, error) {
+	_, f := w.current()
+	b := f.Backup.Value()
+	if b.Epoch != w.job.epoch || b.Key == checked.Key {
+		return plan.Witness{}, nil
+	}
+	if gone, err := w.hasGone(ctx, b.Key); !gone {
+		return plan.Witness{}, err
+	}
+	return plan.Witness{Key: b.Key, Stored: b.Stored()}, nil
+}
+
 func segmentKey(e cluster.LogEnd) string { return chain.Key(e.Epoch, e.Chain, e.Number) }
 
 // manyOf is a prefix that a segment's key shares with a hundred others, or with a
@@ -133,7 +149,8 @@ func (w *Watcher) miss(ctx context.Context, witness plan.Witness) error {
 	if gone, err := w.hasGone(ctx, witness.Key); err != nil || !gone {
 		return err
 	}
-	w.setCatalog(epoch, all) // retention goes by what is there
+	defer w.Ledger.Recheck()      // an emptied store has lost the ledger too
+	w.setCatalog(ctx, epoch, all) // retention goes by what is there
 	if witness.Outlived(full) {
 		w.Log.Warn("an object has disappeared from the store, but a full snapshot holds its data", "key", witness.Key)
 		return nil

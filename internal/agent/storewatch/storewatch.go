@@ -40,9 +40,13 @@ type Parts struct {
 		NoteResult(reader string, err error)
 		// SetWitnessed says whether the Watcher would notice a store that was rolled back.
 		SetWitnessed(bool)
+		// Recheck looks for ledger records that the store has lost.
+		Recheck()
 	}
 	Backups interface {
-		SetCatalog([]cluster.Backup)
+		SetCatalog(context.Context, []cluster.Backup)
+		// OnOwnClock returns the backup with the time that the schedule goes by.
+		OnOwnClock(plan.Observation, cluster.Backup) cluster.Backup
 		NewestWitness(*node.Snapshot) plan.Witness
 		LogReport() *cluster.LogReport
 		// RestartLog starts a new chain of segments, on a new full snapshot.
@@ -145,6 +149,9 @@ func (w *Watcher) Observe(o plan.Observation) (plan.Backups, cluster.Stored) {
 	}
 	if node.Leads(o) && o.Ledger.Charter.Known() && !f.compared {
 		f.Backup = cluster.Unknown[cluster.Backup]() // a new backup would hide what the store has lost
+	}
+	if node.Leads(o) && f.Backup.Known() {
+		f.Backup = cluster.Known(w.Backups.OnOwnClock(o, f.Backup.Value()))
 	}
 	farthest := w.remember(o)
 	w.keepStored(o.Now)
