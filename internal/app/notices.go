@@ -1,13 +1,11 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -68,15 +66,10 @@ func (w *Wiring) strayData() error {
 
 // readOnce returns the credential files that are read only at the start.
 func (w *Wiring) readOnce() (paths []string) {
-	if w.Config.UsesAWS() {
-		home, _ := os.UserHomeDir()
-		paths = append(paths, cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(home, ".aws", "credentials")),
-			cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config")))
-	}
-	if path := os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"); path != "" {
-		paths = append(paths, path)
-	}
 	if u, err := url.Parse(w.Config.DNS); err == nil {
+		if path := os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"); path != "" && u.Scheme == "googleclouddns" {
+			paths = append(paths, path)
+		}
 		for parameter, values := range u.Query() {
 			if strings.HasSuffix(parameter, "-file") {
 				paths = append(paths, values...)

@@ -2,8 +2,6 @@ package config
 
 import (
 	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/aws/firewall"
@@ -39,11 +37,4 @@ func (c Cloud) check(p *problems) {
 	if c.CrashLimit < 0 {
 		p.say("crash-limit", "%d: want 0 or more", c.CrashLimit)
 	}
-}
-
-// UsesAWS reports whether a store, the discovery provider or DNS needs AWS credentials.
-func (c Config) UsesAWS() bool {
-	return slices.ContainsFunc([]string{c.Store, c.BackupCopy, c.Peers, c.DNS}, func(u string) bool {
-		return strings.HasPrefix(u, "s3:") || strings.HasPrefix(u, "aws-") || strings.HasPrefix(u, "route53:")
-	})
 }
