@@ -29,6 +29,7 @@ type Gate struct {
 	streams streams
 	log     atomic.Pointer[Log] // see CheckTokens
 	gone    atomic.Pointer[func() bool]
+	leaders atomic.Pointer[leaders] // see FailLostWrites
 }
 
 // errGone has the one wording on which etcd's client retries a write, at its next endpoint.
@@ -143,13 +144,18 @@ func (g *Gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 	if kind == free {
 		return handle(ctx, req)
 	}
-	afresh := again(info.FullMethod, req)
+	afresh, write := again(info.FullMethod, req), isWrite(kind, info.FullMethod, req)
 	for until := time.Now().Add(HoldLimit); ; {
 		done, err := g.pass(ctx, kind == proposal)
 		if err != nil {
 			return nil, err
 		}
-		answer, err := handle(ctx, req)
+		var answer any
+		if write {
+			answer, err = g.unlessLost(ctx, info.FullMethod, req, handle)
+		} else {
+			answer, err = handle(ctx, req)
+		}
 		done()
 		endures := kind == waiting && info.FullMethod != compact // which is one proposal, and can be made again
 		if endures || !wasDropped(err) || time.Now().After(until) {

@@ -56,8 +56,9 @@ func (g *Gate) Serve(path string, r Raft) error {
 	go func() {
 		for {
 			conn, err := ln.Accept()
-			if err != nil {
-				return
+			if err != nil { // etcd is out of file descriptors; the listener is never closed
+				time.Sleep(HoldLimit / 10)
+				continue
 			}
 			go g.answer(conn, r)
 		}
