@@ -63,7 +63,7 @@ type Port struct {
 // Peer is another node's agent, as it is seen from here.
 type Peer struct {
 	Name     string
-	Err      error         // it does not answer
+	Err      error         // its report did not come
 	Took     time.Duration // there and back
 	Ahead    time.Duration // its clock, against ours; right to half of Took
 	MTU      int           // of the path, as the kernel knows; 0: not known
@@ -93,7 +93,8 @@ type Cert struct {
 	File string
 	Name string
 	CA   bool // it has signed the others
-	Ends time.Time
+	// Begins and Ends bound the time in which it is valid.
+	Begins, Ends time.Time
 	// Overdue says that whoever renews it by himself would have done so by now.
 	Overdue bool
 	Err     error
@@ -222,8 +223,11 @@ func port(p Port) Check {
 
 func peer(p Peer) []Check {
 	reach := Check{"reach " + p.Name, Go, fmt.Sprintf("%s round trip", round(p.Took)), ""}
-	if p.Err != nil {
+	switch {
+	case p.Err != nil && p.LargeErr == nil:
 		return []Check{{"reach " + p.Name, Warn, "no agent answers", p.Err.Error()}}
+	case p.Err != nil:
+		reach.Measured = "its agent answers a small request"
 	}
 	path := Check{"path to " + p.Name, Go, fmt.Sprintf("MTU %d, received a %s response", p.MTU, bytes(int64(p.Large))), ""}
 	if p.MTU == 0 {
@@ -366,6 +370,13 @@ func cert(c Cert, now time.Time) Check {
 	switch {
 	case c.Err != nil:
 		return Check{"certificate " + c.Key, NoGo, c.File, c.Err.Error()}
+	case now.Before(c.Begins):
+		remedy := "issue a new certificate"
+		if c.CA {
+			remedy = "make a new CA (with --tls-dir: `quorate tls init`), install it on every node, restart them, and issue new certificates"
+		}
+		return Check{"certificate " + c.Key, NoGo, fmt.Sprintf("%s, not valid before %s", who, c.Begins.UTC().Format(time.RFC3339)),
+			"this machine's clock is behind, or the issuer's was ahead: correct the clock, or " + remedy}
 	case left <= 0:
 		return Check{"certificate " + c.Key, NoGo, fmt.Sprintf("%s, expired %s", who, c.Ends.UTC().Format(time.DateOnly)), renew}
 	}

@@ -89,6 +89,9 @@ func TestJudge(t *testing.T) {
 		"an authority that ends": {func(f *Facts) {
 			f.Certs[0] = Cert{Key: "trusted-ca-file", CA: true, Name: "a", Ends: now.Add(50 * 24 * time.Hour), Overdue: true}
 		}, "warn certificate trusted-ca-file a, expires in 50 days first add the new CA"},
+		"a certificate from the future": {func(f *Facts) { f.Certs[0].Begins = now.Add(time.Hour) }, "no-go certificate cert-file a, not valid before 2026-01-02T13:00:00Z this machine's clock is behind"},
+		"a CA from the future": {func(f *Facts) { f.Certs[0].Begins, f.Certs[0].CA = now.Add(time.Hour), true },
+			"no-go certificate cert-file a, not valid before 2026-01-02T13:00:00Z this machine's clock is behind, or the issuer's was ahead: correct the clock, or make a new CA (with --tls-dir: `quorate tls init`)"},
 		"a certificate that ended":   {func(f *Facts) { f.Certs[0].Ends = now.Add(-time.Hour) }, "no-go certificate cert-file a, expired 2026-01-02"},
 		"a certificate that is none": {func(f *Facts) { f.Certs[0].Err = no }, "no-go certificate cert-file /c denied"},
 	} {

@@ -3,9 +3,7 @@ package doctor
 import (
 	"context"
 	"crypto/rand"
-	"io"
 	"net"
-	"net/http"
 	"os"
 	"strconv"
 	"time"
@@ -68,22 +66,6 @@ func Shut(ctx context.Context, host string, ports ...int) (closed []int) {
 	return closed
 }
 
-// Large fetches what is too large for one packet: where the path takes only
-// small ones it never arrives.
-func Large(ctx context.Context, web *http.Client, at string) (int, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
-	if err != nil {
-		return 0, err
-	}
-	resp, err := web.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	n, err := io.Copy(io.Discard, io.LimitReader(resp.Body, 16<<20))
-	return int(n), err
-}
-
 // LookAtStore tries all that an agent does there, below our prefix, and leaves
 // nothing behind if it may delete.
 func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
@@ -136,7 +118,7 @@ func LookAtCerts(c config.Config) []Cert {
 			out = append(out, Cert{Key: prefix + "cert-file", File: files.Cert, Err: err})
 		}
 		for _, cert := range all {
-			out = append(out, Cert{Key: cert.Key, File: cert.File, Name: cert.Name, CA: cert.CA, Ends: cert.Ends, Overdue: cert.Overdue(time.Now())})
+			out = append(out, Cert{Key: cert.Key, File: cert.File, Name: cert.Name, CA: cert.CA, Begins: cert.Begins, Ends: cert.Ends, Overdue: cert.Overdue(time.Now())})
 		}
 	}
 	look("", c.Files())

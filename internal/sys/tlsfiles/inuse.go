@@ -52,7 +52,7 @@ func signer(chain, bundle []*x509.Certificate) *x509.Certificate {
 			last = ca
 		}
 		for _, cert := range chain {
-			if cert.CheckSignatureFrom(ca) == nil && (signed == nil || ca.NotAfter.After(signed.NotAfter)) {
+			if cert.CheckSignatureFrom(ca) == nil && (signed == nil || outlasts(ca, signed)) {
 				signed = ca
 			}
 		}
@@ -61,6 +61,15 @@ func signer(chain, bundle []*x509.Certificate) *x509.Certificate {
 		return signed
 	}
 	return last
+}
+
+// outlasts prefers a CA that is valid already, and then the one that expires last.
+func outlasts(a, b *x509.Certificate) bool {
+	now := time.Now()
+	if early := now.Before(a.NotBefore); early != now.Before(b.NotBefore) {
+		return !early
+	}
+	return a.NotAfter.After(b.NotAfter)
 }
 
 func inUse(key, file string, c *x509.Certificate) Cert {
