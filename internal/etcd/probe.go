@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/local"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -27,7 +28,12 @@ type PeerPort struct {
 // ProbePeerPort asks whether an etcd lives at a peer URL. An error proves
 // nothing about its absence: a machine may be cut off, or still starting.
 func ProbePeerPort(ctx context.Context, peerURL string, files TLSFiles) (PeerPort, error) {
-	found, err := probe(ctx, strings.TrimRight(peerURL, "/"), files)
+	return ProbePeerPortFrom(ctx, local.Host{}, peerURL, files)
+}
+
+// ProbePeerPortFrom is ProbePeerPort for a caller that runs on h.
+func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files TLSFiles) (PeerPort, error) {
+	found, err := probe(ctx, h, strings.TrimRight(peerURL, "/"), files)
 	if err != nil {
 		return PeerPort{}, fmt.Errorf("probing %s: %w", peerURL, err)
 	}
@@ -54,11 +60,12 @@ func peerClient(files TLSFiles) (*http.Client, error) {
 	return web, nil
 }
 
-func probe(ctx context.Context, base string, files TLSFiles) (PeerPort, error) {
+func probe(ctx context.Context, h local.Host, base string, files TLSFiles) (PeerPort, error) {
 	web, err := peerClient(files)
 	if err != nil {
 		return PeerPort{}, err
 	}
+	web.Transport.(*http.Transport).DialContext = h.Dialer(new(net.Dialer))
 	var list []struct {
 		ID         uint64   `json:"id"`
 		PeerURLs   []string `json:"peerURLs"`

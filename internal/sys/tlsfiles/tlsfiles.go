@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate/internal/sys/local"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -133,16 +134,21 @@ const connectLimit = 5 * time.Second
 // or IP address. Each request has timeout for everything, body included; zero
 // is no limit but connectLimit. It uses no proxy, for it speaks to neighbours.
 func (f Files) HTTPClient(timeout time.Duration) *http.Client {
+	return f.HTTPClientFrom(local.Host{}, timeout)
+}
+
+// HTTPClientFrom is HTTPClient for a caller that runs on h.
+func (f Files) HTTPClientFrom(h local.Host, timeout time.Duration) *http.Client {
 	w := newWatch(f)
 	connect := cmp.Or(timeout, connectLimit)
-	dialer := &net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second}
+	dial := h.Dialer(&net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second})
 	transport := &http.Transport{
-		DialContext:         dialer.DialContext,
+		DialContext:         dial,
 		TLSHandshakeTimeout: connect,
 		IdleConnTimeout:     30 * time.Second, // a renewed certificate is soon the only one in use
 		MaxIdleConnsPerHost: 4,
 	}
-	transport.DialTLSContext = w.dialTLS(dialer, connect)
+	transport.DialTLSContext = w.dialTLS(dial, connect)
 	return &http.Client{Timeout: timeout, Transport: transport}
 }
 

@@ -41,7 +41,7 @@ func newWatch(f Files) *watch {
 
 // dialTLS gives each connection the host that was dialled, which crypto/tls
 // would hide from the verification when it is an IP address.
-func (w *watch) dialTLS(dialer *net.Dialer, timeout time.Duration) func(context.Context, string, string) (net.Conn, error) {
+func (w *watch) dialTLS(dial dialFunc, timeout time.Duration) dialFunc {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		host := w.files.ServerName
 		if host == "" {
@@ -52,10 +52,20 @@ func (w *watch) dialTLS(dialer *net.Dialer, timeout time.Duration) func(context.
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		d := tls.Dialer{NetDialer: dialer, Config: w.client(host)}
-		return d.DialContext(ctx, network, addr)
+		raw, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		conn := tls.Client(raw, w.client(host))
+		if err := conn.HandshakeContext(ctx); err != nil {
+			raw.Close()
+			return nil, err
+		}
+		return conn, nil
 	}
 }
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // settled is how old a file must be for its stat to vouch for its content: two
 // writes within one tick of the file system's clock look the same.

@@ -1,0 +1,78 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+const (
+	lookupsEvery = 5 * time.Second
+	lookupLimit  = 3 * time.Second
+)
+
+// watchLookups has status name the nodes' host names that do not resolve. Established connections
+// hide a DNS outage until a member restarts, so it makes lookups of its own.
+func (w *Wiring) watchLookups(ctx context.Context, a *agent.Agent) {
+	hosts := []string{w.Config.Host}
+	for ; ctx.Err() == nil; clock.Pause(ctx, lookupsEvery) {
+		if view, known := a.View(); known { // discovery may need DNS too
+			hosts = []string{w.Config.Host}
+			for _, p := range view.Peers {
+				if p.Alive() {
+					hosts = append(hosts, p.Host)
+				}
+			}
+		}
+		err := failedLookups(ctx, net.DefaultResolver.LookupHost, hosts)
+		if ctx.Err() == nil {
+			a.Notice("lookups", err)
+		}
+	}
+}
+
+// failedLookups describes the names among hosts whose lookup fails twice in a row, or returns nil.
+func failedLookups(ctx context.Context, lookup func(context.Context, string) ([]string, error), hosts []string) error {
+	names := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(hosts))), func(h string) bool { return h == "" || net.ParseIP(h) != nil })
+	failures := make([]string, len(names))
+	var all sync.WaitGroup
+	for i, name := range names {
+		all.Go(func() {
+			for range 2 {
+				limited, cancel := context.WithTimeout(ctx, lookupLimit)
+				_, err := lookup(limited, name)
+				cancel()
+				if err == nil {
+					failures[i] = ""
+					return
+				}
+				failures[i] = name + " (" + lookupFailure(err) + ")"
+			}
+		})
+	}
+	all.Wait()
+	if failures = slices.DeleteFunc(failures, func(f string) bool { return f == "" }); len(failures) == 0 {
+		return nil
+	}
+	return fmt.Errorf("DNS lookups fail for %s; new connections to these nodes fail too: check the resolver and the records", strings.Join(failures, ", "))
+}
+
+// lookupFailure leaves out the port numbers that differ with each attempt.
+func lookupFailure(err error) string {
+	var dns *net.DNSError
+	switch found := errors.As(err, &dns); {
+	case found && dns.IsNotFound:
+		return "no such host"
+	case found && dns.IsTimeout, errors.Is(err, context.DeadlineExceeded):
+		return "the resolver does not respond"
+	}
+	return "the resolver fails"
+}

@@ -1,0 +1,80 @@
+package etcd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+
+	"golang.org/x/net/http2"
+	"google.golang.org/grpc"
+
+	"github.com/quorate/quorate/internal/sys/local"
+)
+
+// Local is the member's machine, with those of etcd's ports that it can reach without DNS. A peer port
+// with TLS is not one: etcd checks the caller's address against the names in its certificate.
+func (c Config) Local() local.Host {
+	h := local.Host{Name: c.AdvertiseHost, Listen: c.ListenHost, Ports: []int{c.ClientPort}}
+	if !c.Peer.Enabled() {
+		h.Ports = append(h.Ports, c.PeerPort)
+	}
+	return h
+}
+
+// From is the option of Dial for a client that runs on h.
+func From(h local.Host) grpc.DialOption {
+	return grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+		return h.Dial(ctx, new(net.Dialer), "tcp", addr)
+	})
+}
+
+// Accepts reports why a new client on h cannot connect to the endpoint, or nil. It opens a connection
+// and waits for the server's first HTTP/2 frame. It makes no request: a login is a Raft entry.
+func Accepts(ctx context.Context, h local.Host, endpoint string, files TLSFiles) error {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return err
+	}
+	raw, err := h.Dial(ctx, new(net.Dialer), "tcp", u.Host)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	conn := raw
+	if files.Enabled() {
+		if conn, _, err = files.Credentials().ClientHandshake(ctx, u.Host, raw); err != nil {
+			return fmt.Errorf("TLS handshake: %w", err)
+		}
+		defer conn.Close()
+	}
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if _, err = io.WriteString(conn, http2.ClientPreface); err == nil {
+		frames := http2.NewFramer(conn, conn)
+		if err = frames.WriteSettings(); err == nil {
+			_, err = frames.ReadFrame()
+		}
+	}
+	if err != nil {
+		return errors.Join(ctx.Err(), err)
+	}
+	return nil
+}
+
+// Handshake reports why a caller on h cannot complete a TLS handshake at addr, or nil.
+func Handshake(ctx context.Context, h local.Host, addr string, files TLSFiles) error {
+	cfg, err := files.clientConfig()
+	if err != nil {
+		return err
+	}
+	raw, err := h.Dial(ctx, new(net.Dialer), "tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	cfg.ServerName, _, _ = net.SplitHostPort(addr)
+	return tls.Client(raw, cfg).HandshakeContext(ctx)
+}
