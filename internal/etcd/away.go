@@ -12,7 +12,7 @@ const (
 	logInMemory = 128 << 20 // bytes of the log that etcd may keep for a member that was away
 	leastKept   = 5_000     // entries: what etcd keeps by itself since 3.6; before it was up to 105,000
 	unseenKept  = 10_000    // entries of a log that does not tell yet how large they are
-	mostKept    = 50_000    // entries, however small: larger ones may come
+	mostKept    = 50_000    // entries, however small
 )
 
 // CatchUpEntries is how many entries of its log etcd should keep in memory for a

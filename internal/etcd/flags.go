@@ -56,9 +56,6 @@ type Config struct {
 	// replace a corrupt member in peace. Its own check comes late then, every ten minutes:
 	// once that finds one, etcd serves nobody.
 	Compared bool
-	// CatchUp is how many log entries etcd 3.7 keeps for a member that was away; 0: its
-	// own number. Elder ones keep theirs: who upgrades relies on it (V2.Elder).
-	CatchUp uint64
 }
 
 // The states in which a member starts on an empty disk.
@@ -120,9 +117,6 @@ func Settings(v Version, c Config, s Start) []Setting {
 	}
 	if c.MetricsApart {
 		own = append(own, Setting{"listen-metrics-urls", "http://127.0.0.1:0"})
-	}
-	if c.CatchUp > 0 && !v.Less(Version{Major: 3, Minor: 7}) {
-		own = append(own, Setting{"snapshot-catchup-entries", strconv.FormatUint(c.CatchUp, 10)})
 	}
 	all = append(all, unless(taken, own)...)
 	for _, s := range c.Carried {

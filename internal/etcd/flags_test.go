@@ -27,15 +27,16 @@ func TestArgsByVersion(t *testing.T) {
 	}
 }
 
+// TestArgsToCatchUp: no flag raises the number of entries in memory, because entries may grow later.
 func TestArgsToCatchUp(t *testing.T) {
-	c := Config{Name: "a", DataDir: "/d", AdvertiseHost: "h", ClientPort: 1, PeerPort: 2, CatchUp: 16384}
-	for version, want := range map[string]bool{"3.5.33": false, "3.6.14": false, "3.7.3": true} {
+	c := Config{Name: "a", DataDir: "/d", AdvertiseHost: "h", ClientPort: 1, PeerPort: 2}
+	for _, version := range []string{"3.5.33", "3.6.14", "3.7.3"} {
 		v, err := ParseVersion(version)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if args := Args(v, c, Start{}); slices.Contains(args, "--snapshot-catchup-entries=16384") != want {
-			t.Errorf("%s: want the flag: %t: %q", version, want, args)
+		if args := Args(v, c, Start{}); slices.ContainsFunc(args, func(a string) bool { return strings.Contains(a, "catchup") }) {
+			t.Errorf("%s: %q", version, args)
 		}
 	}
 }

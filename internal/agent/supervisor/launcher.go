@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 // Launcher starts and finds the etcd processes of this machine. dir is quorate's data directory,
@@ -24,7 +25,7 @@ type Launcher interface {
 }
 
 // system is the Launcher of the operating system's processes.
-type system struct{}
+type system struct{ host local.Host }
 
 func (system) Launch(dir string, bin etcd.Binary, args, env []string) (node.Process, error) {
 	p, err := etcd.Launch(dir, bin, args, env)
@@ -47,11 +48,11 @@ func ifFound(p *etcd.Process, found bool, err error) (node.Process, error) {
 	return p, nil
 }
 
-func (system) Listens(ctx context.Context, at string) bool {
+func (s system) Listens(ctx context.Context, at string) bool {
 	if u, err := url.Parse(at); err == nil {
 		at = u.Host
 	}
-	conn, err := (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext(ctx, "tcp", at)
+	conn, err := s.host.Dial(ctx, &net.Dialer{Timeout: 500 * time.Millisecond}, "tcp", at)
 	if err == nil {
 		conn.Close()
 	}

@@ -15,9 +15,6 @@ import (
 // deniedFor is how long it counts that etcd has refused us.
 const deniedFor = 5 * time.Second
 
-// hungAfter is how long an etcd may take to answer after its start.
-const hungAfter = 10 * time.Second
-
 // ReadDisk reads the data directory. It gives an empty disk a name where it has none: somebody has emptied the data
 // directory under us, and this node begins anew, as with another disk.
 func (sv *Supervisor) ReadDisk() (cluster.Disk, error) {
@@ -63,7 +60,7 @@ func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self
 	sv.keepStoredList(&f)
 	sv.observeVersions(self, &f)
 	f.Paused = sv.proc != nil && sv.proc.Paused()
-	f.Hung = f.Process.Running && f.Etcd.Unknown() && now.Sub(sv.launch.at) > hungAfter
+	f.Hung = sv.isHung(ctx, now, f)
 	return f
 }
 

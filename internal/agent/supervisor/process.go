@@ -28,6 +28,7 @@ type launchState struct {
 	identity  string // spent by the running process
 	sawData   bool   // its WAL has been seen
 	unled     bool   // it has had no quorum yet
+	served    bool   // it has responded to this agent on its client port
 	at        time.Time
 	crashes   int // in a row
 	blamed    int // those of them that the machine may be blamed for

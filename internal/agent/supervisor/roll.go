@@ -137,6 +137,8 @@ func (sv *Supervisor) observeAgreed(ctx context.Context, f *Facts) {
 		defer cancel()
 		if p, err := sv.AtPeer(ctx, sv.PeerURL()); err == nil { // else we keep what we had
 			sv.roll.agreed, sv.roll.agreedAt = p.Agreed, time.Now()
+		} else if ctx.Err() != nil { // as in a DNS outage, which must not delay every round
+			sv.roll.agreedAt = time.Now()
 		}
 	}
 	e := f.Etcd.Value()

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
@@ -31,10 +34,11 @@ type Parts struct {
 		Exclusive() sync.Locker
 	}
 	PlainCallers func() []cluster.PlainClient // of the agent's port; called only with --tls-convert
+	Low          *prometheus.GaugeVec         // from LowGauge
 }
 
 // Supervisor is the etcd process of this node and its data directory. It has no lock: only the
-// loop's goroutine calls it, except for Run, SetFlags and RefuseFlags.
+// loop's goroutine calls it, except for Run, SetFlags, RefuseFlags and Refusal.
 type Supervisor struct {
 	*node.Node
 	Parts
@@ -42,6 +46,8 @@ type Supervisor struct {
 	flags etcdFlags
 	v2    v2Look // has a lock of its own
 	pems  pemCopies
+
+	refusal atomic.Pointer[string]
 
 	adopted adopted
 	convert conversion
@@ -74,7 +80,7 @@ var StateFiles = []string{flagsFile, rolledFile, adoptedFile}
 // New reads what earlier agents have recorded. It writes nothing.
 func New(n *node.Node, p Parts) *Supervisor {
 	if p.Launcher == nil {
-		p.Launcher = system{}
+		p.Launcher = system{n.Etcd.Local()}
 	}
 	sv := &Supervisor{Node: n, Parts: p, ran: LastRun(n.Etcd.DataDir),
 		disks: etcd.NewDiskReader(n.DataDir, n.Etcd.DataDir), v2: v2Look{reader: etcd.NewV2Reader(n.Etcd.DataDir)}}
@@ -87,6 +93,13 @@ func New(n *node.Node, p Parts) *Supervisor {
 // Run starts the background work, which ends with ctx.
 func (sv *Supervisor) Run(ctx context.Context) {
 	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted, sv.watchConversion)
+	if machine, is := sv.Launcher.(system); is { // a simulated etcd has no sockets and no limits
+		sv.Go(ctx, sv.watchResources, func(ctx context.Context) {
+			sv.watchNewClients(ctx, func(ctx context.Context) error {
+				return etcd.Accepts(ctx, machine.host, sv.ClientURL(), sv.Etcd.Client)
+			})
+		})
+	}
 }
 
 // Adopt takes over an etcd that already runs on the data directory.
@@ -187,7 +200,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 		return err
 	}
 	settings.Compared = true
-	settings.MetricsApart, settings.CatchUp = !chosen.Binary.IsBuiltIn(), etcd.CatchUpEntries(dir)
+	settings.MetricsApart = !chosen.Binary.IsBuiltIn()
 	args := etcd.Args(chosen.Version, settings, start)
 	p, err := sv.Launcher.Launch(sv.DataDir, chosen.Binary, args, append(etcd.Env(sv.Environ, args), gate.Env(sv.DataDir)))
 	if err != nil {
@@ -197,6 +210,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	sv.flags.run.Store(&settings.Extra)
 	sv.sayUnrecorded()
 	sv.launch.identity, sv.launch.sawData, sv.launch.unled, sv.launch.at = s.Spends, false, true, time.Now()
+	sv.launch.served = false
 	sv.closeOwn()
 	return nil
 }

@@ -35,15 +35,12 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/either"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/split"
 )
 
-const (
-	// handlerPath is where the request goes that obtains etcd's HTTP handler.
-	handlerPath = "/quorate/handler"
-	// reservedFiles is how many file descriptors etcd keeps from its clients.
-	reservedFiles = 150
-)
+// handlerPath is where the request goes that obtains etcd's HTTP handler.
+const handlerPath = "/quorate/handler"
 
 // tlsPorts serve etcd's https client addresses in its place; see internal/etcd/split/DESIGN.md.
 // The zero value has no ports, and does nothing.
@@ -97,8 +94,8 @@ func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
 			t.ports = nil
 			return err
 		}
-		if files, err := runtime.FDLimit(); err == nil && files > reservedFiles {
-			l = transport.LimitListener(l, int(min(files-reservedFiles, math.MaxInt32)))
+		if files, err := runtime.FDLimit(); err == nil && files > etcd.ReservedFiles {
+			l = transport.LimitListener(l, int(min(files-etcd.ReservedFiles, math.MaxInt32)))
 		}
 		if both {
 			l, converts = t.plain.Listen(l, t.sortClient), true

@@ -73,8 +73,9 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	cues := map[string]func(){reads: peers.close, serves: peers.open, unpublished: func() { time.Sleep(publishPause) }}
 	g := &gated{up: make(chan struct{})}
 	holdAnnouncement(cfg, cues, g)
+	kept := newKeptLog(cfg, cues)
 	log := cfg.GetLogger().WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{c, &g.ports})), cues}
+		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{c, &g.ports})), cues, kept.waiting}
 	}))
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(log)
 	g.log = log
@@ -97,6 +98,8 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	}
 	g.gate.CheckTokens(g.etcd.Server)
 	g.gate.TurnAwayWhen(g.gone)
+	g.gate.FailLostWrites(g.etcd.Server)
+	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries)
 	close(g.up)
 	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {
 		failed <- err

@@ -18,7 +18,7 @@ import (
 func TestCues(t *testing.T) {
 	core, said := observer.New(zap.ErrorLevel)
 	done := 0
-	log := zap.New(cued{core, map[string]func(){reads: func() { done++ }}}).With(zap.String("member", "a"))
+	log := zap.New(cued{core, map[string]func(){reads: func() { done++ }}, func() bool { return false }}).With(zap.String("member", "a"))
 	log.Info(reads)
 	log.Info(serves)
 	log.Error(reads)

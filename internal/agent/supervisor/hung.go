@@ -1,0 +1,35 @@
+package supervisor
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// hungAfter is how long an etcd may take to answer after its start.
+const hungAfter = 10 * time.Second
+
+// isHung reports that our etcd runs and does not respond. After a start, etcd serves no client until it
+// has reached a leader. So one that has not served this agent yet is hung only if its peer port is unresponsive too.
+func (sv *Supervisor) isHung(ctx context.Context, now time.Time, f Facts) bool {
+	if !f.Process.Running || !f.Etcd.Unknown() {
+		sv.launch.served = f.Process.Running
+		return false
+	}
+	return now.Sub(sv.launch.at) > hungAfter && (sv.launch.served || !sv.peerPortResponds(ctx))
+}
+
+func (sv *Supervisor) peerPortResponds(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/3) // the round has already waited for the client port
+	defer cancel()
+	here, addr := sv.Etcd.Local(), cluster.Address(sv.PeerURL())
+	here.Ports = []int{sv.Etcd.PeerPort}
+	if sv.Etcd.Peer.Enabled() && here.Owns(addr) { // a request would need DNS, in the agent and in etcd
+		return etcd.Handshake(ctx, here, addr, sv.Etcd.Peer) == nil
+	}
+	_, err := sv.AtPeer(ctx, sv.PeerURL())
+	return err == nil
+}
