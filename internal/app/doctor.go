@@ -253,7 +253,7 @@ func (w *Wiring) lookAtPeers(ctx context.Context) []doctor.Peer {
 	var out []doctor.Peer
 	for _, p := range view.Peers {
 		if p.Name != w.Config.Name && p.Alive() {
-			out = append(out, w.lookAtPeer(ctx, p))
+			out = append(out, doctor.LookAtPath(ctx, w.Parts.HTTP, p.AgentURL(w.Parts.Secure.Agent), w.lookAtPeer(ctx, p)))
 		}
 	}
 	return out
@@ -282,7 +282,5 @@ func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {
 		d.Etcd, d.Shut = r.Etcd.Version, doctor.Shut(ctx, p.Host, p.ClientPort, p.PeerPort)
 	}
 	d.Quorate, d.DB = r.Version, r.Etcd.DBSize
-	d.MTU = doctor.PathMTU(at)
-	d.Large, d.LargeErr = doctor.Large(ctx, w.Parts.HTTP, at+"/metrics")
 	return d
 }

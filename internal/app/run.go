@@ -94,6 +94,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	work.Go(func() { w.renewCerts(ctx, a) })
 	work.Go(func() { trim(ctx) })
 	work.Go(func() { w.watchFiles(ctx, a) })
+	work.Go(func() { w.watchLookups(ctx, a) })
 	work.Go(func() { w.putFigures(ctx, a) })
 	work.Go(func() { w.keepFirewall(ctx, a) })
 	err = a.Run(ctx, ln)

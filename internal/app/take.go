@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/background"
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 const (
@@ -45,6 +46,7 @@ const (
 type TakeJob struct {
 	Stored   config.Stored  `json:"Stored"`
 	Endpoint string         `json:"Endpoint"`
+	Here     local.Host     `json:"Here"`
 	TLS      etcd.TLSFiles  `json:"TLS"`
 	User     config.Process `json:"User"` // etcd's user, and nothing else of it
 	DB       string         `json:"DB"`   // the member's database file
@@ -69,7 +71,7 @@ func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) 
 		return nil // another process would have a store of its own
 	}
 	return func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error) {
-		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
+		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, Here: etcdConfig(c).Local(), TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
 			User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
 		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
 			if urgent || isSmall(job.DB) {
@@ -100,7 +102,7 @@ func takeBackup(ctx context.Context, job TakeJob) (Taken, error) {
 	if job.ToCopy {
 		st.Sealed = backup.Sealed(store.Lenient{Store: st.Store}, job.Stored.Sealer())
 	}
-	c := etcd.Dial(job.Endpoint, job.TLS, etcdUser(job.User))
+	c := etcd.Dial(job.Endpoint, job.TLS, etcdUser(job.User), etcd.From(job.Here))
 	defer c.Close()
 	b, err := backup.Take(ctx, backup.Beside(c, job.DB), st.Sealed, job.Meta)
 	return Taken{b, mostResident()}, err

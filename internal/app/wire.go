@@ -73,13 +73,16 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 	}
 	auth := etcdUser(w.Config.Process)
 	client, peer := etcdFiles(w.Config)
+	here := etcdConfig(w.Config).Local()
 	w.Options = agent.Options{Settings: settings(w.Config), Retention: retention(w.Config), Name: w.Config.Name, Zone: w.Config.Zone, Host: w.Config.Host,
 		AgentPort: w.Config.AgentPort, DataDir: w.Config.DataDir, Etcd: etcdConfig(w.Config), Deltas: w.Config.BackupDelta, Version: version, Policy: w.Config.Policy()}
 	w.Parts = agent.Parts{Log: log, Source: source, Store: st, Seal: w.Config.Sealer(), Copy: second, Offers: offers, Environ: os.Environ(),
-		Dial:   func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, client, auth) },
-		HTTP:   w.httpClient(),
-		Login:  loginOf(w.Config),
-		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) { return etcd.ProbePeerPort(ctx, u, peer) },
+		Dial:  func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, client, auth, etcd.From(here)) },
+		HTTP:  w.httpClient(),
+		Login: loginOf(w.Config),
+		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) {
+			return etcd.ProbePeerPortFrom(ctx, here, u, peer)
+		},
 		Secure: schemes(w.Config)}
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
@@ -190,14 +193,16 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 
 // httpClient speaks to other agents; no call lasts longer than a backup may.
 func (w *Wiring) httpClient() *http.Client {
+	here := etcdConfig(w.Config).Local()
+	here.Ports = append(here.Ports, w.Config.AgentPort)
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
-		return tlsfiles.OrPlain(files.HTTPClient(0))
+		return tlsfiles.OrPlain(files.HTTPClientFrom(here, 0))
 	} else if !files.Empty() {
-		return files.HTTPClient(0)
+		return files.HTTPClientFrom(here, 0)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil
-	t.DialContext = (&net.Dialer{Timeout: time.Second, KeepAlive: 15 * time.Second}).DialContext
+	t.DialContext = here.Dialer(&net.Dialer{Timeout: time.Second, KeepAlive: 15 * time.Second})
 	t.MaxIdleConnsPerHost, t.IdleConnTimeout = 2, time.Minute
 	return &http.Client{Transport: t}
 }
