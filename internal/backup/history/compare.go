@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -25,8 +26,19 @@ type Result struct {
 	Unchecked error
 }
 
-// Compare checks that the member's log contains the tip.
+// Compare checks that the member's log contains the tip. A slow store may outlast the epoch, so a
+// difference counts only if the member has not joined another etcd cluster meanwhile.
 func (t Tip) Compare(ctx context.Context, m Member) (Result, error) {
+	r, err := t.compare(ctx, m)
+	if r.Diverged != "" {
+		if now, unanswered := m.Current(ctx); unanswered == nil && now.ClusterID != m.State.ClusterID {
+			return Result{History: t.History}, errors.New("comparing the Raft log with the store: the member now runs on other data")
+		}
+	}
+	return r, err
+}
+
+func (t Tip) compare(ctx context.Context, m Member) (Result, error) {
 	r := Result{History: t.History}
 	// Another etcd cluster's objects are no history of ours. Restores reject them by their ID.
 	if t.Snapshot.ClusterID != m.State.ClusterID {
