@@ -38,6 +38,22 @@ func TestFormerStoreReturnsLate(t *testing.T) {
 	}}.run(t)
 }
 
+// An operator recovers while the copy is down. It holds writes that never reached the store.
+func TestCopyAheadOfRecovery(t *testing.T) {
+	scene{setup: setup{size: 1, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		w.awaitStored(w.writeThrough(ms[0]), w.store)
+		w.setLink(w.store, link{fault: hangs}, ms[0])
+		w.awaitStored(w.writeThrough(ms[0]), w.second)
+		w.setDown(w.second, true)
+		fresh := w.replace(ms[0])[0]
+		w.decides("copy_unanswered", fresh)
+		w.recovers(fresh, lost(ms[0]))
+		w.servesEpoch(fresh, 2)
+		w.setDown(w.second, false)
+		w.shows(fresh, "the writes that only the copy holds", func(s control.Status) bool { return len(s.Losses) == 1 && s.Losses[0].InStore })
+	}}.run(t)
+}
+
 // A rewind ends the epoch while swap-stores is still copying the ledger.
 func TestSwapDuringRewind(t *testing.T) {
 	scene{setup: twoStores, epochs: 2, play: func(w *world, _ []*machine) {

@@ -37,7 +37,7 @@ const (
 type Parts struct {
 	Store, Copy *store.Store
 	Seal        *seal.Sealer
-	// Lost reports writes that only the former store holds.
+	// Lost reports writes that only the second store holds.
 	Lost func(context.Context, cluster.Loss) error
 }
 
@@ -197,7 +197,7 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 	w.Work.Go(func() { w.poll(ctx, w.kicks[0], w.readStore) })
 	if !w.ReadOnly {
-		w.Go(ctx, w.keepMirror, w.watchFormer)
+		w.Go(ctx, w.keepMirror, w.watchLeft)
 	}
 	w.poll(ctx, w.kicks[1], w.readCopy)
 }
