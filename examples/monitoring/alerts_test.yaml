@@ -219,6 +219,15 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateCertificateExpiring",job="quorate",instance="a"}', value: 1}
+  - name: open files run out
+    interval: 1m
+    input_series:
+      - {series: 'quorate_resource_low{job="quorate",instance="a",resource="open_files"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateResourceLow",job="quorate",instance="a"}', value: 1}
   - name: a rolling restart failed
     interval: 1m
     input_series:

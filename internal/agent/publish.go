@@ -25,7 +25,12 @@ func (a *Agent) publish(o plan.Observation, d plan.Decision) {
 	if s.Ready && d.StopsEtcd() && !a.said.hasFailed(d) { // nothing is published again before the steps are taken
 		s.Ready, s.NotReady = false, "etcd is about to stop"
 	}
+	refusal := a.etcd.Refusal()
+	if s.Ready && refusal != "" {
+		s.Ready, s.NotReady = false, refusal
+	}
 	s.Report = a.report(o, d, s.Ready)
+	s.Report.RefusesClients = refusal
 	s.Report.Disowns = a.etcd.Spend(o.Disk, s.Report.Disowns)
 	old := a.node.Publish(s)
 	a.metrics.publish(s, a.Status)

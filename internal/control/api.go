@@ -143,6 +143,8 @@ type Node struct {
 	Notices []string `json:"notices,omitempty"`
 	// Stall says that its disk hangs or its agent is stuck, and in which step.
 	Stall string `json:"stall,omitempty"`
+	// RefusesClients is why new clients cannot connect to its etcd, which still votes.
+	RefusesClients string `json:"refuses_clients,omitempty"`
 	// Damage is why etcd cannot use its data.
 	Damage string `json:"damage,omitempty"`
 	// CloneOf is the peer URL of the member whose disk this node has a copy of.

@@ -14,6 +14,7 @@ const (
 	// Degraded.
 	CodeWritesLost         Code = "writes_lost"          // quarantined data or an abandoned history holds writes that the cluster lacks
 	CodeNodeStalled        Code = "node_stalled"         // a node's disk hangs, or its agent is stuck
+	CodeClientsRefused     Code = "clients_refused"      // a member votes, but new clients cannot connect to it
 	CodeVotersUnhealthy    Code = "voters_unhealthy"     // some voters are unhealthy
 	CodeAgentStarting      Code = "agent_starting"       // the agent that answers has not heard from the others yet
 	CodeAgentsUnresponsive Code = "agents_unresponsive"  // some voters' agents do not respond

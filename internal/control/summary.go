@@ -25,7 +25,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	p := prove(name, reports, members, s.Epoch, now)
 	s.Proven = p.stands || denied(name, reports, now)
 	s.Starting = hasJustStarted(reports) && len(members) == 0
-	seen := map[string]bool{}
+	seen, refusing := map[string]bool{}, 0
 	for _, m := range members {
 		n := memberNode(m, reports, leader, found)
 		if n.Health == unheard {
@@ -43,6 +43,8 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 		s.Voters++
 		if n.Health == "healthy" {
 			s.Healthy++
+		} else if n.Health == refuses {
+			refusing++
 		}
 		if n.Role == "leader" {
 			s.Leader = n.Name
@@ -68,7 +70,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
 		s.Damaged = reports[i].Name
 	}
-	s.Tolerance = cluster.Tolerance(s.Voters, s.Healthy+s.Vouched)
+	s.Tolerance = cluster.Tolerance(s.Voters, s.Healthy+s.Vouched+refusing)
 	if s.Proven {
 		s.Tolerance = max(s.Tolerance, 0) // who is not heard of makes up a quorum with the others
 	}
@@ -157,6 +159,8 @@ func memberNode(m cluster.Member, reports []cluster.Report, leader cluster.Repor
 	switch {
 	case r.Stall != "":
 		n.Health = "stalled"
+	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID && r.RefusesClients != "":
+		n.Health, n.RefusesClients = refuses, r.RefusesClients
 	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID:
 		n.Health = "healthy"
 	case r.Etcd.Denied:
@@ -202,6 +206,9 @@ func fill(n *Node, r cluster.Report) {
 
 // unheard is the health of a member whose agent does not answer.
 const unheard = "silent"
+
+// refuses is the health of a member that votes, and accepts no new clients.
+const refuses = "refusing"
 
 // noLeader is etcd's error of that name, in the errors of its own status.
 const noLeader = "etcdserver: no leader"

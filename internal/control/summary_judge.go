@@ -27,6 +27,9 @@ func (s *Status) judge(led bool) {
 		if n.Stall != "" {
 			s.Degrade(CodeNodeStalled, n.Name+" is stalled")
 		}
+		if n.RefusesClients != "" {
+			s.Degrade(CodeClientsRefused, n.Name+": "+n.RefusesClients)
+		}
 	}
 	s.Degrade(short(*s, led))
 	for _, n := range s.Nodes {

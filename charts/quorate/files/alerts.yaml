@@ -114,6 +114,13 @@ groups:
         annotations:
           summary: A certificate or its CA expires within three days.
           runbook: docs/runbook.md#status-codes
+      - alert: QuorateResourceLow
+        expr: quorate_resource_low > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: etcd, its agent or their file system is close to a limit. Status names it.
+          runbook: docs/runbook.md#a-member-is-unhealthy
       - alert: QuorateRollFailed
         expr: max by (job) (quorate_roll_state{state="failed"}) > 0
         labels: {severity: warning}
