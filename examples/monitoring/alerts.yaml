@@ -37,6 +37,33 @@ groups:
         annotations:
           summary: etcd keeps exiting.
           runbook: docs/runbook.md#a-member-is-unhealthy
+      - alert: QuorateWritesStuck
+        expr: max by (job) (quorate_writes_stuck) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A member serves reads, but its writes do not commit.
+          runbook: docs/runbook.md#etcd-is-slow
+      - alert: QuorateVoterSlow
+        expr: max by (job, member, kind) (quorate_voter_ails{kind=~"slow|bad link"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A voter's disk or links are clearly worse than another's.
+          runbook: docs/runbook.md#etcd-is-slow
+      - alert: QuorateAllDisksSlow
+        expr: min by (job) (quantile_over_time(0.5, quorate_fsync_seconds[10m]) > 0) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An fsync takes over 100 ms on every member.
+          runbook: docs/runbook.md#etcd-is-slow
+      - alert: QuorateFrequentElections
+        expr: max by (job) (increase(quorate_unplanned_elections_total[1h])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: etcd has had more than three unplanned elections in an hour.
+          runbook: docs/runbook.md#etcd-is-slow
       - alert: QuorateDatabaseNearQuota
         expr: etcd_mvcc_db_total_size_in_bytes{job=~"quorate.*"} / (etcd_server_quota_backend_bytes > 0) > 0.9
         for: 10m

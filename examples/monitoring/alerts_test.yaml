@@ -94,6 +94,46 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateEtcdCrashLooping",job="quorate",instance="a"}', value: 1}
+  - name: writes do not commit
+    interval: 1m
+    input_series:
+      - {series: 'quorate_writes_stuck{job="quorate",instance="a"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateWritesStuck",job="quorate"}', value: 1}
+  - name: one disk is slow
+    interval: 1m
+    input_series:
+      - {series: 'quorate_voter_ails{job="quorate",instance="a",member="b",kind="slow"}', values: 1x90}
+      - {series: 'quorate_fsync_seconds{job="quorate",instance="a"}', values: 0.002x90}
+      - {series: 'quorate_fsync_seconds{job="quorate",instance="b"}', values: 0.3x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateVoterSlow",job="quorate"}', value: 1}
+  - name: all disks are slow
+    interval: 1m
+    input_series:
+      - {series: 'quorate_fsync_seconds{job="quorate",instance="a"}', values: 0.2x90}
+      - {series: 'quorate_fsync_seconds{job="quorate",instance="b"}', values: 0.3x90}
+      - {series: 'quorate_fsync_seconds{job="quorate",instance="spare"}', values: 0x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateAllDisksSlow",job="quorate"}', value: 1}
+  - name: an election every five minutes
+    interval: 1m
+    input_series:
+      - {series: 'quorate_unplanned_elections_total{job="quorate",instance="a"}', values: 0+0.2x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateFrequentElections",job="quorate"}', value: 1}
   - name: the database is almost full
     interval: 1m
     input_series:

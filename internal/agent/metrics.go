@@ -25,6 +25,9 @@ type metrics struct {
 	tolerance  prometheus.Gauge
 	lag        *prometheus.GaugeVec
 	ails       *prometheus.GaugeVec
+	linkUp     *prometheus.GaugeVec
+	linkLate   *prometheus.GaugeVec
+	stuck      prometheus.Gauge
 	restarts   prometheus.Gauge
 	backupAge  prometheus.Gauge
 	history    prometheus.Gauge
@@ -48,7 +51,10 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	m.healthy = n.Gauge("healthy_voters", "Voting members that are healthy.")
 	m.tolerance = n.Gauge("failure_tolerance", "Voters that can fail now without loss of quorum; negative if quorum is lost.")
 	m.lag = n.Gauges("learner_lag_entries", "Raft entries that a learner is behind the leader.", "member")
-	m.ails = n.Gauges("voter_ails", "1 for each voter that the leader's agent sees in trouble, by kind: paused, slow, hung, starting, cut off, unreached, uncertain, down, unheard.", "member", "kind")
+	m.ails = n.Gauges("voter_ails", "1 for each voter that the leader's agent sees in trouble, by kind: paused, slow, bad link, hung, starting, cut off, unreached, uncertain, down, unheard.", "member", "kind")
+	m.linkUp = n.Gauges("link_up", "1 while small and large probes from this node reach the voter's peer port; 0 after three failed rounds.", "member")
+	m.linkLate = n.Gauges("link_late_ratio", "Share of the last 100 probes to the voter's peer port that were lost, or 190 ms slower than the fastest.", "member")
+	m.stuck = n.Gauge("writes_stuck", "1 while this node's etcd serves reads, but its writes do not commit.")
 	m.restarts = n.Gauge("etcd_restarts", "Unplanned etcd exits seen by this agent.")
 	n.GaugeFunc("ready", "1 when this node is a voter in a healthy cluster.", func() float64 { return node.OneIf(current().Ready) })
 	n.GaugeFunc("stalled", "1 while this node's disk completes no write or its agent is stuck.", func() float64 { return node.OneIf(current().Report.Stall != "") })
@@ -126,10 +132,23 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 	for _, ails := range plan.Ailments(s.Observation) {
 		m.ails.WithLabelValues(ails.Name, ails.Kind).Set(1)
 	}
+	m.publishLinks(s.Observation)
 	m.lag.Reset()
 	for _, n := range st.Nodes {
 		if n.Role == "learner" {
 			m.lag.WithLabelValues(n.Name).Set(float64(n.Lag))
+		}
+	}
+}
+
+func (m *metrics) publishLinks(o plan.Observation) {
+	m.stuck.Set(node.OneIf(plan.Stuck(o)))
+	m.linkUp.Reset()
+	m.linkLate.Reset()
+	for _, l := range o.Care.Own.Links {
+		if to, listed := cluster.ByID(plan.KnownMembers(o), l.Member); listed {
+			m.linkUp.WithLabelValues(to.Label()).Set(node.OneIf(!l.Down()))
+			m.linkLate.WithLabelValues(to.Label()).Set(float64(l.Late) / float64(max(l.Probes, 1)))
 		}
 	}
 }

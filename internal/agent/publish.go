@@ -34,6 +34,7 @@ func (a *Agent) publish(o plan.Observation, d plan.Decision) {
 	s.Report.Disowns = a.etcd.Spend(o.Disk, s.Report.Disowns)
 	old := a.node.Publish(s)
 	a.metrics.publish(s, a.Status)
+	a.handover.CountElections(o.Now, o.Process.Running, o.Etcd.Value())
 	if gossip.Matters(old.Report, s.Report) {
 		a.node.Spread()
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -135,6 +136,11 @@ func printStatus(out io.Writer, s control.Status) {
 		printRoll(out, *r)
 	}
 	printWhy(out, "%s is stalled: %s", s.Nodes, func(n control.Node) string { return n.Stall })
+	for _, n := range s.Nodes {
+		if kind := n.AilmentKind(); (kind == "slow" || kind == plan.BadLink) && n.DescribeAilment() != s.Reason {
+			fmt.Fprintln(out, n.DescribeAilment())
+		}
+	}
 	printWhy(out, "requests to %s may fail during a leadership transfer: %s", s.Nodes, func(n control.Node) string { return n.Unheld })
 	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return n.FlagsRefused })
 	printWhy(out, "etcd flags carried over on %s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.AdoptedFlags, " ") })

@@ -15,13 +15,17 @@ type Care struct {
 
 	Paused bool          `json:"paused,omitempty"` // its etcd is stopped by a signal, and has not ended
 	Hung   bool          `json:"hung,omitempty"`   // its etcd runs, and does not answer its own agent
-	Slow   bool          `json:"slow,omitempty"`   // its disk is, by its own measure
+	Slow   bool          `json:"slow,omitempty"`   // its fsyncs take a second, whatever the others' take
 	Fsync  time.Duration `json:"fsync,omitempty"`  // how long its disk last took to make a few bytes durable
 	Room   int64         `json:"room,omitempty"`   // bytes that its data's disk has free, at least 1; 0: not known
 	Hears  []string      `json:"hears,omitempty"`  // the names of the agents that it has heard within seconds
+	Fsyncs Fsyncs        `json:"fsyncs,omitzero"`
+	Links  []Link        `json:"links,omitempty"` // to each voter, by member ID
+	// Stuck says that its etcd serves reads, while a write has waited for seconds and nothing commits.
+	Stuck bool `json:"stuck,omitempty"`
 	// Ails are the keeper's words on the voters that fare badly.
 	Ails []Ailment `json:"ails,omitempty"`
-	// Unburdened is when a leader last handed over because it was slow, as far as
+	// Unburdened is when a leader last lost leadership to a better voter, as far as
 	// this node knows.
 	Unburdened time.Time `json:"unburdened,omitzero"`
 	// Placed is the last attempt to place the leader that this node knows of.

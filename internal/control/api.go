@@ -131,6 +131,8 @@ type Node struct {
 	Ailment  string           `json:"ailment,omitempty"` // the kind of that, as in cluster.Ailment
 	Turn     Turn             `json:"turn,omitempty"`    // how far it is with an open roll
 	Unheld   string           `json:"unheld,omitempty"`  // why its requests may fail when the lead is handed over
+	// Fsync is the median of its recent test fsyncs, in nanoseconds.
+	Fsync time.Duration `json:"fsync,omitempty"`
 	// FlagsRefused is why its etcd is not started with the operator's flags.
 	FlagsRefused string `json:"flags_refused,omitempty"`
 	// LastExit is how its etcd last exited, with the last error and the place of the log.

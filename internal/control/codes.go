@@ -15,6 +15,7 @@ const (
 	CodeWritesLost         Code = "writes_lost"          // quarantined data or an abandoned history holds writes that the cluster lacks
 	CodeNodeStalled        Code = "node_stalled"         // a node's disk hangs, or its agent is stuck
 	CodeClientsRefused     Code = "clients_refused"      // a member votes, but new clients cannot connect to it
+	CodeWritesStuck        Code = "writes_stuck"         // a member serves reads, but its writes do not commit
 	CodeVotersUnhealthy    Code = "voters_unhealthy"     // some voters are unhealthy
 	CodeAgentStarting      Code = "agent_starting"       // the agent that answers has not heard from the others yet
 	CodeAgentsUnresponsive Code = "agents_unresponsive"  // some voters' agents do not respond
@@ -31,7 +32,7 @@ const (
 	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
 	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error
 	CodeDiskClone          Code = "disk_clone"           // a node has a copy of another member's disk
-	CodeVoterImpaired      Code = "voter_impaired"       // a voter is slow, paused, hung or unreachable
+	CodeVoterImpaired      Code = "voter_impaired"       // a voter is slow, paused, hung, unreachable or on a bad link
 	CodeDiscoveryFailing   Code = "discovery_failing"    // an agent cannot list the peers
 	CodeDNSFailing         Code = "dns_failing"          // the DNS records cannot be updated
 	CodeLogUnpruned        Code = "log_unpruned"         // the stored log grows because no restore test passes

@@ -159,6 +159,8 @@ func memberNode(m cluster.Member, reports []cluster.Report, leader cluster.Repor
 	switch {
 	case r.Stall != "":
 		n.Health = "stalled"
+	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID && (r.Care.Stuck || leader.Care.Stuck):
+		n.Health = stuck
 	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID && r.RefusesClients != "":
 		n.Health, n.RefusesClients = refuses, r.RefusesClients
 	case r.Etcd.Healthy && r.Etcd.MemberID == m.ID:
@@ -190,7 +192,7 @@ func outsider(r cluster.Report) Node {
 
 func fill(n *Node, r cluster.Report) {
 	n.Name, n.Host, n.Client, n.Agent = r.Name, r.Host, r.Client, r.Agent
-	n.Zone = r.Zone
+	n.Zone, n.Fsync = r.Zone, r.Care.Fsyncs.Median
 	n.Epoch, n.DBSize, n.Etcd, n.Quorate = r.Disk.Epoch(), r.Etcd.DBSize, r.Etcd.Version, r.Version
 	n.Foreign, n.Unheld, n.FlagsRefused, n.Unrenewed = r.Etcd.Running && r.Etcd.Foreign, r.Unheld, r.FlagsRefused, r.Unrenewed
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
@@ -209,6 +211,9 @@ const unheard = "silent"
 
 // refuses is the health of a member that votes, and accepts no new clients.
 const refuses = "refusing"
+
+// stuck is the health of a member that serves reads, and whose writes do not commit.
+const stuck = "stuck"
 
 // noLeader is etcd's error of that name, in the errors of its own status.
 const noLeader = "etcdserver: no leader"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
 )
 
 // judge sets the state, and its reason. Without a proof of a quorum it goes by
@@ -29,6 +30,11 @@ func (s *Status) judge(led bool) {
 		}
 		if n.RefusesClients != "" {
 			s.Degrade(CodeClientsRefused, n.Name+": "+n.RefusesClients)
+		}
+	}
+	for _, n := range s.Nodes {
+		if n.Health == stuck {
+			s.Degrade(CodeWritesStuck, "writes through "+n.Name+" do not commit")
 		}
 	}
 	s.Degrade(short(*s, led))
@@ -57,7 +63,7 @@ func (s *Status) judge(led bool) {
 		alarms := strings.Join(n.Alarms, ", ")
 		degradeIf(alarms, CodeEtcdAlarm, "%s: %s", n.Name, alarms)
 		degradeIf(n.CloneOf, CodeDiskClone, "%s at %s has a clone of the disk of the member at %s", n.Name, n.Host, n.CloneOf)
-		degradeIf(n.Ails, CodeVoterImpaired, "%s is %s", n.Name, n.Ails)
+		degradeIf(n.Ails, CodeVoterImpaired, "%s", n.DescribeAilment())
 	}
 	for _, n := range s.Nodes {
 		degradeIf(n.DiscoveryError, CodeDiscoveryFailing, "peer discovery fails on %s, so it cannot see machines come or go: %s", n.Name, n.DiscoveryError)
@@ -67,6 +73,14 @@ func (s *Status) judge(led bool) {
 	for _, n := range s.Nodes {
 		degradeIf(n.Unrenewed, CodeCertificateRenewal, "certificates need renewal")
 	}
+}
+
+// DescribeAilment is Ails as a sentence.
+func (n Node) DescribeAilment() string {
+	if n.Ailment == plan.BadLink {
+		return n.Name + " has a " + n.Ails
+	}
+	return n.Name + " is " + n.Ails
 }
 
 // lost is why there is no quorum, as far as is known; empty: there is one.

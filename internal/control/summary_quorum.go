@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
 )
 
 // proofFresh is how old a report may be to prove anything of this moment, and how
@@ -89,6 +90,12 @@ func (s *Status) speakFor(n *Node, m cluster.Member, p proof, reports []cluster.
 	}
 	if leaderless && p.leads(m) {
 		n.Role = "leader"
+	}
+	if len(reports) > 0 && reports[0].Care.LinkTo(m.ID).Down() { // it may still pass heartbeats
+		if reports[0].Care.LinkTo(m.ID).LargeOnly {
+			n.Ailment, n.Ails = plan.BadLink, plan.BadLink+": large packets between it and "+reports[0].Name+" are dropped"
+		}
+		return
 	}
 	if p.vouches(m, reports) {
 		n.Vouched, n.Doing = true, "its agent does not respond, but its etcd is healthy"

@@ -12,9 +12,11 @@ type Care struct {
 	Own       cluster.Care       `json:"own,omitzero"`     // what it tells the others of its own etcd
 	Hashes    *cluster.HashCheck `json:"hashes,omitempty"` // the newest comparison that any agent knows
 	HashTried time.Time          `json:"hash_tried,omitzero"`
-	// Unburdened is when a leader last handed over because it was slow, by any
+	// Unburdened is when a leader last lost leadership to a better voter, by any
 	// agent's word.
 	Unburdened time.Time `json:"unburdened,omitzero"`
+	// Outdone is since when Outdone has held in this term.
+	Outdone time.Time `json:"outdone,omitzero"`
 	// Misplaced is since when Misplaced has held in every round. Placed is the last attempt
 	// to place the leader, by any agent.
 	Misplaced time.Time         `json:"misplaced,omitzero"`

@@ -255,12 +255,15 @@ func removeLost(o Observation, h house) (Decision, bool) {
 }
 
 // successor is the healthy voter that stays with the longest applied log; one
-// with a slow disk, that is to restart, or that may be interrupted, only where there is no
+// with a slow disk or a bad link, that is to restart, or that may be interrupted, only where there is no
 // other. Between equal logs, leader placement decides.
-func successor(o Observation, h house) (standing, bool) {
+func successor(o Observation, h house) (standing, bool) { return fittest(o, h, h.voters) }
+
+// fittest is successor among some of the voters.
+func fittest(o Observation, h house, among []standing) (standing, bool) {
 	var best standing
 	found := false
-	for _, s := range h.voters {
+	for _, s := range among {
 		if s.ID == o.Etcd.Value().MemberID || !s.healthy || s.departing() {
 			continue
 		}
@@ -274,7 +277,7 @@ func successor(o Observation, h house) (standing, bool) {
 // fitter says that the voter should rather lead than the other.
 func (s standing) fitter(o Observation, h house, than standing) bool {
 	for _, bad := range []func(standing) bool{
-		func(x standing) bool { return x.slow(o) }, func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
+		func(x standing) bool { return x.hampered(o) }, func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
 	} {
 		if bad(s) != bad(than) {
 			return bad(than)
@@ -296,7 +299,7 @@ func handOver(o Observation, h house) (Decision, bool) {
 	switch {
 	case ok && self.departing():
 		return do(VerbKeep, "leader_departing", nil, step), true
-	case ok && self.uneasy && !to.uneasy && !to.comesBack(o):
+	case ok && self.uneasy && !to.uneasy && !to.comesBack(o) && !to.hampered(o): // or unburden would move it back
 		return do(VerbKeep, "leader_at_risk", nil, step), true
 	}
 	return Decision{}, false
@@ -362,8 +365,10 @@ func calm(o Observation, h house) Decision {
 		return do(VerbKeep, "discovery_failing", detail)
 	case h.healthy < len(h.voters):
 		return do(VerbKeep, "voter_unhealthy", detail)
-	case slices.ContainsFunc(h.voters, func(s standing) bool { return s.slow(o) }):
+	case slices.ContainsFunc(h.voters, func(s standing) bool { return s.ailment(o).Kind == ailsSlow }):
 		return do(VerbKeep, "voter_slow", detail)
+	case slices.ContainsFunc(h.voters, func(s standing) bool { return s.hampered(o) }):
+		return do(VerbKeep, "voter_bad_link", detail)
 	case len(h.voters) < o.size():
 		return do(VerbKeep, "too_few_voters", detail)
 	}

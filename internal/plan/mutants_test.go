@@ -218,7 +218,7 @@ func specification() []table {
 	var out []table
 	for _, rows := range []map[string]row{foundRows(), consentRows(), joinRows(), resumeRows(), serveRows(), recoverFromASurvivorRows(),
 		recoverFromABackupRows(), nobodyLeftRows(), storedRows(), declareRows(), removeRows(), admitRows(), admitVersionsRows(), strictRows(), learnerRows(), backUpRows(), adoptedRows(), guardRows(), localRows(), turnRows(), rollRows(), rollTurnRows(), rollBackRows(),
-		neverRows(), removedRows(), holdRows(), holdOwnRows(), departRows(), condemnRows(), announceRows(), corruptRows(), slowRows(), silenceRows(), spaceRows(), drainRows(), windUpRows(), impairedRows(),
+		neverRows(), removedRows(), holdRows(), holdOwnRows(), departRows(), condemnRows(), announceRows(), corruptRows(), slowRows(), leadRows(), electRows(), silenceRows(), spaceRows(), drainRows(), windUpRows(), impairedRows(),
 		damageRows(), revertRows(), rewindRows(), placementRows()} {
 		out = append(out, table{rows, askDecide})
 	}
@@ -227,6 +227,7 @@ func specification() []table {
 		table{fenceFactRows(), askFenceFacts}, table{formerRows(), askFormer}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
 		table{spareDutyRows(), askSpareDuty}, table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})
+	out = append(out, table{outdoneRows(), askOutdone}, table{stuckRows(), askUnready})
 	out = append(out, table{doomRows(), askDoom}, table{goersRows(), askGone}, table{defragRows(), askDefrag}, table{ailmentRows(), askAilments}, table{listenRows(), askListen}, table{tornRows(), Torn}, table{partingRows(), askParting}, table{backupByRows(), BackupBy}, table{rollStaleRows(), askStale})
 	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
 		table{successorRows(), askSuccessor}, table{misplacedRows(), askMisplaced}, table{nextPlacementRows(), askNextPlacement}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
@@ -242,10 +243,8 @@ func notices(tables []table, sample []Observation) (noticed bool) {
 			return true
 		}
 	}
-	for beats, want := range pulses {
-		if askPulse(beats) != want {
-			return true
-		}
+	if wrong(backlogRows(), askBacklog) {
+		return true
 	}
 	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 || len(wrongEdges()) > 0 ||
 		wrong(outdatedRows(), askOutdated) {
@@ -402,6 +401,7 @@ var equivalent = map[string]string{
 	"wouldRecover: o.Etcd.Value().HasQuorum() is false":             "quorumLives says the same, at more cost",
 	"onReportClock: s.Why != \"\" is false":                         "it matters only after the clock is set: see the agent's TestStoodThroughAClockSet",
 	"withAilments: a.Kind == ailsSlow is false":                     "it changes only the topic: see TestTopic",
+	"withAilments: a.Kind == ailsBadLink is false":                  "likewise",
 	"withAilments: a.Kind == ailsSlow is true":                      "likewise",
 	"integrity: accused (2) is true":                                "one that is not accused and was not compared makes it unchecked, which accuses nobody",
 	"integrity: len(c.Rounds) == 0 is false":                        "a comparison without rounds has compared nobody",

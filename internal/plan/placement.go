@@ -20,8 +20,8 @@ const (
 	placeEvery     = 45 * time.Second
 	placeAtLatest  = 12 * time.Minute
 	placeForgotten = 30 * time.Minute
-	// placeAfterSlow is how long leadership stays where a slow disk has sent it. That disk may
-	// be slow only under a leader's load.
+	// placeAfterSlow is how long leadership stays where a slow disk or a bad link has sent it.
+	// The fault may show only under a leader's load.
 	placeAfterSlow = 5 * time.Minute
 	// placeWithout is how long a voter must have been unhealthy before leadership moves without it.
 	placeWithout = 20 * time.Second
@@ -74,7 +74,7 @@ func placePause(last cluster.Placement) time.Duration {
 // would take leadership away from it. Without discovery, the leader's own region is unknown.
 func (s standing) betterPlaced(o Observation, h house) bool {
 	self, _ := h.find(func(s standing) bool { return s.ID == o.Etcd.Value().MemberID })
-	return o.View.Known() && s.healthy && !s.slow(o) && !s.uneasy && s.placeRank(o, h) < self.placeRank(o, h)
+	return o.View.Known() && s.healthy && !s.hampered(o) && !s.uneasy && s.placeRank(o, h) < self.placeRank(o, h)
 }
 
 // undisturbed says that no member is joining, leaving, restarting or being defragmented, and

@@ -96,6 +96,8 @@ func Readiness(o Observation) (ready bool, whyNot string) {
 		return false, "etcd has no leader"
 	case e.Learner:
 		return false, "this member is a learner"
+	case Stuck(o):
+		return false, "etcd serves reads, but its writes do not commit"
 	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent():
 		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
 	case o.Process.Unreached:

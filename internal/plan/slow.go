@@ -8,49 +8,11 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// What makes a disk slow, and well again. Etcd calls an election after a second
-// of silence, and a leader's disk is silence to those who wait for their writes.
-const (
-	fsyncSlow = time.Second            // twice in a row: slow
-	fsyncHung = 3 * time.Second        // once is enough
-	fsyncWell = 100 * time.Millisecond // five in a row: well
-	beatsSlow = 2
-	beatsWell = 5
-)
-
-// Pulse judges a disk by how long it takes, again and again, to make a few bytes
-// durable. It takes fewer beats to fall ill than to recover, so that a disk on
-// the brink does not change its mind all the time. The zero Pulse is well.
-type Pulse struct {
-	Slow bool
-	row  int // beats in a row that speak for the other state
-}
-
-// Beat is the pulse after one more measurement; one that is still under way
-// counts with what it has taken so far.
-func (p Pulse) Beat(took time.Duration) Pulse {
-	speaks, needed := took >= fsyncSlow, beatsSlow
-	if p.Slow {
-		speaks, needed = took < fsyncWell, beatsWell
-	}
-	switch {
-	case !speaks:
-		p.row = 0
-	case took >= fsyncHung:
-		p.row = needed
-	default:
-		p.row++
-	}
-	if p.row >= needed {
-		return Pulse{Slow: !p.Slow}
-	}
-	return p
-}
-
 // The kinds of ailment. None of them is a reason to remove anybody.
 const (
 	ailsPaused    = "paused"
 	ailsSlow      = "slow"
+	ailsBadLink   = "bad link"
 	ailsHung      = "hung"
 	ailsCutOff    = "cut off"
 	ailsDown      = "down"
@@ -59,6 +21,9 @@ const (
 	ailsUncertain = "uncertain"
 	ailsUnproven  = "unreached"
 )
+
+// BadLink is the kind of ailment of a voter whose links drop packets.
+const BadLink = ailsBadLink
 
 // lookedFor is how long a new leader looks for an etcd that is well by its own agent's
 // word before it says that it does not reach it: two time-outs of a look.
@@ -86,7 +51,18 @@ func (s standing) ailment(o Observation) cluster.Ailment {
 		last.Why += ", at its last report"
 		return last
 	}
+	if f.Kind == "" && s.healthy {
+		f = s.handicapped(o)
+	}
 	return f
+}
+
+// handicapped names a voter that serves, but is clearly worse than another. That is no sign of
+// life or of death, so it is no finding.
+func (s standing) handicapped(o Observation) cluster.Ailment {
+	p := measure(o)
+	h := p.worst(p.of(s.ID))
+	return cluster.Ailment{Member: s.ID, Kind: h.kind, Why: h.why}
 }
 
 // finding is what this observation tells of a voter, by its own agent's word and
@@ -105,7 +81,7 @@ func (s standing) finding(o Observation) cluster.Ailment {
 	case care.Paused:
 		return is(ailsPaused, "its etcd is stopped by a signal")
 	case care.Slow:
-		return is(ailsSlow, "an fsync takes ", care.Fsync.Round(time.Millisecond))
+		return is(ailsSlow, measure(o).describeDisk(vitals{s.Member, care}))
 	case s.healthy:
 		return cluster.Ailment{}
 	case care.Hung:
@@ -128,6 +104,8 @@ func (s standing) finding(o Observation) cluster.Ailment {
 		return is(ailsUnproven, "its agent reports a healthy etcd, but the leader cannot reach it")
 	}
 	switch by := o.hearers(s.Name); {
+	case o.Care.Own.LinkTo(s.ID).LargeOnly:
+		return is(ailsBadLink, "its etcd responds to the leader's small packets, but large ones are dropped")
 	case len(by) > 0 && o.Now.Sub(s.probe.UnhealthySince) < hearsayAge:
 		return is(ailsUncertain, "its agent has just stopped responding")
 	case len(by) > 0:
@@ -158,8 +136,11 @@ func Ailments(o Observation) (all []Ailment) {
 	return all
 }
 
-// slow says that the voter's disk is.
-func (s standing) slow(o Observation) bool { return s.ailment(o).Kind == ailsSlow }
+// hampered says that the voter's disk or links make it a poor leader.
+func (s standing) hampered(o Observation) bool {
+	kind := s.ailment(o).Kind
+	return kind == ailsSlow || kind == ailsBadLink
+}
 
 // comesBack says that the voter's etcd restarts, or that it is next: it may just have handed
 // over for that. Where ours is to restart, too, it may be long until its turn.
@@ -173,26 +154,6 @@ func (s standing) isToRestart(o Observation) bool {
 	return r.Stale.Why != ""
 }
 
-// burdened is how long the lead stays, at least, after a slow leader has handed
-// it over: where all disks are on the brink it would go round and round.
-const burdened = time.Minute
-
-// LeaderSlow is the reason of a leadership transfer away from a slow disk.
-const LeaderSlow Code = "leader_slow"
-
-// unburden moves the lead off a slow disk. Everybody stays a member.
-func unburden(o Observation, h house) (Decision, bool) {
-	if !o.Care.Own.Slow || within(o.Now.Sub(o.Care.Unburdened), burdened) {
-		return Decision{}, false
-	}
-	to, ok := successor(o, h)
-	if !ok || to.slow(o) || to.comesBack(o) {
-		return do(VerbKeep, "leader_slow_no_successor", nil), true
-	}
-	d := do(VerbKeep, LeaderSlow, nil, TransferLeadership{To: to.ID, Name: to.Label()})
-	return d.addingMeasured("", o.Care.Own.Fsync.Round(time.Millisecond).String()+" per fsync"), true
-}
-
 // withAilments adds to a reason what is known of those that are not well.
 func withAilments(o Observation, d Decision) Decision {
 	waits := len(joiners(o, survey(o))) > 0
@@ -200,7 +161,7 @@ func withAilments(o Observation, d Decision) Decision {
 		switch {
 		case a.Kind == ailsUnheard || a.Kind == ailsDown: // the reason says so already
 		case a.Kind == ailsUncertain && !waits: // nobody asks whether it is dead
-		case a.Kind == ailsSlow:
+		case a.Kind == ailsSlow || a.Kind == ailsBadLink:
 			d = d.addingMeasured(a.Name+": "+a.Kind+", ", a.Why)
 		default:
 			d = d.adding(a.Name + ": " + a.Kind + ", " + a.Why)

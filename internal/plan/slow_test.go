@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -10,13 +11,17 @@ import (
 
 func TestSlow(t *testing.T) { check(t, slowRows()) }
 
-// slow has a member's disk be.
+// slow gives a member's disk 2 s for each fsync, and the disks that had no measurement 2 ms.
 func slow(name string) opt {
-	care := func(c *cluster.Care) { c.Slow, c.Fsync = true, 2*time.Second }
-	if name == "a" {
-		return func(o *Observation) { care(&o.Care.Own) }
+	return func(o *Observation) {
+		fast := func(c *cluster.Care) { c.Fsync = cmp.Or(c.Fsync, 2*time.Millisecond) }
+		fast(&o.Care.Own)
+		for i := range o.Reports {
+			fast(&o.Reports[i].Care)
+		}
+		cares(name, func(c *cluster.Care) { c.Slow, c.Fsync, c.Fsyncs = true, 2*time.Second, cluster.Fsyncs{} })(o)
+		outdoneSince(outdoneFor)(o)
 	}
-	return says(name, func(r *cluster.Report) { care(&r.Care) })
 }
 
 // unwell has a member's etcd not answer the keeper, while its agent does.
@@ -43,27 +48,29 @@ func isStale(name string) opt { return says(name, func(r *cluster.Report) { r.St
 func slowRows() map[string]row {
 	const (
 		proves = "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy"
-		hands  = "keep: transferring leadership because the leader's disk is slow (2s per fsync): TransferLeadership{"
 	)
+	hands := func(b, c, to string) string {
+		return "keep: transferring leadership because the leader's disk is slow (an fsync takes 2s, against " + b + " on b, " + c + " on c): TransferLeadership{" + to + "}"
+	}
 	nothing := func(*cluster.Report) {}
 	pausedEtcd := func(r *cluster.Report) { r.Care.Paused = true }
 	fullAndOne := and(peers("a", "b", "c", "d"), asks("d"))
 	return map[string]row{
-		"a slow follower":                        {house3(slow("c")), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; c: slow, an fsync takes 2s)"},
-		"a slow leader":                          {house3(slow("a")), hands + "b}"},
-		"a slow leader, b is slow too":           {house3(slow("a"), slow("b")), hands + "c}"},
-		"a slow leader, c is slow too":           {house3(slow("a"), slow("c"), probe("b", lagging)), hands + "b}"},
-		"a slow leader, c may be interrupted":    {house3(cloud, slow("a"), slow("b"), func(o *Observation) { o.Machines.Uneasy = []string{"i-c"} }), hands + "c}"},
+		"a slow follower":                        {house3(slow("c")), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; c: slow, an fsync takes 2s, against 2ms on a, 2ms on b)"},
+		"a slow leader":                          {house3(slow("a")), hands("2ms", "2ms", "b")},
+		"a slow leader, b is slow too":           {house3(slow("a"), slow("b")), hands("2s", "2ms", "c")},
+		"a slow leader, c is slow too":           {house3(slow("a"), slow("c"), probe("b", lagging)), hands("2ms", "2s", "b")},
+		"a slow leader, c may be interrupted":    {house3(cloud, slow("a"), slow("b"), func(o *Observation) { o.Machines.Uneasy = []string{"i-c"} }), hands("2s", "2ms", "c")},
 		"all disks are slow":                     {house3(slow("a"), slow("b"), slow("c")), "keep: the leader's disk is slow, but no other voter can take over"},
 		"the leader departs, all are slow":       {house3(cloud, slow("b"), slow("c"), state("a", cluster.Terminating)), "keep: transferring leadership before the leader is removed: TransferLeadership{b}"},
 		"a slow leader, the next one restarts":   {house3(slow("a"), says("b", func(r *cluster.Report) { r.Restarting = true })), "keep: the leader's disk is slow, but no other voter can take over"},
-		"a slow leader, the next one is to":      {house3(slow("a"), says("b", func(r *cluster.Report) { r.Stale.Why = "x" })), hands + "c}"},
+		"a slow leader, the next one is to":      {house3(slow("a"), says("b", func(r *cluster.Report) { r.Stale.Why = "x" })), hands("2ms", "2ms", "c")},
 		"a slow leader, all others are to":       {house3(slow("a"), isStale("b"), isStale("c")), "keep: the leader's disk is slow, but no other voter can take over"},
-		"a slow leader, all are to restart":      {house3(slow("a"), isStale("b"), isStale("c"), func(o *Observation) { o.Process.Stale.Why = "x" }), hands + "b}"},
+		"a slow leader, all are to restart":      {house3(slow("a"), isStale("b"), isStale("c"), func(o *Observation) { o.Process.Stale.Why = "x" }), hands("2ms", "2ms", "b")},
 		"a slow leader alone":                    {see(size(1), peers("a"), keeping(voters("a")...), slow("a")), "keep: the leader's disk is slow, but no other voter can take over"},
 		"a slow leader, paused house":            {house3(slow("a"), paused), "keep: maintenance is paused (ann: upgrade)"},
-		"a slow leader, the lead moved just now": {house3(slow("a"), unburdened(59*time.Second)), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; a: slow, an fsync takes 2s)"},
-		"a slow leader, it moved a minute ago":   {house3(slow("a"), unburdened(time.Minute)), hands + "b}"},
+		"a slow leader, the lead moved just now": {house3(slow("a"), unburdened(59*time.Second)), "keep: a voter's disk is slow; it stays a member (3 of 3 voters healthy; a: slow, an fsync takes 2s, against 2ms on b, 2ms on c)"},
+		"a slow leader, it moved a minute ago":   {house3(slow("a"), unburdened(time.Minute)), hands("2ms", "2ms", "b")},
 		"a slow leader, all others depart":       {house3(slow("a"), state("b", cluster.Terminating), state("c", cluster.Terminating)), "keep: the leader's disk is slow, but no other voter can take over"},
 		"paused":                                 {house3(unwell("c", pausedEtcd)), proves + "; c: paused, its etcd is stopped by a signal)"},
 		"paused for an hour, a newcomer waits":   {house3(unwell("c", pausedEtcd), fullAndOne), proves + "; c: paused, its etcd is stopped by a signal)"},
@@ -76,7 +83,7 @@ func slowRows() map[string]row {
 		"cut off from here, b hears it":          {house3(down("c", time.Hour), hearsOf("b", "c"), fullAndOne), proves + "; c: cut off, the leader cannot reach it, but b can reach its agent)"},
 		"silent, and a newcomer waits":           {house3(down("c", time.Hour), hearsOf("b", "d"), fullAndOne), "keep: removing a dead voter so that a joining node can replace it (d for c): RemoveMember{c}"},
 		"its etcd is down, a newcomer waits":     {house3(unwell("c", func(r *cluster.Report) { r.Etcd = cluster.EtcdState{} }), fullAndOne), "keep: removing a dead voter so that a joining node can replace it (d for c): RemoveMember{c}"},
-		"slow and silent to us":                  {house3(unwell("c", nothing), slow("c"), fullAndOne), proves + "; c: slow, an fsync takes 2s)"},
+		"slow and silent to us":                  {house3(unwell("c", nothing), slow("c"), fullAndOne), proves + "; c: slow, an fsync takes 2s, against 2ms on a, 2ms on b)"},
 	}
 }
 
@@ -120,36 +127,3 @@ func tornRows() map[string]row {
 }
 
 func TestTorn(t *testing.T) { checkAs(t, tornRows(), Torn) }
-
-// pulses are what a disk's pace makes of it, beat by beat: s is slow, h hangs, m
-// is middling, w is well; upper case is the state after the beat.
-var pulses = map[string]string{
-	"wwwwww":         "......",
-	"swswsmss":       ".......S",
-	"ss":             ".S",
-	"h":              "S",
-	"hwwwwwww":       "SSSSS...",
-	"hwwwwmwwwwws":   "SSSSSSSSSS..",
-	"hwwwwhwwwww":    "SSSSSSSSSS.",
-	"mmmmmmmm":       "........",
-	"hmmmmmmmmmmmmm": "SSSSSSSSSSSSSS",
-}
-
-func askPulse(beats string) string {
-	pace := map[rune]time.Duration{'s': fsyncSlow, 'h': fsyncHung, 'm': fsyncSlow - 1, 'w': fsyncWell - 1}
-	var p Pulse
-	var got strings.Builder
-	for _, b := range beats {
-		p = p.Beat(pace[b])
-		got.WriteString(map[bool]string{true: "S", false: "."}[p.Slow])
-	}
-	return got.String()
-}
-
-func TestPulse(t *testing.T) {
-	for beats, want := range pulses {
-		if got := askPulse(beats); got != want {
-			t.Errorf("%s: got %s, want %s", beats, got, want)
-		}
-	}
-}

@@ -1,15 +1,12 @@
 package plan
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestTopic(t *testing.T) {
 	slower := func(o *Observation) {
-		o.Care.Own.Fsync += time.Second
+		o.Care.Own.Fsync *= 2
 		for i := range o.Reports {
-			o.Reports[i].Care.Fsync += time.Second
+			o.Reports[i].Care.Fsync *= 2
 		}
 	}
 	for _, name := range []string{"a", "c"} { // the leader and a follower
@@ -17,6 +14,10 @@ func TestTopic(t *testing.T) {
 		if d.Detail == later.Detail || !later.Repeats(d) {
 			t.Errorf("a measurement changes the topic of %q and %q", d, later)
 		}
+	}
+	lossy := func(n int) Decision { return Decide(compared(linked(late(n), "ac", "bc"))) }
+	if d, later := lossy(20), lossy(30); d.Detail == later.Detail || !later.Repeats(d) {
+		t.Errorf("a measurement changes the topic of %q and %q", d, later)
 	}
 	b, c := Decide(house3(slow("b"))), Decide(house3(slow("c")))
 	if c.Topic() == b.Topic() || c.Repeats(b) {

@@ -211,7 +211,7 @@ func (s *server) send(m *raftpb.Message) {
 	}
 	to := s.peer(types.ID(m.GetTo()))
 	s.w.onWire(func() {
-		arrives := to.runs() && s.w.linked(s.m, to.m) && !to.db.removed[s.id]
+		arrives := to.runs() && s.w.linked(s.m, to.m) && !to.db.removed[s.id] && (len(m.Entries) == 0 || m.GetType() != raftpb.MsgApp || passesLarge(s.m, to.m))
 		if arrives {
 			to.remotes[s.id] = s.m.peerURL()
 			to.step(func() { _ = to.raft.Step(m) }) // Raft refuses responses from strangers

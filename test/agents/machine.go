@@ -24,6 +24,7 @@ type machine struct {
 	config          // of the next agent
 	oldRelease bool // its reports say that it answers no claims, as those of 0.0.2 do
 
+	sick          sickness
 	on, destroyed bool
 	frozen        bool
 	thawed        chan struct{}

@@ -54,8 +54,8 @@ func (r *run) reach(ctx context.Context, url string, limit time.Duration) (*mach
 // RoundTrip carries an agent's requests to the other agents.
 func (r *run) RoundTrip(q *http.Request) (*http.Response, error) {
 	ctx, url := q.Context(), q.URL.String()
-	if q.URL.Path == "/metrics" { // the model etcd has none
-		return httptest.NewRecorder().Result(), nil
+	if q.URL.Path == "/metrics" {
+		return r.m.metrics(), nil
 	}
 	if err := r.send(request{to: toAgent, what: q.URL.Path}); err != nil {
 		return nil, err
@@ -63,6 +63,9 @@ func (r *run) RoundTrip(q *http.Request) (*http.Response, error) {
 	to, err := r.reach(ctx, url, dialLimit)
 	if err != nil {
 		return nil, err
+	}
+	if q.URL.Path == "/v1/report" && !locked(to.w, func() bool { return passesLarge(r.m, to) }) {
+		return nil, cmp.Or(r.wait(ctx, tcpLimit), error(syscall.ETIMEDOUT))
 	}
 	response, err := to.RoundTrip(r.m.asItsRelease(q))
 	if err == nil {

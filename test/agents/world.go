@@ -124,7 +124,7 @@ func (w *world) tick() {
 }
 
 func (w *world) linked(a, b *machine) bool {
-	return a.on && b.on && a.realm == b.realm && a.side == b.side && !a.frozen && !b.frozen
+	return a.on && b.on && a.realm == b.realm && a.side == b.side && !a.frozen && !b.frozen && !a.sick.cutFrom[b] && !b.sick.cutFrom[a]
 }
 
 // machineAt returns the machine that answers from at that URL, or nil if the packets are dropped.

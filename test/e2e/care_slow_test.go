@@ -176,7 +176,7 @@ func TestSlowDisk(t *testing.T) {
 	}
 	r.unchanged(ids, "b")
 	disk.takes.Store(0)
-	r.ails(3*time.Minute, "a", "") // five fsyncs in a row are fast again, of one each two seconds
+	r.ails(3*time.Minute, "a", "")
 	r.voters(30*time.Second, "a", "b", "c")
 	r.unchanged(ids, "b")
 }
@@ -273,7 +273,8 @@ func (h *host) route(act string, other *host) {
 
 // TestPartitionedMember: the leader and one follower do not reach each other,
 // the third reaches both. The follower is named as cut off, by the third's word,
-// and stays, though a newcomer waits for a place.
+// and stays, though a newcomer waits for a place. The third has a slow disk, or
+// leadership would move there.
 func TestPartitionedMember(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -282,17 +283,21 @@ func TestPartitionedMember(t *testing.T) {
 	own := network[strings.LastIndexByte(network, '.')+1:] // no other process's
 	r.apart("care"+own, "10.231."+own)
 	r.list("a", "b", "c", "d")
+	disk := r.mountSlow(r.nodes["b"].dataDir())
 	startAll(r.nodes["a"], r.nodes["b"], r.nodes["c"])
 	r.voters(60*time.Second, "a", "b", "c")
 	a, c := r.nodes["a"], r.nodes["c"]
 	r.leads(a)
 	ids := r.members(r.client("a"))
 	d.start()
+	disk.takes.Store(int64(400 * time.Millisecond))
+	r.ails(time.Minute, "b", "slow")
 	a.part(c)
 	r.ails(30*time.Second, "c", "cut off")
 	a.holds(20*time.Second, "c: cut off", 12) // --dead-after is 6 s
 	r.unchanged(ids, "a")
 	a.join(c)
+	disk.takes.Store(0)
 	r.ails(30*time.Second, "c", "")
 	r.voters(30*time.Second, "a", "b", "c")
 	r.unchanged(ids, "a")

@@ -31,6 +31,8 @@ type Handover struct {
 	stock   stock
 	known   int // pid of the etcd whose clients we have tried to reach; of the loop alone
 	results *prometheus.CounterVec
+
+	elections elections
 }
 
 // HolderStarter starts the process that pauses an external etcd's client connections; see deaf.Start.
@@ -43,7 +45,8 @@ func New(n *node.Node, start HolderStarter) *Handover {
 		start = deaf.Start
 	}
 	return &Handover{Node: n, start: start, stock: stock{turn: make(chan struct{}, 1)},
-		results: n.Counters("handovers_total", "Leadership transfers by this agent, by result: held (every voter held requests), unheld (some did not), failed.", "result")}
+		elections: elections{unplanned: n.Counters("unplanned_elections_total", "Leader elections that this node saw and that were no leadership transfer by an agent.").WithLabelValues()},
+		results:   n.Counters("handovers_total", "Leadership transfers by this agent, by result: held (every voter held requests), unheld (some did not), failed.", "result")}
 }
 
 // Exclusive returns the lock that a leadership transfer holds. The agent takes it for its own writes to etcd.
@@ -84,6 +87,7 @@ var ErrBusy = errors.New("a voter still has slow requests in flight; the leaders
 // its machine does not let package deaf do it, or because its agent is silent, may lose
 // what it forwards in that moment.
 func (ho *Handover) Transfer(ctx context.Context, own *etcd.Client, voters plan.Voters, to cluster.MemberID) error {
+	ho.elections.announce(time.Now())
 	limit := holdLimitFor(ho.readyVoters(ctx, voters))
 	ho.passing.Lock()
 	defer ho.passing.Unlock()
@@ -165,6 +169,14 @@ func (ho *Handover) staysBusy(now time.Time) bool {
 	return now.Sub(ho.passing.busy) < busyLimit
 }
 
+// Hurry ends the wait for a quieter moment: the next transfer is not postponed. Requests stay
+// slow for as long as a sick member leads.
+func (ho *Handover) Hurry() {
+	ho.passing.Lock()
+	defer ho.passing.Unlock()
+	ho.passing.busy = time.Now().Add(-busyLimit)
+}
+
 // holdVoters has every voter's gate shut, ours too, and says how many cannot, and how
 // many have not in time: with none of either nobody proposes anything. The others open
 // by themselves.
@@ -244,6 +256,7 @@ func (ho *Handover) HoldLeaver(ctx context.Context, s plan.RemoveMember) {
 // once nothing is under way behind it. It opens by itself.
 func (ho *Handover) Hold(ctx context.Context, q control.HoldRequest) error {
 	if q.Ready {
+		ho.elections.announce(time.Now())
 		return ho.readyToHold(ctx)
 	}
 	if q.Open {

@@ -1,5 +1,5 @@
 // Package maintenance looks after a running etcd: compaction, defragmentation, comparing
-// the members' key hashes, disk latency and certificate expiry.
+// the members' key hashes, disk latency, the links between the voters, and certificate expiry.
 package maintenance
 
 import (
@@ -20,13 +20,22 @@ import (
 // Maintenance is the state of this node's maintenance work.
 type Maintenance struct {
 	*node.Node
+	Probes
 	defragmented func(cluster.MemberID, *cluster.EtcdState)
 	pulse        pulse
+	links        links
+	proposals    proposals
 	certs        certificates
 
 	mu    sync.Mutex // guards care and a part of space
 	care  careState
 	space spaceState
+}
+
+// Probes measure the disk and the network. Each that is nil uses the real one.
+type Probes struct {
+	Fsync     func(dir string) (time.Duration, error)
+	NewPinger func(peerURL string, size int) Pinger
 }
 
 // New returns an idle Maintenance. It calls defragmented after a member's database has shrunk,
@@ -42,7 +51,7 @@ func New(n *node.Node, defragmented func(cluster.MemberID, *cluster.EtcdState)) 
 
 // Run starts the background checks, which end with ctx.
 func (mt *Maintenance) Run(ctx context.Context) {
-	mt.Go(ctx, mt.watchPulse, mt.watchCertificates, mt.watchCompactions)
+	mt.Go(ctx, mt.watchPulse, mt.watchLinks, mt.watchProposals, mt.watchCertificates, mt.watchCompactions)
 }
 
 // Time limits of a comparison of the members' keys.
@@ -58,7 +67,9 @@ type careState struct {
 	tried     time.Time          // when the last comparison of our own ended
 	comparing bool
 
-	unburdened time.Time         // when a leader last handed over because it was slow
+	backlog    plan.Backlog
+	outdone    outdone
+	unburdened time.Time         // when a leader last lost leadership to a better voter
 	misplaced  time.Time         // since when a voter in a better place could lead
 	placed     cluster.Placement // the newest that this node knows
 
@@ -98,7 +109,8 @@ func (mt *Maintenance) hearCare(now time.Time, reports []cluster.Report) {
 // Observe returns o.Care with the state of this node's disk, and the newest comparison of key hashes.
 func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 	c := o.Care
-	c.Own.Slow, c.Own.Fsync = mt.pulse.now()
+	c.Own.Fsyncs, c.Own.Fsync = mt.pulse.now()
+	c.Own.Slow, c.Own.Links = c.Own.Fsyncs.Low >= fsyncSlow, mt.links.all()
 	if o.Process.Running && (o.Etcd.Value().Learner || !o.Etcd.Value().Healthy) {
 		c.Own.Catching = etcd.CatchingUp(mt.Etcd.DataDir)
 	}
@@ -112,6 +124,8 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 	}
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
+	o.Care = c
+	c.Own.Stuck = mt.stuck(o)
 	mt.hearCare(o.Now, o.Reports)
 	if h := mt.care.atCompaction; h.Member == o.Etcd.Value().MemberID { // not of one that has been replaced
 		c.Own.AtCompaction = h
@@ -249,11 +263,4 @@ func (mt *Maintenance) hashOf(ctx context.Context, m cluster.Member, rev int64) 
 		}
 		clock.Sleep(ctx, 100*time.Millisecond)
 	}
-}
-
-// NoteUnburdened notes that this node has just tried to give up leadership because it is slow.
-func (mt *Maintenance) NoteUnburdened() {
-	mt.mu.Lock()
-	defer mt.mu.Unlock()
-	mt.care.unburdened = time.Now()
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// ObservePlacement returns o.Care with the times that leader placement waits for. o must have its probes.
+// ObservePlacement returns o.Care with the times that the rules for moving leadership wait for. o must have its probes.
 func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
 	mt.Notice("leader-zones", unmatchedZones(o))
-	misplaced := plan.Misplaced(o)
+	misplaced, outdone := plan.Misplaced(o), plan.Outdone(o)
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	switch {
@@ -21,7 +21,9 @@ func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
 	case mt.care.misplaced.IsZero():
 		mt.care.misplaced = o.Now
 	}
+	mt.care.outdone = mt.care.outdone.after(o.Now, o.Etcd.Value().Term, outdone)
 	c := o.Care
+	c.Outdone = mt.care.outdone.since
 	c.Misplaced, c.Placed = mt.care.misplaced, mt.care.placed
 	return c
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -21,23 +21,42 @@ const (
 	pulseFile  = "quorate.pulse"
 )
 
+const (
+	// The summary covers pulseWindow, and at least pulseLeast measurements.
+	pulseWindow = 10 * time.Second
+	pulseLeast  = 3
+	// fsyncHung is how long the measurement in progress may take before it alone is the summary.
+	fsyncHung = 3 * time.Second
+	// fsyncSlow is etcd's election timeout. Status names such a disk even if all are as slow.
+	fsyncSlow = time.Second
+)
+
+// beat is one measurement.
+type beat struct {
+	ended time.Time
+	took  time.Duration
+}
+
 // pulse measures how long the disk under etcd takes to make a few bytes durable,
 // as etcd's own log has to for each write. It asks the disk itself: etcd's
 // figures tell nothing while nobody writes.
 type pulse struct {
 	mu    sync.Mutex
-	state plan.Pulse
-	last  time.Duration
+	beats []beat    // oldest first
 	began time.Time // of the measurement under way; zero: none
 }
 
 // watchPulse measures until ctx ends. A disk that hangs holds up the measuring
 // alone.
 func (mt *Maintenance) watchPulse(ctx context.Context) {
+	fsync := mt.Fsync
+	if fsync == nil {
+		fsync = fsyncIn
+	}
 	for ctx.Err() == nil {
 		if s := mt.Latest(); s.Observation.Process.Running && s.Observation.Disk.State == cluster.DiskData && !mt.ReadOnly {
 			mt.pulse.begin()
-			took, err := fsyncIn(mt.Etcd.DataDir)
+			took, err := fsync(mt.Etcd.DataDir)
 			mt.pulse.end(took, err == nil)
 		}
 		clock.Pause(ctx, pulseEvery)
@@ -69,21 +88,31 @@ func (p *pulse) end(took time.Duration, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.began = time.Time{}
-	if ok {
-		p.last, p.state = took, p.state.Beat(took)
+	if !ok {
+		return
+	}
+	p.beats = append(p.beats, beat{time.Now(), max(took, time.Microsecond)}) // 0 means not measured
+	for len(p.beats) > pulseLeast && time.Since(p.beats[0].ended) >= pulseWindow {
+		p.beats = p.beats[1:]
 	}
 }
 
-// now is what is known: of a measurement under way, what it has taken so far.
-func (p *pulse) now() (slow bool, took time.Duration) {
+// now returns the summary and the last measurement. The summary is zero until there are enough.
+func (p *pulse) now() (f cluster.Fsyncs, last time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.began.IsZero() {
-		if under := time.Since(p.began); p.state.Beat(under).Slow && !p.state.Slow || p.state.Slow && under > p.last {
-			return true, under
-		}
+	if under := time.Since(p.began); !p.began.IsZero() && under >= fsyncHung {
+		return cluster.Fsyncs{Low: under, Median: under, High: under}, under
 	}
-	return p.state.Slow, p.last
+	var took []time.Duration
+	for _, b := range p.beats {
+		took, last = append(took, b.took), b.took
+	}
+	if n := len(took); n >= pulseLeast {
+		slices.Sort(took)
+		f = cluster.Fsyncs{Low: took[n/8], Median: took[n/2], High: took[n-1-n/8]}
+	}
+	return f, last
 }
 
 // Writing returns how long the test write that is in progress has taken, or 0.

@@ -124,7 +124,7 @@ function member(m, leader) {
   return el(`article.member.${tone}`,
     el("div.title", el("h4", m.name), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
       el(`span.pill.${tone}`, heard ? m.health : "unresponsive")),
-    el("p.muted", m.host, m.etcd_version && ` · etcd ${m.etcd_version}`),
+    el("p.muted", m.host, m.etcd_version && ` · etcd ${m.etcd_version}`, m.fsync > 0 && ` · fsync ${Math.ceil(m.fsync / 1e6)} ms`),
     m.db_size > 0 && [
       el("div.row",
         el("span", `DB ${bytes(m.db_size)}`, m.quota > 0 && el("span.muted", ` of ${bytes(m.quota)}`)),

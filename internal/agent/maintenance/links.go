@@ -1,0 +1,195 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
+)
+
+// A link is probed once a second with a few single packets, whose loss TCP cannot hide. Every
+// other round adds a large probe. They go to etcd's peer port, which is the path that Raft uses.
+const (
+	linkEvery   = time.Second
+	smallProbes = 3
+	largeProbe  = 9100 // bytes: more than a jumbo frame
+	linkWindow  = 100  // probes
+	// lateBy is just under Linux's least retransmission timeout. It counts from the link's
+	// fastest probe, so distance alone makes none late.
+	lateBy = 190 * time.Millisecond
+)
+
+// Pinger makes round trips of one size to one peer port; see etcd.Pinger.
+type Pinger interface {
+	Ping(context.Context) error
+	Close()
+}
+
+// links holds the newest measurement of the link to each voter.
+type links struct {
+	mu sync.Mutex
+	to map[cluster.MemberID]cluster.Link
+}
+
+func (ls *links) set(id cluster.MemberID, l cluster.Link) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.to == nil {
+		ls.to = map[cluster.MemberID]cluster.Link{}
+	}
+	l.Member = id
+	if ls.to[id] = l; l.Probes+l.Failed == 0 {
+		delete(ls.to, id)
+	}
+}
+
+func (ls *links) all() (all []cluster.Link) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	for _, l := range ls.to {
+		all = append(all, l)
+	}
+	slices.SortFunc(all, func(a, b cluster.Link) int { return cmp.Compare(a.Member, b.Member) })
+	return all
+}
+
+// peerURLOf returns "" unless the member's link is to be probed: both it and this node's
+// running etcd are voters, and they are not the only one.
+func peerURLOf(o plan.Observation, id cluster.MemberID) string {
+	voters := cluster.Voters(plan.KnownMembers(o))
+	_, votes := cluster.ByID(voters, o.Disk.MemberID)
+	if m, _ := cluster.ByID(voters, id); votes && o.Process.Running && len(voters) > 1 && len(m.PeerURLs) > 0 {
+		return m.PeerURLs[0]
+	}
+	return ""
+}
+
+// watchLinks keeps one prober for each voter until ctx ends.
+func (mt *Maintenance) watchLinks(ctx context.Context) {
+	var probed sync.Map
+	for ; ctx.Err() == nil && !mt.ReadOnly; clock.Pause(ctx, linkEvery) {
+		o := mt.Latest().Observation
+		for _, m := range plan.KnownMembers(o) {
+			url := peerURLOf(o, m.ID)
+			if url == "" {
+				continue
+			}
+			if _, running := probed.LoadOrStore(m.ID, true); !running {
+				mt.Work.Go(func() {
+					defer probed.Delete(m.ID)
+					mt.watchLink(ctx, m.ID, url)
+				})
+			}
+		}
+	}
+}
+
+func (mt *Maintenance) pinger(url string, size int) Pinger {
+	if mt.NewPinger != nil {
+		return mt.NewPinger(url, size)
+	}
+	return etcd.NewPinger(url, mt.Etcd.Peer, size)
+}
+
+// watchLink probes while the voter has that URL. Each size has its own connection, so that the
+// small probes go on where a TLS handshake is too large to pass.
+func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url string) {
+	small, large := mt.pinger(url, 0), mt.pinger(url, largeProbe)
+	defer small.Close()
+	defer large.Close()
+	defer mt.links.set(id, cluster.Link{})
+	var log linkLog
+	for ctx.Err() == nil && peerURLOf(mt.Latest().Observation, id) == url {
+		began, wasDown := time.Now(), log.link().Down()
+		log.round(ctx, small, large)
+		if mt.links.set(id, log.link()); log.link().Down() != wasDown {
+			mt.Spread()
+			mt.Wake()
+		}
+		if time.Since(began) < linkEvery {
+			clock.Pause(ctx, linkEvery)
+		}
+	}
+}
+
+// linkLog is the recent probes of one link.
+type linkLog struct {
+	took      []time.Duration // oldest first
+	rounds    int
+	failed    int
+	largeOnly bool
+}
+
+// round sends one second's probes, up to the first that fails.
+func (l *linkLog) round(ctx context.Context, small, large Pinger) {
+	probes := slices.Repeat([]Pinger{small}, smallProbes)
+	if l.rounds++; l.rounds%2 == 1 || l.failed > 0 {
+		probes = append(probes, large)
+	}
+	for i, p := range probes {
+		began := time.Now()
+		limited, cancel := context.WithTimeout(ctx, l.limit())
+		err := p.Ping(limited)
+		cancel()
+		switch {
+		case err == nil:
+			l.add(time.Since(began))
+		case blamesSetup(err):
+			*l = linkLog{}
+			return
+		default:
+			l.failed, l.largeOnly = l.failed+1, i == smallProbes
+			return
+		}
+	}
+	if !l.link().Down() { // an outage that is over says nothing about packet loss
+		for range l.failed {
+			l.add(l.limit())
+		}
+	}
+	l.failed, l.largeOnly = 0, false
+}
+
+// blamesSetup is true of failures that leave etcd's open connections working: those of a name
+// lookup or a certificate.
+func blamesSetup(err error) bool {
+	var lookup *net.DNSError
+	var file *fs.PathError
+	return errors.As(err, &lookup) || errors.As(err, &file) || tlsfiles.Failure(err) != ""
+}
+
+// limit leaves time for a new TLS connection.
+func (l *linkLog) limit() time.Duration {
+	if len(l.took) == 0 {
+		return 2 * time.Second
+	}
+	return time.Second + 4*slices.Min(l.took)
+}
+
+func (l *linkLog) add(took time.Duration) {
+	l.took = append(l.took[max(len(l.took)+1-linkWindow, 0):], took)
+}
+
+func (l *linkLog) link() cluster.Link {
+	out := cluster.Link{Probes: len(l.took), Failed: l.failed, LargeOnly: l.largeOnly}
+	if len(l.took) == 0 {
+		return out
+	}
+	late := slices.Min(l.took) + lateBy
+	for _, took := range l.took {
+		if took >= late {
+			out.Late++
+		}
+	}
+	return out
+}

@@ -1,0 +1,41 @@
+package cluster
+
+import "time"
+
+// Fsyncs summarizes the test fsyncs of the last ten seconds. Low and High each leave out one
+// outlier in eight. The zero value means that nothing was measured.
+type Fsyncs struct {
+	Low    time.Duration `json:"low"`
+	Median time.Duration `json:"median"`
+	High   time.Duration `json:"high"`
+}
+
+// Link is what an agent has measured of the path to a voter's peer port. The link to its own
+// member crosses no network, so it shows how much of the lateness a busy machine explains.
+type Link struct {
+	Member MemberID `json:"member"`
+	// Probes counts the last half minute's round trips, and Late those that took as long as a
+	// TCP retransmission. Neither includes the time for which the link was down.
+	Probes int `json:"probes,omitempty"`
+	Late   int `json:"late,omitempty"`
+	// Failed is for how many rounds in a row a probe got no response.
+	Failed int `json:"failed,omitempty"`
+	// LargeOnly says that the small probes of the last failed round got through.
+	LargeOnly bool `json:"large_only,omitempty"`
+}
+
+// LinkDownAfter is how many failed rounds in a row mean that a link is down.
+const LinkDownAfter = 3
+
+// Down reports that the link carries no large packets, or none at all.
+func (l Link) Down() bool { return l.Failed >= LinkDownAfter }
+
+// LinkTo returns the zero Link if the node has not measured that one.
+func (c Care) LinkTo(id MemberID) Link {
+	for _, l := range c.Links {
+		if l.Member == id {
+			return l
+		}
+	}
+	return Link{}
+}
