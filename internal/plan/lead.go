@@ -78,7 +78,7 @@ func unburden(o Observation, h house) (Decision, bool) {
 // node is one of them.
 func electable(o Observation) (fit []cluster.Member) {
 	e := o.Etcd.Value()
-	if !o.Care.Own.LinkTo(e.Leader).Down() || o.leads() {
+	if !o.Care.Own.LinkTo(e.Leader).Down() {
 		return nil
 	}
 	p := measure(o)

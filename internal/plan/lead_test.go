@@ -104,6 +104,7 @@ func leadRows() map[string]row {
 		"one other is known":       {compared(a300, fsyncs("b", 0, 0)), forDisk + "300ms, against 2ms on c): TransferLeadership{c}"},
 		"an older agent is faster": {compared(a300, fsyncs("b", 300, 300), olderAgent("c", time.Millisecond)), forDisk + "300ms, against 300ms on b, 1ms on c): TransferLeadership{c}"},
 		"an older agent's outlier": {compared(olderAgent("c", 900*time.Millisecond)), stays},
+		"all are very slow":        {compared(slow("a"), slow("b"), slow("c"), func(o *Observation) { o.Care.Outdone = time.Time{} }), "keep: the leader's disk is slow, but no other voter can take over"},
 		"a pause":                  {compared(a300, paused), "keep: maintenance is paused (ann: upgrade)"},
 
 		"cut from b":                  {compared(linked(cutLink, "ab")), forLink + "packets between it and b are dropped; c reaches 1 of the 1 remaining voters): TransferLeadership{c}"},
@@ -180,14 +181,16 @@ func askOutdone(o Observation) string { return fmt.Sprint(Outdone(o)) }
 
 func outdoneRows() map[string]row {
 	return map[string]row{
-		"a leader like the others":         {compared(), "false"},
-		"a slow leader":                    {compared(fsyncs("a", 300, 300)), "true"},
-		"better links, but a slower disk":  {compared(linked(cutLink, "ab"), fsyncs("c", 300, 300)), "false"},
-		"a leader that reaches nobody":     {compared(linked(smallMTU, "ab", "ac")), "false"},
-		"a follower of such a leader":      {underB(), "true"},
-		"five, one follower reaches it":    {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc", "bd")), "true"},
-		"five, two followers reach it":     {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc")), "false"},
-		"five, we are the one that does":   {comparedFive(ledBy("b"), linked(cutLink, "bc", "bd", "be")), "false"},
-		"five, we reach too few ourselves": {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc", "bd", "ac", "ad")), "false"},
+		"a leader like the others":          {compared(), "false"},
+		"a slow leader":                     {compared(fsyncs("a", 300, 300)), "true"},
+		"better links, but a slower disk":   {compared(linked(cutLink, "ab"), fsyncs("c", 300, 300)), "false"},
+		"an older agent's link is measured": {compared(linked(cutLink, "ac"), olderAgent("b", 0)), "true"},
+		"five, its own probe fails too":     {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc", "bb")), "false"},
+		"a leader that reaches nobody":      {compared(linked(smallMTU, "ab", "ac")), "false"},
+		"a follower of such a leader":       {underB(), "true"},
+		"five, one follower reaches it":     {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc", "bd")), "true"},
+		"five, two followers reach it":      {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc")), "false"},
+		"five, we are the one that does":    {comparedFive(ledBy("b"), linked(cutLink, "bc", "bd", "be")), "false"},
+		"five, we reach too few ourselves":  {comparedFive(ledBy("b"), linked(cutLink, "ab", "bc", "bd", "ac", "ad")), "false"},
 	}
 }

@@ -51,13 +51,13 @@ func (s standing) ailment(o Observation) cluster.Ailment {
 		last.Why += ", at its last report"
 		return last
 	}
-	if f.Kind == "" && s.healthy {
+	if f.Kind == "" {
 		f = s.handicapped(o)
 	}
 	return f
 }
 
-// handicapped names a voter that serves, but is clearly worse than another. That is no sign of
+// handicapped names a voter that is clearly worse than another. That is no sign of
 // life or of death, so it is no finding.
 func (s standing) handicapped(o Observation) cluster.Ailment {
 	p := measure(o)

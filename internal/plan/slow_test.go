@@ -93,6 +93,7 @@ func ailmentRows() map[string]row {
 	return map[string]row{
 		"all is well":          {house3(), ""},
 		"a follower says none": {ring("b", slow("a")), ""},
+		"all disks are slow":   {house3(slow("a"), slow("b"), slow("c")), "a slow; b slow; c slow"},
 		"its etcd is down":     {house3(unwell("c", func(r *cluster.Report) { r.Etcd = cluster.EtcdState{} })), "c down"},
 		"it runs no more":      {house3(unwell("c", func(r *cluster.Report) { r.Etcd.Running = false })), "c down"},
 		"its etcd runs":        {house3(unwell("c", nothing)), "c cut off"},

@@ -45,10 +45,10 @@ func TestSickMembers(t *testing.T) {
 		{name: "sick follower", setup: idle, play: func(w *world, ms []*machine) {
 			spare := w.add(w.production)
 			w.boot(spare)
-			for _, s := range []sickness{slowDisk, lossy, smallMTU} {
+			for i, s := range []sickness{slowDisk, lossy, smallMTU} {
 				w.sicken("sick", s, ms[2])
 				w.keepsLeader(2 * deadAfter)
-				w.names(ms[0], ms[2], "")
+				w.names(ms[0], ms[2], []string{"an fsync takes", "lost or late", "large"}[i])
 			}
 			w.expect(locked(w, func() bool { return ms[0].etcd.db.members[ms[2].etcd.id] != nil }), "it to stay a member")
 		}},
