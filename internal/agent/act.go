@@ -89,7 +89,7 @@ func (a *Agent) timely(o plan.Observation, s plan.Step) error {
 		if s.Charter.Epoch <= 1 { // that the ledger is empty, the store says itself
 			return nil
 		}
-	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TransferLeadership, plan.TakeTurn, plan.StopEtcd, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
+	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TransferLeadership, plan.ForceElection, plan.TakeTurn, plan.StopEtcd, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
 	default:
 		return nil
 	}
@@ -166,6 +166,9 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 			return errNoEtcd
 		}
 		return a.handover.Transfer(ctx, a.etcd.Client(), s.Voters, s.To)
+	case plan.ForceElection: // an election, or none
+		a.care.NoteElection()
+		return a.failover.Force(ctx, s)
 	case plan.RemoveMember: // a gate that opens by itself
 		a.handover.HoldLeaver(ctx, s)
 	case plan.TakeBackup: // at most an object without a manifest
@@ -232,7 +235,10 @@ func (a *Agent) noteTransfer(d plan.Decision, err error) {
 	switch {
 	case d.Code == plan.LeaderMisplaced:
 		a.care.NotePlacement()
-	case d.Code == plan.LeaderSlow && !errors.Is(err, handover.ErrBusy):
+	case d.Code != plan.LeaderSlow && d.Code != plan.LeaderBadLink:
+	case errors.Is(err, handover.ErrBusy):
+		a.handover.Hurry()
+	default:
 		a.care.NoteUnburdened()
 	}
 }

@@ -94,6 +94,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	contents := storewatch.NewContents(n, vault, a.book)
 	a.members, a.handover, a.failover = members.New(n), handover.New(n, parts.StartHolder), failover.New(n, parts.Nominate)
 	a.care = maintenance.New(n, a.members.Defragmented)
+	a.care.Probes = parts.Probes
 	a.etcd = supervisor.New(n, supervisor.Parts{Launcher: parts.Launcher, Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers,
 		Low: supervisor.LowGauge(n)})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/failover"
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/handover"
+	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
@@ -87,6 +88,7 @@ type Parts struct {
 	Nominate    Nominator
 	StartHolder HolderStarter
 	Volumes     VolumeProbe
+	Probes      Probes
 }
 
 // The types of Parts. The components that use them document them.
@@ -109,6 +111,8 @@ type (
 	Nominator     = failover.Nominator
 	HolderStarter = handover.HolderStarter
 	VolumeProbe   = volume.Probe
+	Probes        = maintenance.Probes
+	Pinger        = maintenance.Pinger
 )
 
 // What other commands read without a running agent.

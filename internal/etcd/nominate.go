@@ -23,7 +23,8 @@ type Nomination struct {
 }
 
 // Nominate sends Raft's MsgTimeoutNow to the follower's peer port. That election skips
-// pre-vote and would depose a live leader, so the caller must know that From has exited.
+// pre-vote and would depose a live leader, so the caller must know that From has exited or
+// cannot replicate to a quorum.
 // Raft ignores the message once the follower is past the term, as it is after the first one.
 func Nominate(ctx context.Context, peerURL string, files TLSFiles, n Nomination) error {
 	if err := nominate(ctx, strings.TrimRight(peerURL, "/"), files, n); err != nil {

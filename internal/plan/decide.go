@@ -190,7 +190,7 @@ func listed(members []cluster.Member, id cluster.MemberID) bool {
 
 // serve watches over a running etcd, and restarts it when it must and nothing
 // else is to be done.
-func serve(o Observation) Decision { return announce(o, takeTurn(o, attend(o))) }
+func serve(o Observation) Decision { return announce(o, elect(o, takeTurn(o, attend(o)))) }
 
 // attend is serve but for restarts: the leader's agent keeps the house, the
 // others follow, and without a leader somebody must ask whether one can ever

@@ -41,6 +41,7 @@ var stepKinds = map[string]stepKind{
 	"RemoveMember":       {irreversible, "remove member $0"},
 	"UpdateMember":       {reversible, "change the peer URL of $1 to $2"},
 	"TransferLeadership": {reversible, "transfer leadership to $0"},
+	"ForceElection":      {reversible, "start an election"},
 	"TakeBackup":         {reversible, "take a snapshot on $0"},
 	"CompareHashes":      {reversible, "compare the members' key hashes"},
 	"DisarmAlarm":        {reversible, "disarm the $1 alarm of member $3"},

@@ -179,6 +179,7 @@ func (r *run) parts() agent.Parts {
 	p := agent.Parts{Log: slog.New(agentLog{run: r}), Source: r, Store: r.open(r.store), Offers: r.m.w.offers,
 		Secure: agent.Schemes{Client: "http", Peer: "http", Agent: "http"}, HTTP: &http.Client{Transport: r},
 		Dial: r.dial, AtPeer: r.atPeer, Nominate: r.nominate, Launcher: r, Builder: builder{}, Volumes: r,
+		Probes:      agent.Probes{Fsync: r.fsync, NewPinger: func(url string, size int) agent.Pinger { return pinger{r, url, size > 0} }},
 		StartHolder: func() (*deaf.Holder, error) { return nil, deaf.ErrRefused }}
 	if r.second != nil {
 		if p.Copy = r.open(r.second); agent.HoldsRole(r.m.dataDir(), p.Copy) {

@@ -19,7 +19,7 @@ import (
 
 // packages is everything that InstallAll installs.
 var packages = []string{"bind9", "chromium", "cloud-init", "curl", "e2fsprogs", "etcd-client", "etcd-discovery", "etcd-server", "fonts-dejavu-core", "gcc", "git", "iproute2", "jq",
-	"libc6-dev", "libnss3-tools", "openssh-client", "openssh-server", "openssl", "procps", "python3-venv", "shellcheck", "sudo", "systemd", "zstd"}
+	"libc6-dev", "libnss3-tools", "nftables", "openssh-client", "openssh-server", "openssl", "procps", "python3-venv", "shellcheck", "sudo", "systemd", "zstd"}
 
 // Need returns path, a program of the package pkg. It fails the test if the program is
 // missing, or if InstallAll would not install it on a new machine.

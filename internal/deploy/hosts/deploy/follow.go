@@ -99,7 +99,7 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		switch {
 		case len(waiting) > 0:
 			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s", s.Healthy, f.wanted(), strings.Join(waiting, ", "))
-		case s.State == control.Degraded && (allVote || s.NeedsOnlyRenewal()):
+		case s.State == control.Degraded && (allVote || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
 			f.Say("", "degraded: "+s.Reason)
 		case s.State != control.Healthy:
 			return false, string(s.State) + ": " + s.Reason
