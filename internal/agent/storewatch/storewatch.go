@@ -164,13 +164,14 @@ func (w *Watcher) RereadLog(ctx context.Context, e cluster.Epoch, needsCopy bool
 	if w.Store == nil {
 		return 0, nil
 	}
-	if err := w.log.recheck(ctx, e); err != nil {
-		return 0, err
-	}
 	n, err := w.Backups.Pull(ctx, w.log.end(ctx, e))
 	if n > 0 {
 		w.update(e, (*facts).noteGrowth)
 	} else if err != nil && needsCopy {
+		return 0, err
+	}
+	// The store comes last, because another node may have pulled the copy's segments first.
+	if err := w.log.recheck(ctx, e); err != nil {
 		return 0, err
 	}
 	_, f := w.current()

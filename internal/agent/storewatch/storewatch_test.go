@@ -203,6 +203,33 @@ func TestUnchangedLog(t *testing.T) {
 	})
 }
 
+// outrun is a node whose pull finds that another node has just copied the segments.
+type outrun struct {
+	*backups.Backups
+	other *atomic.Pointer[func()]
+}
+
+func (o outrun) Pull(context.Context, cluster.LogEnd) (int, error) {
+	if pull := o.other.Swap(nil); pull != nil {
+		(*pull)()
+	}
+	return 0, nil
+}
+
+func TestAnotherNodePullsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, other := inEpoch(t, 1), new(atomic.Pointer[func()])
+		r.Backups = outrun{r.backups, other}
+		r.start(t)
+		r.shows(watching)
+		decided := r.seen()
+		other.Store(new(func() { r.add(t, chain.Key(1, 1, 1)) }))
+		if now, err := r.RereadLog(t.Context(), 1, true); err != nil || now == decided.Growths {
+			t.Errorf("the new segment is not noticed; error %v", err)
+		}
+	})
+}
+
 // TestUnchangedEmptyStore: the store is listed once more before an empty first bootstrap.
 func TestUnchangedEmptyStore(t *testing.T) {
 	r := inEpoch(t, 0)
