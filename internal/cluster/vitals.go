@@ -22,6 +22,8 @@ type Link struct {
 	Failed int `json:"failed,omitempty"`
 	// LargeOnly says that the small probes of the last failed round got through.
 	LargeOnly bool `json:"large_only,omitempty"`
+	// New says that the link has only just begun to work. Other agents may not have noticed yet.
+	New bool `json:"new,omitempty"`
 }
 
 // LinkDownAfter is how many failed rounds in a row mean that a link is down.
@@ -29,6 +31,9 @@ const LinkDownAfter = 3
 
 // Down reports that the link carries no large packets, or none at all.
 func (l Link) Down() bool { return l.Failed >= LinkDownAfter }
+
+// Cut reports that a link is down, by what its two ends have measured.
+func Cut(one, other Link) bool { return (one.Down() || other.Down()) && !one.New && !other.New }
 
 // LinkTo returns the zero Link if the node has not measured that one.
 func (c Care) LinkTo(id MemberID) Link {

@@ -70,7 +70,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
 		s.Damaged = reports[i].Name
 	}
-	s.Tolerance = cluster.Tolerance(s.Voters, s.Healthy+s.Vouched+refusing)
+	s.Tolerance = linkedTolerance(members, reports, cluster.Tolerance(s.Voters, s.Healthy+s.Vouched+refusing))
 	if s.Proven {
 		s.Tolerance = max(s.Tolerance, 0) // who is not heard of makes up a quorum with the others
 	}

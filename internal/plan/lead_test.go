@@ -59,6 +59,8 @@ var (
 	cutLink   = cluster.Link{Probes: 100, Failed: cluster.LinkDownAfter}
 	smallMTU  = cluster.Link{Probes: 100, Failed: cluster.LinkDownAfter, LargeOnly: true}
 	faltering = cluster.Link{Probes: 100, Failed: 1}
+	newLink   = cluster.Link{Probes: 4, New: true}
+	hearsB    = cares("a", func(c *cluster.Care) { c.Hears = []string{"b"} })
 )
 
 func late(n int) cluster.Link { return cluster.Link{Probes: 100, Late: n} }
@@ -115,6 +117,11 @@ func leadRows() map[string]row {
 		"cut from b, c is slow":       {compared(linked(cutLink, "ab"), fsyncs("c", 300, 300), unburdened(0)), named + "a: bad link, packets between it and b are dropped; c reaches 1 of the 1 remaining voters; b: bad link, packets between it and a are dropped; c reaches 1 of the 1 remaining voters; c: slow, an fsync takes 300ms, against 2ms on a, 2ms on b)"},
 		"older agents hear another":   {compared(finds("a", "b", cutLink), olderAgent("b", 0, "c"), olderAgent("c", 0)), forLink + "packets between it and b are dropped; c reaches 1 of the 1 remaining voters): TransferLeadership{c}"},
 		"likewise, the other way":     {compared(finds("a", "b", cutLink), olderAgent("b", 0), olderAgent("c", 0, "b")), forLink + "packets between it and b are dropped; c reaches 1 of the 1 remaining voters): TransferLeadership{c}"},
+		"we hear that agent too":      {compared(finds("a", "b", cutLink), olderAgent("b", 0, "c"), olderAgent("c", 0, "b"), hearsB), badLink + "b: bad link, packets between it and a are dropped; c reaches 1 of the 1 remaining voters)"},
+		"a measured link counts then": {compared(finds("a", "b", cutLink), hearsB), forLink + "packets between it and b are dropped; c reaches 1 of the 1 remaining voters): TransferLeadership{c}"},
+		"b is back, c sees it first":  {compared(finds("a", "b", cutLink), olderAgent("b", 0), finds("c", "b", newLink)), badLink + "b: bad link, packets between it and a are dropped; c reaches 1 of the 1 remaining voters)"},
+		"b is back, and says so":      {compared(finds("a", "b", cutLink), finds("b", "a", newLink)), stays},
+		"b is back, we reach only c":  {compared(finds("a", "b", cutLink), finds("b", "c", newLink)), badLink + "b: bad link, packets between it and a are dropped; c reaches 1 of the 1 remaining voters)"},
 		"older agents say nothing":    {compared(olderAgent("b", 0), olderAgent("c", 0)), stays},
 		"older agents hear all":       {compared(olderAgent("b", 0, "a", "c"), olderAgent("c", 0, "a", "b")), stays},
 		"one end measures, as up":     {compared(olderAgent("b", 0, "a"), cares("c", func(c *cluster.Care) { c.Hears = []string{"a"} })), stays},

@@ -72,22 +72,23 @@ func (v vitals) fsyncs() cluster.Fsyncs {
 }
 
 // link is the path between two voters, as both ends have measured it. It is neither up nor down
-// if it is not measured, or has only begun to fail.
+// if it is not measured, or has only begun to fail or to work.
 type link struct {
 	up, down, largeOnly bool
 	unheard             bool // it is not measured, and an agent at one end hears others, but not the other end
+	guessed             bool // it is not measured: up only says that the agents hear each other
 	probes, late        int
 }
 
 func between(a, b vitals) link {
 	x, y := a.care.LinkTo(b.ID), b.care.LinkTo(a.ID)
-	l := link{down: x.Down() || y.Down(), largeOnly: x.LargeOnly || y.LargeOnly, probes: x.Probes + y.Probes, late: x.Late + y.Late}
+	l := link{down: cluster.Cut(x, y), largeOnly: x.LargeOnly || y.LargeOnly, probes: x.Probes + y.Probes, late: x.Late + y.Late}
 	if x.Member == 0 && y.Member == 0 { // older agents only tell whom they hear
 		l.up = slices.Contains(a.care.Hears, b.Name) || slices.Contains(b.care.Hears, a.Name)
-		l.unheard = !l.up && len(a.care.Hears)+len(b.care.Hears) > 0
+		l.guessed, l.unheard = true, !l.up && len(a.care.Hears)+len(b.care.Hears) > 0
 		return l
 	}
-	l.up = x.Failed+y.Failed == 0
+	l.up = x.Failed+y.Failed == 0 && !x.New && !y.New
 	return l
 }
 
@@ -138,7 +139,8 @@ func fewerLinks(v, than vitals, thirds []vitals) string {
 				fault = "large packets"
 			}
 		}
-		if !between(than, third).up {
+		// Hearing an agent says nothing of its etcd, so it is no advantage over a voter that hears it too.
+		if l := between(than, third); !l.up || l.guessed && slices.Contains(v.care.Hears, third.Name) {
 			doubtful++
 		}
 	}

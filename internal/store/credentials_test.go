@@ -20,6 +20,7 @@ func followsFile(t *testing.T, s *store.Store, file string, content func(key str
 	for _, step := range []struct{ name, content, want string }{
 		{"unchanged", content("key-one"), "key-one"},
 		{"emptied", "", "key-one"},
+		{"junk", "Error: permission denied\n", "key-one"},
 		{"half written", two[:strings.Index(two, "key-two")+4], "key-one"},
 		{"renewed", two, "key-two"},
 	} {

@@ -74,14 +74,16 @@ type Backups struct {
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
-	tried     time.Time
-	triedIn   cluster.Epoch    // an attempt in an earlier epoch does not delay the first snapshot of this one
-	failed    []string         // who could not take the last ones, the latest last; never changed, only replaced
-	asked     bool             // one of the schedule's is under way
-	listed    []cluster.Backup // the keeper's: what the store holds, newest first
-	newest    *cluster.Backup
-	failures  int // of the snapshots that this leader has ordered, in a row
-	failure   error
+	// formerRules are those since the last listing, by which another leader may have pruned.
+	formerRules []plan.Retention
+	tried       time.Time
+	triedIn     cluster.Epoch    // an attempt in an earlier epoch does not delay the first snapshot of this one
+	failed      []string         // who could not take the last ones, the latest last; never changed, only replaced
+	asked       bool             // one of the schedule's is under way
+	listed      []cluster.Backup // the keeper's: what the store holds, newest first
+	newest      *cluster.Backup
+	failures    int // of the snapshots that this leader has ordered, in a row
+	failure     error
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
@@ -122,6 +124,9 @@ func (bs *Backups) Run(ctx context.Context) {
 func (bs *Backups) SetRetention(r plan.Retention) {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
+	if (bs.listed != nil || bs.newest != nil) && !slices.Contains(bs.formerRules, bs.retention) {
+		bs.formerRules = append(bs.formerRules, bs.retention)
+	}
 	bs.retention = r
 }
 

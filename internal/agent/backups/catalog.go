@@ -59,8 +59,13 @@ func (bs *Backups) noteVanished(ctx context.Context, all []cluster.Backup) {
 	if bs.newest != nil {
 		known = append(less(known, []cluster.Backup{*bs.newest}), *bs.newest)
 	}
+	rules := append(bs.formerRules, retention)
+	bs.formerRules = nil
 	bs.mu.Unlock()
-	expired := plan.Retain(slices.Concat(all, known), retention, time.Now()) // another leader may have pruned these
+	var expired []cluster.Backup // another leader may have pruned these
+	for _, r := range rules {
+		expired = append(expired, plan.Retain(slices.Concat(all, known), r, time.Now())...)
+	}
 	for _, b := range less(known, slices.Concat(all, expired)) {
 		// A listing may be out of date, and a snapshot may have gone to the second store alone.
 		if isAbsent(ctx, bs.Store, b.Key) && (bs.Copy == nil || bs.copyDown() == nil && isAbsent(ctx, bs.Copy, b.Key)) {

@@ -111,7 +111,9 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 	var log linkLog
 	for ctx.Err() == nil && peerURLOf(mt.Latest().Observation, id) == url {
 		began, wasDown := time.Now(), log.link().Down()
-		log.round(ctx, small, large)
+		if log.round(ctx, small, large); snapshotMoves(mt.Latest().Observation) {
+			log.forgetLateness()
+		}
 		if mt.links.set(id, log.link()); log.link().Down() != wasDown {
 			mt.Spread()
 			mt.Wake()
@@ -127,6 +129,7 @@ type linkLog struct {
 	took      []time.Duration // oldest first
 	rounds    int
 	failed    int
+	worked    int // rounds since the start, or since the link was down
 	largeOnly bool
 }
 
@@ -156,8 +159,24 @@ func (l *linkLog) round(ctx context.Context, small, large Pinger) {
 		for range l.failed {
 			l.add(l.limit())
 		}
+	} else {
+		l.worked = 0
 	}
-	l.failed, l.largeOnly = 0, false
+	l.failed, l.largeOnly, l.worked = 0, false, l.worked+1
+}
+
+// forgetLateness keeps only the fastest probe.
+func (l *linkLog) forgetLateness() {
+	if len(l.took) > 0 {
+		l.took = []time.Duration{slices.Min(l.took)}
+	}
+}
+
+// snapshotMoves reports that the leader is sending its database to a member. That fills the leader's
+// link, and another leader would have to send it all again.
+func snapshotMoves(o plan.Observation) bool {
+	arrives := func(c cluster.Care) bool { return c.Catching.Bytes > 0 && !c.Catching.Whole }
+	return arrives(o.Care.Own) || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return arrives(r.Care) })
 }
 
 // blamesSetup is true of failures that leave etcd's open connections working: those of a name
@@ -182,6 +201,7 @@ func (l *linkLog) add(took time.Duration) {
 
 func (l *linkLog) link() cluster.Link {
 	out := cluster.Link{Probes: len(l.took), Failed: l.failed, LargeOnly: l.largeOnly}
+	out.New = l.failed == 0 && 0 < l.worked && l.worked <= cluster.LinkDownAfter
 	if len(l.took) == 0 {
 		return out
 	}

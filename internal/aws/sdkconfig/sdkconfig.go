@@ -5,6 +5,7 @@ package sdkconfig
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -29,7 +30,16 @@ type Option = func(*config.LoadOptions) error
 // The credentials follow changes of those files; the other settings do not.
 func Load(ctx context.Context, region string, options ...Option) (aws.Config, error) {
 	options = append([]Option{config.WithLogger(Logger), config.WithRegion(region)}, options...)
-	loaded := reread.New("AWS", func() (aws.Config, error) { return config.LoadDefaultConfig(ctx, options...) },
+	var fromFiles bool // reread runs one load at a time
+	load := func() (aws.Config, error) {
+		cfg, err := config.LoadDefaultConfig(ctx, options...)
+		if err == nil && fromFiles && !filesGiveCredentials(cfg) { // the SDK ignores junk, and would use the machine's identity
+			return cfg, errors.New("the files no longer give credentials")
+		}
+		fromFiles = fromFiles || err == nil && filesGiveCredentials(cfg)
+		return cfg, err
+	}
+	loaded := reread.New("AWS", load,
 		cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename()),
 		cmp.Or(os.Getenv("AWS_CONFIG_FILE"), config.DefaultSharedConfigFilename()))
 	ctx = context.WithoutCancel(ctx) // for the later loads
@@ -42,4 +52,13 @@ func Load(ctx context.Context, region string, options ...Option) (aws.Config, er
 		return now.Credentials.Retrieve(ctx)
 	})
 	return cfg, nil
+}
+
+func filesGiveCredentials(cfg aws.Config) bool {
+	for _, source := range cfg.ConfigSources {
+		if c, ok := source.(config.SharedConfig); ok {
+			return c.Credentials.HasKeys() || cmp.Or(c.RoleARN, c.CredentialProcess, c.SSOSessionName, c.SSOStartURL) != ""
+		}
+	}
+	return false
 }
