@@ -139,7 +139,7 @@ func bestMembers(s *node.Snapshot, reports []cluster.Report) []cluster.Member {
 		best = s.Observation.Ledger.Checkpoint.Value().Members
 	}
 	if best == nil {
-		best = node.Founders(s.Observation.Ledger.Charter.Value())
+		best = s.Observation.Ledger.Charter.Value().InitialMembers()
 	}
 	return best
 }

@@ -101,12 +101,22 @@ type Charter struct {
 	// Former are the peer URLs of earlier epochs' members, other than the founders. Agents keep
 	// telling them of this epoch, in case they still run or start again.
 	Former []string `json:"former,omitempty"`
+	// Volumes stands for Checkpoint.Volumes until the epoch has a member list.
+	Volumes map[string]Volume `json:"volumes,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`
 	// Previous is the nonce of the record that this one follows. Empty: not recorded.
 	Previous string `json:"previous,omitempty"`
 	// EtcdFlags are the adopted etcd's flags that suit any member. Each epoch inherits them.
 	EtcdFlags []string `json:"etcd_flags,omitempty"`
+}
+
+// InitialMembers returns the founders as members without IDs.
+func (c Charter) InitialMembers() (all []Member) {
+	for _, f := range c.Founders {
+		all = append(all, Member{Name: f.Name, PeerURLs: []string{f.PeerURL}})
+	}
+	return all
 }
 
 // Identity tells a cluster from all others, whatever their names, in every epoch:

@@ -119,16 +119,24 @@ func volumeRows() map[string]row {
 	stored := func(name string) opt {
 		return storedList(func(c *cluster.Checkpoint) { c.Volumes = map[string]cluster.Volume{name: v} })
 	}
+	began := ledger(func(l *Ledger) {
+		c := l.Charter.Value()
+		c.Volumes = map[string]cluster.Volume{"a": v}
+		l.Charter = cluster.Known(c)
+	})
+	noList := ledger(func(l *Ledger) { l.Checkpoint = cluster.Absent[cluster.Checkpoint]() })
 	return map[string]row{
-		"two have a volume":         {house3(on("b", v), on("c", v)), `own , stores "" map[b:{ /v } c:{ /v }]`},
-		"the root is no volume":     {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
-		"it is stored":              {house3(on("a", v), stored("a")), "own /v"},
-		"the data has left it":      {house3(stored("b")), `own , stores "" map[]`},
-		"its agent is unresponsive": {house3(stored("b"), silent("b")), "own "},
-		"its disk is unread":        {house3(stored("b"), says("b", func(r *cluster.Report) { r.Disk = cluster.Disk{} })), "own "},
-		"the leader's agent tells":  {see(leads("b", voters("a", "b")...), says("b", func(r *cluster.Report) { r.Volumes = map[string]cluster.Volume{"a": v} })), "own /v"},
-		"a new namespace":           {house3(sites("k", "l")), `own , stores "k" map[]`},
-		"its name is unread":        {house3(sites("", "l")), "own "},
+		"the epoch has no member list": {leftover(began, noList), "own /v"},
+		"the member list is newer":     {house3(began), "own "},
+		"two have a volume":            {house3(on("b", v), on("c", v)), `own , stores "" map[b:{ /v } c:{ /v }]`},
+		"the root is no volume":        {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
+		"it is stored":                 {house3(on("a", v), stored("a")), "own /v"},
+		"the data has left it":         {house3(stored("b")), `own , stores "" map[]`},
+		"its agent is unresponsive":    {house3(stored("b"), silent("b")), "own "},
+		"its disk is unread":           {house3(stored("b"), says("b", func(r *cluster.Report) { r.Disk = cluster.Disk{} })), "own "},
+		"the leader's agent tells":     {see(leads("b", voters("a", "b")...), says("b", func(r *cluster.Report) { r.Volumes = map[string]cluster.Volume{"a": v} })), "own /v"},
+		"a new namespace":              {house3(sites("k", "l")), `own , stores "k" map[]`},
+		"its name is unread":           {house3(sites("", "l")), "own "},
 	}
 }
 

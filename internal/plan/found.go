@@ -162,6 +162,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o, founders),
 		Takeovers: o.Copy.Takeovers,
 	}
+	c.Volumes = volumes(o, c.InitialMembers())
 	last := o.Ledger.Charter.Value()
 	if o.Settings.HasLedger() { // without one, the nodes may hold different records of one epoch
 		c.Previous = last.Place().Nonce

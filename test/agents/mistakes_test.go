@@ -3,6 +3,7 @@
 package agents
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -283,6 +284,25 @@ func TestMistakes(t *testing.T) {
 			w.unmount(ms[:2]...)
 			w.boot(ms...)
 			w.pass(50 * time.Second)
+			w.mount(ms...)
+		}},
+		{name: "late mount before a rewind's first member list", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {
+			off := make(chan struct{})
+			w.with(func() {
+				for _, m := range ms {
+					m.before = func(q request) {
+						if q.changes && strings.HasSuffix(q.what, "2/checkpoint.json") {
+							<-off
+						}
+					}
+				}
+			})
+			w.rewindsToNow(ms[0])
+			w.powerOff(ms...)
+			close(off)
+			w.unmount(ms...)
+			w.boot(ms...)
+			w.holdsBack(40*time.Second, "disk_unread", ms...)
 			w.mount(ms...)
 		}},
 		{name: "late mount after a rewind", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {

@@ -169,7 +169,7 @@ func (gs *Gossip) targets(o plan.Observation) map[string]string {
 	for _, r := range o.Reports {
 		add(r.Agent, r.PeerURL)
 	}
-	for _, list := range [][]cluster.Member{o.Members.Value(), o.Ledger.Checkpoint.Value().Members, node.Founders(o.Ledger.Charter.Value())} {
+	for _, list := range [][]cluster.Member{o.Members.Value(), o.Ledger.Checkpoint.Value().Members, o.Ledger.Charter.Value().InitialMembers()} {
 		for _, m := range list {
 			for _, u := range m.PeerURLs {
 				add(gs.agentBeside(u), u)

@@ -38,15 +38,6 @@ func Leads(o plan.Observation) bool {
 	return e.Healthy && e.Leader != 0 && e.Leader == e.MemberID
 }
 
-// Founders returns the initial members of a bootstrap record.
-func Founders(c cluster.Charter) []cluster.Member {
-	var out []cluster.Member
-	for _, f := range c.Founders {
-		out = append(out, cluster.Member{Name: f.Name, PeerURLs: []string{f.PeerURL}})
-	}
-	return out
-}
-
 // Refused marks an error as a refusal of the request.
 func Refused(err error) error {
 	if err == nil {
