@@ -92,6 +92,8 @@ func inheritedRows() map[string]rowOf[succession] {
 		"a loss before a rewind":                {after(survivor(5, 99), rewind(3)), "up to 5/99"},
 		"before one that names no epoch":        {after(survivor(5, 99), rewind(0)), "up to 5/99"},
 		"a rewind that names no epoch":          {after(rewind(0)), "whole"},
+		"a rewind to before the loss":           {after(survivor(5, 99), rewind(2)), "whole"},
+		"a recovery that names no epoch":        {after(snapshot(0, 5, 99)), "unknown"},
 		"two recoveries":                        {after(survivor(5, 99), snapshot(3, 2, 7)), "up to 5/99"},
 		"an epoch that never served":            {after(survivor(5, 100), logged(5, 98)), "up to 5/98"},
 		"a missing record":                      {after(cluster.Seed{}, survivor(2, 7)), "unknown"},
