@@ -51,6 +51,10 @@ func TestWritesLastWhileBytesMove(t *testing.T) {
 	const gap, steps = 9 * time.Second, 50
 	synctest.Test(t, func(t *testing.T) {
 		s, data := hanging(nil), make([]byte, steps*step)
+		use := func(link trickle) {
+			synctest.Wait() // for an operation that was left behind
+			s.back = link
+		}
 		for name, write := range map[string]struct {
 			limit time.Duration
 			do    func() error
@@ -64,16 +68,16 @@ func TestWritesLastWhileBytesMove(t *testing.T) {
 				return s.Create(ctx, "k", data)
 			}},
 		} {
-			s.back = trickle{gap: gap, steps: steps, answers: true}
+			use(trickle{gap: gap, steps: steps, answers: true})
 			if err := write.do(); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
-			s.back = trickle{}
+			use(trickle{})
 			gaveUp(t, name+" that hangs at once", write.limit, write.do)
-			s.back = trickle{gap: gap, steps: 5}
+			use(trickle{gap: gap, steps: 5})
 			gaveUp(t, name+" that hangs later", 5*gap+write.limit, write.do)
 		}
-		s.back = trickle{gap: gap, steps: 100 * steps}
+		use(trickle{gap: gap, steps: 100 * steps})
 		gaveUp(t, "endless retries", steps*gap+opLimit, func() error { return s.Create(t.Context(), "k", data) })
 		gaveUp(t, "a deadline", time.Minute, func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
