@@ -4,7 +4,7 @@ package agents
 
 import (
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,7 +22,8 @@ func TestFormerStoreReturnsLate(t *testing.T) {
 		w.setDown(w.store, true)
 		w.pass(10 * time.Second)
 		w.takesOver(spare)
-		x := w.servesEpoch(spare, 2)
+		w.awaitStored(w.servesEpoch(spare, 2), w.second) // no earlier revision than the first snapshot's is stored
+		x := w.writeThrough(spare)
 		w.awaitStored(x, w.second)
 		w.insists(func() error { return w.rewind(spare, x.revision) })
 		w.servesEpoch(spare, 3)
@@ -58,15 +59,16 @@ func TestCopyAheadOfRecovery(t *testing.T) {
 func TestSwapDuringRewind(t *testing.T) {
 	scene{setup: twoStores, epochs: 2, play: func(w *world, _ []*machine) {
 		ms := w.byLead(w.production)
+		w.awaitStored(w.writeThrough(ms[0]), w.second)
 		x := w.writeThrough(ms[0])
-		w.awaitStored(x, w.second)
 		w.pass(5 * time.Second)
 		copying, rewound := make(chan struct{}), make(chan struct{})
-		hold := sync.OnceFunc(func() { close(copying); <-rewound })
+		var held atomic.Bool
 		w.with(func() {
 			ms[1].before = func(q request) {
-				if q.changes && strings.HasSuffix(q.what, "/checkpoint.json") {
-					hold()
+				if q.changes && strings.HasSuffix(q.what, "/checkpoint.json") && !held.Swap(true) {
+					close(copying)
+					<-rewound
 				}
 			}
 		})
