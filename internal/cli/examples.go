@@ -84,6 +84,7 @@ var examples = map[string][]string{
 
 	"discovery new": {"quorate discovery new --size 3 --endpoints registry.example.org:2379"},
 	"etcd":          {"quorate etcd --data-dir restored"},
+	"etcdctl":       {"sudo quorate etcdctl endpoint status --cluster -w table", "quorate etcdctl get shop/ --prefix"},
 	"elastic-etcd":  {"quorate elastic-etcd --name a --discovery https://example.org/TOKEN"},
 	"completion":    {"source <(quorate completion bash)"},
 	"help":          {"quorate help backup list"},

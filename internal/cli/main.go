@@ -66,6 +66,7 @@ type cli struct {
 
 	Discovery  discoveryCmd  `cmd:"" group:"Other" help:"Manage discovery tokens in another etcd."`
 	Etcd       etcdCmd       `cmd:"" passthrough:"" group:"Other" help:"Run the built-in etcd, with etcd's own flags."`
+	Etcdctl    etcdctlCmd    `cmd:"" passthrough:"" group:"Other" help:"Run the built-in etcdctl, with this node's endpoint, certificates and etcd user. The exit code is etcdctl's."`
 	Elastic    elasticCmd    `cmd:"" name:"elastic-etcd" passthrough:"" group:"Other" help:"Replace elastic-etcd, with the same flags, variables and output."`
 	Completion completionCmd `cmd:"" group:"Other" help:"Print a shell completion script."`
 	Help       helpCmd       `cmd:"" group:"Other" help:"Show the help of a command."`
@@ -86,6 +87,13 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 		_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(args[0])), 0)
 		builtin.Run(args[1:]) // ends the process itself
 		return 0
+	}
+	if slices.Contains([]string{"help etcdctl", "etcdctl --help", "etcdctl -h", "etcdctl --help-all"}, strings.Join(args[1:], " ")) {
+		fmt.Fprintf(errOut, "Example: %s\nThis node's endpoint, certificates and etcd user are the defaults.\n\n", examples["etcdctl"][0])
+		args = []string{args[0], "etcdctl", "--help"}
+	}
+	if len(args) > 1 && args[1] == "etcdctl" { // before NotifyContext: etcdctl handles signals itself
+		return runEtcdctl(args[2:], errOut)
 	}
 	if len(args) == 2 && args[1] == replay.Subcommand {
 		return replay.Work(os.Stdin, out)

@@ -16,7 +16,7 @@ import (
 // theirFlags are of the other programs that the pages speak of: etcd's own, and
 // those of etcdctl, gcloud, aws, openssl, kube-apiserver.
 var theirFlags = []string{
-	"--auto-compaction-", "--client-cert-auth", "--data-dir", "--discovery-srv", "--discovery-srv-name", "--endpoints",
+	"--auth-jwt-token", "--auto-compaction-", "--client-cert-auth", "--data-dir", "--discovery-srv", "--discovery-srv-name", "--endpoints",
 	"--experimental-compact-hash-check-enabled", "--initial-cluster", "--listen-metrics-urls", "--peer-client-cert-file", "--plaintext", "--version", "--compact-hash-check-time", "--consistency",
 	"--destination-cidr-block", "--logical-resource-id", "--peer-region", "--peer-vpc-id", "--route-table-id", "--stack-name", "--vpc-id", "--vpc-peering-connection-id", "--key-id", "--query", "--output",
 	"--advertise-client-urls", "--initial-advertise-peer-urls", "--listen-client-urls", "--listen-client-http-urls", "--listen-peer-urls", "--initial-cluster-state", "--initial-cluster-token",

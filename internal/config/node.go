@@ -1,9 +1,13 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"net"
 	"slices"
+	"strconv"
+	"time"
 )
 
 // Load reads a node's configuration file and the environment, for a command that operates
@@ -73,4 +77,26 @@ func (t Target) agentsOfNode(ctx context.Context) ([]string, error) {
 		return all, err
 	}
 	return append([]string{own}, slices.DeleteFunc(all, func(u string) bool { return u == own })...), nil
+}
+
+// OwnEtcd returns the client URL at which a command on this node reaches the node's etcd.
+// It avoids DNS where the certificate allows that.
+func (c Config) OwnEtcd(ctx context.Context) string {
+	if c.Host == "" && c.Peers != "" {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // the discovery provider may be down
+		defer cancel()
+		c = c.Filled(ctx)
+	}
+	scheme := "https://"
+	if c.Files().Empty() || c.TLSConvert { // during a conversion, only plain text is sure to work
+		scheme = "http://"
+	}
+	host := c.Host
+	if namesOnlyHost := scheme == "https://" && c.TLSDir == ""; host == "" || !namesOnlyHost {
+		host = cmp.Or(c.ListenHost, listen(c.Host, false))
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		return scheme + localAgent(ctx, c.ClientPort, ownAddresses())
+	}
+	return scheme + net.JoinHostPort(host, strconv.Itoa(c.ClientPort))
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/pki"
@@ -46,4 +48,15 @@ func (s State) certify() error {
 		return err
 	}
 	return pki.Issue(s.CADir(), s.OperatorDir(), "dev", pki.Operator, 365*24*time.Hour)
+}
+
+// Endpoints are the client URLs of the nodes that run, separated by commas. If none runs, they are those of all nodes.
+func (s State) Endpoints() string {
+	var urls []string
+	for _, n := range s.Nodes {
+		if _, runs := n.agent(s.Dir); runs || !s.Running() {
+			urls = append(urls, s.Scheme()+"://127.0.0.1:"+strconv.Itoa(n.Client))
+		}
+	}
+	return strings.Join(urls, ",")
 }

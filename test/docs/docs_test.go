@@ -158,7 +158,7 @@ func (c commands) check(line string) error {
 		return fmt.Errorf("there is no command %q", name)
 	}
 	for _, word := range words {
-		if word == "--" || name == "etcd" { // the rest is for etcd
+		if word == "--" || name == "etcd" || name == "etcdctl" { // the rest is for etcd
 			break
 		}
 		flag, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")

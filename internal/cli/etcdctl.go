@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
+
+	"github.com/quorate/quorate/internal/config"
+)
+
+// etcdctlCmd is only for the help: Main starts etcdctl before any parsing.
+type etcdctlCmd struct {
+	Arguments []string `arg:"" optional:"" help:"etcdctl's own command and flags. A leading --config FILE names the node's configuration file."`
+}
+
+func (etcdctlCmd) needs() need { return needNothing }
+
+// runEtcdctl runs etcd's own etcdctl in this process. After a failure, etcdctl exits by itself.
+//
+// The node's settings become flags in os.Args, which other processes cannot see. As variables
+// they would reach the commands that `lock` and `watch` start.
+func runEtcdctl(args []string, errOut io.Writer) int {
+	flags, args := leadingConfig(args)
+	given := etcdctlSettings(args, os.Environ())
+	g := gathered{inputs: inputs{needs: needAgent | needEtcd, flags: flags}}
+	defaults, err := g.etcdctlDefaults(context.Background(), given, errOut)
+	if err != nil {
+		fmt.Fprintln(errOut, "quorate:", err)
+		return 2
+	}
+	unset(g.added, "")
+	for name := range etcdctlSettings(defaults, nil) { // etcdctl refuses a flag beside its variable, even an empty one
+		_ = os.Unsetenv("ETCDCTL_" + strings.ToUpper(name))
+	}
+	os.Args = slices.Concat([]string{"etcdctl"}, defaults, args)
+	ctlv3.MustStart()
+	return 0
+}
+
+// leadingConfig takes --config, which etcdctl does not have, from the start of args or from its variable.
+func leadingConfig(args []string) (flags givenFlags, rest []string) {
+	switch path, set := os.LookupEnv("QUORATE_CONFIG"); {
+	case len(args) > 1 && args[0] == "--config":
+		return givenFlags{"config": {value: args[1], typed: true}}, args[2:]
+	case len(args) > 0 && strings.HasPrefix(args[0], "--config="):
+		return givenFlags{"config": {value: strings.TrimPrefix(args[0], "--config="), typed: true}}, args[1:]
+	case set:
+		return givenFlags{"config": {value: path}}, args
+	}
+	return nil, args
+}
+
+// etcdctlSettings returns the flags that args or ETCDCTL_ variables set. The values of a repeated
+// flag are joined by commas. That of a switch means nothing.
+func etcdctlSettings(args, environ []string) givenFlags {
+	given := givenFlags{}
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		if name, ok := strings.CutPrefix(name, "ETCDCTL_"); ok && value != "" {
+			given[strings.ToLower(strings.ReplaceAll(name, "_", "-"))] = givenFlag{value: value}
+		}
+	}
+	for i, arg := range args {
+		name, value, hasValue := strings.Cut(arg, "=")
+		if !hasValue && i+1 < len(args) {
+			value = args[i+1]
+		}
+		switch {
+		case arg == "--":
+			return given
+		case strings.HasPrefix(arg, "--"):
+			given[name[2:]] = givenFlag{value: strings.TrimPrefix(given[name[2:]].value+","+value, ",")}
+		case strings.HasPrefix(arg, "-d"):
+			given["discovery-srv"] = givenFlag{}
+		}
+	}
+	return given
+}
+
+// etcdctlDefaults chooses the cluster as other commands do, and returns the flags that lead to it.
+func (g *gathered) etcdctlDefaults(ctx context.Context, given givenFlags, warnings io.Writer) ([]string, error) {
+	bypassProxyForMetadata()
+	if _, err := os.Stat(systemFile()); err == nil {
+		g.systemFile = systemFile()
+	}
+	if given.has("endpoints", "discovery-srv") {
+		g.dev = devAbsent
+	}
+	chosen := g.resolve(ctx, nil, warnings)
+	fmt.Fprint(warnings, g.devNotice(chosen, "--endpoints"))
+	switch chosen {
+	case refuseInvalidFile:
+		return nil, g.invalid
+	case ignoreInvalidFile:
+		fmt.Fprintf(warnings, "warning: ignoring %s: %v\n", g.path, g.invalid)
+		return nil, nil
+	case fromDevCluster:
+		files := g.local.OperatorFiles()
+		node := config.Config{ServerTLS: config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA}}
+		return append(etcdctlTLS(node, given), "--endpoints="+g.local.Endpoints()), nil
+	case fromNamedFile, fromSystemFile:
+	default: // in a container, the agent's settings are often variables
+		var err error
+		if g.node, err = config.Load(""); err != nil {
+			fmt.Fprintf(warnings, "warning: ignoring the QUORATE_ variables: %v\n", err)
+			return nil, nil
+		}
+	}
+	flags := slices.Concat(etcdctlTLS(g.node, given), etcdctlLogin(g.node, given, warnings))
+	if !given.has("endpoints", "discovery-srv") {
+		flags = append(flags, "--endpoints="+g.node.OwnEtcd(ctx))
+	}
+	return flags, nil
+}
+
+// etcdctlTLS returns the node's CA and certificate, each unless the user has given one.
+func etcdctlTLS(node config.Config, given givenFlags) (flags []string) {
+	files := node.Files()
+	if files.CA != "" && !given.has("cacert") {
+		flags = append(flags, "--cacert="+files.CA)
+	}
+	if files.CA != "" && files.Cert != "" && !given.has("cert", "key") { // without a CA, etcd asks for no certificate
+		flags = append(flags, "--cert="+files.Cert, "--key="+files.Key)
+	}
+	return flags
+}
+
+// etcdctlLogin returns the agent's etcd user, unless the user has chosen an identity. The password
+// goes only to this node, or to a server whose certificate is checked against this node's CA.
+func etcdctlLogin(node config.Config, given givenFlags, warnings io.Writer) []string {
+	endpoints := strings.ToLower(given["endpoints"].value)
+	verified := node.Files().CA != "" && !given.has("cacert", "insecure-skip-tls-verify") &&
+		!strings.Contains(endpoints, "http:") && !strings.Contains(endpoints, "unix:")
+	switch {
+	case node.EtcdUser == "", given.has("user", "auth-jwt-token", "cert"):
+		return nil
+	case given.has("password"):
+		return []string{"--user=" + node.EtcdUser}
+	case given.has("discovery-srv"), given.has("endpoints") && !verified:
+		return nil
+	case given.has("debug"): // it prints every flag, so etcdctl asks for the password instead
+		return []string{"--user=" + node.EtcdUser}
+	}
+	password, err := node.Password()
+	if err != nil {
+		fmt.Fprintf(warnings, "warning: not logging in as %s: %v\n", node.EtcdUser, err)
+		return nil
+	}
+	return []string{"--user=" + node.EtcdUser, "--password=" + password.Reveal()}
+}
