@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -173,18 +170,6 @@ func (sv *Supervisor) plainClients(ctx context.Context) (clients []cluster.Plain
 	if !sv.Etcd.Client.Enabled() {
 		return nil, true // they may stay
 	}
-	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, sv.ClientURL()+cluster.PlainClientsPath, nil)
-	if err != nil {
-		return nil, false
-	}
-	reply, err := sv.HTTP.Do(request)
-	if err != nil {
-		return nil, false
-	}
-	defer reply.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(reply.Body, 1<<16))
-	counted = err == nil && reply.StatusCode == http.StatusOK && json.Unmarshal(body, &clients) == nil
+	counted = sv.askBuiltIn(ctx, cluster.PlainClientsPath, &clients)
 	return clients, counted
 }

@@ -86,7 +86,10 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, g.gate.Options()...)
 	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, grpc.NumStreamWorkers(streamWorkers))
 	cfg.ServiceRegister = g.note
-	cfg.UserHandlers = map[string]http.Handler{cluster.LineagePath: http.HandlerFunc(g.serveLineage)}
+	cfg.UserHandlers = map[string]http.Handler{
+		cluster.LineagePath:         http.HandlerFunc(g.serveLineage),
+		cluster.ExpiringClientsPath: http.HandlerFunc(g.listExpiringClients),
+	}
 	if err := g.ports.takeOver(cfg, filepath.Dir(socket)); err != nil { // etcd reports a port that is in use
 		g.log.Warn("could not open the TLS client port for gRPC's own server; leaving the port to etcd", zap.Error(err))
 	}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -33,6 +34,7 @@ type Port struct {
 	grpc, http *queue
 	ctx        context.Context
 	cancel     context.CancelFunc
+	clients    sync.Map // a Client for each *listedConn
 }
 
 // New returns a Port that accepts nothing before Serve.
@@ -64,7 +66,7 @@ func (p *Port) Serve(config *tls.Config, rejected func(*tls.Conn, error)) {
 		conn, err := p.tcp.Accept()
 		switch {
 		case err == nil:
-			go p.route(tls.Server(conn, config), rejected)
+			go p.route(tls.Server(&listedConn{conn, &p.clients}, config), rejected)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -81,6 +83,9 @@ func (p *Port) route(conn *tls.Conn, rejected func(*tls.Conn, error)) {
 		rejected(conn, err)
 		conn.Close()
 		return
+	}
+	if certs := conn.ConnectionState().PeerCertificates; len(certs) > 0 {
+		p.clients.Store(conn.NetConn(), Client{conn.RemoteAddr(), certs[0]})
 	}
 	if general || conn.ConnectionState().NegotiatedProtocol != http2.NextProtoTLS {
 		if !p.http.pass(conn) {

@@ -1,0 +1,64 @@
+package supervisor
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+const (
+	clientCertsEvery = 5 * time.Second
+	clientCertsShown = 5
+)
+
+// watchClientCerts warns of connected clients whose certificates expire soon. Only the built-in
+// etcd can tell. The cluster's state is not affected: a client must not be able to degrade it.
+func (sv *Supervisor) watchClientCerts(ctx context.Context) {
+	for ; sv.Etcd.Client.Enabled() && ctx.Err() == nil; clock.Sleep(ctx, clientCertsEvery) {
+		var clients []cluster.ExpiringClient
+		if e := sv.Latest().Report.Etcd; e.Healthy && !e.Foreign {
+			sv.askBuiltIn(ctx, cluster.ExpiringClientsPath, &clients)
+		}
+		sv.Notice("client certificates", renewClients(clients, time.Now()))
+	}
+}
+
+// renewClients is nil for no clients.
+func renewClients(clients []cluster.ExpiringClient, now time.Time) error {
+	var texts []string
+	for _, c := range clients[:min(len(clients), clientCertsShown)] {
+		verb := "expires"
+		if c.Expires.Before(now) {
+			verb = "expired"
+		}
+		texts = append(texts, fmt.Sprintf("%q from %s %s %s", c.Name, c.Host, verb, c.Expires.UTC().Format(time.RFC3339)))
+	}
+	if more := len(clients) - len(texts); more > 0 {
+		texts = append(texts, fmt.Sprintf("and %d more", more))
+	}
+	return listed("renew the certificate of a connected client, and let it reconnect: %s", texts)
+}
+
+// askBuiltIn reads a JSON document that only the built-in etcd serves, and reports whether it got one.
+func (sv *Supervisor) askBuiltIn(ctx context.Context, path string, into any) bool {
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, sv.ClientURL()+path, nil)
+	if err != nil {
+		return false
+	}
+	reply, err := sv.HTTP.Do(request)
+	if err != nil {
+		return false
+	}
+	defer reply.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(reply.Body, 8<<20))
+	return err == nil && reply.StatusCode == http.StatusOK && json.Unmarshal(body, into) == nil
+}

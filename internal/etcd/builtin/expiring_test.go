@@ -1,0 +1,50 @@
+package builtin
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/etcd/split"
+)
+
+func TestExpiringClients(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	client := func(name, from string, left, life time.Duration) split.Client {
+		return split.Client{From: &net.TCPAddr{IP: net.ParseIP(from), Port: 40000},
+			Cert: &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: now.Add(left), NotBefore: now.Add(left - life)}}
+	}
+	naming := func(host string, use x509.ExtKeyUsage) split.Client {
+		c := client("node", host, day, 7*day)
+		c.Cert.IPAddresses, c.Cert.ExtKeyUsage = []net.IP{net.ParseIP(host)}, []x509.ExtKeyUsage{use}
+		return c
+	}
+	due, renewed := client("api", "10.0.0.9", 13*day, 365*day), client("api", "10.0.0.9", 365*day, 365*day)
+	for name, row := range map[string]struct {
+		clients []split.Client
+		want    string
+	}{
+		"fifteen days left":             {[]split.Client{client("api", "10.0.0.9", 15*day, 365*day)}, ""},
+		"two connections":               {[]split.Client{due, due}, "api 10.0.0.9 13"},
+		"expired while connected":       {[]split.Client{due, client("old", "10.0.0.9", -day, 90*day)}, "old 10.0.0.9 -1, api 10.0.0.9 13"},
+		"a newer connection is renewed": {[]split.Client{due, renewed, due}, ""},
+		"renewed on another host only":  {[]split.Client{due, client("api", "10.0.0.8", 365*day, 365*day)}, "api 10.0.0.9 13"},
+		"valid for a day":               {[]split.Client{client("mesh", "10.0.0.9", time.Hour, day)}, ""},
+		"a member's":                    {[]split.Client{naming("10.0.0.1", x509.ExtKeyUsageServerAuth)}, ""},
+		"a client's on a member's host": {[]split.Client{naming("10.0.0.1", x509.ExtKeyUsageClientAuth)}, "node 10.0.0.1 1"},
+		"another server's":              {[]split.Client{naming("10.0.0.9", x509.ExtKeyUsageServerAuth)}, "node 10.0.0.9 1"},
+	} {
+		var got []string
+		for _, c := range expiring(row.clients, []string{"10.0.0.1"}, now) {
+			got = append(got, fmt.Sprint(c.Name, " ", c.Host, " ", int(c.Expires.Sub(now)/day)))
+		}
+		if got := strings.Join(got, ", "); got != row.want {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
+		}
+	}
+}
