@@ -14,6 +14,6 @@ func main() {
 		DataDir:     dataDir,
 		Environment: []string{"EnvironmentFile=-/etc/quorate/environment"},
 		Command:     "/usr/bin/quorate run --config=/etc/quorate/config.yaml",
-		Confinement: unit.Hardening(dataDir),
+		Confinement: unit.Hardening(dataDir) + unit.HoldsClients, // the configuration may name an external etcd
 	}.Text())
 }
