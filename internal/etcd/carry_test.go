@@ -81,7 +81,7 @@ func TestWanted(t *testing.T) {
 
 // TestFit takes flags of etcd 3.5 to the built-in etcd, on a replacement with TLS.
 func TestFit(t *testing.T) {
-	c, e := adopter, Candidate{Version{Major: 3, Minor: 7}, builtIn(t)}
+	c, e := adopter, Candidate{Version: Version{Major: 3, Minor: 7}, Binary: builtIn(t)}
 	c.AdvertiseHost, c.ListenHost, c.Client, c.MetricsApart = "10.0.0.9", "10.0.0.9", TLSFiles{Cert: "/c", Key: "/k"}, true
 	carried, omitted, err := e.Fit(t.Context(), c, strings.Fields(`--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s --enable-v2=true
 		--listen-client-urls=http://127.0.0.1:2379,http://0.0.0.0:4001 --listen-peer-urls=http://0.0.0.0:2380 --listen-metrics-urls=http://{host}:2381`))

@@ -23,6 +23,7 @@ const BuiltInSpec = "built-in"
 type Candidate struct {
 	Version Version
 	Binary  Binary
+	kept    bool // it is in KeptDir, and --etcd does not name it
 }
 
 // Command is what runs it from a process of this program, before etcd's own flags.
@@ -39,7 +40,7 @@ type Unfit struct {
 }
 
 // Offers are the etcds that --etcd names: the one built in, a path, a URL, or a
-// directory of versions. Each is asked for its version and whether it takes the
+// directory of versions, and those in KeptDir. Each is asked for its version and whether it takes the
 // operator's flags. Safe for concurrent use.
 type Offers struct {
 	spec, dataDir string
@@ -187,7 +188,7 @@ func (o *Offers) Refresh(ctx context.Context) error {
 		a := o.ask(ctx, b)
 		asked[b.Path] = a
 		if a.err == nil {
-			usable = append(usable, Candidate{a.version, b})
+			usable = append(usable, Candidate{Version: a.version, Binary: b})
 			continue
 		}
 		unfit, problems = append(unfit, Unfit{b.Path, a.version, a.err}), append(problems, a.err)
@@ -195,6 +196,7 @@ func (o *Offers) Refresh(ctx context.Context) error {
 	if err := o.whyUnfetched(); err != nil {
 		unfit, problems = append(unfit, Unfit{Path: "--etcd", Err: err}), append(problems, err)
 	}
+	kept, unfitKept := o.askKept(ctx, asked)
 	o.asked = asked
 	if len(usable) == 0 {
 		o.askAgain() // who did not answer in time: nobody else can run meanwhile
@@ -204,6 +206,7 @@ func (o *Offers) Refresh(ctx context.Context) error {
 	if i := slices.IndexFunc(usable, func(c Candidate) bool { return c.Binary.Path == o.named() }); i >= 0 { // the others do not count beside it
 		former, usable, unfit = slices.Concat(usable[:i], usable[i+1:]), usable[i:i+1], nil
 	}
+	usable, unfit = slices.Concat(usable, kept), append(unfit, unfitKept...) // of two with one version, --etcd's counts
 	slices.SortStableFunc(usable, olderFirst)
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -41,6 +41,7 @@ type adoptedFacts struct {
 	own     *adoptedNote    // of this machine's etcd; nil: unread
 	charter cluster.Charter // the current one, as far as known
 	foreign bool            // the old etcd still runs
+	pid     int             // its process; 0: not found
 	lost    []string        // while it does: what quorate leaves behind, or could not read
 }
 
@@ -134,6 +135,7 @@ func (sv *Supervisor) readOld(f *adoptedFacts) (err error) {
 			return err
 		}
 	}
+	f.pid = pid
 	old, err := etcd.ReadRunning(pid)
 	if err != nil {
 		return err

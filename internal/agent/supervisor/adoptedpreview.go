@@ -26,7 +26,7 @@ func (sv *Supervisor) watchAdopted(ctx context.Context) {
 			continue
 		}
 		runs, _ := etcd.ParseVersion(sv.Latest().Report.Etcd.Version)
-		next, found := sv.Offers.OfMinor(runs)
+		next, found := sv.Offers.Continuing(runs)
 		if !found {
 			next = sv.Offers.Newest()
 		}

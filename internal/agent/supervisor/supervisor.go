@@ -92,9 +92,9 @@ func New(n *node.Node, p Parts) *Supervisor {
 
 // Run starts the background work, which ends with ctx.
 func (sv *Supervisor) Run(ctx context.Context) {
-	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted, sv.watchConversion)
+	sv.Go(ctx, sv.watchLog, sv.watchOffers, sv.watchV2, sv.watchPEMs, sv.watchAdopted, sv.watchKept, sv.watchConversion)
 	if machine, is := sv.Launcher.(system); is { // a simulated etcd has no sockets and no limits
-		sv.Go(ctx, sv.watchResources, func(ctx context.Context) {
+		sv.Go(ctx, sv.watchResources, sv.watchClientCerts, func(ctx context.Context) {
 			sv.watchNewClients(ctx, func(ctx context.Context) error {
 				return etcd.Accepts(ctx, machine.host, sv.ClientURL(), sv.Etcd.Client)
 			})

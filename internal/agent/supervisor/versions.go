@@ -27,10 +27,11 @@ const (
 )
 
 // observeVersions notes what this node could run and what stands in its way. An
-// etcd that an earlier agent has started is recorded as soon as it tells.
+// etcd that this agent did not start is recorded as soon as it tells, because the data has only the minor version.
 func (sv *Supervisor) observeVersions(self plan.Self, f *Facts) {
 	runs, err := etcd.ParseVersion(f.Etcd.Value().Version)
-	if err == nil && sv.proc != nil && !sv.foreign && runs != sv.ran && !sv.ReadOnly {
+	onOurData := sv.proc != nil && !sv.foreign || f.Disk.Stamp != nil && f.Disk.MemberID != 0 && f.Disk.MemberID == f.Etcd.Value().MemberID
+	if err == nil && onOurData && runs != sv.ran && !sv.ReadOnly {
 		sv.WarnOnce("could not record the running etcd version", sv.recordRun(runs))
 	}
 	if runs.Zero() {

@@ -105,7 +105,8 @@ func EtcdsAmong(offers *etcd.Offers) replay.Etcds {
 		}
 		c, found := offers.OfMinor(wrote)
 		if !found {
-			return nil, fmt.Errorf("%w: it needs etcd %s, but --etcd provides only %v", replay.ErrOtherMinor, wrote, offers.Versions())
+			return nil, fmt.Errorf("%w: it needs etcd %s, but --etcd provides only %v; a member that was adopted may have it in DATA-DIR/%s",
+				replay.ErrOtherMinor, wrote, offers.Versions(), etcd.KeptDir)
 		}
 		return c.Command(), nil
 	}

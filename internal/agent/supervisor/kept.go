@@ -1,0 +1,42 @@
+package supervisor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// keepAgainAfter is the pause after a copy of the adopted etcd's binary has failed.
+const keepAgainAfter = 10 * time.Second
+
+// watchKept makes sure, while the adopted etcd still runs, that this node can start its version.
+// It also tells the operator what other machines will need.
+func (sv *Supervisor) watchKept(ctx context.Context) {
+	for pause := previewPace; ctx.Err() == nil; clock.Sleep(ctx, pause) {
+		pause = previewPace
+		runs, err := etcd.ParseVersion(sv.Latest().Report.Etcd.Version)
+		if err == nil {
+			sv.Notice("kept", sv.neededElsewhere(runs))
+		}
+		if f := sv.adopted.load(); !f.foreign {
+			sv.Notice("successor", nil)
+		} else if err == nil && !sv.ReadOnly {
+			if err = sv.Offers.Keep(ctx, f.pid, runs); err != nil {
+				pause, err = keepAgainAfter, fmt.Errorf("do not stop the old etcd yet: %w", err)
+			}
+			sv.Notice("successor", err)
+		}
+	}
+}
+
+// neededElsewhere is nil if a new machine with this node's settings could run the same minor version.
+func (sv *Supervisor) neededElsewhere(runs etcd.Version) error {
+	if !sv.Offers.OnlyKept(runs) {
+		return nil
+	}
+	return fmt.Errorf("a replacement machine or a restore needs etcd %s, which --etcd does not provide: copy %s to it, "+
+		"or upgrade to the built-in etcd (`quorate manual etcd-upgrades`)", runs, sv.Offers.KeptAt())
+}

@@ -1,0 +1,201 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/quorate/quorate/internal/sys/access"
+	"github.com/quorate/quorate/internal/sys/durable"
+)
+
+// KeptDir, below quorate's data directory, is a directory of versions that is available beside
+// --etcd. It holds the copy of an adopted etcd's binary, and whatever the operator adds.
+const KeptDir = "etcd-versions"
+
+// KeptAt is the path of KeptDir.
+func (o *Offers) KeptAt() string { return filepath.Join(o.dataDir, KeptDir) }
+
+// kept lists the binaries in KeptDir. Another user's directory is refused: restores use a
+// shared temporary directory as dataDir, and root must not run what a service has written.
+func (o *Offers) kept() ([]Binary, error) {
+	info, err := os.Lstat(o.KeptAt())
+	if err != nil {
+		return nil, nil // a data directory that cannot be read is reported elsewhere
+	}
+	if owner := ownerOf(info); !trusted(owner) {
+		return nil, fmt.Errorf("%s is not used, because it belongs to %s and not to this user or root", o.KeptAt(), access.UserName(owner))
+	}
+	all, err := inDirectory(o.KeptAt())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return all, err
+}
+
+// askKept is Refresh for KeptDir. It adds the answers to asked.
+func (o *Offers) askKept(ctx context.Context, asked map[string]answer) (usable []Candidate, unfit []Unfit) {
+	binaries, err := o.kept()
+	if err != nil {
+		return nil, []Unfit{{Path: o.KeptAt(), Err: err}}
+	}
+	for _, b := range binaries {
+		a := o.ask(ctx, b)
+		if asked[b.Path] = a; a.err == nil {
+			usable = append(usable, Candidate{Version: a.version, Binary: b, kept: true})
+		} else {
+			unfit = append(unfit, Unfit{b.Path, a.version, a.err})
+		}
+	}
+	return usable, unfit
+}
+
+func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
+
+func trusted(uid int) bool { return uid == 0 || uid == os.Geteuid() }
+
+// OnlyKept reports that v's minor version is in KeptDir, and that --etcd does not provide it.
+func (o *Offers) OnlyKept(v Version) bool {
+	same := slices.DeleteFunc(o.All(), func(c Candidate) bool { return !c.Version.SameMinor(v) })
+	return len(same) > 0 && !slices.ContainsFunc(same, func(c Candidate) bool { return !c.kept })
+}
+
+// Continuing is the available etcd that resumes data of version v without changing its minor version.
+func (o *Offers) Continuing(v Version) (Candidate, bool) {
+	if c, found := o.Exact(v); found {
+		return c, true
+	}
+	return o.OfMinor(v)
+}
+
+// lacks reports that an adopted etcd of version v needs its own binary. An earlier copy of
+// another patch release does not count: the operator has changed the version since.
+func (o *Offers) lacks(v Version) bool {
+	c, found := o.Continuing(v)
+	return !found || c.Version != v && o.OnlyKept(v)
+}
+
+// Successor is the etcd that will follow process pid, an etcd of version v that quorate did not start.
+// If that is the process's own binary and Keep has not copied it yet, it can be run only while
+// the process lives. Successor writes nothing.
+func (o *Offers) Successor(ctx context.Context, pid int, v Version) (Candidate, error) {
+	if !o.lacks(v) {
+		c, _ := o.Continuing(v)
+		return c, nil
+	}
+	exe, err := openExecutable(pid)
+	if err != nil {
+		return Candidate{}, o.cannotKeep(v, err)
+	}
+	defer exe.Close()
+	c := Candidate{Version: v, Binary: Binary{Path: exe.Name()}, kept: true}
+	return c, o.cannotKeep(v, runsAs(ctx, c.Binary, v))
+}
+
+// Keep makes sure that this node can start the minor version of process pid, an etcd of version v
+// that quorate did not start. If --etcd does not provide it, Keep copies the process's binary
+// to KeptDir, also out of a container. pid is 0 if the process was not found.
+func (o *Offers) Keep(ctx context.Context, pid int, v Version) error {
+	if !o.lacks(v) {
+		return nil
+	}
+	if err := o.Why(v); err != nil { // a copy would be no better
+		return err
+	}
+	if err := o.copyExecutable(ctx, pid, v); err != nil {
+		return o.cannotKeep(v, err)
+	}
+	return errors.Join(o.Refresh(ctx), o.Why(v))
+}
+
+func (o *Offers) cannotKeep(v Version, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("--etcd does not provide etcd %d.%d, and the running binary cannot be copied: %w; install etcd %s as %s",
+		v.Major, v.Minor, err, v, o.keptPath(v))
+}
+
+func (o *Offers) keptPath(v Version) string { return filepath.Join(o.KeptAt(), v.String(), "etcd") }
+
+// copyExecutable gives the copy its name only after it has run here.
+func (o *Offers) copyExecutable(ctx context.Context, pid int, v Version) error {
+	exe, err := openExecutable(pid)
+	if err != nil {
+		return err
+	}
+	defer exe.Close()
+	to := o.keptPath(v)
+	if err := durable.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+		return err
+	}
+	if _, err := o.kept(); err != nil {
+		return err
+	}
+	part, err := os.OpenFile(to+".part", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o700)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(part.Name())
+	if _, err = io.Copy(part, exe); err == nil {
+		err = part.Sync()
+	}
+	if err = errors.Join(err, part.Close()); err != nil {
+		return err
+	}
+	if err := runsAs(ctx, Binary{Path: part.Name()}, v); err != nil {
+		return err
+	}
+	return durable.Rename(part.Name(), to)
+}
+
+// runsAs fails for a binary that needs its container's libraries, or that is not this etcd.
+func runsAs(ctx context.Context, b Binary, v Version) error {
+	says, err := b.Check(ctx, nil)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return errors.New("it needs libraries that this machine does not have")
+	case err == nil && says != v:
+		return fmt.Errorf("it reports version %s", says)
+	}
+	return err
+}
+
+// openExecutable opens a process's binary. Any user can start a process that looks like etcd, so
+// the file or the process must belong to root or to this user.
+func openExecutable(pid int) (*os.File, error) {
+	if pid == 0 {
+		return nil, errors.New("this user cannot see etcd's process")
+	}
+	exe, err := os.Open(fmt.Sprintf("/proc/%d/exe", pid))
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("%w (the agent needs etcd's user and group, or root with CAP_SYS_PTRACE)", err)
+	} else if err != nil {
+		return nil, err
+	}
+	info, err := exe.Stat()
+	if err == nil && !trusted(ownerOf(info)) && !runByTrusted(pid) {
+		err = fmt.Errorf("it belongs to %s, and another user than this one or root runs it", access.UserName(ownerOf(info)))
+	}
+	if err != nil {
+		return nil, errors.Join(err, exe.Close())
+	}
+	return exe, nil
+}
+
+func runByTrusted(pid int) bool {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	status, err := p.NewStatus()
+	return err == nil && trusted(int(status.UIDs[0]))
+}

@@ -1,0 +1,58 @@
+//go:build integration
+
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/etcdbin"
+)
+
+// TestAdoptWithoutABinary: the old etcd's file is gone, as if it were in a container. The built-in etcd
+// could take over this data, but stopping the old service must not upgrade it.
+func TestAdoptWithoutABinary(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "--size", "1")
+	a, etcd := r.machine("a", 11), filepath.Join(t.TempDir(), "etcd")
+	r.list("a")
+	must(t, exec.Command("cp", etcdbin.Etcd(t, etcdbin.V36), etcd).Run())
+	stop := a.oldService([]string{}, etcd, "--name", "a", "--data-dir", a.oldDir(), "--listen-client-urls", a.url(2379), "--advertise-client-urls", a.url(2379),
+		"--listen-peer-urls", a.url(2380), "--initial-advertise-peer-urls", a.url(2380), "--initial-cluster", "a="+a.url(2380))
+	must(t, os.Remove(etcd))
+	a.start("--etcd-data-dir", a.oldDir())
+	r.voters(30*time.Second, "a")
+	kept := filepath.Join(a.dataDir(), "etcd-versions")
+	says := func(texts ...string) {
+		t.Helper()
+		r.eventually(40*time.Second, "status", func() error {
+			out, _, _ := r.quorate("status", "--agent", a.addr+":2378")
+			return containsAll(out, texts)
+		})
+	}
+	needed := fmt.Sprintf("a replacement machine or a restore needs etcd %s, which --etcd does not provide: copy %s", etcdbin.V36, kept)
+	says(needed)
+	r.eventually(30*time.Second, "the full version is recorded", func() error {
+		raw, _ := os.ReadFile(filepath.Join(a.oldDir(), "quorate-etcd.json"))
+		return containsAll(string(raw), []string{etcdbin.V36})
+	})
+
+	a.term() // the next agent never sees the old etcd
+	stop()
+	a.start("--etcd-data-dir", a.oldDir(), "--backup-verify-interval", "1m")
+	if args := a.runsEtcdWith(); args[0] != filepath.Join(kept, etcdbin.V36, "etcd") {
+		t.Fatalf("the agent has started %s", args[0])
+	}
+	says(needed, "healthy")
+	r.eventually(time.Minute, "a restore test passes with the copy", func() error {
+		if rep, err := a.report(); err != nil || rep.Proven == "" {
+			return errors.Join(err, errors.New("none has"))
+		}
+		return nil
+	})
+}
