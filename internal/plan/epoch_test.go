@@ -344,6 +344,8 @@ func wrongFenceReads() (wrong []string) {
 	expect("a claim is no veto", read(read(open, quorum, 0, false), claim, 0, true).Veto.Kind == "")
 	expect("a bystander keeps none", read(open, quorum, 0, false).Veto.Kind == "")
 	expect("one from before the node looked is not kept", read(Fence{}, quorum, 0, true).Veto.Kind == "")
+	expect("nor is one that may be from before it reached the cluster",
+		open.AfterRead(cluster.Known(quorum), 0, 0, Intent{Claiming: true, Reached: true}).Veto.Kind == "")
 	expect("a quorum's veto outlasts a member's", read(read(open, quorum, 0, true), holder, 0, true).Veto.By == "b")
 	later := vetoBy("a", true)
 	later.Nonce = "v6"

@@ -41,6 +41,9 @@ type Intent struct {
 	Departing  bool      // the claim is for a departure
 	Authorized time.Time // of the recovery authorization; zero: none stands
 	Identity   string    // of the cluster; empty: not known
+	// Reached says that the node has reached the cluster since it last knew the newest entry. A veto
+	// that it finds now may be from before that, and would have ended then.
+	Reached bool
 }
 
 // IntentOf returns the node's intent.
@@ -64,7 +67,7 @@ func (f Fence) AfterRead(newest cluster.Fact[cluster.ClaimEntry], passed, took t
 	}
 	f.Silence, f.Slowest = 0, took
 	foreign := cluster.Place{Identity: e.Identity}.Compare(cluster.Place{Identity: in.Identity}) == cluster.AnotherCluster
-	witnessed := in.Claiming && !before.Unknown() && e.Kind == cluster.ClaimVeto && !foreign
+	witnessed := in.Claiming && !in.Reached && !before.Unknown() && e.Kind == cluster.ClaimVeto && !foreign
 	if witnessed && (e.Quorum || !f.Veto.Quorum || !f.Voids.Equal(in.Authorized)) {
 		f.Veto, f.Voids, f.Departed = e, in.Authorized, in.Departing && e.Quorum || f.Departed && f.Veto.Epoch == e.Epoch
 	}

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 	"github.com/quorate/quorate/internal/testutil/netns"
 	"github.com/quorate/quorate/internal/testutil/skew"
@@ -77,11 +76,6 @@ func (r *rig) play(x round) {
 	r.heal()
 	r.setStore(faultys3.Works, r.members...)
 	r.settle()
-	if x.storeHits > 0 {
-		// A member that first reads an old veto while it has no quorum takes it for the answer
-		// to its own claim. The next round would then need an operator.
-		time.Sleep(2*plan.ClaimPoll + 2*time.Second)
-	}
 	resume()
 	r.writeThrough(r.members...)
 	r.checkWrites()

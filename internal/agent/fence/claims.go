@@ -20,6 +20,10 @@ type claims struct {
 	err    error       // of that read
 	intent plan.Intent // by the last round
 
+	// reached is when the node last reached the cluster. Every entry that it has not seen was
+	// written after caughtUp.
+	reached, caughtUp time.Time
+
 	appendErr error // of this node's last entry
 }
 
@@ -75,7 +79,7 @@ func (f *Fence) read(ctx context.Context, epoch cluster.Epoch, recheck bool) (cl
 	if err == nil && newest.Number < known.Number {
 		f.forget()
 	}
-	f.note(epoch, newest, began, err)
+	f.note(epoch, newest, true, began, err)
 	f.noteStore(err)
 	return newest, err
 }
@@ -95,7 +99,8 @@ func (f *Fence) forget() {
 }
 
 // note takes in the result of a request that began at that time. newest is zero if there is none.
-func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.Time, err error) {
+// isLast is false for an entry that others may have followed before the request.
+func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, isLast bool, began time.Time, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := &f.claims
@@ -117,7 +122,12 @@ func (f *Fence) note(epoch cluster.Epoch, newest cluster.ClaimEntry, began time.
 	if newest.Number == 0 {
 		fact = cluster.Absent[cluster.ClaimEntry]()
 	}
-	c.facts = c.facts.AfterRead(fact, passed, time.Since(began), c.intent)
+	intent := c.intent
+	intent.Reached = c.reached.After(c.caughtUp)
+	c.facts = c.facts.AfterRead(fact, passed, time.Since(began), intent)
+	if isLast && began.After(c.caughtUp) {
+		c.caughtUp = began
+	}
 	if newest.Nonce != before.Value().Nonce {
 		c.read = time.Now() // the entry may have been written while the request was under way
 		if q := f.question; q != nil && !before.Unknown() && plan.Binds(newest, q.claim.Gone) {
@@ -199,12 +209,13 @@ func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err
 	f.mu.Lock()
 	f.claims.appendErr = err
 	f.mu.Unlock()
+	won = err == nil && stands.Nonce == e.Nonce
 	if errors.Is(err, ledger.ErrNone) {
 		f.forget()
 	} else {
-		f.note(e.Epoch, stands, began, err)
+		f.note(e.Epoch, stands, won, began, err)
 	}
-	return err == nil && stands.Nonce == e.Nonce, err
+	return won, err
 }
 
 // Start ends the current epoch in favour of next, unless an entry has followed the one in the

@@ -122,6 +122,9 @@ func (f *Fence) Observe(o plan.Observation) Facts {
 	if f.sight, reached = f.sight.After(o); reached || another {
 		f.claims.facts.Veto, f.claims.facts.Voids, f.claims.facts.Departed = cluster.ClaimEntry{}, time.Time{}, false
 	}
+	if reached {
+		f.claims.reached = time.Now()
+	}
 	f.claims.facts.Asked = f.claims.facts.Asked && !f.sight.LostAt.IsZero()
 	facts := Facts{Claims: f.claims.facts.Remembered(), Sight: f.sight}
 	if f.claims.epoch == o.Ledger.Charter.Value().Epoch {
