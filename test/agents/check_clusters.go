@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // reactWithin is how long the manual gives a member once it can reach a store or a newer agent.
@@ -166,6 +168,8 @@ func (w *world) checkStop(s *server, by *run) {
 		w.excuse(toldByDrill)
 	case !s.m.revertedAt.IsZero() && time.Since(s.started) < time.Minute:
 		w.excuse(revertedStops)
+	case slices.ContainsFunc(s.db.puts, func(kv *mvccpb.KeyValue) bool { return !s.peer(s.leader).db.has(string(kv.Key)) }):
+		w.excuse(abandonedStops)
 	case stranger == nil && time.Since(w.faultAt) < 2*reactWithin:
 		w.excuse(staleReports)
 	default:

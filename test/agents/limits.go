@@ -96,6 +96,7 @@ var (
 	drillAfterSwap   = stated("a drill shares the copy during a swap, and overrides the veto", "backup/restore.md", "A drill that shares the copy follows a `quorate swap-stores`")
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "its epoch began in the former store without the copy knowing")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
+	abandonedStops   = stated("a member of an abandoned history stops", diskFaults, "stops its etcd, even if the quorum needs its vote")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
 	lostWithDisks  = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
