@@ -137,3 +137,38 @@ func TestRacyStore(t *testing.T) {
 		w.expect(by == fresh[1], "%s to begin the epoch, not %s", fresh[1].label, by.label)
 	}}.run(t)
 }
+
+// A member's store fails while another member vetoes a stranger. It reads that veto only when it is
+// the last one left, and must still recover without an operator.
+func TestVetoReadLate(t *testing.T) {
+	scene{setup: setup{idle: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		others, late := ms[:2], ms[2]
+		w.pass(5 * time.Second) // the stored log stops growing
+		w.cutStores(fails, late)
+		w.isolate(ms...)
+		strangers := w.bootGroup(group{config: w.production.config, prefix: "d", role: drill}, 3)
+		w.decides("recovery_vetoed", strangers...)
+		w.destroy(strangers...)
+		w.reconnect(ms...)
+		w.destroy(others...)
+		w.pass(10 * time.Second)
+		w.cutStores(works, late)
+		w.servesEpoch(late, 2)
+		w.boot(w.add(w.production), w.add(w.production))
+	}}.run(t)
+}
+
+// After a recovery from one survivor, the other machines cannot join yet. A rolling restart waits for them.
+func TestRollWaitsForJoiners(t *testing.T) {
+	scene{epochs: 2, play: func(w *world, ms []*machine) {
+		others, survivor := ms[:2], ms[2]
+		w.cutStores(fails, others...)
+		w.powerOff(others...)
+		w.recovers(survivor, lost(others...))
+		w.servesEpoch(survivor, 2)
+		w.boot(others...)
+		w.pass(5 * time.Second)
+		w.insists(func() error { return w.roll(survivor) })
+		w.decides("restart_one_voter", survivor)
+	}}.run(t)
+}
