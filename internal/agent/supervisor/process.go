@@ -70,7 +70,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 	default:
 		return
 	}
-	if !sv.proc.Crashed() { // the fence has stopped it
+	if !sv.proc.Crashed() || sv.foreign { // the fence has stopped it, or the operator has stopped the adopted etcd
 		sv.noteStopped()
 		return
 	}
