@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -191,7 +192,7 @@ func (h *Holder) answer(over time.Time) (a answer, err error) {
 // makes one that it does not list.
 func (h *Holder) died(err error) error {
 	h.finish()
-	if s, ok := h.cmd.ProcessState.Sys().(unix.WaitStatus); ok && s.Signaled() && s.Signal() == unix.SIGSYS {
+	if s, ok := h.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && s.Signaled() && s.Signal() == unix.SIGSYS {
 		return fmt.Errorf("%w: the service's SystemCallFilter lacks pidfd_getfd", ErrRefused)
 	}
 	return fmt.Errorf("pausing client requests: %w: the helper process exited: %s", err, h.cmd.ProcessState)
