@@ -1,0 +1,135 @@
+//go:build integration && long
+
+package hosts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/etcdbin"
+)
+
+const (
+	handRunPage  = "migrate/hand-run-etcd.md"
+	kubeadmPage  = "deploy/kubeadm.md"
+	upgradesPage = "operate/etcd-upgrades.md"
+	pageStore    = "s3://my-bucket?region=eu-central-1"
+	keptVersions = "/var/lib/quorate/etcd-versions"
+)
+
+// holdingHosts boots hosts on which only the service decides about pidfd_getfd. By default nspawn forbids it.
+func (s *site) holdingHosts(names ...string) (all []*host) {
+	for _, name := range names {
+		h := s.newHost(name)
+		h.flags = []string{"--system-call-filter=pidfd_getfd"}
+		all = append(all, h)
+	}
+	boot(all...)
+	return all
+}
+
+// debianEtcd installs this machine's etcd-server package on the host, with these lines in /etc/default/etcd.
+func (h *host) debianEtcd(defaults string) {
+	etcdbin.Etcd(h.t, etcdbin.V34)
+	h.run("cp", "--parents", "/usr/bin/etcd", "/usr/lib/systemd/system/etcd.service", "/var/lib/dpkg/info/etcd-server.postinst", h.root)
+	h.write("/etc/default/etcd", defaults)
+	h.sh("sudo systemd-run -E DPKG_MAINTSCRIPT_PACKAGE=etcd-server /var/lib/dpkg/info/etcd-server.postinst configure") // it waits for a quorum
+}
+
+// startAgent follows a page from its configuration file to the start of the service.
+func (h *host) startAgent(page, config string) {
+	h.write("/etc/quorate/config.yaml", config)
+	h.write("/home/op/credentials", credentials)
+	h.sh("sudo install -m600 credentials /etc/quorate/environment\n" + documented(h.t, page, "quorate doctor"))
+}
+
+// adoptDebian follows the page up to the step that stops the old service.
+func adoptDebian(all []*host, replacements ...string) {
+	for _, h := range all {
+		h.until("systemctl is-active etcd")
+		h.sh("ln -s /dist/" + artifact(".deb") + " .\n" + documented(h.t, handRunPage, "adopt.conf"))
+		h.startAgent(handRunPage, documented(h.t, handRunPage, "etcd-data-dir:", append(replacements, pageStore, s3Store)...))
+	}
+	healthy(all...)
+	for _, h := range all {
+		h.until("sudo quorate status | grep '" + h.name + ".*: a replacement machine or a restore needs etcd 3.4.*" + keptVersions + "'")
+	}
+}
+
+// runsKept waits until the service runs a copy of the old binary, whose clients it can hold.
+func (h *host) runsKept(minor string) {
+	h.t.Helper()
+	h.until("sudo readlink /proc/" + etcdPID + "/exe | grep '^" + keptVersions + "/" + minor + "'; sudo quorate ready")
+	h.until("s=$(sudo quorate status); echo \"$s\"; ! echo \"$s\" | grep -e '^" + h.name + " .*not started by quorate' -e 'requests to .*\\b" + h.name + "\\b.* may fail'")
+}
+
+// TestAdoptDebian: three members of Debian's package move to the deb under writes, from the page alone.
+func TestAdoptDebian(t *testing.T) {
+	scene(t, func(s *site) {
+		all := s.holdingHosts("a", "b", "c")
+		for _, h := range all {
+			h.debianEtcd(strings.ReplaceAll(`ETCD_LISTEN_CLIENT_URLS=http://HOST:2379,http://localhost:2379
+ETCD_ADVERTISE_CLIENT_URLS=http://HOST:2379
+ETCD_LISTEN_PEER_URLS=http://HOST:2380
+ETCD_INITIAL_ADVERTISE_PEER_URLS=http://HOST:2380
+ETCD_INITIAL_CLUSTER=a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+DAEMON_ARGS=--quota-backend-bytes=4294967296
+`, "HOST", h.addr))
+		}
+		s.underWrites(all, func() {
+			adoptDebian(all)
+			for _, h := range all {
+				h.sh(documented(t, handRunPage, "systemctl mask"))
+				h.runsKept("3.4")
+				healthy(all...)
+				contains(t, h.sh("ps -ww -o user=,args= -p "+etcdPID), "etcd ", "--quota-backend-bytes=4294967296")
+			}
+		})
+	})
+}
+
+// TestDebianToBuiltIn: an etcd with Debian's defaults is adopted, and upgraded as the manual says.
+func TestDebianToBuiltIn(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.holdingHosts("a")[0]
+		a.debianEtcd("")
+		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
+		adoptDebian([]*host{a}, peers, "a=localhost", "size: 3", "size: 1\nlisten-host: 127.0.0.1")
+		a.sh(documented(t, handRunPage, "systemctl mask"))
+		a.runsKept("3.4")
+		a.want("ss -Hltn | grep -e :2378 -e :2379 -e :2380 | grep -vc ' 127.0.0.1:' || true", "0")
+		a.sh("sudo quorate backup verify --deep --etcd " + keptVersions)
+
+		for _, v := range []string{etcdbin.V35, etcdbin.V36} {
+			s.run("install", "-D", etcdbin.Etcd(t, v), fmt.Sprintf("%s/share/%s/etcd", s.dir, v))
+			a.sh(documented(t, upgradesPage, "install -D", "etcd-v3.6.14-linux-amd64", "/srv/backups/"+v, "versions/3.6.14", "versions/"+v))
+		}
+		upgrade := strings.TrimSpace(documented(t, upgradesPage, "sudo quorate upgrade"))
+		a.until(upgrade + " --plan")
+		a.sh(upgrade + " --yes")
+		a.want("sudo readlink /proc/"+etcdPID+"/exe", "/usr/bin/quorate")
+		a.until("s=$(sudo quorate status); ! echo \"$s\" | grep 'replacement machine'")
+		contains(t, a.sh(`curl -fs localhost:2379/v3/kv/range -d '{"key": "b2xk"}'`), "eWVz")
+	})
+}
+
+// TestAdoptAsRoot covers the service's settings on the kubeadm page. test/kubeadm has the rest, but no systemd.
+// It ends with a unit that forbids pidfd_getfd, as the deb's once did.
+func TestAdoptAsRoot(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.holdingHosts("a")[0]
+		s.run("cp", etcdbin.Etcd(t, etcdbin.V36), a.root+"/opt/etcd")
+		a.sh("sudo systemd-run --unit pod /opt/etcd --name a --data-dir /var/lib/etcd --listen-peer-urls http://localhost:2380")
+		a.until("curl -fs localhost:2379/health")
+		a.sh("sudo rm /opt/etcd; sudo apt install /dist/" + artifact(".deb") + "\n" + documented(t, kubeadmPage, "adopt.conf"))
+		a.startAgent(kubeadmPage, "peers: a=localhost\nsize: 1\netcd-data-dir: /var/lib/etcd\nstore: "+s3Store+"\n")
+		a.until("sudo quorate status | grep 'a replacement machine or a restore needs etcd " + etcdbin.V36 + "'")
+		a.sh("sudo systemctl stop pod")
+		a.runsKept(etcdbin.V36)
+
+		a.write("/etc/systemd/system/quorate.service.d/forbid.conf", "[Service]\nSystemCallFilter=~pidfd_getfd\n")
+		a.sh("sudo systemctl daemon-reload; sudo systemctl restart quorate")
+		a.until("sudo quorate status | grep 'requests to a may fail.*SystemCallFilter lacks pidfd_getfd'")
+	})
+}
