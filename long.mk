@@ -13,7 +13,7 @@ LONG_ENUMERATE := $(call parts,long-enumerate,$(ENUMERATE_PARTS))
 LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
-LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
+LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-kubeadm long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
 	long-agents long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
 
 .PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters
@@ -51,7 +51,7 @@ long-unit: test-deps
 
 # Every package that no other target runs.
 long-services: test-deps
-	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|agents|chaos|kube|hosts)$$')
+	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|agents|chaos|kube|kubeadm|hosts)$$')
 
 long-mutants:
 	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan
@@ -81,6 +81,9 @@ $(LONG_SUBSETS): long-subsets-%:
 
 long-fencing: test-deps
 	$(LONG) -skip '^TestChaos$$' ./test/chaos
+
+long-kubeadm: test-deps
+	$(LONG) ./test/kubeadm
 
 long-loss: test-deps
 	$(LONG) -run '^$$' -bench '^BenchmarkLossWindow$$' -benchtime 1x -count 5 ./test/e2e
