@@ -43,7 +43,7 @@ func keeperOnStore(k cluster.Report) string {
 	case k.Copy != nil && k.Copy.Late == "":
 		return fmt.Sprintf("the store has been unavailable since %s, so backups go to the second store and members are not replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	case k.LedgerApart:
-		return fmt.Sprintf("the ledger has been unavailable since %s, so members cannot be replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
+		return fmt.Sprintf("requests to the ledger have failed since %s, so member replacement and recovery can stop: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	}
 	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 }

@@ -134,11 +134,12 @@ func (c *Client) Get(ctx context.Context, r Ref, into any) error {
 // List reads the objects that match a label selector, which may be empty.
 func List[T any](ctx context.Context, c *Client, r Ref, selector string) ([]T, error) {
 	var list struct{ Items []T }
-	err := c.do(ctx, "GET", r, selector, nil, &list)
+	err := c.do(ctx, "GET", r, "labelSelector="+selector, nil, &list)
 	return list.Items, err
 }
 
-func (c *Client) do(ctx context.Context, method string, r Ref, selector string, body, into any) error {
+// do makes one request. param is empty, or a query parameter as NAME=VALUE, not escaped.
+func (c *Client) do(ctx context.Context, method string, r Ref, param string, body, into any) error {
 	api, err := c.connect()
 	if err != nil {
 		return err
@@ -146,8 +147,8 @@ func (c *Client) do(ctx context.Context, method string, r Ref, selector string, 
 	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	request := api.Verb(method).AbsPath(r.path()).MaxRetries(1)
-	if selector != "" {
-		request.Param("labelSelector", selector)
+	if name, value, _ := strings.Cut(param, "="); value != "" {
+		request.Param(name, value)
 	}
 	if body != nil {
 		raw, err := json.Marshal(body)

@@ -20,9 +20,13 @@ import (
 	"github.com/quorate/quorate/internal/testutil/kubeapi"
 )
 
+func recordsOf(c *Client, cluster string) *Records {
+	return &Records{Client: c, Namespace: "ns", Set: "q", Cluster: cluster}
+}
+
 func TestRecords(t *testing.T) {
 	ctx, client := t.Context(), At(kubeapi.Start(t).URL, "")
-	r, other := &Records{client, "ns", "q", "one"}, &Records{client, "ns", "q", "two"}
+	r, other := recordsOf(client, "one"), recordsOf(client, "two")
 	const record, list1, list2 = "ledger/0000000001/started/A=2e.json", "ledger/0000000001/checkpoint.json", "ledger/0000000002/checkpoint.json"
 	if err := errors.Join(r.Create(ctx, record, []byte("first")), r.Put(ctx, list1, []byte("old")), r.Put(ctx, list1, []byte("new"))); err != nil {
 		t.Fatal(err)
@@ -49,7 +53,7 @@ func TestRecords(t *testing.T) {
 // TestAbsenceIsProved: taking any of these for an empty ledger could bootstrap a second cluster.
 func TestAbsenceIsProved(t *testing.T) {
 	api := kubeapi.Start(t)
-	r := &Records{At(api.URL, ""), "ns", "q", "one"}
+	r := recordsOf(At(api.URL, ""), "one")
 	const status = `{"apiVersion": "v1", "kind": "Status", "status": "Failure", `
 	for name, answer := range map[string]struct {
 		code int

@@ -25,6 +25,12 @@ func IsOverwritten(key string) bool {
 	return strings.HasSuffix(key, "/checkpoint.json") && strings.Count(key, "/") == 2
 }
 
+// IsJournal reports that a key is a journal entry's. No decision reads those, so a store may drop old ones.
+func IsJournal(key string) bool {
+	parts := strings.Split(key, "/")
+	return len(parts) == 4 && parts[2] == "journal"
+}
+
 func startedKey(epoch cluster.Epoch, name string) string {
 	return epochKey(epoch, "started/"+escape(name)+".json")
 }

@@ -41,6 +41,16 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	return nil
 }
 
+// CheckWrites says why the store would refuse a write now. It is nil for a store that cannot tell without writing.
+func (l *Ledger) CheckWrites(ctx context.Context) error {
+	if s, ok := l.store.(interface{ CheckWrites(context.Context) error }); ok {
+		if err := s.CheckWrites(ctx); err != nil {
+			return fmt.Errorf("the ledger cannot be written: %w", err)
+		}
+	}
+	return nil
+}
+
 func (l *Ledger) probe(ctx context.Context) error {
 	// The first create goes alone, so that a store that is down is not flooded, and so that
 	// the races do not wait for credentials. The key is new: a conflict is an SDK's retry.

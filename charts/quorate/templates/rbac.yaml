@@ -19,7 +19,7 @@ rules:
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [list]}
   # The ledger. Pods keep writing it during the rolling update that adds a store.
   - {apiGroups: [""], resources: [configmaps], verbs: [get, list, create]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-ledger-members], verbs: [update]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-ledger-members, {{ $name }}-ledger-journal], verbs: [update]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

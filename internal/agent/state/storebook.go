@@ -46,6 +46,7 @@ type Remote struct {
 	probed  bool
 	lockAt  time.Time
 	rollAt  time.Time
+	triedAt time.Time          // when writes were last checked
 	wholeAt time.Time          // when the keeper last read all charters
 	listDue time.Time          // when the keeper reads its list again; zero: it is none
 	failing map[string]failing // by reader; only those whose last request failed

@@ -46,6 +46,7 @@ func (b *Remote) pass(ctx context.Context) {
 	}
 	errs = append(errs, b.readLock(ctx), b.readRoll(ctx))
 	b.fail(errors.Join(errs...))
+	b.checkWrites(ctx, keeper && healthy)
 }
 
 // probe tests the store's create-if-absent once. A store that fails is still read: the planner only

@@ -8,18 +8,21 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 )
 
-// Server holds JSON objects by their path. It ignores label selectors and resource versions.
+// Server holds JSON objects by their path. It ignores label selectors.
 type Server struct {
 	URL string
 
 	mu      sync.Mutex
 	objects map[string]string
 	fault   http.HandlerFunc
+	forbids func(method, path string) bool
+	version int
 }
 
 // Start serves until the test ends.
@@ -47,6 +50,31 @@ func (s *Server) Fail(fault http.HandlerFunc) {
 	s.fault = fault
 }
 
+// Forbid answers the chosen requests with 403, as a Role or a quota does. nil ends that.
+func (s *Server) Forbid(chosen func(method, path string) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.forbids = chosen
+}
+
+// metadata are the fields of an object that the server looks at.
+func metadata(object []byte) (m struct{ Name, ResourceVersion string }) {
+	_ = json.Unmarshal(object, &struct{ Metadata any }{&m})
+	return m
+}
+
+// versioned gives an object the next resource version.
+func (s *Server) versioned(object []byte) string {
+	var fields map[string]any
+	_ = json.Unmarshal(object, &fields)
+	if m, ok := fields["metadata"].(map[string]any); ok {
+		s.version++
+		m["resourceVersion"] = strconv.Itoa(s.version)
+	}
+	object, _ = json.Marshal(fields)
+	return string(object)
+}
+
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,16 +86,20 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	at := r.URL.Path
 	body, _ := io.ReadAll(r.Body)
 	if r.Method == http.MethodPost {
-		var object struct{ Metadata struct{ Name string } }
-		_ = json.Unmarshal(body, &object)
-		at += "/" + object.Metadata.Name
+		at += "/" + metadata(body).Name
 	}
 	stored, exists := s.objects[at]
 	switch {
+	case s.forbids != nil && s.forbids(r.Method, at):
+		refuse(w, http.StatusForbidden, "Forbidden", at)
+	case r.Method == http.MethodPut && metadata(body).ResourceVersion != metadata([]byte(stored)).ResourceVersion:
+		refuse(w, http.StatusConflict, "Conflict", at)
 	case r.Method == http.MethodPost && exists:
 		refuse(w, http.StatusConflict, "AlreadyExists", at)
 	case r.Method != http.MethodGet:
-		s.objects[at] = string(body)
+		if !r.URL.Query().Has("dryRun") {
+			s.objects[at] = s.versioned(body)
+		}
 		_, _ = w.Write(body)
 	case exists:
 		_, _ = io.WriteString(w, stored)
