@@ -50,6 +50,7 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	}
 	begins := showChanges(to.out, prepared)
 	printSurvival(to.out, p)
+	printPeering(to.out, p, prepared)
 	switch {
 	case begins == 0:
 		if err := failures(prepared); err != nil {

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,9 +24,13 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params) ([]deploy.Part,
 	if err != nil {
 		return nil, err
 	}
+	stacks, errs := inEach(regions, func(r *deploy.Region) (deploy.Deployed, error) { return r.Deployed(ctx, p.Stack) })
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
 	var given map[string]string
 	if len(regions) > 1 {
-		second, err := surveyStacks(ctx, p, regions)
+		second, err := surveyStacks(ctx, p, regions, stacks)
 		if err != nil {
 			return nil, err
 		}
@@ -36,7 +42,7 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params) ([]deploy.Part,
 	}
 	var parts []deploy.Part
 	for i, name := range regionsOf(p) {
-		t, err := p.Template(name)
+		t, err := templateAfter(stacks[i], p, name)
 		if err != nil {
 			return nil, input.Bad(err)
 		}
@@ -53,20 +59,37 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params) ([]deploy.Part,
 	return parts, nil
 }
 
+// templateAfter is a region's template as an update of the stack that is there, if any.
+func templateAfter(d deploy.Deployed, p stack.Params, region string) (stack.Template, error) {
+	t, err := p.Template(region)
+	for id, r := range d.Resources {
+		t.KeepRuleID(id, r.Properties)
+	}
+	return t, err
+}
+
+// printPeering says what a new stack with private addresses will wait for.
+func printPeering(out io.Writer, p stack.Params, prepared []deploy.Prepared) {
+	creates := func(p deploy.Prepared) bool { return p.Err == nil && p.Changes.Creates }
+	if len(prepared) < 2 || p.Address != "private" || !slices.ContainsFunc(prepared, creates) {
+		return
+	}
+	fmt.Fprintln(out, "the new machines wait up to 30 minutes for the VPCs to be peered: do that in another terminal while this command runs; see `quorate manual docs/deploy/regions.md#peer-the-vpcs`")
+	if whole, err := netip.ParsePrefix(p.VPCCIDR); err == nil && !whole.Addr().IsPrivate() {
+		fmt.Fprintf(out, "warning: the agents open the firewall only to private addresses, so the regions will not reach each other in %s; choose a --vpc-cidr within 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16\n", whole)
+	}
+}
+
 // secondBucket is the bucket for the copy of the store.
 type secondBucket struct {
 	name string
 	kept bool // it exists, and the stack that created it is gone
 }
 
-// surveyStacks reads the stacks that exist, checks that they can be updated in place, and
+// surveyStacks checks that the stacks that exist can be updated in place, and
 // finds their second bucket. Its name must never change by accident: after a takeover it
 // holds the ledger. So a region that does not answer is an error.
-func surveyStacks(ctx context.Context, p stack.Params, regions []*deploy.Region) (secondBucket, error) {
-	stacks, errs := inEach(regions, func(r *deploy.Region) (deploy.Deployed, error) { return r.Deployed(ctx, p.Stack) })
-	if err := errors.Join(errs...); err != nil {
-		return secondBucket{}, err
-	}
+func surveyStacks(ctx context.Context, p stack.Params, regions []*deploy.Region, stacks []deploy.Deployed) (secondBucket, error) {
 	name := p.CopyBucket
 	for i, d := range stacks {
 		if err := keepsVPC(p, regions[i].Name, d); err != nil {

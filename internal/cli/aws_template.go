@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
+	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // awsTemplateCmd prints what deploy would deploy.
@@ -17,11 +19,13 @@ type awsTemplateCmd struct {
 	stackFlags
 	Output string `short:"o" enum:"yaml,json" default:"yaml" help:"Output format: yaml or json (default ${default})."`
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
+
+	PreviousTemplate string `placeholder:"FILE" help:"The template that the stack has now. Needed to update a stack that 0.1.0 or earlier created: its firewall rules keep their logical IDs."`
 }
 
 func (awsTemplateCmd) needs() need { return needNothing }
 
-func (c awsTemplateCmd) Run(ctx context.Context, out io.Writer) error {
+func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	p, err := c.checked(ctx)
 	if err != nil {
 		return err
@@ -32,7 +36,14 @@ func (c awsTemplateCmd) Run(ctx context.Context, out io.Writer) error {
 	if len(p.Regions) == 0 {
 		c.Region = "" // a single stack's template is the same in every region
 	}
-	t, err := p.Template(c.Region)
+	previous, err := c.previous()
+	if err != nil {
+		return input.Bad(fmt.Errorf("previous-template: %w", err))
+	}
+	if c.PreviousTemplate == "" && len(p.ClientCIDRs)+len(p.AgentCIDRs)+len(p.SSHCIDRs) > 0 {
+		fmt.Fprintln(to.err, "note: to update a stack that quorate 0.1.0 or earlier created, add --previous-template FILE")
+	}
+	t, err := templateAfter(previous, p, c.Region)
 	if err != nil {
 		return input.Bad(err)
 	}
@@ -40,8 +51,19 @@ func (c awsTemplateCmd) Run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = out.Write(text)
+	_, err = to.out.Write(text)
 	return err
+}
+
+func (c awsTemplateCmd) previous() (deploy.Deployed, error) {
+	if c.PreviousTemplate == "" {
+		return deploy.Deployed{}, nil
+	}
+	text, err := smallfile.ReadAny(c.PreviousTemplate)
+	if err != nil {
+		return deploy.Deployed{}, err
+	}
+	return deploy.ParseDeployed(text)
 }
 
 func rendered(t stack.Template, form string) ([]byte, error) {

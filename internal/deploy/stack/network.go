@@ -118,16 +118,15 @@ func (b *builder) firewalls() {
 	b.allow("HealthRule", "MachinesFirewall", HealthPort, HealthPort, object{"SourceSecurityGroupId": attribute("BalancerFirewall", "GroupId")}, "health checks")
 	b.add("MembersEgress", "AWS::EC2::SecurityGroupEgress", object{"GroupId": attribute("MachinesFirewall", "GroupId"), "IpProtocol": "tcp",
 		"FromPort": agentPort, "ToPort": peerPort, "DestinationSecurityGroupId": attribute("MachinesFirewall", "GroupId"), "Description": "members among themselves"})
-	for i, cidr := range b.ClientCIDRs {
-		n := strconv.Itoa(i + 1)
-		b.allow("BalancerClientRule"+n, "BalancerFirewall", clientPort, clientPort, from(cidr), "clients")
-		b.allow("ClientRule"+n, "MachinesFirewall", clientPort, clientPort, from(cidr), "clients that know the members")
+	for _, cidr := range b.ClientCIDRs {
+		b.allow(ruleID("BalancerClientRule", cidr), "BalancerFirewall", clientPort, clientPort, from(cidr), "clients")
+		b.allow(ruleID("ClientRule", cidr), "MachinesFirewall", clientPort, clientPort, from(cidr), "clients that know the members")
 	}
-	for i, cidr := range b.AgentCIDRs {
-		b.allow("AgentRule"+strconv.Itoa(i+1), "MachinesFirewall", agentPort, agentPort, from(cidr), "metrics, status page and agent API")
+	for _, cidr := range b.AgentCIDRs {
+		b.allow(ruleID("AgentRule", cidr), "MachinesFirewall", agentPort, agentPort, from(cidr), "metrics, status page and agent API")
 	}
-	for i, cidr := range b.SSHCIDRs {
-		b.allow("SSHRule"+strconv.Itoa(i+1), "MachinesFirewall", 22, 22, from(cidr), "SSH")
+	for _, cidr := range b.SSHCIDRs {
+		b.allow(ruleID("SSHRule", cidr), "MachinesFirewall", 22, 22, from(cidr), "SSH")
 	}
 }
 

@@ -141,7 +141,7 @@ func checkCIDRs(bad *problems, key string, cidrs []string) {
 		switch {
 		case err != nil || prefix != prefix.Masked():
 			bad.say(key, "%q: want a range like 10.0.0.0/8", cidr)
-		case slices.Contains(cidrs[:i], cidr):
+		case slices.ContainsFunc(cidrs[:i], func(other string) bool { return ruleID("", other) == ruleID("", cidr) }):
 			bad.say(key, "%s is listed twice", cidr)
 		}
 	}

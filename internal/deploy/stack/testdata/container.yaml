@@ -6,7 +6,7 @@ Parameters:
     Description: Image of the machines.
     Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-arm64
 Resources:
-  AgentRule1:
+  AgentRule10x1x0x0m24:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.1.0.0/24
@@ -58,7 +58,7 @@ Resources:
         - Key: Name
           Value: etcd
       Type: network
-  BalancerClientRule1:
+  BalancerClientRule10x0x0x0m8:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.0.0.0/8
@@ -70,7 +70,7 @@ Resources:
           - GroupId
       IpProtocol: tcp
       ToPort: 2379
-  BalancerClientRule2:
+  BalancerClientRule2001ydb8yym32:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIpv6: 2001:db8::/32
@@ -144,7 +144,7 @@ Resources:
       Statistic: Maximum
       Threshold: 0
       TreatMissingData: notBreaching
-  ClientRule1:
+  ClientRule10x0x0x0m8:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.0.0.0/8
@@ -156,7 +156,7 @@ Resources:
           - GroupId
       IpProtocol: tcp
       ToPort: 2379
-  ClientRule2:
+  ClientRule2001ydb8yym32:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIpv6: 2001:db8::/32

@@ -6,7 +6,7 @@ Parameters:
     Description: Image of the machines.
     Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-x86_64
 Resources:
-  AgentRule1:
+  AgentRule10x1x0x0m24:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.1.0.0/24
@@ -59,7 +59,7 @@ Resources:
         - Key: Name
           Value: etcd
       Type: network
-  BalancerClientRule1:
+  BalancerClientRule10x0x0x0m8:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.0.0.0/8
@@ -71,7 +71,7 @@ Resources:
           - GroupId
       IpProtocol: tcp
       ToPort: 2379
-  BalancerClientRule2:
+  BalancerClientRule2001ydb8yym32:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIpv6: 2001:db8::/32
@@ -225,7 +225,7 @@ Resources:
       Statistic: Maximum
       Threshold: 0
       TreatMissingData: missing
-  ClientRule1:
+  ClientRule10x0x0x0m8:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 10.0.0.0/8
@@ -237,7 +237,7 @@ Resources:
           - GroupId
       IpProtocol: tcp
       ToPort: 2379
-  ClientRule2:
+  ClientRule2001ydb8yym32:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIpv6: 2001:db8::/32
@@ -1107,7 +1107,7 @@ Resources:
           Value: etcd
       VpcId:
         Ref: Vpc
-  SSHRule1:
+  SSHRule192x0x2x0m24:
     Type: AWS::EC2::SecurityGroupIngress
     Properties:
       CidrIp: 192.0.2.0/24

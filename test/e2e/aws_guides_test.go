@@ -1,0 +1,107 @@
+//go:build integration
+
+package e2e
+
+import (
+	"bufio"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/ec2"
+
+	"github.com/quorate/quorate/internal/deploy/stack/deploy"
+	"github.com/quorate/quorate/internal/testutil/pyvenv"
+)
+
+// awsGuide returns the first shell block below a heading, for the stack alpha and with the real AWS CLI.
+func awsGuide(t *testing.T, page, heading string) *exec.Cmd {
+	t.Helper()
+	text, err := os.ReadFile("../../docs/deploy/" + page)
+	must(t, err)
+	block := regexp.MustCompile("(?s)# " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(string(text))
+	if block == nil {
+		t.Fatalf("%s has no commands below %q", page, heading)
+	}
+	bin, err := pyvenv.Install(t.Context(), "awscli")
+	must(t, err)
+	const prelude = `unset AWS_PROFILE; export AWS_DEFAULT_REGION=$AWS_REGION; quorate() { "$0" "$@"; }; sleep() { command sleep 1; }; `
+	cmd := exec.CommandContext(t.Context(), "bash", "-ec", prelude+strings.ReplaceAll(block[1], "etcd", "alpha"), program)
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "URL=https://example.org/quorate", "SHA256="+zeroes)
+	return cmd
+}
+
+// TestPeeringGuide starts the manual's commands before there is a stack: they need nothing of a finished one.
+func TestPeeringGuide(t *testing.T) {
+	frontedMoto(t, unlinted)
+	peering := awsGuide(t, "regions.md", "Peer the VPCs")
+	said, err := peering.StderrPipe()
+	must(t, err)
+	must(t, peering.Start())
+	lines := bufio.NewReader(said)
+	for line := ""; !strings.HasPrefix(line, "waiting for Vpc"); {
+		line, err = lines.ReadString('\n')
+		must(t, err)
+	}
+	out, _ := runAWS(t, 0, inRegions(2, "deploy", "--yes")...)
+	wantAll(t, out, "in another terminal", "regions.md#peer-the-vpcs")
+	if rest, _ := io.ReadAll(lines); peering.Wait() != nil {
+		t.Fatalf("the commands failed: %s", rest)
+	}
+	for region, other := range map[string]string{awsRegions[0]: "10.74.0.0/16", awsRegions[1]: "10.73.0.0/16"} {
+		cfg, err := config.LoadDefaultConfig(t.Context(), config.WithRegion(region))
+		must(t, err)
+		tables, err := ec2.NewFromConfig(cfg).DescribeRouteTables(t.Context(), &ec2.DescribeRouteTablesInput{RouteTableIds: []string{stackIn(t, region)["Routes"]}})
+		must(t, err)
+		var peered []string
+		for _, r := range tables.RouteTables[0].Routes {
+			if r.VpcPeeringConnectionId != nil {
+				peered = append(peered, aws.ToString(r.DestinationCidrBlock))
+			}
+		}
+		if !slices.Equal(peered, []string{other}) {
+			t.Errorf("%s routes %q to its peer, want %s", region, peered, other)
+		}
+	}
+}
+
+// TestReleasedStackDropsARange: the rules of the range that stays keep their numbered IDs, by
+// `aws deploy` and by the manual's commands for `aws template`.
+func TestReleasedStackDropsARange(t *testing.T) {
+	frontedMoto(t, unlinted)
+	releasedAWS(t, "e291b4b", slices.Concat([]string{"deploy", "--yes", "--client-cidrs", "10.1.0.0/16,10.2.0.0/16"}, awsFlags)...)
+	wantRules := func(d deploy.Deployed, err error) {
+		t.Helper()
+		must(t, err)
+		rules := map[string]any{}
+		for id, r := range d.Resources {
+			if strings.Contains(id, "ClientRule") {
+				rules[id] = r.Properties["CidrIp"]
+			}
+		}
+		if !maps.Equal(rules, map[string]any{"ClientRule2": "10.2.0.0/16", "BalancerClientRule2": "10.2.0.0/16"}) {
+			t.Errorf("the rules are %v", rules)
+		}
+	}
+	guide := awsGuide(t, "aws.md", "Change the address ranges")
+	if out, err := guide.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	text, err := os.ReadFile(filepath.Join(guide.Dir, "stack.yaml"))
+	must(t, err)
+	wantRules(deploy.ParseDeployed(text))
+
+	runAWS(t, 0, slices.Concat([]string{"deploy", "--yes", "--client-cidrs", "10.2.0.0/16"}, awsFlags)...)
+	cfg, err := config.LoadDefaultConfig(t.Context())
+	must(t, err)
+	wantRules(deploy.In(cfg).Deployed(t.Context(), "alpha"))
+}
