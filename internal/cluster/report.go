@@ -179,7 +179,7 @@ type EtcdState struct {
 	PID       int       `json:"pid,omitempty"`
 	Restarts  int       `json:"restarts"`
 	Healthy   bool      `json:"healthy"`          // answers, has a leader, and no read of it is stuck
-	Denied    bool      `json:"denied,omitempty"` // reads from a quorum, and does not let its agent in: nothing else is known
+	Denied    bool      `json:"denied,omitempty"` // reads from a quorum, and does not let its agent in: only Learner is known besides
 	Version   string    `json:"version,omitempty"`
 	ClusterID ClusterID `json:"cluster_id,omitempty"`
 	MemberID  MemberID  `json:"member_id,omitempty"`

@@ -319,6 +319,12 @@ func TestLearnerWithUsers(t *testing.T) {
 	must(t, err)
 	enableAuth(t, etcd)
 	asLearner("to users")
+	wrong := Dial(b.clientURL(), TLSFiles{}, Credentials{"root", func() (string, error) { return "wrong", nil }})
+	defer wrong.Close()
+	wrong.Beside(func() []string { return []string{a.clientURL()} })
+	if _, err := wrong.Status(limit(t)); !errors.Is(err, ErrDenied) || !errors.Is(err, ErrLearner) {
+		t.Errorf("a refused login must still show that the member is a learner: %v", err)
+	}
 	b.crash() // it forgets its tokens
 	b.start(Start{})
 	asLearner("after a restart")

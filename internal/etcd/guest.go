@@ -21,7 +21,7 @@ func (c *Client) Beside(voters func() []string) { c.voters = voters }
 func (c *Client) asGuest(ctx context.Context) (*clientv3.Client, error) {
 	token, err := c.borrow(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("a learner cannot issue an authentication token: %w", err)
+		return nil, refusal{ErrLearner, fmt.Errorf("a learner cannot issue an authentication token: %w", err)}
 	}
 	c.guest.Store(true)
 	c.bare.Store(token == "")

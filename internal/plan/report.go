@@ -90,9 +90,9 @@ func Readiness(o Observation) (ready bool, whyNot string) {
 		return false, "its data belongs to another cluster"
 	case !o.Etcd.Known():
 		return false, "etcd does not answer"
-	case e.Denied:
+	case e.Denied && o.Process.Unreached: // a pod that never logged in: this stops an update to a wrong password
 		return false, "etcd rejects this agent's credentials; check --etcd-user and --etcd-password-file"
-	case !e.Healthy:
+	case !e.HasQuorum(): // a member serves its clients whether or not its agent can log in
 		return false, "etcd has no leader"
 	case e.Learner:
 		return false, "this member is a learner"

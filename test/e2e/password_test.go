@@ -13,8 +13,8 @@ import (
 )
 
 // TestPasswordChanges: the password of etcd's user is changed in etcd, and later in
-// the agent's file. In between nobody may call the quorum lost; after it all is well
-// without a restart.
+// the agent's file. In between the member stays ready, and nobody may call the quorum lost;
+// after it all is well without a restart.
 func TestPasswordChanges(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "password")
@@ -35,6 +35,7 @@ func TestPasswordChanges(t *testing.T) {
 	if s, err := a.status(); err != nil || s.State != control.Degraded || s.Nodes[0].Health != "denied" {
 		t.Errorf("status: %+v, %v", s, err)
 	}
+	r.does("ready", a.agentFlag())
 	if out, said, code := r.quorate("recover", a.agentFlag(), "--empty", "--yes", "--reason", "to try"); code == 0 || !hasQuorum.MatchString(said) {
 		t.Errorf("a word is taken while a quorum lives: %d %s %s", code, out, said)
 	}

@@ -268,7 +268,7 @@ func (h *host) status() (control.Status, error) {
 // ready is the agent's own word: a voter in a healthy cluster.
 func (h *host) ready() error {
 	r, err := h.report()
-	if err == nil && !r.Ready {
+	if err == nil && (!r.Ready || r.Etcd.Denied) {
 		err = fmt.Errorf("%s: %s %s", h.name, r.Reason, r.LastError)
 	}
 	return err

@@ -162,12 +162,13 @@ func (sv *Supervisor) askOwn(ctx context.Context) (cluster.EtcdState, []cluster.
 	s, err := sv.own.Status(ctx)
 	s.Running, s.PID, s.Quota = true, sv.PID(), cmp.Or(s.Quota, sv.Quota())
 	if errors.Is(err, etcd.ErrDenied) && (etcd.FromQuorum(err) || sv.own.Healthy(ctx) == nil) {
-		sv.denied = time.Now()
+		sv.denied, sv.deniedAsLearner = time.Now(), errors.Is(err, etcd.ErrLearner)
 	} else if err == nil {
 		sv.denied = time.Time{}
 	}
 	// A busy machine takes long over a password: one late answer proves nothing new.
 	s.Denied = time.Since(sv.denied) < deniedFor
+	s.Learner = s.Learner || s.Denied && sv.deniedAsLearner
 	if err != nil || s.Leader == 0 || s.Learner {
 		return s, nil, err
 	}

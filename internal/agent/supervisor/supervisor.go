@@ -69,9 +69,11 @@ type Supervisor struct {
 		at    time.Time
 		lacks error
 	}
-	denied   time.Time // when etcd last refused our user, after a read from its quorum
-	authAt   time.Time // of the last check that authentication is on
-	authSeen bool
+	denied time.Time // when etcd last refused our user, after a read from its quorum
+	// deniedAsLearner says that the refusal was a voter's, which was asked because our member is a learner.
+	deniedAsLearner bool
+	authAt          time.Time // of the last check that authentication is on
+	authSeen        bool
 }
 
 // StateFiles are the JSON files that a Supervisor keeps in the data directory.
