@@ -44,6 +44,8 @@ type tlsIssue struct {
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
 	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and a new password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
+
+	NoCommonName bool `help:"With --role client: leave out the common name, for a client that logs in with a password. With authentication enabled, etcd's HTTP/JSON API refuses any other certificate."`
 }
 
 func (*tlsIssue) needs() need { return needCA }
@@ -64,10 +66,13 @@ func (c *tlsIssue) Run(to streams) error {
 	if c.Out == "" {
 		problems = append(problems, errors.New("out: empty: want a directory"))
 	}
+	if c.NoCommonName && pki.Role(c.Role) != pki.Client {
+		problems = append(problems, errors.New("no-common-name: needs --role client: the agent identifies viewers and operators by their common names"))
+	}
 	if err := errors.Join(problems...); err != nil {
 		return input.Bad(err)
 	}
-	if err := pki.Issue(c.TLSDir, c.Out, c.Name, pki.Role(c.Role), c.Valid); err != nil {
+	if err := c.issue(); err != nil {
 		return input.Bad(err)
 	}
 	files, until := pki.Issued(c.Out), time.Now().Add(c.Valid).UTC().Format(time.RFC3339)
@@ -85,4 +90,11 @@ func (c *tlsIssue) Run(to streams) error {
 		result["pkcs12_file"], result["pkcs12_password_file"] = packed, password
 	}
 	return c.result(to, result)
+}
+
+func (c *tlsIssue) issue() error {
+	if c.NoCommonName {
+		return pki.IssueForPassword(c.TLSDir, c.Out, c.Name, c.Valid)
+	}
+	return pki.Issue(c.TLSDir, c.Out, c.Name, pki.Role(c.Role), c.Valid)
 }

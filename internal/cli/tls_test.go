@@ -23,6 +23,7 @@ func TestTLSCommands(t *testing.T) {
 		{"tls issue --config " + file + " --role viewer --out D/v -o json v", `"cert_file": "` + dir + `/v/tls.crt"`},
 		{"tls issue --config= --role viewer --out D/v v", "tls-dir: not given"},
 		{"tls issue --tls-dir D/v --role viewer --out D/w v", "quorate tls init"},
+		{"tls issue --tls-dir D/ca --role viewer --no-common-name --out D/v v", "no-common-name: needs --role client"},
 		{"tls issue --tls-dir D/ca --role member --out D/v v", "must be one of"},
 		{"tls issue --tls-dir D/ca --role client --out D/v --valid 0s v", "want 1m or more"},
 		{"tls issue --tls-dir D/ca --role client --out D/v --valid 9000d v", "when its CA expires"},

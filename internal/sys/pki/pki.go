@@ -182,6 +182,18 @@ func IsCADir(dir string) bool {
 
 // Issue writes a client certificate with a role to out, replacing an earlier one.
 func Issue(dir, out, name string, role Role, life time.Duration) error {
+	return issue(dir, out, role.subject(name), life)
+}
+
+// IssueForPassword is Issue for a client that logs in to etcd with a password. The name is the organization,
+// because with authentication enabled, etcd's HTTP/JSON API refuses a certificate that has a common name.
+func IssueForPassword(dir, out, name string, life time.Duration) error {
+	subject := Client.subject("")
+	subject.Organization = []string{name}
+	return issue(dir, out, subject, life)
+}
+
+func issue(dir, out string, subject pkix.Name, life time.Duration) error {
 	a, err := load(dir, mainCA)
 	if err != nil {
 		return err
@@ -189,7 +201,7 @@ func Issue(dir, out, name string, role Role, life time.Duration) error {
 	if _, err := os.Stat(filepath.Join(out, mainCA+".key")); err == nil {
 		return fmt.Errorf("%s holds a CA's key, which must not be handed out; write the certificate to another directory", out)
 	}
-	cert, key, err := a.sign(&x509.Certificate{Subject: role.subject(name), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, time.Now(), life)
+	cert, key, err := a.sign(&x509.Certificate{Subject: subject, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}, time.Now(), life)
 	if err != nil {
 		return err
 	}
