@@ -151,6 +151,8 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		return complete(out, args[1:])
 	case manCommand:
 		return writeManPages(args[1:])
+	case secretsCommand:
+		return fillSecrets(ctx, args[1:], out)
 	}
 	if isElastic(args) {
 		var err error
