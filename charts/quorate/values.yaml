@@ -10,6 +10,12 @@ clusterName: ""
 # The DNS domain of the Kubernetes cluster, for the certificates.
 clusterDomain: cluster.local
 
+# For every object and pod, but not for the claims.
+commonLabels: {}
+commonAnnotations: {}
+
+# Also read: global.imageRegistry, for a repository that names no registry or localhost;
+# global.imagePullSecrets; and global.storageClass, for a new release.
 image:
   repository: localhost/quorate
   # Default: the chart's appVersion.
@@ -20,10 +26,20 @@ image:
 imagePullSecrets: []
 
 persistence:
-  # Allow four times etcd's quota, which is 2 GiB by default. Kubernetes does not let it change later.
+  # Allow four times etcd's quota, which is 2 GiB by default. To raise it later, see `quorate manual kubernetes#grow-the-volumes`.
   size: 8Gi
-  # Default: the cluster's default class.
+  # Default: the cluster's default class. "-" is no class, for volumes that were made by hand.
   storageClass: ""
+  # For the claims. Like the size and the class, they are fixed in the StatefulSet.
+  labels: {}
+  annotations: {}
+  selector: {}
+
+# An init container that runs as root, and gives the volume to podSecurityContext.runAsUser.
+# It is for volumes that ignore fsGroup, such as hostPath. The image needs chown.
+volumePermissions:
+  enabled: false
+  image: busybox:1.37
 
 resources:
   requests: {cpu: 100m, memory: 256Mi}
@@ -34,6 +50,11 @@ tls:
   # A Secret with the files of `quorate tls init`. Default: the chart creates NAME-ca once,
   # and NAME-client with a certificate for clients.
   existingSecret: ""
+  # These two keep the CA's key out of the pods. Set at most one of the three, at the first install.
+  # A cert-manager issuer, such as {name: etcd, kind: Issuer}. It fills NAME-member and NAME-client.
+  issuerRef: {}
+  # A Secret with ca.crt, tls.crt and tls.key for all members, from any other source.
+  certificateSecret: ""
   # More DNS names or IP addresses for the members' certificates.
   extraNames: []
 
@@ -58,8 +79,16 @@ config: {}
 service:
   type: ClusterIP
   annotations: {}
+  nodePorts:
+    # Default: Kubernetes chooses.
+    client: ""
+  loadBalancerSourceRanges: []
 
 serviceAccount:
+  # With false, the chart binds its Role to the existing account that name gives.
+  create: true
+  # Default: NAME.
+  name: ""
   annotations: {}
 
 rbac:
@@ -79,6 +108,9 @@ networkPolicy:
     - namespaceSelector: {}
       podSelector:
         matchLabels: {app.kubernetes.io/name: prometheus}
+  # Egress rules. With any, the pods reach only each other, the ports 53, 443 and 6443, and
+  # what these rules allow. [{}] allows everything. Default: the policy says nothing about egress.
+  extraEgress: []
 
 podMonitor:
   enabled: false
@@ -112,7 +144,20 @@ podSecurityContext:
   fsGroup: 2379
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+# Leaves runAsUser, runAsGroup and fsGroup to the platform: true, false or auto.
+# auto does so for a new release on OpenShift, with the IDs that are still 2379.
+assignedIDs: auto
+# Each key replaces the chart's: no privilege escalation, no capabilities, a read-only root.
+containerSecurityContext: {}
 
+# The probes' timing, such as {periodSeconds: 5}.
+readinessProbe: {}
+livenessProbe: {}
+
+initContainers: []
+sidecars: []
+# More objects, as maps or strings. They are rendered as templates.
+extraDeploy: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -23,6 +23,7 @@ func TestChart(t *testing.T) {
 	if _, err := r.client("", "").Put(ctx, "key", "x"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		t.Errorf("a write without the password: %v", err)
 	}
+	r.wantGatewayLogin("s3cr3t pass")
 	writes := r.write(r.client("root", "s3cr3t pass"))
 	r.step("one claim is lost", func() { r.lose("q-1") })
 	r.scale(1)
@@ -54,12 +55,18 @@ func TestValues(t *testing.T) {
 		"prometheusRule.enabled=true":                  "alert: QuorateNoQuorum",
 		"podAntiAffinity=hard":                         "requiredDuringScheduling",
 		"etcdFlags={--quota-backend-bytes=4294967296}": "- --quota-backend-bytes=4294967296",
+
+		"config.compaction-keep=1000":                                 "--auto-compaction-mode=revision",
+		"config.backup-interval=30":                                   "30 has no unit",
+		"persistence.storageClass=-":                                  `storageClassName: ""`,
+		"serviceAccount.create=false":                                 "name the account",
+		"service.nodePorts.client=32379":                              "needs service.type=NodePort",
+		"tls.issuerRef.name=a,tls.existingSecret=b":                   "set at most one",
+		"tls.certificateSecret=a,tls.enabled=false":                   "need tls.enabled=true",
+		"tls.certificateSecret=a":                                     `secretName: "a"`,
+		"global.imageRegistry=a.example,image.repository=b.example/q": `"b.example/q:`,
 	} {
-		out, err := run("helm", "template", "q", dist+"/quorate-"+version+".tgz", "--set", values)
-		if err != nil {
-			_, out, _ = strings.Cut(err.Error(), "\n")
-		}
-		if !strings.Contains(out, want) {
+		if out := render("--set", values); !strings.Contains(out, want) {
 			t.Errorf("%s: want %q in\n%s", values, want, out)
 		}
 	}

@@ -21,10 +21,10 @@ const (
 	nodeIP = "10.88.0.1"
 	zone   = "zone-a"
 	// volumes is enough for all tests: one whose claim was deleted is not used again.
-	volumes = 80
+	volumes = 120
 )
 
-var apiServer, controllerManager *exec.Cmd
+var apiServer, controllerManager, kubelet *exec.Cmd
 
 // startKubernetes starts a control plane and one node. They end with the PID namespace.
 func startKubernetes() error {
@@ -125,13 +125,14 @@ func startRuntime() error {
 		runAll("ctr -n k8s.io images import pause.tar", "ctr -n k8s.io images import "+releaseFile(".oci.tar")))
 }
 
-func startNode() error {
-	_, err := daemon("kubelet --config kubelet.yaml --kubeconfig kubeconfig --node-ip " + nodeIP + " --node-labels topology.kubernetes.io/zone=" + zone)
+func startNode() (err error) {
+	kubelet, err = daemon("kubelet --config kubelet.yaml --kubeconfig kubeconfig --node-ip " + nodeIP + " --node-labels topology.kubernetes.io/zone=" + zone)
 	manifest := `apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: local, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
 provisioner: kubernetes.io/no-provisioner
 volumeBindingMode: WaitForFirstConsumer
+allowVolumeExpansion: true
 `
 	for i := range volumes {
 		path := fmt.Sprintf("%s/volumes/%d", dir, i)

@@ -8,7 +8,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,22 +27,74 @@ const requestLimit = 10 * time.Second
 // It uses the chart's client certificate, if there is one.
 func (r *release) client(user, password string) *clientv3.Client {
 	r.t.Helper()
-	config := clientv3.Config{Logger: zap.NewNop(), Username: user, Password: password, DialTimeout: patience}
+	config := clientv3.Config{Logger: zap.NewNop(), Username: user, Password: password, DialTimeout: patience, TLS: r.clientTLS()}
 	for i := range 3 {
-		config.Endpoints = append(config.Endpoints, fmt.Sprintf("q-%d.q-headless.%s.svc.cluster.local:2379", i, r.namespace))
-	}
-	if out := r.kubectl("get", "secret", "q-client", "--ignore-not-found", "-o", "json"); out != "" {
-		var secret struct{ Data map[string][]byte }
-		must(r.t, json.Unmarshal([]byte(out), &secret))
-		pair, err := tls.X509KeyPair(secret.Data["tls.crt"], secret.Data["tls.key"])
-		must(r.t, err)
-		config.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
-		config.TLS.RootCAs.AppendCertsFromPEM(secret.Data["ca.crt"])
+		config.Endpoints = append(config.Endpoints, r.host(i)+":2379")
 	}
 	c, err := clientv3.New(config)
 	must(r.t, err)
 	r.t.Cleanup(func() { _ = c.Close() })
 	return c
+}
+
+func (r *release) host(pod int) string {
+	return fmt.Sprintf("%[1]s-%[2]d.%[1]s-headless.%[3]s.svc.cluster.local", r.name, pod, r.namespace)
+}
+
+// secret returns a Secret's data, or nil.
+func (r *release) secret(name string) map[string][]byte {
+	r.t.Helper()
+	var secret struct{ Data map[string][]byte }
+	if out := r.kubectl("get", "secret", name, "--ignore-not-found", "-o", "json"); out != "" {
+		must(r.t, json.Unmarshal([]byte(out), &secret))
+	}
+	return secret.Data
+}
+
+// clientTLS is nil without a client certificate.
+func (r *release) clientTLS() *tls.Config {
+	r.t.Helper()
+	files := r.secret(r.name + "-client")
+	if files == nil {
+		return nil
+	}
+	pair, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+	must(r.t, err)
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
+	config.RootCAs.AppendCertsFromPEM(files["ca.crt"])
+	return config
+}
+
+// post sends JSON to a port of the first pod, with the client certificate, and returns the answer or the error.
+func (r *release) post(portAndPath, body, token string) string {
+	web := http.Client{Timeout: requestLimit, Transport: &http.Transport{TLSClientConfig: r.clientTLS(), DisableKeepAlives: true}}
+	request, err := http.NewRequest(http.MethodPost, "https://"+r.host(0)+portAndPath, strings.NewReader(body))
+	must(r.t, err)
+	if token != "" {
+		request.Header.Set("Authorization", token)
+	}
+	reply, err := web.Do(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer reply.Body.Close()
+	answer, _ := io.ReadAll(reply.Body) // the caller finds a short answer wrong
+	return string(answer)
+}
+
+// wantGatewayLogin logs in to etcd's HTTP/JSON API as APISIX does, and writes a key.
+func (r *release) wantGatewayLogin(password string) {
+	r.t.Helper()
+	r.eventually("a client of the HTTP/JSON API logs in and writes", func() error {
+		var login struct{ Token string }
+		answer := r.post(":2379/v3/auth/authenticate", fmt.Sprintf(`{"name": "root", "password": %q}`, password), "")
+		if json.Unmarshal([]byte(answer), &login) == nil && login.Token != "" {
+			if answer = r.post(":2379/v3/kv/put", `{"key": "aw==", "value": "dg=="}`, login.Token); strings.Contains(answer, `"revision"`) {
+				return nil
+			}
+		}
+		return errors.New(answer)
+	})
 }
 
 // load writes unique keys until it is stopped.

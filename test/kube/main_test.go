@@ -27,6 +27,8 @@ var (
 	work = os.Getenv(workVariable)
 	dist = filepath.Join(work, "dist") // the output of `make dist`
 	dir  = filepath.Join(work, "node") // the only writable place
+	// repository is found before the tests change to dir.
+	repository, _ = filepath.Abs("../..")
 )
 
 func TestMain(m *testing.M) {

@@ -26,6 +26,8 @@ var showLogs = flag.Bool("logs", false, "print the agents' logs also if a test p
 type release struct {
 	t         *testing.T
 	namespace string
+	name      string // of the release and the StatefulSet
+	chart     string
 	size      int
 }
 
@@ -37,7 +39,8 @@ func must(t *testing.T, err error) {
 }
 
 func newRelease(t *testing.T) *release {
-	r := &release{t: t, namespace: strings.ToLower(strings.NewReplacer("/", "-", "_", "-", "Test", "").Replace(t.Name())), size: 3}
+	r := &release{t: t, namespace: strings.ToLower(strings.NewReplacer("/", "-", "_", "-", "Test", "").Replace(t.Name())), size: 3,
+		name: "q", chart: dist + "/quorate-" + version + ".tgz"}
 	r.kubectl("create", "namespace", r.namespace)
 	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {
@@ -46,7 +49,7 @@ func newRelease(t *testing.T) *release {
 				for log in /var/log/pods/%[1]s_*/*/*.log; do echo "$log"; grep -o 'time=.*' "$log" | tail -n 40 | cut -c1-400; done`, r.namespace))
 			t.Log(out)
 		}
-		_, _ = r.try("delete", "statefulset", "q", "--wait=false")
+		_, _ = r.try("delete", "statefulset", "--all", "--wait=false")
 	})
 	return r
 }
@@ -64,8 +67,8 @@ func (r *release) kubectl(args ...string) string {
 
 // helm installs the chart, or upgrades it with more values.
 func (r *release) helm(values ...string) error {
-	args := []string{"helm", "upgrade", "--install", "--reuse-values", "--force-conflicts", "--namespace", r.namespace, "q", dist + "/quorate-" + version + ".tgz",
-		"--set=fullnameOverride=q,image.pullPolicy=Never,resources.requests.cpu=1m", `--set-json=extraEnv=[{"name":"AWS_EC2_METADATA_DISABLED","value":"true"}]`}
+	args := []string{"helm", "upgrade", "--install", "--reuse-values", "--force-conflicts", "--namespace", r.namespace, r.name, r.chart,
+		"--set=fullnameOverride=" + r.name + ",image.pullPolicy=Never,resources.requests.cpu=1m", `--set-json=extraEnv=[{"name":"AWS_EC2_METADATA_DISABLED","value":"true"}]`}
 	for _, v := range values {
 		args = append(args, "--set="+v)
 	}
@@ -111,7 +114,7 @@ func (r *release) pods() (all, ready int, err error) {
 			}
 		}
 	}
-	out, err := r.try("get", "statefulset,pod", "-o", "json")
+	out, err := r.try("get", "statefulset,pod", "-l", "app.kubernetes.io/instance="+r.name, "-o", "json")
 	if err == nil {
 		err = json.Unmarshal([]byte(out), &list)
 	}
@@ -143,7 +146,7 @@ func (r *release) whole() error {
 
 // quorate runs a command in the first pod.
 func (r *release) quorate(args ...string) (string, error) {
-	return r.try(append([]string{"exec", "q-0", "--", "quorate"}, args...)...)
+	return r.try(append([]string{"exec", r.name + "-0", "--", "quorate"}, args...)...)
 }
 
 func (r *release) status() (s control.Status, err error) {
@@ -174,19 +177,19 @@ func (r *release) says(text string, args ...string) {
 
 func (r *release) restart() {
 	r.t.Helper()
-	r.step("rolling update", func() { r.kubectl("rollout", "restart", "statefulset", "q") })
+	r.step("rolling update", func() { r.kubectl("rollout", "restart", "statefulset", r.name) })
 }
 
 func (r *release) scale(size int) {
 	r.t.Helper()
 	r.size = size
-	r.step(fmt.Sprint("scale to ", size), func() { r.kubectl("scale", "statefulset", "q", "--replicas", strconv.Itoa(size)) })
+	r.step(fmt.Sprint("scale to ", size), func() { r.kubectl("scale", "statefulset", r.name, "--replicas", strconv.Itoa(size)) })
 }
 
 // stop scales to 0.
 func (r *release) stop() {
 	r.t.Helper()
-	r.kubectl("scale", "statefulset", "q", "--replicas", "0")
+	r.kubectl("scale", "statefulset", r.name, "--replicas", "0")
 	r.awaitNoPods()
 }
 

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  {{- include "quorate.metadata" . | nindent 2 }}
+  {{- include "quorate.metadata" (dict "root" .) | nindent 2 }}
 data:
   config.yaml: |
     {{- include "quorate.config" . | nindent 4 }}

@@ -2,12 +2,23 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  {{- include "quorate.metadata" . | nindent 2 }}
+  {{- include "quorate.metadata" (dict "root" .) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
       {{- include "quorate.selector" . | nindent 6 }}
-  policyTypes: [Ingress]
+  policyTypes: [Ingress{{ if .Values.networkPolicy.extraEgress }}, Egress{{ end }}]
+  {{- with .Values.networkPolicy.extraEgress }}
+  egress:
+    - ports: [{port: 2378}, {port: 2379}, {port: 2380}]
+      to:
+        - podSelector:
+            matchLabels:
+              {{- include "quorate.selector" $ | nindent 14 }}
+    # DNS, the API server and the store. A selector cannot name the last two.
+    - ports: [{port: 53, protocol: UDP}, {port: 53}, {port: 443}, {port: 6443}]
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   ingress:
     - ports: [{port: 2378}, {port: 2379}, {port: 2380}]
       from:

@@ -1,13 +1,13 @@
 {{- $name := include "quorate.fullname" . }}
-{{- $tls := toString .Values.tls.enabled }}
-{{- $was := dig "metadata" "annotations" "quorate-tls" $tls (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) }}
-{{- if ne $was $tls }}
-  {{- fail (printf "tls.enabled is %s for the cluster on the existing volumes, and cannot change: set tls.enabled=%s" $was $was) }}
-{{- end -}}
+{{- $tlsSource := include "quorate.tlsSource" . }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $context := dict "root" . "installed" $installed }}
+{{- $podSecurity := include "quorate.podSecurityContext" $context | fromYaml }}
+{{- include "quorate.checkVolumes" $context -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  {{- include "quorate.metadata" . | nindent 2 }}
+  {{- include "quorate.metadata" (dict "root" .) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
@@ -19,20 +19,24 @@ spec:
   template:
     metadata:
       labels:
-        {{- merge (include "quorate.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+        {{- include "quorate.strings" (list .Values.commonLabels .Values.podLabels (include "quorate.selector" . | fromYaml)) | nindent 8 }}
       annotations:
-        checksum/config: {{ include "quorate.config" . | sha256sum }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- $own := dict "checksum/config" (include "quorate.config" . | sha256sum) "kubectl.kubernetes.io/default-container" "quorate" }}
+        {{- include "quorate.strings" (list .Values.commonAnnotations $own .Values.podAnnotations) | nindent 8 }}
     spec:
-      serviceAccountName: {{ $name | quote }}
+      serviceAccountName: {{ include "quorate.serviceAccount" . | quote }}
       # A Service called quorate would otherwise add variables that look like settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+        {{- toYaml $podSecurity | nindent 8 }}
+      {{- with concat (.Values.imagePullSecrets | default list) ((.Values.global).imagePullSecrets | default list) }}
+      imagePullSecrets:
+        {{- range . }}
+        - {{ kindIs "string" . | ternary (dict "name" .) . | toJson }}
+        {{- end }}
+      {{- end }}
+      {{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
       {{- with get $.Values $key }}
       {{- dict $key . | toYaml | nindent 6 }}
       {{- end }}
@@ -52,12 +56,38 @@ spec:
       {{- $zones := dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway" "labelSelector" $ours }}
       topologySpreadConstraints:
         {{- .Values.topologySpreadConstraints | default (list $zones) | toYaml | nindent 8 }}
+      {{- $chown := (.Values.volumePermissions).enabled }}
+      {{- if or $chown (eq $tlsSource "pods") .Values.initContainers }}
+      initContainers:
+        {{- if $chown }}
+        - name: volume-permissions
+          image: {{ include "quorate.inRegistry" (list . (.Values.volumePermissions.image | default "busybox:1.37")) | quote }}
+          command: [chown, "{{ required "volumePermissions.enabled: needs podSecurityContext.runAsUser" $podSecurity.runAsUser | int64 }}", /var/lib/quorate]
+          securityContext:
+            runAsNonRoot: false
+            runAsUser: 0
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL], add: [CHOWN]}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/quorate}
+        {{- end }}
+        {{- if eq $tlsSource "pods" }}
+        - name: secrets
+          {{- include "quorate.container" . | nindent 10 }}
+          args: [__secrets, {{ $name }}-ca, {{ $name }}-client, /etc/quorate/tls]
+          volumeMounts:
+            - {name: tls, mountPath: /etc/quorate/tls}
+        {{- end }}
+        {{- with .Values.initContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
       containers:
         - name: quorate
-          {{- with .Values.image }}
-          image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ kindIs "float64" .tag | ternary (int64 .tag) .tag | default $.Chart.AppVersion }}{{ end }}"
-          imagePullPolicy: {{ .pullPolicy }}
-          {{- end }}
+          {{- include "quorate.container" . | nindent 10 }}
           args: [run]
           {{- with .Values.extraEnv }}
           env:
@@ -74,19 +104,10 @@ spec:
             - {name: health, containerPort: 2381}
           readinessProbe:
             httpGet: {path: /readyz, port: health}
-            periodSeconds: 1
-            timeoutSeconds: 3
+            {{- include "quorate.over" (list (dict "periodSeconds" 1 "timeoutSeconds" 3) .Values.readinessProbe) | nindent 12 }}
           livenessProbe:
             httpGet: {path: /livez, port: health}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 12
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "quorate.over" (list (dict "periodSeconds" 10 "timeoutSeconds" 5 "failureThreshold" 12) .Values.livenessProbe) | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/quorate}
             - {name: tmp, mountPath: /tmp}
@@ -101,11 +122,16 @@ spec:
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+        {{- with .Values.sidecars }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: config, configMap: {name: {{ $name | quote }}}}
-        {{- if .Values.tls.enabled }}
-        - {name: tls, secret: {secretName: {{ include "quorate.caSecret" . | quote }}, defaultMode: 0440}}
+        {{- if eq $tlsSource "pods" }}
+        - {name: tls, emptyDir: {medium: Memory}}
+        {{- else if .Values.tls.enabled }}
+        - {name: tls, secret: {secretName: {{ include "quorate.tlsSecret" . | quote }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.auth.existingSecret }}
         - name: auth
@@ -118,14 +144,4 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
-    - metadata:
-        name: data
-        annotations:
-          quorate-tls: {{ $tls | quote }}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ quote .Values.persistence.size }}}
+    - {{- include "quorate.claim" $context | nindent 6 }}

@@ -1,0 +1,156 @@
+//go:build integration && long
+
+package kube
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// releasedChart unpacks the chart of 0.1.0, for this build's image.
+func (r *reader) releasedChart() string {
+	r.sh("git -c safe.directory='*' -C " + repository + " archive e291b4ba77ece75593635ff80de95826893338c8 charts | tar -x\n" +
+		"sed -i 's/^appVersion: .*/appVersion: " + version + "/' charts/quorate/Chart.yaml")
+	return r.home + "/charts/quorate"
+}
+
+func (r *release) wantSecret(name string, want map[string][]byte) {
+	r.t.Helper()
+	got := r.secret(name)
+	for file := range want {
+		if !bytes.Equal(got[file], want[file]) {
+			r.t.Errorf("%s in the Secret %s has changed", file, name)
+		}
+	}
+}
+
+// TestUpgradeOfChart: --reuse-values gives this chart none of its new defaults.
+func TestUpgradeOfChart(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	current := r.chart
+	r.chart, r.size = r.releasedChart(), 1
+	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
+	r.install("replicaCount=1", "auth.existingSecret=etcd-root", "global.storageClass=ignored")
+	cas, client := r.secret("etcd-ca"), r.secret("etcd-client")
+	writes := r.write(r.client("root", "new"))
+	writes.stop()
+	r.chart = current
+	r.install("commonLabels.team=a")
+	r.wantSecret("etcd-client", client)
+	r.follow("a new client certificate", r.blocks(chartPage, "The root password")[1])
+	r.wantGatewayLogin("new")
+	r.wantSecret("etcd-ca", cas)
+	writes.wantNoLoss()
+	r.wantEpoch(1)
+}
+
+// TestGuideTemplate: three pods race to fill the Secrets, and later syncs leave them alone.
+func TestGuideTemplate(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	sync := r.blocks(platformsPage, "Argo CD and `helm template`")[0]
+	r.follow("the first sync", sync)
+	cas, client, pods := r.secret("etcd-ca"), r.secret("etcd-client"), r.podUIDs()
+	writes := r.write(r.client("", ""))
+	r.follow("the second sync", sync)
+	r.follow("a sync on the server", strings.Replace(sync, "apply", "apply --server-side --force-conflicts", 1))
+	if r.podUIDs() != pods {
+		t.Error("a sync restarted pods")
+	}
+	r.step("a pod is deleted", func() { r.deletePods([]string{"etcd-1"}) })
+	r.wantSecret("etcd-ca", cas)
+	r.wantSecret("etcd-client", client)
+	writes.wantNoFailure()
+	writes.wantNoLoss()
+}
+
+// TestGuideTemplateOfRelease: the second sync of 0.1.0 has broken the client certificate. This chart repairs it.
+func TestGuideTemplateOfRelease(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.size = 1
+	blocks := r.blocks(platformsPage, "Argo CD and `helm template`")
+	sync := strings.Replace(blocks[0], "--set ", "--set replicaCount=1,", 1)
+	released := strings.Replace(sync, "dist/quorate-*.tgz", r.releasedChart(), 1)
+	r.follow("0.1.0", released+"\n! "+released)
+	cas := r.secret("etcd-ca")
+	r.follow("this chart", blocks[1]+"\n"+sync)
+	r.wantSecret("etcd-ca", cas)
+	r.write(r.client("", "")).wantNoLoss()
+}
+
+const certificateCRD = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: certificates.cert-manager.io}
+spec:
+  group: cert-manager.io
+  scope: Namespaced
+  names: {kind: Certificate, plural: certificates}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
+`
+
+// issueCertificates does what cert-manager's CA issuer would do with the namespace's Certificates.
+func (r *reader) issueCertificates() {
+	var list struct {
+		Items []struct {
+			Spec struct {
+				SecretName, CommonName        string
+				DNSNames, IPAddresses, Usages []string
+				Subject                       struct{ Organizations, OrganizationalUnits []string }
+			}
+		}
+	}
+	must(r.t, json.Unmarshal([]byte(r.kubectl("get", "certificates", "-o", "json")), &list))
+	const request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+	r.sh(request + "-keyout ca.key -out ca.crt -subj /CN=issuer")
+	each := func(prefix string, values ...string) (all string) {
+		for _, value := range values {
+			if value != "" {
+				all += prefix + value
+			}
+		}
+		return all
+	}
+	for _, item := range list.Items {
+		s := item.Spec
+		subject := each("/CN=", s.CommonName) + each("/O=", s.Subject.Organizations...) + each("/OU=", s.Subject.OrganizationalUnits...)
+		names := each(",DNS:", s.DNSNames...) + each(",IP:", s.IPAddresses...)
+		usages := strings.NewReplacer(",digital signature", "", " auth", "Auth").Replace(each(",", s.Usages...))
+		r.sh(fmt.Sprintf(request+"-keyout tls.key -out tls.crt -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE "+
+			"-subj '%s' -addext 'subjectAltName=%s' -addext 'extendedKeyUsage=%s'\n"+
+			"kubectl create secret generic %s --from-file=ca.crt,tls.crt,tls.key", subject, names[1:], usages[1:], s.SecretName))
+	}
+}
+
+// TestGuideCertManager also runs as a user that OpenShift might assign.
+func TestGuideCertManager(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	must(t, os.WriteFile(r.home+"/crd.yaml", []byte(certificateCRD), 0o600))
+	r.sh("kubectl apply -f crd.yaml; kubectl wait --for condition=Established -f crd.yaml")
+	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
+	r.sh(r.blocks(platformsPage, "cert-manager")[0] +
+		" --set auth.existingSecret=etcd-root,podSecurityContext.runAsUser=1000650000,podSecurityContext.runAsGroup=0,podSecurityContext.fsGroup=1000650000")
+	r.step("the certificates are issued", r.issueCertificates)
+	r.wantGatewayLogin("new")
+	if answer := r.post(":2378/v1/resume", "{}", ""); !strings.Contains(answer, "permission denied") {
+		t.Errorf("a client's order to the agent: %s", answer)
+	}
+	if answer := r.post(":2380/members", "", ""); !strings.Contains(answer, "tls: bad certificate") {
+		t.Errorf("a client on the peer port: %s", answer)
+	}
+	writes := r.write(r.client("root", "new"))
+	r.step("one claim is lost", func() { r.lose("etcd-1") })
+	r.says("load/", "etcdctl", "get", "load/", "--prefix", "--limit=1")
+	writes.wantNoLoss()
+	other := *r.release
+	other.name = "other"
+	if err := other.helm("tls.existingSecret=etcd-member"); err == nil || !strings.Contains(err.Error(), "use tls.certificateSecret") {
+		t.Errorf("a certificate in place of the CAs: %v", err)
+	}
+}
