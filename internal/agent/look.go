@@ -32,8 +32,12 @@ func Look(ctx context.Context, opt Options, parts Parts, limit time.Duration) (c
 	defer a.node.Work.Wait()
 	defer stop()
 	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.fence.Run, a.stores.Run)
-	for {
+	var o plan.Observation
+	for first := true; ; first = false {
 		a.round(work, false)
+		if first || work.Err() == nil { // a round that the limit cuts short takes a running etcd for a stopped one
+			o = a.node.Latest().Observation
+		}
 		if a.sees() || work.Err() != nil {
 			break
 		}
@@ -42,7 +46,6 @@ func Look(ctx context.Context, opt Options, parts Parts, limit time.Duration) (c
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
-	o := a.node.Latest().Observation
 	return Explain(o), nil
 }
 
