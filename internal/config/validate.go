@@ -74,7 +74,9 @@ func (c Config) checkMachine(p *problems) {
 	p.add("name", entry.CheckName(c.Name))
 	p.add("zone", human.CheckText(c.Zone))
 	p.add("etcd-user", human.CheckText(c.EtcdUser))
-	if c.Host == "" && !c.nobody {
+	if c.Host == "" && !c.nobody && c.asked != nil && c.asked.err != nil {
+		p.say("peers", "%w; --host is not given, so it must come from there", c.asked.err)
+	} else if c.Host == "" && !c.nobody {
 		p.say("host", "%w, and peers does not list %q", input.ErrNotGiven, c.Name)
 	} else if _, err := entry.Host(c.Host); err != nil && c.Host != "" {
 		p.add("host", err)

@@ -174,8 +174,17 @@ func TestHostAndZoneComeFromThePeersFile(t *testing.T) {
 	if c.Host != "::1" || c.Zone != "z1" || c.ListenHost != "::1" {
 		t.Errorf("%q %q %q", c.Host, c.Zone, c.ListenHost)
 	}
-	if got := lines(must(t, good(t, "--peers=file:///no/such")...).Validate()); got != `host: not given, and peers does not list "a"` {
-		t.Error(got)
+	for peers, want := range map[string]string{
+		file(t, "- {name: b, host: 10.0.0.2}\n"): `host: not given, and peers does not list "a"`,
+		"/no/such":                               "no such file",
+		file(t, "- {name: a, host: 10.0.0.1}\n- {name: b, adress: 10.0.0.2}\n"): "adress",
+		file(t, "- {name: a, host: 10.0.0.1}\n- {name: a, host: 10.0.0.2}\n"):   "peers: reading peers from",
+		file(t, "- {name: a, host: 10.0.0.1\n"):                                 "peers: reading peers from",
+	} {
+		got := lines(must(t, good(t, "--peers=file://"+peers)...).Validate())
+		if !strings.Contains(got, want) || strings.Contains(got, "does not list") != strings.Contains(want, "does not list") {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 
