@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Node is what the agent's own checks say of this node. Each error names its remedy.
@@ -28,7 +29,7 @@ func (n Node) agent() Check {
 
 func unless(err error, c Check, measured string) Check {
 	if err != nil {
-		c.Verdict, c.Measured, c.Say = NoGo, measured, err.Error()
+		c.Verdict, c.Measured, c.Say = NoGo, measured, strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	return c
 }

@@ -1,0 +1,48 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+)
+
+func stored(s *Store) []Check {
+	if s == nil {
+		return []Check{{"store", Warn, "none", "without a store there are no backups, and losing all members loses the data"}}
+	}
+	cond := Check{"store condition", Go, "of several creates of one key, only one succeeds", ""}
+	if s.Create != nil {
+		cond = Check{"store condition", NoGo, s.Name, s.Create.Error()}
+	}
+	if r := rights("store rights", s); r.Verdict == NoGo { // the test of the condition needs them
+		return []Check{r, cond}
+	}
+	return []Check{cond, rights("store rights", s)}
+}
+
+// rights names the first operation that fails. A get fails if the put has.
+func rights(name string, s *Store) Check {
+	if s.Access != nil {
+		return Check{name, NoGo, s.Name, s.Access.Error()}
+	}
+	for _, r := range []struct {
+		verb string
+		err  error
+	}{{"list", s.List}, {"put", s.Put}, {"get", s.Get}, {"delete", s.Drop}} {
+		if r.err != nil {
+			return Check{name, NoGo, s.Name, r.verb + ": " + r.err.Error() + "; check the URL, and that the agent may list, put, get and delete there"}
+		}
+	}
+	c := Check{name, Go, fmt.Sprintf("list, get, put, delete; a put takes %s", round(s.Took)), ""}
+	if s.Took >= storeSlow {
+		c.Verdict, c.Say = Warn, "slow: backups and cluster decisions will be delayed"
+	}
+	return c
+}
+
+// Fault is the first reason why an agent cannot use the store, or nil.
+func (s Store) Fault() error {
+	if c := FirstCause(stored(&s)); c != nil {
+		return errors.New(s.Name + ": " + c.Say)
+	}
+	return nil
+}
