@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/backups"
@@ -58,7 +59,8 @@ type Agent struct {
 	policy  pki.Policy
 	metrics *metrics
 
-	orders orders
+	orders      orders
+	cannotStart atomic.Bool // see SetCannotStart
 
 	said narrator // of the loop alone
 }

@@ -13,17 +13,30 @@ import (
 // given, and says what it would do. It writes nothing, takes no lock, and tells
 // the other agents nothing. Where an agent runs for this node, it is asked.
 func Look(ctx context.Context, opt Options, parts Parts, limit time.Duration) (control.Explanation, error) {
+	return look(ctx, opt, parts, limit, (*Agent).askRunning)
+}
+
+// LookAfresh is Look without asking a running agent, whose settings may differ.
+func LookAfresh(ctx context.Context, opt Options, parts Parts, limit time.Duration) (control.Explanation, error) {
+	return look(ctx, opt, parts, limit, func(*Agent, context.Context) (plan.Observation, bool) { return plan.Observation{}, false })
+}
+
+// askRunning returns the observation of the agent that runs for this node, if there is one.
+func (a *Agent) askRunning(ctx context.Context) (plan.Observation, bool) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	e, err := control.NewClient(a.node.AgentURL(), a.node.HTTP).Explain(ctx)
+	return e.Observation, err == nil && e.Observation.Self.Name == a.node.Name
+}
+
+func look(ctx context.Context, opt Options, parts Parts, limit time.Duration, ask func(*Agent, context.Context) (plan.Observation, bool)) (control.Explanation, error) {
 	if err := checkFormats(opt); err != nil {
 		return control.Explanation{}, err
 	}
 	opt.lookOnly = true
 	a := newAgent(opt, parts)
-	ask, cancel := context.WithTimeout(ctx, time.Second)
-	e, err := control.NewClient(a.node.AgentURL(), parts.HTTP).Explain(ask)
-	cancel()
-	if err == nil && e.Observation.Self.Name == opt.Name {
-		// Decided again here: the answer's steps are only their names.
-		return Explain(e.Observation), nil
+	if o, answered := ask(a, ctx); answered {
+		return Explain(o), nil // decided again here: the answer's steps are only their names
 	}
 	if err := a.etcd.Find(); err != nil {
 		return control.Explanation{}, err

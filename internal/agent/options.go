@@ -120,6 +120,7 @@ var (
 	LastRun     = supervisor.LastRun
 	WorkedFlags = supervisor.WorkedFlags
 	WayBack     = supervisor.WayBack
+	NextEtcd    = supervisor.NextEtcd
 	Owner       = dnssync.Owner
 	HoldsRole   = takeover.HoldsRole
 )

@@ -38,14 +38,20 @@ func (w *Wiring) eitherListener(ln net.Listener, files tlsfiles.Files) net.Liste
 }
 
 // cannotConvert refuses a conversion with an etcd that would cut off plain clients.
-func (w *Wiring) cannotConvert() error {
-	versions := w.Parts.Offers.Versions() // oldest first
-	if !w.Config.TLSConvert || w.Config.Files().Empty() || len(versions) == 0 {
+func (s *start) cannotConvert(ctx context.Context) error {
+	if !s.Config.TLSConvert || s.Config.Files().Empty() || s.Parts.Offers == nil {
 		return nil
 	}
-	runs := versions[0]
-	if last := agent.LastRun(w.Config.EtcdDataDir); slices.Contains(versions, last) {
+	versions := s.Parts.Offers.Versions() // oldest first
+	if len(versions) == 0 {
+		return nil
+	}
+	runs := versions[0] // `quorate run` cannot ask the planner yet, so it assumes the worst
+	if last := agent.LastRun(s.Config.EtcdDataDir); slices.Contains(versions, last) {
 		runs = last
+	}
+	if next := s.nextEtcd(ctx).Version; etcd.ServesBoth(runs) && !next.Zero() {
+		runs = next
 	}
 	if etcd.ServesBoth(runs) {
 		return nil
@@ -56,13 +62,17 @@ func (w *Wiring) cannotConvert() error {
 
 // cutOff refuses TLS settings under which this member could not talk to the others. A member
 // that is alone may change them freely.
-func cutOff(ctx context.Context, c config.Config) []error {
+func (s *start) cutOff(ctx context.Context) error {
+	c := s.Config
 	self := cluster.Peer{Host: c.Host, PeerPort: c.PeerPort}.PeerURL("http")
 	hasTLS := !c.PeerFiles().Empty()
 	if c.TLSConvert && hasTLS {
 		return nil
 	}
-	members := etcd.StoredMembers(c.EtcdDataDir)
+	members := s.seen().Observation.Local
+	if members == nil {
+		members = etcd.StoredMembers(c.EtcdDataDir)
+	}
 	if members == nil && hasTLS { // a running etcd holds the database
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -74,9 +84,9 @@ func cutOff(ctx context.Context, c config.Config) []error {
 	case i < 0 || len(members) == 1 || members[i].UsesTLS() == hasTLS:
 		return nil
 	case hasTLS:
-		return []error{fmt.Errorf("tls-convert: this member's peer URL is %s, so with TLS alone the other members could not reach it; "+
-			"add --tls-convert, and keep it on every node until `quorate status` shows the stage clients", members[i].PeerURLs[0])}
+		return fmt.Errorf("tls-convert: this member's peer URL is %s, so with TLS alone the other members could not reach it; "+
+			"add --tls-convert, and keep it on every node until `quorate status` shows the stage clients", members[i].PeerURLs[0])
 	}
-	return []error{fmt.Errorf("peer-cert-file: this member's peer URL is %s, but the node has no peer certificate; "+
-		"set --tls-dir or --peer-cert-file again: a cluster cannot go back to plain text", members[i].PeerURLs[0])}
+	return fmt.Errorf("peer-cert-file: this member's peer URL is %s, but the node has no peer certificate; "+
+		"set --tls-dir or --peer-cert-file again: a cluster cannot go back to plain text", members[i].PeerURLs[0])
 }

@@ -16,15 +16,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
-	"github.com/quorate/quorate/internal/plan"
 )
 
 // Measure gathers what `quorate doctor` judges, with the parts that an agent would use.
@@ -62,20 +59,30 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	f.Ports = w.lookAtPorts(own)
 	f.Peers = w.lookAtPeers(ctx)
 	w.lookAtQuota(&f, own)
-	if f.Etcd = own.Etcd.Version; f.Etcd == "" {
-		f.Etcd, f.Bar = w.wouldRun(f.Peers)
-	}
-	f.Node.Start = errors.Join(w.whyNotServing(ctx, own, f.Etcd), w.readLedger(ctx))
-	if w.Parts.Store != nil {
-		s := doctor.LookAtStore(ctx, w.Parts.Store, w.Config.Cluster)
-		f.Store, f.Node.Backups = &s, w.readBackups(ctx, s)
-	}
-	if w.Parts.Copy != nil {
-		s := doctor.LookAtStore(ctx, w.Parts.Copy, w.Config.Cluster)
-		f.Node.Copy, f.Node.Copied = &s, w.lookAtCopy(ctx)
-	}
+	w.beforeStart(ctx, own).addTo(ctx, &f)
 	f.Certs, f.Refused, f.Open = doctor.LookAtCerts(cfg), cfg.Refused(), cfg.Exposure()
 	return f
+}
+
+// addTo makes the start-up checks. Those without a row of their own go into the agent's.
+func (s *start) addTo(ctx context.Context, f *doctor.Facts) {
+	found := s.check(ctx, everyCheck)
+	f.Node.Files, f.Node.Backups = take(&found, checkFiles), take(&found, checkBackups)
+	if err := take(&found, checkVersion); err != nil {
+		f.Bar = err.Error()
+	}
+	f.Etcd = cmp.Or(s.own.Etcd.Version, s.Parts.Offers.Newest().Version.String())
+	if v := s.nextEtcd(ctx).Version; !v.Zero() {
+		f.Etcd = v.String()
+	}
+	if f.Store, f.Node.Copy = s.store, s.second; s.second != nil {
+		f.Node.Copied = s.lookAtCopy(ctx)
+	}
+	_, _ = take(&found, checkStore), take(&found, checkCopy) // Judge finds the same in these facts
+	if slices.ContainsFunc(f.Ports, func(p doctor.Port) bool { return !p.Free && !p.Ours }) {
+		_ = take(&found, checkPorts)
+	}
+	f.Node.Start = errors.Join(errorsOf(found)...)
 }
 
 // lookAtQuota takes the database that this node has or would be sent, and the lower of the
@@ -91,99 +98,6 @@ func (w *Wiring) lookAtQuota(f *doctor.Facts, own cluster.Report) {
 		d.Quota = own.Etcd.Quota
 	}
 	d.NoSpace = slices.ContainsFunc(own.Etcd.Alarms, func(a cluster.Alarm) bool { return a.Kind == cluster.NoSpace })
-}
-
-// whyNotServing asks the agent's own start checks and its own decision, and a running agent's report.
-func (w *Wiring) whyNotServing(ctx context.Context, own cluster.Report, version string) error {
-	if err := errors.Join(unheard(w.Config)...); err != nil {
-		return err
-	}
-	if own.Crashes > 1 && !own.Etcd.Healthy {
-		return fmt.Errorf("etcd keeps exiting: %s", own.LastExit)
-	}
-	v, _ := cluster.ParseVersion(version)
-	if c, found := w.Parts.Offers.Exact(v); found {
-		if err := c.Binary.TryFlags(ctx, w.Options.Etcd, w.etcdRunsHere()); err != nil {
-			return err
-		}
-	}
-	if err := w.loginFails(ctx); err != nil {
-		return err
-	}
-	e, err := agent.Look(ctx, w.Options, w.Parts, lookLimit)
-	switch {
-	case err != nil:
-		return err
-	case e.Decision.Verb == plan.VerbRefuse, e.Decision.Code == "disk_unread" && !e.Observation.Process.Running:
-		return fmt.Errorf("%s; see %s in the runbook", e.Decision.Line(), e.Decision.Code)
-	}
-	return nil
-}
-
-// lookLimit is how long the agent's decision may wait for the store and the other agents.
-const lookLimit = 2 * time.Second
-
-// loginFails tries these settings' login on this node's etcd, or else on a peer's.
-func (w *Wiring) loginFails(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
-	defer cancel()
-	view, _ := w.Parts.Source.View(ctx) // lookAtPeers reports a failure
-	for _, p := range append([]cluster.Peer{{Host: w.Config.Host, ClientPort: w.Config.ClientPort}}, view.Peers...) {
-		if len(doctor.Shut(ctx, p.Host, p.ClientPort)) > 0 {
-			continue
-		}
-		c := w.Parts.Dial(p.ClientURL(w.Parts.Secure.Client))
-		_, err := c.Status(ctx)
-		if err == nil {
-			err = c.CheckRoot(ctx)
-		}
-		c.Close()
-		if errors.Is(err, etcd.ErrNotRoot) {
-			return err
-		} else if errors.Is(err, etcd.ErrDenied) {
-			return fmt.Errorf("%w; set --etcd-user and --etcd-password-file to a user with the root role", err)
-		} else if err == nil {
-			break
-		}
-	}
-	return nil
-}
-
-// readBackups says why the newest backup cannot be read. Without a backup it returns nil.
-func (w *Wiring) readBackups(ctx context.Context, s doctor.Store) error {
-	if cmp.Or(s.Access, s.List) != nil {
-		return nil // that is the cause
-	}
-	ctx, cancel := context.WithTimeout(ctx, 6*doctor.Limit)
-	defer cancel()
-	key, _, err := backup.Last(ctx, w.Parts.Store)
-	if key != "" {
-		_, err = backup.Read(ctx, backup.Sealed(w.Parts.Store, w.Parts.Seal), key)
-	}
-	if errors.Is(err, backup.ErrUntrusted) || errors.Is(err, backup.ErrDamaged) {
-		return nil // the agents replace such a backup
-	}
-	return err
-}
-
-// wouldRun is the version that a start here takes, beside those that run elsewhere, or
-// the newest there is and why none is started.
-func (w *Wiring) wouldRun(peers []doctor.Peer) (version, bar string) {
-	var oldest cluster.Version
-	for _, p := range peers {
-		if v, err := cluster.ParseVersion(p.Etcd); err == nil && (oldest.Zero() || v.Less(oldest)) {
-			oldest = v
-		}
-	}
-	all := w.Parts.Offers.Versions()
-	v, why := plan.Runs(all, agent.LastRun(w.Config.EtcdDataDir), oldest, cluster.Version{})
-	switch {
-	case !v.Zero():
-		return v.String(), ""
-	case len(all) > 0:
-		version = all[len(all)-1].String()
-	}
-	return version, why
 }
 
 // ownReport is that of the agent that runs for this node already; the zero
@@ -222,7 +136,7 @@ func (w *Wiring) lookAtPorts(own cluster.Report) []doctor.Port {
 		{Use: "agents", Number: w.Config.AgentPort, Ours: own.Name != ""},
 	}
 	if w.Config.HealthPort != 0 {
-		ports = append(ports, doctor.Port{Use: "health", Number: w.Config.HealthPort, Ours: own.Name != ""})
+		ports = append(ports, doctor.Port{Use: "health", Number: w.Config.HealthPort, Ours: w.holdsHealthPort(own)})
 	}
 	for i, p := range ports {
 		if p.Ours {

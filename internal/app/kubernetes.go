@@ -50,12 +50,12 @@ func noLedgerIn(ctx context.Context, records *kube.Records) error {
 		"or allow a new, empty cluster with `kubectl delete configmap -n %s -l %s=%s`", records, c.Epoch, records.Namespace, kube.LedgerLabel, records.Set)
 }
 
-// readLedger checks a ledger in ConfigMaps for `quorate doctor`.
-func (w *Wiring) readLedger(ctx context.Context) error {
-	if w.Parts.Ledger == nil {
+// ledgerUnreadable checks a ledger in ConfigMaps.
+func (s *start) ledgerUnreadable(ctx context.Context) error {
+	if s.Parts.Ledger == nil {
 		return nil
 	}
-	if _, err := ledger.Open(w.Parts.Ledger, w.Config.Cluster).Charter(ctx, 0); !errors.Is(err, ledger.ErrNone) {
+	if _, err := ledger.Open(s.Parts.Ledger, s.Config.Cluster).Charter(ctx, 0); !errors.Is(err, ledger.ErrNone) {
 		return err
 	}
 	return nil

@@ -4,29 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
+	"slices"
 	"strconv"
 
-	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// listen opens the agent's port, after a look at etcd's own: a port in use is
-// bad input. An etcd that runs here already is to be adopted.
+// listen opens the agent's port.
 func (w *Wiring) listen() (net.Listener, error) {
 	ln, err := net.Listen("tcp", w.address(w.Config.AgentPort))
-	var problems []error
 	if err != nil {
-		problems = append(problems, fmt.Errorf("agent-port: %w", err))
-	}
-	if err := errors.Join(append(problems, w.othersTaken()...)...); err != nil {
-		if ln != nil {
-			ln.Close()
-		}
-		return nil, input.Bad(err)
+		return nil, input.Bad(fmt.Errorf("agent-port: %w", err))
 	}
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
 		ln = w.eitherListener(ln, files)
@@ -48,18 +42,6 @@ func (w *Wiring) taken(key string, port int) error {
 	return ln.Close()
 }
 
-// othersTaken are the ports in use beside the agent's own.
-func (w *Wiring) othersTaken() []error {
-	var problems []error
-	if !w.etcdRunsHere() {
-		problems = append(problems, w.taken("client-port", w.Config.ClientPort), w.taken("peer-port", w.Config.PeerPort))
-	}
-	if w.Config.HealthPort != 0 {
-		problems = append(problems, w.taken("health-port", w.Config.HealthPort))
-	}
-	return problems
-}
-
 // withPorts adds to what is wrong with the input the ports that are in use.
 func withPorts(err error, taken func() []error) error {
 	var bad input.Error
@@ -69,43 +51,49 @@ func withPorts(err error, taken func() []error) error {
 	return input.Bad(errors.Join(append([]error{bad.Unwrap()}, taken()...)...))
 }
 
-// portsTaken are the ports in use, of a configuration that may be wrong
-// elsewhere. A port that is no port is told of by Validate.
-func portsTaken(ctx context.Context, c config.Config) []error {
-	cfg := c.Filled(ctx)
-	files, peer := etcdFiles(cfg)
-	w := &Wiring{Config: cfg, Parts: agent.Parts{Secure: schemes(cfg),
-		Dial: func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, files, etcd.Credentials{}) },
-		AtPeer: func(ctx context.Context, u string) (etcd.PeerPort, error) {
-			return etcd.ProbePeerPort(ctx, u, peer)
-		}}}
-	if net.ParseIP(cfg.ListenHost) == nil {
+// portsTaken finds the ports that others hold. An etcd that runs here already is to be adopted.
+// Validate reports an invalid address or port.
+func (s *start) portsTaken(context.Context) error {
+	c := s.Config
+	if net.ParseIP(c.ListenHost) == nil || slices.ContainsFunc([]int{c.AgentPort, c.ClientPort, c.PeerPort, c.HealthPort}, func(p int) bool { return p < 0 || p > 65535 }) {
 		return nil
 	}
-	for _, port := range []int{cfg.AgentPort, cfg.ClientPort, cfg.PeerPort, cfg.HealthPort} {
-		if port < 0 || port > 65535 {
-			return nil
-		}
+	var problems []error
+	if s.own.Name == "" {
+		problems = append(problems, s.taken("agent-port", c.AgentPort))
 	}
-	return append([]error{w.taken("agent-port", cfg.AgentPort)}, w.othersTaken()...)
+	if !s.etcdRunsHere() {
+		problems = append(problems, s.taken("client-port", c.ClientPort), s.taken("peer-port", c.PeerPort))
+	}
+	if c.HealthPort != 0 && !s.holdsHealthPort(s.own) {
+		problems = append(problems, s.taken("health-port", c.HealthPort))
+	}
+	return errors.Join(problems...)
 }
 
-// Barred is what keeps an agent from starting here, beside what Validate finds.
-func Barred(ctx context.Context, c config.Config) []error {
-	filled := c.Filled(ctx)
-	if cut := cutOff(ctx, filled); cut != nil { // the ports would only seem to be another program's
-		return cut
+// holdsHealthPort reports that the running agent serves the health port. Its own settings may name another.
+func (w *Wiring) holdsHealthPort(own cluster.Report) bool {
+	if own.Name == "" {
+		return false
 	}
-	return append(portsTaken(ctx, c), unheard(filled)...)
+	web := http.Client{Timeout: doctor.Limit, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := web.Get("http://" + w.address(w.Config.HealthPort) + "/readyz")
+	if err != nil {
+		return false
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 16))
+	return string(body) == "ok\n" || string(body) == "not ready\n"
 }
 
 // unheard refuses a newcomer whose certificate for clients nobody takes at its host: its own
 // agent would never hear its etcd, not even in a cluster of one. With data that etcd still
 // votes, and a wrong peer-cert-file is no matter to a member that is alone: a warning says so.
-func unheard(c config.Config) []error {
+func (s *start) unheard(context.Context) error {
+	c := s.Config
 	err := c.Files().Refused(c.Host)
 	if err == nil || etcd.ReadDisk(c.DataDir, c.EtcdDataDir).State != cluster.DiskEmpty {
 		return nil
 	}
-	return []error{fmt.Errorf("cert-file: %w: the agent could not connect to its own etcd; issue a certificate that is valid for it", err)}
+	return fmt.Errorf("cert-file: %w: the agent could not connect to its own etcd; issue a certificate that is valid for it", err)
 }

@@ -47,14 +47,11 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}
 	w.tolerateOutages()
-	if err := errors.Join(append(cutOff(ctx, w.Config), w.cannotConvert())...); err != nil {
-		return input.Bad(err)
-	}
 	if err := w.issueCerts(); err != nil {
 		return input.Bad(errors.Join(err, w.checkFiles()))
 	}
-	if deaf := unheard(w.Config); deaf != nil {
-		return input.Bad(errors.Join(append(portsTaken(ctx, c), deaf...)...))
+	if err := w.refusal(ctx); err != nil {
+		return input.Bad(err)
 	}
 	slog.SetDefault(w.Parts.Log) // for the libraries
 	w.Warn(slices.Concat(w.Config.Warnings(), w.Kept, etcd.OwnedEnv(w.Parts.Environ)))
@@ -94,6 +91,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	work.Go(func() { w.renewCerts(ctx, a) })
 	work.Go(func() { trim(ctx) })
 	work.Go(func() { w.watchFiles(ctx, a) })
+	work.Go(func() { w.watchAdopted(ctx, a) })
 	work.Go(func() { w.watchLookups(ctx, a) })
 	work.Go(func() { w.putFigures(ctx, a) })
 	work.Go(func() { w.keepFirewall(ctx, a) })

@@ -84,6 +84,8 @@ type Report struct {
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.
+	CannotStart bool `json:"cannot_start,omitempty"`
 	// RefusesClients is why new clients cannot connect to its etcd, which still votes; "": they can.
 	RefusesClients string `json:"refuses_clients,omitempty"`
 	// Unrenewed is which of this node's certificates somebody has to renew, and why; "": none.

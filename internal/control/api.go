@@ -143,6 +143,8 @@ type Node struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.
+	CannotStart bool `json:"cannot_start,omitempty"`
 	// Stall says that its disk hangs or its agent is stuck, and in which step.
 	Stall string `json:"stall,omitempty"`
 	// RefusesClients is why new clients cannot connect to its etcd, which still votes.

@@ -33,6 +33,7 @@ const (
 	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error
 	CodeDiskClone          Code = "disk_clone"           // a node has a copy of another member's disk
 	CodeVoterImpaired      Code = "voter_impaired"       // a voter is slow, paused, hung, unreachable or on a bad link
+	CodeCannotStart        Code = "cannot_start"         // an agent could not start an adopted member again
 	CodeDiscoveryFailing   Code = "discovery_failing"    // an agent cannot list the peers
 	CodeDNSFailing         Code = "dns_failing"          // the DNS records cannot be updated
 	CodeLogUnpruned        Code = "log_unpruned"         // the stored log grows because no restore test passes

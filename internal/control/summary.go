@@ -198,7 +198,7 @@ func fill(n *Node, r cluster.Report) {
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
 	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
 	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
-	n.AdoptedFlags, n.Stopping = r.AdoptedFlags, r.Restarting && !r.Ready
+	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already
 			n.Alarms = append(n.Alarms, e)

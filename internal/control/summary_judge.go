@@ -66,6 +66,11 @@ func (s *Status) judge(led bool) {
 		degradeIf(n.Ails, CodeVoterImpaired, "%s", n.DescribeAilment())
 	}
 	for _, n := range s.Nodes {
+		if n.CannotStart {
+			s.Degrade(CodeCannotStart, "the agent of "+n.Name+" could not start etcd if the old one stopped")
+		}
+	}
+	for _, n := range s.Nodes {
 		degradeIf(n.DiscoveryError, CodeDiscoveryFailing, "peer discovery fails on %s, so it cannot see machines come or go: %s", n.Name, n.DiscoveryError)
 		degradeIf(n.DNSError, CodeDNSFailing, "%s cannot update the DNS records, so they may be out of date: %s", n.Name, n.DNSError)
 	}
