@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
 )
@@ -34,7 +35,7 @@ type startCheck struct {
 
 // The checks that have rows of their own in `quorate doctor`.
 const (
-	checkPorts   = "ports"
+	checkPorts   = hosts.CheckPorts
 	checkFiles   = "files"
 	checkVersion = "etcd version"
 	checkStore   = "store"
@@ -119,7 +120,8 @@ func errorsOf(found []finding) (all []error) {
 // take removes the named check from found, and returns its error.
 func take(found *[]finding, name string) (err error) {
 	if i := slices.IndexFunc(*found, func(f finding) bool { return f.name == name }); i >= 0 {
-		err, *found = (*found)[i].err, slices.Delete(*found, i, i+1)
+		err = (*found)[i].err
+		*found = slices.Delete(*found, i, i+1)
 	}
 	return err
 }

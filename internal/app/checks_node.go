@@ -45,11 +45,16 @@ func (s *start) dataUnusable(context.Context) error {
 }
 
 func (s *start) dataElsewhere(context.Context) error {
-	if s.seen().Observation.Disk.State != cluster.DiskElsewhere {
+	if !isElsewhere(s.seen().Observation) {
 		return nil
 	}
 	return fmt.Errorf("etcd-data-dir: %s does not hold the data of the etcd at this address, so the agent cannot start that member; set --etcd-data-dir to etcd's data directory",
 		s.Config.EtcdDataDir)
+}
+
+// isElsewhere also holds before an agent has recorded that state, which a look does not do.
+func isElsewhere(o plan.Observation) bool {
+	return o.Disk.State == cluster.DiskElsewhere || o.Disk.State == cluster.DiskEmpty && o.Process.Foreign
 }
 
 // adoptedUnreachable finds settings with which the agent cannot talk to an etcd that it will not restart.
@@ -75,7 +80,7 @@ func (s *start) nextEtcd(ctx context.Context) nextEtcd {
 	}
 	s.next = new(nextEtcd)
 	o := s.seen().Observation
-	if o.Disk.State != cluster.DiskData && o.Disk.State != cluster.DiskEmpty || o.Disk.Damage != "" || o.Process.Foreign && o.Etcd.Value().Version == "" {
+	if o.Disk.State == cluster.DiskUnread || o.Disk.State == "" || isElsewhere(o) || o.Disk.Damage != "" || o.Process.Foreign && o.Etcd.Value().Version == "" {
 		return *s.next
 	}
 	v, err := agent.NextEtcd(o, s.Config.EtcdDataDir)

@@ -24,6 +24,7 @@ type sshCmd struct {
 	Status  sshStatusCmd  `cmd:"" help:"Show the cluster's health through SSH. Exit code: 0 healthy, 1 degraded, 2 no quorum."`
 	Destroy sshDestroyCmd `cmd:"" help:"Uninstall quorate from hosts. If other members remain, these leave the cluster first. Data is kept unless --data is given."`
 	Probe   sshProbeCmd   "cmd:\"\" hidden:\"\" help:\"What `ssh deploy` runs on a host to measure it.\""
+	Check   sshCheckCmd   "cmd:\"\" hidden:\"\" help:\"What `ssh deploy` runs on a host to make the start-up checks.\""
 }
 
 // sshProbeCmd measures the host that it runs on.

@@ -28,6 +28,8 @@ type Looked struct {
 	Facts    Facts
 	Probed   bool
 	Measured Measured
+	Want     Manifest // the release that it is to run
+	Faults   []Fault  // of the start-up checks with that release
 }
 
 // Misnamed says that the host is another node than it is taken for; empty: it is
@@ -71,6 +73,7 @@ func Judge(w Wanted, all []Looked) Verdict {
 	for _, l := range all {
 		j.host(l)
 	}
+	j.started(all)
 	j.dropped(all)
 	j.clocks(all)
 	j.forgotten(all)

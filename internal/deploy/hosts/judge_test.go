@@ -11,7 +11,7 @@ func good(name string) Looked {
 	port := Port{Key: "peer-port", Number: 2380}
 	return Looked{Host: Host{Name: name, Address: "10.0.0.1"}, Probed: true,
 		Facts: Facts{Kernel: "Linux", Arch: "x86_64", Root: true, Systemd: true, FreeProgram: 1 << 30, Clock: Clock{Known: true, Doubt: time.Millisecond}},
-		Measured: Measured{Fsync: Latency{N: 300, P50: time.Millisecond, P99: 2 * time.Millisecond}, Free: 100 << 30, Here: true,
+		Measured: Measured{Checks: true, Fsync: Latency{N: 300, P50: time.Millisecond, P99: 2 * time.Millisecond}, Free: 100 << 30, Here: true,
 			Calls: []Call{{To: "a", Port: port}, {To: "b", Port: port}, {To: "c", Port: port}}}}
 }
 

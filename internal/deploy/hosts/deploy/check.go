@@ -35,6 +35,8 @@ type Fleet struct {
 	hosts.Wanted
 	Ports  []hosts.Port
 	Listen string // IP address to listen on; empty: each host's own
+	// SharesDirectory says that a store is a directory, which the hosts may share.
+	SharesDirectory bool
 	// Size is the wanted number of voters.
 	Size int
 	// Within bounds each wait for the cluster to be well.
@@ -79,6 +81,7 @@ func (f *Fleet) Check(ctx context.Context) (hosts.Verdict, error) {
 	})
 	fit = slices.DeleteFunc(fit, func(n *Node) bool { return n.looked.Failed != "" })
 	f.probe(ctx, fit)
+	f.checkStarts(ctx, fit)
 	w := f.Wanted
 	w.Arch = f.Binary.Arch
 	w.Listed = f.listed()

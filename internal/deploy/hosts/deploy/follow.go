@@ -49,15 +49,19 @@ func (f *Fleet) until(ctx context.Context, what string, look func(context.Contex
 type wish func(context.Context) (bool, string)
 
 // follow waits for a wish, shows what each node does meanwhile, and gives up
-// early on a service that cannot run.
+// early on a service that cannot run or an agent that refuses.
 func (f *Fleet) follow(ctx context.Context, nodes []*Node, w wish) error {
-	rounds := 0
+	rounds, refused := 0, refusals{}
 	return f.until(ctx, "waiting for the cluster", func(ctx context.Context) (bool, string, error) {
 		ok, missing := w(ctx)
 		if rounds++; ok || rounds%3 != 0 {
 			return ok, missing, nil
 		}
-		return false, missing, each(ctx, nodes, func(ctx context.Context, n *Node) error { return n.lives(ctx) })
+		if err := each(ctx, nodes, func(ctx context.Context, n *Node) error { return n.lives(ctx) }); err != nil {
+			return false, missing, err
+		}
+		s, _ := best(ctx, nodes) // no answer is no refusal
+		return false, missing, refused.lasting(s, nodes, time.Now())
 	})
 }
 
@@ -88,17 +92,21 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		}
 		board(s)
 		var waiting []string
+		var cause string
 		allVote := len(f.runs()) > 0
 		for _, n := range nodes {
 			me, ok := nodeIn(s, n.Name)
 			allVote = allVote && votes(me) && me.Health == "healthy"
 			if !ok || me.Agent == "" || s.Voters < f.wanted() && !votes(me) {
 				waiting = append(waiting, n.Name)
+				if me.Error != "" && cause == "" {
+					cause = "; " + n.Name + ": " + me.Error
+				}
 			}
 		}
 		switch {
 		case len(waiting) > 0:
-			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s", s.Healthy, f.wanted(), strings.Join(waiting, ", "))
+			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s%s", s.Healthy, f.wanted(), strings.Join(waiting, ", "), cause)
 		case s.State == control.Degraded && (allVote || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
 			f.Say("", "degraded: "+s.Reason)
 		case s.State != control.Healthy:
