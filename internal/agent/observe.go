@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -53,6 +55,9 @@ func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 	o.View, o.Reports, o.Ledger = heard.View, heard.Reports, plan.Screen(heard.Ledger, o.Disk)
 	o.Strangers, o.Untried, o.Others, o.Distrusted = heard.Strangers, heard.Untried, heard.Others, heard.Distrusted
 	o.Disk = a.volume.Observe(o)
+	if o.Disk.State == cluster.DiskEmpty && !o.Ledger.Charter.Known() {
+		o.Disk.OtherData = etcd.OtherData(a.node.DataDir, a.node.Etcd.DataDir)
+	}
 	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || heard.Surveying)
 	return o
 }

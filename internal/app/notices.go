@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/storage/datadir"
-
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -33,7 +32,7 @@ func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 	for ; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		a.Notice("access", w.checkFiles())
 		a.Notice("keys", w.checkKeys())
-		a.Notice("stray", w.strayData())
+		a.Notice("stray", w.strayData(a.Report()))
 		for path, was := range read {
 			if versionOf(path) != was {
 				a.Notice(path, fmt.Errorf("%s has changed; restart the agent to use it", path))
@@ -54,13 +53,17 @@ func (w *Wiring) checkKeys() error {
 	return errors.Join(problems...)
 }
 
-// strayData notices a snapshot that was restored by hand into --data-dir itself.
-func (w *Wiring) strayData() error {
-	stray := datadir.ToMemberDir(w.Config.DataDir)
-	if _, err := os.Stat(datadir.ToBackendFileName(w.Config.DataDir)); err != nil || w.Config.DataDir == w.Config.EtcdDataDir {
+// strayData notices data that a member does not use: a snapshot that was restored by hand into
+// --data-dir itself, or an earlier etcd's on a machine that came after the bootstrap.
+func (w *Wiring) strayData(r cluster.Report) error {
+	if r.Disk.State != cluster.DiskData { // before a bootstrap, the decision names it
 		return nil
 	}
-	return fmt.Errorf("%s holds etcd data that is not used, because etcd's data directory is %s; move it away, and use `quorate rewind` to go back to a snapshot's state",
+	stray := etcd.OtherDataInside(w.Config.DataDir, w.Config.EtcdDataDir)
+	if stray == "" {
+		return nil
+	}
+	return fmt.Errorf("%s holds etcd data that is not used, because etcd's data directory is %s; move it away once the cluster has the keys that you need (`quorate rewind` goes back to a snapshot's state)",
 		stray, w.Config.EtcdDataDir)
 }
 

@@ -55,6 +55,10 @@ type Disk struct {
 	// Copied says that the files are copies of those on which this member last had quorum.
 	Copied bool `json:"copied,omitempty"`
 
+	// OtherData is where etcd data lies that this node would not use. It is looked for only
+	// beside an empty disk, while no bootstrap record is known.
+	OtherData string `json:"other_data,omitempty"`
+
 	// Aside are the names of what was set aside beside the data directory: its label,
 	// such as epoch-1, and when. Nothing deletes it.
 	Aside []string `json:"aside,omitempty"`

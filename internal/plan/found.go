@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -17,6 +18,9 @@ func found(o Observation) Decision {
 	}
 	if o.Settings.Pods && len(o.View.Value().Left) > 0 {
 		return refuse("volume_unread", o.View.Value().Left[0].Name)
+	}
+	if where := otherData(o); where != "" {
+		return refuse(CodeOtherData, where)
 	}
 	if !o.Settings.HasLedger() {
 		return consent(o)
@@ -42,6 +46,25 @@ func found(o Observation) Decision {
 	}
 	c := newCharter(o, 1, founders, cluster.Seed{Kind: cluster.SeedEmpty}, "first bootstrap")
 	return do(VerbFound, "bootstrap_new", nil, WriteCharter{Charter: c})
+}
+
+// CodeOtherData is the reason for not bootstrapping an empty cluster beside an earlier etcd's data.
+const CodeOtherData Code = "unused_etcd_data"
+
+// otherData says which nodes have unused etcd data and where, if the bootstrap would be an empty one.
+// One node is enough: the others may be new machines of the same cluster.
+func otherData(o Observation) string {
+	if o.Settings.HasStore && !o.Ledger.Backup.Absent() {
+		return ""
+	}
+	var places []string
+	for _, r := range o.answers() {
+		if r.Disk.OtherData != "" {
+			places = append(places, r.Name+": "+r.Disk.OtherData)
+		}
+	}
+	slices.Sort(places)
+	return strings.Join(places, "; ")
 }
 
 // mayNotFound are the reasons for which this node may found nothing at all now.

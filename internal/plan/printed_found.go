@@ -59,6 +59,8 @@ func (o Print) found() Decision {
 	switch {
 	case !ok:
 		return d
+	case o.Disk.OtherData != "":
+		return refuse(CodeOtherData, o.Disk.OtherData)
 	case o.Mark == "":
 		return wait("print_start_record_unread")
 	case o.Mark == MarkOther:

@@ -44,6 +44,7 @@ func (n *Node) observe(ctx context.Context, source Source) (plan.Print, error) {
 		}
 	}
 	if o.Disk.State == cluster.DiskEmpty {
+		o.Disk.OtherData = etcd.OtherData(n.Dir, n.EtcdDir)
 		if o.Mark, err = n.readMark(asked, source); err != nil {
 			return o, err
 		}

@@ -16,6 +16,7 @@ import (
 
 const (
 	verifyGap = time.Minute     // between two searches for a good backup
+	importGap = 3 * time.Second // between two listings while the bootstrap waits for an import
 	failedGap = 5 * time.Second // after a search that the store has failed
 )
 
@@ -49,7 +50,8 @@ func (w *Watcher) readBackups(ctx context.Context) time.Duration {
 	switch {
 	case time.Now().Before(w.job.retryAt):
 	case f.epoch == 0:
-		if f.Backup.Unknown() || f.Backup.Known() && time.Since(w.job.listed) >= verifyGap {
+		since, awaitsImport := time.Since(w.job.listed), s.Report.Code == string(plan.CodeOtherData)
+		if f.Backup.Unknown() || f.Backup.Known() && since >= verifyGap || awaitsImport && since >= importGap {
 			w.job.listed = time.Now()
 			_, err := w.leftovers(ctx)
 			w.retry(err)
