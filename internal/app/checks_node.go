@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,13 +81,39 @@ func (s *start) nextEtcd(ctx context.Context) nextEtcd {
 	}
 	s.next = new(nextEtcd)
 	o := s.seen().Observation
-	if o.Disk.State == cluster.DiskUnread || o.Disk.State == "" || isElsewhere(o) || o.Disk.Damage != "" || o.Process.Foreign && o.Etcd.Value().Version == "" {
+	if o.Disk.State == cluster.DiskUnread || isElsewhere(o) || o.Disk.Damage != "" || o.Process.Foreign && o.Etcd.Value().Version == "" {
 		return *s.next
 	}
-	v, err := agent.NextEtcd(o, s.Config.EtcdDataDir)
-	s.next.Candidate, _ = s.Parts.Offers.Exact(v)
-	s.next.err = err
+	var more []cluster.Version
+	kept, cannotKeep := s.successor(ctx, o)
+	if cannotKeep == nil && !kept.Version.Zero() {
+		more = append(more, kept.Version)
+	}
+	v, err := agent.NextEtcd(o, s.Config.EtcdDataDir, more...)
+	next, found := s.Parts.Offers.Exact(v)
+	switch {
+	case err != nil:
+		s.next.err = cmp.Or(cannotKeep, err)
+	case found:
+		s.next.Candidate = next
+	default:
+		s.next.Candidate = kept
+	}
 	return *s.next
+}
+
+// successor is the etcd that an agent would have for an adopted one, which may be a copy of its binary.
+// In a running agent only a finished copy counts, and that is among the available versions.
+func (s *start) successor(ctx context.Context, o plan.Observation) (etcd.Candidate, error) {
+	runs, err := etcd.ParseVersion(o.Etcd.Value().Version)
+	if err != nil || !o.Process.Foreign || s.inAgent {
+		return etcd.Candidate{}, nil
+	}
+	pid := o.Etcd.Value().PID
+	if pid == 0 {
+		pid, _ = etcd.Listener(s.Options.Etcd) // Successor explains a missing process
+	}
+	return s.Parts.Offers.Successor(ctx, pid, runs)
 }
 
 func (s *start) noVersion(ctx context.Context) error { return s.nextEtcd(ctx).err }

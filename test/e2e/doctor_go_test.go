@@ -123,6 +123,10 @@ func TestGoMeansItStarts(t *testing.T) {
 			{"no etcd-data-dir", with(), "set --etcd-data-dir"},
 			{"the built-in etcd", adopting, ""},
 		}},
+		"a hand-run 3.4": {handRun(etcdbin.V34), []row{
+			{"a conversion to TLS", convert(adopting), "3.5.8"},
+			{"the built-in etcd", adopting, ""},
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
