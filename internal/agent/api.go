@@ -99,7 +99,7 @@ func (a *Agent) Reconfigure(s plan.Settings, r plan.Retention, etcdFlags []strin
 	a.node.Wake()
 }
 
-// SetCannotStart says whether a start-up check fails while an adopted etcd still runs.
+// SetCannotStart says that a start-up check fails, or has not been made yet. It counts only while an adopted etcd still runs.
 func (a *Agent) SetCannotStart(cannot bool) {
 	if a.cannotStart.Swap(cannot) != cannot {
 		a.node.Wake()

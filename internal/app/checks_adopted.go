@@ -20,13 +20,18 @@ func (w *Wiring) watchAdopted(ctx context.Context, a *agent.Agent) {
 	current, tried := *w, new(flagsTrial)
 	current.Kept = nil // status shows refused flags by itself
 	for ; ctx.Err() == nil; clock.Pause(ctx, adoptedEvery) {
-		var found []finding
-		if r := a.Report(); r.Etcd.Running && r.Etcd.Foreign {
-			current.Options.Etcd.Extra = a.EtcdFlags()
-			e := a.Explain()
-			s := &start{Wiring: &current, inAgent: true, tried: tried, look: func() (control.Explanation, error) { return e, nil }}
-			found = s.check(ctx, func(c startCheck) bool { return c.adopted })
+		if r := a.Report(); !r.Etcd.Foreign {
+			a.SetCannotStart(true) // it counts only beside an adopted etcd, and then until the first pass
+			a.Notice("start", nil)
+			continue
 		}
+		e := a.Explain()
+		if e.Observation.Etcd.Value().Version == "" { // the last result stands
+			continue
+		}
+		current.Options.Etcd.Extra = a.EtcdFlags()
+		s := &start{Wiring: &current, inAgent: true, tried: tried, look: func() (control.Explanation, error) { return e, nil }}
+		found := s.check(ctx, func(c startCheck) bool { return c.adopted })
 		if ctx.Err() != nil {
 			return
 		}
@@ -34,7 +39,7 @@ func (w *Wiring) watchAdopted(ctx context.Context, a *agent.Agent) {
 		if err != nil {
 			err = fmt.Errorf("do not stop the old etcd yet: %w", err)
 		}
-		a.SetCannotStart(slices.ContainsFunc(found, func(f finding) bool { return f.effect != impairs }))
 		a.Notice("start", err)
+		a.SetCannotStart(slices.ContainsFunc(found, func(f finding) bool { return f.effect != impairs }))
 	}
 }

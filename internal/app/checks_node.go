@@ -109,11 +109,16 @@ func (s *start) successor(ctx context.Context, o plan.Observation) (etcd.Candida
 	if err != nil || !o.Process.Foreign || s.inAgent {
 		return etcd.Candidate{}, nil
 	}
+	return s.Parts.Offers.Successor(ctx, s.adoptedPID(o), runs)
+}
+
+// adoptedPID is 0 if this user cannot see the process.
+func (s *start) adoptedPID(o plan.Observation) int {
 	pid := o.Etcd.Value().PID
 	if pid == 0 {
-		pid, _ = etcd.Listener(s.Options.Etcd) // Successor explains a missing process
+		pid, _ = etcd.Listener(s.Options.Etcd)
 	}
-	return s.Parts.Offers.Successor(ctx, pid, runs)
+	return pid
 }
 
 func (s *start) noVersion(ctx context.Context) error { return s.nextEtcd(ctx).err }
@@ -128,11 +133,30 @@ func (s *start) flagsFail(ctx context.Context) error {
 	if len(s.Kept) > 0 {
 		return errors.New(strings.Join(s.Kept, "; "))
 	}
-	next := s.nextEtcd(ctx)
-	if of := fmt.Sprint(next.Version, s.Options.Etcd.Extra); !next.Version.Zero() && of != s.tried.of {
-		*s.tried = flagsTrial{of, next.Binary.TryFlags(ctx, s.Options.Etcd, s.seen().Observation.Process.Running)}
+	next, o := s.nextEtcd(ctx), s.seen().Observation
+	if of := fmt.Sprint(next.Version, s.Options.Etcd.Extra, o.Etcd.Value().PID); !next.Version.Zero() && of != s.tried.of {
+		*s.tried = flagsTrial{of, next.Binary.TryFlags(ctx, s.Options.Etcd, o.Process.Running)}
+		if s.tried.err == nil && o.Process.Foreign {
+			s.tried.err = s.tryCarried(ctx, next.Candidate, s.adoptedPID(o))
+		}
 	}
 	return s.tried.err
+}
+
+// tryCarried tries the settings of the adopted etcd. Status names those that cannot be read or carried over.
+func (s *start) tryCarried(ctx context.Context, next etcd.Candidate, pid int) error {
+	old, err := etcd.ReadRunning(pid)
+	if err != nil {
+		return nil
+	}
+	c := s.Options.Etcd
+	if c.Carried, _, err = next.Fit(ctx, c, old.Adoption(c).Flags); err != nil {
+		return nil
+	}
+	if err := next.Binary.TryCarried(ctx, c); err != nil {
+		return fmt.Errorf("with its settings carried over, %w, or list the flag in adopt-ignore", err)
+	}
+	return nil
 }
 
 // loginFails tries these settings' login on this node's etcd, or else on a peer's.

@@ -70,6 +70,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		ln.Close()
 		return input.Bad(errors.Join(err, w.checkFiles())) // of data-dir: it cannot be made, or another agent has it
 	}
+	a.SetCannotStart(true) // until watchAdopted has checked
 	made(a)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

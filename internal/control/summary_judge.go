@@ -67,7 +67,7 @@ func (s *Status) judge(led bool) {
 	}
 	for _, n := range s.Nodes {
 		if n.CannotStart {
-			s.Degrade(CodeCannotStart, "the agent of "+n.Name+" could not start etcd if the old one stopped")
+			s.Degrade(CodeCannotStart, "the agent of "+n.Name+" is not ready to start etcd when the old one stops")
 		}
 	}
 	for _, n := range s.Nodes {

@@ -50,12 +50,8 @@ func (sv *Supervisor) preview(ctx context.Context, next etcd.Candidate, c etcd.C
 		return err
 	}
 	c.Carried = carried
-	trial := next.Binary.TryCarried(ctx, c)
-	if trial != nil {
-		trial = fmt.Errorf("do not stop the old etcd yet: with its settings carried over, %w, or list the flag in adopt-ignore", trial)
-	}
 	if sv.adopted.load().foreign { // else the start has shown what it used
-		sv.Notice("adoption", errors.Join(trial,
+		sv.Notice("adoption", errors.Join(
 			listed("check before you stop the old etcd; not carried over: %s", slices.Concat(f.lost, texts(omitted))),
 			listed("kept on this machine only: %s; give replacement members theirs in etcd-flags", etcd.Shown(c, f.unshared(c)))))
 		sv.showCarried(carried)
