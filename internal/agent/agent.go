@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/backups"
@@ -59,8 +58,7 @@ type Agent struct {
 	policy  pki.Policy
 	metrics *metrics
 
-	orders      orders
-	cannotStart atomic.Bool // see SetCannotStart
+	orders orders
 
 	said narrator // of the loop alone
 }

@@ -99,18 +99,12 @@ func (a *Agent) Reconfigure(s plan.Settings, r plan.Retention, etcdFlags []strin
 	a.node.Wake()
 }
 
-// SetCannotStart says that a start-up check fails, or has not been made yet. It counts only while an adopted etcd still runs.
-func (a *Agent) SetCannotStart(cannot bool) {
-	if a.cannotStart.Swap(cannot) != cannot {
-		a.node.Wake()
-	}
-}
-
 // These requests belong to one component each, which documents them.
 
 func (a *Agent) Exchange(r cluster.Report)                             { a.gossip.Exchange(r) }
 func (a *Agent) RefuseFlags(why string)                                { a.etcd.RefuseFlags(why) }
 func (a *Agent) EtcdFlags() []string                                   { return a.etcd.NextFlags() }
+func (a *Agent) SetCannotStart(cannot bool)                            { a.etcd.SetCannotStart(cannot) }
 func (a *Agent) Notice(subject string, fault error)                    { a.node.Notice(subject, fault) }
 func (a *Agent) Unshipped() (time.Duration, bool)                      { return a.backups.Unshipped() }
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }

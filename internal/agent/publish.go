@@ -46,7 +46,7 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
 	r.Losses, r.Refusing, r.Notices = a.losses.All(), a.gossip.Refusing(), a.node.Notices()
-	r.CannotStart = a.cannotStart.Load() && o.Process.Foreign
+	r.CannotStart = a.etcd.CannotStart() && o.Process.Foreign
 	if o.Settings.Pods {
 		r.Reaches = a.gossip.Reaches()
 	}

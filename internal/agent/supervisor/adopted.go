@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -30,6 +31,8 @@ type adopted struct {
 	old      etcd.Running // the process last read
 	readAt   time.Time    // of a failed read
 	recorded bool         // own is in the file
+
+	cannotStart atomic.Bool
 
 	mu    sync.Mutex
 	facts adoptedFacts

@@ -36,3 +36,13 @@ func NextEtcd(o plan.Observation, etcdDir string, more ...cluster.Version) (clus
 
 // NextFlags are the operator's flags for the next start of etcd.
 func (sv *Supervisor) NextFlags() []string { return sv.flags.forNext(sv.Etcd.Extra) }
+
+// SetCannotStart says that a start-up check fails, or has not been made yet. It counts only while an adopted etcd runs.
+func (sv *Supervisor) SetCannotStart(cannot bool) {
+	if sv.adopted.cannotStart.Swap(cannot) != cannot {
+		sv.Wake()
+	}
+}
+
+// CannotStart is what SetCannotStart has said last.
+func (sv *Supervisor) CannotStart() bool { return sv.adopted.cannotStart.Load() }
