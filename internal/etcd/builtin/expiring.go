@@ -51,7 +51,7 @@ func expiring(clients []split.Client, memberHosts []string, now time.Time) []clu
 			continue
 		}
 		host, _, _ := net.SplitHostPort(c.From.String())
-		who := cluster.ExpiringClient{Name: leaf.Subject.CommonName, Host: host}
+		who := cluster.ExpiringClient{Name: cmp.Or(leaf.Subject.CommonName, leaf.Subject.String()), Host: host}
 		if leaf.NotAfter.After(latest[who]) {
 			latest[who] = leaf.NotAfter
 		}

@@ -25,6 +25,8 @@ func TestExpiringClients(t *testing.T) {
 		return c
 	}
 	due, renewed := client("api", "10.0.0.9", 13*day, 365*day), client("api", "10.0.0.9", 365*day, 365*day)
+	nameless := client("", "10.0.0.9", day, 365*day)
+	nameless.Cert.Subject.Organization = []string{"apisix"}
 	for name, row := range map[string]struct {
 		clients []split.Client
 		want    string
@@ -35,6 +37,7 @@ func TestExpiringClients(t *testing.T) {
 		"a newer connection is renewed": {[]split.Client{due, renewed, due}, ""},
 		"renewed on another host only":  {[]split.Client{due, client("api", "10.0.0.8", 365*day, 365*day)}, "api 10.0.0.9 13"},
 		"valid for a day":               {[]split.Client{client("mesh", "10.0.0.9", time.Hour, day)}, ""},
+		"no common name":                {[]split.Client{nameless}, "O=apisix 10.0.0.9 1"},
 		"a member's":                    {[]split.Client{naming("10.0.0.1", x509.ExtKeyUsageServerAuth)}, ""},
 		"a client's on a member's host": {[]split.Client{naming("10.0.0.1", x509.ExtKeyUsageClientAuth)}, "node 10.0.0.1 1"},
 		"another server's":              {[]split.Client{naming("10.0.0.9", x509.ExtKeyUsageServerAuth)}, "node 10.0.0.9 1"},
