@@ -38,6 +38,10 @@ func TestSSH(t *testing.T) {
 		contains(t, w.sh(deployment(t, "")), "nothing to do")
 
 		sum := w.sh("cp bin/quorate newer; echo >>newer; sha256sum newer | cut -d' ' -f1")
+		for _, h := range all { // it passes the start-up checks, which do not see systemd's restrictions
+			h.sh(`printf '#!/bin/sh\ngrep -q "^NoNewPrivs:.0" /proc/self/status && exec /opt/quorate/current/quorate etcd "$@"\n' | sudo tee /usr/local/bin/unconfined-etcd
+sudo chmod 0755 /usr/local/bin/unconfined-etcd`)
+		}
 		s.underWrites(all, func() {
 			s.rebootLeader(all)
 			w.sh(deployment(t, "--binary newer"))
@@ -45,7 +49,11 @@ func TestSSH(t *testing.T) {
 			if err == nil {
 				t.Fatalf("a release that cannot start was deployed:\n%s", out)
 			}
-			contains(t, out, "its service keeps exiting", "/usr/bin/false", "rolled back to release")
+			contains(t, out, "no-go: a: ", "/usr/bin/false", "nothing was changed on any host")
+			if out, err = w.try(deployment(t, "--binary newer --etcd /usr/local/bin/unconfined-etcd")); err == nil {
+				t.Fatalf("a release that cannot start under systemd was deployed:\n%s", out)
+			}
+			contains(t, out, "its service keeps exiting", "unconfined-etcd", "rolled back to release")
 			healthy(all...)
 		})
 		for _, h := range all {
