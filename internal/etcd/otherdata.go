@@ -22,7 +22,7 @@ const (
 var usualDirs = []string{"data", "default", "default.etcd", "etcd"}
 
 // ownPrefixes begin the names under which quorate restores data.
-var ownPrefixes = []string{"staged-", "staging-", "seed-scratch-", "rewind-", "unpacked-", "quorate-scratch-"}
+var ownPrefixes = []string{"staged-", "staging-", "seed-scratch-", "rewind-", "unpacked-", "quorate-scratch-", "quorate-proof"}
 
 // OtherData returns the member directory of etcd data that this node would not use, or "". It looks
 // inside quorate's directory dir and etcdDir, and in the usual places next to them.
