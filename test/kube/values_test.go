@@ -20,7 +20,7 @@ func render(args ...string) string {
 const usualValues = `
 global: {imageRegistry: mirror.example.org, imagePullSecrets: [shared], storageClass: fast}
 imagePullSecrets: [{name: own}]
-commonLabels: {team: 7, app.kubernetes.io/name: other}
+commonLabels: {team: 20261230, app.kubernetes.io/name: other}
 commonAnnotations: {owner: ann}
 persistence: {labels: {tier: db}, annotations: {backup: "no"}, selector: {matchLabels: {disk: ssd}}}
 volumePermissions: {enabled: true}
@@ -62,7 +62,7 @@ func TestUsualValues(t *testing.T) {
 		claim + "spec.selector.matchLabels.disk":                     "ssd",
 		claim + "metadata.labels":                                    `{"tier":"db"}`,
 		claim + "metadata.annotations":                               `{"backup":"no","quorate-tls":"true"}`,
-		"StatefulSet.spec.template.metadata.labels":                  `{"app.kubernetes.io/instance":"q","app.kubernetes.io/name":"quorate","team":"7"}`,
+		"StatefulSet.spec.template.metadata.labels":                  `{"app.kubernetes.io/instance":"q","app.kubernetes.io/name":"quorate","team":"20261230"}`,
 		"Secret.metadata.annotations.owner":                          "ann ann",
 		"Secret.data":                                                "",
 		"ServiceAccount.metadata.name":                               "",

@@ -21,10 +21,10 @@ app.kubernetes.io/name: {{ include "quorate.name" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{/* Merges a list of maps into labels or annotations. The last map wins, and --set's numbers become strings. */}}
+{{/* Merges a list of maps into labels or annotations. The last map wins, and numbers become strings without an exponent. */}}
 {{- define "quorate.strings" -}}
 {{- $all := dict }}
-{{- range . }}{{ range $key, $value := . }}{{ $_ := set $all $key (toString $value) }}{{ end }}{{ end }}
+{{- range . }}{{ range $key, $value := . }}{{ $_ := set $all $key (kindIs "float64" $value | ternary (toJson $value) (toString $value)) }}{{ end }}{{ end }}
 {{- toYaml $all }}
 {{- end }}
 
