@@ -21,6 +21,9 @@ const (
 // usualDirs are the names that etcd, distributions and charts give etcd's data directory.
 var usualDirs = []string{"data", "default", "default.etcd", "etcd"}
 
+// snapshotDirs are where NetApp, Snapper and ZFS show a volume's earlier states, which nobody can move away.
+var snapshotDirs = []string{".snapshot", ".snapshots", ".zfs"}
+
 // ownPrefixes begin the names under which quorate restores data.
 var ownPrefixes = []string{"staged-", "staging-", "seed-scratch-", "rewind-", "unpacked-", "quorate-scratch-", "quorate-proof"}
 
@@ -80,7 +83,8 @@ func OtherDataInside(dir, etcdDir string) string {
 		for _, e := range entries {
 			path := filepath.Join(at.path, e.Name())
 			isDir := e.IsDir() || e.Type()&fs.ModeSymlink != 0 && slices.Contains(usualDirs, e.Name())
-			if isDir && !isOwnName(e.Name()) && !sameFile(path, etcdDir) && !sameFile(path, datadir.ToMemberDir(etcdDir)) {
+			if isDir && !isOwnName(e.Name()) && !slices.Contains(snapshotDirs, e.Name()) &&
+				!sameFile(path, etcdDir) && !sameFile(path, datadir.ToMemberDir(etcdDir)) {
 				queue = append(queue, place{path, at.depth + 1})
 			}
 		}

@@ -53,6 +53,7 @@ func TestOtherData(t *testing.T) {
 		"a running neighbour's":           {"q/etcd", "etcd/member", "running", false},
 		"another agent's":                 {"q/etcd", "etcd/member", "stamped", false},
 		"an unrelated directory's":        {"q/etcd", "other/member", "", false},
+		"the volume's snapshot":           {"q/etcd", "q/.snapshot/hourly.0/etcd/member", "", false},
 		"its own":                         {"q/etcd", "q/etcd/member", "", false},
 		"its own, next door":              {"etcd", "etcd/member", "", false},
 		"its own, in one directory":       {"q", "q/member", "", false},

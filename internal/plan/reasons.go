@@ -128,7 +128,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"peer_other_cluster":    {"a discovered peer belongs to another cluster: check --peers and --cluster", "a peer's agent belongs to another cluster"},
 	"peer_newer_record":     {"a peer has a newer bootstrap record: waiting to read it", "a peer knows a charter that we have not read yet"},
 	"peer_has_data":         {"not bootstrapping: a peer already has etcd data", "a peer holds data"},
-	"unused_etcd_data":      {"not bootstrapping an empty cluster beside etcd data: import it with `quorate backup import DIR/snap/db --skip-hash-check` into this cluster's --store, point --etcd-data-dir at it, or move it out of the data directory", ""},
+	"unused_etcd_data":      {"not bootstrapping an empty cluster beside etcd data: import it with `quorate backup import DIR/snap/db --skip-hash-check` into this cluster's --store, point --etcd-data-dir at it, or move it away", ""},
 	"volume_unread":         {"not bootstrapping: the kept volume of a pod that is scaled away may hold a cluster's data. Raise replicas, or delete its claim", ""},
 	"peer_unmanaged_etcd":   {"not bootstrapping: a peer runs etcd without a responding agent; start quorate there to adopt it", "an etcd answers at a peer whose agent does not: adopt it first"},
 	"discovery_unavailable": {"waiting for the discovery provider to list the peers", "the peers source does not answer"},
