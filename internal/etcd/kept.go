@@ -15,11 +15,18 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // KeptDir, below quorate's data directory, is a directory of versions that is available beside
 // --etcd. It holds the copy of an adopted etcd's binary, and whatever the operator adds.
 const KeptDir = "etcd-versions"
+
+// keptRoom must stay free after a copy, for the running etcd's next WAL segment.
+const keptRoom = 64 << 20
+
+// errCannotHold says that installing a binary in KeptDir by hand would not help either.
+var errCannotHold = errors.New("the data directory cannot hold it")
 
 // KeptAt is the path of KeptDir.
 func (o *Offers) KeptAt() string { return filepath.Join(o.dataDir, KeptDir) }
@@ -96,6 +103,9 @@ func (o *Offers) Successor(ctx context.Context, pid int, v Version) (Candidate, 
 		return Candidate{}, o.cannotKeep(v, err)
 	}
 	defer exe.Close()
+	if err := o.canHold(exe); err != nil {
+		return Candidate{}, o.cannotKeep(v, err)
+	}
 	c := Candidate{Version: v, Binary: Binary{Path: exe.Name()}, kept: true}
 	return c, o.cannotKeep(v, runsAs(ctx, c.Binary, v))
 }
@@ -120,11 +130,31 @@ func (o *Offers) cannotKeep(v Version, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("--etcd does not provide etcd %d.%d, and the running binary cannot be copied: %w; install etcd %s as %s",
-		v.Major, v.Minor, err, v, o.keptPath(v))
+	remedy := fmt.Sprintf("install etcd %s as %s", v, o.KeptPath(v))
+	if errors.Is(err, errCannotHold) {
+		remedy = fmt.Sprintf("change that, or install etcd %s elsewhere and name it in --etcd", v)
+	}
+	return fmt.Errorf("--etcd does not provide etcd %d.%d, and the running binary cannot be copied: %w; %s", v.Major, v.Minor, err, remedy)
 }
 
-func (o *Offers) keptPath(v Version) string { return filepath.Join(o.KeptAt(), v.String(), "etcd") }
+// canHold refuses a copy that could not run, or that would fill a disk which the running etcd may use too.
+func (o *Offers) canHold(exe *os.File) error {
+	info, err := exe.Stat()
+	if err != nil {
+		return err
+	}
+	dir, need := volume.Nearest(o.KeptAt()), info.Size()+keptRoom
+	if mountedNoexec(dir) {
+		return fmt.Errorf("%w: its file system is mounted noexec", errCannotHold)
+	}
+	if free, err := volume.Free(dir); err == nil && free < need {
+		return fmt.Errorf("%w: its file system has less than %d MiB free", errCannotHold, need>>20+1)
+	}
+	return nil
+}
+
+// KeptPath is where KeptDir has version v.
+func (o *Offers) KeptPath(v Version) string { return filepath.Join(o.KeptAt(), v.String(), "etcd") }
 
 // copyExecutable gives the copy its name only after it has run here.
 func (o *Offers) copyExecutable(ctx context.Context, pid int, v Version) error {
@@ -133,7 +163,10 @@ func (o *Offers) copyExecutable(ctx context.Context, pid int, v Version) error {
 		return err
 	}
 	defer exe.Close()
-	to := o.keptPath(v)
+	if err := o.canHold(exe); err != nil {
+		return err
+	}
+	to := o.KeptPath(v)
 	if err := durable.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}

@@ -12,6 +12,11 @@ func pidfdOpen(pid int) (int, error) { return unix.PidfdOpen(pid, 0) }
 
 func reflink(dst, src *os.File) error { return unix.IoctlFileClone(int(dst.Fd()), int(src.Fd())) }
 
+func mountedNoexec(dir string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(dir, &st) == nil && st.Flags&unix.ST_NOEXEC != 0
+}
+
 // sameMount says that a rename leads from one directory into the other. One that
 // is yet to be made, in the first, is on its mount.
 func sameMount(dir, inner string) bool {

@@ -14,6 +14,8 @@ func pidfdOpen(int) (int, error) { return -1, errors.New("adopting a process nee
 
 func reflink(_, _ *os.File) error { return errors.ErrUnsupported }
 
+func mountedNoexec(string) bool { return false }
+
 // sameMount compares devices: there are no bind mounts here.
 func sameMount(dir, inner string) bool {
 	var a, b unix.Stat_t

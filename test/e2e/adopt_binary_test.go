@@ -55,4 +55,7 @@ func TestAdoptWithoutABinary(t *testing.T) {
 		}
 		return nil
 	})
+
+	must(t, os.RemoveAll(kept))
+	says("could not start again, because its binary is gone: install it as " + filepath.Join(kept, etcdbin.V36, "etcd"))
 }

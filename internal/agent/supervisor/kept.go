@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -22,7 +23,7 @@ func (sv *Supervisor) watchKept(ctx context.Context) {
 			sv.Notice("kept", sv.neededElsewhere(runs))
 		}
 		if f := sv.adopted.load(); !f.foreign {
-			sv.Notice("successor", nil)
+			sv.Notice("successor", sv.binaryGone())
 		} else if err == nil && !sv.ReadOnly {
 			if err = sv.Offers.Keep(ctx, f.pid, runs); err != nil {
 				pause, err = keepAgainAfter, fmt.Errorf("do not stop the old etcd yet: %w", err)
@@ -39,4 +40,15 @@ func (sv *Supervisor) neededElsewhere(runs etcd.Version) error {
 	}
 	return fmt.Errorf("a replacement machine or a restore needs etcd %s, which --etcd does not provide: copy %s to it, "+
 		"or upgrade to the built-in etcd (`quorate manual etcd-upgrades`)", runs, sv.Offers.KeptAt())
+}
+
+// binaryGone reports a running etcd that could not start again, as after the removal of its kept copy.
+func (sv *Supervisor) binaryGone() error {
+	o := sv.Latest().Observation
+	runs, err := etcd.ParseVersion(o.Etcd.Value().Version)
+	if _, found := sv.Offers.OfMinor(runs); err != nil || found || o.Process.Foreign ||
+		!plan.ChooseEtcd(o, plan.StartEtcd{State: "resume"}).Version.Zero() {
+		return nil
+	}
+	return fmt.Errorf("etcd %s runs, but could not start again, because its binary is gone: install it as %s", runs, sv.Offers.KeptPath(runs))
 }
