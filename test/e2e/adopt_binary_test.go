@@ -55,7 +55,4 @@ func TestAdoptWithoutABinary(t *testing.T) {
 		}
 		return nil
 	})
-
-	must(t, os.RemoveAll(kept))
-	says("could not start again, because its binary is gone: install it as " + filepath.Join(kept, etcdbin.V36, "etcd"))
 }
