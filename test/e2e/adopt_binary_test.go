@@ -56,3 +56,27 @@ func TestAdoptWithoutABinary(t *testing.T) {
 		return nil
 	})
 }
+
+// TestKeptBinaryIsDeleted: the built-in etcd cannot start the data of 3.5, so status must tell before the next restart.
+func TestKeptBinaryIsDeleted(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, "--size", "1")
+	a := r.machine("a", 11)
+	r.list("a")
+	stop := a.oldService([]string{}, etcdbin.Etcd(t, etcdbin.V35), "--name", "a", "--data-dir", a.oldDir(), "--listen-client-urls", a.url(2379), "--advertise-client-urls", a.url(2379),
+		"--listen-peer-urls", a.url(2380), "--initial-advertise-peer-urls", a.url(2380), "--initial-cluster", "a="+a.url(2380))
+	a.start("--etcd-data-dir", a.oldDir())
+	says := func(texts ...string) {
+		t.Helper()
+		r.eventually(40*time.Second, "status", func() error {
+			out, _, _ := r.quorate("status", "--agent", a.addr+":2378")
+			return containsAll(out, texts)
+		})
+	}
+	says("a replacement machine or a restore needs etcd", "epoch 1")
+	stop()
+	a.runsEtcdWith()
+	kept := filepath.Join(a.dataDir(), "etcd-versions")
+	must(t, os.RemoveAll(kept))
+	says("could not start again, because its binary is gone: install it as " + filepath.Join(kept, etcdbin.V35, "etcd"))
+}
