@@ -215,6 +215,7 @@ var quotedCommand = regexp.MustCompile("`quorate (recover|resume|acknowledge)([^
 var byRunbook = []plan.Code{"quorum_may_return", "member_may_be_newer"}
 
 // followStatus runs the first command that an agent's status names and accepts. It reports whether there was one.
+// If the refusal of that command asks to end a pause, it does so.
 func (w *world) followStatus() bool {
 	for _, m := range w.all() {
 		s, _ := m.status()
@@ -225,7 +226,11 @@ func (w *world) followStatus() bool {
 			}
 		}
 		for _, named := range quotedCommand.FindAllStringSubmatch(advice, -1) {
-			if w.follow(m, named[1], strings.Fields(named[2])) == nil {
+			err := w.follow(m, named[1], strings.Fields(named[2]))
+			if err != nil && strings.Contains(err.Error(), "run `quorate resume` first") && w.resume(m) == nil {
+				err = w.follow(m, named[1], strings.Fields(named[2]))
+			}
+			if err == nil {
 				return true
 			}
 		}
