@@ -316,7 +316,6 @@ var reasons = map[Code]struct{ text, released string }{
 	"restart_data_unready":         {"waiting to restart etcd: the data is not ready for the target version", restartWaits + "its data is not ready for the version that the roll wants"},
 	"restart_announcing":           {"waiting to restart etcd: each restart is announced to the other agents for 10s first", restartWaits + "it has not stood long enough"},
 	"restart_leader_busy":          {"waiting to restart etcd: the leader is compacting or defragmenting", restartWaits + "the leader has work on the disk to end"},
-	"restart_one_voter":            {text: "waiting to restart etcd: this is the only voter, and other machines have yet to join"},
 	"restart_no_successor":         {"waiting to restart etcd: no other voter can take over leadership", restartWaits + "no other voter is fit to lead"},
 	"restart_voter_other_roll":     {"waiting to restart etcd: a voter has not yet seen this rolling restart or upgrade", restartWaits + "a voter has not heard of this roll, or has heard of another"},
 	"restart_voter_failed":         {"waiting to restart etcd: another voter failed to start after its restart", restartWaits + "a voter did not come up as this roll wants it"},

@@ -68,8 +68,6 @@ func takeTurn(o Observation, d Decision) Decision {
 		return o.later("restart_learner_joining")
 	case s.Why != StaleCA && o.sparesNone(len(members)): // a newcomer may have nothing but the new CA
 		return o.later("restart_two_voters")
-	case len(members) == 1 && o.awaitsJoiners():
-		return o.later("restart_one_voter")
 	case !o.offersHop():
 		return o.later("restart_version_missing", o.Ledger.Roll.Value().Hop)
 	case !o.mayHop():
@@ -104,12 +102,6 @@ func takeTurn(o Observation, d Decision) Decision {
 func (o Observation) sparesNone(voters int) bool {
 	wanted := o.wanted()
 	return voters == 2 && (wanted == 0 || wanted > 2) && o.Etcd.Value().DowngradeTo.Zero()
-}
-
-// awaitsJoiners reports that a rolling restart should let other machines join first, as after a
-// recovery from one survivor. An upgrade does not wait, because they may need it in order to join.
-func (o Observation) awaitsJoiners() bool {
-	return o.Process.Stale.Roll > 0 && o.Ledger.Roll.Value().Hop.Zero() && o.wanted() > 1 && len(o.Reports) > 0
 }
 
 // corruptMember says that some member is, by etcd's word or by a comparison: the

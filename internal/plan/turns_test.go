@@ -171,7 +171,6 @@ func turnRows() map[string]row {
 		"no list":                               {ring("b", hidden, says("b", func(r *cluster.Report) { r.Members = nil })), waits + "the member list is not known (the CA has changed)"},
 		"another cluster's list":                {ring("b", hidden, says("b", func(r *cluster.Report) { r.Members, r.Etcd.ClusterID = voters("x"), 9 })), waits + "the member list is not known (the CA has changed)"},
 		"the only member":                       {see(keeping(voters("a")...), size(1), newCA(0)), "turn: restarting etcd (the CA has changed, the only member): StopEtcd{}"},
-		"the only member, others wait":          {see(keeping(voters("a")...), size(3), newCA(0), says("b", func(*cluster.Report) {})), "turn: restarting etcd (the CA has changed, the only member): StopEtcd{}"},
 		"the only member, paused":               {see(keeping(voters("a")...), size(1), newCA(0), paused), waits + "maintenance is paused, or the pause cannot be read (the CA has changed)"},
 		"the only voter, and a learner":         {see(keeping(of(voters("a"), unstarted(learner("b")))...), newCA(time.Hour)), waits + "a learner is joining (the CA has changed)"},
 		"two voters":                            {see(keeping(voters("a", "b")...), size(2), newCA(time.Hour), follows("b", "a", 5)), "turn: transferring leadership before restarting etcd (the CA has changed): TransferLeadership{b}"},

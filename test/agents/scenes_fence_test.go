@@ -157,18 +157,3 @@ func TestVetoReadLate(t *testing.T) {
 		w.boot(w.add(w.production), w.add(w.production))
 	}}.run(t)
 }
-
-// After a recovery from one survivor, the other machines cannot join yet. A rolling restart waits for them.
-func TestRollWaitsForJoiners(t *testing.T) {
-	scene{epochs: 2, play: func(w *world, ms []*machine) {
-		others, survivor := ms[:2], ms[2]
-		w.cutStores(fails, others...)
-		w.powerOff(others...)
-		w.recovers(survivor, lost(others...))
-		w.servesEpoch(survivor, 2)
-		w.boot(others...)
-		w.pass(5 * time.Second)
-		w.insists(func() error { return w.roll(survivor) })
-		w.decides("restart_one_voter", survivor)
-	}}.run(t)
-}
