@@ -17,7 +17,7 @@ import (
 func TestScriptsAreSound(t *testing.T) {
 	shellcheck := apt.Need(t, "/usr/bin/shellcheck", "shellcheck")
 	all, err := filepath.Glob("script/*.sh")
-	if err != nil || len(all) != 8 {
+	if err != nil || len(all) != 9 {
 		t.Fatalf("%v: %v", all, err)
 	}
 	for _, path := range all {
