@@ -14,6 +14,8 @@ func main() {
 		DataDir:     dataDir,
 		Environment: []string{"EnvironmentFile=-/etc/quorate/environment"},
 		Command:     "/usr/bin/quorate run --config=/etc/quorate/config.yaml",
-		Confinement: unit.Hardening(dataDir) + unit.HoldsClients, // the configuration may name an external etcd
+		// The configuration may name an external etcd. ProtectSystem already gives the service its own
+		// mounts, but `systemd-analyze security` counts that only with PrivateMounts.
+		Confinement: unit.Hardening(dataDir) + unit.HoldsClients + "PrivateMounts=yes\n",
 	}.Text())
 }
