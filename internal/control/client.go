@@ -139,6 +139,7 @@ func (c *Client) ask(ctx context.Context, method, path string, q any) (code int,
 	if err != nil {
 		return 0, nil, err
 	}
+	req.Header.Set(programHeader, "1")
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return 0, nil, fmt.Errorf("contacting agent %s: %w", c.base, err)

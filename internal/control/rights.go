@@ -27,6 +27,9 @@ var rights = map[string]pki.Role{
 	"GET /v1/roll":    pki.Viewer,
 	"GET /v1/backups": pki.Viewer,
 
+	"GET /v1/top":       pki.Viewer, // keys need the operator role: see maySeeKeys
+	"GET /v1/top/local": pki.Member,
+
 	"POST /v1/pause":          pki.Operator,
 	"POST /v1/resume":         pki.Operator,
 	"POST /v1/recover":        pki.Operator,
@@ -96,6 +99,10 @@ func fromForeignPage(r *http.Request, n Agent) bool {
 	if r.Header.Get("Origin") == "" && r.Header.Get("Sec-Fetch-Site") == "" {
 		return false
 	}
+	return namesForeignHost(r, n)
+}
+
+func namesForeignHost(r *http.Request, n Agent) bool {
 	host := (&url.URL{Host: r.Host}).Hostname()
 	return net.ParseIP(host) == nil && host != "localhost" && !strings.EqualFold(host, n.Report().Host)
 }

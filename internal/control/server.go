@@ -149,6 +149,7 @@ func Handler(n Agent) http.Handler {
 	serveRewind(mux, n)
 	servePrefixRewind(mux, n)
 	serveFence(mux, n)
+	serveTop(mux, n)
 	serveTakeover(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())

@@ -30,6 +30,7 @@ type Gate struct {
 	log     atomic.Pointer[Log] // see CheckTokens
 	gone    atomic.Pointer[func() bool]
 	leaders atomic.Pointer[leaders] // see FailLostWrites
+	answers map[string]func() any   // see Tell
 }
 
 // errGone has the one wording on which etcd's client retries a write, at its next endpoint.

@@ -92,6 +92,9 @@ func (g *Gate) answer(conn net.Conn, r Raft) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(2 * HoldLimit))
 	request, _ := bufio.NewReader(conn).ReadString('\n')
+	if g.told(conn, request) {
+		return
+	}
 	var port uint16
 	if _, err := fmt.Sscanf(request, disconnectFormat, &port); err == nil {
 		if deaf.Disconnect(os.Getpid(), port) == nil {

@@ -1,0 +1,84 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/top"
+)
+
+// How long an etcd and another agent get to tell their load. An overloaded one needs a while.
+const (
+	etcdLoadLimit  = 2 * time.Second
+	agentLoadLimit = 3 * time.Second
+)
+
+// Top is the recent load on all members.
+func (a *Agent) Top(ctx context.Context) top.View {
+	var members []control.Node
+	for _, n := range a.Status().Nodes {
+		if n.Role != "spare" && n.Role != "outsider" {
+			members = append(members, n)
+		}
+	}
+	loads := make([]top.Local, len(members))
+	var asking sync.WaitGroup
+	for i, n := range members {
+		asking.Go(func() {
+			loads[i] = a.loadOf(ctx, n)
+			loads[i].Member.Name = n.Name
+		})
+	}
+	asking.Wait()
+	return top.Merge(a.node.Cluster, time.Now(), loads)
+}
+
+func (a *Agent) loadOf(ctx context.Context, n control.Node) top.Local {
+	switch n.Agent {
+	case a.node.AgentURL():
+		return a.LocalTop(ctx)
+	case "":
+		return top.Missing(top.Unreachable, "its agent is unresponsive")
+	}
+	ctx, cancel := context.WithTimeout(ctx, agentLoadLimit)
+	defer cancel()
+	switch load, err := control.NewClient(n.Agent, a.node.HTTP).LocalTop(ctx); {
+	case errors.Is(err, control.ErrNoRoute):
+		return top.Missing(top.EarlierRelease, "it runs quorate "+n.Quorate+", which does not count requests; upgrade it")
+	case err != nil:
+		return top.Missing(top.Unreachable, err.Error())
+	default:
+		return load
+	}
+}
+
+// LocalTop is the recent load on this node's etcd.
+func (a *Agent) LocalTop(ctx context.Context) (load top.Local) {
+	ctx, cancel := context.WithTimeout(ctx, etcdLoadLimit)
+	defer cancel()
+	err := gate.Ask(ctx, a.node.DataDir, top.LoadQuestion, &load)
+	switch {
+	case err == nil:
+		return load
+	case errors.Is(err, gate.ErrUnknownQuestion):
+		return top.Missing(top.EarlierRelease, "its etcd was started by an earlier release of quorate; restart it with `quorate roll`")
+	case errors.Is(err, gate.ErrNone) && a.etcdServes():
+		return top.Missing(top.ExternalEtcd, "it runs an external etcd, and only the built-in etcd counts requests")
+	case errors.Is(err, gate.ErrNone):
+		return top.Missing(top.EtcdDown, "its etcd is not running, or is still starting")
+	}
+	return top.Missing(top.Unreachable, "its etcd did not respond: "+err.Error())
+}
+
+// etcdServes reports that etcd answered in the last round and has not exited since. The built-in one
+// has opened its gate by then.
+func (a *Agent) etcdServes() bool {
+	etcd := a.node.Latest().Report.Etcd
+	exited := etcd.PID > 0 && errors.Is(syscall.Kill(etcd.PID, 0), syscall.ESRCH)
+	return etcd.Running && !exited && (etcd.Version != "" || etcd.Denied)
+}

@@ -1,0 +1,55 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/top"
+)
+
+// Metered is an Agent that knows who loads etcd. Both methods return within a few seconds, and
+// say in their result whose load is unknown.
+type Metered interface {
+	// Top asks every member's agent.
+	Top(context.Context) top.View
+	// LocalTop asks this node's etcd.
+	LocalTop(context.Context) top.Local
+}
+
+// programHeader marks a request as not a web page's: browsers let no script set a Sec- header.
+const programHeader = "Sec-Quorate-Program"
+
+func serveTop(mux *http.ServeMux, n Agent) {
+	m, ok := n.(Metered)
+	if !ok {
+		return
+	}
+	mux.HandleFunc("GET /v1/top", func(w http.ResponseWriter, r *http.Request) { answerTop(w, r, n, m.Top(r.Context())) })
+	mux.HandleFunc("GET /v1/top/local", func(w http.ResponseWriter, r *http.Request) { answerTop(w, r, n, m.LocalTop(r.Context())) })
+}
+
+func answerTop[T interface{ WithoutKeys() T }](w http.ResponseWriter, r *http.Request, n Agent, load T) {
+	if !maySeeKeys(r, n) {
+		load = load.WithoutKeys()
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	answer(w, load, nil)
+}
+
+// maySeeKeys requires the operator role. Without TLS everybody has it, except a web page whose own name
+// was pointed at this agent. Its GET has no header that gives it away, so a foreign name needs programHeader.
+func maySeeKeys(r *http.Request, n Agent) bool {
+	c, _ := r.Context().Value(callerKey{}).(caller)
+	return c.role.Includes(pki.Operator) && (r.TLS != nil || r.Header.Get(programHeader) != "" || !namesForeignHost(r, n))
+}
+
+// Top is the recent load on all members. An earlier release answers ErrNoRoute.
+func (c *Client) Top(ctx context.Context) (top.View, error) {
+	return call[top.View](ctx, c, http.MethodGet, "/v1/top", nil)
+}
+
+// LocalTop is the recent load on the agent's own member. An earlier release answers ErrNoRoute.
+func (c *Client) LocalTop(ctx context.Context) (top.Local, error) {
+	return call[top.Local](ctx, c, http.MethodGet, "/v1/top/local", nil)
+}

@@ -1,0 +1,54 @@
+package gate
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+)
+
+// questionPrefix starts a request for facts that only etcd's process has.
+const questionPrefix = "tell "
+
+// ErrUnknownQuestion says that the etcd was started by an earlier release.
+var ErrUnknownQuestion = errors.New("etcd does not know the question")
+
+// Tell has the gate's socket answer a question with the JSON of what answer returns. Call it before Serve.
+func (g *Gate) Tell(question string, answer func() any) {
+	if g.answers == nil {
+		g.answers = map[string]func() any{}
+	}
+	g.answers[question] = answer
+}
+
+// told answers the request if it is a question.
+func (g *Gate) told(conn net.Conn, request string) bool {
+	question, ok := strings.CutPrefix(strings.TrimSpace(request), questionPrefix)
+	if answer := g.answers[question]; ok && answer != nil {
+		_ = json.NewEncoder(conn).Encode(answer()) // the agent has gone
+	}
+	return ok
+}
+
+// Ask puts a question to the etcd on quorate's data directory dir, and decodes its answer.
+func Ask(ctx context.Context, dir, question string, answer any) error {
+	conn, err := dial(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if _, err = fmt.Fprintln(conn, questionPrefix+question); err == nil {
+		err = json.NewDecoder(conn).Decode(answer)
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, io.EOF):
+		return ErrUnknownQuestion
+	}
+	return err
+}
