@@ -110,7 +110,13 @@ func (a *Agent) Unshipped() (time.Duration, bool)                      { return 
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }
 
 func (a *Agent) Backup(ctx context.Context, q control.BackupRequest) (cluster.Backup, error) {
-	return a.backups.Backup(ctx, q)
+	b, err := a.backups.Backup(ctx, q)
+	if err == nil && !q.Here { // the caller may ask for the status next
+		a.backups.HearTaken(b)
+		a.node.Spread()
+		a.node.Wake()
+	}
+	return b, err
 }
 
 func (a *Agent) Hold(ctx context.Context, q control.HoldRequest) error {

@@ -23,6 +23,6 @@ func (p paged) Page() http.Handler { return p.page }
 
 func (a *Agent) pageFacts() page.Facts {
 	s := a.node.Latest()
-	return page.Facts{Node: a.node.Name, Age: time.Since(s.Observation.Now), Status: a.Status(),
+	return page.Facts{Node: a.node.Name, Agent: a.node.AgentURL(), Age: time.Since(s.Observation.Now), Status: a.Status(),
 		Reports: append([]cluster.Report{s.Report}, s.Observation.Reports...), Peers: s.Observation.View.Value().Peers}
 }

@@ -119,12 +119,16 @@ func (a *Agent) Status() control.Status {
 	if own.Stall != "" || now.Sub(own.At) > node.ReportFresh { // the other agents still send theirs
 		own.At, own.Age, others = now, now.Sub(own.At), a.gossip.Reports()
 	}
+	own.Backup = cmp.Or(a.backups.Newest(), own.Backup)                                // so does a backup
 	if b := s.Observation.Ledger.Backup.Value(); own.Backup == nil && !b.At.IsZero() { // found for a recovery
 		own.Backup = &b
 	}
 	reports := append([]cluster.Report{own}, others...)
 	status := control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now)
-	return gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation)
+	if st := a.backups.Store; st != nil {
+		status.StoreURL = st.PublicURL()
+	}
+	return a.gossip.Dated(gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation))
 }
 
 // bestMembers is the keeper's list, else any linearizable one, else the store's.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -107,7 +108,7 @@ func (c *devStatus) Run(ctx context.Context, out io.Writer) error {
 		return noQuorum{fmt.Errorf("the dev cluster in %s is stopped; `quorate dev` resumes it", c.Dir)}
 	}
 	status := statusCmd{Target: config.Target{Peers: s.PeersURL(), TLSDir: s.OperatorDir(), AgentPort: 2378, Timeout: 5 * time.Second}, Output: c.Output}
-	return status.Run(ctx, out)
+	return status.show(ctx, out, func(control.Status) paste { return pasteForDev(s) })
 }
 
 type devDown struct{ devDir }

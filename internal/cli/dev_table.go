@@ -34,7 +34,7 @@ func (t *devTable) show(ctx context.Context, out io.Writer, s dev.State, refusal
 			fmt.Fprintln(out, "starting …")
 			return
 		}
-		printStatus(out, st)
+		printStatus(out, st, pasteForDev(s))
 		fmt.Fprintf(out, "\nTry:  %s\n", pasteLine(s))
 		printPage(out, "Watch it in a browser: ", s)
 		fmt.Fprintf(out, "Break it, from another terminal:  quorate dev kill|wipe|lose|add NODE --dir %s\nCtrl-C or `quorate dev down` stops the cluster and keeps its data.\n", s.Dir)

@@ -2,22 +2,120 @@ package cli
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/dev"
 )
 
 // reachingFlags say which agent a command asks, and how.
-var reachingFlags = []string{"config", "agent", "peers", "agent-port", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "server-name"}
+var reachingFlags = []string{"config", "agent", "peers", "agent-port", "timeout", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "server-name"}
 
 // clusterFlags returns those of the reachingFlags that were typed, quoted for a shell, to append to a printed command.
 func clusterFlags(k *kong.Context) (text string) {
 	for _, f := range k.Flags() {
 		if slices.Contains(reachingFlags, f.Name) && onCommandLine(k, f.Name) {
-			text += " --" + f.Name + "=" + human.ShellWord(fmt.Sprint(f.Target.Interface()))
+			text += flagText(f.Name, f.Target.Interface())
 		}
 	}
 	return text
+}
+
+// paste completes the commands that status prints, so that they reach the same cluster.
+// The zero value leaves them as they are.
+type paste struct {
+	sudo   bool
+	agent  string // flags for a command that asks an agent
+	store  string // flags for a command that reads the store
+	config string // --config, for a command that works on this node
+	where  string // to run them, if not here: "on a"
+}
+
+// pasteFor repeats how this invocation found the cluster that s describes.
+func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
+	p := paste{sudo: os.Geteuid() == 0 && os.Getenv("SUDO_USER") != ""}
+	for _, flag := range k.Flags() {
+		// A variable may have been set for this one command, so it becomes a flag too.
+		if !slices.Contains(reachingFlags, flag.Name) || !isGiven(k, flag.Name) || flag.Name == "config" && f.inherited == nil {
+			continue
+		}
+		text := flagText(flag.Name, flag.Target.Interface())
+		if p.agent += text; flag.Name == "config" {
+			p.config = text
+		}
+	}
+	p.store = p.config
+	_, err := os.Stat(systemFile())
+	findsStore := f.inherited != nil || err == nil && !isGiven(k, "agent", "peers")
+	if !findsStore && s.StoreURL != "" {
+		p.store = flagText("store", s.StoreURL) + flagText("cluster", s.Cluster)
+	}
+	return p
+}
+
+// pasteOnHost is for a status that was fetched through SSH.
+func pasteOnHost(s control.Status) paste {
+	p := paste{sudo: true, where: "on one of the hosts"}
+	if i := slices.IndexFunc(s.Nodes, func(n control.Node) bool { return n.Agent != "" }); i >= 0 {
+		p.where = "on a host whose agent responds, such as " + s.Label(s.Nodes[i])
+	}
+	return p
+}
+
+// pasteForDev is for any terminal, whatever its working directory.
+func pasteForDev(d dev.State) paste {
+	p := paste{agent: flagText("peers", d.PeersURL()), store: flagText("store", d.StoreURL()) + flagText("cluster", dev.Cluster)}
+	if d.TLS {
+		p.agent += flagText("tls-dir", d.OperatorDir())
+	}
+	return p
+}
+
+// The commands that messages name, by what they connect to. `quorate leave` is left out: it acts on the
+// agent that it asks, and a message may be about another node.
+var (
+	agentCommand = regexp.MustCompile(`^quorate (status|recover|resume|pause|acknowledge|roll|upgrade|rewind|swap-stores|top|report|backup (create|list))( |$)`)
+	storeCommand = regexp.MustCompile(`^quorate (data [a-z]+|restore|backup (verify|prune|import))( |$)`)
+	quotedInText = regexp.MustCompile("`quorate [^`\n]+`")
+)
+
+// command completes one command line. One that connects to neither an agent nor the store is left alone.
+func (p paste) command(line string) string {
+	switch {
+	case agentCommand.MatchString(line):
+		return p.prefix() + line + p.agent
+	case storeCommand.MatchString(line):
+		return p.prefix() + line + p.store
+	}
+	return line
+}
+
+// onNode completes a command that takes a node's own settings.
+func (p paste) onNode(line string) string {
+	if storeCommand.MatchString(line) {
+		return p.command(line)
+	}
+	return p.prefix() + line + p.config
+}
+
+// inText completes every command in backticks.
+func (p paste) inText(text string) string {
+	return quotedInText.ReplaceAllStringFunc(text, func(quoted string) string { return "`" + p.command(strings.Trim(quoted, "`")) + "`" })
+}
+
+func (p paste) prefix() string {
+	if p.sudo {
+		return "sudo "
+	}
+	return ""
+}
+
+func flagText(name string, value any) string {
+	return " --" + name + "=" + human.ShellWord(fmt.Sprint(value))
 }

@@ -141,7 +141,7 @@ func (c *sshDeployCmd) apply(ctx context.Context, d *bundle.Deployment, out io.W
 		}
 	}
 	if s, err := f.Status(ctx); err == nil {
-		printStatus(out, s)
+		printStatus(out, s, pasteOnHost(s))
 	}
 	return nil
 }

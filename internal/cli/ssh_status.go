@@ -42,7 +42,7 @@ func (c *sshStatusCmd) Run(ctx context.Context, to streams) error {
 	if c.Output == "json" {
 		err = writeJSON(to.out, s)
 	} else {
-		printStatus(to.out, s)
+		printStatus(to.out, s, pasteOnHost(s))
 	}
 	if err != nil {
 		return err

@@ -12,10 +12,12 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/dustin/go-humanize"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -31,7 +33,11 @@ type statusCmd struct {
 
 func (*statusCmd) needs() need { return needAgent }
 
-func (c *statusCmd) Run(ctx context.Context, out io.Writer) error {
+func (c *statusCmd) Run(ctx context.Context, k *kong.Context, out io.Writer) error {
+	return c.show(ctx, out, func(s control.Status) paste { return pasteFor(k, c.nodeFile, s) })
+}
+
+func (c *statusCmd) show(ctx context.Context, out io.Writer, commands func(control.Status) paste) error {
 	for {
 		s, err := c.ask(ctx)
 		switch wrong := (input.Error{}); {
@@ -53,7 +59,7 @@ func (c *statusCmd) Run(ctx context.Context, out io.Writer) error {
 				return err
 			}
 		default:
-			printStatus(out, s)
+			printStatus(out, s, commands(s))
 		}
 		if !c.Watch {
 			return exitWith(s.State.ExitCode())
@@ -70,7 +76,15 @@ func writeJSON(out io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-func printStatus(out io.Writer, s control.Status) {
+// printStatus prints the facts and then the next step. p completes every command in them.
+func printStatus(out io.Writer, s control.Status, p paste) {
+	var facts strings.Builder
+	printFacts(&facts, s)
+	fmt.Fprint(out, p.inText(facts.String()))
+	printNextStep(out, s, p)
+}
+
+func printFacts(out io.Writer, s control.Status) {
 	fmt.Fprintf(out, "cluster %s  %s", s.Cluster, s.State)
 	if s.Code != "" {
 		fmt.Fprintf(out, " [%s]", s.Code)
@@ -159,9 +173,20 @@ func printStatus(out io.Writer, s control.Status) {
 		if n.Error != "" {
 			doing += " [" + n.Error + "]"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", n.Name, n.Role, health(n), n.Lag, size(n.DBSize), orDash(n.Etcd), foreignEtcd(n)+turn(n)+doing)
+		if heard := page.LastHeard(s, n); heard != "" {
+			doing += "; " + heard
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Label(n), n.Role, health(n), lag(s, n), size(n.DBSize), orDash(n.Etcd), foreignEtcd(n)+turn(n)+doing)
 	}
 	w.Flush()
+}
+
+// lag is a dash unless both the member and the leader have told their Raft index.
+func lag(s control.Status, n control.Node) string {
+	if !s.KnowsLag(n) {
+		return "-"
+	}
+	return fmt.Sprint(n.Lag)
 }
 
 // canLose says whether the cluster can lose any one zone or region, if that is known.

@@ -66,7 +66,7 @@ func peersOf(t *testing.T, agents ...http.HandlerFunc) config.Target {
 // TestStatusOfForeignEtcd: the table tells of an etcd that quorate did not start.
 func TestStatusOfForeignEtcd(t *testing.T) {
 	var out strings.Builder
-	printStatus(&out, control.Status{Cluster: "dev", State: control.Healthy, Nodes: []control.Node{
+	printFacts(&out, control.Status{Cluster: "dev", State: control.Healthy, Nodes: []control.Node{
 		{Name: "a", Role: "leader", Health: "healthy", Doing: "keep: all is well"},
 		{Name: "b", Role: "voter", Health: "healthy", Foreign: true, Doing: "serve: voter"}}})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
@@ -81,7 +81,7 @@ func TestStatusOfStore(t *testing.T) {
 	const store = "the store has not answered since 2026-11-21T11:59:15Z: not a directory, as a says"
 	for _, reason := range []string{store, "2 of 3 voters are healthy"} {
 		var out strings.Builder
-		printStatus(&out, control.Status{Cluster: "dev", State: control.Degraded, Reason: reason, Store: store, Voters: 3, Healthy: 1, Vouched: 1})
+		printFacts(&out, control.Status{Cluster: "dev", State: control.Degraded, Reason: reason, Store: store, Voters: 3, Healthy: 1, Vouched: 1})
 		if strings.Count(out.String(), store) != 1 || !strings.Contains(out.String(), "voters 1/3 healthy, 1 more whose agents are unresponsive") {
 			t.Errorf("%s", out.String())
 		}
@@ -98,7 +98,7 @@ func TestStatusOfUnheld(t *testing.T) {
 	var out strings.Builder
 	s := control.Summarize("dev", 3, reports, nil, time.Now())
 	s.Distrusted = []string{"d: x509: unknown"}
-	printStatus(&out, s)
+	printFacts(&out, s)
 	if want := "\nrequests to a, c may fail during a leadership transfer: no right\n"; strings.Count(out.String(), want) != 1 || strings.Count(out.String(), "no right") != 1 {
 		t.Errorf("want it once:\n%s", out.String())
 	}
@@ -112,8 +112,8 @@ func TestStatusOfUnheld(t *testing.T) {
 
 func TestStatusOfPlaces(t *testing.T) {
 	var known, unknown strings.Builder
-	printStatus(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
-	printStatus(&unknown, control.Status{})
+	printFacts(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
+	printFacts(&unknown, control.Status{})
 	if !strings.Contains(known.String(), "\ncan lose any zone  cannot lose region r1 or r2\n") || strings.Contains(unknown.String(), "lose") {
 		t.Errorf("with places:\n%s\nwithout:\n%s", &known, &unknown)
 	}

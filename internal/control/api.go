@@ -26,6 +26,12 @@ type Status struct {
 	Tolerance int           `json:"failure_tolerance"` // voters that may fail now; negative without a quorum
 	Leader    string        `json:"leader,omitempty"`
 	Lock      *cluster.Lock `json:"lock,omitempty"`
+	// Since is when the agent saw the cluster enter this state, or get this code while degraded. It equals
+	// AgentStarted if that may have been earlier. Agents of 0.1.0 send neither.
+	Since        time.Time `json:"since,omitzero"`
+	AgentStarted time.Time `json:"agent_started,omitzero"`
+	// StoreURL is the agent's store, without anything that could be a secret.
+	StoreURL string `json:"store_url,omitempty"`
 	// Zones and Regions are nil without quorum, or if the place of a healthy voter is unknown.
 	Zones   *Spread `json:"zones,omitempty"`
 	Regions *Spread `json:"regions,omitempty"`
@@ -131,6 +137,8 @@ type Node struct {
 	Ailment  string           `json:"ailment,omitempty"` // the kind of that, as in cluster.Ailment
 	Turn     Turn             `json:"turn,omitempty"`    // how far it is with an open roll
 	Unheld   string           `json:"unheld,omitempty"`  // why its requests may fail when the lead is handed over
+	// LastHeard is set while its agent is unresponsive, if the agent that tells this has heard it since it started.
+	LastHeard Heard `json:"last_heard,omitzero"`
 	// Fsync is the median of its recent test fsyncs, in nanoseconds.
 	Fsync time.Duration `json:"fsync,omitempty"`
 	// FlagsRefused is why its etcd is not started with the operator's flags.

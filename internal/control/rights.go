@@ -19,6 +19,7 @@ var rights = map[string]pki.Role{
 	"GET /{$}":        pki.Viewer,
 	"GET /page/":      pki.Viewer,
 	"GET /healthz":    pki.Viewer,
+	"GET /livez":      pki.Viewer,
 	"GET /readyz":     pki.Viewer,
 	"GET /metrics":    pki.Viewer,
 	"GET /v1/report":  pki.Viewer,

@@ -47,7 +47,7 @@ func as(role, route, body string) *http.Request {
 func TestRights(t *testing.T) {
 	const reads, changes, internal = "viewer operator member", "operator member", "member"
 	allowed := map[string]string{
-		"GET /{$}": reads, "GET /page/": reads, "GET /healthz": reads, "GET /readyz": reads, "GET /metrics": reads,
+		"GET /{$}": reads, "GET /page/": reads, "GET /healthz": reads, "GET /livez": reads, "GET /readyz": reads, "GET /metrics": reads,
 		"GET /v1/report": reads, "GET /v1/status": reads, "GET /v1/explain": reads, "GET /v1/roll": reads, "GET /v1/backups": reads,
 		"GET /v1/top": reads, "GET /v1/top/local": internal,
 		"POST /v1/pause": changes, "POST /v1/resume": changes, "POST /v1/recover": changes, "POST /v1/leave": changes, "POST /v1/roll": changes,

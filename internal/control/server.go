@@ -129,7 +129,9 @@ func Handler(n Agent) http.Handler {
 	})
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Status(), nil) })
 	mux.HandleFunc("GET /v1/explain", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Explain(), nil) })
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
+	alive := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
+	mux.HandleFunc("GET /healthz", alive)
+	mux.HandleFunc("GET /livez", alive) // the name that etcd and Kubernetes use
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if ok, why := n.Ready(); !ok {
 			fail(w, http.StatusServiceUnavailable, errors.New(why))

@@ -27,6 +27,7 @@ func TestInBrowser(t *testing.T) {
 	s.Stores, s.CopyBehind = &control.Stores{Store: "s3://one", Copy: markup, CopyLag: &lag}, "the second store is not current"
 	s.Lock = &cluster.Lock{Holder: markup, Reason: markup, Expires: time.Now().Add(time.Hour)}
 	s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollUpgrade, To: cluster.Version{Major: 3, Minor: 7}, State: cluster.RollOpen, OrderedBy: "ops", Reason: markup}
+	s.Nodes[0].Role = "leader"
 	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
 	var age atomic.Int64
@@ -46,7 +47,8 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#health", "Store s3://one, copy "+markup+". The copy is 42 s behind.", "the second store is not current")
 	b.Shows("#step", "quorate backup create", "docs/runbook.md#backups-are-failing")
 	b.Shows("#roll", "Rolling upgrade to etcd 3.7.0", "Ordered by ops: "+markup, "1 of 3 done", "b: restarting")
-	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234", "Next: run quorate resume")
+	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234")
+	b.Shows("#step", "For b (restart_paused)", "quorate resume")
 	b.Shows("#backups", "Cannot read the store: "+markup)
 	if got := b.Eval(`document.querySelectorAll("b, img[onerror]").length`); got != "0" {
 		t.Errorf("text became %s elements", got)

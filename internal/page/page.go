@@ -21,6 +21,7 @@ import (
 // Facts are what the agent knows now.
 type Facts struct {
 	Node    string        // the agent's own name
+	Agent   string        // its URL
 	Age     time.Duration // of its last round
 	Status  control.Status
 	Reports []cluster.Report
@@ -89,19 +90,23 @@ func (p *Page) observe() Facts {
 // state is the body of /page/state. Only the page's own script reads it, so it may change.
 type state struct {
 	Node    string         `json:"node"`
+	Agent   string         `json:"agent"`
 	Age     float64        `json:"age"` // seconds since the agent's last round
 	Status  control.Status `json:"status"`
 	Members []member       `json:"members"`
-	Step    *step          `json:"step,omitempty"`
+	Since   string         `json:"since,omitempty"`
+	Step    *NextStep      `json:"step,omitempty"`
 	Store   *storeState    `json:"store,omitempty"`
 	Events  []event        `json:"events"` // newest first
 }
 
 type member struct {
 	control.Node
-	Zone   string `json:"zone"`
-	Quota  int64  `json:"quota"` // bytes; negative: no limit; 0: unknown
-	Advice string `json:"advice,omitempty"`
+	Zone     string `json:"zone"`
+	Quota    int64  `json:"quota"` // bytes; negative: no limit; 0: unknown
+	Advice   string `json:"advice,omitempty"`
+	Heard    string `json:"heard,omitempty"`
+	KnowsLag bool   `json:"knows_lag"`
 }
 
 type storeState struct {
@@ -115,13 +120,13 @@ func (p *Page) state() state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.observe()
-	s := state{Node: f.Node, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Step: runbook().next(f.Status)}
+	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Step: Next(f.Status)}
 	for _, n := range f.Status.Nodes {
-		m := member{Node: n, Zone: p.zones[n.Name]}
+		m := member{Node: n, Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
 		if i := slices.IndexFunc(f.Reports, func(r cluster.Report) bool { return n.Agent != "" && r.Agent == n.Agent }); i >= 0 {
 			m.Quota = f.Reports[i].Etcd.Quota
 		}
-		if f.Status.State != control.Healthy || f.Status.Roll != nil {
+		if f.Status.State == control.Healthy && f.Status.Roll != nil { // else the next step has it
 			m.Advice = runbook().Nodes[string(n.Code)]
 		}
 		s.Members = append(s.Members, m)

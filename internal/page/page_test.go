@@ -110,10 +110,10 @@ func TestMemberWithoutItsAgent(t *testing.T) {
 	f.Status.State, f.Status.Code = control.Degraded, control.CodeVotersUnhealthy
 	f.Status.Nodes[1].Code, f.Status.Nodes[2].Agent, f.Reports = "etcd_backoff", "", f.Reports[:2]
 	s := view(t, p)
-	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !strings.Contains(s.Members[1].Advice, "fix the error") {
+	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !slices.ContainsFunc(s.Step.Actions, func(a Action) bool { return strings.HasPrefix(a.Text, "For b (`etcd_backoff`)") }) {
 		t.Errorf("members: %+v", s.Members)
 	}
-	if s.Step == nil || s.Step.Source != "docs/runbook.md#a-member-is-unhealthy" {
+	if s.Step == nil || s.Step.Section != "docs/runbook.md#a-member-is-unhealthy" {
 		t.Errorf("step: %+v", s.Step)
 	}
 }

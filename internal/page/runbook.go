@@ -32,10 +32,3 @@ var runbook = sync.OnceValue(func() (a advice) {
 	}
 	return a
 })
-
-func (a advice) next(s control.Status) *step {
-	if next, ok := a.Status[s.Code]; ok {
-		return &next
-	}
-	return nil
-}

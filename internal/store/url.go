@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"path"
@@ -228,4 +229,20 @@ func checkKey(key string) error {
 		return fmt.Errorf("key %q has a control character or __0x", key)
 	}
 	return nil
+}
+
+// PublicURL is String with the switches that a client needs too, such as use_path_style.
+func (s *Store) PublicURL() string {
+	public := s.String()
+	for _, key := range slices.Sorted(maps.Keys(s.at.query)) {
+		if !parameters[s.at.scheme][key] {
+			continue
+		}
+		separator := "?"
+		if strings.Contains(public, "?") {
+			separator = "&"
+		}
+		public += separator + key + "=" + s.at.query.Get(key)
+	}
+	return public
 }

@@ -61,7 +61,9 @@ func TestPage(t *testing.T) {
 
 	b.crash()
 	tab.Shows("#health", "No quorum", "cannot serve")
-	tab.Shows("#step", "bring the missing machines back")
+	tab.Shows("#step", "Bring back b and c", "will never come back", "quorate recover --lost b,c --wait --agent="+a.addr+":2378")
+	tab.Shows("#health", "Since 20")
+	tab.Shows("#members", "Last heard")
 	tab.Shows("#backups", "Any moment in this range can be restored")
 	tab.Screen(1160, "dark")
 	tab.Shoot("no-quorum")

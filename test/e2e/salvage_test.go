@@ -66,7 +66,7 @@ func TestLostWritesBecomeAHistory(t *testing.T) {
 	at := r.salvaged(c, 2)
 	status, _, _ := r.quorate("status", c.agentFlag())
 	command := strings.Fields(strings.Split(status, "`")[1])
-	if out := r.does(append(command[1:], r.storeFlags(keys)...)...); strings.Count(out, " lost/00") != 8 || !strings.Contains(out, "8 changes") {
+	if out := r.does(append(command[1:], keys...)...); strings.Count(out, " lost/00") != 8 || !strings.Contains(out, "8 changes") {
 		t.Errorf("%v:\n%s", command, out)
 	}
 	if out := r.does(append([]string{"data", "diff", "--from", "history=1/0", "--to", at}, r.storeFlags(keys)...)...); !strings.Contains(out, "6 added, 0 changed and 0 deleted") {

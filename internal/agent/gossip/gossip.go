@@ -55,11 +55,17 @@ type Gossip struct {
 	speeds       map[string]*lateness    // of their reports, by peer URL
 	reached      bool                    // every voter has connected to this agent once
 	others       map[string]bool         // agents of other clusters that have been logged, by peer URL
+
+	// A status must not wait for mu, which is held while the ledger hears a report.
+	lastMu sync.Mutex
+	last   map[string]control.Heard // by peer address
+	onset  control.Onset
 }
 
 // New returns a Gossip that has heard of nobody yet.
 func New(n *node.Node, p Parts) *Gossip {
 	return &Gossip{Node: n, Parts: p, heard: map[string]*contact{}, guests: map[string]*heardReport{}, speeds: map[string]*lateness{}, others: map[string]bool{},
+		last:   map[string]control.Heard{},
 		silent: n.Counters("silent_exchanges_total", "Status exchanges that another agent did not answer.").WithLabelValues()}
 }
 
@@ -122,6 +128,7 @@ type heardReport struct {
 // that a silent agent delays nobody.
 func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 	targets := gs.targets(o)
+	gs.forgetHeard(targets)
 	every := time.Second
 	if !gs.Latest().Ready {
 		every = 200 * time.Millisecond
@@ -287,6 +294,7 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 
 // learn passes on what a report tells of the ledger. Called with mu held.
 func (gs *Gossip) learn(r cluster.Report, news bool) {
+	gs.noteHeard(r)
 	own := gs.Ledger.Facts().Charter.Value()
 	if own.Epoch == 0 {
 		own = plan.OwnCharter(gs.Latest().Observation)

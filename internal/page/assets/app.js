@@ -70,7 +70,7 @@ function canLose(kind, spread) {
   return spread && (spread.can_lose ? `It can lose any ${kind}.` : `It cannot lose ${kind} ${spread.critical.join(" or ")}.`);
 }
 
-function health({status: s}) {
+function health({status: s, since}) {
   const tone = {healthy: "good", degraded: "warn"}[s.state] || "bad";
   const tolerance = tone === "bad" ? "As far as this agent can see, the cluster cannot serve requests."
     : s.failure_tolerance > 0 ? `The cluster can lose ${plural(s.failure_tolerance, "voter")} and keep quorum.`
@@ -79,6 +79,7 @@ function health({status: s}) {
   show("health",
     el("div.verdict",
       el("h1", capital(s.state)),
+      tone !== "good" && since && el("p.since", capital(since)),
       el("p", [tolerance, canLose("zone", s.zones), canLose("region", s.regions)].filter(Boolean).join(" ")),
       s.reason && el("p.muted", s.reason, " ", s.code && el("code", s.code)),
       s.stores && el("p.muted", `Store ${s.stores.store}, copy ${s.stores.copy}.`,
@@ -94,12 +95,14 @@ function health({status: s}) {
       figure("Epoch", `${s.epoch || "–"}`)));
 }
 
-function step({step: s}) {
+function step({step: s, agent, node}) {
+  // Under TLS a command needs the operator's own certificate, which the page cannot name. On a node it finds everything.
+  const flag = agent.startsWith("http://") ? ` --agent=${agent.slice("http://".length)}` : "";
+  const onNode = s?.actions.some(a => a.command && (a.local || !flag));
   show("step", s && [
     el("h2", "Next step"),
-    el("p", prose(s.detail || capital(s.action) + ".")),
-    s.commands && el("pre", s.commands),
-    el("p.muted", s.detail && [prose(capital(s.action)), ": "], Object.assign(el("a", s.source), {href: "page/" + s.source}))]);
+    s.actions.map(a => [el("p", prose(a.text)), a.command && el("pre", a.local || !flag ? `sudo ${a.command}` : a.command + flag)]),
+    el("p.muted", onNode && `Run commands with sudo on a node, such as ${node}. `, "Runbook: ", Object.assign(el("a", s.section), {href: "page/" + s.section}))]);
 }
 
 function roll({status: {roll: r}, members}) {
@@ -116,7 +119,7 @@ function roll({status: {roll: r}, members}) {
         turns.map(m => el(`span.pill.${words[m.turn][1]}`, `${m.name}: ${words[m.turn][0]}`)))]]);
 }
 
-function member(m, leader) {
+function member(m) {
   const heard = m.health !== "silent";
   const tone = m.health === "idle" ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched ? "warn" : "bad";
   const used = m.quota > 0 ? m.db_size / m.quota : 0;
@@ -128,19 +131,20 @@ function member(m, leader) {
     m.db_size > 0 && [
       el("div.row",
         el("span", `DB ${bytes(m.db_size)}`, m.quota > 0 && el("span.muted", ` of ${bytes(m.quota)}`)),
-        el("span", el("span.muted", "lag "), leader ? m.raft_index_lag.toLocaleString("en") : "–")),
+        el("span", el("span.muted", "lag "), m.knows_lag ? m.raft_index_lag.toLocaleString("en") : "–")),
       m.quota > 0 && bar(used > 0.9 ? "bad" : used > 0.75 ? "warn" : "good", used)],
+    m.heard && el("p", capital(m.heard)),
     el("p.doing", m.doing),
     problems.flat().filter(Boolean).map(text => note("bad", text)),
     m.advice && note("info", el("strong", "Next: "), prose(m.advice)));
 }
 
-function members({members: all, status}) {
+function members({members: all}) {
   const zones = [...new Set(all.map(m => m.zone))].sort();
   show("members", el("h2", "Members"), el("div.zones", zones.map(zone =>
     el(zones.length > 1 ? "div.zone" : "div.zone.only",
       (zone || zones.length > 1) && el("h3", zone ? `Zone ${zone}` : "Zone unknown"),
-      el("div.cards", all.filter(m => m.zone === zone).map(m => member(m, status.leader)))))));
+      el("div.cards", all.filter(m => m.zone === zone).map(m => member(m)))))));
 }
 
 // timeline draws the restorable range, and a mark for each snapshot in it.

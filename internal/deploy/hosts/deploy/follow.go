@@ -174,10 +174,13 @@ func (f *Fleet) board() func(control.Status) {
 	said := map[string]string{}
 	return func(s control.Status) {
 		for _, n := range s.Nodes {
+			if n.Unresponsive() {
+				n.Health = "unresponsive"
+			}
 			line := fmt.Sprintf("%s, %s: %s", n.Role, n.Health, n.Doing)
-			if said[n.Name] != line {
-				said[n.Name] = line
-				f.Say(n.Name, line)
+			if who := s.Label(n); said[who] != line {
+				said[who] = line
+				f.Say(who, line)
 			}
 		}
 	}

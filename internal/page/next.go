@@ -1,0 +1,142 @@
+package page
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// NextStep is what an operator should do about a cluster that is not healthy. The status page and
+// `quorate status` both show it.
+type NextStep struct {
+	Actions []Action `json:"actions"` // in the order in which to try them
+	Section string   `json:"section"` // of the manual, such as docs/runbook.md#no-quorum
+}
+
+// Action is an instruction, and perhaps its command. Backticks in Text mark code.
+type Action struct {
+	Text string `json:"text"`
+	// Command has none of the flags that say which cluster it is for.
+	Command string `json:"command,omitempty"`
+	// Local says that Command asks no agent. It takes a node's own settings.
+	Local bool `json:"local,omitempty"`
+}
+
+// Next returns the next step, or nil for a healthy cluster. It needs nothing that agents of
+// earlier releases leave out of their status. It never advises an override or a deletion.
+func Next(s control.Status) *NextStep {
+	if s.State == control.Healthy {
+		return nil
+	}
+	next := &NextStep{Section: cmp.Or(runbook().Status[s.Code].Source, "docs/runbook.md")}
+	switch {
+	case s.Code == control.CodeNotBootstrapped:
+		next.Actions = append([]Action{{Text: "Start an agent on every machine, with the same --peers and --size. The cluster then bootstraps by itself."}}, nodeActions(s)...)
+	case s.State == control.NoQuorum:
+		next.Actions = outage(s)
+	case s.Code == control.CodeVotersUnhealthy || s.Code == control.CodeAgentsUnresponsive:
+		next.Actions = append(unhealthyVoters(s), nodeActions(s)...)
+	case actions[s.Code] != nil:
+		next.Actions = append(slices.Clone(actions[s.Code]), nodeActions(s)...)
+	default: // a later release's code
+		next.Actions = []Action{{Text: "Fix the cause that status names. The agent's own status page has the next step for its release."}}
+	}
+	return next
+}
+
+func unhealthyVoters(s control.Status) (all []Action) {
+	if s.Roll != nil && s.Roll.Open() {
+		return []Action{{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"}}
+	}
+	if who := labels(s, func(n control.Node) bool { return n.Vouched }); who != "" {
+		all = append(all, Action{Text: "Start the agent on " + who + ", and check that the other nodes reach its port. Leave etcd running there: it is healthy."})
+	}
+	if who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched }); who != "" {
+		all = append(all, Action{Text: "Bring back " + who + ": check the machine, its quorate service and the network. " +
+			"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery."})
+	}
+	if who := labels(s, func(n control.Node) bool { return votes(n) && !n.Unresponsive() && n.Health != "healthy" }); who != "" {
+		all = append(all, Action{Text: "Allow a few seconds for etcd on " + who + ": the agent restarts it by itself. If this lasts, fix the error that status shows for it."})
+	}
+	if all == nil {
+		all = []Action{watch("A member is restarting. Follow it:")}
+	}
+	return all
+}
+
+// givesUpData matches the runbook's entries that may lose writes. They need its explanation.
+var givesUpData = regexp.MustCompile(`(?i)quorate recover|--lost|--backup KEY|--empty|--give-up|--override|--force|declare|delete|empty (the|its|it)\b|member remove`)
+
+// nodeActions are the runbook's entries for the agents' decisions, each once.
+func nodeActions(s control.Status) (all []Action) {
+	var seen []plan.Code
+	for _, n := range s.Nodes {
+		text := runbook().Nodes[string(n.Code)]
+		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {
+			continue
+		}
+		seen = append(seen, n.Code)
+		if givesUpData.MatchString(text) {
+			text = "look this code up in the runbook before you act, because some of the choices lose data"
+		}
+		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
+		all = append(all, Action{Text: "For " + who + " (`" + string(n.Code) + "`): " + strings.TrimSuffix(text, ".") + "."})
+	}
+	return all
+}
+
+func watch(text string) Action { return Action{Text: text, Command: "quorate status --watch"} }
+
+func votes(n control.Node) bool { return n.Role == "voter" || n.Role == "leader" }
+
+// labels lists the matching nodes for a sentence: "a, b and c".
+func labels(s control.Status, match func(control.Node) bool) string {
+	var all []string
+	for _, n := range s.Nodes {
+		if match(n) {
+			all = append(all, s.Label(n))
+		}
+	}
+	if len(all) < 2 {
+		return strings.Join(all, "")
+	}
+	return strings.Join(all[:len(all)-1], ", ") + " and " + all[len(all)-1]
+}
+
+// Since says since when the cluster is in its state, or returns "" if the agent does not tell.
+func Since(s control.Status) string {
+	switch {
+	case s.Since.IsZero():
+		return ""
+	case s.Since.Equal(s.AgentStarted):
+		return "since this agent started at " + moment(s.Since, s.At) + ", or longer"
+	}
+	return "since " + moment(s.Since, s.At)
+}
+
+// LastHeard says when an unresponsive member's agent was last heard. It returns "" for
+// any other node, and if the agent does not tell.
+func LastHeard(s control.Status, n control.Node) string {
+	switch h := n.LastHeard; {
+	case !n.Unresponsive() || s.AgentStarted.IsZero():
+		return ""
+	case h.At.IsZero():
+		return "not heard since this agent started, " + age(s.AgentStarted, s.At)
+	case h.Index == 0:
+		return "last heard " + age(h.At, s.At)
+	default:
+		return "last heard " + age(h.At, s.At) + ", at Raft index " + strconv.FormatUint(h.Index, 10)
+	}
+}
+
+func moment(at, now time.Time) string {
+	return at.UTC().Format(time.DateTime) + " UTC (" + age(at, now) + ")"
+}
+
+func age(at, now time.Time) string { return max(0, now.Sub(at)).Round(time.Second).String() + " ago" }

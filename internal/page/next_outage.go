@@ -1,0 +1,123 @@
+package page
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Decisions of an agent without quorum, by what they mean for the next step.
+var (
+	// The cluster has shown that it runs where this agent does not see it.
+	runsElsewhere = []plan.Code{"recovery_vetoed", "authorization_vetoed", "log_still_shipping", "members_unlisted", "later_epoch_ledger_unread", "two_clusters"}
+	// A recovery has begun, and needs no operator.
+	recovering = []plan.Code{"claim_pending", "departure_pending", "survivor_awaited", "first_peer_awaited", "survivor_backups_unread", "backup_search", "named_backup_unverified"}
+	// Only an operator can declare members lost, even those that say so themselves.
+	manualOnly = []plan.Code{"recovery_disabled", "recovery_no_store"}
+	// The next step itself covers these, so it leaves out the runbook's entry.
+	explained = slices.Concat(runsElsewhere, recovering, manualOnly,
+		[]plan.Code{"quorum_may_return", "member_may_be_newer", "recovery_grace", "etcd_not_ready", "recovery_paused"})
+)
+
+// outage is the next step without quorum. The first case that applies wins, and those that
+// forbid a recovery come first.
+func outage(s control.Status) []Action {
+	deciding := func(codes []plan.Code) bool {
+		return slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return slices.Contains(codes, n.Code) })
+	}
+	switch {
+	case s.Starting:
+		return []Action{watch("This agent has just started, and may not have heard from the others. Ask again in a few seconds:")}
+	case len(s.Distrusted) > 0:
+		return []Action{{Text: "Correct the certificates: TLS keeps this agent from the others, which may have quorum. Do not declare them lost."}}
+	case deciding(runsElsewhere):
+		return []Action{{Text: "The cluster may be running where this agent cannot see it. Ask another node's agent, and check the network and --peers. " +
+			"Do not recover while it runs: that would end it and lose its latest writes. Give a separate cluster its own --store or --cluster."}}
+	case deciding(recovering) || slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return decides(n, plan.VerbRecover) }):
+		return append([]Action{watch("A recovery is under way. Leave the agents running, and follow it:")}, nodeActions(s)...)
+	case s.Code == control.CodeFatalEntry:
+		return append([]Action{{Text: "Stop the client that sent the request, or it may send it again."}}, beforeEntry(s)...)
+	}
+	var all []Action
+	if who := labels(s, control.Node.Unresponsive); who != "" {
+		all = append(all, Action{Text: "Bring back " + who + " with the data on disk: check the machines, their quorate service and the network. " +
+			"That loses nothing, and the cluster resumes by itself."})
+	}
+	all = append(append(all, nodeActions(s)...), declareLost(s)...)
+	if all == nil {
+		return []Action{watch("Allow a few seconds for an election. If no leader appears, check that the members reach each other's peer port (2380 by default). Follow it:")}
+	}
+	return all
+}
+
+func decides(n control.Node, verb plan.Verb) bool {
+	return strings.HasPrefix(n.Doing, string(verb)+":")
+}
+
+// plannedLost matches the command in a decision, unless it has further flags.
+var plannedLost = regexp.MustCompile("`quorate recover --lost ([^ `]+)`")
+
+// declareLost is the recovery and its condition, or nothing if no recovery would help.
+func declareLost(s control.Status) []Action {
+	lost := lostMembers(s)
+	if len(lost) == 0 {
+		return nil
+	}
+	command, loses := "quorate recover --lost "+human.ShellWord(strings.Join(lost, ",")), ""
+	if s.Stores != nil && strings.Contains(s.Store, "--from-copy") {
+		command, loses = "quorate recover --from-copy", ", and the cluster's store is lost too"
+	}
+	return append(resume(s), Action{Command: command + " --wait",
+		Text: "Only if " + neverReturn(lost) + loses + ", recover without them. Do not do this if they are only restarting or cut off: " +
+			"writes that only they hold are lost, and they could run on as a second cluster. The command shows what would be lost, and asks first:"})
+}
+
+// lostMembers are the members that a recovery would have to declare lost. An agent's own
+// decision knows best, and a refusal without a plain command needs the runbook.
+func lostMembers(s control.Status) (lost []string) {
+	for _, n := range s.Nodes {
+		if m := plannedLost.FindStringSubmatch(n.Doing); m != nil && n.Code != "recovery_paused" { // that one quotes an operator
+			return strings.Split(m[1], ",")
+		}
+	}
+	remaining := 0
+	for _, n := range s.Nodes {
+		manual := slices.Contains(manualOnly, n.Code)
+		switch wiped := manual && n.Health == "down" && n.Epoch == 0; {
+		case decides(n, plan.VerbRefuse) && !manual:
+			return nil
+		case n.Unresponsive() || wiped:
+			lost = append(lost, n.Name)
+		case votes(n) && (n.Epoch > 0 || n.Health != "down" || n.Code == "disk_unread"):
+			remaining++
+		}
+	}
+	if remaining >= cluster.Quorum(s.Voters) {
+		return nil
+	}
+	return lost
+}
+
+func neverReturn(lost []string) string {
+	return "the machines or disks of " + strings.Join(lost, ", ") + " will never come back"
+}
+
+func beforeEntry(s control.Status) []Action {
+	text := "Then continue from just before that entry"
+	if _, lost, found := strings.Cut(s.Fatal.Remedy, " --lost "); found {
+		text = "Start the unresponsive members first, and ask again. Only if " + neverReturn(strings.Split(lost, ",")) + ", continue without them from just before that entry"
+	}
+	return append(resume(s), Action{Text: text + ". The command shows what would be lost, and asks first:", Command: s.Fatal.Remedy})
+}
+
+func resume(s control.Status) []Action {
+	if s.Lock == nil {
+		return nil
+	}
+	return []Action{{Text: "No recovery starts while maintenance is paused. If one is needed, ask " + s.Lock.Holder + " to end the pause:", Command: "quorate resume"}}
+}
