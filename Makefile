@@ -99,7 +99,7 @@ test-agents:
 
 # The packages with the most goroutines, the slowest first.
 CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
-	etcd/progress ledger peers/... proxy store sys/background)
+	etcd/meter etcd/progress ledger peers/... proxy store sys/background)
 
 compile-race:
 	CGO_ENABLED=1 GOGC=400 $(TIMED) $(COMPILE) -race $(CONCURRENT)

@@ -35,6 +35,7 @@ var examples = map[string][]string{
 	"tls issue": {"quorate tls issue --tls-dir /etc/quorate/tls --role client --out app app", "quorate tls issue --role viewer --pkcs12 --out ann ann    # for a browser"},
 	"proxy":     {"quorate proxy --endpoints 10.0.0.1:2379,10.0.0.2:2379 --tls-dir app"},
 
+	"top":    {"quorate top", "quorate top --agent 10.0.0.1 --tls-dir ann -o json"},
 	"status": {"quorate status", "quorate status --agent 10.0.0.1 --tls-dir ann --watch"},
 	"explain": {
 		"quorate explain --agent 10.0.0.1    # what that running agent does",

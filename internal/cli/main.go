@@ -39,6 +39,7 @@ type cli struct {
 	Proxy proxyCmd `cmd:"" group:"Run" set:"config_default=none" brief:"Serve the whole cluster on one local address" help:"Serve the whole cluster on one local address, for clients that take only one."`
 
 	Status  statusCmd  `cmd:"" group:"Inspect" brief:"Show the cluster's health" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
+	Top     topCmd     `cmd:"" group:"Inspect" brief:"Show which clients and keys load etcd" help:"Show the clients and key prefixes that load etcd most, open watches and leases, and the slowest requests. It refreshes on a terminal, and prints once to a pipe."`
 	Explain explainCmd `cmd:"" group:"Inspect" brief:"Show what a node does, and why" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
 	Doctor  doctorCmd  `cmd:"" group:"Inspect" brief:"Check this machine's disk, clock, network and store" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
 	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/testutil/released"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // TestReleasedCLI: no released command, flag, variable or configuration key disappears.
@@ -146,6 +147,8 @@ func TestReleasedJSON(t *testing.T) {
 		"take-backup":           released.Filled[app.Taken](),
 		"take-backup-job":       released.Filled[app.TakeJob](),
 		"takeover-preview":      released.Filled[control.TakeoverPreview](),
+		"top":                   released.Filled[top.View](),
+		"top-local":             released.Filled[top.Local](),
 		"takeover-request":      released.Filled[control.TakeoverRequest](),
 	} {
 		fields = append(fields, released.JSONFields(t, name, document)...)

@@ -127,7 +127,7 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss}
+	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss, s.SlowRequests}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}

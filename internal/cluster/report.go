@@ -163,6 +163,9 @@ type Report struct {
 	DiscoveryError string `json:"discovery_error,omitempty"`
 	DNSError       string `json:"dns_error,omitempty"`
 
+	// SlowRequests is nil unless its etcd has been slow for clients.
+	SlowRequests *SlowRequests `json:"slow_requests,omitempty"`
+
 	Care Care `json:"care,omitzero"`
 
 	Reason    string    `json:"reason"`         // of its last decision

@@ -62,6 +62,8 @@ type Status struct {
 	ShippingStopped string `json:"shipping_stopped,omitempty"`
 	// Unpruned is why the stored log keeps growing, and the remedy.
 	Unpruned string `json:"unpruned,omitempty"`
+	// SlowRequests says where requests are slow, and names the heaviest client. It does not affect State.
+	SlowRequests string `json:"slow_requests,omitempty"`
 	// Stores is nil without a second store. CopyBehind is why that one is not current.
 	Stores     *Stores `json:"stores,omitempty"`
 	CopyBehind string  `json:"copy_behind,omitempty"`

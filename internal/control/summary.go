@@ -74,7 +74,9 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if s.Proven {
 		s.Tolerance = max(s.Tolerance, 0) // who is not heard of makes up a quorum with the others
 	}
-	s.judge(found)
+	if s.judge(found); s.State != NoQuorum { // then every request is slow, and no client is the cause
+		s.SlowRequests = slowRequests(name, reports)
+	}
 	return s
 }
 

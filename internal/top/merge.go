@@ -6,8 +6,11 @@ import (
 	"time"
 )
 
-// LoadQuestion asks the built-in etcd for its Local.
-const LoadQuestion = "load"
+// Questions to the built-in etcd.
+const (
+	LoadQuestion     = "load"     // for a Local
+	SlownessQuestion = "slowness" // for a cluster.SlowRequests, or null
+)
 
 // Local is one member's load (GET /v1/top/local). It is for other agents only.
 type Local struct {

@@ -11,6 +11,9 @@ import (
 // Window is the period that all counts cover. It ends at the time of the view.
 const Window = 20 * time.Second
 
+// Slow is how long a request may take before it counts as slow. etcd warns of an apply that takes as long.
+const Slow = 100 * time.Millisecond
+
 // View is the recent load on all members together (GET /v1/top). Lists are ranked by bytes.
 type View struct {
 	Cluster string        `json:"cluster"`

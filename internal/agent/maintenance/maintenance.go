@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -26,6 +27,7 @@ type Maintenance struct {
 	links        links
 	proposals    proposals
 	certs        certificates
+	slow         atomic.Pointer[cluster.SlowRequests]
 
 	mu    sync.Mutex // guards care and a part of space
 	care  careState
@@ -51,7 +53,7 @@ func New(n *node.Node, defragmented func(cluster.MemberID, *cluster.EtcdState)) 
 
 // Run starts the background checks, which end with ctx.
 func (mt *Maintenance) Run(ctx context.Context) {
-	mt.Go(ctx, mt.watchPulse, mt.watchLinks, mt.watchProposals, mt.watchCertificates, mt.watchCompactions)
+	mt.Go(ctx, mt.watchPulse, mt.watchLinks, mt.watchProposals, mt.watchCertificates, mt.watchCompactions, mt.watchSlowness)
 }
 
 // Time limits of a comparison of the members' keys.
@@ -139,6 +141,7 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 
 // Report is what the others are told.
 func (mt *Maintenance) Report(o plan.Observation, r *cluster.Report) {
+	r.SlowRequests = mt.slow.Load()
 	r.Unrenewed = mt.certs.unrenewed(o.Now, len(o.View.Value().Peers) == 1)
 }
 

@@ -36,6 +36,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/either"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/meter"
 	"github.com/quorate/quorate/internal/etcd/split"
 )
 
@@ -156,6 +157,7 @@ func (t *tlsPorts) start(ctx context.Context, e *embed.Etcd, failed chan<- error
 			if r.ProtoMajor == 2 && r.Method != http.MethodOptions && strings.Contains(r.Header.Get("Content-Type"), "application/grpc") {
 				t.belowHTTP.ServeHTTP(w, r)
 			} else {
+				meter.NoteCertificate(r)
 				etcds.ServeHTTP(w, r)
 			}
 		}),

@@ -93,6 +93,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	if err := g.ports.takeOver(cfg, filepath.Dir(socket)); err != nil { // etcd reports a port that is in use
 		g.log.Warn("could not open the TLS client port for gRPC's own server; leaving the port to etcd", zap.Error(err))
 	}
+	startMeter := g.countRequests(cfg)
 	signals, failed := make(chan os.Signal, 1), make(chan error, 1)
 	var err error
 	if g.etcd, err = embed.StartEtcd(cfg); err != nil {
@@ -102,6 +103,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.gate.CheckTokens(g.etcd.Server)
 	g.gate.TurnAwayWhen(g.gone)
 	g.gate.FailLostWrites(g.etcd.Server)
+	startMeter()
 	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries)
 	close(g.up)
 	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+
+	"github.com/quorate/quorate/internal/etcd/meter"
 )
 
 // sortClient passes on a TLS connection, and relays a plain one to etcd's inner socket.
@@ -13,7 +15,7 @@ func (t *tlsPorts) sortClient(c net.Conn, isTLS bool) net.Conn {
 		return c
 	}
 	defer c.Close()
-	inner, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: t.inner, Net: "unix"})
+	inner, err := net.DialUnix("unix", meter.RelayAddr(c.RemoteAddr()), &net.UnixAddr{Name: t.inner, Net: "unix"})
 	if err != nil {
 		return nil
 	}

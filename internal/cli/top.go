@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/top"
+)
+
+// topCmd shows who loads etcd.
+type topCmd struct {
+	config.Target
+	nodeFile
+	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json. JSON is printed once, and has up to 50 clients and prefixes."`
+}
+
+func (*topCmd) needs() need { return needAgent }
+
+const (
+	topRefresh = 2 * time.Second
+	topRows    = 10 // in each table, if there is room
+)
+
+func (c *topCmd) Run(ctx context.Context, out io.Writer) error {
+	if f, ok := out.(*os.File); ok && c.Output == "table" && term.IsTerminal(int(f.Fd())) {
+		return c.refresh(ctx, f)
+	}
+	v, err := c.ask(ctx)
+	switch {
+	case err != nil:
+		return err
+	case c.Output == "json":
+		err = writeJSON(out, v)
+	default:
+		printTop(out, v, topRows)
+	}
+	if err == nil && !hasLoad(v) {
+		return errors.New("top is unavailable: no member reports its requests")
+	}
+	return err
+}
+
+func hasLoad(v top.View) bool {
+	return slices.ContainsFunc(v.Members, func(m top.Member) bool { return m.Unavailable == "" })
+}
+
+func (c *topCmd) ask(ctx context.Context) (top.View, error) {
+	v, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (top.View, error) { return a.Top(ctx) })
+	if errors.Is(err, control.ErrNoRoute) {
+		err = fmt.Errorf("%w\nThat agent runs an earlier release of quorate, which has no top. Upgrade it, or name another with --agent", err)
+	}
+	return v, err
+}
+
+// refresh redraws the terminal until it is interrupted. Only the first request's failure ends it.
+func (c *topCmd) refresh(ctx context.Context, terminal *os.File) error {
+	for first := true; ; first = false {
+		v, err := c.ask(ctx)
+		var screen string
+		switch wrong := (input.Error{}); {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && (first || errors.As(err, &wrong)):
+			return err
+		case err != nil:
+			screen = fmt.Sprintf("%v\nTrying again every %s.\n", err, topRefresh)
+		default:
+			width, height, _ := term.GetSize(int(terminal.Fd()))
+			screen = fitTop(v, width, height)
+		}
+		if _, err := fmt.Fprint(terminal, "\x1b[H\x1b[2J", screen); err != nil {
+			return err
+		}
+		if clock.Sleep(ctx, topRefresh) != nil {
+			return nil
+		}
+	}
+}
+
+// fitTop shortens the tables until the heaviest rows stay on the screen. A size of 0 is unknown.
+func fitTop(v top.View, width, height int) string {
+	for rows := topRows; ; rows-- {
+		var screen bytes.Buffer
+		printTop(&screen, v, rows)
+		used := 1 // the cursor's line
+		for line := range strings.Lines(screen.String()) {
+			used += 1 + max(0, len([]rune(line))-2)/max(width, 1)
+		}
+		if used <= height || rows == 1 || width <= 0 || height <= 0 {
+			return screen.String()
+		}
+	}
+}
