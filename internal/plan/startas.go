@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -57,6 +58,9 @@ func StartAs(o Observation, s StartEtcd, ran LastRun) (cluster.Version, string) 
 // for an empty disk that of any member; "" when it would not.
 func (o Observation) panics(v, last, running cluster.Version, s StartEtcd, ran LastRun) string {
 	if name, what := o.v2Content(); !v.Zero() && !v.Less(sixth) && name != "" && !last.SameMinor(v) && running.Less(sixth) {
+		if why, unread := strings.CutPrefix(what, cluster.UnreadPrefix); unread {
+			return fmt.Sprintf("etcd %s would panic over v2 store data, and whether %s has any is unknown: %s", v, name, why)
+		}
 		return fmt.Sprintf("etcd %s would panic: %s has v2 store data: %s", v, name, what)
 	}
 	if name, what := o.elder(s, ran); !v.Zero() && !v.Less(seventh) && name != "" && last.Less(seventh) && running.Less(seventh) {

@@ -48,6 +48,7 @@ func TestStartAs(t *testing.T) {
 		"joins what nobody runs any more":                         {joins, "3.7.3", LastRun{}, []cluster.Report{report("a", "3.7.3", "3.6.0"), report("b", "3.7.3", "3.6.0")}, "3.7.3"},
 		"who is not up is no member":                              {joins, all, LastRun{}, []cluster.Report{report("a", "3.6.14", "3.6.0"), {Cluster: "c", Name: "b", Etcd: cluster.EtcdState{Version: "3.5.33"}}}, "3.6.14"},
 		"another cluster is none of ours":                         {joins, all, LastRun{}, []cluster.Report{report("a", "3.6.14", "3.6.0"), {Cluster: "d", Name: "b", Etcd: cluster.EtcdState{Healthy: true, Version: "3.5.33"}}}, "3.6.14"},
+		"joins before the check for v2 content":                   {joins, "3.6.14", LastRun{}, []cluster.Report{report("a", "3.5.33", "3.5.0", func(r *cluster.Report) { r.V2 = cluster.UnreadPrefix + "not checked yet" })}, "etcd 3.6.14 would panic over v2 store data, and whether a has any is unknown: not checked yet"},
 		"joins over v2 content":                                   {joins, "3.6.14", LastRun{}, []cluster.Report{report("a", "3.5.33", "3.5.0"), report("b", "3.5.33", "3.5.0", v2)}, "etcd 3.6.14 would panic: b has v2 store data"},
 		"joins at 3.5 over v2 content":                            {joins, all, LastRun{}, []cluster.Report{report("b", "3.5.33", "3.5.0", v2)}, "3.5.33"},
 		"resumes what ran":                                        {resume, all, LastRun{Version: version("3.6.14"), Agreed: version("3.6.0")}, nil, "3.6.14"},

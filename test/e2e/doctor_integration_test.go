@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -109,6 +110,13 @@ func TestDoctorVersions(t *testing.T) {
 	r.list("a")
 	a.start("--etcd", a.versions(etcdbin.V35))
 	r.voters(60*time.Second, "a")
+	r.eventually(60*time.Second, "a has checked its data for v2 content", func() error {
+		report, err := a.report()
+		if err == nil && report.V2 != "" {
+			return errors.New(report.V2)
+		}
+		return err
+	})
 	r.list("a", "b")
 	for _, c := range []struct {
 		has     string

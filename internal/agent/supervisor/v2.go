@@ -73,9 +73,16 @@ func (sv *Supervisor) watchV2(ctx context.Context) {
 		if plan.PassesLog(o) {
 			sv.passLog(ctx)
 		}
+		if runs.Zero() { // until the first look, this member keeps a newer etcd from joining
+			clock.Pause(ctx, v2StartPace)
+			continue
+		}
 		clock.Pause(ctx, v2Pace)
 	}
 }
+
+// v2StartPace is how often watchV2 asks whether etcd has started.
+const v2StartPace = 250 * time.Millisecond
 
 const (
 	// passChunk is how many entries are written between two looks at whether more are
