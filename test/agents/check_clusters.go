@@ -170,6 +170,8 @@ func (w *world) checkStop(s *server, by *run) {
 		w.excuse(revertedStops)
 	case slices.ContainsFunc(s.db.puts, func(kv *mvccpb.KeyValue) bool { return !s.peer(s.leader).db.has(string(kv.Key)) }):
 		w.excuse(abandonedStops)
+	case w.rollAsked && len(s.db.members) == 1:
+		w.excuse(onlyVoter)
 	case stranger == nil && time.Since(w.faultAt) < 2*reactWithin:
 		w.excuse(staleReports)
 	default:

@@ -97,6 +97,7 @@ var (
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	abandonedStops   = stated("a member of an abandoned history stops", diskFaults, "stops its etcd, even if the quorum needs its vote")
+	onlyVoter        = stated("the only voter restarts for a rolling restart", "operate/rolling-restarts.md", "With one or two voters, each restart interrupts service")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
 	lostWithDisks  = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")

@@ -194,6 +194,7 @@ func (w *world) resume(m *machine) error {
 }
 
 func (w *world) roll(m *machine) error {
+	w.with(func() { w.rollAsked = true })
 	return w.command(m, "roll", func(ctx context.Context, c *control.Client) error {
 		_, err := c.Roll(ctx, control.RollRequest{Kind: cluster.RollRestart, By: "operator"})
 		return err

@@ -157,3 +157,18 @@ func TestVetoReadLate(t *testing.T) {
 		w.boot(w.add(w.production), w.add(w.production))
 	}}.run(t)
 }
+
+// After a recovery from one survivor, the other machines cannot join yet. The survivor restarts as the operator asks.
+func TestRollOfTheOnlyVoter(t *testing.T) {
+	scene{epochs: 2, excuses: []*limit{onlyVoter}, play: func(w *world, ms []*machine) {
+		others, survivor := ms[:2], ms[2]
+		w.powerOff(others...)
+		w.recovers(survivor, lost(others...))
+		w.servesEpoch(survivor, 2)
+		w.pass(time.Minute)
+		before := locked(w, func() *server { return survivor.etcd })
+		w.insists(func() error { return w.roll(survivor) })
+		w.await(patience, "etcd restarts", func() bool { return locked(w, func() bool { return survivor.etcd != before }) })
+		w.writeThrough(survivor)
+	}}.run(t)
+}

@@ -28,12 +28,13 @@ type world struct {
 	store, second *bucket
 	production    *group
 
-	mu       sync.Mutex
-	groups   []*group
-	machines []*machine
-	wire     []func() // Raft messages under way
-	ids      uint64
-	faultAt  time.Time // when a member or the network last failed
+	mu        sync.Mutex
+	groups    []*group
+	machines  []*machine
+	wire      []func() // Raft messages under way
+	ids       uint64
+	faultAt   time.Time // when a member or the network last failed
+	rollAsked bool      // an operator has asked for a rolling restart
 	history
 	verdict
 }
