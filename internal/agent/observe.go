@@ -92,6 +92,7 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
+	o.Disk.Damage = cmp.Or(o.Disk.Damage, plan.Outvoted(o))
 	o.Process.Unreached = a.gossip.Unreached(o)
 	o.Process.Fatal = a.recovery.ObserveFatal(ctx, o)
 	return o

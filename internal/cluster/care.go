@@ -95,6 +95,8 @@ type HashCheck struct {
 	// later moment, only after a first that has found a difference.
 	Rounds []HashRound `json:"rounds"`
 	Alarms []Alarm     `json:"alarms,omitempty"` // that stood when it began
+	// Away are the voters that were unhealthy when it began.
+	Away []MemberID `json:"away,omitempty"`
 }
 
 // HashRound is the hash of every voter that has answered, of all keys up to one

@@ -12,6 +12,8 @@ type Care struct {
 	Own       cluster.Care       `json:"own,omitzero"`     // what it tells the others of its own etcd
 	Hashes    *cluster.HashCheck `json:"hashes,omitempty"` // the newest comparison that any agent knows
 	HashTried time.Time          `json:"hash_tried,omitzero"`
+	// HashFailed says that this agent's last comparison gave no result.
+	HashFailed bool `json:"hash_failed,omitempty"`
 	// Unburdened is when a leader last lost leadership to a better voter, by any
 	// agent's word.
 	Unburdened time.Time `json:"unburdened,omitzero"`

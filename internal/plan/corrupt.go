@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	hashRetry = time.Minute     // after a comparison that could not be made, or that found a difference
-	hashAlarm = 5 * time.Second // likewise, while etcd is alarmed: until then it serves nobody
+	hashRetry  = time.Minute     // after a comparison that could not be made, or that found a difference
+	hashAlarm  = 5 * time.Second // likewise, while etcd is alarmed: until then it serves nobody
+	hashReturn = 5 * time.Second // after a comparison that a voter missed, once that voter is back
 )
 
 // integrity is what the newest comparison says of the voters of now.
@@ -216,6 +217,12 @@ func compare(o Observation, h house) (Decision, bool) {
 	if c != nil && !(cluster.HashRound{Hashes: among(c.Last().Hashes, h)}).Agree() {
 		every = hashRetry
 	}
+	if c != nil && h.missedComparison(*c) {
+		every = min(every, hashReturn)
+		if o.Care.HashFailed {
+			every = min(o.Settings.Care.HashEvery, hashRetry)
+		}
+	}
 	if len(o.corruptAlarms()) > 0 {
 		every = hashAlarm
 	}
@@ -224,6 +231,25 @@ func compare(o Observation, h house) (Decision, bool) {
 	}
 	steps := o.compareNow(min(every, hashRetry))
 	return do(VerbKeep, "hash_check_due", nil, steps...), len(steps) > 0
+}
+
+// missedComparison reports that a voter is back that was away during the comparison. If the others'
+// disks were reverted meanwhile, they may have used its Raft terms and indexes for other entries.
+// Raft cannot tell, and the voter would serve other data.
+func (h house) missedComparison(c cluster.HashCheck) bool {
+	return slices.ContainsFunc(c.Away, func(id cluster.MemberID) bool {
+		_, compared := c.Last().Hashes[id]
+		return !compared && h.serves(id)
+	})
+}
+
+func (h house) unhealthyVoters() (ids []cluster.MemberID) {
+	for _, s := range h.voters {
+		if !s.healthy {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
 // compareNow is the step, unless it has been taken a moment ago.

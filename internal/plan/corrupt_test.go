@@ -50,6 +50,13 @@ func comparedAt(revision int64) opt {
 	return func(o *Observation) { o.Care.Hashes.Rounds[len(o.Care.Hashes.Rounds)-1].Compact = revision }
 }
 
+// awayThen has the member be unhealthy when the newest comparison began.
+func awayThen(name string) opt {
+	return func(o *Observation) { o.Care.Hashes.Away = append(o.Care.Hashes.Away, id(name)) }
+}
+
+func comparisonFailed(o *Observation) { o.Care.HashFailed = true }
+
 // alarmed has etcd raise CORRUPT for a member; zero is for none.
 func alarmed(m cluster.MemberID) opt {
 	return func(o *Observation) {
@@ -111,32 +118,40 @@ func corruptRows() map[string]row {
 	const lately = 59 * time.Second
 	twoAnswer := and(hashes(lately, "aa.", "aa."), down("c", 0))
 	return map[string]row{
-		"never compared":                        {house3(hourly), due},
-		"compared lately":                       {house3(hourly, hashes(lately, "aaa")), calm},
-		"compared an hour ago":                  {house3(hourly, hashes(time.Hour, "aaa")), due},
-		"compared in a year to come":            {house3(hourly, hashes(-9000*time.Hour, "aaa")), due},
-		"compared by another keeper's word":     {house3(hourly, hashes(lately, "bbb")), calm},
-		"tried just now":                        {house3(hourly, comparedAgo(time.Second)), calm},
-		"tried a minute ago":                    {house3(hourly, comparedAgo(time.Minute)), due},
-		"nobody wants it":                       {house3(), calm},
-		"they agreed two minutes ago":           {house3(hourly, hashes(2*time.Minute, "aaa")), calm},
-		"alone":                                 {see(size(1), peers("a"), keeping(voters("a")...), hourly), "keep: no membership change is needed (1 of 1 voters healthy)"},
-		"without a quorum in sight":             {house3(hourly, down("b", 0), down("c", 0)), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (1 of 3 voters healthy)"},
-		"two etcd lines":                        {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.7.3")), calm},
-		"two etcd lines, by the leader":         {house3(hourly, runsEtcd("a", "3.7.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.6.14")), calm},
-		"one etcd line":                         {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.6.2")), due},
-		"another line, of one that is down":     {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.7.3"), down("c", 0)), due},
-		"paused":                                {house3(hourly, paused), "keep: maintenance is paused (ann: upgrade)"},
-		"a backup waits for it":                 {house3(hourly, snapshot("k", time.Hour)), due},
-		"silent and accused, the others differ": {house3(alarmed(id("c")), hashes(lately, "ab."), down("c", 0)), "refuse: etcd raised a CORRUPT alarm for a member whose key hash matches the others: inspect the member, then remove it or run `etcdctl alarm disarm` (c)"},
-		"accused, and not all were compared":    {house3(alarmed(id("c")), hashes(lately, ".aa")), "keep: etcd raised a CORRUPT alarm: comparing the members' key hashes (c): CompareHashes{}"},
-		"one differs, long out of use":          {house3(hashes(lately, "aab", "aab"), func(o *Observation) { o.Publishing.TTL = time.Minute }, probe("c", func(o *Observation, p *Probe) { p.Healthy, p.UnhealthySince = false, o.Now.Add(-time.Hour) })), "keep: replacing a member whose key hash differs from the majority's, and keeping its data: waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000061, b 00000061, c 00000062): PlanRemoval{c}"},
-		"one differs once":                      {house3(hashes(lately, "aab")), calm},
-		"one differs twice":                     {house3(hashes(lately, "aab", "ccd")), replaces + ": waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000063, b 00000063, c 00000064): PlanRemoval{c}"},
-		"another one differs the second time":   {house3(hashes(lately, "aab", "aba")), calm},
-		"a difference is looked at again soon":  {house3(hourly, hashes(time.Minute, "aab", "aba")), due},
-		"paused, and one differs":               {house3(paused, hashes(lately, "aab", "aab")), "keep: maintenance is paused (ann: upgrade)"},
-		"one differs, another is down":          {house3(hashes(lately, "aab", "aab"), down("b", 0)), "keep: a member's key hash differs from the majority's, but removing it would lose quorum (c; at revision 8: a 00000061, b 00000061, c 00000062)"},
+		"never compared":                         {house3(hourly), due},
+		"compared lately":                        {house3(hourly, hashes(lately, "aaa")), calm},
+		"compared an hour ago":                   {house3(hourly, hashes(time.Hour, "aaa")), due},
+		"compared in a year to come":             {house3(hourly, hashes(-9000*time.Hour, "aaa")), due},
+		"compared by another keeper's word":      {house3(hourly, hashes(lately, "bbb")), calm},
+		"tried just now":                         {house3(hourly, comparedAgo(time.Second)), calm},
+		"tried a minute ago":                     {house3(hourly, comparedAgo(time.Minute)), due},
+		"a voter that missed it is back":         {house3(hourly, hashes(5*time.Second, "aa."), awayThen("c")), due},
+		"a voter that missed it is back at once": {house3(hourly, hashes(4*time.Second, "aa."), awayThen("c")), calm},
+		"a voter that missed it is still away":   {house3(hourly, hashes(lately, "aa."), awayThen("c"), down("c", 0)), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy)"},
+		"an unhealthy voter has answered":        {house3(hourly, hashes(lately, "aaa"), awayThen("c")), calm},
+		"a healthy voter has not answered":       {house3(hourly, hashes(lately, "aa.")), calm},
+		"a voter is back, and nobody wants it":   {house3(hashes(lately, "aa."), awayThen("c")), calm},
+		"a voter is back, and a try has failed":  {house3(hourly, hashes(time.Minute, "aa."), awayThen("c"), comparisonFailed, comparedAgo(lately)), calm},
+		"a voter is back, a minute after that":   {house3(hourly, hashes(time.Minute, "aa."), awayThen("c"), comparisonFailed, comparedAgo(time.Minute)), due},
+		"nobody wants it":                        {house3(), calm},
+		"they agreed two minutes ago":            {house3(hourly, hashes(2*time.Minute, "aaa")), calm},
+		"alone":                                  {see(size(1), peers("a"), keeping(voters("a")...), hourly), "keep: no membership change is needed (1 of 1 voters healthy)"},
+		"without a quorum in sight":              {house3(hourly, down("b", 0), down("c", 0)), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (1 of 3 voters healthy)"},
+		"two etcd lines":                         {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.7.3")), calm},
+		"two etcd lines, by the leader":          {house3(hourly, runsEtcd("a", "3.7.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.6.14")), calm},
+		"one etcd line":                          {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.6.2")), due},
+		"another line, of one that is down":      {house3(hourly, runsEtcd("a", "3.6.1"), runsEtcd("b", "3.6.14"), runsEtcd("c", "3.7.3"), down("c", 0)), due},
+		"paused":                                 {house3(hourly, paused), "keep: maintenance is paused (ann: upgrade)"},
+		"a backup waits for it":                  {house3(hourly, snapshot("k", time.Hour)), due},
+		"silent and accused, the others differ":  {house3(alarmed(id("c")), hashes(lately, "ab."), down("c", 0)), "refuse: etcd raised a CORRUPT alarm for a member whose key hash matches the others: inspect the member, then remove it or run `etcdctl alarm disarm` (c)"},
+		"accused, and not all were compared":     {house3(alarmed(id("c")), hashes(lately, ".aa")), "keep: etcd raised a CORRUPT alarm: comparing the members' key hashes (c): CompareHashes{}"},
+		"one differs, long out of use":           {house3(hashes(lately, "aab", "aab"), func(o *Observation) { o.Publishing.TTL = time.Minute }, probe("c", func(o *Observation, p *Probe) { p.Healthy, p.UnhealthySince = false, o.Now.Add(-time.Hour) })), "keep: replacing a member whose key hash differs from the majority's, and keeping its data: waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000061, b 00000061, c 00000062): PlanRemoval{c}"},
+		"one differs once":                       {house3(hashes(lately, "aab")), calm},
+		"one differs twice":                      {house3(hashes(lately, "aab", "ccd")), replaces + ": waiting up to 15s for the other voters to be healthy, to move its clients first (c; at revision 8: a 00000063, b 00000063, c 00000064): PlanRemoval{c}"},
+		"another one differs the second time":    {house3(hashes(lately, "aab", "aba")), calm},
+		"a difference is looked at again soon":   {house3(hourly, hashes(time.Minute, "aab", "aba")), due},
+		"paused, and one differs":                {house3(paused, hashes(lately, "aab", "aab")), "keep: maintenance is paused (ann: upgrade)"},
+		"one differs, another is down":           {house3(hashes(lately, "aab", "aab"), down("b", 0)), "keep: a member's key hash differs from the majority's, but removing it would lose quorum (c; at revision 8: a 00000061, b 00000061, c 00000062)"},
 		// Writes were blocked until the records had been gone for their TTL.
 		"one differs under an alarm, and is in DNS": {house3(alarmed(id("c")), hashes(lately, "aab", "aab"), func(o *Observation) { o.Publishing.TTL = time.Minute }), replaces + " (c; at revision 8: a 00000061, b 00000061, c 00000062): RemoveMember{c}"},
 		"a learner is corrupt":                      {house3(keeping(of(voters("a", "b", "c"), learner("d"))...), alarmed(id("d")), hashes(lately, "aaa")), "keep: removing a learner with corrupt data so that it can join again (d): RemoveMember{d}"},

@@ -20,12 +20,14 @@ func damaged(o Observation) Decision {
 	}
 	k, _, _ := o.keeper()
 	isOurs := func(m cluster.Member) bool { return isDataOf(d, m) }
+	// After a revert, the leader's term may be below ours although its list is the newer one.
+	listIsNewer := k.Etcd.Term >= d.Term || k.Etcd.Applied >= d.Index
 	switch v := sortVoters(o); {
 	case o.Process.Foreign:
 		return refuse("damaged_unmanaged_etcd", d.Damage)
 	case o.Process.Running:
 		return do(VerbRejoin, "damaged_stopping", []any{d.Damage}, StopEtcd{})
-	case sameCharter(d, k.Disk) && k.Etcd.Term >= d.Term && !slices.ContainsFunc(k.Members, isOurs):
+	case sameCharter(d, k.Disk) && listIsNewer && !slices.ContainsFunc(k.Members, isOurs):
 		return quarantine("damaged_member_removed")
 	case d.Epoch() < o.epoch() && (o.Ledger.Charter.Value().Seed.Survivor != o.Self.Name || o.Staged == o.epoch()):
 		return quarantine("damaged_old_epoch")

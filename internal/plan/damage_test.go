@@ -77,6 +77,7 @@ func damageRows() map[string]row {
 		"removed, by name":              {ended(badWAL("a"), leads("b", abc[1:]...)), removed},
 		"removed, and its name reused":  {ended(badPage("a"), leads("b", voter("b"), cluster.Member{ID: 0x99, Name: "a"})), removed},
 		"unlisted by a former leader":   {ended(badPage("a"), disk(func(d *cluster.Disk) { d.Term = 6 }), leads("b", abc[1:]...)), awaits},
+		"unlisted by a reverted leader": {ended(badPage("a"), disk(func(d *cluster.Disk) { d.Term = 6 }), leads("b", abc[1:]...), says("b", func(r *cluster.Report) { r.Etcd.Applied = 100 })), removed},
 		"unlisted by another cluster":   {ended(badPage("a"), leads("b", abc[1:]...), diskAt("b", func(d *cluster.Disk) { d.Stamp.Charter.Nonce = "x" })), awaits},
 		"etcd runs on it":               {single(running), "rejoin: the data is damaged: stopping etcd (bad): StopEtcd{}"},
 		"a foreign etcd runs on it":     {single(foreign), "refuse: the data is damaged, and an etcd that quorate did not start runs on it: stop it (bad)"},

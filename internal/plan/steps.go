@@ -164,8 +164,9 @@ type (
 
 	// CompareHashes has the keeper compare the voters' keys, in the background.
 	CompareHashes struct {
-		Voters []cluster.Member `json:"-"`
-		Alarms []cluster.Alarm  `json:"-"`
+		Voters []cluster.Member   `json:"-"`
+		Alarms []cluster.Alarm    `json:"-"`
+		Away   []cluster.MemberID `json:"-"` // the unhealthy ones
 	}
 	// DisarmAlarm takes an alarm of etcd's back.
 	DisarmAlarm struct{ Alarm cluster.Alarm }

@@ -67,6 +67,7 @@ const (
 type careState struct {
 	hashes    *cluster.HashCheck // the newest that this node knows
 	tried     time.Time          // when the last comparison of our own ended
+	failed    bool               // it gave no result
 	comparing bool
 
 	backlog    plan.Backlog
@@ -133,6 +134,7 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 		c.Own.AtCompaction = h
 	}
 	c.Hashes, c.HashTried, c.Unburdened = mt.care.hashes, mt.care.tried, mt.care.unburdened
+	c.HashFailed = mt.care.failed
 	if mt.care.comparing {
 		c.HashTried = o.Now
 	}
@@ -157,7 +159,7 @@ func (mt *Maintenance) StartComparing(ctx context.Context, s plan.CompareHashes)
 	mt.Work.Go(func() {
 		c, err := mt.compareHashes(ctx, s)
 		mt.mu.Lock()
-		mt.care.comparing, mt.care.tried = false, time.Now()
+		mt.care.comparing, mt.care.tried, mt.care.failed = false, time.Now(), err != nil
 		if err == nil {
 			mt.care.hashes = &c
 		}
@@ -176,7 +178,7 @@ func (mt *Maintenance) StartComparing(ctx context.Context, s plan.CompareHashes)
 
 // compareHashes makes one round, and after a difference a second one.
 func (mt *Maintenance) compareHashes(ctx context.Context, s plan.CompareHashes) (cluster.HashCheck, error) {
-	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: s.Alarms}
+	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: s.Alarms, Away: s.Away}
 	for len(c.Rounds) < 2 && c.Last().Agree() == (len(c.Rounds) == 0) {
 		r, err := mt.hashRound(ctx, s.Voters, c.Last().Revision)
 		if err != nil {
@@ -261,9 +263,30 @@ func (mt *Maintenance) hashOf(ctx context.Context, m cluster.Member, rev int64) 
 				h.Revision = s.Revision
 			}
 		}
-		if !errors.Is(err, etcd.ErrFutureRevision) || time.Now().After(late) {
+		if !errors.Is(err, etcd.ErrFutureRevision) {
 			return h, err
+		}
+		if time.Now().After(late) {
+			return hashOfShort(ctx, c, rev)
 		}
 		clock.Sleep(ctx, 100*time.Millisecond)
 	}
+}
+
+// hashOfShort asks a member that has not come to the revision. After a linearizable read it has applied
+// every entry that made the revision. If it still lacks the revision, it is not slow but has other
+// keys, and the hash of all that it has stands for them.
+func hashOfShort(ctx context.Context, c *etcd.Client, rev int64) (etcd.Hash, error) {
+	call, cancel := context.WithTimeout(ctx, node.EtcdLook)
+	err := c.Healthy(call)
+	cancel()
+	if err != nil {
+		return etcd.Hash{}, fmt.Errorf("the member has not come to revision %d: %w", rev, err)
+	}
+	h, err := c.HashKV(ctx, rev)
+	if errors.Is(err, etcd.ErrFutureRevision) {
+		h, err = c.HashKV(ctx, 0)
+		h.Revision = rev
+	}
+	return h, err
 }
