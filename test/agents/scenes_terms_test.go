@@ -16,9 +16,11 @@ func TestRevertedPastElections(t *testing.T) {
 		{name: "the third disk has a later term", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
 			first := revertPastElections(w, ms, 2)
 			w.setIdle(w.production, false)
+			w.pass(10 * time.Second)
+			term := locked(w, func() uint64 { return ms[0].etcd.header().RaftTerm })
 			w.boot(ms[2])
-			w.decides("damaged_awaits_removal damaged_member_removed", ms[2])
 			w.rejoinsWith(ms[2], first)
+			w.expect(locked(w, func() bool { return ms[0].etcd.header().RaftTerm == term }), "that it has caused no election")
 		}},
 	})
 }
