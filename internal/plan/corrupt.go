@@ -243,15 +243,6 @@ func (h house) missedComparison(c cluster.HashCheck) bool {
 	})
 }
 
-func (h house) unhealthyVoters() (ids []cluster.MemberID) {
-	for _, s := range h.voters {
-		if !s.healthy {
-			ids = append(ids, s.ID)
-		}
-	}
-	return ids
-}
-
 // compareNow is the step, unless it has been taken a moment ago.
 func (o Observation) compareNow(pause time.Duration) []Step {
 	if within(o.Now.Sub(o.Care.HashTried), pause) {

@@ -44,9 +44,9 @@ const ciLimit = 30 * time.Second
 // version runs, and the path of an upgrade, have TestRuns, TestUpgradePath and TestStartAs.
 // The wait for clients has TestAbsence, and the text of steps TestDecisionText.
 // The kinds of step have TestIrreversible, and the preview of a roll has the agent's tests of roll orders.
-// What steps carry has TestStepData and TestChooseEtcd.
+// What steps carry has TestStepData and TestChooseEtcd. The evidence of a reverted quorum has TestOutvoted.
 var notMutated = []string{"retain.go", "json.go", "code.go", "decision.go", "doc.go", "versions.go", "path.go", "startas.go", "reconnect.go", "steptext.go", "stepkinds.go", "preview.go",
-	"steps.go", "stepdata.go", "choice.go"}
+	"steps.go", "stepdata.go", "choice.go", "outvoted.go"}
 
 // mutantOn is the guard that is forced, mutantForce what to: the overlay has
 // every guard of the package ask mut.

@@ -160,3 +160,12 @@ func (o Observation) servingAs(id cluster.MemberID) (all []Voter) {
 	}
 	return all
 }
+
+func (h house) unhealthyVoters() (ids []cluster.MemberID) {
+	for _, s := range h.voters {
+		if !s.healthy {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
