@@ -32,7 +32,7 @@ func TestStepData(t *testing.T) {
 		{RemoveMember{ID: 2}, RemoveMember{ID: 2, Leader: 1, Serving: []Voter{{2, "b", "http://b"}}}},
 		{RemoveMember{ID: 4}, RemoveMember{ID: 4, Leader: 1}},
 		{TransferLeadership{}, TransferLeadership{Voters: Voters{1, []Voter{{1, "a", ""}, {2, "b", "http://b"}, {3, "c", ""}}}}},
-		{CompareHashes{}, CompareHashes{Voters: members[:3], Alarms: alarms, Away: []cluster.MemberID{1, 2, 3}}},
+		{CompareHashes{}, CompareHashes{Voters: members[:3], Alarms: alarms, Away: []cluster.MemberID{2, 3}}},
 		{Defragment{ID: 2}, Defragment{ID: 2, ClientURL: "http://b:2379"}},
 		{Defragment{ID: 3}, Defragment{ID: 3}},
 		{DefragmentData{}, DefragmentData{InUse: 10}},
