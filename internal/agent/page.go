@@ -1,10 +1,13 @@
 package agent
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/page"
 )
 
@@ -15,7 +18,23 @@ type paged struct {
 }
 
 func (a *Agent) withPage() paged {
-	return paged{a, page.New(a.pageFacts, page.FromStore(a.backups.Store, a.backups.Seal, a.node.Cluster))}
+	p := page.New(a.pageFacts, page.FromStore(a.backups.Store, a.backups.Seal, a.node.Cluster))
+	p.AuthEnabled = a.authEnabled
+	return paged{a, p}
+}
+
+// authEnabled asks the local etcd. One that turns the agent away has authentication on.
+func (a *Agent) authEnabled(ctx context.Context) (bool, error) {
+	if !a.node.Latest().Report.Etcd.HasQuorum() {
+		return false, errors.New("the local etcd does not serve")
+	}
+	c := a.node.Dial(a.node.ClientURL())
+	defer c.Close()
+	on, err := c.AuthEnabled(ctx)
+	if errors.Is(err, etcd.ErrDenied) {
+		return true, nil
+	}
+	return on, err
 }
 
 // Page serves the status page.
@@ -23,6 +42,12 @@ func (p paged) Page() http.Handler { return p.page }
 
 func (a *Agent) pageFacts() page.Facts {
 	s := a.node.Latest()
-	return page.Facts{Node: a.node.Name, Agent: a.node.AgentURL(), Age: time.Since(s.Observation.Now), Status: a.Status(),
-		Reports: append([]cluster.Report{s.Report}, s.Observation.Reports...), Peers: s.Observation.View.Value().Peers}
+	f := page.Facts{Node: a.node.Name, Agent: a.node.AgentURL(), Age: time.Since(s.Observation.Now), Status: a.Status(),
+		Reports: append([]cluster.Report{s.Report}, s.Observation.Reports...), Peers: s.Observation.View.Value().Peers,
+		Setup: page.Setup{Version: a.node.Version, ClientTLS: a.node.Secure.Client == "https", PeerTLS: a.node.Secure.Peer == "https",
+			Encrypts: a.backups.Seal.Encrypts(), Signs: a.backups.Seal.Signs()}}
+	if age, ships := a.backups.Unshipped(); ships && s.Ready { // a member that does not serve may not know of the newest writes
+		f.Unshipped = &age
+	}
+	return f
 }

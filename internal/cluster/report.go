@@ -167,6 +167,10 @@ type Report struct {
 	SlowRequests *SlowRequests `json:"slow_requests,omitempty"`
 
 	Care Care `json:"care,omitzero"`
+	// Usage is nil while its etcd cannot be measured.
+	Usage *Usage `json:"usage,omitempty"`
+	// CertificateExpires is when the first of this node's certificates or their CA expires.
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 
 	Reason    string    `json:"reason"`         // of its last decision
 	Code      string    `json:"code,omitempty"` // of that reason: a plan.Code

@@ -218,7 +218,26 @@ func journalEvent(n ledger.Noted, data []byte) event {
 		err = json.Unmarshal(raw, &what)
 	}
 	if err != nil || what.Decision == "" {
-		return event{n.At, "warn", "Journal: entry " + n.ID + " is unreadable"}
+		return event{At: n.At, Tone: "warn", Text: "Journal: entry " + n.ID + " is unreadable"}
 	}
-	return event{n.At, "info", fmt.Sprintf("Journal, by %s: %s", what.Node, plan.Readable(what.Decision))}
+	whole := plan.Readable(what.Decision)
+	e := event{At: n.At, Tone: "info", Text: fmt.Sprintf("Journal, by %s: %s", what.Node, headline(whole))}
+	if headline(whole) != whole {
+		e.More = whole
+	}
+	return e
+}
+
+// headline is a decision without its details in parentheses, and short enough for one or two lines.
+func headline(decision string) string {
+	const longest = 80
+	head, _, _ := strings.Cut(decision, " (")
+	if letters := []rune(head); len(letters) > longest {
+		head = string(letters[:longest])
+		if end := strings.LastIndexByte(head, ' '); end > 0 {
+			head = strings.TrimRight(head[:end], ":;,")
+		}
+		head += "…"
+	}
+	return head
 }

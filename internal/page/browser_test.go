@@ -4,8 +4,11 @@ package page
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,12 +16,13 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/browser"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // TestInBrowser shows what a real cluster rarely does. Package e2e watches a real one.
 func TestInBrowser(t *testing.T) {
 	const markup = `<img src=x onerror="alert(1)"><b>&amp;`
-	f := healthy()
+	f := busy()
 	s := &f.Status
 	s.Cluster, s.Leader, s.Nodes[0].Name, f.Reports[0].Name, f.Reports[0].Zone = markup, markup, markup, markup, markup
 	s.State, s.Code, s.Reason = control.Degraded, control.CodeStoreFailing, markup
@@ -27,7 +31,6 @@ func TestInBrowser(t *testing.T) {
 	s.Stores, s.CopyBehind = &control.Stores{Store: "s3://one", Copy: markup, CopyLag: &lag}, "the second store is not current"
 	s.Lock = &cluster.Lock{Holder: markup, Reason: markup, Expires: time.Now().Add(time.Hour)}
 	s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollUpgrade, To: cluster.Version{Major: 3, Minor: 7}, State: cluster.RollOpen, OrderedBy: "ops", Reason: markup}
-	s.Nodes[0].Role = "leader"
 	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
 	var age atomic.Int64
@@ -36,8 +39,32 @@ func TestInBrowser(t *testing.T) {
 		now.Age = time.Duration(age.Load())
 		return now
 	}, func(context.Context, Archive) (Archive, error) { return Archive{}, errors.New(markup) })
+	p.AuthEnabled = func(context.Context) (bool, error) { return true, nil }
+	for ago := 50 * time.Minute; ago > 0; ago -= cluster.UsageEvery {
+		at := pointOf(f)
+		switch at.At = s.At.Add(-ago); ago / (10 * time.Minute) {
+		case 3: // the agent recorded nothing
+			continue
+		case 1: // a member did not tell its rate
+			at.Rate = nil
+		}
+		p.history.points = append(p.history.points, at)
+	}
 	go p.Run(t.Context())
-	server := httptest.NewServer(p)
+	var viewer atomic.Bool
+	mux := http.NewServeMux()
+	mux.Handle("/", p)
+	mux.HandleFunc("/v1/top", func(w http.ResponseWriter, _ *http.Request) {
+		load, client := top.One("range", top.Counts{Requests: 40, BytesOut: 20 << 20, Time: time.Second}), top.Client{Address: "10.0.0.7", User: markup}
+		v := top.Merge("prod", s.At, []top.Local{{Member: top.Member{Name: "b", Unavailable: top.ExternalEtcd, Reason: "it runs an external etcd"}},
+			{Clients: []top.ClientLoad{{Client: client, Load: load}}, Groups: []top.Group{{Parent: "/prefix" + markup, Load: load}},
+				Slowest: []top.Request{{Client: client, Operation: "range", Key: "/key" + markup, Duration: 550 * time.Millisecond}}}})
+		if viewer.Load() {
+			v = v.WithoutKeys()
+		}
+		_ = json.NewEncoder(w).Encode(v)
+	})
+	server := httptest.NewServer(mux)
 	defer server.Close()
 
 	b := browser.Start(t)
@@ -50,6 +77,14 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234")
 	b.Shows("#step", "For b (restart_paused)", "quorate resume")
 	b.Shows("#backups", "Cannot read the store: "+markup)
+	b.Shows("#details", "c1d", "4,711", "1,500", "etcd authentication\non", "512 MiB of 1 GiB")
+	b.Shows("#charts", "request 3 ms", "total 60/s", "in use 512 MiB", "50 min ago")
+	if got := b.Eval(`[...document.querySelectorAll("path.line0")].map(p => p.getAttribute("d").split("M").length - 1)`); got != "2,3,2" {
+		t.Errorf("the charts' lines have %s pieces: want a gap where nothing was recorded, and another in the rate", got)
+	}
+	b.Shows("#load", "10.0.0.7 (user "+markup+")", "/prefix"+markup, "1 MiB", "25 ms", "Not counted on b: it runs an external etcd")
+	b.Eval(`document.querySelector("#load summary").click()`)
+	b.Shows("#load", "/key"+markup, "550 ms")
 	if got := b.Eval(`document.querySelectorAll("b, img[onerror]").length`); got != "0" {
 		t.Errorf("text became %s elements", got)
 	}
@@ -61,6 +96,11 @@ func TestInBrowser(t *testing.T) {
 		t.Errorf("on a dark screen of 360 pixels the page has %s, on %s", got, b.Eval(background))
 	}
 	b.Shoot("roll-narrow")
+	viewer.Store(true)
+	b.Shows("#load", "Keys are hidden", "Operation") // the list of slow requests stays open
+	if got := b.Eval("document.body.textContent"); strings.Contains(got, "/prefix") || strings.Contains(got, "/key") {
+		t.Errorf("a viewer sees keys:\n%s", got)
+	}
 	age.Store(int64(time.Minute))
 	b.Shows("#stale", "Stale", "60 s ago")
 	age.Store(0)

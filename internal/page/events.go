@@ -14,12 +14,14 @@ type event struct {
 	At   time.Time `json:"at"`
 	Tone string    `json:"tone"` // good, warn, bad or info
 	Text string    `json:"text"`
+	// More is all of a journal entry that Text shortens.
+	More string `json:"more,omitempty"`
 }
 
 // changes describes how now differs from was, which is nil at the agent's start.
 func changes(was *control.Status, now control.Status) (all []event) {
 	say := func(tone, format string, args ...any) {
-		all = append(all, event{now.At, tone, fmt.Sprintf(format, args...)})
+		all = append(all, event{At: now.At, Tone: tone, Text: fmt.Sprintf(format, args...)})
 	}
 	if was == nil {
 		say("info", "This agent started")

@@ -26,13 +26,19 @@ type Facts struct {
 	Status  control.Status
 	Reports []cluster.Report
 	Peers   []cluster.Peer
+	Setup   Setup
+	// Unshipped is the age of the oldest write that is not in the store. Nil: unknown.
+	Unshipped *time.Duration
 }
 
 // Page is safe for concurrent use.
 type Page struct {
-	facts  func() Facts
-	read   ReadArchive
-	viewed chan struct{}
+	// AuthEnabled asks whether etcd's authentication is on. It may be set before Run.
+	AuthEnabled func(context.Context) (bool, error)
+
+	facts              func() Facts
+	read               ReadArchive
+	viewed, viewedAuth chan struct{} // wake the readers of the store and of AuthEnabled
 
 	mu      sync.Mutex // guards the rest
 	last    *control.Status
@@ -42,23 +48,28 @@ type Page struct {
 	readAt  time.Time // when archive was read
 	reading time.Time // when the running read began; zero if none runs
 	readErr string
+	history history
+	auth    *bool // nil: unknown
 }
 
 // New returns a page. facts must return at once. read is nil without a store.
 func New(facts func() Facts, read ReadArchive) *Page {
-	return &Page{facts: facts, read: read, viewed: make(chan struct{}, 1)}
+	return &Page{facts: facts, read: read, viewed: make(chan struct{}, 1), viewedAuth: make(chan struct{}, 1)}
 }
 
-// Run records events, and reads the store while the page has viewers, until ctx ends.
+// Run records events and history, and reads the store while the page has viewers, until ctx ends.
 func (p *Page) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	if p.read != nil {
 		wg.Go(func() { p.watchArchive(ctx) })
 	}
+	if p.AuthEnabled != nil {
+		wg.Go(func() { p.watchAuth(ctx) })
+	}
 	for {
 		p.mu.Lock()
-		p.observe()
+		p.history.record(p.observe())
 		p.mu.Unlock()
 		if clock.Pause(ctx, time.Second) != nil {
 			return
@@ -96,14 +107,17 @@ type state struct {
 	Members []member       `json:"members"`
 	Since   string         `json:"since,omitempty"`
 	Step    *NextStep      `json:"step,omitempty"`
+	Details details        `json:"details"`
 	Store   *storeState    `json:"store,omitempty"`
 	Events  []event        `json:"events"` // newest first
 }
 
 type member struct {
 	control.Node
+	figures
+	Address  string `json:"address"`
+	Label    string `json:"label"`
 	Zone     string `json:"zone"`
-	Quota    int64  `json:"quota"` // bytes; negative: no limit; 0: unknown
 	Advice   string `json:"advice,omitempty"`
 	Heard    string `json:"heard,omitempty"`
 	KnowsLag bool   `json:"knows_lag"`
@@ -120,11 +134,11 @@ func (p *Page) state() state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.observe()
-	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Step: Next(f.Status)}
+	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Step: Next(f.Status), Details: p.details(f)}
 	for _, n := range f.Status.Nodes {
-		m := member{Node: n, Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
-		if i := slices.IndexFunc(f.Reports, func(r cluster.Report) bool { return n.Agent != "" && r.Agent == n.Agent }); i >= 0 {
-			m.Quota = f.Reports[i].Etcd.Quota
+		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
+		if r, ok := f.reportOf(n); ok {
+			m.figures = figuresOf(r)
 		}
 		if f.Status.State == control.Healthy && f.Status.Roll != nil { // else the next step has it
 			m.Advice = runbook().Nodes[string(n.Code)]
@@ -149,6 +163,9 @@ var assets embed.FS
 var files = map[string]struct{ name, kind string }{
 	"/":                {"assets/index.html", "text/html; charset=utf-8"},
 	"/page/app.js":     {"assets/app.js", "text/javascript; charset=utf-8"},
+	"/page/charts.js":  {"assets/charts.js", "text/javascript; charset=utf-8"},
+	"/page/details.js": {"assets/details.js", "text/javascript; charset=utf-8"},
+	"/page/load.js":    {"assets/load.js", "text/javascript; charset=utf-8"},
 	"/page/style.css":  {"assets/style.css", "text/css; charset=utf-8"},
 	"/page/manual.css": {"assets/manual.css", "text/css; charset=utf-8"},
 	"/page/icon.svg":   {"assets/icon.svg", "image/svg+xml"},
@@ -181,14 +198,27 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	h.Set("Content-Type", "application/json")
-	if r.URL.Path != "/page/state" {
-		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(control.Error{Message: "no such path: " + r.Method + " " + r.URL.Path})
-		return
-	}
-	select {
-	case p.viewed <- struct{}{}:
+	var answer any
+	switch r.URL.Path {
+	case "/page/state":
+		p.noteViewer()
+		answer = p.state()
+	case "/page/history":
+		p.mu.Lock()
+		answer = append([]point{}, p.history.points...)
+		p.mu.Unlock()
 	default:
+		w.WriteHeader(http.StatusNotFound)
+		answer = control.Error{Message: "no such path: " + r.Method + " " + r.URL.Path}
 	}
-	_ = json.NewEncoder(w).Encode(p.state())
+	_ = json.NewEncoder(w).Encode(answer)
+}
+
+func (p *Page) noteViewer() {
+	for _, reader := range []chan struct{}{p.viewed, p.viewedAuth} {
+		select {
+		case reader <- struct{}{}:
+		default:
+		}
+	}
 }

@@ -49,6 +49,14 @@ func TestPage(t *testing.T) {
 	tab.Shows("#health", "Healthy", "can lose 1 voter", "3 of 3")
 	tab.Shows("#members", "Zone eu-west-1a", "Zone eu-west-1c", "leader", "of 2 GiB", "lag ")
 	tab.Shows("#backups", "Any moment in this range can be restored", "Restore test\npassed", "tested")
+	tab.Shows("#backups", "Every write is in the store")
+	s, err := a.status()
+	must(t, err)
+	tab.Shows("#details", s.Nodes[1].MemberID.String(), "Keys\n1", "TLS\noff", "etcd authentication\noff", "Backup encryption\noff", s.StoreURL)
+	tab.Shows("#charts", "/s", "in use ", "peak")
+	if got := tab.Eval(`document.querySelector("#members a").href`); got != b.url(2378)+"/" {
+		t.Errorf("the link to b's page is %s", got)
+	}
 	r.put(client, "hello", "again")
 	tab.Shoot("healthy")
 

@@ -37,5 +37,6 @@ func TestPageUnderTLS(t *testing.T) {
 	tab := browser.Start(t, browser.Shell(r.dir, script), browser.OffersCertificate(origin))
 	tab.Open(origin)
 	tab.Shows("#health", "Healthy", "1 of 1")
+	tab.Shows("#details", "TLS\non", "Certificate expires", " days")
 	tab.StayedAt(origin)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -28,6 +29,7 @@ type Maintenance struct {
 	proposals    proposals
 	certs        certificates
 	slow         atomic.Pointer[cluster.SlowRequests]
+	usage        atomic.Pointer[cluster.Usage]
 
 	mu    sync.Mutex // guards care and a part of space
 	care  careState
@@ -53,7 +55,7 @@ func New(n *node.Node, defragmented func(cluster.MemberID, *cluster.EtcdState)) 
 
 // Run starts the background checks, which end with ctx.
 func (mt *Maintenance) Run(ctx context.Context) {
-	mt.Go(ctx, mt.watchPulse, mt.watchLinks, mt.watchProposals, mt.watchCertificates, mt.watchCompactions, mt.watchSlowness)
+	mt.Go(ctx, mt.watchPulse, mt.watchLinks, mt.watchProposals, mt.watchCertificates, mt.watchCompactions, mt.watchSlowness, mt.watchUsage)
 }
 
 // Time limits of a comparison of the members' keys.
@@ -145,6 +147,12 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 func (mt *Maintenance) Report(o plan.Observation, r *cluster.Report) {
 	r.SlowRequests = mt.slow.Load()
 	r.Unrenewed = mt.certs.unrenewed(o.Now, len(o.View.Value().Peers) == 1)
+	if o.Etcd.Value().Running {
+		r.Usage = mt.usage.Load()
+	}
+	if cert, found := mt.certs.first(func(tlsfiles.Cert) bool { return true }); found {
+		r.CertificateExpires = cert.Ends
+	}
 }
 
 // StartComparing compares the voters' keys in the background: on a large

@@ -19,6 +19,7 @@ import (
 type Sample struct {
 	Name   string
 	Value  int64
+	Exact  float64 // Value before it was truncated
 	labels string
 }
 
@@ -45,7 +46,7 @@ func Read(r io.Reader, names ...string) ([]Sample, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading etcd's metrics: %w", cmp.Or(lines.Err(), err)) // the last line may be cut off
 		}
-		samples = append(samples, Sample{Name: line[:end], Value: int64(value), labels: strings.Trim(line[end:space], "{}")})
+		samples = append(samples, Sample{Name: line[:end], Value: int64(value), Exact: value, labels: strings.Trim(line[end:space], "{}")})
 	}
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("reading etcd's metrics: %w", err)

@@ -24,6 +24,7 @@ function patch(old, next) {
   const children = [...next.childNodes];
   children.forEach((child, i) => {
     const was = old.childNodes[i];
+    if (was?.open && child.tagName === "DETAILS" && (old.tagName !== "LI" || was.firstChild.isEqualNode(child.firstChild))) child.open = true;
     if (!was) old.append(child);
     else if (was.isEqualNode(child)) return;
     else if (was.cloneNode().isEqualNode(child.cloneNode())) patch(was, child);
@@ -32,9 +33,12 @@ function patch(old, next) {
   while (old.childNodes.length > children.length) old.lastChild.remove();
 }
 
-const plural = (n, word) => `${n.toLocaleString("en")} ${word}${n === 1 ? "" : "s"}`;
+const count = n => n.toLocaleString("en");
+const amount = n => n < 10 ? `${+n.toFixed(n < 0.1 ? 2 : 1)}` : count(Math.round(n));
+const duration = ns => ns < 1e9 ? `${amount(ns / 1e6)} ms` : `${amount(ns / 1e9)} s`;
+const plural = (n, word) => `${count(n)} ${word}${n === 1 ? "" : "s"}`;
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
-// prose is for the runbook's text only, in which backticks mark code.
+// prose is for advice only, in which backticks mark code.
 const prose = text => text.split("`").map((part, i) => i % 2 ? el("code", part) : part);
 
 function bytes(n) {
@@ -59,6 +63,12 @@ const clock = at => stamp(at).slice(0, 10) === stamp(now).slice(0, 10) ? stamp(a
 
 const figure = (label, value) => el("div", el("dt", label), el("dd", value));
 const note = (tone, ...text) => el(`p.note.${tone}`, text);
+
+// table scrolls sideways on a narrow screen. A column whose cells are false is left out.
+function table(heads, rows) {
+  const row = (tag, cells) => el("tr", cells.filter(c => c !== false).map(c => el(tag, c)));
+  return el("div.wide", el("table", row("th", heads), rows.map(cells => row("td", cells))));
+}
 
 function bar(tone, fraction) {
   const fill = el("span");
@@ -119,15 +129,20 @@ function roll({status: {roll: r}, members}) {
         turns.map(m => el(`span.pill.${words[m.turn][1]}`, `${m.name}: ${words[m.turn][0]}`)))]]);
 }
 
+// pageLink is the node's address, as a link to its own status page if that is another one.
+function pageLink({address, agent_url: url}) {
+  return /^https?:\/\//.test(url) && url !== state.agent ? Object.assign(el("a", address), {href: url + "/", title: "This node's status page"}) : address;
+}
+
 function member(m) {
   const heard = m.health !== "silent";
   const tone = m.health === "idle" ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched ? "warn" : "bad";
   const used = m.quota > 0 ? m.db_size / m.quota : 0;
   const problems = [m.stall, m.notices?.join("; "), m.alarms, m.ails, m.damage, m.last_exit, m.last_error, m.flags_refused, m.discovery_error, m.dns_error, m.unrenewed];
   return el(`article.member.${tone}`,
-    el("div.title", el("h4", m.name), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
+    el("div.title", el("h4", m.label), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
       el(`span.pill.${tone}`, heard ? m.health : "unresponsive")),
-    el("p.muted", m.host, m.etcd_version && ` · etcd ${m.etcd_version}`, m.fsync > 0 && ` · fsync ${Math.ceil(m.fsync / 1e6)} ms`),
+    el("p.muted", pageLink(m), m.etcd_version && ` · etcd ${m.etcd_version}`),
     m.db_size > 0 && [
       el("div.row",
         el("span", `DB ${bytes(m.db_size)}`, m.quota > 0 && el("span.muted", ` of ${bytes(m.quota)}`)),
@@ -161,7 +176,14 @@ function timeline(range, snapshots) {
     el("div.row", el("span", stamp(range.from)), el("span", stamp(range.to)))];
 }
 
-function backups({store, status: s}) {
+// unshipped explains why the range does not reach the present.
+function unshipped(age) {
+  if (age === undefined) return null;
+  return age > 0 ? el(age > 10e9 ? "p.note.warn" : "p.muted", `Writes of the last ${amount(Math.max(0.1, age / 1e9))} s are not in the store yet.`)
+    : el("p.muted", "Every write is in the store. The range ends at the last one.");
+}
+
+function backups({store, status: s, details: d}) {
   if (!store) return show("backups", el("h2", "Backups"), el("p.muted", "This cluster has no store, so it has no backups. Set ", el("code", "--store"), "."));
   const trouble = store.error || store.waiting > STALE_SECONDS && `no answer for ${span(store.waiting)}`;
   const all = store.snapshots || [], shown = all.slice(0, 5);
@@ -171,7 +193,7 @@ function backups({store, status: s}) {
     [s.shipping_stopped, s.lacks, s.diverged].filter(Boolean).map(text => note("bad", text)),
     store.unreadable > 0 && note("bad", `Unreadable: ${plural(store.unreadable, "snapshot")}.`),
     !store.read_at ? !trouble && el("p.muted", "Reading the store…") : [
-      store.range ? timeline(store.range, all)
+      store.range ? [timeline(store.range, all), unshipped(d.unshipped)]
         : el("p", all.length ? "No stored log follows the snapshots, so only they can be restored." : "There is no snapshot yet."),
       el("dl.figures",
         figure("Snapshots", `${all.length}`),
@@ -186,7 +208,8 @@ function backups({store, status: s}) {
 
 function events({events: all}) {
   show("events", el("h2", "Recent events", el("span.aside", "UTC")),
-    el("ol", all.map(e => el(`li.${e.tone}`, el("time", clock(e.at)), el("span", e.text)))));
+    el("ol", all.map(e => el(`li.${e.tone}`, el("time", clock(e.at)),
+      e.more ? el("details", el("summary", e.text), el("p.muted", e.more)) : el("span", e.text)))));
 }
 
 let state = null, received = 0, failure = "";
@@ -204,23 +227,39 @@ function freshness() {
   document.title = `${state.status.cluster}: ${why ? "stale" : state.status.state} · quorate`;
 }
 
+async function get(path) {
+  const answer = await fetch(path, {signal: AbortSignal.timeout(5000)});
+  if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
+  return answer.json();
+}
+
+const cause = e => e.name === "TimeoutError" ? "timeout" : e.name === "TypeError" ? "no connection" : e.message;
+
+// follow draws a slower part every 5 s, while the page is visible and live.
+async function follow(path, draw, failed) {
+  const due = state && !failure && !document.hidden;
+  const answer = due && await get(path).catch(e => failed(cause(e)));
+  setTimeout(follow, due ? 5000 : 250, path, draw, failed);
+  if (answer) draw(answer);
+}
+
 async function poll() {
   try {
-    const answer = await fetch("page/state", {signal: AbortSignal.timeout(5000)});
-    if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
-    state = await answer.json();
+    state = await get("page/state");
     received = performance.now();
     failure = "";
   } catch (e) {
-    failure = e.name === "TimeoutError" ? "timeout" : e.name === "TypeError" ? "no connection" : e.message;
+    failure = cause(e);
   }
   setTimeout(poll, document.hidden ? 5000 : 1000);
   freshness();
   if (failure) return;
   now = Date.parse(state.status.at);
   $("cluster").textContent = state.status.cluster;
-  for (const draw of [health, step, roll, members, backups, events]) draw(state);
+  for (const draw of [health, step, roll, members, backups, events, details]) draw(state);
   document.querySelector("main").hidden = false;
 }
 
 poll();
+follow("page/history", charts, () => {}); // the last charts stay, and the page turns stale
+follow("v1/top", load, loadFailed);
