@@ -108,39 +108,39 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The stored log grows because no restore test passes.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/backup/backups.md#restore-tests
       - alert: QuorateCopyBehind
         expr: max by (job) (quorate_backup_copy_behind) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: The second store fails, or lacks recent backups.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/backup/second-store.md#when-a-store-fails
       - alert: QuorateStoreRolledBack
         expr: max by (job) (quorate_store_rolled_back) > 0
         labels: {severity: critical}
         annotations:
           summary: The store lacks data that it once held.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/backup/backups.md#if-backups-vanish
       - alert: QuorateWritesLost
         expr: max by (job) (quorate_unacknowledged_losses) > 0
         labels: {severity: critical}
         annotations:
           summary: Quarantined data holds writes that the cluster lacks.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/backup/lost-writes.md
       - alert: QuorateDisksReverted
         expr: max by (job) (quorate_backup_history) > max by (job) (quorate_backup_history offset 1h)
         labels: {severity: warning}
         annotations:
           summary: The cluster has diverged from its backups, as after a disk revert.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/operate/disk-faults.md#reverted-disks
       - alert: QuorateCertificateExpiring
         expr: quorate_certificate_remaining_seconds < 3 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A certificate or its CA expires within three days.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/configure/tls.md#renew-a-certificate
       - alert: QuorateResourceLow
         expr: quorate_resource_low > 0
         for: 5m
@@ -161,3 +161,33 @@ groups:
         annotations:
           summary: A rolling restart or upgrade has been open for an hour.
           runbook: docs/runbook.md#a-rolling-restart-is-stuck
+      - alert: QuorateDiskClone
+        expr: max by (job) (quorate_disk_clones) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A node has a copy of another member's disk, and does not start etcd.
+          runbook: docs/operate/disk-faults.md#cloned-disks
+      - alert: QuorateStoreUnconditional
+        expr: max by (job) (quorate_store_unconditional) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Automatic recovery is off, because the store's create-if-absent is not atomic.
+          runbook: docs/configure/object-stores.md#requirements
+      - alert: QuoratePausedForLong
+        expr: max by (job) (quorate_paused) > 0
+        for: 4h
+        labels: {severity: warning}
+        annotations:
+          summary: Maintenance has been paused for four hours, so members are not replaced and no recovery starts.
+          runbook: docs/operate/maintenance.md#pause-maintenance
+      # For every status code that has no alert of its own.
+      - alert: QuorateDegraded
+        expr: |
+          max by (job, code) (quorate_status{state="degraded",
+            code!~"writes_lost|writes_stuck|store_rolled_back|store_unconditional|shipping_stopped|backup_damaged|copy_behind|log_unpruned|disk_clone"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has been degraded for 15 minutes. The label code says why, and quorate status gives the next step.
+          runbook: docs/runbook.md#status-codes

@@ -8,6 +8,7 @@ tests:
     input_series:
       - {series: 'up{job="quorate",instance="a"}', values: 1x90}
       - {series: 'quorate_ready{job="quorate",instance="a"}', values: 1x90}
+      - {series: 'quorate_status{job="quorate",instance="a",state="healthy"}', values: 1x90}
       - {series: 'quorate_ready{job="quorate",instance="spare"}', values: 0x90}
       - {series: 'quorate_failure_tolerance{job="quorate",instance="a"}', values: 1x90}
       - {series: 'quorate_etcd_restarts{job="quorate",instance="a"}', values: 9x90}
@@ -286,3 +287,46 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateRollStuck",job="quorate"}', value: 1}
+  - name: a cloned disk
+    interval: 1m
+    input_series:
+      - {series: 'quorate_disk_clones{job="quorate",instance="a"}', values: 1x90}
+      - {series: 'quorate_status{job="quorate",instance="a",state="degraded",code="disk_clone"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateDiskClone",job="quorate"}', value: 1}
+  - name: a store without create-if-absent
+    interval: 1m
+    input_series:
+      - {series: 'quorate_store_unconditional{job="quorate",instance="a"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateStoreUnconditional",job="quorate"}', value: 1}
+  - name: a forgotten pause
+    interval: 1m
+    input_series:
+      - {series: 'quorate_paused{job="quorate",instance="a"}', values: 1x300}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples: []
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 250m
+        exp_samples:
+          - {labels: '{alertname="QuoratePausedForLong",job="quorate"}', value: 1}
+  - name: a status code without an alert of its own
+    interval: 1m
+    input_series:
+      - {series: 'quorate_status{job="quorate",instance="a",state="degraded",code="dns_failing"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateDegraded",job="quorate",code="dns_failing"}', value: 1}

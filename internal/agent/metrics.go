@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -37,6 +38,10 @@ type metrics struct {
 	copyBehind prometheus.Gauge
 	roll       prometheus.Gauge
 	rollState  *prometheus.GaugeVec
+	paused     prometheus.Gauge
+	clones     prometheus.Gauge
+	unfit      prometheus.Gauge
+	status     statusMetric
 }
 
 func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *metrics {
@@ -66,6 +71,11 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	m.unpruned = n.Gauge("backup_log_unpruned", "1 while the stored log grows because no restore test passes.")
 	m.roll = n.Gauge("roll_number", "Number of the latest rolling restart or upgrade; 0 if there was none.")
 	m.rollState = n.Gauges("roll_state", "1 for the state of the latest rolling restart or upgrade: open, done, failed, cancelled.", "state")
+	m.paused = n.Gauge("paused", "1 while an operator has paused maintenance.")
+	m.clones = n.Gauge("disk_clones", "Nodes that have a copy of another member's disk.")
+	m.unfit = n.Gauge("store_unconditional", "1 while automatic recovery is off because the store's create-if-absent is not atomic.")
+	m.status.desc = prometheus.NewDesc("quorate_status", "1 for the cluster's state and status code as this agent sees them. The code of a healthy cluster is empty.", []string{"state", "code"}, nil)
+	n.Registry.MustRegister(&m.status)
 	m.storeFails = n.Counters("store_errors_total", "Failed attempts to sync the ledger with the store.").WithLabelValues()
 	n.Registry.MustRegister(storeRequests(st))
 	n.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -105,6 +115,7 @@ func (m *metrics) step(s plan.Step) { m.steps.WithLabelValues(plan.KindOf(s)).In
 // publish sets the gauges from the round's status.
 func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 	st := status()
+	m.publishState(st)
 	m.epoch.Set(float64(st.Epoch))
 	m.voters.Set(float64(st.Voters))
 	m.healthy.Set(float64(st.Healthy))
@@ -138,6 +149,35 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 		if n.Role == "learner" {
 			m.lag.WithLabelValues(n.Name).Set(float64(n.Lag))
 		}
+	}
+}
+
+// publishState has gauges beside the status code, because a more urgent code hides the others.
+func (m *metrics) publishState(st control.Status) {
+	m.status.labels.Store(&[2]string{string(st.State), string(st.Code)})
+	m.paused.Set(node.OneIf(st.Lock != nil))
+	m.unfit.Set(node.OneIf(st.StoreUnfit != ""))
+	clones := 0.0
+	for _, n := range st.Nodes {
+		clones += node.OneIf(n.CloneOf != "")
+	}
+	m.clones.Set(clones)
+}
+
+// statusMetric is one series whose labels change. A GaugeVec is empty between Reset and Set,
+// and a scrape then would restart an alert's timer.
+type statusMetric struct {
+	desc   *prometheus.Desc
+	labels atomic.Pointer[[2]string]
+}
+
+// Describe names the one metric.
+func (c *statusMetric) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
+
+// Collect has nothing before the first round.
+func (c *statusMetric) Collect(to chan<- prometheus.Metric) {
+	if l := c.labels.Load(); l != nil {
+		to <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, 1, l[:]...)
 	}
 }
 

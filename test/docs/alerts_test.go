@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestAlerts: each alert links to a heading of the runbook, and fires in a promtool test.
+// TestAlerts: each alert links to a page or heading of the manual, and fires in a promtool test.
 // The rules and the dashboard use only documented metrics.
 func TestAlerts(t *testing.T) {
 	rules, tests := read(t, "examples/monitoring/alerts.yaml"), read(t, "examples/monitoring/alerts_test.yaml")
@@ -14,11 +14,18 @@ func TestAlerts(t *testing.T) {
 	if len(alerts) == 0 {
 		t.Fatal("found no alerts")
 	}
-	headings := anchors(read(t, "docs/runbook.md"))
 	for _, alert := range alerts {
 		name, _, _ := strings.Cut(alert, "\n")
-		if to := find(`runbook: docs/runbook\.md#(\S+)`, alert); len(to) != 1 || !slices.Contains(headings, to[0]) {
-			t.Errorf("%s links to %q: want one heading of the runbook", name, to)
+		to := find(`runbook: (docs/\S+)`, alert)
+		if len(to) != 1 {
+			t.Fatalf("%s links to %q: want one place in the manual", name, to)
+		}
+		page, heading, _ := strings.Cut(to[0], "#")
+		if headings := anchors(read(t, page)); heading != "" && !slices.Contains(headings, heading) {
+			t.Errorf("%s links to %s, which is no heading", name, to[0])
+		}
+		if heading == "status-codes" && !strings.Contains(alert, "quorate_status{") {
+			t.Errorf("%s links to the table of all codes: want its own section", name)
 		}
 		if !strings.Contains(tests, `alertname="`+name+`"`) {
 			t.Errorf("%s fires in no test", name)
