@@ -23,7 +23,7 @@ var theirFlags = []string{
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-catchup-entries", "--snapshot-count",
 	"--set", "--force-conflicts", "--reuse-values", "--from-literal",
 	"--cascade", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
-	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--command-timeout",
+	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--no-password", "--command-timeout",
 	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
 	"--watch-progress-notify-interval", "--etcd-servers", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile",
 }

@@ -270,7 +270,7 @@ func TestDecisionCodes(t *testing.T) {
 	}
 }
 
-// TestPagesDescribeTheProduct: a page for users names no test, and only one names a release's commit.
+// TestPagesDescribeTheProduct: a page for users names no test, and only one names an earlier release.
 func TestPagesDescribeTheProduct(t *testing.T) {
 	for _, page := range pages(t) {
 		if page != "README.md" && !strings.HasPrefix(page, "docs/") {
@@ -281,6 +281,10 @@ func TestPagesDescribeTheProduct(t *testing.T) {
 		}
 		if commits := find(`\b(628f637|2dc5007|e291b4b[0-9a-f]*)\b`, read(t, page)); len(commits) > 0 && page != "docs/compatibility.md" {
 			t.Errorf("%s names %v: move that to docs/compatibility.md", page, commits)
+		}
+		text := read(t, page)
+		if releases := find(`(?:^|[^.\d])(0\.[01]\.[\dx])(?:[^.\d]|\.\s)`, text); len(releases) > 0 && page != "docs/compatibility.md" && !strings.HasPrefix(text, "<!-- Generated") {
+			t.Errorf("%s names the releases %v: move that to docs/compatibility.md", page, releases)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestUpgradeOfChart(t *testing.T) {
 	r.chart = current
 	r.install("commonLabels.team=a")
 	r.wantSecret("etcd-client", client)
-	r.follow("a new client certificate", r.blocks(chartPage, "The root password")[1])
+	r.follow("a new client certificate", r.blocks(upgradePage, "The Helm chart of 0.1.0")[1])
 	r.wantGatewayLogin("new")
 	r.wantSecret("etcd-ca", cas)
 	writes.wantNoLoss()
@@ -74,12 +74,11 @@ func TestGuideTemplateOfRelease(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
 	r.size = 1
-	blocks := r.blocks(platformsPage, "Argo CD and `helm template`")
-	sync := strings.Replace(blocks[0], "--set ", "--set replicaCount=1,", 1)
+	sync := strings.Replace(r.blocks(platformsPage, "Argo CD and `helm template`")[0], "--set ", "--set replicaCount=1,", 1)
 	released := strings.Replace(sync, "dist/quorate-*.tgz", r.releasedChart(), 1)
 	r.follow("0.1.0", released+"\n! "+released)
 	cas := r.secret("etcd-ca")
-	r.follow("this chart", blocks[1]+"\n"+sync)
+	r.follow("this chart", r.blocks(upgradePage, "The Helm chart of 0.1.0")[0]+"\n"+sync)
 	r.wantSecret("etcd-ca", cas)
 	r.write(r.client("", "")).wantNoLoss()
 }

@@ -58,7 +58,7 @@ type Retention struct {
 	BackupKeepHourly int           `default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours (default ${default})."`
 	BackupKeepDaily  int           `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`
 	BackupRecipient  []string      `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: only the bucket's encryption."`
-	BackupKeys       string        `placeholder:"/PATH" help:"Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. Machines read both at first boot, and refuse backups without that signature."`
+	BackupKeys       string        `placeholder:"/PATH" help:"Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
 	KeepDeleted      int           `default:"30" placeholder:"DAYS" help:"Days that the bucket keeps deleted and overwritten objects (default ${default})."`
 }
 
