@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/apps"
 	"github.com/quorate/quorate/internal/testutil/process"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // kube is a kube-apiserver on the rig's cluster.
@@ -111,6 +112,21 @@ func (k *kube) relists() (sum int) {
 	return sum
 }
 
+// showsInTop: kube-apiserver has a watch for each resource, and its writes count under the resource's prefix.
+func (k *kube) showsInTop() {
+	_, err := k.text(http.MethodPost, configMaps, `{"metadata":{"name":"large"},"data":{"k":"`+strings.Repeat("v", 500_000)+`"}}`)
+	must(k.r.t, err)
+	a := k.r.nodes["a"]
+	a.topShows("kube-apiserver", func(v top.View) bool {
+		if len(v.Prefixes) == 0 {
+			return false
+		}
+		first := v.Prefixes[0]
+		return first.Prefix == "/registry/configmaps/" && first.BytesIn > 500_000 && first.Events > 0 && v.Clients[0].Watches > 20
+	})
+	k.r.t.Log(a.topPrints([]string{"/registry/configmaps/"}))
+}
+
 // TestKubernetes: a roll after a compaction fails no write and drops no watcher of
 // kube-apiserver. After a crash, a replacement and a total loss it goes on without a restart.
 func TestKubernetes(t *testing.T) {
@@ -125,6 +141,7 @@ func TestKubernetes(t *testing.T) {
 	defer quiet.Body.Close()
 	k.works("first", "second")
 	k.works("first", "second", "third")
+	k.showsInTop()
 	c := r.client(abc...)
 	now, err := c.Get(ctx, "k")
 	must(t, err)

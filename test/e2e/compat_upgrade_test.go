@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
 	"github.com/quorate/quorate/internal/testutil/tier"
+	"github.com/quorate/quorate/internal/top"
 )
 
 func releasedProgram(t testing.TB, release string) string {
@@ -80,6 +81,7 @@ func upgradeFrom(t *testing.T, release string) {
 
 	a.term()
 	restart(a, program)
+	a.topShows("the released members", func(v top.View) bool { return causes(v) == "a= b=earlier-release c=earlier-release" })
 	backUpAndReplace(b, a)
 	for _, as := range []string{old, program} { // a rollback: the release opens a new data directory
 		a.term()
@@ -94,6 +96,7 @@ func upgradeFrom(t *testing.T, release string) {
 	if c.etcdPID() != pid {
 		t.Error("the current agent did not adopt the etcd that the released agent started")
 	}
+	a.topShows("the released etcd", func(v top.View) bool { return causes(v) == "a= b= c=earlier-release" })
 	r.rollsAll()
 	r.backup(a)
 	r.writesContinue(client)

@@ -23,6 +23,7 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/internal/etcd/builtin"
 	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
@@ -47,6 +48,8 @@ type plainWay struct {
 	stock bool
 	// sessions starts each in its own session, as an agent does: Linux shares CPU time by session.
 	sessions bool
+	// unmetered keeps an etcd with a gate from counting requests.
+	unmetered bool
 }
 
 func newPlain(t testing.TB, way plainWay) *plain {
@@ -108,6 +111,9 @@ func (p *plain) start(h string) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: p.way.sessions}
 	if p.way.holds {
 		cmd.Env = append(os.Environ(), gate.Env(p.dataDir(h)))
+	}
+	if p.way.unmetered {
+		cmd.Env = append(cmd.Environ(), builtin.UnmeteredVar+"=1")
 	}
 	must(p.t, cmd.Start())
 	p.procs[h] = cmd

@@ -13,10 +13,13 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // conversionIs waits until a converting host's status passes the check.
@@ -121,6 +124,12 @@ func TestConvertToTLS(t *testing.T) {
 		return containsAll(out, []string{"stage clients: 3 of 3", "remove --tls-convert from a, b, c", "(connected)"})
 	})
 	plain.Close()
+	c.wantOwnAddress(40, c.url(2379), &http.Transport{}, "", "--tls-dir", viewer)
+	relayed, through := r.clientFrom(41, clientv3.Config{Endpoints: []string{c.url(2379)}})
+	_, err = through.Get(posing(t.Context()), "k")
+	must(t, err)
+	through.Close()
+	c.topShows("a plain client", func(v top.View) bool { return loadOf(v, relayed).Requests == 1 }, "--tls-dir", viewer)
 
 	b.wipe()
 	b.start() // without TLS
