@@ -67,7 +67,7 @@ func New(opt Options, parts Parts) (*Agent, error) {
 func newAgent(opt Options, parts Parts) *Agent {
 	n := node.New(node.Config{Cluster: opt.Settings.Cluster, Name: opt.Name, Zone: opt.Zone, Host: opt.Host, Version: opt.Version,
 		AgentPort: opt.AgentPort, DataDir: opt.DataDir, Etcd: opt.Etcd, Secure: parts.Secure, ReadOnly: opt.lookOnly,
-		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer})
+		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer, RecentLog: parts.RecentLog, Configured: parts.Configured})
 	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, said: narrator{log: n.Log, journalled: map[string]entered{}}}
 	a.metrics = newMetrics(n, parts.Store, a.current)
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/volume"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
@@ -73,6 +74,10 @@ type Parts struct {
 	Secure  Schemes
 	// PlainCallers lists who uses the agent's port without TLS. Only --tls-convert needs it.
 	PlainCallers func() []cluster.PlainClient
+
+	// RecentLog and Configured, the current settings, are for bug reports. Without them none is served.
+	RecentLog  *bugreport.RecentLog
+	Configured func() bugreport.Settings
 
 	Names Names // nil: nothing is published
 	Cloud Cloud // nil: nothing can be done to machines

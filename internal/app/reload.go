@@ -54,6 +54,7 @@ func (w *Wiring) reload(ctx context.Context, a *agent.Agent) {
 				next, changed = next.WithFlags(w.Config.EtcdFlags), slices.Delete(changed, i, i+1)
 			}
 			w.Config = next
+			w.keepCurrent()
 			w.level.Set(next.Level())
 			w.Parts.Log.Info("configuration reloaded", "changed", changed)
 			a.Reconfigure(settings(next), retention(next), next.EtcdFlags)

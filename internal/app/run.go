@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -20,8 +21,9 @@ import (
 // Run runs the agent until ctx ends. It logs to errOut.
 func Run(ctx context.Context, version string, c config.Config, errOut io.Writer) error {
 	var before *agent.Agent
+	recent := new(bugreport.RecentLog)
 	for {
-		err := runOnce(ctx, version, c, errOut, func(a *agent.Agent) {
+		err := runOnce(ctx, version, c, errOut, recent, func(a *agent.Agent) {
 			if before != nil {
 				a.Continue(before)
 			}
@@ -41,8 +43,8 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 
 // runOnce runs one agent, with the stores in the roles that the data directory remembers.
 // It calls made before the agent runs.
-func runOnce(ctx context.Context, version string, c config.Config, errOut io.Writer, made func(*agent.Agent)) error {
-	w, err := Wire(ctx, version, c, errOut)
+func runOnce(ctx context.Context, version string, c config.Config, errOut io.Writer, recent *bugreport.RecentLog, made func(*agent.Agent)) error {
+	w, err := wire(ctx, version, c, errOut, recent)
 	if err != nil {
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
 	}

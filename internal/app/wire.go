@@ -13,10 +13,12 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
@@ -32,6 +34,7 @@ import (
 type Wiring struct {
 	Config  config.Config
 	level   *slog.LevelVar
+	current *atomic.Pointer[config.Config] // Config with the last reload
 	Options agent.Options
 	Parts   agent.Parts
 	Kept    []string // warnings: which flags of etcd's are not the configuration's
@@ -43,9 +46,14 @@ type Wiring struct {
 // Wire makes the parts. Everything that is wrong with the configuration is
 // said at once; nothing is written.
 func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writer) (*Wiring, error) {
+	return wire(ctx, version, raw, errOut, new(bugreport.RecentLog))
+}
+
+// wire is Wire with the recent log of the process, which outlasts a restart of the agent within it.
+func wire(ctx context.Context, version string, raw config.Config, errOut io.Writer, recent *bugreport.RecentLog) (*Wiring, error) {
 	debug.SetGCPercent(40) // the agent is small and shares its machine with etcd
-	w := &Wiring{Config: raw.Filled(ctx), level: new(slog.LevelVar)}
-	log := w.logger(errOut)
+	w := &Wiring{Config: raw.Filled(ctx), level: new(slog.LevelVar), current: new(atomic.Pointer[config.Config])}
+	log := slog.New(slog.NewMultiHandler(recent.Handler(), w.logger(errOut).Handler()))
 	w.Parts.Log = log
 	offers, problems := w.problems(ctx)
 	if err := errors.Join(problems...); err != nil {
@@ -84,6 +92,8 @@ func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 			return etcd.ProbePeerPortFrom(ctx, here, u, peer)
 		},
 		Secure: schemes(w.Config)}
+	w.keepCurrent()
+	w.Parts.RecentLog, w.Parts.Configured = recent, w.configured
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}

@@ -45,6 +45,7 @@ var examples = map[string][]string{
 	"journal list":   {"quorate journal --since 24h", "quorate journal list --store s3://my-bucket --cluster prod -n 5"},
 	"journal replay": {"quorate journal replay --store s3://my-bucket --cluster prod"},
 	"manual":         {"quorate manual runbook", "quorate manual docs/runbook.md#no-quorum"},
+	"report":         {"quorate report", "quorate report --agent 10.0.0.1 --tls-dir ann /tmp"},
 	"ready":          {"quorate ready"},
 
 	"roll":    {"quorate roll --plan", `quorate roll --reason "new etcd flags"`},

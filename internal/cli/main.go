@@ -43,6 +43,7 @@ type cli struct {
 	Explain explainCmd `cmd:"" group:"Inspect" brief:"Show what a node does, and why" help:"Show what this node would do now and why, or print the settings to start etcd yourself."`
 	Doctor  doctorCmd  `cmd:"" group:"Inspect" brief:"Check this machine's disk, clock, network and store" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
 	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`
+	Report  reportCmd  `cmd:"" group:"Inspect" brief:"Write an archive for a bug report" help:"Write one archive for a bug report: the status, observations, journal, versions, settings and recent logs of every reachable node, without credentials, keys or values. It needs no quorum. --store is used only if no agent can give the journal."`
 	Ready   readyCmd   `cmd:"" group:"Inspect" brief:"Check that this node is a healthy voter" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
 	Manual  manualCmd  `cmd:"" group:"Inspect" brief:"Print the runbook, or another page of the manual" help:"Print a page of the manual, which is built in."`
 

@@ -48,6 +48,8 @@ var rights = map[string]pki.Role{
 	"POST /v1/takeover":              pki.Operator,
 	"POST /v1/stores/swap":           pki.Operator,
 
+	"GET /v1/diagnostics": pki.Operator, // logs and settings
+
 	"POST /v1/report":         pki.Member,
 	"POST /v1/hold":           pki.Member,
 	"POST /v1/rewind/prepare": pki.Member,

@@ -54,7 +54,8 @@ func TestRights(t *testing.T) {
 		"POST /v1/recover/claim": changes, "POST /v1/acknowledge": changes, "POST /v1/backup": changes, "POST /v1/rewind": changes, "POST /v1/rewind/preview": changes,
 		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes,
 		"POST /v1/takeover": changes, "POST /v1/takeover/preview": changes, "POST /v1/stores/swap": changes,
-		"POST /v1/report": internal, "POST /v1/hold": internal, "POST /v1/rewind/prepare": internal,
+		"GET /v1/diagnostics": changes,
+		"POST /v1/report":     internal, "POST /v1/hold": internal, "POST /v1/rewind/prepare": internal,
 	}
 	var served []string
 	files, _ := filepath.Glob("*.go")

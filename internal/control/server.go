@@ -153,6 +153,7 @@ func Handler(n Agent) http.Handler {
 	serveFence(mux, n)
 	serveTop(mux, n)
 	serveTakeover(mux, n)
+	serveDiagnostics(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())
 		mux.Handle("GET /page/", p.Page())

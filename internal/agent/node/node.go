@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
+	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -38,6 +39,10 @@ type Config struct {
 	HTTP    *http.Client
 	Connect func(endpoint string) *etcd.Client // components call Dial instead
 	AtPeer  func(ctx context.Context, peerURL string) (etcd.PeerPort, error)
+
+	// These are for bug reports, and may be nil.
+	RecentLog  *bugreport.RecentLog
+	Configured func() bugreport.Settings
 }
 
 // Schemes are http or https, for each of the three ports.

@@ -4,6 +4,7 @@ package state
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 
@@ -37,6 +38,8 @@ type Book interface {
 	WriteCheckpoint(context.Context, cluster.Checkpoint) error
 	// Journal is durable when it returns nil.
 	Journal(context.Context, ledger.Entry) error
+	// RecentJournal returns the newest n entries as stored, oldest first. With an error it may return some.
+	RecentJournal(ctx context.Context, n int) ([]json.RawMessage, error)
 	// NewestLock is what the store says, or what this node knows.
 	NewestLock(context.Context) cluster.Lock
 	Lock(ctx context.Context, holder, reason string, l cluster.Lock) (cluster.Lock, error)

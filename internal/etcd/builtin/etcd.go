@@ -75,7 +75,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	holdAnnouncement(cfg, cues, g)
 	kept := newKeptLog(cfg, cues)
 	log := cfg.GetLogger().WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{c, &g.ports})), cues, kept.waiting}
+		return cued{zapcore.NewTee(lostPeers{g.peerLost}, copyErrors(withoutInner{copyRecent(c), &g.ports})), cues, kept.waiting}
 	}))
 	cfg.ZapLoggerBuilder = embed.NewZapLoggerBuilder(log)
 	g.log = log

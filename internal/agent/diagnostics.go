@@ -1,0 +1,25 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/quorate/quorate/internal/bugreport"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+var _ control.Diagnoser = (*Agent)(nil)
+
+// Diagnostic returns one redacted part of this node's bug report.
+func (a *Agent) Diagnostic(ctx context.Context, part string) control.Diagnostic {
+	if a.node.RecentLog == nil || a.node.Configured == nil {
+		return control.Diagnostic{Missing: "this agent keeps no diagnostics"}
+	}
+	return bugreport.Source{Version: a.node.Version, Status: a.Status, Explain: a.Explain, Settings: a.node.Configured, Log: a.node.RecentLog,
+		EtcdLog: func(ctx context.Context) ([]byte, error) { return etcd.RecentLog(ctx, a.node.DataDir, a.Report().Etcd) },
+		Journal: func(ctx context.Context) ([]json.RawMessage, error) {
+			return a.book.RecentJournal(ctx, bugreport.JournalEntries)
+		},
+	}.Part(ctx, part)
+}

@@ -1,0 +1,36 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// Diagnostic is one redacted part of a node's bug report (GET /v1/diagnostics?part=NAME).
+type Diagnostic struct {
+	Content string `json:"content,omitempty"`
+	// Missing is why the part, or some of it, could not be read.
+	Missing string `json:"missing,omitempty"`
+}
+
+// Diagnoser is an Agent that serves `quorate report`.
+type Diagnoser interface {
+	// Diagnostic returns in bounded time, even if the disk or the store hangs.
+	Diagnostic(ctx context.Context, part string) Diagnostic
+}
+
+func serveDiagnostics(mux *http.ServeMux, n Agent) {
+	mux.HandleFunc("GET /v1/diagnostics", func(w http.ResponseWriter, r *http.Request) {
+		d, ok := n.(Diagnoser)
+		if !ok {
+			fail(w, http.StatusNotFound, ErrNoRoute)
+			return
+		}
+		answer(w, d.Diagnostic(r.Context(), r.URL.Query().Get("part")), nil)
+	})
+}
+
+// Diagnostic returns one part of the node's bug report. An earlier release answers ErrNoRoute.
+func (c *Client) Diagnostic(ctx context.Context, part string) (Diagnostic, error) {
+	return call[Diagnostic](ctx, c, http.MethodGet, "/v1/diagnostics?part="+url.QueryEscape(part), nil)
+}
