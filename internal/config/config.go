@@ -57,6 +57,8 @@ type Config struct {
 	// unread are the problems found before Validate, which reports them with the
 	// rest: wrong types, those of the file, a machine that does not say who it is.
 	unread []error
+	// fileRefused says that no key of the file could be read.
+	fileRefused bool
 	// nobody says that this machine's name and host could not be found, and that
 	// unread says why.
 	nobody bool

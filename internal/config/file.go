@@ -39,7 +39,7 @@ func (c *Config) BeforeResolve(ctx *kong.Context, s *slips) error {
 	}
 	values, problems := readFile(path, known)
 	c.unread = append(c.unread, problems...)
-	c.inFile = values
+	c.inFile, c.fileRefused = values, values == nil
 	ctx.AddResolver(values)
 	return nil
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -67,7 +68,15 @@ func (c Config) Validate() []error {
 	if c.LogFormat != "text" && c.LogFormat != "json" {
 		p.say("log-format", "%q: want text or json", c.LogFormat)
 	}
-	return p
+	return append(p[:len(c.unread)], slices.DeleteFunc(p[len(c.unread):], c.mayBeGiven)...)
+}
+
+// mayBeGiven reports whether err misses a setting that may be in what was refused: the whole
+// file, or one value. The host may come from peers.
+func (c Config) mayBeGiven(err error) bool {
+	key := input.KeyOf(err)
+	refused := func(e error) bool { return input.KeyOf(e) == key || key == "host" && input.KeyOf(e) == "peers" }
+	return errors.Is(err, input.ErrNotGiven) && (c.fileRefused || slices.ContainsFunc(c.unread, refused))
 }
 
 func (c Config) checkMachine(p *problems) {
@@ -147,7 +156,7 @@ func validateStore(url string) error { return store.Validate(url) }
 // a list does not change, so a difference will never heal.
 func (c Config) checkPeers(p *problems) {
 	if c.Peers == "" {
-		p.say("peers", "not given: want a=10.0.0.1,b=10.0.0.2,c=10.0.0.3, or %s", peers.Sources)
+		p.say("peers", "%w: want a=10.0.0.1,b=10.0.0.2,c=10.0.0.3, or %s", input.ErrNotGiven, peers.Sources)
 		return
 	}
 	source, err := peers.Open(c.Peers, c.Ports())

@@ -271,3 +271,18 @@ func TestTarget(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A setting that was refused is not also reported as missing.
+func TestRefusedIsNotMissing(t *testing.T) {
+	problems := func(path string) string {
+		return lines(must(t, "run", "--name=a", "--data-dir="+t.TempDir(), "--config="+path).Validate())
+	}
+	for _, path := range []string{file(t, "peers: a=127.0.0.1\n bad: [\n"), file(t, "peers:\n  - [1]\n"), "/no/such.yaml"} {
+		if got := problems(path); got == "" || strings.Contains(got, "not given") {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+	if got := problems(file(t, "size: x\n")); !strings.Contains(got, "peers: not given") {
+		t.Errorf("a file without peers: %s", got)
+	}
+}
