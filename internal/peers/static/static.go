@@ -26,7 +26,7 @@ type Source struct{ view cluster.View }
 func Open(raw string, ports entry.Ports) (*Source, error) {
 	var peers []cluster.Peer
 	var problems []error
-	for _, item := range split(raw) {
+	for _, item := range Split(raw) {
 		p, err := parse(item, strings.Contains(raw, "="), ports)
 		if err == nil {
 			p = ports.Fill(p)
@@ -54,9 +54,9 @@ var (
 	ipv6First    = regexp.MustCompile(`^\[[0-9A-Fa-f]*:[0-9A-Fa-f:.]*\]`)
 )
 
-// split separates entries at commas or white space, also inside a YAML list's brackets.
+// Split separates entries at commas or white space, also inside a YAML list's brackets.
 // An empty entry stays, except the last: it may be a variable that was not set.
-func split(raw string) []string {
+func Split(raw string) []string {
 	raw = strings.TrimSpace(raw)
 	if strings.HasPrefix(raw, "[") && strings.HasSuffix(raw, "]") && !ipv6First.MatchString(raw) {
 		raw = strings.NewReplacer(`"`, "", "'", "").Replace(raw[1 : len(raw)-1])
