@@ -158,7 +158,7 @@ func (f *Fleet) backAgain(n *Node, before int) wish {
 		case !ok:
 			return false, n.Name + ": its agent does not report its own status yet"
 		case isMember(me) && me.Health != "healthy":
-			return false, n.Name + ": " + me.Role + ", " + me.Health
+			return false, n.Name + ": " + me.Role + ", " + healthOf(me)
 		case s.State == control.NoQuorum:
 			return false, n.Name + " sees no quorum: " + s.Reason
 		case me.Role == "learner", s.State != control.Healthy && s.Healthy < before:
@@ -174,16 +174,21 @@ func (f *Fleet) board() func(control.Status) {
 	said := map[string]string{}
 	return func(s control.Status) {
 		for _, n := range s.Nodes {
-			if n.Unresponsive() {
-				n.Health = "unresponsive"
-			}
-			line := fmt.Sprintf("%s, %s: %s", n.Role, n.Health, n.Doing)
+			line := fmt.Sprintf("%s, %s: %s", n.Role, healthOf(n), n.Doing)
 			if who := s.Label(n); said[who] != line {
 				said[who] = line
 				f.Say(who, line)
 			}
 		}
 	}
+}
+
+// healthOf is a node's health in the word that `quorate status` prints.
+func healthOf(n control.Node) string {
+	if n.Unresponsive() {
+		return "unresponsive"
+	}
+	return n.Health
 }
 
 // WaitDNS waits until the cluster's records are seen, from the first host: by
