@@ -59,7 +59,7 @@ func UpgradePath(members []VersionFacts, to cluster.Version) (hops []cluster.Ver
 	}
 	if len(hops) > 0 && !hops[0].Less(seventh) {
 		for _, m := range members {
-			if m.Elder != "" && m.Runs.Less(seventh) {
+			if m.Elder != "" && m.Runs.Less(seventh) && !oldest.Less(sixth) { // before 3.6 nothing is written, and a hop is missing
 				problems = append(problems, fmt.Sprintf("%s cannot be upgraded to 3.7 yet: %s; the agent is writing no-op entries to push them out of the log, so try again later", m.Name, m.Elder))
 			}
 		}

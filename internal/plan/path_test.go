@@ -68,6 +68,7 @@ func TestUpgradePath(t *testing.T) {
 		"v2 content, two hops away":     {but(three("3.4.23", all), func(m *VersionFacts) { m.V2 = "keys" }), "3.6.14", "3.5.33 3.6.14", "b has v2 store data"},
 		"entries of 3.5 in the log":     {but(three("3.6.14", all), func(m *VersionFacts) { m.Elder = "old entries" }), "3.7.3", "3.7.3", "b cannot be upgraded to 3.7 yet: old entries"},
 		"entries of 3.5, two hops away": {but(three("3.5.33", all), func(m *VersionFacts) { m.Elder = "old entries" }), "3.7.3", "3.6.14 3.7.3", ""},
+		"entries of 3.5, no way to 3.6": {but(three("3.5.33", "3.5.33 3.7.3"), func(m *VersionFacts) { m.Elder = "old entries" }), "3.7.3", "3.7.3", "is needed in between"},
 		"v2 content that may stay":      {but(three("3.4.23", all), func(m *VersionFacts) { m.V2 = "keys" }), "3.5.33", "3.5.33", ""},
 	} {
 		hops, problems := UpgradePath(c.members, version(c.to))
