@@ -40,7 +40,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 			return stepFailed(s, err)
 		}
 		a.metrics.step(s)
-		if epoch := grows(o, s); epoch != 0 {
+		if epoch := grows(o, s); epoch != 0 && !lostRace(s, a.book.Facts().Charter) {
 			a.record(epoch, JournalEntry{Node: a.node.Name, Decision: d.String(), Outcome: d.Outcome(), Observation: onOneClock(o)})
 		}
 	}
@@ -59,6 +59,12 @@ func grows(o plan.Observation, s plan.Step) cluster.Epoch {
 		return o.Ledger.Charter.Value().Epoch
 	}
 	return 0
+}
+
+// lostRace reports that a step offered a bootstrap record, and another node's was stored first.
+func lostRace(s plan.Step, current cluster.Fact[cluster.Charter]) bool {
+	offered, ok := s.(plan.WriteCharter)
+	return ok && current.Known() && current.Value().Nonce != offered.Charter.Nonce
 }
 
 // begun says that a step ends what a drain has begun, which is in the journal: who has
