@@ -42,7 +42,7 @@ func parse(ctx context.Context, build func() (*kong.Kong, error), args []string)
 		rest, isUnknown := without(args, err)
 		switch {
 		case isUnknown:
-			unknown, args = append(unknown, withEtcdHint(untold(err))), rest
+			unknown, args = append(unknown, withSourceHint(withEtcdHint(untold(err)))), rest
 			continue
 		case len(unknown) == 0:
 			return parsed, withHelpHint(untold(err))
@@ -89,6 +89,22 @@ func withEtcdHint(err error) error {
 	}
 	if hint := etcd.FlagHint(strings.TrimLeft(m[1], "-")); hint != "" {
 		return fmt.Errorf("unknown flag %s; %s", m[1], hint)
+	}
+	return err
+}
+
+// withSourceHint explains --agent given to a command that reads the store, and --store given to one that asks an agent.
+func withSourceHint(err error) error {
+	parsing, ok := errors.AsType[*kong.ParseError](err)
+	m := unknownFlag.FindStringSubmatch(err.Error())
+	if m == nil || !ok || parsing.Context == nil || parsing.Context.Selected() == nil {
+		return err
+	}
+	switch command := parsing.Context.Selected(); {
+	case m[1] == "--agent" && hasFlag(command, "store") && hasFlag(command, "cluster") && !hasFlag(command, "name"):
+		return fmt.Errorf("unknown flag --agent; `%s` reads the store, and asks no agent: pass --store and --cluster, or a node's --config", command.FullPath())
+	case m[1] == "--store" && hasFlag(command, "agent"):
+		return fmt.Errorf("unknown flag --store; `%s` asks an agent, which has the store: pass --agent, or a node's --config", command.FullPath())
 	}
 	return err
 }

@@ -31,7 +31,8 @@ func (c *tlsInit) Run(to streams) error {
 	if err := pki.Init(c.Dir); err != nil {
 		return input.Bad(input.Field("dir", err))
 	}
-	fmt.Fprintf(c.text(to), "created the CAs in %s; whoever can read their keys controls the cluster\nCopy the directory to every node, and pass it to `quorate run --tls-dir`.\n", c.Dir)
+	fmt.Fprintf(c.text(to), "created the CAs in %s; whoever can read their keys controls the cluster\n"+
+		"Pass it as --tls-dir to `quorate ssh deploy`, which copies it to the nodes. With `quorate run`, copy it to each node yourself.\n", c.Dir)
 	return c.result(to, map[string]string{"tls_dir": c.Dir})
 }
 

@@ -47,6 +47,12 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	if l.Snapshots, goesOn, err = before(ctx, src.Log, l.chains, listed, cut); err != nil {
 		return l, err
 	}
+	if len(l.all) == 0 && len(problems) == 0 && !cut.In.History.Salvaged() {
+		return l, NoSnapshot{src.Cluster}
+	}
+	if len(l.Snapshots) == 0 && cut == (Cut{}) {
+		return l, fmt.Errorf("cluster %q has no usable snapshot: %w%s", src.Cluster, ErrNothing, told(problems))
+	}
 	if len(l.Snapshots) == 0 {
 		if len(listed) == 0 { // the cut names an epoch or history that is not stored
 			listed = l.all
@@ -62,6 +68,16 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	l.stray, err = stray(ctx, src.Log, since, listed, l.cut)
 	return l, err
 }
+
+// NoSnapshot is ErrNothing for a store without any snapshot of the cluster.
+type NoSnapshot struct{ Cluster string }
+
+func (n NoSnapshot) Error() string {
+	return fmt.Sprintf("the store holds no snapshot of cluster %q; check --store and --cluster", n.Cluster)
+}
+
+// Is makes it an ErrNothing.
+func (NoSnapshot) Is(target error) bool { return target == ErrNothing }
 
 // read lists the cluster's own histories, or else the salvaged one that is named.
 func (l *Listing) read(ctx context.Context, in Line) (err error) {

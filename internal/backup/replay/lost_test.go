@@ -279,7 +279,7 @@ func TestLost(t *testing.T) {
 			s.chain(2, 1, 6, 3)
 		}, cut: Cut{Index: 25, Epoch: 1}, want: "epoch 1, 10 and 2 segments to 30"},
 		"nothing but data": {make: func(s *sketch) { s.gone(s.snapshot(1, 5).Key) },
-			want: `cluster "c" has no snapshot before the end: no stored snapshot or log reaches that point; `},
+			want: `cluster "c" has no usable snapshot: no stored snapshot or log reaches that point; `},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
