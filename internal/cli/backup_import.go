@@ -62,12 +62,13 @@ func (c *backupImport) Run(ctx context.Context, to streams) error {
 		return c.importSnapshot(ctx, file, to)
 	}
 	// All of it is read before anything is written.
-	result, err := v2backup.Import(ctx, file, nil, time.Now, true)
+	limit, _ := c.limit() // problems has checked it
+	result, err := whileLong(to.err, func() string { return "checking " + c.File }, func() (v2backup.Result, error) { return v2backup.Check(ctx, file, limit) })
 	if ctx.Err() != nil {
 		return errors.New("stopped before anything was written")
 	}
 	if err != nil {
-		return input.Bad(fmt.Errorf("file: reading %s: %w", c.File, err))
+		return c.unreadable(err)
 	}
 	if result == (v2backup.Result{}) {
 		return input.Bad(fmt.Errorf("file: %s contains no keys; check that the file is complete", c.File))

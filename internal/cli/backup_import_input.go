@@ -86,10 +86,16 @@ func (c *backupImport) unpack(ctx context.Context, from *os.File, progress io.Wr
 		return nil, fmt.Errorf("unpacking %s: %w; name another directory with --scratch", c.File, err)
 	case errors.Is(err, backup.ErrNoDatabase):
 		return nil, input.Bad(fmt.Errorf("file: %s is not an etcd snapshot; want a file of `etcdctl snapshot save`, plain or in gzip, zstd, zip or tar", c.File))
-	case errors.Is(err, packed.ErrTooLarge):
+	}
+	return nil, c.unreadable(err)
+}
+
+// unreadable is the error for input that cannot be imported.
+func (c *backupImport) unreadable(err error) error {
+	if errors.Is(err, packed.ErrTooLarge) {
 		err = fmt.Errorf("%w; if that is expected, raise --max-size", err)
 	}
-	return nil, input.Bad(fmt.Errorf("file: reading %s: %w", c.File, err))
+	return input.Bad(fmt.Errorf("file: reading %s: %w", c.File, err))
 }
 
 func isGzip(f io.ReaderAt) bool {

@@ -17,6 +17,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/backup/packed"
 )
 
 const (
@@ -66,6 +68,28 @@ func Import(ctx context.Context, r io.Reader, etcd *clientv3.Client, now func() 
 		err = fmt.Errorf("imported all keys except %d over etcd's request size limit (raise its --max-request-bytes): %s", len(i.large), strings.Join(i.large[:min(len(i.large), 20)], ", "))
 	}
 	return i.result, err
+}
+
+// Check is a dry run of Import that fails with packed.ErrTooLarge if r unpacks to more than limit bytes.
+func Check(ctx context.Context, r io.Reader, limit int64) (Result, error) {
+	text, err := uncompressed(r)
+	if err != nil {
+		return Result{}, err
+	}
+	return Import(ctx, &limited{Reader: text, limit: limit}, nil, time.Now, true)
+}
+
+type limited struct {
+	io.Reader
+	read, limit int64
+}
+
+func (l *limited) Read(p []byte) (int, error) {
+	n, err := l.Reader.Read(p)
+	if l.read += int64(n); l.read > l.limit {
+		return 0, packed.TooLarge(l.limit)
+	}
+	return n, err
 }
 
 // stoppable ends with the context: a small file may unpack to very much.

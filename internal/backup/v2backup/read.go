@@ -19,6 +19,8 @@ const (
 	maxLine = 16 << 20
 	// maxTTL is the longest lease that etcd grants.
 	maxTTL = 9_000_000_000 * time.Second
+	// maxBlank bounds the empty lines in a row: a small file can unpack to billions.
+	maxBlank = 100_000
 	// maxProblems are shown of a file that is wrong altogether.
 	maxProblems = 10
 )
@@ -53,12 +55,16 @@ func Read(r io.Reader, now time.Time, each func(Node) error) error {
 	lines := bufio.NewReaderSize(text, 64<<10)
 	tree := expiries{}
 	var problems []error
-	for number := 1; ; number++ {
+	for number, blank := 1, 0; ; number++ {
 		raw, err := nextLine(lines)
 		if err != nil && err != io.EOF {
 			return errors.Join(append(problems, fmt.Errorf("line %d: %w", number, err))...)
 		}
+		if blank++; blank > maxBlank {
+			return errors.Join(append(problems, fmt.Errorf("line %d: %d empty lines in a row: want one key per line", number, maxBlank))...)
+		}
 		if raw = bytes.TrimSpace(raw); len(raw) > 0 {
+			blank = 0
 			n, bad := parse(raw, now)
 			switch {
 			case bad != nil && len(problems) == maxProblems:
