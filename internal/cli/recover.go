@@ -34,6 +34,8 @@ type recoverCmd struct {
 	Reason       string   `help:"Reason, recorded in the ledger."`
 	Wait         bool     `help:"Follow the recovery until the cluster has quorum. Exit code 1 if an agent needs an operator first."`
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
+
+	shipped cluster.LogEnd // how far the agents report the log to be stored; zero: unknown
 }
 
 func (*recoverCmd) needs() need { return needAgent }
@@ -77,6 +79,9 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 		if err := c.askForVeto(ctx, out, 0); err != nil {
 			return err
 		}
+	}
+	if status, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) }); err == nil && status.Log != nil {
+		c.shipped = *status.Log
 	}
 	c.show(out, s, e.Observation.Now, listed)
 	if !c.Yes && !agreed(ctx, out, "Continue?") { // whose reading no request's time limit cuts short
@@ -210,13 +215,17 @@ func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time, listed []cluster.B
 		return "none of this epoch"
 	}
 	line := fmt.Sprintf("%s, taken %s ago: term %d index %d (revision %d)", b.Key, now.Sub(b.At).Round(time.Second), b.Term, b.Index, b.Revision)
+	newest, hasSurvivor := s.Newest()
 	if l := b.Log; l.Index > b.Index {
 		line += fmt.Sprintf(", and the log stored after it up to term %d index %d (revision %d)", l.Term, l.Index, l.Revision)
 		b.Index = l.Index
+	} else if l := c.shipped; hasSurvivor && l.Epoch == b.Epoch && l.History() == b.History && l.Index > b.Index {
+		// A node whose own log is as long as the stored one does not read that.
+		line += fmt.Sprintf(", and the log stored after it up to term %d index %d (revision %d or later, not verified)", l.Term, l.Index, l.Revision)
+		b.Index = l.Index
 	}
-	newest, any := s.Newest()
 	switch {
-	case !any:
+	case !hasSurvivor:
 		return line
 	case b.Index < newest.Index:
 		return line + fmt.Sprintf(": %d entries fewer than the log of %s", newest.Index-b.Index, newest.Name)

@@ -39,6 +39,13 @@ func TestRecoverAsks(t *testing.T) {
 	r.voters(30*time.Second, "a", "b", "c")
 	saved := r.backup(a)
 	r.writeMany(r.client("a"), "acked-", 50)
+	r.eventually(time.Minute, "a has heard that the log is stored", func() error {
+		s, err := a.status()
+		if err == nil && (s.Log == nil || s.Log.Index < saved.Index+50) {
+			err = errors.New("not all of it")
+		}
+		return err
+	})
 	wipeAll(b, c)
 	a.says(30*time.Second, "quorum_may_return")
 	shows := func(args string, wants ...string) {
@@ -60,7 +67,7 @@ func TestRecoverAsks(t *testing.T) {
 		return nil
 	})
 	shows("--lost=b,c", "a says: ", "a       yes, with its data  term ", "b       no: lost", "c       no: lost",
-		"newest backup: "+saved.Key, "entries fewer than the log of a", "These disks will never come back: b, c.",
+		"newest backup: "+saved.Key, "and the log stored after it up to term ", " the log of a\n", "These disks will never come back: b, c.",
 		"Writes that neither a's log nor a newer backup holds are gone.", "Then: recover: quorum is permanently lost: recovering from this node's log, which is the newest (term ")
 	r.onlyEpochOne()
 	if out, code := r.answered("yes\n", "recover", a.agentFlag(), "--lost=b,c", "--reason", "the racks burned"); code != 0 || !strings.Contains(out, "recorded for epoch 1") {
