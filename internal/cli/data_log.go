@@ -83,6 +83,8 @@ type loggedChange struct {
 	User       string `json:"user,omitempty"`
 	Cause      string `json:"cause,omitempty"`   // lease_ended
 	BackTo     int64  `json:"back_to,omitempty"` // of a delete: the last revision with its keys
+	// Rewind marks a change made by `quorate rewind --prefix`.
+	Rewind bool `json:"rewind,omitempty"`
 	// Unconfirmed marks a write in an abandoned history that may never have been acknowledged.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
@@ -135,6 +137,7 @@ func (p *logPrinter) Revision(at cluster.Point, origin replay.Origin, deleted in
 func (p *logPrinter) show(changes []loggedChange, at cluster.Point, origin replay.Origin, deleted int) error {
 	for _, c := range changes {
 		c.Epoch, c.History, c.Time, c.User, c.Unconfirmed = at.Epoch, at.History, origin.To, origin.User, origin.Unconfirmed
+		c.Rewind = origin.Rewind
 		if origin.EndedLease != 0 {
 			c.Cause, c.Lease = "lease_ended", leaseText(origin.EndedLease)
 		}
@@ -162,6 +165,9 @@ func (p *logPrinter) print(c loggedChange, deleted int) error {
 		what = fmt.Sprintf("%d keys that begin with %s", c.Keys, what)
 	}
 	var notes []string
+	if c.Rewind {
+		notes = append(notes, "put back by quorate rewind")
+	}
 	if c.User != "" {
 		notes = append(notes, "user "+human.Escaped(c.User))
 	}

@@ -57,6 +57,13 @@ func TestRewindPrefix(t *testing.T) {
 	if events[mvccpb.PUT] != 10 {
 		t.Errorf("a watcher saw %v", events)
 	}
+	r.eventually(time.Minute, "data log marks the rewind, and no other write", func() error {
+		log, errOut, _ := r.quorate(append([]string{"data", "log", "a/new"}, r.storeFlags(nil)...)...)
+		if !regexp.MustCompile(`put .* a/new\n.* delete .* a/new  \(put back by quorate rewind\)`).MatchString(log) {
+			return errors.New(log + errOut)
+		}
+		return nil
+	})
 	undo := undoOfPrefix.FindStringSubmatch(out)[1]
 	if journal := r.journal(); !regexp.MustCompile(`order: rewind --prefix a/ --at history=1/0@41, by ".+".*to undo: quorate ` + strings.TrimSuffix(undo, " "+agent)).MatchString(journal) {
 		t.Errorf("the journal lacks the order:\n%s", journal)

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/etcd/putback"
 )
 
 // Follower applies a log to a keytable.Table, to read a history and not to restore it. It uses
@@ -48,6 +49,8 @@ type Origin struct {
 	// EndedLease is the lease whose end deleted the keys, or 0. The log does not tell an
 	// expiry from a revocation.
 	EndedLease int64
+	// Rewind says that `quorate rewind --prefix` made the change. Release 0.1.0 left no such mark.
+	Rewind bool
 	// Unconfirmed says that the write may never have been acknowledged. The caller sets it from its Plan.
 	Unconfirmed bool
 }
@@ -131,6 +134,7 @@ func (f *Follower) At() string {
 func (f *Follower) Origin() Origin {
 	r, _ := decode(f.entry) // it has been applied, so it is valid
 	o := Origin{From: f.segment.From.UTC(), To: f.segment.To.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
+	o.Rewind = putback.Made(r.GetTxn())
 	if o.EndedLease != 0 && o.User == "root" {
 		o.User = "" // etcd itself ends expired leases under that name
 	}

@@ -127,7 +127,7 @@ func (a *applier) changed(ctx context.Context, w *write) error {
 }
 
 func transaction(batch []*write) *pb.TxnRequest {
-	txn := &pb.TxnRequest{}
+	txn := &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(markKey), CountOnly: true}}}}}
 	for _, w := range batch {
 		txn.Compare = append(txn.Compare, &pb.Compare{Key: w.Key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
 			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.ModRevision}})
@@ -138,6 +138,15 @@ func transaction(batch []*write) *pb.TxnRequest {
 		txn.Success = append(txn.Success, op)
 	}
 	return txn
+}
+
+// markKey is read, and never written, in the else branch of each transaction. That marks the
+// transaction in the Raft log, and changes nothing. Stored logs hold it, so it must stay as it is.
+const markKey = "quorate rewind"
+
+// Made reports whether a transaction is a part of a prefix rewind. Any client could imitate one.
+func Made(txn *pb.TxnRequest) bool {
+	return len(txn.GetFailure()) == 1 && string(txn.Failure[0].GetRequestRange().GetKey()) == markKey
 }
 
 // A request is repeated for long enough to outlast an election or a restart of the member.
