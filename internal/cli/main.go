@@ -44,7 +44,7 @@ type cli struct {
 	Doctor  doctorCmd  `cmd:"" group:"Inspect" brief:"Check this machine's disk, clock, network and store" help:"Check this machine's disk, clock, ports, network, store and certificates. Exit code: 0 go, 1 no-go."`
 	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`
 	Report  reportCmd  `cmd:"" group:"Inspect" brief:"Write an archive for a bug report" help:"Write one archive for a bug report: the status, observations, journal, versions, settings and recent logs of every reachable node, without credentials, keys or values. It needs no quorum. --store is used only if no agent can give the journal."`
-	Ready   readyCmd   `cmd:"" group:"Inspect" brief:"Check that this node is a healthy voter" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
+	Ready   readyCmd   `cmd:"" group:"Inspect" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
 	Manual  manualCmd  `cmd:"" group:"Inspect" brief:"Print the runbook, or another page of the manual" help:"Print a page of the manual, which is built in."`
 
 	Roll    rollCmd    `cmd:"" group:"Operate" brief:"Restart the members, one at a time" help:"Restart every member's etcd, one at a time, without failing requests."`
@@ -59,7 +59,7 @@ type cli struct {
 	Restore     restoreCmd     `cmd:"" group:"Back up and recover" brief:"Restore a data directory from the store" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself."`
 	Recover     recoverCmd     `cmd:"" group:"Back up and recover" brief:"Authorize a recovery after quorum is lost" help:"Authorize a recovery after quorum is permanently lost."`
 	Acknowledge acknowledgeCmd `cmd:"" group:"Back up and recover" brief:"Accept the lost writes that status reports" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
-	SwapStores  swapStoresCmd  `cmd:"" group:"Back up and recover" brief:"Swap the store and the second store" help:"Make the second store the store of a running cluster, and the store its copy."`
+	SwapStores  swapStoresCmd  `cmd:"" group:"Back up and recover" help:"Make the second store the store of a running cluster, and the store its copy."`
 
 	SSH       sshCmd       `cmd:"" name:"ssh" group:"Deploy" brief:"Deploy and manage a cluster over SSH" help:"Deploy and manage a cluster on hosts reached by SSH."`
 	AWS       awsCmd       `cmd:"" name:"aws" group:"Deploy" brief:"Deploy and manage a cluster on AWS" help:"Deploy and manage a cluster on AWS."`

@@ -31,7 +31,7 @@ type reportCmd struct {
 	report
 }
 
-func (*reportCmd) needs() need { return needAgent }
+func (*reportCmd) needs() need { return needAgent | needStore }
 
 // writtenReport is the JSON output.
 type writtenReport struct {
