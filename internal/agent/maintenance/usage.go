@@ -89,7 +89,10 @@ func (c counters) since(last counters) cluster.Usage {
 		}
 		return time.Duration(float64(time.Second) * grown(name+"_sum") / grown(name+"_count"))
 	}
-	rate := grown(requestsMetric) / c.at.Sub(last.at).Seconds()
-	u.Rate, u.WALFsync, u.Commit = &rate, mean(walMetric), mean(commitMetric)
+	u.WALFsync, u.Commit = mean(walMetric), mean(commitMetric)
+	if _, counted := c.values[requestsMetric]; counted { // else the rate is unknown, not zero
+		rate := grown(requestsMetric) / c.at.Sub(last.at).Seconds()
+		u.Rate = &rate
+	}
 	return u
 }

@@ -33,3 +33,24 @@ etcd_disk_wal_fsync_duration_seconds_count %[2]d
 		}
 	}
 }
+
+func TestUsageWithoutRequestCounter(t *testing.T) {
+	began := time.Now()
+	read := func(seconds int, more string) counters {
+		c, err := readCounters(strings.NewReader(fmt.Sprintf(`etcd_debugging_mvcc_keys_total 7
+etcd_disk_wal_fsync_duration_seconds_sum %d
+etcd_disk_wal_fsync_duration_seconds_count %[1]d
+%s`, seconds, more)), began.Add(time.Duration(seconds)*time.Second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	if u := read(10, "").since(read(0, "")); u.Rate != nil || u.WALFsync != time.Second {
+		t.Errorf("without the counter: %+v; want no rate, and the fsync time", u)
+	}
+	const idle = `grpc_server_started_total{grpc_method="Put",grpc_service="etcdserverpb.KV"} 0` + "\n"
+	if u := read(10, idle).since(read(0, idle)); u.Rate == nil || *u.Rate != 0 {
+		t.Errorf("an idle etcd: %+v; want a rate of 0", u)
+	}
+}
