@@ -232,10 +232,11 @@ func checkKey(key string) error {
 }
 
 // PublicURL is String with the switches that a client needs too, such as use_path_style.
+// It leaves out create_dir: on another machine, that would create an empty store.
 func (s *Store) PublicURL() string {
 	public := s.String()
 	for _, key := range slices.Sorted(maps.Keys(s.at.query)) {
-		if !parameters[s.at.scheme][key] {
+		if !parameters[s.at.scheme][key] || key == "create_dir" {
 			continue
 		}
 		separator := "?"
