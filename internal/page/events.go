@@ -68,8 +68,9 @@ func memberChanges(was, now []control.Node, say func(tone, format string, args .
 	find := func(nodes []control.Node, n control.Node) int {
 		return slices.IndexFunc(nodes, func(m control.Node) bool { return m.MemberID == n.MemberID })
 	}
-	if !slices.ContainsFunc(was, func(n control.Node) bool { return n.MemberID != 0 }) {
-		return // the members were not known, so nobody has joined
+	identified := func(n control.Node) bool { return n.MemberID != 0 }
+	if !slices.ContainsFunc(was, identified) || !slices.ContainsFunc(now, identified) {
+		return // the members were or are not known, which does not mean that any joined or left
 	}
 	for _, n := range was {
 		if n.MemberID != 0 && find(now, n) < 0 {

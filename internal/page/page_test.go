@@ -141,6 +141,7 @@ func TestEvents(t *testing.T) {
 		{func(s *status) { s.Roll = &failed }, "Rolling restart 1 failed: b did not start"},
 		{func(s *status) { s.Backup = &cluster.Backup{Key: "k", Revision: 5, By: "c"} }, "The newest snapshot is at revision 5, taken by c"},
 		{func(*status) {}, ""},
+		{func(s *status) { s.Nodes = []control.Node{{Name: "a"}, {Name: "b"}} }, ""}, // no etcd has listed the members
 	} {
 		now := was
 		now.Nodes = slices.Clone(was.Nodes)
