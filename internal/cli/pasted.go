@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
+	"github.com/quorate/quorate/internal/page"
 )
 
 // reachingFlags say which agent a command asks, and how.
@@ -77,20 +78,14 @@ func pasteForDev(d dev.State) paste {
 	return p
 }
 
-// The commands that messages name, by what they connect to. `quorate leave` is left out: it acts on the
-// agent that it asks, and a message may be about another node.
-var (
-	agentCommand = regexp.MustCompile(`^quorate (status|recover|resume|pause|acknowledge|roll|upgrade|rewind|swap-stores|top|report|backup (create|list))( |$)`)
-	storeCommand = regexp.MustCompile(`^quorate (data [a-z]+|restore|backup (verify|prune|import))( |$)`)
-	quotedInText = regexp.MustCompile("`quorate [^`\n]+`")
-)
+var quotedInText = regexp.MustCompile("`quorate [^`\n]+`")
 
 // command completes one command line. One that connects to neither an agent nor the store is left alone.
 func (p paste) command(line string) string {
 	switch {
-	case agentCommand.MatchString(line):
+	case page.AgentCommand.MatchString(line):
 		return p.prefix() + line + p.agent
-	case storeCommand.MatchString(line):
+	case page.StoreCommand.MatchString(line):
 		return p.prefix() + line + p.store
 	}
 	return line
@@ -98,7 +93,7 @@ func (p paste) command(line string) string {
 
 // onNode completes a command that takes a node's own settings.
 func (p paste) onNode(line string) string {
-	if storeCommand.MatchString(line) {
+	if page.StoreCommand.MatchString(line) {
 		return p.command(line)
 	}
 	return p.prefix() + line + p.config

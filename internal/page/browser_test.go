@@ -33,10 +33,15 @@ func TestInBrowser(t *testing.T) {
 	s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollUpgrade, To: cluster.Version{Major: 3, Minor: 7}, State: cluster.RollOpen, OrderedBy: "ops", Reason: markup}
 	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
+	s.Nodes[2].Doing, s.Loss = "wait: run `quorate acknowledge`, not `quorate leave`", "see `quorate data log`, then `quorate backup list`"
 	var age atomic.Int64
+	var secure atomic.Bool
 	p := New(func() Facts {
 		now := f
 		now.Age = time.Duration(age.Load())
+		if now.Agent = "http://10.0.0.1:2378"; secure.Load() {
+			now.Agent = "https://10.0.0.1:2378"
+		}
 		return now
 	}, func(context.Context, Archive) (Archive, error) { return Archive{}, errors.New(markup) })
 	p.AuthEnabled = func(context.Context) (bool, error) { return true, nil }
@@ -75,7 +80,13 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#step", "quorate backup create", "docs/runbook.md#backups-are-failing")
 	b.Shows("#roll", "Rolling upgrade to etcd 3.7.0", "Ordered by ops: "+markup, "1 of 3 done", "b: restarting")
 	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234")
-	b.Shows("#step", "For b (restart_paused)", "quorate resume")
+	const agent = " --agent=10.0.0.1:2378"
+	b.Shows("#step", "For b (restart_paused)", "run quorate resume"+agent+".", "quorate backup create"+agent, "sudo quorate doctor")
+	b.Shows("#members", "run quorate acknowledge"+agent+", not quorate leave")
+	b.Shows("#health", "see sudo quorate data log, then quorate backup list"+agent)
+	secure.Store(true)
+	b.Shows("#step", "run sudo quorate resume.", "sudo quorate backup create", "Run commands with sudo on a node")
+	secure.Store(false)
 	b.Shows("#backups", "Cannot read the store: "+markup)
 	b.Shows("#details", "c1d", "4,711", "1,500", "etcd authentication\non", "512 MiB of 1 GiB")
 	b.Shows("#charts", "request 3 ms", "total 60/s", "in use 512 MiB", "50 min ago")

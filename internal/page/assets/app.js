@@ -38,8 +38,17 @@ const amount = n => n < 10 ? `${+n.toFixed(n < 0.1 ? 2 : 1)}` : count(Math.round
 const duration = ns => ns < 1e9 ? `${amount(ns / 1e6)} ms` : `${amount(ns / 1e9)} s`;
 const plural = (n, word) => `${count(n)} ${word}${n === 1 ? "" : "s"}`;
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
-// prose is for advice only, in which backticks mark code.
-const prose = text => text.split("`").map((part, i) => i % 2 ? el("code", part) : part);
+
+// pasteable completes a command, so that it reaches this cluster. A local one takes a node's own settings.
+// Under TLS a command needs the operator's own certificate, which the page cannot name. On a node it finds everything.
+function pasteable(command, local) {
+  const asksAgent = !local && new RegExp(state.agent_command).test(command);
+  if (asksAgent && state.agent.startsWith("http://")) return `${command} --agent=${state.agent.slice("http://".length)}`;
+  return local || asksAgent || new RegExp(state.store_command).test(command) ? `sudo ${command}` : command;
+}
+
+// prose is for an agent's sentences, in which backticks mark code.
+const prose = (text = "") => text.split(/`([^`]+)`/).map((part, i) => i % 2 ? el("code", pasteable(part)) : part);
 
 function bytes(n) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -62,7 +71,7 @@ const stamp = at => new Date(at).toISOString().slice(0, 19).replace("T", " ");
 const clock = at => stamp(at).slice(0, 10) === stamp(now).slice(0, 10) ? stamp(at).slice(11) : stamp(at);
 
 const figure = (label, value) => el("div", el("dt", label), el("dd", value));
-const note = (tone, ...text) => el(`p.note.${tone}`, text);
+const note = (tone, ...text) => el(`p.note.${tone}`, text.map(part => typeof part === "string" ? prose(part) : part));
 
 // table scrolls sideways on a narrow screen. A column whose cells are false is left out.
 function table(heads, rows) {
@@ -91,7 +100,7 @@ function health({status: s, since}) {
       el("h1", capital(s.state)),
       tone !== "good" && since && el("p.since", capital(since)),
       el("p", [tolerance, canLose("zone", s.zones), canLose("region", s.regions)].filter(Boolean).join(" ")),
-      s.reason && el("p.muted", s.reason, " ", s.code && el("code", s.code)),
+      s.reason && el("p.muted", prose(s.reason), " ", s.code && el("code", s.code)),
       s.stores && el("p.muted", `Store ${s.stores.store}, copy ${s.stores.copy}.`,
         s.stores.copy_lag !== undefined && ` The copy is ${Math.round(s.stores.copy_lag / 1e9)} s behind.`),
       s.copy_behind && s.copy_behind !== s.reason && note("warn", s.copy_behind),
@@ -105,13 +114,11 @@ function health({status: s, since}) {
       figure("Epoch", `${s.epoch || "–"}`)));
 }
 
-function step({step: s, agent, node}) {
-  // Under TLS a command needs the operator's own certificate, which the page cannot name. On a node it finds everything.
-  const flag = agent.startsWith("http://") ? ` --agent=${agent.slice("http://".length)}` : "";
-  const onNode = s?.actions.some(a => a.command && (a.local || !flag));
+function step({step: s, node}) {
+  const actions = s?.actions.flatMap(a => [el("p", prose(a.text)), a.command && el("pre", pasteable(a.command, a.local))]).filter(Boolean);
+  const onNode = actions?.some(a => a.textContent.includes("sudo quorate "));
   show("step", s && [
-    el("h2", "Next step"),
-    s.actions.map(a => [el("p", prose(a.text)), a.command && el("pre", a.local || !flag ? `sudo ${a.command}` : a.command + flag)]),
+    el("h2", "Next step"), actions,
     el("p.muted", onNode && `Run commands with sudo on a node, such as ${node}. `, "Runbook: ", Object.assign(el("a", s.section), {href: "page/" + s.section}))]);
 }
 
@@ -149,9 +156,9 @@ function member(m) {
         el("span", el("span.muted", "lag "), m.knows_lag ? m.raft_index_lag.toLocaleString("en") : "–")),
       m.quota > 0 && bar(used > 0.9 ? "bad" : used > 0.75 ? "warn" : "good", used)],
     m.heard && el("p", capital(m.heard)),
-    el("p.doing", m.doing),
+    el("p.doing", prose(m.doing)),
     problems.flat().filter(Boolean).map(text => note("bad", text)),
-    m.advice && note("info", el("strong", "Next: "), prose(m.advice)));
+    m.advice && note("info", el("strong", "Next: "), m.advice));
 }
 
 function members({members: all}) {
