@@ -3,12 +3,16 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/testutil/browser"
 )
@@ -57,8 +61,7 @@ func TestPage(t *testing.T) {
 	if got := tab.Eval(`document.querySelector("#members a").href`); got != b.url(2378)+"/" {
 		t.Errorf("the link to b's page is %s", got)
 	}
-	r.put(client, "hello", "again")
-	tab.Shoot("healthy")
+	showsLoad(r, tab, client)
 
 	c.crash()
 	tab.Shows("#health", "Degraded", "The next voter failure loses quorum", "2 of 3", "voters_unhealthy")
@@ -87,4 +90,42 @@ func TestPage(t *testing.T) {
 	tab.Shows("#health", "Degraded")
 	tab.Shows("#live", "live")
 	tab.StayedAt(a.url(2378))
+}
+
+// showsLoad writes a key that contains HTML, until the page shows what the members measured of that.
+func showsLoad(r *rig, tab *browser.Tab, client *clientv3.Client) {
+	const prefix = `/<img src=x onerror="alert(1)"><b>&amp;/`
+	ctx, stop := context.WithCancel(r.t.Context())
+	stopped := make(chan struct{})
+	defer func() { stop(); <-stopped }()
+	go func() {
+		defer close(stopped)
+		for pace := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-pace {
+			_, _ = client.Put(ctx, prefix+"key", strings.Repeat("secret", 200)) // a failed one is only less load
+		}
+	}()
+	const rate, took = `[1-9][\d,.]*`, `(0\.\d*)?[1-9][\d,.]* m?s`
+	const puts = `\tput\t` + rate + `\t[\d.]+ KiB\t` + took
+	for _, want := range []struct{ selector, pattern string }{
+		{"#load", `\n127\.[\d.:]+` + puts},
+		{"#load", `\n` + regexp.QuoteMeta(prefix) + `\S*` + puts},
+		{"#charts", `request ` + took},
+		{"#charts", `total ` + rate + `/s`},
+	} {
+		r.eventually(90*time.Second, want.selector+" matches "+want.pattern, func() error {
+			if got := tab.Eval(fmt.Sprintf("document.querySelector(%q).innerText", want.selector)); !regexp.MustCompile(want.pattern).MatchString(got) {
+				return fmt.Errorf("it shows %q", got)
+			}
+			return nil
+		})
+	}
+	tab.Shoot("healthy")
+	tab.Eval(`document.querySelector("#load summary").click()`)
+	tab.Shows("#load details", prefix+"key")
+	if got := tab.Eval(`document.querySelectorAll("b, img[onerror]").length`); got != "0" {
+		r.t.Errorf("a key became %s elements", got)
+	}
+	if got := tab.Eval("document.body.textContent"); strings.Contains(got, "secret") {
+		r.t.Errorf("the page shows a value:\n%s", got)
+	}
 }
