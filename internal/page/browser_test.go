@@ -34,6 +34,7 @@ func TestInBrowser(t *testing.T) {
 	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
 	s.Nodes[2].Doing, s.Loss = "wait: run `quorate acknowledge`, not `quorate leave`", "see `quorate data log`, then `quorate backup list`"
+	s.SlowRequests = "requests are slow on b; the heaviest client there is " + markup + "; see `quorate top`"
 	var age atomic.Int64
 	var secure atomic.Bool
 	p := New(func() Facts {
@@ -84,6 +85,7 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#step", "For b (restart_paused)", "run quorate resume"+agent+".", "quorate backup create"+agent, "sudo quorate doctor")
 	b.Shows("#members", "run quorate acknowledge"+agent+", not quorate leave")
 	b.Shows("#health", "see sudo quorate data log, then quorate backup list"+agent)
+	b.Shows("#health", "Requests are slow on b; the heaviest client there is "+markup+"; see quorate top"+agent)
 	secure.Store(true)
 	b.Shows("#step", "run sudo quorate resume.", "sudo quorate backup create", "Run commands with sudo on a node")
 	secure.Store(false)

@@ -106,6 +106,7 @@ function health({status: s, since}) {
       s.copy_behind && s.copy_behind !== s.reason && note("warn", s.copy_behind),
       s.lock && note("warn", `${s.lock.holder} paused maintenance until ${clock(s.lock.expires)} UTC: ${s.lock.reason}`),
       s.tls_conversion && note("warn", `Converting to TLS, stage ${s.tls_conversion.stage}. Clients may still connect in plain text; quorate status lists them.`),
+      s.slow_requests && note("warn", capital(s.slow_requests)),
       s.loss && note("warn", s.loss)),
     el("dl.figures",
       figure("Healthy voters", `${s.healthy_voters + s.vouched_voters} of ${s.voters}`),
