@@ -194,7 +194,8 @@ func keyOf(req, answer any) []byte {
 		return r.GetKey()
 	case *pb.TxnRequest:
 		done, _ := answer.(*pb.TxnResponse)
-		return keyOfTxn(r, done)
+		key, _ := keyOfTxn(r, done)
+		return key
 	case *pb.WatchRequest:
 		return r.GetCreateRequest().GetKey()
 	case *v3lockpb.LockRequest:
@@ -205,25 +206,34 @@ func keyOf(req, answer any) []byte {
 	return nil
 }
 
-// keyOfTxn is the key of the largest operation that ran, or else of the first comparison.
-func keyOfTxn(r *pb.TxnRequest, done *pb.TxnResponse) (key []byte) {
+// keyOfTxn is the key of the largest operation that ran, or else of the first comparison. size is that
+// of all operations that ran. It visits each once, however deeply they are nested.
+func keyOfTxn(r *pb.TxnRequest, done *pb.TxnResponse) (key []byte, size int64) {
 	branch, answers, most := r.GetSuccess(), done.GetResponses(), int64(-1)
 	if done != nil && !done.Succeeded {
 		branch = r.GetFailure()
 	}
 	for i, op := range branch {
-		var answer any
+		var answer *pb.ResponseOp
 		if i < len(answers) {
-			answer = responseIn(answers[i])
+			answer = answers[i]
 		}
-		if size := sizeOf(requestIn(op)) + sizeOf(answer); size > most {
-			key, most = keyOf(requestIn(op), answer), size
+		k, n := keyOfOp(op, answer)
+		if size += n; n > most {
+			key, most = k, n
 		}
 	}
 	if key == nil && len(r.GetCompare()) > 0 {
-		return r.Compare[0].GetKey()
+		key = r.Compare[0].GetKey()
 	}
-	return key
+	return key, size
+}
+
+func keyOfOp(op *pb.RequestOp, answer *pb.ResponseOp) (key []byte, size int64) {
+	if nested := op.GetRequestTxn(); nested != nil {
+		return keyOfTxn(nested, answer.GetResponseTxn())
+	}
+	return keyOf(requestIn(op), nil), sizeOf(requestIn(op)) + sizeOf(responseIn(answer))
 }
 
 // maxKey is how much of a key is looked at.
