@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -210,6 +211,9 @@ func (a *Archive) readJournal(ctx context.Context, st *store.Store, known map[st
 	return nil
 }
 
+// namesKeys matches an order from its first key on. Viewers read the page, and keys need the operator role.
+var namesKeys = regexp.MustCompile(`(?s)(--prefix)[ =].*`)
+
 func journalEvent(n ledger.Noted, data []byte) event {
 	var what struct{ Node, Decision string }
 	entry, err := n.Parse(data)
@@ -220,7 +224,7 @@ func journalEvent(n ledger.Noted, data []byte) event {
 	if err != nil || what.Decision == "" {
 		return event{At: n.At, Tone: "warn", Text: "Journal: entry " + n.ID + " is unreadable"}
 	}
-	whole := plan.Readable(what.Decision)
+	whole := namesKeys.ReplaceAllString(plan.Readable(what.Decision), "$1 (quorate journal shows the keys)")
 	e := event{At: n.At, Tone: "info", Text: fmt.Sprintf("Journal, by %s: %s", what.Node, headline(whole))}
 	if headline(whole) != whole {
 		e.More = whole
