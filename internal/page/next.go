@@ -36,6 +36,9 @@ func Next(s control.Status) *NextStep {
 	}
 	next := &NextStep{Section: cmp.Or(runbook().Status[s.Code].Source, "docs/runbook.md")}
 	switch {
+	case s.Code == control.CodeNotBootstrapped && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "ledger_unread" }):
+		next.Actions = append([]Action{{Text: "The store has not been read yet, so it is unknown whether this cluster exists. " +
+			"If this lasts, restore access to the store. Do not switch to an empty store: that would bootstrap an empty cluster."}}, nodeActions(s)...)
 	case s.Code == control.CodeNotBootstrapped:
 		next.Actions = append([]Action{{Text: "Start an agent on every machine, with the same --peers and --size. The cluster then bootstraps by itself."}}, nodeActions(s)...)
 	case s.State == control.NoQuorum:
@@ -51,15 +54,15 @@ func Next(s control.Status) *NextStep {
 }
 
 func unhealthyVoters(s control.Status) (all []Action) {
-	if s.Roll != nil && s.Roll.Open() {
-		return []Action{{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"}}
-	}
 	if who := labels(s, func(n control.Node) bool { return n.Vouched }); who != "" {
 		all = append(all, Action{Text: "Start the agent on " + who + ", and check that the other nodes reach its port. Leave etcd running there: it is healthy."})
 	}
 	if who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched }); who != "" {
 		all = append(all, Action{Text: "Bring back " + who + ": check the machine, its quorate service and the network. " +
 			"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery."})
+	}
+	if s.Roll != nil && s.Roll.Open() { // it restarts no agent, and waits for an unresponsive one
+		return append(all, Action{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"})
 	}
 	if who := labels(s, func(n control.Node) bool { return votes(n) && !n.Unresponsive() && n.Health != "healthy" }); who != "" {
 		all = append(all, Action{Text: "Allow a few seconds for etcd on " + who + ": the agent restarts it by itself. If this lasts, fix the error that status shows for it."})
