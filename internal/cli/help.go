@@ -43,7 +43,7 @@ func printHelp(options kong.HelpOptions, k *kong.Context) error {
 	return err
 }
 
-// printOverview lists the top-level commands by group. Those without a `brief` tag share one line.
+// printOverview lists the top-level commands by group. Those without a `brief` tag are only named.
 func printOverview(out io.Writer, root *kong.Node) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: quorate <command> [flags]\n\n%s\n", root.Help)
@@ -61,7 +61,15 @@ func printOverview(out io.Writer, root *kong.Node) error {
 		}
 		fmt.Fprintf(&b, "  %-13s%s\n", n.Name, brief)
 	}
-	fmt.Fprintf(&b, "\nAlso: %s.\n", strings.Join(others, ", "))
+	line := "Also:"
+	for _, word := range strings.Fields(strings.Join(others, ", ") + ".") {
+		if len(line)+1+len(word) > 80 {
+			b.WriteString("\n" + line)
+			line = "     "
+		}
+		line += " " + word
+	}
+	b.WriteString("\n" + line + "\n")
 	b.WriteString("Run \"quorate <command> --help\" for examples and flags.\n")
 	_, err := io.WriteString(out, b.String())
 	return err

@@ -64,7 +64,7 @@ type cli struct {
 	SSH       sshCmd       `cmd:"" name:"ssh" group:"Deploy" brief:"Deploy and manage a cluster over SSH" help:"Deploy and manage a cluster on hosts reached by SSH."`
 	AWS       awsCmd       `cmd:"" name:"aws" group:"Deploy" brief:"Deploy and manage a cluster on AWS" help:"Deploy and manage a cluster on AWS."`
 	CloudInit cloudInitCmd `cmd:"" name:"cloud-init" group:"Deploy" brief:"Print user data that installs and starts quorate" help:"Print cloud-init user data that installs, configures and starts quorate."`
-	DNS       dnsCmd       `cmd:"" name:"dns" group:"Deploy" brief:"Compare, publish or wait for the DNS records" help:"Compare, publish or wait for the cluster's DNS records."`
+	DNS       dnsCmd       `cmd:"" name:"dns" group:"Deploy" help:"Compare, publish or wait for the cluster's DNS records."`
 
 	Discovery  discoveryCmd  `cmd:"" group:"Other" help:"Manage discovery tokens in another etcd."`
 	Etcd       etcdCmd       `cmd:"" passthrough:"" group:"Other" help:"Run the built-in etcd, with etcd's own flags."`
