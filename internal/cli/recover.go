@@ -75,6 +75,9 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 		return fmt.Errorf("%w: %s", control.ErrRefused, s.Obstacle)
 	}
 	fmt.Fprintf(out, "%s says: %s\n", e.Observation.Self.Name, e.Line)
+	if err := c.checkAgentless(out, s); err != nil {
+		return err
+	}
 	if e.Observation.Settings.HasLedger() {
 		if err := c.askForVeto(ctx, out, 0); err != nil {
 			return err

@@ -36,6 +36,9 @@ func (c *recoverCmd) fromCopy(ctx context.Context, to streams, q control.Recover
 	case s.Obstacle != "" && !c.Empty:
 		return fmt.Errorf("%w: %s", control.ErrRefused, s.Obstacle)
 	}
+	if err := c.checkAgentless(out, s); err != nil {
+		return err
+	}
 	if err := c.askForVeto(ctx, out, s.Epoch); err != nil {
 		return err
 	}

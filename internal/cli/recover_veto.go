@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,6 +66,32 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover clu
 			"To end the running cluster and lose its latest writes, add --override-veto", control.ErrRefused, veto)
 	}
 	fmt.Fprintf(out, "VETO: %s. You override it: those members stop and move their data aside, so the cluster loses the writes that only they hold.\n", veto)
+	return nil
+}
+
+// checkAgentless refuses while enough etcds for a quorum answer without their agents. Nobody would
+// veto for them, or stop them when the new epoch begins.
+func (c *recoverCmd) checkAgentless(out io.Writer, s plan.Stakes) error {
+	var names []string
+	voters := 0
+	for _, m := range s.Members {
+		if m.Learner {
+			continue
+		}
+		if voters++; m.Agentless {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) < cluster.Quorum(voters) {
+		return nil
+	}
+	slices.Sort(names)
+	running := "etcd still answers on " + strings.Join(names, ", ") + ", although the agents there do not"
+	if !c.OverrideVeto {
+		return fmt.Errorf("%w: %s. A recovery would start a second cluster beside them, so nothing was done. "+
+			"Start those agents, or stop their etcd. To recover all the same, add --override-veto", control.ErrRefused, running)
+	}
+	fmt.Fprintf(out, "WARNING: %s. They can serve beside the new epoch until you stop them.\n", running)
 	return nil
 }
 

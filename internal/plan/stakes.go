@@ -10,15 +10,16 @@ import (
 
 // Stake is one of the last known members, before an operator gives his word.
 type Stake struct {
-	Name     string // or the peer URL of one that has never said its name
-	Learner  bool
-	Holds    bool // it answers, with its data of this epoch
-	Answers  bool // its agent does, whatever its disk holds
-	Damaged  bool // it answers, and etcd cannot use its data
-	Lost     bool // it is proven lost, or the word would say so
-	Term     uint64
-	Index    uint64
-	Revision int64 // that its etcd has applied; 0: not known
+	Name      string // or the peer URL of one that has never said its name
+	Learner   bool
+	Holds     bool // it answers, with its data of this epoch
+	Answers   bool // its agent does, whatever its disk holds
+	Agentless bool // its agent is unresponsive, but an etcd answers at its address
+	Damaged   bool // it answers, and etcd cannot use its data
+	Lost      bool // it is proven lost, or the word would say so
+	Term      uint64
+	Index     uint64
+	Revision  int64 // that its etcd has applied; 0: not known
 }
 
 // Stakes are what an operator's word would decide, as far as this node knows.
@@ -67,7 +68,8 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
 	for _, m := range o.lastMembers() {
 		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost() && !(m.holds() && o.endsAtFatal()),
-			Answers: slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
+			Agentless: slices.ContainsFunc(o.Strangers, m.Listens),
+			Answers:   slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
 		if r := m.holder; m.holds() {
 			stake.Holds, stake.Term, stake.Index, stake.Revision = r.Disk.Damage == "", r.Disk.Term, r.Disk.Index, r.Etcd.Revision
 		}

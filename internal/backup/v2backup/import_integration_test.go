@@ -78,7 +78,7 @@ func TestImportFromEtcd2(t *testing.T) {
 	putV2(t, old, "/dir-soon/x", "gone too", 0)
 	var lines bytes.Buffer
 	dumpV2(t, old, "/", json.NewEncoder(&lines))
-	backup := packed(t, lines.String())
+	backup := archived(t, lines.String())
 
 	c := connect(t, startEtcd(t, self(t)...))
 	_, err := c.Put(t.Context(), "/taken", "theirs")

@@ -13,7 +13,7 @@ import (
 
 var testNow = time.Date(2026, 3, 10, 12, 30, 0, 0, time.UTC)
 
-func packed(t testing.TB, text string) []byte {
+func archived(t testing.TB, text string) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
@@ -71,7 +71,7 @@ func TestRead(t *testing.T) {
 		"a line without end":    {text: `{"key":"/a","value":"` + strings.Repeat("x", maxLine), problem: "line 1: is longer than 16 MiB"},
 	}
 	for name, tt := range tests {
-		for how, r := range map[string]io.Reader{"plain": strings.NewReader(tt.text), "gzip": bytes.NewReader(packed(t, tt.text))} {
+		for how, r := range map[string]io.Reader{"plain": strings.NewReader(tt.text), "gzip": bytes.NewReader(archived(t, tt.text))} {
 			got, err := shown(r)
 			if got != tt.want || (err == nil) != (tt.problem == "") || err != nil && !strings.Contains(err.Error(), tt.problem) {
 				t.Errorf("%s, %s: %q, %v, want %q, %q", name, how, got, err, tt.want, tt.problem)
@@ -85,7 +85,7 @@ func TestReadOfDamagedGzip(t *testing.T) {
 	for i := range 2000 {
 		fmt.Fprintf(&text, "{\"key\":\"/%d\",\"value\":\"%d\"}\n", i, i*i)
 	}
-	whole := packed(t, text.String())
+	whole := archived(t, text.String())
 	for _, cut := range []int{3, 11, len(whole) / 2, len(whole) - 9, len(whole) - 1} {
 		if _, err := shown(bytes.NewReader(whole[:cut])); err == nil {
 			t.Errorf("cut at %d of %d: no error", cut, len(whole))
@@ -102,7 +102,7 @@ func TestReadOfDamagedGzip(t *testing.T) {
 
 // A small file that unpacks to a huge one does not fill the memory.
 func TestReadOfABomb(t *testing.T) {
-	bomb := packed(t, `{"key":"/a","value":"`+strings.Repeat("x", 64<<20))
+	bomb := archived(t, `{"key":"/a","value":"`+strings.Repeat("x", 64<<20))
 	if _, err := shown(bytes.NewReader(bomb)); err == nil || !strings.Contains(err.Error(), "longer") {
 		t.Errorf("%d bytes: %v", len(bomb), err)
 	}
@@ -127,7 +127,7 @@ func FuzzRead(f *testing.F) {
 	for _, text := range []string{"", "{}", `{"key":"/a","value":"1","ttl":3}`, `{"key":"/d","dir":true,"expiration":"2026-03-10T12:31:00Z"}` + "\n" + `{"key":"/d/a"}`,
 		`{"key":"//","dir":true,"ttl":1}` + "\n" + `{"key":"///"}`, "\x1f\x8b\x08"} {
 		f.Add([]byte(text))
-		f.Add(packed(f, text))
+		f.Add(archived(f, text))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_ = Read(bytes.NewReader(data), testNow, func(n Node) error {
