@@ -162,6 +162,7 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.handover.GetToKnow(o, a.etcd.PID())
 	if mayAct {
 		a.members.Nudge(ctx, o, a.etcd.Client())
+		a.recovery.WorkAhead(ctx, o)
 	}
 	if !mayAct || len(d.Steps) == 0 || a.volume.Replaced() {
 		return false, false

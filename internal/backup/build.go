@@ -41,6 +41,15 @@ func build(ctx context.Context, into []Target, fill func(db string) error) (err 
 	return context.Cause(ctx)
 }
 
+// Rebuild builds the target's data directory from one that was restored without a bump, on the same
+// file system. It moves the database and does not read it, so the time does not depend on its size.
+func Rebuild(ctx context.Context, restored string, into Target) error {
+	if err := vacant(into.DataDir); err != nil {
+		return err
+	}
+	return build(ctx, []Target{into}, func(db string) error { return os.Rename(datadir.ToBackendFileName(restored), db) })
+}
+
 // newDB is where a target's database waits for its graft.
 func newDB(t Target) string { return datadir.ToBackendFileName(t.DataDir) + ".new" }
 

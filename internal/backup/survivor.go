@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -22,8 +24,11 @@ type Survivor struct {
 	// Etcd is the command before etcd's own flags: {"quorate", "etcd"}, or a
 	// binary. It must be of the version that wrote the data.
 	Etcd []string
-	// DataDir is etcd's, and its process is stopped. It is only read.
+	// DataDir is etcd's. It is only read.
 	DataDir string
+	// Running is what DataDir holds, if its etcd may still run; nil: it is stopped. The result is
+	// then of exactly that log, or the error is ErrChanged.
+	Running *cluster.Disk
 	// Scratch is a directory that must not exist or be empty, on the target's
 	// file system, which has room for a copy. It is removed whatever happens.
 	Scratch string
@@ -72,12 +77,15 @@ func (s Survivor) check() error {
 
 func (s Survivor) seed(ctx context.Context) error {
 	copied := filepath.Join(s.Scratch, "etcd")
-	if err := etcd.ForceCommitUpTo(copied, s.DataDir, s.Last); err != nil {
+	if err := s.copyTo(copied); err != nil {
 		return err
 	}
 	disk := etcd.ReadDisk(s.Scratch, copied)
 	if disk.State != cluster.DiskData {
 		return fmt.Errorf("the copied data directory is %q: %s", disk.State, disk.Detail)
+	}
+	if r := s.Running; r != nil && (r.ClusterID != disk.ClusterID || r.Term != disk.Term || r.Index != disk.Index) {
+		return fmt.Errorf("%w: its log now ends at term %d, index %d", ErrChanged, disk.Term, disk.Index)
 	}
 	if err := s.replay(ctx, copied); err != nil {
 		return err
@@ -87,6 +95,43 @@ func (s Survivor) seed(ctx context.Context) error {
 		return err
 	}
 	return build(ctx, []Target{s.Target}, func(own string) error { return os.Rename(db, own) })
+}
+
+// ErrChanged says that a running etcd wrote to its data while that was copied.
+var ErrChanged = errors.New("etcd changed its data during the copy")
+
+// copyTo copies the data with its whole log committed. bbolt overwrites no page of its newest
+// transaction, so a copy of an open database is whole unless another transaction has committed.
+func (s Survivor) copyTo(dst string) error {
+	if s.Running == nil {
+		return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last)
+	}
+	return whileUnchanged(datadir.ToBackendFileName(s.DataDir), func() error { return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last) })
+}
+
+// whileUnchanged runs do, and returns ErrChanged if the database has committed a transaction meanwhile.
+func whileUnchanged(db string, do func() error) error {
+	before, err := lastCommit(db)
+	if err != nil {
+		return err
+	}
+	failed := do()
+	after, err := lastCommit(db)
+	if err == nil && !bytes.Equal(before, after) {
+		return ErrChanged
+	}
+	return cmp.Or(failed, err)
+}
+
+// lastCommit returns the meta page of a database's newest transaction.
+func lastCommit(db string) ([]byte, error) {
+	f, err := os.Open(db)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	_, meta, err := newestMeta(f)
+	return meta, err
 }
 
 func (s Survivor) replay(ctx context.Context, dataDir string) error {

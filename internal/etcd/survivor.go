@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
@@ -46,10 +47,11 @@ func forceCommit(dst, etcdDir string, end uint64) error {
 	var all errgroup.Group
 	var copied entryID
 	var whole logEnd
-	all.Go(func() error {
+	copyDatabase := sync.OnceValue(func() error {
 		return CopyDir(filepath.Dir(datadir.ToBackendFileName(dst)), filepath.Dir(datadir.ToBackendFileName(etcdDir)))
 	})
-	all.Go(func() (err error) { copied, err = commitLog(datadir.ToWALDir(dst), etcdDir, end); return err })
+	all.Go(copyDatabase)
+	all.Go(func() (err error) { copied, err = commitLog(dst, etcdDir, end, copyDatabase); return err })
 	all.Go(func() (err error) { whole, err = (&walReader{dir: datadir.ToWALDir(etcdDir)}).read(); return err })
 	if err := all.Wait(); err != nil {
 		return err
@@ -60,17 +62,21 @@ func forceCommit(dst, etcdDir string, end uint64) error {
 	return nil
 }
 
-// commitLog writes the new log into dst, and returns its last entry.
-func commitLog(dst, etcdDir string, end uint64) (last entryID, _ error) {
+// commitLog writes the new log into the data directory dst, and returns its last entry.
+// awaitDatabase returns once dst has its database. A running etcd locks the original.
+func commitLog(dst, etcdDir string, end uint64, awaitDatabase func() error) (last entryID, _ error) {
 	from, err := lastSnapshot(datadir.ToWALDir(etcdDir))
 	if err != nil {
 		return last, err
 	}
 	metadata, state, entries, err := readLog(datadir.ToWALDir(etcdDir), from)
+	if err == nil {
+		err = awaitDatabase()
+	}
 	if err != nil {
 		return last, err
 	}
-	applied, _, unread := Position(etcdDir)
+	applied, _, unread := Position(dst)
 	if end > 0 {
 		if past := max(applied, from.GetIndex()); past > end {
 			return last, fmt.Errorf("it cannot end at entry %d, because entry %d has been applied", end, past)
@@ -90,7 +96,7 @@ func commitLog(dst, etcdDir string, end uint64) (last entryID, _ error) {
 	if unread == nil { // otherwise etcd judges the database
 		emptyAppliedWrites(entries, applied)
 	}
-	return last, writeLog(dst, metadata, from, state, entries)
+	return last, writeLog(datadir.ToWALDir(dst), metadata, from, state, entries)
 }
 
 // emptyAppliedWrites drops the content of the writes that the database already holds. They are most

@@ -46,7 +46,7 @@ const ciLimit = 30 * time.Second
 // The kinds of step have TestIrreversible, and the preview of a roll has the agent's tests of roll orders.
 // What steps carry has TestStepData and TestChooseEtcd. The evidence of a reverted quorum has TestOutvoted.
 var notMutated = []string{"retain.go", "json.go", "code.go", "decision.go", "doc.go", "versions.go", "path.go", "startas.go", "reconnect.go", "steptext.go", "stepkinds.go", "preview.go",
-	"steps.go", "stepdata.go", "choice.go", "outvoted.go"}
+	"steps.go", "stepdata.go", "choice.go", "outvoted.go", "expected.go"}
 
 // mutantOn is the guard that is forced, mutantForce what to: the overlay has
 // every guard of the package ask mut.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -40,6 +41,8 @@ type Recovery struct {
 	Parts
 	unpacked  unpacked
 	spooled   spooled
+	ahead     ahead
+	vetoed    atomic.Bool   // a veto stands, so a search keeps nothing
 	fetching  chan struct{} // held by a search that fills unpacked and spooled
 	preparing node.Turn     // held while a rewind's restore is prepared
 	seedFails seedFailures  // of the loop alone
@@ -62,8 +65,9 @@ func (rc *Recovery) archive() (*archive.Archive, error) {
 	return archive.New(rc.Store, rc.Cluster, rc.Seal, archive.EtcdsAmong(rc.Offers))
 }
 
-// Close deletes a backup that was unpacked and not restored.
+// Close deletes what was downloaded or restored, and not used.
 func (rc *Recovery) Close() {
+	rc.ahead.take().discard()
 	rc.spooled.discard()
 	rc.discard(rc.unpacked.take())
 }
@@ -103,22 +107,14 @@ func (rc *Recovery) noteSeed(s seedFailures) {
 }
 
 // RestoreSeed builds the staged directory from what the charter names: a
-// snapshot, and the log up to an end that is the same for every founder. Where
-// the snapshot is unpacked already, because it was verified here, it is not read
-// again.
+// snapshot, and the log up to an end that is the same for every founder.
 func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 	if c.Seed.Rewinds() && durable.Rename(rc.preparedDir(c), stagedDir(rc.Beside(), c.Epoch)) == nil {
 		return nil
 	}
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
-	rc.awaitSearch(ctx)
-	file := rc.unpacked.take()
-	defer func() { rc.discard(file) }()
-	err := rc.stage(c, func(t backup.Target) (v cluster.Version, err error) {
-		t.Unpacked = file
-		return rc.buildSeed(ctx, c.Seed, t)
-	})
+	err := rc.stageFrom(ctx, c, backupSource(c.Seed), func(t backup.Target) (cluster.Version, error) { return rc.restoreBackup(ctx, c.Seed, t) })
 	switch {
 	case ctx.Err() != nil: // what was broken off says nothing about the seed
 		return context.Cause(ctx)
@@ -128,6 +124,14 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 		rc.noteSeed(seedFailures{Epoch: c.Epoch})
 	}
 	return err
+}
+
+// restoreBackup is buildSeed from the snapshot that a search has unpacked, if there is one.
+func (rc *Recovery) restoreBackup(ctx context.Context, seed cluster.Seed, t backup.Target) (cluster.Version, error) {
+	rc.awaitSearch(ctx)
+	t.Unpacked = rc.unpacked.take()
+	defer rc.discard(t.Unpacked)
+	return rc.buildSeed(ctx, seed, t)
 }
 
 // noteFailedSeed counts a failed restore, and looks for the entry on which it has crashed.
@@ -218,7 +222,8 @@ func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivo
 	}
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
-	err = rc.stage(c, func(t backup.Target) (cluster.Version, error) {
+	stopped := etcd.ReadDisk(rc.DataDir, rc.Etcd.DataDir) // its log may have grown since the bootstrap record
+	err = rc.stageFrom(ctx, c, logSource(stopped, s), func(t backup.Target) (cluster.Version, error) {
 		return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
 			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Last: s.Last,
 			Scratch: filepath.Join(rc.Beside(), scratchPrefix+fmt.Sprint(c.Epoch)), Target: t})

@@ -32,7 +32,7 @@ type search struct {
 // without a key the newest good one. verified is a snapshot that an earlier search found good,
 // and that is not downloaded again.
 func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLog bool, verified cluster.Backup) (plan.Backups, error) {
-	b := &search{Recovery: rc, key: key, noLog: noLog, keeps: d.State == cluster.DiskEmpty, verified: verified}
+	b := &search{Recovery: rc, key: key, noLog: noLog, keeps: d.State == cluster.DiskEmpty && !rc.vetoed.Load(), verified: verified}
 	if b.keeps {
 		rc.fetching <- struct{}{}
 		defer func() { <-rc.fetching }()
@@ -197,7 +197,7 @@ func (b *search) verify(ctx context.Context, snapshot cluster.Backup) error {
 // that is there already. Without room for it, it is read all the same: the
 // restore says what is missing.
 func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
-	if b.unpacked.is(snapshot) {
+	if b.unpacked.is(snapshot) || b.ahead.restores(snapshot) {
 		return nil
 	}
 	b.discard(b.unpacked.take())
@@ -230,7 +230,8 @@ func (rc *Recovery) sayReading(b cluster.Backup) {
 
 // DiscardUnneeded frees the disk of a backup that no charter will have us restore.
 func (rc *Recovery) DiscardUnneeded(o plan.Observation) {
-	if o.Disk.State != cluster.DiskEmpty || plan.Led(o) {
+	rc.vetoed.Store(plan.Vetoed(o))
+	if o.Disk.State != cluster.DiskEmpty || plan.Led(o) || rc.vetoed.Load() {
 		rc.spooled.discard()
 		rc.discard(rc.unpacked.take())
 	}

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -21,19 +22,33 @@ const (
 	seedFailsFile  = "seed-fails"    // restores of one charter's seed that failed
 	stagingPrefix  = "staged-"       // staged-N: a complete seed for epoch N
 	partialPrefix  = "staging-"      // staging-N: an incomplete one
+	aheadPrefix    = "staging-ahead" // a restore from before the permit
 	scratchPrefix  = "seed-scratch-" // a survivor's copy while it is made a seed
 	preparedPrefix = "rewind-"       // a seed for a rewind that has not switched yet
 	unpackPrefix   = "unpacked-"     // a backup's database, checked by this agent
 )
 
-// stage has build fill a directory, stamps it, and only then gives it the name
-// that says it is complete. What build gives is the version of etcd that is to
-// run on it; zero: any.
-func (rc *Recovery) stage(c cluster.Charter, build func(backup.Target) (cluster.Version, error)) error {
+// restore fills a data directory, and returns the version of etcd that is to run on it; zero: any.
+type restore func(backup.Target) (cluster.Version, error)
+
+// stageFrom stages the epoch's data. It takes a restore of that source that was made in advance,
+// and runs build if there is none.
+func (rc *Recovery) stageFrom(ctx context.Context, c cluster.Charter, from source, build restore) error {
+	early := rc.ahead.take()
+	defer early.discard()
+	if early.gives(ctx, from) {
+		rc.Log.Info("using the data that was restored during the wait")
+		build = func(t backup.Target) (cluster.Version, error) {
+			return early.version, backup.Rebuild(ctx, early.dataDir(), t)
+		}
+	} else {
+		early.discard() // the disk may have room for only one
+	}
 	return rc.stageAs(c, filepath.Join(rc.Beside(), partialPrefix+fmt.Sprint(c.Epoch)), stagedDir(rc.Beside(), c.Epoch), build)
 }
 
-func (rc *Recovery) stageAs(c cluster.Charter, partial, complete string, build func(backup.Target) (cluster.Version, error)) error {
+// stageAs has build fill a directory, stamps it, and only then gives it the name that says it is complete.
+func (rc *Recovery) stageAs(c cluster.Charter, partial, complete string, build restore) error {
 	f, _ := c.Founder(rc.Name)
 	if err := errors.Join(os.RemoveAll(partial), durable.MkdirAll(rc.Beside(), 0o700)); err != nil {
 		return err
@@ -101,6 +116,7 @@ func namedIn(dirs []string, prefix string) (paths []string) {
 
 // Sweep removes what an interrupted restore has left: copies, never data.
 func (rc *Recovery) Sweep() error {
+	rc.ahead.interrupted = len(namedIn([]string{rc.Beside()}, aheadPrefix)) > 0
 	var errs []error
 	for _, prefix := range []string{partialPrefix, scratchPrefix, unpackPrefix, preparedPrefix} {
 		for _, n := range namedIn([]string{rc.DataDir, rc.Beside()}, prefix) {

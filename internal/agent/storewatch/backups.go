@@ -144,8 +144,11 @@ func (s search) due(o plan.Observation, f facts) bool {
 // seekBackup finds the backup to recover from, if the planner needs one.
 func (w *Watcher) seekBackup(ctx context.Context, o plan.Observation, f facts) {
 	switch {
-	case w.ReadOnly || !plan.SeeksBackup(o):
+	case w.ReadOnly:
 		w.report(nil)
+	case !plan.SeeksBackup(o):
+		w.report(nil)
+		w.Recovery.SearchAhead(ctx, o)
 	case o.Ledger.Verdict.Unknown() && !o.Etcd.Value().Healthy: // it is being read, and may name a backup
 	case w.pull(ctx, o, f.epoch), w.last.due(o, f):
 		if err := w.log.check(ctx, f.epoch); err != nil { // any growth from here on makes the result stale
@@ -187,7 +190,8 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 	_, before := w.current()
 	e, verdict := o.Ledger.Charter.Value().Epoch, o.Ledger.Verdict.Value()
 	s := search{epoch: e, chosen: chosen(verdict), authorized: verdict.At, began: time.Now(), growths: before.growths}
-	if before.Unread && before.growths != w.last.growths && !w.last.outdated(o) { // only the log has changed
+	onlyLogChanged := before.Unread && before.growths != w.last.growths
+	if (onlyLogChanged || plan.Vetoed(o)) && !w.last.outdated(o) { // a veto may stand for days, and nothing is kept meanwhile
 		s.verified = w.last.verified
 	}
 	if o.Disk.State == cluster.DiskData { // what is known may be from an earlier outage

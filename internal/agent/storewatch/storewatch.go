@@ -57,6 +57,8 @@ type Parts struct {
 	Recovery interface {
 		// Search finds the backup to recover from. It does not download verified again.
 		Search(ctx context.Context, d cluster.Disk, key string, noLog bool, verified cluster.Backup) (plan.Backups, error)
+		// SearchAhead downloads a backup that a later Search is likely to find.
+		SearchAhead(context.Context, plan.Observation)
 		DiscardUnneeded(plan.Observation)
 	}
 }

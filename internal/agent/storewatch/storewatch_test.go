@@ -120,6 +120,8 @@ func (s *slowSearch) Search(_ context.Context, _ cluster.Disk, _ string, _ bool,
 	return plan.Backups{Backup: cluster.Known(cluster.Backup{Key: "found", Epoch: 1})}, nil
 }
 
+func (*slowSearch) SearchAhead(context.Context, plan.Observation) {}
+
 func (*slowSearch) DiscardUnneeded(plan.Observation) {}
 
 // searching returns a rig that has just begun a search in epoch 1.

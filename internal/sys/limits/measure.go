@@ -51,6 +51,19 @@ func OfProcess(pid int, largestFile uint64) (all []Use) {
 	return all
 }
 
+// OfMachine measures the machine's memory. Cached files are no use of it.
+func OfMachine() []Use {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
+		return nil
+	}
+	m, err := fs.Meminfo()
+	if err != nil || m.MemTotalBytes == nil || m.MemAvailableBytes == nil {
+		return nil
+	}
+	return []Use{{Resource: Memory, Used: *m.MemTotalBytes - min(*m.MemAvailableBytes, *m.MemTotalBytes), Limit: *m.MemTotalBytes}}
+}
+
 // OfControlGroups measures the control groups (version 2) of a process against their limits.
 func OfControlGroups(pid int) []Use {
 	p, err := procfs.NewProc(pid)

@@ -1,0 +1,223 @@
+package recovery
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/limits"
+)
+
+// A node restores while its claim stands, so that the wait hides the work. The result has no
+// members of the new epoch, no stamp and a name that nothing installs. Only stageFrom uses it,
+// after the bootstrap record, and only for the same source.
+
+// source identifies the data of a restore. Equal sources give equal keys and revisions.
+type source struct {
+	// A snapshot, and the end of the stored log after it.
+	backup, sha256, logSHA256 string
+	// Or this member's log, by its last entry, and the etcd that applies it.
+	cluster     cluster.ClusterID
+	member      cluster.MemberID
+	term, index uint64
+	etcd        cluster.Version
+
+	last uint64 // the last entry to apply; 0: all
+}
+
+func backupSource(s cluster.Seed) source {
+	return source{backup: s.Backup, sha256: s.SHA256, logSHA256: s.Log.SHA256, last: s.Rewind.Index}
+}
+
+func logSource(d cluster.Disk, s plan.SeedFromSurvivor) source {
+	return source{cluster: d.ClusterID, member: d.MemberID, term: d.Term, index: d.Index, etcd: s.Etcd.Version, last: s.Last}
+}
+
+// earlyRestore is one restore in advance. The methods of a nil one do nothing.
+type earlyRestore struct {
+	from   source
+	dir    string
+	cancel context.CancelFunc
+	done   chan struct{} // closed once the next two are set
+
+	version cluster.Version
+	err     error
+}
+
+func (e *earlyRestore) dataDir() string { return filepath.Join(e.dir, "restored") }
+
+// gives waits for the restore if it is of that source, and reports whether it has succeeded.
+func (e *earlyRestore) gives(ctx context.Context, from source) bool {
+	if e == nil || e.from != from {
+		return false
+	}
+	select {
+	case <-e.done:
+		return e.err == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// discard ends the restore and deletes its files. What it cannot delete, Sweep does.
+func (e *earlyRestore) discard() {
+	if e != nil {
+		e.cancel()
+		<-e.done
+		_ = os.RemoveAll(e.dir)
+	}
+}
+
+// ahead holds the one earlyRestore of a node.
+type ahead struct {
+	// interrupted says that the last agent ended during one. That restore may have been the cause,
+	// and each restart begins the wait again, so there is no other in this outage. Only the loop uses it.
+	interrupted bool
+
+	mu      sync.Mutex
+	current *earlyRestore
+	// likely is what SearchAhead has found in this outage; unknown: it has not searched.
+	likely cluster.Fact[cluster.Backup]
+}
+
+func (a *ahead) likelyBackup() cluster.Fact[cluster.Backup] {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.likely
+}
+
+func (a *ahead) setLikely(b cluster.Fact[cluster.Backup]) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.likely = b
+}
+
+func (a *ahead) get() *earlyRestore {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.current
+}
+
+// swap returns the previous restore, which the caller must discard.
+func (a *ahead) swap(e *earlyRestore) *earlyRestore {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.current, e = e, a.current
+	return e
+}
+
+func (a *ahead) take() *earlyRestore { return a.swap(nil) }
+
+// restores reports that the restore has taken over this verified snapshot.
+func (a *ahead) restores(b cluster.Backup) bool {
+	e := a.get()
+	return e != nil && e.from.backup == b.Key && e.from.sha256 == b.SHA256
+}
+
+// SearchAhead downloads the newest backup as soon as a recovery expects to need one. The planner
+// never sees the result: its own search comes later, so that it finds an upload that was under way.
+func (rc *Recovery) SearchAhead(ctx context.Context, o plan.Observation) {
+	if !rc.ahead.likelyBackup().Unknown() || !plan.ExpectsBackup(o) {
+		return
+	}
+	found, err := rc.Search(ctx, o.Disk, "", false, cluster.Backup{})
+	if err != nil || !found.Backup.Known() { // the planner's search reports why
+		found.Backup = cluster.Absent[cluster.Backup]()
+	}
+	rc.ahead.setLikely(found.Backup)
+	rc.Wake()
+}
+
+// WorkAhead starts the restore that the planner expects, in the background. A veto or a quorum
+// discards it. The loop calls this in every round.
+func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
+	if lives := o.Etcd.Value().HasQuorum() || plan.Led(o); lives || plan.Vetoed(o) {
+		rc.ahead.interrupted = rc.ahead.interrupted && !lives
+		rc.ahead.setLikely(cluster.Unknown[cluster.Backup]())
+		if e := rc.ahead.take(); e != nil {
+			rc.Log.Info("discarding the restore in the scratch directory, because the cluster has responded")
+			rc.Work.Go(e.discard)
+		}
+		return
+	}
+	if likely := rc.ahead.likelyBackup(); likely.Known() && o.Ledger.Backup.Unknown() {
+		o.Ledger.Backup = likely
+	}
+	switch s := plan.ExpectedRestore(o).(type) {
+	case plan.RestoreSeed:
+		seed := s.Charter.Seed
+		replays := seed.Log != cluster.LogEnd{} || o.Disk.State != cluster.DiskEmpty // else the search has unpacked all of it
+		if from := backupSource(seed); replays && rc.mayRestoreEarly(o, from) {
+			rc.restoreEarly(ctx, from, func(ctx context.Context, t backup.Target) (cluster.Version, error) {
+				return rc.restoreBackup(ctx, seed, t)
+			})
+		}
+	case plan.SeedFromSurvivor:
+		if from := logSource(o.Disk, s); rc.mayRestoreEarly(o, from) {
+			wrote, missing := rc.EtcdFor(ctx, s.Etcd)
+			rc.restoreEarly(ctx, from, func(ctx context.Context, t backup.Target) (cluster.Version, error) {
+				if missing != nil {
+					return cluster.Version{}, missing
+				}
+				return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
+					Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Running: &o.Disk, Scratch: t.DataDir + "-copy", Target: t})
+			})
+		}
+	}
+}
+
+// mayRestoreEarly reports that this source has not been tried, and that the restore would leave a
+// running etcd its memory.
+func (rc *Recovery) mayRestoreEarly(o plan.Observation, from source) bool {
+	if e := rc.ahead.get(); rc.ahead.interrupted || e != nil && e.from == from {
+		return false
+	}
+	if !o.Process.Running {
+		return true
+	}
+	db, err := os.Stat(datadir.ToBackendFileName(rc.Etcd.DataDir))
+	return err == nil && fitsSecondEtcd(append(limits.OfMachine(), limits.OfControlGroups(os.Getpid())...), uint64(db.Size()))
+}
+
+// fitsSecondEtcd reports that there is memory to open a database of that size once more. Small keys
+// need about three times their size, and the first etcd needs no more than all that is used.
+func fitsSecondEtcd(uses []limits.Use, size uint64) bool {
+	for _, u := range uses {
+		if u.Resource == limits.Memory && u.Used+min(u.Used, 4*size+256<<20) > u.Limit {
+			return false
+		}
+	}
+	return true
+}
+
+// restoreEarly replaces the restore in advance. A failure counts for nothing: the step tries again.
+func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(context.Context, backup.Target) (cluster.Version, error)) {
+	ctx, cancel := context.WithCancel(ctx)
+	e := &earlyRestore{from: from, dir: filepath.Join(rc.Beside(), aheadPrefix+node.Nonce()), cancel: cancel, done: make(chan struct{})}
+	previous := rc.ahead.swap(e)
+	rc.Work.Go(func() {
+		defer close(e.done)
+		previous.discard()
+		rc.Log.Info("restoring into a scratch directory during the wait; nothing is installed before the new epoch begins")
+		began, into := time.Now(), scratchTarget(e.dataDir())
+		into.Scratch = false // the database is synced now, and not after the wait
+		if e.err = durable.MkdirAll(e.dir, 0o700); e.err == nil {
+			e.version, e.err = build(ctx, into)
+		}
+		switch {
+		case e.err == nil:
+			rc.Log.Info("restored into the scratch directory", "took", time.Since(began).Round(time.Millisecond))
+		case ctx.Err() == nil:
+			rc.Log.Info("could not restore during the wait; trying again once the new epoch begins", "error", e.err)
+		}
+	})
+}

@@ -1,0 +1,53 @@
+package plan
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func askExpected(o Observation) string {
+	switch s := ExpectedRestore(o).(type) {
+	case RestoreSeed:
+		return "backup " + s.Charter.Seed.Backup
+	case SeedFromSurvivor:
+		return "own log"
+	default:
+		return fmt.Sprint(s)
+	}
+}
+
+// In each row the wait has only just begun, so Decide starts no epoch.
+func TestExpectedRestore(t *testing.T) {
+	gone := and(state("b", cluster.Terminated), state("c", cluster.Terminated))
+	early := and(justStarted, openFor(0))
+	veto := isVetoed(vetoBy("b", true))
+	const none = "<nil>"
+	rows := map[string]row{
+		"every disk is lost":         {fresh(early), "backup k1"},
+		"the search has not ended":   {fresh(early, unknownBackup), none},
+		"a spare":                    {fresh(early, as("g"), peers("d", "e", "f", "g"), empty("d")), none},
+		"vetoed":                     {fresh(early, veto), none},
+		"paused":                     {fresh(early, paused), none},
+		"a survivor":                 {leftover(early, gone), "own log"},
+		"before the search":          {leftover(early, gone, unknownBackup), "own log"},
+		"the store holds more":       {leftover(early, gone, reaching("longer", 99, 9999)), "backup longer"},
+		"a vetoed survivor":          {leftover(early, gone, veto), none},
+		"the others may return":      {leftover(early), none},
+		"the survivor has a quorum":  {leftover(early, gone, following), none},
+		"an empty node beside it":    {fresh(early, peers("a", "d", "e", "f"), holds("a", 1, 5, 100)), none},
+		"the survivor's disk is bad": {leftover(early, gone, badPage("a")), none},
+	}
+	checkAs(t, rows, askExpected)
+	for name, r := range rows {
+		if got := ExpectsBackup(r.see); got != (name == "the search has not ended") {
+			t.Errorf("%s: ExpectsBackup is %v", name, got)
+		}
+	}
+	for name, r := range rows {
+		if d := Decide(r.see); hasStep[WriteCharter](d) {
+			t.Errorf("%s: the forecast is not ahead of the decision: %s", name, d)
+		}
+	}
+}
