@@ -2,16 +2,22 @@ package plan
 
 import "github.com/quorate/quorate/internal/cluster"
 
-// ExpectedRestore returns the RestoreSeed or SeedFromSurvivor that this node will take if its claim
-// stays unanswered, or nil. It is a forecast and permits nothing: the agent may do that work in a
-// scratch directory, and uses the result only if Decide later asks for the same.
-func ExpectedRestore(o Observation) Step {
+// Expected is a forecast of a restore. It permits nothing: the agent may do that work in a scratch
+// directory, and uses the result only if Decide later asks for the same.
+type Expected struct {
+	Seed cluster.Seed // zero: no restore is expected
+	Etcd EtcdChoice   // applies a survivor's log
+}
+
+// ExpectedRestore returns what this node will restore if its claim stays unanswered.
+func ExpectedRestore(o Observation) Expected {
 	for _, s := range forecast(o).Steps {
-		if w, is := s.(WriteCharter); is {
-			return restoreFor(o, w.Charter)
+		w, is := s.(WriteCharter)
+		if _, founds := w.Charter.Founder(o.Self.Name); is && founds {
+			return Expected{w.Charter.Seed, ChooseEtcd(o, StartEtcd{State: "resume"})}
 		}
 	}
-	return nil
+	return Expected{}
 }
 
 // ExpectsBackup reports that this node will need a backup if its claim stays unanswered, and knows none yet.
@@ -32,18 +38,6 @@ func forecast(o Observation) Decision {
 		o.Ledger.Backup, o.Ledger.Unread = cluster.Absent[cluster.Backup](), false
 	}
 	return decide(o)
-}
-
-// restoreFor returns the step by which this node would restore that bootstrap record's data, or nil.
-func restoreFor(o Observation, c cluster.Charter) Step {
-	_, founds := c.Founder(o.Self.Name)
-	switch {
-	case founds && c.Seed.Kind == cluster.SeedBackup:
-		return RestoreSeed{c}
-	case founds && c.Seed.Kind == cluster.SeedSurvivor && c.Seed.Rewind.Index == 0:
-		return SeedFromSurvivor{Charter: c, Etcd: ChooseEtcd(o, StartEtcd{State: "resume"})}
-	}
-	return nil
 }
 
 // Vetoed reports that a veto keeps this node from starting the next epoch.

@@ -1,20 +1,19 @@
 package plan
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
 
 func askExpected(o Observation) string {
-	switch s := ExpectedRestore(o).(type) {
-	case RestoreSeed:
-		return "backup " + s.Charter.Seed.Backup
-	case SeedFromSurvivor:
+	switch seed := ExpectedRestore(o).Seed; seed.Kind {
+	case cluster.SeedBackup:
+		return "backup " + seed.Backup
+	case cluster.SeedSurvivor:
 		return "own log"
 	default:
-		return fmt.Sprint(s)
+		return string(seed.Kind)
 	}
 }
 
@@ -23,7 +22,7 @@ func TestExpectedRestore(t *testing.T) {
 	gone := and(state("b", cluster.Terminated), state("c", cluster.Terminated))
 	early := and(justStarted, openFor(0))
 	veto := isVetoed(vetoBy("b", true))
-	const none = "<nil>"
+	const none = ""
 	rows := map[string]row{
 		"every disk is lost":         {fresh(early), "backup k1"},
 		"the search has not ended":   {fresh(early, unknownBackup), none},

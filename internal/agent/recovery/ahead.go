@@ -38,8 +38,8 @@ func backupSource(s cluster.Seed) source {
 	return source{backup: s.Backup, sha256: s.SHA256, logSHA256: s.Log.SHA256, last: s.Rewind.Index}
 }
 
-func logSource(d cluster.Disk, s plan.SeedFromSurvivor) source {
-	return source{cluster: d.ClusterID, member: d.MemberID, term: d.Term, index: d.Index, etcd: s.Etcd.Version, last: s.Last}
+func logSource(d cluster.Disk, etcd cluster.Version, last uint64) source {
+	return source{cluster: d.ClusterID, member: d.MemberID, term: d.Term, index: d.Index, etcd: etcd, last: last}
 }
 
 // earlyRestore is one restore in advance. The methods of a nil one do nothing.
@@ -152,24 +152,24 @@ func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 	if likely := rc.ahead.likelyBackup(); likely.Known() && o.Ledger.Backup.Unknown() {
 		o.Ledger.Backup = likely
 	}
-	switch s := plan.ExpectedRestore(o).(type) {
-	case plan.RestoreSeed:
-		seed := s.Charter.Seed
+	expected := plan.ExpectedRestore(o)
+	switch seed := expected.Seed; seed.Kind {
+	case cluster.SeedBackup:
 		replays := seed.Log != cluster.LogEnd{} || o.Disk.State != cluster.DiskEmpty // else the search has unpacked all of it
 		if from := backupSource(seed); replays && rc.mayRestoreEarly(o, from) {
 			rc.restoreEarly(ctx, from, func(ctx context.Context, t backup.Target) (cluster.Version, error) {
 				return rc.restoreBackup(ctx, seed, t)
 			})
 		}
-	case plan.SeedFromSurvivor:
-		if from := logSource(o.Disk, s); rc.mayRestoreEarly(o, from) {
-			wrote, missing := rc.EtcdFor(ctx, s.Etcd)
+	case cluster.SeedSurvivor:
+		if from := logSource(o.Disk, expected.Etcd.Version, seed.Rewind.Index); rc.mayRestoreEarly(o, from) {
+			wrote, missing := rc.EtcdFor(ctx, expected.Etcd)
 			rc.restoreEarly(ctx, from, func(ctx context.Context, t backup.Target) (cluster.Version, error) {
 				if missing != nil {
 					return cluster.Version{}, missing
 				}
 				return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
-					Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Running: &o.Disk, Scratch: t.DataDir + "-copy", Target: t})
+					Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Running: &o.Disk, Last: from.last, Scratch: t.DataDir + "-copy", Target: t})
 			})
 		}
 	}

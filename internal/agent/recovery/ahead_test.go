@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/limits"
 )
 
@@ -22,13 +21,10 @@ func TestEarlyRestoreOfOtherDataIsNotUsed(t *testing.T) {
 		change(&s)
 		return backupSource(s)
 	}
-	disk := cluster.Disk{ClusterID: 1, MemberID: 2, Term: 3, Index: 4}
-	ofLog := func(change func(*cluster.Disk, *plan.SeedFromSurvivor)) source {
-		d, s := disk, plan.SeedFromSurvivor{}
-		change(&d, &s)
-		return logSource(d, s)
+	ofLog := func(term, index, last uint64) source {
+		return logSource(cluster.Disk{ClusterID: 1, MemberID: 2, Term: term, Index: index}, cluster.Version{}, last)
 	}
-	stored, own := backupSource(seed), logSource(disk, plan.SeedFromSurvivor{})
+	stored, own := backupSource(seed), ofLog(3, 4, 0)
 	for name, tt := range map[string]struct {
 		early, wanted source
 		fails         error
@@ -38,9 +34,9 @@ func TestEarlyRestoreOfOtherDataIsNotUsed(t *testing.T) {
 		"the stored log has grown":  {early: stored, wanted: ofSeed(func(s *cluster.Seed) { s.Log.SHA256 = "later" })},
 		"the stored log is cut":     {early: stored, wanted: ofSeed(func(s *cluster.Seed) { s.Rewind.Index = 3 })},
 		"the store holds more":      {early: own, wanted: stored},
-		"the own log has grown":     {early: own, wanted: ofLog(func(d *cluster.Disk, _ *plan.SeedFromSurvivor) { d.Index++ })},
-		"its last entry is another": {early: own, wanted: ofLog(func(d *cluster.Disk, _ *plan.SeedFromSurvivor) { d.Term++ })},
-		"the own log is cut":        {early: own, wanted: ofLog(func(_ *cluster.Disk, s *plan.SeedFromSurvivor) { s.Last = 3 })},
+		"the own log has grown":     {early: own, wanted: ofLog(3, 5, 0)},
+		"its last entry is another": {early: own, wanted: ofLog(4, 4, 0)},
+		"the own log is cut":        {early: own, wanted: ofLog(3, 4, 3)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

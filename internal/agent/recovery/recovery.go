@@ -223,7 +223,7 @@ func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivo
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
 	stopped := etcd.ReadDisk(rc.DataDir, rc.Etcd.DataDir) // its log may have grown since the bootstrap record
-	err = rc.stageFrom(ctx, c, logSource(stopped, s), func(t backup.Target) (cluster.Version, error) {
+	err = rc.stageFrom(ctx, c, logSource(stopped, s.Etcd.Version, s.Last), func(t backup.Target) (cluster.Version, error) {
 		return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
 			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Last: s.Last,
 			Scratch: filepath.Join(rc.Beside(), scratchPrefix+fmt.Sprint(c.Epoch)), Target: t})
