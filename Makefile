@@ -138,7 +138,8 @@ agents: ## SCHEDULES random schedules on whole agents, starting at SEED, which f
 
 # Each benchmark logs what it measured; those of backups and recovery add rows to
 # the table that comes last. QUORATE_BENCH_MIB (1024), QUORATE_BENCH_FULL_MIB (1024),
-# QUORATE_BENCH_RATE (1000 puts a second), QUORATE_BENCH_ROLLS (5) and QUORATE_BENCH_PAIRS set the sizes.
+# QUORATE_BENCH_RATE (1000 puts a second), QUORATE_BENCH_ROLLS (5), QUORATE_BENCH_KEYS (a million),
+# QUORATE_BENCH_VALUE (64 bytes) and QUORATE_BENCH_PAIRS set the sizes.
 BENCHES := $(GO) test $(ALL_TAGS) -p 1 -run '^$$' -benchtime 1x -timeout 0
 TABLE   := $(CURDIR)/.tools/bench.tsv
 PRINT   := awk -F'\t' 'BEGIN { print "| what | quorate | theirs | ratio | wanted |"; print "|---|---|---|---|---|" } \
@@ -150,7 +151,7 @@ bench: test-deps ## ratios against raw etcd, in one run; an instance refresh; th
 
 bench-recovery: test-deps ## the table of backups and recovery alone
 	@mkdir -p .tools && : > $(TABLE)
-	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|TotalLoss|Survivor|LossWindow|BySize|Restore|Replay'; s=$$?; $(PRINT); exit $$s
+	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|TotalLoss|Survivor|ManyKeys|LossWindow|BySize|Restore|Replay'; s=$$?; $(PRINT); exit $$s
 
 # staticcheck, govulncheck, actionlint and gotestsum are built from their modules into .tools.
 lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck $(TOOLS)/actionlint ## gofmt, vet, staticcheck, workflows, architecture, known vulnerabilities
