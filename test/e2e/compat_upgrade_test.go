@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,9 +27,12 @@ func releasedProgram(t testing.TB, release string) string {
 
 // laterRoutes are the released routes that a release does not have yet.
 var laterRoutes = map[string][]string{
-	"628f637": append([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b...),
-	"2dc5007": routesOfE291b4b,
+	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOf020),
+	"2dc5007": slices.Concat(routesOfE291b4b, routesOf020),
+	"e291b4b": routesOf020,
 }
+
+var routesOf020 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top", "GET /v1/top/local"}
 
 var routesOfE291b4b = []string{"POST /v1/acknowledge", "POST /v1/recover/claim", "POST /v1/rewind/prefix", "POST /v1/rewind/prefix/preview",
 	"POST /v1/stores/swap", "POST /v1/takeover", "POST /v1/takeover/preview"}
