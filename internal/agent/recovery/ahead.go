@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
@@ -47,10 +48,23 @@ type earlyRestore struct {
 	from   source
 	dir    string
 	cancel context.CancelFunc
-	done   chan struct{} // closed once the next two are set
+	tries  int           // of this source, before this one
+	done   chan struct{} // closed once the next three are set
 
 	version cluster.Version
 	err     error
+	ended   time.Time
+}
+
+// mayRepeat reports that etcd wrote during the copy, as it does while it compacts, and that the
+// pause is over. The pause doubles, because each try copies the database.
+func (e *earlyRestore) mayRepeat() bool {
+	select {
+	case <-e.done:
+		return errors.Is(e.err, backup.ErrChanged) && time.Since(e.ended) >= time.Second<<min(e.tries, 10)
+	default:
+		return false
+	}
 }
 
 func (e *earlyRestore) dataDir() string { return filepath.Join(e.dir, "restored") }
@@ -162,23 +176,23 @@ func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 			})
 		}
 	case cluster.SeedSurvivor:
-		if from := logSource(o.Disk, expected.Etcd.Version, seed.Rewind.Index); rc.mayRestoreEarly(o, from) {
+		if from := logSource(o.Disk, expected.Etcd.Version, 0); seed.Rewind.Index == 0 && rc.mayRestoreEarly(o, from) {
 			wrote, missing := rc.EtcdFor(ctx, expected.Etcd)
 			rc.restoreEarly(ctx, from, func(ctx context.Context, t backup.Target) (cluster.Version, error) {
 				if missing != nil {
 					return cluster.Version{}, missing
 				}
 				return wrote.Version, rc.Builder.SeedFromSurvivor(ctx, backup.Survivor{
-					Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Running: &o.Disk, Last: from.last, Scratch: t.DataDir + "-copy", Target: t})
+					Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Running: &o.Disk, Scratch: t.DataDir + "-copy", Target: t})
 			})
 		}
 	}
 }
 
-// mayRestoreEarly reports that this source has not been tried, and that the restore would leave a
+// mayRestoreEarly reports that this source is worth a try, and that the restore would leave a
 // running etcd its memory.
 func (rc *Recovery) mayRestoreEarly(o plan.Observation, from source) bool {
-	if e := rc.ahead.get(); rc.ahead.interrupted || e != nil && e.from == from {
+	if e := rc.ahead.get(); rc.ahead.interrupted || e != nil && e.from == from && !e.mayRepeat() {
 		return false
 	}
 	if !o.Process.Running {
@@ -204,6 +218,9 @@ func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(co
 	ctx, cancel := context.WithCancel(ctx)
 	e := &earlyRestore{from: from, dir: filepath.Join(rc.Beside(), aheadPrefix+node.Nonce()), cancel: cancel, done: make(chan struct{})}
 	previous := rc.ahead.swap(e)
+	if previous != nil && previous.from == from {
+		e.tries = previous.tries + 1
+	}
 	rc.Work.Go(func() {
 		defer close(e.done)
 		previous.discard()
@@ -213,11 +230,11 @@ func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(co
 		if e.err = durable.MkdirAll(e.dir, 0o700); e.err == nil {
 			e.version, e.err = build(ctx, into)
 		}
-		switch {
+		switch e.ended = time.Now(); {
 		case e.err == nil:
-			rc.Log.Info("restored into the scratch directory", "took", time.Since(began).Round(time.Millisecond))
+			rc.Log.Info("restored into the scratch directory", "took", e.ended.Sub(began).Round(time.Millisecond))
 		case ctx.Err() == nil:
-			rc.Log.Info("could not restore during the wait; trying again once the new epoch begins", "error", e.err)
+			rc.Log.Info("could not restore into the scratch directory; the recovery does not depend on it", "error", e.err)
 		}
 	})
 }

@@ -5,11 +5,15 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/limits"
 )
 
@@ -55,6 +59,30 @@ func TestEarlyRestoreOfOtherDataIsNotUsed(t *testing.T) {
 			})
 			if !errors.Is(err, again) {
 				t.Errorf("error %v", err)
+			}
+		})
+	}
+}
+
+// Only a copy that etcd has disturbed is tried again, after a pause that doubles.
+func TestEarlyRestoreIsRepeated(t *testing.T) {
+	for fails, pauses := range map[error][]time.Duration{backup.ErrChanged: {time.Second, 2 * time.Second, 4 * time.Second}, backup.ErrCrashed: nil, nil: nil} {
+		dir := t.TempDir()
+		synctest.Test(t, func(t *testing.T) {
+			config := node.Config{Name: "a", DataDir: dir}
+			config.Etcd.DataDir = filepath.Join(dir, "etcd")
+			rc := New(node.New(config), Parts{})
+			defer rc.Close()
+			var got []time.Duration
+			for began, last := time.Now(), time.Now(); time.Since(began) < 10*time.Second; time.Sleep(time.Second) {
+				if rc.mayRestoreEarly(plan.Observation{}, source{index: 1}) {
+					got, last = append(got, time.Since(last)), time.Now()
+					rc.restoreEarly(t.Context(), source{index: 1}, func(context.Context, backup.Target) (cluster.Version, error) { return cluster.Version{}, fails })
+					synctest.Wait()
+				}
+			}
+			if !slices.Equal(got[1:], pauses) {
+				t.Errorf("after %v the pauses are %v", fails, got[1:])
 			}
 		})
 	}
