@@ -117,7 +117,7 @@ func (a *Agent) authorize(o plan.Observation, own cluster.Report, q control.Reco
 		return cluster.Verdict{}, err
 	}
 	v := cluster.Verdict{Epoch: o.Ledger.Charter.Value().Epoch, Lost: q.Lost, Empty: q.Empty, GiveUp: q.GiveUp, Backup: q.Backup, NoLog: q.NoLog,
-		Reason: q.Reason, Via: a.node.Name, OverrideVeto: q.OverrideVeto}
+		Reason: q.Reason, Via: a.node.Name, OverrideVeto: q.OverrideVeto, Deadlock: plan.EndsDeadlock(o, q.Lost)}
 	if q.BeforeEntry > 0 {
 		v.Before = plan.KnownFatal(o)
 	}

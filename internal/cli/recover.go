@@ -146,7 +146,9 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 	}
 	w.Flush()
 	fmt.Fprintf(out, "newest backup: %s\n", c.backupLine(s, now, listed))
-	if len(c.Lost) > 0 {
+	if s.Deadlock && !s.Continues {
+		fmt.Fprintln(out, "The members respond but form no quorum. Each log that is not used is quarantined, and its writes are reported as possibly lost.")
+	} else if len(c.Lost) > 0 {
 		fmt.Fprintf(out, "These disks will never come back: %s. If one returns, its data is quarantined.\n", strings.Join(c.Lost, ", "))
 	}
 	newest, any := s.Newest()
@@ -154,6 +156,8 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 		showDropped(out, s.Dropped)
 	} else if s.Continues {
 		showContinues(out, s)
+	} else if any && s.Deadlock {
+		fmt.Fprintf(out, "Epoch %d ends. The cluster continues from %s's log, or from a newer backup.\n", s.Epoch, newest.Name)
 	} else if any {
 		fmt.Fprintf(out, "Epoch %d ends. Writes that neither %s's log nor a newer backup holds are gone.\n", s.Epoch, newest.Name)
 	} else if c.Backup != "" {

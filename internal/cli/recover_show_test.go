@@ -39,6 +39,7 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		"a disk survives":      {recoverCmd{Empty: true}, plan.Stakes{Members: survivor}, nil, []string{holds, givenUp, loses}},
 		"members of 0.0.x":     {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: b, c may run quorate 0.0.x", "may serve on beside the new epoch"}, []string{"more to veto"}},
 		"a young claim":        {recoverCmd{}, plan.Stakes{Wait: 26 * time.Second}, []string{"up to 26s more to veto"}, []string{"WARNING"}},
+		"a deadlock":           {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Deadlock: true, Members: survivor}, []string{"reported as possibly lost"}, []string{"never come back"}},
 		"an override":          {recoverCmd{OverrideVeto: true}, plan.Stakes{Wait: time.Second}, nil, []string{"more to veto"}},
 		"it is not for empty":  {recoverCmd{Lost: []string{"d"}}, plan.Stakes{}, nil, []string{holds, givenUp, loses}},
 	} {

@@ -42,6 +42,9 @@ type Seed struct {
 	// Over is the survivor whose log was the newest, and shorter than the backup's
 	// history (SeedBackup): its data is set aside.
 	Over string `json:"over,omitempty"`
+	// Deadlock says that the members' logs may have conflicted, so that terms and indexes do not
+	// tell what the seed has of any other disk.
+	Deadlock bool `json:"deadlock,omitempty"`
 	// Bump is added to the seed's revision, and everything up to there marked
 	// compacted, so that a watcher from before gets an error, not silence.
 	Bump uint64 `json:"bump,omitempty"`
@@ -245,6 +248,8 @@ type Verdict struct {
 	FromCopy bool `json:"from_copy,omitempty"`
 	// Before gives up this entry and all after it.
 	Before FatalEntry `json:"before,omitzero"`
+	// Deadlock says that Lost names members that responded with their data, but formed no quorum.
+	Deadlock bool `json:"deadlock,omitempty"`
 }
 
 // Stands is false of a verdict that says nothing: the one before has lapsed.

@@ -21,7 +21,7 @@ var (
 	manualOnly = []plan.Code{"recovery_disabled", "recovery_no_store"}
 	// The next step itself covers these, so it leaves out the runbook's entry.
 	explained = slices.Concat(runsElsewhere, recovering, manualOnly,
-		[]plan.Code{"quorum_may_return", "member_may_be_newer", "recovery_grace", "etcd_not_ready", "recovery_paused"})
+		[]plan.Code{"quorum_may_return", "member_may_be_newer", "recovery_grace", "etcd_not_ready", "recovery_paused", plan.CodeDeadlocked})
 )
 
 // outage is the next step without quorum. The first case that applies wins, and those that
@@ -42,6 +42,8 @@ func outage(s control.Status) []Action {
 		return append([]Action{watch("A recovery is under way. Leave the agents running, and follow it:")}, nodeActions(s)...)
 	case s.Code == control.CodeFatalEntry:
 		return append([]Action{{Text: "Stop the client that sent the request, or it may send it again."}}, beforeEntry(s)...)
+	case deciding([]plan.Code{plan.CodeDeadlocked}):
+		return deadlock(s)
 	}
 	var all []Action
 	if who := labels(s, control.Node.Unresponsive); who != "" {
@@ -61,6 +63,20 @@ func decides(n control.Node, verb plan.Verb) bool {
 
 // plannedLost matches the command in a decision, unless it has further flags.
 var plannedLost = regexp.MustCompile("`quorate recover --lost ([^ `]+)`")
+
+// deadlock is the next step when every remaining member responds. The causes that cost nothing to fix come first.
+func deadlock(s control.Status) []Action {
+	all := append([]Action{{Text: "Every remaining member responds, but they form no quorum. Check that they reach each other's peer port (2380 by default), " +
+		"and fix any error that status shows for etcd. That loses nothing."}}, nodeActions(s)...)
+	for _, n := range s.Nodes {
+		if m := plannedLost.FindStringSubmatch(n.Doing); m != nil && n.Code == plan.CodeDeadlocked {
+			return append(all, Action{Command: "quorate recover --lost " + human.ShellWord(m[1]) + " --wait",
+				Text: "Only if disks were reverted, their logs may conflict. Leave every agent running, and continue from the newest log. " +
+					"The other members quarantine their data and report its writes as possibly lost. The command asks first:"})
+		}
+	}
+	return all
+}
 
 // declareLost is the recovery and its condition, or nothing if no recovery would help.
 func declareLost(s control.Status) []Action {

@@ -63,6 +63,11 @@ func TestNextStepInAnOutage(t *testing.T) {
 			answers(&s.Nodes[1], "no leader", 1, "etcd_not_ready")
 			answers(&s.Nodes[2], "no leader", 1, "etcd_not_ready")
 		}, "election", watch},
+		"a deadlock": {func(s *status) {
+			decide(plan.CodeDeadlocked, "wait: x (run `quorate recover --lost b,c`)")(s)
+			answers(&s.Nodes[1], "no leader", 1, "etcd_not_ready")
+			answers(&s.Nodes[2], "down", 1, "etcd_backoff")
+		}, "Only if disks were reverted", recoverBoth},
 		"one can be repaired":       {func(s *status) { answers(&s.Nodes[1], "down", 1, "etcd_backoff") }, "For b (`etcd_backoff`)", ""},
 		"one has no volume mounted": {func(s *status) { answers(&s.Nodes[1], "down", 0, "disk_unread") }, "For b (`disk_unread`)", ""},
 		"one is wiped, and says so": {func(s *status) { answers(&s.Nodes[1], "down", 0, "member_may_be_newer") }, "Bring back c", "quorate recover --lost c --wait"},

@@ -215,6 +215,8 @@ func attend(o Observation) Decision {
 		return refuse("etcd_wrong_epoch", o.Ledger.Foreign)
 	case o.IsKeeper() && !inForce(o):
 		return refuse("etcd_wrong_epoch", "current epoch ", o.epoch(), ", the local data is from epoch ", o.Disk.Epoch())
+	case o.IsKeeper() && len(unfollowed(o)) > 0:
+		return do(VerbFence, "leader_cannot_commit", []any{join2(unfollowed(o))}, StopEtcd{})
 	case o.IsKeeper():
 		return keep(o)
 	case e.Healthy && e.Learner:

@@ -58,5 +58,5 @@ func (o Observation) inAnotherSite() bool {
 }
 
 // MayNameHolders reports that an operator may declare members lost that respond with their data,
-// because that data may be a copy. The next epoch still starts from the longest log.
-func MayNameHolders(o Observation) bool { return Scattered(o) || astray(o) }
+// because that data may be a copy, or forms no quorum. The next epoch still starts from the longest log.
+func MayNameHolders(o Observation) bool { return Scattered(o) || astray(o) || deadlocked(o) }

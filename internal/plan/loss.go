@@ -102,7 +102,7 @@ func inheritedFrom(s cluster.Seed, d cluster.Disk) Inheritance {
 	switch {
 	case s.Kind == cluster.SeedSurvivor && s.Member == d.MemberID:
 		return Inheritance{Whole: true}
-	case d.OffHistory, i.Index == 0, d.State != cluster.DiskData:
+	case s.Deadlock, d.OffHistory, i.Index == 0, d.State != cluster.DiskData:
 		return Inheritance{Unknown: true}
 	}
 	// A later leader had every committed entry, so an older log's tail was never acknowledged.

@@ -65,7 +65,9 @@ func inheritedRows() map[string]rowOf[succession] {
 	}
 	const noBase = "not even its restore source"
 	off := func(d *cluster.Disk) { d.OffHistory = true }
+	deadlock := func(s *cluster.Seed) { s.Deadlock = true }
 	return map[string]rowOf[succession]{
+		"a later term in a deadlock":                   {after(with(survivor(6, 200), deadlock)), "unknown"},
 		"a takeover has used its epoch's number again": {of(func(d *cluster.Disk) { d.Stamp.Charter.Takeovers = 0 }, survivor(5, 100)), "not even its restore source"},
 
 		"the same epoch":                        {after(), "whole"},

@@ -254,6 +254,8 @@ var reasons = map[Code]struct{ text, released string }{
 	"scaled_to_zero":              {"no quorum, and none is needed: the group is scaled to zero and backed up", "no quorum answers, and none is wanted any more: what it had is stored"},
 	"members_unknown":             {"no quorum, and there is no record of the previous members", "no quorum answers, and nothing says who the members were"},
 	"all_members_moved":           {"every member has a new address and none can reach another: run `quorate recover --lost` with all but one to continue from the newest log", "every member has a new address, and none finds another: `quorate recover --lost` with all but one goes on with the newest log of any"},
+	"leader_cannot_commit":        {"restarting the leader's etcd: no write commits, because a voter that it needs accepts none of its entries", ""},
+	"members_deadlocked":          {"no quorum, although every remaining member has responded for a minute: check etcd's errors and the peer ports", ""},
 	"quorum_may_return":           {"no quorum, but enough members may return to restore it", "a quorum of the last members may come back"},
 	"members_impaired":            {"no quorum: recovery waits for unresponsive members whose machines failed the cloud's health check", ""},
 	"member_may_be_newer":         {"no quorum: recovery waits for an unresponsive member that may have the newest data", "a silent member may hold the newest data"},

@@ -29,6 +29,8 @@ func recovery(o Observation) Decision {
 		return wait("recovery_pause_unread")
 	case lock.Value().Held(o.Now):
 		return wait("recovery_paused", lock.Value().Holder, ": ", lock.Value().Reason)
+	case awaitsDeadlockOrder(o):
+		return wait(CodeDeadlocked, "if their logs conflict after a disk revert, run ", deadlockCommand(o))
 	case !o.Settings.AutoRecover && !verdict:
 		return refuse("recovery_disabled")
 	case !o.Settings.HasLedger() && !verdict:
@@ -51,7 +53,7 @@ func recovery(o Observation) Decision {
 	case voters-lost >= cluster.Quorum(voters):
 		return wait("quorum_may_return", missingNames(silent, survivors))
 	case len(silent) > 0:
-		return wait("member_may_be_newer", join2(silent))
+		return wait("member_may_be_newer", join2(slices.Sorted(slices.Values(silent))))
 	case o.endsAtFatal() && len(survivors) > 0:
 		return surviveFatal(o)
 	case len(survivors) > 0:
@@ -116,7 +118,7 @@ func makeRoom(o Observation) Decision {
 
 func missingNames(silent []string, survivors []cluster.Report) string {
 	if len(silent) > 0 {
-		return "waiting for " + join2(silent)
+		return "waiting for " + join2(slices.Sorted(slices.Values(silent)))
 	}
 	return "every remaining member responds"
 }
@@ -139,6 +141,7 @@ func survive(o Observation, survivors []cluster.Report) Decision {
 	if !ok {
 		return d
 	}
+	seed.Deadlock = o.Ledger.Verdict.Value().Deadlock
 	c := newCharter(o, o.epoch()+1, []cluster.Founder{{Name: o.Self.Name, PeerURL: o.Self.PeerURL}}, seed, reason.Text()+": "+positions(o))
 	return do(VerbRecover, reason, []any{positions(o), clause(seed.Loss)}, WriteCharter{Charter: c})
 }

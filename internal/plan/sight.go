@@ -15,6 +15,8 @@ type Sight struct {
 	// discovery provider does not list. Each is zero otherwise.
 	LostAt     time.Time `json:"lost_at,omitzero"`
 	UnlistedAt time.Time `json:"unlisted_at,omitzero"`
+	// GatheredAt is since when all remaining members have responded without a quorum, or zero.
+	GatheredAt time.Time `json:"gathered_at,omitzero"`
 	// Stranger says that the provider has been wrong in that way, so its list proves no loss. It
 	// outlives the agent, and ends when the node sees a quorum that is listed.
 	Stranger bool `json:"stranger,omitempty"`
@@ -25,7 +27,11 @@ type Sight struct {
 func (s Sight) After(o Observation) (_ Sight, reached bool) {
 	o = o.withAnswers()
 	if !o.quorumLives() {
-		return Sight{Seen: s.Seen, LostAt: since(s.LostAt, o.Now), Stranger: s.Stranger}, false
+		next := Sight{Seen: s.Seen, LostAt: since(s.LostAt, o.Now), Stranger: s.Stranger}
+		if allRespond(o) {
+			next.GatheredAt = since(s.GatheredAt, o.Now)
+		}
+		return next, false
 	}
 	next := Sight{Seen: true, Stranger: s.Stranger}
 	if !o.Ledger.Charter.Known() || !SeesQuorumOf(o, o.epoch()) {

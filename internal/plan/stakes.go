@@ -28,7 +28,9 @@ type Stakes struct {
 	Lives bool          // a quorum answers: there is nothing to recover, and no word is taken
 	// Continues says that enough voters would remain for a quorum, so the epoch would not end.
 	Continues bool
-	Members   []Stake // the newest log first, then the others as they are listed
+	// Deadlock says that members are given up whose logs may conflict with the newest.
+	Deadlock bool
+	Members  []Stake // the newest log first, then the others as they are listed
 	// Backup is the newest good one of this epoch, as far as that is known.
 	Backup cluster.Fact[cluster.Backup]
 	// Passed are the nodes that answer and whose disks hold data that no seed takes
@@ -56,10 +58,11 @@ func (o Observation) quorumLives() bool {
 func AtStake(o Observation, v cluster.Verdict) Stakes {
 	o = Remember(o)
 	deaf, wait := claimOutlook(o)
+	v.Deadlock = EndsDeadlock(o, v.Lost)
 	v.Via, v.OverrideVeto = o.Self.Name, true // the command asks for a veto separately
 	o.Ledger.Verdict = cluster.Known(v)
 	o.Settings.FoundingWait = 0 // what comes after it
-	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Dropped: v.Before, Then: Decide(o)}
+	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Dropped: v.Before, Deadlock: v.Deadlock, Then: Decide(o)}
 	s.Obstacle = obstacle(o, s.Then)
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()

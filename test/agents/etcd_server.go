@@ -277,13 +277,22 @@ func (s *server) hasQuorum() bool {
 	return leader != nil && leader.leader == leader.id && leader.reachesMajority(nil)
 }
 
-// reachesMajority counts the voters that it reaches and that are not stopping, except one.
+// reachesMajority counts the voters that it reaches, that can follow it and that are not stopping, except one.
 func (s *server) reachesMajority(except *server) bool {
 	voters, reached := s.db.voters(), 0
 	for _, m := range voters {
-		if other := s.peer(m.ID); other != nil && other != except && !other.stopping {
+		if other := s.peer(m.ID); other != nil && other != except && !other.stopping && !other.contradicts(s) {
 			reached++
 		}
 	}
 	return reached > len(voters)/2
+}
+
+// contradicts reports that this server has committed an entry where the leader has another. Raft
+// never replaces a committed entry, so it accepts no entry from that leader.
+func (s *server) contradicts(leader *server) bool {
+	index := min(s.raft.BasicStatus().GetCommit(), must(leader.log.LastIndex()))
+	ours, err := s.log.Term(index)
+	theirs, errLeader := leader.log.Term(index)
+	return err == nil && errLeader == nil && ours != theirs
 }

@@ -1,0 +1,79 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// Reverted disks can commit other entries than a member that was away. If each side then needs the
+// other for a quorum, none ever forms, although every member responds. Reports do not show that for
+// certain: a blocked peer port looks the same. So only an operator ends such an epoch.
+
+// CodeDeadlocked is the reason of a wait for a quorum that should have formed long ago.
+const CodeDeadlocked Code = "members_deadlocked"
+
+// deadlockAfter is how long the members must have responded without a quorum.
+const deadlockAfter = time.Minute
+
+// allRespond reports that several members respond with their data, and that the rest are lost.
+// Damaged and moved members have their own remedies.
+func allRespond(o Observation) bool {
+	if o.Ledger.Checkpoint.Unknown() {
+		return false
+	}
+	voters, _, silent, survivors := census(o)
+	return voters > 1 && len(survivors) > 1 && len(silent) == 0 && !Scattered(o) &&
+		!o.lastMembers().any(func(m lastMember) bool { return m.disk == diskDamaged })
+}
+
+func deadlocked(o Observation) bool {
+	return sinceOrZero(o.Now, o.Sight.GatheredAt) >= deadlockAfter && !o.quorumLives() && allRespond(o)
+}
+
+// awaitsDeadlockOrder reports that only a new order can end a deadlock.
+func awaitsDeadlockOrder(o Observation) bool {
+	if !deadlocked(o) {
+		return false
+	}
+	voters, lost, _, _ := census(o)
+	return voters-lost >= cluster.Quorum(voters)
+}
+
+// deadlockCommand declares every member lost but the one with the newest log.
+func deadlockCommand(o Observation) string {
+	_, _, _, survivors := census(o)
+	newest := slices.MaxFunc(survivors, compareLogs)
+	return recoverCommand(o.lastMembers().labels(func(m lastMember) bool { return !m.holds() || m.holder.PeerURL != newest.PeerURL }))
+}
+
+// EndsDeadlock reports that declaring these members lost gives up logs that may conflict with the newest.
+func EndsDeadlock(o Observation, lost []string) bool {
+	return deadlocked(o) && o.lastMembers().any(func(m lastMember) bool { return m.holds() && slices.Contains(lost, m.Label()) })
+}
+
+// slowestSnapshot is the rate, in bytes a second, that a follower may need to receive the database.
+const slowestSnapshot = 10 << 20
+
+// unfollowed returns the voters that keep this leader in office but accept none of its entries, if
+// it has no quorum without them. They answer heartbeats, so reads work and the deadlock stays
+// hidden. After a restart the leader must commit an entry before it serves reads. It then either
+// works or shows the deadlock, so the restart does not repeat.
+func unfollowed(o Observation) (names []string) {
+	if lock := o.Ledger.Lock; !o.Care.Own.Stuck || o.Process.Foreign || lock.Unknown() || lock.Value().Held(o.Now) {
+		return nil
+	}
+	h := survey(o)
+	if h.healthy >= cluster.Quorum(len(h.voters)) || !allRespond(o) || Torn(o) != "" {
+		return nil
+	}
+	catchUp := deadlockAfter + time.Duration(o.Etcd.Value().DBSize/slowestSnapshot)*time.Second
+	for _, s := range h.voters {
+		r, _ := o.reportOf(s.Member)
+		if r.Code == "leader_not_followed" && r.Disk.Term < o.Disk.Term && sinceOrZero(o.Now, s.probe.UnhealthySince) >= catchUp {
+			names = append(names, s.Label())
+		}
+	}
+	return names
+}

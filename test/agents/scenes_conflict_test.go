@@ -1,0 +1,62 @@
+//go:build integration
+
+package agents
+
+import (
+	"testing"
+	"time"
+)
+
+// A member is removed, and its disk and another are reverted to before that. They serve while the
+// third machine is off. Each side then holds acknowledged writes that the other lacks.
+func TestConflictingLogs(t *testing.T) {
+	runScenes(t, []scene{
+		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30, true)},
+		{name: "the third machine returns while they serve", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30, false)},
+		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(30, 3, true)},
+	})
+}
+
+// conflict takes the number of writes before the revert, which no store gets, and after it.
+// Without a reboot their leader stays in office, and serves reads on the third member's heartbeats.
+func conflict(before, after int, reboot bool) func(w *world, ms []*machine) {
+	return func(w *world, ms []*machine) {
+		a, b, c := ms[0], ms[1], ms[2]
+		writes := func(n int) (last *write) {
+			for range n {
+				last = w.writeThrough(a)
+			}
+			return last
+		}
+		old := w.image(ms...)
+		w.mislead([]*machine{a, b}, omitted, c)
+		w.await(patience, "the removal", func() bool { return locked(w, func() bool { return len(b.etcd.db.members) == 2 }) })
+		w.setLink(w.store, link{fault: fails}, ms...)
+		givenUp := writes(before)
+		w.pass(time.Second)
+		w.powerOff(ms...)
+		w.setLink(w.store, link{}, ms...)
+		w.correctDiscovery(ms...)
+
+		w.revert(old, a, c)
+		w.boot(a, c)
+		kept := writes(after)
+		if reboot {
+			w.powerOff(a, c)
+		}
+		w.boot(ms...)
+		w.setIdle(w.production, false)
+
+		w.await(2*patience, "a deadlock", func() bool { return b.hasCode("members_deadlocked") })
+		w.holdsBack(10*time.Second, "members_deadlocked", ms...)
+		w.expect(!w.serves(), "no service")
+		w.expect(w.followStatus(), "that status names a command that is accepted")
+		w.servesEpoch(b, 2)
+		w.keeps(b, kept)
+		w.showsLoss(b)
+		w.await(patience, "a report of the other side's writes", func() bool {
+			w.readStatus()
+			return locked(w, func() bool { return w.reported(*givenUp) })
+		})
+	}
+}
