@@ -235,9 +235,16 @@ func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time, listed []cluster.B
 	case !hasSurvivor:
 		return line
 	case b.Index < newest.Index:
-		return line + fmt.Sprintf(": %d entries fewer than the log of %s", newest.Index-b.Index, newest.Name)
+		return line + fmt.Sprintf(": %s fewer than the log of %s", entries(newest.Index-b.Index), newest.Name)
 	case b.Index > newest.Index:
-		return line + fmt.Sprintf(": %d entries more than the log of %s", b.Index-newest.Index, newest.Name)
+		return line + fmt.Sprintf(": %s more than the log of %s", entries(b.Index-newest.Index), newest.Name)
 	}
 	return line + ": as far as the log of " + newest.Name
+}
+
+func entries(n uint64) string {
+	if n == 1 {
+		return "1 entry"
+	}
+	return fmt.Sprint(n, " entries")
 }

@@ -72,8 +72,8 @@ func (c *recoverCmd) showPassed(out io.Writer, passed []plan.Passed) {
 func showListed(out io.Writer, listed []cluster.Backup) {
 	if len(listed) > 0 {
 		b := listed[0]
-		fmt.Fprintf(out, "The store lists %d backups, the newest %s (epoch %d, revision %d): what they hold is lost if none can be restored.\n",
-			len(listed), b.Key, b.Epoch, b.Revision)
+		fmt.Fprintf(out, "The store lists %s, the newest %s (epoch %d, revision %d): what they hold is lost if none can be restored.\n",
+			counted(len(listed), "backup"), b.Key, b.Epoch, b.Revision)
 	}
 }
 

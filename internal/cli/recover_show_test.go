@@ -22,7 +22,7 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		{Name: "b", Disk: cluster.Disk{Aside: []string{"epoch-1-x"}}, GivenUp: true},
 	}
 	const holds, givenUp = "a answers, and its disk holds data of epoch 1 (term 3 index 40): to abandon it, add --give-up a.", "b answers, and its disk holds quarantined data (epoch-1-x): you abandon it."
-	const nothing, loses = "c is abandoned, and no data is known to be on its disk.", "The store lists 1 backups"
+	const nothing, loses = "c is abandoned, and no data is known to be on its disk.", "The store lists 1 backup,"
 	survivor := []plan.Stake{{Name: "d", Holds: true}}
 	for name, row := range map[string]struct {
 		c     recoverCmd
@@ -40,6 +40,7 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		"members of 0.0.x":     {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: b, c may run quorate 0.0.x", "may serve on beside the new epoch"}, []string{"more to veto"}},
 		"a young claim":        {recoverCmd{}, plan.Stakes{Wait: 26 * time.Second}, []string{"up to 26s more to veto"}, []string{"WARNING"}},
 		"a deadlock":           {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Deadlock: true, Members: survivor}, []string{"reported as possibly lost"}, []string{"never come back"}},
+		"one entry fewer":      {recoverCmd{}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 1}}}, []string{": 1 entry fewer"}, nil},
 		"an override":          {recoverCmd{OverrideVeto: true}, plan.Stakes{Wait: time.Second}, nil, []string{"more to veto"}},
 		"it is not for empty":  {recoverCmd{Lost: []string{"d"}}, plan.Stakes{}, nil, []string{holds, givenUp, loses}},
 	} {

@@ -223,7 +223,7 @@ func health(n control.Node) string {
 	kind := n.AilmentKind()
 	ails := kind != ""
 	if n.Health == "silent" { // the JSON value cannot change
-		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain"
+		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain" && kind != "down"
 	}
 	if ails && kind != n.Health && n.Stall == "" {
 		n.Health += ", " + kind

@@ -92,6 +92,9 @@ func (n Node) DescribeAilment() string {
 func lost(s Status, led bool) (Code, string) {
 	switch {
 	case s.Voters == 0 && s.Epoch == 0 && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Epoch > 0 }):
+		if slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Code == "ledger_unread" }) {
+			return CodeNotBootstrapped, "no node has data, and not all have read the store, so it is unknown whether the cluster exists"
+		}
 		return CodeNotBootstrapped, "the cluster has not been bootstrapped yet"
 	case s.Proven:
 	case !led:

@@ -189,6 +189,10 @@ func TestSummaryOfNobody(t *testing.T) {
 	if s := Summarize("c", 3, []cluster.Report{{Cluster: "c", Name: "a", Agent: "http://a:2378"}}, nil, now); s.State != NoQuorum || s.Reason != "the cluster has not been bootstrapped yet" || len(s.Nodes) != 1 {
 		t.Errorf("before the first cluster: %+v", s)
 	}
+	unread := cluster.Report{Cluster: "c", Name: "a", Agent: "http://a:2378", Code: "ledger_unread"}
+	if s := Summarize("c", 3, []cluster.Report{unread}, nil, now); s.Code != CodeNotBootstrapped || !strings.Contains(s.Reason, "unknown whether the cluster exists") {
+		t.Errorf("with an unread store: %+v", s)
+	}
 	stamped := cluster.Report{Cluster: "c", Name: "a", Disk: cluster.Disk{State: cluster.DiskData, Stamp: &cluster.Stamp{Epoch: 1}}}
 	if s := Summarize("c", 3, []cluster.Report{stamped}, nil, now); s.Code != CodeNoLeader {
 		t.Errorf("data, and no ledger: %s", s.Reason)

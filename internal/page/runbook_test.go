@@ -84,6 +84,9 @@ func TestRunbook(t *testing.T) {
 	if s := a.Status[control.CodeStoreFailing]; !strings.HasPrefix(s.Commands, "quorate doctor") || s.Source != "docs/runbook.md#backups-are-failing" {
 		t.Errorf("store_failing: %+v", s)
 	}
+	if s := a.Status[control.CodeTooFewVoters]; s.Source != "docs/runbook.md#replace-the-machines" {
+		t.Errorf("too_few_voters: %+v", s)
+	}
 }
 
 func must(t *testing.T, err error) {

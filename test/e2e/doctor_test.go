@@ -46,7 +46,7 @@ func TestDoctorCertificates(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	a, _, _ := r.trio()
-	ca := newAuthority(t)
+	began, ca := time.Now(), newAuthority(t)
 	ca.issue("node", 10, a.addr, "127.0.0.1")
 	past := &x509.Certificate{SerialNumber: big.NewInt(11), Subject: pkix.Name{CommonName: "old"}, NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(-time.Hour)}
 	ca.sign(past, "old")
@@ -59,7 +59,9 @@ func TestDoctorCertificates(t *testing.T) {
 	ca.sign(&x509.Certificate{SerialNumber: big.NewInt(12), Subject: pkix.Name{CommonName: "late"}, NotBefore: time.Now().Add(-24 * time.Hour), NotAfter: time.Now().Add(time.Hour)}, "late")
 	for name, want := range map[string]doctor.Verdict{"node": doctor.Go, "late": doctor.Warn} {
 		_, checks, _ := a.examine(flags(name)...)
-		if got := checks["certificate cert-file"]; got.Verdict != want || !strings.HasPrefix(got.Measured, name+", expires in 59m0s") {
+		got := checks["certificate cert-file"]
+		left, err := time.ParseDuration(strings.TrimPrefix(got.Measured, name+", expires in "))
+		if got.Verdict != want || err != nil || left >= time.Hour || left < time.Hour-time.Since(began)-2*time.Minute {
 			t.Errorf("one that ends within the hour: %+v, want %s", got, want)
 		}
 	}
