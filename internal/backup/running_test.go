@@ -66,16 +66,16 @@ func TestWhileUnchanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	commit := func() error { return db.Update(func(*bbolt.Tx) error { return nil }) }
+	commit := func(func() error) error { return db.Update(func(*bbolt.Tx) error { return nil }) }
 	for range 2 { // bbolt takes turns between two meta pages
 		if err := whileUnchanged(name, commit); !errors.Is(err, ErrChanged) {
 			t.Errorf("after a commit: %v", err)
 		}
-		if err := whileUnchanged(name, func() error { return nil }); err != nil {
+		if err := whileUnchanged(name, func(unchanged func() error) error { return unchanged() }); err != nil {
 			t.Errorf("without one: %v", err)
 		}
 	}
-	if err := whileUnchanged(name, func() error { return os.ErrPermission }); !errors.Is(err, os.ErrPermission) {
+	if err := whileUnchanged(name, func(func() error) error { return os.ErrPermission }); !errors.Is(err, os.ErrPermission) {
 		t.Errorf("after a failed copy: %v", err)
 	}
 }

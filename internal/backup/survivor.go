@@ -77,7 +77,7 @@ func (s Survivor) check() error {
 
 func (s Survivor) seed(ctx context.Context) error {
 	copied := filepath.Join(s.Scratch, "etcd")
-	if err := s.copyTo(copied); err != nil {
+	if err := s.copyTo(ctx, copied); err != nil {
 		return err
 	}
 	disk := etcd.ReadDisk(s.Scratch, copied)
@@ -102,25 +102,32 @@ var ErrChanged = errors.New("etcd changed its data during the copy")
 
 // copyTo copies the data with its whole log committed. bbolt overwrites no page of its newest
 // transaction, so a copy of an open database is whole unless another transaction has committed.
-func (s Survivor) copyTo(dst string) error {
-	if s.Running == nil {
-		return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last)
+func (s Survivor) copyTo(ctx context.Context, dst string) error {
+	do := func(unchanged func() error) error {
+		return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last, func() error { return cmp.Or(context.Cause(ctx), unchanged()) })
 	}
-	return whileUnchanged(datadir.ToBackendFileName(s.DataDir), func() error { return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last) })
+	if s.Running == nil {
+		return do(func() error { return nil })
+	}
+	return whileUnchanged(datadir.ToBackendFileName(s.DataDir), do)
 }
 
-// whileUnchanged runs do, and returns ErrChanged if the database has committed a transaction meanwhile.
-func whileUnchanged(db string, do func() error) error {
+// whileUnchanged runs do, and returns ErrChanged if the database has committed a transaction
+// meanwhile. do can make the same check, to give up early.
+func whileUnchanged(db string, do func(unchanged func() error) error) error {
 	before, err := lastCommit(db)
 	if err != nil {
 		return err
 	}
-	failed := do()
-	after, err := lastCommit(db)
-	if err == nil && !bytes.Equal(before, after) {
-		return ErrChanged
+	unchanged := func() error {
+		now, err := lastCommit(db)
+		if err == nil && !bytes.Equal(before, now) {
+			return ErrChanged
+		}
+		return err
 	}
-	return cmp.Or(failed, err)
+	failed := do(unchanged)
+	return cmp.Or(unchanged(), failed)
 }
 
 // lastCommit returns the meta page of a database's newest transaction.

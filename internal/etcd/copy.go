@@ -15,14 +15,17 @@ import (
 // the file system can. dst appears whole and durable or not at all; it must
 // not exist. A crash leaves dst + ".tmp", which the next copy replaces. etcd
 // must not be writing to src.
-func CopyDir(dst, src string) error {
-	if err := copyDir(dst, src); err != nil {
+func CopyDir(dst, src string) error { return copyDirWhile(dst, src, func() error { return nil }) }
+
+// copyDirWhile is CopyDir that calls proceed before each piece of a file, and ends with its error.
+func copyDirWhile(dst, src string, proceed func() error) error {
+	if err := copyDir(dst, src, proceed); err != nil {
 		return fmt.Errorf("copying %s to %s: %w", src, dst, err)
 	}
 	return nil
 }
 
-func copyDir(dst, src string) error {
+func copyDir(dst, src string, proceed func() error) error {
 	if _, err := os.Lstat(dst); !errors.Is(err, fs.ErrNotExist) {
 		return errors.Join(fs.ErrExist, err)
 	}
@@ -30,13 +33,13 @@ func copyDir(dst, src string) error {
 	if err := os.RemoveAll(tmp); err != nil {
 		return err
 	}
-	if err := copyTree(tmp, src); err != nil {
+	if err := copyTree(tmp, src, proceed); err != nil {
 		return err
 	}
 	return durable.Rename(tmp, dst)
 }
 
-func copyTree(dst, src string) error {
+func copyTree(dst, src string, proceed func() error) error {
 	info, err := os.Stat(src)
 	if err != nil {
 		return err
@@ -52,9 +55,9 @@ func copyTree(dst, src string) error {
 		from, to := filepath.Join(src, e.Name()), filepath.Join(dst, e.Name())
 		switch {
 		case e.IsDir():
-			err = copyTree(to, from)
+			err = copyTree(to, from, proceed)
 		case e.Type().IsRegular():
-			err = copyFile(to, from)
+			err = copyFile(to, from, proceed)
 		default:
 			err = fmt.Errorf("%s is neither a file nor a directory", from)
 		}
@@ -65,7 +68,10 @@ func copyTree(dst, src string) error {
 	return durable.SyncDir(dst)
 }
 
-func copyFile(dst, src string) error {
+// copyPiece is how many bytes are copied between two calls of proceed.
+const copyPiece = 16 << 20
+
+func copyFile(dst, src string, proceed func() error) error {
 	in, err := os.Open(src)
 	if err != nil {
 		return err
@@ -80,7 +86,22 @@ func copyFile(dst, src string) error {
 		return err
 	}
 	if reflink(out, in) != nil {
-		_, err = io.Copy(out, in)
+		if err := copyInPieces(out, in, proceed); err != nil {
+			return errors.Join(err, out.Close())
+		}
 	}
-	return errors.Join(err, out.Sync(), out.Close())
+	return errors.Join(out.Sync(), out.Close())
+}
+
+func copyInPieces(out, in *os.File, proceed func() error) error {
+	for {
+		if err := proceed(); err != nil {
+			return err
+		}
+		if _, err := io.CopyN(out, in, copyPiece); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
 }

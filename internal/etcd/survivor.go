@@ -30,17 +30,20 @@ import (
 // The log is written anew under a member ID that was never used. etcd exits when it
 // applies, or has applied, the removal of its own ID, and --force-new-cluster cannot
 // add a removed ID: under its old one, a removed member's log could never be replayed.
-func ForceCommit(dst, etcdDir string) error { return ForceCommitUpTo(dst, etcdDir, 0) }
+func ForceCommit(dst, etcdDir string) error {
+	return ForceCommitUpTo(dst, etcdDir, 0, func() error { return nil })
+}
 
 // ForceCommitUpTo is ForceCommit without the entries after end. An end of 0 keeps them all.
-func ForceCommitUpTo(dst, etcdDir string, end uint64) error {
-	if err := forceCommit(dst, etcdDir, end); err != nil {
+// It calls proceed often while it copies the database, and ends with its error.
+func ForceCommitUpTo(dst, etcdDir string, end uint64, proceed func() error) error {
+	if err := forceCommit(dst, etcdDir, end, proceed); err != nil {
 		return fmt.Errorf("committing the whole log of %s: %w", etcdDir, err)
 	}
 	return nil
 }
 
-func forceCommit(dst, etcdDir string, end uint64) error {
+func forceCommit(dst, etcdDir string, end uint64, proceed func() error) error {
 	if err := os.MkdirAll(datadir.ToMemberDir(dst), 0o700); err != nil {
 		return err
 	}
@@ -48,7 +51,7 @@ func forceCommit(dst, etcdDir string, end uint64) error {
 	var copied entryID
 	var whole logEnd
 	copyDatabase := sync.OnceValue(func() error {
-		return CopyDir(filepath.Dir(datadir.ToBackendFileName(dst)), filepath.Dir(datadir.ToBackendFileName(etcdDir)))
+		return copyDirWhile(filepath.Dir(datadir.ToBackendFileName(dst)), filepath.Dir(datadir.ToBackendFileName(etcdDir)), proceed)
 	})
 	all.Go(copyDatabase)
 	all.Go(func() (err error) { copied, err = commitLog(dst, etcdDir, end, copyDatabase); return err })

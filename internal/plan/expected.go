@@ -23,14 +23,14 @@ func ExpectedRestore(o Observation) Expected {
 // ExpectsBackup reports that this node will need a backup if its claim stays unanswered, and knows none yet.
 func ExpectsBackup(o Observation) bool { return forecast(o).Code == "backup_search" }
 
-// forecast returns what the rules would choose if the wait were over.
+// forecast returns what the rules would choose if the wait were over, and nothing once it is.
 func forecast(o Observation) Decision {
 	if o.Etcd.Value().HasQuorum() {
 		return Decision{}
 	}
 	o.Ledger = Screen(o.Ledger, o.Disk)
 	o = o.withAnswers()
-	if _, held := contradicted(o); held || !wouldRecover(o) {
+	if _, held := contradicted(o); held || !wouldRecover(o) || hasStep[WriteCharter](guardEpoch(o, decide(o))) {
 		return Decision{}
 	}
 	o.Settings.FoundingWait = 0
@@ -40,8 +40,9 @@ func forecast(o Observation) Decision {
 	return decide(o)
 }
 
-// Vetoed reports that a veto keeps this node from starting the next epoch.
+// Vetoed reports that the current epoch has vetoed its successor. A veto that an operator has
+// overruled still shows for a moment after the next epoch has begun.
 func Vetoed(o Observation) bool {
-	_, stands := standingVeto(o.withAnswers())
-	return stands
+	v, stands := standingVeto(o.withAnswers())
+	return stands && v.Epoch == o.epoch()
 }

@@ -44,9 +44,19 @@ func TestExpectedRestore(t *testing.T) {
 			t.Errorf("%s: ExpectsBackup is %v", name, got)
 		}
 	}
+	if got := askExpected(leftover(gone)); got != none || !hasStep[WriteCharter](Decide(leftover(gone))) {
+		t.Errorf("after the wait it expects %q", got)
+	}
 	for name, r := range rows {
 		if d := Decide(r.see); hasStep[WriteCharter](d) {
 			t.Errorf("%s: the forecast is not ahead of the decision: %s", name, d)
 		}
+	}
+}
+
+func TestVetoedEndsWithTheEpoch(t *testing.T) {
+	veto := isVetoed(vetoBy("b", true))
+	if Vetoed(leftover()) || !Vetoed(leftover(veto)) || Vetoed(leftover(veto, charter(2, "a"))) {
+		t.Error("only a veto of the current epoch counts")
 	}
 }

@@ -59,11 +59,16 @@ type earlyRestore struct {
 // mayRepeat reports that etcd wrote during the copy, as it does while it compacts, and that the
 // pause is over. The pause doubles, because each try copies the database.
 func (e *earlyRestore) mayRepeat() bool {
+	return errors.Is(e.failure(), backup.ErrChanged) && time.Since(e.ended) >= time.Second<<min(e.tries, 10)
+}
+
+// failure is nil until the restore has failed.
+func (e *earlyRestore) failure() error {
 	select {
 	case <-e.done:
-		return errors.Is(e.err, backup.ErrChanged) && time.Since(e.ended) >= time.Second<<min(e.tries, 10)
+		return e.err
 	default:
-		return false
+		return nil
 	}
 }
 
@@ -93,7 +98,7 @@ func (e *earlyRestore) discard() {
 
 // ahead holds the one earlyRestore of a node.
 type ahead struct {
-	// interrupted says that the last agent ended during one. That restore may have been the cause,
+	// interrupted says that the last agent died while it had one. That restore may have been the cause,
 	// and each restart begins the wait again, so there is no other in this outage. Only the loop uses it.
 	interrupted bool
 
@@ -134,7 +139,7 @@ func (a *ahead) take() *earlyRestore { return a.swap(nil) }
 // restores reports that the restore has taken over this verified snapshot.
 func (a *ahead) restores(b cluster.Backup) bool {
 	e := a.get()
-	return e != nil && e.from.backup == b.Key && e.from.sha256 == b.SHA256
+	return e != nil && e.from.backup == b.Key && e.from.sha256 == b.SHA256 && e.failure() == nil
 }
 
 // SearchAhead downloads the newest backup as soon as a recovery expects to need one. The planner
@@ -158,7 +163,7 @@ func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 		rc.ahead.interrupted = rc.ahead.interrupted && !lives
 		rc.ahead.setLikely(cluster.Unknown[cluster.Backup]())
 		if e := rc.ahead.take(); e != nil {
-			rc.Log.Info("discarding the restore in the scratch directory, because the cluster has responded")
+			rc.Log.Info("discarding the restore in the scratch directory", "has_quorum", lives, "vetoed", !lives)
 			rc.Work.Go(e.discard)
 		}
 		return
@@ -189,21 +194,32 @@ func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 	}
 }
 
-// mayRestoreEarly reports that this source is worth a try, and that the restore would leave a
-// running etcd its memory.
+// mayRestoreEarly reports that this source is worth a try, and that the try cannot hold up the recovery.
 func (rc *Recovery) mayRestoreEarly(o plan.Observation, from source) bool {
-	if e := rc.ahead.get(); rc.ahead.interrupted || e != nil && e.from == from && !e.mayRepeat() {
+	if e := rc.ahead.get(); e != nil && e.from == from && !e.mayRepeat() {
 		return false
 	}
-	if !o.Process.Running {
-		return true
-	}
-	db, err := os.Stat(datadir.ToBackendFileName(rc.Etcd.DataDir))
-	return err == nil && fitsSecondEtcd(append(limits.OfMachine(), limits.OfControlGroups(os.Getpid())...), uint64(db.Size()))
+	err := rc.obstacleToEarlyRestore(o)
+	rc.WarnOnce("the restore will begin only after the wait for a veto", err)
+	return err == nil
 }
 
-// fitsSecondEtcd reports that there is memory to open a database of that size once more. Small keys
-// need about three times their size, and the first etcd needs no more than all that is used.
+func (rc *Recovery) obstacleToEarlyRestore(o plan.Observation) error {
+	if rc.ahead.interrupted {
+		return errors.New("the agent died after it had begun this restore before")
+	}
+	if !o.Process.Running {
+		return nil
+	}
+	db, err := os.Stat(datadir.ToBackendFileName(rc.Etcd.DataDir))
+	if err == nil && !fitsSecondEtcd(append(limits.OfMachine(), limits.OfControlGroups(os.Getpid())...), uint64(db.Size())) {
+		return errors.New("there is not enough free memory for a second etcd")
+	}
+	return err
+}
+
+// fitsSecondEtcd reports that there is memory to open a database of that size once more. With small
+// keys that takes about three times its size. It never takes more than is in use with the first etcd.
 func fitsSecondEtcd(uses []limits.Use, size uint64) bool {
 	for _, u := range uses {
 		if u.Resource == limits.Memory && u.Used+min(u.Used, 4*size+256<<20) > u.Limit {
@@ -224,7 +240,7 @@ func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(co
 	rc.Work.Go(func() {
 		defer close(e.done)
 		previous.discard()
-		rc.Log.Info("restoring into a scratch directory during the wait; nothing is installed before the new epoch begins")
+		rc.Log.Info("restoring into a scratch directory while waiting for a veto; nothing is installed before the new epoch begins")
 		began, into := time.Now(), scratchTarget(e.dataDir())
 		into.Scratch = false // the database is synced now, and not after the wait
 		if e.err = durable.MkdirAll(e.dir, 0o700); e.err == nil {

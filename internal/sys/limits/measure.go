@@ -51,7 +51,7 @@ func OfProcess(pid int, largestFile uint64) (all []Use) {
 	return all
 }
 
-// OfMachine measures the machine's memory. Cached files are no use of it.
+// OfMachine measures the machine's memory. Cached files do not count as used.
 func OfMachine() []Use {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
