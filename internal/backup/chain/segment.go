@@ -105,7 +105,7 @@ func (c *Codec) pack(payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := w.Write(c.enc.EncodeAll(payload, nil)); err != nil {
+	if _, err := w.Write(c.enc.EncodeAll(payload, make([]byte, 0, c.enc.MaxEncodedSize(len(payload))))); err != nil {
 		return nil, err
 	}
 	if err := w.Close(); err != nil {
