@@ -61,10 +61,6 @@ const (
 	serves = "starting etcd server"
 )
 
-// streamWorkers is how many goroutines a gRPC server keeps for requests. A new goroutine must grow
-// its stack for each request, which costs a twentieth of etcd's CPU time. Further requests get new ones.
-const streamWorkers = 64
-
 // serveEtcd runs the server until a signal or a failure ends it, and gives the
 // exit code. It is etcdmain's way, with another end: see stop.
 func serveEtcd(cfg *embed.Config, socket string, args []string) int {
@@ -83,8 +79,9 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	defer g.stops()
 	g.log.Info("Running: ", zap.Strings("args", args))
 	cfg.SetupGlobalLoggers()
+	tuneRuntime(g.ctx, cfg)
 	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, g.gate.Options()...)
-	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, grpc.NumStreamWorkers(streamWorkers))
+	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, tunedServer()...)
 	cfg.ServiceRegister = g.note
 	cfg.UserHandlers = map[string]http.Handler{
 		cluster.LineagePath:         http.HandlerFunc(g.serveLineage),
@@ -104,7 +101,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.gate.TurnAwayWhen(g.gone)
 	g.gate.FailLostWrites(g.etcd.Server)
 	startMeter()
-	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries)
+	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries, absence(g.etcd.Server))
 	close(g.up)
 	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {
 		failed <- err

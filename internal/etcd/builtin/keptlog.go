@@ -15,23 +15,32 @@ import (
 // applying is what etcd logs, at debug level, on the goroutine that also compacts the Raft log.
 const applying = "Applying entries"
 
-// keptEvery is how often the size of the entries is checked.
-const keptEvery = time.Second
+const (
+	// absenceEvery is how often the other members are checked. Together with lagging, it must be less
+	// than etcd's default of 5,000 entries, which holds up to 40,000 entries a second.
+	absenceEvery = 100 * time.Millisecond
+	// keptEvery is how often the size of the entries is checked.
+	keptEvery = time.Second
+	// keptAfter is how long the log stays long after a member is back. A follower cannot see
+	// whether that member has caught up, and may become its leader.
+	keptAfter = 10 * time.Second
+)
 
-// keptLog sets how many Raft entries etcd keeps in memory, by their size. A flag cannot do that:
-// entries may grow after the start.
+// keptLog sets how many Raft entries etcd keeps in memory: etcd's default while all members keep up,
+// and otherwise as many as their size allows. A flag cannot do that.
 //
 // etcd reads its setting at each compaction of the log, without a lock. So a new value waits
 // until etcd logs applying. If etcd drops that message, TestKeptLogFollowsEntrySize fails.
 type keptLog struct {
 	dir     string        // etcd's data directory; "": the operator has set the number
 	setting *uint64       // etcd's; set before wanted
+	after   time.Duration // keptAfter, except in tests
 	wanted  atomic.Uint64 // 0: no change is waiting
 }
 
 // newKeptLog sets the first value in cfg, unless the operator has. It must be called before etcd starts.
 func newKeptLog(cfg *embed.Config, cues map[string]func()) *keptLog {
-	k := &keptLog{}
+	k := &keptLog{after: keptAfter}
 	if cfg.FlagsExplicitlySet["snapshot-catchup-entries"] || cfg.SnapshotCatchUpEntries != etcdserver.DefaultSnapshotCatchUpEntries {
 		return k
 	}
@@ -52,11 +61,23 @@ func (k *keptLog) fitting() uint64 {
 // waiting reports that the cue must see etcd's debug messages.
 func (k *keptLog) waiting() bool { return k.wanted.Load() != 0 }
 
-// follow keeps etcd's setting current until ctx ends.
-func (k *keptLog) follow(ctx context.Context, setting *uint64) {
+// follow keeps etcd's setting current until ctx ends. absent reports that a member is away or behind.
+func (k *keptLog) follow(ctx context.Context, setting *uint64, absent func() bool) {
 	k.setting = setting
-	for last := *setting; k.dir != "" && clock.Sleep(ctx, keptEvery) == nil; {
-		if n := k.fitting(); n != last {
+	last, long := *setting, *setting
+	missed, measured := time.Now(), time.Time{}
+	for k.dir != "" && clock.Sleep(ctx, absenceEvery) == nil {
+		now, n := time.Now(), etcdserver.DefaultSnapshotCatchUpEntries
+		if absent() {
+			missed = now
+		}
+		if now.Sub(missed) <= k.after {
+			if now.Sub(measured) >= keptEvery {
+				long, measured = k.fitting(), now
+			}
+			n = long
+		}
+		if n != last {
 			k.wanted.Store(n)
 			last = n
 		}

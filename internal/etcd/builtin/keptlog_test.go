@@ -41,7 +41,7 @@ func TestKeptLogFollowsEntrySize(t *testing.T) {
 	for range 30 {
 		put(100_000)
 	}
-	go k.follow(t.Context(), setting)
+	go k.follow(t.Context(), setting, func() bool { return true })
 	for end := time.Now().Add(time.Minute); !k.waiting(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("no change is waiting")
@@ -59,7 +59,7 @@ func TestKeptLogLeavesTheOperatorsValue(t *testing.T) {
 		if !ok {
 			t.Fatal("etcd refuses the flags")
 		}
-		newKeptLog(cfg, map[string]func(){}).follow(t.Context(), &cfg.SnapshotCatchUpEntries) // returns at once
+		newKeptLog(cfg, map[string]func(){}).follow(t.Context(), &cfg.SnapshotCatchUpEntries, nil) // returns at once
 		if cfg.SnapshotCatchUpEntries != given {
 			t.Errorf("given %d, etcd keeps %d", given, cfg.SnapshotCatchUpEntries)
 		}

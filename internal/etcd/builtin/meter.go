@@ -52,12 +52,21 @@ func (m metered) HasLease(id int64) bool {
 	return m.lessor != nil && m.lessor.Lookup(lease.LeaseID(id)) != nil
 }
 
-// lessorOf reads a field that etcd does not export; nil if it is gone. The exported ways to a lease
+// lessorOf returns nil if etcd no longer has the field. The exported ways to a lease
 // need a user, and either ask the leader or sort all leases.
-func lessorOf(s *etcdserver.EtcdServer) lease.Lessor {
-	field := reflect.ValueOf(s).Elem().FieldByName("lessor")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[lease.Lessor]() {
-		return nil
+func lessorOf(s *etcdserver.EtcdServer) lease.Lessor { return unexported[lease.Lessor](s, "lessor") }
+
+// unexported reads a field that etcd does not export, by its path; the zero value if it is gone.
+func unexported[T any](s *etcdserver.EtcdServer, path ...string) (value T) {
+	field := reflect.ValueOf(s).Elem()
+	for _, name := range path {
+		if field.Kind() != reflect.Struct {
+			return value
+		}
+		field = field.FieldByName(name)
 	}
-	return *(*lease.Lessor)(field.Addr().UnsafePointer())
+	if !field.IsValid() || field.Type() != reflect.TypeFor[T]() {
+		return value
+	}
+	return *(*T)(field.Addr().UnsafePointer())
 }
