@@ -191,18 +191,7 @@ func cpuTicks(b *testing.B, pid int) int {
 	return user + sys
 }
 
-func residentMB(b *testing.B, pid int) float64 {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	must(b, err)
-	var kb float64
-	for _, line := range strings.Split(string(raw), "\n") {
-		if strings.HasPrefix(line, "VmRSS:") {
-			_, err := fmt.Sscanf(line, "VmRSS: %f kB", &kb)
-			must(b, err)
-		}
-	}
-	return kb / 1024
-}
+func residentMB(b *testing.B, pid int) float64 { return statusMB(b, pid, "VmRSS") }
 
 // BenchmarkDeciding measures one decision of a keeper, on facts taken from a
 // real one.

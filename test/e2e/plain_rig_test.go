@@ -44,7 +44,7 @@ type plainWay struct {
 	ca    *authority
 	// peerTLS uses the same certificate between the members.
 	peerTLS bool
-	// stock runs etcd's own binary, which is compiled without quorate's profile.
+	// stock runs etcd's own binary.
 	stock bool
 	// sessions starts each in its own session, as an agent does: Linux shares CPU time by session.
 	sessions bool
