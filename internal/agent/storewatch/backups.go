@@ -151,7 +151,7 @@ func (w *Watcher) seekBackup(ctx context.Context, o plan.Observation, f facts) {
 		w.Recovery.SearchAhead(ctx, o)
 	case o.Ledger.Verdict.Unknown() && !o.Etcd.Value().Healthy: // it is being read, and may name a backup
 	case w.pull(ctx, o, f.epoch), w.last.due(o, f):
-		if err := w.log.check(ctx, f.epoch); err != nil { // any growth from here on makes the result stale
+		if err := w.log.checkBeforeSearch(ctx, f.epoch); err != nil { // any growth from here on makes the result stale
 			w.retry(err)
 			return
 		}

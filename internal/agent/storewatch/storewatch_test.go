@@ -181,6 +181,29 @@ func TestGrowthRepeatsTheSearch(t *testing.T) {
 	})
 }
 
+// TestRefilledLog: the store is put back to an earlier state, and a search reads that. Segments that
+// return afterwards make its result stale, although the tracker had seen them before.
+func TestRefilledLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, s := searching(t)
+		r.add(t, chain.Key(1, 1, 2))
+		time.Sleep(3 * searchTime)
+		if err := r.Store.Delete(t.Context(), chain.Key(1, 1, 2)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(verifyGap + searchTime)
+		decided, searches := r.seen(), s.searches.Load()
+		r.add(t, chain.Key(1, 1, 2))
+		if now, err := r.RereadLog(t.Context(), 1, true); err != nil || decided.Unread || now == decided.Growths {
+			t.Errorf("the last check misses the segment: %+v, %v", decided.Backups, err)
+		}
+		time.Sleep(2 * searchTime)
+		if s.searches.Load() == searches {
+			t.Error("the search is not repeated")
+		}
+	})
+}
+
 // TestUnchangedLog: the last check finds that the log has grown since the decision, whether or not
 // the tracker has seen that already.
 func TestUnchangedLog(t *testing.T) {

@@ -99,6 +99,21 @@ func (t *tracker) check(ctx context.Context, e cluster.Epoch) error {
 	return t.inTurn(ctx, func() error { return t.measure(ctx, e) })
 }
 
+// checkBeforeSearch is check that also moves the tail back if the store has lost it. Another node
+// may then refill the log from the second store, which must count as growth.
+func (t *tracker) checkBeforeSearch(ctx context.Context, e cluster.Epoch) error {
+	return t.inTurn(ctx, func() error {
+		if err := t.measure(ctx, e); err != nil || t.tail.Number == 0 {
+			return err
+		}
+		if gone, err := t.hasGone(ctx, segmentKey(t.tail)); err != nil || !gone {
+			return err
+		}
+		t.since = time.Now()
+		return t.begin(ctx, e)
+	})
+}
+
 // recheck is check, if a tail of epoch e has been noted.
 func (t *tracker) recheck(ctx context.Context, e cluster.Epoch) error {
 	return t.inTurn(ctx, func() error {
