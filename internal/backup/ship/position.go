@@ -128,6 +128,10 @@ func (s *Shipper) found(end cluster.LogEnd) {
 	s.growth.number = max(s.growth.number, end.Number) // we have not seen it grow
 }
 
+// needsChain reports that there is an entry after the stored log, and a quorum to take a snapshot
+// of it. Until then a new chain could not begin, and another member may still continue the old one.
+func (s *Shipper) needsChain() bool { return s.etcd.Applied > s.end.Index && s.etcd.Leader != 0 }
+
 // breakOff ends the chain: the next one begins on a full snapshot that holds at
 // least the index fresh.
 func (s *Shipper) breakOff(why string, fresh uint64) { s.breakOffAt(s.end, why, fresh) }
@@ -147,7 +151,7 @@ func (s *Shipper) breakOffAt(at cluster.LogEnd, why string, fresh uint64) {
 
 // mayBase says that a chain may begin on a full snapshot.
 func (p position) mayBase(b cluster.Backup) bool {
-	return b.Epoch == p.epoch && b.History == p.end.History() && b.Index >= p.fresh
+	return b.Epoch == p.epoch && b.History == p.end.History() && b.Index >= p.fresh && b.Key != p.gone
 }
 
 // chooseBase begins the chain on the newest full snapshot, if our log still has

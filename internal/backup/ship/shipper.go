@@ -111,7 +111,8 @@ type position struct {
 	end   cluster.LogEnd
 	base  string   // key of the manifest that the chain is to begin on
 	known bool     // the store itself has told us the end
-	fresh uint64   // a base must hold this index
+	fresh uint64   // a base must hold this index, which the cluster has already applied
+	gone  string   // key of a manifest that the store has lost
 	sent  *sending // encoded, and not yet known to be stored
 
 	verified bool   // the member's log contains the stored one
@@ -246,7 +247,7 @@ func (s *Shipper) ship(ctx context.Context, nodes []node) {
 	s.read(ctx)
 	switch {
 	case s.busy || s.at.Before(s.notBefore):
-	case s.hole && lost(nodes) && first(s.parts.Node, nodes):
+	case s.hole && s.needsChain() && lost(nodes) && first(s.parts.Node, nodes):
 		s.breakOff("no member's WAL continues from the end of the stored log", s.end.Index+1)
 	case s.hole:
 	case !s.known:

@@ -21,7 +21,10 @@ func (s *Shipper) verify(ctx context.Context, member cluster.EtcdState, end clus
 		case r.History > s.end.History():
 			s.enterHistory(r.History)
 		case r.History < s.end.History():
-			s.breakOff("the store has lost the current history", s.etcd.Applied+1)
+			if b := s.scene.Backup; b != nil {
+				s.gone = b.Key
+			}
+			s.breakOff("the store has lost the current history", s.etcd.Applied)
 		case r.Diverged != "":
 			s.diverged = r.Diverged
 			s.pauseAfter(doing, errors.New(r.Diverged))

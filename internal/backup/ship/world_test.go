@@ -48,6 +48,8 @@ type world struct {
 	hashed int             // times that a member was asked for its hash
 	said   strings.Builder // what the shippers warn of
 	log    slog.Handler    // into said
+
+	historyLost bool // the store does not show the history of backup
 }
 
 // member is one node: a log, and a shipper while its agent runs.
@@ -60,6 +62,8 @@ type member struct {
 	*Shipper
 	stop context.CancelFunc
 	done chan struct{}
+
+	leaderless bool
 }
 
 // faulty is the store with faults: refuse does nothing and fails, lie does it
@@ -218,8 +222,12 @@ func (m *member) end() {
 
 func (m *member) state() cluster.EtcdState {
 	w := m.w
-	return cluster.EtcdState{Running: true, Healthy: true, Version: "3.7.3", ClusterID: 9, MemberID: id(m.name), Leader: id(w.nodes[w.leader].name),
+	e := cluster.EtcdState{Running: true, Healthy: true, Version: "3.7.3", ClusterID: 9, MemberID: id(m.name), Leader: id(w.nodes[w.leader].name),
 		Term: 1, Index: w.last, Applied: w.last, Revision: w.rev, DBInUse: w.inUse}
+	if m.leaderless {
+		e.Healthy, e.Leader = false, 0
+	}
+	return e
 }
 
 func id(name string) cluster.MemberID { return cluster.MemberID(name[0]) }
@@ -252,8 +260,10 @@ func (m *member) compare(ctx context.Context, state cluster.EtcdState, end clust
 		return history.Result{}, err
 	}
 	m.w.mu.Lock()
-	if b := m.w.backup; b != nil && b.History > tip.History { // this world's manifests are not real ones
+	if b := m.w.backup; b != nil && b.History > tip.History && !m.w.historyLost { // this world's manifests are not real ones
 		tip = history.Tip{History: b.History}
+	} else if b != nil && b.Epoch == end.Epoch && b.History == tip.History {
+		tip.Snapshot = cluster.Backup{ClusterID: state.ClusterID, Index: b.Index}
 	}
 	m.w.mu.Unlock()
 	return tip.Compare(ctx, history.Member{WALDir: m.walDir(), State: state, Current: m.status})
@@ -346,6 +356,11 @@ func (w *world) wantStored(chains int) {
 	if _, to, n := w.stored(); to != w.last || n != chains {
 		w.t.Errorf("stored up to %d of %d, in %d chains, want %d", to, w.last, n, chains)
 	}
+	w.wantNothingUnshipped()
+}
+
+func (w *world) wantNothingUnshipped() {
+	w.t.Helper()
 	for _, m := range w.nodes {
 		if age := m.Unshipped(time.Now()); m.stop != nil && !m.down && age != 0 {
 			w.t.Errorf("%s says that there is something of %s to be shipped", m.name, age)
