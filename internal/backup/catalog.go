@@ -57,7 +57,8 @@ func IsKey(key string) bool { return isManifest(key) }
 
 // CompareKeys orders manifests by what their keys tell: epoch, history and revision, and only
 // then the time, for a clock that was once ahead would hide all that comes after it. A
-// key that is no backup's comes before all that are.
+// key that is no backup's comes before all that are. Keys do not tell the Raft index, so choose
+// among snapshots of one revision with cluster.CompareBackups.
 func CompareKeys(a, b string) int {
 	one, _ := Named(a)
 	other, _ := Named(b)
@@ -115,7 +116,7 @@ type Problem struct {
 
 func (p Problem) String() string { return p.Key + ": " + p.Err.Error() }
 
-// List reads every manifest, newest first by (epoch, history, revision, time). One that
+// List reads every manifest, newest first by cluster.CompareBackups. One that
 // makes no sense is left out and told as a problem; a store that fails is an
 // error. A manifest never changes, so what a caller knows already is not read
 // again: then a listing is one request.
@@ -222,28 +223,37 @@ func Seeded(ctx context.Context, st Store, seed cluster.Seed) (cluster.Backup, e
 }
 
 func sortNewestFirst(backups []cluster.Backup) {
-	slices.SortFunc(backups, func(a, b cluster.Backup) int {
-		return cmp.Or(
-			cmp.Compare(b.Epoch, a.Epoch),
-			cmp.Compare(b.History, a.History),
-			cmp.Compare(b.Revision, a.Revision),
-			b.At.Compare(a.At),
-			strings.Compare(b.Key, a.Key),
-		)
-	})
+	slices.SortFunc(backups, func(a, b cluster.Backup) int { return cluster.CompareBackups(b, a) })
 }
 
-// Newest returns the newest usable manifest of an epoch, and reads no older one. Its key is
+// Newest returns an epoch's usable manifest with the newest key, and reads no older one. Its key is
 // empty if there is none.
 func Newest(ctx context.Context, st Store, epoch cluster.Epoch) (cluster.Backup, error) {
+	keys, err := ManifestKeys(ctx, st, epoch)
+	if err != nil {
+		return cluster.Backup{}, err
+	}
+	return firstUsable(ctx, st, keys)
+}
+
+// ManifestKeys lists an epoch's manifests, the newest key first.
+func ManifestKeys(ctx context.Context, st Store, epoch cluster.Epoch) (keys []string, err error) {
 	objects, err := st.List(ctx, fmt.Sprintf("%s%010d/", prefix, epoch))
 	if err != nil {
-		return cluster.Backup{}, fmt.Errorf("listing backups: %w", err)
+		return nil, fmt.Errorf("listing backups: %w", err)
 	}
-	objects = slices.DeleteFunc(objects, func(o store.Object) bool { return !isManifest(o.Key) })
-	slices.SortFunc(objects, func(a, b store.Object) int { return CompareKeys(b.Key, a.Key) })
 	for _, o := range objects {
-		b, err := Read(ctx, st, o.Key)
+		if isManifest(o.Key) {
+			keys = append(keys, o.Key)
+		}
+	}
+	slices.SortFunc(keys, func(a, b string) int { return CompareKeys(b, a) })
+	return keys, nil
+}
+
+func firstUsable(ctx context.Context, st Store, keys []string) (cluster.Backup, error) {
+	for _, key := range keys {
+		b, err := Read(ctx, st, key)
 		if !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrUntrusted) && !errors.Is(err, store.ErrNotFound) {
 			return b, err
 		}

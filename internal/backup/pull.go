@@ -51,7 +51,11 @@ func errOtherCluster(key string) error {
 
 // newerSnapshots returns the first store's newest snapshot, and the objects and manifests to copy, oldest first.
 func newerSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (than cluster.Backup, all []lack, err error) {
-	if than, err = Newest(ctx, to, epoch); err != nil {
+	held, err := ManifestKeys(ctx, to, epoch)
+	if err == nil {
+		than, err = firstUsable(ctx, to, held)
+	}
+	if err != nil {
 		return than, nil, err
 	}
 	objects, err := from.List(ctx, prefix)
@@ -59,7 +63,10 @@ func newerSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (t
 		return than, nil, err
 	}
 	for _, o := range objects {
-		if b, known := Named(o.Key); !known || !isManifest(o.Key) || b.Epoch != epoch || than.Key != "" && CompareKeys(o.Key, than.Key) <= 0 {
+		named, _ := Named(o.Key)
+		// Of two snapshots of one revision, only the manifests tell which is the newer.
+		tied := reachOf(named) == reachOf(than) && !slices.Contains(held, o.Key)
+		if !isManifest(o.Key) || named.Epoch != epoch || !tied && CompareKeys(o.Key, than.Key) <= 0 {
 			continue
 		}
 		data, err := from.Read(ctx, o.Key)
@@ -68,6 +75,7 @@ func newerSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (t
 		}
 		switch b, err := peek(data); {
 		case err != nil: // nobody can restore it
+		case cluster.CompareBackups(b, than) <= 0:
 		case than.Key != "" && b.ClusterID != than.ClusterID:
 			return than, nil, errOtherCluster(o.Key)
 		default:

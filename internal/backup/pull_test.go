@@ -3,7 +3,9 @@ package backup
 import (
 	"errors"
 	"strings"
+	"slices"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -59,6 +61,27 @@ func TestPull(t *testing.T) {
 	}
 	if err := Verify(t.Context(), first, newer); err != nil || count(t, first, prefix) != 4 || count(t, first, logPrefix) != 5 {
 		t.Errorf("the store holds %d backup objects and %d segments: %v", count(t, first, prefix), count(t, first, logPrefix), err)
+	}
+}
+
+// TestPullSameRevision: the Raft index decides what is newer, whatever the clocks said.
+func TestPullSameRevision(t *testing.T) {
+	first, second := newStore(t), newStore(t)
+	take := func(st *faulty, index uint64, at time.Duration) cluster.Backup {
+		src := newFakeSource(7, 4096)
+		src.state.Applied = index
+		return mustTake(t, st, src, metaAt(1, testNow.Add(at)))
+	}
+	take(second, 10, 2*time.Hour) // pruned in the first store
+	held := take(first, 20, time.Hour)
+	newer := take(second, 30, 0)
+	for _, want := range []int{2, 0} {
+		if n, err := PullSnapshots(t.Context(), second, first, 1); n != want || err != nil {
+			t.Errorf("pulled %d, want %d: %v", n, want, err)
+		}
+	}
+	if all, _, err := List(t.Context(), first); err != nil || !slices.Equal(all, []cluster.Backup{newer, held}) {
+		t.Errorf("the store holds %+v: %v", all, err)
 	}
 }
 

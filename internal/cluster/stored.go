@@ -30,6 +30,14 @@ func (s Stored) compare(t Stored) int {
 	return cmp.Or(cmp.Compare(s.Epoch, t.Epoch), cmp.Compare(s.History, t.History), cmp.Compare(s.Index, t.Index))
 }
 
+// CompareBackups orders snapshots from the oldest to the newest. The time decides only between
+// snapshots of the same Raft index: the log may continue from the later one alone, and a clock that
+// was once ahead must not hide it.
+func CompareBackups(a, b Backup) int {
+	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.History, b.History), cmp.Compare(a.Revision, b.Revision),
+		cmp.Compare(a.Index, b.Index), a.At.Compare(b.At), cmp.Compare(a.Key, b.Key))
+}
+
 // Stored is how far the snapshot alone goes, or the log behind it that is known.
 func (b Backup) Stored() Stored {
 	return Stored{Epoch: b.Epoch, History: b.History, Index: b.Index, Term: b.Term}.Farther(b.Log.Stored())

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -116,7 +115,7 @@ func newest(reports []cluster.Report, now time.Time) (lock *cluster.Lock, backup
 		if l := r.Lock; l != nil && (lock == nil || l.Number > lock.Number) {
 			lock = l
 		}
-		if b := r.Backup; b != nil && (backup == nil || cmp.Or(cmp.Compare(b.Epoch, backup.Epoch), cmp.Compare(b.History, backup.History), b.At.Compare(backup.At)) > 0) {
+		if b := r.Backup; b != nil && (backup == nil || cluster.CompareBackups(*b, *backup) > 0) {
 			backup = b
 		}
 		if r.Charter != nil {

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -26,8 +25,7 @@ func (r Retention) empty() bool {
 // Retain names the backups that the policy lets go, oldest first. Whatever the
 // policy and the clocks say:
 //
-//  1. the newest backup stays, by (epoch, history, revision, time): that decides
-//     which is newest, and no clock does;
+//  1. the newest backup stays, by cluster.CompareBackups;
 //  2. the newest of the epoch before it stays too, because an epoch may have
 //     been founded by mistake, and so does the newest of each of the last three
 //     abandoned histories;
@@ -74,15 +72,7 @@ func Retain(backups []cluster.Backup, policy Retention, now time.Time, proven ..
 // backup listed twice never takes two places.
 func newestFirst(backups []cluster.Backup) []cluster.Backup {
 	all := slices.Clone(backups)
-	slices.SortStableFunc(all, func(a, b cluster.Backup) int {
-		return cmp.Or(
-			cmp.Compare(b.Epoch, a.Epoch),
-			cmp.Compare(b.History, a.History),
-			cmp.Compare(b.Revision, a.Revision),
-			b.At.Compare(a.At),
-			strings.Compare(b.Key, a.Key),
-		)
-	})
+	slices.SortStableFunc(all, func(a, b cluster.Backup) int { return cluster.CompareBackups(b, a) })
 	seen := map[string]bool{}
 	return slices.DeleteFunc(all, func(b cluster.Backup) bool {
 		again := seen[b.Key]

@@ -202,6 +202,7 @@ func drawBackup(t *rapid.T, i int) cluster.Backup {
 		Key:      fmt.Sprintf("k%03d", i),
 		Epoch:    cluster.Epoch(rapid.Uint64Range(1, 4).Draw(t, "epoch")),
 		Revision: rapid.Int64Range(0, 6).Draw(t, "revision"),
+		Index:    rapid.Uint64Range(0, 2).Draw(t, "index"),
 		At:       drawTime(t, "at"),
 	}
 }
@@ -218,7 +219,7 @@ func drawTime(t *rapid.T, label string) time.Time {
 	).Draw(t, label)
 }
 
-// newest is the oracle: a plain scan by (epoch, revision), then time, then key.
+// newest is the oracle: a plain scan by (epoch, revision, index), then time, then key.
 func newest(all []cluster.Backup) cluster.Backup {
 	best := all[0]
 	for _, b := range all[1:] {
@@ -229,6 +230,10 @@ func newest(all []cluster.Backup) cluster.Backup {
 			}
 		case b.Revision != best.Revision:
 			if b.Revision > best.Revision {
+				best = b
+			}
+		case b.Index != best.Index:
+			if b.Index > best.Index {
 				best = b
 			}
 		case !b.At.Equal(best.At):

@@ -185,7 +185,7 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && plan.SharesHistory(r, plan.OwnCharter(o)) && (bs.newest == nil || node.NewerBackup(*b, *bs.newest)) {
+		if b := r.Backup; b != nil && plan.SharesHistory(r, plan.OwnCharter(o)) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
 			bs.newest = b
 		}
 	}

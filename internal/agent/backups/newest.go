@@ -1,9 +1,6 @@
 package backups
 
-import (
-	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/cluster"
-)
+import "github.com/quorate/quorate/internal/cluster"
 
 // Newest is the newest backup that this node knows of now, which may be newer than the last round's.
 func (bs *Backups) Newest() *cluster.Backup {
@@ -16,7 +13,7 @@ func (bs *Backups) Newest() *cluster.Backup {
 func (bs *Backups) HearTaken(b cluster.Backup) {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	if bs.newest == nil || node.NewerBackup(b, *bs.newest) {
+	if bs.newest == nil || cluster.CompareBackups(b, *bs.newest) > 0 {
 		bs.newest = &b
 	}
 }

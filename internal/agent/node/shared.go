@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -62,12 +61,6 @@ func Signal(c chan<- struct{}) {
 	case c <- struct{}{}:
 	default:
 	}
-}
-
-// NewerBackup says that a backup holds more, or as much and was taken later. Only then do
-// clocks count: one that was wrong for a moment would hide what comes after it.
-func NewerBackup(b, than cluster.Backup) bool {
-	return cmp.Or(cmp.Compare(b.Epoch, than.Epoch), cmp.Compare(b.History, than.History), cmp.Compare(b.Index, than.Index), b.At.Compare(than.At)) > 0
 }
 
 // Vault is the object store with the keys that protect backups.

@@ -83,7 +83,7 @@ func (c *Contents) Compared() bool {
 func (c *Contents) NoteBackup(taken cluster.Backup) {
 	c.memory.hold(taken.Stored())
 	c.update(taken.Epoch, func(f *facts) {
-		if !f.Backup.Known() || f.Backup.Value().Index <= taken.Index || node.NewerBackup(taken, f.Backup.Value()) {
+		if !f.Backup.Known() || f.Backup.Value().Index <= taken.Index || cluster.CompareBackups(taken, f.Backup.Value()) > 0 {
 			f.Backup, f.Unread, f.Outdone, f.Untrusted = cluster.Known(taken), true, false, false
 		}
 	})

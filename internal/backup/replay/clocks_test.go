@@ -6,6 +6,18 @@ import (
 	"time"
 )
 
+// TestClockAheadOnQuietCluster: two snapshots have the same revision, and the earlier one has the
+// later time. Only the later one leads to the log, which holds every write since.
+func TestClockAheadOnQuietCluster(t *testing.T) {
+	s := newSketch(t)
+	s.snapshotAt(1, 10, second(10).Add(26*time.Hour))
+	s.snapshotOf(1, 20, 10, second(20))
+	s.chain(1, 2, 21, 3)
+	if got, want := s.says(Cut{}), "epoch 1, 20 and 3 segments to 50"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
 // TestClocks: a restore to a moment never holds what was written after it, because
 // somebody's clock was wrong: the log dates the snapshots, and a log whose own times
 // go back is not gone by.

@@ -51,11 +51,16 @@ func (s *sketch) snapshot(epoch cluster.Epoch, index uint64) cluster.Backup {
 
 func (s *sketch) snapshotAt(epoch cluster.Epoch, index uint64, at time.Time) cluster.Backup {
 	s.t.Helper()
+	return s.snapshotOf(epoch, index, int64(index), at)
+}
+
+func (s *sketch) snapshotOf(epoch cluster.Epoch, index uint64, revision int64, at time.Time) cluster.Backup {
+	s.t.Helper()
 	db := filepath.Join(s.t.TempDir(), "db")
 	if err := os.WriteFile(db, make([]byte, 512), 0o600); err != nil {
 		s.t.Fatal(err)
 	}
-	state := cluster.EtcdState{Version: "3.7.0", Term: 1, Applied: index, Revision: int64(index)}
+	state := cluster.EtcdState{Version: "3.7.0", Term: 1, Applied: index, Revision: revision}
 	b, err := backup.Take(s.t.Context(), snapshotFile{db, state}, s.st, backup.Meta{Cluster: "c", Epoch: epoch, By: "a", Now: at})
 	if err != nil {
 		s.t.Fatal(err)
