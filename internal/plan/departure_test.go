@@ -185,7 +185,7 @@ func outdatedRows() map[string]rowOf[func(now, decided *Permit)] {
 		"a member":           {func(p, _ *Permit) { p.Members.Members = voters("a") }, "the stored member list has changed"},
 		"a release":          {func(p, _ *Permit) { p.Members.Vetoers = nil }, "the stored member list has changed"},
 		"an authorization":   {func(p, _ *Permit) { p.Authorization.At = noon }, "the recovery authorization has changed"},
-		"the log":            {func(p, _ *Permit) { p.Growths++ }, "the stored Raft log of epoch 1 has grown"},
+		"the log":            {func(p, _ *Permit) { p.Growths++ }, "the store has received more log or another snapshot of epoch 1"},
 		"a veto in the copy": {func(p, _ *Permit) { p.Claims[1] = vetoBy("b", true) }, "another node has answered the claim"},
 		"an override":        {func(p, was *Permit) { p.Growths, was.Alive = 1, true }, ""},
 	}

@@ -20,7 +20,7 @@ type Permit struct {
 
 	Members       cluster.Checkpoint
 	Authorization cluster.Verdict
-	// Growths counts how often the end of the stored log has moved.
+	// Growths counts how often the end of the stored log has moved, or a snapshot has arrived.
 	Growths int
 	// Alive says that the epoch may still be running: an operator rewinds it, or overrides its veto.
 	Alive bool
@@ -51,7 +51,7 @@ func (p Permit) Outdated(now Permit) string {
 		return "the recovery authorization has changed"
 	case p.Alive:
 	case now.Growths != p.Growths:
-		return fmt.Sprint("the stored Raft log of epoch ", p.Epoch, " has grown")
+		return fmt.Sprint("the store has received more log or another snapshot of epoch ", p.Epoch)
 	case !slices.EqualFunc(now.Claims, p.Claims, sameEntry):
 		return "another node has answered the claim"
 	}

@@ -198,7 +198,11 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 		w.update(e, func(f *facts) { f.Backup = cluster.Unknown[cluster.Backup]() })
 	}
 	var found plan.Backups
+	var manifests []string
 	noted, err := backup.NotedLog(ctx, w.Sealed(), w.Cluster)
+	if err == nil {
+		manifests, err = backup.ManifestKeys(ctx, w.Store, e)
+	}
 	if err == nil {
 		w.HearStored(noted.Stored()) // before the store's contents are read
 		found, err = w.Recovery.Search(ctx, o.Disk, s.chosen.key, s.chosen.noLog, s.verified)
@@ -216,7 +220,7 @@ func (w *Watcher) search(ctx context.Context, o plan.Observation) error {
 	w.last = s
 	w.update(e, func(f *facts) {
 		found.Grew, found.Still, found.Unread, found.Unpulled = f.Grew, f.Still, f.growths != s.growths, f.Unpulled
-		f.Backups, f.chosen, f.searched, f.authorized = found, s.chosen, true, s.authorized
+		f.Backups, f.chosen, f.searched, f.authorized, f.manifests = found, s.chosen, true, s.authorized, manifests
 	})
 	if found.NoKey != "" {
 		w.WarnOnce("cannot decrypt the backup", err)

@@ -18,8 +18,9 @@ type facts struct {
 	compared bool   // this leader has compared the store with its memory
 	// authorized is the time of the recovery authorization that the last search knew.
 	authorized time.Time
-	growths    int  // how often the stored log was seen to grow
-	growing    bool // it grew less than settleTime before the last check
+	growths    int      // how often the stored log was seen to grow, or a snapshot to arrive
+	growing    bool     // the log grew less than settleTime before the last check
+	manifests  []string // the keys that the store listed before the last search, or in a later check
 }
 
 // Contents is what this node knows of the store's contents. It makes no request: a Watcher

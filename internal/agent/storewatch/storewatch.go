@@ -160,7 +160,7 @@ func (w *Watcher) Observe(o plan.Observation) (plan.Backups, cluster.Stored) {
 	return f.Backups, farthest
 }
 
-// RereadLog looks for growth of the epoch's log in both stores, and returns plan.Backups.Growths.
+// RereadLog looks for new segments and snapshots of the epoch in both stores, and returns plan.Backups.Growths.
 // The members may have reached only the copy, so its failure is an error if needsCopy is set.
 func (w *Watcher) RereadLog(ctx context.Context, e cluster.Epoch, needsCopy bool) (growths int, err error) {
 	if w.Store == nil {
@@ -174,6 +174,9 @@ func (w *Watcher) RereadLog(ctx context.Context, e cluster.Epoch, needsCopy bool
 	}
 	// The store comes last, because another node may have pulled the copy's segments first.
 	if err := w.log.recheck(ctx, e); err != nil {
+		return 0, err
+	}
+	if err := w.recheckSnapshots(ctx, e); err != nil {
 		return 0, err
 	}
 	_, f := w.current()

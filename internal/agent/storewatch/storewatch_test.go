@@ -204,6 +204,28 @@ func TestRefilledLog(t *testing.T) {
 	})
 }
 
+// TestLateSnapshot: a snapshot that arrives during a search or after it makes the result stale, once.
+// No segment shows it if log shipping is off.
+func TestLateSnapshot(t *testing.T) {
+	for _, after := range []time.Duration{time.Second, 2 * searchTime} {
+		synctest.Test(t, func(t *testing.T) {
+			r, s := searching(t)
+			time.Sleep(after)
+			r.add(t, "backups/0000000001/20261201T000000Z-1-"+strings.Repeat("a", 16)+".json")
+			time.Sleep(searchTime)
+			decided := r.seen()
+			if now, err := r.RereadLog(t.Context(), 1, true); err != nil || decided.Unread || now == decided.Growths {
+				t.Errorf("after %s, the last check misses the snapshot: %+v, %v", after, decided.Backups, err)
+			}
+			time.Sleep(2 * searchTime)
+			decided = r.seen()
+			if now, err := r.RereadLog(t.Context(), 1, true); err != nil || decided.Unread || now != decided.Growths || s.searches.Load() != 2 {
+				t.Errorf("after %d searches: %+v, %v", s.searches.Load(), decided.Backups, err)
+			}
+		})
+	}
+}
+
 // TestUnchangedLog: the last check finds that the log has grown since the decision, whether or not
 // the tracker has seen that already.
 func TestUnchangedLog(t *testing.T) {
