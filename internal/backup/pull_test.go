@@ -2,8 +2,8 @@ package backup
 
 import (
 	"errors"
-	"strings"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
