@@ -30,8 +30,14 @@ type histories struct {
 
 // divergence is a difference between the leader's log and one stored history.
 type divergence struct {
-	epoch cluster.Epoch
+	epoch  cluster.Epoch
+	member cluster.MemberID
 	history.Result
+}
+
+// appliesTo reports that the member which differed still leads that epoch. d may be nil.
+func (d *divergence) appliesTo(epoch cluster.Epoch, e cluster.EtcdState) bool {
+	return d != nil && d.epoch == epoch && d.member == e.MemberID && e.Leader == e.MemberID
 }
 
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
@@ -59,6 +65,16 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 	if err != nil {
 		return history.Result{}, err
 	}
+	return bs.compare(ctx, end.Epoch, tip, member)
+}
+
+// compare checks the member's log against the tip, and keeps to a difference that it has found as
+// the leader. Only the store's last entries are compared, and a follower may since have added
+// entries that both have.
+func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
+	if d := bs.histories.diverged.Load(); d.appliesTo(epoch, member) && d.History == tip.History {
+		return d.Result, nil
+	}
 	return tip.Compare(ctx, bs.asMember(member))
 }
 
@@ -73,7 +89,7 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	if far := bs.Contents.Farthest(); far.Epoch == epoch && far.History > tip.History { // the store has lost it
 		return far.History, cluster.Fork{At: o.Now, Reason: "the store lost the start of this history"}, nil
 	}
-	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
+	r, err := bs.compare(ctx, epoch, tip, o.Etcd.Value())
 	if r.Unchecked != nil {
 		r.Diverged = cmp.Or(r.Diverged, shipperDiverged(s, epoch, tip.History))
 	}
@@ -84,7 +100,7 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 		return 0, cluster.Fork{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
 	}
 	bs.reportLoss(ctx, cluster.AbandonedHistory(epoch, r.History, time.Now()))
-	if old := bs.histories.diverged.Swap(&divergence{epoch, r}); old == nil || old.epoch != epoch || old.History != r.History {
+	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r}); old == nil || old.epoch != epoch || old.History != r.History {
 		bs.Log.Error("the cluster's history has diverged from the stored one, as after a disk revert; a full snapshot starts a new history",
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))
 		bs.Wake()
@@ -132,7 +148,7 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 // divergedNow returns the divergence that still needs its snapshot, if this node leads.
 func (bs *Backups) divergedNow(o plan.Observation) string {
 	d := bs.histories.diverged.Load()
-	if d == nil || !node.Leads(o) || d.epoch != backupEpoch(o) || o.Stored.Epoch == d.epoch && o.Stored.History > d.History {
+	if !d.appliesTo(backupEpoch(o), o.Etcd.Value()) || !node.Leads(o) || o.Stored.Epoch == d.epoch && o.Stored.History > d.History {
 		return ""
 	}
 	return d.Diverged

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
@@ -50,5 +51,30 @@ func TestFirstTipIsRetried(t *testing.T) {
 				t.Errorf("with quorum %v the store reaches index %d, want %d", quorum, got, want)
 			}
 		})
+	}
+}
+
+// TestDivergenceIsKept: the store's last entries agree with the leader's again, because a follower
+// has added them. The earlier difference still decides.
+func TestDivergenceIsKept(t *testing.T) {
+	const differs = "entry 21 differs"
+	leader := cluster.EtcdState{MemberID: 7, Leader: 7}
+	for name, row := range map[string]struct {
+		epoch   cluster.Epoch
+		history cluster.History
+		member  cluster.EtcdState
+		want    string
+	}{
+		"the same leader":           {1, 0, leader, differs},
+		"the new history has begun": {1, 1, leader, ""},
+		"a later epoch":             {2, 0, leader, ""},
+		"it no longer leads":        {1, 0, cluster.EtcdState{MemberID: 7, Leader: 8}, ""},
+		"it has joined again":       {1, 0, cluster.EtcdState{MemberID: 9, Leader: 9}, ""},
+	} {
+		a := bare(t, node.Config{Cluster: "rig"}, Parts{})
+		a.histories.diverged.Store(&divergence{epoch: 1, member: 7, Result: history.Result{Diverged: differs}})
+		if r, err := a.compare(t.Context(), row.epoch, history.Tip{History: row.history}, row.member); err != nil || r.Diverged != row.want {
+			t.Errorf("%s: %+v, %v", name, r, err)
+		}
 	}
 }
