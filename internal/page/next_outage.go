@@ -66,7 +66,7 @@ var plannedLost = regexp.MustCompile("`quorate recover --lost ([^ `]+)`")
 
 // deadlock is the next step when every remaining member responds. The causes that cost nothing to fix come first.
 func deadlock(s control.Status) []Action {
-	all := append([]Action{{Text: "Every remaining member responds, but they form no quorum. Check that they reach each other's peer port (2380 by default), " +
+	all := append([]Action{{Text: "Every remaining member responds, but they form no quorum (`members_deadlocked`). Check that they reach each other's peer port (2380 by default), " +
 		"and fix any error that status shows for etcd. That loses nothing."}}, nodeActions(s)...)
 	for _, n := range s.Nodes {
 		if m := plannedLost.FindStringSubmatch(n.Doing); m != nil && n.Code == plan.CodeDeadlocked {
