@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -116,11 +117,13 @@ func (c contents) readAll(dir string, line replay.Line, each func(key string)) e
 	if err == nil {
 		return nil
 	}
-	if _, advice, has := strings.Cut(err.Error(), "use --at "); has {
-		return get(must(replay.ParseCut(strings.TrimRight(strings.Fields(advice)[0], ";"))))
+	if advice := earlierPoint.FindStringSubmatch(err.Error()); advice != nil {
+		return get(must(replay.ParseCut(advice[1])))
 	}
 	return err
 }
+
+var earlierPoint = regexp.MustCompile(`(?:use --at|the last point that can be read is) ([^\s;]+)`)
 
 // These make contents a store.Objects that is only read, and takes no time.
 

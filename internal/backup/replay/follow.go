@@ -225,5 +225,10 @@ func (f *Follower) applyEntry() error {
 	if err := f.Err(); err != nil {
 		return err
 	}
-	return f.compare(f.segment.Header, f.standing())
+	if err := f.compare(f.segment.Header, f.standing()); err != nil {
+		agreed := f.Point()
+		agreed.Revision = f.checked
+		return fmt.Errorf("%w; the last point that can be read is %s", err, agreed.At())
+	}
+	return nil
 }

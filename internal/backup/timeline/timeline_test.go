@@ -252,6 +252,11 @@ func TestNothingUncheckedIsShown(t *testing.T) {
 			if shown > 0 || listed.last != 46 {
 				t.Errorf("showed %d keys, and the log up to revision %d", shown, listed.last)
 			}
+			const named = "history=1/0@46"
+			_, err := r.Get(t.Context(), all, at(t, "at", named), func(*mvccpb.KeyValue) error { shown++; return nil })
+			if !strings.HasSuffix(get.Error(), "can be read is "+named) || err != nil || shown == 0 {
+				t.Errorf("%q is followed by %d keys at %s: %v", get, shown, named, err)
+			}
 		})
 	}
 }
