@@ -71,7 +71,7 @@ func unfollowed(o Observation) (names []string) {
 	catchUp := deadlockAfter + time.Duration(o.Etcd.Value().DBSize/slowestSnapshot)*time.Second
 	for _, s := range h.voters {
 		switch r, _ := o.reportOf(s.Member); {
-		case s.probe.Healthy:
+		case s.healthy:
 		case sinceOrZero(o.Now, s.probe.UnhealthySince) < catchUp:
 			return nil // this one may have voted until now, while the others were off
 		case r.Code == "leader_not_followed" && r.Disk.Term < o.Disk.Term:

@@ -79,7 +79,7 @@ func unfollowedRows() map[string]row {
 		"b accepts no entry":          {stuck(), restarts},
 		"for less than a minute":      {stuck(unhealthy("b", deadlockAfter-1)), ""},
 		"c voted until just now":      {stuck(unhealthy("b", time.Hour), unhealthy("c", deadlockAfter-1)), ""},
-		"b's report is out of date":   {stuck(probe("b", func(_ *Observation, p *Probe) { p.Healthy = true }), unhealthy("a", time.Hour)), ""},
+		"b's report is out of date":   {stuck(probe("b", func(_ *Observation, p *Probe) { p.Healthy = true })), ""},
 		"it may be getting snapshots": {stuck(large, unhealthy("b", deadlockAfter+99*time.Second)), ""},
 		"it has had time for that":    {stuck(large, unhealthy("b", deadlockAfter+100*time.Second)), restarts},
 		"it has this term's entries":  {stuck(holds("b", 1, 5, 50)), ""},

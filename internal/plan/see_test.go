@@ -318,8 +318,10 @@ func keeping(members ...cluster.Member) opt {
 		o.Members = cluster.Known(members)
 		o.Probes = map[cluster.MemberID]Probe{}
 		for _, m := range members {
-			p := Probe{Healthy: true, FirstSeen: o.Now.Add(-time.Hour), ProgressAt: o.Now, State: cluster.EtcdState{MemberID: m.ID, Applied: 1000}}
-			o.Probes[m.ID] = p
+			if m.ID == id("a") {
+				continue // an agent has no probe of its own etcd
+			}
+			o.Probes[m.ID] = Probe{Healthy: true, FirstSeen: o.Now.Add(-time.Hour), ProgressAt: o.Now, State: cluster.EtcdState{MemberID: m.ID, Applied: 1000}}
 			if m.Name != "a" && m.Started() && len(m.ClientURLs) > 0 {
 				holds(m.Name, 1, 5, 100)(o)
 				says(m.Name, func(r *cluster.Report) { r.Etcd.Healthy, r.Care.Hears = true, []string{"a"} })(o)

@@ -40,6 +40,7 @@ func conflict(before, after int, reboot bool) func(w *world, ms []*machine) {
 
 		w.revert(old, a, c)
 		w.boot(a, c)
+		w.makeLeader(a, c)
 		kept := writes(after)
 		if reboot {
 			w.powerOff(a, c)
@@ -47,6 +48,9 @@ func conflict(before, after int, reboot bool) func(w *world, ms []*machine) {
 		w.boot(ms...)
 		w.setIdle(w.production, false)
 
+		if !reboot {
+			w.decides("leader_cannot_commit", a)
+		}
 		w.await(2*patience, "a deadlock", func() bool { return b.hasCode("members_deadlocked") })
 		w.holdsBack(10*time.Second, "members_deadlocked", ms...)
 		w.expect(!w.serves(), "no service")
@@ -59,4 +63,16 @@ func conflict(before, after int, reboot bool) func(w *world, ms []*machine) {
 			return locked(w, func() bool { return w.reported(*givenUp) })
 		})
 	}
+}
+
+// makeLeader waits for an election, and has the other machine hand over if it has won.
+func (w *world) makeLeader(m, other *machine) {
+	w.await(patience, m.label+" leads", func() bool {
+		return locked(w, func() bool {
+			if other.etcd.runs() {
+				other.etcd.yield()
+			}
+			return m.etcd.hasQuorum() && m.etcd.leader == m.etcd.id
+		})
+	})
 }

@@ -192,19 +192,19 @@ func (w *World) observeEtcd(m *machine, o *plan.Observation) {
 	}
 }
 
-// probe is the keeper's own look at each member's etcd.
+// probe asks every other member's etcd, as the leader's agent does.
 func (w *World) probe(m *machine, o *plan.Observation) {
 	a, p := m.agent, m.etcd
 	next := map[cluster.MemberID]plan.Probe{}
 	for _, member := range o.Members.Value() {
+		if member.ID == p.id() {
+			continue
+		}
 		pr, seen := a.probes[member.ID]
 		if !seen {
 			pr.FirstSeen, pr.ProgressAt = o.Now, o.Now
 		}
 		q := w.peerProc(p, member.ID)
-		if member.ID == p.id() {
-			q = p
-		}
 		pr.Healthy = q != nil && w.healthy(q) && q.leader == p.id()
 		if q != nil {
 			e := w.etcdState(q)
