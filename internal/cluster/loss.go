@@ -75,6 +75,11 @@ func AbandonedHistory(e Epoch, h History, now time.Time) Loss {
 	return Loss{InStore: true, Path: fmt.Sprint(historyPrefix, e, "/", h), Epoch: e, MissingIn: e, FirstRevision: 1, Uncertain: true, At: now.UTC()}
 }
 
+// IsAbandoned reports that the losses, acknowledged or not, name that history. Nothing may continue it.
+func IsAbandoned(losses []Loss, e Epoch, h History) bool {
+	return len(losses) > 0 && slices.ContainsFunc(losses, AbandonedHistory(e, h, time.Time{}).Same)
+}
+
 // Same reports that both describe the same quarantined data.
 func (l Loss) Same(other Loss) bool {
 	return l.Node == other.Node && l.Path == other.Path && (!l.InStore || l.Epoch == other.Epoch)

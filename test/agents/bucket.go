@@ -47,6 +47,8 @@ const (
 	hangs linkFault = "hangs"
 	flaky linkFault = "fails every third request"
 	lies  linkFault = "reports failure for writes that succeed"
+
+	noSnapshots linkFault = "fails uploads of snapshots"
 )
 
 const (
@@ -128,7 +130,8 @@ func (p bucketPath) do(ctx context.Context, q request, apply func() error) error
 		if l = r.m.links[p.bucket]; p.down {
 			l.fault = hangs
 		}
-		failing = l.fault == fails || l.fault == flaky && w.nextID()*2654435761>>8%3 == 0
+		failing = l.fault == fails || l.fault == flaky && w.nextID()*2654435761>>8%3 == 0 ||
+			l.fault == noSnapshots && q.changes && strings.Contains(q.what, "/backups/")
 	})
 	if l.fault == hangs {
 		return errors.Join(r.wait(ctx, tcpLimit), errUnavailable)

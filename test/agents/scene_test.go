@@ -106,6 +106,19 @@ func (w *world) servesEpoch(m *machine, e cluster.Epoch) (x *write) {
 	return x
 }
 
+// makeLeader waits for a leader, and has it hand over to the machine.
+func (w *world) makeLeader(m *machine) {
+	w.await(patience, m.label+" leads", func() bool {
+		return locked(w, func() bool {
+			s := m.etcd
+			if s.hasQuorum() && s.leader != s.id {
+				s.step(func() { s.raft.TransferLeader(uint64(s.id)) })
+			}
+			return s.hasQuorum() && s.leader == s.id
+		})
+	})
+}
+
 func (w *world) becomesWhole() { w.await(2*patience, "a whole cluster", w.isWhole) }
 
 // insists repeats a command until it succeeds.

@@ -77,7 +77,7 @@ func diverge(w *world, ms []*machine, before, after int) (beforeRevert, afterRev
 
 	w.revert(old, a, c)
 	w.boot(a, c)
-	w.makeLeader(a, c)
+	w.makeLeader(a)
 	return beforeRevert, writes(after)
 }
 
@@ -93,17 +93,5 @@ func endDeadlock(w *world, b *machine, ms []*machine, givenUp, kept *write) {
 	w.await(patience, "a report of the other side's writes", func() bool {
 		w.readStatus()
 		return locked(w, func() bool { return w.reported(*givenUp) })
-	})
-}
-
-// makeLeader waits for an election, and has the other machine hand over if it has won.
-func (w *world) makeLeader(m, other *machine) {
-	w.await(patience, m.label+" leads", func() bool {
-		return locked(w, func() bool {
-			if other.etcd.runs() {
-				other.etcd.yield()
-			}
-			return m.etcd.hasQuorum() && m.etcd.leader == m.etcd.id
-		})
 	})
 }

@@ -5,6 +5,8 @@ package agents
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/control"
 )
 
 // An idle cluster elects leaders, which adds entries but no writes, so the store shows nothing of it.
@@ -25,6 +27,49 @@ func TestRevertedPastElections(t *testing.T) {
 	})
 }
 
+// The third member's log is the stored one. It returns while no snapshot can begin a new history,
+// and Raft gives it entries that both sides then have.
+func TestAbandonedHistoryEnds(t *testing.T) {
+	runScenes(t, []scene{
+		{name: "the leader's agent restarts", setup: setup{idle: true}, epochs: 1, play: abandoned(func(w *world, leader, _ *machine) {
+			w.killAgent(leader)
+			w.boot(leader)
+		})},
+		{name: "leadership moves", setup: setup{idle: true}, epochs: 1, play: abandoned(func(w *world, _, other *machine) { w.makeLeader(other) })},
+	})
+}
+
+func abandoned(meanwhile func(w *world, leader, other *machine)) func(w *world, ms []*machine) {
+	return func(w *world, ms []*machine) {
+		old, reverted := w.image(ms...), ms[:2]
+		term := nextTerm(w, ms[0])
+		w.electIn(term, old, ms)
+		w.awaitStored(w.writeThrough(ms[0]), w.store)
+		w.powerOff(ms...)
+		w.setLink(w.store, link{fault: fails}, ms...)
+		w.electIn(term, old, reverted)
+		for range 30 {
+			w.writeThrough(ms[0])
+		}
+		w.makeLeader(ms[0])
+		segments := func() int { return len(locked(w, func() []string { return w.store.keys(clusterName + "/log/") })) }
+		before := segments()
+
+		w.setLink(w.store, link{fault: noSnapshots}, ms...)
+		w.showsLoss(ms[0])
+		w.setIdle(w.production, false)
+		w.boot(ms[2])
+		w.pass(10 * time.Second)
+		meanwhile(w, ms[0], ms[1])
+		w.pass(10 * time.Second)
+		w.expect(segments() == before, "that nobody adds to the abandoned history")
+
+		w.setLink(w.store, link{}, ms...)
+		w.shows(ms[0], "the next history", func(s control.Status) bool { return s.Backup != nil && s.Backup.History == 1 })
+		w.awaitStored(w.writeThrough(ms[0]), w.store)
+	}
+}
+
 // repeatedTerm: Raft takes the third log for the same as the others', although it lacks their first writes.
 func repeatedTerm(idle bool) func(w *world, ms []*machine) {
 	return func(w *world, ms []*machine) {
@@ -42,26 +87,32 @@ func repeatedTerm(idle bool) func(w *world, ms []*machine) {
 // and have acknowledged more writes than its log has entries. It returns the first of those writes.
 func revertPastElections(w *world, ms []*machine, elections int) *write {
 	old, reverted := w.image(ms...), ms[:2]
-	next := locked(w, func() uint64 { return ms[0].etcd.header().RaftTerm }) + 1
-	electIn := func(ms []*machine) {
-		w.await(10*patience, "an election without a split vote", func() bool {
-			w.powerOff(ms...)
-			w.revert(old, ms...)
-			return w.bootAndElect(ms) == next
-		})
-	}
-	electIn(ms)
+	next := nextTerm(w, ms[0])
+	w.electIn(next, old, ms)
 	for range elections - 1 {
 		w.powerOff(ms...)
 		w.bootAndElect(ms)
 	}
 	w.powerOff(ms...)
-	electIn(reverted)
+	w.electIn(next, old, reverted)
 	first := w.writeThrough(reverted[0])
 	for range 30 {
 		w.writeThrough(reverted[0])
 	}
 	return first
+}
+
+func nextTerm(w *world, m *machine) uint64 {
+	return locked(w, func() uint64 { return m.etcd.header().RaftTerm }) + 1
+}
+
+// electIn boots the machines from the images until they serve in that term.
+func (w *world) electIn(term uint64, from images, ms []*machine) {
+	w.await(10*patience, "an election without a split vote", func() bool {
+		w.powerOff(ms...)
+		w.revert(from, ms...)
+		return w.bootAndElect(ms) == term
+	})
 }
 
 // bootAndElect returns the term in which the machines serve.

@@ -35,8 +35,9 @@ type Parts struct {
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
 	Contents   Contents
-	// Lost reports stored writes that the cluster lacks. It may be nil.
-	Lost func(context.Context, cluster.Loss) error
+	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones. Both may be nil.
+	Lost   func(context.Context, cluster.Loss) error
+	Losses func() []cluster.Loss
 }
 
 // Contents is what this node knows of the store. It is safe for concurrent use.

@@ -68,14 +68,22 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 	return bs.compare(ctx, end.Epoch, tip, member)
 }
 
-// compare checks the member's log against the tip, and keeps to a difference that it has found as
-// the leader. Only the store's last entries are compared, and a follower may since have added
-// entries that both have.
+// compare checks the member's log against the tip. No log continues a history that a leader has
+// reported as abandoned: only the store's last entries are compared, and a follower may since have
+// added entries that both have.
 func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
-	if d := bs.histories.diverged.Load(); d.appliesTo(epoch, member) && d.History == tip.History {
-		return d.Result, nil
+	r, err := tip.Compare(ctx, bs.asMember(member))
+	if err == nil && cluster.IsAbandoned(bs.knownLosses(), epoch, tip.History) {
+		r.Diverged = cmp.Or(r.Diverged, "an earlier comparison found other Raft entries")
 	}
-	return tip.Compare(ctx, bs.asMember(member))
+	return r, err
+}
+
+func (bs *Backups) knownLosses() []cluster.Loss {
+	if bs.Losses == nil {
+		return nil
+	}
+	return bs.Losses()
 }
 
 // placeInHistory returns the history that a snapshot of our member belongs to. Only the leader
@@ -123,7 +131,7 @@ func shipperDiverged(s *node.Snapshot, epoch cluster.Epoch, h cluster.History) s
 }
 
 // watchHistory has the leader compare its log with the store once in each of its terms, and
-// again while a shipper reports a difference.
+// again while a shipper reports a difference or the stored history is abandoned.
 func (bs *Backups) watchHistory(ctx context.Context) {
 	type term struct {
 		pid    int
@@ -133,7 +141,9 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
 		s := bs.Latest()
 		epoch, now := backupEpoch(s.Observation), term{s.Report.Etcd.PID, s.Report.Etcd.Term}
-		if !s.Report.Keeper || epoch == 0 || now == checked && shipperDiverged(s, epoch, s.Observation.Stored.History) == "" {
+		stored := s.Observation.Stored
+		doubted := shipperDiverged(s, epoch, stored.History) != "" || stored.Epoch == epoch && cluster.IsAbandoned(bs.knownLosses(), epoch, stored.History)
+		if !s.Report.Keeper || epoch == 0 || now == checked && !doubted {
 			continue
 		}
 		if _, _, err := bs.placeInHistory(ctx, s, epoch); err == nil {

@@ -54,26 +54,23 @@ func TestFirstTipIsRetried(t *testing.T) {
 	}
 }
 
-// TestDivergenceIsKept: the store's last entries agree with the leader's again, because a follower
-// has added them. The earlier difference still decides.
+// TestDivergenceIsKept: the store's last entries agree with the member's, because a follower has
+// added them. The reported difference still decides, on any member and after an acknowledgement.
 func TestDivergenceIsKept(t *testing.T) {
-	const differs = "entry 21 differs"
-	leader := cluster.EtcdState{MemberID: 7, Leader: 7}
+	abandoned := cluster.AbandonedHistory(1, 0, time.Now())
+	abandoned.AcknowledgedBy = "an operator"
 	for name, row := range map[string]struct {
 		epoch   cluster.Epoch
 		history cluster.History
-		member  cluster.EtcdState
-		want    string
+		differs bool
 	}{
-		"the same leader":           {1, 0, leader, differs},
-		"the new history has begun": {1, 1, leader, ""},
-		"a later epoch":             {2, 0, leader, ""},
-		"it no longer leads":        {1, 0, cluster.EtcdState{MemberID: 7, Leader: 8}, ""},
-		"it has joined again":       {1, 0, cluster.EtcdState{MemberID: 9, Leader: 9}, ""},
+		"the abandoned history":     {1, 0, true},
+		"the new history has begun": {1, 1, false},
+		"a later epoch":             {2, 0, false},
 	} {
-		a := bare(t, node.Config{Cluster: "rig"}, Parts{})
-		a.histories.diverged.Store(&divergence{epoch: 1, member: 7, Result: history.Result{Diverged: differs}})
-		if r, err := a.compare(t.Context(), row.epoch, history.Tip{History: row.history}, row.member); err != nil || r.Diverged != row.want {
+		a := bare(t, node.Config{Cluster: "rig"}, Parts{Losses: func() []cluster.Loss { return []cluster.Loss{abandoned} }})
+		r, err := a.compare(t.Context(), row.epoch, history.Tip{History: row.history}, cluster.EtcdState{MemberID: 7, Leader: 8})
+		if err != nil || (r.Diverged != "") != row.differs {
 			t.Errorf("%s: %+v, %v", name, r, err)
 		}
 	}

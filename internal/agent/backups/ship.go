@@ -127,10 +127,10 @@ func (bs *Backups) RestartLog(why string) {
 // sees for itself.
 func (bs *Backups) shipScene() ship.Scene {
 	o := bs.Latest().Observation
-	reports := bs.Reports()
+	reports, losses := bs.Reports(), bs.knownLosses()
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	return ship.Scene{Epoch: shipEpoch(o), Elsewhere: o.Disk.State == cluster.DiskElsewhere, Reports: reports, Backup: bs.newest,
+	return ship.Scene{Epoch: shipEpoch(o), Elsewhere: o.Disk.State == cluster.DiskElsewhere, Reports: reports, Backup: bs.newest, Losses: losses,
 		Diverged: o.Ledger.Diverged || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Diverged != "" })}
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // TestOneShips: a follower ships, within the second; the others ask the store
@@ -46,6 +47,24 @@ func TestOneShips(t *testing.T) {
 		}
 		if _, n := w.requests(); n != lists || n > 3 {
 			t.Errorf("%d lists, %d before", n, lists)
+		}
+	})
+}
+
+// TestAbandonedHistory: a member that is shipping stops, although its log agrees with the stored one.
+func TestAbandonedHistory(t *testing.T) {
+	inWorld(t, 3, func(w *world) {
+		w.full()
+		w.put(3, 10)
+		w.pass(5 * time.Second)
+		w.wantStored(1)
+		end := w.last
+
+		w.losses = []cluster.Loss{cluster.AbandonedHistory(w.epoch, 0, time.Now())}
+		w.put(3, 10)
+		w.pass(time.Minute)
+		if _, to, _ := w.stored(); to != end {
+			t.Errorf("the stored log ends at %d, want %d", to, end)
 		}
 	})
 }

@@ -47,6 +47,8 @@ type Scene struct {
 	Backup *cluster.Backup
 	// Diverged says that the leader's log differs from the stored one: nothing counts as stored.
 	Diverged bool
+	// Losses name the abandoned histories.
+	Losses []cluster.Loss
 }
 
 // Parts are what a Shipper works with.
@@ -193,6 +195,7 @@ func (s *Shipper) round(ctx context.Context) {
 	}
 	s.hear()
 	s.heed()
+	s.verified = s.verified && !cluster.IsAbandoned(s.scene.Losses, s.epoch, s.end.History())
 	s.settle()
 	nodes := nodesOf(s.epoch, s.scene.Reports)
 	// Without a leader nothing new is committed, but what is must be shipped.

@@ -9,7 +9,7 @@ import (
 )
 
 // verify compares the member's log with the store before this node appends to it. The result
-// holds until another writer gets in between or the member's log goes back.
+// holds until another writer gets in between, the member's log goes back or the history is abandoned.
 func (s *Shipper) verify(ctx context.Context, member cluster.EtcdState, end cluster.LogEnd) func() {
 	r, err := s.parts.Compare(ctx, member, end)
 	return func() {

@@ -50,6 +50,7 @@ type world struct {
 	log    slog.Handler    // into said
 
 	historyLost bool // the store does not show the history of backup
+	losses      []cluster.Loss
 }
 
 // member is one node: a log, and a shipper while its agent runs.
@@ -265,14 +266,18 @@ func (m *member) compare(ctx context.Context, state cluster.EtcdState, end clust
 	} else if b != nil && b.Epoch == end.Epoch && b.History == tip.History {
 		tip.Snapshot = cluster.Backup{ClusterID: state.ClusterID, Index: b.Index}
 	}
+	abandoned := cluster.IsAbandoned(m.w.losses, end.Epoch, tip.History)
 	m.w.mu.Unlock()
+	if abandoned {
+		return history.Result{History: tip.History, Diverged: "abandoned"}, nil
+	}
 	return tip.Compare(ctx, history.Member{WALDir: m.walDir(), State: state, Current: m.status})
 }
 
 func (m *member) look() Scene {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	s := Scene{Epoch: m.w.epoch, Backup: m.w.backup}
+	s := Scene{Epoch: m.w.epoch, Backup: m.w.backup, Losses: m.w.losses}
 	for _, o := range m.w.nodes {
 		if o != m && o.stop != nil {
 			log := o.Report()
