@@ -59,7 +59,7 @@ const slowestSnapshot = 10 << 20
 // unfollowed returns the voters that keep this leader in office but accept none of its entries, if
 // it has no quorum without them. They answer heartbeats, so reads work and the deadlock stays
 // hidden. After a restart the leader must commit an entry before it serves reads. It then either
-// works or shows the deadlock, so the restart does not repeat.
+// works or shows the deadlock, so the restart repeats only if another voter has let it commit.
 func unfollowed(o Observation) (names []string) {
 	if lock := o.Ledger.Lock; !o.Care.Own.Stuck || o.Process.Foreign || lock.Unknown() || lock.Value().Held(o.Now) {
 		return nil
