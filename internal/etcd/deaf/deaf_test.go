@@ -42,11 +42,36 @@ func echo(addr string) {
 	for err == nil {
 		var conn net.Conn
 		if conn, err = ln.Accept(); err == nil {
-			go io.Copy(conn, conn)
+			go io.Copy(conn, waitingReader{conn.(*net.TCPConn)})
 		}
 	}
 	fmt.Fprintln(os.Stderr, err)
 	os.Exit(1)
+}
+
+// waitingReader reads only when the kernel reports the socket as readable. A plain Read tries
+// first and waits afterwards. On a busy machine, that first try can come after the test has
+// written to a held socket, and SO_RCVLOWAT does not stop it.
+type waitingReader struct{ conn *net.TCPConn }
+
+func (w waitingReader) Read(p []byte) (int, error) {
+	raw, err := w.conn.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	if err := raw.Read(isReadable); err != nil { // waits in Go's poller, as etcd does
+		return 0, err
+	}
+	return w.conn.Read(p)
+}
+
+func isReadable(fd uintptr) bool {
+	for {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+		if !errors.Is(err, unix.EINTR) {
+			return n != 0
+		}
+	}
 }
 
 // beAgent holds the clients of a process at a port for so long, but not itself, says
