@@ -26,7 +26,8 @@ var actions = map[control.Code][]Action{
 	control.CodeNoLeaderAgent: {say("Start the agent on the leader's machine. etcd keeps serving, but no member is added or replaced until then.")},
 	control.CodeTooFewVoters:  {say("Start an agent on another machine, with the same settings. It joins by itself. If one is already joining, wait for it.")},
 	control.CodeHistoryDiverged: {
-		say("Wait for the next snapshot, which the leader's agent takes by itself. Then find out whether disks were reverted, and whether writes were lost.")},
+		say("The leader's agent takes the next snapshot by itself, unless maintenance is paused. Find out whether disks were reverted, and whether writes were lost."),
+		snapshotNow("During a pause, take the snapshot yourself:")},
 	control.CodeStoreRolledBack: {
 		say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},
 	control.CodeStoreFailing: {
