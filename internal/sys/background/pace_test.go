@@ -1,6 +1,7 @@
 package background
 
 import (
+	"cmp"
 	"fmt"
 	"os/exec"
 	"runtime"
@@ -54,7 +55,10 @@ func TestRests(t *testing.T) {
 	}
 	limit := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 	defer limit.Stop()
+	var startTook time.Duration // at idle priority on a busy machine, it can be more than the 3 s
 	rested, err := run(cmd, terms{patience: time.Second, within: 3 * time.Second, pace: func(s sight) (work, rest time.Duration) {
+		startTook = cmp.Or(startTook, s.Age)
+		s.Age -= startTook
 		if work, rest = pace(s); rest == 0 {
 			_ = in.Close()
 		}
