@@ -48,9 +48,6 @@ type Meta struct {
 	History cluster.History
 	Fork    cluster.Fork // without entries if this snapshot starts the history
 	WALDir  string       // the member's; empty if its data is not on this machine
-	// DiffersAt is an index at which the member's log has left the previous history.
-	// It is 0 unless this snapshot starts a history for that reason.
-	DiffersAt uint64
 }
 
 // Take copies the member's database into the store and returns the manifest.
@@ -71,32 +68,27 @@ func Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup,
 	if err := upload(ctx, src.Snapshot, st, &b); err != nil {
 		return cluster.Backup{}, err
 	}
-	addFingerprints(ctx, src, meta, &b)
+	if b.Entries = fingerprint(ctx, src, meta.WALDir); b.History > 0 {
+		b.Fork.Entries = cmp.Or(b.Fork.Entries, b.Entries)
+	}
 	if err := writeManifest(ctx, st, b); err != nil {
 		return cluster.Backup{}, err
 	}
 	return b, note(ctx, st, b)
 }
 
-// addFingerprints records which Raft log the snapshot belongs to. It leaves out what cannot be
-// read: a member with a bad WAL needs its backup all the more.
-func addFingerprints(ctx context.Context, src Source, meta Meta, b *cluster.Backup) {
-	if meta.WALDir == "" {
-		return
+// fingerprint returns the member's newest entries, or nothing if they cannot be read: a
+// member with a bad WAL needs its backup all the more.
+func fingerprint(ctx context.Context, src Source, walDir string) (f cluster.Fingerprint) {
+	if walDir == "" {
+		return f
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	now, err := src.Status(ctx)
-	if err != nil {
-		return
+	if now, err := src.Status(ctx); err == nil {
+		f, _ = raftlog.Newest(ctx, walDir, raftlog.Applied{Index: now.Applied, Term: now.Term})
 	}
-	applied := raftlog.Applied{Index: now.Applied, Term: now.Term}
-	if b.Entries, _ = raftlog.Newest(ctx, meta.WALDir, applied); b.History > 0 {
-		b.Fork.Entries = cmp.Or(b.Fork.Entries, b.Entries)
-	}
-	if meta.DiffersAt > 0 {
-		b.Fork.SinceTerm, _ = raftlog.SinceTermOf(ctx, meta.WALDir, applied, meta.DiffersAt)
-	}
+	return f
 }
 
 // catchUp lets a member that is behind apply what was acknowledged before, so that the

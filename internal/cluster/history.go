@@ -52,9 +52,6 @@ type Fork struct {
 	Reason string    `json:"reason"`
 	// Entries are in this history and in no earlier one.
 	Entries Fingerprint `json:"entries,omitzero"`
-	// SinceTerm ends where Entries do, and starts with the Raft term in which the logs differed. A member
-	// that kept abandoned entries of a repeated term may have Entries, but not these.
-	SinceTerm Fingerprint `json:"since_term,omitzero"`
 	// Shared is the last index of a salvaged history that the cluster is known to have kept.
 	Shared uint64 `json:"shared_index,omitempty"`
 	// Reaches is the index up to which its log goes at least, once the upload has ended.

@@ -3,12 +3,9 @@
 package agents
 
 import (
-	"context"
-	"fmt"
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 )
 
@@ -44,107 +41,33 @@ func TestAbandonedHistoryEnds(t *testing.T) {
 
 func abandoned(meanwhile func(w *world, leader, other *machine)) func(w *world, ms []*machine) {
 	return func(w *world, ms []*machine) {
-		abandonInRepeatedTerm(w, ms)
-		before := w.segments()
+		old, reverted := w.image(ms...), ms[:2]
+		term := nextTerm(w, ms[0])
+		w.electIn(term, old, ms)
+		w.awaitStored(w.writeThrough(ms[0]), w.store)
+		w.powerOff(ms...)
+		w.setLink(w.store, link{fault: fails}, ms...)
+		w.electIn(term, old, reverted)
+		for range 30 {
+			w.writeThrough(ms[0])
+		}
+		w.makeLeader(ms[0])
+		segments := func() int { return len(locked(w, func() []string { return w.store.keys(clusterName + "/log/") })) }
+		before := segments()
+
+		w.setLink(w.store, link{fault: noSnapshots}, ms...)
+		w.showsLoss(ms[0])
 		w.setIdle(w.production, false)
 		w.boot(ms[2])
 		w.pass(10 * time.Second)
 		meanwhile(w, ms[0], ms[1])
 		w.pass(10 * time.Second)
-		w.expect(w.segments() == before, "that nobody adds to the abandoned history")
+		w.expect(segments() == before, "that nobody adds to the abandoned history")
 
 		w.setLink(w.store, link{}, ms...)
-		w.showsHistory(ms[0], 1)
+		w.shows(ms[0], "the next history", func(s control.Status) bool { return s.Backup != nil && s.Backup.History == 1 })
 		w.awaitStored(w.writeThrough(ms[0]), w.store)
 	}
-}
-
-// The third member has returned before the new history's snapshot, so it has that snapshot's last
-// entries, but other keys and revisions. Paused maintenance keeps it from being replaced.
-func TestMixedLogAddsNothing(t *testing.T) {
-	runScenes(t, []scene{
-		{name: "only it reaches the store", setup: setup{idle: true}, epochs: 1, play: mixedLog(func(w *world, ms []*machine) {
-			w.setLink(w.store, link{fault: fails}, ms[:2]...)
-			w.pass(time.Second)
-			before := w.segments()
-			w.pass(30 * time.Second)
-			w.expect(w.segments() == before, "that it ships nothing")
-			w.setLink(w.store, link{}, ms...)
-			w.isRefused("only the leader can start a new history", func() error {
-				return w.command(ms[2], "backup create, passed on by the leader", func(ctx context.Context, c *control.Client) error {
-					_, err := c.Backup(ctx, control.BackupRequest{Here: true})
-					return err
-				})
-			})
-		})},
-		{name: "it leads for a while", setup: setup{idle: true}, epochs: 1, play: mixedLog(func(w *world, ms []*machine) {
-			w.makeLeader(ms[2])
-			w.startsHistory(ms[2], 2)
-			w.makeLeader(ms[0])
-			w.startsHistory(ms[0], 3)
-		})},
-	})
-}
-
-func mixedLog(meanwhile func(w *world, ms []*machine)) func(w *world, ms []*machine) {
-	return func(w *world, ms []*machine) {
-		first := abandonInRepeatedTerm(w, ms)
-		w.insists(func() error { return w.pause(ms[0]) })
-		w.setIdle(w.production, false)
-		w.boot(ms[2])
-		w.pass(10 * time.Second)
-		w.setLink(w.store, link{}, ms...)
-		w.startsHistory(ms[0], 1)
-		w.keeps(ms[2], w.writeThrough(ms[2]))
-		w.expect(!w.servesWrite(ms[2], first), "that Raft does not notice the other entries")
-
-		meanwhile(w, ms)
-		w.insists(func() error { return w.resume(ms[0]) })
-		w.rejoinsWith(ms[2], first)
-		w.awaitStored(w.writeThrough(ms[0]), w.store)
-	}
-}
-
-// abandonInRepeatedTerm leaves the last machine off with the stored log. The others have used its
-// last term again, and have reported the loss, but cannot upload a snapshot. It returns their first write.
-func abandonInRepeatedTerm(w *world, ms []*machine) *write {
-	old, reverted := w.image(ms...), ms[:2]
-	term := nextTerm(w, ms[0])
-	w.electIn(term, old, ms)
-	w.awaitStored(w.writeThrough(ms[0]), w.store)
-	w.powerOff(ms...)
-	w.setLink(w.store, link{fault: fails}, ms...)
-	w.electIn(term, old, reverted)
-	first := w.writeThrough(ms[0])
-	for range 30 {
-		w.writeThrough(ms[0])
-	}
-	w.makeLeader(ms[0])
-	before := w.segments()
-	w.setLink(w.store, link{fault: noSnapshots}, ms...)
-	w.showsLoss(ms[0])
-	w.expect(w.segments() == before, "that the reverted members ship nothing")
-	return first
-}
-
-func (w *world) segments() int {
-	return len(locked(w, func() []string { return w.store.keys(clusterName + "/log/") }))
-}
-
-// startsHistory orders a snapshot, because none is taken unasked during a pause.
-func (w *world) startsHistory(leader *machine, h cluster.History) {
-	w.insists(func() error {
-		b, err := w.backup(leader)
-		if err == nil && b.History != h { // a follower took it before the leader had compared its log
-			err = fmt.Errorf("the snapshot is of history %d", b.History)
-		}
-		return err
-	})
-	w.showsHistory(leader, h)
-}
-
-func (w *world) showsHistory(m *machine, h cluster.History) {
-	w.shows(m, fmt.Sprint("history ", h), func(s control.Status) bool { return s.Backup != nil && s.Backup.History == h })
 }
 
 // repeatedTerm: Raft takes the third log for the same as the others', although it lacks their first writes.

@@ -74,7 +74,7 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
 	r, err := tip.Compare(ctx, bs.asMember(member))
 	if err == nil && cluster.IsAbandoned(bs.knownLosses(), epoch, tip.History) {
-		r.Diverged = cmp.Or(r.Diverged, fmt.Sprintf("a leader found earlier that its Raft log differs from history %d", tip.History))
+		r.Diverged = cmp.Or(r.Diverged, "an earlier comparison found other Raft entries")
 	}
 	return r, err
 }
@@ -86,23 +86,16 @@ func (bs *Backups) knownLosses() []cluster.Loss {
 	return bs.Losses()
 }
 
-// place is where a snapshot belongs. Its fields are those of backup.Meta.
-type place struct {
-	history   cluster.History
-	fork      cluster.Fork
-	differsAt uint64
-}
-
 // placeInHistory returns the history that a snapshot of our member belongs to. Only the leader
 // starts a new one: a follower that differs from the store may differ from the leader too.
-func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch cluster.Epoch) (place, error) {
+func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch cluster.Epoch) (cluster.History, cluster.Fork, error) {
 	o := s.Observation
 	tip, err := bs.readTip(ctx, epoch, bs.NewestWitness(s).Log)
 	if err != nil {
-		return place{}, err
+		return 0, cluster.Fork{}, err
 	}
 	if far := bs.Contents.Farthest(); far.Epoch == epoch && far.History > tip.History { // the store has lost it
-		return place{history: far.History, fork: cluster.Fork{At: o.Now, Reason: "the store lost the start of this history"}}, nil
+		return far.History, cluster.Fork{At: o.Now, Reason: "the store lost the start of this history"}, nil
 	}
 	r, err := bs.compare(ctx, epoch, tip, o.Etcd.Value())
 	if r.Unchecked != nil {
@@ -110,9 +103,9 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	}
 	switch {
 	case err != nil || r.Diverged == "":
-		return place{history: tip.History, fork: tip.Snapshot.Fork}, err
+		return tip.History, tip.Snapshot.Fork, err
 	case !node.Leads(o):
-		return place{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
+		return 0, cluster.Fork{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
 	}
 	bs.reportLoss(ctx, cluster.AbandonedHistory(epoch, r.History, time.Now()))
 	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r}); old == nil || old.epoch != epoch || old.History != r.History {
@@ -120,7 +113,7 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))
 		bs.Wake()
 	}
-	return place{tip.History + 1, cluster.Fork{At: o.Now.UTC(), Reason: r.Diverged}, r.DiffersAt}, nil
+	return tip.History + 1, cluster.Fork{At: o.Now.UTC(), Reason: r.Diverged}, nil
 }
 
 // shipperDiverged returns the difference that some node's shipper has found from that history.
@@ -153,7 +146,7 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 		if !s.Report.Keeper || epoch == 0 || now == checked && !doubted {
 			continue
 		}
-		if _, err := bs.placeInHistory(ctx, s, epoch); err == nil {
+		if _, _, err := bs.placeInHistory(ctx, s, epoch); err == nil {
 			checked = now
 		} else {
 			bs.Log.Debug("comparing the Raft log with the store", "error", err)

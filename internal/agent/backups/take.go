@@ -199,14 +199,12 @@ func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
 	case epoch == 0:
 		return cluster.Backup{}, fmt.Errorf("%w: the local data is not known to belong to the cluster's current epoch", control.ErrRefused)
 	}
-	in, err := bs.placeInHistory(ctx, s, epoch)
+	in, fork, err := bs.placeInHistory(ctx, s, epoch)
 	if err != nil {
 		return cluster.Backup{}, err
 	}
 	began := time.Now()
-	meta := backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, WALDir: bs.WALDir(),
-		History: in.history, Fork: in.fork, DiffersAt: in.differsAt}
-	b, err := bs.takeHere(ctx, meta, urgent(o))
+	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.WALDir()}, urgent(o))
 	if err == nil {
 		bs.Log.Info("backup taken", "key", b.Key, "revision", b.Revision, "bytes", b.Size, "stored_bytes", b.StoredSize, "took", time.Since(began))
 	}

@@ -22,8 +22,6 @@ type Member struct {
 type Result struct {
 	History  cluster.History // the stored one that was compared
 	Diverged string          // how the member's log differs; empty: no difference was found
-	// DiffersAt is an index from after the logs have parted. Without a difference it is the store's last.
-	DiffersAt uint64
 	// Unchecked is why the member's WAL cannot show whether it has the last stored entries.
 	Unchecked error
 }
@@ -50,7 +48,6 @@ func (t Tip) compare(ctx context.Context, m Member) (Result, error) {
 		t.Segment = chain.Header{}
 	}
 	end := max(t.Index(), t.Snapshot.Entries.Last)
-	r.DiffersAt = end
 	if m.State.Applied < end {
 		var err error
 		if m.State, err = m.Current(ctx); err != nil {
@@ -61,20 +58,11 @@ func (t Tip) compare(ctx context.Context, m Member) (Result, error) {
 		r.Diverged = fmt.Sprintf("the store reaches Raft index %d, but the cluster has committed only %d", end, m.State.Applied)
 		return r, nil
 	}
-	applied := raftlog.Applied{Index: m.State.Applied, Term: m.State.Term}
-	// Most WALs do not reach back to the start of the history, which is no reason to doubt them.
-	if f := t.Snapshot.Fork.SinceTerm; f.Digest != "" {
-		if same, err := raftlog.Contains(ctx, m.WALDir, applied, f); err == nil && !same {
-			r.Diverged = fmt.Sprintf("Raft entries %d to %d differ from those that history %d began with", f.First, f.Last, t.History)
-			r.DiffersAt = f.First
-			return r, nil
-		}
-	}
 	for _, f := range []cluster.Fingerprint{{First: t.Segment.First, Last: t.Segment.Last, Digest: t.Segment.Digest}, t.Snapshot.Entries} {
 		if f.Digest == "" {
 			continue
 		}
-		same, err := raftlog.Contains(ctx, m.WALDir, applied, f)
+		same, err := raftlog.Contains(ctx, m.WALDir, raftlog.Applied{Index: m.State.Applied, Term: m.State.Term}, f)
 		switch {
 		case err == nil && !same:
 			r.Diverged = fmt.Sprintf("the cluster's Raft entries %d to %d differ from the stored ones", f.First, f.Last)

@@ -40,8 +40,7 @@ func Changes(e *raftpb.Entry) bool {
 func LastWrite(ctx context.Context, dir string, end Applied) uint64 {
 	last := end.Index
 	for n := uint64(1); n <= 2048 && last > 1; n *= 2 {
-		var entries []*raftpb.Entry
-		err := readRange(ctx, dir, end, last-min(n, last-1)+1, last, func(some []*raftpb.Entry) { entries = append(entries, some...) })
+		entries, err := readRange(ctx, dir, end, last-min(n, last-1)+1, last)
 		if err != nil {
 			break
 		}
