@@ -115,6 +115,17 @@ func (c HashCheck) Last() HashRound {
 	return c.Rounds[len(c.Rounds)-1]
 }
 
+// Doubts reports that the member was away during the comparison, or that most others had another hash.
+func (c HashCheck) Doubts(id MemberID) bool {
+	last := c.Last()
+	own, compared := last.Hashes[id]
+	if !compared {
+		return slices.Contains(c.Away, id)
+	}
+	most, found := last.Most(Quorum(len(last.Hashes)))
+	return found && own != most
+}
+
 // Agree says that the voters that answered have the same keys.
 func (r HashRound) Agree() bool {
 	first, one := uint32(0), false

@@ -3,9 +3,11 @@
 package agents
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 )
 
@@ -41,33 +43,82 @@ func TestAbandonedHistoryEnds(t *testing.T) {
 
 func abandoned(meanwhile func(w *world, leader, other *machine)) func(w *world, ms []*machine) {
 	return func(w *world, ms []*machine) {
-		old, reverted := w.image(ms...), ms[:2]
-		term := nextTerm(w, ms[0])
-		w.electIn(term, old, ms)
-		w.awaitStored(w.writeThrough(ms[0]), w.store)
-		w.powerOff(ms...)
-		w.setLink(w.store, link{fault: fails}, ms...)
-		w.electIn(term, old, reverted)
-		for range 30 {
-			w.writeThrough(ms[0])
-		}
-		w.makeLeader(ms[0])
-		segments := func() int { return len(locked(w, func() []string { return w.store.keys(clusterName + "/log/") })) }
-		before := segments()
-
-		w.setLink(w.store, link{fault: noSnapshots}, ms...)
-		w.showsLoss(ms[0])
+		abandonInRepeatedTerm(w, ms)
+		before := w.segments()
 		w.setIdle(w.production, false)
 		w.boot(ms[2])
 		w.pass(10 * time.Second)
 		meanwhile(w, ms[0], ms[1])
 		w.pass(10 * time.Second)
-		w.expect(segments() == before, "that nobody adds to the abandoned history")
+		w.expect(w.segments() == before, "that nobody adds to the abandoned history")
 
 		w.setLink(w.store, link{}, ms...)
-		w.shows(ms[0], "the next history", func(s control.Status) bool { return s.Backup != nil && s.Backup.History == 1 })
+		w.showsHistory(ms[0], 1)
 		w.awaitStored(w.writeThrough(ms[0]), w.store)
 	}
+}
+
+// The third member has returned before the new history's snapshot, so it has that snapshot's last
+// entries, but other keys and revisions. Paused maintenance keeps it from being replaced.
+func TestMixedLogAddsNothing(t *testing.T) {
+	runScenes(t, []scene{{name: "only it reaches the store", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+		first, leader, mixed := abandonInRepeatedTerm(w, ms), ms[0], ms[2]
+		w.insists(func() error { return w.pause(leader) })
+		w.setIdle(w.production, false)
+		w.boot(mixed)
+		w.pass(10 * time.Second)
+		w.setLink(w.store, link{}, ms...)
+		w.insists(func() error { // a pause holds back the snapshot that the leader would take
+			_, err := w.backup(leader)
+			return err
+		})
+		w.showsHistory(leader, 1)
+		w.keeps(mixed, w.writeThrough(mixed))
+		w.expect(!w.servesWrite(mixed, first), "that Raft does not notice the other entries")
+
+		w.setLink(w.store, link{fault: fails}, ms[:2]...)
+		w.pass(time.Second)
+		before := w.segments()
+		w.pass(30 * time.Second)
+		w.expect(w.segments() == before, "that it ships nothing")
+
+		w.setLink(w.store, link{}, ms...)
+		w.insists(func() error { return w.resume(leader) })
+		w.rejoinsWith(mixed, first)
+		w.becomesWhole()
+		w.setLink(w.store, link{fault: fails}, ms[:2]...)
+		w.awaitStored(w.writeThrough(leader), w.store)
+	}}})
+}
+
+// abandonInRepeatedTerm leaves the last machine off with the stored log. The others have used its
+// last term again, and have reported the loss, but cannot upload a snapshot. It returns their first write.
+func abandonInRepeatedTerm(w *world, ms []*machine) *write {
+	old, reverted := w.image(ms...), ms[:2]
+	term := nextTerm(w, ms[0])
+	w.electIn(term, old, ms)
+	w.awaitStored(w.writeThrough(ms[0]), w.store)
+	w.powerOff(ms...)
+	w.setLink(w.store, link{fault: fails}, ms...)
+	w.electIn(term, old, reverted)
+	first := w.writeThrough(ms[0])
+	for range 30 {
+		w.writeThrough(ms[0])
+	}
+	w.makeLeader(ms[0])
+	before := w.segments()
+	w.setLink(w.store, link{fault: noSnapshots}, ms...)
+	w.showsLoss(ms[0])
+	w.expect(w.segments() == before, "that the reverted members ship nothing")
+	return first
+}
+
+func (w *world) segments() int {
+	return len(locked(w, func() []string { return w.store.keys(clusterName + "/log/") }))
+}
+
+func (w *world) showsHistory(m *machine, h cluster.History) {
+	w.shows(m, fmt.Sprint("history ", h), func(s control.Status) bool { return s.Backup != nil && s.Backup.History == h })
 }
 
 // repeatedTerm: Raft takes the third log for the same as the others', although it lacks their first writes.

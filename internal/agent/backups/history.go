@@ -74,7 +74,7 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
 	r, err := tip.Compare(ctx, bs.asMember(member))
 	if err == nil && cluster.IsAbandoned(bs.knownLosses(), epoch, tip.History) {
-		r.Diverged = cmp.Or(r.Diverged, "an earlier comparison found other Raft entries")
+		r.Diverged = cmp.Or(r.Diverged, fmt.Sprintf("a leader found earlier that its Raft log differs from history %d", tip.History))
 	}
 	return r, err
 }
@@ -197,6 +197,15 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) clust
 		d.Damage = cmp.Or(d.Damage, fmt.Sprintf("the WAL does not belong to history %d, which the cluster began after a disk revert", b.History))
 	}
 	return d
+}
+
+// mayHoldAbandonedKeys reports that this follower must leave shipping to the others until its key hash
+// matches theirs. If a revert has repeated a Raft term, a member can continue abandoned entries with the
+// current ones. Its log then ends like the leader's, but it would store them with wrong revisions.
+// The leader is exempt, so that one member always ships.
+func mayHoldAbandonedKeys(o plan.Observation, epoch cluster.Epoch, losses []cluster.Loss) bool {
+	compared := o.Care.Hashes
+	return compared != nil && compared.Doubts(o.Disk.MemberID) && !node.Leads(o) && cluster.IsAbandoned(losses, epoch, 0)
 }
 
 // NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.

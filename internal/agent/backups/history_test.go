@@ -75,3 +75,37 @@ func TestDivergenceIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestWhoMayHoldAbandonedKeys(t *testing.T) {
+	type hashes = map[cluster.MemberID]uint32
+	check := func(h hashes, away ...cluster.MemberID) *cluster.HashCheck {
+		return &cluster.HashCheck{Rounds: []cluster.HashRound{{Hashes: h}}, Away: away}
+	}
+	const self, other = 3, 1
+	for name, row := range map[string]struct {
+		compared *cluster.HashCheck
+		leader   cluster.MemberID
+		reverted cluster.Epoch
+		want     bool
+	}{
+		"it was away":                    {check(hashes{1: 7, 2: 7}, self), other, 1, true},
+		"its hash differs":               {check(hashes{1: 7, 2: 7, self: 8}), other, 1, true},
+		"its hash matches":               {check(hashes{1: 7, 2: 7, self: 7}), other, 1, false},
+		"it came back in time":           {check(hashes{1: 7, 2: 7, self: 7}, self), other, 1, false},
+		"the leader's hash differs":      {check(hashes{1: 8, 2: 7, self: 7}), other, 1, false},
+		"no majority agrees":             {check(hashes{1: 7, self: 8}), other, 1, false},
+		"it has joined since":            {check(hashes{1: 7, 2: 7}, 4), other, 1, false},
+		"nobody has compared":            {nil, other, 1, false},
+		"it leads":                       {check(hashes{1: 7, 2: 7}, self), self, 1, false},
+		"the revert was another epoch's": {check(hashes{1: 7, 2: 7}, self), other, 2, false},
+	} {
+		var o plan.Observation
+		o.Care.Hashes = row.compared
+		o.Disk.MemberID = self
+		o.Etcd = cluster.Known(cluster.EtcdState{MemberID: self, Leader: row.leader, Healthy: true})
+		losses := []cluster.Loss{cluster.AbandonedHistory(row.reverted, 0, time.Now())}
+		if got := mayHoldAbandonedKeys(o, 1, losses); got != row.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

@@ -128,9 +128,13 @@ func (bs *Backups) RestartLog(why string) {
 func (bs *Backups) shipScene() ship.Scene {
 	o := bs.Latest().Observation
 	reports, losses := bs.Reports(), bs.knownLosses()
+	epoch, elsewhere := shipEpoch(o), o.Disk.State == cluster.DiskElsewhere
+	if mayHoldAbandonedKeys(o, epoch, losses) {
+		epoch, elsewhere = 0, true
+	}
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	return ship.Scene{Epoch: shipEpoch(o), Elsewhere: o.Disk.State == cluster.DiskElsewhere, Reports: reports, Backup: bs.newest, Losses: losses,
+	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Reports: reports, Backup: bs.newest, Losses: losses,
 		Diverged: o.Ledger.Diverged || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Diverged != "" })}
 }
 

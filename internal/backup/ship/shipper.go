@@ -39,7 +39,7 @@ type Store interface {
 type Scene struct {
 	// Epoch is that of the data which the member serves; 0: do not ship.
 	Epoch cluster.Epoch
-	// Elsewhere says that the member's data is where this node does not look: others ship.
+	// Elsewhere says that others ship for this member: this node cannot see its data, or must not use it.
 	Elsewhere bool
 	// Reports are the other agents', fresh ones alone.
 	Reports []cluster.Report
