@@ -61,8 +61,19 @@ func abandoned(meanwhile func(w *world, leader, other *machine)) func(w *world, 
 // The third member has returned before the new history's snapshot, so it has that snapshot's last
 // entries, but other keys and revisions. Paused maintenance keeps it from being replaced.
 func TestMixedLogAddsNothing(t *testing.T) {
-	runScenes(t, []scene{{name: "only it reaches the store", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
-		first, leader, mixed := abandonInRepeatedTerm(w, ms), ms[0], ms[2]
+	runScenes(t, []scene{
+		{name: "it has missed the comparison of key hashes", setup: setup{idle: true}, epochs: 1, play: mixedLog(false)},
+		{name: "the pause is older than the revert", setup: setup{idle: true}, epochs: 1, play: mixedLog(true)},
+	})
+}
+
+func mixedLog(pausedBefore bool) func(w *world, ms []*machine) {
+	return func(w *world, ms []*machine) {
+		leader, mixed := ms[0], ms[2]
+		if pausedBefore {
+			w.insists(func() error { return w.pause(leader) })
+		}
+		first := abandonInRepeatedTerm(w, ms)
 		w.insists(func() error { return w.pause(leader) })
 		w.setIdle(w.production, false)
 		w.boot(mixed)
@@ -88,7 +99,7 @@ func TestMixedLogAddsNothing(t *testing.T) {
 		w.becomesWhole()
 		w.setLink(w.store, link{fault: fails}, ms[:2]...)
 		w.awaitStored(w.writeThrough(leader), w.store)
-	}}})
+	}
 }
 
 // abandonInRepeatedTerm leaves the last machine off with the stored log. The others have used its

@@ -95,17 +95,20 @@ func TestWhoMayHoldAbandonedKeys(t *testing.T) {
 		"the leader's hash differs":      {check(hashes{1: 8, 2: 7, self: 7}), other, 1, false},
 		"no majority agrees":             {check(hashes{1: 7, self: 8}), other, 1, false},
 		"it has joined since":            {check(hashes{1: 7, 2: 7}, 4), other, 1, false},
-		"nobody has compared":            {nil, other, 1, false},
+		"nobody has compared":            {nil, other, 1, true},
 		"it leads":                       {check(hashes{1: 7, 2: 7}, self), self, 1, false},
 		"the revert was another epoch's": {check(hashes{1: 7, 2: 7}, self), other, 2, false},
 	} {
 		var o plan.Observation
-		o.Care.Hashes = row.compared
+		o.Care.Hashes, o.Settings.Care.HashEvery = row.compared, time.Hour
 		o.Disk.MemberID = self
 		o.Etcd = cluster.Known(cluster.EtcdState{MemberID: self, Leader: row.leader, Healthy: true})
 		losses := []cluster.Loss{cluster.AbandonedHistory(row.reverted, 0, time.Now())}
 		if got := mayHoldAbandonedKeys(o, 1, losses); got != row.want {
 			t.Errorf("%s: %t", name, got)
 		}
+	}
+	if mayHoldAbandonedKeys(plan.Observation{}, 1, []cluster.Loss{cluster.AbandonedHistory(1, 0, time.Now())}) {
+		t.Error("it waits for a comparison, although comparisons are off")
 	}
 }
