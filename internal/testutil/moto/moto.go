@@ -141,8 +141,9 @@ func serve(python string) (string, error) {
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
-	// Linux shares CPU time by session, and each etcd has its own. One moto serves them all, so it
-	// gets a larger share where this user may grant it.
+	// One moto serves many agents, so it gets a larger share of CPU time where this user may grant it.
+	// Linux shares that time by session if it has autogroups, and otherwise by thread.
+	_ = syscall.Setpriority(syscall.PRIO_PROCESS, cmd.Process.Pid, -10)
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", cmd.Process.Pid), []byte("-10"), 0)
 	said := make(chan string, 1)
 	go func() {
