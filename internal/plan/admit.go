@@ -40,10 +40,7 @@ func admit(o Observation, h house) (Decision, bool) {
 	case o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 		return do(VerbKeep, "joiner_member_list_unread", []any{j.Name}), true
 	}
-	// The store's list must hold the newcomer before etcd's does: a list that
-	// lacks a member could one day prove a loss that is none.
-	members := append(append([]cluster.Member(nil), o.Members.Value()...), cluster.Member{PeerURLs: []string{j.PeerURL}, Learner: true})
-	return do(VerbKeep, "add_learner", []any{j.Name}, WriteCheckpoint{Members: members, Vetoers: vetoers(o, members)}, AddLearner{j.Name, j.PeerURL, j.Disk.ID}), true
+	return do(VerbKeep, "add_learner", []any{j.Name}, addSteps(o, j)...), true
 }
 
 // readiest is the first newcomer that may join now; else the first that may once the

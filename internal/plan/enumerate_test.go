@@ -179,7 +179,7 @@ func household() space {
 		{"self", []opt{asIs, leaving, state("a", cluster.Terminating), without1("a")}},
 		{"size", []opt{asIs, size(0), size(1), size(5)}},
 		{"lock", []opt{asIs, paused, unknownLock}},
-		{"ledger", []opt{asIs, unknownReady, checkpoint(voters("a")...), unknownCheckpoint, unknownBackup}},
+		{"ledger", []opt{asIs, unknownReady, checkpoint(voters("a")...), unknownCheckpoint, unknownBackup, storedAhead("d", 5, 0)}},
 		{"source", []opt{asIs, sourceDown, listOnly}},
 	}}
 }

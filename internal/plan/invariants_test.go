@@ -253,6 +253,19 @@ func massLoss(o Observation, voters int) string {
 	return ""
 }
 
+// storedAfter returns the members that this leader has stored, once the steps are taken.
+func storedAfter(o Observation, steps []Step) (members []cluster.Member) {
+	if c := o.Ledger.Checkpoint.Value(); c.Term == o.Etcd.Value().Term {
+		members = c.Members
+	}
+	for _, s := range steps {
+		if write, is := s.(WriteCheckpoint); is {
+			members = write.Members
+		}
+	}
+	return members
+}
+
 func additionBreaks(o Observation, s AddLearner, before []Step) string {
 	voters, healthy := 0, 0
 	for _, m := range o.Members.Value() {
@@ -273,7 +286,7 @@ func additionBreaks(o Observation, s AddLearner, before []Step) string {
 		return "an addition that breaks the quorum"
 	case !o.View.Known() || !in && o.View.Value().Authoritative || in && (p.State == cluster.Terminating || p.State == cluster.Terminated):
 		return "a newcomer that does not belong here"
-	case len(before) == 0:
+	case !slices.ContainsFunc(storedAfter(o, before), func(m cluster.Member) bool { return m.Listens(s.PeerURL) }):
 		return "a newcomer that the checkpoint lacks"
 	}
 	return ""

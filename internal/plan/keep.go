@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -121,12 +120,6 @@ func readySteps(o Observation) []Step {
 		return []Step{EnableAuth{}, WriteReadyMark{Epoch: o.epoch()}}
 	}
 	return []Step{WriteReadyMark{Epoch: o.epoch()}}
-}
-
-func checkpointOutdated(o Observation) bool {
-	stored, members := o.Ledger.Checkpoint.Value(), o.Members.Value()
-	return stored.Copied || !sameMembers(stored.Members, members) || !maps.Equal(stored.Volumes, volumes(o, members)) ||
-		o.Settings.HasLedger() && (!slices.Equal(stored.Vetoers, vetoers(o, members)) || stored.Site != siteToStore(o))
 }
 
 // lapseAfter is how long a quorum lives on before an operator's word that it was

@@ -219,7 +219,7 @@ func specification() []table {
 	for _, rows := range []map[string]row{foundRows(), consentRows(), joinRows(), resumeRows(), serveRows(), recoverFromASurvivorRows(),
 		recoverFromABackupRows(), nobodyLeftRows(), storedRows(), declareRows(), removeRows(), admitRows(), admitVersionsRows(), strictRows(), learnerRows(), backUpRows(), adoptedRows(), guardRows(), localRows(), turnRows(), rollRows(), rollTurnRows(), rollBackRows(),
 		neverRows(), removedRows(), holdRows(), holdOwnRows(), departRows(), condemnRows(), announceRows(), corruptRows(), slowRows(), leadRows(), electRows(), silenceRows(), spaceRows(), drainRows(), windUpRows(), impairedRows(),
-		damageRows(), revertRows(), rewindRows(), placementRows()} {
+		damageRows(), revertRows(), rewindRows(), placementRows(), listedJoinerRows()} {
 		out = append(out, table{rows, askDecide})
 	}
 	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), identityTables(), sightTables(), conversionTables())

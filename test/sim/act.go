@@ -347,7 +347,7 @@ func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 		m.disk.members, m.disk.epochOf = s.Members, e
 		return nil
 	}
-	c := cluster.Checkpoint{Epoch: e, Members: slices.Clone(s.Members), Vetoers: s.Vetoers, Site: s.Site, By: m.name, At: w.clockOf(m)}
+	c := cluster.Checkpoint{Epoch: e, Members: slices.Clone(s.Members), Vetoers: s.Vetoers, Site: s.Site, Term: s.Term, By: m.name, At: w.clockOf(m)}
 	err := w.putCheckpoint(m, c)
 	m.agent.ledger.Checkpoint = cluster.Unknown[cluster.Checkpoint]() // it may have been written
 	if err == nil {
