@@ -52,7 +52,8 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 	tipRead := a.backups.TipRead() // first, so that the facts read after it include its result
 	heard := a.gossip.Observe(o)
-	o.View, o.Reports, o.Ledger = heard.View, heard.Reports, plan.Screen(heard.Ledger, o.Disk)
+	o.View, o.Ledger = heard.View, plan.Screen(heard.Ledger, o.Disk)
+	o.Reports = plan.ScreenReports(heard.Reports, plan.OwnCharter(o))
 	o.Strangers, o.Untried, o.Others, o.Distrusted = heard.Strangers, heard.Untried, heard.Others, heard.Distrusted
 	o.Disk = a.volume.Observe(o)
 	if o.Disk.State == cluster.DiskEmpty && !o.Ledger.Charter.Known() {

@@ -17,6 +17,8 @@ type Loss struct {
 	// Epoch is that of the data, and MissingIn the epoch that lacks the writes.
 	Epoch     Epoch `json:"epoch"`
 	MissingIn Epoch `json:"missing_in"`
+	// EpochNonce is that of Epoch's bootstrap record, for an abandoned history. Empty: not known.
+	EpochNonce string `json:"epoch_nonce,omitempty"`
 	// Every lost revision lies between these two. Both are 0 if only leases or users changed, and
 	// LastRevision is 0 if the database cannot be read.
 	FirstRevision int64 `json:"first_revision"`
@@ -78,6 +80,12 @@ func AbandonedHistory(e Epoch, h History, now time.Time) Loss {
 // IsAbandoned reports that the losses, acknowledged or not, name that history. Nothing may continue it.
 func IsAbandoned(losses []Loss, e Epoch, h History) bool {
 	return len(losses) > 0 && slices.ContainsFunc(losses, AbandonedHistory(e, h, time.Time{}).Same)
+}
+
+// IsOfAnotherEpoch reports that the loss is of another epoch with p's number, as after a takeover.
+// Its name for the history would mean one of p's own.
+func (l Loss) IsOfAnotherEpoch(p Place) bool {
+	return l.Epoch == p.Epoch && differ(l.EpochNonce, p.Nonce)
 }
 
 // Same reports that both describe the same quarantined data.

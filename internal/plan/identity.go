@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -19,6 +20,19 @@ func Screen(l Ledger, d cluster.Disk) Ledger {
 		l.Charter = cluster.Known(asKnownTo(l.Charter.Value(), d))
 	}
 	return l
+}
+
+// ScreenReports removes, in place, what nodes that are not kin say of their backups and log. Their
+// epoch may have the same number as own's, so no other rule could tell. Report.Stored stays, because
+// the planner only holds back a restore for it.
+func ScreenReports(reports []cluster.Report, own cluster.Charter) []cluster.Report {
+	for i := range reports {
+		if r := &reports[i]; !IsKin(*r, own) {
+			r.Backup, r.Log, r.Lacks, r.Diverged = nil, nil, "", ""
+			r.Losses = slices.DeleteFunc(slices.Clone(r.Losses), func(l cluster.Loss) bool { return l.InStore })
+		}
+	}
+	return reports
 }
 
 // Foreign says why a ledger with this bootstrap record is not that of the data on d, or returns "".

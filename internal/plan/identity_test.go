@@ -2,18 +2,21 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
 
 func identityTables() []table {
-	return []table{{foreignRows(), askCode}, {foreignDetailRows(), askDetail}, {kinRows(), askKin}}
+	return []table{{foreignRows(), askCode}, {foreignDetailRows(), askDetail}, {kinRows(), askKin}, {screenedRows(), askScreened}}
 }
 
 func TestForeignLedger(t *testing.T)     { checkAs(t, foreignRows(), askCode) }
 func TestForeignLedgerSays(t *testing.T) { checkAs(t, foreignDetailRows(), askDetail) }
 func TestKin(t *testing.T)               { checkAs(t, kinRows(), askKin) }
+
+func TestScreenReports(t *testing.T) { checkAs(t, screenedRows(), askScreened) }
 
 func record(f func(*cluster.Charter)) opt {
 	return ledger(func(l *Ledger) {
@@ -76,5 +79,34 @@ func kinRows() map[string]row {
 		"without a store":      {ended(noStore, empty("b")), "same kin=true shares=true backups=true after="},
 		"its own store is wrong": {ended(data(1), withCopy, storeDown, ledger(func(l *Ledger) { l.Foreign = "why" }), empty("b")),
 			"same kin=true shares=true backups=false after="},
+	}
+}
+
+// askScreened says what is left of the first report.
+func askScreened(o Observation) string {
+	r := ScreenReports(slices.Clone(o.Reports), OwnCharter(o))[0]
+	return fmt.Sprintf("backup=%t log=%t %q losses=%v of %d, stored=%d", r.Backup != nil, r.Log != nil, r.Lacks+r.Diverged,
+		r.Losses[0].Path, len(r.Losses), r.Stored.Index)
+}
+
+func screenedRows() map[string]row {
+	const (
+		whole    = `backup=true log=true "ld" losses=history=2/0 of 2, stored=7`
+		screened = `backup=false log=false "" losses=aside of 1, stored=7`
+	)
+	of := func(change func(*cluster.Charter)) Observation {
+		return see(charter(2, "a"), record(func(c *cluster.Charter) { c.Takeovers, c.Lineage = 1, "e1" }), func(o *Observation) {
+			c := o.Ledger.Charter.Value()
+			change(&c)
+			o.Reports = []cluster.Report{{Charter: &c, Backup: &cluster.Backup{}, Log: &cluster.LogReport{}, Lacks: "l", Diverged: "d",
+				Stored: cluster.Stored{Index: 7}, Losses: []cluster.Loss{cluster.AbandonedHistory(2, 0, noon), {Node: "b", Path: "aside"}}}}
+		})
+	}
+	return map[string]row{
+		"the same epoch":   {of(func(*cluster.Charter) {}), whole},
+		"a later one":      {of(func(c *cluster.Charter) { c.Takeovers++ }), whole},
+		"an overtaken one": {of(func(c *cluster.Charter) { c.Takeovers-- }), screened},
+		"a rival":          {of(func(c *cluster.Charter) { c.Nonce = "x" }), screened},
+		"another cluster":  {of(func(c *cluster.Charter) { c.Lineage = "other" }), screened},
 	}
 }

@@ -83,7 +83,8 @@ type Backups struct {
 	asked       bool             // one of the schedule's is under way
 	listed      []cluster.Backup // the keeper's: what the store holds, newest first
 	newest      *cluster.Backup
-	failures    int // of the snapshots that this leader has ordered, in a row
+	owner       node.StoreOwner // of newest
+	failures    int             // of the snapshots that this leader has ordered, in a row
 	failure     error
 }
 
@@ -185,8 +186,12 @@ func (bs *Backups) lacks() string {
 func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
+	own := plan.OwnCharter(o)
+	if bs.owner.Becomes(own) {
+		bs.newest = nil
+	}
 	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && plan.SharesHistory(r, plan.OwnCharter(o)) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
+		if b := r.Backup; b != nil && plan.SharesHistory(r, own) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
 			bs.newest = b
 		}
 	}

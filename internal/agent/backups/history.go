@@ -107,7 +107,9 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	case !node.Leads(o):
 		return 0, cluster.Fork{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
 	}
-	bs.reportLoss(ctx, cluster.AbandonedHistory(epoch, r.History, time.Now()))
+	loss := cluster.AbandonedHistory(epoch, r.History, time.Now())
+	loss.EpochNonce = plan.OwnCharter(o).Place().Nonce
+	bs.reportLoss(ctx, loss)
 	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r}); old == nil || old.epoch != epoch || old.History != r.History {
 		bs.Log.Error("the cluster's history has diverged from the stored one, as after a disk revert; a full snapshot starts a new history",
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))

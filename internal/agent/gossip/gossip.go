@@ -93,12 +93,12 @@ func (gs *Gossip) Observe(own plan.Observation) Facts {
 	return f
 }
 
-// Reports returns the fresh reports, which may be newer than the last round's.
+// Reports returns the fresh reports, which may be newer than the last round's. They are screened.
 func (gs *Gossip) Reports() []cluster.Report {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	reports, _ := gs.freshReports(time.Now())
-	return reports
+	return plan.ScreenReports(reports, plan.OwnCharter(gs.Latest().Observation))
 }
 
 // contact is another agent that this one asks each second.

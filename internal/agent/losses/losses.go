@@ -91,6 +91,7 @@ func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
 			heard = append(heard, r.Losses...)
 		}
 	}
+	heard = slices.DeleteFunc(heard, func(l cluster.Loss) bool { return l.IsOfAnotherEpoch(own.Place()) })
 	ls.WarnOnce("could not save the local record of lost writes", ls.merge(heard))
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -102,12 +103,15 @@ func (ls *Losses) Observe(o plan.Observation) (holdsLoss bool) {
 	return unchecked || slices.ContainsFunc(cluster.OpenLosses(ls.all), func(l cluster.Loss) bool { return l.Node == ls.Name })
 }
 
-// belongTo forgets the losses of another cluster, whose store this node was given by mistake.
+// belongTo forgets the losses of another cluster, whose store this node was given by mistake, and
+// the abandoned histories of an epoch that a takeover has replaced.
 func (ls *Losses) belongTo(c cluster.Charter) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if ls.owner.Becomes(c) {
-		ls.all = slices.DeleteFunc(slices.Clone(ls.all), func(l cluster.Loss) bool { return l.Node != ls.Name })
+	another := ls.owner.Becomes(c)
+	foreign := func(l cluster.Loss) bool { return another && l.Node != ls.Name || l.IsOfAnotherEpoch(c.Place()) }
+	if another || slices.ContainsFunc(ls.all, foreign) {
+		ls.all = slices.DeleteFunc(slices.Clone(ls.all), foreign)
 		ls.unsaved = !ls.ReadOnly
 	}
 }

@@ -25,7 +25,7 @@ const (
 type memory struct {
 	mu      sync.Mutex
 	known   cluster.Stored
-	owner   node.Owner
+	owner   node.StoreOwner
 	written cluster.Stored
 	at      time.Time      // of the last write
 	lacks   string         // what the store lacks of it, as this node has found as the keeper
@@ -35,10 +35,10 @@ type memory struct {
 // storedState is the content of storedFile.
 type storedState struct {
 	cluster.Stored
-	node.Owner
+	node.StoreOwner
 }
 
-// belongTo forgets what was stored by another cluster.
+// belongTo forgets what was stored by another cluster, or by an overtaken epoch.
 func (m *memory) belongTo(c cluster.Charter) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -54,7 +54,7 @@ func (m *memory) recall(n *node.Node) {
 	if err := node.ReadJSON(n.Path(storedFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of how far the store reached", "error", err)
 	}
-	m.known, m.written, m.owner = saved.Stored, saved.Stored, saved.Owner
+	m.known, m.written, m.owner = saved.Stored, saved.Stored, saved.StoreOwner
 	n.GaugeFunc("store_rolled_back", "1 after the leader's agent found stored data missing from the store, until a new full snapshot replaces it.",
 		func() float64 { return node.OneIf(m.lacking() != "") })
 }

@@ -1,0 +1,35 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func TestStoreOwner(t *testing.T) {
+	epoch := func(e cluster.Epoch, takeovers uint64) cluster.Charter {
+		return cluster.Charter{Epoch: e, Takeovers: takeovers, Lineage: "production"}
+	}
+	for name, row := range map[string]struct {
+		path []cluster.Charter
+		void bool
+	}{
+		"a recovery":                        {[]cluster.Charter{epoch(3, 0)}, false},
+		"a takeover that continues it":      {[]cluster.Charter{epoch(3, 1)}, false},
+		"an old copy of the store":          {[]cluster.Charter{epoch(1, 0)}, false},
+		"the ledger is unread":              {[]cluster.Charter{{}}, false},
+		"a takeover with the same number":   {[]cluster.Charter{epoch(2, 1)}, true},
+		"the ledger was unread in between":  {[]cluster.Charter{{}, epoch(2, 1)}, true},
+		"the takeover was seen already":     {[]cluster.Charter{epoch(2, 1), epoch(2, 1)}, false},
+		"another cluster's store was given": {[]cluster.Charter{{Epoch: 2, Lineage: "staging"}}, true},
+	} {
+		var o StoreOwner
+		void := o.Becomes(epoch(2, 0))
+		for _, c := range row.path {
+			void = o.Becomes(c)
+		}
+		if void != row.void {
+			t.Errorf("%s: void is %t, want %t", name, void, row.void)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+//go:build integration
+
+package agents
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// The old region recovers into epoch 2 and reverts its disks, so its epoch 2 is in history 1. A
+// takeover then begins another epoch 2, which must take none of that for its own.
+func TestOvertakenHistoryIsNotInherited(t *testing.T) {
+	runScenes(t, []scene{{name: "its agents return, and then its machines", setup: twoStores, epochs: 3, play: func(w *world, ms []*machine) {
+		spares := w.partRegions(ms)
+		w.loseTwoAndRecover(ms)
+		w.revertsBehindStore(ms)
+		w.takesOver(spares[0])
+		w.servesEpoch(spares[0], 2)
+
+		w.calm()
+		w.decides("epoch_overtaken", ms[0])
+		w.staysInFirstHistory(spares)
+
+		w.powerOff(ms[0]) // the other agents keep running
+		w.moveDataAway(ms...)
+		w.boot(ms[0])
+		w.staysInFirstHistory(spares)
+	}}})
+}
+
+// revertsBehindStore has the cluster continue from reverted disks, and begin history 1.
+func (w *world) revertsBehindStore(ms []*machine) {
+	w.servesWithVoters(ms[0], len(ms))
+	old := w.image(ms...)
+	w.pass(2 * time.Second)
+	w.awaitStored(w.writeThrough(ms[0]), w.store)
+	w.powerOff(ms...)
+	w.revert(old, ms...)
+	w.setLink(w.store, link{fault: fails}, ms...)
+	w.boot(ms...)
+	w.writeThrough(ms[0])
+	w.setLink(w.store, link{}, ms...)
+	w.showsHistory(ms[0], 1)
+	w.pass(15 * time.Second) // the agents save how far the store reaches
+}
+
+// moveDataAway does what the status advises on an overtaken node.
+func (w *world) moveDataAway(ms ...*machine) {
+	w.change("move etcd's data away: "+names(ms), func() {
+		for _, m := range ms {
+			check(os.Rename(filepath.Join(m.volume, "etcd"), filepath.Join(m.volume, "kept")))
+		}
+	})
+}
+
+func (w *world) staysInFirstHistory(ms []*machine) {
+	w.pass(20 * time.Second)
+	for _, m := range ms {
+		s, _ := m.status()
+		w.expect(s.Backup.History == 0 && s.Log != nil && s.Log.Chain == 1, "the first history and chain on %s: %+v, %+v", m.label, s.Backup, s.Log)
+		w.expect(!cluster.IsAbandoned(s.Losses, 2, 0), "no abandoned history on %s", m.label)
+		w.expect(m.agent().Explain().Observation.Stored.History == 0, "%s to remember no later history", m.label)
+	}
+	w.expect(!slices.ContainsFunc(ms, func(m *machine) bool { return w.hasLogged(m, "the store has lost") }), "no loss in the store")
+}
