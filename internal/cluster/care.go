@@ -97,6 +97,11 @@ type HashCheck struct {
 	Alarms []Alarm     `json:"alarms,omitempty"` // that stood when it began
 	// Away are the voters that were unhealthy when it began.
 	Away []MemberID `json:"away,omitempty"`
+	// Unhashed are the voters that gave no hash in the last round.
+	Unhashed []MemberID `json:"unhashed,omitempty"`
+	// Epoch and History are those of the stored log when it began. Earlier releases leave them 0.
+	Epoch   Epoch   `json:"epoch,omitempty"`
+	History History `json:"history,omitempty"`
 }
 
 // HashRound is the hash of every voter that has answered, of all keys up to one
@@ -115,16 +120,20 @@ func (c HashCheck) Last() HashRound {
 	return c.Rounds[len(c.Rounds)-1]
 }
 
-// Doubts reports that the member was away during the comparison, or that most others had another hash.
+// Doubts reports that the member was a voter during the comparison, and did not give the majority's hash.
 func (c HashCheck) Doubts(id MemberID) bool {
 	last := c.Last()
 	own, compared := last.Hashes[id]
 	if !compared {
-		return slices.Contains(c.Away, id)
+		return slices.Contains(c.Unhashed, id)
 	}
 	most, found := last.Most(Quorum(len(last.Hashes)))
-	return found && own != most
+	return !found || own != most
 }
+
+// Predates reports that the comparison began before that history, and so perhaps before the disk
+// revert that has caused it.
+func (c HashCheck) Predates(e Epoch, h History) bool { return h > 0 && (c.Epoch != e || c.History < h) }
 
 // Agree says that the voters that answered have the same keys.
 func (r HashRound) Agree() bool {

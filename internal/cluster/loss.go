@@ -82,10 +82,10 @@ func IsAbandoned(losses []Loss, e Epoch, h History) bool {
 	return len(losses) > 0 && slices.ContainsFunc(losses, AbandonedHistory(e, h, time.Time{}).Same)
 }
 
-// IsOfAnotherEpoch reports that the loss is of another epoch with p's number, as after a takeover.
-// Its name for the history would mean one of p's own.
+// IsOfAnotherEpoch reports that the loss is of another epoch with the number of p or its
+// predecessor, as after a takeover. Its name for the history would mean one of their own.
 func (l Loss) IsOfAnotherEpoch(p Place) bool {
-	return l.Epoch == p.Epoch && differ(l.EpochNonce, p.Nonce)
+	return l.Epoch == p.Epoch && differ(l.EpochNonce, p.Nonce) || l.Epoch+1 == p.Epoch && differ(l.EpochNonce, p.Previous)
 }
 
 // Same reports that both describe the same quarantined data.

@@ -13,7 +13,7 @@ import (
 const (
 	hashRetry  = time.Minute     // after a comparison that could not be made, or that found a difference
 	hashAlarm  = 5 * time.Second // likewise, while etcd is alarmed: until then it serves nobody
-	hashReturn = 5 * time.Second // after a comparison that a voter missed, once that voter is back
+	hashReturn = 5 * time.Second // after a comparison that a voter missed, once that voter is back, or that a revert has outdated
 )
 
 // integrity is what the newest comparison says of the voters of now.
@@ -217,7 +217,7 @@ func compare(o Observation, h house) (Decision, bool) {
 	if c != nil && !(cluster.HashRound{Hashes: among(c.Last().Hashes, h)}).Agree() {
 		every = hashRetry
 	}
-	if c != nil && h.missedComparison(*c) {
+	if c != nil && (h.missedComparison(*c) || c.Predates(o.Stored.Epoch, o.Stored.History)) {
 		every = min(every, hashReturn)
 		if o.Care.HashFailed {
 			every = min(o.Settings.Care.HashEvery, hashRetry)

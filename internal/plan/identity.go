@@ -22,13 +22,14 @@ func Screen(l Ledger, d cluster.Disk) Ledger {
 	return l
 }
 
-// ScreenReports removes, in place, what nodes that are not kin say of their backups and log. Their
-// epoch may have the same number as own's, so no other rule could tell. Report.Stored stays, because
-// the planner only holds back a restore for it.
+// ScreenReports removes, in place, what nodes of an unrelated epoch say of their backups, log and key
+// hashes. That epoch may have the same number as own's, so no other rule could tell. Report.Stored
+// stays, because the planner only holds back a restore for it.
 func ScreenReports(reports []cluster.Report, own cluster.Charter) []cluster.Report {
 	for i := range reports {
-		if r := &reports[i]; !IsKin(*r, own) {
-			r.Backup, r.Log, r.Lacks, r.Diverged = nil, nil, "", ""
+		r := &reports[i]
+		if overtakes := r.Charter != nil && own.Place().Compare(r.Charter.Place()) == cluster.Overtaken; overtakes || !IsKin(*r, own) {
+			r.Backup, r.Log, r.Care.Hashes, r.Lacks, r.Diverged = nil, nil, nil, "", ""
 			r.Losses = slices.DeleteFunc(slices.Clone(r.Losses), func(l cluster.Loss) bool { return l.InStore })
 		}
 	}

@@ -85,28 +85,33 @@ func kinRows() map[string]row {
 // askScreened says what is left of the first report.
 func askScreened(o Observation) string {
 	r := ScreenReports(slices.Clone(o.Reports), OwnCharter(o))[0]
-	return fmt.Sprintf("backup=%t log=%t %q losses=%v of %d, stored=%d", r.Backup != nil, r.Log != nil, r.Lacks+r.Diverged,
+	return fmt.Sprintf("backup=%t log=%t hashes=%t %q losses=%v of %d, stored=%d", r.Backup != nil, r.Log != nil, r.Care.Hashes != nil, r.Lacks+r.Diverged,
 		r.Losses[0].Path, len(r.Losses), r.Stored.Index)
 }
 
 func screenedRows() map[string]row {
 	const (
-		whole    = `backup=true log=true "ld" losses=history=2/0 of 2, stored=7`
-		screened = `backup=false log=false "" losses=aside of 1, stored=7`
+		whole    = `backup=true log=true hashes=true "ld" losses=history=2/0 of 2, stored=7`
+		screened = `backup=false log=false hashes=false "" losses=aside of 1, stored=7`
 	)
 	of := func(change func(*cluster.Charter)) Observation {
 		return see(charter(2, "a"), record(func(c *cluster.Charter) { c.Takeovers, c.Lineage = 1, "e1" }), func(o *Observation) {
 			c := o.Ledger.Charter.Value()
 			change(&c)
 			o.Reports = []cluster.Report{{Charter: &c, Backup: &cluster.Backup{}, Log: &cluster.LogReport{}, Lacks: "l", Diverged: "d",
-				Stored: cluster.Stored{Index: 7}, Losses: []cluster.Loss{cluster.AbandonedHistory(2, 0, noon), {Node: "b", Path: "aside"}}}}
+				Care: cluster.Care{Hashes: &cluster.HashCheck{}}, Stored: cluster.Stored{Index: 7},
+				Losses: []cluster.Loss{cluster.AbandonedHistory(2, 0, noon), {Node: "b", Path: "aside"}}}}
 		})
 	}
+	unread := of(func(*cluster.Charter) {})
+	unread.Reports[0].Charter = nil
 	return map[string]row{
-		"the same epoch":   {of(func(*cluster.Charter) {}), whole},
-		"a later one":      {of(func(c *cluster.Charter) { c.Takeovers++ }), whole},
-		"an overtaken one": {of(func(c *cluster.Charter) { c.Takeovers-- }), screened},
-		"a rival":          {of(func(c *cluster.Charter) { c.Nonce = "x" }), screened},
-		"another cluster":  {of(func(c *cluster.Charter) { c.Lineage = "other" }), screened},
+		"the same epoch":        {of(func(*cluster.Charter) {}), whole},
+		"a later one":           {of(func(c *cluster.Charter) { c.Takeovers, c.Epoch = 2, 3 }), whole},
+		"one that overtakes it": {of(func(c *cluster.Charter) { c.Takeovers++ }), screened},
+		"it knows none":         {unread, whole},
+		"an overtaken one":      {of(func(c *cluster.Charter) { c.Takeovers-- }), screened},
+		"a rival":               {of(func(c *cluster.Charter) { c.Nonce = "x" }), screened},
+		"another cluster":       {of(func(c *cluster.Charter) { c.Lineage = "other" }), screened},
 	}
 }

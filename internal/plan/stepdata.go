@@ -86,7 +86,7 @@ func (o Observation) withData(step Step) Step {
 		s.Voters = VotersOf(o)
 		return s
 	case CompareHashes:
-		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms, Away: survey(o).unhealthyVoters()}
+		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms, Away: survey(o).unhealthyVoters(), Stored: o.Stored}
 	case Defragment:
 		s.ClientURL = o.clientURLOf(s.ID)
 		return s

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 )
 
 // The old region recovers into epoch 2 and reverts its disks, so its epoch 2 is in history 1. A
@@ -30,6 +32,37 @@ func TestOvertakenHistoryIsNotInherited(t *testing.T) {
 		w.moveDataAway(ms...)
 		w.boot(ms[0])
 		w.staysInFirstHistory(spares)
+	}}, {name: "its agents return an epoch later", setup: twoStores, epochs: 4, play: func(w *world, ms []*machine) {
+		spares := w.partRegions(ms)
+		w.loseTwoAndRecover(ms)
+		w.revertsBehindStore(ms)
+		w.takesOver(spares[0])
+		w.servesWithVoters(spares[0], 3)
+		x := w.writeThrough(spares[0])
+		w.awaitStored(x, w.second)
+		w.insists(func() error { return w.rewind(spares[0], x.revision) })
+		w.servesEpoch(spares[0], 3)
+		w.calm()
+		w.staysInFirstHistory(spares)
+	}}})
+}
+
+// A new machine hears another cluster of the same name before it has read its own ledger.
+func TestNamesakeBackupIsNotInherited(t *testing.T) {
+	runScenes(t, []scene{{name: "on a slow store", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+		other := w.bootUnrelated(true)
+		w.shows(other, "a backup of epoch 2", func(s control.Status) bool { return s.Backup != nil && s.Backup.Epoch == 2 })
+		spare := w.add(w.production)
+		w.mislead([]*machine{spare}, listed, other)
+		w.slowStores(time.Second, spare)
+		w.boot(spare)
+		w.pass(15 * time.Second)
+		w.correctDiscovery(spare)
+		w.destroy(other)
+		w.pass(10 * time.Second)
+		for _, m := range ms {
+			w.expect(m.agent().Explain().Observation.Stored.Epoch == 1, "%s to remember only its own store", m.label)
+		}
 	}}})
 }
 
@@ -67,4 +100,33 @@ func (w *world) staysInFirstHistory(ms []*machine) {
 		w.expect(m.agent().Explain().Observation.Stored.History == 0, "%s to remember no later history", m.label)
 	}
 	w.expect(!slices.ContainsFunc(ms, func(m *machine) bool { return w.hasLogged(m, "the store has lost") }), "no loss in the store")
+}
+
+// A drill and production have each begun an epoch 2. The drill's machine then comes to production
+// without etcd's data, but with what its agent has saved.
+func TestRivalPositionIsNotInherited(t *testing.T) {
+	runScenes(t, []scene{{name: "as a spare", setup: setup{idle: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		d := w.bootDrill(w.duplicateStore(), nil)
+		w.isolate(d)
+		w.recovers(d, lost(ms...).overriding())
+		for range 100 {
+			w.writeThrough(d)
+		}
+		w.pass(15 * time.Second) // its agent saves how far the store reaches
+		file := storewatch.StateFiles[0]
+		saved, err := os.ReadFile(filepath.Join(d.dataDir(), file))
+		check(err)
+		w.destroy(d)
+
+		w.loseTwoAndRecover(ms)
+		w.servesWithVoters(ms[0], 3)
+		spare := w.add(w.production)
+		check(os.WriteFile(filepath.Join(spare.volume, file), saved, 0o600))
+		w.boot(spare)
+		w.decides("standby_spare", spare)
+		w.pass(5 * time.Second)
+		for _, m := range append(ms, spare) {
+			w.expect(m.agent().Explain().Observation.Stored.Index < 100, "%s to remember only its own store", m.label)
+		}
+	}}})
 }

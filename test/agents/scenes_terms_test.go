@@ -64,6 +64,26 @@ func TestMixedLogAddsNothing(t *testing.T) {
 	runScenes(t, []scene{
 		{name: "it has missed the comparison of key hashes", setup: setup{idle: true}, epochs: 1, play: mixedLog(false)},
 		{name: "the pause is older than the revert", setup: setup{idle: true}, epochs: 1, play: mixedLog(true)},
+		{name: "a spare remembers a comparison from before the revert", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+			spare := w.add(w.production)
+			w.boot(spare)
+			w.await(patience, "the spare hears of a comparison", func() bool {
+				a := spare.agent()
+				return a != nil && a.Explain().Observation.Care.Hashes != nil
+			})
+			w.isolate(spare)
+			first := revertInRepeatedTerm(w, ms)
+			w.reconnect(spare)
+			w.pass(3 * time.Second)
+			w.setLink(w.store, link{fault: noSnapshots}, ms...)
+			w.showsLoss(ms[0])
+			w.setIdle(w.production, false)
+			w.boot(ms[2])
+			w.pass(10 * time.Second)
+			w.setLink(w.store, link{}, ms...)
+			w.showsHistory(ms[0], 1)
+			w.await(patience, "it stops serving other data", func() bool { return w.write(ms[2]) == nil || w.servesWrite(ms[2], first) })
+		}},
 	})
 }
 
@@ -105,6 +125,16 @@ func mixedLog(pausedBefore bool) func(w *world, ms []*machine) {
 // abandonInRepeatedTerm leaves the last machine off with the stored log. The others have used its
 // last term again, and have reported the loss, but cannot upload a snapshot. It returns their first write.
 func abandonInRepeatedTerm(w *world, ms []*machine) *write {
+	first := revertInRepeatedTerm(w, ms)
+	before := w.segments()
+	w.setLink(w.store, link{fault: noSnapshots}, ms...)
+	w.showsLoss(ms[0])
+	w.expect(w.segments() == before, "that the reverted members ship nothing")
+	return first
+}
+
+// revertInRepeatedTerm is the part of it in which the store fails, so that nobody knows of the revert.
+func revertInRepeatedTerm(w *world, ms []*machine) *write {
 	old, reverted := w.image(ms...), ms[:2]
 	term := nextTerm(w, ms[0])
 	w.electIn(term, old, ms)
@@ -117,10 +147,6 @@ func abandonInRepeatedTerm(w *world, ms []*machine) *write {
 		w.writeThrough(ms[0])
 	}
 	w.makeLeader(ms[0])
-	before := w.segments()
-	w.setLink(w.store, link{fault: noSnapshots}, ms...)
-	w.showsLoss(ms[0])
-	w.expect(w.segments() == before, "that the reverted members ship nothing")
 	return first
 }
 

@@ -182,7 +182,8 @@ func (bs *Backups) lacks() string {
 	return bs.Contents.Lacks()
 }
 
-// newestBackup is the newest good one that this node has heard of.
+// newestBackup is the newest good one that this node has heard of. Without a bootstrap record it
+// takes no other node's word, which may be of another cluster.
 func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -191,7 +192,7 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 		bs.newest = nil
 	}
 	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && plan.SharesHistory(r, own) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
+		if b := r.Backup; b != nil && own.Epoch > 0 && plan.SharesHistory(r, own) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
 			bs.newest = b
 		}
 	}

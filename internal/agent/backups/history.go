@@ -206,13 +206,12 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) clust
 // current ones. Its log then ends like the leader's, but it would store them with wrong revisions.
 // The leader is exempt, so that one member always ships.
 func mayHoldAbandonedKeys(o plan.Observation, epoch cluster.Epoch, losses []cluster.Loss) bool {
-	switch {
-	case node.Leads(o) || !cluster.IsAbandoned(losses, epoch, 0):
+	if node.Leads(o) || !cluster.IsAbandoned(losses, epoch, 0) || o.Settings.Care.HashEvery <= 0 {
 		return false
-	case o.Care.Hashes == nil: // the first comparison is still to come, perhaps after a pause
-		return o.Settings.Care.HashEvery > 0
 	}
-	return o.Care.Hashes.Doubts(o.Disk.MemberID)
+	c := o.Care.Hashes
+	current := c != nil && c.Epoch == epoch && !cluster.IsAbandoned(losses, epoch, c.History)
+	return !current || c.Doubts(o.Disk.MemberID)
 }
 
 // NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.

@@ -79,7 +79,7 @@ func TestDivergenceIsKept(t *testing.T) {
 func TestWhoMayHoldAbandonedKeys(t *testing.T) {
 	type hashes = map[cluster.MemberID]uint32
 	check := func(h hashes, away ...cluster.MemberID) *cluster.HashCheck {
-		return &cluster.HashCheck{Rounds: []cluster.HashRound{{Hashes: h}}, Away: away}
+		return &cluster.HashCheck{Rounds: []cluster.HashRound{{Hashes: h}}, Unhashed: away, Epoch: 1, History: 1}
 	}
 	const self, other = 3, 1
 	for name, row := range map[string]struct {
@@ -93,7 +93,9 @@ func TestWhoMayHoldAbandonedKeys(t *testing.T) {
 		"its hash matches":               {check(hashes{1: 7, 2: 7, self: 7}), other, 1, false},
 		"it came back in time":           {check(hashes{1: 7, 2: 7, self: 7}, self), other, 1, false},
 		"the leader's hash differs":      {check(hashes{1: 8, 2: 7, self: 7}), other, 1, false},
-		"no majority agrees":             {check(hashes{1: 7, self: 8}), other, 1, false},
+		"no majority agrees":             {check(hashes{1: 7, self: 8}), other, 1, true},
+		"it matched before the revert":   {&cluster.HashCheck{Rounds: check(hashes{1: 7, self: 7}).Rounds, Epoch: 1}, other, 1, true},
+		"it matched in another epoch":    {&cluster.HashCheck{Rounds: check(hashes{1: 7, self: 7}).Rounds, History: 1}, other, 1, true},
 		"it has joined since":            {check(hashes{1: 7, 2: 7}, 4), other, 1, false},
 		"nobody has compared":            {nil, other, 1, true},
 		"it leads":                       {check(hashes{1: 7, 2: 7}, self), self, 1, false},

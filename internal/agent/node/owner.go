@@ -19,19 +19,20 @@ func (o *Owner) Becomes(c cluster.Charter) (another bool) {
 }
 
 // StoreOwner is the Owner of what a node knows of the backups and the stored log. That also ends
-// with an epoch that a takeover has replaced, because the next one may have the same number.
+// with an overtaken or rival epoch, because the next one may have the same number.
 type StoreOwner struct {
 	Owner
-	// Both are 0 in the files of earlier releases.
+	// These are zero in the files of earlier releases.
 	Epoch     cluster.Epoch `json:"owner_epoch,omitempty"`
 	Takeovers uint64        `json:"owner_takeovers,omitempty"`
+	Nonce     string        `json:"owner_nonce,omitempty"`
 }
 
 // Becomes notes that the node is now in c's epoch. It reports whether its knowledge is void.
 func (o *StoreOwner) Becomes(c cluster.Charter) (void bool) {
-	overtaken := cluster.Place{Takeovers: o.Takeovers, Epoch: o.Epoch}.Compare(c.Place()) == cluster.Overtaken
+	was := cluster.Place{Takeovers: o.Takeovers, Epoch: o.Epoch, Nonce: o.Nonce}.Compare(c.Place())
 	if c.Epoch > 0 {
-		o.Epoch, o.Takeovers = c.Epoch, c.Takeovers
+		o.Epoch, o.Takeovers, o.Nonce = c.Epoch, c.Takeovers, c.Place().Nonce
 	}
-	return o.Owner.Becomes(c) || overtaken
+	return o.Owner.Becomes(c) || was == cluster.Overtaken || was == cluster.Rival
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -8,7 +9,7 @@ import (
 
 func TestStoreOwner(t *testing.T) {
 	epoch := func(e cluster.Epoch, takeovers uint64) cluster.Charter {
-		return cluster.Charter{Epoch: e, Takeovers: takeovers, Lineage: "production"}
+		return cluster.Charter{Epoch: e, Takeovers: takeovers, Lineage: "production", Nonce: fmt.Sprint(e, takeovers)}
 	}
 	for name, row := range map[string]struct {
 		path []cluster.Charter
@@ -21,6 +22,8 @@ func TestStoreOwner(t *testing.T) {
 		"a takeover with the same number":   {[]cluster.Charter{epoch(2, 1)}, true},
 		"the ledger was unread in between":  {[]cluster.Charter{{}, epoch(2, 1)}, true},
 		"the takeover was seen already":     {[]cluster.Charter{epoch(2, 1), epoch(2, 1)}, false},
+		"it was a drill's epoch":            {[]cluster.Charter{{Epoch: 2, Nonce: "other"}}, true},
+		"it was a drill's, one epoch back":  {[]cluster.Charter{{Epoch: 3, Previous: "other"}}, true},
 		"another cluster's store was given": {[]cluster.Charter{{Epoch: 2, Lineage: "staging"}}, true},
 	} {
 		var o StoreOwner

@@ -38,7 +38,7 @@ type storedState struct {
 	node.StoreOwner
 }
 
-// belongTo forgets what was stored by another cluster, or by an overtaken epoch.
+// belongTo forgets what was stored by another cluster, or by an overtaken or rival epoch.
 func (m *memory) belongTo(c cluster.Charter) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +134,8 @@ func (w *Watcher) remember(o plan.Observation) cluster.Stored {
 		far = far.Farther(own.End.Stored())
 	}
 	for _, r := range o.Reports {
-		if charter.Epoch == 0 || !plan.SharesHistory(r, charter) {
+		unplaced := r.Charter == nil && r.Disk.Stamp == nil // it cannot tell yet whose store it remembers
+		if charter.Epoch == 0 || unplaced || !plan.SharesHistory(r, charter) {
 			continue
 		}
 		far = far.Farther(r.Stored)
