@@ -27,6 +27,10 @@ const splitEvery = 8
 // regionsEvery is the same for the schedules with regions.
 const regionsEvery = 8
 
+// overtakingSeeds reach an overtaken epoch, which CI's sample can miss: fewer than one schedule with
+// regions in a hundred does. If they no longer do, find others with -sim.find='epoch: overtaken'.
+var overtakingSeeds = []uint64{firstRegionSeed + 442, firstRegionSeed + 469}
+
 // TestSim plays schedules of faults against real planners, and checks the
 // invariants of this package's doc at every step.
 func TestSim(t *testing.T) {
@@ -46,6 +50,9 @@ func TestSim(t *testing.T) {
 		if s%regionsEvery == 0 && *simFrom < firstSplitSeed {
 			seeds = append(seeds, firstRegionSeed+*simFrom+s/regionsEvery)
 		}
+	}
+	if *simFrom == 1 {
+		seeds = append(seeds, overtakingSeeds...)
 	}
 	results := make(chan Result, 64)
 	var wg sync.WaitGroup
