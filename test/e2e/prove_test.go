@@ -95,7 +95,9 @@ func TestProof(t *testing.T) {
 	})
 	found("a swapped segment", func() {
 		segments := r.moreSegments(client, 4)
-		must(t, os.Rename(segments[len(segments)-1], segments[len(segments)-2]))
+		last, err := os.ReadFile(segments[len(segments)-1]) // it stays, or the leader's agent may miss it first
+		must(t, err)
+		must(t, os.WriteFile(segments[len(segments)-2], last, 0o600))
 	})
 	if !told {
 		t.Errorf("a never heard that %s has found damage", prover)
