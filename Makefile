@@ -20,7 +20,7 @@ INTEGRATION := -tags $(BUILD_TAG),integration
 ALL_TAGS    := $(INTEGRATION),long
 
 .PHONY: build version dev compile test test-slow test-deps test-integration test-services test-models test-agents compile-race test-concurrency
-.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters record lint vulnerabilities sim agents bench bench-recovery clean
+.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters test-share record lint vulnerabilities sim agents bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	$(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
@@ -82,6 +82,8 @@ test-integration-2: test-deps
 	$(MAKE) $(SUBMAKE) test-regions
 	$(MAKE) $(SUBMAKE) test-clusters
 	$(MAKE) $(SUBMAKE) test-chaos
+	$(MAKE) $(SUBMAKE) test-conformance
+	$(MAKE) $(SUBMAKE) test-share
 
 test-fleet: test-deps
 	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/fleet
@@ -91,7 +93,7 @@ test-services: test-deps
 
 # Larger samples than in `make test`, and some of the planner's mutants.
 test-models:
-	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Regions|SplitsBreakLegacy|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
+	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
 
 # The scenes that `make test` leaves out, and some random schedules.
 test-agents:
@@ -123,7 +125,10 @@ test-regions: test-deps
 test-clusters: test-deps
 	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
 
-# The flags, fields, codes and metrics of a release; see CONTRIBUTING.md.
+test-share: test-deps ## some of the tests in test/long-only.txt; SHARE chooses others, or all
+	$(IN_MEMORY) test/share.sh '$(TEST) $(INTEGRATION) -p 1 -parallel 3 -timeout 90m'
+
+# The flags, fields, codes and metrics of a release; see RELEASING.md.
 record: ## add the current names to the lists of released ones
 	QUORATE_RECORD=1 $(GO) test -count=1 -run TestReleased ./internal/...
 
@@ -180,4 +185,4 @@ $(TOOLS)/govulncheck:
 clean:
 	rm -rf bin .tools
 
-include dist.mk long.mk test/chaos/chaos.mk
+include dist.mk test/conformance/conformance.mk long.mk test/chaos/chaos.mk

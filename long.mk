@@ -1,5 +1,5 @@
 # The long tier: repetitions, load and exhaustive searches. Each target is meant to take under
-# 30 minutes on two cores that it has to itself. CONTRIBUTING.md lists them.
+# 30 minutes on two cores that it has to itself. RELEASING.md lists them.
 ENUMERATE_PARTS := 16
 CLUSTER_PARTS   := 6
 SIM_PARTS       := 3
@@ -14,7 +14,7 @@ LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
 LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-kubeadm long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
-	long-agents long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
+	$(CONFORMANCE) long-agents long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
 
 .PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters
 .PHONY: $(sort $(LONG_TARGETS) $(LONG_ENUMERATE) long-enumerate-tenth)
@@ -68,8 +68,7 @@ long-agents: agents
 long-sim-scenes:
 	GOGC=400 $(LONG) -skip '^Test(Sim|Subsets)$$' ./test/sim
 
-# Each day has 100,000 seeds, and each part 20,000 of them. They stay below 1,000,000,000,
-# where the seeds of other kinds of schedule begin.
+# Each day has 100,000 seeds, and each part 20,000 of them.
 FIRST_SEED = $(shell echo $$(($(DAY) % 10000 * 100000 + ($* - 1) * 20000 + 1)))
 
 $(LONG_SIM): long-sim-%:

@@ -1,11 +1,11 @@
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /packaging/pack]
+    directories: [/, /packaging/pack, /test/conformance]
     schedule:
       interval: weekly
     groups:
-      # These must move together, and need "A new etcd version" in CONTRIBUTING.md.
+      # These must move together, and need "A new etcd version" in RELEASING.md.
       etcd:
         patterns: ['go.etcd.io/*']
       others:

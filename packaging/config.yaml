@@ -12,7 +12,7 @@
 # The nodes of the cluster: a list, or a discovery provider such as aws-asg://GROUP.
 #peers: a=10.0.0.1,b=10.0.0.2,c=10.0.0.3
 
-# The number of voting members. Default: 3.
+# The number of voting members. Default: 3, but an adopted cluster keeps its number.
 #size: 3
 
 # The object store for the ledger and backups. Without one there are no backups.

@@ -1,4 +1,4 @@
-# Runs the two parts of .ci/run on a machine each. See "Hosted workflows" in CONTRIBUTING.md.
+# Runs the two parts of .ci/run on a machine each. See "Hosted workflows" in RELEASING.md.
 name: CI
 on:
   push:

@@ -1,5 +1,5 @@
 # For a tag: runs every test, builds the release files and drafts the release.
-# A maintainer signs the checksums and publishes it; see "Releasing" in CONTRIBUTING.md.
+# A maintainer signs the checksums and publishes it; see RELEASING.md.
 name: Release
 on:
   push:

@@ -57,6 +57,9 @@ tls:
   certificateSecret: ""
   # More DNS names or IP addresses for the members' certificates.
   extraNames: []
+  # The common name in NAME-client, which etcd's authentication takes as the user. A change issues a new certificate.
+  # Default: an existing certificate is kept, and a new one has none, which the HTTP/JSON API needs for a login.
+  clientCommonName: ""
 
 auth:
   # A Secret with the password of etcd's root user. A new cluster then enables authentication.

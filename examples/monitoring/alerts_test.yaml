@@ -287,6 +287,15 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateRollStuck",job="quorate"}', value: 1}
+  - name: two clusters
+    interval: 1m
+    input_series:
+      - {series: 'quorate_status{job="quorate",instance="a",state="degraded",code="two_clusters"}', values: 1x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, instance) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="QuorateTwoClusters",job="quorate"}', value: 1}
   - name: a cloned disk
     interval: 1m
     input_series:

@@ -33,7 +33,7 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 				return stepFailed(s, fmt.Errorf("writing the journal: %w", err))
 			}
 		}
-		if err := errors.Join(a.timely(o, s), a.inForce(o)); err != nil {
+		if err := errors.Join(a.allows(s), a.timely(o, s), a.inForce(o)); err != nil {
 			return stepFailed(s, err)
 		}
 		if err := a.do(ctx, s); err != nil {
@@ -90,17 +90,20 @@ var errNoEtcd = errors.New("the local etcd is not running")
 // what it was decided on is older than plan.ActFresh. Both clocks count: the monotonic one is not
 // set, the other one passes while a machine is suspended.
 func (a *Agent) timely(o plan.Observation, s plan.Step) error {
+	observed := o.Now
 	switch s := s.(type) {
 	case plan.WriteCharter:
 		if s.Charter.Epoch <= 1 { // that the ledger is empty, the store says itself
 			return nil
 		}
-	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TransferLeadership, plan.ForceElection, plan.TakeTurn, plan.StopEtcd, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
+	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TakeTurn, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
+		observed = observed.Add(-o.MembersAge)
+	case plan.TransferLeadership, plan.ForceElection, plan.StopEtcd:
 	default:
 		return nil
 	}
 	now := time.Now()
-	if age := max(now.Sub(o.Now), now.Round(0).Sub(o.Now.Round(0))); age > plan.ActFresh {
+	if age := max(now.Sub(observed), now.Round(0).Sub(observed.Round(0))); age > plan.ActFresh {
 		return fmt.Errorf("%w: observed %s ago", node.ErrStale, age.Round(time.Millisecond))
 	}
 	return nil
@@ -164,7 +167,7 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: s.At})
 	case plan.WriteCheckpoint: // the old list or the new
 		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Site: s.Site, Volumes: s.Volumes,
-			Term: s.Term, By: a.node.Name, At: s.At})
+			BackupOnly: s.BackupOnly, Term: s.Term, Index: s.Index, By: a.node.Name, At: s.At})
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves
@@ -239,7 +242,7 @@ func (a *Agent) changeMembership(ctx context.Context, own *etcd.Client, s plan.S
 // placement counts too: its next attempt then comes too late for handover to force it.
 func (a *Agent) noteTransfer(d plan.Decision, err error) {
 	switch {
-	case d.Code == plan.LeaderMisplaced:
+	case d.Code == plan.LeaderMisplaced, d.Code == plan.LeaderAdopted:
 		a.care.NotePlacement()
 	case d.Code != plan.LeaderSlow && d.Code != plan.LeaderBadLink:
 	case errors.Is(err, handover.ErrBusy):

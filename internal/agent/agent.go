@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/backups"
@@ -21,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/members"
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/agent/observer"
 	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/state"
@@ -28,10 +30,10 @@ import (
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/agent/volume"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
-	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // Agent is one node. Make it with New and give it to Run, once.
@@ -54,8 +56,8 @@ type Agent struct {
 	rewind   *rewind.Rewinder
 	dns      *dnssync.Syncer
 	cloud    *cloud.Machines
+	observer *observer.Observer // nil without --backup-only
 
-	policy  pki.Policy
 	metrics *metrics
 
 	orders orders
@@ -69,6 +71,7 @@ type orders struct {
 	settings plan.Settings
 	leaving  bool
 
+	start   atomic.Pointer[cluster.StartOrder]
 	rolling node.Turn // held while an order for a roll is carried out
 }
 
@@ -91,10 +94,9 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 			failed <- fmt.Errorf("serving the agent API: %w", err)
 		}
 	})
-	a.node.Go(work, a.gossip.Run, a.book.Run, a.stored.Run, a.etcd.Run, a.care.Run, a.backups.Run, a.dns.Run, a.cloud.Run, api.page.Run)
-	a.node.Go(work, a.fence.Run, a.stores.Run, a.gossip.TellFormer, a.losses.Run, a.losses.RunUploads, a.recovery.Run, a.watchStalls, a.shedClients)
+	a.node.Go(work, append(a.background(), api.page.Run)...)
 	err := a.loop(ctx, work, failed)
-	if err == nil {
+	if err == nil && !a.node.BackupOnly {
 		shutdown(work)
 	}
 	stopLingering()
@@ -116,6 +118,10 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 		progress, failed := a.round(steps, true)
 		if a.volume.Replaced() {
 			return a.leaveHiddenDisk(work)
+		}
+		if a.observer.Replaced() {
+			a.node.Log.Info("etcd has other data now; the agent starts again on it")
+			return ErrRestart
 		}
 		pace, wake := a.pace(), a.node.Woken()
 		switch {
@@ -160,7 +166,9 @@ func (a *Agent) round(ctx context.Context, mayAct bool) (progress, failed bool) 
 	a.members.Probe(ctx, o)
 	a.dns.Offer(o)
 	a.handover.GetToKnow(o, a.etcd.PID())
-	if mayAct {
+	if mayAct && a.node.BackupOnly {
+		a.observer.NoteWithheld(ctx, o)
+	} else if mayAct {
 		a.members.Nudge(ctx, o, a.etcd.Client())
 		a.recovery.WorkAhead(ctx, o)
 	}

@@ -140,5 +140,5 @@ func (a *Agent) PreviewPrefix(ctx context.Context, q control.PrefixQuery) (contr
 }
 
 func (a *Agent) RewindPrefix(ctx context.Context, q control.PrefixRequest) (control.PrefixAnswer, error) {
-	return a.rewind.Prefix.RewindPrefix(ctx, q)
+	return a.rewind.Prefix.RewindPrefix(withKeyWrites(ctx), q)
 }

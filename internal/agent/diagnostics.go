@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 
 	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/control"
@@ -22,4 +23,12 @@ func (a *Agent) Diagnostic(ctx context.Context, part string) control.Diagnostic 
 			return a.book.RecentJournal(ctx, bugreport.JournalEntries)
 		},
 	}.Part(ctx, part)
+}
+
+// Doctor implements control.Examiner.
+func (a *Agent) Doctor(ctx context.Context) (json.RawMessage, error) {
+	if a.node.Doctor == nil {
+		return nil, fmt.Errorf("%w: this agent runs no checks", control.ErrRefused)
+	}
+	return a.node.Doctor(ctx)
 }

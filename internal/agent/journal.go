@@ -29,6 +29,8 @@ type JournalEntry struct {
 	Loss *cluster.Loss `json:"loss,omitempty"`
 	// Salvaged is a loss whose upload has ended.
 	Salvaged *cluster.Loss `json:"salvaged,omitempty"`
+	// Withheld is what an agent would have done without --backup-only.
+	Withheld plan.Outcome `json:"withheld,omitzero"`
 }
 
 // Matches reports that d is the decision that the entry records, however either is worded.
@@ -112,6 +114,18 @@ func (a *Agent) journalLoss(ctx context.Context, l cluster.Loss) error {
 		entry.Decision, entry.Loss, entry.Salvaged, at = "salvage: "+l.WithNextStep(), nil, &l, l.Salvage.Since
 	}
 	return a.book.Journal(ctx, ledger.Entry{Epoch: l.MissingIn, At: at, Nonce: node.Nonce(), What: entry})
+}
+
+// journalNote records what an agent with --backup-only has seen or withheld.
+func (a *Agent) journalNote(ctx context.Context, o plan.Observation, text string, withheld plan.Outcome) error {
+	entry := JournalEntry{Node: a.node.Name, Decision: text, Withheld: withheld, Outcome: plan.Decide(o).Outcome(), Observation: onOneClock(o)}
+	return a.book.Journal(ctx, ledger.Entry{Epoch: plan.OwnCharter(o).Epoch, At: o.Now, Nonce: node.Nonce(), What: entry})
+}
+
+func (a *Agent) noteGap(ctx context.Context, end cluster.LogEnd) {
+	if a.observer != nil {
+		a.observer.NoteGap(ctx, end)
+	}
 }
 
 // journalledAs leaves the detail out: it may tell how long something has lasted.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/internal/agent/observer"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
@@ -25,6 +26,7 @@ func describeMetrics(t *testing.T) <-chan *prometheus.Desc {
 	t.Cleanup(func() { st.Close() })
 	a := newAgent(Options{Name: "a", DataDir: t.TempDir(), Deltas: true, Settings: plan.Settings{Cluster: "test"}, Etcd: etcd.Config{Peer: etcd.TLSFiles{Cert: "x"}}},
 		Parts{Log: slog.New(slog.DiscardHandler), Store: st, Copy: st, Seal: &seal.Sealer{}})
+	observer.New(a.node, observer.Parts{})
 	if err := a.backups.Open(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/members"
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/agent/observer"
 	"github.com/quorate/quorate/internal/agent/recovery"
 	"github.com/quorate/quorate/internal/agent/rewind"
 	"github.com/quorate/quorate/internal/agent/state"
@@ -65,16 +67,22 @@ func New(opt Options, parts Parts) (*Agent, error) {
 
 // newAgent makes the components and connects them, without touching anything.
 func newAgent(opt Options, parts Parts) *Agent {
+	if opt.Settings.BackupOnly {
+		parts = backupParts(opt, parts)
+	}
 	n := node.New(node.Config{Cluster: opt.Settings.Cluster, Name: opt.Name, Zone: opt.Zone, Host: opt.Host, Version: opt.Version,
 		AgentPort: opt.AgentPort, DataDir: opt.DataDir, Etcd: opt.Etcd, Secure: parts.Secure, ReadOnly: opt.lookOnly,
-		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer, RecentLog: parts.RecentLog, Configured: parts.Configured})
-	a := &Agent{node: n, orders: orders{settings: opt.Settings}, policy: opt.Policy, said: narrator{log: n.Log, journalled: map[string]entered{}}}
+		BackupOnly: opt.Settings.BackupOnly, Endpoint: opt.Endpoint, KeyToken: opt.KeyToken, UnusedWAL: parts.UnusedWAL, Policy: opt.Policy,
+		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer, RecentLog: parts.RecentLog, Configured: parts.Configured,
+		Doctor: parts.Doctor, IdentityFile: opt.IdentityFile, KMS: opt.KMS, EtcdUser: opt.EtcdUser, PasswordFile: opt.PasswordFile})
+	a := &Agent{node: n, orders: orders{settings: opt.Settings}, said: narrator{log: n.Log, journalled: map[string]entered{}}}
 	a.metrics = newMetrics(n, parts.Store, a.current)
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}
 	var heard *gossip.Gossip // made last, because it tells the book and the backups
 	reports := func() []cluster.Report { return heard.Reports() }
+	confirmQuorum := func(ctx context.Context) bool { return a.etcd.ConfirmQuorum(ctx) }
 	watched := storewatch.Parts{Deltas: opt.Deltas, MayBootstrap: parts.MayBootstrap}
-	fenced, lost := fence.Parts{ReadsQuorum: n.HasQuorum}, losses.Parts{Journal: a.journalLoss, Vault: vault, LastRun: supervisor.LastRun}
+	fenced, lost := fence.Parts{ConfirmQuorum: confirmQuorum}, losses.Parts{Journal: a.journalLoss, Vault: vault, LastRun: supervisor.LastRun}
 	if parts.Store != nil {
 		parts.Ledger = parts.Store
 	}
@@ -99,7 +107,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 		Low: supervisor.LowGauge(n)})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
 		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents,
-		Lost: a.losses.Add, Losses: a.losses.All})
+		Lost: a.losses.Add, Losses: a.losses.All, Gap: a.noteGap})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
@@ -108,6 +116,12 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.stored = storewatch.New(contents, watched)
 	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery,
 		ForPrefix: rewind.PrefixParts{Backups: a.backups, Extract: parts.Extract, WorkDir: a.recovery.WorkDir, Journal: a.journalOrder}})
+	if n.BackupOnly {
+		a.observer = observer.New(n, observer.Parts{Ledger: a.book, FileID: a.volume.FileID, SeparateWAL: opt.SeparateWAL, Abandon: a.backups.AbandonEpoch, Journal: a.journalNote})
+		if parts.Source == nil {
+			parts.Source = a.observer
+		}
+	}
 	heard = gossip.New(n, gossip.Parts{Source: parts.Source, Own: a.Report, Ledger: a.book, Proven: a.backups.HearProven, Fence: a.fence.Hear})
 	a.gossip = heard
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})
@@ -129,7 +143,7 @@ func secondFence(w *takeover.Watch) fence.Second {
 func checkFormats(opt Options) error {
 	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
 	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles,
-		fence.StateFiles, losses.StateFiles, takeover.StateFiles, volume.StateFiles) {
+		fence.StateFiles, losses.StateFiles, takeover.StateFiles, volume.StateFiles, observer.StateFiles) {
 		paths = append(paths, filepath.Join(opt.DataDir, name))
 	}
 	for _, path := range paths {

@@ -24,13 +24,16 @@ import (
 //	fence            the last read of the claims; a failed one restarts the silence
 //	view             the source's last answer; a failed or late one is unknown
 //	reports          other agents' answers of the last 3 s; silence is no report
-//	etcd, members    asked here; no answer, or no leader, is unknown
+//	etcd, members    asked here, and judged by progress; no answer, or no leader, is unknown
 //	probes           the keeper's own look at each member, at most 3 s old
 //
 // What it learns of its own etcd and must not forget is written down here, too, unless
 // readOnly: an end, an etcd of somebody else's, the version that runs, a turn that is done.
 func (a *Agent) observe(ctx context.Context) plan.Observation {
 	a.doing("read " + a.node.Etcd.DataDir)
+	if a.node.BackupOnly {
+		return a.observeForBackups(ctx)
+	}
 	a.etcd.Reap(ctx)
 	now := time.Now() // after reap: an etcd without a back-off may start in this very round
 	o := plan.Observation{Now: now, Nonce: node.Nonce(), Self: a.self(), Rewind: a.rewind.Prepared(), Care: a.care.ObserveWork()}
@@ -43,9 +46,31 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	own := a.etcd.Observe(ctx, now, o.Self, disk)
 	o.Disk, o.Process, o.Etcd, o.Members = own.Disk, own.Process, own.Etcd, own.Members
 	o.Local, o.UnhealthySince, o.Care.Own.Paused, o.Care.Own.Hung = own.Local, own.UnhealthySince, own.Paused, own.Hung
+	o.MembersAge, o.Care.Own.Loading = own.MembersAge, own.Loading
 	a.doing("save its state in " + a.node.DataDir)
 	o.Publishing, o.Settings = a.dns.Facts(), a.settings()
 	return a.withUpkeep(ctx, a.withEpoch(a.etcd.ObserveConversion(a.withGossip(o))))
+}
+
+// observeForBackups is observe with --backup-only. It does not examine a stopped etcd's database,
+// because the lock on it could hold up the owner.
+func (a *Agent) observeForBackups(ctx context.Context) plan.Observation {
+	o := plan.Observation{Now: time.Now(), Nonce: node.Nonce(), Self: a.self(), Settings: a.settings()}
+	own := a.etcd.ObserveOwners(ctx, o.Now)
+	o.Disk, o.Process, o.Etcd, o.Members = own.Disk, own.Process, own.Etcd, own.Members
+	o.Local, o.UnhealthySince, o.MembersAge = own.Local, own.UnhealthySince, own.MembersAge
+	a.doing("save its state in " + a.node.DataDir)
+	heard := a.gossip.Observe(o)
+	o.View, o.Ledger, o.Others, o.Distrusted = heard.View, heard.Ledger, heard.Others, heard.Distrusted
+	o.Disk, o.Ledger = a.observer.Observe(ctx, o)
+	o.Reports = plan.ScreenReports(heard.Reports, plan.OwnCharter(o))
+	o = a.withEpoch(o)
+	o.Care = a.care.Observe(o)
+	o.Probes = a.members.Observe(o, a.etcd.Quota()).Probes
+	o.Care, _ = a.care.ObserveSpace(o)
+	o.Care = a.care.ObservePlacement(o)
+	o.Disk = a.backups.ObserveHistory(ctx, o)
+	return o
 }
 
 // withGossip adds the discovered peers, the other agents' reports and the ledger.
@@ -66,6 +91,7 @@ func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 // withEpoch adds what is known of the ledger's current epoch: its claims, losses and backups.
 func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	o.Process.SeedFails = a.recovery.SeedFails(o.Ledger.Charter.Value().Epoch) // of this very charter: what Claim says of it stays said
+	o.HeardBackupOnly = plan.HeardBackupOnly(o, a.node.Latest().Observation.HeardBackupOnly)
 	fenced := a.fence.Observe(o)
 	o.Fence, o.Sight, o.Successor, o.ToldOver = fenced.Claims, fenced.Sight, fenced.Successor, fenced.ToldOver
 	if o.Copy = a.stores.Observe(o); o.Copy.Configured {
@@ -93,9 +119,9 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
-	o.Disk.Damage = cmp.Or(o.Disk.Damage, plan.Outvoted(o))
 	o.Process.Unreached = a.gossip.Unreached(o)
 	o.Process.Fatal = a.recovery.ObserveFatal(ctx, o)
+	o.Disk.Space, o.StartOrder = a.recovery.ObserveSpace(ctx, o), a.startOrder(o)
 	return o
 }
 
@@ -112,5 +138,5 @@ func (a *Agent) settings() plan.Settings {
 func (a *Agent) self() plan.Self {
 	a.orders.mu.Lock()
 	defer a.orders.mu.Unlock()
-	return plan.Self{Name: a.node.Name, Zone: a.node.Zone, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving}
+	return plan.Self{Name: a.node.Name, Zone: a.node.Zone, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving, EndsReverted: true}
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 	"time"
@@ -48,6 +49,12 @@ type Options struct {
 	Deltas     bool          // ship the raft log to the store
 	ProveEvery time.Duration // between two restores for a proof; 0: none
 	Policy     pki.Policy    // the roles of the API's callers
+	// Endpoint is etcd's client URL, and SeparateWAL its --wal-dir. Only --backup-only sets them.
+	Endpoint, SeparateWAL string
+	// KeyToken, if set, must accompany `rewind --prefix`.
+	KeyToken string
+	// These settings are for the commands that status prints.
+	IdentityFile, KMS, EtcdUser, PasswordFile string
 
 	lookOnly bool // set by Look
 }
@@ -78,6 +85,8 @@ type Parts struct {
 	// RecentLog and Configured, the current settings, are for bug reports. Without them none is served.
 	RecentLog  *bugreport.RecentLog
 	Configured func() bugreport.Settings
+	// Doctor implements control.Examiner. It may be nil.
+	Doctor func(context.Context) (json.RawMessage, error)
 
 	Names Names // nil: nothing is published
 	Cloud Cloud // nil: nothing can be done to machines
@@ -93,6 +102,7 @@ type Parts struct {
 	Nominate    Nominator
 	StartHolder HolderStarter
 	Volumes     VolumeProbe
+	UnusedWAL   func(dir string) bool // with --backup-only: no etcd runs on it
 	Probes      Probes
 }
 
@@ -118,6 +128,13 @@ type (
 	VolumeProbe   = volume.Probe
 	Probes        = maintenance.Probes
 	Pinger        = maintenance.Pinger
+)
+
+// These are subjects for Agent.Notice.
+const (
+	Unavailable = node.Unavailable
+	Blocked     = node.Blocked
+	PeerRejects = "peer rejects"
 )
 
 // What other commands read without a running agent.

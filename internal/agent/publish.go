@@ -46,6 +46,8 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
 	r.Losses, r.Refusing, r.Notices = a.losses.All(), a.gossip.Refusing(), a.node.Notices()
+	r.Unavailable, r.PeerRejects = a.node.NoticeOf(Unavailable), a.node.NoticeOf(PeerRejects)
+	r.Blocked = cmp.Or(r.Blocked, a.node.NoticeOf(Blocked))
 	r.CannotStart = a.etcd.CannotStart() && o.Process.Foreign
 	if o.Settings.Pods {
 		r.Reaches = a.gossip.Reaches()
@@ -54,6 +56,7 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	a.care.Report(o, &r)
 	a.reportStore(o, &r)
 	a.etcd.Report(&r)
+	r.Auth = a.etcd.Auth(o)
 	if r.DiscoveryError = a.gossip.DiscoveryError(); r.Keeper {
 		r.DNSError = a.dns.Trouble()
 	}
@@ -69,6 +72,9 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 			r.Copy.Holds = o.Copy.Charter.Value().Epoch
 		}
 		r.Copy.Lag, r.Copy.Late = a.backups.CopyLag()
+	}
+	if !o.Etcd.Value().HasQuorum() {
+		r.StoreError = a.book.LedgerTrouble()
 	}
 	switch why, since := a.book.Trouble(); {
 	case o.IsKeeper():
@@ -123,10 +129,13 @@ func (a *Agent) Status() control.Status {
 	if b := s.Observation.Ledger.Backup.Value(); own.Backup == nil && !b.At.IsZero() { // found for a recovery
 		own.Backup = &b
 	}
-	reports := append([]cluster.Report{own}, others...)
-	status := control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now)
+	reports, several := control.OneCluster(append([]cluster.Report{own}, others...))
+	status := control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now).BesideCluster(several)
 	if st := a.backups.Store; st != nil {
-		status.StoreURL = st.PublicURL()
+		status.StoreURL, status.IdentityFile, status.KMS = st.PublicURL(), a.node.IdentityFile, a.node.KMS
+	}
+	if n := a.node; status.Code == control.CodeLoginRejected && n.PasswordFile != "" {
+		status.Login = &control.Login{Node: n.Name, DataDir: n.DataDir, User: n.EtcdUser, PasswordFile: n.PasswordFile}
 	}
 	return a.gossip.Dated(gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation))
 }
@@ -139,6 +148,9 @@ func bestMembers(s *node.Snapshot, reports []cluster.Report) []cluster.Member {
 		if r.Members != nil && r.Etcd.Healthy && cmp.Compare(r.Etcd.Term+1, rank) > 0 {
 			best, rank = r.Members, r.Etcd.Term+1
 		}
+	}
+	if best == nil && s.Report.BackupOnly {
+		best = s.Observation.Local
 	}
 	if best == nil {
 		best = s.Observation.Ledger.Checkpoint.Value().Members

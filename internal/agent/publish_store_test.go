@@ -30,3 +30,5 @@ func TestReportStore(t *testing.T) {
 		}
 	}
 }
+
+func (b failingBook) LedgerTrouble() string { why, _ := b.Trouble(); return why }

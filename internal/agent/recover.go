@@ -82,6 +82,9 @@ func (a *Agent) Recover(ctx context.Context, q control.RecoverRequest) (cluster.
 	if err != nil {
 		return cluster.Verdict{}, err
 	}
+	if q.StartCopies {
+		return a.orderStart(s.Observation, q)
+	}
 	o := plan.Remember(s.Observation)
 	word, err := a.authorize(o, s.Report, q)
 	if err != nil {
@@ -103,6 +106,8 @@ func checkRecover(q control.RecoverRequest) error {
 		return fmt.Errorf("%w: %w", control.ErrRefused, control.CheckReason(q.Reason))
 	case q.NoLog && q.Backup == "":
 		return fmt.Errorf("%w: no-log: name the backup to restore without its log, with --backup", control.ErrRefused)
+	case q.StartCopies && (q.Empty || q.Backup != "" || q.BeforeEntry > 0):
+		return fmt.Errorf("%w: start_copies: it restores nothing, so it takes only the members' names", control.ErrRefused)
 	case len(q.GiveUp) > 0 && !q.Empty:
 		return fmt.Errorf("%w: give-up: it requires --empty", control.ErrRefused)
 	case len(q.Lost) == 0 && !q.Empty && q.Backup == "" && q.BeforeEntry == 0:
@@ -124,11 +129,24 @@ func (a *Agent) authorize(o plan.Observation, own cluster.Report, q control.Reco
 	if err := mayPassOver(o, v); err != nil {
 		return cluster.Verdict{}, err
 	}
-	if why := plan.AtStake(o, v).Obstacle; why != "" {
+	stakes := plan.AtStake(o, v)
+	if err := BesideQuorum(stakes, q.OverrideVeto); err != nil {
+		return cluster.Verdict{}, err
+	}
+	if why := stakes.Obstacle; why != "" {
 		return cluster.Verdict{}, fmt.Errorf("%w: %s", control.ErrRefused, why)
 	}
 	v.By, v.At = node.Who(q.By), state.After(o.Ledger.Verdict.Value().At)
 	return v, nil
+}
+
+// BesideQuorum refuses a recovery while enough etcds for a quorum answer without their agents.
+func BesideQuorum(s plan.Stakes, overrideVeto bool) error {
+	if len(s.Agentless) == 0 || overrideVeto {
+		return nil
+	}
+	return fmt.Errorf("%w: etcd still answers on %s, although the agents there do not. A recovery would start a second cluster beside them, so nothing was done. "+
+		"Start those agents, or stop their etcd. To recover all the same, add --override-veto", control.ErrRefused, strings.Join(s.Agentless, ", "))
 }
 
 // Claim implements control.Fencer.

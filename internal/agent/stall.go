@@ -41,20 +41,23 @@ type stallFacts struct {
 	ready    bool          // by the last round
 	observed time.Time     // when that round began
 	writing  time.Duration // of the test write that is in progress
+	usual    time.Duration // of the last test write, unless another member serves promptly
 	disk     string
 }
 
 // stall says why the node is stalled, or returns "".
 func (f stallFacts) stall(now time.Time) string {
 	var why []string
-	if f.writing >= hungAfter {
+	if f.writing >= min(hungAfter+2*f.usual, hungAloneAfter) {
 		why = append(why, fmt.Sprintf("the disk of %s has not completed a write for %s", f.disk, f.writing.Truncate(time.Second)))
 	}
 	age := now.Sub(f.observed)
 	stale := f.ready && age > staleAfter && now.Sub(f.Served) > staleAfter
 	switch stuck := f.What != "" && now.Sub(f.Began) > stuckAfter && !f.Long; {
-	case stuck || stale && f.What != "":
+	case stuck || stale && f.What != "" && now.Sub(f.Began) >= time.Second:
 		why = append(why, fmt.Sprintf("the agent has been trying to %s for %s", f.What, now.Sub(f.Began).Truncate(time.Second)))
+	case stale && f.What != "":
+		why = append(why, fmt.Sprintf("the agent has not observed etcd for %s, and is now trying to %s", age.Truncate(time.Second), f.What))
 	case stale:
 		why = append(why, fmt.Sprintf("the agent has not observed etcd for %s", age.Truncate(time.Second)))
 	}
@@ -62,7 +65,11 @@ func (f stallFacts) stall(now time.Time) string {
 }
 
 func (a *Agent) stallFacts(s *node.Snapshot) stallFacts {
-	return stallFacts{Activity: a.node.Activity(), ready: s.Ready, observed: s.Observation.Now, writing: a.care.Writing(), disk: a.node.Etcd.DataDir}
+	f := stallFacts{Activity: a.node.Activity(), ready: s.Ready, observed: s.Observation.Now, writing: a.care.Writing(), disk: a.node.Etcd.DataDir}
+	if !slices.ContainsFunc(s.Observation.Reports, cluster.Report.ServesPromptly) {
+		f.usual = a.care.LastWrite()
+	}
+	return f
 }
 
 // current is the last round's snapshot, corrected for a stall. Everything that tells others how
@@ -87,7 +94,7 @@ func (a *Agent) watchStalls(ctx context.Context) {
 		if f := a.stallFacts(a.node.Latest()); f.ready && f.Step && time.Since(f.observed) > staleAfter/3 {
 			asked := time.Now()
 			read, cancel := context.WithTimeout(ctx, staleAfter/2)
-			if a.node.HasQuorum(read) {
+			if a.etcd.ConfirmQuorum(read) {
 				a.node.NoteServed(asked)
 			}
 			cancel()
@@ -105,7 +112,7 @@ func (a *Agent) watchStalls(ctx context.Context) {
 // otherwise wait without an error, and their leases would expire. It logs in the background,
 // because the log may be on that disk.
 func (a *Agent) shedClients(ctx context.Context) {
-	serves := func(r cluster.Report) bool { return r.Etcd.Healthy && !r.Etcd.Learner && r.Stall == "" }
+	serves := func(r cluster.Report) bool { return r.Etcd.Healthy && !r.Etcd.Learner && r.Stall == "" && !r.IsSlow() }
 	for said := false; ctx.Err() == nil; clock.Pause(ctx, stallCheck) {
 		writing := a.care.Writing()
 		if writing < hungAfter || writing < hungAloneAfter && !slices.ContainsFunc(a.gossip.Reports(), serves) {

@@ -33,6 +33,8 @@ func TestStall(t *testing.T) {
 		"a step never ends":              {stallFacts{Activity: endless, ready: true, observed: ago(61)}, "the agent has been trying to store for 1m1s"},
 		"a restore":                      {stallFacts{Activity: restore, observed: ago(3600)}, ""},
 		"a slow write":                   {stallFacts{ready: true, observed: now, writing: hungAfter - 1}, ""},
+		"a disk that was as slow before": {stallFacts{ready: true, observed: now, writing: 5 * time.Second, usual: 4 * time.Second}, ""},
+		"a slow disk hangs":              {stallFacts{ready: true, observed: now, writing: hungAloneAfter, usual: 4 * time.Second, disk: "/d"}, "the disk of /d has not completed a write for 10s"},
 		"a hung write, and rounds go on": {stallFacts{ready: true, observed: now, writing: hungAfter, disk: "/d"}, "the disk of /d has not completed a write for 3s"},
 	} {
 		if got := c.stall(now); got != c.want {

@@ -94,3 +94,16 @@ func TestNothingOfTheLastEpoch(t *testing.T) {
 }
 
 func (slowBook) Trouble() (string, time.Time) { return "", time.Time{} }
+
+// A slow etcd confirms its member list late. A membership change counts that time, and a stop does not.
+func TestOldMemberListChangesNoMembership(t *testing.T) {
+	a, o := withBook(slowBook{}), plan.Observation{Now: time.Now(), MembersAge: plan.ActFresh + time.Second}
+	for _, s := range []plan.Step{plan.RemoveMember{}, plan.PromoteLearner{}, plan.TakeTurn{}, plan.WriteCheckpoint{}} {
+		if err := a.timely(o, s); !errors.Is(err, node.ErrStale) {
+			t.Errorf("%T: got %v, want it refused as out of date", s, err)
+		}
+	}
+	if err := a.timely(o, plan.StopEtcd{}); err != nil {
+		t.Errorf("a stop: %v", err)
+	}
+}

@@ -18,7 +18,9 @@ import (
 var _ control.Warden = (*Agent)(nil)
 
 // RoleOf returns the role of a verified certificate.
-func (a *Agent) RoleOf(chain []*x509.Certificate) pki.Role { return a.policy.RoleOf(chain, a.hosts) }
+func (a *Agent) RoleOf(chain []*x509.Certificate) pki.Role {
+	return a.node.Policy.RoleOf(chain, a.hosts)
+}
 
 // hosts are those of this node, the discovered peers and the members.
 func (a *Agent) hosts() []string {

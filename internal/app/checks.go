@@ -135,6 +135,9 @@ func (w *Wiring) refusals(ctx context.Context) []error {
 
 // Barred is what keeps an agent from starting here, beside what Validate finds. The configuration may be invalid.
 func Barred(ctx context.Context, c config.Config) []error {
+	if c.BackupOnly {
+		return nil
+	}
 	w := &Wiring{Config: c.Filled(ctx)}
 	files, peer := etcdFiles(w.Config)
 	w.Parts.Secure = schemes(w.Config)

@@ -48,8 +48,31 @@ func OpenNames(ctx context.Context, n config.Naming, cluster string) (*publish.P
 	}
 	zone, err := openZone(ctx, t)
 	if err != nil {
-		return nil, plan.Naming{}, fmt.Errorf("dns: %w", err)
+		return nil, plan.Naming{}, fmt.Errorf("dns: %w", input.Unavailable(err))
 	}
-	naming := plan.Naming{Style: t.Style, Zone: t.Zone, Prefix: t.Prefix, Service: t.Service, TTL: t.TTL}
+	naming := namingOf(t)
 	return publish.New(zone, naming.Domain(cluster), naming.Service), naming, nil
+}
+
+func namingOf(t publish.Target) plan.Naming {
+	return plan.Naming{Style: t.Style, Zone: t.Zone, Prefix: t.Prefix, Service: t.Service, TTL: t.TTL}
+}
+
+// dns gives the agent its publisher, even if that cannot be opened yet.
+func (w *Wiring) dns(ctx context.Context) error {
+	c := w.Config
+	if c.DNS == "" {
+		return nil
+	}
+	t, err := c.Naming.Target()
+	if err != nil {
+		return input.Field("dns", err)
+	}
+	w.names = &lateNames{open: func(ctx context.Context) (*publish.Publisher, error) {
+		p, _, err := OpenNames(ctx, c.Naming, c.Cluster)
+		return p, err
+	}}
+	w.Parts.Names, w.Options.Naming, w.Options.AdoptNames = w.names, namingOf(t), c.DNSAdopt
+	_, err = w.names.publisher(ctx)
+	return err
 }

@@ -82,6 +82,7 @@ func (s *start) addTo(ctx context.Context, f *doctor.Facts) {
 	if slices.ContainsFunc(f.Ports, func(p doctor.Port) bool { return !p.Free && !p.Ours }) {
 		_ = take(&found, checkPorts)
 	}
+	f.Size = doctor.SizeOf(s.seen().Observation)
 	f.Node.Start = errors.Join(errorsOf(found)...)
 }
 
@@ -94,10 +95,22 @@ func (w *Wiring) lookAtQuota(f *doctor.Facts, own cluster.Report) {
 			d.DB = max(d.DB, p.DB)
 		}
 	}
+	own.Etcd.Quota = cmp.Or(own.Etcd.Quota, w.runningQuota())
 	if given := d.Quota != etcd.Quota(nil, nil); own.Etcd.Quota > 0 && (!given || d.Quota == 0 || own.Etcd.Quota < d.Quota) {
 		d.Quota = own.Etcd.Quota
 	}
 	d.NoSpace = slices.ContainsFunc(own.Etcd.Alarms, func(a cluster.Alarm) bool { return a.Kind == cluster.NoSpace })
+}
+
+// runningQuota is the quota in the settings of an etcd that runs here, or 0 if that is unknown.
+func (w *Wiring) runningQuota() int64 {
+	pid, _ := etcd.Listener(w.Options.Etcd)
+	running, err := etcd.ReadRunning(pid)
+	if err != nil {
+		return 0
+	}
+	c := w.Options.Etcd
+	return etcd.Quota(slices.Concat(running.Adoption(c).Flags, c.Extra), c.Environ)
 }
 
 // ownReport is that of the agent that runs for this node already; the zero
@@ -195,6 +208,6 @@ func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {
 	if r.Etcd.Running {
 		d.Etcd, d.Shut = r.Etcd.Version, doctor.Shut(ctx, p.Host, p.ClientPort, p.PeerPort)
 	}
-	d.Quorate, d.DB = r.Version, r.Etcd.DBSize
+	d.Quorate, d.DB, d.Rejects = r.Version, r.Etcd.DBSize, w.rejection(ctx, r)
 	return d
 }

@@ -11,27 +11,49 @@ import (
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
-// serveHealth serves /readyz and /livez on the health port, where there is one, until
-// stop is called, which returns when it has ended. It is for load balancers,
-// which show no certificate and must see nothing else.
-func (w *Wiring) serveHealth(ready func() (ok bool, why string)) (stop func(), err error) {
+// healthPort serves /readyz and /livez to load balancers, which show no certificate and must see
+// nothing else. A nil healthPort does nothing. It is not safe for concurrent use.
+type healthPort struct {
+	server *http.Server
+	log    *slog.Logger
+	ended  chan struct{} // nil until the port is open
+}
+
+// newHealthPort returns nil without --health-port.
+func (w *Wiring) newHealthPort(ready func() (ok bool, why string)) *healthPort {
 	if w.Config.HealthPort == 0 {
-		return func() {}, nil
+		return nil
 	}
-	ln, err := net.Listen("tcp", w.address(w.Config.HealthPort))
+	return &healthPort{log: w.Parts.Log, server: &http.Server{Addr: w.address(w.Config.HealthPort), Handler: readyz(ready),
+		ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: time.Minute,
+		MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(w.Parts.Log.Handler(), slog.LevelDebug)}}
+}
+
+// open starts serving, unless the port is open already.
+func (h *healthPort) open() error {
+	if h == nil || h.ended != nil {
+		return nil
+	}
+	ln, err := net.Listen("tcp", h.server.Addr)
 	if err != nil {
-		return nil, input.Bad(fmt.Errorf("health-port: %w", err))
+		return input.Unavailable(fmt.Errorf("health-port: %w", err))
 	}
-	srv := &http.Server{Handler: readyz(ready), ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: time.Minute,
-		MaxHeaderBytes: 8 << 10, ErrorLog: slog.NewLogLogger(w.Parts.Log.Handler(), slog.LevelDebug)}
-	ended := make(chan struct{})
+	h.ended = make(chan struct{})
 	go func() {
-		defer close(ended)
-		if err := srv.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
-			w.Parts.Log.Error("the health port has stopped serving", "error", err)
+		defer close(h.ended)
+		if err := h.server.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+			h.log.Error("the health port has stopped serving", "error", err)
 		}
 	}()
-	return func() { _ = srv.Close(); <-ended }, nil
+	return nil
+}
+
+// close returns when the server has ended.
+func (h *healthPort) close() {
+	if h != nil && h.ended != nil {
+		_ = h.server.Close()
+		<-h.ended
+	}
 }
 
 // readyz tells a stranger no more than yes or no. /livez always says yes: a restart cures

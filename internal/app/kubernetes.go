@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/peers/kubernetes"
+	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/pid1"
 )
 
@@ -22,8 +23,10 @@ func (w *Wiring) kubernetes() error {
 		return nil
 	}
 	records, err := source.Ledger(w.Config.Cluster)
-	if err != nil {
-		return fmt.Errorf("peers: %w", err)
+	if labels := strings.Split(w.Config.Host, "."); input.IsUnavailable(err) && len(labels) > 3 && labels[3] == "svc" {
+		records.Namespace = labels[2] // the service account is not mounted yet
+	} else if err != nil {
+		return fmt.Errorf("peers: %v", err) // not as unavailable: nothing says where the ledger is
 	}
 	if w.Parts.Store == nil {
 		w.Parts.Ledger = records
@@ -33,6 +36,9 @@ func (w *Wiring) kubernetes() error {
 	if _, domain, _ := strings.Cut(w.Config.Host, "."); strings.Contains(domain, ".svc.") {
 		net.DefaultResolver = kube.Resolver(records.Client, domain)
 		w.Parts.Environ = append(w.Parts.Environ, etcd.PodDomainVar+"="+domain)
+	}
+	if err != nil {
+		return fmt.Errorf("peers: %w", err)
 	}
 	return nil
 }

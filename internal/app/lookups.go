@@ -22,7 +22,7 @@ const (
 // watchLookups has status name the nodes' host names that do not resolve. Established connections
 // hide a DNS outage until a member restarts, so it makes lookups of its own.
 func (w *Wiring) watchLookups(ctx context.Context, a *agent.Agent) {
-	hosts := []string{w.Config.Host}
+	hosts, said := []string{w.Config.Host}, false
 	for ; ctx.Err() == nil; clock.Pause(ctx, lookupsEvery) {
 		if view, known := a.View(); known { // discovery may need DNS too
 			hosts = []string{w.Config.Host}
@@ -31,6 +31,10 @@ func (w *Wiring) watchLookups(ctx context.Context, a *agent.Agent) {
 					hosts = append(hosts, p.Host)
 				}
 			}
+		}
+		if err := w.Config.RecordAddress(ctx); err != nil && !said {
+			said = true
+			w.Parts.Log.Warn("could not record this node's address; retrying", "error", err)
 		}
 		err := failedLookups(ctx, net.DefaultResolver.LookupHost, hosts)
 		if ctx.Err() == nil {

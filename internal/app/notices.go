@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -13,8 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
-	"github.com/quorate/quorate/internal/sys/input"
-	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 const filesEvery = 5 * time.Second
@@ -26,12 +23,13 @@ func (w *Wiring) checkFiles() error { return etcd.CheckAccess(w.Config.DataDir, 
 // count only after a restart.
 func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 	read := map[string]fileVersion{}
-	for _, path := range w.readOnce() {
-		read[path] = versionOf(path)
-	}
 	for ; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
+		if len(read) == 0 && w.names != nil && w.names.isOpen() {
+			for _, path := range w.readOnce() {
+				read[path] = versionOf(path)
+			}
+		}
 		a.Notice("access", w.checkFiles())
-		a.Notice("keys", w.checkKeys())
 		a.Notice("stray", w.strayData(a.Report()))
 		for path, was := range read {
 			if versionOf(path) != was {
@@ -39,18 +37,6 @@ func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 			}
 		}
 	}
-}
-
-// checkKeys reads the secrets that the agent rereads at each use, which may be hours away.
-func (w *Wiring) checkKeys() error {
-	_, err := w.Config.Password()
-	problems := append(w.Parts.Seal.Check(), err)
-	if w.Config.TLSDir != "" {
-		if err := pki.Check(w.Config.TLSDir); err != nil {
-			problems = append(problems, input.Field("tls-dir", err))
-		}
-	}
-	return errors.Join(problems...)
 }
 
 // strayData notices data that a member does not use: a snapshot that was restored by hand into

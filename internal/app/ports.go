@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,8 @@ func (w *Wiring) listen() (net.Listener, error) {
 	}
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
 		ln = w.eitherListener(ln, files)
+	} else if found := w.Config.Found(); w.Config.BackupOnly && !found.Server.Empty() {
+		ln = tls.NewListener(ln, found.ServerConfig())
 	} else if !files.Empty() {
 		ln = tlsListener(ln, files)
 	}
@@ -66,9 +69,9 @@ func (s *start) portsTaken(context.Context) error {
 		problems = append(problems, s.taken("client-port", c.ClientPort), s.taken("peer-port", c.PeerPort))
 	}
 	if c.HealthPort != 0 && !s.holdsHealthPort(s.own) {
-		problems = append(problems, s.taken("health-port", c.HealthPort))
+		problems = append(problems, input.Unavailable(s.taken("health-port", c.HealthPort)))
 	}
-	return errors.Join(problems...)
+	return errors.Join(s.fatal(problems...)...)
 }
 
 // holdsHealthPort reports that the running agent serves the health port. Its own settings may name another.

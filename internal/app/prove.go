@@ -47,7 +47,7 @@ type verifyJob struct {
 
 // prover runs restore tests in a child process, which yields to etcd unless there is little to do.
 func prover(c config.Config) agent.Prover {
-	return func(ctx context.Context, live etcd.Hash, writes int64) (backup.Proof, error) {
+	return func(ctx context.Context, live etcd.Hash, size, writes int64) (backup.Proof, error) {
 		job := verifyJob{Stored: storedOf(c), Scratch: c.DataDir, Etcd: "built-in", Compact: live.Compact, Revision: live.Revision}
 		if !c.BuiltIn() {
 			job.Etcd = c.Etcd
@@ -55,11 +55,10 @@ func prover(c config.Config) agent.Prover {
 		var throttled time.Duration
 		all, err := runJob[[]verify.Verdict](ctx, restoreTestSubcommand, job, proofGrace, func(cmd *exec.Cmd) (err error) {
 			cmd.Env = append(os.Environ(), proofMemory)
-			db := liveDatabase(c)
-			if isSmall(db) && writes < manyWrites {
+			if isSmall(size) && writes < manyWrites {
 				return asOthers(cmd)
 			}
-			throttled, err = background.Run(cmd, within(db, proofWithin))
+			throttled, err = background.Run(cmd, within(size, proofWithin))
 			return err
 		})
 		if err != nil {
@@ -73,11 +72,11 @@ func prover(c config.Config) agent.Prover {
 
 // rereader always yields, because even a small database may have a long log.
 func rereader(c config.Config) agent.Rereader {
-	return func(ctx context.Context) ([]string, error) {
+	return func(ctx context.Context, size int64) ([]string, error) {
 		job := verifyJob{Stored: storedOf(c), Earlier: true}
 		all, err := runJob[[]verify.Verdict](ctx, rereadSubcommand, job, proofGrace, func(cmd *exec.Cmd) error {
 			cmd.Env = append(os.Environ(), proofMemory)
-			_, err := background.Run(cmd, max(rereadWithin, within(liveDatabase(c), proofWithin)))
+			_, err := background.Run(cmd, max(rereadWithin, within(size, proofWithin)))
 			return err
 		})
 		if err != nil {
@@ -106,20 +105,13 @@ func liveDatabase(c config.Config) string {
 	return datadir.ToBackendFileName(c.EtcdDataDir)
 }
 
-// isSmall says that a database is known to be of those whose backup, and whose
-// proof, need not yield: there is little to do.
-func isSmall(db string) bool {
-	info, err := os.Stat(db)
-	return err == nil && info.Size() < worthYielding
-}
+// isSmall reports that work on a database of that size need not yield. The size comes from etcd,
+// because an adopted member's file may be anywhere. It is 0 if etcd has not answered.
+func isSmall(size int64) bool { return size > 0 && size < worthYielding }
 
-// within is for how long work on a database may rest: most for a gigabyte and more.
-func within(db string, most time.Duration) time.Duration {
-	info, err := os.Stat(db)
-	if err != nil {
-		return most
-	}
-	return time.Duration(float64(most) * min(1, float64(info.Size())/(1<<30)))
+// within returns how long work on a database may be throttled. A gigabyte or more gets most.
+func within(size int64, most time.Duration) time.Duration {
+	return time.Duration(float64(most) * min(1, float64(size)/(1<<30)))
 }
 
 // asOthers runs a process as any other, but for its end, which comes with ours.

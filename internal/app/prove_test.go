@@ -36,11 +36,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// onStore is the configuration of an agent with a small database and that directory as its store.
+// onStore is the configuration of an agent with that directory as its store.
 func onStore(t *testing.T, dir string) (c config.Config) {
 	c.Store, c.Cluster, c.Etcd, c.DataDir, c.EtcdDataDir = "file://"+dir, "test", "built-in", t.TempDir(), t.TempDir()
-	must(t, os.MkdirAll(filepath.Dir(liveDatabase(c)), 0o700))
-	must(t, os.WriteFile(liveDatabase(c), nil, 0o600))
 	return c
 }
 
@@ -53,7 +51,7 @@ func TestRestoreTestWithASpaceInAKeyPath(t *testing.T) {
 	dir, manifests := storefixture.Write(t, etcdversion.Version, true, seal.New(seal.Keys{SignKeyFile: filepath.Join(keys, "sign.pem")}))
 	c := onStore(t, dir)
 	c.BackupVerifyKeyFile = config.Words{filepath.Join(keys, "verify.pem")}
-	if p, err := prover(c)(t.Context(), etcd.Hash{Revision: 64}, 0); err != nil || p.Key != manifests[2] || p.Revision != 64 {
+	if p, err := prover(c)(t.Context(), etcd.Hash{Revision: 64}, 1<<20, 0); err != nil || p.Key != manifests[2] || p.Revision != 64 {
 		t.Errorf("got %+v, %v; want revision 64 from %s", p, err, manifests[2])
 	}
 }
@@ -63,7 +61,7 @@ func TestRereadFindsDamage(t *testing.T) {
 	t.Parallel()
 	dir, _ := storefixture.Write(t, etcdversion.Version, true, nil)
 	must(t, os.Remove(filepath.Join(dir, "test", chain.Key(1, 1, 2))))
-	bad, err := rereader(onStore(t, dir))(t.Context())
+	bad, err := rereader(onStore(t, dir))(t.Context(), 1<<20)
 	if err != nil || len(bad) != 1 || !strings.HasPrefix(bad[0], "log/0000000001/000001/: segment 2 of chain 1") {
 		t.Errorf("got %q, %v; want the missing segment", bad, err)
 	}

@@ -22,8 +22,12 @@ import (
 func Run(ctx context.Context, version string, c config.Config, errOut io.Writer) error {
 	var before *agent.Agent
 	recent := new(bugreport.RecentLog)
+	run := runOnce
+	if c.BackupOnly {
+		run = backUpOnce
+	}
 	for {
-		err := runOnce(ctx, version, c, errOut, recent, func(a *agent.Agent) {
+		err := run(ctx, version, c, errOut, recent, func(a *agent.Agent) {
 			if before != nil {
 				a.Continue(before)
 			}
@@ -44,19 +48,26 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 // runOnce runs one agent, with the stores in the roles that the data directory remembers.
 // It calls made before the agent runs.
 func runOnce(ctx context.Context, version string, c config.Config, errOut io.Writer, recent *bugreport.RecentLog, made func(*agent.Agent)) error {
-	w, err := wire(ctx, version, c, errOut, recent)
+	if awaitOwnersEtcd(ctx, c, errOut) {
+		return nil
+	}
+	filled := c.Filled(ctx)
+	w, err := wire(ctx, version, filled, filled.HasData(), errOut, recent)
 	if err != nil {
-		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: c.Filled(ctx)}).checkFiles()) })
+		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: filled}).checkFiles()) })
 	}
 	w.tolerateOutages()
-	if err := w.issueCerts(); err != nil {
+	if err := errors.Join(w.fatal(w.issueCerts())...); err != nil {
 		return input.Bad(errors.Join(err, w.checkFiles()))
 	}
 	if err := w.refusal(ctx); err != nil {
 		return input.Bad(err)
 	}
 	slog.SetDefault(w.Parts.Log) // for the libraries
-	w.Warn(slices.Concat(w.Config.Warnings(), w.Kept, etcd.OwnedEnv(w.Parts.Environ)))
+	w.Warn(slices.Concat(w.Kept, etcd.OwnedEnv(w.Parts.Environ)))
+	if !w.resumes {
+		w.Warn(w.Config.Warnings())
+	}
 	if open := w.Config.Exposure(); open != "" {
 		w.Parts.Log.Warn(open)
 	}
@@ -72,30 +83,39 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		ln.Close()
 		return input.Bad(errors.Join(err, w.checkFiles())) // of data-dir: it cannot be made, or another agent has it
 	}
+	if found := w.Config.Found(); found.Agent != "" { // commands on this node read it
+		found.Agent, found.KeyToken = w.agentAt(w.Config.Host, w.Config.AgentPort), ""
+		a.Notice("found", found.Write(w.Config.DataDir))
+	}
 	a.SetCannotStart(true) // until watchAdopted has checked
 	made(a)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	stopHealth, err := w.serveHealth(func() (bool, string) {
+	w.health = w.newHealthPort(func() (bool, string) {
 		if ctx.Err() != nil {
 			return false, "the agent is stopping"
 		}
 		return a.Ready()
 	})
-	if err != nil {
+	if err := errors.Join(w.fatal(w.health.open())...); err != nil {
 		ln.Close()
-		return err
+		return input.Bad(err)
 	}
-	defer stopHealth()
+	defer w.health.close()
 	reloading := *w // it changes its configuration, while the others read theirs
 	var work sync.WaitGroup
+	if w.resumes { // some need the discovery provider, for which etcd does not wait
+		work.Go(func() { w.Warn(w.Config.Warnings()) })
+	}
 	work.Go(func() { reloading.reload(ctx, a) })
 	work.Go(func() { w.keepRegistry(ctx, source, a) })
 	work.Go(func() { w.renewCerts(ctx, a) })
 	work.Go(func() { trim(ctx) })
 	work.Go(func() { w.watchFiles(ctx, a) })
+	work.Go(func() { w.watchDependencies(ctx, a) })
 	work.Go(func() { w.watchAdopted(ctx, a) })
 	work.Go(func() { w.watchLookups(ctx, a) })
+	work.Go(func() { w.watchRejections(ctx, a) })
 	work.Go(func() { w.putFigures(ctx, a) })
 	work.Go(func() { w.keepFirewall(ctx, a) })
 	err = a.Run(ctx, ln)

@@ -70,14 +70,14 @@ func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) 
 	if strings.HasPrefix(c.Store, "mem:") {
 		return nil // another process would have a store of its own
 	}
-	return func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error) {
+	return func(ctx context.Context, endpoint string, meta backup.Meta, size int64, urgent bool) (cluster.Backup, error) {
 		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, Here: etcdConfig(c).Local(), TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
 			User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
 		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
-			if urgent || isSmall(job.DB) {
+			if urgent || isSmall(size) {
 				return cmd.Run()
 			}
-			_, err := background.Run(cmd, within(job.DB, takeWithin))
+			_, err := background.Run(cmd, within(size, takeWithin))
 			return err
 		})
 		if err != nil {

@@ -10,8 +10,10 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 const (
@@ -27,7 +29,7 @@ func (w *Wiring) issueCerts() error {
 		return nil
 	}
 	if _, err := w.Config.OwnCerts().Renew(time.Now(), func(trusted bool) bool { return !trusted }); err != nil {
-		return fmt.Errorf("tls-dir: issuing this node's certificates: %w", err)
+		return fmt.Errorf("tls-dir: issuing this node's certificates: %w", w.Config.RenewalFailure(err))
 	}
 	return nil
 }
@@ -39,9 +41,10 @@ func (w *Wiring) renewCerts(ctx context.Context, a *agent.Agent) {
 	said := ""
 	for ; w.Config.TLSDir != "" && ctx.Err() == nil; clock.Sleep(ctx, certsEvery) {
 		ready := false
-		written, err := w.Config.OwnCerts().Renew(time.Now(), func(bool) bool {
+		written, err := w.Config.OwnCerts().Renew(time.Now(), func(trusted bool) bool {
 			o := a.Explain().Observation
 			ready = o.Process.Stale.Why == "" && !slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return r.Stale.Why != "" })
+			ready = ready || !trusted && len(plan.KnownMembers(o)) == 1 // its restart waits for this certificate
 			return ready && !calm.IsZero() && time.Since(calm) >= newKeyAfter
 		})
 		if !ready {
@@ -65,7 +68,7 @@ func WithTemporaryCerts(ctx context.Context, c config.Config) (with config.Confi
 	if c.TLSDir == "" || pki.Check(c.TLSDir) != nil {
 		return c, func() {}, nil
 	}
-	dir, err := os.MkdirTemp("", "quorate-tls-")
+	dir, err := scratch.Dir("quorate-tls-", c.DataDir)
 	if err != nil {
 		return c, func() {}, fmt.Errorf("tls-dir: issuing a temporary certificate: %w", err)
 	}

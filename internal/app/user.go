@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/access"
 )
@@ -47,11 +49,47 @@ func BecomeService(name string, c config.Config, packaged bool) (who string, err
 	if os.Geteuid() != 0 {
 		return "", fmt.Errorf("user: only root can check as %s", who)
 	}
-	if err := errors.Join(syscall.Setgroups(a.groups), syscall.Setgid(a.gid), syscall.Setuid(a.uid)); err != nil {
+	if err := a.become(); err != nil {
 		return "", fmt.Errorf("user: changing to %s: %w", who, err)
 	}
 	// Root's credential files and working directory are not the service's.
 	return who + a.because, os.Setenv("HOME", a.home)
+}
+
+// BecomeInstalled is BecomeService for the installed service's configuration. Root also takes on
+// the groups and capabilities that systemd gives u, which may be nil.
+func BecomeInstalled(name string, c config.Config, u unit.Installed) (who string, err error) {
+	a, found := accountOf(cmp.Or(name, u.User()))
+	if u == nil || !found || os.Geteuid() != 0 {
+		return BecomeService(name, c, true)
+	}
+	who = access.UserName(a.uid)
+	if own, found := accountOf(u.User()); found && own.uid == a.uid {
+		who += ", the service's user"
+		a.groups = append(a.groups, groupIDs(u["SupplementaryGroups"])...)
+		if ids := groupIDs(u["Group"]); len(ids) == 1 && !strings.Contains(name, ":") {
+			a.gid = ids[0]
+		}
+	}
+	if err := withCapabilities(u.Capabilities(a.uid), a.become); err != nil {
+		return "", fmt.Errorf("user: changing to %s: %w", who, err)
+	}
+	return who, os.Setenv("HOME", a.home)
+}
+
+func (a account) become() error {
+	return errors.Join(syscall.Setgroups(a.groups), syscall.Setgid(a.gid), syscall.Setuid(a.uid))
+}
+
+// groupIDs takes names and numbers, separated by spaces.
+func groupIDs(list string) []int {
+	groups := strings.Fields(list)
+	for i, name := range groups {
+		if g, err := user.LookupGroup(name); err == nil {
+			groups[i] = g.Gid
+		}
+	}
+	return numbers(groups)
 }
 
 func serviceAccount(c config.Config, packaged bool) (account, bool) {

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -22,9 +23,9 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -41,39 +42,48 @@ type Wiring struct {
 	// refusedBy are the etcds that there were when the flags of the configuration were
 	// refused; "": they are in force.
 	refusedBy string
+	// resumes says that this is `quorate run` on a member's data; see fatal.
+	resumes bool
+	names   *lateNames // nil: there is no DNS provider
+	health  *healthPort
 }
 
 // Wire makes the parts. Everything that is wrong with the configuration is
 // said at once; nothing is written.
 func Wire(ctx context.Context, version string, raw config.Config, errOut io.Writer) (*Wiring, error) {
-	return wire(ctx, version, raw, errOut, new(bugreport.RecentLog))
+	filled := raw.Filled(ctx)
+	if filled.BackupOnly {
+		found, err := findEtcd(ctx, filled)
+		if err != nil {
+			return nil, input.Bad(errors.Join(append(filled.Validate(), err)...))
+		}
+		filled = filled.WithFound(found)
+	}
+	return wire(ctx, version, filled, false, errOut, new(bugreport.RecentLog))
 }
 
-// wire is Wire with the recent log of the process, which outlasts a restart of the agent within it.
-func wire(ctx context.Context, version string, raw config.Config, errOut io.Writer, recent *bugreport.RecentLog) (*Wiring, error) {
+// wire is Wire for a filled configuration, with the recent log of the process, which outlasts a
+// restart of the agent within it.
+func wire(ctx context.Context, version string, filled config.Config, resumes bool, errOut io.Writer, recent *bugreport.RecentLog) (*Wiring, error) {
 	debug.SetGCPercent(40) // the agent is small and shares its machine with etcd
-	w := &Wiring{Config: raw.Filled(ctx), level: new(slog.LevelVar), current: new(atomic.Pointer[config.Config])}
+	w := &Wiring{Config: filled, resumes: resumes, level: new(slog.LevelVar), current: new(atomic.Pointer[config.Config])}
 	log := slog.New(slog.NewMultiHandler(recent.Handler(), w.logger(errOut).Handler()))
 	w.Parts.Log = log
 	offers, problems := w.problems(ctx)
 	if err := errors.Join(problems...); err != nil {
 		return nil, input.Bad(err)
 	}
-	source, err := peers.Open(w.Config.Peers, w.Config.Ports())
+	source, err := w.openSource()
 	if err != nil {
 		return nil, input.Bad(fmt.Errorf("peers: %w", err))
 	}
-	var st *store.Store
-	if w.Config.Store != "" {
-		if st, err = store.Open(ctx, w.Config.Store, w.Config.Cluster); err != nil {
-			return nil, input.Bad(fmt.Errorf("store: %w", err))
-		}
+	st, err := w.openStore(ctx, "store", w.Config.Store)
+	if err != nil {
+		return nil, input.Bad(err)
 	}
-	var second *store.Store
-	if w.Config.BackupCopy != "" {
-		if second, err = store.Open(ctx, w.Config.BackupCopy, w.Config.Cluster); err != nil {
-			return nil, input.Bad(fmt.Errorf("backup-copy: %w", err))
-		}
+	second, err := w.openStore(ctx, "backup-copy", w.Config.BackupCopy)
+	if err != nil {
+		return nil, input.Bad(err)
 	}
 	if second != nil && agent.HoldsRole(w.Config.DataDir, second) { // after a takeover
 		st, second = second, st
@@ -93,7 +103,9 @@ func wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 		},
 		Secure: schemes(w.Config)}
 	w.keepCurrent()
-	w.Parts.RecentLog, w.Parts.Configured = recent, w.configured
+	w.Parts.RecentLog, w.Parts.Configured, w.Parts.Doctor = recent, w.configured, ownDoctor()
+	w.Options.IdentityFile, w.Options.KMS = w.Config.BackupIdentityFile, w.Config.BackupKMS
+	w.Options.EtcdUser, w.Options.PasswordFile = w.Config.EtcdUser, w.Config.EtcdPasswordFile
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}
@@ -102,16 +114,31 @@ func wire(ctx context.Context, version string, raw config.Config, errOut io.Writ
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them
 		w.Options.ProveEvery, w.Parts.Prove, w.Parts.Reread = w.Config.BackupVerify, prover(w.Config), rereader(w.Config)
 	}
-	if w.Config.DNS != "" {
-		if w.Parts.Names, w.Options.Naming, err = OpenNames(ctx, w.Config.Naming, w.Config.Cluster); err != nil {
-			return nil, input.Bad(err)
+	if w.Config.BackupOnly {
+		found := w.Config.Found()
+		w.Options.Endpoint, w.Options.SeparateWAL = found.Endpoint, found.SeparateWAL
+		w.Parts.UnusedWAL = locate.IsUnused
+		if w.Config.NeedsKeyToken() {
+			w.Options.KeyToken = rand.Text()
 		}
-		w.Options.AdoptNames = w.Config.DNSAdopt
+		if cluster.IsLocalhost(found.PeerURL) {
+			w.Options.Settings.Machine, _ = os.Hostname() // without one, nothing is compared
+		}
+		w.Parts.Secure.Peer, _, _ = strings.Cut(found.PeerURL, "://")
+		return w, nil
 	}
-	if err := errors.Join(w.cloud(), w.kubernetes()); err != nil {
+	if err := errors.Join(w.fatal(w.dns(ctx), w.cloud(), w.kubernetes())...); err != nil {
 		return nil, input.Bad(err)
 	}
 	return w, nil
+}
+
+// openSource returns nil if etcd's member list stands in for --peers.
+func (w *Wiring) openSource() (agent.Source, error) {
+	if w.Config.BackupOnly && w.Config.Peers == "" {
+		return nil, nil
+	}
+	return peers.Open(w.Config.Peers, w.Config.Ports())
 }
 
 // Warn says what will work and is probably not meant.
@@ -124,7 +151,7 @@ func (w *Wiring) Warn(all []string) {
 // problems is everything that is wrong with the configuration, and the etcds to
 // run when nothing is: each is asked whether it knows the operator's flags.
 func (w *Wiring) problems(ctx context.Context) (*etcd.Offers, []error) {
-	all := w.Config.Validate()
+	all := w.fatal(w.Config.Validate()...)
 	if slices.ContainsFunc(all, func(err error) bool { return input.KeyOf(err) == "etcd" }) {
 		return nil, all
 	}
@@ -237,7 +264,7 @@ func etcdFiles(c config.Config) (client, peer etcd.TLSFiles) {
 
 func etcdConfig(c config.Config) etcd.Config {
 	client, peer := etcdFiles(c)
-	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
+	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, Scratch: c.DataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
 		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: client, Peer: peer, Convert: c.TLSConvert,
 		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }
@@ -247,11 +274,11 @@ func settings(c config.Config) plan.Settings {
 	if c.BackupDelta {
 		shipEvery = c.BackupDeltaInterval
 	}
-	pods := peers.IsKubernetes(c.Peers)
+	pods := peers.IsKubernetes(c.Peers) && !c.BackupOnly
 	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(pods), EnableAuth: c.EtcdEnableAuth,
 		ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
-		SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces()}
+		BackupOnly: c.BackupOnly, OwnersSize: c.Found().Voters, DefaultSize: !c.SizeGiven(), SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces()}
 }
 
 func retention(c config.Config) plan.Retention {

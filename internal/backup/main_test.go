@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
+	testprocess "github.com/quorate/quorate/internal/testutil/process"
 )
 
 // The real ones fit.
@@ -59,14 +59,7 @@ type node struct {
 // other addresses.
 func newNode(t testing.TB, name, host string) *node {
 	t.Helper()
-	url := func() string {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		return "http://" + l.Addr().String()
-	}
+	url := func() string { return "http://" + testprocess.FreeAddrOn(t, host) }
 	return &node{name: name, dir: filepath.Join(t.TempDir(), name+".etcd"), peer: url(), client: url()}
 }
 

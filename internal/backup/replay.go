@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/child"
+	"github.com/quorate/quorate/internal/sys/scratch"
 	"github.com/quorate/quorate/internal/sys/socket"
 )
 
@@ -52,7 +53,7 @@ const (
 // privately runs etcd in a directory of its own for sockets, which done is told,
 // until that returns, and stops it.
 func privately(ctx context.Context, argv, flags []string, logFile string, done func(p process, sockets string) error) error {
-	sockets, err := os.MkdirTemp("", "quorate-")
+	sockets, err := scratch.Dir("quorate-", filepath.Dir(logFile))
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func RestoreAll(ctx context.Context, st Store, b cluster.Backup, amend Amendment
 	if have.Is(b) {
 		there = b.Size
 	}
-	err := room(into, b.Size+amend.Room+walRoom, there)
+	err := room(into, RestoreNeeds(b, amend.Room), there)
 	if err == nil {
 		err = build(ctx, into, func(db string) error {
 			err := fetch(ctx, st, b, into[0], db)
@@ -164,10 +164,23 @@ func roomFor(dir string, bytes int64) error {
 		return fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
 	if free < bytes {
-		return fmt.Errorf("%s has %d MiB free and %d MiB are needed", dir, free>>20, bytes>>20)
+		return &SpaceError{dir, free, bytes}
 	}
 	return nil
 }
+
+// SpaceError says how many bytes a directory has free, and how many are needed.
+type SpaceError struct {
+	Dir        string
+	Free, Need int64
+}
+
+func (e *SpaceError) Error() string {
+	return fmt.Sprintf("%s has %d MiB free and %d MiB are needed", e.Dir, e.Free>>20, e.Need>>20)
+}
+
+// RestoreNeeds returns the free space that a restore needs, with an amendment's Room.
+func RestoreNeeds(b cluster.Backup, amendment int64) int64 { return b.Size + amendment + walRoom }
 
 // syncTree makes every file of the directory and every name in it durable,
 // and its own name in its parent.

@@ -24,7 +24,7 @@ func TestRestoreOfARunningSurvivor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	acked := writeUntilKilled(t, old[1], c, 200)
+	acked := writeUntilKilled(t, c, 200, old[1])
 
 	base := t.TempDir()
 	early := Target{DataDir: filepath.Join(base, "early"), Name: "trial", PeerURL: "http://localhost:1", InitialCluster: "trial=http://localhost:1", Token: "trial"}

@@ -3,14 +3,17 @@ package backup
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -120,4 +123,24 @@ func trusted(err error) error {
 		return fmt.Errorf("%w: %w", ErrUntrusted, err)
 	}
 	return err
+}
+
+// CanDecrypt reports whether the store's identities open a snapshot. It reads only the object's start.
+// A missing or damaged object counts as opened: that is for a restore test to report.
+func CanDecrypt(ctx context.Context, st Store, b cluster.Backup) (bool, error) {
+	object, err := st.NewReader(ctx, b.Object)
+	if errors.Is(err, store.ErrNotFound) {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	defer object.Close()
+	start, err := io.ReadAll(io.LimitReader(object, 64<<10))
+	if err != nil {
+		return false, err
+	}
+	if _, err = sealerOf(st).Decrypt(ctx, bytes.NewReader(start)); errors.Is(err, seal.ErrIdentityUnread) {
+		return false, err
+	}
+	return !errors.Is(err, seal.ErrNoIdentity), nil
 }

@@ -63,7 +63,7 @@ func (s Survivor) check() error {
 	if len(s.Etcd) == 0 {
 		return errors.New("no etcd binary is available")
 	}
-	size, err := dirSize(datadir.ToMemberDir(s.DataDir))
+	need, err := SurvivorNeeds(s.DataDir)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,16 @@ func (s Survivor) check() error {
 			return err
 		}
 	}
-	return roomFor(filepath.Dir(s.Target.DataDir), size+2*walRoom)
+	return roomFor(filepath.Dir(s.Target.DataDir), need)
+}
+
+// SurvivorNeeds returns the free space that SeedFromSurvivor needs for a data directory.
+func SurvivorNeeds(dataDir string) (int64, error) {
+	size, err := dirSize(datadir.ToMemberDir(dataDir))
+	if err != nil {
+		return 0, err
+	}
+	return size + 2*walRoom, nil
 }
 
 func (s Survivor) seed(ctx context.Context) error {
@@ -182,9 +191,10 @@ func bigEndian(b []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
+// dirSize follows dir if that is a link. It leaves out the next WAL file, which etcd allocates in advance.
 func dirSize(dir string) (n int64, err error) {
-	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
+	err = filepath.WalkDir(dir+string(filepath.Separator), func(name string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() || filepath.Ext(name) == ".tmp" {
 			return err
 		}
 		info, err := d.Info()

@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +17,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // tree is every file of a directory and what is in it.
@@ -44,7 +48,7 @@ func tallyOf(data []byte) string {
 // writeUntilKilled writes from many clients and kills etcd in the middle of it.
 // It returns the keys whose write was acknowledged. A write that fails before, as when
 // the leader changes, is left out.
-func writeUntilKilled(t *testing.T, n *node, c *clientv3.Client, enough int64) []string {
+func writeUntilKilled(t *testing.T, c *clientv3.Client, enough int64, victims ...*node) []string {
 	t.Helper()
 	var (
 		all   sync.WaitGroup
@@ -76,10 +80,21 @@ func writeUntilKilled(t *testing.T, n *node, c *clientv3.Client, enough int64) [
 	case <-time.After(3 * time.Minute):
 		t.Fatalf("%d of %d writes were acknowledged", count.Load(), enough)
 	}
-	n.kill()
+	for _, n := range victims {
+		n.kill()
+	}
 	cancel() // ends the writers that wait for an answer
 	all.Wait()
 	return acked
+}
+
+// withNewestLog returns the stopped member that Raft would elect. Only its log is sure to hold every
+// acknowledged write: a follower answers a write that the others have committed before it saves it.
+func withNewestLog(t *testing.T, members []*node) *node {
+	return slices.MaxFunc(members, func(a, b *node) int {
+		x, y := etcd.ReadDisk(t.TempDir(), a.dir), etcd.ReadDisk(t.TempDir(), b.dir)
+		return cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index))
+	})
 }
 
 // A survivor killed in the middle of its writes, of a cluster of three whose
@@ -89,8 +104,7 @@ func TestSeedFromSurvivorLosesNothing(t *testing.T) {
 	for _, n := range old {
 		n.start(t, "--initial-cluster="+initialCluster(old...), "--initial-cluster-token=old")
 	}
-	survivor := old[0]
-	c := survivor.connect(t)
+	c := old[0].connect(t)
 	awaitServing(t, c)
 	state, err := liveSource{c}.Status(t.Context())
 	if err != nil {
@@ -100,9 +114,8 @@ func TestSeedFromSurvivorLosesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	acked := writeUntilKilled(t, survivor, c, 2000)
-	old[1].kill()
-	old[2].kill()
+	acked := writeUntilKilled(t, c, 2000, old[1], old[2], old[0])
+	survivor := withNewestLog(t, old)
 	before := tree(t, survivor.dir)
 
 	founder := newNode(t, "a", "127.0.0.89")

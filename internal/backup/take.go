@@ -41,13 +41,15 @@ type Source interface {
 
 // Meta is what a backup says of itself that etcd cannot tell.
 type Meta struct {
-	Cluster string
-	Epoch   cluster.Epoch
-	By      string // the node that takes it
-	Now     time.Time
-	History cluster.History
-	Fork    cluster.Fork // without entries if this snapshot starts the history
-	WALDir  string       // the member's; empty if its data is not on this machine
+	Cluster    string
+	Epoch      cluster.Epoch
+	By         string // the node that takes it
+	Now        time.Time
+	History    cluster.History
+	Fork       cluster.Fork // without entries if this snapshot starts the history
+	WALDir     string       // the member's; empty if its data is not on this machine
+	BackupOnly bool         `json:",omitempty"`
+	MixedKeys  bool         `json:",omitempty"`
 }
 
 // Take copies the member's database into the store and returns the manifest.
@@ -118,7 +120,10 @@ func describe(state cluster.EtcdState, meta Meta, keys *seal.Sealer) (cluster.Ba
 		ClusterID:   state.ClusterID,
 		Compression: compression,
 		By:          meta.By,
+		BackupOnly:  meta.BackupOnly,
 		At:          at,
+		Recipients:  keys.Recipients(),
+		MixedKeys:   meta.MixedKeys,
 	}
 	if keys.Encrypts() {
 		b.Object, b.Encryption = b.Object+sealedSuffix, encryption

@@ -42,7 +42,7 @@ var ownFields = listed(`
 	ordered_by other_data others over owner_nonce part path peer_id peer_url peer_urls previous proven quorate_version reason
 	refuses_clients refusing region remedy request resting role runs scheme sha256 shipping_stopped signer silent site
 	slow_requests spent stage stall state step steps stopped storage store store_unfit store_url stored_sha256 strangers
-	survivor terminated to told_over torn turn twin unable uncounted undo uneasy unfit unheld unpruned unpulled unrenewed
+	survivor terminated to told_over torn trust turn twin unable unavailable uncounted undo uneasy unfit unheld unpruned unpulled unrenewed
 	untested untried v2 verb version vetoers via view_hash waited_for waiting_for why Why Version zone`,
 	`adopted_flags etcd_flags flags started_with`,
 	`prefix token`)

@@ -2,11 +2,13 @@ package bugreport
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"regexp"
 	"strings"
 	"sync"
+	"time"
 )
 
 // recentSize is how many bytes of its log an agent keeps, at least.
@@ -53,6 +55,23 @@ var (
 	// etcd34Line is a line of etcd 3.4's text log, with its package.
 	etcd34Line = regexp.MustCompile(`^[\d-]+ [\d:.]+ [CEWNI] \| ([\w/]+): |^(raft)[\d/]+ [\d:]+ `)
 )
+
+// newestLog redacts from the end, and stops after half of the time that ctx has left. On a busy machine
+// the whole log takes longer.
+func (r *Redactor) newestLog(ctx context.Context, allowed fields, log []byte) (string, error) {
+	const chunk = 16 << 10
+	deadline, _ := ctx.Deadline()
+	until, text := time.Now().Add(time.Until(deadline)/2), ""
+	for {
+		start := bytes.LastIndexByte(log[:max(0, len(log)-chunk)], '\n') + 1
+		if text, log = r.log(allowed, log[start:])+text, log[:start]; len(log) == 0 {
+			return text, nil
+		}
+		if time.Now().After(until) {
+			return text, fmt.Errorf("its oldest %d kB are left out, because the machine is too busy to redact them in time", len(log)/1000)
+		}
+	}
+}
 
 // log redacts a log line by line. It says where it has left out lines of unknown form.
 func (r *Redactor) log(allowed fields, log []byte) string {

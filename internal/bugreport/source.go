@@ -61,7 +61,7 @@ func (s Source) Part(ctx context.Context, name string) control.Diagnostic {
 	case d := <-done:
 		return d
 	case <-time.After(readLimit + time.Second):
-		return control.Diagnostic{Missing: fmt.Sprintf("the agent could not read it within %s: its disk or its store hangs", readLimit)}
+		return control.Diagnostic{Missing: fmt.Sprintf("the agent could not read it within %s: its disk or its store hangs, or the machine is overloaded", readLimit)}
 	}
 }
 
@@ -77,10 +77,11 @@ func (s Source) read(ctx context.Context, name string, settings map[string]any, 
 	case settingsPart:
 		return string(encode(settings)), nil
 	case agentLogPart:
-		return r.log(ownFields, s.Log.read()), nil
+		return r.newestLog(ctx, ownFields, s.Log.read())
 	case etcdLogPart:
 		log, err := s.EtcdLog(ctx)
-		return r.log(etcdFields, log), err
+		text, cut := r.newestLog(ctx, etcdFields, log)
+		return text, errors.Join(err, cut)
 	case journalPart:
 		return r.journal(s.Journal(ctx))
 	}

@@ -23,7 +23,7 @@ func agentsOf(ctx context.Context, t config.Target) ([]*control.Client, error) {
 	h := t.Files().HTTPClient(0)
 	var out []*control.Client
 	for _, b := range bases {
-		out = append(out, control.NewClient(b, h))
+		out = append(out, control.NewClient(b, h).WithKeyToken(t.KeyToken(b)))
 	}
 	return out, nil
 }

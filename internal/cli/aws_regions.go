@@ -74,7 +74,7 @@ func printPeering(out io.Writer, p stack.Params, prepared []deploy.Prepared) {
 	if len(prepared) < 2 || p.Address != "private" || !slices.ContainsFunc(prepared, creates) {
 		return
 	}
-	fmt.Fprintln(out, "the new machines wait up to 30 minutes for the VPCs to be peered: do that in another terminal while this command runs; see `quorate manual docs/deploy/regions.md#peer-the-vpcs`")
+	fmt.Fprintln(out, "the new machines wait up to 30 minutes for the VPCs to be peered: do that in another terminal while this command runs; see `quorate manual regions#peer-the-vpcs`")
 	if whole, err := netip.ParsePrefix(p.VPCCIDR); err == nil && !whole.Addr().IsPrivate() {
 		fmt.Fprintf(out, "warning: the agents open the firewall only to private addresses, so the regions will not reach each other in %s; choose a --vpc-cidr within 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16\n", whole)
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -32,16 +33,28 @@ func useCADir(k *kong.Context) (remove func(), err error) {
 			continue
 		}
 		issued, err := os.MkdirTemp("", "quorate-tls-")
-		if err == nil {
-			remove = func() { _ = os.RemoveAll(issued) }
-			err = pki.Issue(flag.Target.String(), issued, name, role, lifeOf(k))
-		}
 		if err != nil {
+			return remove, input.Bad(fmt.Errorf("tls-dir: issuing a temporary certificate: %w; set TMPDIR to a writable directory", err))
+		}
+		remove = func() { _ = os.RemoveAll(issued) }
+		if err := pki.Issue(flag.Target.String(), issued, name, role, lifeOf(k)); err != nil {
 			return remove, input.Bad(fmt.Errorf("tls-dir: issuing a temporary certificate: %w; run this as a user that can read the CA's key, or use a directory written by `quorate tls issue`", err))
 		}
+		caDirs.Store(flag, flag.Target.String())
 		flag.Target.SetString(issued)
 	}
 	return remove, nil
+}
+
+// caDirs holds the values that useCADir has replaced, by *kong.Flag.
+var caDirs sync.Map
+
+// asGiven returns a flag's value for a printed command. A temporary certificate is gone by the time that runs.
+func asGiven(flag *kong.Flag) any {
+	if dir, replaced := caDirs.Load(flag); replaced {
+		return dir
+	}
+	return flag.Target.Interface()
 }
 
 // asksLocalAgentPlainly reports that the command has no TLS settings and names no agent, so that

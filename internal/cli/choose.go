@@ -17,6 +17,7 @@ const (
 	needDNS                       // the DNS zone
 	needCA                        // the directory of the cluster's CAs
 	needSettings                  // all settings of this node's agent; package config reads the file
+	needDataDir                   // the data directory of this machine's agent
 
 	needNothing need = 0 // neither the dev cluster nor the installed service applies
 )
@@ -148,7 +149,7 @@ func chooseNamed(in inputs) choice {
 // chooseDefault completes a command that would find no cluster. A default must not redirect
 // a command that works without it to another cluster, or add keys to it.
 func chooseDefault(in inputs) choice {
-	if !in.flags.allowDevCluster() {
+	if !in.flags.allowDevCluster() || in.needs.has(needDataDir) {
 		in.dev = devAbsent
 	}
 	agentSuffices := in.needs.has(needAgent) && !in.needs.has(needDNS)
@@ -187,6 +188,8 @@ func (g givenFlags) allowDevCluster() bool {
 // namesItsCluster reports whether the command has what it needs without a file or an agent.
 func (in inputs) namesItsCluster() bool {
 	switch {
+	case in.needs.has(needDataDir):
+		return in.flags.typed("data-dir")
 	case in.needs.has(needCA):
 		return in.flags.has("tls-dir")
 	case in.needs.has(needStore):

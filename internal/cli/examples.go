@@ -41,10 +41,10 @@ var examples = map[string][]string{
 		"quorate explain --agent 10.0.0.1    # what that running agent does",
 		"quorate explain --name a --peers a=10.0.0.1,b=10.0.0.2,c=10.0.0.3",
 	},
-	"doctor":         {"sudo quorate doctor    # with the installed service's settings", "quorate doctor --name a --peers a=10.0.0.1,b=10.0.0.2,c=10.0.0.3"},
+	"doctor":         {"sudo quorate doctor    # with the installed service's settings", "quorate doctor --agent 10.0.0.1", "quorate doctor --name a --peers a=10.0.0.1,b=10.0.0.2,c=10.0.0.3"},
 	"journal list":   {"quorate journal --since 24h", "quorate journal list --store s3://my-bucket --cluster prod -n 5"},
 	"journal replay": {"quorate journal replay --store s3://my-bucket --cluster prod"},
-	"manual":         {"quorate manual runbook", "quorate manual docs/runbook.md#no-quorum"},
+	"manual":         {"quorate manual runbook", "quorate manual runbook#no-quorum"},
 	"report":         {"quorate report", "quorate report --agent 10.0.0.1 --tls-dir ann /tmp"},
 	"ready":          {"quorate ready"},
 
@@ -68,6 +68,7 @@ var examples = map[string][]string{
 	"rewind":        {`quorate rewind --at "10m ago" --dry-run`, "quorate rewind --at 4711 --prefix shop/"},
 	"restore":       {"quorate restore --store s3://my-bucket --cluster prod --to restored", `quorate restore --at "10m ago" --dry-run`},
 	"recover":       {"quorate recover --lost b,c --wait"},
+	"set-password":  {"sudo quorate set-password"},
 	"acknowledge":   {"quorate acknowledge"},
 	"swap-stores":   {`quorate swap-stores --reason "the first region is back"`},
 

@@ -56,6 +56,9 @@ func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 	if c.TLSDir != "" && c.Output != "text" && c.Output != "json" {
 		return input.Bad(errors.New("tls-dir: only a running agent renews these certificates; to run etcd yourself, give certificate files"))
 	}
+	if c.BackupOnly && (c.printFlags != (printFlags{}) || c.Output != "text" && c.Output != "json") {
+		return input.Bad(errors.New("backup-only: does not start etcd or change its members; use -o text or -o json alone"))
+	}
 	asks := c.Agent != "" || c.describesNoNode(flagsOf(k))
 	if asks && c.AgentFiles().Empty() {
 		c.TLSDir = os.Getenv("QUORATE_AGENT_TLS_DIR")
@@ -80,7 +83,9 @@ func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 		return c.print(ctx, w, to)
 	}
 	w.Config = w.Config.Asked(ctx, c.Look)
-	w.Parts.Source = w.Config.Heard(w.Parts.Source)
+	if w.Parts.Source != nil {
+		w.Parts.Source = w.Config.Heard(w.Parts.Source)
+	}
 	w.Warn(append(w.Config.Warnings(), w.Kept...))
 	e, err := agent.Look(ctx, w.Options, w.Parts, c.Look)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
@@ -55,6 +56,9 @@ func (c *explainCmd) askDefaultAgent(ctx context.Context, to streams) error {
 	if chosen == fromDevCluster {
 		t = config.Target{Peers: g.local.PeersURL(), TLSDir: g.local.OperatorDir(), AgentPort: c.AgentPort, Timeout: c.Look}
 	}
+	if own, found := config.OwnAgent(); found && chosen == fromFlags && t.Agent == "" && t.Files().Empty() {
+		t = config.Target{Agent: own.Host, AgentPort: own.AgentPort, CertFile: own.CertFile, KeyFile: own.KeyFile, TrustedCAFile: own.TrustedCAFile, Timeout: c.Look}
+	}
 	e, err := explanationOf(ctx, t)
 	if err != nil {
 		return input.Bad(fmt.Errorf("no agent answers: %w\nName one with --agent, or give --peers to see what an agent would do on this machine", err))
@@ -63,9 +67,12 @@ func (c *explainCmd) askDefaultAgent(ctx context.Context, to streams) error {
 	return c.show(to.out, e)
 }
 
-func (c *explainCmd) target(agent string) config.Target {
+func (c *explainCmd) target(agent string) config.Target { return targetOf(c.Config, agent, c.Look) }
+
+// targetOf reaches an agent with a node's TLS settings.
+func targetOf(c config.Config, agent string, timeout time.Duration) config.Target {
 	tls := c.AgentFiles()
-	t := config.Target{Agent: agent, AgentPort: c.AgentPort, Timeout: c.Look, CertFile: tls.Cert, KeyFile: tls.Key, TrustedCAFile: tls.CA}
+	t := config.Target{Agent: agent, AgentPort: c.AgentPort, Timeout: timeout, CertFile: tls.Cert, KeyFile: tls.Key, TrustedCAFile: tls.CA}
 	if c.TLSDir != "" && pki.Check(c.TLSDir) != nil { // an issued certificate, as for other commands
 		t.TLSDir = c.TLSDir
 	}

@@ -60,6 +60,7 @@ type cli struct {
 	Recover     recoverCmd     `cmd:"" group:"Back up and recover" brief:"Authorize a recovery after quorum is lost" help:"Authorize a recovery after quorum is permanently lost."`
 	Acknowledge acknowledgeCmd `cmd:"" group:"Back up and recover" brief:"Accept the lost writes that status reports" help:"Accept the lost writes that status reports. The data directory that holds them is not deleted."`
 	SwapStores  swapStoresCmd  `cmd:"" group:"Back up and recover" help:"Make the second store the store of a running cluster, and the store its copy."`
+	SetPassword setPasswordCmd `cmd:"" group:"Back up and recover" help:"Replace a lost password of etcd's root user with the one in the agent's password file. Run it on a member, as root. The cluster keeps serving."`
 
 	SSH       sshCmd       `cmd:"" name:"ssh" group:"Deploy" brief:"Deploy and manage a cluster over SSH" help:"Deploy and manage a cluster on hosts reached by SSH."`
 	AWS       awsCmd       `cmd:"" name:"aws" group:"Deploy" brief:"Deploy and manage a cluster on AWS" help:"Deploy and manage a cluster on AWS."`
@@ -195,6 +196,7 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 	if err := needsLinux(parsed, runtime.GOOS); err != nil {
 		return err
 	}
+	defer outliveReader(parsed)()
 	remove, err := useCADir(parsed)
 	defer remove()
 	if err == nil {
@@ -209,7 +211,8 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 // needsLinux refuses, on other systems, the commands that treat this machine as a member.
 func needsLinux(k *kong.Context, goos string) error {
 	command := k.Selected().Path()
-	asMember := slices.Contains([]string{"run", "doctor", "ssh probe"}, command) || strings.HasPrefix(command, "dev ") || command == "explain" && !isGiven(k, "agent")
+	asMember := slices.Contains([]string{"run", "set-password", "ssh probe"}, command) || strings.HasPrefix(command, "dev ") ||
+		(command == "explain" || command == "doctor") && !isGiven(k, "agent")
 	if goos == "linux" || !asMember {
 		return nil
 	}

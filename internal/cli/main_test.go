@@ -9,7 +9,7 @@ import (
 
 // TestMain lets the test binary act as the child processes that commands start.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == "etcd" || os.Args[1] == "etcdctl" || os.Args[1] == completeCommand || os.Args[1] == replay.Subcommand) {
+	if len(os.Args) > 1 && (os.Args[1] == "etcd" || os.Args[1] == "etcdctl" || os.Args[1] == "recover" || os.Args[1] == completeCommand || os.Args[1] == replay.Subcommand) {
 		os.Exit(Main(version, os.Args, os.Stdout, os.Stderr))
 	}
 	os.Unsetenv("QUORATE_CONFIG")

@@ -49,7 +49,9 @@ func TestReleasedLinks(t *testing.T) {
 	for _, link := range strings.Fields(`disks.md#cloned-disks disks.md#histories dns.md#commands install.md metrics.md peers.md
 		tls.md#certificate-requirements tls.md#renew-a-certificate runbook.md#a-member-is-unhealthy runbook.md#a-node-does-not-join
 		runbook.md#a-rolling-restart-is-stuck runbook.md#backups-are-failing runbook.md#bootstrap-is-stuck runbook.md#etcd-alarms
-		runbook.md#no-quorum runbook.md#status-codes`) {
+		runbook.md#no-quorum runbook.md#status-codes runbook.md#etcd-is-slow backup/backups.md#if-backups-vanish backup/backups.md#restore-tests
+		backup/second-store.md#when-a-store-fails configure/object-stores.md#requirements configure/tls.md#renew-a-certificate
+		deploy/regions.md#peer-the-vpcs operate/disk-faults.md#cloned-disks operate/disk-faults.md#reverted-disks operate/maintenance.md#pause-maintenance`) {
 		file, _, _ := strings.Cut(link, "#")
 		if _, err := os.Stat("../../docs/" + file); err != nil {
 			t.Error(err)

@@ -158,6 +158,12 @@ func (g gathered) devNotice(chosen choice, devFlag string) string {
 func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g gathered, warnings io.Writer) error {
 	fmt.Fprint(warnings, g.devNotice(chosen, "--peers "+g.local.PeersURL()))
 	switch chosen {
+	case fromFlags:
+		if own, found := config.OwnAgent(); found && g.needs.has(needAgent) && !g.flags.has("agent", "peers", "config", "tls-dir", "agent-port") {
+			err := f.use(k, own)
+			f.inherited = nil // the store and the keys are not among them
+			return err
+		}
 	case fromDevCluster:
 		files := g.local.OperatorFiles()
 		tls := config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA}

@@ -91,6 +91,9 @@ func (c *leaveCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
+	if r.BackupOnly {
+		return control.BackupOnlyRefusal("leave")
+	}
 	question := fmt.Sprintf("Permanently remove %s (%s) from cluster %s?", r.Name, r.Host, r.Cluster)
 	if !c.Undo && !c.Yes && !agreed(ctx, out, question) {
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))

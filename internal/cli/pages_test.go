@@ -22,10 +22,12 @@ var theirFlags = []string{
 	"--advertise-client-urls", "--initial-advertise-peer-urls", "--listen-client-urls", "--listen-client-http-urls", "--listen-peer-urls", "--initial-cluster-state", "--initial-cluster-token",
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-catchup-entries", "--snapshot-count",
 	"--set", "--force-conflicts", "--reuse-values", "--from-literal",
+	"--ignore-failed-read", "--print-join-command", "--control-plane", "--node-name", "--apiserver-advertise-address",
 	"--cascade", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
 	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--no-password", "--command-timeout",
 	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
 	"--watch-progress-notify-interval", "--etcd-servers", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile",
+	"--enable-pprof", "--v2-deprecation", "--bump-revision", "--mark-compacted", "--cluster-reset", "--cluster-reset-restore-path", "--auto-tls",
 }
 
 // TestPagesFlags: each flag that the pages for users name is one that quorate

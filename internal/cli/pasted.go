@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -18,11 +19,14 @@ import (
 // reachingFlags say which agent a command asks, and how.
 var reachingFlags = []string{"config", "agent", "peers", "agent-port", "timeout", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "server-name"}
 
+// credentialFlags are those of them that give a certificate.
+var credentialFlags = []string{"config", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
+
 // clusterFlags returns those of the reachingFlags that were typed, quoted for a shell, to append to a printed command.
 func clusterFlags(k *kong.Context) (text string) {
 	for _, f := range k.Flags() {
 		if slices.Contains(reachingFlags, f.Name) && onCommandLine(k, f.Name) {
-			text += flagText(f.Name, f.Target.Interface())
+			text += flagText(f.Name, asGiven(f))
 		}
 	}
 	return text
@@ -35,6 +39,7 @@ type paste struct {
 	agent  string // flags for a command that asks an agent
 	store  string // flags for a command that reads the store
 	config string // --config, for a command that works on this node
+	tls    string // those of agent that `doctor --agent` takes too
 	where  string // to run them, if not here: "on a"
 }
 
@@ -46,9 +51,12 @@ func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
 		if !slices.Contains(reachingFlags, flag.Name) || !isGiven(k, flag.Name) || flag.Name == "config" && f.inherited == nil {
 			continue
 		}
-		text := flagText(flag.Name, flag.Target.Interface())
+		text := flagText(flag.Name, asGiven(flag))
 		if p.agent += text; flag.Name == "config" {
 			p.config = text
+		}
+		if slices.Contains(credentialFlags, flag.Name) {
+			p.tls += text
 		}
 	}
 	p.store = p.config
@@ -56,6 +64,12 @@ func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
 	findsStore := f.inherited != nil || err == nil && !isGiven(k, "agent", "peers")
 	if !findsStore && s.StoreURL != "" {
 		p.store = flagText("store", s.StoreURL) + flagText("cluster", s.Cluster)
+		if s.IdentityFile != "" {
+			p.store += flagText("backup-identity-file", cmp.Or(os.Getenv("QUORATE_BACKUP_IDENTITY_FILE"), s.IdentityFile))
+		}
+		if s.KMS != "" {
+			p.store += flagText("backup-kms", s.KMS)
+		}
 	}
 	return p
 }
@@ -73,7 +87,8 @@ func pasteOnHost(s control.Status) paste {
 func pasteForDev(d dev.State) paste {
 	p := paste{agent: flagText("peers", d.PeersURL()), store: flagText("store", d.StoreURL()) + flagText("cluster", dev.Cluster)}
 	if d.TLS {
-		p.agent += flagText("tls-dir", d.OperatorDir())
+		p.tls = flagText("tls-dir", d.OperatorDir())
+		p.agent += p.tls
 	}
 	return p
 }
@@ -89,6 +104,12 @@ func (p paste) command(line string) string {
 		return p.prefix() + line + p.store
 	}
 	return line
+}
+
+// atAgent completes a command for one particular agent, which may not be the one that was asked.
+func (p paste) atAgent(line, agentURL string) string {
+	_, address, _ := strings.Cut(agentURL, "://")
+	return p.prefix() + line + flagText("agent", address) + p.tls
 }
 
 // onNode completes a command that takes a node's own settings.

@@ -83,7 +83,7 @@ func (c *explainCmd) node(w *app.Wiring) *printed.Node {
 	self := cluster.Peer{Name: w.Config.Name, Host: w.Config.Host, PeerPort: w.Config.PeerPort}
 	return &printed.Node{
 		Asked: plan.Print{Name: w.Config.Name, PeerURL: self.PeerURL(w.Parts.Secure.Peer), Scheme: w.Parts.Secure.Peer, Join: w.Config.Join,
-			Size: w.Options.Settings.Size, Register: c.Register, AsVoter: c.AsVoter, First: c.FirstStart, Token: tokenOf(w.Config.Cluster, w.Config.Peers)},
+			Size: w.Options.Settings.Size, DefaultSize: w.Options.Settings.DefaultSize, Register: c.Register, AsVoter: c.AsVoter, First: c.FirstStart, Token: tokenOf(w.Config.Cluster, w.Config.Peers)},
 		AutoSize: w.Options.Settings.AutoSize,
 		EtcdDir:  w.Config.EtcdDataDir, Dir: w.Config.DataDir, Scheme: w.Parts.Secure.Client, Look: c.Look,
 		Open:   func() (printed.Source, error) { return peers.Open(w.Config.Peers, w.Config.Ports()) },

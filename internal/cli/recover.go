@@ -64,8 +64,14 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
+	if !c.Empty && c.Backup == "" && c.BeforeEntry == 0 && plan.NeedsStartOrder(e.Observation) {
+		return c.startCopies(ctx, to, e.Observation, q)
+	}
 	if why := e.Observation.Copy; why.StoreDown && why.Failing == "" {
 		return fmt.Errorf("%w: the cluster's store does not answer, but the second store does; if the store is lost too, run `quorate recover --from-copy`", control.ErrRefused)
+	}
+	if r, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Report, error) { return a.Report(ctx) }); err == nil && r.StoreError != "" {
+		fmt.Fprintf(out, "WARNING: a recovery needs the store, and the last requests of %s have failed: %s\n", r.Name, r.StoreError)
 	}
 	listed, err := c.listed(ctx)
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
@@ -119,6 +125,9 @@ func (c *recoverCmd) atStake(ctx context.Context) (control.Explanation, plan.Sta
 		if err != nil {
 			return e, plan.Stakes{}, err
 		}
+		if e.Observation.Settings.BackupOnly {
+			return e, plan.Stakes{}, control.BackupOnlyRefusal("recover")
+		}
 		v := cluster.Verdict{Lost: c.Lost, Backup: c.Backup, NoLog: c.NoLog, Empty: c.Empty, GiveUp: c.GiveUp}
 		if c.BeforeEntry > 0 {
 			v.Before = plan.KnownFatal(e.Observation)
@@ -154,8 +163,10 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 	newest, any := s.Newest()
 	if s.Dropped.Index > 0 {
 		showDropped(out, s.Dropped)
-	} else if s.Continues {
+	} else if s.Continues || s.Reverted {
 		showContinues(out, s)
+	} else if any && c.Backup != "" && s.ShortOfSpace {
+		fmt.Fprintf(out, "Epoch %d ends. %s has too little free space to restore its log, so the backup is restored. Later writes are quarantined.\n", s.Epoch, newest.Name)
 	} else if any && s.Deadlock {
 		fmt.Fprintf(out, "Epoch %d ends. The cluster continues from %s's log, or from a newer backup.\n", s.Epoch, newest.Name)
 	} else if any {

@@ -91,7 +91,11 @@ func held(d cluster.Disk) string {
 
 // showContinues says what it costs to go on with the remaining members, as after a disk revert.
 func showContinues(out io.Writer, s plan.Stakes) {
-	fmt.Fprintf(out, "Epoch %d does not end: the remaining members are enough for a quorum.\n", s.Epoch)
+	if s.Reverted {
+		fmt.Fprintf(out, "Epoch %d ends. The next one starts from the reverted disks.\n", s.Epoch)
+	} else {
+		fmt.Fprintf(out, "Epoch %d does not end: the remaining members are enough for a quorum.\n", s.Epoch)
+	}
 	b := s.Backup.Value()
 	if newest, any := s.Newest(); any && b.Stored().Index > newest.Index {
 		fmt.Fprintf(out, "The members that answer LACK writes that the store holds, up to revision %d or later. If no member has them, the cluster goes on without them, "+

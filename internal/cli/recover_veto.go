@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
@@ -69,30 +69,12 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover clu
 	return nil
 }
 
-// checkAgentless refuses while enough etcds for a quorum answer without their agents. Nobody would
-// veto for them, or stop them when the new epoch begins.
+// checkAgentless gives the agent's refusal before the question, or a warning if that is overridden.
 func (c *recoverCmd) checkAgentless(out io.Writer, s plan.Stakes) error {
-	var names []string
-	voters := 0
-	for _, m := range s.Members {
-		if m.Learner {
-			continue
-		}
-		if voters++; m.Agentless {
-			names = append(names, m.Name)
-		}
+	if len(s.Agentless) > 0 && c.OverrideVeto {
+		fmt.Fprintf(out, "WARNING: etcd still answers on %s, although the agents there do not. They can serve beside the new epoch until you stop them.\n", strings.Join(s.Agentless, ", "))
 	}
-	if len(names) < cluster.Quorum(voters) {
-		return nil
-	}
-	slices.Sort(names)
-	running := "etcd still answers on " + strings.Join(names, ", ") + ", although the agents there do not"
-	if !c.OverrideVeto {
-		return fmt.Errorf("%w: %s. A recovery would start a second cluster beside them, so nothing was done. "+
-			"Start those agents, or stop their etcd. To recover all the same, add --override-veto", control.ErrRefused, running)
-	}
-	fmt.Fprintf(out, "WARNING: %s. They can serve beside the new epoch until you stop them.\n", running)
-	return nil
+	return agent.BesideQuorum(s, c.OverrideVeto)
 }
 
 // showFence says whom the claim cannot reach, and for how long a veto can still stop the recovery.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -21,13 +22,16 @@ func (c *recoverCmd) follow(ctx context.Context, out io.Writer) error {
 	for began, said := time.Now(), time.Now(); clock.Sleep(ctx, 500*time.Millisecond) == nil; {
 		s, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
 		if err == nil && s.State != control.NoQuorum {
+			for _, n := range s.Nodes { // while the store is unread, only the disks tell the epoch
+				s.Epoch = max(s.Epoch, n.Epoch)
+			}
 			fmt.Fprintf(out, "The cluster has quorum in epoch %d, with %d of %d voters healthy.\n", s.Epoch, s.Healthy, s.Voters)
 			return nil
 		}
 		for _, n := range s.Nodes {
 			if n.Agent != "" && doing[n.Name] != string(n.Code)+n.Error {
 				doing[n.Name], refusing[n.Name], said = string(n.Code)+n.Error, time.Now(), time.Now()
-				fmt.Fprintln(out, strings.TrimSpace(n.Name+": "+n.Doing+" "+n.Error))
+				fmt.Fprintln(out, strings.TrimSpace(n.Name+": "+page.Doing(n)+" "+n.Error))
 			}
 			if strings.HasPrefix(n.Doing, "refuse: ") && time.Since(refusing[n.Name]) > refusedFor {
 				return fmt.Errorf("the recovery is authorized, but does not proceed: %s says %s", n.Name, n.Doing)

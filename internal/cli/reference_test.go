@@ -136,7 +136,7 @@ func sharedFlags(all []*kong.Node) []flagSet {
 		{"Journal", of("journal list")},
 		{"Restart", flagsNotIn(of("roll"), of("ready"))},
 		{"SSH", of("ssh status")},
-		{"Stack", of("aws template", "region")},
+		{"Stack", of("aws template", "region", "previous-template")},
 	}
 }
 
@@ -165,12 +165,26 @@ func flagList(arguments []*kong.Positional, flags []*kong.Flag) string {
 		items += fmt.Sprintf("- `%s`: %s\n", p.Summary(), escape(p.Help))
 	}
 	for _, f := range flags {
-		items += flagItem(f)
+		item := flagItem(f)
+		if others := alternatives(f, flags); len(others) > 0 {
+			item = strings.TrimSuffix(item, ".\n") + " unless you give " + strings.Join(others, " or ") + ".\n"
+		}
+		items += item
 	}
 	if items == "" {
 		return ""
 	}
 	return "\n" + items
+}
+
+// alternatives names the flags that can stand in for a required one.
+func alternatives(f *kong.Flag, flags []*kong.Flag) (names []string) {
+	for _, g := range flags {
+		if f.Required && g != f && slices.ContainsFunc(g.Xor, func(group string) bool { return slices.Contains(f.Xor, group) }) {
+			names = append(names, "`--"+g.Name+"`")
+		}
+	}
+	return names
 }
 
 func flagItem(f *kong.Flag) string {
@@ -207,6 +221,17 @@ func settingsReference(settings []*kong.Flag) string {
 		groups[i] = "### " + title + "\n\n" + items[title]
 	}
 	return strings.Join(groups, "\n")
+}
+
+// TestReferenceSharesFlags: a set that gains a flag of one command is listed again for all the others.
+func TestReferenceSharesFlags(t *testing.T) {
+	all := commands(t)
+	page := commandReference(all, commandNamed(all, "run").Flags)
+	for _, set := range sharedFlags(all) {
+		if strings.Count(page, setLink(set.title)) < 2 {
+			t.Errorf("fewer than two commands take all %s flags: leave a command's own out in sharedFlags", set.title)
+		}
+	}
 }
 
 func TestReferenceStatesTheLimits(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd/deaf"
@@ -113,9 +114,11 @@ func TestReleasedJSON(t *testing.T) {
 		"backup-prune":          released.Filled[pruned](),
 		"backup-request":        released.Filled[control.BackupRequest](),
 		"backup-verify":         released.Filled[verify.Verdict](),
+		"bug-report":            released.Filled[writtenReport](),
 		"claim":                 released.Filled[control.ClaimAnswer](),
 		"claim-request":         released.Filled[control.ClaimRequest](),
 		"decision":              decision,
+		"diagnostics":           released.Filled[control.Diagnostic](),
 		"dns":                   released.Filled[dnsChanges](),
 		"doctor":                json.RawMessage(checks.Bytes()),
 		"error":                 released.Filled[control.Error](),
@@ -141,6 +144,7 @@ func TestReleasedJSON(t *testing.T) {
 		"rewind-request":        released.Filled[control.RewindRequest](),
 		"roll":                  released.Filled[control.RollAnswer](),
 		"roll-request":          released.Filled[control.RollRequest](),
+		"ssh-check":             released.Filled[[]hosts.Fault](),
 		"status":                released.Filled[control.Status](),
 		"swap-stores":           released.Filled[control.SwapAnswer](),
 		"swap-stores-request":   released.Filled[control.SwapRequest](),

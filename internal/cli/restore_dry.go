@@ -66,8 +66,8 @@ func printRestorePlan(out io.Writer, format string, p replay.Plan, read restore.
 	if p.Segments == 0 {
 		fmt.Fprintln(w, "log\tnothing after the snapshot")
 	} else {
-		fmt.Fprintf(w, "log\tchain %d, segments %d to %d, %s stored\n\tup to index %d: %d entries, revision %d or more\n",
-			p.Last.Chain, p.From.Number+1, p.Last.Number, size(p.Bytes), p.Last.Index, r.Entries, p.Last.Revision)
+		fmt.Fprintf(w, "log\tchain %d, segments %d to %d, %s stored\n\tup to index %d: %s, revision %d or more\n",
+			p.Last.Chain, p.From.Number+1, p.Last.Number, size(p.Bytes), p.Last.Index, entries(uint64(r.Entries)), p.Last.Revision)
 	}
 	fmt.Fprintf(w, "takes\tabout %s\n", r.Expected.Round(100*time.Millisecond)+100*time.Millisecond)
 	fmt.Fprintf(w, "loses\twhat was written after %s (%s ago)\n", r.Until.UTC().Format(time.RFC3339Nano), r.Loss.Round(100*time.Millisecond))

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -52,7 +53,8 @@ type rollWatch struct {
 	began    time.Time
 	out      io.Writer
 	said     map[string]string
-	latest   cluster.Roll // the newest entry of the watched roll
+	rolled   map[string]control.Node // the members that have restarted, by name
+	latest   cluster.Roll            // the newest entry of the watched roll
 }
 
 // watch prints what changes until the roll ends. Who is interrupted ends the
@@ -65,6 +67,7 @@ func (c *rollFlags) watch(ctx context.Context, out io.Writer, ordered cluster.Ro
 }
 
 func (w *rollWatch) run(ctx context.Context, ordered cluster.Roll) error {
+	w.rolled = map[string]control.Node{}
 	for {
 		r, err := w.newest(ctx)
 		if err == nil && r.ID == ordered.ID {
@@ -145,15 +148,20 @@ func (w *rollWatch) sayNodes(ctx context.Context) {
 		}
 		switch n.Turn {
 		case control.TurnDone:
+			w.rolled[n.Name] = n
 			w.say(n.Name, fmt.Sprintf("%s runs etcd %s", n.Name, orDash(n.Etcd)))
 		case control.TurnRestarts:
+			if was, done := w.rolled[n.Name]; done && !n.Stopping && n.Health != "down" && (n.PID == 0 || n.PID == was.PID) {
+				continue // the new process is only slow
+			}
 			text := n.Name + " restarts"
 			if n.Error != "" {
 				text += ", and reports: " + n.Error
 			}
 			w.say(n.Name, text)
 		case control.TurnFailed, control.TurnWaits:
-			w.say(n.Name, fmt.Sprintf("%s: %s", n.Name, n.Doing))
+			delete(w.rolled, n.Name)
+			w.say(n.Name, fmt.Sprintf("%s: %s", n.Name, page.Doing(n)))
 		}
 	}
 }

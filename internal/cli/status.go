@@ -117,6 +117,9 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 	}
 	fmt.Fprintln(out)
+	if s.BackupOnly {
+		fmt.Fprintln(out, "backup only: someone else runs this cluster; `quorate journal` lists what quorate would have done")
+	}
 	if places := slices.Concat(canLose("zone", s.Zones), canLose("region", s.Regions)); len(places) > 0 {
 		fmt.Fprintln(out, strings.Join(places, "  "))
 	}
@@ -127,7 +130,7 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.Untested, s.Unpruned, s.Loss, s.SlowRequests}
+	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.SlowRequests}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}
@@ -139,7 +142,7 @@ func printFacts(out io.Writer, s control.Status) {
 			fmt.Fprintln(out, note)
 		}
 	}
-	if b := s.Backup; b != nil && b.Epoch == s.Epoch && b.History > 0 {
+	if b := s.Backup; b != nil && b.Epoch == s.Epoch && b.History > 0 && !s.BackupOnly {
 		fmt.Fprintf(out, "history %d began at %s, when the cluster diverged from its backups (%s); `quorate restore --at history=%d/%d` restores the abandoned one\n",
 			b.History, b.Fork.At.UTC().Format(time.RFC3339), b.Fork.Reason, b.Epoch, b.History-1)
 	}
@@ -169,13 +172,14 @@ func printFacts(out io.Writer, s control.Status) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tHEALTH\tLAG\tDB\tETCD\tAGENT")
 	for _, n := range s.Nodes {
-		doing := n.Doing
+		doing := page.Doing(n)
 		if n.Error != "" {
 			doing += " [" + n.Error + "]"
 		}
 		if heard := page.LastHeard(s, n); heard != "" {
 			doing += "; " + heard
 		}
+		n.Foreign = n.Foreign && !strings.HasPrefix(string(n.Code), "backup_only") // the decision says so
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.Label(n), n.Role, health(n), lag(s, n), size(n.DBSize), orDash(n.Etcd), foreignEtcd(n)+turn(n)+doing)
 	}
 	w.Flush()

@@ -26,6 +26,9 @@ func printNextStep(out io.Writer, s control.Status, p paste) {
 		fmt.Fprint(out, bullet(p.inText(a.Text)))
 		switch {
 		case a.Command == "":
+		case a.Agent != "":
+			commands = true
+			fmt.Fprintf(out, "      %s\n", p.atAgent(a.Command, a.Agent))
 		case a.Local:
 			fmt.Fprintf(out, "      %s\n", p.onNode(a.Command))
 		default:
@@ -36,7 +39,7 @@ func printNextStep(out io.Writer, s control.Status, p paste) {
 	if commands && p.where != "" {
 		fmt.Fprintf(out, "  Run the commands %s.\n", p.where)
 	}
-	fmt.Fprintf(out, "Runbook: quorate manual %s\n", strings.Replace(strings.TrimPrefix(next.Section, "docs/"), ".md", "", 1))
+	fmt.Fprintf(out, "Runbook: quorate manual %s\n", next.Page())
 }
 
 // bullet wraps a list item at 100 columns, but never inside backticks: a command stays on one line.

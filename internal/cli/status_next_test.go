@@ -49,7 +49,7 @@ func TestStatusGuides(t *testing.T) {
 func TestStatusNamesTheStore(t *testing.T) {
 	s := control.Status{Cluster: "prod", State: control.Degraded, Code: control.CodeBackupDamaged, StoreURL: "s3://b?region=r&use_path_style=true"}
 	out := statusThrough(t, s, "")
-	for _, want := range []string{" quorate backup verify --deep --store='s3://b?region=r&use_path_style=true' --cluster=prod\n", " quorate backup create --agent=AGENT\n"} {
+	for _, want := range []string{" quorate backup verify --all --store='s3://b?region=r&use_path_style=true' --cluster=prod\n", " quorate backup create --agent=AGENT\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("lacks %q:\n%s", want, out)
 		}

@@ -70,7 +70,7 @@ func TestStatusOfForeignEtcd(t *testing.T) {
 		{Name: "a", Role: "leader", Health: "healthy", Doing: "keep: all is well"},
 		{Name: "b", Role: "voter", Health: "healthy", Foreign: true, Doing: "serve: voter"}}})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	if n := len(lines); strings.Contains(lines[n-2], "not started by quorate") || !strings.HasSuffix(lines[n-1], "[etcd not started by quorate] serve: voter") {
+	if n := len(lines); strings.Contains(lines[n-2], "not started by quorate") || !strings.HasSuffix(lines[n-1], "[etcd not started by quorate] voter") {
 		t.Errorf("want it of b alone:\n%s", out.String())
 	}
 }

@@ -9,8 +9,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
+	"github.com/mattn/go-runewidth"
+	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/quorate/quorate/internal/config"
@@ -65,8 +68,10 @@ func (c *topCmd) ask(ctx context.Context) (top.View, error) {
 	return v, err
 }
 
-// refresh redraws the terminal until it is interrupted. Only the first request's failure ends it.
+// refresh redraws the terminal until it is interrupted, or q is pressed. Only the first request's failure ends it.
 func (c *topCmd) refresh(ctx context.Context, terminal *os.File) error {
+	ctx, restore := untilQuit(ctx, os.Stdin)
+	defer restore()
 	for first := true; ; first = false {
 		v, err := c.ask(ctx)
 		var screen string
@@ -81,7 +86,7 @@ func (c *topCmd) refresh(ctx context.Context, terminal *os.File) error {
 			width, height, _ := term.GetSize(int(terminal.Fd()))
 			screen = fitTop(v, width, height)
 		}
-		if _, err := fmt.Fprint(terminal, "\x1b[H\x1b[2J", screen); err != nil {
+		if _, err := fmt.Fprint(terminal, "\x1b[H\x1b[2J", strings.ReplaceAll(screen, "\n", "\r\n")); err != nil {
 			return err
 		}
 		if clock.Sleep(ctx, topRefresh) != nil {
@@ -90,17 +95,42 @@ func (c *topCmd) refresh(ctx context.Context, terminal *os.File) error {
 	}
 }
 
-// fitTop shortens the tables until the heaviest rows stay on the screen. A size of 0 is unknown.
+// untilQuit also ends ctx when q, Ctrl-C or Ctrl-D is pressed. restore gives the terminal its mode back.
+func untilQuit(ctx context.Context, keyboard *os.File) (_ context.Context, restore func()) {
+	ctx, quit := context.WithCancel(ctx)
+	fd := int(keyboard.Fd())
+	// A background job, as under timeout(1), would be stopped for changing the mode.
+	if foreground, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP); err == nil && foreground != syscall.Getpgrp() {
+		return ctx, quit
+	}
+	mode, err := term.MakeRaw(fd)
+	if err != nil { // it is no terminal
+		return ctx, quit
+	}
+	go func() { // ends with the process
+		defer quit()
+		for key := []byte{0}; !bytes.ContainsAny(key, "qQ\x03\x04\x1c"); {
+			if _, err := keyboard.Read(key); err != nil {
+				return
+			}
+		}
+	}()
+	return ctx, func() { quit(); _ = term.Restore(fd, mode) }
+}
+
+// fitTop shortens the tables until the heaviest rows stay on the screen, and cuts long lines. A size of 0 is unknown.
 func fitTop(v top.View, width, height int) string {
 	for rows := topRows; ; rows-- {
 		var screen bytes.Buffer
-		printTop(&screen, v, rows)
-		used := 1 // the cursor's line
-		for line := range strings.Lines(screen.String()) {
-			used += 1 + max(0, len([]rune(line))-2)/max(width, 1)
-		}
-		if used <= height || rows == 1 || width <= 0 || height <= 0 {
+		if printTop(&screen, v, rows); width <= 0 || height <= 0 {
 			return screen.String()
+		}
+		var lines []string
+		for line := range strings.Lines(screen.String()) {
+			lines = append(lines, runewidth.Truncate(strings.TrimSuffix(line, "\n"), width, "…")+"\n")
+		}
+		if len(lines) < height || rows == 1 { // the cursor takes a line
+			return strings.Join(lines[:min(len(lines), max(height-1, 1))], "")
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mattn/go-runewidth"
+
 	"github.com/quorate/quorate/internal/top"
 )
 
@@ -36,6 +38,17 @@ func TestTopFitsTheTerminal(t *testing.T) {
 			if !strings.Contains(words, want) {
 				t.Errorf("no %q in:\n%s", want, screen)
 			}
+		}
+	}
+}
+
+func TestTopCutsLongLines(t *testing.T) {
+	v := busyView()
+	v.Prefixes[0].Prefix = strings.Repeat("鍵", 60)
+	screen := fitTop(v, 60, 10)
+	for line := range strings.Lines(screen) {
+		if runewidth.StringWidth(line) > 60 || strings.Count(screen, "\n") >= 10 {
+			t.Fatalf("this does not fit 60 by 10:\n%s", screen)
 		}
 	}
 }

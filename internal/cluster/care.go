@@ -13,14 +13,15 @@ type Care struct {
 	// differ, and that no majority says which are right.
 	Torn string `json:"torn,omitempty"`
 
-	Paused bool          `json:"paused,omitempty"` // its etcd is stopped by a signal, and has not ended
-	Hung   bool          `json:"hung,omitempty"`   // its etcd runs, and does not answer its own agent
-	Slow   bool          `json:"slow,omitempty"`   // its fsyncs take a second, whatever the others' take
-	Fsync  time.Duration `json:"fsync,omitempty"`  // how long its disk last took to make a few bytes durable
-	Room   int64         `json:"room,omitempty"`   // bytes that its data's disk has free, at least 1; 0: not known
-	Hears  []string      `json:"hears,omitempty"`  // the names of the agents that it has heard within seconds
-	Fsyncs Fsyncs        `json:"fsyncs,omitzero"`
-	Links  []Link        `json:"links,omitempty"` // to each voter, by member ID
+	Paused  bool          `json:"paused,omitempty"`  // its etcd is stopped by a signal, and has not ended
+	Hung    bool          `json:"hung,omitempty"`    // its etcd runs, and does not answer its own agent
+	Loading bool          `json:"loading,omitempty"` // its etcd has not finished starting, as while it loads its database
+	Slow    bool          `json:"slow,omitempty"`    // its fsyncs take a second, whatever the others' take
+	Fsync   time.Duration `json:"fsync,omitempty"`   // how long its disk last took to make a few bytes durable
+	Room    int64         `json:"room,omitempty"`    // bytes that its data's disk has free, at least 1; 0: not known
+	Hears   []string      `json:"hears,omitempty"`   // the names of the agents that it has heard within seconds
+	Fsyncs  Fsyncs        `json:"fsyncs,omitzero"`
+	Links   []Link        `json:"links,omitempty"` // to each voter, by member ID
 	// Stuck says that its etcd serves reads, while a write has waited for seconds and nothing commits.
 	Stuck bool `json:"stuck,omitempty"`
 	// Ails are the keeper's words on the voters that fare badly.
@@ -97,9 +98,9 @@ type HashCheck struct {
 	Alarms []Alarm     `json:"alarms,omitempty"` // that stood when it began
 	// Away are the voters that were unhealthy when it began.
 	Away []MemberID `json:"away,omitempty"`
-	// Unhashed are the voters that gave no hash in the last round.
+	// Unhashed are the voters that gave no hash in the last round. Only agents of 0.2.0 read it.
 	Unhashed []MemberID `json:"unhashed,omitempty"`
-	// Epoch and History are those of the stored log when it began. Earlier releases leave them 0.
+	// Epoch and History are those of the stored log when it began. Only agents of 0.2.0 read them.
 	Epoch   Epoch   `json:"epoch,omitempty"`
 	History History `json:"history,omitempty"`
 }
@@ -119,21 +120,6 @@ func (c HashCheck) Last() HashRound {
 	}
 	return c.Rounds[len(c.Rounds)-1]
 }
-
-// Doubts reports that the member was a voter during the comparison, and did not give the majority's hash.
-func (c HashCheck) Doubts(id MemberID) bool {
-	last := c.Last()
-	own, compared := last.Hashes[id]
-	if !compared {
-		return slices.Contains(c.Unhashed, id)
-	}
-	most, found := last.Most(Quorum(len(last.Hashes)))
-	return !found || own != most
-}
-
-// Predates reports that the comparison began before that history, and so perhaps before the disk
-// revert that has caused it.
-func (c HashCheck) Predates(e Epoch, h History) bool { return h > 0 && (c.Epoch != e || c.History < h) }
 
 // Agree says that the voters that answered have the same keys.
 func (r HashRound) Agree() bool {

@@ -24,6 +24,9 @@ const (
 // Seed is the first data of an epoch.
 type Seed struct {
 	Kind SeedKind `json:"kind"`
+	// Machine is the host name beside an etcd on localhost, with --backup-only. With default
+	// settings, such an etcd has the same cluster ID on every machine.
+	Machine string `json:"machine,omitempty"`
 	// Backup is the key of the snapshot's manifest (SeedBackup).
 	Backup string `json:"backup,omitempty"`
 	SHA256 string `json:"sha256,omitempty"` // of the uncompressed database, hexadecimal
@@ -45,6 +48,8 @@ type Seed struct {
 	// Deadlock says that the members' logs may have conflicted, so that terms and indexes do not
 	// tell what the seed has of any other disk.
 	Deadlock bool `json:"deadlock,omitempty"`
+	// Reverted says that the survivor's disk was behind the store, whose later writes are left out.
+	Reverted bool `json:"reverted,omitempty"`
 	// Bump is added to the seed's revision, and everything up to there marked
 	// compacted, so that a watcher from before gets an error, not silence.
 	Bump uint64 `json:"bump,omitempty"`
@@ -112,6 +117,9 @@ type Charter struct {
 	Previous string `json:"previous,omitempty"`
 	// EtcdFlags are the adopted etcd's flags that suit any member. Each epoch inherits them.
 	EtcdFlags []string `json:"etcd_flags,omitempty"`
+	// Size is the number of voters that an adopted cluster keeps unless --size is given. Each epoch
+	// inherits it. 0: the cluster was bootstrapped, or adopted by a release that recorded none.
+	Size int `json:"size,omitempty"`
 }
 
 // InitialMembers returns the founders as members without IDs.
@@ -140,10 +148,11 @@ const adoptedIdentity = "etcd "
 // Adopted reports that quorate adopted the cluster, in this epoch or an earlier one.
 func (c Charter) Adopted() bool { return strings.HasPrefix(c.Identity(), adoptedIdentity) }
 
-// After returns the record with the lineage, takeovers and flags of the one before it. An older
+// After returns the record with the lineage, takeovers, size and flags of the one before it. An older
 // agent that writes it, or passes it on, leaves them out.
 func (c Charter) After(last Charter) Charter {
 	c.Lineage, c.Takeovers = cmp.Or(c.Lineage, last.Identity()), max(c.Takeovers, last.Takeovers)
+	c.Size = cmp.Or(c.Size, last.Size)
 	if c.EtcdFlags == nil {
 		c.EtcdFlags = last.EtcdFlags
 	}
@@ -204,13 +213,16 @@ type Checkpoint struct {
 	Members []Member  `json:"members"`
 	Vetoers []string  `json:"vetoers,omitempty"` // the members whose agents answer claims
 	Term    uint64    `json:"term,omitempty"`    // raft term of the keeper that wrote it
+	Index   uint64    `json:"index,omitempty"`   // its commit index; 0 from 0.2.0 and earlier
 	By      string    `json:"by"`
 	At      time.Time `json:"at"`
+	// BackupOnly are the members whose agents run with --backup-only.
+	BackupOnly []string `json:"backup_only,omitempty"`
 	// Copied marks the list in a second store. It may be out of date, and so may the backups beside it.
 	Copied bool `json:"copied,omitempty"`
 	// Site is the View.Site in which the members run.
 	Site string `json:"site,omitempty"`
-	// Volumes are, by member, the data directories that have a mount of their own.
+	// Volumes are the members' data directories. 0.2.0 lists only those with a mount of their own.
 	Volumes map[string]Volume `json:"volumes,omitempty"`
 }
 

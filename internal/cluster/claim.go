@@ -44,4 +44,6 @@ type Successor struct {
 	// Takeovers is that record's. It tells which of two stores holds the record.
 	Takeovers uint64 `json:"takeovers,omitempty"`
 	Previous  string `json:"previous,omitempty"` // Charter.Previous
+	// ByVoter says that this agent has itself seen a voter of its own epoch serve that one.
+	ByVoter bool `json:"by_voter,omitempty"`
 }

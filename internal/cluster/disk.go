@@ -52,6 +52,8 @@ type Disk struct {
 
 	// Volume is where the data lies.
 	Volume Volume `json:"volume,omitzero"`
+	// Space is what a restore would have and need here.
+	Space RestoreSpace `json:"space,omitzero"`
 	// Copied says that the files are copies of those on which this member last had quorum.
 	Copied bool `json:"copied,omitempty"`
 

@@ -23,6 +23,8 @@ type Loss struct {
 	// LastRevision is 0 if the database cannot be read.
 	FirstRevision int64 `json:"first_revision"`
 	LastRevision  int64 `json:"last_revision"`
+	// ByOwner says that whoever runs etcd has replaced its data, as seen by an agent with --backup-only.
+	ByOwner bool `json:"by_owner,omitempty"`
 	// Uncertain says that the point where the two diverged is unknown, so nothing may be lost.
 	Uncertain      bool      `json:"uncertain,omitempty"`
 	At             time.Time `json:"at"`
@@ -102,6 +104,10 @@ func (l Loss) String() string {
 		what = "changes to leases or users"
 	} else if l.LastRevision == 0 {
 		what = fmt.Sprint("revisions from ", l.FirstRevision)
+	}
+	if l.ByOwner {
+		return fmt.Sprintf("etcd's data was restored or replaced before %s; the store keeps the earlier data, and `quorate backup export FILE --at %s` writes its last state",
+			l.At.UTC().Format(time.RFC3339), l.Path)
 	}
 	if l.InStore && strings.HasPrefix(l.Path, historyPrefix) {
 		return fmt.Sprintf("the cluster continues from reverted disks, and the store %s writes that it lacks; `quorate rewind --at %s` returns to them", holds, l.Path)

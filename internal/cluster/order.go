@@ -51,6 +51,12 @@ func (p Place) Compare(q Place) Order {
 	return Same
 }
 
+// MayBeOvertaken reports that a takeover lies between p and q, and that q did not directly follow p.
+// Compare then says Earlier, although the takeover may have reused p's number for another epoch.
+func (p Place) MayBeOvertaken(q Place) bool {
+	return p.Takeovers < q.Takeovers && differ(q.Previous, p.Nonce)
+}
+
 func differ(a, b string) bool { return a != "" && b != "" && a != b }
 
 // skips reports that p has the next number after q, but followed another record.

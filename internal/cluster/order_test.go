@@ -61,20 +61,28 @@ func TestOrder(t *testing.T) {
 }
 
 func TestUnmounted(t *testing.T) {
-	device, inContainer := Volume{"/data/etcd", "/data", "/etcd"}, Volume{"/data/etcd", "/data", "/q/etcd"}
+	on := func(path, mount, inner string, separate bool) Volume {
+		return Volume{Path: path, Mount: mount, Inner: inner, Separate: separate}
+	}
+	device, inContainer := on("/data/etcd", "/data", "/etcd", false), on("/data/etcd", "/data", "/q/etcd", false)
 	for name, c := range map[string]struct {
 		was, now Volume
 		want     bool
 	}{
-		"it is mounted":                {device, device, false},
-		"it is not":                    {device, Volume{"/data/etcd", "/", "/data/etcd"}, true},
-		"nor behind a container's":     {inContainer, Volume{"/data/etcd", "/data", "/mnt/q/etcd"}, true},
-		"another named volume":         {Volume{"/data/etcd", "/data", "/volumes/1/etcd"}, Volume{"/data/etcd", "/data", "/volumes/2/etcd"}, false},
-		"a volume of its own":          {device, Volume{"/data/etcd", "/data/etcd", "/"}, false},
-		"another directory":            {device, Volume{"/var/etcd", "/", "/var/etcd"}, false},
-		"a service's sandbox has gone": {Volume{"/var/q", "/var/q", "/var/q"}, Volume{"/var/q", "/", "/var/q"}, false},
-		"the mounts are unread":        {device, Volume{}, false},
-		"it never had one":             {Volume{"/q", "/", "/q"}, Volume{"/q", "/", "/@/q"}, false},
+		"it is mounted":                   {device, device, false},
+		"it is not":                       {device, on("/data/etcd", "/", "/data/etcd", false), true},
+		"nor behind a container's":        {inContainer, on("/data/etcd", "/data", "/mnt/q/etcd", false), true},
+		"another named volume":            {on("/data/etcd", "/data", "/volumes/1/etcd", false), on("/data/etcd", "/data", "/volumes/2/etcd", false), false},
+		"a volume of its own":             {device, on("/data/etcd", "/data/etcd", "/", false), false},
+		"another directory":               {device, on("/var/etcd", "/", "/var/etcd", false), false},
+		"a service's sandbox has gone":    {on("/var/q", "/var/q", "/var/q", false), on("/var/q", "/", "/var/q", false), false},
+		"the mounts are unread":           {device, Volume{}, false},
+		"a subvolume, in a sandbox":       {on("/var/q", "/var/q", "/@q", false), on("/var/q", "/var/q", "/@/var/q", false), true},
+		"a bind mount, in a container":    {on("/var/q", "/var/q", "/vol", false), on("/var/q", "/var/q", "/var/q", false), true},
+		"a disk with the same paths":      {on("/var/q", "/var/q", "/var/q", true), on("/var/q", "/", "/var/q", false), true},
+		"that disk is mounted":            {on("/var/q", "/var/q", "/var/q", true), on("/var/q", "/var/q", "/var/q", true), false},
+		"the agent is in a container now": {on("/data/etcd", "/data", "/etcd", true), device, false},
+		"it never had one":                {on("/q", "/", "/q", false), on("/q", "/", "/@/q", false), false},
 	} {
 		if got := c.was.UnmountedAt(c.now); got != c.want {
 			t.Errorf("%s: %t", name, got)

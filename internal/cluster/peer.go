@@ -41,6 +41,8 @@ type Peer struct {
 	Unhealthy bool `json:"unhealthy,omitempty"`
 	// Grace is how long the machine lets its agent run after the signal to stop; 0: not known.
 	Grace time.Duration `json:"grace,omitempty"`
+	// Claim identifies a pod's volume claims. One that is deleted and made again has another value.
+	Claim string `json:"claim,omitempty"`
 	// Outdated says that a rolling update has yet to restart the machine.
 	Outdated   bool `json:"outdated,omitempty"`
 	ClientPort int  `json:"client_port"`
@@ -151,4 +153,10 @@ func (v View) PeerAt(scheme, peerURL string) (Peer, bool) {
 		}
 	}
 	return Peer{}, false
+}
+
+// IsLocalhost reports that a URL names no particular machine.
+func IsLocalhost(url string) bool {
+	host, _, _ := net.SplitHostPort(Address(url))
+	return host == "localhost" || host == "127.0.0.1" || host == "::1"
 }

@@ -80,14 +80,24 @@ type Report struct {
 	FlagsUnknown bool `json:"flags_unknown,omitempty"`
 	// AdoptedFlags are the settings of an adopted etcd that this node carries over.
 	AdoptedFlags []string `json:"adopted_flags,omitempty"`
+	// Auth is what it knows of etcd's authentication.
+	Auth Auth `json:"auth,omitempty"`
 	// Conversion is nil without --tls-convert.
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// Unavailable is the notice about the secrets and ports that this node runs without.
+	Unavailable string `json:"unavailable,omitempty"`
 	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.
 	CannotStart bool `json:"cannot_start,omitempty"`
 	// RefusesClients is why new clients cannot connect to its etcd, which still votes; "": they can.
 	RefusesClients string `json:"refuses_clients,omitempty"`
+	// Caller is the address from which this agent got the request that the report answers.
+	Caller string `json:"caller,omitempty"`
+	// PeerRejects is why another member's etcd rejects connections from this node, with the remedy.
+	PeerRejects string `json:"peer_rejects,omitempty"`
+	// StoreError is why the ledger cannot be read, while this node's etcd has no quorum.
+	StoreError string `json:"store_error,omitempty"`
 	// Unrenewed is which of this node's certificates somebody has to renew, and why; "": none.
 	Unrenewed string `json:"unrenewed,omitempty"`
 	// Unheld is why requests to this etcd cannot be held while the lead is handed
@@ -118,8 +128,17 @@ type Report struct {
 	Lock     *Lock    `json:"lock,omitempty"`      // the newest maintenance lock it knows
 	Verdict  *Verdict `json:"verdict,omitempty"`   // the operator's word that it knows
 
+	// StartOrder is one that this agent has taken.
+	StartOrder *StartOrder `json:"start_order,omitempty"`
+
+	// BackupOnly says that this agent runs with --backup-only. Blocked is why it cannot back up its etcd.
+	BackupOnly bool   `json:"backup_only,omitempty"`
+	Blocked    string `json:"blocked,omitempty"`
+
 	// Vetoes says that this agent answers claims on its epoch. Earlier releases do not.
 	Vetoes bool `json:"vetoes,omitempty"`
+	// EndsReverted says that this agent starts a new epoch from reverted disks. 0.2.0 continues the old one.
+	EndsReverted bool `json:"ends_reverted,omitempty"`
 	// Stranger says that this node has seen the cluster alive against its discovery provider's word.
 	Stranger bool `json:"stranger,omitempty"`
 	// Volumes is the stored member list's, from the leader's agent.
@@ -155,6 +174,12 @@ type Report struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// BackupFails is why this node cannot take snapshots, or why the last ones that it ordered have failed.
 	BackupFails string `json:"backup_fails,omitempty"`
+	// Recipients is a short name for those that this node encrypts for, or "none".
+	Recipients string `json:"recipients,omitempty"`
+	// KeysChanged is why the newest snapshot does not fit the keys of the leader's agent. KeysReach says
+	// how far back those keys reach, if that is not to the oldest snapshot.
+	KeysChanged string `json:"keys_changed,omitempty"`
+	KeysReach   string `json:"keys_reach,omitempty"`
 	// Untested is why this node's restore tests keep failing without finding damage.
 	Untested string `json:"untested,omitempty"`
 
@@ -181,13 +206,20 @@ type Report struct {
 	LastExit string `json:"last_exit,omitempty"`
 }
 
+// ServesPromptly reports that the node is a better place for clients than a slow one.
+func (r Report) ServesPromptly() bool { return r.Ready && r.Stall == "" && !r.IsSlow() }
+
+// IsSlow reports that the node's etcd answers late, or would under load because of its disk.
+func (r Report) IsSlow() bool { return r.Etcd.Slow || r.Care.Slow }
+
 // EtcdState is what a node knows of its own etcd process.
 type EtcdState struct {
 	Running   bool      `json:"running"`
 	Foreign   bool      `json:"foreign,omitempty"` // serving at our address, not started by quorate
 	PID       int       `json:"pid,omitempty"`
 	Restarts  int       `json:"restarts"`
-	Healthy   bool      `json:"healthy"`          // answers, has a leader, and no read of it is stuck
+	Healthy   bool      `json:"healthy"`          // answers, has a leader, and completes reads or commits writes
+	Slow      bool      `json:"slow,omitempty"`   // has quorum, but answers late
 	Denied    bool      `json:"denied,omitempty"` // reads from a quorum, and does not let its agent in: only Learner is known besides
 	Version   string    `json:"version,omitempty"`
 	ClusterID ClusterID `json:"cluster_id,omitempty"`
@@ -209,7 +241,7 @@ type EtcdState struct {
 	DowngradeTo    Version `json:"downgrade_to,omitzero"`    // a downgrade is enabled; zero: none, or it does not tell
 }
 
-// HasQuorum says that it has just read from a quorum.
+// HasQuorum says that it has just read from a quorum or, if it is slow, that its log still commits.
 func (e EtcdState) HasQuorum() bool { return e.Healthy || e.Denied }
 
 // JoinStrategy says what a newcomer may do to get in; as elastic-etcd named them.
@@ -244,8 +276,14 @@ type Backup struct {
 	Signer      string    `json:"signer,omitempty"`     // of the manifest: the key's short name, for people
 	By          string    `json:"by"`
 	At          time.Time `json:"at"`
+	// Recipients is a short name for those that it is encrypted for. Releases up to 0.2.0 record none.
+	Recipients string `json:"recipients,omitempty"`
+	// MixedKeys says that another agent had other recipients then, so the log after it may need other keys.
+	MixedKeys bool `json:"mixed_keys,omitempty"`
 	// Imported marks a snapshot from outside, in epoch 0. The cluster bootstraps from it.
 	Imported bool `json:"imported,omitempty"`
+	// BackupOnly marks a snapshot of an etcd that someone else runs, and whose binary may not be at hand.
+	BackupOnly bool `json:"backup_only,omitempty"`
 	// History is the Raft log that the snapshot belongs to, and Fork is how that history began.
 	History History `json:"history,omitempty"`
 	Fork    Fork    `json:"fork,omitzero"`

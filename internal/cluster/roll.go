@@ -12,6 +12,8 @@ type Stale struct {
 	Since time.Time   `json:"since,omitzero"`
 	// Roll is the number of the roll that asks for it; 0: none does.
 	Roll uint64 `json:"roll,omitempty"`
+	// Renewed says that the certificate has changed with the CA, so that the running etcd rejects it.
+	Renewed bool `json:"renewed,omitempty"`
 }
 
 // StaleReason is plan.StaleCA, plan.StaleDefrag, plan.StaleTLS, or "roll N" for the roll of that number.

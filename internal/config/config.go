@@ -62,16 +62,24 @@ type Config struct {
 	// nobody says that this machine's name and host could not be found, and that
 	// unread says why.
 	nobody bool
+	// translated says that no interface has the host, as with the public address of an EC2 instance.
+	translated bool
+	// byHostname says that the name is the machine's host name, for want of another.
+	byHostname bool
+	// unrecalled is why a member's name and host could not be taken from its data directory.
+	unrecalled error
 	// certsIn replaces the usual directory of the certificates issued from TLSDir.
 	certsIn string
+	// found is the etcd that --backup-only backs up, or last did; nil: none.
+	found *Found
 	// asked is what the peers source has said already; nil: it was not asked.
 	asked *answer
 }
 
 // Machine is who and where this node is.
 type Machine struct {
-	Name       string `env:"QUORATE_NAME" placeholder:"NODE" help:"This node's name, unique in the cluster; it becomes etcd's member name. Default: the instance ID on AWS, this node's host if --peers lists bare hosts, else the host name."`
-	Host       string `env:"QUORATE_HOST" placeholder:"ADDR" help:"IP address or DNS name, without a port, at which other nodes and clients reach this node. Default: this node's entry in --peers; on AWS, the instance's address."`
+	Name       string `env:"QUORATE_NAME" placeholder:"NODE" help:"This node's name, unique in the cluster; it becomes etcd's member name. Default: the instance ID on AWS, this node's host if --peers lists bare hosts, else the host name. A member with data keeps its recorded name if the host name changes."`
+	Host       string `env:"QUORATE_HOST" placeholder:"ADDR" help:"IP address or DNS name, without a port, at which other nodes and clients reach this node. Default: this node's entry in --peers; on AWS, the instance's address. If --peers does not give it, a member with data uses its recorded address, provided that this machine has it."`
 	ListenHost string `env:"QUORATE_LISTEN_HOST" placeholder:"IP" help:"IP address to listen on. Default: --host if that is an IP address; 0.0.0.0 for a DNS name or a public AWS address."`
 	Zone       string `env:"QUORATE_ZONE" placeholder:"ZONE" help:"This node's failure domain; voters are spread across zones. Default: this node's entry in --peers."`
 	DataDir    string `env:"QUORATE_DATA_DIR" default:"/var/lib/quorate" placeholder:"DIR" help:"Directory for this node's persistent state (default ${default})."`
@@ -84,10 +92,10 @@ type Machine struct {
 // Membership is which cluster it is, who belongs to it, and how it changes.
 type Membership struct {
 	Cluster string `env:"QUORATE_CLUSTER" default:"quorate" placeholder:"NAME" help:"The cluster's name, which separates clusters that share a store: 1 to 63 letters, digits, dots, dashes or underscores (default ${default})."`
-	Peers   string `env:"QUORATE_PEERS" placeholder:"SOURCE" help:"The nodes that should be in the cluster. A list (a=10.0.0.1,b=10.0.0.2, bare hosts, or a=http://10.0.0.1:2380), the path of a YAML file that is read continually, or a discovery provider: aws-asg://GROUP, aws-tag://KEY=VALUE, kubernetes:// (the StatefulSet of this pod), dns+srv://DOMAIN, etcd://HOST:2379/TOKEN, https://HOST/TOKEN, exec:///program. Required."`
+	Peers   string `env:"QUORATE_PEERS" placeholder:"SOURCE" help:"The nodes that should be in the cluster. A list (a=10.0.0.1,b=10.0.0.2, bare hosts, or a=http://10.0.0.1:2380), the path of a YAML file that is read continually, or a discovery provider: aws-asg://GROUP, aws-tag://KEY=VALUE, kubernetes:// (the StatefulSet of this pod), dns+srv://DOMAIN, etcd://HOST:2379/TOKEN, https://HOST/TOKEN, exec:///program. Required, except with --backup-only."`
 	Store   string `env:"QUORATE_STORE" placeholder:"URL" help:"Object store for backups and the ledger (the record of bootstraps and recoveries): s3://bucket/prefix, gs://bucket, azblob://container, or a directory that all nodes share. Default: none; then there are no backups, and a bootstrap needs every node, except with kubernetes://, which keeps the ledger in ConfigMaps."`
 
-	Size Size                 `type:"setting" env:"QUORATE_SIZE" default:"3" placeholder:"N" help:"Number of voters, preferably odd. auto takes it from --peers, such as an Auto Scaling group's desired capacity; 0 is no upper limit (default ${default}). May change while running."`
+	Size Size                 `type:"setting" env:"QUORATE_SIZE" default:"3" placeholder:"N" help:"Number of voters, preferably odd. auto takes it from --peers, such as an Auto Scaling group's desired capacity; 0 is no upper limit (default ${default}). Without it, an adopted cluster keeps its number of voters. May change while running."`
 	Join cluster.JoinStrategy `env:"QUORATE_JOIN" default:"replace" placeholder:"STRATEGY" help:"How this node joins: prepared (an operator has added its member), add (only while the cluster is not full), replace (if full, remove one dead member first) or prune (remove all dead members first) (default ${default}). May change while running."`
 
 	LeaderZones Words `env:"QUORATE_LEADER_ZONES" placeholder:"ZONES" help:"Zones or regions in which the leader should be, best first, separated by commas. Use one value on all nodes. Default: the region with the most voters. May change while running."`
@@ -116,6 +124,7 @@ type Process struct {
 
 // Backups is how often there is a snapshot, and which ones stay.
 type Backups struct {
+	BackupOnly          bool          `type:"setting" env:"QUORATE_BACKUP_ONLY" help:"Only back up an etcd that something else runs on this machine, and never change it. The agent finds its name, addresses, data directory, TLS files and peers; flags override them. Needs --store."`
 	BackupInterval      time.Duration `type:"setting" env:"QUORATE_BACKUP_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to upload a full snapshot to --store; with 0, only when --backup-delta needs one. Without --backup-delta, losing every disk loses up to this much (default ${default}). May change while running."`
 	BackupDelta         bool          `type:"setting" env:"QUORATE_BACKUP_DELTA" default:"true" negatable:"" help:"Upload new Raft log entries to --store continually. Losing every disk then loses about a second of writes, and any point in time can be restored (default ${default})."`
 	BackupDeltaInterval time.Duration `type:"setting" env:"QUORATE_BACKUP_DELTA_INTERVAL" default:"500ms" placeholder:"TIME" help:"How often to upload new Raft log entries, from 500ms to 30s. A longer interval stores fewer objects, and loses that much more if every disk is lost. Use one value on all nodes (default ${default})."`

@@ -53,7 +53,7 @@ func (c Config) Given() (map[string]any, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
-		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) {
+		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() {
 			out[name] = value
 		}
 	}

@@ -20,35 +20,47 @@ import (
 )
 
 // Filled sets what was not given and follows from the rest: the name from the
-// machine, host and zone from the peers, the rest from these. What cannot be
-// found stays empty, and Validate says so. It writes nothing.
+// machine, host and zone from the peers or the data directory, the rest from these. What
+// cannot be found stays empty, and Validate says so. It writes nothing.
 func (c Config) Filled(ctx context.Context) Config {
 	c = c.clone()
 	c.pathsToURLs(func(string) bool { return true })
+	if c.BackupOnly { // WithFound does the rest
+		c.takeArgs()
+		c.absolute()
+		return c
+	}
+	c = c.withRecorded()
+	if c.EtcdDataDir == "" && c.DataDir != "" {
+		c.EtcdDataDir = filepath.Join(c.DataDir, "etcd")
+	}
+	c = c.located(ctx)
+	if host, err := entry.Host(c.Host); err == nil {
+		c.Host = host // as peers have it, so that URLs are equal
+	}
+	if c.ListenHost == "" {
+		c.ListenHost = listen(c.Host, c.translated)
+	}
+	c.takeArgs()
+	c.absolute()
+	return c
+}
+
+// discovered sets the name, host and zone that the machine and the discovery provider give.
+func (c Config) discovered(ctx context.Context) Config {
 	given := c.Host != ""
 	c.identify(ctx)
-	translated := !given && c.Host != "" && !isHere(c.Host) // as the public address of an EC2 instance
+	c.translated = !given && c.Host != "" && !isHere(c.Host)
 	if here, ok := c.here(ctx); ok {
 		c.Name = here.Name
 	}
-	if c.Name == "" {
+	if c.byHostname = c.Name == ""; c.byHostname {
 		c.Name, _ = os.Hostname()
 	}
 	if me, ok := c.me(ctx); ok {
 		c.Host = either(c.Host, me.Host)
 		c.Zone = either(c.Zone, me.Zone)
 	}
-	if host, err := entry.Host(c.Host); err == nil {
-		c.Host = host // as peers have it, so that URLs are equal
-	}
-	if c.ListenHost == "" {
-		c.ListenHost = listen(c.Host, translated)
-	}
-	if c.EtcdDataDir == "" && c.DataDir != "" {
-		c.EtcdDataDir = filepath.Join(c.DataDir, "etcd")
-	}
-	c.takeArgs()
-	c.absolute()
 	return c
 }
 

@@ -12,7 +12,10 @@ import (
 
 // Load reads a node's configuration file and the environment, for a command that operates
 // that node's cluster. It checks keys and types only.
-func Load(path string) (Config, error) { return reread(path, nil) }
+func Load(path string) (Config, error) {
+	c, err := reread(path, nil)
+	return c.withRecorded(), err
+}
 
 // Unread returns the problems with the file and with the types of values, without the checks of Validate.
 func (c Config) Unread() error { return errors.Join(c.unread...) }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
@@ -48,6 +49,9 @@ func (c Config) WithCertsIn(dir string) Config {
 
 // Policy gives callers of the agent their roles.
 func (c Config) Policy() pki.Policy {
+	if c.BackupOnly {
+		return c.policyBesideEtcd()
+	}
 	return pki.Policy{Dir: c.TLSDir, Operators: commaSeparated(c.Operators)}
 }
 
@@ -84,8 +88,17 @@ func (c Config) checkTLS(p *problems) {
 	case c.CertFile+c.KeyFile+c.TrustedCAFile+c.PeerCertFile+c.PeerKeyFile+c.PeerTrustedCAFile != "":
 		p.say("tls-dir", "cannot be combined with certificate, key or trusted CA files")
 	default:
-		p.add("tls-dir", pki.Check(c.TLSDir))
+		p.add("tls-dir", c.RenewalFailure(pki.Check(c.TLSDir)))
 	}
+}
+
+// RenewalFailure marks a failure to issue this node's certificates as unavailability, if those
+// that it has are still usable.
+func (c Config) RenewalFailure(err error) error {
+	if err == nil || len(c.Files().Validate(""))+len(c.PeerFiles().Validate("")) > 0 {
+		return err
+	}
+	return input.Unavailable(err)
 }
 
 // Exposure says who can command the agent from other machines without being an operator; "": nobody.
@@ -93,6 +106,11 @@ func (c Config) Exposure() string {
 	who, remedy := "", ""
 	switch {
 	case net.ParseIP(c.ListenHost).IsLoopback():
+		return ""
+	case c.BackupOnly && !c.AgentFiles().ClientCertAuth:
+		return fmt.Sprintf("the agent's commands are open on %s: anyone who can connect can pause its snapshots; restrict that port to the members",
+			net.JoinHostPort(c.ListenHost, fmt.Sprint(c.AgentPort)))
+	case c.BackupOnly:
 		return ""
 	case c.TLSConvert:
 		who, remedy = "anyone who can connect", "remove --tls-convert once the cluster and its clients use TLS"

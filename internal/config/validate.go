@@ -54,14 +54,20 @@ var clusterName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 // TLS files, what it was given to read) and changes nothing.
 func (c Config) Validate() []error {
 	p := problems(slices.Clone(c.unread))
-	c.checkMachine(&p)
+	c.checkBackupOnly(&p)
+	located := !c.BackupOnly || c.found != nil
+	if located {
+		c.checkMachine(&p)
+	}
 	c.checkMembership(&p)
 	c.Naming.check(&p)
 	c.checkEtcd(&p)
 	c.checkBackups(&p)
 	c.checkSealing(&p)
 	c.Cloud.check(&p)
-	c.checkTLS(&p)
+	if located {
+		c.checkTLS(&p)
+	}
 	if _, ok := levels[c.LogLevel]; !ok {
 		p.say("log-level", "%q: want debug, info, warn or error", c.LogLevel)
 	}
@@ -89,6 +95,9 @@ func (c Config) checkMachine(p *problems) {
 		p.say("host", "%w, and peers does not list %q", input.ErrNotGiven, c.Name)
 	} else if _, err := entry.Host(c.Host); err != nil && c.Host != "" {
 		p.add("host", err)
+	}
+	if c.Host == "" && c.unrecalled != nil {
+		p.add("data-dir", c.unrecalled)
 	}
 	if addr, err := netip.ParseAddr(c.ListenHost); err != nil || addr.Zone() != "" {
 		p.say("listen-host", "%q: want an IP address", c.ListenHost)
@@ -155,6 +164,9 @@ func validateStore(url string) error { return store.Validate(url) }
 // checkPeers holds a static list against this node's own name and host: such
 // a list does not change, so a difference will never heal.
 func (c Config) checkPeers(p *problems) {
+	if c.BackupOnly && (c.Peers == "" || c.found == nil) {
+		return
+	}
 	if c.Peers == "" {
 		p.say("peers", "%w: want a=10.0.0.1,b=10.0.0.2,c=10.0.0.3, or %s", input.ErrNotGiven, peers.Sources)
 		return
@@ -213,9 +225,11 @@ func (c Config) checkEtcd(p *problems) {
 		_, err := exec.LookPath(c.Etcd)
 		p.add("etcd", err)
 	}
-	if c.EtcdDataDir == "" || filepath.Clean(c.EtcdDataDir) == filepath.Clean(c.DataDir) {
+	switch {
+	case c.BackupOnly: // it is only read, and status says if it cannot be
+	case c.EtcdDataDir == "" || filepath.Clean(c.EtcdDataDir) == filepath.Clean(c.DataDir):
 		p.say("etcd-data-dir", "%q: want a directory other than data-dir", c.EtcdDataDir)
-	} else if filepath.Dir(filepath.Clean(c.EtcdDataDir)) != filepath.Clean(c.DataDir) {
+	case filepath.Dir(filepath.Clean(c.EtcdDataDir)) != filepath.Clean(c.DataDir):
 		p.add("etcd-data-dir", creatable(c.EtcdDataDir)) // else data-dir's problem is this one
 	}
 	p.add("adopt-ignore", etcd.CheckIgnored(c.AdoptIgnore))
@@ -227,7 +241,7 @@ func (c Config) checkEtcd(p *problems) {
 		p.say("etcd-user", "%w, and etcd-password-file is", input.ErrNotGiven)
 	}
 	if _, err := c.Password(); err != nil {
-		*p = append(*p, err) // names its key
+		*p = append(*p, input.Unavailable(err)) // names its key
 	}
 }
 
@@ -276,6 +290,9 @@ const viewLimit = 3 * time.Second
 // its key.
 func (c Config) Warnings() []string {
 	all := c.WithoutAgent()
+	if store.HasEndpointLogin(c.Store) || store.HasEndpointLogin(c.BackupCopy) {
+		all = append(all, "store: the user and password in ?endpoint= do not sign requests, and other users of this machine may see them; use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+	}
 	switch {
 	case c.Store != "":
 	case peers.IsKubernetes(c.Peers):
@@ -315,7 +332,7 @@ func (c Config) WithoutAgent() []string {
 	if c.Size.Voters() == 0 && view.Size == 0 {
 		warn("size: %s, and peers does not set the size: this node can join a cluster, but cannot bootstrap one", c.Size)
 	}
-	if peers.IsStatic(c.Peers) && len(view.Peers) < c.Size.Voters() {
+	if peers.IsStatic(c.Peers) && len(view.Peers) < c.Size.Voters() && (c.SizeGiven() || c.Found().Voters == 0) {
 		warn("size: %s, and only %d nodes are in peers", c.Size, len(view.Peers))
 	}
 	return append(all, c.unlike(view)...)

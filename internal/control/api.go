@@ -26,12 +26,19 @@ type Status struct {
 	Tolerance int           `json:"failure_tolerance"` // voters that may fail now; negative without a quorum
 	Leader    string        `json:"leader,omitempty"`
 	Lock      *cluster.Lock `json:"lock,omitempty"`
+	// BackupOnly says that someone else runs the cluster, or some of its members.
+	BackupOnly bool `json:"backup_only,omitempty"`
 	// Since is when the agent saw the cluster enter this state, or get this code while degraded. It equals
 	// AgentStarted if that may have been earlier. Agents of 0.1.0 send neither.
 	Since        time.Time `json:"since,omitzero"`
 	AgentStarted time.Time `json:"agent_started,omitzero"`
 	// StoreURL is the agent's store, without anything that could be a secret.
 	StoreURL string `json:"store_url,omitempty"`
+	// IdentityFile and KMS are the agent's --backup-identity-file and --backup-kms.
+	IdentityFile string `json:"backup_identity_file,omitempty"`
+	KMS          string `json:"backup_kms,omitempty"`
+	// Login is set with CodeLoginRejected, if the agent has a password file.
+	Login *Login `json:"login,omitempty"`
 	// Zones and Regions are nil without quorum, or if the place of a healthy voter is unknown.
 	Zones   *Spread `json:"zones,omitempty"`
 	Regions *Spread `json:"regions,omitempty"`
@@ -48,6 +55,10 @@ type Status struct {
 	BackupsUnread bool `json:"backups_unread,omitempty"`
 	// BackupFails is why snapshots cannot be taken.
 	BackupFails string `json:"backup_fails,omitempty"`
+	// KeysChanged is why the newest snapshot does not fit the leader's backup keys. KeysReach says how far
+	// back those reach, if that is not to the oldest snapshot.
+	KeysChanged string `json:"keys_changed,omitempty"`
+	KeysReach   string `json:"keys_reach,omitempty"`
 	// Untested is why restore tests keep failing without finding damage.
 	Untested string `json:"untested,omitempty"`
 	// Lacks is what the store once held and lacks now, in the keeper's words.
@@ -119,6 +130,8 @@ type Node struct {
 	Role     string           `json:"role"` // leader, voter, learner, spare, joining, gone
 	Health   string           `json:"health"`
 	Vouched  bool             `json:"vouched,omitempty"` // its agent is silent, and its etcd is proven to be well
+	Slow     bool             `json:"slow,omitempty"`    // its etcd has quorum, but answers late
+	Loading  bool             `json:"loading,omitempty"` // its etcd has not finished starting
 	MemberID cluster.MemberID `json:"member_id,omitempty"`
 	Epoch    cluster.Epoch    `json:"epoch,omitempty"`
 	Lag      uint64           `json:"raft_index_lag"` // entries behind the leader
@@ -153,12 +166,18 @@ type Node struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// Unavailable is the notice about the secrets and ports that it runs without.
+	Unavailable string `json:"unavailable,omitempty"`
 	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.
 	CannotStart bool `json:"cannot_start,omitempty"`
 	// Stall says that its disk hangs or its agent is stuck, and in which step.
 	Stall string `json:"stall,omitempty"`
 	// RefusesClients is why new clients cannot connect to its etcd, which still votes.
 	RefusesClients string `json:"refuses_clients,omitempty"`
+	// PeerRejects is why another member's etcd rejects its connections, with the remedy.
+	PeerRejects string `json:"peer_rejects,omitempty"`
+	// StoreError is why its agent cannot read the ledger, while its etcd has no quorum.
+	StoreError string `json:"store_error,omitempty"`
 	// Damage is why etcd cannot use its data.
 	Damage string `json:"damage,omitempty"`
 	// CloneOf is the peer URL of the member whose disk this node has a copy of.
@@ -267,6 +286,8 @@ type RecoverRequest struct {
 	By     string   `json:"by,omitempty"`
 	// OverrideVeto ends the epoch even if its members answer through the store.
 	OverrideVeto bool `json:"override_veto,omitempty"`
+	// StartCopies starts etcd on copied disks that wait for the store, and ends no epoch. Lost names every voter.
+	StartCopies bool `json:"start_copies,omitempty"`
 	// BeforeEntry is the index of an entry on which etcd crashes. The cluster continues from before it.
 	BeforeEntry uint64 `json:"before_entry,omitempty"`
 }

@@ -19,8 +19,9 @@ import (
 // Client speaks to one agent. Every call ends with its context; an order that
 // ends without an answer is ErrUnanswered.
 type Client struct {
-	base string
-	http *http.Client
+	base     string
+	http     *http.Client
+	keyToken string
 }
 
 // NewClient is a client of the agent at base, http(s)://host:port.
@@ -140,6 +141,9 @@ func (c *Client) ask(ctx context.Context, method, path string, q any) (code int,
 		return 0, nil, err
 	}
 	req.Header.Set(programHeader, "1")
+	if c.keyToken != "" && touchesKeys(path) {
+		req.Header.Set(keyTokenHeader, c.keyToken)
+	}
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return 0, nil, fmt.Errorf("contacting agent %s: %w", c.base, err)

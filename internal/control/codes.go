@@ -12,21 +12,27 @@ const (
 	CodeQuorumLost      Code = "quorum_lost"      // fewer than a majority of the voters are healthy
 
 	// Degraded.
+	CodeTwoClusters        Code = "two_clusters"         // agents report quorums of two epochs
+	CodeNotBackedUp        Code = "not_backed_up"        // with --backup-only: an agent cannot read its etcd, or there is no snapshot yet
 	CodeWritesLost         Code = "writes_lost"          // quarantined data or an abandoned history holds writes that the cluster lacks
 	CodeNodeStalled        Code = "node_stalled"         // a node's disk hangs, or its agent is stuck
 	CodeClientsRefused     Code = "clients_refused"      // a member votes, but new clients cannot connect to it
 	CodeWritesStuck        Code = "writes_stuck"         // a member serves reads, but its writes do not commit
+	CodeLoginRejected      Code = "login_rejected"       // etcd rejects an agent's user or password
 	CodeVotersUnhealthy    Code = "voters_unhealthy"     // some voters are unhealthy
 	CodeAgentStarting      Code = "agent_starting"       // the agent that answers has not heard from the others yet
 	CodeAgentsUnresponsive Code = "agents_unresponsive"  // some voters' agents do not respond
 	CodeNoLeaderAgent      Code = "no_leader_agent"      // there is a quorum, but no agent reports that its etcd leads
 	CodeTooFewVoters       Code = "too_few_voters"       // there are fewer voters than the cluster size
+	CodeQuorumSlow         Code = "quorum_slow"          // the cluster has quorum, but members answer late
 	CodeHistoryDiverged    Code = "history_diverged"     // the Raft log differs from the stored one
 	CodeStoreRolledBack    Code = "store_rolled_back"    // the store lacks data that it once held
+	CodeDependencyMissing  Code = "dependency_missing"   // a node runs without a key, a password, credentials or its health port
 	CodeStoreFailing       Code = "store_failing"        // the store does not respond, or the log cannot be uploaded
 	CodeStoreUnconditional Code = "store_unconditional"  // the store's create-if-absent is not atomic
 	CodeShippingStopped    Code = "shipping_stopped"     // committed writes do not reach the store
 	CodeSnapshotsFailing   Code = "snapshots_failing"    // snapshots fail, or an agent may not take them
+	CodeBackupKeysChanged  Code = "backup_keys_changed"  // the newest snapshot does not fit the current backup keys
 	CodeCopyBehind         Code = "copy_behind"          // the second store fails, or lacks recent backups
 	CodeBackupDamaged      Code = "backup_damaged"       // a restore test found damage in the store
 	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
@@ -38,6 +44,9 @@ const (
 	CodeDNSFailing         Code = "dns_failing"          // the DNS records cannot be updated
 	CodeLogUnpruned        Code = "log_unpruned"         // the stored log grows because no restore test passes
 	CodeCertificateRenewal Code = "certificate_renewal"  // a certificate expires soon, or cannot be used
+	CodeFlagsRefused       Code = "flags_refused"        // a member does not run with the configured etcd flags
+	CodeAuthOff            Code = "auth_off"             // --etcd-enable-auth is set, and authentication is off
+	CodeAuthPending        Code = "auth_pending"         // --etcd-enable-auth is set, and no agent has seen authentication on yet
 	CodePeerOtherCluster   Code = "peer_other_cluster"   // a discovered peer, or an agent that was asked, belongs to another cluster
 	CodeTLSRejected        Code = "tls_rejected"         // TLS handshakes with other agents fail
 )

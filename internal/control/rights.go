@@ -49,6 +49,7 @@ var rights = map[string]pki.Role{
 	"POST /v1/stores/swap":           pki.Operator,
 
 	"GET /v1/diagnostics": pki.Operator, // logs and settings
+	"POST /v1/doctor":     pki.Operator,
 
 	"POST /v1/report":         pki.Member,
 	"POST /v1/hold":           pki.Member,
@@ -90,6 +91,7 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s", c.name, c.role, need))
 		case r.Method == http.MethodPost && fromForeignPage(r, n):
 			fail(w, http.StatusForbidden, fmt.Errorf("browser requests for the host %q are not allowed: it is not this node's", r.Host))
+		case r.Method == http.MethodPost && route != "/" && refusedOrder(w, r, n):
 		default:
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
 		}

@@ -55,6 +55,7 @@ func TestRights(t *testing.T) {
 		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes,
 		"POST /v1/takeover": changes, "POST /v1/takeover/preview": changes, "POST /v1/stores/swap": changes,
 		"GET /v1/diagnostics": changes,
+		"POST /v1/doctor":     changes,
 		"POST /v1/report":     internal, "POST /v1/hold": internal, "POST /v1/rewind/prepare": internal,
 	}
 	var served []string

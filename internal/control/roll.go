@@ -95,7 +95,7 @@ func turnOf(r cluster.Roll, x cluster.Report) Turn {
 	switch {
 	case x.RollFailed != nil && x.RollFailed.Number == r.Number:
 		return TurnFailed
-	case x.Restarting || !x.Etcd.Healthy:
+	case x.Restarting, !x.Etcd.Healthy && (!x.Etcd.Running || x.Rolled >= r.Number): // any other etcd is only slow
 		return TurnRestarts
 	case plan.HasRolled(r, x) && !plan.Preparing(r):
 		return TurnDone

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -114,7 +115,7 @@ func Handler(n Agent) http.Handler {
 			answer(w, n.ReportNow(), nil)
 			return
 		}
-		answer(w, n.Report(), nil)
+		answer(w, withCaller(n.Report(), r), nil)
 	})
 	mux.HandleFunc("POST /v1/report", func(w http.ResponseWriter, r *http.Request) {
 		var theirs cluster.Report
@@ -154,6 +155,7 @@ func Handler(n Agent) http.Handler {
 	serveTop(mux, n)
 	serveTakeover(mux, n)
 	serveDiagnostics(mux, n)
+	serveDoctor(mux, n)
 	if p, ok := n.(interface{ Page() http.Handler }); ok {
 		mux.Handle("GET /{$}", p.Page())
 		mux.Handle("GET /page/", p.Page())
@@ -183,6 +185,12 @@ func Handler(n Agent) http.Handler {
 		}
 		guarded.ServeHTTP(&prompt{ResponseWriter: w}, r)
 	})
+}
+
+// withCaller tells the caller from which address it arrives, which differs from its own behind NAT.
+func withCaller(report cluster.Report, r *http.Request) cluster.Report {
+	report.Caller, _, _ = net.SplitHostPort(r.RemoteAddr)
+	return report
 }
 
 // isSenders says that the report is of the machine that has sent it, as far as

@@ -15,6 +15,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	s := Status{Cluster: name, Size: size, At: now}
 	reports = withoutStaleHealth(reports)
 	s.Lock, s.Backup, s.Epoch = newest(reports, now)
+	s.BackupOnly = slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.BackupOnly })
 	s.Roll = newestRoll(reports)
 	if s.Backup != nil {
 		s.BackupAge = now.Sub(s.Backup.At)
@@ -29,7 +30,11 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 		n := memberNode(m, reports, leader, found)
 		if n.Health == unheard {
 			s.Starting = s.Starting || hasJustStarted(reports)
-			s.speakFor(&n, m, p, reports, !found)
+			if s.BackupOnly {
+				withoutAgent(&n, m, p, reports)
+			} else {
+				s.speakFor(&n, m, p, reports, !found)
+			}
 		}
 		if n.Stall != "" && !found && p.leads(m) {
 			n.Role = "leader"
@@ -75,6 +80,9 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	}
 	if s.judge(found); s.State != NoQuorum { // then every request is slow, and no client is the cause
 		s.SlowRequests = slowRequests(name, reports)
+	}
+	if s.Degrade(authTrouble(reports, s.Epoch)); s.BackupOnly {
+		s.judgeBackupOnly(reports)
 	}
 	return s
 }
@@ -139,7 +147,11 @@ func memberNode(m cluster.Member, reports []cluster.Report, leader cluster.Repor
 	if m.Learner {
 		n.Role = "learner"
 	}
-	if found && leader.Etcd.MemberID == m.ID {
+	leaderID := leader.Etcd.MemberID
+	if leader.BackupOnly { // it may stand in for a leader without an agent
+		leaderID = leader.Etcd.Leader
+	}
+	if found && leaderID == m.ID {
 		n.Role = "leader"
 	}
 	i := slices.IndexFunc(reports, func(r cluster.Report) bool {
@@ -193,12 +205,13 @@ func outsider(r cluster.Report) Node {
 
 func fill(n *Node, r cluster.Report) {
 	n.Name, n.Host, n.Client, n.Agent = r.Name, r.Host, r.Client, r.Agent
-	n.Zone, n.Fsync = r.Zone, r.Care.Fsyncs.Median
+	n.Zone, n.Fsync, n.Slow, n.Loading = r.Zone, r.Care.Fsyncs.Median, r.Etcd.Slow, r.Care.Loading
 	n.Epoch, n.DBSize, n.Etcd, n.Quorate = r.Disk.Epoch(), r.Etcd.DBSize, r.Etcd.Version, r.Version
 	n.Foreign, n.Unheld, n.FlagsRefused, n.Unrenewed = r.Etcd.Running && r.Etcd.Foreign, r.Unheld, r.FlagsRefused, r.Unrenewed
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
 	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
 	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
+	n.Unavailable, n.PeerRejects, n.StoreError = r.Unavailable, r.PeerRejects, r.StoreError
 	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already

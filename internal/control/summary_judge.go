@@ -14,7 +14,7 @@ import (
 // what the agents say; led says that one of them is the keeper.
 func (s *Status) judge(led bool) {
 	if code, why := lost(*s, led); code != "" {
-		s.State, s.Code, s.Reason = NoQuorum, code, s.unsure(why)
+		s.State, s.Code, s.Reason = NoQuorum, code, s.unsure(why+s.loading())
 		if s.Fatal.Index > 0 {
 			s.Code, s.Reason = CodeFatalEntry, fmt.Sprintf("%s; to continue from just before it, run `%s`", s.Fatal, s.Fatal.Remedy)
 		}
@@ -22,7 +22,9 @@ func (s *Status) judge(led bool) {
 	}
 	s.State, s.Fatal = Healthy, cluster.FatalEntry{}
 	for _, l := range s.Losses {
-		s.Degrade(CodeWritesLost, DescribeLoss(l))
+		if !l.ByOwner {
+			s.Degrade(CodeWritesLost, DescribeLoss(l))
+		}
 	}
 	for _, n := range s.Nodes {
 		if n.Stall != "" {
@@ -37,24 +39,29 @@ func (s *Status) judge(led bool) {
 			s.Degrade(CodeWritesStuck, "writes through "+n.Name+" do not commit")
 		}
 	}
+	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(n Node) bool { return n.Health == "denied" }))
+	s.Degrade(CodeLoginRejected, s.rejectedLogins())
 	s.Degrade(short(*s, led))
 	for _, n := range s.Nodes {
 		if n.Stopping && (n.Role == "voter" || n.Role == "leader") {
 			s.Degrade(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping")
 		}
 	}
+	s.Degrade(CodeQuorumSlow, s.slowness())
 	s.Degrade(CodeHistoryDiverged, s.Diverged)
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
+	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
 	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
+	s.Degrade(CodeBackupKeysChanged, s.KeysChanged)
 	degradeIf := func(finding string, code Code, format string, args ...any) {
 		if finding != "" {
 			s.Degrade(code, fmt.Sprintf(format, args...))
 		}
 	}
-	degradeIf(s.Damaged, CodeBackupDamaged, "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --deep`", s.Damaged)
+	degradeIf(s.Damaged, CodeBackupDamaged, "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`", s.Damaged)
 	s.Degrade(CodeRestoreTestFailing, s.Untested)
 	if s.Stores != nil && !s.Stores.unattended { // which is normal while agents are restarted one at a time
 		s.Degrade(CodeCopyBehind, s.CopyBehind)
@@ -78,6 +85,20 @@ func (s *Status) judge(led bool) {
 	for _, n := range s.Nodes {
 		degradeIf(n.Unrenewed, CodeCertificateRenewal, "certificates need renewal")
 	}
+	for _, n := range s.Nodes {
+		degradeIf(n.FlagsRefused, CodeFlagsRefused, "etcd on %s does not run with the configured flags", n.Name)
+	}
+}
+
+// lacksDependency names the first matching node that runs without a dependency, or returns "". That comes
+// before the faults that it causes: a rejected login, and a failing store or backup.
+func (s Status) lacksDependency(matches func(Node) bool) string {
+	for _, n := range s.Nodes {
+		if n.Unavailable != "" && matches(n) {
+			return n.Name + " runs without a dependency, and keeps trying it: " + n.Unavailable
+		}
+	}
+	return ""
 }
 
 // DescribeAilment is Ails as a sentence.

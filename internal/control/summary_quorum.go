@@ -52,7 +52,11 @@ func denied(name string, reports []cluster.Report, now time.Time) bool {
 // clock; what it has heard of the others came within proofFresh before that, and
 // was of that age when it was sent.
 func fresh(reports []cluster.Report, r cluster.Report, now time.Time) bool {
-	return now.Sub(reports[0].At)+max(r.Age, 0) <= proofFresh
+	limit := proofFresh
+	if r.Etcd.Slow { // its agent waits for the same disk
+		limit = plan.SlowPatience
+	}
+	return now.Sub(reports[0].At)+max(r.Age, 0) <= limit
 }
 
 // vouches says that the voter's etcd is well although its agent may be silent: it

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/plan"
 )
 
 // Onset remembers when a cluster entered its current state. The zero value is ready for use,
@@ -76,4 +78,15 @@ func (s Status) Label(n Node) string {
 func (s Status) KnowsLag(n Node) bool {
 	led := slices.ContainsFunc(s.Nodes, func(l Node) bool { return l.Role == "leader" && !l.Unresponsive() && l.Stall == "" })
 	return led && n.MemberID != 0 && !slices.Contains([]string{unheard, "down", "denied", "stalled"}, n.Health)
+}
+
+// quietVerbs mean nothing to an operator, and the rest of the decision says what happens.
+var quietVerbs = []plan.Verb{plan.VerbKeep, plan.VerbFound, plan.VerbTurn, plan.VerbServe, plan.VerbFence, plan.VerbDrain}
+
+// Decision is Doing for people.
+func (n Node) Decision() string {
+	if verb, rest, _ := strings.Cut(n.Doing, ": "); slices.Contains(quietVerbs, plan.Verb(verb)) {
+		return rest
+	}
+	return n.Doing
 }

@@ -55,6 +55,7 @@ func clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 	s.Unpruned, s.LogSince, s.Fatal = leader.Unpruned, leader.LogSince, cluster.FirstFatal(reports)
 	s.BackupsUnread = s.Backup == nil && len(reports) > 0 && !slices.ContainsFunc(reports, func(r cluster.Report) bool { return !r.BackupsUnread })
+	s.KeysChanged, s.KeysReach = leader.KeysChanged, leader.KeysReach
 	if leader.Diverged != "" {
 		s.Diverged = "the cluster's history has diverged from the stored one: " + leader.Diverged + "; new writes are not backed up until the next full snapshot"
 	}

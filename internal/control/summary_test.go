@@ -134,10 +134,12 @@ func TestSummarize(t *testing.T) {
 			r.Care.Ails = []cluster.Ailment{{Member: 2, Kind: "slow", Why: "fsync takes 2 s"}}
 		})), "healthy (): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"the store lacks":                {3, changes(at("a", func(r *cluster.Report) { r.Lacks = "the store is old" })), "degraded (store_rolled_back: the store is old): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
-		"the store is damaged":           {3, changes(at("c", func(r *cluster.Report) { r.Damaged = true })), "degraded (backup_damaged: a restore test on c found damaged backup data, and no newer backup has passed one; run `quorate backup verify --deep`): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
+		"the store is damaged":           {3, changes(at("c", func(r *cluster.Report) { r.Damaged = true })), "degraded (backup_damaged: a restore test on c found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"a certificate is about to end":  {3, changes(at("c", func(r *cluster.Report) { r.Unrenewed = "cert-file: x" })), "degraded (certificate_renewal: certificates need renewal): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"an adopted member cannot start": {3, changes(at("c", func(r *cluster.Report) { r.CannotStart = true })), "degraded (cannot_start: the agent of c is not ready to start etcd when the old one stops): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"discovery fails":                {3, changes(at("c", func(r *cluster.Report) { r.DiscoveryError = "timeout" })), "degraded (discovery_failing: peer discovery fails on c, so it cannot see machines come or go: timeout): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
+		"a key is missing":               {3, changes(at("c", func(r *cluster.Report) { r.Unavailable = "no key" })), "degraded (dependency_missing: c runs without a dependency, and keeps trying it: no key): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
+		"the store fails for that key":   {3, changes(at("a", func(r *cluster.Report) { r.Unavailable, r.Care.Store = "no key", "no key" })), "degraded (dependency_missing: a runs without a dependency, and keeps trying it: no key): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"new clients are refused":        {3, changes(at("c", func(r *cluster.Report) { r.RefusesClients = "no files" })), "degraded (clients_refused: c: no files): a leader healthy, b voter healthy, c voter refusing; can lose 1, led by a"},
 		"DNS fails":                      {3, changes(at("a", func(r *cluster.Report) { r.DNSError, r.Unrenewed = "denied", "x" })), "degraded (dns_failing: a cannot update the DNS records, so they may be out of date: denied): a leader healthy, b voter healthy, c voter healthy; can lose 1, led by a"},
 		"a spare":                        {3, changes(newcomer(nothing)), "healthy (): a leader healthy, b voter healthy, c voter healthy, d spare idle; can lose 1, led by a"},
@@ -250,6 +252,10 @@ func TestTurns(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	reports[2].Restarting, reports[2].Etcd.Healthy = false, false
+	if got, want := turns(), "a waits; b done; c waits; d ; "; got != want {
+		t.Errorf("with a stalled etcd: got %q, want %q", got, want)
+	}
+	reports[2].Rolled = 4
 	reports[1].RollFailed = &cluster.RollFailure{Number: 4}
 	reports[0].RollFailed = &cluster.RollFailure{Number: 3}
 	if got, want := turns(), "a waits; b failed; c restarts; d ; "; got != want {

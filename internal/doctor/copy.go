@@ -19,7 +19,7 @@ func secondStore(s *Store, running Copy) []Check {
 	if s == nil {
 		return nil
 	}
-	out := []Check{rights("second store rights", s)}
+	out := append([]Check{rights("second store rights", s)}, probes("second store ", s)...)
 	const takeover, lag = "second store takeover", "second store lag"
 	switch {
 	case out[0].Verdict == NoGo:

@@ -69,6 +69,7 @@ func Judge(f Facts) []Check {
 		out = append(out, peer(p)...)
 	}
 	out = append(append(out, timing(f)...), versions(f), clocks(f))
+	out = append(out, size(f.Size)...)
 	if f.Unheld != "" {
 		add("hand-overs", Warn, "requests may fail", f.Unheld)
 	}

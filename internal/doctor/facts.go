@@ -8,6 +8,7 @@ type Facts struct {
 	Now    time.Time
 	Disk   Disk
 	Node   Node
+	Size   Size
 	Ports  []Port
 	Peers  []Peer
 	Store  *Store // nil: none is configured
@@ -59,6 +60,7 @@ type Peer struct {
 	LargeErr error         // that answer did not come
 	Etcd     string        // version that runs there, if one does
 	Shut     []int         // of that etcd's ports, those that take no connection from here
+	Rejects  error         // why that etcd would reject connections from this node
 	Quorate  string
 	DB       int64 // bytes of its database
 }
@@ -73,6 +75,15 @@ type Store struct {
 	Took       time.Duration // of a put
 	Ahead      time.Duration // its clock against ours, to a second or so
 	ClockKnown bool
+	Probes     []Probe // none unless the small requests succeed
+}
+
+// Probe is the test of one thing that quorate assumes of a store.
+type Probe struct {
+	Name       string
+	Shows      string // if it passes
+	Err        error
+	Unfinished bool
 }
 
 // Cert is one certificate in a file.

@@ -1,8 +1,10 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"net"
 	"os"
 	"strconv"
@@ -74,7 +76,28 @@ func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
 	err := ledger.Open(st, cluster).Probe(probe)
 	d := lookAtRights(ctx, st)
 	d.Create = err
+	if cmp.Or(d.Access, d.Put, d.Get, d.List, d.Drop) == nil {
+		d.Probes = []Probe{
+			tryProbe(ctx, st.ProbeConsistency, Probe{Name: "consistency", Shows: "reads and listings show each change at once"}),
+			tryProbe(ctx, st.ProbeSize, Probe{Name: "size", Shows: "it takes a snapshot's largest requests"})}
+	}
+	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), Limit)
+	defer cancel()
+	st.RemoveNewDirectories(cleanup)
 	return d
+}
+
+// probeLimit bounds each probe of a store. One that takes longer has shown nothing.
+const probeLimit = 20 * time.Second
+
+const probePrefix = "doctor/"
+
+func tryProbe(ctx context.Context, probe func(context.Context, string) error, p Probe) Probe {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	p.Err = probe(ctx, probePrefix+rand.Text())
+	p.Unfinished = errors.Is(p.Err, context.DeadlineExceeded)
+	return p
 }
 
 // lookAtRights is LookAtStore without conditional writes.
@@ -86,14 +109,13 @@ func lookAtRights(ctx context.Context, st *store.Store) Store {
 		return act(ctx)
 	}
 	d.Access = within(st.CheckAccess)
-	const prefix = "doctor/"
-	key := prefix + rand.Text()
+	key := probePrefix + rand.Text()
 	sent := time.Now()
 	d.Put = within(func(ctx context.Context) error { return st.Put(ctx, key, []byte("quorate doctor\n")) })
 	d.Took = time.Since(sent)
 	d.Get = within(func(ctx context.Context) error { _, err := st.Read(ctx, key); return err })
 	d.List = within(func(ctx context.Context) error {
-		all, err := st.List(ctx, prefix)
+		all, err := st.List(ctx, probePrefix)
 		for _, o := range all {
 			if o.Key == key {
 				d.Ahead, d.ClockKnown = o.ModTime.Sub(sent.Add(d.Took/2)), true
@@ -102,10 +124,7 @@ func lookAtRights(ctx context.Context, st *store.Store) Store {
 		return err
 	})
 	ctx = context.WithoutCancel(ctx) // clean up after an interrupt too
-	d.Drop = within(func(ctx context.Context) error {
-		defer st.RemoveNewDirectories(ctx)
-		return st.Delete(ctx, key)
-	})
+	d.Drop = within(func(ctx context.Context) error { return st.Delete(ctx, key) })
 	return d
 }
 

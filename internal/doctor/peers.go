@@ -27,6 +27,9 @@ func peer(p Peer) []Check {
 		path.Verdict, path.Say = Warn, fmt.Sprintf("the MTU is below %d", leastMTU)
 	}
 	out := []Check{reach, path}
+	if p.Rejects != nil {
+		out = append(out, Check{"peer TLS to " + p.Name, NoGo, "its etcd rejects this node", p.Rejects.Error()})
+	}
 	if len(p.Shut) > 0 {
 		out = append(out, Check{"etcd of " + p.Name, NoGo, fmt.Sprintf("etcd is running, but port %s is unreachable from here", strings.Trim(fmt.Sprint(p.Shut), "[]")), "check the firewall"})
 	}

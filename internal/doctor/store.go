@@ -16,7 +16,18 @@ func stored(s *Store) []Check {
 	if r := rights("store rights", s); r.Verdict == NoGo { // the test of the condition needs them
 		return []Check{r, cond}
 	}
-	return []Check{cond, rights("store rights", s)}
+	return append([]Check{cond, rights("store rights", s)}, probes("store ", s)...)
+}
+
+func probes(prefix string, s *Store) (all []Check) {
+	for _, p := range s.Probes {
+		c := unless(p.Err, Check{prefix + p.Name, Go, p.Shows, ""}, s.Name)
+		if p.Unfinished {
+			c = Check{c.Name, Warn, "not tested", "the test did not finish within " + probeLimit.String() + ", so backups will be slow"}
+		}
+		all = append(all, c)
+	}
+	return all
 }
 
 // rights names the first operation that fails. A get fails if the put has.

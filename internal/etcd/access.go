@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +15,9 @@ import (
 func CheckAccess(dir, etcdDir string) error {
 	for _, top := range []string{dir, etcdDir} {
 		denied := access.Check(top, func(path string) access.Need { return needOn(path, filepath.Join(top, path) == etcdDir) })
-		if denied != nil && strings.HasPrefix(denied.Path, top) {
+		if denied != nil && os.Geteuid() == 0 && strings.HasPrefix(denied.Path, top) {
+			return fmt.Errorf("%w; add CAP_DAC_OVERRIDE to the service's CapabilityBoundingSet, or run `%s`", denied, denied.Remedy(top))
+		} else if denied != nil && strings.HasPrefix(denied.Path, top) {
 			return fmt.Errorf("%w; run `%s`", denied, denied.Remedy(top))
 		} else if denied != nil {
 			return fmt.Errorf("%w; let that user enter the directory", denied)

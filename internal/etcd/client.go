@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // Credentials are an etcd user's, for a cluster with auth enabled; the zero
@@ -55,6 +56,9 @@ func Dial(endpoint string, files TLSFiles, auth Credentials, options ...grpc.Dia
 	return &Client{endpoint: endpoint, tls: files, auth: auth, options: options, turn: make(chan struct{}, 1)}
 }
 
+// WithoutLogin returns a new client of the same endpoint that has no credentials.
+func (c *Client) WithoutLogin() *Client { return Dial(c.endpoint, c.tls, Credentials{}, c.options...) }
+
 // Endpoint is the URL that was dialled.
 func (c *Client) Endpoint() string { return c.endpoint }
 
@@ -89,7 +93,7 @@ func (c *Client) open(ctx context.Context) (*clientv3.Client, error) {
 	c.guest.Store(false)
 	c.bare.Store(false)
 	c.worn.Store(false)
-	etcd, err := clientv3.New(c.config(ctx))
+	etcd, err := newClient(ctx, c.config(ctx))
 	if errors.Is(refine(err), ErrLearner) && c.voters != nil {
 		etcd, err = c.asGuest(ctx)
 	}
@@ -98,6 +102,21 @@ func (c *Client) open(ctx context.Context) (*clientv3.Client, error) {
 	}
 	c.etcd = etcd
 	return etcd, nil
+}
+
+// newClient is clientv3.New, except that the end of ctx interrupts the first login.
+func newClient(ctx context.Context, cfg clientv3.Config) (*clientv3.Client, error) {
+	life, end := context.WithCancel(context.Background())
+	cfg.Context = life
+	keep := context.AfterFunc(ctx, end)
+	etcd, err := clientv3.New(cfg)
+	if keep() {
+		return etcd, err
+	}
+	if err == nil {
+		_ = etcd.Close()
+	}
+	return nil, ctx.Err()
 }
 
 // config: few retries, because the agent's loop retries; a short wait between
@@ -110,6 +129,7 @@ func (c *Client) config(ctx context.Context) clientv3.Config {
 	}
 	dial := []grpc.DialOption{
 		grpc.WithNoProxy(),
+		grpc.WithUserAgent(top.OwnUserAgent),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 3 * time.Second,

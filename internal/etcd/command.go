@@ -87,13 +87,13 @@ func (b Binary) wrong(ctx context.Context, v Version, given []Setting, first err
 	var problems []error
 	for _, s := range given {
 		if _, err := b.version(ctx, flagArgs([]Setting{s})); err != nil {
-			problems = append(problems, fmt.Errorf("checking etcd's flags: etcd %s: %w", v, err))
+			problems = append(problems, fmt.Errorf("%w (checking the flags with etcd %s)", err, v))
 		}
 	}
 	if len(problems) > 1 {
 		return errors.Join(problems...)
 	}
-	return fmt.Errorf("checking etcd's flags: etcd %s: %w", v, first)
+	return fmt.Errorf("%w (checking the flags with etcd %s)", first, v)
 }
 
 func (b Binary) version(ctx context.Context, flags []string) (Version, error) {
@@ -108,7 +108,10 @@ func (b Binary) version(ctx context.Context, flags []string) (Version, error) {
 	case err != nil && ctx.Err() != nil:
 		return Version{}, fmt.Errorf("reading the version of %s: %w", b.Path, ctx.Err())
 	case err != nil:
-		return Version{}, fmt.Errorf("reading the version of %s: %w", b.Path, flagError(complaint.String(), err))
+		if err = flagError(complaint.String(), err); errors.As(err, new(badFlag)) && len(flags) > 0 {
+			return Version{}, err
+		}
+		return Version{}, fmt.Errorf("reading the version of %s: %w", b.Path, err)
 	}
 	return ParseVersion(out.String())
 }

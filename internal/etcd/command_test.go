@@ -38,7 +38,7 @@ func TestCheckOnTheRealBinary(t *testing.T) {
 		{nil, ""},
 		{[]string{"--quota-backend-bytes=8589934592", "--snapshot-count", "5000", "-pre-vote"}, ""},
 		{[]string{"--pre-vote", "false"}, ""},
-		{[]string{"--max-wals=7", "--enable-v2=true"}, "etcd " + builtInVersion.String() + ": reading the version of "},
+		{[]string{"--max-wals=7", "--enable-v2=true"}, "(checking the flags with etcd " + builtInVersion.String()},
 		{[]string{"--max-wals=7", "--enable-v2=true"}, "unknown flag --enable-v2"},
 		{[]string{"--experimental-initial-corrupt-check"}, "unknown flag --experimental-initial-corrupt-check"},
 		{[]string{"--snapshot-count=many"}, "snapshot-count"},

@@ -52,13 +52,11 @@ func Accepts(ctx context.Context, h local.Host, endpoint string, files TLSFiles)
 		defer conn.Close()
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if _, err = io.WriteString(conn, http2.ClientPreface); err == nil {
-		frames := http2.NewFramer(conn, conn)
-		if err = frames.WriteSettings(); err == nil {
-			_, err = frames.ReadFrame()
-		}
-	}
-	if err != nil {
+	// A write fails if etcd has rejected our certificate and closed. Only the read returns its alert.
+	frames := http2.NewFramer(conn, conn)
+	_, _ = io.WriteString(conn, http2.ClientPreface)
+	_ = frames.WriteSettings()
+	if _, err := frames.ReadFrame(); err != nil {
 		return errors.Join(ctx.Err(), err)
 	}
 	return nil

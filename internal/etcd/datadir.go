@@ -37,7 +37,7 @@ const (
 
 // StateFiles returns the paths of the JSON files that this package keeps.
 func StateFiles(dir, etcdDir string) []string {
-	return []string{filepath.Join(dir, diskFile), filepath.Join(dir, spentFile), filepath.Join(dir, pidFile), filepath.Join(etcdDir, StampFile)}
+	return []string{filepath.Join(dir, diskFile), filepath.Join(dir, spentFile), filepath.Join(dir, pidFile), filepath.Join(dir, addressFile), filepath.Join(etcdDir, StampFile)}
 }
 
 type diskNote struct {
@@ -76,19 +76,22 @@ func (r *DiskReader) Read() cluster.Disk {
 	return d
 }
 
-// Refresh updates d, from an earlier Read, to where the same member's log ends now. If that
-// cannot be read, d is unchanged. It may run concurrently with the other methods.
-func (r *DiskReader) Refresh(d *cluster.Disk) {
+// Refresh updates d, from an earlier Read, to where the same member's log ends now and how far it
+// is committed. If that cannot be read, it leaves d unchanged and returns false. It may run
+// concurrently with the other methods.
+func (r *DiskReader) Refresh(d *cluster.Disk) bool {
 	at := r.last.Load()
 	if at == nil || d.State != cluster.DiskData {
-		return
+		return false
 	}
 	wal := walReader{dir: datadir.ToWALDir(r.etcdDir), at: *at}
 	wal.at.end.snapshots = slices.Clone(at.end.snapshots)
-	if wal.advance() == nil && cluster.MemberID(wal.at.end.memberID) == d.MemberID {
-		last := wal.at.end.last()
-		d.Term, d.Index = last.Term, last.Index
+	if wal.advance() != nil || cluster.MemberID(wal.at.end.memberID) != d.MemberID {
+		return false
 	}
+	last := wal.at.end.last()
+	d.Term, d.Index, d.Commit = last.Term, last.Index, min(wal.at.end.commit, last.Index)
+	return true
 }
 
 func (r *DiskReader) read(d *cluster.Disk) error {

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // What is neither data nor certainly nothing waits, with a reason.
@@ -83,7 +84,7 @@ func gap(t *testing.T, dir string) {
 // disk is empty, and etcd founds on it. One that has run is not.
 func TestANewbornDatabaseIsEmpty(t *testing.T) {
 	m := newMember(t, "a", "127.0.0.70")
-	nobody := "b=" + hostURL("http", "127.0.0.70", freePort(t, "127.0.0.70"))
+	nobody := "b=" + hostURL("http", "127.0.0.70", process.FreePort(t, "127.0.0.70"))
 	m.start(Start{State: StateExisting, InitialCluster: m.initialCluster() + "," + nobody})
 	<-m.proc.Done()
 	mustExist(t, datadir.ToBackendFileName(m.cfg.DataDir), true)

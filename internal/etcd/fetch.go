@@ -13,6 +13,7 @@ import (
 	"hash"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"path"
@@ -35,7 +36,8 @@ const (
 	fetchIdle  = 30 * time.Second
 	fetchMost  = 1 << 30
 
-	fetchPause = time.Minute // at least, after one that has failed
+	fetchAnswer = 5 * time.Second // for the first byte, in fetchBriefly
+	fetchPause  = time.Minute     // at least, after one that has failed
 )
 
 // errStalled is a download that does not go on.
@@ -60,6 +62,18 @@ func (o *Offers) Fetch(ctx context.Context) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.unfetched = err
+}
+
+// fetchBriefly is Fetch for a node that has an etcd already. It gives up on a server that has not
+// begun to answer in time; the agent then downloads in the background.
+func (o *Offers) fetchBriefly(ctx context.Context, answer time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, fetchSoon)
+	defer cancel()
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	silent := time.AfterFunc(answer, func() { giveUp(fmt.Errorf("no answer within %s", answer)) })
+	defer silent.Stop()
+	o.Fetch(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { silent.Stop() }}))
 }
 
 func (o *Offers) whyUnfetched() error {

@@ -56,6 +56,8 @@ type Config struct {
 	// replace a corrupt member in peace. Its own check comes late then, every ten minutes:
 	// once that finds one, etcd serves nobody.
 	Compared bool
+	// Scratch holds a trial of flags if the system has no writable temporary directory.
+	Scratch string
 }
 
 // The states in which a member starts on an empty disk.

@@ -36,11 +36,8 @@ func (c *Client) asGuest(ctx context.Context) (*clientv3.Client, error) {
 func (c *Client) login(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	r, asks := req.(*etcdserverpb.AuthenticateRequest)
 	if asks {
-		password, err := c.auth.Password()
-		if err != nil {
-			return err
-		}
-		r.Password = password
+		// A password that cannot be read is sent as an empty one. etcd's refusal still shows that it runs and has quorum.
+		r.Password, _ = c.auth.Password()
 	}
 	err := invoke(ctx, method, req, reply, conn, opts...)
 	switch known := rpctypes.Error(err); {

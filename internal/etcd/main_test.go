@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // patience is how long a condition may take on a slow machine; no test waits
@@ -71,7 +71,7 @@ func newMember(t *testing.T, name, host string) *member {
 	dir := t.TempDir()
 	m := &member{t: t, dir: dir, cfg: Config{
 		Name: name, DataDir: filepath.Join(dir, "etcd"), AdvertiseHost: host,
-		ClientPort: freePort(t, host), PeerPort: freePort(t, host),
+		ClientPort: process.FreePort(t, host), PeerPort: process.FreePort(t, host),
 		Extra: []string{"--heartbeat-interval=50", "--election-timeout=500"},
 	}}
 	m.agent = Dial(m.clientURL(), TLSFiles{}, Credentials{})
@@ -213,16 +213,6 @@ func eventually(t *testing.T, what string, condition func() error) {
 		case <-tick.C:
 		}
 	}
-}
-
-func freePort(t *testing.T, host string) int {
-	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func isClosed(c <-chan struct{}) bool {

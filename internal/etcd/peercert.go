@@ -27,18 +27,29 @@ func AllowsPeer(cert *x509.Certificate, flags, environ []string) error {
 // NamesSource checks that our peer certificate names the address from which we connect to a
 // member, as that member's etcd will. It sends nothing to the member, so it misses NAT.
 func NamesSource(ctx context.Context, own *x509.Certificate, memberAddress string, flags, environ []string) error {
-	for _, flag := range []string{"peer-skip-client-san-verification", experimental + "peer-skip-client-san-verification"} {
-		if skips, _ := strconv.ParseBool(valueOf(flag, flags, environ)); skips {
-			return nil
-		}
+	if skipsSource(flags, environ) {
+		return nil
 	}
 	route, err := new(net.Dialer).DialContext(ctx, "udp", memberAddress)
 	if err != nil {
 		return err
 	}
 	defer route.Close()
-	source := route.LocalAddr().(*net.UDPAddr).IP.String()
-	if own.VerifyHostname(source) == nil {
+	return NamesAddress(ctx, own, route.LocalAddr().(*net.UDPAddr).IP.String(), flags, environ)
+}
+
+func skipsSource(flags, environ []string) bool {
+	for _, flag := range []string{"peer-skip-client-san-verification", experimental + "peer-skip-client-san-verification"} {
+		if skips, _ := strconv.ParseBool(valueOf(flag, flags, environ)); skips {
+			return true
+		}
+	}
+	return false
+}
+
+// NamesAddress is NamesSource for the address that the other member sees.
+func NamesAddress(ctx context.Context, own *x509.Certificate, source string, flags, environ []string) error {
+	if skipsSource(flags, environ) || own.VerifyHostname(source) == nil {
 		return nil
 	}
 	for _, name := range own.DNSNames {

@@ -98,9 +98,35 @@ func ReadRunning(pid int) (r Running, err error) {
 		}
 	}
 	if !slices.ContainsFunc(r.Settings, func(s Setting) bool { return instead(s.Flag) != "" }) {
-		return r, fmt.Errorf("process %d has no name, data directory or URL of etcd's; it may be a proxy", pid)
+		return r, fmt.Errorf("process %d %w; it may be a proxy", pid, ErrOnlyDefaults)
 	}
 	return r, nil
+}
+
+// ErrOnlyDefaults comes with a valid result, for an etcd that runs on its defaults.
+var ErrOnlyDefaults = errors.New("has no name, data directory or URL of etcd's")
+
+// Flag returns the value of a flag, or "".
+func (r Running) Flag(name string) string { return r.value(name) }
+
+// Reach returns a path by which this process reaches one of etcd's. It leads through /proc if
+// that file is only in etcd's container.
+func (r Running) Reach(path string) string {
+	if path == "" {
+		return ""
+	}
+	ours := path
+	if !filepath.IsAbs(path) {
+		cwd, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", r.id.PID))
+		if ours = filepath.Join(cwd, path); cwd == "" {
+			return r.inProcess(path)
+		}
+	}
+	theirs, unseen := os.Stat(r.inProcess(path))
+	if here, _ := os.Stat(ours); unseen != nil || os.SameFile(here, theirs) {
+		return filepath.Clean(ours)
+	}
+	return r.inProcess(ours)
 }
 
 // inProcess is a path as the process sees it, which may be in a container.

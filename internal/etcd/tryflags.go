@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/child"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // tryLimit bounds a trial. An etcd that has not exited by then passes: an election timeout may be long.
@@ -28,7 +29,7 @@ func (b Binary) TryFlags(ctx context.Context, c Config, beside bool) error {
 	if len(settings) == 0 && len(withoutSettings(environ)) == len(Env(environ, nil)) {
 		return nil
 	}
-	dir, err := os.MkdirTemp("", "quorate-flags-")
+	dir, err := scratch.Dir("quorate-flags-", c.Scratch)
 	if err != nil {
 		return nil // which says nothing of the flags
 	}

@@ -81,9 +81,7 @@ type fileMark struct {
 func OpenOffers(ctx context.Context, spec, dataDir string, passThrough []string) (*Offers, error) {
 	o := &Offers{spec: spec, dataDir: dataDir, passThrough: passThrough, asked: map[string]answer{}}
 	if len(fetchedBefore(dataDir)) > 0 {
-		soon, cancel := context.WithTimeout(ctx, fetchSoon)
-		defer cancel()
-		o.Fetch(soon)
+		o.fetchBriefly(ctx, fetchAnswer)
 	} else {
 		o.Fetch(ctx)
 	}

@@ -132,11 +132,11 @@ func TestOffersNameTheFlagAndTheVersion(t *testing.T) {
 		said = append(said, fmt.Sprint(u.Version, " ", u.Err))
 	}
 	all := strings.Join(said, "\n")
-	if len(said) != 2 || !strings.Contains(all, "3.6.14 etcd-flags: checking etcd's flags: etcd 3.6.14:") || !strings.Contains(all, "unknown flag --enable-v2") || !strings.Contains(all, filepath.Join("broken", "etcd")) {
+	if len(said) != 2 || !strings.Contains(all, "3.6.14 etcd-flags: unknown flag --enable-v2 (checking the flags with etcd 3.6.14)") || !strings.Contains(all, filepath.Join("broken", "etcd")) {
 		t.Errorf("unfit: %s", all)
 	}
 	_, err = OpenOffers(limit(t), BuiltInSpec, t.TempDir(), flags)
-	if err == nil || !strings.Contains(err.Error(), "etcd 3.7.5: reading the version of") || strings.Count(err.Error(), "etcd-flags:") != 2 {
+	if err == nil || !strings.Contains(err.Error(), "(checking the flags with etcd 3.7.5)") || strings.Count(err.Error(), "etcd-flags:") != 2 {
 		t.Errorf("built in: %v; want both flags named", err)
 	}
 }

@@ -3,6 +3,7 @@ package kube
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ type TLSSecrets struct {
 	Client          *Client
 	Namespace       string
 	CAs, ForClients string
+	// CommonName is that of the client certificate. Empty accepts any, and gives a new certificate none.
+	CommonName string
 }
 
 type secret struct {
@@ -37,7 +40,7 @@ type secret struct {
 }
 
 // Fill creates the CAs if their Secret is empty, and copies them to dir. It issues a client certificate unless
-// there is one with these CAs. Several pods may call it at once, and a call after a crash finishes the work.
+// there is one with these CAs and that name. Several pods may call it at once, and a call after a crash finishes the work.
 func (t TLSSecrets) Fill(ctx context.Context, dir string) error {
 	scratch, err := os.MkdirTemp(dir, "new-")
 	if err != nil {
@@ -62,13 +65,26 @@ func (t TLSSecrets) Fill(ctx context.Context, dir string) error {
 	if err := pki.Check(dir); err != nil {
 		return fmt.Errorf("the Secret %s holds no usable CAs: %w", t.CAs, err)
 	}
-	_, err = t.ensure(ctx, t.ForClients, func(s secret) bool { return bytes.Equal(s.Data["ca.crt"], cas.Data["ca.crt"]) }, func(s *secret) (err error) {
-		if err = pki.IssueForPassword(dir, scratch, "client", clientLife); err == nil {
+	fits := func(s secret) bool { return bytes.Equal(s.Data["ca.crt"], cas.Data["ca.crt"]) && t.hasName(s) }
+	_, err = t.ensure(ctx, t.ForClients, fits, func(s *secret) (err error) {
+		if err = t.issue(dir, scratch); err == nil {
 			s.Data, err = takeFiles(scratch, "ca.crt", "tls.crt", "tls.key")
 		}
 		return err
 	})
 	return err
+}
+
+func (t TLSSecrets) hasName(s secret) bool {
+	pair, err := tls.X509KeyPair(s.Data["tls.crt"], s.Data["tls.key"])
+	return t.CommonName == "" || err == nil && pair.Leaf.Subject.CommonName == t.CommonName
+}
+
+func (t TLSSecrets) issue(dir, out string) error {
+	if t.CommonName == "" {
+		return pki.IssueForPassword(dir, out, "client", clientLife)
+	}
+	return pki.Issue(dir, out, t.CommonName, pki.Client, clientLife)
 }
 
 // ensure returns a Secret that is filled, or that it has filled.

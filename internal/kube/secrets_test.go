@@ -21,7 +21,7 @@ func emptySecrets(t *testing.T) (*kubeapi.Server, TLSSecrets) {
 	api := kubeapi.Start(t)
 	api.Set(secretsPath+"ca", `{"metadata": {"name": "ca", "finalizers": ["kept"]}}`)
 	api.Set(secretsPath+"client", `{"metadata": {"name": "client"}}`)
-	return api, TLSSecrets{At(api.URL, ""), "ns", "ca", "client"}
+	return api, TLSSecrets{At(api.URL, ""), "ns", "ca", "client", ""}
 }
 
 // filled runs Fill, checks the client certificate against the pod's CA, and returns both.
@@ -42,7 +42,7 @@ func filled(t *testing.T, s TLSSecrets) (ca, cert []byte) {
 	ca, _ = os.ReadFile(dir + "/ca.crt")
 	o := x509.VerifyOptions{Roots: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	o.Roots.AppendCertsFromPEM(ca)
-	if _, err := pair.Leaf.Verify(o); err != nil || pair.Leaf.Subject.CommonName != "" || len(client.Data) != 3 {
+	if _, err := pair.Leaf.Verify(o); err != nil || pair.Leaf.Subject.CommonName != s.CommonName || len(client.Data) != 3 {
 		t.Fatalf("the client certificate %s, among %d files: %v", pair.Leaf.Subject, len(client.Data), err)
 	}
 	return ca, client.Data["tls.crt"]
@@ -91,5 +91,15 @@ func TestFillSecretsLosesRace(t *testing.T) {
 	got, _ := filled(t, loser)
 	if want, err := os.ReadFile(winnerDir + "/ca.crt"); !bytes.Equal(got, want) {
 		t.Errorf("the pods have different CAs: %v", err)
+	}
+}
+
+func TestClientCommonName(t *testing.T) {
+	_, s := emptySecrets(t)
+	for _, s.CommonName = range []string{"", "client", "app"} {
+		_, cert := filled(t, s)
+		if _, again := filled(t, s); !bytes.Equal(cert, again) {
+			t.Errorf("%q: a second pod issued another certificate", s.CommonName)
+		}
 	}
 }

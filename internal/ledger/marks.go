@@ -89,17 +89,22 @@ func (l *Ledger) WriteCheckpoint(ctx context.Context, c cluster.Checkpoint) erro
 	if err == nil {
 		err = l.fenced(ctx, c)
 	}
-	var data []byte
 	if err == nil {
-		data, err = encode(c)
-	}
-	if err == nil {
-		err = l.store.Put(ctx, checkpointKey(c.Epoch), data)
+		err = l.ReplaceCheckpoint(ctx, c)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the member list of epoch %d: %w", c.Epoch, err)
 	}
 	return nil
+}
+
+// ReplaceCheckpoint is WriteCheckpoint for a leader that has just read the list, and judged its term itself.
+func (l *Ledger) ReplaceCheckpoint(ctx context.Context, c cluster.Checkpoint) error {
+	data, err := encode(c)
+	if err != nil {
+		return err
+	}
+	return l.store.Put(ctx, checkpointKey(c.Epoch), data)
 }
 
 // fenced is ErrFenced, or why nobody knows. A list that is not there, or is

@@ -35,6 +35,9 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	if _, atomic := l.store.(interface{ CreatesAtomically() }); atomic {
 		return nil
 	}
+	if s, ok := l.store.(interface{ ShowsPartialWrites() bool }); ok && s.ShowsPartialWrites() {
+		return fmt.Errorf("%w: store %s: a zonal bucket shows an object before it is complete, so it cannot hold the ledger; use it only as --backup-copy", ErrUnconditional, l.store)
+	}
 	if err := l.probe(ctx); err != nil {
 		return fmt.Errorf("testing the store's conditional writes: %w", err)
 	}
@@ -167,6 +170,6 @@ func probeContent(key string, writer int) []byte {
 }
 
 func (l *Ledger) unconditional(evidence string) error {
-	return fmt.Errorf("%w: store %s: %s, so two clusters could start; upgrade the store's server or use another store (see docs/configure/object-stores.md)",
+	return fmt.Errorf("%w: store %s: %s, so two clusters could start; upgrade the store's server or use another store (see `quorate manual object-stores`)",
 		ErrUnconditional, l.store, evidence)
 }

@@ -55,5 +55,5 @@ func (l *Ledger) markLived(ctx context.Context, c cluster.Charter) error {
 func lost(c cluster.Charter, epoch cluster.Epoch) cluster.Charter {
 	first := cmp.Or(c.Lineage, cluster.UnknownIdentity) // the first one's nonce is what all are known by
 	return cluster.Charter{Cluster: c.Cluster, Epoch: epoch, Seed: cluster.Seed{Kind: cluster.SeedLost}, By: c.By, At: c.At,
-		Reason: fmt.Sprintf("the ledger was lost during epoch %d", c.Epoch), Nonce: first}
+		Reason: fmt.Sprintf("the ledger was lost during epoch %d", c.Epoch), Nonce: first, Size: c.Size}
 }

@@ -35,6 +35,7 @@ func TestInBrowser(t *testing.T) {
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
 	s.Nodes[2].Doing, s.Loss = "wait: run `quorate acknowledge`, not `quorate leave`", "see `quorate data log`, then `quorate backup list`"
 	s.SlowRequests = "requests are slow on b; the heaviest client there is " + markup + "; see `quorate top`"
+	s.Nodes[0].Agent, f.Reports[0].Agent = "http://10.0.0.9:2378", "http://10.0.0.9:2378"
 	var age atomic.Int64
 	var secure atomic.Bool
 	p := New(func() Facts {
@@ -78,16 +79,16 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#health", "Degraded", markup+" store_failing", markup+" paused maintenance")
 	b.Shows("#health", "It can lose any zone. It cannot lose region "+markup)
 	b.Shows("#health", "Store s3://one, copy "+markup+". The copy is 42 s behind.", "the second store is not current")
-	b.Shows("#step", "quorate backup create", "docs/runbook.md#backups-are-failing")
+	b.Shows("#step", "quorate backup create", "Runbook: runbook#backups-are-failing")
 	b.Shows("#roll", "Rolling upgrade to etcd 3.7.0", "Ordered by ops: "+markup, "1 of 3 done", "b: restarting")
 	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234")
 	const agent = " --agent=10.0.0.1:2378"
-	b.Shows("#step", "For b (restart_paused)", "run quorate resume"+agent+".", "quorate backup create"+agent, "sudo quorate doctor")
+	b.Shows("#step", "For b (restart_paused)", "with quorate resume --force"+agent+".", "quorate backup create"+agent, "quorate doctor --agent=10.0.0.9:2378")
 	b.Shows("#members", "run quorate acknowledge"+agent+", not quorate leave")
 	b.Shows("#health", "see sudo quorate data log, then quorate backup list"+agent)
 	b.Shows("#health", "Requests are slow on b; the heaviest client there is "+markup+"; see quorate top"+agent)
 	secure.Store(true)
-	b.Shows("#step", "run sudo quorate resume.", "sudo quorate backup create", "Run commands with sudo on a node")
+	b.Shows("#step", "with sudo quorate resume --force.", "sudo quorate backup create", "Run commands with sudo on a node")
 	secure.Store(false)
 	b.Shows("#backups", "Cannot read the store: "+markup)
 	b.Shows("#details", "c1d", "4,711", "1,500", "etcd authentication\non", "512 MiB of 1 GiB")
@@ -108,9 +109,14 @@ func TestInBrowser(t *testing.T) {
 	if got := b.Eval("document.documentElement.scrollWidth"); got != "360" || b.Eval(background) == light {
 		t.Errorf("on a dark screen of 360 pixels the page has %s, on %s", got, b.Eval(background))
 	}
+	if got := b.Eval(`[...document.querySelectorAll(".wide")].filter(e => e.scrollWidth > e.clientWidth).length`); got != "0" {
+		t.Errorf("%s tables are clipped", got)
+	}
+	b.Shows("#step .first", "Restore access to the store")
+	b.Shows("#charts .axis", "ms", "0")
 	b.Shoot("roll-narrow")
 	viewer.Store(true)
-	b.Shows("#load", "Keys are hidden", "Operation") // the list of slow requests stays open
+	b.Shows("#load", "Keys are hidden", "–\n0 B\n550 ms") // the list of slow requests stays open
 	if got := b.Eval("document.body.textContent"); strings.Contains(got, "/prefix") || strings.Contains(got, "/key") {
 		t.Errorf("a viewer sees keys:\n%s", got)
 	}

@@ -7,5 +7,7 @@ import "regexp"
 // message may be about another node. The page's script uses these too, so keep to JavaScript's syntax.
 var (
 	AgentCommand = regexp.MustCompile(`^quorate (status|recover|resume|pause|acknowledge|roll|upgrade|rewind|swap-stores|top|report|backup (create|list))( |$)`)
-	StoreCommand = regexp.MustCompile(`^quorate (data [a-z]+|restore|backup (verify|prune|import))( |$)`)
+	StoreCommand = regexp.MustCompile(`^quorate (data [a-z]+|restore|backup (verify|prune|import|export))( |$)`)
 )
+
+var risky = regexp.MustCompile(`^quorate (recover|acknowledge|resume --force|set-password)( |$)`)

@@ -2,6 +2,7 @@ package page
 
 import (
 	"cmp"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -26,7 +27,14 @@ type Action struct {
 	Command string `json:"command,omitempty"`
 	// Local says that Command asks no agent. It takes a node's own settings.
 	Local bool `json:"local,omitempty"`
+	// Agent is the URL of the one agent that Command must ask. It overrides Local.
+	Agent string `json:"agent,omitempty"`
+	// Risky says that Command can lose data or lock clients out, so it must not stand out.
+	Risky bool `json:"risky,omitempty"`
 }
+
+// Page is the section as `quorate manual` takes it, such as runbook#no-quorum.
+func (n NextStep) Page() string { return strings.Replace(path.Base(n.Section), ".md", "", 1) }
 
 // Next returns the next step, or nil for a healthy cluster. It needs nothing that agents of
 // earlier releases leave out of their status. It never advises an override or a deletion.
@@ -36,7 +44,9 @@ func Next(s control.Status) *NextStep {
 	}
 	next := &NextStep{Section: cmp.Or(runbook().Status[s.Code].Source, "docs/runbook.md")}
 	switch {
-	case s.Code == control.CodeNotBootstrapped && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "ledger_unread" }):
+	case s.BackupOnly && ownersActions[s.Code] != nil:
+		next.Actions, next.Section = slices.Clone(ownersActions[s.Code]), "docs/start/beside-etcd.md#status"
+	case s.Code == control.CodeNotBootstrapped && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "ledger_unread" || n.Code == "data_owner_unknown" }):
 		next.Actions = append([]Action{{Text: "The store has not been read yet, so it is unknown whether this cluster exists. " +
 			"If this lasts, restore access to the store. Do not switch to an empty store: that would bootstrap an empty cluster."}}, nodeActions(s)...)
 	case s.Code == control.CodeNotBootstrapped:
@@ -45,15 +55,25 @@ func Next(s control.Status) *NextStep {
 		next.Actions = outage(s)
 	case s.Code == control.CodeVotersUnhealthy || s.Code == control.CodeAgentsUnresponsive:
 		next.Actions = append(unhealthyVoters(s), nodeActions(s)...)
+	case s.Code == control.CodeLoginRejected: // the nodes' own entries would repeat it
+		next.Actions = slices.Concat(actions[s.Code], setPassword(s), absentAgents(s))
+	case s.Code == control.CodeTooFewVoters:
+		next.Actions = slices.Concat(lastingFaults(s), actions[s.Code], nodeActions(s))
 	case actions[s.Code] != nil:
 		next.Actions = append(slices.Clone(actions[s.Code]), nodeActions(s)...)
 	default: // a later release's code
 		next.Actions = []Action{{Text: "Fix the cause that status names. The agent's own status page has the next step for its release."}}
 	}
+	for i := range next.Actions {
+		a := &next.Actions[i]
+		if a.Risky = risky.MatchString(a.Command); a.Command == doctorCommand {
+			a.Agent = patient(s).Agent
+		}
+	}
 	return next
 }
 
-func unhealthyVoters(s control.Status) (all []Action) {
+func absentAgents(s control.Status) (all []Action) {
 	if who := labels(s, func(n control.Node) bool { return n.Vouched }); who != "" {
 		all = append(all, Action{Text: "Start the agent on " + who + ", and check that the other nodes reach its port. Leave etcd running there: it is healthy."})
 	}
@@ -61,10 +81,17 @@ func unhealthyVoters(s control.Status) (all []Action) {
 		all = append(all, Action{Text: "Bring back " + who + ": check the machine, its quorate service and the network. " +
 			"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery."})
 	}
+	return all
+}
+
+func unhealthyVoters(s control.Status) []Action {
+	all := append(absentAgents(s), lastingFaults(s)...)
 	if s.Roll != nil && s.Roll.Open() { // it restarts no agent, and waits for an unresponsive one
 		return append(all, Action{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"})
 	}
-	if who := labels(s, func(n control.Node) bool { return votes(n) && !n.Unresponsive() && n.Health != "healthy" }); who != "" {
+	if who := labels(s, func(n control.Node) bool {
+		return votes(n) && !n.Unresponsive() && n.Health != "healthy" && lastingFault(n) == ""
+	}); who != "" {
 		all = append(all, Action{Text: "Allow a few seconds for etcd on " + who + ": the agent restarts it by itself. If this lasts, fix the error that status shows for it."})
 	}
 	if all == nil {
@@ -85,7 +112,7 @@ func nodeActions(s control.Status) (all []Action) {
 			continue
 		}
 		seen = append(seen, n.Code)
-		if givesUpData.MatchString(text) {
+		if givesUpData.MatchString(strings.ReplaceAll(text, "quorate resume --force", "")) {
 			text = "look this code up in the runbook before you act, because some of the choices lose data"
 		}
 		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,6 +18,8 @@ var (
 	runsElsewhere = []plan.Code{"recovery_vetoed", "authorization_vetoed", "log_still_shipping", "members_unlisted", "later_epoch_ledger_unread", "two_clusters"}
 	// A recovery has begun, and needs no operator.
 	recovering = []plan.Code{"claim_pending", "departure_pending", "survivor_awaited", "first_peer_awaited", "survivor_backups_unread", "backup_search", "named_backup_unverified"}
+	// The node that the others wait for does not go on.
+	survivorRefuses = []plan.Code{"backups_untrusted", "backup_key_missing", "survivor_store_rolled_back", "survivor_or_backup", "survivor_unmanaged_etcd"}
 	// Only an operator can declare members lost, even those that say so themselves.
 	manualOnly = []plan.Code{"recovery_disabled", "recovery_no_store"}
 	// The next step itself covers these, so it leaves out the runbook's entry.
@@ -35,17 +38,30 @@ func outage(s control.Status) []Action {
 		return []Action{watch("This agent has just started, and may not have heard from the others. Ask again in a few seconds:")}
 	case len(s.Distrusted) > 0:
 		return []Action{{Text: "Correct the certificates: TLS keeps this agent from the others, which may have quorum. Do not declare them lost."}}
+	case !slices.ContainsFunc(s.Nodes, control.Node.Unresponsive) && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.PeerRejects != "" }):
+		return lastingFaults(s)
 	case deciding(runsElsewhere):
 		return []Action{{Text: "The cluster may be running where this agent cannot see it. Ask another node's agent, and check the network and --peers. " +
 			"Do not recover while it runs: that would end it and lose its latest writes. Give a separate cluster its own --store or --cluster."}}
+	case deciding([]plan.Code{plan.CodeCopiesAwaitStore}):
+		return copiesAwaitStore(s)
+	case slices.ContainsFunc(s.Nodes, holdsUpRecovery):
+		return freeSpace(s)
+	case deciding([]plan.Code{"survivor_awaited"}) && deciding(survivorRefuses):
+		return nodeActions(s)
 	case deciding(recovering) || slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return decides(n, plan.VerbRecover) }):
 		return append([]Action{watch("A recovery is under way. Leave the agents running, and follow it:")}, nodeActions(s)...)
 	case s.Code == control.CodeFatalEntry:
 		return append([]Action{{Text: "Stop the client that sent the request, or it may send it again."}}, beforeEntry(s)...)
 	case deciding([]plan.Code{plan.CodeDeadlocked}):
-		return deadlock(s)
+		return append(lastingFaults(s), deadlock(s)...)
+	case onlyStalledRespond(s):
+		return []Action{{Text: "This agent is stalled, so it cannot tell whether the cluster has quorum. Ask another node's agent, and check this machine's disk and CPU."}}
 	}
-	var all []Action
+	all := lastingFaults(s)
+	if who := labels(s, func(n control.Node) bool { return n.Loading && n.PeerRejects == "" }); who != "" {
+		all = append(all, watch("Leave etcd running on "+who+": a restart would load the database again. If it uses neither CPU nor disk, read its log. Follow it:"))
+	}
 	if who := labels(s, control.Node.Unresponsive); who != "" {
 		all = append(all, Action{Text: "Bring back " + who + " with the data on disk: check the machines, their quorate service and the network. " +
 			"That loses nothing, and the cluster resumes by itself."})
@@ -55,6 +71,12 @@ func outage(s control.Status) []Action {
 		return []Action{watch("Allow a few seconds for an election. If no leader appears, check that the members reach each other's peer port (2380 by default). Follow it:")}
 	}
 	return all
+}
+
+// onlyStalledRespond reports that the status has no current facts: the silence of the others may be this node's own fault.
+func onlyStalledRespond(s control.Status) bool {
+	responding := slices.DeleteFunc(slices.Clone(s.Nodes), control.Node.Unresponsive)
+	return len(responding) > 0 && !slices.ContainsFunc(responding, func(n control.Node) bool { return n.Stall == "" })
 }
 
 func decides(n control.Node, verb plan.Verb) bool {
@@ -87,10 +109,24 @@ func declareLost(s control.Status) []Action {
 	command, loses := "quorate recover --lost "+human.ShellWord(strings.Join(lost, ",")), ""
 	if s.Stores != nil && strings.Contains(s.Store, "--from-copy") {
 		command, loses = "quorate recover --from-copy", ", and the cluster's store is lost too"
+	} else if why := storeError(s); why != "" {
+		return []Action{say("A recovery without them needs the store, which fails: " + why + ". Restore access to it, and ask again. " +
+			"If the store is permanently lost too, see `quorate manual runbook#the-store-is-lost-with-a-majority`.")}
 	}
 	return append(resume(s), Action{Command: command + " --wait",
 		Text: "Only if " + neverReturn(lost) + loses + ", recover without them. Do not do this if they are only restarting or cut off: " +
 			"writes that only they hold are lost, and they could run on as a second cluster. The command shows what would be lost, and asks first:"})
+}
+
+// storeError is why the store fails, if it does for every responding agent.
+func storeError(s control.Status) (why string) {
+	for _, n := range s.Nodes {
+		if !n.Unresponsive() && n.StoreError == "" {
+			return ""
+		}
+		why = cmp.Or(why, n.StoreError)
+	}
+	return why
 }
 
 // lostMembers are the members that a recovery would have to declare lost. An agent's own
@@ -135,5 +171,5 @@ func resume(s control.Status) []Action {
 	if s.Lock == nil {
 		return nil
 	}
-	return []Action{{Text: "No recovery starts while maintenance is paused. If one is needed, ask " + s.Lock.Holder + " to end the pause:", Command: "quorate resume"}}
+	return []Action{{Text: "No recovery starts while maintenance is paused. If one is needed, check with " + s.Lock.Holder + ", who paused it, and end the pause:", Command: "quorate resume --force"}}
 }

@@ -141,6 +141,7 @@ func (p *Page) state() state {
 	s.AgentCommand, s.StoreCommand = AgentCommand.String(), StoreCommand.String()
 	for _, n := range f.Status.Nodes {
 		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
+		m.Doing = Doing(n)
 		if r, ok := f.reportOf(n); ok {
 			m.figures = figuresOf(r)
 		}

@@ -35,8 +35,10 @@ func extract(text string) advice {
 		}
 		intros["#"+strings.ReplaceAll(strings.ToLower(blocks[0]), " ", "-")] = s
 	}
+	advises := false // the current table's last column is advice
 	for line := range strings.Lines(text) {
-		if !strings.HasPrefix(line, "| `") {
+		advises = strings.HasSuffix(line, "| what to do |\n") || advises && strings.HasPrefix(line, "|")
+		if !advises || !strings.HasPrefix(line, "| `") {
 			continue
 		}
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")

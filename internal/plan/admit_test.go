@@ -53,7 +53,7 @@ func admitRows() map[string]row {
 		"it leaves":                            {roomy(says("d", func(r *cluster.Report) { r.Leaving = true })), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
 		"its disk has no id":                   {roomy(says("d", func(r *cluster.Report) { r.Disk.ID = "" })), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
 		"its disk holds data":                  {roomy(says("d", func(r *cluster.Report) { r.Disk.State = cluster.DiskData })), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
-		"another cluster's":                    {roomy(says("d", func(r *cluster.Report) { r.Cluster = "x" })), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
+		"another cluster's":                    {roomy(says("d", func(r *cluster.Report) { r.Cluster = "x" }), afterGossip), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
 		"it does not ask":                      {roomy(says("d", func(r *cluster.Report) { r.Joining = false })), "keep: there are fewer voters than the cluster size, and no node is waiting to join (2 of 2 voters healthy)"},
 		"an old entry at its address":          {house3(asks("c"), down("c", 0), asks("c")), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy)"},
 		"a learner is on its way":              {see(keeping(of(voters("a", "b"), learner("e"))...), probe("e", lagging), asks("d"), peers("a", "b", "d", "e")), "keep: waiting for the learner to catch up (e)"},

@@ -10,9 +10,10 @@ import (
 // census counts the voters and those that are lost, names the members that are neither lost nor
 // respond with their data, and returns those that do. A log counts even without a vote.
 func census(o Observation) (voters, lost int, silent []string, survivors []cluster.Report) {
+	voteless := reverted(o)
 	for _, m := range o.lastMembers() {
 		if m.holds() {
-			survivors = append(survivors, *m.holder)
+			survivors, m.givenUp = append(survivors, *m.holder), m.givenUp || voteless
 		}
 		if m.vote == isVoter {
 			voters++

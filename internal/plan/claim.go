@@ -160,7 +160,7 @@ func (o Observation) knownMembers() ([]cluster.Member, map[cluster.MemberID]stri
 	}
 	members := append(slices.Clone(o.Ledger.Checkpoint.Value().Members), o.Local...)
 	for _, r := range o.Reports {
-		if r.Cluster == o.Settings.Cluster && r.Disk.State == cluster.DiskData && holdsEpoch(o, r.Disk) {
+		if r.Disk.State == cluster.DiskData && holdsEpoch(o, r.Disk) {
 			members = append(members, r.Local...)
 		}
 	}

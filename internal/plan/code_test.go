@@ -23,7 +23,7 @@ var codeForm = regexp.MustCompile(`^[a-z]+(_[a-z]+)+$`)
 // The compiler already refuses a code that is listed twice.
 func TestCatalogue(t *testing.T) {
 	files, _ := filepath.Glob("*.go")
-	used := map[Code]bool{}
+	used := map[Code]bool{"leader_cannot_commit": true} // by agents and journals of 0.2.0
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") || file == "reasons.go" {
 			continue

@@ -45,7 +45,8 @@ func (o Observation) convertsEntry() []Step {
 	return []Step{UpdateMember{m.ID, m.Label(), withTLS(o.Self.PeerURL)}}
 }
 
-// lacksTLS reports that a node's etcd could not connect to some of the members.
+// lacksTLS reports that a node would join in plain text although some member uses TLS. A converting
+// node asks so until it has heard of the members.
 func lacksTLS(r cluster.Report, members []cluster.Member) bool {
-	return !r.ReachesTLS() && slices.ContainsFunc(members, cluster.Member.UsesTLS)
+	return !cluster.IsTLS(r.PeerURL) && slices.ContainsFunc(members, cluster.Member.UsesTLS)
 }

@@ -178,7 +178,7 @@ func CopyConflict(own, theirs cluster.Charter, takeovers uint64) string {
 	case own.Epoch == 0:
 	case order == cluster.AnotherCluster:
 		return "it holds " + describeEpoch(theirs) + ", but this is " + describeEpoch(own) +
-			"; its backups may be the ones that you need, so use another --backup-copy, or see docs/backup/second-store.md"
+			"; its backups may be the ones that you need, so use another --backup-copy, or see `quorate manual second-store`"
 	case theirs.Epoch == own.Epoch && theirs.Nonce != own.Nonce, order == cluster.Rival, theirs.Place().Compare(next) == cluster.Overtaken:
 		return fmt.Sprintf("it holds another epoch %d, which %s began and whose writes may be nowhere else; use another --backup-copy", theirs.Epoch, theirs.By)
 	}

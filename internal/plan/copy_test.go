@@ -260,7 +260,7 @@ func copyConflictRows() map[string]row {
 		"a later epoch":                {both(own, record(3, "n3", "n1", 1)), ""},
 		"no record of our own":         {both(record(0, "", "", 1), record(1, "x", "", 0)), ""},
 		"our record has no lineage":    {both(record(2, "n2", "", 0), record(1, "n1", "", 0)), ""},
-		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds epoch 1 of cluster x with token , but this is epoch 2 of cluster n1 with token ; its backups may be the ones that you need, so use another --backup-copy, or see docs/backup/second-store.md"},
+		"another cluster":              {both(own, record(1, "x", "", 0)), "it holds epoch 1 of cluster x with token , but this is epoch 2 of cluster n1 with token ; its backups may be the ones that you need, so use another --backup-copy, or see `quorate manual second-store`"},
 		"another epoch of that number": {both(own, record(2, "x", "n1", 0)), another(2)},
 		"a rival's successor":          {both(own, cluster.Charter{Epoch: 3, Previous: "x", Takeovers: 1, By: "b"}), another(3)},
 		"an overtaken later epoch":     {both(own, record(3, "x", "n1", 0)), another(3)},

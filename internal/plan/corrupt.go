@@ -217,7 +217,7 @@ func compare(o Observation, h house) (Decision, bool) {
 	if c != nil && !(cluster.HashRound{Hashes: among(c.Last().Hashes, h)}).Agree() {
 		every = hashRetry
 	}
-	if c != nil && (h.missedComparison(*c) || c.Predates(o.Stored.Epoch, o.Stored.History)) {
+	if c != nil && h.missedComparison(*c) {
 		every = min(every, hashReturn)
 		if o.Care.HashFailed {
 			every = min(o.Settings.Care.HashEvery, hashRetry)

@@ -55,13 +55,6 @@ func awayThen(name string) opt {
 	return func(o *Observation) { o.Care.Hashes.Away = append(o.Care.Hashes.Away, id(name)) }
 }
 
-// comparedIn has the newest comparison begin in that history, while the store is now in history h of epoch 1.
-func comparedIn(epoch cluster.Epoch, history, h cluster.History) opt {
-	return func(o *Observation) {
-		o.Care.Hashes.Epoch, o.Care.Hashes.History, o.Stored = epoch, history, cluster.Stored{Epoch: 1, History: h}
-	}
-}
-
 func comparisonFailed(o *Observation) { o.Care.HashFailed = true }
 
 // alarmed has etcd raise CORRUPT for a member; zero is for none.
@@ -133,10 +126,6 @@ func corruptRows() map[string]row {
 		"tried just now":                         {house3(hourly, comparedAgo(time.Second)), calm},
 		"tried a minute ago":                     {house3(hourly, comparedAgo(time.Minute)), due},
 		"a voter that missed it is back":         {house3(hourly, hashes(5*time.Second, "aa."), awayThen("c")), due},
-		"it is from before a revert":             {house3(hourly, hashes(lately, "aaa"), comparedIn(1, 0, 1)), due},
-		"it is from after the revert":            {house3(hourly, hashes(lately, "aaa"), comparedIn(1, 1, 1)), calm},
-		"it is of another epoch's history":       {house3(hourly, hashes(lately, "aaa"), comparedIn(2, 1, 1)), due},
-		"an earlier release has made it":         {house3(hourly, hashes(lately, "aaa"), comparedIn(0, 0, 0)), calm},
 		"a voter that missed it is back at once": {house3(hourly, hashes(4*time.Second, "aa."), awayThen("c")), calm},
 		"a voter that missed it is still away":   {house3(hourly, hashes(lately, "aa."), awayThen("c"), down("c", 0)), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy)"},
 		"an unhealthy voter has answered":        {house3(hourly, hashes(lately, "aaa"), awayThen("c")), calm},

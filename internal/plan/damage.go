@@ -39,7 +39,7 @@ func damaged(o Observation) Decision {
 		return wait("damaged_paused", d.Damage)
 	case slices.Contains(o.Ledger.Verdict.Value().Lost, o.Self.Name):
 		return quarantine("damaged_given_up")
-	case d.Epoch() >= o.epoch() && len(v.current)+len(v.behind)+len(v.silent) >= v.quorum:
+	case d.Epoch() >= o.epoch() && len(v.current)+len(v.behind)+len(v.silent) >= v.quorum && !reverted(o):
 		return wait("damaged_awaits_quorum", d.Damage)
 	case o.Settings.AutoRecover && o.Settings.HasLedger() && heldElsewhere(o):
 		return quarantine("damaged_writes_safe")

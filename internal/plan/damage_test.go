@@ -86,7 +86,7 @@ func damageRows() map[string]row {
 		"its seed is complete":          {single(seeds, staged(2)), earlier},
 		"the lock is unread":            {single(ledger(func(l *Ledger) { l.Lock = cluster.Unknown[cluster.Lock]() })), unread},
 		"the members are unread":        {single(ledger(func(l *Ledger) { l.Checkpoint = cluster.Unknown[cluster.Checkpoint]() })), unread},
-		"paused":                        {single(paused), "wait: the data is damaged, and recovery is paused: run `quorate resume` (bad)"},
+		"paused":                        {single(paused), "wait: the data is damaged, and recovery is paused: run `quorate resume --force` (bad)"},
 		"given up":                      {single(badWAL("a"), lost("a")), "rejoin: the data is damaged and an operator gave it up" + aside},
 		"the others may form a quorum":  {single(checkpoint(abc...)), "wait: the data is damaged: waiting for the other members to form a quorum (bad)"},
 		"the store has every write":     {single(), covered},

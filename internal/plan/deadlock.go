@@ -18,14 +18,23 @@ const CodeDeadlocked Code = "members_deadlocked"
 const deadlockAfter = time.Minute
 
 // allRespond reports that several members respond with their data, and that the rest are lost.
-// Damaged and moved members have their own remedies.
+// Damaged and moved members have their own remedies, and one that is still loading has not responded yet.
 func allRespond(o Observation) bool {
 	if o.Ledger.Checkpoint.Unknown() {
 		return false
 	}
 	voters, _, silent, survivors := census(o)
 	return voters > 1 && len(survivors) > 1 && len(silent) == 0 && !Scattered(o) &&
+		!slices.ContainsFunc(survivors, func(r cluster.Report) bool { return r.Care.Loading }) &&
 		!o.lastMembers().any(func(m lastMember) bool { return m.disk == diskDamaged })
+}
+
+func highestCommit(o Observation) (commit uint64) {
+	_, _, _, survivors := census(o)
+	for _, r := range survivors {
+		commit = max(commit, r.Disk.Commit)
+	}
+	return commit
 }
 
 func deadlocked(o Observation) bool {
@@ -51,32 +60,4 @@ func deadlockCommand(o Observation) string {
 // EndsDeadlock reports that declaring these members lost gives up logs that may conflict with the newest.
 func EndsDeadlock(o Observation, lost []string) bool {
 	return deadlocked(o) && o.lastMembers().any(func(m lastMember) bool { return m.holds() && slices.Contains(lost, m.Label()) })
-}
-
-// slowestSnapshot is the rate, in bytes a second, that a follower may need to receive the database.
-const slowestSnapshot = 10 << 20
-
-// unfollowed returns the voters that keep this leader in office but accept none of its entries, if
-// it has no quorum without them. They answer heartbeats, so reads work and the deadlock stays
-// hidden. After a restart the leader must commit an entry before it serves reads. It then either
-// works or shows the deadlock, so the restart repeats only if another voter has let it commit.
-func unfollowed(o Observation) (names []string) {
-	if lock := o.Ledger.Lock; !o.Care.Own.Stuck || o.Process.Foreign || lock.Unknown() || lock.Value().Held(o.Now) {
-		return nil
-	}
-	h := survey(o)
-	if h.healthy >= cluster.Quorum(len(h.voters)) || !allRespond(o) || Torn(o) != "" {
-		return nil
-	}
-	catchUp := deadlockAfter + time.Duration(o.Etcd.Value().DBSize/slowestSnapshot)*time.Second
-	for _, s := range h.voters {
-		switch r, _ := o.reportOf(s.Member); {
-		case s.healthy:
-		case sinceOrZero(o.Now, s.probe.UnhealthySince) < catchUp:
-			return nil // this one may have voted until now, while the others were off
-		case r.Code == "leader_not_followed" && r.Disk.Term < o.Disk.Term:
-			names = append(names, s.Label())
-		}
-	}
-	return names
 }

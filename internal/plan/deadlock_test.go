@@ -9,12 +9,11 @@ import (
 )
 
 func deadlockTables() []table {
-	return []table{{deadlockRows(), askDeadlock}, {unfollowedRows(), askUnfollowed}, {gatheredRows(), askGathered}}
+	return []table{{deadlockRows(), askDeadlock}, {gatheredRows(), askGathered}}
 }
 
-func TestDeadlock(t *testing.T)   { checkAs(t, deadlockRows(), askDeadlock) }
-func TestUnfollowed(t *testing.T) { checkAs(t, unfollowedRows(), askUnfollowed) }
-func TestGathered(t *testing.T)   { checkAs(t, gatheredRows(), askGathered) }
+func TestDeadlock(t *testing.T) { checkAs(t, deadlockRows(), askDeadlock) }
+func TestGathered(t *testing.T) { checkAs(t, gatheredRows(), askGathered) }
 
 // gathered is three members that have responded without a quorum for so long. a has the newest log.
 func gathered(d time.Duration, opts ...opt) Observation {
@@ -48,50 +47,14 @@ func deadlockRows() map[string]row {
 		"paused":                    {long(paused), "recovery_paused true true"},
 		"c is unresponsive":         {long(silent("c")), waits},
 		"c is damaged":              {long(says("c", func(r *cluster.Report) { r.Disk.Damage = "a bad page" })), waits},
+		"c is loading":              {long(says("c", func(r *cluster.Report) { r.Care.Loading = true })), waits},
+		"this node is loading":      {long(func(o *Observation) { o.Care.Own.Loading = true }), waits},
 		"b has quorum":              {long(says("b", func(r *cluster.Report) { r.Etcd.Healthy = true })), waits},
 		"one voter and a learner":   {long(checkpoint(oneVoter...), local(oneVoter...)), waits},
 		"one log is left":           {long(lost("b", "c"), silent("b"), silent("c")), "recover_from_survivor false false"},
 		"all have moved":            {long(livesAt("b", "y"), livesAt("c", "z"), func(o *Observation) { o.Self.PeerURL = at("x") }), "all_members_moved true false"},
 		"the member list is unread": {long(ledger(func(l *Ledger) { l.Checkpoint = cluster.Unknown[cluster.Checkpoint]() })), "recovery_member_list_unread false false"},
 		"an operator ends it":       {long(ordered), "recover_from_survivor in a deadlock true true"},
-	}
-}
-
-func askUnfollowed(o Observation) string {
-	if d := Decide(o); d.StopsEtcd() {
-		return string(d.Code) + " " + d.Detail
-	}
-	return ""
-}
-
-func unfollowedRows() map[string]row {
-	unhealthy := func(name string, d time.Duration) opt {
-		return probe(name, func(o *Observation, p *Probe) { p.Healthy, p.UnhealthySince = false, o.Now.Add(-d) })
-	}
-	decides := func(code string) opt { return says("b", func(r *cluster.Report) { r.Code = code }) }
-	aside := and(cares("a", func(c *cluster.Care) { c.Stuck = true }), holds("b", 1, 4, 50), decides("leader_not_followed"), unhealthy("b", deadlockAfter))
-	stuck := func(opts ...opt) Observation {
-		return house3(aside, holds("c", 1, 5, 100), unhealthy("c", time.Hour), and(opts...))
-	}
-	large := etcd(func(e *cluster.EtcdState) { e.DBSize = 100 * slowestSnapshot })
-	const restarts = "leader_cannot_commit b"
-	return map[string]row{
-		"b accepts no entry":          {stuck(), restarts},
-		"for less than a minute":      {stuck(unhealthy("b", deadlockAfter-1)), ""},
-		"c voted until just now":      {stuck(unhealthy("b", time.Hour), unhealthy("c", deadlockAfter-1)), ""},
-		"b's report is out of date":   {stuck(probe("b", func(_ *Observation, p *Probe) { p.Healthy = true })), ""},
-		"it may be getting snapshots": {stuck(large, unhealthy("b", deadlockAfter+99*time.Second)), ""},
-		"it has had time for that":    {stuck(large, unhealthy("b", deadlockAfter+100*time.Second)), restarts},
-		"it has this term's entries":  {stuck(holds("b", 1, 5, 50)), ""},
-		"it has another trouble":      {stuck(decides("etcd_backoff")), ""},
-		"this node does not lead":     {stuck(following), ""},
-		"writes commit":               {stuck(cares("a", func(c *cluster.Care) { c.Stuck = false })), ""},
-		"c makes a quorum":            {house3(aside), ""},
-		"c may return":                {stuck(silent("c")), ""},
-		"paused":                      {stuck(paused), ""},
-		"the pause is unread":         {stuck(ledger(func(l *Ledger) { l.Lock = cluster.Unknown[cluster.Lock]() })), ""},
-		"quorate did not start etcd":  {stuck(func(o *Observation) { o.Process.Foreign = true }), ""},
-		"no majority of hashes":       {stuck(hashes(time.Second, "abc", "abc")), ""},
 	}
 }
 
@@ -103,9 +66,11 @@ func askGathered(o Observation) string {
 
 func gatheredRows() map[string]row {
 	return map[string]row{
-		"all still respond":    {gathered(time.Hour), "1h0m0s"},
-		"one no longer does":   {gathered(time.Hour, silent("c")), "0s"},
-		"a quorum has formed":  {gathered(time.Hour, following), "0s"},
-		"the ledger is unread": {gathered(time.Hour, unknownCharter), "0s"},
+		"all still respond":     {gathered(time.Hour), "1h0m0s"},
+		"a log commits":         {gathered(time.Hour, says("c", func(r *cluster.Report) { r.Disk.Commit = 50 })), "0s"},
+		"it had committed that": {gathered(time.Hour, says("c", func(r *cluster.Report) { r.Disk.Commit = 50 }), func(o *Observation) { o.Sight.Commit = 50 }), "1h0m0s"},
+		"one no longer does":    {gathered(time.Hour, silent("c")), "0s"},
+		"a quorum has formed":   {gathered(time.Hour, following), "0s"},
+		"the ledger is unread":  {gathered(time.Hour, unknownCharter), "0s"},
 	}
 }

@@ -10,8 +10,11 @@ import (
 func Decide(o Observation) Decision {
 	o.Ledger = Screen(o.Ledger, o.Disk)
 	o = o.withAnswers()
+	if o.Settings.BackupOnly {
+		return WithStepData(o, decideBackups(o))
+	}
 	d := withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
-	return WithStepData(o, d)
+	return WithStepData(o, besideBackupOnly(o, d))
 }
 
 // decide chooses what to do; guardEpoch then decides whether a choice may leave the stored history.
@@ -109,10 +112,6 @@ func succeed(o Observation) Decision {
 	return do(VerbFence, "epoch_superseded", detail, SetDataAside{Label: aside(o.Disk.Epoch())})
 }
 
-// ledgerPatience is how long data waits for the ledger's first answer: a store
-// that hangs must not keep a cluster down.
-const ledgerPatience = 3 * time.Second
-
 // CodeRestoredByHand is the reason for not starting etcd on data that `etcdutl snapshot restore` has made.
 const CodeRestoredByHand Code = "data_restored_by_hand"
 
@@ -136,17 +135,20 @@ func resume(o Observation) Decision {
 	s, c := o.Disk.Stamp, o.Ledger.Charter
 	k, found, _ := o.keeper()
 	sameCluster := found && k.Etcd.ClusterID == o.Disk.ClusterID
+	own, lostStamp := LostStamp(o)
 	switch {
 	case (c.Unknown() && o.Ledger.Asking || o.Copy.Asking && o.Copy.Failing == "") && o.Now.Sub(o.Self.Since) < ledgerPatience:
 		return wait("epoch_check")
 	case HeardOver(o) != "":
 		return wait("later_epoch_ledger_unread", HeardOver(o))
+	case lostStamp:
+		return do(VerbAdopt, "data_moved", nil, AdoptData{own})
 	case s == nil && c.Unknown():
-		return wait("data_owner_unknown")
+		return wait("data_owner_unknown", stampRemedy)
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID && o.Disk.Term == 1: // the first election makes term 2
 		return refuse(CodeRestoredByHand, byHandRemedy[o.Settings.HasStore])
 	case s == nil && c.Known() && c.Value().Seed.ClusterID != o.Disk.ClusterID:
-		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", not that of epoch ", o.epoch())
+		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", not that of epoch ", o.epoch(), "; ", stampRemedy)
 	case found && !sameCluster:
 		return refuse("data_other_cluster", "etcd cluster id ", o.Disk.ClusterID, ", ", k.Name, " leads ", k.Etcd.ClusterID)
 	case sameCluster && k.Etcd.Term >= o.Disk.Term && !listed(k.Members, o.Disk.MemberID):
@@ -155,7 +157,7 @@ func resume(o Observation) Decision {
 	if o.drained() {
 		return wait("drained_for_removal")
 	}
-	if o.Disk.Removed {
+	if o.Disk.Removed || !found && removedSince(o, o.me()) && !astray(o) {
 		// Nobody will follow it, and it may not help to elect anyone: census counts
 		// on that. Its log may yet be the newest that is left.
 		return recovery(o)
@@ -166,8 +168,11 @@ func resume(o Observation) Decision {
 	if d := recovery(o); d.Verb == VerbRecover && (o.Process.Crashes >= crashLoop || o.Disk.Index == 0) || d.Code == codeSurvivorFatal {
 		return d
 	}
-	if wouldRecover(o) && astray(o) { // an operator has given up these disks, which must not form a quorum
+	if reverted(o) || wouldRecover(o) && astray(o) { // these disks must not form a quorum
 		return recovery(o)
+	}
+	if revertedWithoutLedger(o) {
+		return do(VerbRecover, "rewrite_record", nil, RewriteCharter{Charter: s.Charter})
 	}
 	if d, held := delayStart(o); held {
 		return d
@@ -215,8 +220,6 @@ func attend(o Observation) Decision {
 		return refuse("etcd_wrong_epoch", o.Ledger.Foreign)
 	case o.IsKeeper() && !inForce(o):
 		return refuse("etcd_wrong_epoch", "current epoch ", o.epoch(), ", the local data is from epoch ", o.Disk.Epoch())
-	case o.IsKeeper() && len(unfollowed(o)) > 0:
-		return do(VerbFence, "leader_cannot_commit", []any{join2(unfollowed(o))}, StopEtcd{})
 	case o.IsKeeper():
 		return keep(o)
 	case e.Healthy && e.Learner:

@@ -6,9 +6,36 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// A departure is a start of etcd that could give reverted or copied disks a quorum of their own.
-// They would continue the epoch from a point that the stored history has passed, or that the
-// originals still continue from. It therefore needs the same permit as a new epoch.
+// A departure is a start of etcd that could give copied disks a quorum of their own. The originals
+// may still continue from the same point, so it needs the same permit as a new epoch. Reverted disks
+// depart too if they cannot end their epoch: beside an agent of 0.2.0, or on an operator's start order.
+
+// reverted reports that a quorum of the voters lacks committed entries, and that no other voter can
+// have them. Those disks lose their votes, because they would repeat terms and revisions. A recovery
+// starts the next epoch from their logs.
+func reverted(o Observation) bool {
+	voters, behind, atHome := 0, 0, false
+	for _, m := range o.lastMembers() {
+		if m.vote != isVoter {
+			continue
+		}
+		voters++
+		switch {
+		case m.disk == diskCurrent, m.disk == diskSilent, slices.ContainsFunc(o.Strangers, m.Listens), m.holds() && !m.holder.EndsReverted:
+			return false
+		case m.disk == diskBehind && !m.givenUp:
+			behind, atHome = behind+1, atHome || m.Listens(m.holder.PeerURL)
+		}
+	}
+	canMeet := atHome || voters == 1 && o.Process.Twin == "" // else only an operator can tell them from copies
+	return behind >= cluster.Quorum(voters) && canMeet && o.Settings.HasLedger() && !o.cannotAskOriginals() && max(o.Stored.Epoch, newestStamp(o).Epoch) <= o.epoch()
+}
+
+// revertedWithoutLedger reports that the disks are behind a store that has lost only its ledger. The
+// bootstrap record must be written again before the epoch can end.
+func revertedWithoutLedger(o Observation) bool {
+	return o.Ledger.Charter.Absent() && o.Ledger.Backup.Value().Epoch == o.Disk.Epoch() && reverted(withLedgerFromDisks(o))
+}
 
 // astray reports that this node's stopped member is among reverted or copied disks that could form
 // a quorum, and that no original disk responds. Unresponsive members may be such disks too.

@@ -9,7 +9,7 @@ import (
 )
 
 func departureTables() []table {
-	return []table{{departureRows(), askDeparture}, {departureDetailRows(), askDetail}, {volumeRows(), askVolumes}, {permitRows(), askPermit}}
+	return []table{{departureRows(), askDeparture}, {departureDetailRows(), askDetail}, {volumeRows(), askVolumes}, {neededDataRows(), askNeededData}, {permitRows(), askPermit}}
 }
 
 func TestDeparture(t *testing.T)      { checkAs(t, departureRows(), askDeparture) }
@@ -124,12 +124,16 @@ func volumeRows() map[string]row {
 		c.Volumes = map[string]cluster.Volume{"a": v}
 		l.Charter = cluster.Known(c)
 	})
+	unserved := says("b", func(r *cluster.Report) { r.Etcd.Healthy = false })
 	noList := ledger(func(l *Ledger) { l.Checkpoint = cluster.Absent[cluster.Checkpoint]() })
 	return map[string]row{
 		"the epoch has no member list": {leftover(began, noList), "own /v"},
 		"the member list is newer":     {house3(began), "own "},
-		"two have a volume":            {house3(on("b", v), on("c", v)), `own , stores "" map[b:{ /v } c:{ /v }]`},
-		"the root is no volume":        {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
+		"two have a volume":            {house3(on("b", v), on("c", v)), `own , stores "" map[b:{ /v  false  } c:{ /v  false  }]`},
+		"one is on the root":           {house3(on("b", cluster.Volume{Mount: "/"}), endsReverted), `own , stores "" map[b:{ /  false  }]`},
+		"in a journal of 0.2.0":        {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
+		"it has not served elsewhere":  {house3(stored("b"), unserved), "own "},
+		"nor anywhere":                 {house3(on("b", v), unserved), `own , stores "" map[b:{ /v  false  }]`},
 		"it is stored":                 {house3(on("a", v), stored("a")), "own /v"},
 		"the data has left it":         {house3(stored("b")), `own , stores "" map[]`},
 		"its agent is unresponsive":    {house3(stored("b"), silent("b")), "own "},
@@ -137,6 +141,26 @@ func volumeRows() map[string]row {
 		"the leader's agent tells":     {see(leads("b", voters("a", "b")...), says("b", func(r *cluster.Report) { r.Volumes = map[string]cluster.Volume{"a": v} })), "own /v"},
 		"a new namespace":              {house3(sites("k", "l")), `own , stores "k" map[]`},
 		"its name is unread":           {house3(sites("", "l")), "own "},
+	}
+}
+
+func TestNeedsDataOf(t *testing.T) { checkAs(t, neededDataRows(), askNeededData) }
+
+// askNeededData asks about a's data of epoch 1.
+func askNeededData(o Observation) string {
+	return fmt.Sprint(NeedsDataOf(o, cluster.Stamp{Name: "a", Epoch: 1}))
+}
+
+func neededDataRows() map[string]row {
+	return map[string]row{
+		"there is no quorum":          {ended(), "true"},
+		"a fresh copy is here":        {ended(data(1)), "false"},
+		"an old one":                  {ended(data(1), storeAhead), "true"},
+		"there is one":                {ended(leads("b", voters("a", "b", "c")...)), "false"},
+		"an operator gives it up":     {ended(lost("a")), "false"},
+		"its epoch has ended":         {ended(charter(2, "a", "b", "c")), "false"},
+		"it is another node's":        {ended(func(o *Observation) { o.Self.Name = "x" }), "false"},
+		"a drill on the same machine": {ended(func(o *Observation) { o.Self.PeerURL = at("x") }), "false"},
 	}
 }
 

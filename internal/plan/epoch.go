@@ -53,14 +53,19 @@ func epochObstacle(o Observation) (Decision, bool) {
 	case unfit != "" && !o.Ledger.Charter.Known():
 		return refuse("store_unconditional", unfit), true
 	case unfit != "" && o.Ledger.Verdict.Value().Via != o.Self.Name: // two writers could both succeed
-		return refuse("store_unconditional", unfit, "; to start the next epoch on it anyway, run `quorate recover` against this node"), true
+		return refuse("store_unconditional", unfit, "; to start the next epoch on it anyway, order a recovery through this node"), true
 	case barredByLoss(o):
 		return refuse("loss_unacknowledged"), true
+	case len(agentlessQuorum(o)) > 0 && !o.Ledger.Verdict.Value().OverrideVeto:
+		return refuse("quorum_without_agents", join2(agentlessQuorum(o))), true
 	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known():
 		return copyObstacle(o)
 	}
 	if d, held := contradicted(o); held {
 		return d, true
+	}
+	if reverted(o) {
+		return departureObstacle(o)
 	}
 	if d, held := storesObstacle(o); held {
 		return d, true
@@ -72,8 +77,8 @@ func epochObstacle(o Observation) (Decision, bool) {
 // departureObstacle returns why reverted or copied disks must not start now.
 func departureObstacle(o Observation) (Decision, bool) {
 	switch {
-	case o.Ledger.Charter.Unknown(), o.Ledger.Charter.Known() && o.Ledger.Checkpoint.Unknown():
-		return wait("departure_ledger_unread"), true
+	case o.cannotAskOriginals():
+		return obstacleWithoutLedger(o)
 	case o.Ledger.Charter.Absent() && VetoedCopy(o):
 		return vetoed(o)
 	case o.Ledger.Charter.Absent(): // no member can be asked, and no history is stored
@@ -132,7 +137,7 @@ func awaitSilence(o Observation, stores ...Fence) (Decision, bool) {
 	if d, held := vetoed(o); held || o.Ledger.Verdict.Value().OverrideVeto {
 		return d, held
 	}
-	if !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o)+o.Settings.ShipDelay() {
+	if logStillShips(o) {
 		return refuse("log_still_shipping"), true
 	}
 	gone, window := goneMembers(o), ClaimWindow(o)
@@ -150,6 +155,11 @@ func ClaimWindow(o Observation) time.Duration {
 // LogGrows reports that the stored log has grown within the last few seconds.
 func LogGrows(o Observation) bool {
 	return o.Now.Sub(o.Ledger.Grew) < ClaimPoll+o.Settings.ShipDelay()
+}
+
+// logStillShips reports that the stored log has grown, and has not stood still for long enough since.
+func logStillShips(o Observation) bool {
+	return !o.Ledger.Grew.IsZero() && o.Ledger.Still < logSilence(o)+o.Settings.ShipDelay()
 }
 
 // logSilence is how long a stored log that has grown must stand still.

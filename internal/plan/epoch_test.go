@@ -228,7 +228,7 @@ func gateDetailRows() map[string]row {
 		"a stranger":      {fresh(stranger), "if the cluster is lost, run `quorate recover --lost a,b,c`"},
 		"old releases":    {leftover(peers("a"), answeringClaims()), "if they are gone, run `quorate recover --lost b,c`"},
 		"a first epoch":   {see(empty("b"), says("c", func(r *cluster.Report) { r.StoreUnfit = "two creates won" })), "two creates won"},
-		"a next epoch":    {fresh(racy), "two creates won; to start the next epoch on it anyway, run `quorate recover` against this node"},
+		"a next epoch":    {fresh(racy), "two creates won; to start the next epoch on it anyway, order a recovery through this node"},
 	}
 }
 
@@ -340,6 +340,9 @@ func wrongFenceReads() (wrong []string) {
 	expect("a freeze counts as one poll", read(open, claim, time.Hour, true).Silence == time.Second+ClaimPoll)
 	expect("a failure restarts the silence", open.AfterFailure().Silence == 0)
 	expect("a new entry restarts the silence", read(open, quorum, time.Second, true).Silence == 0)
+	failed := open
+	failed.FailedClaims = 3
+	expect("only a new entry ends the failed claims", read(failed, claim, 0, true).FailedClaims == 3 && read(failed, quorum, 0, true).FailedClaims == 0)
 	expect("a veto is kept", read(open, quorum, 0, true).Veto.By == "b" && read(open, holder, 0, true).Veto.By == "c")
 	expect("a claim is no veto", read(read(open, quorum, 0, false), claim, 0, true).Veto.Kind == "")
 	expect("a bystander keeps none", read(open, quorum, 0, false).Veto.Kind == "")

@@ -12,6 +12,9 @@ type Alternative struct {
 // Explain is the decision, and for each other choice the guard that rejects it.
 func Explain(o Observation) (Decision, []Alternative) {
 	d := Decide(o)
+	if o.Settings.BackupOnly {
+		return d, withheldChoices(o)
+	}
 	choices := []struct {
 		name string
 		ask  func(Observation) Decision

@@ -26,7 +26,7 @@ func Successor(o Observation) (cluster.Member, bool) {
 			able = append(able, r)
 		}
 	}
-	if !o.IsKeeper() || len(able) < cluster.Quorum(len(voters)) {
+	if !o.IsKeeper() || len(BackupOnlyMembers(o)) > 0 || len(able) < cluster.Quorum(len(voters)) {
 		return cluster.Member{}, false
 	}
 	h := survey(o)

@@ -59,6 +59,8 @@ func surviveFatal(o Observation) Decision {
 		return wait("survivor_awaited", f.Node)
 	case !o.Process.Fatal.Is(f.Term, f.Index):
 		return wait("fatal_entry_unconfirmed", f.Index)
+	case o.Disk.Space.Short():
+		return refuseForSpace(CodeNoSpaceToRecover, shortage(o.me(), o.Disk.Space.OwnLog))
 	}
 	c := newCharter(o, o.epoch()+1, []cluster.Founder{{Name: o.Self.Name, PeerURL: o.Self.PeerURL}}, survivorSeed(o).EndingBefore(f), f.String())
 	return do(VerbRecover, "recover_before_entry", []any{f.Index}, WriteCharter{Charter: c})
@@ -74,5 +76,5 @@ func restoreOwnLog(o Observation, detail []any) Decision {
 	if step.Last == 0 && o.Process.Fatal.Index > 0 {
 		return refuseFatal(o)
 	}
-	return do(VerbRecover, "restore_from_disk", detail, step)
+	return awaitSpace(o, do(VerbRecover, "restore_from_disk", detail, step))
 }

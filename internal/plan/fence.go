@@ -15,6 +15,8 @@ type Fence struct {
 	Silence time.Duration                    `json:"silence,omitempty"`
 	// Slowest is the longest of those reads.
 	Slowest time.Duration `json:"slowest,omitempty"`
+	// FailedClaims counts this node's failed attempts to write a claim after Newest.
+	FailedClaims int `json:"failed_claims,omitempty"`
 	// Asked says that a claim has been open since this node last saw a quorum.
 	Asked bool `json:"asked,omitempty"`
 	// Veto answered a claim that this node relied on. It is kept until the node reaches that cluster.
@@ -65,7 +67,7 @@ func (f Fence) AfterRead(newest cluster.Fact[cluster.ClaimEntry], passed, took t
 		f.Silence, f.Slowest = f.Silence+min(passed, ClaimPoll), max(f.Slowest, took)
 		return f
 	}
-	f.Silence, f.Slowest = 0, took
+	f.Silence, f.Slowest, f.FailedClaims = 0, took, 0
 	foreign := cluster.Place{Identity: e.Identity}.Compare(cluster.Place{Identity: in.Identity}) == cluster.AnotherCluster
 	witnessed := in.Claiming && !in.Reached && !before.Unknown() && e.Kind == cluster.ClaimVeto && !foreign
 	if witnessed && (e.Quorum || !f.Veto.Quorum || !f.Voids.Equal(in.Authorized)) {
@@ -124,11 +126,11 @@ func missesQuorum(o Observation) bool {
 // wouldRecover reports that the quorum counts as lost here. Recovery may still have to wait.
 func wouldRecover(o Observation) bool {
 	switch {
-	case !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), o.Ledger.Checkpoint.Unknown():
+	case o.Settings.BackupOnly, !o.Settings.HasLedger(), !o.Ledger.Charter.Known(), o.Ledger.Checkpoint.Unknown():
 		return false
 	case o.Etcd.Value().HasQuorum(), o.OfAnother():
 		return false
-	case !o.Settings.AutoRecover && !o.toldWhatIsLost():
+	case !mayRecover(o):
 		return false
 	case !Bereft(o) && !holdsLog(o, o.Disk):
 		return false
@@ -152,7 +154,7 @@ func WantedClaim(o Observation) (cluster.ClaimEntry, bool) {
 	o = o.withAnswers()
 	_, vetoed := standingVeto(o)
 	inAdvance := missesQuorum(o) && !o.Fence.Asked
-	if !inAdvance && (vetoed || !Claiming(o) || barredByLoss(o)) || o.Ledger.Verdict.Value().OverrideVeto {
+	if o.Settings.BackupOnly || !inAdvance && (vetoed || !Claiming(o) || barredByLoss(o)) || o.Ledger.Verdict.Value().OverrideVeto {
 		return cluster.ClaimEntry{}, false
 	}
 	return o.Fence.Next(cluster.ClaimEntry{Epoch: WatchedEpoch(o), By: o.Self.Name, Gone: goneMembers(o)})
@@ -174,8 +176,8 @@ func (f Fence) Next(c cluster.ClaimEntry) (cluster.ClaimEntry, bool) {
 	return c, !f.Newest.Unknown() && !f.Covers(c.Gone) && e.Kind != cluster.ClaimStart
 }
 
-// Veto returns this node's answer to the newest entry. hasQuorum says that its etcd did a
-// linearizable read after the node saw that entry. A member without quorum objects only if it is
+// Veto returns this node's answer to the newest entry. hasQuorum says that its etcd has shown
+// a quorum since the node saw that entry. A member without quorum objects only if it is
 // wrongly taken for gone: its disk may hold acknowledged writes, and an election may be under way.
 func Veto(o Observation, claim cluster.ClaimEntry, hasQuorum bool) (cluster.ClaimEntry, bool) {
 	v := cluster.ClaimEntry{Epoch: claim.Epoch, Number: claim.Number + 1, Kind: cluster.ClaimVeto, By: o.Self.Name, Quorum: hasQuorum,

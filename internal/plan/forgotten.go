@@ -23,6 +23,7 @@ func Remember(o Observation) Observation {
 	// No next epoch may have a number that a backup has: the older one would be the newest.
 	c := cluster.Charter{Cluster: o.Settings.Cluster, Epoch: max(o.epoch()+1, l.Backup.Value().Epoch), Seed: cluster.Seed{Kind: cluster.SeedLost},
 		By: o.Self.Name, At: o.Now, Reason: "the ledger was lost", Nonce: o.Nonce, Lineage: cmp.Or(l.Charter.Value().Identity(), stamped.Identity(), lostIdentity(l.Backup.Value().ClusterID), o.Nonce)}
+	c.Size = cmp.Or(l.Charter.Value().Size, stamped.Size)
 	for _, p := range o.View.Value().Peers {
 		c.Founders = append(c.Founders, cluster.Founder{Name: p.Name, PeerURL: p.PeerURL(o.Self.Scheme)})
 	}

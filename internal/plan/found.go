@@ -202,7 +202,7 @@ func execute(o Observation) Decision {
 	case o.Staged == c.Epoch:
 		return do(VerbFound, "restore_staged", detail, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
 	case c.Seed.Kind == cluster.SeedBackup:
-		return do(VerbFound, "restore_backup", append(detail, ", ", c.Seed.Backup), RestoreSeed{c})
+		return awaitSpace(o, do(VerbFound, "restore_backup", append(detail, ", ", c.Seed.Backup), RestoreSeed{c}))
 	case o.Ledger.Checkpoint.Known() && awaitsSurvey(o): // it is late, and must learn which etcd the others run
 		return wait("startup_survey")
 	}

@@ -27,7 +27,7 @@ func guardRows() map[string]row {
 	sick := func(n string) opt { return probe(n, func(_ *Observation, p *Probe) { p.Healthy = false }) }
 	return map[string]row{
 		"backup by one whose probe is well too":                   {house3(snapshot("k", time.Hour), sick("b")), "keep: taking a scheduled full backup (by c): TakeBackup{c}"},
-		"backup by one of ours":                                   {house3(snapshot("k", time.Hour), says("b", func(r *cluster.Report) { r.Cluster = "x" })), "keep: taking a scheduled full backup (by c): TakeBackup{c}"},
+		"backup by one of ours":                                   {house3(snapshot("k", time.Hour), says("b", func(r *cluster.Report) { r.Cluster = "x" }), afterGossip), "keep: taking a scheduled full backup (by c): TakeBackup{c}"},
 		"backup by one at a second address":                       {see(keeping(voter("a"), cluster.Member{ID: id("b"), Name: "b", PeerURLs: []string{at("x"), at("b")}, ClientURLs: []string{"u"}}, voter("c")), snapshot("k", time.Hour), silent("c")), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
 		"mark unread, the cluster lives":                          {see(charter(1, "a", "b", "c"), unknownMark, leads("b", abc...)), "wait: waiting for the leader's agent to remove this node's previous member, whose disk was lost (member a, leader b)"},
 		"mark unread, no founder":                                 {dee(unknownMark), "wait: no quorum, but enough members may return to restore it (waiting for a b c)"},
@@ -81,8 +81,8 @@ func guardRows() map[string]row {
 		"nobody knows who they were, an operator":                 {fresh(rewritten, checkpoint(), orEmpty), "wait: no quorum, and there is no record of the previous members"},
 		"nobody is named, an operator":                            {fresh(charter(1), checkpoint(), orEmpty), "wait: no quorum, and there is no record of the previous members"},
 		"all gone, a peer knows the same charter":                 {fresh(says("e", func(r *cluster.Report) { c := charterOf(1); r.Charter = &c })), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
-		"the survivor that seeds is lost":                         {fresh(fromX, ofBefore), "refuse: the node this epoch was restored from is lost, and data quarantined on other nodes may be newer than any backup: run `quorate recover` (x)"},
-		"the survivor that seeds is lost, a word that has lapsed": {fresh(lapsed, fromX, ofBefore), "refuse: the node this epoch was restored from is lost, and data quarantined on other nodes may be newer than any backup: run `quorate recover` (x)"},
+		"the survivor that seeds is lost":                         {fresh(fromX, ofBefore), "refuse: the node this epoch was restored from is lost, and data quarantined on other nodes may be newer than any backup: run `quorate recover --backup KEY` (x)"},
+		"the survivor that seeds is lost, a word that has lapsed": {fresh(lapsed, fromX, ofBefore), "refuse: the node this epoch was restored from is lost, and data quarantined on other nodes may be newer than any backup: run `quorate recover --backup KEY` (x)"},
 		"the survivor that seeds is lost, an operator":            {fresh(fromX, ofBefore, orEmpty), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
 		"the survivor that seeds is lost, no backup":              {fresh(fromX, notReady, noBackup), "refuse: every disk is lost and no backup can be restored: run `quorate recover --empty` to start an empty cluster (epoch 1)"},
 		"the survivor's epoch lived":                              {fresh(fromX), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{2 backup d+e+f}"},
@@ -210,7 +210,7 @@ func guardClaimRows() map[string]row {
 		"served elsewhere, its entry moved":          {see(elsewhere, disk(func(d *cluster.Disk) { d.MemberID = id("a") }), charter(1, "a"), checkpoint(cluster.Member{ID: id("a"), Name: "a", PeerURLs: []string{at("x")}})), "{Lost:0 SeedFailed:0 Disowns:[] Joining:false Moved:false}"},
 		"another's own list has its address":         {dee(theirs(1, same)), "{Lost:0 SeedFailed:0 Disowns:[d] Joining:true Moved:false}"},
 		"another epoch's list does not count":        {dee(theirs(2, same)), "{Lost:0 SeedFailed:0 Disowns:[] Joining:true Moved:false}"},
-		"another cluster's list does not count":      {dee(theirs(1, func(r *cluster.Report) { r.Cluster = "x" })), "{Lost:0 SeedFailed:0 Disowns:[] Joining:true Moved:false}"},
+		"another cluster's list does not count":      {dee(theirs(1, func(r *cluster.Report) { r.Cluster = "x" }), afterGossip), "{Lost:0 SeedFailed:0 Disowns:[] Joining:true Moved:false}"},
 		"an empty disk's list does not count":        {dee(theirs(1, func(r *cluster.Report) { r.Disk.State = cluster.DiskEmpty })), "{Lost:0 SeedFailed:0 Disowns:[] Joining:true Moved:false}"},
 	}
 }

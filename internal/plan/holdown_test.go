@@ -41,7 +41,7 @@ func holdOwnRows() map[string]row {
 		"its etcd is to be started":             {alone(func(o *Observation) { o.Process = Process{}; unknownEtcd(o) }), "start: starting etcd on the existing data: StartEtcd{resume}"},
 		"it found the next epoch":               {alone(lost("b", "c")), "recover: quorum is permanently lost: recovering from this node's log, which is the newest (term 5 index 100; in the store nothing from this epoch): WriteCharter{2 survivor a}"},
 		"it has been removed":                   {alone(removed("a"), func(o *Observation) { o.Process = Process{}; unknownEtcd(o) }), hold}, // its log may be the newest
-		"paused":                                {alone(paused), "hold: no quorum, and maintenance is paused: run `quorate resume` to allow recovery (this machine is terminating, and the leader's agent does not respond): HoldMachine{a}"},
+		"paused":                                {alone(paused), "hold: no quorum, and maintenance is paused: run `quorate resume --force` to allow recovery (this machine is terminating, and the leader's agent does not respond): HoldMachine{a}"},
 		"the ledger is unread":                  {alone(storeDown), "hold: no quorum: recovery waits until the ledger can be read (this machine is terminating, and the leader's agent does not respond): HoldMachine{a}"},
 		"data of a newer epoch":                 {alone(data(2)), hold},
 		"data of an older epoch":                {alone(charter(2, "b"), foreign), "refuse: an etcd that quorate did not start is serving an earlier epoch here: stop it (the local data is from epoch 1, the current epoch is 2)"},

@@ -95,7 +95,7 @@ func screenedRows() map[string]row {
 		screened = `backup=false log=false hashes=false "" losses=aside of 1, stored=7`
 	)
 	of := func(change func(*cluster.Charter)) Observation {
-		return see(charter(2, "a"), record(func(c *cluster.Charter) { c.Takeovers, c.Lineage = 1, "e1" }), func(o *Observation) {
+		return see(charter(2, "a"), record(func(c *cluster.Charter) { c.Takeovers, c.Lineage, c.Previous = 1, "e1", "e1" }), func(o *Observation) {
 			c := o.Ledger.Charter.Value()
 			change(&c)
 			o.Reports = []cluster.Report{{Charter: &c, Backup: &cluster.Backup{}, Log: &cluster.LogReport{}, Lacks: "l", Diverged: "d",
@@ -105,13 +105,21 @@ func screenedRows() map[string]row {
 	}
 	unread := of(func(*cluster.Charter) {})
 	unread.Reports[0].Charter = nil
+	overtaken := func(c *cluster.Charter) { c.Takeovers, c.Epoch, c.Nonce = 0, 1, "x" }
+	onlyData, informed := of(overtaken), of(func(*cluster.Charter) {})
+	stamp := &cluster.Stamp{Charter: *onlyData.Reports[0].Charter}
+	onlyData.Reports[0].Charter, onlyData.Reports[0].Disk.Stamp, informed.Reports[0].Disk.Stamp = nil, stamp, stamp
 	return map[string]row{
-		"the same epoch":        {of(func(*cluster.Charter) {}), whole},
-		"a later one":           {of(func(c *cluster.Charter) { c.Takeovers, c.Epoch = 2, 3 }), whole},
-		"one that overtakes it": {of(func(c *cluster.Charter) { c.Takeovers++ }), screened},
-		"it knows none":         {unread, whole},
-		"an overtaken one":      {of(func(c *cluster.Charter) { c.Takeovers-- }), screened},
-		"a rival":               {of(func(c *cluster.Charter) { c.Nonce = "x" }), screened},
-		"another cluster":       {of(func(c *cluster.Charter) { c.Lineage = "other" }), screened},
+		"overtaken data, no ledger":  {onlyData, screened},
+		"overtaken data, our ledger": {informed, whole},
+		"the same epoch":             {of(func(*cluster.Charter) {}), whole},
+		"a later one":                {of(func(c *cluster.Charter) { c.Takeovers, c.Epoch = 2, 3 }), screened},
+		"one that overtakes it":      {of(func(c *cluster.Charter) { c.Takeovers++ }), screened},
+		"it knows none":              {unread, whole},
+		"an overtaken one":           {of(func(c *cluster.Charter) { c.Takeovers-- }), screened},
+		"the one before":             {of(func(c *cluster.Charter) { c.Takeovers, c.Epoch, c.Nonce = 0, 1, "e1" }), whole},
+		"overtaken earlier":          {of(overtaken), screened},
+		"a rival":                    {of(func(c *cluster.Charter) { c.Nonce = "x" }), screened},
+		"another cluster":            {of(func(c *cluster.Charter) { c.Lineage = "other" }), screened},
 	}
 }

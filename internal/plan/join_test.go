@@ -21,7 +21,7 @@ func joinRows() map[string]row {
 		"no keeper answers":                         {dee(empty("a")), "wait: no quorum, but enough members may return to restore it (waiting for a b c)"},
 		"a keeper of an older epoch does not count": {dee(charter(2, "a", "b", "c"), leads("b", abc...)), "wait: no quorum, but enough members may return to restore it (waiting for a b c)"},
 		"a keeper that has lost its leader":         {dee(leads("b", abc...), says("b", func(r *cluster.Report) { r.Etcd.Healthy = false })), "wait: no quorum, but enough members may return to restore it (waiting for a c)"},
-		"a keeper of another cluster":               {dee(leads("b", abc...), says("b", func(r *cluster.Report) { r.Cluster = "x" })), "wait: no quorum, but enough members may return to restore it (waiting for a b c)"},
+		"a keeper of another cluster":               {dee(leads("b", abc...), says("b", func(r *cluster.Report) { r.Cluster = "x" }), afterGossip), "wait: no quorum, but enough members may return to restore it (waiting for a b c)"},
 		"a keeper without a list":                   {dee(leads("b")), "wait: no quorum, but enough members may return to restore it (waiting for a c)"},
 		"two clusters answer":                       {dee(leads("b", abc...), leads("c", abc...), says("c", func(r *cluster.Report) { r.Etcd.ClusterID = 5 })), "refuse: two different clusters are responding: stop one of them"},
 		"the keeper of the newest term counts":      {dee(leads("b", abc...), leads("c", voters("c", "a")...), says("c", func(r *cluster.Report) { r.Etcd.Term = 6 })), "wait: waiting for the leader's agent to add this node (leader c)"},

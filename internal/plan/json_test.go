@@ -10,6 +10,7 @@ import (
 func outlivesJSON(t *testing.T, o Observation, ask func(Observation) string) {
 	t.Helper()
 	checkSteps(t, o)
+	checkStopIsListed(t, o)
 	text, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)

@@ -144,9 +144,9 @@ func adoption(o Observation) cluster.Charter {
 			founders = append(founders, cluster.Founder{Name: m.Name, PeerURL: m.PeerURLs[0]})
 		}
 	}
-	seed := cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: o.Etcd.Value().ClusterID}
+	seed := cluster.Seed{Kind: cluster.SeedAdopted, ClusterID: o.Etcd.Value().ClusterID, Machine: o.Settings.Machine}
 	c := newCharter(o, 1, founders, seed, "adopting a running cluster")
-	c.EtcdFlags = o.Process.AdoptedFlags
+	c.EtcdFlags, c.Size = o.Process.AdoptedFlags, o.sizeToAdopt()
 	return c
 }
 
@@ -193,6 +193,8 @@ func tendLearner(o Observation, h house) (Decision, bool) {
 			return evict("learner_machine_gone")
 		case l.stalled(o) && (inviting || l.Started() || o.Settings.Join != cluster.JoinPrepared):
 			return evict("learner_stalled")
+		case l.caughtUp(o) && o.staysLearner(h, l):
+			return do(VerbKeep, "learner_above_size", []any{l.Label()}), true
 		case l.caughtUp(o) && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 			return do(VerbKeep, "promote_member_list_unread", []any{l.Label()}), true
 		case l.caughtUp(o):
@@ -334,9 +336,13 @@ func surplus(o Observation, h house) (standing, bool) {
 	for _, s := range h.voters {
 		in[s.machine.Zone]++
 	}
-	return slices.MaxFunc(h.voters, func(a, b standing) int {
+	out := slices.MaxFunc(h.voters, func(a, b standing) int {
 		return cmp.Or(rank(a)-rank(b), in[a.machine.Zone]-in[b.machine.Zone], compareNames(a.Label(), b.Label()))
-	}), true
+	})
+	if o.staysVoter(out) {
+		return standing{}, false
+	}
+	return out, true
 }
 
 func compareNames(a, b string) int {

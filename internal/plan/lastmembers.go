@@ -31,11 +31,11 @@ const (
 	diskLost
 )
 
-// witness is who, apart from an operator, says that a disk is lost.
-type witness int
+// lossSource is who, apart from an operator, says that a disk is lost.
+type lossSource int
 
 const (
-	byNobody witness = iota
+	byNobody lossSource = iota
 	byOwnMachine
 	byProviderName     // the provider calls the machine terminated
 	byProviderOmission // the provider no longer lists the machine
@@ -48,7 +48,7 @@ type lastMember struct {
 	vote    vote
 	disk    diskState
 	holder  *cluster.Report // the node that responds with its log; nil: none
-	lostBy  witness
+	lostBy  lossSource
 	givenUp bool // an operator has declared it lost, or given up an entry that it cannot get past
 	// responds says that its machine has reported on its disk, whatever that holds.
 	responds bool
@@ -131,7 +131,11 @@ func suspects(o Observation) lastMembers {
 			stored = append(stored, lastMember{Member: cluster.Member{Name: f.Name, PeerURLs: []string{f.PeerURL}}, initial: true})
 		}
 	}
-	local := newestHolder(o).Local
+	newest := newestHolder(o)
+	local := newest.Local
+	if len(local) == 0 && removedSince(o, newest) { // its etcd is not started, and so never tells
+		local = newest.Disk.Members
+	}
 	if len(local) == 0 {
 		return stored
 	}
@@ -167,7 +171,7 @@ func holderOf(o Observation, m lastMember, answers []cluster.Report) *cluster.Re
 
 // lossOf returns who says that the member's disk is lost, and whether its machine responds. The
 // provider counts only while nothing responds for the member.
-func lossOf(o Observation, m lastMember, answers []cluster.Report) (_ witness, responds bool) {
+func lossOf(o Observation, m lastMember, answers []cluster.Report) (_ lossSource, responds bool) {
 	for i := range answers {
 		switch r := &answers[i]; {
 		case m.ID != 0 && r.Disk.MemberID == m.ID:

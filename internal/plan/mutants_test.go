@@ -44,9 +44,9 @@ const ciLimit = 30 * time.Second
 // version runs, and the path of an upgrade, have TestRuns, TestUpgradePath and TestStartAs.
 // The wait for clients has TestAbsence, and the text of steps TestDecisionText.
 // The kinds of step have TestIrreversible, and the preview of a roll has the agent's tests of roll orders.
-// What steps carry has TestStepData and TestChooseEtcd. The evidence of a reverted quorum has TestOutvoted.
+// What steps carry has TestStepData and TestChooseEtcd.
 var notMutated = []string{"retain.go", "json.go", "code.go", "decision.go", "doc.go", "versions.go", "path.go", "startas.go", "reconnect.go", "steptext.go", "stepkinds.go", "preview.go",
-	"steps.go", "stepdata.go", "choice.go", "outvoted.go", "expected.go"}
+	"steps.go", "stepdata.go", "choice.go", "expected.go"}
 
 // mutantOn is the guard that is forced, mutantForce what to: the overlay has
 // every guard of the package ask mut.
@@ -217,12 +217,13 @@ func cpuTime(t *testing.T) time.Duration {
 func specification() []table {
 	var out []table
 	for _, rows := range []map[string]row{foundRows(), consentRows(), joinRows(), resumeRows(), serveRows(), recoverFromASurvivorRows(),
-		recoverFromABackupRows(), nobodyLeftRows(), storedRows(), declareRows(), removeRows(), admitRows(), admitVersionsRows(), strictRows(), learnerRows(), backUpRows(), adoptedRows(), guardRows(), localRows(), turnRows(), rollRows(), rollTurnRows(), rollBackRows(),
+		recoverFromABackupRows(), nobodyLeftRows(), storedRows(), declareRows(), removeRows(), admitRows(), admitVersionsRows(), strictRows(), learnerRows(), backUpRows(), adoptedRows(), adoptedSizeRows(), guardRows(), localRows(), turnRows(), rollRows(), rollTurnRows(), rollBackRows(),
 		neverRows(), removedRows(), holdRows(), holdOwnRows(), departRows(), condemnRows(), announceRows(), corruptRows(), slowRows(), leadRows(), electRows(), silenceRows(), spaceRows(), drainRows(), windUpRows(), impairedRows(),
-		damageRows(), revertRows(), rewindRows(), placementRows(), listedJoinerRows()} {
+		damageRows(), revertRows(), rewindRows(), placementRows(), listedJoinerRows(), renewalRows()} {
 		out = append(out, table{rows, askDecide})
 	}
-	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), identityTables(), sightTables(), conversionTables())
+	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), revertedTables(), strangerTables(), backupOnlyTables(), movedDiskTables(), restoreSpaceTables(), identityTables(), sightTables(), signerTables(), conversionTables())
+	out = append(out, table{sizeRows(), askSize}, table{recordedSizeRows(), askRecordedSize})
 	out = append(out, table{fatalRows(), askSeed}, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{formerRows(), askFormer}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
@@ -391,6 +392,8 @@ func rewrite(src []byte, sites []site, k int) []byte {
 var equivalent = map[string]string{
 	"lastMembers: o.table == nil is true":                                "the cache only saves time",
 	"lastMembers: *o.table == nil is true":                               "likewise",
+	"obstacle: len(survivors) > 0 is true":                               "a survivor is awaited only if there is one; the guard protects MaxFunc",
+	"LostStamp: led is true":                                             "without a leader the report is zero, and has no stamp",
 	"census: m.vote == isRemoved is false":                               "a removed member holds data or is given up, and has no vote",
 	"copyObstacle: !c.Configured is false":                               "the zero copy is no obstacle",
 	"astray: o.Disk.Epoch() < o.epoch() is false":                        "such a disk holds no member of the table; the guard saves building it",

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -23,6 +24,8 @@ type Observation struct {
 	Stored cluster.Stored `json:"stored,omitzero"`
 	// Rewind is a bootstrap record whose restore all its initial members have prepared.
 	Rewind *cluster.Charter `json:"rewind,omitempty"`
+	// StartOrder is one that this agent has taken; nil: none stands.
+	StartOrder *cluster.StartOrder `json:"start_order,omitempty"`
 	// Fence is what is known of the claims on the current epoch.
 	Fence Fence `json:"fence"`
 	Copy  Copy  `json:"copy,omitzero"`
@@ -35,6 +38,8 @@ type Observation struct {
 	// Reports are the other agents' newest, none older than a few seconds. An
 	// agent that is not here is silent: it may be alive.
 	Reports []cluster.Report `json:"reports,omitempty"`
+	// HeardBackupOnly is what each member's agent last said of --backup-only, however long ago.
+	HeardBackupOnly map[cluster.MemberID]bool `json:"heard_backup_only,omitempty"`
 	// Strangers are the peer URLs whose agent is silent but where some etcd answers.
 	Strangers []string `json:"strangers,omitempty"`
 	// Untried are the machines of the view of which this agent does not know yet
@@ -49,6 +54,7 @@ type Observation struct {
 
 	Etcd           cluster.Fact[cluster.EtcdState] `json:"etcd"` // of our own etcd
 	UnhealthySince time.Time                       `json:"unhealthy_since,omitzero"`
+	MembersAge     time.Duration                   `json:"members_age,omitempty"` // since a quorum was asked for Members; 0 unless etcd is slow
 	// Members is the linearizable member list: our own etcd's, if it is the leader's.
 	Members cluster.Fact[[]cluster.Member] `json:"members"`
 	// Local is the member list in our own data, as our etcd last told it: it may
@@ -81,6 +87,14 @@ type Settings struct {
 	ShipEvery       time.Duration        `json:"ship_every,omitempty"` // between uploads of the Raft log; 0: it is not shipped
 	Care            CareSettings         `json:"care,omitzero"`
 
+	// DefaultSize says that --size is not given. See Observation.AdoptedSize.
+	DefaultSize bool `json:"default_size,omitempty"`
+	// BackupOnly says that someone else runs etcd; see backuponly.go.
+	BackupOnly bool `json:"backup_only,omitempty"`
+	// OwnersSize is how many voters there were when this node last ran with BackupOnly; 0: it never did.
+	OwnersSize int `json:"owners_size,omitempty"`
+	// Machine is the value for Seed.Machine.
+	Machine string `json:"machine,omitempty"`
 	// LeaderZones are the zones or regions in which the leader should be, best first.
 	LeaderZones []string `json:"leader_zones,omitempty"`
 	// LedgerApart says that there is no store, and that the nodes share a ledger elsewhere.
@@ -108,6 +122,8 @@ type Self struct {
 	Scheme  string    `json:"scheme"` // of peer URLs: http or https
 	Since   time.Time `json:"since"`  // when this agent started
 	Leaving bool      `json:"leaving,omitempty"`
+	// EndsReverted is false in the journals of 0.2.0 and earlier. See cluster.Report.EndsReverted.
+	EndsReverted bool `json:"ends_reverted,omitempty"`
 }
 
 // Process is the etcd process of this node.
@@ -143,6 +159,8 @@ type Process struct {
 	Unled bool `json:"unled,omitempty"`
 	// CAGap is the step of a CA replacement that is missing, so that a restart would cut etcd off.
 	CAGap string `json:"ca_gap,omitempty"`
+	// Handshakes has one entry for each voter, this one included, while Stale.Renewed is set.
+	Handshakes []Handshake `json:"handshakes,omitempty"`
 	// Conversion is nil without --tls-convert.
 	Conversion *cluster.Conversion `json:"tls_conversion,omitempty"`
 	// Fatal is an entry that crashes this node's etcd, or the restore that this node is to make.
@@ -202,8 +220,14 @@ type Backups struct {
 	Broken string `json:"broken,omitempty"`
 	// NoKey is why no identity of this node decrypts the backup that it has to read. Backup is then unknown.
 	NoKey string `json:"no_key,omitempty"`
+	// NoSigner names newer data than Backup and its log, which no key that this node trusts has signed.
+	NoSigner string `json:"no_signer,omitempty"`
+	// NoSignerRevision is its revision, if that is a snapshot.
+	NoSignerRevision int64 `json:"no_signer_revision,omitempty"`
 	// Loss describes what Backup and its log lack of a newer snapshot that cannot be used.
 	Loss string `json:"loss,omitempty"`
+	// Needs is the free space, in bytes, that a restore of Backup needs; 0: not known.
+	Needs int64 `json:"needs,omitempty"`
 	// Unpulled is why the store may lack later writes that the second store holds.
 	Unpulled string `json:"unpulled,omitempty"`
 	// Grew is when this node last saw the stored log grow while WatchesLog held. It is zero
@@ -232,30 +256,10 @@ type Probe struct {
 // epoch is that of the charter in force, 0 when there is none or none is known.
 func (o Observation) epoch() cluster.Epoch { return o.Ledger.Charter.Value().Epoch }
 
-// Size is how many voters are wanted: 0 means as many as come. While the source
-// of an automatic size does not answer it is 0 too; then nobody is let in, and
-// nobody is too many.
-func (o Observation) Size() int {
-	if o.Settings.AutoSize {
-		return o.View.Value().Size
-	}
-	return o.Settings.Size
-}
-
-func (o Observation) size() int { return o.Size() }
-
-// foundingSize is how many founders a first charter needs; 0 when nobody knows.
-func (o Observation) foundingSize() int {
-	if o.Settings.Size > 0 {
-		return o.Settings.Size
-	}
-	return o.View.Value().Size
-}
-
 // reportAt is the report of the agent at that peer URL.
 func (o Observation) reportAt(peerURL string) (cluster.Report, bool) {
 	for _, r := range o.Reports {
-		if cluster.SameURL(r.PeerURL, peerURL) && r.Cluster == o.Settings.Cluster {
+		if cluster.SameURL(r.PeerURL, peerURL) {
 			return r, true
 		}
 	}
@@ -272,7 +276,8 @@ func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
-		Vetoes: !o.Fence.Legacy, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal}
+		BackupOnly: o.Settings.BackupOnly, Vetoes: !o.Fence.Legacy, EndsReverted: o.Self.EndsReverted, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
+		Care: cluster.Care{Loading: o.Care.Own.Loading}}
 }
 
 // withAnswers returns o with answers worked out once, which a decision asks for dozens of times.
@@ -291,13 +296,7 @@ func (o Observation) answers() []cluster.Report {
 }
 
 func (o Observation) collectAnswers() []cluster.Report {
-	out := append(make([]cluster.Report, 0, 1+len(o.Reports)), o.me())
-	for _, r := range o.Reports {
-		if r.Cluster == o.Settings.Cluster {
-			out = append(out, r)
-		}
-	}
-	return out
+	return slices.Concat([]cluster.Report{o.me()}, o.Reports)
 }
 
 // keeper is the agent beside the leader of the newest term that answers, if
@@ -305,7 +304,7 @@ func (o Observation) collectAnswers() []cluster.Report {
 func (o Observation) keeper() (k cluster.Report, found, torn bool) {
 	epoch := max(o.epoch(), o.Disk.Epoch()) // the ledger may be unread
 	for _, r := range o.Reports {
-		if !r.Keeper || r.Cluster != o.Settings.Cluster || r.Members == nil || !r.Etcd.Healthy {
+		if !r.Keeper || r.Members == nil || !r.Etcd.Healthy {
 			continue
 		}
 		if r.Charter != nil && r.Charter.Epoch < epoch || r.Disk.Stamp != nil && r.Disk.Epoch() < epoch {
@@ -327,8 +326,12 @@ func (o Observation) OfAnother() bool {
 	return s != nil && s.Cluster != o.Settings.Cluster
 }
 
-// IsKeeper says that our own etcd leads, and has proved it by a linearizable read.
+// IsKeeper says that our own etcd leads, and has proved it by a linearizable read. With
+// --backup-only the leader may have no agent, and another one stands in.
 func (o Observation) IsKeeper() bool {
+	if o.Settings.BackupOnly {
+		return o.coordinatesBackups()
+	}
 	e := o.Etcd.Value()
 	return e.Healthy && e.Leader != 0 && e.Leader == e.MemberID && o.Members.Known() && !o.OfAnother()
 }

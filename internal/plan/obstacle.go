@@ -11,7 +11,7 @@ import (
 // then is this node's decision with it.
 func obstacle(o Observation, then Decision) string {
 	if lock := o.Ledger.Lock.Value(); lock.Held(o.Now) {
-		return "maintenance is paused by " + lock.Holder + " (" + lock.Reason + "), and no recovery starts during a pause: run `quorate resume` first"
+		return "maintenance is paused by " + lock.Holder + " (" + lock.Reason + "), and no recovery starts during a pause: end it first, with `quorate resume --force`"
 	}
 	switch then.Code {
 	case "recovery_vetoed", "log_still_shipping": // the command asks the members itself
@@ -34,6 +34,13 @@ func obstacle(o Observation, then Decision) string {
 	})
 	if len(silent) > 0 && voters-lost-len(silent) < cluster.Quorum(voters) {
 		return "the recovery would wait for the unresponsive members " + join2(silent) + ": start them, or add them to --lost"
+	}
+	if len(survivors) > 0 && then.Code == "survivor_awaited" {
+		if best := slices.MaxFunc(survivors, compareLogs); best.Disk.Space.Short() {
+			if _, d, _ := backupInstead(o, best); d.Verb == VerbRefuse {
+				return best.Name + " would still " + d.Line()
+			}
+		}
 	}
 	restores := len(survivors)+len(silent)+len(strayLearners(o)) == 0 && o.Disk.State == cluster.DiskEmpty && o.Settings.HasLedger() && o.View.Known()
 	if empty, _ := emptyPeers(o); restores && len(empty) < cluster.Quorum(reseedSize(o)) {

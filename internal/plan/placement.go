@@ -11,6 +11,10 @@ import (
 // LeaderMisplaced is the reason of a leadership transfer to a preferred zone or region.
 const LeaderMisplaced Code = "leader_misplaced"
 
+// LeaderAdopted is the reason of a leadership transfer away from an etcd that quorate did not start.
+// Its owner is about to stop it, and etcd's own transfer would then drop requests.
+const LeaderAdopted Code = "leader_adopted"
+
 const (
 	// placeAfter is how long a better leader must have been available. A member that has just
 	// transferred leadership away in order to stop is gone by then.
@@ -30,13 +34,17 @@ const (
 	levelEntries = 1000
 )
 
-// place transfers leadership to a voter in a preferred zone or region. It is never urgent, so
-// it is the last rule, and does not run during a roll.
+// place transfers leadership to a voter in a preferred zone or region, or away from an adopted etcd.
+// It is never urgent, so it is the last rule, and does not run during a roll.
 func place(o Observation, h house) (Decision, bool) {
 	to, _ := successor(o, h)
+	moves, adopted := to.betterPlaced(o, h), false
+	if !moves {
+		to, adopted = fittest(o, h, relievers(o, h))
+	}
 	r, _ := o.reportOf(to.Member)
 	switch {
-	case sinceOrZero(o.Now, o.Care.Misplaced) < placeAfter || !to.betterPlaced(o, h):
+	case sinceOrZero(o.Now, o.Care.Misplaced) < placeAfter || !moves && !adopted:
 		return Decision{}, false
 	case within(o.Now.Sub(o.Care.Placed.At), placePause(o.Care.Placed)) || within(o.Now.Sub(o.Care.Unburdened), placeAfterSlow):
 		return Decision{}, false
@@ -44,18 +52,34 @@ func place(o Observation, h house) (Decision, bool) {
 		return Decision{}, false
 	case !slices.Equal(r.Care.LeaderZones, o.Settings.LeaderZones): // it might send leadership back
 		return do(VerbKeep, "leader_zones_differ", []any{to.Label()}), true
+	case adopted:
+		return do(VerbKeep, LeaderAdopted, nil, TransferLeadership{To: to.ID, Name: to.Label()}), true
 	}
 	return do(VerbKeep, LeaderMisplaced, []any{to.Label(), " is in ", cmp.Or(to.zone(o), to.machine.Region)}, TransferLeadership{To: to.ID, Name: to.Label()}), true
 }
 
-// Misplaced reports that this node leads, and that a voter in a better place could.
+// Misplaced reports that this node leads, and that a voter in a better place, or one of its relievers, could.
 // The agent keeps in Care.Misplaced since when that has been so.
 func Misplaced(o Observation) bool {
 	if !o.IsKeeper() {
 		return false
 	}
 	h := survey(o)
-	return slices.ContainsFunc(h.voters, func(s standing) bool { return s.betterPlaced(o, h) })
+	return len(relievers(o, h)) > 0 || slices.ContainsFunc(h.voters, func(s standing) bool { return s.betterPlaced(o, h) })
+}
+
+// relievers returns the voters that can take over from a leader that quorate did not start: their
+// agents have started them, and no other rule would send leadership back.
+func relievers(o Observation, h house) (all []standing) {
+	if !o.Process.Foreign {
+		return nil
+	}
+	for _, s := range h.voters {
+		if r, _ := o.reportOf(s.Member); r.Etcd.Running && !r.Etcd.Foreign && s.keepsLead(o) && comparePlaces(o, h, s.ID, o.Etcd.Value().MemberID) <= 0 {
+			all = append(all, s)
+		}
+	}
+	return all
 }
 
 // NextPlacement is the record of an attempt that is made now.
@@ -70,11 +94,16 @@ func placePause(last cluster.Placement) time.Duration {
 	return min(placeEvery<<min(max(last.InARow-2, 0), 8), placeAtLatest)
 }
 
-// betterPlaced says that the voter's place is preferred to the leader's, and that no other rule
-// would take leadership away from it. Without discovery, the leader's own region is unknown.
+// betterPlaced says that the voter's place is preferred to the leader's, and that it would stay the leader.
 func (s standing) betterPlaced(o Observation, h house) bool {
 	self, _ := h.find(func(s standing) bool { return s.ID == o.Etcd.Value().MemberID })
-	return o.View.Known() && s.healthy && !s.hampered(o) && !s.uneasy && s.placeRank(o, h) < self.placeRank(o, h)
+	return s.keepsLead(o) && s.placeRank(o, h) < self.placeRank(o, h)
+}
+
+// keepsLead says that only a better place would take leadership away from the voter. Without
+// discovery, the regions are unknown.
+func (s standing) keepsLead(o Observation) bool {
+	return o.View.Known() && s.healthy && !s.hampered(o) && !s.uneasy
 }
 
 // undisturbed says that no member is joining, leaving, restarting or being defragmented, and

@@ -67,7 +67,14 @@ func placementRows() map[string]row {
 		cDown = "keep: a voter is unhealthy; it stays a member because it is not known to be lost (2 of 3 voters healthy"
 	)
 	c := func(f func(*cluster.Report)) opt { return says("c", f) }
+	foreign := func(r *cluster.Report) { r.Etcd.Foreign = true }
+	adopting := and(inRegions("", "", ""), says("b", foreign), func(o *Observation) { o.Process.Foreign = true })
 	return map[string]row{
+		"an adopted leader":             {farLeader(adopting), "keep: transferring leadership to an etcd that quorate started, so that this one can be stopped: TransferLeadership{c}"},
+		"every etcd is adopted":         {farLeader(adopting, c(foreign)), stays},
+		"adopted, in the larger region": {farLeader(adopting, inRegions("1", "1", "2")), stays},
+		"adopted, only for a moment":    {farLeader(adopting, misplacedFor(placeAfter-time.Second)), stays},
+
 		"the smaller region":            {farLeader(), toB},
 		"the longer log of that region": {farLeader(applied("c", 1001)), toC},
 		"the larger region":             {farLeader(inRegions("1", "1", "2")), stays},
@@ -121,19 +128,23 @@ func misplacedRows() map[string]row {
 	onlyC := leaderZones("2c")
 	joining := func(o *Observation) { o.Members = cluster.Known(append(voters("a", "b", "c"), learner("d"))) }
 	full := etcd(func(e *cluster.EtcdState) { e.Alarms = []cluster.Alarm{{Member: id("b"), Kind: cluster.NoSpace}} })
+	adopted := and(inRegions("1", "2", "1"), func(o *Observation) { o.Process.Foreign = true })
 	return map[string]row{
-		"the smaller region":       {farLeader(), "yes"},
-		"a follower":               {farLeader(etcd(func(e *cluster.EtcdState) { e.Leader = id("b") })), "no"},
-		"discovery fails":          {farLeader(leaderZones("1", "x"), says("c", func(r *cluster.Report) { r.Zone = "x" }), sourceDown), "no"},
-		"the voter is down":        {farLeader(onlyC, down("c", time.Hour)), "no"},
-		"its disk is slow":         {farLeader(onlyC, slow("c")), "no"},
-		"it may be interrupted":    {farLeader(onlyC, func(o *Observation) { o.Machines.Uneasy = []string{"i-c"} }), "no"},
-		"a voter departs":          {farLeader(state("c", cluster.Terminating)), "later"},
-		"a voter is drained":       {farLeader(func(o *Observation) { o.Drain = Drain{ID: id("c"), At: o.Now} }), "later"},
-		"a removal is planned":     {farLeader(func(o *Observation) { o.Drain = Drain{Since: o.Now} }), "later"},
-		"a learner":                {farLeader(joining), "later"},
-		"the leader is to restart": {farLeader(func(o *Observation) { o.Process.Stale.Why = StaleDefrag }), "later"},
-		"no space":                 {farLeader(full), "later"},
+		"an adopted leader":         {farLeader(adopted), "yes"},
+		"its reliever is slow":      {farLeader(adopted, slow("c")), "no"},
+		"its reliever has no agent": {farLeader(adopted, silent("c")), "no"},
+		"the smaller region":        {farLeader(), "yes"},
+		"a follower":                {farLeader(etcd(func(e *cluster.EtcdState) { e.Leader = id("b") })), "no"},
+		"discovery fails":           {farLeader(leaderZones("1", "x"), says("c", func(r *cluster.Report) { r.Zone = "x" }), sourceDown), "no"},
+		"the voter is down":         {farLeader(onlyC, down("c", time.Hour)), "no"},
+		"its disk is slow":          {farLeader(onlyC, slow("c")), "no"},
+		"it may be interrupted":     {farLeader(onlyC, func(o *Observation) { o.Machines.Uneasy = []string{"i-c"} }), "no"},
+		"a voter departs":           {farLeader(state("c", cluster.Terminating)), "later"},
+		"a voter is drained":        {farLeader(func(o *Observation) { o.Drain = Drain{ID: id("c"), At: o.Now} }), "later"},
+		"a removal is planned":      {farLeader(func(o *Observation) { o.Drain = Drain{Since: o.Now} }), "later"},
+		"a learner":                 {farLeader(joining), "later"},
+		"the leader is to restart":  {farLeader(func(o *Observation) { o.Process.Stale.Why = StaleDefrag }), "later"},
+		"no space":                  {farLeader(full), "later"},
 	}
 }
 

@@ -13,6 +13,8 @@ type Print struct {
 	Name, PeerURL, Scheme string
 	Join                  cluster.JoinStrategy
 	Size                  int    // most members; 0: no upper limit
+	DefaultSize           bool   // --size is not given; see most
+	VotersBefore          int    // before this run removed a member; 0: it has not
 	Register              bool   // the decided change may be made
 	AsVoter               bool   // a newcomer votes at once: nobody need promote it
 	First                 bool   // the operator's word that the cluster has never run

@@ -42,21 +42,21 @@ func (o Print) renounce(h house, own cluster.Member) Decision {
 
 // admit lets this node in, by its join strategy.
 func (o Print) admit(h house) Decision {
-	n := len(o.Members.Value())
-	full := o.Size > 0 && n >= o.Size
+	n, most := len(o.Members.Value()), o.most()
+	full := most > 0 && n >= most
 	dead, anyDead := h.find(func(s standing) bool { return s.unfit })
 	follower := slices.IndexFunc(h.learners, func(s standing) bool { return s.unfit })
 	switch {
 	case follower >= 0 && o.Join == cluster.JoinPrune:
 		dead = h.learners[follower]
 		return do(VerbJoin, "print_remove_dead", []any{dead.Label()}, RemoveMember{ID: dead.ID, Name: dead.Label()})
-	case anyDead && (o.Join == cluster.JoinPrune || o.Join == cluster.JoinReplace && full && n <= o.Size):
+	case anyDead && (o.Join == cluster.JoinPrune || o.Join == cluster.JoinReplace && full && n <= most):
 		if !h.mayGo(dead) {
 			return wait("print_dead_risks_quorum", dead.Label())
 		}
 		return do(VerbJoin, "print_remove_dead", []any{dead.Label()}, RemoveMember{ID: dead.ID, Name: dead.Label()})
 	case full:
-		return wait("print_cluster_full", n, " members of ", o.Size)
+		return wait("print_cluster_full", n, " members of ", most)
 	case len(h.learners) > 0 && !o.AsVoter:
 		return wait("other_learner_joining", h.learners[0].Label())
 	case !h.mayAdd():

@@ -66,6 +66,11 @@ func mute(names ...string) func(*Print) {
 	}
 }
 
+// noSize is a node without --size, whose run has removed one of so many voters.
+func noSize(before int) func(*Print) {
+	return func(o *Print) { o.DefaultSize, o.VotersBefore = true, before }
+}
+
 func marked(m Mark) func(*Print)                     { return func(o *Print) { o.Mark = m } }
 func byStrategy(j cluster.JoinStrategy) func(*Print) { return func(o *Print) { o.Join = j } }
 func most(n int) func(*Print)                        { return func(o *Print) { o.Size = n } }
@@ -202,6 +207,10 @@ func printRows() map[string]printRow {
 		"empty, and a member serves here": {printing(quorum(voters("a", "b", "c"), "a", "b", "c")), "refuse: the data directory is empty, but a member is serving at this node's address: check --etcd-data-dir (a)"},
 
 		"full":                                    {printing(quorum(voters("b", "c", "d"), "b", "c", "d")), "wait: the cluster is full (3 members of 3)"},
+		"no --size: a dead one of five":           {printing(noSize(0), quorum(voters("b", "c", "d", "e", "f"), "b", "c", "d", "e"), mute("f")), "join: a dead member must be removed first (f): RemoveMember{f}"},
+		"no --size: it has been removed":          {printing(noSize(5), quorum(voters("b", "c", "d", "e"), "b", "c", "d", "e")), "join: the cluster has room for this node: MarkDisk{}, AddLearner{a}"},
+		"no --size: four stay four":               {printing(noSize(0), quorum(voters("b", "c", "d", "e"), "b", "c", "d", "e")), "wait: the cluster is full (4 members of 4)"},
+		"--size 3: the fifth stays out":           {printing(func(o *Print) { o.VotersBefore = 5 }, quorum(voters("b", "c", "d", "e"), "b", "c", "d", "e")), "wait: the cluster is full (4 members of 3)"},
 		"no upper limit":                          {printing(most(0), quorum(voters("b", "c", "d"), "b", "c", "d")), "join: the cluster has room for this node: MarkDisk{}, AddLearner{a}"},
 		"full, add never removes":                 {printing(byStrategy(cluster.JoinAdd), quorum(voters("b", "c", "d"), "b", "c"), mute("d")), "wait: the cluster is full (3 members of 3)"},
 		"full, replaces the dead":                 {printing(quorum(voters("b", "c", "d"), "b", "c"), mute("d")), "join: a dead member must be removed first (d): RemoveMember{d}"},

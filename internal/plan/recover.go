@@ -31,13 +31,13 @@ func recovery(o Observation) Decision {
 		return wait("recovery_paused", lock.Value().Holder, ": ", lock.Value().Reason)
 	case awaitsDeadlockOrder(o):
 		return wait(CodeDeadlocked, "if their logs conflict after a disk revert, run ", deadlockCommand(o))
-	case !o.Settings.AutoRecover && !verdict:
+	case !mayRecover(o):
 		return refuse("recovery_disabled")
 	case !o.Settings.HasLedger() && !verdict:
 		return wait("recovery_no_store")
 	case o.Ledger.Checkpoint.Unknown():
 		return wait("recovery_member_list_unread")
-	case o.Now.Sub(o.Self.Since) < o.Settings.recoveryGrace() && !nobodyLeft(o) && !quorumEnded(o):
+	case o.Now.Sub(o.Self.Since) < o.Settings.recoveryGrace() && !nobodyLeft(o) && !quorumEnded(o) && !reverted(o):
 		return wait("recovery_grace")
 	case o.Disk.State == cluster.DiskData && o.Disk.Index == 0 && !o.Process.Foreign:
 		return makeRoom(o)
@@ -63,6 +63,11 @@ func recovery(o Observation) Decision {
 		return survive(o, learners)
 	}
 	return reseed(o)
+}
+
+// mayRecover reports that a recovery needs no further order. Plain etcd would start on reverted disks too.
+func mayRecover(o Observation) bool {
+	return o.Settings.AutoRecover || o.toldWhatIsLost() || reverted(o)
 }
 
 // denied names a node whose etcd has read from a quorum before it refused its
@@ -127,6 +132,9 @@ func missingNames(silent []string, survivors []cluster.Report) string {
 // epoch: by last raft term, then index, as raft itself elects. Its log is the
 // seed, unless the store holds more.
 func survive(o Observation, survivors []cluster.Report) Decision {
+	if current := slices.DeleteFunc(slices.Clone(survivors), func(r cluster.Report) bool { return r.Disk.OffHistory }); len(current) > 0 && reverted(o) {
+		survivors = current // the store cannot make up for a log of an abandoned history
+	}
 	best := slices.MaxFunc(survivors, compareLogs)
 	if best.PeerURL != o.Self.PeerURL {
 		return wait("survivor_awaited", best.Name)
@@ -138,6 +146,9 @@ func survive(o Observation, survivors []cluster.Report) Decision {
 		return refuseFatal(o)
 	}
 	seed, reason, d, ok := longerHistory(o)
+	if ok {
+		seed, reason, d, ok = fitSeed(o, seed, reason)
+	}
 	if !ok {
 		return d
 	}
@@ -166,6 +177,9 @@ func reseed(o Observation) Decision {
 	}
 	founders, d, ok := electFounders(o, reseedSize(o))
 	if !ok {
+		return d
+	}
+	if d, short := foundersLackSpace(o, founders); short {
 		return d
 	}
 	reason := "every disk of epoch " + itoa(o.epoch()) + " is lost"
@@ -242,6 +256,12 @@ func (o Observation) lacksBackupKey() bool {
 	return o.Ledger.NoKey != "" && o.Ledger.Backup.Unknown() && o.Ledger.Verdict.Value().Backup == ""
 }
 
+// lacksSigner reports that another verification key may restore more. Declaring members lost does not give that up.
+func (o Observation) lacksSigner() bool {
+	v := o.Ledger.Verdict.Value()
+	return o.Ledger.NoSigner != "" && v.Backup == "" && !v.Empty
+}
+
 // nextSeed is the newest verified backup; without any, the old charter's empty
 // seed if its epoch died before its birth, or an operator's word.
 func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
@@ -255,6 +275,8 @@ func nextSeed(o Observation) (cluster.Seed, Decision, bool) {
 		return cluster.Seed{}, wait("backup_search"), false
 	case v.Value().Backup != "" && b.Value().Key != v.Value().Backup:
 		return cluster.Seed{}, wait("named_backup_unverified", v.Value().Backup), false
+	case o.lacksSigner():
+		return cluster.Seed{}, refuse("backups_untrusted", o.Ledger.NoSigner), false
 	case c.Seed.Rewinds() && b.Value().Epoch < c.Epoch && v.Value().Backup == "" && !seedFailed(o) && (told || !missed(o, b.Value(), cluster.Disk{})):
 		// The newest backup is from before the rewind and would undo it.
 		again := c.Seed

@@ -20,7 +20,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Etcd.Running, r.Etcd.Foreign = o.Process.Running, o.Process.Foreign
 	r.Stale, r.Restarting, r.Reconnecting = onReportClock(o.Process.Stale, o.Now), d.StopsEtcd(), o.Process.Reconnecting
 	r.Reason, r.Code, r.Steps = d.Line(), string(d.Code), d.StepNames()
-	r.Members = o.Members.Value()
+	r.Members, r.Blocked = o.Members.Value(), blocked(o, d)
 	if r.Keeper = o.IsKeeper(); r.Keeper {
 		r.Invitations, r.Drains, r.Parting, r.Volumes = o.Invitations, Drains(o), Parting(o), o.Ledger.Checkpoint.Value().Volumes
 	}
@@ -98,10 +98,20 @@ func Readiness(o Observation) (ready bool, whyNot string) {
 		return false, "this member is a learner"
 	case Stuck(o):
 		return false, "etcd serves reads, but its writes do not commit"
-	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent():
+	case e.Slow && slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return r.Etcd.ClusterID == e.ClusterID && r.ServesPromptly() }):
+		return false, "etcd responds slowly, and another member does not"
+	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent() && !o.leaderWasReady():
 		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
 	case o.Process.Unreached:
 		return false, "the other voters have not all connected to this pod's new address"
 	}
 	return true, ""
+}
+
+// leaderWasReady reports that the store must have lost the epoch's ready mark: the leader is ready,
+// and has a snapshot of the epoch, which follows the mark.
+func (o Observation) leaderWasReady() bool {
+	return slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
+		return r.Keeper && r.Ready && r.Backup != nil && r.Backup.Epoch == o.epoch()
+	})
 }

@@ -92,6 +92,17 @@ func abandoned(all []cluster.Backup) (last []cluster.Backup) {
 	return last
 }
 
+// Unacknowledged returns the keys of the newest backups of the abandoned histories whose loss is open.
+func Unacknowledged(backups []cluster.Backup, losses []cluster.Loss) (keys []string) {
+	all, open := newestFirst(backups), cluster.OpenLosses(losses)
+	for _, b := range slices.CompactFunc(all, func(a, b cluster.Backup) bool { return a.Epoch == b.Epoch && a.History == b.History }) {
+		if cluster.IsAbandoned(open, b.Epoch, b.History) {
+			keys = append(keys, b.Key)
+		}
+	}
+	return keys
+}
+
 // splitAt parts the backups by their own times, keeping their order.
 func splitAt(all []cluster.Backup, now time.Time) (past, future []cluster.Backup) {
 	for _, b := range all {

@@ -60,11 +60,11 @@ func yieldElection(o Observation) (Decision, bool) {
 // store answers only after the startup survey. While a member with the writes responds, it is
 // about to lead, and the reports may be too old to judge by.
 func startedBehind(o Observation) bool {
-	if !o.Process.Unled || len(sortVoters(o).current) > 0 {
+	if !o.Process.Unled {
 		return false
 	}
 	_, held := yieldElection(o)
-	return held
+	return held && len(sortVoters(o).current) == 0 || reverted(o)
 }
 
 // voterDisks sorts the last known voters by what their disks hold. Lost and damaged ones count
@@ -151,11 +151,19 @@ func newestLogs(disks []cluster.Report) (names []string) {
 	return names
 }
 
+// removedSince reports that the stored member list is newer than the node's log, and lacks its member.
+// Several such disks would form a quorum under their old list.
+func removedSince(o Observation, r cluster.Report) bool {
+	list := o.Ledger.Checkpoint.Value()
+	own := cluster.Member{ID: r.Disk.MemberID, PeerURLs: []string{r.PeerURL}}
+	return holdsLog(o, r.Disk) && r.Disk.Index < list.Index && !slices.ContainsFunc(list.Members, func(m cluster.Member) bool { return lastMember{Member: m}.is(own) })
+}
+
 // knownCommit returns the highest index of the current history that the store or a disk shows
 // to be committed.
 func knownCommit(o Observation) (index uint64) {
-	if o.Stored.Epoch == o.epoch() {
-		index = o.Stored.Index
+	if index = o.Ledger.Checkpoint.Value().Index; o.Stored.Epoch == o.epoch() {
+		index = max(index, o.Stored.Index)
 	}
 	for _, r := range o.answers() {
 		if holdsLog(o, r.Disk) && !r.Disk.OffHistory {

@@ -45,7 +45,7 @@ func rewindRows() map[string]row {
 		"an obstacle has come":             {prepared(says("b", func(r *cluster.Report) { r.Etcd.Foreign = true })), well},
 		"all lost before the first backup": {after(), from("k0")},
 		"all lost after it":                {after(snapshot("k2", 0)), from("k2")},
-		"the first backup has gone":        {after(storedMore), "refuse: the store has lost data that it once held: run `quorate recover` to accept the loss (k1)"},
+		"the first backup has gone":        {after(storedMore), "refuse: the store has lost data that it once held: run `quorate recover --backup KEY` to accept the loss (k1)"},
 		"an operator accepts that":         {after(storedMore, lost("a")), from("k0")},
 		"an operator names a backup":       {after(ledger(func(l *Ledger) { l.Verdict = cluster.Known(cluster.Verdict{Backup: "k1"}) })), from("k1")},
 		"the seed cannot be restored":      {after(says("e", func(r *cluster.Report) { r.SeedFailed = 2 })), from("k1")},

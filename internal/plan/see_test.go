@@ -42,6 +42,11 @@ func see(opts ...opt) Observation {
 	return o
 }
 
+// afterGossip leaves out the reports that an agent never passes to the planner.
+func afterGossip(o *Observation) {
+	o.Reports = slices.DeleteFunc(o.Reports, func(r cluster.Report) bool { return OtherCluster(*o, r) != "" })
+}
+
 func and(opts ...opt) opt {
 	return func(o *Observation) {
 		for _, f := range opts {

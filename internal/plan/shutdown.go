@@ -9,7 +9,7 @@ func Shutdown(o Observation) Decision {
 	switch {
 	case !o.Process.Running || o.Process.Foreign || o.OfAnother():
 		return wait("shutdown_idle")
-	case o.IsKeeper():
+	case o.IsKeeper() && len(BackupOnlyMembers(o)) == 0:
 		if to, ok := successor(o, survey(o)); ok {
 			return WithStepData(o, do(VerbStop, "agent_shutdown", nil, TransferLeadership{To: to.ID, Name: to.Label()}, StopEtcd{}))
 		}

@@ -15,8 +15,10 @@ type Sight struct {
 	// discovery provider does not list. Each is zero otherwise.
 	LostAt     time.Time `json:"lost_at,omitzero"`
 	UnlistedAt time.Time `json:"unlisted_at,omitzero"`
-	// GatheredAt is since when all remaining members have responded without a quorum, or zero.
+	// GatheredAt is since when all remaining members have responded without a quorum and without
+	// progress, or zero. Commit is the highest commit index that their logs have shown meanwhile.
 	GatheredAt time.Time `json:"gathered_at,omitzero"`
+	Commit     uint64    `json:"commit,omitempty"`
 	// Stranger says that the provider has been wrong in that way, so its list proves no loss. It
 	// outlives the agent, and ends when the node sees a quorum that is listed.
 	Stranger bool `json:"stranger,omitempty"`
@@ -29,7 +31,9 @@ func (s Sight) After(o Observation) (_ Sight, reached bool) {
 	if !o.quorumLives() {
 		next := Sight{Seen: s.Seen, LostAt: since(s.LostAt, o.Now), Stranger: s.Stranger}
 		if allRespond(o) {
-			next.GatheredAt = since(s.GatheredAt, o.Now)
+			if next.GatheredAt, next.Commit = since(s.GatheredAt, o.Now), max(s.Commit, highestCommit(o)); next.Commit > s.Commit {
+				next.GatheredAt = o.Now
+			}
 		}
 		return next, false
 	}

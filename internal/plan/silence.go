@@ -57,7 +57,7 @@ func (s standing) dead(o Observation) bool {
 // hearers are the agents that have heard that node within seconds.
 func (o Observation) hearers(name string) (by []string) {
 	for _, r := range o.Reports {
-		if name != "" && r.Cluster == o.Settings.Cluster && slices.Contains(r.Care.Hears, name) {
+		if name != "" && slices.Contains(r.Care.Hears, name) {
 			by = append(by, r.Name)
 		}
 	}

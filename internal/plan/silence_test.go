@@ -33,7 +33,9 @@ func deaf(name string) opt {
 	return says(name, func(r *cluster.Report) { r.Care.Hears = nil })
 }
 
-func noEtcd(r *cluster.Report)   { r.Etcd = cluster.EtcdState{} }
+func noEtcd(r *cluster.Report) { r.Etcd = cluster.EtcdState{} }
+func loads(c *cluster.Care)    { c.Loading = true }
+
 func hungEtcd(r *cluster.Report) { r.Etcd, r.Care.Hung = cluster.EtcdState{Running: true}, true }
 
 // silenceRows: a newcomer waits while c does not answer. Each stands for a voter
@@ -61,7 +63,7 @@ func silenceRows() map[string]row {
 		"b's word is young enough":          {waits(down("c", time.Hour), old("b", turnAge)), replaced},
 		"an old word of b's, that hears it": {waits(down("c", time.Hour), old("b", time.Hour), hearsOf("b", "c")), proves + "; c: cut off, the leader cannot reach it, but b can reach its agent)"},
 		"the newcomer hears it":             {waits(down("c", time.Hour), hearsOf("d", "c")), proves + "; c: cut off, the leader cannot reach it, but d can reach its agent)"},
-		"another cluster's agent hears it":  {waits(down("c", time.Hour), hearsOf("d", "c"), says("d", func(r *cluster.Report) { r.Cluster = "x" })), proves + ")"},
+		"another cluster's agent hears it":  {waits(down("c", time.Hour), hearsOf("d", "c"), says("d", func(r *cluster.Report) { r.Cluster = "x" }), afterGossip), proves + ")"},
 		"three of five listen":              {five(silent("d")), "keep: removing a dead voter so that a joining node can replace it (f for c): RemoveMember{c}"},
 		"two of five listen":                {five(silent("d"), silent("e")), "keep: a voter is unhealthy; it stays a member because it is not known to be lost (4 of 5 voters healthy; c: uncertain, its agent is unresponsive, and too few other agents respond to confirm that it is down)"},
 		"uncertain, and nobody waits":       {house3(down("c", time.Hour), silent("b")), proves + ")"},
@@ -74,9 +76,13 @@ func silenceRows() map[string]row {
 		"it ends again and again":           {waits(unwell("c", endsAgain(3)), quiet("c", time.Minute)), replaced},
 		"it has ended twice":                {waits(unwell("c", endsAgain(2)), quiet("c", time.Hour)), proves + "; c: starting, its etcd is running but has not yet responded to its own agent)"},
 		"it ended often, and runs again":    {waits(unwell("c", func(r *cluster.Report) { r.Crashes = 5 })), proves + "; c: cut off, its etcd is running but has no leader)"},
-		"it restarts in its turn":           {waits(unwell("c", func(r *cluster.Report) { r.Restarting, r.Etcd.Healthy = true, true })), proves + "; c: starting, its etcd is doing a planned restart)"},
+		"it restarts in its turn":           {waits(unwell("c", func(r *cluster.Report) { r.Restarting, r.Etcd.Healthy, r.Stale.Why = true, true, "a roll" })), proves + "; c: starting, its etcd is doing a planned restart)"},
+		"its restart is still to come":      {waits(unwell("c", func(r *cluster.Report) { r.Stale.Why = "a roll" })), proves + "; c: cut off, its etcd is running but has no leader)"},
+		"its service is stopped":            {waits(unwell("c", func(r *cluster.Report) { r.Restarting, r.Etcd.Healthy = true, true })), proves + "; c: stopped, its agent has stopped its etcd)"},
 		"well, by its own word":             {waits(unwell("c", func(r *cluster.Report) { r.Etcd.Healthy = true })), proves + "; c: unreached, its agent reports a healthy etcd, but the leader cannot reach it)"},
 		"hung, and it may be loading":       {waits(unwell("c", hungEtcd), quiet("c", 10*time.Minute-1)), proves + "; c: hung, its etcd is running but does not respond to its own agent)"},
+		"hung since its start":              {waits(unwell("c", hungEtcd), cares("c", loads), quiet("c", 10*time.Minute-1)), proves + "; c: hung, its etcd has not responded since it started; it may still be loading its database)"},
+		"loading, and not hung yet":         {waits(unwell("c", hungEtcd), cares("c", func(c *cluster.Care) { *c = cluster.Care{Loading: true} })), proves + "; c: starting, its etcd is running but has not yet responded to its own agent)"},
 		"hung for ten times as long":        {waits(unwell("c", hungEtcd), quiet("c", 10*time.Minute)), replaced},
 		"its etcd is down":                  {waits(unwell("c", noEtcd), quiet("c", time.Minute)), replaced},
 		"its etcd was down a moment ago":    {waits(unwell("c", noEtcd), quiet("c", time.Minute-1)), proves + ")"},

@@ -17,6 +17,7 @@ const (
 	ailsCutOff    = "cut off"
 	ailsDown      = "down"
 	ailsStarting  = "starting"
+	ailsStopped   = "stopped"
 	ailsUnheard   = "unheard"
 	ailsUncertain = "uncertain"
 	ailsUnproven  = "unreached"
@@ -24,6 +25,9 @@ const (
 
 // BadLink is the kind of ailment of a voter whose links drop packets.
 const BadLink = ailsBadLink
+
+// SlowDisk is the kind of ailment of a voter whose fsyncs are slow.
+const SlowDisk = ailsSlow
 
 // lookedFor is how long a new leader looks for an etcd that is well by its own agent's
 // word before it says that it does not reach it: two time-outs of a look.
@@ -36,7 +40,7 @@ const hearsayAge = 8 * time.Second
 // says that its etcd is well, whoever else has not heard of it yet.
 func Passes(kind string) bool {
 	switch kind {
-	case ailsStarting, ailsDown, ailsUnheard, ailsUncertain:
+	case ailsStarting, ailsStopped, ailsDown, ailsUnheard, ailsUncertain:
 		return true
 	}
 	return false
@@ -84,10 +88,14 @@ func (s standing) finding(o Observation) cluster.Ailment {
 		return is(ailsSlow, measure(o).describeDisk(vitals{s.Member, care}))
 	case s.healthy:
 		return cluster.Ailment{}
+	case care.Hung && care.Loading:
+		return is(ailsHung, "its etcd has not responded since it started; it may still be loading its database")
 	case care.Hung:
 		return is(ailsHung, "its etcd is running but does not respond to its own agent")
-	case r.Restarting:
+	case r.Restarting && r.Stale.Why != "":
 		return is(ailsStarting, "its etcd is doing a planned restart")
+	case r.Restarting:
+		return is(ailsStopped, "its agent has stopped its etcd")
 	case heard && !r.Etcd.Running:
 		return is(ailsDown, "its etcd is not running")
 	case r.Crashes >= crashLoop && r.Etcd.MemberID == 0:

@@ -64,7 +64,7 @@ func DefragStale(o Observation) bool {
 		return false
 	case float64(e.DBSize) >= nearFull*float64(quota(e)):
 		return freeable(e)
-	case len(cluster.Voters(o.electorate())) == 2: // the other one could not write meanwhile
+	case len(cluster.Voters(o.electorate())) < 3: // the cluster has no quorum while one of them is stopped
 		return false
 	case within(o.Now.Sub(o.Care.Defragged), DefragPause(o.Care.DefragVain)):
 		return false

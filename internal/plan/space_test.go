@@ -171,6 +171,7 @@ func spaceRows() map[string]row {
 
 func defragRows() map[string]row {
 	ofTwo := func(o *Observation) { o.Members = cluster.Known(voters("a", "b")) }
+	alone := func(o *Observation) { o.Members = cluster.Known(of(voters("a"), learner("b"), learner("c"))) }
 	half := func(o *Observation) { o.Settings.Care.DefragBelow = 0.5 }
 	see := func(size, inUse int64, opts ...opt) Observation {
 		return house3(append([]opt{half, db("a", size, inUse)}, opts...)...)
@@ -191,12 +192,16 @@ func defragRows() map[string]row {
 		"etcd does not tell":          {see(900, 0, func(o *Observation) { o.Settings.Care.DefragBelow = 0 }), ""},
 		"unhealthy":                   {see(100, 10, sick(time.Hour)), ""},
 		"a learner":                   {see(100, 10, func(o *Observation) { e := o.Etcd.Value(); e.Learner = true; o.Etcd = cluster.Known(e) }), ""},
+		"unhealthy near its quota":    {see(800, 720, sick(time.Hour)), ""},
 		"not ours to stop":            {see(100, 10, foreign), ""},
 		"not running":                 {see(100, 10, func(o *Observation) { o.Process.Running = false }), ""},
 		"done a while ago":            {see(100, 10, func(o *Observation) { o.Care.Defragged = o.Now.Add(-time.Hour + 1) }), ""},
 		"done an hour ago, in vain":   {see(100, 10, func(o *Observation) { o.Care.Defragged, o.Care.DefragVain = o.Now.Add(-2*time.Hour+1), 1 }), ""},
 		"done two hours ago, in vain": {see(100, 10, func(o *Observation) { o.Care.Defragged, o.Care.DefragVain = o.Now.Add(-2*time.Hour), 1 }), string(StaleDefrag)},
 		"mostly empty, one of two":    {see(100, 10, ofTwo), ""},
+		"mostly empty, the only one":  {see(100, 10, alone), ""},
+		"near its quota, alone":       {see(800, 720, alone), string(StaleDefrag)},
+		"mostly empty, voters unread": {see(100, 10, func(o *Observation) { o.Members = cluster.Unknown[[]cluster.Member]() }), ""},
 		"half full, and not told":     {see(500, 0), ""},
 		"near its quota, done lately": {see(800, 720, func(o *Observation) { o.Care.Defragged = o.Now.Add(-time.Hour + 1) }), ""},
 		"near its quota, one of two":  {see(800, 720, ofTwo), string(StaleDefrag)},

@@ -10,16 +10,15 @@ import (
 
 // Stake is one of the last known members, before an operator gives his word.
 type Stake struct {
-	Name      string // or the peer URL of one that has never said its name
-	Learner   bool
-	Holds     bool // it answers, with its data of this epoch
-	Answers   bool // its agent does, whatever its disk holds
-	Agentless bool // its agent is unresponsive, but an etcd answers at its address
-	Damaged   bool // it answers, and etcd cannot use its data
-	Lost      bool // it is proven lost, or the word would say so
-	Term      uint64
-	Index     uint64
-	Revision  int64 // that its etcd has applied; 0: not known
+	Name     string // or the peer URL of one that has never said its name
+	Learner  bool
+	Holds    bool // it answers, with its data of this epoch
+	Answers  bool // its agent does, whatever its disk holds
+	Damaged  bool // it answers, and etcd cannot use its data
+	Lost     bool // it is proven lost, or the word would say so
+	Term     uint64
+	Index    uint64
+	Revision int64 // that its etcd has applied; 0: not known
 }
 
 // Stakes are what an operator's word would decide, as far as this node knows.
@@ -28,9 +27,13 @@ type Stakes struct {
 	Lives bool          // a quorum answers: there is nothing to recover, and no word is taken
 	// Continues says that enough voters would remain for a quorum, so the epoch would not end.
 	Continues bool
+	// Reverted says that the next epoch would start from reverted disks, without the later writes in the store.
+	Reverted bool
 	// Deadlock says that members are given up whose logs may conflict with the newest.
 	Deadlock bool
-	Members  []Stake // the newest log first, then the others as they are listed
+	// ShortOfSpace says that the newest log cannot be restored on its node.
+	ShortOfSpace bool
+	Members      []Stake // the newest log first, then the others as they are listed
 	// Backup is the newest good one of this epoch, as far as that is known.
 	Backup cluster.Fact[cluster.Backup]
 	// Passed are the nodes that answer and whose disks hold data that no seed takes
@@ -38,6 +41,8 @@ type Stakes struct {
 	Passed []Passed
 	// Deaf are the unresponsive members that are not known to answer claims.
 	Deaf []string
+	// Agentless are the voters whose etcd answers without its agent, if they are a quorum.
+	Agentless []string
 	// Wait is how much longer the claim must stay unanswered.
 	Wait time.Duration
 	// Dropped is the entry before which the cluster would continue, if any.
@@ -63,16 +68,16 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	o.Ledger.Verdict = cluster.Known(v)
 	o.Settings.FoundingWait = 0 // what comes after it
 	s := Stakes{Epoch: o.epoch(), Lives: o.quorumLives(), Backup: o.Ledger.Backup, Deaf: deaf, Wait: wait, Dropped: v.Before, Deadlock: v.Deadlock, Then: Decide(o)}
-	s.Obstacle = obstacle(o, s.Then)
+	s.Obstacle, s.ShortOfSpace = obstacle(o, s.Then), newestHolder(o).Disk.Space.Short()
 	if b := o.Ledger.Backup; b.Known() && b.Value().Epoch != o.epoch() {
 		s.Backup = cluster.Absent[cluster.Backup]()
 	}
+	s.Agentless, s.Reverted = agentlessQuorum(o), reverted(o) && v.Backup == ""
 	voters, lost, _, _ := census(o)
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
 	for _, m := range o.lastMembers() {
 		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost() && !(m.holds() && o.endsAtFatal()),
-			Agentless: slices.ContainsFunc(o.Strangers, m.Listens),
-			Answers:   slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
+			Answers: slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
 		if r := m.holder; m.holds() {
 			stake.Holds, stake.Term, stake.Index, stake.Revision = r.Disk.Damage == "", r.Disk.Term, r.Disk.Index, r.Etcd.Revision
 		}

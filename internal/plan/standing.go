@@ -164,7 +164,7 @@ func (s standing) caughtUp(o Observation) bool {
 func joiners(o Observation, h house) []cluster.Report {
 	var out []cluster.Report
 	for _, r := range o.Reports {
-		if !r.Joining || r.Cluster != o.Settings.Cluster || r.Disk.State != cluster.DiskEmpty || r.Disk.ID == "" || r.Leaving || !admitted(o, r) {
+		if !r.Joining || r.Disk.State != cluster.DiskEmpty || r.Disk.ID == "" || r.Leaving || !admitted(o, r) {
 			continue
 		}
 		if slices.ContainsFunc(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(r.PeerURL) }) {

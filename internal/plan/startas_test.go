@@ -67,6 +67,7 @@ func TestStartAs(t *testing.T) {
 		"resumes what a roll wants":                               {StartEtcd{State: "resume", Version: version("3.7.3")}, all, LastRun{Version: version("3.6.14")}, []cluster.Report{report("b", "3.6.14", "3.6.0")}, "3.7.3"},
 	} {
 		o := Observation{Settings: Settings{Cluster: "c"}, Self: Self{Name: "a", PeerURL: "http://a"}, Process: Process{Offers: versions(c.offers)}, Reports: c.reports}
+		afterGossip(&o)
 		v, why := StartAs(o, c.step, c.ran)
 		got := why
 		if !v.Zero() {

@@ -59,7 +59,7 @@ func (o Observation) withData(step Step) Step {
 		s.DiskID, s.At = o.Disk.ID, o.Now
 		return s
 	case StartEtcd:
-		if s.Etcd = ChooseEtcd(o, s); o.Ledger.Charter.Known() && isDeparture(o) {
+		if s.Etcd = ChooseEtcd(o, s); o.Ledger.Charter.Known() && !o.ledgerUnread() && isDeparture(o) {
 			s.Permit = new(PermitOf(o))
 		}
 		return s
@@ -74,7 +74,8 @@ func (o Observation) withData(step Step) Step {
 		s.At = o.Now
 		return s
 	case WriteCheckpoint:
-		s.Epoch, s.Term, s.At, s.Site, s.Volumes = o.epoch(), e.Term, o.Now, siteToStore(o), volumes(o, s.Members)
+		s.Epoch, s.Term, s.Index, s.At, s.Site, s.Volumes = o.epoch(), e.Term, e.Index, o.Now, siteToStore(o), volumes(o, s.Members)
+		s.BackupOnly = backupOnlyAmong(o, s.Members)
 		return s
 	case PlanRemoval:
 		s.At = o.Now
@@ -89,6 +90,12 @@ func (o Observation) withData(step Step) Step {
 		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms, Away: survey(o).unhealthyVoters(), Stored: o.Stored}
 	case Defragment:
 		s.ClientURL = o.clientURLOf(s.ID)
+		if o.Settings.Care.CompactKeep > 0 && !o.mayFree(s.ID) { // relieve has relied on the member's last known size
+			if s.ID != e.MemberID {
+				e = o.Probes[s.ID].State
+			}
+			s.Unless = int64(roomBelow * float64(quota(e)))
+		}
 		return s
 	case DefragmentData:
 		return DefragmentData{InUse: e.DBInUse}

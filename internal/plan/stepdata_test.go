@@ -3,6 +3,7 @@ package plan
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -64,5 +65,27 @@ func TestComparisonNamesWhoIsAway(t *testing.T) {
 	steps := Decide(house3(hourly, down("c", 0))).Steps
 	if len(steps) != 1 || !reflect.DeepEqual(steps[0].(CompareHashes).Away, []cluster.MemberID{id("c")}) {
 		t.Errorf("got %#v, want a comparison from which c is away", steps)
+	}
+}
+
+// TestDefragmentUnless: a defragmentation that relies on a member's last known size carries the limit.
+func TestDefragmentUnless(t *testing.T) {
+	keeps := func(o *Observation) { o.Settings.Care.CompactKeep = time.Hour }
+	compacted := func(o *Observation) {
+		o.Care.Compacted = Compacted{Moment: Moment{At: o.Now}, Head: o.Etcd.Value().Revision}
+	}
+	for name, row := range map[string]struct {
+		see  opt
+		want int64
+	}{
+		"a follower":         {and(keeps, db("c", 999, 100)), 900 << 20},
+		"the leader":         {and(keeps, db("a", 999, 100)), 900 << 20},
+		"after a compaction": {and(keeps, compacted, db("c", 999, 990)), 0},
+		"others compact":     {db("c", 999, 100), 0},
+	} {
+		d := Decide(house3(db("a", 1, 1), db("b", 1, 1), db("c", 1, 1), noSpace("c"), row.see))
+		if len(d.Steps) != 1 || d.Steps[0].(Defragment).Unless != row.want {
+			t.Errorf("%s: %#v, want a limit of %d", name, d.Steps, row.want)
+		}
 	}
 }

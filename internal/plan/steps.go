@@ -98,13 +98,15 @@ type (
 	}
 	// WriteCheckpoint copies the member list to the store.
 	WriteCheckpoint struct {
-		Members []cluster.Member
-		Vetoers []string                  `json:",omitempty"`
-		Site    string                    `json:"-"`
-		Volumes map[string]cluster.Volume `json:"-"`
-		Epoch   cluster.Epoch             `json:"-"`
-		Term    uint64                    `json:"-"`
-		At      time.Time                 `json:"-"`
+		Members    []cluster.Member
+		Vetoers    []string                  `json:",omitempty"`
+		Site       string                    `json:"-"`
+		BackupOnly []string                  `json:"-"`
+		Volumes    map[string]cluster.Volume `json:"-"`
+		Epoch      cluster.Epoch             `json:"-"`
+		Term       uint64                    `json:"-"`
+		At         time.Time                 `json:"-"`
+		Index      uint64                    `json:"-"`
 	}
 	// LapseVerdict takes an operator's word back, unless another has been given since.
 	LapseVerdict struct{ Verdict cluster.Verdict }
@@ -180,6 +182,8 @@ type (
 		ID        cluster.MemberID
 		Name      string
 		ClientURL string `json:"-"` // empty: it has published none
+		// Unless is the number of bytes in use from which a compaction must come first; 0: none.
+		Unless int64 `json:"-"`
 	}
 	// DefragmentData writes the database of our stopped etcd anew.
 	DefragmentData struct {

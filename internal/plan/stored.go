@@ -112,10 +112,16 @@ func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, o
 	backup.Over = o.Self.Name
 	v, told := o.Ledger.Verdict, o.toldWhatIsLost()
 	switch {
+	case reverted(o) && v.Value().Backup == "": // the revert may be deliberate, so the disks' data stays, as with plain etcd
+		seed = survivorSeed(o)
+		seed.Reverted = true
+		return seed, "recover_from_reverted", Decision{}, true
 	case o.lacksBackupKey() && !v.Value().Empty:
 		return cluster.Seed{}, "", refuse("backup_key_missing", o.Ledger.NoKey), false
 	case (o.Ledger.Backup.Unknown() || o.Ledger.Unread) && o.Settings.HasStore && !v.Value().Empty:
 		return cluster.Seed{}, "", wait("survivor_backups_unread"), false
+	case o.lacksSigner() && (missed(o, b, o.Disk) || o.Ledger.NoSignerRevision > o.Etcd.Value().Revision):
+		return cluster.Seed{}, "", refuse("backups_untrusted", o.Ledger.NoSigner), false
 	case !told && missed(o, b, o.Disk):
 		return cluster.Seed{}, "", refuse("survivor_store_rolled_back", positions(o)+clause(o.Ledger.Broken)), false
 	case holds == storedMore, holds == storedOther && v.Value().Backup == b.Key:

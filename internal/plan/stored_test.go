@@ -53,8 +53,8 @@ func storedRows() map[string]row {
 	left := func(opts ...opt) Observation { return leftover(append([]opt{gone}, opts...)...) }
 	survivor := "recover: quorum is permanently lost: recovering from this node's log, which is the newest (term 5 index 100; in the store "
 	fromStore := "recover: quorum is permanently lost: recovering from a backup that is newer than any surviving log (term 5 index 100; in the store "
-	doubt := "refuse: quorum is permanently lost, and either this node's log or a backup may be newer: choose with `quorate recover` (term 5 index 100; in the store "
-	rolled := "refuse: the store has lost writes that this node's log also lacks: run `quorate recover` to accept the loss (term 5 index 100; in the store "
+	doubt := "refuse: quorum is permanently lost, and either this node's log or a backup may be newer: choose one when you order the recovery (term 5 index 100; in the store "
+	rolled := "refuse: the store has lost writes that this node's log also lacks: order a recovery to accept the loss (term 5 index 100; in the store "
 	over := and(charter(2, "a"), seed(cluster.Seed{Kind: cluster.SeedBackup, Backup: "k1", Over: "a"}), checkpoint(), func(o *Observation) { o.Ledger.Ready = cluster.Absent[cluster.ReadyMark]() })
 	return map[string]row{
 		"the log holds all of it":                       {left(reaching("k1", 5, 100)), survivor + "k1, term 5 index 100): WriteCharter{2 survivor a}"},
@@ -87,10 +87,10 @@ func storedRows() map[string]row {
 		"it held more of the epoch before":              {left(reaching("k1", 5, 100), onceHeld(0, 9, 999, true)), survivor + "k1, term 5 index 100): WriteCharter{2 survivor a}"},
 		"it held another epoch's: the ledger is old":    {left(reaching("k1", 5, 101), onceHeld(2, 1, 1, true)), rolled + "k1, term 5 index 101)"},
 		"no backup":                                 {left(noBackup), survivor + "nothing from this epoch): WriteCharter{2 survivor a}"},
-		"its manifest alone was read":               {left(ledger(func(l *Ledger) { l.Unread = true })), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log; `quorate recover --empty` skips the backups"},
+		"its manifest alone was read":               {left(ledger(func(l *Ledger) { l.Unread = true })), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log"},
 		"none reaches as far":                       {left(ledger(func(l *Ledger) { l.Outdone = true })), "recover: quorum is permanently lost: recovering from this node's log, which is the newest (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 survivor a}"},
-		"the backups are unread":                    {left(unknownBackup), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log; `quorate recover --empty` skips the backups"},
-		"they are unread, an operator has spoken":   {left(unknownBackup, lost("b", "c")), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log; `quorate recover --empty` skips the backups"},
+		"the backups are unread":                    {left(unknownBackup), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log"},
+		"they are unread, an operator has spoken":   {left(unknownBackup, lost("b", "c")), "wait: quorum is permanently lost: checking whether a backup is newer than this node's log"},
 		"they are unread, an operator does without": {left(unknownBackup, orEmpty), survivor + "not yet read): WriteCharter{2 survivor a}"},
 		"without a store there are none":            {left(unknownBackup, noStore, lost("b", "c")), survivor + "not yet read): WriteCharter{2 survivor a}"},
 		"a quorum may come back: no backup counts":  {leftover(reaching("k1", 9, 999)), "wait: no quorum, but enough members may return to restore it (waiting for b c)"},
@@ -101,9 +101,9 @@ func storedRows() map[string]row {
 		"it stops":                                     {left(reaching("k1", 5, 101), over, checkpoint()), "fence: a newer epoch has begun, so the local data is no longer served (the local data is from epoch 1, the current epoch is 2): StopEtcd{}"},
 		"it sets its data aside":                       {ended(over, data(1)), "fence: a newer epoch has begun, so the local data is no longer served (the local data is from epoch 1, the current epoch is 2): SetDataAside{epoch-1}"},
 		"it restores":                                  {ended(over), "found: restoring the backup named in the bootstrap record (initial member of epoch 2, k1): RestoreSeed{2}"},
-		"it cannot":                                    {ended(over, seedFails(3)), "refuse: restoring the newest backup failed: run `quorate recover` (k1)"},
-		"it cannot: no older backup":                   {ended(over, seedFails(3), snapshot("k0", 0), ofBefore), "refuse: the backup this epoch was restored from is gone, and quarantined data may be newer than the other backups: run `quorate recover` (a)"},
-		"it cannot, and a word has lapsed":             {ended(lapsed, over, seedFails(3), snapshot("k0", 0), ofBefore), "refuse: the backup this epoch was restored from is gone, and quarantined data may be newer than the other backups: run `quorate recover` (a)"},
+		"it cannot":                                    {ended(over, seedFails(3)), "refuse: restoring the newest backup failed: run `quorate recover --backup KEY` (k1)"},
+		"it cannot: no older backup":                   {ended(over, seedFails(3), snapshot("k0", 0), ofBefore), "refuse: the backup this epoch was restored from is gone, and quarantined data may be newer than the other backups: run `quorate recover --backup KEY` (a)"},
+		"it cannot, and a word has lapsed":             {ended(lapsed, over, seedFails(3), snapshot("k0", 0), ofBefore), "refuse: the backup this epoch was restored from is gone, and quarantined data may be newer than the other backups: run `quorate recover --backup KEY` (a)"},
 		"it cannot: no backup is left":                 {ended(over, seedFails(3), noBackup), "refuse: every disk is lost and no backup can be restored: run `quorate recover --empty` to start an empty cluster (epoch 2)"},
 		"it cannot: an operator may have an older one": {ended(over, seedFails(3), snapshot("k0", 0), ofBefore, insists("k0"), empty("b", "c")), "recover: every member's disk is lost: starting a new epoch (restore source: k0): WriteCharter{3 backup a+b+c}"},
 		"it is lost: another restores":                 {fresh(over), "recover: every member's disk is lost: starting a new epoch (restore source: k1): WriteCharter{3 backup d+e+f}"},

@@ -22,6 +22,7 @@ func checkpointOutdated(o Observation) bool {
 func isStored(o Observation, members []cluster.Member) bool {
 	stored := o.Ledger.Checkpoint.Value()
 	return !stored.Copied && sameMembers(stored.Members, members) && maps.Equal(stored.Volumes, volumes(o, members)) &&
+		slices.Equal(stored.BackupOnly, backupOnlyAmong(o, members)) &&
 		(!o.Settings.HasLedger() || slices.Equal(stored.Vetoers, vetoers(o, members)) && stored.Site == siteToStore(o))
 }
 
@@ -56,4 +57,12 @@ func addSteps(o Observation, joiner cluster.Report) []Step {
 	}
 	members := withJoiner(o, joiner.PeerURL)
 	return []Step{WriteCheckpoint{Members: members, Vetoers: vetoers(o, members)}, add}
+}
+
+// PositionOutdated reports that this leader has yet to store its Raft position with the member list.
+// An election adds no write, so the store would not show a revert to before it. A position that is
+// ahead of the leader's is that of an abandoned history.
+func PositionOutdated(o Observation) bool {
+	stored, e := o.Ledger.Checkpoint.Value(), o.Etcd.Value()
+	return o.IsKeeper() && OwnEpoch(o) == o.epoch() && o.Ledger.Checkpoint.Known() && (stored.Term != e.Term || stored.Index > e.Index)
 }

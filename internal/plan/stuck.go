@@ -15,6 +15,7 @@ const stuckAfter = 5 * time.Second
 type Backlog struct {
 	commit uint64
 	since  time.Time
+	isSlow bool
 }
 
 // After returns the backlog after one more observation. An idle cluster has none.
@@ -23,12 +24,17 @@ type Backlog struct {
 // that is all that a follower sees of it, and it counts until something commits or the link is back.
 func (b Backlog) After(o Observation, proposed bool) Backlog {
 	e := o.Etcd.Value()
-	if e.Index != b.commit {
-		b = Backlog{commit: e.Index}
+	commit := e.Index
+	if e.Slow { // its status may be seconds older than its log
+		commit = max(commit, o.Disk.Commit)
 	}
+	if commit != b.commit {
+		b = Backlog{commit: commit}
+	}
+	b.isSlow = e.Slow
 	forwarded := o.Care.Own.LinkTo(e.Leader).Failed > 0 && (proposed || !b.since.IsZero())
 	switch {
-	case !e.Healthy || o.Disk.Index <= e.Index && !forwarded:
+	case !e.Healthy || o.Disk.Index <= commit && !forwarded:
 		b.since = time.Time{}
 	case b.since.IsZero():
 		b.since = o.Now
@@ -37,7 +43,12 @@ func (b Backlog) After(o Observation, proposed bool) Backlog {
 }
 
 // Stuck reports that a write has waited too long.
-func (b Backlog) Stuck(now time.Time) bool { return sinceOrZero(now, b.since) >= stuckAfter }
+func (b Backlog) Stuck(now time.Time) bool {
+	if b.isSlow {
+		return sinceOrZero(now, b.since) >= SlowPatience
+	}
+	return sinceOrZero(now, b.since) >= stuckAfter
+}
 
 // Stuck reports that writes through the local etcd do not commit, as this node or the leader's
 // agent has seen.

@@ -1,6 +1,10 @@
 package plan
 
-import "github.com/quorate/quorate/internal/cluster"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
 
 // Succeeds reports that an agent or the second store tells of an epoch that ends the stamped one.
 // Only the node's own store is believed without an identity.
@@ -23,6 +27,21 @@ func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 		}
 	}
 	return cluster.Successor{}, false
+}
+
+// VoterServesSuccessor reports that a voter of the local epoch serves a later one, which is therefore
+// no drill. r must answer this node's call to the voter's recorded address: a drill on copies of the
+// disks may claim that address from another network.
+func VoterServesSuccessor(o Observation, r cluster.Report, calledAt string) bool {
+	if r.Disk.Stamp == nil || !r.Etcd.HasQuorum() || !cluster.SameURL(r.PeerURL, calledAt) {
+		return false
+	}
+	members := o.Local
+	if len(members) == 0 {
+		members = o.Disk.Members
+	}
+	return Succeeds(SuccessorIn(r.Disk.Stamp.Charter, r.Name), o.Disk.Stamp) && !o.Copy.Overtakes(r.Disk.Stamp.Place()) &&
+		slices.ContainsFunc(cluster.Voters(members), func(m cluster.Member) bool { return m.Name == r.Name && m.Listens(calledAt) })
 }
 
 // SuccessorIn returns the statement, by that node, that c's epoch exists.

@@ -13,7 +13,8 @@ import (
 const (
 	// ClaimPoll is how often a member reads the ledger for a claim on its epoch.
 	ClaimPoll = 2 * time.Second
-	// ReadLimit bounds the linearizable read for a veto.
+	// ReadLimit is how long a member that is taken for gone tries to confirm its quorum before it
+	// vetoes without one. Any other member tries for as long as the claim stands.
 	// ClaimPoll + ReadLimit ≤ ReactWithin.
 	ReadLimit = time.Second
 	// ReactWithin is how long a member may take to veto or to stop, besides its store requests.
@@ -47,12 +48,20 @@ const (
 	CharterPoll = 16 * time.Second
 )
 
+// ledgerPatience is how long a member with data waits for the store and the other agents before it
+// starts etcd. A revert that neither shows by then is found only later.
+// ExchangeLimit < ledgerPatience.
+const ledgerPatience = 3 * time.Second
+
 // The age of facts.
 const (
 	// ExchangeLimit is how long an agent may take to answer another.
 	ExchangeLimit = 2 * time.Second
 	// ReportFresh is how long a report counts after it has arrived.
 	ReportFresh = 3 * time.Second
+	// SlowPatience is how long a slow member keeps its quorum after the last sign of progress,
+	// unless it loses its leader. It exceeds the 7 s that etcd allows a request.
+	SlowPatience = 10 * time.Second
 	// ActFresh is how old an observation may be when a step that affects votes is taken on it.
 	// ExchangeLimit + ReportFresh + ActFresh ≤ turnAfter.
 	ActFresh = 5 * time.Second

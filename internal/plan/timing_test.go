@@ -21,6 +21,7 @@ func TestTiming(t *testing.T) {
 		"so does another agent":                           ExchangeLimit+RefuteWithin+StopGrace < ReactWithin,
 		"the slow poll is only for earlier releases":      ClaimPoll < CharterPoll,
 		"a restart is known to all before it is acted on": reportAge+ActFresh <= turnAfter && reportAge+turnAge < turnAfter,
+		"a starting member hears the other agents":        ExchangeLimit < ledgerPatience,
 		"an old report makes no node a stranger":          reportAge < unlistedFor,
 	} {
 		if !holds {

@@ -43,6 +43,9 @@ func (o Observation) staleText() string {
 // healthy for 10 s need not wait for its turn: everyone has seen that by then,
 // and waits for it.
 func takeTurn(o Observation, d Decision) Decision {
+	if o.renews() {
+		return renewCA(o, d)
+	}
 	s := o.Process.Stale
 	if s.Why == "" || o.Process.Foreign || len(d.Steps) > 0 || d.Verb == VerbRefuse {
 		return d
@@ -60,7 +63,7 @@ func takeTurn(o Observation, d Decision) Decision {
 		return o.later("restart_member_corrupt")
 	case !listed(members, o.Etcd.Value().MemberID):
 		return o.later("restart_members_unknown")
-	case o.Process.CAGap != "" && len(members) > 1:
+	case o.Process.CAGap != "":
 		return o.later("restart_ca_step_missing", o.Process.CAGap)
 	case Drains(o) != 0 || Parting(o):
 		return o.later("restart_removal_pending")
@@ -224,6 +227,9 @@ func readyToHop(r cluster.Roll, e cluster.EtcdState) bool {
 // restart may be what ends the last hope of one: it only says what is the matter.
 // For a roll it waits until it is well.
 func turnSick(o Observation, d Decision) Decision {
+	if o.Process.CAGap != "" && !o.Etcd.Known() { // the wrong files keep the agent out, and etcd may serve
+		return d.adding("etcd must restart: " + o.staleText() + "; " + o.Process.CAGap)
+	}
 	k, found, _ := o.keeper()
 	lock := o.Ledger.Lock
 	stood := o.Now.Sub(o.Process.Stale.Since) >= turnAfter

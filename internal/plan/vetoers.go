@@ -27,16 +27,20 @@ func wouldHaveVetoed(o Observation, labels []string) bool {
 		!slices.ContainsFunc(among, func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
 }
 
-// vetoers returns the members whose agents answer claims, for the stored member list. An
-// unresponsive agent keeps its last entry.
-func vetoers(o Observation, members []cluster.Member) (labels []string) {
+// vetoers returns the members whose agents answer claims, for the stored member list.
+func vetoers(o Observation, members []cluster.Member) []string {
+	return withAgents(o, members, o.Ledger.Checkpoint.Value().Vetoers, func(r *cluster.Report) bool { return r.Vetoes })
+}
+
+// withAgents returns the members whose agents have a property. An unresponsive agent keeps its stored entry.
+func withAgents(o Observation, members []cluster.Member, stored []string, has func(*cluster.Report) bool) (labels []string) {
 	answers := o.answers()
 	for _, m := range members {
-		vetoes := slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label())
+		is := slices.Contains(stored, m.Label())
 		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) }); i >= 0 {
-			vetoes = answers[i].Vetoes
+			is = has(&answers[i])
 		}
-		if vetoes {
+		if is {
 			labels = append(labels, m.Label())
 		}
 	}
@@ -76,4 +80,15 @@ func formerMembers(o Observation, founders []cluster.Founder) (urls []string) {
 		}
 	}
 	return urls[:min(len(urls), maxFormer)]
+}
+
+// agentlessQuorum names the voters whose etcd answers without its agent, if they are a quorum. Nobody
+// would veto for them, or stop them when the next epoch begins.
+func agentlessQuorum(o Observation) []string {
+	voters := o.lastMembers().labels(func(m lastMember) bool { return m.vote == isVoter })
+	names := o.lastMembers().labels(func(m lastMember) bool { return m.vote == isVoter && slices.ContainsFunc(o.Strangers, m.Listens) })
+	if len(names) < cluster.Quorum(len(voters)) {
+		return nil
+	}
+	return slices.Sorted(slices.Values(names))
 }

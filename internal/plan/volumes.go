@@ -7,17 +7,17 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// volumes returns the members' own volumes, for the stored member list. A member that does not
-// respond with its data keeps its entry.
+// volumes returns where the members' data is, for the stored member list. An entry changes only when
+// its member serves from elsewhere: before that, the agent may be looking at an old copy.
 func volumes(o Observation, members []cluster.Member) map[string]cluster.Volume {
 	var all map[string]cluster.Volume
 	answers := o.answers()
 	for _, m := range members {
 		v := storedVolumes(o)[m.Label()]
-		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) && r.Disk.State == cluster.DiskData }); i >= 0 {
+		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) && r.Disk.State == cluster.DiskData }); i >= 0 && (v.IsRoot() || answers[i].Etcd.HasQuorum()) {
 			v = answers[i].Disk.Volume
 		}
-		if v.IsRoot() {
+		if v.Mount == "" || v.IsRoot() && !o.Self.EndsReverted { // 0.2.0 stored only mounts, and its journals must replay
 			continue
 		}
 		if all == nil {
@@ -47,4 +47,12 @@ func siteToStore(o Observation) string {
 func OwnVolume(o Observation) cluster.Volume {
 	k, _, _ := o.keeper()
 	return cmp.Or(storedVolumes(o)[o.Self.Name], k.Volumes[o.Self.Name])
+}
+
+// NeedsDataOf reports that data with this stamp, in another directory of this machine, is this member's,
+// and that the cluster cannot do without it. A quorum would replace the member and lose nothing.
+func NeedsDataOf(o Observation, s cluster.Stamp) bool {
+	lacksEntries := o.Disk.State == cluster.DiskEmpty || o.Disk.Index < knownCommit(o)
+	return lacksEntries && s.Name == o.Self.Name && holdsEpoch(o, cluster.Disk{Stamp: &s}) && !o.quorumLives() &&
+		o.lastMembers().any(func(m lastMember) bool { return m.Listens(o.Self.PeerURL) && !m.givenUp })
 }

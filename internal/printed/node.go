@@ -164,6 +164,7 @@ func (n *Node) act(ctx context.Context, source Source, o plan.Print, steps []pla
 		}
 		if _, removal := s.(plan.RemoveMember); removal {
 			rest = afterRemoval
+			n.Asked.VotersBefore = max(n.Asked.VotersBefore, len(cluster.Voters(o.Members.Value())))
 		}
 	}
 	return rest, nil

@@ -101,7 +101,7 @@ func (f *fleet) unary(ctx context.Context, in grpc.ServerStream, method string, 
 		if err != nil {
 			return unavailable(ctx, err)
 		}
-		header, trailer, sent, err := b.call(ctx, method, k, &request, &answer)
+		header, trailer, sent, err := b.attempt(ctx, waiting, method, k, &request, &answer)
 		if err != nil && waiting.Err() == nil && again(k, sent, err) {
 			tried[b.at] = true
 			f.lookNow()

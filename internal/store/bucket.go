@@ -35,11 +35,8 @@ const (
 type bucket struct {
 	blob   *blob.Bucket
 	tally  *tally
-	absent func(error) bool // the provider's own proof that there is no object
-	shared bool             // outlives this store
-	// vague says that a read's 404 does not tell a missing bucket from a
-	// missing object, so that it takes a second question.
-	vague bool
+	absent func(error) absence
+	shared bool // outlives this store
 	// sized says that a write allocates its whole buffer, 16 MiB unless it is told less.
 	sized bool
 	// transport is closed with the bucket. It is nil unless the store speaks HTTP.
@@ -103,12 +100,11 @@ func (b *bucket) open(ctx context.Context, key string) (io.ReadCloser, error) {
 	if err == nil {
 		return &resumed{ctx: ctx, from: from, src: r}, nil
 	}
-	if err = b.explain(err); err == ErrNotFound && b.vague {
-		if _, err = b.size(ctx, key); err == nil {
-			err = errors.New("the object was created concurrently")
-		}
-	}
-	return nil, err
+	return nil, b.explain(err, func() error {
+		b.tally.add("size")
+		_, err := b.blob.Attributes(ctx, key)
+		return err
+	})
 }
 
 // upload ends the writer's context the moment that the source fails: otherwise
@@ -148,7 +144,7 @@ func (b *bucket) size(ctx context.Context, key string) (int64, error) {
 	b.tally.add("size")
 	a, err := b.blob.Attributes(ctx, key)
 	if err != nil {
-		return 0, b.explain(err)
+		return 0, b.explain(err, func() error { return b.tryRead(ctx, key) })
 	}
 	return a.Size, nil
 }
@@ -156,7 +152,7 @@ func (b *bucket) size(ctx context.Context, key string) (int64, error) {
 func (b *bucket) delete(ctx context.Context, key string) error {
 	b.tally.add("delete")
 	err := b.blob.Delete(ctx, key)
-	if err != nil && b.absent(err) {
+	if err != nil && b.explain(err, func() error { return b.tryRead(ctx, key) }) == ErrNotFound {
 		return nil
 	}
 	return err
@@ -196,12 +192,30 @@ func (b *bucket) close() error {
 	return b.blob.Close()
 }
 
-// explain makes ErrNotFound of a proven absence, and of nothing else.
-func (b *bucket) explain(err error) error {
-	if b.absent(err) {
+// explain returns ErrNotFound for a proven absence, and for nothing else. After a bare 404, it asks
+// again with the other kind of request.
+func (b *bucket) explain(err error, askAgain func() error) error {
+	if b.absent(err) == bare404 {
+		if err = askAgain(); err == nil {
+			return errors.New("the object was created concurrently")
+		}
+	}
+	switch b.absent(err) {
+	case noSuchKey:
 		return ErrNotFound
+	case bare404:
+		return fmt.Errorf("got a 404 without the store's error code; check the endpoint and any proxy in front of it: %w", err)
 	}
 	return err
+}
+
+func (b *bucket) tryRead(ctx context.Context, key string) error {
+	b.tally.add("read")
+	r, err := b.blob.NewReader(ctx, key, nil)
+	if err != nil {
+		return err
+	}
+	return r.Close()
 }
 
 func contentType(key string) string {

@@ -39,7 +39,7 @@ func (at location) openGCS(ctx context.Context, t *tally) (backend, error) {
 }
 
 func gcsBucket(b *blob.Bucket, t *tally) *bucket {
-	return &bucket{blob: b, tally: t, absent: gcsAbsent, vague: true, sized: true}
+	return &bucket{blob: b, tally: t, absent: gcsAbsent, sized: true}
 }
 
 func (at location) usesGRPC() bool { return at.flag("grpc") || at.flag("zonal") }

@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"gocloud.dev/gcp"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
+	"github.com/quorate/quorate/internal/sys/googleauth"
 	"github.com/quorate/quorate/internal/sys/reread"
 )
 
@@ -17,9 +17,9 @@ import (
 // universe domain. If there are none, the store still opens, and each request says why it fails.
 func gcsCredentials(ctx context.Context, universe string) (oauth2.TokenSource, string) {
 	ctx = context.WithoutCancel(ctx) // tokens are refreshed with it
-	params := google.CredentialsParams{UniverseDomain: universe}
+	given := universe
 	home, _ := os.UserHomeDir()
-	credentials := reread.New("Google", func() (*google.Credentials, error) { return gcp.DefaultCredentialsWithParams(ctx, params) },
+	credentials := reread.New("Google", func() (*google.Credentials, error) { return googleauth.Find(ctx, given) },
 		os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"), filepath.Join(home, ".config", "gcloud", "application_default_credentials.json"))
 	if found, err := credentials.Get(); err == nil {
 		if own, err := found.GetUniverseDomain(); err == nil {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -42,7 +42,7 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, 
 		err = errClosed
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listing %q in store %s: %w", prefix, s, redact(err))
+		return nil, s.wrap("listing", strconv.Quote(prefix), err)
 	}
 	if s.listStalls.Delete(prefix); 2*slowest > readStall {
 		s.listStalls.Store(prefix, min(2*slowest, longestListStall))

@@ -7,13 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
-	gcs "cloud.google.com/go/storage"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
@@ -23,7 +19,6 @@ import (
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 	"gocloud.dev/blob/s3blob"
-	"gocloud.dev/gcerrors"
 
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
 )
@@ -147,38 +142,3 @@ func undecided(err error) bool {
 	var response *awshttp.ResponseError
 	return errors.As(err, &response) && (response.HTTPStatusCode() == http.StatusConflict || response.HTTPStatusCode() == http.StatusTooManyRequests)
 }
-
-// The proofs of absence. gocloud.dev's own NotFound is none: it holds a missing
-// bucket (all three), a refused permission (GCS), a redirect to another region
-// (S3) and a host that does not resolve (Azure).
-
-// s3Absent: a HEAD has no body, so that its 404 has the code NotFound whether
-// the object or the bucket is missing; only Size and Delete make one.
-func s3Absent(err error) bool {
-	var api smithy.APIError
-	return errors.As(err, &api) && (api.ErrorCode() == "NoSuchKey" || api.ErrorCode() == "NotFound")
-}
-
-// gcsAbsent: the client says ErrObjectNotExist of every 404, and of a read's
-// 404 nothing else.
-func gcsAbsent(err error) bool {
-	return errors.Is(err, gcs.ErrObjectNotExist) && !strings.Contains(strings.ToLower(err.Error()), "bucket does not exist")
-}
-
-func azureAbsent(err error) bool {
-	var response *azcore.ResponseError
-	return errors.As(err, &response) && response.ErrorCode == string(bloberror.BlobNotFound)
-}
-
-var errNoRoot = errors.New("does not exist")
-
-// IsMissing reports that the answer to a read was that the bucket, container or directory does not exist.
-func IsMissing(err error) bool {
-	var api smithy.APIError
-	var response *azcore.ResponseError
-	return errors.Is(err, errNoRoot) || errors.Is(err, gcs.ErrObjectNotExist) || errors.Is(err, gcs.ErrBucketNotExist) ||
-		errors.As(err, &api) && api.ErrorCode() == "NoSuchBucket" ||
-		errors.As(err, &response) && response.ErrorCode == string(bloberror.ContainerNotFound)
-}
-
-func memAbsent(err error) bool { return gcerrors.Code(err) == gcerrors.NotFound }

@@ -86,6 +86,57 @@ func TestDoubtIsNotAbsence(t *testing.T) {
 	}
 }
 
+// A reverse proxy answers 404 while it has no route to the store.
+func TestProxy404IsAnOutage(t *testing.T) {
+	for _, body := range []string{"", "404 page not found\n", "<html><body><h1>404 Not Found</h1></body></html>",
+		`{"message":"Not Found"}`, `{"error":{"code":404,"message":"no route"}}`} {
+		for provider, url := range providers(t, notFound(body)) {
+			for request, err := range askForKey(t, url) {
+				if err == nil || errors.Is(err, store.ErrNotFound) || store.IsMissing(err) {
+					t.Errorf("%s, %s, %q: %v", provider, request, body, err)
+				}
+			}
+		}
+	}
+}
+
+func TestProxyErrorPageGivesItsStatus(t *testing.T) {
+	tooLarge := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "<html><body><hr></body></html>", http.StatusRequestEntityTooLarge)
+	})
+	err := askForKey(t, providers(t, tooLarge)["s3"])["read"]
+	if err == nil || !strings.HasPrefix(err.Error(), "HTTP 413 Request Entity Too Large") || strings.Contains(err.Error(), "XML") {
+		t.Errorf("got %v, want the status first and no XML error", err)
+	}
+}
+
+func TestOwn404IsAbsence(t *testing.T) {
+	for provider, h := range map[string]http.Handler{
+		"s3": answer{404, "NoSuchKey", ""}, "azblob": answer{404, "BlobNotFound", ""},
+		"gs": notFound(`{"error":{"code":404,"message":"No such object: bucket/key"}}`),
+	} {
+		errs := askForKey(t, providers(t, h)[provider])
+		if !errors.Is(errs["read"], store.ErrNotFound) || !errors.Is(errs["size"], store.ErrNotFound) || errs["delete"] != nil {
+			t.Errorf("%s: %v", provider, errs)
+		}
+	}
+}
+
+func notFound(body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, body)
+	}
+}
+
+func askForKey(t *testing.T, url string) map[string]error {
+	s := fresh(t, url)
+	_, read := s.Read(t.Context(), "key")
+	_, size := s.Size(t.Context(), "key")
+	_, list := s.List(t.Context(), "key")
+	return map[string]error{"read": read, "size": size, "list": list, "delete": s.Delete(t.Context(), "key")}
+}
+
 // TestConflictIsNoVerdict: S3 answers 409 to a conditional write that meets
 // another one under way. It is tried again until there is a verdict.
 func TestConflictIsNoVerdict(t *testing.T) {

@@ -40,8 +40,12 @@ func TestNewConnectionAfterAHang(t *testing.T) {
 			})
 		}
 	}
-	// Google's client does not read the body of a 404, which would close an HTTP/1.1 connection.
-	bare := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
+	// Google's client does not read the body of a download's 404, which would close an HTTP/1.1 connection.
+	bare := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if w.WriteHeader(http.StatusNotFound); strings.HasPrefix(r.URL.Path, "/storage/v1/") {
+			fmt.Fprint(w, `{"error":{"code":404,"message":"No such object"}}`)
+		}
+	})
 	emulator := httptest.NewServer(bare)
 	t.Cleanup(emulator.Close)
 	relay := redialtest.Start(t, emulator.Listener.Addr().String())

@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
 	"github.com/quorate/quorate/internal/sys/redial"
@@ -28,7 +30,7 @@ const abortLimit = 3 * time.Second
 // not Amazon's: some reject them. A parameter or the SDK's variable overrides that.
 func (at location) tuneS3(o *s3.Options) {
 	o.Logger = sdkconfig.Logger
-	o.APIOptions = append(slices.Clip(o.APIOptions), abortAfterCancel)
+	o.APIOptions = append(slices.Clip(o.APIOptions), abortAfterCancel, unsignedEncoding)
 	endpoint := cmp.Or(at.query.Get("endpoint"), aws.ToString(o.BaseEndpoint))
 	elsewhere := endpoint != "" && !strings.Contains(endpoint, ".amazonaws.com")
 	off := func(key string) bool {
@@ -89,4 +91,21 @@ func abortAfterCancel(stack *middleware.Stack) error {
 			}
 			return next.HandleInitialize(ctx, in)
 		}), middleware.Before)
+}
+
+// unsignedEncoding sends Accept-Encoding without signing it, because some front ends rewrite that header.
+func unsignedEncoding(stack *middleware.Stack) error {
+	const header, signing = "Accept-Encoding", "Signing"
+	edit := func(name string, change func(http.Header)) middleware.FinalizeMiddleware {
+		return middleware.FinalizeMiddlewareFunc(name,
+			func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
+				if request, ok := in.Request.(*smithyhttp.Request); ok {
+					change(request.Header)
+				}
+				return next.HandleFinalize(ctx, in)
+			})
+	}
+	return errors.Join(
+		stack.Finalize.Insert(edit("RemoveEncoding", func(h http.Header) { h.Del(header) }), signing, middleware.Before),
+		stack.Finalize.Insert(edit("SetEncoding", func(h http.Header) { h.Set(header, "identity") }), signing, middleware.After))
 }

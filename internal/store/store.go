@@ -107,6 +107,9 @@ func openWith(rawURL, cluster string, open func(location, *tally) (backend, erro
 // String is the store's URL, without secrets.
 func (s *Store) String() string { return s.at.String() }
 
+// ShowsPartialWrites reports that readers can see an object before it is complete, as in GCS's zonal buckets.
+func (s *Store) ShowsPartialWrites() bool { return s.at.flag("zonal") }
+
 // Requests counts the requests made since Open, by operation: create, put,
 // read, upload, size, delete and list. A page of a listing, a retry after a
 // conflict and the rest of a stream that broke off count as one each; an SDK's own retries and the parts of an upload
@@ -226,5 +229,5 @@ func (s *Store) wrap(verb, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s %s in store %s: %w", verb, key, s, redact(err))
+	return fmt.Errorf("%w (%s %s in store %s)", redact(cause(err)), verb, key, s)
 }

@@ -55,6 +55,12 @@ func Validate(rawURL string) error {
 	return err
 }
 
+// HasEndpointLogin reports that the store's ?endpoint= has a user or a password.
+func HasEndpointLogin(rawURL string) bool {
+	at, _ := parse(rawURL)
+	return strings.Contains(at.query.Get("endpoint"), "@")
+}
+
 // Same says that a and b name one store, however each is spelled.
 func Same(a, b string) bool {
 	x, errX := parse(a)

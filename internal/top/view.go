@@ -14,6 +14,9 @@ const Window = 20 * time.Second
 // Slow is how long a request may take before it counts as slow. etcd warns of an apply that takes as long.
 const Slow = 100 * time.Millisecond
 
+// OwnUserAgent starts the user agent of quorate's own requests to etcd.
+const OwnUserAgent = "quorate-agent"
+
 // View is the recent load on all members together (GET /v1/top). Lists are ranked by bytes.
 type View struct {
 	Cluster string        `json:"cluster"`

@@ -49,6 +49,7 @@ const (
 	lies  linkFault = "reports failure for writes that succeed"
 
 	noSnapshots linkFault = "fails uploads of snapshots"
+	readOnly    linkFault = "fails every write"
 )
 
 const (
@@ -130,7 +131,7 @@ func (p bucketPath) do(ctx context.Context, q request, apply func() error) error
 		if l = r.m.links[p.bucket]; p.down {
 			l.fault = hangs
 		}
-		failing = l.fault == fails || l.fault == flaky && w.nextID()*2654435761>>8%3 == 0 ||
+		failing = l.fault == fails || l.fault == readOnly && q.changes || l.fault == flaky && w.nextID()*2654435761>>8%3 == 0 ||
 			l.fault == noSnapshots && q.changes && strings.Contains(q.what, "/backups/")
 	})
 	if l.fault == hangs {

@@ -17,6 +17,9 @@ func (m *machine) reactionTime(b *bucket, requests int) time.Duration {
 	return reactWithin + time.Duration(requests)*m.slowest[b]
 }
 
+// vetoTime adds one read or commit, which waits for up to six fsyncs.
+func (m *machine) vetoTime(b *bucket) time.Duration { return m.reactionTime(b, 4) + 6*m.w.worstSync }
+
 // checkAck is rule 1. A write breaks it if it was sent after a later cluster had acknowledged one.
 func (w *world) checkAck(x write) {
 	if by := w.overtakerOf(x.life.beginning); by != nil {
@@ -30,6 +33,10 @@ func (w *world) checkAck(x write) {
 		if !w.ofProduction(l.beginning) || w.overtakerOf(l.beginning) != nil || order <= 0 || l.firstAck.IsZero() || x.sent.Before(l.firstAck) {
 			continue
 		}
+		if l.underMounts && l.Identity() != x.life.Identity() && l.lastAck.Before(x.sent) && !w.hasQuorumOf(l) {
+			w.excuse(unmountedBootstrap)
+			continue
+		}
 		if first == nil || l.compare(first.beginning) < 0 {
 			first = l
 		}
@@ -40,10 +47,14 @@ func (w *world) checkAck(x write) {
 	}
 	switch {
 	case first == nil:
+	case w.areRivals(first.beginning, x.life.beginning):
+		w.excuse(recoveredTwice)
 	case lasted(m.newsSince, reactWithin):
 		w.fail(twoClusters, "%s is acknowledged, although %s has reached an agent of a later epoch for %s", x, m.label, time.Since(m.newsSince))
 	case first.beginning == x.life.beginning && twinExcuse(first, x.life) != nil:
 		w.excuse(twinExcuse(first, x.life))
+	case m.store == nil && first.realm != x.life.realm: // the originals may have been lost since
+		w.excuse(copyWithoutStore)
 	case first.beginning == x.life.beginning, first.cause == nil:
 		w.fail(twoClusters, "%s is acknowledged beside %s, and no limit allows that cluster", x, first)
 	case !m.newsSince.IsZero() || !m.storeSince[first.stores[0]].IsZero():
@@ -51,6 +62,10 @@ func (w *world) checkAck(x write) {
 	default:
 		w.excuse(first.cause)
 	}
+}
+
+func (w *world) hasQuorumOf(l *life) bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.etcd.hasQuorum() && m.etcd.life == l })
 }
 
 // holds reports that the bucket has not lost an epoch's bootstrap record.
@@ -92,7 +107,7 @@ func (m *machine) couldObject(stores ...*bucket) *bucket {
 
 // hadObjected reports that a veto in that store would be at least so old.
 func (m *machine) hadObjected(b *bucket, ago time.Duration) bool {
-	need := m.reactionTime(b, 4) + ago
+	need := m.vetoTime(b) + ago
 	return lasted(m.quorumSince, need) && lasted(m.storeSince[b], need)
 }
 
@@ -122,6 +137,8 @@ func (w *world) checkBeginning(b *beginning) {
 			excuse = oldRelease
 		case m.reactionTime(through, 4) >= b.by.foundingWait:
 			excuse = slowQuorum
+		case m.vetoTime(through) >= b.by.foundingWait:
+			excuse = slowVeto
 		case through != b.stores[0] && !m.hadObjected(through, b.by.blindFor()):
 			excuse = lateVeto
 		default:

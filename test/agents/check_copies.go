@@ -27,6 +27,8 @@ func (w *world) noteCopies(from images, ms []*machine) {
 func (w *world) twinCause(l *life, m *machine) *limit {
 	storeFailed := slices.ContainsFunc(w.production.stores(), func(b *bucket) bool { return b.down || b.upAt.After(m.bootedAt) })
 	switch {
+	case m.store == nil:
+		return copyWithoutStore
 	case w.copiedBefore(l.beginning): // a start record admits only one disk
 		return nil
 	case l.realm == 0: // the original had not served yet
@@ -54,7 +56,7 @@ func (w *world) copiedBefore(b *beginning) bool {
 // objectsWithin reports that a member answers a claim within that time, and has been able to for so long.
 func (m *machine) objectsWithin(window, since time.Duration) bool {
 	return slices.ContainsFunc(m.stores(), func(b *bucket) bool {
-		return m.reactionTime(b, 4) < window && lasted(m.quorumSince, since) && lasted(m.storeSince[b], since) && lasted(m.linkedAt, since)
+		return m.vetoTime(b) < window && lasted(m.quorumSince, since) && lasted(m.storeSince[b], since) && lasted(m.linkedAt, since)
 	})
 }
 

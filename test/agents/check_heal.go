@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -30,7 +31,7 @@ func (w *world) awaitService() {
 	// A claim must stay unanswered for a multiple of the slowest read, also once the store is fast again.
 	longer := w.patience() + 16*locked(w, func() time.Duration { return w.worstLatency })
 	for commands := 0; !w.until(w.patience(), w.serves); commands++ {
-		if commands < maxCommands && (w.followStatus() || w.until(longer, w.serves) || w.followStatus()) {
+		if commands < maxCommands && (w.restartStuckLeader() || w.followStatus() || w.until(longer, w.serves) || w.followStatus()) {
 			continue
 		}
 		if why := w.describe(); !w.until(writeLimit, w.serves) {
@@ -108,7 +109,9 @@ func (w *world) calm() {
 				misconfigured = append(misconfigured, m)
 			}
 			clear(m.links)
-			m.g.idle = false
+			m.setKey(true)
+			m.g.pruned = m.g.store == nil
+			m.g.idle, m.slowness, m.discovery = false, slowness{}, works
 		}
 		for _, b := range w.production.stores() {
 			if b.down {
@@ -126,6 +129,7 @@ func (w *world) calm() {
 	w.reconnect(ours...)
 	w.correctDiscovery(ours...)
 	w.thaw(ours...)
+	w.correctDataDir(ours...)
 	w.mount(ours...)
 	w.boot(ours...)
 }
@@ -210,9 +214,36 @@ const maxCommands = 4
 
 var quotedCommand = regexp.MustCompile("`quorate (recover|resume|acknowledge)([^`]*)`")
 
+// asksForOrder matches the messages that leave their command to status's next step.
+var asksForOrder = regexp.MustCompile(`order (a|the) recovery`)
+
+// nextStep is the text that status prints below its table, with the commands quoted.
+func nextStep(s control.Status) (text string) {
+	if next := page.Next(s); next != nil {
+		for _, a := range next.Actions {
+			if text += a.Text; a.Command != "" {
+				text += "`" + a.Command + "`"
+			}
+		}
+	}
+	return text
+}
+
 // byRunbook are the codes whose message has no command, and for which the runbook says to declare
 // the named members lost.
-var byRunbook = []plan.Code{"quorum_may_return", "member_may_be_newer"}
+var byRunbook = []plan.Code{"quorum_may_return", "member_may_be_newer", "copy_unanswered", "ledger_is_copy", "store_unconditional",
+	"survivor_or_backup", "survivor_store_rolled_back"}
+
+// restartStuckLeader is the next step that status gives for stuck writes after a revert. It reports whether that applied.
+func (w *world) restartStuckLeader() bool {
+	for _, m := range w.all() {
+		if s, _ := m.status(); s.Leader == m.name && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Health == "stuck" }) && locked(w, func() bool { return w.hasReverted }) {
+			w.killEtcd(m)
+			return true
+		}
+	}
+	return false
+}
 
 // followStatus runs the first command that an agent's status names and accepts. It reports whether there was one.
 // If the refusal of that command asks to end a pause, it does so.
@@ -225,9 +256,12 @@ func (w *world) followStatus() bool {
 				advice += "`quorate recover`"
 			}
 		}
+		if asksForOrder.MatchString(advice) {
+			advice += nextStep(s)
+		}
 		for _, named := range quotedCommand.FindAllStringSubmatch(advice, -1) {
 			err := w.follow(m, named[1], strings.Fields(named[2]))
-			if err != nil && strings.Contains(err.Error(), "run `quorate resume` first") && w.resume(m) == nil {
+			if err != nil && strings.Contains(err.Error(), "`quorate resume --force`") && w.resume(m) == nil {
 				err = w.follow(m, named[1], strings.Fields(named[2]))
 			}
 			if err == nil {

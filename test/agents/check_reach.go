@@ -36,8 +36,11 @@ func (w *world) outOfReach() (all []missing) {
 	})
 	for _, objects := range buckets {
 		for _, line := range objects.histories() {
-			if len(unread) > 0 {
-				_ = objects.readAll(w.root, line, func(key string) { delete(unread, key) }) // what fails stays unread
+			if len(unread) == 0 {
+				break
+			}
+			if err := objects.readAll(w.root, line, func(key string) { delete(unread, key) }); err != nil { // its writes stay unread
+				w.with(func() { w.note(nil, "%v cannot be read: %v", line, err) })
 			}
 		}
 	}
@@ -66,6 +69,8 @@ func (w *world) onlyOnDisks(final *server) map[string]missing {
 
 func (w *world) whyNotUploaded(x write, path string) *limit {
 	switch {
+	case w.production.store == nil:
+		return nothingUploaded
 	case !strings.Contains(path, "/aside/"):
 		return notQuarantined
 	case w.harmedAt.After(x.acked) && (w.undone(x) == rewound || w.acknowledgedAt.After(x.acked)):

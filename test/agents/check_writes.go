@@ -136,9 +136,9 @@ func (w *world) noteBlindStart(m *machine) {
 func (w *world) holders() map[string]string {
 	found := map[string]string{}
 	for _, m := range w.machines {
-		for _, dir := range append(slices.Clone(m.covered), m.volume) {
+		for _, dir := range append(slices.Clone(m.covered), m.typo, m.volume) {
 			for _, key := range keysOnDisk(dir) {
-				if dir == m.volume {
+				if dir == m.volume || dir == m.typo {
 					found[key] = onADisk + m.label
 				} else if found[key] == "" {
 					found[key] = underAVolume

@@ -19,6 +19,15 @@ func TestCheckersFail(t *testing.T) {
 			}
 		})
 	}
+	holdUp := func(w *world, what string, ms []*machine) {
+		w.change("each request hangs: "+what, func() {
+			ms[0].before = func(q request) {
+				if q.what == what {
+					time.Sleep(time.Minute)
+				}
+			}
+		})
+	}
 	for name, c := range map[string]struct {
 		setup
 		breaks rule
@@ -47,6 +56,15 @@ func TestCheckersFail(t *testing.T) {
 			w.pass(10 * time.Second)
 			r := locked(w, func() *run { return ms[0].run })
 			check(must(r.Find("", "")).Stop(w.ctx))
+		}},
+		"the agent hangs before it starts etcd": {setup{size: 1}, worseThanEtcd, func(w *world, ms []*machine) {
+			holdUp(w, "start", ms)
+			w.killEtcd(ms...)
+			w.pass(serveWithin + 5*time.Second)
+		}},
+		"etcd serves, but no agent is ready": {setup{size: 1}, worseThanEtcd, func(w *world, ms []*machine) {
+			holdUp(w, "Status", ms)
+			w.pass(serveWithin + 15*time.Second)
 		}},
 		"etcd stays stopped by a signal": {setup{size: 1}, staysDown, func(w *world, ms []*machine) {
 			w.change("SIGSTOP", func() { ms[0].etcd.paused = true })

@@ -44,10 +44,14 @@ func (w *world) writeEverywhere() {
 
 // write returns the write through that machine, or nil if it was not acknowledged.
 func (w *world) write(m *machine) *write {
-	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
-	defer cancel()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	limit := writeLimit
+	if w.hasSlowDisk() {
+		limit = requestTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
 	s := m.etcd
 	if !s.runs() || !s.serves {
 		return nil
@@ -58,7 +62,11 @@ func (w *world) write(m *machine) *write {
 		return nil
 	}
 	x.revision, x.acked = answer.(*pb.PutResponse).Header.Revision, time.Now()
-	w.noteAck(x)
+	if w.owner != nil {
+		w.owner.written[x.key] = x.life
+	} else {
+		w.noteAck(x)
+	}
 	return &x
 }
 

@@ -1,12 +1,15 @@
 package agents
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 )
 
 // Disks are real directories. Apart from images and mount, the functions here need the machines off.
@@ -35,7 +38,7 @@ func (w *world) wipe(ms ...*machine) {
 
 func (m *machine) swapVolume(dir string) {
 	check(os.RemoveAll(m.volume))
-	m.volume, m.mounted, m.covered, m.knowsBetter = dir, dir, nil, false
+	m.volume, m.mounted, m.covered, m.typo, m.knowsBetter = dir, dir, nil, "", false
 }
 
 // images are copies of disks, by the name of their machine.
@@ -63,7 +66,7 @@ func (w *world) revert(from images, ms ...*machine) {
 			if image, has := from[m.name]; has {
 				m.swapVolume(w.newDir())
 				check(os.CopyFS(m.volume, os.DirFS(image)))
-				m.revertedAt = time.Now()
+				m.revertedAt, w.hasReverted = time.Now(), true
 			}
 		}
 	})
@@ -102,13 +105,56 @@ func (w *world) asFiles(ms ...*machine) {
 
 // FileID implements agent.VolumeProbe.
 func (r *run) FileID(string) string {
-	return locked(r.m.w, func() string { return "inode" + r.m.fileID })
+	return locked(r.m.w, func() string { return fmt.Sprint("inode", r.m.fileID, r.m.mounted == r.m.volume) })
 }
 
 // Volume implements agent.VolumeProbe.
 func (r *run) Volume(string) cluster.Volume {
+	if locked(r.m.w, r.m.isMistyped) {
+		return cluster.Volume{Path: "/typo/etcd", Mount: "/", Inner: "/typo/etcd"}
+	}
 	if locked(r.m.w, func() bool { return r.m.mounted == r.m.volume }) {
 		return cluster.Volume{Path: "/data/etcd", Mount: "/data", Inner: "/etcd"}
 	}
 	return cluster.Volume{Path: "/data/etcd", Mount: "/", Inner: "/data/etcd"}
+}
+
+// Stamp implements agent.VolumeProbe.
+func (r *run) Stamp(dir string) cluster.Stamp {
+	disk := locked(r.m.w, func() string { return map[string]string{"/data/etcd": r.m.volume, "/typo/etcd": r.m.typo}[dir] })
+	stamp, _, _ := etcd.ReadStamp(filepath.Join(disk, "etcd"))
+	return stamp
+}
+
+// leaveCopy puts the machines' images beneath their mount points. It follows unmount.
+func (w *world) leaveCopy(from images, ms ...*machine) {
+	w.change("an old copy lies beneath the mount point: "+names(ms), func() {
+		for _, m := range ms {
+			if image, has := from[m.name]; has {
+				check(os.CopyFS(m.mounted, os.DirFS(image)))
+			}
+		}
+	})
+}
+
+// mistype restarts the machines with a wrong --data-dir, until correctDataDir.
+func (w *world) mistype(ms ...*machine) {
+	w.powerOff(ms...)
+	w.change("--data-dir is mistyped: "+names(ms), func() {
+		for _, m := range ms {
+			m.typo = cmp.Or(m.typo, w.newDir())
+			m.mounted, m.knowsBetter = m.typo, false
+		}
+	})
+	w.boot(ms...)
+}
+
+func (m *machine) isMistyped() bool { return m.mounted == m.typo }
+
+func (w *world) correctDataDir(ms ...*machine) {
+	if ms = slices.DeleteFunc(slices.Clone(ms), func(m *machine) bool { return !locked(w, m.isMistyped) }); len(ms) > 0 {
+		w.powerOff(ms...)
+		w.mount(ms...)
+		w.boot(ms...)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/types"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.etcd.io/raft/v3"
+	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
@@ -39,11 +40,16 @@ func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (agent.Process, 
 	if r.crashed() {
 		return nil, errCrashed
 	}
+	return &process{server: w.launch(m, flags), parent: r}, nil
+}
+
+func (w *world) launch(m *machine, flags map[string]string) *server {
 	s := &server{w: w, m: m, pid: firstPID + int(w.nextID()), dir: filepath.Join(m.mounted, "etcd"), started: time.Now(), log: raft.NewMemoryStorage(),
-		remotes: map[types.ID]string{}, connected: map[types.ID]time.Time{}, waiting: map[uint64]*outcome{}, reads: map[string]uint64{}, done: make(chan struct{})}
+		remotes: map[types.ID]string{}, connected: map[types.ID]time.Time{}, waiting: map[uint64]*outcome{}, reads: map[string]uint64{}, done: make(chan struct{}),
+		loggedIn: map[*grpc.ClientConn]bool{}}
 	if m.etcd != nil {
 		s.end("exit status 1", "listen tcp: address already in use")
-		return &process{server: s, parent: r}, nil
+		return s
 	}
 	w.noteBlindStart(m)
 	m.etcd = s
@@ -56,13 +62,24 @@ func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (agent.Process, 
 			return
 		}
 		s.life = w.lifeOf(s)
-		m.lastLife = s.life
-		s.step(func() {})
-		if s.runs() && len(s.db.members) == 1 && s.db.members[s.id] != nil { // etcd skips the election timeout
-			s.step(func() { _ = s.raft.Campaign() })
+		m.lastLife, w.ranOn[s.dir] = s.life, s
+		if s.loading = m.loadTime > 0 && s.db.applied > 0; s.loading {
+			s.loadsFor = m.loadTime
+			s.afterRunning(s.loadsFor, s.begin)
+		} else {
+			s.begin()
 		}
 	})
-	return &process{server: s, parent: r}, nil
+	return s
+}
+
+// begin starts Raft, once the database is loaded.
+func (s *server) begin() {
+	s.loading = false
+	s.step(func() {})
+	if s.runs() && len(s.db.members) == 1 && s.db.members[s.id] != nil { // etcd skips the election timeout
+		s.step(func() { _ = s.raft.Campaign() })
+	}
 }
 
 // Adopt implements agent.Launcher.

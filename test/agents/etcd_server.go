@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -58,6 +59,11 @@ type server struct {
 	reads   map[string]uint64   // the index that each linearizable read needs; 0 until the quorum has answered
 	changed chan struct{}       // closed after each step of Raft
 
+	loading, syncing bool // it waits for its disk
+	loadsFor         time.Duration
+	missedTick       bool
+	loggedIn         map[*grpc.ClientConn]bool
+
 	paused, stopping bool
 	done             chan struct{}
 	exit, lastError  string
@@ -65,7 +71,7 @@ type server struct {
 
 // runs reports that the server has booted, and takes part in its cluster.
 func (s *server) runs() bool {
-	return s != nil && s.raft != nil && s.exit == "" && !s.paused && !s.m.frozen
+	return s != nil && s.raft != nil && !s.loading && s.exit == "" && !s.paused && !s.m.frozen
 }
 
 func (s *server) members() []*membership.Member {
@@ -107,14 +113,17 @@ func (s *server) tick() {
 		}
 	}
 	s.step(func() {
-		if s.raft.Tick(); !s.serves && s.leader != 0 && time.Now().After(s.publishAt) {
+		if s.missedTick = s.syncing; !s.syncing {
+			s.raft.Tick()
+		}
+		if !s.serves && s.leader != 0 && time.Now().After(s.publishAt) {
 			s.publish()
 		}
 	})
 }
 
 func (s *server) publish() {
-	s.publishing, s.publishAt = s.w.nextID(), time.Now().Add(time.Second)
+	s.publishing, s.publishAt = cmp.Or(s.publishing, s.w.nextID()), time.Now().Add(time.Second)
 	attributes := &membershippb.Attributes{Name: s.m.name, ClientUrls: []string{s.m.clientURL()}}
 	_ = s.raft.Propose(must(proto.Marshal(&pb.InternalRaftRequest{Header: &pb.RequestHeader{ID: s.publishing}, // a later tick tries again
 		ClusterMemberAttrSet: &membershippb.ClusterMemberAttrSetRequest{Member_ID: uint64(s.id), MemberAttributes: attributes}})))
@@ -131,7 +140,7 @@ func (s *server) step(input func()) {
 			panic(p)
 		}
 	}()
-	for input(); s.exit == "" && s.raft.HasReady(); {
+	for input(); s.exit == "" && !s.syncing && s.raft.HasReady(); {
 		s.handle(s.raft.Ready())
 	}
 	s.wake()
@@ -151,8 +160,10 @@ func (s *server) handle(r raft.Ready) {
 		}
 	}
 	s.save(r)
-	for _, m := range r.Messages {
-		s.send(m)
+	slow := r.MustSync && s.m.syncTime > 0
+	if !slow || s.leader == s.id { // a leader sends while it syncs
+		s.sendAll(r.Messages)
+		r.Messages = nil
 	}
 	for _, read := range r.ReadStates {
 		if _, wanted := s.reads[string(read.RequestCtx)]; wanted {
@@ -168,6 +179,16 @@ func (s *server) handle(r raft.Ready) {
 			s.raft.ApplyConfChange(o.change)
 		}
 	}
+	if slow {
+		s.awaitSync(r)
+	} else {
+		s.finish(r)
+	}
+}
+
+// finish is what follows the fsync.
+func (s *server) finish(r raft.Ready) {
+	s.sendAll(r.Messages)
 	if s.raft.Advance(r); s.db.removed[s.id] {
 		s.end("exit status 0", "the member has been permanently removed from the cluster")
 	}
@@ -201,6 +222,12 @@ func (s *server) flush(entries []*raftpb.Entry) {
 // maxRejections is how many appends a follower rejects in one heartbeat interval. It drops the rest,
 // because it and a leader with another history would otherwise answer each other without end.
 const maxRejections = 3
+
+func (s *server) sendAll(messages []*raftpb.Message) {
+	for _, m := range messages {
+		s.send(m)
+	}
+}
 
 // send puts a message on the wire.
 func (s *server) send(m *raftpb.Message) {

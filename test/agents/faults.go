@@ -58,7 +58,7 @@ func (s *storm) waitingStandby(dice) func() {
 	return nil
 }
 
-func drawFault(d dice) fault {
+func drawFault(d dice, faults []fault) fault {
 	total := 0
 	for _, f := range faults {
 		total += f.weight
@@ -69,7 +69,7 @@ func drawFault(d dice) fault {
 
 // someStores returns one of production's stores, or all.
 func (s *storm) someStores(d dice) []*bucket {
-	if all := s.production.stores(); d.percent(60) {
+	if all := s.production.stores(); d.percent(60) || len(all) == 0 {
 		return all
 	}
 	return []*bucket{pick(d, s.production.stores()...)}
@@ -212,10 +212,18 @@ func (s *storm) revertedDisks(d dice) func() {
 	return func() { s.boot(all...) }
 }
 
+// lateMount starts members on another directory than their own: an empty mount point, one with an old
+// copy, or a mistyped one. Only a ledger can tell the last two.
 func (s *storm) lateMount(d dice) func() {
-	ms := d.some(s.members())
+	ms, hasLedger := d.some(s.members()), s.production.store != nil
+	if hasLedger && d.percent(35) {
+		s.mistype(ms...)
+		return func() { s.correctDataDir(ms...) }
+	}
 	s.powerOff(ms...)
-	s.unmount(ms...)
+	if s.unmount(ms...); hasLedger && d.percent(35) {
+		s.leaveCopy(pick(d, s.past...).disks, ms...)
+	}
 	s.boot(ms...)
 	return func() { s.mount(ms...) }
 }
@@ -277,7 +285,7 @@ func (s *storm) drill(d dice) func() {
 // namesake runs another cluster of the same name. Members may be told of its machine, or be given its store.
 func (s *storm) namesake(d dice) func() {
 	other, ms := s.bootUnrelated(d.percent(50)), d.some(s.members())
-	if d.percent(35) {
+	if d.percent(35) || s.production.store == nil {
 		s.mislead(ms, listed, other)
 		return func() { s.correctDiscovery(ms...) }
 	}
@@ -323,6 +331,10 @@ func (s *storm) stranded(d dice) (m *machine, undo func()) {
 
 func (s *storm) operatorRecovers(d dice) func() {
 	m, undo := s.stranded(d)
+	if s.recovered && m.store == nil { // two clusters would remain, as in a scene of TestService
+		return undo
+	}
+	s.recovered = true
 	overrides := d.percent(20)
 	s.later(d.between(time.Second, 15*time.Second), func() error {
 		r := m.unheard()

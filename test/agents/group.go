@@ -1,7 +1,9 @@
 package agents
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -23,11 +25,15 @@ const (
 // config is an agent's flags.
 type config struct {
 	size          int
-	store, second *bucket
+	store, second *bucket // each may be nil
 	foundingWait  time.Duration
+	backupOnly    bool
 }
 
 func (c config) stores() []*bucket {
+	if c.store == nil {
+		return nil
+	}
 	if c.second == nil {
 		return []*bucket{c.store}
 	}
@@ -44,6 +50,7 @@ type group struct {
 	onEC2      bool // its provider is the platform, which names the machines that it has destroyed
 	namespaced bool // its provider names the realm, as Kubernetes names a namespace
 	idle       bool // its clients do not write
+	pruned     bool // an operator has taken destroyed machines off the list, as a bootstrap without a store requires
 	listed     []*machine
 }
 
@@ -92,12 +99,27 @@ func (w *world) correctDiscovery(askers ...*machine) {
 	})
 }
 
+// cutDiscovery makes the machines' provider fail or hang, or work again.
+func (w *world) cutDiscovery(f linkFault, ms ...*machine) {
+	w.change(fmt.Sprintf("discovery %s for %s", cmp.Or(f, "works"), names(ms)), func() {
+		for _, m := range ms {
+			m.discovery = f
+		}
+	})
+}
+
 // View implements agent.Source.
-func (r *run) View(context.Context) (cluster.View, error) {
+func (r *run) View(ctx context.Context) (cluster.View, error) {
 	if err := r.send(request{to: toDiscovery}); err != nil {
 		return cluster.View{}, err
 	}
 	m := r.m
+	switch locked(m.w, func() linkFault { return m.discovery }) {
+	case fails:
+		return cluster.View{}, errUnavailable
+	case hangs:
+		return cluster.View{}, errors.Join(r.wait(ctx, tcpLimit), errUnavailable)
+	}
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
 	v := cluster.View{Authoritative: !m.g.static}
@@ -118,7 +140,7 @@ func (r *run) View(context.Context) (cluster.View, error) {
 		}
 		if other.destroyed && other.g == m.g && m.g.onEC2 {
 			v.Terminated = append(v.Terminated, other.name)
-		} else if m.misled[other] != omitted && !(gone && m.g.static) {
+		} else if m.misled[other] != omitted && !(gone && (m.g.static || m.g.pruned)) {
 			v.Peers = append(v.Peers, p)
 		}
 	}

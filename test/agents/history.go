@@ -24,8 +24,11 @@ type history struct {
 	orders     []order
 	writes     []write              // of production
 	imageTimes map[string]time.Time // by directory
+	ranOn      map[string]*server   // the last etcd that has booted, by directory
 	reports
 	worstLatency time.Duration // of any link so far
+	hasReverted  bool          // a disk has gone back to an image
+	worstSync    time.Duration // of any disk so far
 }
 
 // beginning is the first write of a bootstrap record.
@@ -36,6 +39,8 @@ type beginning struct {
 	stores []*bucket // that have held it; the first is where it began
 	// inFormerStore says that a takeover had given the other store the role. It supersedes nothing.
 	inFormerStore bool
+	// underMounts says that a group without a store has bootstrapped its cluster before its volumes were mounted.
+	underMounts bool
 	// cause is the limit under which it may end a cluster that cannot object; nil: none.
 	cause *limit
 }
@@ -47,6 +52,7 @@ type life struct {
 	realm             int
 	firstAck, lastAck time.Time
 	twinCause         *limit // under which it may serve beside an earlier cluster of the same epoch
+	service
 }
 
 func (l *life) String() string {
@@ -81,11 +87,18 @@ func (b *beginning) compare(other *beginning) int {
 
 // lifeOf returns the cluster of a server that has booted.
 func (w *world) lifeOf(s *server) *life {
+	if w.owner != nil {
+		return w.owner.life
+	}
 	if i := slices.IndexFunc(w.lives, func(l *life) bool { return l.id == s.cluster && l.realm == s.m.realm }); i >= 0 {
 		return w.lives[i]
 	}
 	stamp, _, _ := etcd.ReadStamp(s.dir)
 	b := w.beginningOf(stamp.Charter)
+	if b == nil && s.m.store == nil { // the first start is the only sign of the epoch
+		w.noteCharter(s.m, w.store, stamp.Charter)
+		b = w.beginningOf(stamp.Charter)
+	}
 	if b == nil {
 		w.fail(twoClusters, "%s starts etcd in an epoch that no store has recorded", s.m.label)
 		b = &beginning{Charter: stamp.Charter, by: s.m, stores: s.m.stores()}
@@ -128,6 +141,9 @@ func decode[T any](data []byte) (v T) {
 }
 
 func (w *world) noteCharter(m *machine, in *bucket, c cluster.Charter) {
+	if w.owner != nil { // its epochs start no etcd
+		return
+	}
 	if b := w.beginningOf(c); b != nil {
 		if !slices.Contains(b.stores, in) {
 			b.stores = append(b.stores, in)
@@ -139,16 +155,32 @@ func (w *world) noteCharter(m *machine, in *bucket, c cluster.Charter) {
 	}
 	b := &beginning{Charter: c, at: time.Now(), by: m, stores: []*bucket{in}}
 	b.cause, b.inFormerStore = w.causeOf(b), w.overtakerOf(b) != nil
+	b.underMounts = w.beginsUnderMounts(b)
 	w.note(nil, "%s BEGINS EPOCH %d in %s, from: %s", m.label, c.Epoch, in.name, c.Seed.Kind)
 	if w.beginnings = append(w.beginnings, b); w.ofProduction(b) {
 		w.checkBeginning(b)
 	}
 }
 
+func (w *world) beginsUnderMounts(b *beginning) bool {
+	if b.Epoch > 1 {
+		return slices.ContainsFunc(w.beginnings, func(x *beginning) bool { return x.underMounts && x.Identity() == b.Identity() })
+	}
+	return b.by.store == nil && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.g == b.by.g && m.mounted != m.volume })
+}
+
+// areRivals reports that an operator has ordered two successors of one epoch, and that no store could choose.
+func (w *world) areRivals(a, b *beginning) bool {
+	ordered := func(x *beginning) bool {
+		return x.by.store == nil && slices.ContainsFunc(w.ordersFor(x), func(o order) bool { return o.at == x.by })
+	}
+	return a.by != b.by && a.Epoch == b.Epoch && ordered(a) && ordered(b)
+}
+
 // ordersFor returns the commands that may have authorized an epoch.
 func (w *world) ordersFor(b *beginning) []order {
 	return slices.DeleteFunc(slices.Clone(w.orders), func(o order) bool {
-		return o.epoch+1 != b.Epoch || !slices.Contains(o.at.stores(), b.stores[0])
+		return o.epoch+1 != b.Epoch || o.at.store != nil && !slices.Contains(o.at.stores(), b.stores[0])
 	})
 }
 

@@ -2,7 +2,7 @@ package agents
 
 import "fmt"
 
-// rule is what a run can break. README.md states the five of the product.
+// rule is what a run can break. README.md states the six of the product.
 type rule int
 
 const (
@@ -12,11 +12,13 @@ const (
 	quorumStopped
 	staysDown
 	writeOutOfReach
+	worseThanEtcd
 	sceneBroken // a scene has gone differently than it says
 )
 
 func (r rule) String() string {
-	return [...]string{"the rig is broken", "rule 1, two clusters", "rule 2, a write is lost", "rule 3, a quorum is stopped", "rule 4, the cluster stays down", "rule 5, a write is out of reach", "the scene fails"}[r]
+	return [...]string{"the rig is broken", "rule 1, two clusters", "rule 2, a write is lost", "rule 3, a quorum is stopped", "rule 4, the cluster stays down", "rule 5, a write is out of reach",
+		"rule 6, an intact quorum does not serve", "the scene fails"}[r]
 }
 
 // failure is the first broken rule of a run.
@@ -65,6 +67,7 @@ func stated(name, page, quote string) *limit {
 
 const (
 	neverTwo   = "start/never-two-clusters.md"
+	concepts   = "start/concepts.md"
 	lostWrites = "backup/lost-writes.md"
 	diskFaults = "operate/disk-faults.md"
 )
@@ -78,15 +81,29 @@ var (
 	drillOnLiveStore = stated("a drill on the live store meets no veto", "backup/restore.md", "but only while they run and reach the store")
 	newMachines      = stated("new machines find only a silent store", neverTwo, "restore it unattended, if their provider does not list the old members and nobody vetoes")
 	slowQuorum       = stated("a quorum's store is too slow for a veto", neverTwo, "A veto takes up to 3 s and four store requests")
-	lateVeto         = stated("a veto reaches the copy after its last read", neverTwo, "A veto in the second store counts until the claimant's last read of it")
+	slowVeto         = stated("a quorum's disks are too slow for a veto", neverTwo, "also needs the time for one read or one commit")
+	lateVeto         = stated("a veto reaches the copy after its last read", neverTwo, "It does not see a veto that arrives there in between")
+	recoveredTwice   = stated("an operator recovers both sides of a partition, without a store", neverTwo, "A recovery on each side of a partition makes two clusters")
 	oldRelease       = stated("an operator gives up members of an earlier release", neverTwo, "cannot veto")
 )
 
 // These let copies of the disks serve beside the originals.
 var (
-	exactCopy       = stated("a device is copied from an idle cluster", diskFaults, "A copy of whole devices looks like the original until the store holds a later write")
-	uncheckedStart  = stated("a copy starts before the store answers", diskFaults, "wait up to 3 s for the store")
-	unheardOriginal = stated("copies start while the original cannot veto", diskFaults, "If the original cannot veto, both serve")
+	exactCopy        = stated("a device is copied from an idle cluster", diskFaults, "A copy of whole devices looks like the original until the store holds a later write")
+	uncheckedStart   = stated("a copy starts before the store answers", diskFaults, "wait up to 3 s for the store")
+	copyWithoutStore = stated("copies start without a store", diskFaults, "So does any copy that has no store")
+	unheardOriginal  = stated("copies start while the original cannot veto", diskFaults, "If the original cannot veto, both serve")
+)
+
+// This lets a cluster serve again after a later one has stopped.
+var unmountedBootstrap = stated("a group without a store starts before its volumes", diskFaults, "they bootstrap an empty cluster, as plain etcd does")
+
+// These are the safety waits of rule 6, together with abandonedStops and toldByDrill.
+var (
+	epochEnded      = stated("a quorum's epoch has ended", concepts, "| a machine of an earlier epoch returns | stops its etcd")
+	wrongStore      = stated("a member is given another cluster's store", neverTwo, "Correct `--store`, and it continues.")
+	copiedFiles     = stated("copied files ask for the original", diskFaults, "They then ask through the store")
+	newEpochUnready = stated("a new epoch is not recorded as ready yet", concepts, "A new epoch serves at once, but no member is ready until the store has recorded that it has quorum.")
 )
 
 var (
@@ -100,9 +117,10 @@ var (
 	onlyVoter        = stated("the only voter restarts for a rolling restart", "operate/rolling-restarts.md", "With one or two voters, each restart interrupts service")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
-	lostWithDisks  = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
-	blindRevert    = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
-	notQuarantined = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
-	uploadedOnce   = stated("the store loses writes that an operator has given up", lostWrites, "If the store loses the history while the loss is unacknowledged")
-	discarded      = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
+	lostWithDisks   = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
+	blindRevert     = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
+	notQuarantined  = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
+	nothingUploaded = stated("lost writes have no store to go to", lostWrites, "Without a store, nothing is uploaded.")
+	uploadedOnce    = stated("the store loses writes that an operator has given up", lostWrites, "If the store loses the history while the loss is unacknowledged")
+	discarded       = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
 )

@@ -33,6 +33,7 @@ type machine struct {
 	links         map[*bucket]link
 	linkedAt      time.Time // when a link last changed
 	thawedAt      time.Time
+	discovery     linkFault
 	misled        map[*machine]answer
 	misledUntil   time.Time
 	// blindTo is a part of the keys that its agent finds absent, whatever the store holds.
@@ -43,6 +44,7 @@ type machine struct {
 	volume     string    // the directory that is its disk
 	mounted    string    // what its data directory shows: the volume, or an empty directory under it
 	covered    []string  // directories that the volume was mounted over
+	typo       string    // the directory that a mistyped --data-dir names
 	revertedAt time.Time // when it last booted from an image
 	blindAfter time.Time // of the last revert after which it started without any means to notice
 	fileID     string    // changes when its files are copied one by one
@@ -50,6 +52,8 @@ type machine struct {
 	run      *run // the latest, which may have ended
 	etcd     *server
 	lastLife *life // of its latest etcd
+	slowness
+	soundness
 	copyOrigin
 	paths
 }
@@ -83,6 +87,7 @@ func (w *world) add(g *group) *machine {
 	m.peerAt = fmt.Sprintf("http://%s:%d", m.host, peerPort)
 	m.volume = w.newDir()
 	m.mounted = m.volume
+	m.setKey(true)
 	g.listed, w.machines = append(g.listed, m), append(w.machines, m)
 	return m
 }
@@ -149,6 +154,9 @@ func (w *world) killEtcd(ms ...*machine) {
 		for _, m := range ms {
 			if m.etcd != nil {
 				m.etcd.end("signal: killed", "")
+			}
+			if m.lastLife != nil {
+				m.lastLife.owed = 0
 			}
 		}
 	})

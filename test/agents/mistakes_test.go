@@ -40,7 +40,7 @@ func TestMistakes(t *testing.T) {
 			w.boot(copies...)
 			w.staysStopped(copies)
 		}},
-		{name: "reboot after a revert is acknowledged", setup: twoStores, epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "reboot after a revert is acknowledged", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
 			old := w.image(ms...)
 			w.pass(20 * time.Second)
 			w.powerOff(ms...)

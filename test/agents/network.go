@@ -149,6 +149,11 @@ func (r *run) atServer(ctx context.Context, peerURL, what string, f func(*server
 	if err != nil {
 		return err
 	}
+	for locked(to.w, func() bool { return to.etcd.isLoading() }) {
+		if err := r.wait(ctx, retransmit); err != nil {
+			return err
+		}
+	}
 	return locked(to.w, func() error {
 		if !to.etcd.runs() {
 			return errRefused
@@ -199,7 +204,10 @@ func (r *run) call(ctx context.Context, conn *grpc.ClientConn, endpoint, method 
 		var answer proto.Message
 		w.with(func() {
 			if m := w.machineAt(r.m, endpoint); m != nil && m.etcd.runs() && m.etcd.serves && !r.crashed() {
-				answer, err = m.etcd.serve(ctx, q)
+				s := m.etcd
+				if err = s.login(ctx, conn); err == nil {
+					answer, err = s.serve(ctx, q)
+				}
 			}
 		})
 		if err == nil && answer == nil {

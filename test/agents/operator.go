@@ -93,12 +93,10 @@ func (w *world) recover(m *machine, r recovery) error {
 		case r.fromCopy:
 			claim.Takeover = stakes.Epoch
 		}
-		switch answer, err := c.Claim(ctx, claim); {
-		case r.overrideVeto:
-		case err != nil:
-			return err
-		case answer.Veto != nil || answer.LogGrows:
-			return errVetoed
+		if o.Settings.HasLedger() {
+			if err := r.askForVeto(ctx, c, claim); err != nil {
+				return err
+			}
 		}
 		w.noteOrder(m, stakes, r)
 		if q := r.request(); r.fromCopy {
@@ -108,6 +106,17 @@ func (w *world) recover(m *machine, r recovery) error {
 		}
 		return err
 	})
+}
+
+func (r recovery) askForVeto(ctx context.Context, c *control.Client, claim control.ClaimRequest) error {
+	switch answer, err := c.Claim(ctx, claim); {
+	case r.overrideVeto:
+	case err != nil:
+		return err
+	case answer.Veto != nil || answer.LogGrows:
+		return errVetoed
+	}
+	return nil
 }
 
 func (w *world) noteOrder(m *machine, s plan.Stakes, r recovery) {

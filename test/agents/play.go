@@ -3,9 +3,11 @@ package agents
 import (
 	"cmp"
 	"context"
+	"os"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 )
@@ -13,8 +15,11 @@ import (
 // setup describes production before anything goes wrong.
 type setup struct {
 	size                     int // 0: 3
-	twoStores                bool
+	twoStores, noStore       bool
+	signed                   bool // see keys.go
+	logins                   bool // see server.login
 	onEC2                    bool
+	owned                    bool          // see owner.go
 	static, idle, namespaced bool          // see group
 	foundingWait             time.Duration // 0: 10 s, because waiting agents cost the most time
 }
@@ -25,7 +30,7 @@ func play(root string, offers *etcd.Offers, t *trace, s setup, story func(*world
 	ctx, cancel := context.WithCancel(context.Background())
 	t.began = time.Now()
 	w = &world{trace: t, root: root, offers: offers, ctx: ctx, store: newBucket("store"),
-		history: history{imageTimes: map[string]time.Time{}, reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
+		history: history{ranOn: map[string]*server{}, imageTimes: map[string]time.Time{}, reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
 		verdict: verdict{excused: map[*limit]int{}}}
 	defer func() {
 		p := recover()
@@ -39,8 +44,11 @@ func play(root string, offers *etcd.Offers, t *trace, s setup, story func(*world
 		}
 	}()
 	w.begin(s)
-	story(w)
-	w.finish()
+	if story(w); s.owned {
+		w.finishOwned()
+	} else {
+		w.finish()
+	}
 	return w
 }
 
@@ -48,12 +56,24 @@ func (w *world) begin(s setup) {
 	if s.twoStores {
 		w.second = newBucket("copy")
 	}
-	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
+	if w.signed = s.signed; s.signed {
+		check(os.Mkdir(w.keyDir(), 0o700))
+		check(seal.Generate(w.keyDir()))
+	}
+	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, backupOnly: s.owned, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
+	if s.noStore {
+		c.store = nil
+	}
 	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2, namespaced: s.namespaced}, c.size)
-	w.production = g
+	w.production, w.logins = g, s.logins
 	w.every(heartbeat, w.tick)
 	w.every(writeEvery, w.writeEverywhere)
+	if s.owned {
+		w.beginOwned(ms)
+		return
+	}
 	w.every(2*time.Second, w.readStatus)
+	w.every(serviceCheck, w.checkService)
 	w.boot(ms...)
 	w.await(time.Minute, "a healthy cluster", w.isWhole)
 	w.setIdle(g, s.idle)

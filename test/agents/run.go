@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -74,7 +75,7 @@ func (r *run) stop() {
 // startAgent starts an agent as soon as the one before it has ended.
 func (m *machine) startAgent() {
 	w, before := m.w, m.run
-	if w.over {
+	if w.over || w.owner != nil && slices.Contains(w.owner.withoutAgent, m) {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -170,17 +171,23 @@ func (r *run) options() agent.Options {
 	return agent.Options{Name: m.name, Host: m.host, AgentPort: agentPort, DataDir: m.dataDir(), Version: "test", Deltas: true,
 		Retention: plan.Retention{Last: 10, Hourly: 24, Daily: 7, Weekly: 4},
 		Etcd:      etcd.Config{Name: m.name, DataDir: filepath.Join(m.dataDir(), "etcd"), AdvertiseHost: m.host, ClientPort: clientPort, PeerPort: peerPort},
-		Settings: plan.Settings{Cluster: clusterName, Size: r.size, Join: cluster.JoinReplace, HasStore: true, AutoRecover: true,
+		Settings: plan.Settings{Cluster: clusterName, BackupOnly: r.backupOnly, Size: r.size, Join: cluster.JoinReplace, HasStore: r.store != nil, AutoRecover: true,
 			FoundingWait: r.foundingWait, DeadAfter: deadAfter, LearnerPatience: time.Minute, BackupEvery: time.Hour, ShipEvery: 500 * time.Millisecond,
 			SurgeWait: 5 * time.Minute, CrashLimit: 5, Care: plan.CareSettings{HashEvery: time.Hour, DefragBelow: 0.5}}}
 }
 
 func (r *run) parts() agent.Parts {
-	p := agent.Parts{Log: slog.New(agentLog{run: r}), Source: r, Store: r.open(r.store), Offers: r.m.w.offers,
+	p := agent.Parts{Log: slog.New(agentLog{run: r}), Source: r, Seal: r.m.sealer(), Offers: r.m.w.offers,
 		Secure: agent.Schemes{Client: "http", Peer: "http", Agent: "http"}, HTTP: &http.Client{Transport: r},
 		Dial: r.dial, AtPeer: r.atPeer, Nominate: r.nominate, Launcher: r, Builder: builder{}, Volumes: r,
 		Probes:      agent.Probes{Fsync: r.fsync, NewPinger: func(url string, size int) agent.Pinger { return pinger{r, url, size > 0} }},
 		StartHolder: func() (*deaf.Holder, error) { return nil, deaf.ErrRefused }}
+	if r.backupOnly {
+		p.Source = nil
+	}
+	if r.store != nil {
+		p.Store = r.open(r.store)
+	}
 	if r.second != nil {
 		if p.Copy = r.open(r.second); agent.HoldsRole(r.m.dataDir(), p.Copy) {
 			p.Store, p.Copy = p.Copy, p.Store
@@ -216,6 +223,9 @@ type request struct {
 func (r *run) send(q request) error {
 	if err := r.awake(); err != nil {
 		return err
+	}
+	if r.backupOnly {
+		r.m.w.with(func() { r.m.w.checkOwned(r.m, q) })
 	}
 	if before := locked(r.m.w, func() func(request) { return r.m.before }); before != nil {
 		before(q)

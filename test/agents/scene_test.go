@@ -12,7 +12,7 @@ import (
 )
 
 // scene is one story. It begins with a healthy cluster, whose machines it gets with the leader
-// first. Afterwards every fault ends, and the cluster must become whole. The five rules hold throughout.
+// first. Afterwards every fault ends, and the cluster must become whole. The six rules hold throughout.
 type scene struct {
 	name string
 	setup
@@ -92,8 +92,12 @@ func (w *world) shows(m *machine, what string, is func(control.Status) bool) (s 
 	return s
 }
 
+func (w *world) showsCode(m *machine, code control.Code) control.Status {
+	return w.shows(m, string(code), func(s control.Status) bool { return s.Code == code })
+}
+
 func (w *world) showsLoss(m *machine) control.Status {
-	return w.shows(m, "lost writes", func(s control.Status) bool { return s.Code == control.CodeWritesLost })
+	return w.showsCode(m, control.CodeWritesLost)
 }
 
 // servesEpoch returns a write of that epoch through the machine.

@@ -10,30 +10,23 @@ import (
 )
 
 // A member is removed, and its disk and another are reverted to before that. They serve while the
-// third machine is off. Each side then holds acknowledged writes that the other lacks.
+// third machine is off and the store fails. Each side then holds acknowledged writes that the other lacks.
 func TestConflictingLogs(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30, true)},
-		{name: "the third machine returns while they serve", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30, false)},
-		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(30, 3, true)},
+		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30)},
+		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(30, 3)},
 		{name: "the other reverted machine stays off", setup: setup{idle: true}, epochs: 2, play: conflictBesideLoss},
 	})
 }
 
 // conflict takes the number of writes before the revert, which no store gets, and after it.
-// Without a reboot their leader stays in office, and serves reads on the third member's heartbeats.
-func conflict(before, after int, reboot bool) func(w *world, ms []*machine) {
+func conflict(before, after int) func(w *world, ms []*machine) {
 	return func(w *world, ms []*machine) {
 		a, b, c := ms[0], ms[1], ms[2]
 		givenUp, kept := diverge(w, ms, before, after)
-		if reboot {
-			w.powerOff(a, c)
-		}
+		w.powerOff(a, c)
 		w.boot(ms...)
 		w.setIdle(w.production, false)
-		if !reboot {
-			w.decides("leader_cannot_commit", a)
-		}
 		endDeadlock(w, b, ms, givenUp, kept)
 	}
 }
@@ -72,18 +65,20 @@ func diverge(w *world, ms []*machine, before, after int) (beforeRevert, afterRev
 	beforeRevert = writes(before)
 	w.pass(time.Second)
 	w.powerOff(ms...)
-	w.setLink(w.store, link{}, ms...)
 	w.correctDiscovery(ms...)
 
 	w.revert(old, a, c)
 	w.boot(a, c)
 	w.makeLeader(a)
-	return beforeRevert, writes(after)
+	afterRevert = writes(after)
+	w.setLink(w.store, link{}, ms...)
+	w.pass(15 * time.Second)
+	return beforeRevert, afterRevert
 }
 
 // endDeadlock follows the advice of status. b holds the writes that are given up.
 func endDeadlock(w *world, b *machine, ms []*machine, givenUp, kept *write) {
-	w.await(2*patience, "a deadlock", func() bool { return b.hasCode("members_deadlocked") })
+	w.await(2*patience, "a deadlock", func() bool { return !w.restartStuckLeader() && b.hasCode("members_deadlocked") })
 	w.holdsBack(10*time.Second, "members_deadlocked", ms...)
 	w.expect(!w.serves(), "no service")
 	w.expect(w.followStatus(), "that status names a command that is accepted")

@@ -38,9 +38,17 @@ func TestOvertakenHistoryIsNotInherited(t *testing.T) {
 		w.revertsBehindStore(ms)
 		w.takesOver(spares[0])
 		w.servesWithVoters(spares[0], 3)
+		w.awaitStored(w.writeThrough(spares[0]), w.second) // no rewind leads to before an epoch's first snapshot
 		x := w.writeThrough(spares[0])
 		w.awaitStored(x, w.second)
 		w.insists(func() error { return w.rewind(spares[0], x.revision) })
+		w.slowLoads(10*time.Second, spares...) // the old agents are heard before epoch 3 has a snapshot
+		w.decides("etcd_not_ready", spares[0])
+		w.reconnect(ms...)
+		w.pass(5 * time.Second)
+		for _, m := range spares {
+			w.expect(m.agent().Explain().Observation.Stored.History == 0, "%s to remember no later history", m.label)
+		}
 		w.servesEpoch(spares[0], 3)
 		w.calm()
 		w.staysInFirstHistory(spares)

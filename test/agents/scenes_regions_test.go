@@ -9,7 +9,7 @@ import (
 
 var twoStores = setup{twoStores: true}
 
-// TestRegions plays the simulator's scenes of that name on real agents. Production and the store
+// TestRegions plays lost regions, takeovers and swaps of the stores. Production and the store
 // are in the first region, and a standby group and the copy in the second.
 func TestRegions(t *testing.T) {
 	runScenes(t, []scene{

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestRules plays the simulator's scenes of that name on real agents.
+// TestRules plays the known ways to two clusters or a silent loss.
 func TestRules(t *testing.T) {
 	runScenes(t, []scene{
 		{name: "second group beside an idle cluster", setup: setup{idle: true}, epochs: 1, play: secondGroup(group{prefix: "d"})},

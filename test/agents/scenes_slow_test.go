@@ -4,6 +4,7 @@ package agents
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func TestSlowStore(t *testing.T) {
 			all := append(w.bootOnSlowStores(1), ms...)
 			for _, size := range []int{4, 3} {
 				w.reconfigure(func(c *config) { c.size = size }, all...)
-				w.servesWithVoters(ms[0], size)
+				w.anyServesWithVoters(all, size) // any of them may be the one that is removed
 			}
 		}},
 		{name: "a roll", setup: one, epochs: 1, play: func(w *world, ms []*machine) {
@@ -75,9 +76,13 @@ func (w *world) bootOnSlowStores(machines int) (fresh []*machine) {
 }
 
 // servesWithVoters waits until the machine takes a write, and sees that many voters, all healthy.
-func (w *world) servesWithVoters(m *machine, n int) {
+func (w *world) servesWithVoters(m *machine, n int) { w.anyServesWithVoters([]*machine{m}, n) }
+
+func (w *world) anyServesWithVoters(ms []*machine, n int) {
 	w.await(5*patience, fmt.Sprint(n, " healthy voters"), func() bool {
-		s, _ := m.status()
-		return s.Voters == n && s.Healthy == n && w.write(m) != nil
+		return slices.ContainsFunc(ms, func(m *machine) bool {
+			s, _ := m.status()
+			return s.Voters == n && s.Healthy == n && w.write(m) != nil
+		})
 	})
 }

@@ -53,15 +53,24 @@ func randomSetup(seed uint64) setup {
 	if d.percent(15) {
 		s.foundingWait = 30 * time.Second
 	}
+	d = newDice(seed, 3)
+	if n := d.IntN(100); n < 10 {
+		s.size = 1
+	} else if n < 13 {
+		s.size = 5
+	}
+	s.noStore, s.logins = d.percent(10), d.percent(50)
+	s.twoStores, s.signed = s.twoStores && !s.noStore, d.percent(50) && !s.noStore
 	return s
 }
 
 // storm is a schedule under way.
 type storm struct {
 	*world
-	past     []moment
-	commands sync.WaitGroup
-	played   []string // the names of its faults
+	past      []moment
+	commands  sync.WaitGroup
+	played    []string // the names of its faults
+	recovered bool     // an operator has chosen a survivor
 }
 
 // moment is what a nightly backup of the whole site would hold.
@@ -73,7 +82,7 @@ type moment struct {
 // play sets some lasting conditions, and then plays two to four faults. Each of those lasts for up
 // to 45 s, and most overlap.
 func (s *storm) play(seed uint64) {
-	d := newDice(seed, 1)
+	d, variation := newDice(seed, 1), newDice(seed, 4)
 	type repair struct {
 		at time.Time
 		do func()
@@ -88,15 +97,11 @@ func (s *storm) play(seed uint64) {
 		s.pass(time.Until(t))
 	}
 	s.remember()
-	for _, c := range conditions {
-		if own := newDice(d.Uint64(), 2); d.percent(c.weight) {
-			s.announce(c)
-			c.begin(s, own)
-		}
-	}
+	s.impose(d, conditions)
+	s.impose(variation, lastingHindrances)
 	end := time.Now()
 	for range 2 + d.IntN(3) {
-		f, own, pause, lasts := drawFault(d), newDice(d.Uint64(), 2), d.upTo(30*time.Second), d.between(time.Second, 45*time.Second)
+		f, own, pause, lasts := s.vary(variation, drawFault(d, faults)), newDice(d.Uint64(), 2), d.upTo(30*time.Second), d.between(time.Second, 45*time.Second)
 		passUntil(time.Now().Add(pause))
 		s.announce(f)
 		if undo := f.begin(s, own); undo != nil {
@@ -108,6 +113,15 @@ func (s *storm) play(seed uint64) {
 	}
 	passUntil(end)
 	s.commands.Wait()
+}
+
+func (s *storm) impose(d dice, conditions []fault) {
+	for _, c := range conditions {
+		if own := newDice(d.Uint64(), 2); d.percent(c.weight) && s.applies(c) {
+			s.announce(c)
+			c.begin(s, own)
+		}
+	}
 }
 
 func (s *storm) announce(f fault) {

@@ -10,7 +10,8 @@ import (
 )
 
 // sickness is how a machine is faulty without being dead. Raft in the model feels only the links
-// that are cut or drop large packets. A slow disk and packet loss show only in the agents' probes.
+// that are cut or drop large packets. Its fsync and packet loss show only in the agents' probes;
+// slowDisks also slows etcd.
 type sickness struct {
 	fsync      func() time.Duration // nil: a millisecond
 	cutFrom    map[*machine]bool
@@ -35,10 +36,12 @@ func passesLarge(a, b *machine) bool { return a == b || !a.sick.dropsLarge && !b
 // fsync is the agent's test of its disk.
 func (r *run) fsync(string) (time.Duration, error) {
 	takes := locked(r.m.w, func() func() time.Duration { return r.m.sick.fsync })
-	if takes == nil {
+	took := locked(r.m.w, func() time.Duration { return r.m.syncTime })
+	if takes != nil {
+		took = takes()
+	} else if took == 0 {
 		return time.Millisecond, nil
 	}
-	took := takes()
 	return took, r.wait(context.Background(), took)
 }
 
@@ -59,7 +62,7 @@ func (p pinger) Ping(ctx context.Context) (err error) {
 	from := p.run.m
 	from.w.with(func() {
 		switch to := from.w.machineAt(from, p.peerURL); {
-		case to == nil || p.large && !passesLarge(from, to):
+		case to == nil || to.etcd.isLoading() || p.large && !passesLarge(from, to):
 			delay = tcpLimit
 		case !to.etcd.runs():
 			err = errRefused

@@ -18,6 +18,7 @@ const clusterName = "test"
 // One lock guards all of it, and is never held while time passes. The methods that scenes call
 // take it themselves. Those of the model etcd and of the checkers expect it to be held.
 type world struct {
+	owner  *owner // nil: quorate runs etcd
 	trace  *trace
 	root   string
 	offers *etcd.Offers
@@ -25,8 +26,11 @@ type world struct {
 	work   sync.WaitGroup
 
 	// store and second are production's, in the roles that its flags give them. second may be nil.
+	// Without --store, store stays empty, and only marks an epoch as production's.
 	store, second *bucket
 	production    *group
+	signed        bool // see keys.go
+	logins        bool // see server.login
 
 	mu        sync.Mutex
 	groups    []*group

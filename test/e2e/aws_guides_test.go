@@ -53,7 +53,7 @@ func TestPeeringGuide(t *testing.T) {
 		must(t, err)
 	}
 	out, _ := runAWS(t, 0, inRegions(2, "deploy", "--yes")...)
-	wantAll(t, out, "in another terminal", "regions.md#peer-the-vpcs")
+	wantAll(t, out, "in another terminal", "regions#peer-the-vpcs")
 	if rest, _ := io.ReadAll(lines); peering.Wait() != nil {
 		t.Fatalf("the commands failed: %s", rest)
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ type contender struct {
 	agents, etcds []int // process IDs
 	clients       []*clientv3.Client
 	stop          func()
+	dirs          []string // of a plain cluster's members
 }
 
 func withAndWithoutTLS(b *testing.B, run func(b *testing.B, secure bool, how string)) {
@@ -91,6 +93,7 @@ func startTheirs(b *testing.B, secure bool) *contender {
 	}
 	for _, h := range p.hosts {
 		c.endpoints, c.etcds = append(c.endpoints, h+":2379"), append(c.etcds, p.procs[h].Process.Pid)
+		c.dirs = append(c.dirs, filepath.Join(p.dataDir(h), "etcd"))
 	}
 	c.stop = func() {
 		p.close()
@@ -145,11 +148,11 @@ type outcome struct{ rate, p99, private, resident, agentCPU, etcdCPU float64 }
 // compare runs a workload on new clusters of each kind in turn, and adds its rows to the table. Only one
 // cluster exists at a time, so neither pays for the other's idle or deferred work.
 // QUORATE_BENCH_PAIRS and QUORATE_BENCH_SECONDS set the number and the length of the runs.
-func compare(b *testing.B, name string, secure bool, load workload, wantRate, wantRest string) {
+func compare(b *testing.B, name string, start func(*testing.B, bool) *contender, secure bool, load workload, wantRate, wantRest string) {
 	var runs [2][]outcome
 	for turn := range 2 * setting(b, "QUORATE_BENCH_PAIRS", pairs) {
 		side := (turn + 1) / 2 % 2 // A B B A
-		c := []func(*testing.B, bool) *contender{startOurs, startTheirs}[side](b, secure)
+		c := []func(*testing.B, bool) *contender{start, startTheirs}[side](b, secure)
 		runs[side] = append(runs[side], measureRun(b, c, load))
 		c.close()
 	}

@@ -18,7 +18,7 @@ import (
 func BenchmarkPuts(b *testing.B) {
 	withAndWithoutTLS(b, func(b *testing.B, secure bool, how string) {
 		for b.Loop() {
-			compare(b, "puts "+how, secure, putLoad, map[bool]string{false: ">= 1.0", true: ">= 1.3"}[secure], "")
+			compare(b, "puts "+how, startOurs, secure, putLoad, map[bool]string{false: ">= 1.0", true: ">= 1.3"}[secure], "")
 		}
 	})
 }
@@ -49,7 +49,7 @@ func halfRandom(size int) string {
 // BenchmarkKubernetes compares requests like those of Kubernetes' API server. An operation is one request.
 func BenchmarkKubernetes(b *testing.B) {
 	for b.Loop() {
-		compare(b, "requests like Kubernetes'", false, kubernetesLoad, ">= 1.0", "<= 1.1")
+		compare(b, "requests like Kubernetes'", startOurs, false, kubernetesLoad, ">= 1.0", "<= 1.1")
 	}
 }
 
@@ -131,7 +131,7 @@ func listPages(ctx context.Context, c *clientv3.Client, from, end string, timed 
 // BenchmarkWatchers compares 5,000 watchers on 100 connections. An operation is one event, timed from the start of its put.
 func BenchmarkWatchers(b *testing.B) {
 	for b.Loop() {
-		compare(b, "events for 5,000 watchers", false, watcherLoad, ">= 1.0", "<= 1.1")
+		compare(b, "events for 5,000 watchers", startOurs, false, watcherLoad, ">= 1.0", "<= 1.1")
 	}
 }
 

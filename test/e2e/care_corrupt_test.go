@@ -132,7 +132,7 @@ func TestCorruptAlarm(t *testing.T) {
 	if alarms, err := all.AlarmList(ctx); err == nil && len(alarms.Alarms) > 0 {
 		t.Errorf("alarms stand: %v", alarms.Alarms)
 	}
-	if !strings.Contains(r.logs(), "disarm the CORRUPT") {
+	if r.counted(agentPort, disarmed) == 0 {
 		t.Error("etcd raised no alarm: the test shows nothing")
 	}
 }

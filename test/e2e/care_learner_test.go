@@ -90,6 +90,11 @@ func heavy(t *testing.T) *rig {
 	return r
 }
 
+// evictedLearner asks the two members of heavy.
+func (r *rig) evictedLearner() bool {
+	return r.nodes["a"].hasDecided("learner_stalled") || r.nodes["b"].hasDecided("learner_stalled")
+}
+
 // grow lets a third voter in.
 func (r *rig) grow(h *host, inner string) {
 	r.list("a", "b", h.name)
@@ -107,7 +112,7 @@ func TestSlowLink(t *testing.T) {
 	r.grow(d, inner)
 	r.eventually(4*time.Minute, "d votes", func() error { return d.ready() })
 	took := time.Since(began)
-	if strings.Contains(r.logs(), "learner_stalled") {
+	if r.evictedLearner() {
 		t.Error("the joiner lost its place")
 	}
 	if took < 20*time.Second {
@@ -129,13 +134,13 @@ func TestDeadLink(t *testing.T) {
 		}
 		return err
 	})
-	if strings.Contains(r.logs(), "learner_stalled") {
+	if r.evictedLearner() {
 		t.Error("it was evicted before the line died")
 	}
 	line.rate.Store(0)
 	died := time.Now()
 	r.eventually(time.Minute, "the learner loses its place", func() error {
-		if !strings.Contains(r.logs(), "learner_stalled") {
+		if !r.evictedLearner() {
 			return errors.New("not yet")
 		}
 		return nil

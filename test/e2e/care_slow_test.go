@@ -171,7 +171,7 @@ func TestSlowDisk(t *testing.T) {
 		r.put(r.client("b", "c"), "k", "v")
 	}
 	r.ails(40*time.Second, "a", "slow")
-	if n := strings.Count(a.log(), `msg="leadership transfer ended"`); n > 1 { // the others' disk is the machine's own, which may be slow too
+	if n := a.counted(agentPort, "quorate_handovers_total{"); n > 1 { // the others' disk is the machine's own, which may be slow too
 		t.Errorf("the slow one handed over %d times", n)
 	}
 	r.unchanged(ids, "b")

@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -39,16 +41,22 @@ func fillToQuota(t *testing.T, flags ...string) {
 	for i := range 72 { // 18 MiB
 		r.eventually(time.Minute, "a write", func() error { return putMany(context.Background(), c, fmt.Sprint("used", i)) })
 	}
-	for again := 0; !strings.Contains(r.logs(), "nospace_compact_all"); again++ {
+	for again := 0; r.counted(agentPort, compactedAll) == 0; again++ {
 		if again == 5 { // gaps in the databases may be room enough at first
 			t.Fatal("the quota is full again and again, and nothing is forgotten")
 		}
-		before := r.freeing()
+		before, decided := r.freeing(), r.relieving()
 		refused := r.fillsUp(c)
 		t.Logf("blocked for %s", time.Since(refused).Round(10*time.Millisecond))
+		leaders := 0 // a new leader's agent begins anew
+		for name, steps := range r.relieving() {
+			if steps > decided[name] {
+				leaders++
+			}
+		}
 		for work, times := range r.freeing() {
-			if n := times - before[work]; n > 1 {
-				t.Errorf("%s: %d times while writes were blocked, want one at most", work, n)
+			if n := times - before[work]; n > leaders {
+				t.Errorf("%s: %d times while writes were blocked, want %d at most", work, n, leaders)
 			}
 		}
 	}
@@ -61,33 +69,81 @@ func fillToQuota(t *testing.T, flags ...string) {
 	})
 }
 
-// freeing is how often each keeper has done what frees space. One cycle has each at most
-// once; a keeper that comes after another begins anew.
+// The ports that serve metrics, and samples that count work on free space.
+const (
+	agentPort, etcdPort = 2378, 2379
+
+	compactedAll = `quorate_decisions_total{code="nospace_compact_all"`
+	disarmed     = `quorate_steps_total{step="DisarmAlarm"}`
+)
+
+// freeing is how often each member's etcd has compacted and defragmented, by its own metrics.
+// One cycle has each at most once.
 func (r *rig) freeing() map[string]int {
 	times := map[string]int{}
 	for _, h := range r.nodes {
-		for line := range strings.Lines(h.log()) {
-			for _, work := range []string{"compacting to", "defragmenting a", "defragmenting b", "defragmenting c"} {
-				if strings.Contains(line, `msg="`+work) && strings.Contains(line, "took=") {
-					times[h.name+": "+work]++
-				}
-			}
-		}
+		times[h.name+" compacted"] = h.counted(etcdPort, "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count")
+		times[h.name+" defragmented"] = h.counted(etcdPort, "etcd_disk_backend_defrag_duration_seconds_count")
 	}
 	return times
+}
+
+// relieving is how many compactions and defragmentations each agent has started.
+func (r *rig) relieving() map[string]int {
+	steps := map[string]int{}
+	for _, h := range r.nodes {
+		steps[h.name] = h.counted(agentPort, `quorate_steps_total{step="Compact"}`, `quorate_steps_total{step="Defragment"}`)
+	}
+	return steps
+}
+
+func (r *rig) counted(port int, prefix string) (n int) {
+	for _, h := range r.nodes {
+		n += h.counted(port, prefix)
+	}
+	return n
+}
+
+// counted adds up the samples that begin with a prefix. etcd's must exist; an agent's appear with their first use.
+func (h *host) counted(port int, prefixes ...string) (n int) {
+	h.r.t.Helper()
+	var text []byte
+	h.r.eventually(30*time.Second, "metrics of "+h.name, func() error {
+		resp, err := http.Get(h.url(port) + "/metrics")
+		if err == nil {
+			defer resp.Body.Close()
+			text, err = io.ReadAll(resp.Body)
+		}
+		return err
+	})
+	for _, prefix := range prefixes {
+		samples := regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(prefix)+`.* (\d+)$`).FindAllSubmatch(text, -1)
+		if len(samples) == 0 && port == etcdPort {
+			h.r.t.Fatalf("the etcd of %s has no metric %s", h.name, prefix)
+		}
+		for _, sample := range samples {
+			n += parsed[int](h.r.t, string(sample[1]))
+		}
+	}
+	return n
+}
+
+// hasDecided reports that the agent has had a decision code since it started.
+func (h *host) hasDecided(code string) bool {
+	return h.counted(agentPort, `quorate_decisions_total{code="`+code+`"`) > 0
 }
 
 // fillsUp overwrites keys until there is no space, and goes on until a write is taken
 // again. It gives when the first one was refused.
 func (r *rig) fillsUp(c *clientv3.Client) time.Time {
 	r.t.Helper()
-	lifted := strings.Count(r.logs(), "disarm the NOSPACE")
+	lifted := r.counted(agentPort, disarmed)
 	load := overwrite(r.t, c, mostOverwritten)
 	r.advances(time.Minute, "the quota is full", load.filled)
 	load.work.Wait()
 	r.eventually(30*time.Second, "a write is taken again", func() error { return putMany(context.Background(), c, "after") })
 	r.eventually(30*time.Second, "an alarm has been lifted", func() error {
-		if strings.Count(r.logs(), "disarm the NOSPACE") == lifted {
+		if r.counted(agentPort, disarmed) == lifted {
 			return errors.New("none was")
 		}
 		return nil
@@ -235,7 +291,7 @@ func TestDefragmentTurn(t *testing.T) {
 		}
 		return nil
 	})
-	if n := strings.Count(r.logs(), "msg=defragmented"); n != 3 {
+	if n := r.counted(agentPort, `quorate_steps_total{step="DefragmentData"}`); n != 3 {
 		t.Errorf("%d databases have been defragmented, want 3", n)
 	}
 	f.mustHaveServed(200)

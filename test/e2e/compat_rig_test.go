@@ -32,7 +32,8 @@ const fixtures = "testdata"
 // fixtureHosts are the addresses of the single members in the data directory fixtures.
 // etcd stores its peer URL, so these cannot come from a rig's network.
 var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14",
-	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18"}
+	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18",
+	"abandoned": "127.0.62.19", "volumes": "127.0.62.20"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -96,7 +97,7 @@ func openFixture(t *testing.T, root, name string) fixture {
 		f.states = parsed[[]keyState](t, f.read("states.json"))
 	}
 	switch f.kind {
-	case "sealed", "rewound":
+	case "sealed", "rewound", "abandoned":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
 	case "storeless":

@@ -35,6 +35,11 @@ func checkFixtures(t *testing.T, root string) {
 			"recover": fixture.followsTakeover, "data-dir": fixture.remembersTakeover},
 		"e291b4b/adopted":    {"ledger": readsLedgerIn("store", "*1/charter.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.keepsAdoptedFlags},
 		"e291b4b/configmaps": {"ledger": fixture.readsConfigMaps},
+
+		"beaeed2/abandoned": {"ledger": readsLedgerIn("store", "*2/claims/*", "*2/journal/*"), "read": fixture.readsAbandonedHistory,
+			"restore": fixture.restoresEachState, "data-dir": fixture.putsBackAbandonedWrites},
+		"beaeed2/volumes": {"ledger": readsLedgerIn("store", "*1/charter.json", "*1/checkpoint.json"), "member-list": fixture.awaitsListedVolume,
+			"volume-file": fixture.awaitsRememberedVolume, "data-dir": fixture.noticesCopiedDisk},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -27,12 +27,12 @@ func releasedProgram(t testing.TB, release string) string {
 
 // laterRoutes are the released routes that a release does not have yet.
 var laterRoutes = map[string][]string{
-	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOf020),
-	"2dc5007": slices.Concat(routesOfE291b4b, routesOf020),
-	"e291b4b": routesOf020,
+	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2),
+	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2),
+	"e291b4b": routesOfBeaeed2,
 }
 
-var routesOf020 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top", "GET /v1/top/local"}
+var routesOfBeaeed2 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top", "GET /v1/top/local"}
 
 var routesOfE291b4b = []string{"POST /v1/acknowledge", "POST /v1/recover/claim", "POST /v1/rewind/prefix", "POST /v1/rewind/prefix/preview",
 	"POST /v1/stores/swap", "POST /v1/takeover", "POST /v1/takeover/preview"}
@@ -85,7 +85,11 @@ func upgradeFrom(t *testing.T, release string) {
 
 	a.term()
 	restart(a, program)
-	a.topShows("the released members", func(v top.View) bool { return causes(v) == "a= b=earlier-release c=earlier-release" })
+	unmetered := "" // why top cannot count the requests of a released member
+	if slices.Contains(laterRoutes[release], "GET /v1/top") {
+		unmetered = "earlier-release"
+	}
+	a.topShows("the released members", func(v top.View) bool { return causes(v) == "a= b="+unmetered+" c="+unmetered })
 	backUpAndReplace(b, a)
 	for _, as := range []string{old, program} { // a rollback: the release opens a new data directory
 		a.term()
@@ -100,7 +104,7 @@ func upgradeFrom(t *testing.T, release string) {
 	if c.etcdPID() != pid {
 		t.Error("the current agent did not adopt the etcd that the released agent started")
 	}
-	a.topShows("the released etcd", func(v top.View) bool { return causes(v) == "a= b= c=earlier-release" })
+	a.topShows("the released etcd", func(v top.View) bool { return causes(v) == "a= b= c="+unmetered })
 	r.rollsAll()
 	r.backup(a)
 	r.writesContinue(client)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,16 +54,51 @@ func (f *fixture) writeVetoed(to string) {
 	a.term()
 }
 
-// writeLost has another machine recover without the member's last writes. The member returns,
-// quarantines its data, joins epoch 2 and is left as its only member.
 func (f *fixture) writeLost(to string) {
-	a := f.single("lost")
+	a, _ := f.loseWrites("lost")
+	f.writeStates(a, 1)
+	f.packDataDir(a, to)
+}
+
+// writeAbandoned is writeLost in a sealed store, by a release that uploads the lost writes.
+func (f *fixture) writeAbandoned(to string) {
+	f.does("backup", "keygen", filepath.Join(to, "test-keys"))
+	f.keys = flagsOfKeys(f.t, filepath.Join(to, "test-keys"))
+	f.flags = append(f.flags, f.keys...)
+	a, lost := f.loseWrites("abandoned")
+	f.states[0].History, lost.History = "1/0", strings.TrimPrefix(f.salvaged(a, 1), "history=")
+	f.states = append(f.states, lost)
+	f.writeStates(a, 1)
+	f.states[2].History = "2/0"
+	f.awaitSignedLogEnd()
+	f.packDataDir(a, to)
+}
+
+// writeVolumes runs a member whose data directory is a mount of its own.
+func (f *fixture) writeVolumes(to string) {
+	dir := filepath.Join(f.dir, "a")
+	must(f.t, os.Mkdir(dir, 0o700))
+	must(f.t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=700"))
+	f.t.Cleanup(func() { must(f.t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	a := f.single("volumes")
+	f.writeStates(a, 1)
+	f.awaitVetoer(1)
+	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", dir)
+	f.awaitFile("a/volume.json", "file_id")
+	f.packDataDir(a, to)
+}
+
+// loseWrites has another machine recover without the member's last writes. The member returns,
+// quarantines its data, joins epoch 2 and is left as its only member. lost is its last state in epoch 1.
+func (f *fixture) loseWrites(kind string) (a *host, lost keyState) {
+	a = f.single(kind)
 	f.writeStates(a, 1)
 	f.awaitVetoer(1)
 	a.term()
 	a.start("--no-backup-delta")
 	f.voters(time.Minute, "a")
 	f.writeMany(f.client("a"), "lost/", lostPuts)
+	lost = f.keyState(f.client("a"))
 	a.crash()
 
 	d := f.machine("d", 21)
@@ -80,8 +116,7 @@ func (f *fixture) writeLost(to string) {
 	f.voters(time.Minute, "a")
 	d.term()
 	f.list("a")
-	f.writeStates(a, 1)
-	f.packDataDir(a, to)
+	return a, lost
 }
 
 // writeTakeover loses the member and its store while the copy lacks a write. The store returns

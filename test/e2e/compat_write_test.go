@@ -33,6 +33,7 @@ func TestWriteFixtures(t *testing.T) {
 		"2dc5007/rewound": (*fixture).writeRewound, "2dc5007/tls": (*fixture).writeTLS,
 		"e291b4b/vetoed": (*fixture).writeVetoed, "e291b4b/lost": (*fixture).writeLost, "e291b4b/takeover": (*fixture).writeTakeover,
 		"e291b4b/adopted": (*fixture).writeAdopted, "e291b4b/configmaps": (*fixture).writeConfigMaps,
+		"beaeed2/abandoned": (*fixture).writeAbandoned, "beaeed2/volumes": (*fixture).writeVolumes,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
 			continue

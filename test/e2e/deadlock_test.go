@@ -30,7 +30,7 @@ func TestDeadlockHasAWayOut(t *testing.T) {
 	a.revertDisk()
 	c.revertDisk()
 	r.list(names...)
-	startAll(a, c)
+	r.startUnchecked(a, c)
 	r.eventually(60*time.Second, "the reverted disks serve", a.ready)
 	r.writeMany(r.client(a.name, c.name), "after/", 30)
 	stopAll(a, c)

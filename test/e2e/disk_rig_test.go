@@ -39,6 +39,22 @@ func copyDisk(t testing.TB, to, from string) {
 func (h *host) saveDisk()   { copyDisk(h.r.t, h.dataDir()+".saved", h.dataDir()) }
 func (h *host) revertDisk() { copyDisk(h.r.t, h.dataDir(), h.dataDir()+".saved") }
 
+// startUnchecked starts the hosts while the store fails, so that it shows a revert only once they
+// serve. They lose the record that would show their directories as copies, which a VM snapshot is not.
+func (r *rig) startUnchecked(hosts ...*host) {
+	store, away := filepath.Join(r.dir, "store"), filepath.Join(r.dir, "store-away")
+	must(r.t, os.WriteFile(away, nil, 0o600))
+	exchange(r.t, store, away)
+	var names []string
+	for _, h := range hosts {
+		must(r.t, os.RemoveAll(filepath.Join(h.dataDir(), "volume.json")))
+		names = append(names, h.name)
+	}
+	startAll(hosts...)
+	r.serving(time.Minute, names...)
+	exchange(r.t, away, store)
+}
+
 // spoil changes the first MiB of each of etcd's files that matches the pattern.
 func (h *host) spoil(pattern string, change func([]byte)) {
 	t := h.r.t

@@ -4,16 +4,18 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // TestDiskFaults is the matrix of disk faults and members hit. No cell may lose a write that
@@ -78,7 +80,7 @@ func damagedDatabase(t *testing.T, size, hit int) {
 func damagedWAL(t *testing.T, size, hit int) {
 	r, hosts, names := damagedCluster(t, size, hit, "wal/*.wal", func(wal []byte) { wal[bytes.Index(wal, []byte("b/010"))] ^= 1 })
 	if 2*hit > size {
-		command := hosts[0].statusSays("(?s)last backup.*`quorate (recover --lost " + strings.Join(names[:hit], ",") + ")` [^\n]*lose")[1]
+		command := hosts[0].statusSays("(?s)last backup.*`quorate (recover --lost " + strings.Join(names[:hit], ",") + ") --agent=\\S+` [^\n]*lose")[1]
 		r.onlyEpochOne()
 		r.does(append(strings.Fields(command), "--yes", hosts[0].agentFlag())...)
 	}
@@ -126,7 +128,7 @@ func reverted(t *testing.T, size, hit int) {
 	switch hit {
 	case size:
 		revertAll(hosts...)
-		r.wantNewHistory(hosts, names, keys)
+		r.wantNewEpoch(hosts, names, keys)
 		return
 	case 1: // the leader remembers what this follower has acknowledged
 		_, followers := r.led(names...)
@@ -143,16 +145,19 @@ func reverted(t *testing.T, size, hit int) {
 	hosts[0].wantMetric("quorate_backup_history", "0")
 }
 
-// wantNewHistory writes past the abandoned history's end and loses every disk.
-func (r *rig) wantNewHistory(hosts []*host, names, keys []string) {
+// wantNewEpoch resumes a watch, writes past the abandoned history's end and loses every disk.
+func (r *rig) wantNewEpoch(hosts []*host, names, keys []string) {
 	r.voters(40*time.Second, names...)
+	r.inEpoch(2, names...)
 	client := r.client(names...)
 	r.writeMany(client, "c/", 10)
-	hosts[0].statusSays("history 1 began.*diverged.*--at history=1/0")
-	hosts[0].wantMetric("quorate_backup_history", "1")
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return strings.Contains(h.log(), "history has diverged") }) {
-		r.t.Error("no agent logged the divergence")
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
+	defer cancel()
+	const unseen = 42 // the first revision after the 40 writes
+	if got := <-client.Watch(ctx, "c/", clientv3.WithPrefix(), clientv3.WithRev(unseen)); got.CompactRevision == 0 {
+		r.t.Errorf("a watcher is not told to list again: %+v", got)
 	}
+	hosts[0].statusSays("writes_lost.*--at history=1/0")
 	for _, n := range []int{10, 50} {
 		r.writeMany(client, "c/", n)
 		r.awaitShipped(client, keys...)
@@ -173,7 +178,7 @@ func (r *rig) wantNewHistory(hosts []*host, names, keys []string) {
 	r.wantABC(names, 10, 0, 50)
 }
 
-// Every disk is reverted, but c's to a later moment. Its etcd is the last to campaign, and must still lead.
+// Every disk is reverted, but c's to a later moment. The next epoch must start from that one.
 func TestRevertToDifferentMoments(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -191,10 +196,10 @@ func TestRevertToDifferentMoments(t *testing.T) {
 	c.revertDisk()
 	revertAll(hosts[:2]...)
 	hosts[0].statusSays("recover --lost c")
-	c.start("--etcd-flags=--election-timeout=5000", "--etcd-flags=--initial-election-tick-advance=false")
+	c.start()
 	r.voters(60*time.Second, names...)
 	r.wantABC(names, 10, 30, 0)
-	r.onlyEpochOne()
+	r.inEpoch(2, names...)
 }
 
 // A member that was down while the others were reverted holds the abandoned history.
@@ -206,13 +211,40 @@ func TestMemberOfAbandonedHistory(t *testing.T) {
 	revertAll(hosts[:2]...)
 	hosts[0].statusSays("recover --lost c")
 	r.does("recover", "--lost", "c", "--yes", hosts[0].agentFlag())
-	hosts[0].statusSays("history 1 began")
+	r.serving(45*time.Second, "a", "b")
+	hosts[0].statusSays("--at history=1/0")
 	r.writeMany(r.client("a"), "c/", 50)
 	hosts[2].start()
 	r.voters(45*time.Second, names...)
 	r.wantABC(names, 10, 0, 50)
-	if len(hosts[2].quarantined()) != 1 {
-		t.Error("the abandoned writes were not kept")
+	hosts[0].statusSays("quarantined data on c holds writes that epoch 2 lacks")
+}
+
+// 0.2.0 continues the epoch on reverted disks, in history 1.
+func TestUpgradeInSecondHistory(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.program = releasedProgram(t, "beaeed2")
+	hosts, names := r.aheadOfSavedDisks(3)
+	revertAll(hosts...)
+	r.voters(40*time.Second, names...)
+	hosts[0].statusSays("history 1 began")
+	r.program = ""
+	client := r.client(names...)
+	for i, h := range hosts {
+		h.term()
+		h.start()
+		r.voters(40*time.Second, names...)
+		r.writeMany(client, "c/", i+1)
+		r.awaitShipped(client)
+	}
+	stopAll(hosts...)
+	startAll(hosts...)
+	r.voters(40*time.Second, names...)
+	r.onlyEpochOne()
+	hosts[0].wantMetric("quorate_backup_history", "1")
+	if got := r.exportedKeys(); got != 13 {
+		t.Errorf("the store holds %d keys, want 13", got)
 	}
 }
 
@@ -225,7 +257,9 @@ func TestRevertWithSnapshotsOnly(t *testing.T) {
 	a.saveDisk()
 	r.writeMany(r.client("a"), "b/", 30)
 	r.backup(a)
-	revertAll(a)
+	stopAll(a)
+	a.revertDisk()
+	r.startUnchecked(a)
 	r.voters(40*time.Second, names...)
 	r.writeMany(r.client("a"), "c/", 5)
 	if b := r.backup(a); b.History != 1 || r.exportedKeys() != 15 {

@@ -34,8 +34,16 @@ func TestWriteToUnresponsiveLeader(t *testing.T) {
 	must(t, syscall.Kill(pid, syscall.SIGSTOP))
 	defer syscall.Kill(pid, syscall.SIGCONT)
 	time.Sleep(100 * time.Millisecond) // a signal takes a moment to stop all threads
-	if _, err := c.Grant(ctx, 60); !errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) {
-		t.Errorf("a lease grant that went to the old leader: %v", err)
+	granted := make(chan error, 1)
+	go func() {
+		_, err := c.Grant(ctx, 60)
+		granted <- err
+	}()
+	if _, err := c.Put(ctx, "k", "lost"); !errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) {
+		t.Errorf("a put that went to the old leader: %v", err)
+	}
+	if err := <-granted; err != nil {
+		t.Errorf("a lease grant, which the client repeats: %v", err)
 	}
 	r.put(c, "k", "w")
 }

@@ -128,12 +128,6 @@ func TestForeignData(t *testing.T) {
 		a.start("--cluster", "elsewhere")
 		a.refuses(t, "data_other_cluster", "the data directory says test, --cluster says elsewhere")
 	})
-	t.Run("another etcd cluster id", func(t *testing.T) {
-		must(t, os.Remove(stamp)) // as data that quorate has not made
-		defer func() { must(t, os.WriteFile(stamp, kept, 0o600)) }()
-		a.start()
-		a.refuses(t, "data_other_cluster", "etcd cluster id "+id.String())
-	})
 	t.Run("another founding of the same name", func(t *testing.T) {
 		r.store = other
 		defer func() { r.store = store }()
@@ -143,6 +137,10 @@ func TestForeignData(t *testing.T) {
 		r.voters(30*time.Second, "b")
 		a.start()
 		a.refuses(t, "data_other_bootstrap", "token test-1-")
+		must(t, os.Remove(stamp)) // as data that quorate has not made
+		defer func() { must(t, os.WriteFile(stamp, kept, 0o600)) }()
+		a.start()
+		a.refuses(t, "data_other_cluster", "etcd cluster id "+id.String())
 		b.term()
 	})
 	r.list("a")

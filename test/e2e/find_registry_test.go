@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,18 +20,13 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/testutil/etcd34"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // registry is another etcd, of one member.
 func registry(t *testing.T) (addr string, c *clientv3.Client, kill func()) {
 	t.Helper()
-	free := func() string {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		defer ln.Close()
-		return ln.Addr().String()
-	}
-	addr, peer := free(), free()
+	addr, peer := process.FreeAddr(t), process.FreeAddr(t)
 	dir := t.TempDir()
 	log, err := os.Create(filepath.Join(dir, "log"))
 	must(t, err)

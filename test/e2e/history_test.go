@@ -48,7 +48,7 @@ func playReverts(t *testing.T, random *rand.Rand) {
 		stopAll(a)
 		copyDisk(t, fmt.Sprint(a.dataDir(), round), a.dataDir())
 		copyDisk(t, a.dataDir(), fmt.Sprint(a.dataDir(), random.IntN(round+1)))
-		a.start()
+		r.startUnchecked(a)
 		r.voters(40*time.Second, names...)
 		client := r.client("a")
 		had[look(client)] = true

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +25,7 @@ func TestJoinAnIdleCluster(t *testing.T) {
 	a.start("--size", "2")
 	b.start("--size", "2")
 	r.voters(50*time.Second, "a", "b")
-	if strings.Contains(a.log(), "learner_stalled") {
+	if a.hasDecided("learner_stalled") {
 		t.Error("the first attempt to join has failed")
 	}
 }

@@ -19,7 +19,6 @@ const (
 	reboots    fate = "reboots"
 	dies       fate = "dies" // its machine is terminated
 	losesADisk fate = "loses its disk"
-	isCutOff   fate = "is cut off" // TestPartitioned
 )
 
 // subset is one case with real processes. Of all of them TestSubsets, in
@@ -89,7 +88,7 @@ func called(hosts []*host) (out []string) {
 
 func (s subset) play(r *rig) {
 	r.t.Helper()
-	all := s.who(r, stays, stutters, freezes, reboots, dies, losesADisk, isCutOff)
+	all := s.who(r, stays, stutters, freezes, reboots, dies, losesADisk)
 	gone, wiped := s.who(r, dies), s.who(r, losesADisk)
 	r.list(called(all)...)
 	startAll(all...)
@@ -102,9 +101,6 @@ func (s subset) play(r *rig) {
 	}
 	for _, h := range s.who(r, stutters) {
 		awake = append(awake, h.stutter())
-	}
-	for _, h := range s.who(r, isCutOff) {
-		awake = append(awake, h.cutOff())
 	}
 	for _, wake := range awake {
 		r.t.Cleanup(wake)
@@ -132,7 +128,7 @@ func (s subset) play(r *rig) {
 		wake()
 	}
 	startAll(s.who(r, reboots)...)
-	left := called(s.who(r, stays, stutters, freezes, reboots, losesADisk, isCutOff))
+	left := called(s.who(r, stays, stutters, freezes, reboots, losesADisk))
 	r.voters(120*time.Second, left...)
 	if s.founds {
 		r.inEpoch(2, left...)

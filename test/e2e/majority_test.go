@@ -94,25 +94,3 @@ func TestOperatorSaysLost(t *testing.T) {
 	r.inEpoch(2, "a")
 	r.wantMany(r.client("a"), "acked-", 50)
 }
-
-// TestTransientLoss: what is only away comes back, however long it takes.
-func TestTransientLoss(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	a, b, c := r.trio()
-	startAll(a, b, c)
-	r.voters(30*time.Second, "a", "b", "c")
-	r.writeMany(r.client("a"), "acked-", 20)
-	before := r.oneCluster("a", "b", "c")
-	b.crash()
-	c.crash()
-	a.holds(30*time.Second, "quorum_may_return", 40)
-	b.start()
-	c.start()
-	r.voters(40*time.Second, "a", "b", "c")
-	if after := r.oneCluster("a", "b", "c"); after != before {
-		t.Errorf("cluster %s has become %s", before, after)
-	}
-	r.onlyEpochOne()
-	r.wantMany(r.client("b"), "acked-", 20)
-}

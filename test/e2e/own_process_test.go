@@ -54,3 +54,10 @@ func benchedInOwnProcess(b *testing.B) bool {
 	}
 	return true
 }
+
+func ip(t testing.TB, line string) {
+	t.Helper()
+	if out, err := exec.Command("ip", strings.Fields(line)...).CombinedOutput(); err != nil {
+		t.Fatalf("ip %s: %v: %s", line, err, out)
+	}
+}

@@ -67,17 +67,26 @@ func TestProof(t *testing.T) {
 	found := func(what string, spoil func()) {
 		t.Helper()
 		damaged := proofs("damaged")
+		snapshots := func() int { return strings.Count(a.log()+b.log()+c.log(), `msg="backup taken"`) }
+		taken := snapshots()
 		spoil()
+		good := proofs("good")
 		r.eventually(60*time.Second, prover+" finds "+what, func() error {
-			if proofs("damaged") == damaged {
-				return fmt.Errorf("good %q, failed %q", proofs("good"), proofs("failed"))
+			if proofs("damaged") != damaged {
+				return nil
 			}
-			return nil
+			// The agents take snapshots of their own. A restore from a later one does not need the damaged object.
+			if now := snapshots(); now > taken && proofs("good") != good {
+				taken = now
+				spoil()
+				good = proofs("good")
+			}
+			return fmt.Errorf("good %q, failed %q", proofs("good"), proofs("failed"))
 		})
 		if now := h.metric("quorate_backup_damaged"); now != "1" {
 			t.Errorf("after %s quorate_backup_damaged is %s", what, now)
 		}
-		good := proofs("good")
+		good = proofs("good")
 		r.eventually(60*time.Second, "a new full snapshot is there, and proven, after "+what, func() error {
 			if s, err := a.status(); err == nil && s.Damaged == prover && s.State == control.Degraded {
 				told = true

@@ -30,7 +30,7 @@ func TestRecoverRefusesOrFollows(t *testing.T) {
 	r.does("pause", a.agentFlag(), "--for", "1h", "--reason", "investigating")
 	wipeAll(b, c)
 	a.says(30*time.Second, "recovery_paused")
-	r.fails(1, "run `quorate resume` first", "recover", a.agentFlag(), "--lost", "b,c", "--yes")
+	r.fails(1, "end it first, with `quorate resume --force`", "recover", a.agentFlag(), "--lost", "b,c", "--yes")
 	r.does("resume", a.agentFlag())
 	a.says(30*time.Second, "quorum_may_return")
 	r.fails(1, "unresponsive members c: start them, or add them to --lost", "recover", a.agentFlag(), "--lost", "b", "--yes")

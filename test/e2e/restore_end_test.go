@@ -92,7 +92,7 @@ func (r *rig) fillRandom(c *clientv3.Client, size int) {
 
 // saysInterrupted is what a restore says that is interrupted: progress, when it
 // takes long, and then one line that names the signal.
-var saysInterrupted = regexp.MustCompile(`^((snapshot|log): [0-9]+ of [0-9]+ (MiB|segments)\n)*quorate: [^\n]+: interrupt signal received\n$`)
+var saysInterrupted = regexp.MustCompile(`^((snapshot|log): [0-9]+ of [0-9]+ (MiB|segments)\n)*quorate: [^\n]+: interrupt signal received( \([^\n]+\))?\n$`)
 
 // restorePhases are how far a restore has come.
 var restorePhases = []struct {

@@ -49,9 +49,16 @@ func TestStatusEndsAnOutage(t *testing.T) {
 		t.Errorf("status shows the backup %s straight after %s was taken", s.Backup.Key, taken.Key)
 	}
 
+	// The CA's own directory stands for a temporary certificate, which the printed command must not name.
+	reach[2] = ca
 	b.crash()
+	shows(`voters_unhealthy`)
+	if checks, _, _ := r.quorate(append([]string{"doctor"}, reach...)...); !strings.Contains(checks, "store size") {
+		t.Errorf("doctor --agent:\n%s", checks)
+	}
 	c.crash()
-	shows(`enough members may return`)
+	shows(`(?s)enough members may return.*--tls-dir=` + regexp.QuoteMeta(ca))
+	reach[2] = operator
 	shows(`(?s)\nb +voter +unresponsive +- .*last heard \w+ ago, at Raft index \d+\nc .*\nno quorum \[no_leader\] since 20.*never come back.*quorate recover --lost b,c`)
 	paste := func(pattern string) string {
 		t.Helper()

@@ -64,7 +64,7 @@ func (h *host) runsKept(minor string) {
 	h.until("s=$(sudo quorate status); echo \"$s\"; ! echo \"$s\" | grep -e '^" + h.name + " .*not started by quorate' -e 'requests to .*\\b" + h.name + "\\b.* may fail'")
 }
 
-// TestAdoptDebian: three members of Debian's package move to the deb under writes, from the page alone.
+// TestAdoptDebian: three members of Debian's package move to the deb and back under writes, from the page alone.
 func TestAdoptDebian(t *testing.T) {
 	scene(t, func(s *site) {
 		all := s.holdingHosts("a", "b", "c")
@@ -85,6 +85,8 @@ DAEMON_ARGS=--quota-backend-bytes=4294967296
 				healthy(all...)
 				contains(t, h.sh("ps -ww -o user=,args= -p "+etcdPID), "etcd ", "--quota-backend-bytes=4294967296")
 			}
+			goBack(all, etcdbin.Etcd(t, etcdbin.V34))
+			contains(t, all[0].sh("curl -fs localhost:2379/metrics | grep quota"), "etcd_server_quota_backend_bytes 4.294967296e+09")
 		})
 	})
 }
@@ -95,7 +97,7 @@ func TestDebianToBuiltIn(t *testing.T) {
 		a := s.holdingHosts("a")[0]
 		a.debianEtcd("")
 		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
-		adoptDebian([]*host{a}, peers, "a=localhost", "size: 3", "size: 1\nlisten-host: 127.0.0.1")
+		adoptDebian([]*host{a}, peers, "a=localhost", "cluster: prod", "cluster: prod\nlisten-host: 127.0.0.1")
 		a.sh(documented(t, handRunPage, "systemctl mask"))
 		a.runsKept("3.4")
 		a.want("ss -Hltn | grep -e :2378 -e :2379 -e :2380 | grep -vc ' 127.0.0.1:' || true", "0")
@@ -131,5 +133,40 @@ func TestAdoptAsRoot(t *testing.T) {
 		a.write("/etc/systemd/system/quorate.service.d/forbid.conf", "[Service]\nSystemCallFilter=~pidfd_getfd\n")
 		a.sh("sudo systemctl daemon-reload; sudo systemctl restart quorate")
 		a.until("sudo quorate status | grep 'requests to a may fail.*SystemCallFilter lacks pidfd_getfd'")
+	})
+}
+
+// TestAdoptUnderCIS: the pod runs as root, and the user etcd owns its data. doctor refuses each
+// drop-in with which the service could not use that data, and the page's works.
+func TestAdoptUnderCIS(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.holdingHosts("a")[0]
+		s.run("cp", etcdbin.Etcd(t, etcdbin.V36), a.root+"/opt/etcd")
+		a.sh("sudo systemd-run --unit pod /opt/etcd --name a --data-dir /var/lib/etcd --listen-peer-urls http://localhost:2380")
+		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
+		a.sh("sudo useradd --system etcd; sudo chown -R etcd: /var/lib/etcd; sudo chmod 700 /var/lib/etcd; sudo apt install /dist/" + artifact(".deb"))
+		const config = "peers: a=localhost\netcd-data-dir: /var/lib/etcd\nstore: " + s3Store + "\n"
+		a.write("/etc/quorate/config.yaml", config)
+		a.write("/etc/quorate/environment", credentials)
+		for _, c := range []struct{ old, new, flags, want string }{
+			{" CAP_DAC_OVERRIDE", "", "", "add CAP_DAC_OVERRIDE"},
+			{" CAP_DAC_OVERRIDE", "", "--user root", "add CAP_DAC_OVERRIDE"},
+			{"User=root", "", "", "user quorate cannot use"},
+			{"ReadWritePaths=/var/lib/etcd", "", "", "add ReadWritePaths=/var/lib/etcd"},
+			{"ReadWritePaths=", "ReadWritePaths=/absent ", "", "/absent is in the service's ReadWritePaths"},
+			{"ReadWritePaths=", "InaccessiblePaths=", "", "InaccessiblePaths hides"},
+		} {
+			a.sh(documented(t, kubeadmPage, "adopt.conf", c.old, c.new) + "sudo systemctl daemon-reload")
+			out := a.sh("! sudo quorate doctor " + c.flags)
+			t.Log(out)
+			contains(t, out, c.want)
+		}
+		a.sh(documented(t, kubeadmPage, "adopt.conf"))
+		a.startAgent(kubeadmPage, config)
+		a.until("sudo quorate status | grep 'a replacement machine or a restore needs etcd'")
+		a.sh("sudo systemctl stop pod")
+		a.runsKept(etcdbin.V36)
+		a.want("sudo quorate etcdctl get old --print-value-only; stat -c '%U %a' /var/lib/etcd", "yes\netcd 700")
+		a.sh("sudo quorate doctor")
 	})
 }

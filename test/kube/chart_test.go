@@ -63,6 +63,9 @@ func TestValues(t *testing.T) {
 		"service.nodePorts.client=32379":                              "needs service.type=NodePort",
 		"tls.issuerRef.name=a,tls.existingSecret=b":                   "set at most one",
 		"tls.certificateSecret=a,tls.enabled=false":                   "need tls.enabled=true",
+		"tls.clientCommonName=app":                                    `/etc/quorate/tls, "app"]`,
+		"tls.clientCommonName=app,tls.issuerRef.name=a":               `commonName: "app"`,
+		"tls.clientCommonName=app,tls.existingSecret=a":               "only with its own CAs",
 		"tls.certificateSecret=a":                                     `secretName: "a"`,
 		"global.imageRegistry=a.example,image.repository=b.example/q": `"b.example/q:`,
 	} {

@@ -153,3 +153,54 @@ func TestGuideCertManager(t *testing.T) {
 		t.Errorf("a certificate in place of the CAs: %v", err)
 	}
 }
+
+// TestGuideClientUser: applications are the etcd user of 0.1.0's certificate, and the release is installed anew.
+func TestGuideClientUser(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	current, values := r.chart, []string{"replicaCount=1", "auth.existingSecret=etcd-root"}
+	r.chart, r.size = r.releasedChart(), 1
+	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
+	r.install(values...)
+	r.says("true", "etcdctl", "auth", "status")
+	r.says("created", "etcdctl", "user", "add", "client", "--no-password")
+	r.says("granted", "etcdctl", "user", "grant-role", "client", "root")
+	r.sh("helm uninstall etcd")
+	r.awaitNoPods()
+	r.chart = current
+	r.install(values...)
+	r.follow("the common name", r.blocks(chartPage, "The client certificate's user")[0])
+	r.write(r.client("", "")).wantNoLoss()
+	client := r.secret("etcd-client")
+	r.install()
+	r.wantSecret("etcd-client", client)
+
+	r.sh(r.blocks(chartPage, "Move to another etcd")[0] + "\ngrep -q load/ etcd.db")
+}
+
+// TestLateDisk: the only pod starts before the disk of its local volume is mounted.
+func TestLateDisk(t *testing.T) {
+	t.Parallel()
+	r := newReader(t)
+	r.size = 1
+	r.sh(`mkdir disk volume; mount -t tmpfs tmpfs disk; mount --bind disk volume; kubectl create -f - <<END
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: late}
+spec:
+  capacity: {storage: 8Gi}
+  accessModes: [ReadWriteOnce]
+  storageClassName: late
+  local: {path: $PWD/volume}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
+END`)
+	defer r.sh("umount --lazy volume disk")
+	r.install("replicaCount=1", "persistence.storageClass=late")
+	r.says("OK", "etcdctl", "put", "key", "kept")
+	r.stop()
+	r.sh("umount volume; kubectl scale statefulset etcd --replicas 1")
+	r.says("not mounted on its node", "explain")
+	r.follow("the disk is mounted", "mount --bind disk volume; kubectl delete pod etcd-0 --wait=false")
+	r.says("kept", "etcdctl", "get", "key")
+	r.wantEpoch(1)
+}

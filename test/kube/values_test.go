@@ -69,7 +69,7 @@ func TestUsualValues(t *testing.T) {
 		"RoleBinding.subjects[*].name":                               "mine",
 		"Service.spec.ports[0].nodePort":                             "32379",
 		"Service.spec.loadBalancerSourceRanges[*]":                   "10.0.0.0/8",
-		"NetworkPolicy.spec.egress[*].ports[*].port":                 "2378 2379 2380 53 53 443 6443 9000",
+		"NetworkPolicy.spec.egress[*].ports[*].port":                 "2378 2379 2380 53 53 5353 5353 443 6443 9000",
 		"ConfigMap.metadata.name":                                    "q-quorate q-map q-text",
 	}
 	var names, paths []string

@@ -1,4 +1,4 @@
-// Package kubeadm follows docs/deploy/kubeadm.md on a node that the real `kubeadm init` sets up,
+// Package kubeadm follows docs/deploy/kubeadm.md on nodes that the real kubeadm sets up,
 // with a kubelet and containerd. Each test runs in the confinement of test/kube, which has no
 // systemd: test/hosts covers the page's settings for the service.
 package kubeadm

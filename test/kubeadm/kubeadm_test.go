@@ -39,10 +39,18 @@ func (n *node) reconnects(curlFlags string, hosts ...string) {
 	}
 }
 
+// makeExternal tells kubeadm that etcd is external.
+func (n *node) makeExternal() {
+	// The editor replaces the section, which is indented by four spaces in the ConfigMap.
+	n.write(n.dir+"/external.yaml", n.documented(page, "apiserver-etcd-client.crt"))
+	n.write(n.dir+"/edit.sed", "/^      local:$/,/^        imageTag:/d\n/^    etcd:$/{r indented.yaml\nd}\n")
+	n.sh("sed 's/^/    /' external.yaml >indented.yaml; export KUBE_EDITOR='sed -i -f edit.sed'\n" + n.documented(page, "edit configmap"))
+}
+
 // TestNewCluster: kubeadm takes three quorate nodes as its external etcd. The API server's first certificate lasts ten days.
 func TestNewCluster(t *testing.T) {
 	onNode(t, func(n *node) {
-		n.sh("quorate tls init /etc/quorate/tls")
+		n.sh("quorate tls init ca; cp -r ca /etc/quorate/tls")
 		for i, name := range []string{"a", "b", "c"} {
 			n.write("/etc/quorate/"+name+".yaml", fmt.Sprintf("name: %s\nlisten-host: 10.0.0.%d\ndata-dir: /var/lib/%[1]s\npeers: %[3]s\ntls-dir: /etc/quorate/tls\nstore: /var/lib/backups\n", name, i+1, peers))
 			n.sh(fmt.Sprintf("quorate run --config /etc/quorate/%s.yaml &>agent-%[1]s.log &", name))
@@ -72,7 +80,7 @@ func TestAdoption(t *testing.T) {
 		n.until("kubectl create configmap marker")
 
 		n.sh(n.documented(page, "adopt.conf"))
-		n.write("/etc/quorate/config.yaml", n.documented(page, "etcd-data-dir:", peers, "a=10.0.0.1", "size: 3", "size: 1", "s3://my-bucket?region=eu-central-1", "/var/lib/backups"))
+		n.write("/etc/quorate/config.yaml", n.documented(page, "etcd-data-dir:", peers, "a=10.0.0.1", "s3://my-bucket?region=eu-central-1", "/var/lib/backups"))
 		t.Log(n.sh(n.documented(page, "quorate doctor")))
 		n.statusSays("a replacement machine or a restore needs etcd " + etcdbin.V36)
 		n.sh("! grep 'do not stop' status.log")
@@ -84,10 +92,7 @@ func TestAdoption(t *testing.T) {
 		n.sh("! grep 'etcd exited' status.log")
 		n.sh("pidof /var/lib/quorate/etcd-versions/" + etcdbin.V36 + "/etcd")
 
-		// The editor replaces the section, which is indented by four spaces in the ConfigMap.
-		n.write(n.dir+"/external.yaml", n.documented(page, "apiserver-etcd-client.crt"))
-		n.write(n.dir+"/edit.sed", "/^      local:$/,/^        imageTag:/d\n/^    etcd:$/{r indented.yaml\nd}\n")
-		n.sh("sed 's/^/    /' external.yaml >indented.yaml; export KUBE_EDITOR='sed -i -f edit.sed'\n" + n.documented(page, "edit configmap"))
+		n.makeExternal()
 		n.sh("kubeadm certs check-expiration >expiry.log; grep apiserver-kubelet-client expiry.log; ! grep etcd-server expiry.log")
 
 		n.sh(n.documented("operate/etcd-upgrades.md", "sudo quorate upgrade", "upgrade", "upgrade --yes"))

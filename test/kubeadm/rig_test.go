@@ -39,15 +39,16 @@ func TestMain(m *testing.M) {
 type node struct {
 	t   *testing.T
 	dir string
+	pid string // of a further machine's first process
 }
 
 // onNode runs the test again in namespaces of its own, and there calls it with a node that is ready for `kubeadm init`.
 func onNode(t *testing.T, test func(*node)) {
 	if confined {
-		n := &node{t, os.Getenv("HOME")}
+		n := &node{t: t, dir: os.Getenv("HOME")}
 		defer func() {
 			if t.Failed() {
-				logs, _ := n.try("tail -n 15 *.log /var/lib/quorate/etcd.log | cut -c1-300")
+				logs, _ := n.try("tail -n 15 *.log machine-*/*.log /var/lib/quorate/etcd.log | cut -c1-300")
 				t.Log(logs)
 			}
 		}()
@@ -69,7 +70,7 @@ func onNode(t *testing.T, test func(*node)) {
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command("unshare", "--net", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child", "--propagation=private", "--mount-proc",
 		kube+"/confine.sh", dir, os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-	cmd.Env = []string{"QUORATE_TEST_KUBEADM=1", "TOOLS=" + tools, "HERE=" + here, "KUBE=" + kube, "ETCD=" + etcdbin.Etcd(t, etcdbin.V36), "HOME=" + dir, "TMPDIR=" + dir + "/tmp",
+	cmd.Env = []string{"QUORATE_TEST_KUBEADM=1", "TOOLS=" + tools, "HERE=" + here, "KUBE=" + kube, "ETCD=" + etcdbin.Etcd(t, etcdbin.V36), "ETCDUTL=" + etcdbin.Etcdutl(t, etcdbin.V36), "HOME=" + dir, "TMPDIR=" + dir + "/tmp",
 		"KUBECONFIG=/etc/kubernetes/admin.conf", "AWS_EC2_METADATA_DISABLED=true",
 		"PATH=" + strings.Join([]string{dir + "/bin", filepath.Dir(program), tools + "/conda/bin", tools + "/deb/usr/bin", "/usr/sbin:/usr/bin:/sbin:/bin"}, ":")}
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = t.Output(), t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -81,6 +82,9 @@ func (n *node) try(script string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-ec", script)
+	if n.pid != "" {
+		cmd = exec.CommandContext(ctx, "nsenter", "--target", n.pid, "--net", "--pid", "--mount", "--uts", "--wd", "bash", "-ec", script)
+	}
 	cmd.Dir, cmd.WaitDelay = n.dir, time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {

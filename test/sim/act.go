@@ -25,7 +25,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 	case plan.RestoreSeed:
 		return w.actRestore(m, s.Charter)
 	case plan.SeedFromSurvivor:
-		return w.actSurvivor(m, s.Charter)
+		return w.actSurvivor(m, s.Charter, s.Etcd.Version)
 	case plan.WriteStartedMark:
 		if !w.settings.HasLedger() {
 			if l := m.agent.ledger.Mark; l.Known() && l.Value().DiskID != m.disk.id {
@@ -66,7 +66,7 @@ func (w *World) act(m *machine, step plan.Step) error {
 		}
 		return w.storeCall(m, func() error {
 			w.truth.ready[s.Epoch] = true
-			w.home(m).ready[s.Epoch] = cluster.ReadyMark{Epoch: s.Epoch, By: m.name, At: w.clockOf(m)}
+			w.store.ready[s.Epoch] = cluster.ReadyMark{Epoch: s.Epoch, By: m.name, At: w.clockOf(m)}
 			return nil
 		})
 	case plan.WriteCheckpoint:
@@ -131,17 +131,9 @@ func (w *World) actMembership(m *machine, step plan.Step) error {
 }
 
 func (w *World) actCharter(m *machine, c cluster.Charter) error {
-	if err := w.copyUnchanged(m, c); err != nil {
-		return err
-	}
-	if m.legacy {
-		c.Former, c.Seed.Epoch, c.Seed.Revision = nil, 0, 0
-	}
 	switch {
 	case c.Epoch == 0, c.Token == "", c.Nonce == "", len(c.Founders) == 0 && c.Seed.Kind != cluster.SeedAdopted:
 		w.fail("%s writes an impossible charter %+v", m.name, c)
-	case w.settings.HasLedger() && c.Epoch > 1 && !m.legacy:
-		return w.startEpoch(m, c)
 	case w.settings.HasLedger():
 		return w.createCharter(m, c)
 	}
@@ -158,10 +150,7 @@ func (w *World) actRestore(m *machine, c cluster.Charter) error {
 	if a.seedEpoch != c.Epoch {
 		a.seedEpoch, a.seedFails = c.Epoch, 0
 	}
-	b, ok := w.home(m).backupByKey(c.Seed.Backup)
-	if !ok && w.regions != nil {
-		return errStore // the store has been emptied, or this is a copy that lags
-	}
+	b, ok := w.store.backupByKey(c.Seed.Backup)
 	if !ok {
 		w.fail("%s restores %q, which no store holds", m.name, c.Seed.Backup)
 	}
@@ -173,19 +162,15 @@ func (w *World) actRestore(m *machine, c cluster.Charter) error {
 		return fmt.Errorf("restoring %s: the hash is wrong", b.Key)
 	}
 	a.seedFails = 0
-	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: slices.Clone(b.writes)}
+	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: slices.Clone(b.writes), version: plan.SeedAs(w.offersOf(m), b.version)}
 	return nil
 }
 
-func (w *World) actSurvivor(m *machine, c cluster.Charter) error {
+func (w *World) actSurvivor(m *machine, c cluster.Charter, v cluster.Version) error {
 	if m.etcd != nil || m.disk.data == nil {
 		w.fail("%s seeds from its data: running %v, data %v", m.name, m.etcd != nil, m.disk.data != nil)
 	}
-	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: m.disk.data.writes(len(m.disk.data.log))}
-	if len(m.disk.staged.base) > len(w.truth.restored[c.Epoch]) {
-		w.reasons[rareWriteAfterRecord]++
-	}
-	w.truth.restored[c.Epoch] = m.disk.staged.base // its etcd ran on after the bootstrap record was written
+	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: m.disk.data.writes(len(m.disk.data.log)), version: v}
 	return nil
 }
 
@@ -199,7 +184,7 @@ func (w *World) actInstall(m *machine, e cluster.Epoch) error {
 	}
 	w.onInstall(m, s)
 	m.disk.data = w.bootstrap(s.charter, m.name, m.peerURL(), s.base, int64(s.charter.Seed.Bump)*int64(e))
-	m.disk.staged = nil
+	m.disk.data.ran, m.disk.staged = s.version, nil
 	w.knowCluster(m.disk.data)
 	return nil
 }
@@ -214,7 +199,7 @@ func (w *World) actAside(m *machine) error {
 		w.fail("%s sets its data aside: running %v, data %v", m.name, m.etcd != nil, d != nil)
 	}
 	w.onAside(m, d)
-	m.disk.aside = append(m.disk.aside, &quarantined{data: d, fact: w.diskFact(m)})
+	m.disk.aside = append(m.disk.aside, d)
 	m.disk.data = nil
 	return nil
 }
@@ -237,10 +222,7 @@ func (w *World) actStart(m *machine, s plan.StartEtcd) error {
 	if v.Zero() {
 		return errors.New(s.Etcd.Why)
 	}
-	before := m.disk.rolled
-	if m.disk.rolled = before.AfterStart(s, v, false, w.clockOf(m)); before.Failed == nil && m.disk.rolled.Failed != nil {
-		w.reasons[rareReplacedOnTrial]++
-	}
+	m.disk.rolled = m.disk.rolled.AfterStart(s, v, false, w.clockOf(m))
 	switch s.State {
 	case "resume":
 		if m.disk.data == nil {
@@ -347,7 +329,7 @@ func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 		m.disk.members, m.disk.epochOf = s.Members, e
 		return nil
 	}
-	c := cluster.Checkpoint{Epoch: e, Members: slices.Clone(s.Members), Vetoers: s.Vetoers, Site: s.Site, Term: s.Term, By: m.name, At: w.clockOf(m)}
+	c := cluster.Checkpoint{Epoch: e, Members: slices.Clone(s.Members), Vetoers: s.Vetoers, Site: s.Site, Term: s.Term, Index: s.Index, By: m.name, At: w.clockOf(m)}
 	err := w.putCheckpoint(m, c)
 	m.agent.ledger.Checkpoint = cluster.Unknown[cluster.Checkpoint]() // it may have been written
 	if err == nil {
@@ -358,7 +340,7 @@ func (w *World) actCheckpoint(m *machine, s plan.WriteCheckpoint) error {
 
 // actBackup has the named node copy what it has applied.
 func (w *World) actBackup(m *machine, by string) error {
-	other := w.inGroup(m.second, by)
+	other := w.byName(by)
 	if other == nil || other.etcd == nil || other.agent == nil || !w.linked(layerAgent, m, other) {
 		return errTimeout
 	}
@@ -373,17 +355,13 @@ func (w *World) actBackup(m *machine, by string) error {
 			return errNoLeader
 		}
 		history, _ = w.historyOf(leader.d)
-		if own, _ := w.historyOf(d); own != history {
-			w.reasons[rareLaggingBackup]++
-		}
 	}
-	to := w.backupTarget(other)
-	return w.call(other, to, func() error {
-		b := backup{writes: d.writes(d.applied), damaged: w.chance(w.profile.damagedBackups)}
+	return w.storeCall(other, func() error {
+		b := backup{writes: d.writes(d.applied), version: d.ran, damaged: w.chance(w.profile.damagedBackups)}
 		b.Backup = cluster.Backup{Key: fmt.Sprintf("backup-%d", w.serial()), Cluster: w.settings.Cluster, Epoch: d.stamp.Epoch,
 			Revision: d.bump + int64(len(b.writes)), Index: uint64(d.applied), Term: d.term, ClusterID: d.cluster, At: w.clockOf(other), By: by}
-		b.History, b.stored = history, w.now
-		to.backups = append(to.backups, b)
+		b.History = history
+		w.store.backups = append(w.store.backups, b)
 		other.disk.stored = other.disk.stored.Farther(b.Stored())
 		return nil
 	})

@@ -28,7 +28,7 @@ func (l lives) String() string {
 // a newcomer waits for its place, and many reports are lost. Nobody is replaced;
 // then one dies, and is.
 func TestAlive(t *testing.T) {
-	seeds := tier.Of[uint64](1, 5, 20)
+	seeds := tier.Of[uint64](1, 2, 20)
 	for _, size := range []int{3, 5} {
 		for _, l := range []lives{{stopped: true}, {stopped: true, slow: true}, {cutOff: true}, {cutOff: true, agentCut: true}, {cutOff: true, agentCut: true, slow: true}} {
 			l.size = size

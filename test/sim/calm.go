@@ -37,8 +37,6 @@ func (w *World) becomesWell() {
 			return
 		case w.now-spoken > patience/3 && w.cancelStuck():
 			spoken = w.now
-		case w.now-spoken > patience/3 && w.anyDecides("loss_unacknowledged") && w.acknowledgeLosses():
-			spoken = w.now
 		case w.now-spoken > patience/3 && w.needsOperator():
 			w.operate()
 			spoken = w.now
@@ -106,7 +104,7 @@ func (w *World) notWell() string {
 	if r, open := w.openRoll(leader); open {
 		return fmt.Sprintf("roll %d is open", r.FirstNumber())
 	}
-	if w.settings.HasLedger() && w.current().ready[w.truth.epoch].Epoch == 0 {
+	if w.settings.HasLedger() && w.store.ready[w.truth.epoch].Epoch == 0 {
 		return "no ready mark"
 	}
 	w.owes(leader.d, "in the end "+leader.m.name+" leads")
@@ -150,7 +148,7 @@ func (w *World) needsOperator() bool {
 	if slices.ContainsFunc(w.live, func(m *machine) bool { return m.disk.data != nil && len(m.disk.data.log) == 0 }) {
 		return true // a learner that was cut off before its first entry
 	}
-	if w.gateNeedsOperator() || w.undecided() || len(w.damagedNames()) > 0 {
+	if w.voterOfUnknownRelease() || w.undecided() || len(w.damagedNames()) > 0 {
 		return true
 	}
 	return w.profile.adopts || w.profile.join == cluster.JoinPrepared || !w.settings.HasLedger() || !w.settings.AutoRecover || !restorable || w.profile.damagedBackups > 0
@@ -159,7 +157,7 @@ func (w *World) needsOperator() bool {
 // undecided says that some survivor's log and the newest good backup may each
 // hold what the other lacks.
 func (w *World) undecided() bool {
-	b, ok := w.current().newestBackup(true)
+	b, ok := w.store.newestBackup(true)
 	return ok && b.Epoch == w.truth.epoch && slices.ContainsFunc(w.live, func(m *machine) bool {
 		d := m.disk.data
 		return d != nil && w.truth.clusters[d.cluster].epoch == b.Epoch && b.Term > d.lastTerm() && b.Index < uint64(len(d.log))
@@ -232,7 +230,7 @@ func (w *World) stopForeign() bool {
 func (w *World) operate() {
 	names, _ := w.lostMajority()
 	names = slices.Concat(names, w.silentToo(), w.damagedNames())
-	newest, restorable := w.current().newestBackup(true)
+	newest, restorable := w.store.newestBackup(true)
 	v := cluster.Verdict{Epoch: w.truth.epoch, Lost: names, Empty: !restorable, By: "operator", Reason: "test", At: zeroTime.Add(w.now)}
 	for _, m := range w.live { // whatever is left on their disks: the operator has looked
 		v.GiveUp = append(v.GiveUp, m.name)
@@ -245,7 +243,7 @@ func (w *World) operate() {
 	w.reasons["operator: recover"]++
 	w.stopForeign()
 	if w.settings.HasLedger() {
-		w.current().verdicts[v.Epoch] = v
+		w.store.verdicts[v.Epoch] = v
 		return
 	}
 	for _, m := range w.live {
@@ -260,7 +258,7 @@ func (w *World) actLapse(m *machine, old cluster.Verdict) error {
 	w.reasons["a word lapses"]++
 	if w.settings.HasLedger() {
 		return w.storeCall(m, func() error {
-			verdicts := w.home(m).verdicts
+			verdicts := w.store.verdicts
 			if verdicts[old.Epoch].At.Equal(old.At) {
 				verdicts[old.Epoch] = lapsed
 			}

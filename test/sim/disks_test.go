@@ -29,8 +29,7 @@ func TestSimDisks(t *testing.T) {
 	}
 }
 
-// playDisks returns the reasons that occurred.
-func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*machine)) map[string]int {
+func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*machine)) {
 	defer func() {
 		if p := recover(); p != nil {
 			t.Errorf("seed %d: %v", seed, p)
@@ -49,7 +48,6 @@ func playDisks(t *testing.T, seed uint64, size, hit int, fault func(*World, []*m
 	if 2*hit < size && w.truth.epoch != 1 {
 		w.fail("a minority's fault ended the epoch")
 	}
-	return w.reasons
 }
 
 func (w *World) passFor(d time.Duration) { w.passUntil(d, func() bool { return false }) }
@@ -77,6 +75,11 @@ func powerOffAndRevert(w *World, members []*machine) {
 	for m, d := range saved {
 		m.disk, d.reverted = d, true
 	}
+	w.forgiveLostWrites()
+}
+
+// forgiveLostWrites drops the acknowledged writes that no disk holds from those that the epoch owes.
+func (w *World) forgiveLostWrites() {
 	maps.DeleteFunc(w.truth.must, func(x int, _ bool) bool {
 		return !slices.ContainsFunc(w.live, func(m *machine) bool { return m.disk.data.holds(x) })
 	})

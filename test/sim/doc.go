@@ -9,10 +9,7 @@
 // holds it, a quorum broken by a membership change, an identity used again
 // without its data.
 //
-// Seeds from 1,000,000,000 on add wrong discovery answers, a second group of machines on the same
-// store, idle periods, agents of the release before claims and mistaken operators. rules.go states
-// what must hold then, and which cases nothing can solve.
-//
-// Seeds from 2,000,000,000 on add regions, a second store and takeovers. regions_rules.go states
-// what must hold then.
+// Discovery may be late or down here, but never calls a running machine terminated. There is one
+// store, and no member vetoes a claim. test/agents plays wrong discovery, vetoes, fencing, loss
+// reports and the second store on real agents.
 package sim

@@ -31,7 +31,7 @@ func (w *World) readLedger(m *machine, healthy, keeper bool) {
 		return
 	}
 	a.ledgerAt = w.now
-	s, l := w.home(m), &a.ledger
+	s, l := &w.store, &a.ledger
 	had, before := l.Charter, l.Charter.Value().Epoch
 	l.Charter = read(w, m, l.Charter, l.Charter.Known(), func() (cluster.Charter, bool) {
 		n := len(s.charters)

@@ -49,14 +49,14 @@ var allFaults = []fault{
 }
 
 // strike lets one fault happen.
-func (w *World) strike(faults []fault) {
+func (w *World) strike() {
 	w.struck = w.now
 	total := 0
-	for _, f := range faults {
+	for _, f := range allFaults {
 		total += f.weight
 	}
 	n := w.rng.IntN(total)
-	for _, f := range faults {
+	for _, f := range allFaults {
 		if n -= f.weight; n < 0 {
 			f.hit(w)
 			return
@@ -142,7 +142,7 @@ func (w *World) terminate(m *machine) {
 	m.etcd, m.off, m.lost, m.state = nil, true, true, cluster.Terminated
 	w.live = slices.DeleteFunc(slices.Clone(w.live), func(x *machine) bool { return x == m })
 	w.recordSource()
-	if !m.second && (w.chance(0.5) || !w.source.authoritative) {
+	if w.chance(0.5) || !w.source.authoritative {
 		w.replace(m, w.source.authoritative && w.chance(0.7))
 	}
 }

@@ -18,11 +18,6 @@ type truth struct {
 	ready    map[cluster.Epoch]bool // its ready mark was written
 	acks     int
 	promised map[identity]promise
-
-	acked    map[int]bool            // in any epoch
-	restored map[cluster.Epoch][]int // the writes that an epoch began with
-	began    map[cluster.Epoch]time.Duration
-	mistaken map[cluster.Epoch]bool // an operator has given up members without looking
 }
 
 // incarnation is one etcd cluster: its membership as last committed.
@@ -33,8 +28,6 @@ type incarnation struct {
 	led    bool
 	void   bool // quorate never knew of it
 	acks   int
-
-	outlived bool // some of its data was written off, and may still serve
 }
 
 type identity struct {
@@ -51,8 +44,7 @@ type promise struct {
 
 func newTruth() truth {
 	return truth{clusters: map[cluster.ClusterID]*incarnation{}, epochs: map[cluster.Epoch]cluster.ClusterID{},
-		charters: map[cluster.Epoch]cluster.Charter{}, must: map[int]bool{}, ready: map[cluster.Epoch]bool{}, promised: map[identity]promise{},
-		acked: map[int]bool{}, restored: map[cluster.Epoch][]int{}, began: map[cluster.Epoch]time.Duration{}, mistaken: map[cluster.Epoch]bool{}}
+		charters: map[cluster.Epoch]cluster.Charter{}, must: map[int]bool{}, ready: map[cluster.Epoch]bool{}, promised: map[identity]promise{}}
 }
 
 // knowCluster notes a cluster when its first data directory is made.
@@ -96,7 +88,7 @@ func (w *World) onStart(m *machine, d *data) error {
 func (w *World) onElection(p *proc) {
 	inc := w.truth.clusters[p.d.cluster]
 	inc.led = true
-	if inc.void || w.regions != nil { // a takeover may use an epoch's number again
+	if inc.void {
 		return
 	}
 	if other, ok := w.truth.epochs[inc.epoch]; ok && other != p.d.cluster {
@@ -104,7 +96,6 @@ func (w *World) onElection(p *proc) {
 	}
 	w.truth.epochs[inc.epoch] = p.d.cluster
 	if inc.epoch == w.truth.epoch || w.truth.epoch == 0 {
-		w.keepsNewerDisk(p)
 		w.owes(p.d, p.m.name+" leads")
 	}
 }
@@ -126,19 +117,10 @@ func (w *World) acknowledge(p *proc, write int) {
 	if inc.void {
 		return
 	}
-	if w.regions != nil {
-		w.onRegionAck(p, write)
-		return
-	}
-	if inc.epoch < w.truth.epoch && !inc.outlived {
+	if inc.epoch < w.truth.epoch {
 		w.fail("%s acknowledges a write in epoch %d after charter %d", p.m.name, inc.epoch, w.truth.epoch)
 	}
-	if inc.epoch >= w.truth.epoch {
-		w.truth.must[write] = true
-	} else {
-		w.isFenced(p)
-	}
-	w.truth.acked[write] = true
+	w.truth.must[write] = true
 	inc.acks++
 	w.truth.acks++
 }
@@ -173,7 +155,7 @@ func (w *World) reaches(p *proc, members []cluster.Member) int {
 // holder is the data of that member, on a disk that survives.
 func (w *World) holder(c cluster.ClusterID, id cluster.MemberID) *data {
 	for _, m := range w.live {
-		if d := m.disk.data; d != nil && d.cluster == c && d.member == id && !d.writtenOff {
+		if d := m.disk.data; d != nil && d.cluster == c && d.member == id {
 			return d
 		}
 	}
@@ -201,9 +183,6 @@ func (w *World) onRenew(m *machine) {
 	// have to be upgraded before anyone can join.
 	seen := m.agent.seen
 	spares := len(voters) > 2 || len(voters) == 2 && w.settings.Size > 2 && seen.Process.Stale.Why != plan.StaleCA && seen.Etcd.Value().DowngradeTo.Zero()
-	if len(voters) == 1 && w.settings.Size > 2 && w.truth.epoch > 1 {
-		w.reasons[rareOnlyVoter]++
-	}
 	if n := w.reaches(p, voters) - 1; spares && w.now-w.struck > known && n < cluster.Quorum(len(voters)) {
 		w.fail("%s stops its etcd, and leaves %d healthy of %d voters", m.name, n, len(voters))
 	}
@@ -224,11 +203,7 @@ func (t *truth) led(id cluster.ClusterID) bool {
 // onAside checks that only data that is over is set aside.
 func (w *World) onAside(m *machine, d *data) {
 	inc := w.truth.clusters[d.cluster]
-	living := inc.epoch >= w.truth.epoch
-	if w.regions != nil {
-		living = !w.regions.ended(d.cluster)
-	}
-	if living && !inc.conf.removed[d.member] && len(d.log) > 0 {
+	if inc.epoch >= w.truth.epoch && !inc.conf.removed[d.member] && len(d.log) > 0 {
 		w.fail("%s sets the data of living member %s aside", m.name, d.member)
 	}
 }

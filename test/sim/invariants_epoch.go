@@ -9,10 +9,6 @@ import (
 // onCharter checks a founding against what is really lost.
 func (w *World) onCharter(m *machine, c cluster.Charter) {
 	w.logf("%s: CHARTER %d, seed %s %s%s: %s", m.name, c.Epoch, c.Seed.Kind, c.Seed.Backup, c.Seed.Survivor, c.Reason)
-	if w.regions != nil {
-		w.onRegionCharter(m, c)
-		return
-	}
 	before := w.truth.charters[c.Epoch-1]
 	w.truth.charters[c.Epoch] = c
 	w.truth.epoch = max(w.truth.epoch, c.Epoch)
@@ -24,13 +20,6 @@ func (w *World) onCharter(m *machine, c cluster.Charter) {
 	if before.Seed.Kind == cluster.SeedAdopted {
 		was = before.Seed.ClusterID
 	}
-	w.truth.began[c.Epoch], w.truth.restored[c.Epoch] = w.now, w.restoredBy(m, c)
-	w.holdsNoLoss(m, c.Epoch-1)
-	if w.profile.wrongDiscovery {
-		w.keepsQuorum(m, was, c.Epoch)
-		w.writeOff(m, was)
-	}
-	ordered := w.truth.mistaken[c.Epoch-1] && m.agent.seen.Ledger.Verdict.Value().Stands()
 	var survivors []*data
 	for _, x := range w.lastMembers(before, was) {
 		if d := w.holder(was, x.ID); d != nil {
@@ -38,7 +27,7 @@ func (w *World) onCharter(m *machine, c cluster.Charter) {
 		}
 	}
 	for _, d := range survivors {
-		if kept, voters := w.kept(d); d.conf.votes(d.member) && kept >= cluster.Quorum(voters) && !ordered {
+		if kept, voters := w.kept(d); d.conf.votes(d.member) && kept >= cluster.Quorum(voters) {
 			w.fail("%s founds epoch %d, and %d of %d voters of epoch %d still have their data", m.name, c.Epoch, kept, voters, c.Epoch-1)
 		}
 	}
@@ -91,13 +80,9 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 	// may still hold it, as data of an older epoch or set aside.
 	if _, said := w.store.verdicts[c.Epoch-1]; !said && w.settings.HasLedger() && !w.truth.ready[c.Epoch-1] {
 		for _, m := range w.live {
-			all := []*data{m.disk.data}
-			for _, q := range m.disk.aside {
-				all = append(all, q.data)
-			}
-			for _, d := range all {
+			for _, d := range append([]*data{m.disk.data}, m.disk.aside...) {
 				for x := range w.truth.must {
-					if d != nil && !d.writtenOff && d.holds(x) {
+					if d != nil && d.holds(x) {
 						owed[x] = true
 					}
 				}
@@ -111,10 +96,6 @@ func (w *World) settleDebts(m *machine, c cluster.Charter, was cluster.ClusterID
 			w.fail("%s seeds epoch %d from member %s, whose data nobody has", m.name, c.Epoch, c.Seed.Member)
 		}
 		for _, b := range w.store.backups {
-			if m.legacy && w.truth.clusters[was].outlived && b.stored >= m.agent.observed {
-				w.reasons[rareLateBackup]++
-				continue // an earlier release supersedes a running quorum, which stored this after the decision
-			}
 			for _, x := range b.writes {
 				if !b.damaged && b.Epoch == c.Epoch-1 && w.truth.must[x] {
 					owed[x] = true

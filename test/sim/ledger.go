@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -24,51 +23,31 @@ type store struct {
 	locks       []cluster.Lock
 	rolls       []cluster.Roll
 	verdicts    map[cluster.Epoch]cluster.Verdict
-	claims      map[cluster.Epoch][]cluster.ClaimEntry // entry n at n-1
-	logEnd      map[cluster.Epoch]int
 	backups     []backup
-	takeover    cluster.Takeover // the last one that gave it the role
-	deleted     *store           // what a rule that deletes old objects has taken of the ledger
+	deleted     *store // what a rule that deletes old objects has taken of the ledger
 }
 
 type backup struct {
 	cluster.Backup
 	writes  []int
 	damaged bool
-	stored  time.Duration
+	version cluster.Version // of the etcd that wrote it
 }
 
 func newStore() store {
 	return store{marks: map[string]cluster.StartedMark{}, ready: map[cluster.Epoch]cluster.ReadyMark{},
-		checkpoints: map[cluster.Epoch]cluster.Checkpoint{}, verdicts: map[cluster.Epoch]cluster.Verdict{},
-		claims: map[cluster.Epoch][]cluster.ClaimEntry{}, logEnd: map[cluster.Epoch]int{}}
+		checkpoints: map[cluster.Epoch]cluster.Checkpoint{}, verdicts: map[cluster.Epoch]cluster.Verdict{}}
 }
 
-func (w *World) reachesStore(m *machine) bool {
-	return w.settings.HasLedger() && w.connects(m, w.home(m))
+// storeAnswers draws whether one request from m gets through.
+func (w *World) storeAnswers(m *machine) bool {
+	return !w.store.down && !m.storeCut && !w.chance(w.faults.storeRefuse)
 }
 
-// connects reports that s is up, and that m has a path to it.
-func (w *World) connects(m *machine, s *store) bool {
-	if s == &w.store {
-		return !s.down && !m.storeCut
-	}
-	return !s.down && !m.copyCut
-}
-
-// answers draws whether one request from m gets through to s.
-func (w *World) answers(m *machine, s *store) bool {
-	return w.connects(m, s) && !w.chance(w.faults.storeRefuse)
-}
-
-func (w *World) storeAnswers(m *machine) bool { return w.answers(m, w.home(m)) }
-
-func (w *World) storeCall(m *machine, do func() error) error { return w.call(m, w.home(m), do) }
-
-// call makes one call to s from m: do is applied unless the call
+// storeCall makes one call from m: do is applied unless the call
 // is refused, and its answer may be lost.
-func (w *World) call(m *machine, s *store, do func() error) error {
-	if !w.answers(m, s) {
+func (w *World) storeCall(m *machine, do func() error) error {
+	if !w.storeAnswers(m) {
 		return errStore
 	}
 	err := do()
@@ -81,19 +60,17 @@ func (w *World) call(m *machine, s *store, do func() error) error {
 // createCharter is create-if-absent, read back by its nonce.
 func (w *World) createCharter(m *machine, c cluster.Charter) error {
 	return w.storeCall(m, func() error {
-		have := cluster.Epoch(len(w.home(m).charters))
+		have := cluster.Epoch(len(w.store.charters))
 		switch {
-		case c.Epoch > have+1 && (w.store.deleted != nil || w.regions != nil):
+		case c.Epoch > have+1 && w.store.deleted != nil:
 			return errors.New("the charter before it is missing")
 		case c.Epoch > have+1:
 			w.fail("%s writes charter %d, but the ledger ends at %d", m.name, c.Epoch, have)
 		case c.Epoch <= have:
 			return nil // another was first: losing is no failure
 		}
-		if w.truth.charters[c.Epoch].Nonce != c.Nonce { // otherwise its start has been checked
-			w.onCharter(m, c)
-		}
-		w.home(m).charters = append(w.home(m).charters, c)
+		w.onCharter(m, c)
+		w.store.charters = append(w.store.charters, c)
 		return nil
 	})
 }
@@ -108,7 +85,6 @@ func (w *World) loseLedger() {
 	w.logf("FAULT: the ledger is deleted")
 	old, empty := *s, newStore()
 	s.deleted, s.charters, s.marks, s.ready, s.checkpoints, s.verdicts = &old, nil, empty.marks, empty.ready, empty.checkpoints, empty.verdicts
-	s.claims = empty.claims
 }
 
 // undelete is an operator who has kept older versions, where no quorum was left that
@@ -118,7 +94,6 @@ func (w *World) undelete() {
 	if old := s.deleted; old != nil && len(s.charters) < len(old.charters) {
 		w.logf("OPERATOR: brings the ledger back")
 		s.charters, s.marks, s.ready, s.checkpoints, s.verdicts = old.charters, old.marks, old.ready, old.checkpoints, old.verdicts
-		s.claims = old.claims
 	}
 }
 
@@ -130,9 +105,9 @@ func (w *World) rewriteCharter(m *machine, c cluster.Charter) error {
 	}
 	create := func(lost cluster.Charter) error {
 		return w.storeCall(m, func() error {
-			if len(w.home(m).charters) < int(lost.Epoch) {
+			if len(w.store.charters) < int(lost.Epoch) {
 				w.reasons["ledger: a lost charter is written again"]++
-				w.home(m).charters = append(w.home(m).charters, lost)
+				w.store.charters = append(w.store.charters, lost)
 			}
 			return nil
 		})
@@ -143,10 +118,10 @@ func (w *World) rewriteCharter(m *machine, c cluster.Charter) error {
 		}
 	}
 	err := w.storeCall(m, func() error {
-		w.home(m).ready[c.Epoch] = cluster.ReadyMark{Epoch: c.Epoch, By: m.name}
+		w.store.ready[c.Epoch] = cluster.ReadyMark{Epoch: c.Epoch, By: m.name}
 		for _, f := range c.Founders {
-			if k := markKey(c.Epoch, f.Name); w.home(m).marks[k].DiskID == "" && c.Seed.Kind != cluster.SeedAdopted {
-				w.home(m).marks[k] = cluster.StartedMark{Epoch: c.Epoch, Name: f.Name, DiskID: "not known"}
+			if k := markKey(c.Epoch, f.Name); w.store.marks[k].DiskID == "" && c.Seed.Kind != cluster.SeedAdopted {
+				w.store.marks[k] = cluster.StartedMark{Epoch: c.Epoch, Name: f.Name, DiskID: "not known"}
 			}
 		}
 		return nil
@@ -161,24 +136,24 @@ func markKey(e cluster.Epoch, name string) string { return fmt.Sprintf("%d/start
 
 func (w *World) createMark(m *machine, e cluster.Epoch) error {
 	return w.storeCall(m, func() error {
-		if len(w.home(m).charters) < int(e) {
+		if len(w.store.charters) < int(e) {
 			return errors.New("the charter is missing, and so may be the mark")
 		}
 		k := markKey(e, m.name)
-		if old, ok := w.home(m).marks[k]; ok {
+		if old, ok := w.store.marks[k]; ok {
 			if old.DiskID != m.disk.id {
 				return errConflict
 			}
 			return nil
 		}
-		w.home(m).marks[k] = cluster.StartedMark{Epoch: e, Name: m.name, DiskID: m.disk.id, At: w.clockOf(m)}
+		w.store.marks[k] = cluster.StartedMark{Epoch: e, Name: m.name, DiskID: m.disk.id, At: w.clockOf(m)}
 		return nil
 	})
 }
 
 func (w *World) putCheckpoint(m *machine, c cluster.Checkpoint) error {
 	return w.storeCall(m, func() error {
-		w.home(m).checkpoints[c.Epoch] = c
+		w.store.checkpoints[c.Epoch] = c
 		return nil
 	})
 }

@@ -27,11 +27,8 @@ type agent struct {
 
 	ledger   plan.Ledger
 	ledgerAt time.Duration
-	log      logWatch
-	claims   claimWatch
-	copy     copyWatch
-	calledAt time.Duration // when it last asked the other agents for a later epoch
-	unled    *proc         // the etcd that it started, until that has had a quorum
+	claim    claim
+	unled    *proc // the etcd that it started, until that has had a quorum
 
 	machines       machines
 	invitations    map[cluster.MemberID]string
@@ -53,8 +50,9 @@ type agent struct {
 }
 
 type heard struct {
-	r  cluster.Report
-	at time.Duration
+	r   *cluster.Report
+	age time.Duration // of the report, when it was sent
+	at  time.Duration
 }
 
 // reportAge is how old a report may be at its reader. At its sender it may be
@@ -67,7 +65,7 @@ const exchangeEvery = time.Second
 func (w *World) startAgent(m *machine) {
 	m.agent = &agent{since: zeroTime.Add(w.now + m.clock), clock: m.clock, next: w.now + w.between(0, time.Second), heard: map[int]heard{},
 		invitations: map[cluster.MemberID]string{}, probes: map[cluster.MemberID]plan.Probe{}, settings: w.settings,
-		viewAt: -time.Hour, ledgerAt: -time.Hour, copy: newCopyWatch(w.now)}
+		viewAt: -time.Hour, ledgerAt: -time.Hour}
 	w.recallRolled(m)
 }
 
@@ -106,9 +104,8 @@ func (w *World) agentRound(m *machine) {
 	a.observed = w.now
 	o := w.observe(m)
 	a.seen = o
-	d := decide(m, o)
+	d := plan.Decide(o)
 	w.reasons[string(d.Verb)+": "+string(d.Code)]++
-	w.noteRare(m, o, d)
 	if early(o, d) {
 		w.reasons["recover: an agent that has just started founds the next epoch"]++
 	}
@@ -143,13 +140,10 @@ func early(o plan.Observation, d plan.Decision) bool {
 
 // evidence names what has shortened a founding wait under this view.
 func evidence(v cluster.View) string {
-	switch {
-	case v.Site != "":
+	if v.Site != "" {
 		return "deleted volumes"
-	case len(v.Terminated) > 0:
-		return "terminated instances"
 	}
-	return "an earlier release's rules"
+	return "terminated instances"
 }
 
 // actFresh is how old an observation may be when a change of the membership is

@@ -54,14 +54,7 @@ func (w *World) observe(m *machine) plan.Observation {
 	w.observeBinaries(m, &o)
 	w.observeMachines(m, &o)
 	w.listen(m, &o)
-	w.observeSuccessor(m, &o)
-	w.observeClaims(m, &o)
-	w.observeCopy(m, &o)
-	w.watchLog(m, &o)
-	w.observeLosses(m, &o)
-	if m.legacy {
-		observeAsLegacy(&o)
-	}
+	w.observeClaim(m, &o)
 	return o
 }
 
@@ -235,27 +228,27 @@ func (w *World) observeView(m *machine, o *plan.Observation) {
 // hear exchanges reports with every agent that either side can name.
 func (w *World) hear(m *machine, o *plan.Observation) {
 	a := m.agent
+	o.Reports = a.seen.Reports[:0] // reports are large, and the last round is over
 	for _, other := range w.live {
-		if other == m || other.second != m.second {
+		if other == m {
 			continue
 		}
 		b := other.agent
 		due := w.now-a.heard[other.idx].at >= exchangeEvery || w.chance(0.3) // or it has come to us
-		if due && b != nil && w.linked(layerAgent, m, other) && w.acquainted(m, other) && b.report != nil && !b.frozen && !w.chance(w.faults.reportLost) && !((m.slow || other.slow) && w.chance(0.3)) {
-			r := *b.report
-			r.Age = w.now - b.observed
-			a.heard[other.idx] = heard{r, w.now}
+		if due && b != nil && w.linked(layerAgent, m, other) && b.report != nil && !b.frozen && !w.chance(w.faults.reportLost) && !((m.slow || other.slow) && w.chance(0.3)) {
+			a.heard[other.idx] = heard{b.report, w.now - b.observed, w.now}
 			if w.settings.HasLedger() {
-				a.ledger.Roll = hearRoll(a.ledger.Roll, r)
+				a.ledger.Roll = hearRoll(a.ledger.Roll, *b.report)
 			}
 		}
 		h, ok := a.heard[other.idx]
 		switch {
 		case ok && w.now-h.at <= reportAge:
-			o.Reports = append(o.Reports, h.r)
+			o.Reports = append(o.Reports, *h.r)
+			o.Reports[len(o.Reports)-1].Age = h.age
 		case o.Now.Sub(a.since) < time.Duration((m.idx+other.idx)%4)*time.Second: // a port that drops all takes that long to give up
 			o.Untried = append(o.Untried, other.name)
-		case other.etcd != nil && w.linked(layerEtcd, m, other) && w.acquainted(m, other):
+		case other.etcd != nil && w.linked(layerEtcd, m, other):
 			o.Strangers = append(o.Strangers, other.peerURL())
 		}
 	}
@@ -270,8 +263,5 @@ func (w *World) reportOf(m *machine, o plan.Observation) *cluster.Report {
 		}
 	}
 	r.Host, r.Zone, r.Invitations = m.host, m.zone, maps.Clone(r.Invitations)
-	if w.hasCopy(m) {
-		r.Copy = &cluster.CopyReport{Takeovers: m.disk.role.takeovers}
-	}
 	return &r
 }

@@ -82,7 +82,6 @@ type data struct {
 	ran     cluster.Version // last on it
 	serial  int             // tells this directory from every other one of the run
 
-	writtenOff bool // its epoch was ended by a node that could not know of it
 }
 
 func (d *data) lastTerm() uint64 {
@@ -310,7 +309,6 @@ func (w *World) applyAll(p *proc) {
 		}
 		if e.write != 0 && p.leads {
 			w.acknowledge(p, e.write)
-			w.shipLog(p)
 		}
 		if p.d.conf.removed[p.id()] {
 			w.etcdEnds(p.m)
@@ -376,7 +374,7 @@ func (w *World) clientWrites() {
 			leaders = append(leaders, p)
 		}
 	}
-	if len(leaders) == 0 || w.idle {
+	if len(leaders) == 0 {
 		return
 	}
 	p := leaders[w.rng.IntN(len(leaders))]

@@ -26,23 +26,12 @@ type profile struct {
 	adopts         bool // a cluster that quorate did not found runs at the start
 	resizes        bool
 	leaves         bool
-	shipsLog       bool  // the stored log grows with every write
-	wrongDiscovery bool  // the faults are splitFaults
-	mixesReleases  bool  // some agents are of the release before claims
-	legacyRule     int   // not 0: all are, and this rule applies to them
-	layout         []int // machines by region; nil: one region, and no second store
 	damagedBackups float64
 	storm          time.Duration // how long faults go on
 	calm           time.Duration // mean time between faults
 }
 
 func (p profile) String() string {
-	if p.layout != nil {
-		return fmt.Sprintf("regions %v, size %d, authoritative %v", p.layout, p.size, p.authoritative)
-	}
-	if p.wrongDiscovery {
-		return fmt.Sprintf("%d machines, size %d, wrong discovery, ships the log %v, mixed releases %v", p.machines, p.size, p.shipsLog, p.mixesReleases)
-	}
 	return fmt.Sprintf("%d machines, size %d, store %v, authoritative %v, join %s, auto-recover %v, backups %v, adopts %v, resizes %v",
 		p.machines, p.size, p.hasStore, p.authoritative, p.join, p.autoRecover, p.backups, p.adopts, p.resizes)
 }
@@ -83,38 +72,23 @@ const tick = 250 * time.Millisecond
 
 // Run plays one schedule: a storm of faults, then calm, in which everything
 // must become well.
-func Run(seed uint64, trace io.Writer) Result {
-	if seed >= firstRegionSeed {
-		return newRegionWorld(seed, trace).play(seed, (*World).regionStorm)
-	}
-	if seed >= firstSplitSeed {
-		return newSplitWorld(seed, trace, 0).play(seed, (*World).splitStorm)
-	}
-	return newWorld(seed, trace).play(seed, (*World).stormy)
-}
-
-func (w *World) play(seed uint64, storm func(*World)) (res Result) {
+func Run(seed uint64, trace io.Writer) (res Result) {
+	w := newWorld(seed, trace)
 	res = Result{Seed: seed, Profile: w.profile.String()}
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
 		case violation:
 			res.Broken = r.text
-		case excused:
-			w.reasons["end: "+r.reason]++
 		default:
 			panic(r)
 		}
 		res.Rounds, res.Steps, res.Acks, res.Epochs, res.Reasons = w.rounds, w.acts, w.truth.acks, int(w.truth.epoch), w.reasons
 	}()
 	w.logf("seed %d: %s", seed, w.profile)
-	storm(w)
+	w.stormy()
 	w.heal()
-	if w.regions != nil {
-		w.regionsSettle()
-	} else {
-		w.becomesWell()
-	}
+	w.becomesWell()
 	return res
 }
 
@@ -189,13 +163,6 @@ func (w *World) foundsAlone(m *machine) {
 // pass lets one tick of time pass.
 func (w *World) pass() {
 	w.now += tick
-	if w.profile.wrongDiscovery {
-		w.trackPaths()
-	}
-	if w.regions != nil {
-		w.trackStores()
-		w.pursueOrder()
-	}
 	w.raftTick()
 	w.listens()
 	w.publish()
@@ -203,7 +170,6 @@ func (w *World) pass() {
 		w.clientWrites()
 	}
 	for _, m := range slices.Clone(w.live) {
-		w.fenceTick(m)
 		if m.agent != nil && w.now >= m.agent.next && !m.paused && !(m.slow && w.chance(0.7)) {
 			w.agentRound(m)
 		}
@@ -219,7 +185,7 @@ func (w *World) stormy() {
 		w.pass()
 		w.restart()
 		if w.now >= next {
-			w.strike(allFaults)
+			w.strike()
 			next = w.now + w.between(0, 2*w.profile.calm)
 		}
 	}
@@ -230,9 +196,6 @@ func (w *World) stormy() {
 func (w *World) heal() {
 	w.logf("--- faults end ---")
 	w.faults, w.lag = faultRates{}, 0
-	w.idle = false
-	w.removeSecondGroup()
-	w.correctDiscovery()
 	w.healNetwork()
 	w.undelete()
 	w.store.down, w.source.down, w.source.lag = false, false, 0
@@ -262,7 +225,7 @@ func (w *World) heal() {
 	if n := len(w.store.locks); n > 0 {
 		w.store.locks = append(w.store.locks, cluster.Lock{Number: uint64(n + 1), Holder: "operator", Released: true})
 	}
-	if w.regions == nil && w.chance(0.3) {
+	if w.chance(0.3) {
 		w.orderRoll() // and nothing is in its way any more
 	}
 	w.settings.Size = min(w.settings.Size, len(w.live))

@@ -38,12 +38,10 @@ func (w *World) recordSource() {
 func (w *World) listMachines() []cluster.Peer {
 	var out []cluster.Peer
 	for _, m := range w.live {
-		if !m.second {
-			out = append(out, m.peer())
-		}
+		out = append(out, m.peer())
 	}
 	for _, m := range slices.Backward(w.machines) {
-		if w.source.keepsEnded && m.lost && !m.second && !slices.ContainsFunc(out, func(p cluster.Peer) bool { return p.Name == m.name }) {
+		if w.source.keepsEnded && m.lost && !slices.ContainsFunc(out, func(p cluster.Peer) bool { return p.Name == m.name }) {
 			out = append(out, m.peer())
 		}
 	}
@@ -68,7 +66,7 @@ func (w *World) view(m *machine) cluster.Fact[cluster.View] {
 			at = i
 		}
 	}
-	v := cluster.View{Peers: w.answerFor(m, w.source.history[at].peers), Authoritative: w.source.authoritative, Site: w.source.site}
+	v := cluster.View{Peers: w.source.history[at].peers, Authoritative: w.source.authoritative, Site: w.source.site}
 	if w.source.namesEnded {
 		v = namedApart(v)
 	}

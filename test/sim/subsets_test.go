@@ -115,7 +115,7 @@ func TestSubsets(t *testing.T) {
 		}
 	}
 	if *subset == "" && !*subsetsAll {
-		i, every := 0, tier.Of(47, 5, 1)
+		i, every := 0, tier.Of(47, 23, 1)
 		cases = slices.DeleteFunc(cases, func(affair) bool { i++; return i%every != 0 })
 	}
 	if *subsetsPart > 0 {

@@ -52,7 +52,6 @@ type World struct {
 	cut      [layers]map[[2]int]bool
 	source   source
 	store    store
-	regions  *regions // nil: there is no second store
 
 	truth     truth
 	struck    time.Duration // when a fault last hit
@@ -61,7 +60,6 @@ type World struct {
 	acts      int
 	rounds    int
 	reasons   map[string]int
-	idle      bool // no client writes
 	procBuf   []*proc
 	ca        int // the newest
 
@@ -98,18 +96,7 @@ type machine struct {
 	bad       cluster.Version   // does not come up here
 	image     []cluster.Version // all that this machine could run; nil: what every machine could
 	renewing  cluster.MemberID  // its etcd was stopped for its CA, and is not healthy again
-
-	second bool                   // of a second group on the same store
-	legacy bool                   // its agent is of the release before claims
-	misled map[string]wrongAnswer // by machine ID
-	paths  paths
-
-	region  int
-	reach   reach
-	copyCut bool // from the store that began as the copy; storeCut is from the other
 }
-
-func (m *machine) String() string { return m.name }
 
 // disk outlives its agent and its etcd, but not a wipe.
 type disk struct {
@@ -117,7 +104,7 @@ type disk struct {
 	data    *data
 	staged  *staged
 	spent   []string
-	aside   []*quarantined
+	aside   []*data
 	grant   *cluster.Charter
 	charter *cluster.Charter // without a store
 	members []cluster.Member // last seen list, without a store
@@ -128,11 +115,6 @@ type disk struct {
 	rolled  plan.Rolled
 	stored  cluster.Stored // the farthest that it knows of in the store
 
-	veto      plan.Fence
-	copyVeto  plan.Fence
-	successor cluster.Successor
-	role      role
-
 	unusable *unusable // in the place of data
 	reverted bool
 }
@@ -141,6 +123,7 @@ type staged struct {
 	epoch   cluster.Epoch
 	charter cluster.Charter
 	base    []int
+	version cluster.Version // the etcd that is to run on it
 }
 
 func (m *machine) peerURL() string { return "http://" + m.host + ":2380" }
@@ -181,7 +164,7 @@ func (w *World) fail(format string, args ...any) {
 
 // linked says that two machines reach each other on a layer.
 func (w *World) linked(layer int, a, b *machine) bool {
-	if a.off || b.off || a.lost || b.lost || a.paused || b.paused || a.second != b.second {
+	if a.off || b.off || a.lost || b.lost || a.paused || b.paused {
 		return false
 	}
 	return a == b || !w.cut[layer][pair(a, b)]
@@ -194,7 +177,7 @@ func (w *World) newMachine(name, host string) *machine {
 	m := &machine{idx: len(w.machines), name: name, host: host, state: cluster.Running, launched: zeroTime.Add(w.now)}
 	m.id = fmt.Sprintf("i-%02d", m.idx)
 	m.zone = string(rune('a' + m.idx%3))
-	m.disk, m.ca, m.legacy = w.newDisk(), w.ca, w.profile.legacyRule != 0
+	m.disk, m.ca = w.newDisk(), w.ca
 	w.machines = append(w.machines, m)
 	w.live = append(w.live, m)
 	w.startAgent(m)
@@ -205,11 +188,9 @@ func (w *World) newDisk() *disk {
 	return &disk{id: fmt.Sprintf("disk-%d", w.serial())}
 }
 
-func (w *World) byName(name string) *machine { return w.inGroup(false, name) }
-
-func (w *World) inGroup(second bool, name string) *machine {
+func (w *World) byName(name string) *machine {
 	for _, m := range w.live {
-		if m.name == name && m.second == second {
+		if m.name == name {
 			return m
 		}
 	}

@@ -122,6 +122,13 @@ groups:
         annotations:
           summary: The store lacks data that it once held.
           runbook: docs/backup/backups.md#if-backups-vanish
+      - alert: QuorateTwoClusters
+        expr: max by (job) (quorate_status{code="two_clusters"}) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: Two clusters accept different writes.
+          runbook: docs/runbook.md#two-clusters
       - alert: QuorateWritesLost
         expr: max by (job) (quorate_unacknowledged_losses) > 0
         labels: {severity: critical}
@@ -185,7 +192,7 @@ groups:
       - alert: QuorateDegraded
         expr: |
           max by (job, code) (quorate_status{state="degraded",
-            code!~"writes_lost|writes_stuck|store_rolled_back|store_unconditional|shipping_stopped|backup_damaged|copy_behind|log_unpruned|disk_clone"})
+            code!~"two_clusters|writes_lost|writes_stuck|store_rolled_back|store_unconditional|shipping_stopped|backup_damaged|copy_behind|log_unpruned|disk_clone"})
         for: 15m
         labels: {severity: warning}
         annotations:

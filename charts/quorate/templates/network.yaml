@@ -15,8 +15,8 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "quorate.selector" $ | nindent 14 }}
-    # DNS, the API server and the store. A selector cannot name the last two.
-    - ports: [{port: 53, protocol: UDP}, {port: 53}, {port: 443}, {port: 6443}]
+    # DNS, the API server and the store. A selector cannot name the last two. OpenShift's DNS pods listen on 5353.
+    - ports: [{port: 53, protocol: UDP}, {port: 53}, {port: 5353, protocol: UDP}, {port: 5353}, {port: 443}, {port: 6443}]
     {{- toYaml . | nindent 4 }}
   {{- end }}
   ingress:

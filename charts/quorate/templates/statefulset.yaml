@@ -77,7 +77,7 @@ spec:
         {{- if eq $tlsSource "pods" }}
         - name: secrets
           {{- include "quorate.container" . | nindent 10 }}
-          args: [__secrets, {{ $name }}-ca, {{ $name }}-client, /etc/quorate/tls]
+          args: [__secrets, {{ $name }}-ca, {{ $name }}-client, /etc/quorate/tls{{ with .Values.tls.clientCommonName }}, {{ quote . }}{{ end }}]
           volumeMounts:
             - {name: tls, mountPath: /etc/quorate/tls}
         {{- end }}
@@ -138,6 +138,7 @@ spec:
           secret:
             secretName: {{ quote . }}
             defaultMode: 0440
+            optional: true
             items: [{key: {{ quote $.Values.auth.passwordKey }}, path: password}]
         {{- end }}
         {{- with .Values.extraVolumes }}

@@ -3,6 +3,10 @@
 {{- $secret := include "quorate.tlsSecret" . }}
 {{- $caMetadata := include "quorate.metadata" (dict "root" . "name" $secret "annotations" (dict "helm.sh/resource-policy" "keep")) }}
 {{- $clientMetadata := include "quorate.metadata" (dict "root" . "name" (print $name "-client")) }}
+{{- $user := .Values.tls.clientCommonName | default "" }}
+{{- if and $user (or (eq $source "off" "existing") .Values.tls.certificateSecret) }}
+  {{- fail "tls.clientCommonName: the chart issues a client certificate only with its own CAs or tls.issuerRef" }}
+{{- end }}
 {{- if eq $source "existing" }}
   {{- $files := (lookup "v1" "Secret" .Release.Namespace $secret).data | default dict }}
   {{- if and (hasKey $files "tls.crt") (not (hasKey $files "ca.key")) }}
@@ -28,9 +32,14 @@ metadata:
 {{- end }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace (print $name "-client") }}
 {{- $client := $installed.data | default dict }}
-{{- if ne (get $client "ca.crt") (get $cas "ca.crt") }}
+{{- /* A template cannot read a certificate, so an annotation says which name it has. */}}
+{{- $renamed := and $user (ne $user (dig "metadata" "annotations" "quorate-common-name" "" $installed)) }}
+{{- if $user }}
+  {{- $clientMetadata = include "quorate.metadata" (dict "root" . "name" (print $name "-client") "annotations" (dict "quorate-common-name" $user)) }}
+{{- end }}
+{{- if or $renamed (ne (get $client "ca.crt") (get $cas "ca.crt")) }}
   {{- /* With authentication on, etcd's HTTP/JSON API refuses a common name. A certificate without a subject needs another name. */}}
-  {{- $issued := genSignedCert "" nil (list "client.invalid") 3650 (buildCustomCert (get $cas "ca.crt") (get $cas "ca.key")) }}
+  {{- $issued := genSignedCert $user nil (list "client.invalid") 3650 (buildCustomCert (get $cas "ca.crt") (get $cas "ca.key")) }}
   {{- $client = dict "ca.crt" (get $cas "ca.crt") "tls.crt" (b64enc $issued.Cert) "tls.key" (b64enc $issued.Key) }}
 {{- end }}
 apiVersion: v1
@@ -75,7 +84,10 @@ metadata:
 spec:
   secretName: {{ $name }}-client
   issuerRef: {{ toJson .Values.tls.issuerRef }}
-  # No common name: with authentication on, etcd's HTTP/JSON API refuses one.
+  # No common name by default: with authentication on, etcd's HTTP/JSON API refuses one.
+  {{- with $user }}
+  commonName: {{ quote . }}
+  {{- end }}
   subject: {organizations: [client], organizationalUnits: ["quorate:client"]}
   dnsNames: [client.invalid]
   usages: [digital signature, client auth]

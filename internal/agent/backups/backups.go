@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,6 +39,7 @@ type Parts struct {
 	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones. Both may be nil.
 	Lost   func(context.Context, cluster.Loss) error
 	Losses func() []cluster.Loss
+	Gap    func(context.Context, cluster.LogEnd) // see ship.Parts
 }
 
 // Contents is what this node knows of the store. It is safe for concurrent use.
@@ -72,6 +74,7 @@ type Backups struct {
 	dates     dates
 	vanished  vanished
 	pruning   node.Turn
+	trial     atomic.Pointer[keyTrial]
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
@@ -119,7 +122,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys)
 }
 
 // SetRetention says which backups to keep.
@@ -146,12 +149,12 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 	if e := o.Ledger.Charter.Value().Epoch; e > bs.triedIn {
 		bs.tried, bs.triedIn = time.Time{}, e
 	}
-	f := Facts{Tried: bs.tried, Failed: bs.failed}
+	f := Facts{Tried: bs.tried}
 	bs.mu.Unlock()
-	f.FullWanted = bs.fullWanted(o)
 	if b := bs.newestBackup(o); b != nil {
 		f.Newest = bs.OnOwnClock(o, *b)
 	}
+	f.FullWanted, f.Failed = bs.fullWanted(o), bs.lastChoices(o)
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)
 	}
@@ -162,15 +165,18 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 // Report fills in the backups' part of this node's report. r.Keeper must be set.
 func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	e := o.Etcd.Value()
+	follows := e.Leader != 0 && e.Leader != e.MemberID && !r.Keeper
 	r.Backup = bs.newestBackup(o)
 	r.BackupsUnread = bs.Store != nil && r.Backup == nil && !o.Ledger.Backup.Absent()
-	r.Untested, r.BackupFails = bs.proofs.whyFailing(), bs.whyFailing(e.Leader == 0 || e.Leader == e.MemberID)
+	r.Untested, r.BackupFails = bs.proofs.whyFailing(), bs.whyFailing(!follows)
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
-	if e.Leader != 0 && e.Leader != e.MemberID {
+	if follows {
 		bs.Contents.ForgetLack()
 	}
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
-	if r.Keeper {
+	if r.Recipients = bs.recipients(); r.Keeper {
+		r.KeysChanged, _ = bs.keysChanged(o)
+		r.KeysReach = bs.keysReach(o)
 		r.Unpruned, r.LogSince = bs.unpruned(), bs.reach.get()
 	}
 }
@@ -192,7 +198,7 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 		bs.newest = nil
 	}
 	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && own.Epoch > 0 && plan.SharesHistory(r, own) && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
+		if b := r.Backup; b != nil && own.Epoch > 0 && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
 			bs.newest = b
 		}
 	}

@@ -221,7 +221,7 @@ func (bs *Backups) pruneCopy(ctx context.Context) error {
 // first store may have lost it.
 func (bs *Backups) extinct(all []cluster.Backup) []cluster.Backup {
 	have, retention := bs.catalog()
-	return slices.DeleteFunc(plan.Retain(all, retention, time.Now(), bs.proven(bs.Latest())...), func(b cluster.Backup) bool {
+	return slices.DeleteFunc(plan.Retain(all, retention, time.Now(), bs.pinned(all)...), func(b cluster.Backup) bool {
 		return slices.ContainsFunc(have, func(h cluster.Backup) bool { return h.Key == b.Key })
 	})
 }

@@ -35,9 +35,9 @@ type divergence struct {
 	history.Result
 }
 
-// appliesTo reports that the member which differed still leads that epoch. d may be nil.
+// appliesTo reports that the difference is of this member and epoch. d may be nil.
 func (d *divergence) appliesTo(epoch cluster.Epoch, e cluster.EtcdState) bool {
-	return d != nil && d.epoch == epoch && d.member == e.MemberID && e.Leader == e.MemberID
+	return d != nil && d.epoch == epoch && d.member == e.MemberID
 }
 
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
@@ -47,7 +47,7 @@ func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluste
 }
 
 func (bs *Backups) asMember(state cluster.EtcdState) history.Member {
-	return history.Member{WALDir: bs.WALDir(), State: state, Current: func(ctx context.Context) (cluster.EtcdState, error) {
+	return history.Member{WALDir: bs.LiveWALDir(), State: state, Current: func(ctx context.Context) (cluster.EtcdState, error) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
 		c := bs.Dial(bs.ClientURL())
@@ -74,7 +74,7 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
 	r, err := tip.Compare(ctx, bs.asMember(member))
 	if err == nil && cluster.IsAbandoned(bs.knownLosses(), epoch, tip.History) {
-		r.Diverged = cmp.Or(r.Diverged, fmt.Sprintf("a leader found earlier that its Raft log differs from history %d", tip.History))
+		r.Diverged = cmp.Or(r.Diverged, fmt.Sprintf("a member found earlier that its Raft log differs from history %d", tip.History))
 	}
 	return r, err
 }
@@ -107,15 +107,31 @@ func (bs *Backups) placeInHistory(ctx context.Context, s *node.Snapshot, epoch c
 	case !node.Leads(o):
 		return 0, cluster.Fork{}, fmt.Errorf("%w: %s; only the leader can start a new history", control.ErrRefused, r.Diverged)
 	}
-	loss := cluster.AbandonedHistory(epoch, r.History, time.Now())
-	loss.EpochNonce = plan.OwnCharter(o).Place().Nonce
-	bs.reportLoss(ctx, loss)
+	bs.abandon(ctx, o, epoch, r.History)
 	if old := bs.histories.diverged.Swap(&divergence{epoch, o.Etcd.Value().MemberID, r}); old == nil || old.epoch != epoch || old.History != r.History {
 		bs.Log.Error("the cluster's history has diverged from the stored one, as after a disk revert; a full snapshot starts a new history",
 			"reason", r.Diverged, "restore_abandoned_with", fmt.Sprintf("--at history=%d/%d", epoch, r.History))
 		bs.Wake()
 	}
 	return tip.History + 1, cluster.Fork{At: o.Now.UTC(), Reason: r.Diverged}, nil
+}
+
+// abandon reports a stored history as lost. No member continues it after that.
+func (bs *Backups) abandon(ctx context.Context, o plan.Observation, e cluster.Epoch, h cluster.History) {
+	loss := cluster.AbandonedHistory(e, h, time.Now())
+	loss.EpochNonce, loss.ByOwner = plan.OwnCharter(o).Place().Nonce, bs.BackupOnly
+	bs.reportLoss(ctx, loss)
+}
+
+// AbandonEpoch reports the last stored history of the epoch before c, whose data etcd's owner has replaced.
+func (bs *Backups) AbandonEpoch(ctx context.Context, c cluster.Charter) error {
+	tip, err := bs.readTip(ctx, c.Epoch-1, cluster.LogEnd{})
+	if err == nil && tip.Snapshot.Key != "" {
+		loss := cluster.AbandonedHistory(c.Epoch-1, tip.History, c.At)
+		loss.EpochNonce, loss.MissingIn, loss.ByOwner = c.Previous, c.Epoch, true
+		bs.reportLoss(ctx, loss)
+	}
+	return err
 }
 
 // shipperDiverged returns the difference that some node's shipper has found from that history.
@@ -199,19 +215,6 @@ func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) clust
 		d.Damage = cmp.Or(d.Damage, fmt.Sprintf("the WAL does not belong to history %d, which the cluster began after a disk revert", b.History))
 	}
 	return d
-}
-
-// mayHoldAbandonedKeys reports that this follower must leave shipping to the others until its key hash
-// matches theirs. If a revert has repeated a Raft term, a member can continue abandoned entries with the
-// current ones. Its log then ends like the leader's, but it would store them with wrong revisions.
-// The leader is exempt, so that one member always ships.
-func mayHoldAbandonedKeys(o plan.Observation, epoch cluster.Epoch, losses []cluster.Loss) bool {
-	if node.Leads(o) || !cluster.IsAbandoned(losses, epoch, 0) || o.Settings.Care.HashEvery <= 0 {
-		return false
-	}
-	c := o.Care.Hashes
-	current := c != nil && c.Epoch == epoch && !cluster.IsAbandoned(losses, epoch, c.History)
-	return !current || c.Doubts(o.Disk.MemberID)
 }
 
 // NewestWitness is the farthest that this node has heard of in the store, of the epoch in force.

@@ -28,7 +28,7 @@ import (
 // there, and at that revision if the log goes as far. backup.ErrDamaged says that
 // what is stored is no good, backup.ErrNoRoom that there is no place to try. So many
 // writes are in the log behind that backup.
-type Prover func(ctx context.Context, live etcd.Hash, writes int64) (backup.Proof, error)
+type Prover func(ctx context.Context, live etcd.Hash, dbSize, writes int64) (backup.Proof, error)
 
 const (
 	provenFile = "proven" // the key of the newest backup that is known to be proven
@@ -277,7 +277,7 @@ func (bs *Backups) prove(ctx context.Context, c *etcd.Client) (proof backup.Proo
 			return backup.Proof{}, false, err
 		}
 		clock.Sleep(ctx, proofLag)
-		if proof, err = bs.Prove(ctx, live, bs.writesBehind(live.Revision)); err != nil {
+		if proof, err = bs.Prove(ctx, live, bs.dbSize(), bs.writesBehind(live.Revision)); err != nil {
 			return proof, false, err
 		}
 		now, err := live, error(nil)
@@ -321,7 +321,7 @@ func (bs *Backups) startAnew(ctx context.Context, why error) {
 // Rereader reads again what a proof does not, for only a restore to an earlier moment
 // needs it: all of the log that is kept, and one of the older backups, another one as a
 // rule each time. It tells what is damaged of that. An error says nothing of what is stored.
-type Rereader func(ctx context.Context) (damaged []string, err error)
+type Rereader func(ctx context.Context, dbSize int64) (damaged []string, err error)
 
 // reread tells of damage that no new snapshot mends: it stays until retention lets it
 // go, or somebody brings it back from a copy. It may take hours, so it waits while the
@@ -332,7 +332,7 @@ func (bs *Backups) reread(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, proofLimit)
 	defer cancel()
-	damaged, err := bs.Reread(ctx)
+	damaged, err := bs.Reread(ctx, bs.dbSize())
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:

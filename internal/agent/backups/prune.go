@@ -99,9 +99,8 @@ func (bs *Backups) pruneStore(ctx context.Context) {
 	if !bs.mayPrune() { // a listing can take minutes
 		return
 	}
-	s := bs.Latest()
 	_, retention := bs.catalog()
-	remove := plan.Retain(catalog, retention, time.Now(), bs.proven(s)...)
+	remove := plan.Retain(catalog, retention, time.Now(), bs.pinned(catalog)...)
 	if len(remove) > 0 {
 		if err := backup.Prune(ctx, bs.Sealed(), remove); err != nil {
 			bs.Log.Warn("could not delete old backups", "error", err)
@@ -116,6 +115,11 @@ func (bs *Backups) pruneStore(ctx context.Context) {
 	if err := bs.pruneLog(ctx, bs.Store, &bs.pruned, less(catalog, remove)); err != nil {
 		bs.Log.Warn("could not delete old log segments", "error", err)
 	}
+}
+
+// pinned returns the keys of the backups that stay whatever the retention.
+func (bs *Backups) pinned(all []cluster.Backup) []string {
+	return append(bs.proven(bs.Latest()), plan.Unacknowledged(all, bs.knownLosses())...)
 }
 
 // proven are the backups that some node has restored and found good: they stay.

@@ -109,7 +109,7 @@ func TestPruneLog(t *testing.T) {
 func TestProvenIsRemembered(t *testing.T) {
 	file := filepath.Join(t.TempDir(), provenFile)
 	a := bare(t, node.Config{}, Parts{})
-	heard := gossip.New(a.Node, gossip.Parts{Fence: func(cluster.Report) {}, Ledger: state.NewLocal(a.Node, nil), Proven: a.HearProven})
+	heard := gossip.New(a.Node, gossip.Parts{Fence: func(cluster.Report, string) {}, Ledger: state.NewLocal(a.Node, nil), Proven: a.HearProven})
 	a.proofs.recall(file)
 	heard.Exchange(cluster.Report{Name: "b", PeerURL: "http://b:2380", Proven: "backups/2"})
 	heard.Exchange(cluster.Report{Name: "c", PeerURL: "http://c:2380", Proven: "backups/1"})

@@ -27,7 +27,7 @@ func TestReread(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		a := bare(t, node.Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, Parts{})
-		a.Reread = func(context.Context) ([]string, error) { return row.damaged, row.err }
+		a.Reread = func(context.Context, int64) ([]string, error) { return row.damaged, row.err }
 		a.reread(t.Context())
 		all, err := a.Registry.Gather()
 		if err != nil {
@@ -41,7 +41,7 @@ func TestReread(t *testing.T) {
 		}
 	}
 	a := bare(t, node.Config{}, Parts{})
-	a.Reread = func(context.Context) ([]string, error) {
+	a.Reread = func(context.Context, int64) ([]string, error) {
 		t.Error("read before what replaces damage is proven")
 		return nil, nil
 	}

@@ -59,10 +59,24 @@ func (bs *Backups) newShipping() (*shipping, error) {
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: codec,
-		Status: quiet.ask, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: bs.ofObservedData(quiet.ask), Gap: bs.Gap, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of this member's oldest committed entry that is not in the store; 0 if all are stored.",
 		func() float64 { return s.Unshipped(time.Now()).Seconds() })
 	return &shipping{s, member}, nil
+}
+
+// ofObservedData hides an etcd whose owner has given it other data since the last round.
+func (bs *Backups) ofObservedData(status func(context.Context) (cluster.EtcdState, error)) func(context.Context) (cluster.EtcdState, error) {
+	return func(ctx context.Context) (cluster.EtcdState, error) {
+		e, err := status(ctx)
+		if err != nil || !bs.BackupOnly || e.Denied {
+			return e, err
+		}
+		if o := bs.Latest().Observation; e.ClusterID != plan.EtcdID(o) || o.Disk.State == cluster.DiskData && bs.LiveWALDir() == "" {
+			return cluster.EtcdState{}, etcd.ErrOtherCluster
+		}
+		return e, err
+	}
 }
 
 // statusOf asks our own etcd, through a connection that is made when it is
@@ -129,9 +143,6 @@ func (bs *Backups) shipScene() ship.Scene {
 	o := bs.Latest().Observation
 	reports, losses := bs.Reports(), bs.knownLosses()
 	epoch, elsewhere := shipEpoch(o), o.Disk.State == cluster.DiskElsewhere
-	if mayHoldAbandonedKeys(o, epoch, losses) {
-		epoch, elsewhere = 0, true
-	}
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Reports: reports, Backup: bs.newest, Losses: losses,
@@ -174,7 +185,8 @@ func (bs *Backups) LogReport() *cluster.LogReport {
 // fullWanted reports that a full snapshot is needed before the next scheduled one.
 func (bs *Backups) fullWanted(o plan.Observation) bool {
 	waits := func(r *cluster.LogReport) bool { return r != nil && r.WantsFull }
-	return bs.canRefill(o) || waits(bs.LogReport()) || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return waits(r.Log) })
+	_, newKeys := bs.keysChanged(o)
+	return newKeys || bs.canRefill(o) || waits(bs.LogReport()) || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return waits(r.Log) })
 }
 
 // canRefill reports that the store has lost data that a snapshot would put back. Only a snapshot

@@ -25,7 +25,7 @@ const (
 
 // Taker takes a backup of the member at that endpoint, in a process of its own
 // that takes only what is to spare; its contract is backup.Take's.
-type Taker func(ctx context.Context, endpoint string, meta backup.Meta, urgent bool) (cluster.Backup, error)
+type Taker func(ctx context.Context, endpoint string, meta backup.Meta, dbSize int64, urgent bool) (cluster.Backup, error)
 
 // Backup takes one: here, or wherever the keeper decides. What fails because this
 // agent is about to end is passed back: another does it.
@@ -155,10 +155,16 @@ func (bs *Backups) backupAt(ctx context.Context, by string) (cluster.Backup, err
 // not know.
 func (bs *Backups) taker() string {
 	o := bs.Latest().Observation
-	bs.mu.Lock()
-	o.Ledger.BackupFailed = bs.failed
-	bs.mu.Unlock()
+	o.Ledger.BackupFailed = bs.lastChoices(o)
 	return plan.BackupBy(o)
+}
+
+// lastChoices are the nodes that take a snapshot only if no other can, the worst last.
+func (bs *Backups) lastChoices(o plan.Observation) []string {
+	unfit := bs.unfitTakers(o)
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	return slices.Concat(slices.DeleteFunc(unfit, func(name string) bool { return slices.Contains(bs.failed, name) }), bs.failed)
 }
 
 // noteTaker remembers who has failed at a backup: the next one is another's to take. Once
@@ -204,7 +210,8 @@ func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
 		return cluster.Backup{}, err
 	}
 	began := time.Now()
-	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.WALDir()}, urgent(o))
+	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.LiveWALDir(), BackupOnly: bs.BackupOnly,
+		MixedKeys: bs.mixedKeys(o)}, urgent(o))
 	if err == nil {
 		bs.Log.Info("backup taken", "key", b.Key, "revision", b.Revision, "bytes", b.Size, "stored_bytes", b.StoredSize, "took", time.Since(began))
 	}
@@ -236,9 +243,11 @@ func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta, urgent bool) 
 		take, st = bs.TakeToCopy, backup.Sealed(store.Lenient{Store: bs.Copy}, bs.Seal)
 	}
 	if take != nil {
-		return take(ctx, bs.ClientURL(), meta, urgent)
+		return take(ctx, bs.ClientURL(), meta, bs.dbSize(), urgent)
 	}
 	c := bs.Dial(bs.ClientURL())
 	defer c.Close()
 	return backup.Take(ctx, c, st, meta)
 }
+
+func (bs *Backups) dbSize() int64 { return bs.Latest().Observation.Etcd.Value().DBSize }

@@ -34,6 +34,43 @@ func (bs *Backups) readFirstTips(ctx context.Context) {
 		bs.Go(ctx, func(ctx context.Context) { bs.checkCopy(ctx, o) })
 	}
 	bs.readFirstTip(ctx, bs.Store, o)
+	bs.checkRestart(ctx, o.Disk)
+}
+
+// checkRestart compares the member's log with the store where the disk ended at the agent's start. If the
+// disk was reverted, that is where the two part. Their ends may agree all the same: in a repeated term,
+// an intact member stores the abandoned entries and then the new leader's.
+func (bs *Backups) checkRestart(ctx context.Context, start cluster.Disk) {
+	for ; bs.Deltas && ctx.Err() == nil; clock.Pause(ctx, tipRetry) {
+		s := bs.Latest()
+		o, end := s.Observation, bs.NewestWitness(s).Log
+		switch {
+		case o.Disk.State != cluster.DiskUnread && o.Disk.MemberID != start.MemberID:
+			return
+		case !o.Etcd.Value().Healthy, end.Epoch != start.Epoch(), end.Index <= start.Index:
+		case bs.compareAfter(ctx, o, end.History(), start.Index) == nil:
+			return
+		}
+	}
+}
+
+func (bs *Backups) compareAfter(ctx context.Context, o plan.Observation, h cluster.History, index uint64) error {
+	if o.Disk.History != h || o.Disk.OffHistory { // then this member is the one that differs
+		return nil
+	}
+	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
+	if err != nil {
+		return err
+	}
+	tip, err := history.After(ctx, st.Log, o.Disk.Epoch(), h, index)
+	if err != nil {
+		return err
+	}
+	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
+	if err == nil && r.Diverged != "" {
+		bs.abandon(ctx, o, o.Disk.Epoch(), h)
+	}
+	return err
 }
 
 // readFirstTip reports whether it has read the tip before etcd started.
@@ -116,8 +153,10 @@ func (bs *Backups) compareCopy(ctx context.Context, o plan.Observation, inTime b
 		return err
 	}
 	r, err := tip.Compare(ctx, bs.asMember(o.Etcd.Value()))
-	if err == nil && r.Diverged != "" && inTime { // after a departure the store has those writes too, and the leader reports them
-		if stored, err := bs.tipOf(ctx, bs.Store, e, cluster.LogEnd{}); err == nil && (stored.History > tip.History || stored.Segment.Digest == tip.Segment.Digest) {
+	if err == nil && r.Diverged != "" && (inTime || bs.BackupOnly) { // after a departure or an owner's restore the store has those writes too, and the leader reports them
+		stored, err := bs.tipOf(ctx, bs.Store, e, cluster.LogEnd{})
+		copyLags := bs.BackupOnly && stored.History == tip.History && stored.Index() > tip.Index()
+		if err == nil && (stored.History > tip.History || stored.Segment.Digest == tip.Segment.Digest || copyLags) {
 			return nil
 		}
 	}

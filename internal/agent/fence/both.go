@@ -78,7 +78,9 @@ func (b *Both) each(do func(*Fence)) {
 func (b *Both) Watch(o plan.Observation, proc Etcd) { b.each(func(f *Fence) { f.Watch(o, proc) }) }
 
 // Hear is Fence.Hear for both.
-func (b *Both) Hear(r cluster.Report) { b.each(func(f *Fence) { f.Hear(r) }) }
+func (b *Both) Hear(r cluster.Report, calledAt string) {
+	b.each(func(f *Fence) { f.Hear(r, calledAt) })
+}
 
 // Run polls both stores until ctx ends.
 func (b *Both) Run(ctx context.Context) {

@@ -175,27 +175,6 @@ func (f *Fence) respond(ctx context.Context, epoch cluster.Epoch) error {
 	return err
 }
 
-// answer vetoes a claim if it is wrong. If it cannot tell yet, the next poll tries again.
-func (f *Fence) answer(ctx context.Context, claim cluster.ClaimEntry) {
-	defer f.answering.Store(false)
-	read, cancel := context.WithTimeout(ctx, plan.ReadLimit)
-	hasQuorum := f.Latest().Observation.Process.Running && f.ReadsQuorum(read)
-	cancel()
-	veto, objects := plan.Veto(f.Latest().Observation, claim, hasQuorum)
-	if !objects {
-		return
-	}
-	won, err := f.append(ctx, veto)
-	switch f.WarnOnce("could not veto a claim in the ledger; retrying", err); {
-	case !won:
-	case len(claim.Gone) == 0: // every node that misses the quorum asks once
-		f.Log.Info("vetoed a claim: this epoch has quorum", "node", claim.By, "epoch", claim.Epoch)
-	default:
-		f.Log.Warn("vetoed another node's attempt to start a new epoch; check its --peers, --store and --cluster",
-			"node", claim.By, "epoch", claim.Epoch, "it_takes_for_gone", claim.Gone, "quorum", hasQuorum)
-	}
-}
-
 // append writes an entry and reports whether it got its number.
 func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err error) {
 	began := time.Now()
@@ -208,6 +187,9 @@ func (f *Fence) append(ctx context.Context, e cluster.ClaimEntry) (won bool, err
 	stands, err := f.Store.AppendClaim(ctx, e)
 	f.mu.Lock()
 	f.claims.appendErr = err
+	if err != nil && e.Kind == cluster.ClaimOpen && e.Epoch == f.claims.epoch {
+		f.claims.facts.FailedClaims++
+	}
 	f.mu.Unlock()
 	won = err == nil && stands.Nonce == e.Nonce
 	if errors.Is(err, ledger.ErrNone) {

@@ -30,8 +30,9 @@ type Parts struct {
 		// RereadVerdict makes the leader's agent look for a recovery authorization to expire.
 		RereadVerdict()
 	}
-	// ReadsQuorum does a linearizable read on the local etcd.
-	ReadsQuorum func(context.Context) bool
+	// ConfirmQuorum reports that the local etcd has shown a quorum since the call began. It may
+	// keep trying until the context ends.
+	ConfirmQuorum func(context.Context) bool
 
 	// Set by NewBoth, if there is a copy.
 	takeovers func() uint64
@@ -127,7 +128,9 @@ func (f *Fence) Observe(o plan.Observation) Facts {
 	}
 	f.claims.facts.Asked = f.claims.facts.Asked && !f.sight.LostAt.IsZero()
 	facts := Facts{Claims: f.claims.facts.Remembered(), Sight: f.sight}
-	if f.claims.epoch == o.Ledger.Charter.Value().Epoch {
+	// An order to start without the store still waits for the claim in the copy.
+	standsIn := f.isCopy && f.claims.intent.Departing && o.Ledger.Charter.Unknown() && f.claims.epoch == o.Disk.Epoch()
+	if f.claims.epoch == o.Ledger.Charter.Value().Epoch || standsIn {
 		facts.Claims = f.claims.facts
 	}
 	facts.Successor, facts.ToldOver = f.observeTold(o.Disk, o.Process.Running)

@@ -144,7 +144,7 @@ func (w *world) start(name string) *machine {
 	m := &machine{path: &path{Store: w.store}, member: name == "a", holdsLoss: name == "loser", charter: first}
 	m.quorum.Store(true)
 	m.Fence = New(node.New(node.Config{Cluster: "test", Name: name, DataDir: w.dirs[name]}),
-		Parts{Store: ledger.Open(m.path, "test"), Book: m, Reader: m, ReadsQuorum: func(context.Context) bool { return m.quorum.Load() }})
+		Parts{Store: ledger.Open(m.path, "test"), Book: m, Reader: m, ConfirmQuorum: func(context.Context) bool { return m.quorum.Load() }})
 	m.round()
 	ctx, cancel := context.WithCancel(context.Background())
 	m.Go(ctx, m.Run)
@@ -279,7 +279,7 @@ func TestSupersededMemberStops(t *testing.T) {
 			fault(a.path).Store(false)
 		}
 	}
-	tell := func(a *machine) { a.Hear(cluster.Report{Name: "d", Charter: &second}) }
+	tell := func(a *machine) { a.Hear(cluster.Report{Name: "d", Charter: &second}, "") }
 	for name, supersede := range map[string]func(*world, *machine){
 		"an idle member":        func(w *world, _ *machine) { startOnly(w) },
 		"after a failing store": outage(func(p *path) *atomic.Bool { return &p.fails }),
@@ -332,11 +332,11 @@ func TestDrillDoesNotStopTheOriginal(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start("a")
 		for range 10 {
-			a.Hear(cluster.Report{Name: "drill", Charter: &second})
+			a.Hear(cluster.Report{Name: "drill", Charter: &second}, "")
 			time.Sleep(time.Second)
 		}
 		a.path.fails.Store(true)
-		a.Hear(cluster.Report{Name: "drill", Charter: &second})
+		a.Hear(cluster.Report{Name: "drill", Charter: &second}, "")
 		if time.Sleep(time.Minute); a.stopped.Load() || a.round().ToldOver != "" {
 			t.Error("the drill has stopped etcd")
 		}

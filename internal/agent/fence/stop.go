@@ -35,20 +35,24 @@ func (t told) believedSuccessor() cluster.Successor {
 }
 
 // Hear takes note of a later epoch in a report, however old the report is. It does not block.
-func (f *Fence) Hear(r cluster.Report) {
-	if later, found := plan.LaterEpoch(f.Latest().Observation.Disk.Stamp, r); found {
+func (f *Fence) Hear(r cluster.Report, calledAt string) {
+	o := f.Latest().Observation
+	if later, found := plan.LaterEpoch(o.Disk.Stamp, r); found {
+		later.ByVoter = plan.VoterServesSuccessor(o, r, calledAt)
 		f.hear(later)
 	}
 }
 
-// hear believes in a later epoch, unless this store refutes it in time.
+// hear believes in a later epoch, unless this store refutes it in time. It cannot refute one that a
+// voter of the local epoch serves: that voter has recovered with another store.
 func (f *Fence) hear(later cluster.Successor) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.judges(later) || later.Nonce == f.told.refuted || later.Epoch <= f.told.successor.Epoch {
+	isNews := later.Nonce != f.told.refuted && later.Epoch > f.told.successor.Epoch
+	if !f.judges(later) || f.told.successor.ByVoter || !isNews && !later.ByVoter {
 		return
 	}
-	f.told = told{successor: later, at: time.Now(), believed: f.Store == nil || f.told.believedSuccessor().Epoch > 0, refuted: f.told.refuted}
+	f.told = told{successor: later, at: time.Now(), believed: later.ByVoter || f.Store == nil || f.told.believedSuccessor().Epoch > 0, refuted: f.told.refuted}
 	f.stopIfSuperseded()
 	node.Signal(f.kick)
 	time.AfterFunc(plan.RefuteWithin, func() { f.settle(func(t *told) { t.believed = t.believed || t.successor == later }) })
@@ -72,6 +76,9 @@ func (f *Fence) readSuccessor(ctx context.Context, own cluster.Epoch) error {
 		}
 	case errors.Is(err, ledger.ErrNone):
 		f.settle(func(t *told) {
+			if t.successor.ByVoter && !f.Latest().Observation.Copy.Overtakes(t.successor.Place()) {
+				return
+			}
 			if t.successor.Epoch > own && f.judges(t.successor) && !began.Before(t.at) && f.claims.facts.Newest.Value().Kind != cluster.ClaimStart {
 				f.Log.Warn("another agent or the second store reports an epoch that this node's store does not have; ignoring it", "agent", t.successor.By, "epoch", t.successor.Epoch)
 				*t = told{refuted: t.successor.Nonce}

@@ -34,8 +34,9 @@ type Parts struct {
 		Hear(cluster.Report)
 	}
 	Proven func(key string) // another node has restore-tested this backup
-	// Fence hears late reports too: a later epoch never goes away.
-	Fence func(cluster.Report)
+	// Fence hears late reports too: a later epoch never goes away. calledAt is the peer URL beside
+	// the agent that this one has called, or "" if the other agent has called.
+	Fence func(r cluster.Report, calledAt string)
 }
 
 // Gossip is what this node has heard of the others.
@@ -176,7 +177,11 @@ func (gs *Gossip) targets(o plan.Observation) map[string]string {
 	for _, r := range o.Reports {
 		add(r.Agent, r.PeerURL)
 	}
-	for _, list := range [][]cluster.Member{o.Members.Value(), o.Ledger.Checkpoint.Value().Members, o.Ledger.Charter.Value().InitialMembers()} {
+	lists := [][]cluster.Member{o.Members.Value(), o.Ledger.Checkpoint.Value().Members, o.Ledger.Charter.Value().InitialMembers()}
+	if o.View.Unknown() && !o.Ledger.Checkpoint.Known() { // only the local data tells who the members are
+		lists = append(lists, o.Local, o.Disk.Members)
+	}
+	for _, list := range lists {
 		for _, m := range list {
 			for _, u := range m.PeerURLs {
 				add(gs.agentBeside(u), u)
@@ -221,7 +226,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		return
 	}
 	c.other, c.skew = "", steady(c.skew, skewOf(r, asked, now))
-	if gs.Fence(r); gs.isLate(r, now) {
+	if gs.Fence(r, peerURL); gs.isLate(r, now) {
 		return
 	}
 	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r) || !c.report.Launched.Equal(r.Launched)
@@ -268,8 +273,8 @@ func (gs *Gossip) hearFrom(ctx context.Context, agentURL string) (cluster.Report
 func (gs *Gossip) etcdAnswers(ctx context.Context, peerURL string) bool {
 	ctx, cancel := context.WithTimeout(ctx, plan.ExchangeLimit)
 	defer cancel()
-	_, err := gs.AtPeer(ctx, peerURL)
-	return err == nil
+	there, err := gs.AtPeer(ctx, peerURL)
+	return err == nil && !plan.IsOtherEtcd(gs.Latest().Observation, there.ClusterID, there.Members)
 }
 
 // Exchange takes note of a report that another agent has sent us.
@@ -284,7 +289,7 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 	if !gs.ours(r) {
 		return
 	}
-	if gs.Fence(r); gs.isLate(r, now) {
+	if gs.Fence(r, ""); gs.isLate(r, now) {
 		return
 	}
 	old, known := gs.guests[cluster.Address(r.PeerURL)]
@@ -303,7 +308,7 @@ func (gs *Gossip) learn(r cluster.Report, news bool) {
 		gs.Ledger.Hear(r)
 		gs.Proven(r.Proven)
 	} else if news {
-		gs.Log.Warn("another cluster uses this cluster's name; give one of them a different --cluster", "cluster", r.Cluster, "name", r.Name, "peer_url", r.PeerURL)
+		gs.Log.Warn("another agent is in a rival epoch of this cluster, as after a drill or a takeover", "cluster", r.Cluster, "name", r.Name, "peer_url", r.PeerURL)
 	}
 	if news {
 		gs.Wake()
@@ -331,10 +336,10 @@ func Matters(a, b cluster.Report) bool {
 		return r.Roll.Number
 	}
 	return a.Successor != b.Successor || len(cluster.OpenLosses(a.Losses)) != len(cluster.OpenLosses(b.Losses)) ||
-		roll(a) != roll(b) || a.Rolled != b.Rolled || a.Etcd.Healthy != b.Etcd.Healthy || a.Stale.Why != b.Stale.Why ||
+		roll(a) != roll(b) || a.Rolled != b.Rolled || a.Etcd.Healthy != b.Etcd.Healthy || a.Etcd.Slow != b.Etcd.Slow || a.Stale.Why != b.Stale.Why ||
 		epoch(a) != epoch(b) || grant(a) != grant(b) || a.Disk.State != b.Disk.State || a.Disk.Damage != b.Disk.Damage || a.Keeper != b.Keeper ||
 		a.Etcd.Leader != b.Etcd.Leader || len(a.Members) != len(b.Members) || len(a.Invitations) != len(b.Invitations) || a.Drains != b.Drains || a.Parting != b.Parting ||
-		a.Joining != b.Joining || len(a.Disowns) != len(b.Disowns) || a.Lost != b.Lost || a.Leaving != b.Leaving ||
+		a.Auth != b.Auth || a.Joining != b.Joining || len(a.Disowns) != len(b.Disowns) || a.Lost != b.Lost || a.Leaving != b.Leaving ||
 		a.Moved != b.Moved || a.Restarting != b.Restarting || a.Reconnecting != b.Reconnecting || a.ViewHash != b.ViewHash || a.Etcd.Running != b.Etcd.Running || a.FlagsUnknown != b.FlagsUnknown ||
 		!maps.EqualFunc(a.Reaches, b.Reaches, time.Time.Equal)
 }

@@ -17,7 +17,7 @@ import (
 func listener(t *testing.T, c node.Config) *Gossip {
 	c.Name, c.Cluster, c.DataDir = "a", "test", t.TempDir()
 	n := node.New(c)
-	return New(n, Parts{Ledger: state.NewLocal(n, nil), Proven: func(string) {}, Fence: func(cluster.Report) {}, Own: func() cluster.Report { return n.Latest().Report }})
+	return New(n, Parts{Ledger: state.NewLocal(n, nil), Proven: func(string) {}, Fence: func(cluster.Report, string) {}, Own: func() cluster.Report { return n.Latest().Report }})
 }
 
 // TestLateness: reports that were held up on their way do not count, however the two

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -20,15 +19,17 @@ func (gs *Gossip) ours(r cluster.Report) bool {
 		gs.others[r.PeerURL] = true
 		gs.Log.Warn("ignoring an agent of another cluster", "name", r.Name, "peer_url", r.PeerURL, "of", of)
 	}
+	if of != "" { // an earlier report may have come before this node knew its cluster
+		delete(gs.guests, cluster.Address(r.PeerURL))
+	}
 	return of == ""
 }
 
 // ofAnother is whose a report is that is not ours, in words; else "".
 func (gs *Gossip) ofAnother(r cluster.Report) string {
-	if r.Cluster != gs.Cluster {
-		return fmt.Sprintf("cluster %q", r.Cluster)
-	}
-	return ""
+	o := gs.Latest().Observation
+	o.Settings.Cluster, o.Ledger, o.View = gs.Cluster, gs.Ledger.Facts(), gs.view
+	return plan.OtherCluster(o, r)
 }
 
 // listedOthers are the machines that the peers source lists and whose agents

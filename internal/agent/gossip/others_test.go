@@ -77,7 +77,7 @@ func TestOthers(t *testing.T) {
 }
 
 // TestAnotherOfOurName: of a cluster that was founded apart nothing is taken over,
-// though it goes by our name and is epochs ahead; but it is seen. A charter that does not
+// though it goes by our name and is epochs ahead; it is silent. A charter that does not
 // tell may be ours, and one that follows ours is.
 func TestAnotherOfOurName(t *testing.T) {
 	ours := cluster.Charter{Cluster: "test", Epoch: 1, Nonce: "ours"}
@@ -101,7 +101,7 @@ func TestAnotherOfOurName(t *testing.T) {
 			t.Errorf("lineage %q: we are %q now", row.lineage, l.Charter.Value().Identity())
 		}
 		a.mu.Lock()
-		if r, _ := a.freshReports(time.Now()); len(r) != 1 {
+		if r, _ := a.freshReports(time.Now()); (len(r) == 1) != row.heard {
 			t.Errorf("lineage %q: %d reports", row.lineage, len(r))
 		}
 		a.mu.Unlock()

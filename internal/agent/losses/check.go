@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/backup/salvage"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -125,15 +127,33 @@ func (ls *Losses) check(ctx context.Context, dir string, current cluster.Charter
 	return node.WriteJSON(path, n)
 }
 
-// compare sets n.Diverged.
+// reportStoredEnd reports what the store holds beyond the reverted disk that the next epoch began from.
+func (ls *Losses) reportStoredEnd(ctx context.Context, st *archive.Archive, n note) error {
+	d := n.Disk
+	i := slices.IndexFunc(n.Charters, func(c cluster.Charter) bool { return c.Epoch == d.Epoch()+1 && c.Seed.Reverted })
+	if i < 0 {
+		return nil
+	}
+	tip, err := history.ReadTip(ctx, st.Sealed, st.Log, d.Epoch(), cluster.LogEnd{})
+	if seed := n.Charters[i].Seed; err != nil || tip.Index() <= seed.Index && !(d.MemberID == seed.Member && (d.OffHistory || *n.Diverged)) {
+		return err
+	}
+	loss := cluster.AbandonedHistory(d.Epoch(), tip.History, time.Now())
+	loss.EpochNonce, loss.MissingIn = d.Stamp.Place().Nonce, n.Charters[len(n.Charters)-1].Epoch
+	return ls.Add(ctx, loss)
+}
+
+// compare sets n.Diverged, and reports stored writes that a revert has left behind.
 func (ls *Losses) compare(ctx context.Context, dir string, n *note) error {
 	st, err := ls.archive()
 	if err != nil {
 		return err
 	}
 	diverged, err := salvage.Read(st, ls.dataIn(dir, *n, plan.Inheritance{})).Diverged(ctx)
-	n.Diverged = &diverged
-	return err
+	if n.Diverged = &diverged; err != nil {
+		return err
+	}
+	return ls.reportStoredEnd(ctx, st, *n)
 }
 
 // Add reports a loss that another component has found, unless it is known.

@@ -76,6 +76,9 @@ func peerURLOf(o plan.Observation, id cluster.MemberID) string {
 
 // watchLinks keeps one prober for each voter until ctx ends.
 func (mt *Maintenance) watchLinks(ctx context.Context) {
+	if mt.Secure.Peer == "https" && mt.Etcd.Peer.Cert == "" { // --backup-only needs no peer certificate
+		return
+	}
 	var probed sync.Map
 	for ; ctx.Err() == nil && !mt.ReadOnly; clock.Pause(ctx, linkEvery) {
 		o := mt.Latest().Observation

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // pulseEvery parts two measurements of the disk; pulseFile, in etcd's data
@@ -60,6 +62,16 @@ func (mt *Maintenance) watchPulse(ctx context.Context) {
 			mt.pulse.end(took, err == nil)
 		}
 		clock.Pause(ctx, pulseEvery)
+	}
+}
+
+// FsyncFrom returns a probe that writes in own, and not in etcd's directory. It fails if that is on another disk.
+func FsyncFrom(own string) func(etcdDir string) (time.Duration, error) {
+	return func(etcdDir string) (time.Duration, error) {
+		if !volume.Same(own, etcdDir) {
+			return 0, errors.ErrUnsupported
+		}
+		return fsyncIn(own)
 	}
 }
 
@@ -123,6 +135,16 @@ func (mt *Maintenance) Writing() time.Duration {
 		return 0
 	}
 	return time.Since(mt.pulse.began)
+}
+
+// LastWrite returns how long the last completed test write took, or 0.
+func (mt *Maintenance) LastWrite() time.Duration {
+	mt.pulse.mu.Lock()
+	defer mt.pulse.mu.Unlock()
+	if n := len(mt.pulse.beats); n > 0 {
+		return mt.pulse.beats[n-1].took
+	}
+	return 0
 }
 
 func (p *pulse) seconds() float64 {

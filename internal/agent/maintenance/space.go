@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,6 +69,9 @@ func (mt *Maintenance) ObserveSpace(o plan.Observation) (plan.Care, cluster.Stal
 	return o.Care, cluster.Stale{Why: plan.StaleDefrag, Since: s.since}
 }
 
+// errOutdated says that work was not begun, and has not failed.
+var errOutdated = errors.New("more of the database is in use than was last seen")
+
 // freeSpace does one thing at a time for space, in the background.
 func (mt *Maintenance) freeSpace(ctx context.Context, what string, work func(context.Context) error) {
 	mt.mu.Lock()
@@ -84,10 +88,13 @@ func (mt *Maintenance) freeSpace(ctx context.Context, what string, work func(con
 		mt.mu.Lock()
 		mt.space.busy = ""
 		mt.mu.Unlock()
-		if err != nil {
+		switch {
+		case errors.Is(err, errOutdated):
+			mt.Log.Info("deciding again before "+what, "reason", err)
+		case err != nil:
 			mt.Log.Warn(what, "error", err)
 			clock.Sleep(ctx, node.RetryPause)
-		} else {
+		default:
 			mt.Log.Info(what, "took", time.Since(began).Round(time.Millisecond))
 		}
 		mt.Wake()
@@ -109,30 +116,6 @@ func (mt *Maintenance) StartCompacting(ctx context.Context, s plan.Compact) {
 		}
 		return err
 	})
-}
-
-// StartDefragmenting has a member's running etcd defragment.
-func (mt *Maintenance) StartDefragmenting(ctx context.Context, s plan.Defragment) error {
-	if s.ClientURL == "" {
-		return fmt.Errorf("member %s has not published its client URL", s.ID)
-	}
-	mt.freeSpace(ctx, "defragmenting "+s.Name, func(ctx context.Context) error {
-		c := mt.Dial(s.ClientURL)
-		defer c.Close()
-		err := c.Defragment(ctx)
-		if err == nil { // What is decided next must not be decided on its old size.
-			var fresh *cluster.EtcdState
-			if now, err := c.Status(ctx); err == nil {
-				fresh = &now
-			}
-			mt.defragmented(s.ID, fresh)
-		}
-		mt.mu.Lock()
-		defer mt.mu.Unlock()
-		mt.space.noteFreed(s.ID, err)
-		return err
-	})
-	return nil
 }
 
 // noteFreed notes how a member's defragmentation has ended.

@@ -59,21 +59,27 @@ type probe struct {
 	client   *etcd.Client
 	endpoint string
 	asking   bool
-	answered time.Time // when the member last did, or failed to
-	freed    time.Time // when it was last defragmented
-	received int64     // bytes of the leader's database, by its agent's word
-	quota    int64     // likewise; 0: it has said nothing
+	isSlow   bool               // its agent reports a slow etcd that has quorum
+	giveUp   context.CancelFunc // ends the request that is under way
+	answered time.Time          // when the member last did, or failed to
+	freed    time.Time          // when it was last defragmented
+	received int64              // bytes of the leader's database, by its agent's word
+	quota    int64              // likewise; 0: it has said nothing
 }
 
 // Probe asks every other member's etcd, while this node is the keeper.
 func (ms *Members) Probe(ctx context.Context, o plan.Observation) {
 	e := o.Etcd.Value()
-	isKeeper := o.Members.Known() && e.Leader == e.MemberID
+	isKeeper := o.Members.Known() && e.Leader == e.MemberID || o.IsKeeper()
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	for id, p := range ms.probes {
 		_, listed := cluster.ByID(o.Members.Value(), id)
-		if !p.asking && !(isKeeper && listed) {
+		switch {
+		case isKeeper && listed:
+		case p.asking:
+			p.giveUp()
+		default:
 			p.close()
 			delete(ms.probes, id)
 			delete(ms.invited, id)
@@ -100,8 +106,12 @@ func (ms *Members) Probe(ctx context.Context, o plan.Observation) {
 		if p.client == nil {
 			continue
 		}
-		p.asking = true
-		ms.Work.Go(func() { ms.look(ctx, p, m.ID, e) })
+		call, giveUp := context.WithTimeout(ctx, node.EtcdPatience)
+		p.asking, p.giveUp = true, giveUp
+		ms.Work.Go(func() {
+			defer giveUp()
+			ms.look(call, p, m.ID, e)
+		})
 	}
 }
 
@@ -109,6 +119,7 @@ func (ms *Members) Probe(ctx context.Context, o plan.Observation) {
 // etcd tells nobody, and its quota, which one before 3.6 does not tell. What is sent again after a lost connection counts once: a
 // transfer that never gets further gets nowhere.
 func (p *probe) hear(m cluster.Member, o plan.Observation) {
+	p.isSlow = false
 	for _, r := range o.Reports {
 		if !m.Listens(r.PeerURL) {
 			continue
@@ -116,7 +127,7 @@ func (p *probe) hear(m cluster.Member, o plan.Observation) {
 		if got := r.Care.Catching.Bytes; got > p.received {
 			p.received, p.ProgressAt = got, o.Now
 		}
-		p.quota = cmp.Or(r.Etcd.Quota, p.quota)
+		p.quota, p.isSlow = cmp.Or(r.Etcd.Quota, p.quota), r.Etcd.Slow
 	}
 }
 
@@ -150,11 +161,22 @@ func endpointOf(m cluster.Member, o plan.Observation) string {
 	return ""
 }
 
+// lateAfter is how long a member stays healthy while it does not answer a probe. A slow one
+// gets node.ReportFresh.
+const lateAfter = time.Second
+
+// look asks a member for its status. A late answer still counts, so a slow member is never taken for dead.
 func (ms *Members) look(ctx context.Context, p *probe, id cluster.MemberID, leader cluster.EtcdState) {
 	began := time.Now()
-	call, cancel := context.WithTimeout(ctx, time.Second)
-	s, err := p.client.Status(call)
-	cancel()
+	late := time.AfterFunc(lateAfter, func() {
+		ms.mu.Lock()
+		defer ms.mu.Unlock()
+		if !p.answered.After(began) && !p.isSlow {
+			ms.setHealthy(p, false, time.Now())
+		}
+	})
+	s, err := p.client.Status(ctx)
+	late.Stop()
 	now := time.Now()
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
@@ -165,15 +187,19 @@ func (ms *Members) look(ctx context.Context, p *probe, id cluster.MemberID, lead
 	if err == nil && s.Applied > p.State.Applied {
 		p.ProgressAt = now
 	}
-	was := p.Healthy
-	p.Healthy = err == nil && s.MemberID == id && s.ClusterID == leader.ClusterID && s.Leader == leader.MemberID
-	switch {
-	case p.Healthy:
+	ms.setHealthy(p, err == nil && s.MemberID == id && s.ClusterID == leader.ClusterID && s.Leader == leader.Leader, now)
+	if p.Healthy {
 		p.UnhealthySince, p.Silent, p.State = time.Time{}, 0, s
-	case p.UnhealthySince.IsZero():
+	}
+}
+
+// setHealthy is called with mu held.
+func (ms *Members) setHealthy(p *probe, isHealthy bool, now time.Time) {
+	if !isHealthy && p.UnhealthySince.IsZero() {
 		p.UnhealthySince = now
 	}
-	if was != p.Healthy {
+	if p.Healthy != isHealthy {
+		p.Healthy = isHealthy
 		ms.Wake()
 	}
 }

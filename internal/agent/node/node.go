@@ -6,6 +6,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -23,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // Config identifies the node and says how it reaches etcd and other agents. It never changes.
@@ -34,6 +36,11 @@ type Config struct {
 	Etcd                      etcd.Config
 	Secure                    Schemes
 	ReadOnly                  bool // look, and tell nobody
+	BackupOnly                bool // someone else runs etcd
+	KeyToken                  string
+	UnusedWAL                 func(dir string) bool
+	Endpoint                  string     // etcd's client URL, if that does not follow from Host
+	Policy                    pki.Policy // the roles of the API's callers
 
 	Log     *slog.Logger // nil: nothing is logged
 	HTTP    *http.Client
@@ -43,6 +50,9 @@ type Config struct {
 	// These are for bug reports, and may be nil.
 	RecentLog  *bugreport.RecentLog
 	Configured func() bugreport.Settings
+	Doctor     func(context.Context) (json.RawMessage, error)
+	// These settings are for the commands that status prints.
+	IdentityFile, KMS, EtcdUser, PasswordFile string
 }
 
 // Schemes are http or https, for each of the three ports.
@@ -123,15 +133,29 @@ func (n *Node) asPeer() cluster.Peer {
 }
 
 func (n *Node) PeerURL() string   { return n.asPeer().PeerURL(n.Secure.Peer) }
-func (n *Node) ClientURL() string { return n.asPeer().ClientURL(n.Secure.Client) }
+func (n *Node) ClientURL() string { return cmp.Or(n.Endpoint, n.asPeer().ClientURL(n.Secure.Client)) }
 func (n *Node) AgentURL() string  { return n.asPeer().AgentURL(n.Secure.Agent) }
 
 func (n *Node) Path(name string) string { return filepath.Join(n.DataDir, name) }
 
 // Beside is where what is to become etcd's data is made.
-func (n *Node) Beside() string { return etcd.Beside(n.DataDir, n.Etcd.DataDir) }
+func (n *Node) Beside() string {
+	if n.BackupOnly {
+		return n.DataDir
+	}
+	return etcd.Beside(n.DataDir, n.Etcd.DataDir)
+}
 
 func (n *Node) WALDir() string { return datadir.ToWALDir(n.Etcd.DataDir) }
+
+// LiveWALDir is WALDir for an etcd that answers, or "" if its owner runs it on another directory.
+// A restore keeps the cluster and member IDs, so those cannot tell.
+func (n *Node) LiveWALDir() string {
+	if n.UnusedWAL != nil && n.UnusedWAL(n.WALDir()) {
+		return ""
+	}
+	return n.WALDir()
+}
 
 func (n *Node) Stamp(c cluster.Charter) cluster.Stamp {
 	return cluster.Stamp{Cluster: n.Cluster, Epoch: c.Epoch, Charter: c, Name: n.Name}
@@ -142,13 +166,6 @@ func (n *Node) Dial(endpoint string) *etcd.Client {
 	c := n.Connect(endpoint)
 	c.Beside(n.voting)
 	return c
-}
-
-// HasQuorum reports that the local etcd has done a linearizable read just now.
-func (n *Node) HasQuorum(ctx context.Context) bool {
-	c := n.Dial(n.ClientURL())
-	defer c.Close()
-	return c.Healthy(ctx) == nil
 }
 
 // voting are the client URLs of the voters that are known, and of the machines whose agents

@@ -39,6 +39,20 @@ func (n *notices) set(subject string, fault error) (text string, changed bool) {
 	return text, text != was
 }
 
+// Unavailable is the subject of the notice about the secrets and ports that the node runs
+// without. It also degrades the status.
+const Unavailable = "unavailable"
+
+// Blocked is the subject of the notice about why an agent with --backup-only cannot connect to etcd.
+const Blocked = "blocked"
+
+// NoticeOf returns the fault that stands for a subject, or "".
+func (n *Node) NoticeOf(subject string) string {
+	n.notices.mu.Lock()
+	defer n.notices.mu.Unlock()
+	return n.notices.about[subject]
+}
+
 // Notices returns the faults that stand.
 func (n *Node) Notices() []string {
 	n.notices.mu.Lock()

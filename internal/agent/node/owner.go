@@ -30,9 +30,10 @@ type StoreOwner struct {
 
 // Becomes notes that the node is now in c's epoch. It reports whether its knowledge is void.
 func (o *StoreOwner) Becomes(c cluster.Charter) (void bool) {
-	was := cluster.Place{Takeovers: o.Takeovers, Epoch: o.Epoch, Nonce: o.Nonce}.Compare(c.Place())
+	before := cluster.Place{Takeovers: o.Takeovers, Epoch: o.Epoch, Nonce: o.Nonce}
+	was := before.Compare(c.Place())
 	if c.Epoch > 0 {
 		o.Epoch, o.Takeovers, o.Nonce = c.Epoch, c.Takeovers, c.Place().Nonce
 	}
-	return o.Owner.Becomes(c) || was == cluster.Overtaken || was == cluster.Rival
+	return o.Owner.Becomes(c) || was == cluster.Overtaken || was == cluster.Rival || before.MayBeOvertaken(c.Place())
 }

@@ -22,6 +22,8 @@ func TestStoreOwner(t *testing.T) {
 		"a takeover with the same number":   {[]cluster.Charter{epoch(2, 1)}, true},
 		"the ledger was unread in between":  {[]cluster.Charter{{}, epoch(2, 1)}, true},
 		"the takeover was seen already":     {[]cluster.Charter{epoch(2, 1), epoch(2, 1)}, false},
+		"overtaken, one epoch back":         {[]cluster.Charter{{Epoch: 3, Takeovers: 1, Previous: "other"}}, true},
+		"a takeover that names it":          {[]cluster.Charter{{Epoch: 3, Takeovers: 1, Previous: epoch(2, 0).Nonce}}, false},
 		"it was a drill's epoch":            {[]cluster.Charter{{Epoch: 2, Nonce: "other"}}, true},
 		"it was a drill's, one epoch back":  {[]cluster.Charter{{Epoch: 3, Previous: "other"}}, true},
 		"another cluster's store was given": {[]cluster.Charter{{Epoch: 2, Lineage: "staging"}}, true},

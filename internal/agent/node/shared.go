@@ -23,6 +23,9 @@ import (
 const (
 	ReportFresh = plan.ReportFresh
 	EtcdLook    = 1500 * time.Millisecond
+	// EtcdPatience is the limit of a request that no round waits for. A login is a read and a
+	// write, and etcd allows each 7 s.
+	EtcdPatience = 15 * time.Second
 )
 
 // RetryPause parts a step that failed from the next round, whatever news comes.
@@ -33,6 +36,9 @@ var ErrStale = errors.New("the observation is out of date; deciding again")
 
 // Leads says that our etcd leads a quorum: this node is the keeper, or about to be.
 func Leads(o plan.Observation) bool {
+	if o.Settings.BackupOnly {
+		return o.IsKeeper()
+	}
 	e := o.Etcd.Value()
 	return e.Healthy && e.Leader != 0 && e.Leader == e.MemberID
 }

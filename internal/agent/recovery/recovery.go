@@ -47,6 +47,7 @@ type Recovery struct {
 	preparing node.Turn     // held while a rewind's restore is prepared
 	seedFails seedFailures  // of the loop alone
 	crashes   crashes
+	space     spaceWatch
 }
 
 // StateFiles are the JSON files that a Recovery keeps in the data directory.
@@ -115,6 +116,7 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 	ctx, cancel := rc.whileWanted(ctx, c.Epoch)
 	defer cancel()
 	err := rc.stageFrom(ctx, c, backupSource(c.Seed), func(t backup.Target) (cluster.Version, error) { return rc.restoreBackup(ctx, c.Seed, t) })
+	rc.noteSpace(c.Epoch, err)
 	switch {
 	case ctx.Err() != nil: // what was broken off says nothing about the seed
 		return context.Cause(ctx)
@@ -228,6 +230,7 @@ func (rc *Recovery) SeedFromSurvivor(ctx context.Context, s plan.SeedFromSurvivo
 			Etcd: wrote.Command(), DataDir: rc.Etcd.DataDir, Last: s.Last,
 			Scratch: filepath.Join(rc.Beside(), scratchPrefix+fmt.Sprint(c.Epoch)), Target: t})
 	})
+	rc.noteSpace(c.Epoch, err)
 	if errors.Is(err, backup.ErrCrashed) && s.Last == 0 {
 		f, failed := rc.fatalInData(ctx, rc.Etcd.DataDir, c.Epoch-1, wrote.Command())
 		rc.noteFatal(c.Seed.Member, f, failed)

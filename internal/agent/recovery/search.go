@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
@@ -41,7 +42,10 @@ func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLo
 	case err != nil:
 		return plan.Backups{}, err
 	case !outdone:
-		return b.best(ctx)
+		found, err := b.best(ctx)
+		unverified, _ := backup.Named(found.NoSigner)
+		found.NoSignerRevision = unverified.Revision
+		return found, err
 	case newest.Key == "":
 		return plan.Backups{Outdone: true, Backup: cluster.Absent[cluster.Backup]()}, nil
 	default:
@@ -65,9 +69,12 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 	for _, p := range c.Unusable() {
 		b.Log.Warn("skipping an unusable backup", "key", p.Key, "error", p.Err)
 		untrusted = untrusted || errors.Is(p.Err, backup.ErrUntrusted)
+		if archive.NoneUsable(err) && errors.Is(p.Err, seal.ErrForged) && backup.CompareKeys(p.Key, found.NoSigner) > 0 {
+			found.NoSigner = p.Key
+		}
 	}
 	if archive.NoneUsable(err) {
-		return plan.Backups{Backup: cluster.Absent[cluster.Backup](), Untrusted: untrusted}, nil
+		return plan.Backups{Backup: cluster.Absent[cluster.Backup](), Untrusted: untrusted, NoSigner: found.NoSigner}, nil
 	}
 	// A log that needs another etcd is intact. Waiting for that etcd loses nothing.
 	if err = cmp.Or(err, c.Shortfall(archive.MissingEtcd)); err == nil && !target.NoLog {
@@ -77,8 +84,22 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 		found.Untrusted = untrusted
 		return found, err
 	}
-	found.Backup, found.Loss = cluster.Known(c.Plan.Backup()), lossOf(c.Plan)
+	found.Backup, found.Loss, found.Needs = cluster.Known(c.Plan.Backup()), lossOf(c.Plan), c.Plan.Needs()
+	found.NoSigner = otherSigner(c.Plan)
 	return found, nil
+}
+
+// otherSigner names what the plan leaves out because of its signature, or returns "".
+func otherSigner(p replay.Plan) string {
+	for _, passed := range p.Passed {
+		if passed.Lost && seal.QuotesForged(passed.Why) {
+			return passed.Key
+		}
+	}
+	if seal.QuotesForged(p.Damage()) {
+		return fmt.Sprint("the log after index ", p.End())
+	}
+	return ""
 }
 
 // noteReached records how far the stored log once reached, so that the planner restores less
@@ -120,12 +141,12 @@ func lossOf(p replay.Plan) string {
 
 // outdone says that no backup, and no log behind one, can hold what the log of this
 // disk lacks, and which backup is the newest. Who looks for the one that an operator
-// has named is not asked.
+// has named is not asked, nor is a node without the space to restore its own log.
 func (b *search) outdone(ctx context.Context, d cluster.Disk) (newest cluster.Backup, yes bool, err error) {
-	if d.State != cluster.DiskData || d.Damage != "" || b.key != "" {
+	if d.State != cluster.DiskData || d.Damage != "" || b.key != "" || d.Space.Short() {
 		return cluster.Backup{}, false, nil
 	}
-	all, _, err := backup.List(ctx, b.Sealed())
+	all, problems, err := backup.List(ctx, b.Sealed())
 	if err != nil {
 		return cluster.Backup{}, false, err
 	}
@@ -133,7 +154,10 @@ func (b *search) outdone(ctx context.Context, d cluster.Disk) (newest cluster.Ba
 	if len(all) > 0 {
 		newest = all[0]
 	}
-	if slices.ContainsFunc(all, func(x cluster.Backup) bool { return plan.MayOutrun(x, d) }) {
+	needsKey := func(p backup.Problem) bool {
+		return errors.Is(p.Err, seal.ErrForged) && backup.CompareKeys(p.Key, newest.Key) > 0
+	}
+	if slices.ContainsFunc(problems, needsKey) || slices.ContainsFunc(all, func(x cluster.Backup) bool { return plan.MayOutrun(x, d) }) {
 		return newest, false, nil
 	}
 	longer, err := b.logMayOutrun(ctx, d)

@@ -54,6 +54,7 @@ type Book interface {
 	Reread()
 	// Trouble says how the store fails and since when.
 	Trouble() (why string, since time.Time)
+	LedgerTrouble() string
 }
 
 // errAnotherWord means that a newer recovery authorization stands.

@@ -258,3 +258,6 @@ func (b *Local) WriteRoll(_ context.Context, r cluster.Roll) error {
 	b.Spread()
 	return err
 }
+
+// LedgerTrouble is empty, because there is no store.
+func (*Local) LedgerTrouble() string { return "" }

@@ -55,6 +55,8 @@ type Remote struct {
 	// that a blocked log does not block Facts.
 	noting sync.Mutex
 
+	listing node.Turn // orders the writes of the member list
+
 	witnessed atomic.Bool
 	untested  atomic.Bool // the ledger is being read although probe has not finished
 }
@@ -140,6 +142,9 @@ func (b *Remote) newWord(r cluster.Report) bool {
 }
 
 func (b *Remote) Run(ctx context.Context) {
+	var storing sync.WaitGroup
+	defer storing.Wait()
+	storing.Go(func() { b.keepPosition(ctx) })
 	began, epoch := time.Now(), cluster.Epoch(0)
 	for ctx.Err() == nil {
 		b.pass(ctx)

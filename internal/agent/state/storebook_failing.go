@@ -82,6 +82,16 @@ func (b *Remote) Trouble() (why string, since time.Time) {
 	return f.why, f.since
 }
 
+// LedgerTrouble is Trouble for the ledger alone. Other readers also fail over a backup's contents.
+func (b *Remote) LedgerTrouble() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f := b.failing[ledgerReader]; f.times >= 2 {
+		return f.why
+	}
+	return ""
+}
+
 // isFailing reports whether the book's own last request failed.
 func (b *Remote) isFailing() bool {
 	b.mu.Lock()

@@ -70,6 +70,8 @@ func (b *Remote) MarkReady(ctx context.Context, m cluster.ReadyMark) error {
 }
 
 func (b *Remote) WriteCheckpoint(ctx context.Context, c cluster.Checkpoint) error {
+	b.listing.Lock()
+	defer b.listing.Unlock()
 	err := b.ledger.WriteCheckpoint(ctx, c)
 	f := cluster.Known(c)
 	if err != nil {

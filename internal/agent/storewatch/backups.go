@@ -135,7 +135,7 @@ func (s search) outdated(o plan.Observation) bool {
 // due reports whether to search again. While the log keeps growing, each result is stale at
 // once, so only verifyGap or a new authorization repeats the search.
 func (s search) due(o plan.Observation, f facts) bool {
-	if s.outdated(o) || !time.Now().Before(s.next) {
+	if s.outdated(o) || !time.Now().Before(s.next) || f.Outdone && o.Disk.Space.Short() {
 		return true
 	}
 	return f.Unread && (!f.growing || !s.authorized.Equal(o.Ledger.Verdict.Value().At))
@@ -144,7 +144,7 @@ func (s search) due(o plan.Observation, f facts) bool {
 // seekBackup finds the backup to recover from, if the planner needs one.
 func (w *Watcher) seekBackup(ctx context.Context, o plan.Observation, f facts) {
 	switch {
-	case w.ReadOnly:
+	case w.ReadOnly, w.BackupOnly:
 		w.report(nil)
 	case !plan.SeeksBackup(o):
 		w.report(nil)

@@ -25,6 +25,8 @@ type authorities struct {
 	seen  string    // of the files now, while it is another
 	since time.Time // for how long: zero while nothing is to be done
 	gap   string    // the last finding of caGap
+
+	renewal renewal
 }
 
 // noteAuthorities records what an etcd that is about to start will read. Files
@@ -62,22 +64,30 @@ func (sv *Supervisor) recallAuthorities(p node.Process) {
 
 // observeAuthorities compares the two. Files that cannot be read whole are no
 // reason to restart: etcd would not start with them.
-func (sv *Supervisor) observeAuthorities(ctx context.Context, now time.Time, member cluster.MemberID) (stale cluster.Stale, gap string) {
+func (sv *Supervisor) observeAuthorities(ctx context.Context, now time.Time, member cluster.MemberID, p *plan.Process) {
 	files := sv.Etcd.Authorities()
 	if len(files) == 0 || sv.proc == nil || sv.foreign {
 		sv.ca.since = time.Time{}
-		return cluster.Stale{}, ""
+		return
 	}
 	switch sum, err := tlsfiles.Fingerprint(files); {
 	case err != nil, sum == sv.ca.read:
 		sv.ca.since = time.Time{}
 	case sv.ca.since.IsZero(), sum != sv.ca.seen:
-		sv.ca.seen, sv.ca.since = sum, now
+		sv.ca.seen, sv.ca.since, sv.ca.renewal = sum, now, renewal{}
 	}
 	if sv.ca.since.IsZero() {
-		sv.ca.gap = ""
-		return cluster.Stale{}, ""
+		sv.ca.gap, sv.ca.renewal = "", renewal{}
+		return
 	}
-	sv.ca.gap = sv.caGap(ctx, member)
-	return cluster.Stale{Why: plan.StaleCA, Since: sv.ca.since}, sv.ca.gap
+	p.Stale = cluster.Stale{Why: plan.StaleCA, Since: sv.ca.since, Renewed: sv.observeRenewal(ctx)}
+	if p.Stale.Renewed {
+		p.Handshakes = sv.shakeHands(ctx, member)
+	}
+	if sv.ca.renewal.peer { // the handshakes tell the same for each voter
+		sv.ca.gap = ""
+	} else {
+		sv.ca.gap = sv.caGap(ctx, member)
+	}
+	p.CAGap = sv.ca.gap
 }

@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -31,19 +31,19 @@ func (sv *Supervisor) caGap(ctx context.Context, self cluster.MemberID) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, gapLook)
 	defer cancel()
-	gaps, unknown := make([]string, len(sv.local)), make([]bool, len(sv.local))
+	members := sv.lastMembers()
+	gaps, unknown := make([]string, len(members)), make([]bool, len(members))
 	var all sync.WaitGroup
-	for i, m := range sv.local {
+	for i, m := range members {
 		if m.ID == self || m.Learner || len(m.PeerURLs) == 0 {
 			continue
 		}
 		all.Go(func() {
-			var alert *net.OpError
-			switch _, err := sv.AtPeer(ctx, m.PeerURLs[0]); {
-			case errors.As(err, new(x509.UnknownAuthorityError)):
+			switch trust := sv.peerTrust(ctx, m.PeerURLs[0]); {
+			case trust == plan.TrustOtherCA:
 				gaps[i] = untrusted(m.Label())
-			case !errors.As(err, &alert) || alert.Op != "remote error":
-				unknown[i] = err != nil
+			case trust != plan.TrustRefused:
+				unknown[i] = trust == plan.TrustUnknown
 			case etcd.DialsAsPeer(sv.Etcd.Extra, sv.Etcd.Environ): // else etcd connects with another certificate
 				gaps[i] = m.Label() + " rejects this node's new certificate: put the old certificate back until every member has restarted with both CAs trusted"
 			}

@@ -25,7 +25,7 @@ type diagnosis struct {
 // by a signal, such as the OOM killer's, says nothing about the data.
 func (sv *Supervisor) noteExit(ctx context.Context, p node.Process) {
 	line, log := p.LastError(sv.DataDir)
-	line = cmp.Or(line, "no error logged")
+	line = cmp.Or(line, unloggedCause(sv.DataDir, sv.Etcd.DataDir))
 	sv.Log.Warn("etcd exited", "pid", p.PID(), "exit", p.Exit(), "after", time.Since(sv.launch.at).Round(time.Millisecond), "last_error", line, "log", log)
 	sv.launch.lastExit = fmt.Sprintf("%s: %s (log: %s)%s", p.Exit(), line, log, memoryHint(p.Exit(), line))
 	if sv.launch.crashes < 2 || !p.ExitedWithStatus() {

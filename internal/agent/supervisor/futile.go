@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// A call to the local etcd may take node.EtcdLook, and the whole round waits for it. The functions
+// A round waits for a call to the local etcd for up to node.EtcdLook. The functions
 // here end a call that can no longer succeed. It fails as it would have at its time limit.
 
 // untilExit returns a context that ends when exited is closed. gRPC would keep dialling.

@@ -33,3 +33,18 @@ func (sv *Supervisor) peerPortResponds(ctx context.Context) bool {
 	_, err := sv.AtPeer(ctx, sv.PeerURL())
 	return err == nil
 }
+
+// isLoading reports that etcd has not finished starting. It binds its peer port first, and answers
+// there only once it has loaded its database.
+func (sv *Supervisor) isLoading(ctx context.Context, now time.Time, f Facts) bool {
+	if !f.Process.Running || f.Paused || sv.launch.served || now.Sub(sv.launch.at) <= hungAfter {
+		return false
+	}
+	if f.Hung {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/3) // a TLS handshake succeeds even while it loads
+	defer cancel()
+	_, err := sv.AtPeer(ctx, sv.PeerURL())
+	return err != nil && ctx.Err() != nil
+}

@@ -3,7 +3,6 @@ package supervisor
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -11,9 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 )
-
-// deniedFor is how long it counts that etcd has refused us.
-const deniedFor = 5 * time.Second
 
 // ReadDisk reads the data directory. It gives an empty disk a name where it has none: somebody has emptied the data
 // directory under us, and this node begins anew, as with another disk.
@@ -36,9 +32,11 @@ type Facts struct {
 	Process        plan.Process
 	Etcd           cluster.Fact[cluster.EtcdState]
 	Members        cluster.Fact[[]cluster.Member]
+	MembersAge     time.Duration
 	Local          []cluster.Member
 	UnhealthySince time.Time
 	Paused, Hung   bool
+	Loading        bool
 }
 
 // Observe checks the process and the disk that ReadDisk has returned, and asks etcd.
@@ -49,7 +47,7 @@ func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self
 	f.Process.AdoptedFlags = sv.observeAdopted(now, disk)
 	f.Disk.Removed = sv.removedHere(f)
 	sv.examineDisk(ctx, self.PeerURL, &f)
-	f.Process.Stale, f.Process.CAGap = sv.observeAuthorities(ctx, now, f.Disk.MemberID)
+	sv.observeAuthorities(ctx, now, f.Disk.MemberID, &f.Process)
 	if f.Disk.State == cluster.DiskData && f.Process.Running {
 		sv.launch.sawData = true
 	}
@@ -61,6 +59,7 @@ func (sv *Supervisor) Observe(ctx context.Context, now time.Time, self plan.Self
 	sv.observeVersions(self, &f)
 	f.Paused = sv.proc != nil && sv.proc.Paused()
 	f.Hung = sv.isHung(ctx, now, f)
+	f.Loading = sv.isLoading(ctx, now, f)
 	return f
 }
 
@@ -77,33 +76,30 @@ func (sv *Supervisor) removedHere(f Facts) bool {
 	return removed
 }
 
-// observeEtcd asks our own etcd. The member list is read linearizably, which
-// proves that a quorum follows; a learner cannot be asked for it.
+// observeEtcd asks the local etcd. A learner cannot be asked for the member list.
 func (sv *Supervisor) observeEtcd(ctx context.Context, now time.Time, f *Facts) {
 	if !f.Process.Running {
 		sv.unhealthy = time.Time{}
 		sv.closeOwn()
 		return
 	}
+	r := sv.askOwn(ctx)
+	v := sv.quorum.judge(r, time.Now())
 	ctx, cancel := untilExit(ctx, sv.Done())
 	defer cancel()
-	s, members, err := sv.askOwn(ctx)
-	sv.keepLocal(ctx, s, members)
-	switch {
-	case s.Denied:
+	s := v.state.Value()
+	sv.keepLocal(ctx, s, v.members)
+	if v.state.Known() {
+		s.Running, s.PID, s.Quota = true, sv.PID(), cmp.Or(s.Quota, sv.Quota())
 		s.Foreign, s.Restarts = sv.foreign, sv.launch.restarts
 		f.Etcd = cluster.Known(s)
-	case err != nil && s.MemberID == 0:
-		f.Etcd = cluster.Unknown[cluster.EtcdState]()
-	default:
-		s.Healthy = err == nil && s.Leader != 0
-		s.Foreign, s.Restarts = sv.foreign, sv.launch.restarts
-		f.Etcd = cluster.Known(s)
-		if s.Healthy && !s.Learner {
-			f.Members = cluster.Known(members)
-			sv.checkRole(ctx)
-			sv.checkAuth(ctx, now)
-		}
+	}
+	if s.Healthy && v.members != nil {
+		f.Members, f.MembersAge = cluster.Known(v.members), max(now.Sub(v.membersAsked), 0)
+	}
+	if s.Healthy && !s.Learner && !s.Slow {
+		sv.checkRole(ctx)
+		sv.checkAuth(ctx, now)
 	}
 	if f.Etcd.Value().Healthy {
 		sv.unhealthy = time.Time{}
@@ -124,63 +120,6 @@ func (sv *Supervisor) checkRole(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
 	defer cancel()
 	sv.role.at, sv.role.lacks = time.Now(), sv.own.CheckRoot(ctx)
-}
-
-var errAuthOff = errors.New("etcd's authentication is off: --etcd-enable-auth acts only at bootstrap; " +
-	"once all nodes have the password, run `etcdctl user add root`, `etcdctl user grant-role root root` and `etcdctl auth enable`")
-
-// authEvery is how often the agent checks that authentication is on, until it has seen so. Each check is a Raft entry.
-const authEvery = time.Minute
-
-// checkAuth keeps a root password that was added later from passing for protection.
-func (sv *Supervisor) checkAuth(ctx context.Context, now time.Time) {
-	if last := sv.Latest().Observation; sv.authSeen || !last.Settings.EnableAuth || !last.Ledger.Ready.Known() || now.Sub(sv.authAt) < authEvery {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/2)
-	defer cancel()
-	enabled, err := sv.own.AuthEnabled(ctx)
-	sv.authAt, sv.authSeen = now, enabled
-	switch {
-	case enabled:
-		sv.Notice("auth", nil)
-	case err == nil:
-		sv.Notice("auth", errAuthOff)
-	}
-}
-
-// listsLinearizably is the first etcd whose member list is what a quorum agrees
-// on: an older one tells its own without asking, and is read through before.
-var listsLinearizably = cluster.Version{Major: 3, Minor: 5}
-
-func (sv *Supervisor) askOwn(ctx context.Context) (cluster.EtcdState, []cluster.Member, error) {
-	if sv.own == nil {
-		sv.own = sv.Dial(sv.ClientURL())
-	}
-	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
-	defer cancel()
-	s, err := sv.own.Status(ctx)
-	s.Running, s.PID, s.Quota = true, sv.PID(), cmp.Or(s.Quota, sv.Quota())
-	if errors.Is(err, etcd.ErrDenied) && (etcd.FromQuorum(err) || sv.own.Healthy(ctx) == nil) {
-		sv.denied, sv.deniedAsLearner = time.Now(), errors.Is(err, etcd.ErrLearner)
-	} else if err == nil {
-		sv.denied = time.Time{}
-	}
-	// A busy machine takes long over a password: one late answer proves nothing new.
-	s.Denied = time.Since(sv.denied) < deniedFor
-	s.Learner = s.Learner || s.Denied && sv.deniedAsLearner
-	if err != nil || s.Leader == 0 || s.Learner {
-		return s, nil, err
-	}
-	if v, err := cluster.ParseVersion(s.Version); err == nil && v.Less(listsLinearizably) {
-		if err := sv.own.Healthy(ctx); err != nil {
-			return s, nil, err
-		}
-	}
-	ctx, stop := whileLed(ctx, sv.own.Status)
-	defer stop()
-	members, _, err := sv.own.Members(ctx)
-	return s, members, err
 }
 
 // Quota is what our etcd's database may grow to by our settings: before 3.6 it does
@@ -219,12 +158,5 @@ func (sv *Supervisor) keepStoredList(f *Facts) {
 		sv.stored = f.Disk.Members
 	case len(f.Local) == 0:
 		f.Disk.Members = sv.stored
-	}
-}
-
-func (sv *Supervisor) closeOwn() {
-	if sv.own != nil {
-		sv.own.Close()
-		sv.own = nil
 	}
 }

@@ -34,7 +34,9 @@ type launchState struct {
 	blamed    int // those of them that the machine may be blamed for
 	restarts  int
 	notBefore time.Time
-	lastExit  string // see cluster.Report
+	exited    time.Time
+	had       provisions // at that exit
+	lastExit  string     // see cluster.Report
 }
 
 // watchLog keeps the log of an etcd that runs for long within its bound.
@@ -63,6 +65,7 @@ func (l *launchState) settle(now time.Time) {
 // once, the next ones by a growing pause.
 func (sv *Supervisor) Reap(ctx context.Context) {
 	if sv.proc == nil {
+		sv.checkBackoff(ctx)
 		return
 	}
 	select {
@@ -74,7 +77,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 		sv.noteStopped()
 		return
 	}
-	ended := sv.proc
+	ended, had := sv.proc, sv.provisions(ctx)
 	sv.launch.crashes++
 	sv.noteExit(ctx, sv.proc)
 	sv.proc, sv.foreign = nil, false
@@ -82,7 +85,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 		sv.launch.blamed++
 	}
 	sv.launch.restarts++
-	sv.launch.notBefore = time.Now().Add(backoff(sv.launch.crashes))
+	sv.launch.beginBackoff(time.Now(), had)
 	sv.unspend(ended)
 }
 

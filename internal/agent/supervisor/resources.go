@@ -7,8 +7,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/internal/sys/volume"
+
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/etcd"
@@ -42,7 +43,7 @@ func (sv *Supervisor) watchResources(ctx context.Context) {
 
 func (sv *Supervisor) consumers() []consumer {
 	all := []consumer{{"the agent", limits.OfProcess(os.Getpid(), 0)}, {"the file system of " + sv.Etcd.DataDir, etcd.DiskUses(sv.Etcd.DataDir)}}
-	if !sameDevice(sv.DataDir, sv.Etcd.DataDir) {
+	if !volume.Same(sv.DataDir, sv.Etcd.DataDir) {
 		all = append(all, consumer{"the file system of " + sv.DataDir, limits.OfFileSystem(sv.DataDir)})
 	}
 	if pid := sv.Latest().Report.Etcd.PID; pid != 0 {
@@ -67,7 +68,12 @@ func shortages(all []consumer) (low map[limits.Resource]bool, warning error) {
 	return low, warning
 }
 
-func sameDevice(a, b string) bool {
-	var x, y unix.Stat_t
-	return unix.Stat(a, &x) == nil && unix.Stat(b, &y) == nil && x.Dev == y.Dev
+// unloggedCause stands in for the last error of an etcd that has logged none. Its log may be on a full disk.
+func unloggedCause(dirs ...string) string {
+	for _, dir := range dirs {
+		if free, err := volume.Free(dir); err == nil && free < 4*spaceStep { // no room for a WAL file
+			return fmt.Sprintf("the disk of %s is full (%d kB free), which may also be why etcd logged no error", dir, free/1000)
+		}
+	}
+	return "no error logged"
 }

@@ -122,7 +122,9 @@ func (sv *Supervisor) ObserveRoll(o plan.Observation) plan.Process {
 	if sv.roll.stale.Roll != stale.Roll {
 		sv.roll.stale, sv.roll.stale.Since = stale, o.Now
 	}
-	o.Process.Stale = sv.roll.stale
+	if !o.Process.Stale.Renewed { // a roll cannot go on until the members trust each other again
+		o.Process.Stale = sv.roll.stale
+	}
 	return o.Process
 }
 

@@ -38,7 +38,7 @@ type Parts struct {
 }
 
 // Supervisor is the etcd process of this node and its data directory. It has no lock: only the
-// loop's goroutine calls it, except for Run, SetFlags, RefuseFlags and Refusal.
+// loop's goroutine calls it, except for Run, ConfirmQuorum, SetFlags, RefuseFlags and Refusal.
 type Supervisor struct {
 	*node.Node
 	Parts
@@ -55,6 +55,8 @@ type Supervisor struct {
 	proc      node.Process
 	foreign   bool
 	own       *etcd.Client
+	inquiry   *inquiry // nil: none is under way
+	quorum    quorumJudge
 	local     []cluster.Member // the member list in our own data
 	localOf   cluster.MemberID // whose data that is
 	stored    []cluster.Member // the list in the database when etcd was last stopped
@@ -69,11 +71,7 @@ type Supervisor struct {
 		at    time.Time
 		lacks error
 	}
-	denied time.Time // when etcd last refused our user, after a read from its quorum
-	// deniedAsLearner says that the refusal was a voter's, which was asked because our member is a learner.
-	deniedAsLearner bool
-	authAt          time.Time // of the last check that authentication is on
-	authSeen        bool
+	auth authCheck
 }
 
 // StateFiles are the JSON files that a Supervisor keeps in the data directory.

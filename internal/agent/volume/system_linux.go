@@ -1,8 +1,13 @@
 package volume
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/procfs"
@@ -18,30 +23,88 @@ func (system) Volume(dir string) cluster.Volume {
 	if err != nil {
 		return cluster.Volume{}
 	}
-	return volumeOf(withoutLinks(dir), mounts)
+	_, err = os.Stat("/run/systemd/container") // under LXC or systemd-nspawn
+	return volumeOf(withoutLinks(dir), mounts, err == nil)
 }
 
-// withoutLinks resolves the part of a path that exists.
+// withoutLinks resolves the links in a path, also one that leads to a volume which is not mounted.
 func withoutLinks(path string) string {
 	path, _ = filepath.Abs(path)
-	if resolved, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
+	resolved, err := filepath.EvalSymlinks(path)
+	if err == nil || path == filepath.Dir(path) {
 		return resolved
 	}
-	return filepath.Join(withoutLinks(filepath.Dir(path)), filepath.Base(path))
+	parent := withoutLinks(filepath.Dir(path))
+	target, notLink := os.Readlink(path)
+	switch {
+	case notLink != nil, !errors.Is(err, fs.ErrNotExist): // a loop of links gives another error
+		return filepath.Join(parent, filepath.Base(path))
+	case filepath.IsAbs(target):
+		return filepath.Clean(target)
+	}
+	return filepath.Join(parent, target)
 }
 
 // unescape reverses the kernel's quoting in mountinfo.
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
 
-// volumeOf finds the deepest mount above a path. Of equal ones, the last hides the others.
-func volumeOf(path string, mounts []*procfs.MountInfo) (v cluster.Volume) {
+// volumeOf finds the mount that holds a path. contained says that the mounts are known not to be the host's.
+func volumeOf(path string, mounts []*procfs.MountInfo, contained bool) cluster.Volume {
+	var above []*procfs.MountInfo
+	var systemDevice, hostsDevice string
 	for _, m := range mounts {
-		point := unescape(m.MountPoint)
-		if rest, err := filepath.Rel(point, path); err == nil && filepath.IsLocal(rest) && len(point) >= len(v.Mount) {
-			v = cluster.Volume{Path: path, Mount: point, Inner: filepath.Join(unescape(m.Root), rest)}
+		switch {
+		case m.MountPoint == "/etc/hosts": // every container runtime binds it from the host's own disk
+			if contained = true; m.FSType != "tmpfs" {
+				hostsDevice = m.MajorMinorVer
+			}
+		case m.MountPoint != "/":
+		case m.FSType == "overlay": // a container's root says nothing about the host's
+			contained = true
+		default:
+			systemDevice = m.MajorMinorVer
+		}
+		if _, holds := below(unescape(m.MountPoint), path); holds {
+			above = append(above, m)
 		}
 	}
+	// The deepest mount counts. Of equal ones, the last hides the others.
+	slices.SortStableFunc(above, func(a, b *procfs.MountInfo) int { return len(a.MountPoint) - len(b.MountPoint) })
+	var v cluster.Volume
+	var holder *procfs.MountInfo
+	for _, m := range above {
+		rest, _ := below(unescape(m.MountPoint), path)
+		inner := filepath.Join(unescape(m.Root), rest)
+		// A service's sandbox binds each writable directory onto itself, which is no volume.
+		if holder == nil || m.MajorMinorVer != holder.MajorMinorVer || inner != v.Inner {
+			v, holder = cluster.Volume{Path: path, Mount: unescape(m.MountPoint), Inner: inner}, m
+		}
+	}
+	if holder == nil {
+		return v
+	}
+	systemDevice = cmp.Or(systemDevice, hostsDevice)
+	v.Separate = systemDevice != "" && holder.MajorMinorVer != systemDevice
+	if !contained {
+		v.Source = sourceOf(holder, mounts)
+	}
 	return v
+}
+
+// sourceOf returns another mount point below which all of a mount's files are visible, or else its own.
+func sourceOf(bound *procfs.MountInfo, mounts []*procfs.MountInfo) string {
+	for _, m := range mounts {
+		if _, holds := below(m.Root, bound.Root); holds && m.MajorMinorVer == bound.MajorMinorVer && m.MountPoint != bound.MountPoint {
+			return unescape(m.MountPoint)
+		}
+	}
+	return unescape(bound.MountPoint)
+}
+
+// below returns a path relative to dir, if it is at or below it.
+func below(dir, path string) (rest string, is bool) {
+	rest, err := filepath.Rel(dir, path)
+	return rest, err == nil && filepath.IsLocal(rest)
 }
 
 // FileID is the time of creation, which no copy keeps. Where the file system lacks that, it is the

@@ -13,10 +13,12 @@ import (
 type probe struct {
 	volume cluster.Volume
 	id     string
+	stamp  cluster.Stamp
 }
 
 func (p *probe) Volume(string) cluster.Volume { return p.volume }
 func (p *probe) FileID(string) string         { return p.id }
+func (p *probe) Stamp(string) cluster.Stamp   { return p.stamp }
 
 var (
 	mounted   = cluster.Volume{Path: "/data/etcd", Mount: "/data", Inner: "/etcd"}
@@ -44,9 +46,16 @@ func TestVolumeNotMounted(t *testing.T) {
 	if w.Observe(empty).State != cluster.DiskUnread {
 		t.Error("it counts as empty once the member is replaced")
 	}
+	old := withData(1, false)
+	old.Disk.Damage = "a bad page"
+	if d := w.Observe(old); d.State != cluster.DiskUnread || d.Stamp != nil || d.Damage != "" {
+		t.Errorf("an old copy beneath the mount point counts as the member's data: %+v", d)
+	}
+	p.volume = mounted
 	if w.Observe(withData(1, false)); !w.Replaced() {
 		t.Error("the agent does not start again on the volume")
 	}
+	p.volume = unmounted
 	if New(n, &probe{volume: mounted}).Observe(listed).State != cluster.DiskEmpty {
 		t.Error("an empty replacement does not count as empty")
 	}
@@ -66,6 +75,29 @@ func TestEmptyVolumeIsMounted(t *testing.T) {
 	p.volume = mounted
 	if w.Observe(listed); !w.Replaced() {
 		t.Error("the agent keeps its lock on the hidden directory")
+	}
+}
+
+// The copy has the same disk ID, and etcd has started on it while the store was down.
+func TestVolumeIsMountedOverItsCopy(t *testing.T) {
+	p := &probe{id: "beneath"}
+	w := New(node.New(node.Config{DataDir: t.TempDir()}), p)
+	w.Observe(withData(1, true))
+	p.id = "volume"
+	if w.Observe(withData(1, true)); !w.Replaced() {
+		t.Error("etcd keeps running on the hidden copy")
+	}
+}
+
+// The end of a wait restarts the agent, which must not then wait again.
+func TestLedgerEndsTheWait(t *testing.T) {
+	n, p, listed := node.New(node.Config{DataDir: t.TempDir()}), &probe{volume: unmounted}, empty
+	for _, v := range []cluster.Volume{mounted, unmounted} {
+		listed.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Volumes: map[string]cluster.Volume{"a": v}})
+		New(n, p).Observe(listed)
+	}
+	if d := New(n, p).Observe(empty); d.State != cluster.DiskEmpty {
+		t.Errorf("it waits: %s", d.Detail)
 	}
 }
 
@@ -104,6 +136,53 @@ func TestCopiedFiles(t *testing.T) {
 		w := New(n, &probe{id: step.id})
 		if d := w.Observe(step.sees); d.Copied != step.copied || w.Replaced() {
 			t.Errorf("start %d: copied is %t, replaced %t", i, d.Copied, w.Replaced())
+		}
+	}
+}
+
+// Only member/ was moved, and the agent writes the stamp again.
+func TestDataWithoutStamp(t *testing.T) {
+	bare := withData(1, false)
+	bare.Self.Name, bare.Disk.Stamp, bare.Disk.MemberID, bare.Disk.Term = "a", nil, 1, 2
+	listed := bare
+	listed.Ledger.Charter = cluster.Known(cluster.Charter{Epoch: 1})
+	listed.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Members: []cluster.Member{{ID: 1, Name: "a"}}})
+	for _, sameDirectory := range []bool{false, true} {
+		n, p := node.New(node.Config{DataDir: t.TempDir()}), &probe{id: "x"}
+		if sameDirectory {
+			New(n, p).Observe(withData(1, true))
+		}
+		w := New(n, p)
+		w.Observe(bare)
+		w.Observe(listed)
+		if d := New(n, p).Observe(withData(1, false)); d.Copied == sameDirectory {
+			t.Errorf("in the same data directory: %t, copied: %t", sameDirectory, d.Copied)
+		}
+	}
+}
+
+// A hostPath or local volume lies below a disk that its node mounts late.
+func TestPodsDiskNotMounted(t *testing.T) {
+	inPod := func(o plan.Observation, claim string) plan.Observation {
+		if o.Self.Name, o.Settings.Pods = "a", true; claim != "" {
+			o.View = cluster.Known(cluster.View{Peers: []cluster.Peer{{Name: "a", Claim: claim}}})
+		}
+		return o
+	}
+	n, p := node.New(node.Config{DataDir: t.TempDir()}), &probe{volume: mounted}
+	w := New(n, p)
+	w.Observe(inPod(withData(1, true), ""))
+	recorded := w.Observe(inPod(withData(1, true), "first")).Volume
+	if d := New(n, p).Observe(inPod(withData(1, true), "")); d.Volume != recorded || d.State != cluster.DiskData {
+		t.Errorf("after a restart without the API: %+v, want data on %+v", d, recorded)
+	}
+
+	n, p.volume.Inner = node.New(node.Config{DataDir: t.TempDir()}), "/mnt/disk/etcd"
+	listed := empty
+	listed.Ledger.Checkpoint = cluster.Known(cluster.Checkpoint{Volumes: map[string]cluster.Volume{"a": recorded}})
+	for _, c := range []struct{ claim, want string }{{"", "Kubernetes API"}, {"first", "not mounted on its node"}, {"second", ""}} {
+		if d := New(n, p).Observe(inPod(listed, c.claim)); !strings.Contains(d.Detail, c.want) || (d.State == cluster.DiskEmpty) != (c.want == "") {
+			t.Errorf("claim %q: the directory is %q: %s", c.claim, d.State, d.Detail)
 		}
 	}
 }

@@ -71,5 +71,31 @@ func (t Tip) compare(ctx context.Context, m Member) (Result, error) {
 			r.Unchecked = err
 		}
 	}
+	if (r.Unchecked != nil || t.Snapshot.BackupOnly) && t.contradiction(m.State) != "" {
+		now, err := m.Current(ctx)
+		if err == nil {
+			r.Diverged = t.contradiction(now)
+		} else if t.Snapshot.BackupOnly {
+			return r, fmt.Errorf("comparing the revision with the store: %w", err)
+		}
+	}
 	return r, ctx.Err()
+}
+
+// revisionSlack allows for etcd's status, which does not read its revision and index at one moment.
+const revisionSlack = 100_000
+
+// contradiction tells a restored cluster without its WAL. It may have passed the stored index, and
+// no longer have those entries. An entry raises the revision by one at most.
+func (t Tip) contradiction(e cluster.EtcdState) string {
+	switch b, stored := t.Snapshot, max(t.Snapshot.Revision, t.Segment.LastRevision); {
+	case e.Revision < stored:
+		return fmt.Sprintf("the store reaches revision %d, but the cluster has only %d", stored, e.Revision)
+	case !b.BackupOnly:
+	case e.Term < b.Term:
+		return fmt.Sprintf("the store reaches Raft term %d, but the cluster has only %d", b.Term, e.Term)
+	case e.Revision-b.Revision > int64(e.Applied)-int64(b.Index)+revisionSlack:
+		return fmt.Sprintf("the revision has jumped from %d to %d", stored, e.Revision)
+	}
+	return ""
 }

@@ -90,3 +90,27 @@ func lastSegment(ctx context.Context, log chain.Reader, epoch cluster.Epoch) (ch
 	}
 	return chain.Header{}, err
 }
+
+// After returns the first segment of a history that ends after a Raft index, as a tip to compare with.
+// Its number is 0 if there is none.
+func After(ctx context.Context, log chain.Reader, epoch cluster.Epoch, h cluster.History, index uint64) (Tip, error) {
+	chains, err := chain.List(ctx, log.Objects, epoch)
+	t := Tip{History: h}
+	for _, c := range chains {
+		if c.History() != h || t.Segment.Number > 0 {
+			continue
+		}
+		for low, high := 0, len(c.Segments); low < high; {
+			middle := (low + high) / 2
+			switch found, _, err := log.Header(ctx, epoch, c.Number, c.Segments[middle].Number); {
+			case err != nil && !chain.IsBad(err) && !errors.Is(err, store.ErrNotFound):
+				return t, err
+			case err == nil && found.Last > index:
+				t.Segment, high = found, middle
+			default:
+				low = middle + 1
+			}
+		}
+	}
+	return t, err
+}

@@ -40,16 +40,28 @@ func Build(ctx context.Context, src Source, p Plan, say Progress, into ...backup
 	var amend backup.Amendment
 	if p.Segments > 0 || p.Cut.exact() {
 		amend.Do = func(ctx context.Context, db string) error { return p.amend(ctx, src, db, say, &r) }
-		amend.Room = 64 << 20 // what the log overwrites takes none, and the replay watches the disk
-		if !Replays(p.Etcd) {
-			amend.Room += p.Base.Size + 2*roundSize // another etcd's log, and maybe a copy
-		}
+		amend.Room = p.room()
 	} else if p.latest > 0 {
 		amend.Do = func(_ context.Context, db string) error { return p.timely(db) }
 	}
 	err := backup.RestoreAll(ctx, src.Store, p.Base, amend, into...)
 	return r, err
 }
+
+// room is the free space that applying the log needs.
+func (p Plan) room() int64 {
+	const room = 64 << 20 // what the log overwrites takes none, and the replay watches the disk
+	switch {
+	case p.Segments == 0 && !p.Cut.exact():
+		return 0
+	case !Replays(p.Etcd):
+		return room + p.Base.Size + 2*roundSize // another etcd's log, and maybe a copy
+	}
+	return room
+}
+
+// Needs returns the free space that Build needs for one target.
+func (p Plan) Needs() int64 { return backup.RestoreNeeds(p.Base, p.room()) }
 
 // amend brings the snapshot's database to the cut.
 func (p Plan) amend(ctx context.Context, src Source, db string, say Progress, r *Result) error {
@@ -103,6 +115,9 @@ type bench struct {
 	from  uint64        // where the database was; 0: not known yet
 	wants int64         // the revision to arrive at, if the plan's cut is not that
 	at    answer
+
+	wrote       string // the etcd version of the last segment
+	interpreted bool   // by Source.interprets
 }
 
 func (b *bench) passed() error {
@@ -141,12 +156,16 @@ func (b *bench) walk(say Progress) error {
 
 // apply hands a segment to whoever is of its minor.
 func (b *bench) apply(s chain.Segment) error {
-	if !Replays(s.Etcd) {
+	if s.Etcd != b.wrote {
+		b.wrote, b.interpreted = s.Etcd, b.src.interprets(b.plan, s.Etcd)
+	}
+	if !Replays(s.Etcd) && !b.interpreted {
 		return b.elder(s)
 	}
 	if err := b.work(); err != nil {
 		return err
 	}
+	b.own.interprets = b.interpreted
 	err := b.own.apply(s)
 	b.at = b.own.at
 	return err

@@ -40,6 +40,12 @@ var fixedIn = map[int]struct{ nestedUnchecked, optionsUnchecked, nestedPutsFree,
 	7: {0, 0, 1, 0, 0},
 }
 
+func hasDialect(etcd string) bool {
+	v, _ := cluster.ParseVersion(etcd)
+	_, known := fixedIn[v.Minor]
+	return known && v.Major == 3
+}
+
 func dialectOf(etcd string) dialect {
 	v, _ := cluster.ParseVersion(etcd) // a segment's version is valid
 	f := fixedIn[v.Minor]

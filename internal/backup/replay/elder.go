@@ -48,6 +48,16 @@ func (s Source) replayer(etcd string) ([]string, error) {
 	return s.Etcds(etcd)
 }
 
+// interprets reports that the built-in etcd stands in for one that is missing. It does so only for
+// --backup-only: an etcd that is embedded, or lost with its machine, leaves no binary.
+func (s Source) interprets(p Plan, etcd string) bool {
+	if !p.Base.BackupOnly || !hasDialect(etcd) {
+		return false
+	}
+	_, err := s.replayer(etcd)
+	return errors.Is(err, ErrOtherMinor)
+}
+
 // roundSize is how many bytes of entries another etcd gets at a time: all of them
 // are in its memory, and in ours.
 const roundSize = 64 << 20

@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // TestMain lets the test binary be etcd and the worker, as the real binary is.
@@ -46,23 +45,9 @@ type node struct {
 // hosts are this package's own: other tests of the machine use others.
 const hosts = "127.0.8."
 
-// addresses have been given to a node. The kernel may offer a port again until that node listens.
-var addresses sync.Map
-
 func newNode(t testing.TB, host, dir string) *node {
 	t.Helper()
-	url := func() string {
-		for {
-			l, err := net.Listen("tcp", hosts+host+":0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			l.Close()
-			if _, used := addresses.LoadOrStore(l.Addr().String(), true); !used {
-				return "http://" + l.Addr().String()
-			}
-		}
-	}
+	url := func() string { return "http://" + process.FreeAddrOn(t, hosts+host) }
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -240,7 +240,7 @@ func (s Source) Applicable(ctx context.Context, p Plan) error {
 		if chain.IsBad(err) {
 			continue // the log's own fault, which reading it tells
 		}
-		if err == nil {
+		if err == nil && !s.interprets(p, h.Etcd) {
 			_, err = s.replayer(h.Etcd)
 		}
 		if err != nil {

@@ -35,6 +35,8 @@ type portion struct {
 	Entries int           `json:"entries"`
 	Size    int           `json:"size"` // bytes that follow
 	Check   *chain.HashKV `json:"check,omitempty"`
+	// Older is set for a segment of an older etcd. It has that version, and the revisions to compare with.
+	Older *chain.Header `json:"older,omitempty"`
 }
 
 // answer says where the worker stands.

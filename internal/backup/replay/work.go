@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -86,6 +88,9 @@ type work struct {
 	began   time.Time
 	hashed  time.Duration // spent on hashes
 	pending *chain.HashKV // not compared yet
+
+	as     *interpreter // nil until a segment needs it
+	checks checks
 }
 
 // do carries out an order and answers it.
@@ -128,9 +133,9 @@ func (w *work) batch(t task) error {
 			w.stand()
 			return nil
 		}
-		if err := w.a.Apply(e); err != nil {
+		if err := w.apply(e, t.Batch.Older); err != nil {
 			w.stand()
-			return unreplayable(err)
+			return err
 		}
 	}
 	w.stand()
@@ -141,6 +146,29 @@ func (w *work) batch(t task) error {
 		}
 	}
 	return nil
+}
+
+// apply applies one entry: as the built-in etcd does, or else as the older one did.
+func (w *work) apply(e *raftpb.Entry, older *chain.Header) error {
+	if older == nil || e.GetIndex() <= w.a.Index() {
+		if err := w.a.Apply(e); err != nil {
+			return unreplayable(err)
+		}
+		return nil
+	}
+	if w.as == nil {
+		w.as = w.a.interpreter()
+	}
+	w.as.dialect = dialectOf(older.Etcd)
+	err := w.a.applyEntry(e, func(r *pb.InternalRaftRequest) {
+		if w.as.apply(r) {
+			w.checks.unsure = cmp.Or(w.checks.unsure, e.GetIndex())
+		}
+	})
+	if err != nil {
+		return unreplayable(err)
+	}
+	return w.checks.compare(*older, answer{Index: w.a.Index(), Revision: w.a.Revision()})
 }
 
 // compare holds the state against what the live cluster told last. What was
@@ -165,5 +193,8 @@ func (w *work) compare() error {
 
 // close has everything in the file.
 func (w *work) close() error {
+	if w.checks.unsure > 0 {
+		return fmt.Errorf("%w: etcd's members may disagree on entry %d; give --etcd a binary of the version that wrote the log", ErrUnchecked, w.checks.unsure)
+	}
 	return errors.Join(w.compare(), w.a.Close())
 }

@@ -37,6 +37,8 @@ type worker struct {
 	body  []byte
 	sent  []string // names of what it has not answered
 	at    answer   // the last
+	// interprets says that it applies each segment in the dialect of the etcd that wrote it.
+	interprets bool
 }
 
 // startWorker has a worker open a database. Whoever has it must stop it.
@@ -91,7 +93,11 @@ func (w *worker) apply(s chain.Segment) (err error) {
 		return err
 	}
 	what := fmt.Sprintf("chain %d, segment %d", s.Chain, s.Number)
-	if err := w.order(what, order{Batch: &portion{Entries: len(s.Entries), Size: len(w.body), Check: s.Check}}, w.body); err != nil {
+	batch := &portion{Entries: len(s.Entries), Size: len(w.body), Check: s.Check}
+	if w.interprets && hasDialect(s.Etcd) {
+		batch.Older = &chain.Header{Etcd: s.Etcd, Chain: s.Chain, Last: s.Last, LastRevision: s.LastRevision, Ceiling: s.Ceiling}
+	}
+	if err := w.order(what, order{Batch: batch}, w.body); err != nil {
 		return err
 	}
 	return w.settle(inFlight - 1)

@@ -40,5 +40,5 @@ func AbandonedNote(b cluster.Backup) string {
 	if b.History.Salvaged() {
 		return fmt.Sprintf("this state is from history %d of epoch %d, which holds lost writes from quarantined data", b.History, b.Epoch)
 	}
-	return fmt.Sprintf("this state is from history %d of epoch %d, which the cluster abandoned after a disk revert", b.History, b.Epoch)
+	return fmt.Sprintf("this state is from history %d of epoch %d, which the cluster abandoned after a disk revert or a restore", b.History, b.Epoch)
 }

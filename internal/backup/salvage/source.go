@@ -28,6 +28,9 @@ var errDiffers = fmt.Errorf("%w: their entries differ", errUnrelated)
 // isUnfit reports that a source or a history is of no use for this data, so that another is tried.
 // After any other error the upload is repeated as it was.
 func isUnfit(err error) bool {
+	if errors.Is(err, seal.ErrIdentityUnread) {
+		return false
+	}
 	return archive.IsDamage(err) || slices.ContainsFunc([]error{errUnrelated, chain.ErrNone, seal.ErrNoIdentity, store.ErrNotFound},
 		func(kind error) bool { return errors.Is(err, kind) })
 }

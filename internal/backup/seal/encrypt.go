@@ -67,7 +67,7 @@ func (s *Sealer) Decrypt(ctx context.Context, r io.Reader) (io.Reader, error) {
 	}
 	identities, err := s.identities(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%w: backup-identity-file: %w", ErrNoIdentity, err)
+		return nil, fmt.Errorf("%w: %w: %w", ErrNoIdentity, ErrIdentityUnread, err)
 	}
 	out, err := age.Decrypt(in, identities...)
 	var none *age.NoIdentityMatchError

@@ -18,11 +18,13 @@ var (
 	// ErrNoIdentity says that bytes are encrypted and that no key here opens
 	// them: the reader's fault, not the bytes'.
 	ErrNoIdentity = errors.New("encrypted, and no configured identity can decrypt it")
+	// ErrIdentityUnread comes with ErrNoIdentity if the identity file cannot be used for now.
+	ErrIdentityUnread = errors.New("backup-identity-file")
 	// ErrUnsigned says that a signature is demanded and there is none.
 	ErrUnsigned = errors.New("not signed")
 	// ErrForged says that there is a signature and that no trusted key made it
 	// for these bytes.
-	ErrForged = errors.New("the signature is not by a trusted key")
+	ErrForged = errors.New("the signature is not by a trusted key (after a change of keys, give the other verify.pem with --backup-verify-key-file)")
 )
 
 // Keys name the keys. The zero value names none.
@@ -85,6 +87,9 @@ func (s *Sealer) Check() (problems []error) {
 		return nil
 	}
 	say := func(key string, err error) {
+		if key != "backup-recipient" && !errors.Is(err, errSecretAsPath) { // the others are about a file
+			err = input.Unavailable(err)
+		}
 		if err != nil {
 			problems = append(problems, input.FieldError{Key: key, Err: err})
 		}
@@ -116,12 +121,14 @@ func (s *Sealer) checkIdentities() ([]age.Identity, error) {
 	return nil, err
 }
 
+var errSecretAsPath = errors.New("is a secret key: want the path of a key file; replace this key, because it has been exposed")
+
 // readKeys reads a small file of keys.
 func readKeys(name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	switch {
 	case isSecret(name):
-		return nil, errors.New("is a secret key: want the path of a key file; replace this key, because it has been exposed")
+		return nil, errSecretAsPath
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular() || info.Size() > maxKeyFile:

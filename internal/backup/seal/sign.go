@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"crypto/x509"
@@ -118,6 +119,9 @@ func verifyKeys(name string) ([]ed25519.PublicKey, error) {
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s: want PEM PUBLIC KEYs, as written by `openssl pkey -pubout`", name)
+	}
+	if bytes.Count(text, []byte("-----BEGIN ")) > len(all) { // what that key has signed would pass for forged
+		return nil, fmt.Errorf("%s: contains an incomplete PEM block; the file may be half written", name)
 	}
 	return all, nil
 }

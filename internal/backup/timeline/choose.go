@@ -101,7 +101,7 @@ func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.
 		r.warnWithoutLog(ctx, p)
 	}
 	if p.Abandoned && !p.Base.History.Salvaged() {
-		r.warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert", f.Point().At()))
+		r.warn(fmt.Sprintf("%s is in a history that the cluster abandoned after a disk revert or a restore", f.Point().At()))
 	}
 	return f, nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -87,16 +88,33 @@ func Parse(data []byte) (v Value, err error) {
 	}
 	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		return Value{}, errors.New(yaml.FormatError(err, false, false))
+		return Value{}, errors.New(oddSpace(text) + yaml.FormatError(err, false, false))
 	}
 	docs := slices.DeleteFunc(file.Docs, func(d *ast.DocumentNode) bool { return d.Body == nil || d.Body.Type() == ast.DirectiveType })
 	switch len(docs) {
 	case 0:
 		return Value{}, nil
 	case 1:
-		return (&reader{anchors: map[string]anchor{}}).value(docs[0].Body)
+		v, err = (&reader{anchors: map[string]anchor{}}).value(docs[0].Body)
+		if hint := oddSpace(text); v.Kind == Scalar && hint != "" {
+			return Value{}, errors.New(hint + "the file has no keys")
+		}
+		return v, err
 	}
 	return Value{}, errDocuments
+}
+
+// oddSpace returns the start of an error if a line has a space that YAML takes for text, as after copying from a web page.
+func oddSpace(text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		code, _, _ := strings.Cut(line, "#")
+		for _, r := range code {
+			if r != ' ' && unicode.Is(unicode.Zs, r) {
+				return fmt.Sprintf("line %d has a non-breaking or other special space (%U); replace it with an ordinary space: ", i+1, r)
+			}
+		}
+	}
+	return ""
 }
 
 type reader struct {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/deploy/unit"
@@ -46,7 +47,7 @@ func CheckUnitPath(key, path string) error {
 // OwnPath are the problems with where the service keeps things, and listens.
 func (d *Deployment) OwnPath() []error {
 	var problems []error
-	for _, w := range d.writable() {
+	for _, w := range Writable(d.Spec.Config) {
 		err := CheckUnitPath(w.Key, w.Path)
 		if err == nil && strings.HasPrefix(filepath.Clean(w.Path)+"/", deploy.Base+"/") {
 			err = fmt.Errorf("%s: %s: this directory is reserved for quorate's binaries and configuration", w.Key, w.Path)
@@ -76,9 +77,8 @@ func (d *Deployment) Doomed() []error {
 	return problems
 }
 
-// writable are the directories that the service writes to.
-func (d *Deployment) writable() []KeyedPath {
-	c := d.Spec.Config
+// Writable are the directories that the service writes to.
+func Writable(c config.Config) []KeyedPath {
 	out := []KeyedPath{{"data-dir", c.DataDir}}
 	if c.EtcdDataDir != "" {
 		out = append(out, KeyedPath{"etcd-data-dir", c.EtcdDataDir})
@@ -94,7 +94,7 @@ func (d *Deployment) writable() []KeyedPath {
 // Confinement lets the service write where it must.
 func (d *Deployment) Confinement() string {
 	var writable []string
-	for _, w := range d.writable() {
+	for _, w := range Writable(d.Spec.Config) {
 		path := filepath.Clean(w.Path)
 		if w.Key != "data-dir" {
 			path = "-" + path // it may be missing: then the agent says so better
@@ -107,10 +107,9 @@ func (d *Deployment) Confinement() string {
 	return unit.Hardening(writable...)
 }
 
-// readable are the files that the service reads or runs, with the placeholders
+// Readable are the files that the service reads or runs, with the placeholders
 // filled in.
-func (d *Deployment) readable(fill *strings.Replacer) []KeyedPath {
-	c := d.Spec.Config
+func Readable(c config.Config, fill *strings.Replacer) []KeyedPath {
 	c.Peers, c.DNS = fill.Replace(c.Peers), fill.Replace(c.DNS)
 	all := []KeyedPath{{"etcd-password-file", c.EtcdPasswordFile}, {"cert-file", c.CertFile}, {"key-file", c.KeyFile}, {"trusted-ca-file", c.TrustedCAFile},
 		{"peer-cert-file", c.PeerCertFile}, {"peer-key-file", c.PeerKeyFile}, {"peer-trusted-ca-file", c.PeerTrustedCAFile},
@@ -137,7 +136,7 @@ func (d *Deployment) readable(fill *strings.Replacer) []KeyedPath {
 // it was to be uploaded: people put a secret itself where its path should be.
 func (d *Deployment) Unseen(fill *strings.Replacer) []error {
 	var problems []error
-	for _, p := range d.readable(fill) {
+	for _, p := range Readable(d.Spec.Config, fill) {
 		file, ours := strings.CutPrefix(filepath.Clean(p.Path), deploy.FilesDir+"/")
 		switch hidden := hiddenBelow(p.Path); {
 		case !filepath.IsAbs(p.Path):

@@ -59,7 +59,7 @@ func (d *Deployment) Fleet(nodes []*deploy.Node, say func(host, line string)) *d
 	d.binary.Pack = sync.OnceValues(d.pack)
 	wanted := hosts.Wanted{Cluster: c.Cluster, DataDir: c.DataDir, Gone: d.Spec.Gone, Settings: d.settings, Variables: d.Spec.Env, Drop: d.Spec.Drop,
 		Limits: hosts.Limits{Clock: d.Spec.MaxClock, Fsync: d.Spec.MaxFsync, Free: leastFree, Program: 3 * d.binary.Size / 2}}
-	return &deploy.Fleet{Nodes: nodes, Binary: d.binary, Wanted: wanted, Ports: portsOf(c), Listen: c.ListenHost, Size: size,
+	return &deploy.Fleet{Nodes: nodes, Binary: d.binary, Wanted: wanted, Ports: portsOf(c), Listen: c.ListenHost, Size: size, DefaultSize: !c.SizeGiven(),
 		SharesDirectory: strings.HasPrefix(c.Store, "file:") || strings.HasPrefix(c.BackupCopy, "file:"),
 		Within:          d.Spec.Within, Say: say}
 }

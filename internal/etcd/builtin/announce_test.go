@@ -70,6 +70,7 @@ func TestAnnouncementIsHeld(t *testing.T) {
 type member struct {
 	*etcd.Client
 	process *os.Process
+	url     string
 	log     string
 }
 
@@ -77,7 +78,7 @@ func startMember(t *testing.T, name, peerURL, initial, state string) member {
 	dir, clientURL := t.TempDir(), "http://"+process.FreeAddr(t)
 	variable, socket, _ := strings.Cut(gate.Env(dir), "=")
 	t.Setenv(variable, socket)
-	m := member{Client: etcd.Dial(clientURL, etcd.TLSFiles{}, etcd.Credentials{}), log: filepath.Join(dir, "log")}
+	m := member{Client: etcd.Dial(clientURL, etcd.TLSFiles{}, etcd.Credentials{}), url: clientURL, log: filepath.Join(dir, "log")}
 	t.Cleanup(m.Close)
 	m.process = process.Start(t, os.Args[0], "etcd", "--name="+name, "--data-dir="+filepath.Join(dir, "data"), "--log-outputs="+m.log,
 		"--listen-client-urls="+clientURL, "--advertise-client-urls="+clientURL, "--listen-peer-urls="+peerURL, "--initial-advertise-peer-urls="+peerURL,

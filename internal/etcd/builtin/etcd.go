@@ -39,6 +39,7 @@ func Run(args []string) {
 			os.Exit(serveEtcd(cfg, socket, args))
 		}
 	}
+	os.Args = args // the gateway and the gRPC proxy read their arguments there
 	etcdmain.Main(args)
 }
 
@@ -98,6 +99,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 		return 1
 	}
 	g.gate.CheckTokens(g.etcd.Server)
+	g.gate.Handle(passwordQuestion, g.setPassword)
 	g.gate.TurnAwayWhen(g.gone)
 	g.gate.FailLostWrites(g.etcd.Server)
 	startMeter()

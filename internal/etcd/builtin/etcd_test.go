@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/server/v3/embed"
+
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // TestEveryEtcdFlagKeepsTheGate: an etcd of a newer module may have flags that we
@@ -49,5 +52,21 @@ func TestEtcdConfig(t *testing.T) {
 	must(t, os.WriteFile(file, []byte("name: f\ndata-dir: "+dir+"\n"), 0o600))
 	if cfg, ok := etcdConfigOf([]string{"--config-file=" + file}); !ok || cfg.Name != "f" {
 		t.Errorf("of a file: %+v, %t", cfg, ok)
+	}
+}
+
+// TestSubcommands: the gateway and the gRPC proxy pass requests on to a member.
+func TestSubcommands(t *testing.T) {
+	peer := "http://" + process.FreeAddr(t)
+	m := startMember(t, "a", peer, "a="+peer, "new")
+	want := m.awaitStatus(t).MemberID
+	for command, flags := range map[string][]string{"gateway": nil, "grpc-proxy": {"--data-dir", t.TempDir()}} {
+		address := process.FreeAddr(t)
+		process.Start(t, os.Args[0], append([]string{"etcd", command, "start", "--endpoints", m.url, "--listen-addr", address}, flags...)...)
+		through := member{Client: etcd.Dial("http://"+address, etcd.TLSFiles{}, etcd.Credentials{})}
+		t.Cleanup(through.Close)
+		if got := through.awaitStatus(t).MemberID; got != want {
+			t.Errorf("%s reaches member %s, want %s", command, got, want)
+		}
 	}
 }

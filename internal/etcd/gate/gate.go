@@ -29,8 +29,8 @@ type Gate struct {
 	streams streams
 	log     atomic.Pointer[Log] // see CheckTokens
 	gone    atomic.Pointer[func() bool]
-	leaders atomic.Pointer[leaders] // see FailLostWrites
-	answers map[string]func() any   // see Tell
+	leaders atomic.Pointer[leaders]     // see FailLostWrites
+	answers map[string]func(string) any // see Tell
 }
 
 // errGone has the one wording on which etcd's client retries a write, at its next endpoint.
@@ -153,7 +153,7 @@ func (g *Gate) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		}
 		var answer any
 		if write {
-			answer, err = g.unlessLost(ctx, info.FullMethod, req, handle)
+			answer, err = g.unlessLost(ctx, req, handle)
 		} else {
 			answer, err = handle(ctx, req)
 		}

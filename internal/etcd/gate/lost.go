@@ -2,7 +2,6 @@ package gate
 
 import (
 	"context"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -10,8 +9,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/server/v3/etcdserver/txn"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -50,7 +47,7 @@ func (g *Gate) FailLostWrites(f Follower) { g.leaders.Store(&leaders{Follower: f
 
 // unlessLost runs a write, and ends it if its leader is replaced. It never sends it again: the
 // write may still commit.
-func (g *Gate) unlessLost(ctx context.Context, fullMethod string, req any, handle grpc.UnaryHandler) (any, error) {
+func (g *Gate) unlessLost(ctx context.Context, req any, handle grpc.UnaryHandler) (any, error) {
 	l := g.leaders.Load()
 	if l == nil || l.Lead() == 0 { // without a leader, Raft keeps the write for the next one
 		return handle(ctx, req)
@@ -61,7 +58,7 @@ func (g *Gate) unlessLost(ctx context.Context, fullMethod string, req any, handl
 	stop := context.AfterFunc(lost, cancel)
 	answer, err := handle(ctx, req)
 	if cancelled := !stop(); cancelled && err != nil {
-		return nil, errLost(fullMethod)
+		return nil, errLost
 	}
 	return answer, err
 }
@@ -99,15 +96,10 @@ func (l *leaders) outlast(changed <-chan struct{}, giveUp func()) {
 	time.AfterFunc(lostAfter, giveUp)
 }
 
-// errLost is etcd's own error for a write that times out after a leader failure. The official client
-// retries every request whose code is Canceled or DeadlineExceeded. On Unavailable it also retries
-// lease and maintenance writes, so these get the same message with another code.
-func errLost(fullMethod string) error {
-	if strings.HasPrefix(fullMethod, "/etcdserverpb.Lease/") || strings.HasPrefix(fullMethod, "/etcdserverpb.Maintenance/") {
-		return status.Error(codes.Unknown, rpctypes.ErrorDesc(rpctypes.ErrGRPCTimeoutDueToLeaderFail))
-	}
-	return rpctypes.ErrGRPCTimeoutDueToLeaderFail
-}
+// errLost is etcd's own error for a write that times out after a leader failure, with etcd's code.
+// A client therefore repeats exactly the requests that it repeats with plain etcd. The code must never
+// be Canceled or DeadlineExceeded, on which the official client repeats every write.
+var errLost = rpctypes.ErrGRPCTimeoutDueToLeaderFail
 
 // isWrite reports that a request of this kind waits for one proposal, and for nothing else.
 func isWrite(k kind, fullMethod string, req any) bool {
@@ -117,6 +109,8 @@ func isWrite(k kind, fullMethod string, req any) bool {
 	switch fullMethod {
 	case "/v3lockpb.Lock/Unlock", "/v3electionpb.Election/Proclaim", "/v3electionpb.Election/Resign":
 		return true
+	case "/etcdserverpb.Cluster/MemberPromote": // etcd itself sends it to each new leader
+		return false
 	}
 	return k == proposal
 }

@@ -61,6 +61,7 @@ func TestLostWrites(t *testing.T) {
 		"a put that waits for a leader":     {method: put, takes: long},
 		"a put that a transfer has held":    {method: put, lead: 1, held: true, takes: long},
 		"a transaction that only reads":     {method: transaction, req: reads, lead: 1, takes: long},
+		"a promotion that etcd forwards":    {method: "/etcdserverpb.Cluster/MemberPromote", lead: 1, takes: long},
 		"a client that waits for a lock":    {method: "/v3lockpb.Lock/Lock", lead: 1, takes: long},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -86,33 +87,56 @@ func TestLostWrites(t *testing.T) {
 	}
 }
 
-// TestLostWritesAreNotRetried: the official client sends each write once, and gets etcd's own error.
-func TestLostWritesAreNotRetried(t *testing.T) {
+// TestLostRequestsAreRetriedAsWithEtcd: the official client repeats a request that went to a lost leader
+// exactly if it does so on plain etcd's timeout. It sends every other write once.
+func TestLostRequestsAreRetriedAsWithEtcd(t *testing.T) {
 	f := newFollower(t, 1, 0)
 	var calls atomic.Int32
+	var plain atomic.Bool
 	g, _, _, c := member(t, grpc.ChainUnaryInterceptor(func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-		if calls.Add(1) == 1 {
-			f.elect()
-			return nil, pause(ctx, time.Minute)
+		switch {
+		case calls.Add(1) > 1:
+			return handle(ctx, req)
+		case plain.Load():
+			return nil, rpctypes.ErrGRPCTimeoutDueToLeaderFail
 		}
-		return handle(ctx, req)
+		f.elect()
+		return nil, pause(ctx, time.Minute)
 	}))
 	g.FailLostWrites(f)
 	ctx, errOf := t.Context(), func(_ any, err error) error { return err }
-	for name, write := range map[string]func() error{
-		"put":          func() error { return errOf(c.Put(ctx, "k", "v")) },
-		"delete":       func() error { return errOf(c.Delete(ctx, "k")) },
-		"transaction":  func() error { return errOf(c.Txn(ctx).Then(clientv3.OpPut("k", "v")).Commit()) },
-		"lease grant":  func() error { return errOf(c.Grant(ctx, 60)) },
-		"lease revoke": func() error { return errOf(c.Revoke(ctx, 1)) },
-		"alarm": func() error {
+	revoke := func() error {
+		calls.Store(1) // this grant is not lost
+		l, err := c.Grant(ctx, 60)
+		if calls.Store(0); err != nil {
+			return err
+		}
+		return errOf(c.Revoke(ctx, l.ID))
+	}
+	for name, row := range map[string]struct {
+		retried bool
+		send    func() error
+	}{
+		"put":           {false, func() error { return errOf(c.Put(ctx, "k", "v")) }},
+		"delete":        {false, func() error { return errOf(c.Delete(ctx, "k")) }},
+		"transaction":   {false, func() error { return errOf(c.Txn(ctx).Then(clientv3.OpPut("k", "v")).Commit()) }},
+		"role add":      {false, func() error { return errOf(c.RoleAdd(ctx, "r")) }},
+		"member remove": {false, func() error { return errOf(c.MemberRemove(ctx, 1)) }},
+		"lease grant":   {true, func() error { return errOf(c.Grant(ctx, 60)) }},
+		"lease revoke":  {true, revoke},
+		"user list":     {true, func() error { return errOf(c.UserList(ctx)) }},
+		"alarm list":    {true, func() error { return errOf(c.AlarmList(ctx)) }},
+		"alarm disarm": {true, func() error {
 			return errOf(c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_NOSPACE}))
-		},
-		"role": func() error { return errOf(c.RoleAdd(ctx, "r")) },
+		}},
 	} {
-		calls.Store(0)
-		if err := write(); !errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) || calls.Load() != 1 {
-			t.Errorf("%s: sent %d times: %v", name, calls.Load(), err)
+		for _, asPlain := range []bool{true, false} {
+			plain.Store(asPlain)
+			calls.Store(0)
+			err := row.send()
+			if sent := calls.Load(); row.retried && (err != nil || sent != 2) || !row.retried && (!errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) || sent != 1) {
+				t.Errorf("%s (as plain etcd: %t): sent %d times: %v", name, asPlain, sent, err)
+			}
 		}
 	}
 }

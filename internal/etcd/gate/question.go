@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"time"
 )
 
 // questionPrefix starts a request for facts that only etcd's process has.
@@ -18,8 +19,13 @@ var ErrUnknownQuestion = errors.New("etcd does not know the question")
 
 // Tell has the gate's socket answer a question with the JSON of what answer returns. Call it before Serve.
 func (g *Gate) Tell(question string, answer func() any) {
+	g.Handle(question, func(string) any { return answer() })
+}
+
+// Handle is Tell for a question that is followed by a space and an argument.
+func (g *Gate) Handle(question string, answer func(argument string) any) {
 	if g.answers == nil {
-		g.answers = map[string]func() any{}
+		g.answers = map[string]func(string) any{}
 	}
 	g.answers[question] = answer
 }
@@ -27,8 +33,11 @@ func (g *Gate) Tell(question string, answer func() any) {
 // told answers the request if it is a question.
 func (g *Gate) told(conn net.Conn, request string) bool {
 	question, ok := strings.CutPrefix(strings.TrimSpace(request), questionPrefix)
+	question, argument, _ := strings.Cut(question, " ")
 	if answer := g.answers[question]; ok && answer != nil {
-		_ = json.NewEncoder(conn).Encode(answer()) // the agent has gone
+		reply := answer(argument)
+		_ = conn.SetWriteDeadline(time.Now().Add(2 * HoldLimit))
+		_ = json.NewEncoder(conn).Encode(reply) // the agent has gone
 	}
 	return ok
 }

@@ -5,6 +5,7 @@ package meter
 import (
 	"context"
 	"hash/maphash"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -65,6 +66,9 @@ func (m *Meter) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	began := m.now()
 	answer, err := handle(ctx, req)
 	now := m.now()
+	if isPoll(ctx, req) {
+		return answer, err
+	}
 	c := call{op: operationOf(info.FullMethod), client: m.clientOf(ctx), failed: err != nil}
 	c.Requests, c.Time = 1, now-began
 	if c.op == opAuthenticate || c.op == opAuth { // a size would tell a password's length
@@ -86,6 +90,21 @@ func (m *Meter) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, 
 	m.count(now, &c)
 	m.slowest.offer(now, &c)
 	return answer, err
+}
+
+// isPoll recognizes an agent's health checks, which would top the list of an idle cluster.
+// Any client can send that user agent, so only these cheap reads are left out.
+func isPoll(ctx context.Context, req any) bool {
+	switch r := req.(type) {
+	case *pb.StatusRequest, *pb.MemberListRequest:
+	case *pb.RangeRequest:
+		if !r.GetCountOnly() || len(r.GetRangeEnd()) > 0 {
+			return false
+		}
+	default:
+		return false
+	}
+	return strings.HasPrefix(last(ctx, "user-agent"), top.OwnUserAgent)
 }
 
 // call is a request, or a message of a stream.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -55,7 +54,7 @@ func newMember(t *testing.T, name, host string) *member {
 	t.Helper()
 	dir := t.TempDir()
 	m := &member{t: t, name: name, host: host, dir: dir, cfg: etcd.Config{Name: name, DataDir: filepath.Join(dir, "etcd"),
-		AdvertiseHost: host, ClientPort: port(t, host), PeerPort: port(t, host),
+		AdvertiseHost: host, ClientPort: process.FreePort(t, host), PeerPort: process.FreePort(t, host),
 		Extra: []string{"--heartbeat-interval=50", "--election-timeout=500", "--snapshot-count=2000", "--max-wals=100", "--unsafe-no-fsync"}}}
 	m.client = etcd.Dial(fmt.Sprintf("http://%s:%d", host, m.cfg.ClientPort), etcd.TLSFiles{}, etcd.Credentials{})
 	t.Cleanup(m.client.Close)
@@ -67,16 +66,6 @@ func newMember(t *testing.T, name, host string) *member {
 		t.Fatal(err)
 	}
 	return m
-}
-
-func port(t *testing.T, host string) int {
-	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 func (m *member) peer() string { return fmt.Sprintf("http://%s:%d", m.host, m.cfg.PeerPort) }

@@ -41,7 +41,8 @@ const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
 
 // pasteable completes a command, so that it reaches this cluster. A local one takes a node's own settings.
 // Under TLS a command needs the operator's own certificate, which the page cannot name. On a node it finds everything.
-function pasteable(command, local) {
+function pasteable(command, local, agent) {
+  if (agent) return `${agent.startsWith("http://") ? "" : "sudo "}${command} --agent=${agent.split("://")[1]}`;
   const asksAgent = !local && new RegExp(state.agent_command).test(command);
   if (asksAgent && state.agent.startsWith("http://")) return `${command} --agent=${state.agent.slice("http://".length)}`;
   return local || asksAgent || new RegExp(state.store_command).test(command) ? `sudo ${command}` : command;
@@ -73,9 +74,10 @@ const clock = at => stamp(at).slice(0, 10) === stamp(now).slice(0, 10) ? stamp(a
 const figure = (label, value) => el("div", el("dt", label), el("dd", value));
 const note = (tone, ...text) => el(`p.note.${tone}`, text.map(part => typeof part === "string" ? prose(part) : part));
 
-// table scrolls sideways on a narrow screen. A column whose cells are false is left out.
+// table shows each row as a block of labelled cells on a narrow screen. A column whose cells are false is left out.
 function table(heads, rows) {
-  const row = (tag, cells) => el("tr", cells.filter(c => c !== false).map(c => el(tag, c)));
+  const labelled = (cell, i) => (cell.dataset.label = heads[i], cell);
+  const row = (tag, cells) => el("tr", cells.map((c, i) => c !== false && labelled(el(tag, c), i)));
   return el("div.wide", el("table", row("th", heads), rows.map(cells => row("td", cells))));
 }
 
@@ -88,6 +90,8 @@ function bar(tone, fraction) {
 function canLose(kind, spread) {
   return spread && (spread.can_lose ? `It can lose any ${kind}.` : `It cannot lose ${kind} ${spread.critical.join(" or ")}.`);
 }
+
+const runningVoter = n => ["voter", "leader"].includes(n.role) && (n.vouched || !["silent", "down", "stalled"].includes(n.health));
 
 function health({status: s, since}) {
   const tone = {healthy: "good", degraded: "warn"}[s.state] || "bad";
@@ -109,18 +113,25 @@ function health({status: s, since}) {
       s.slow_requests && note("warn", capital(s.slow_requests)),
       s.loss && note("warn", s.loss)),
     el("dl.figures",
-      figure("Healthy voters", `${s.healthy_voters + s.vouched_voters} of ${s.voters}`),
+      tone === "bad" ? figure("Running voters", `${s.nodes.filter(runningVoter).length} of ${s.voters}`)
+        : figure("Healthy voters", `${s.healthy_voters + s.vouched_voters} of ${s.voters}`),
       figure("Can lose", tone === "bad" ? "–" : `${s.failure_tolerance}`),
       figure("Leader", s.leader || "–"),
       figure("Epoch", `${s.epoch || "–"}`)));
 }
 
+// commandLine wraps between words only, so that no flag is split.
+const commandLine = text => el("pre", text.split(" ").map((word, i) => [i > 0 && " ", el("span", word)]));
+
+// step highlights the first safe action, and plays down those that can lose data.
 function step({step: s, node}) {
-  const actions = s?.actions.flatMap(a => [el("p", prose(a.text)), a.command && el("pre", pasteable(a.command, a.local))]).filter(Boolean);
+  const first = s?.actions.find(a => !a.risky);
+  const actions = s?.actions.map(a => el(a === first ? "div.action.first" : a.risky ? "div.action.risky" : "div.action",
+    el("p", prose(a.text)), a.command && commandLine(pasteable(a.command, a.local, a.agent))));
   const onNode = actions?.some(a => a.textContent.includes("sudo quorate "));
   show("step", s && [
     el("h2", "Next step"), actions,
-    el("p.muted", onNode && `Run commands with sudo on a node, such as ${node}. `, "Runbook: ", Object.assign(el("a", s.section), {href: "page/" + s.section}))]);
+    el("p.muted", onNode && `Run commands with sudo on a node, such as ${node}. `, "Runbook: ", Object.assign(el("a", s.section.replace(/.*\/|\.md/g, "")), {href: "page/" + s.section}))]);
 }
 
 function roll({status: {roll: r}, members}) {
@@ -142,14 +153,17 @@ function pageLink({address, agent_url: url}) {
   return /^https?:\/\//.test(url) && url !== state.agent ? Object.assign(el("a", address), {href: url + "/", title: "This node's status page"}) : address;
 }
 
+// waiting is a member that runs on its data, and lacks only the others.
+const waiting = m => m.health === "no leader" && !m.damage && !m.peer_rejects;
+
 function member(m) {
   const heard = m.health !== "silent";
-  const tone = m.health === "idle" ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched ? "warn" : "bad";
+  const tone = m.health === "idle" ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched || waiting(m) ? "warn" : "bad";
   const used = m.quota > 0 ? m.db_size / m.quota : 0;
   const problems = [m.stall, m.notices?.join("; "), m.alarms, m.ails, m.damage, m.last_exit, m.last_error, m.flags_refused, m.discovery_error, m.dns_error, m.unrenewed];
   return el(`article.member.${tone}`,
     el("div.title", el("h4", m.label), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
-      el(`span.pill.${tone}`, heard ? m.health : "unresponsive")),
+      el(`span.pill.${tone}`, !heard ? "unresponsive" : waiting(m) ? "running, no leader" : m.health)),
     el("p.muted", pageLink(m), m.etcd_version && ` · etcd ${m.etcd_version}`),
     m.db_size > 0 && [
       el("div.row",
@@ -198,7 +212,8 @@ function backups({store, status: s, details: d}) {
   show("backups", el("h2", "Backups", el("span.aside", store.read_at && `store read ${ago(store.read_at)}`)),
     trouble && note("warn", store.read_at ? "This list is stale. " : "", `Cannot read the store: ${trouble}`),
     s.damaged && note("bad", `A restore test on ${s.damaged} found damage.`),
-    [s.shipping_stopped, s.lacks, s.diverged].filter(Boolean).map(text => note("bad", text)),
+    [s.shipping_stopped, s.lacks, s.diverged, s.keys_changed].filter(Boolean).map(text => note("bad", text)),
+    s.keys_reach && note("warn", capital(s.keys_reach)),
     store.unreadable > 0 && note("bad", `Unreadable: ${plural(store.unreadable, "snapshot")}.`),
     !store.read_at ? !trouble && el("p.muted", "Reading the store…") : [
       store.range ? [timeline(store.range, all), unshipped(d.unshipped)]

@@ -29,8 +29,8 @@ function chart(title, points, from, format, ...lines) {
   const current = key => newest?.[key] !== undefined && now - Date.parse(newest.at) <= GAP_MS ? format(newest[key]) : "–";
   return el("figure",
     el("figcaption", el("strong", title), lines.map(([key, label], i) => el(`span.key.line${i}`, `${label} ${current(key)}`))),
-    svg("svg", {viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": title},
-      ...lines.map(([key], i) => svg("path", {class: `line${i}`, d: trace(points, key, from, top * 1.1 || 1)})).reverse()),
+    el("div.plot", el("div.axis.aside", el("span", top > 0 && format(top)), el("span", "0")), svg("svg", {viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img", "aria-label": title},
+      ...lines.map(([key], i) => svg("path", {class: `line${i}`, d: trace(points, key, from, top || 1)})).reverse())),
     el("div.row.aside", el("span", `${span((now - from) / 1000)} ago`), el("span", values.length ? `peak ${format(top)}` : "no data yet"), el("span", "now")));
 }
 

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -90,6 +91,8 @@ func set(p *cluster.Peer, key string, v yamlfile.Value) (err error) {
 	case v.Kind == yamlfile.Null:
 	case v.Kind != yamlfile.Scalar:
 		return fmt.Errorf("expected one value, got %s", v)
+	case key == "state" && !strings.EqualFold(v.Text, string(cluster.Terminated)): // on Google Cloud, TERMINATED is only stopped
+		*text = strings.ToLower(v.Text)
 	case text != nil:
 		*text = v.Text
 	case port != nil:

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/query"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // Source is one StatefulSet. It is safe for concurrent use.
@@ -74,21 +75,19 @@ func fqdnIn(hosts, hostname string) string {
 	return ""
 }
 
-// place returns the StatefulSet's namespace and name.
+// place returns the StatefulSet's namespace and name. If only the namespace is unavailable, the name is set.
 func (s *Source) place() (namespace, set string, err error) {
-	if namespace = s.namespace; namespace == "" {
-		if namespace, err = kube.OwnNamespace(); err != nil {
-			return "", "", err
+	if namespace, set = s.namespace, s.set; namespace == "" {
+		namespace, err = kube.OwnNamespace()
+	}
+	if set == "" {
+		m := podName.FindStringSubmatch(s.hostname)
+		if m == nil {
+			return "", "", cmp.Or(err, fmt.Errorf("%s is not the name of a StatefulSet's pod; write kubernetes://STATEFULSET", s.hostname))
 		}
+		set = m[1]
 	}
-	if s.set != "" {
-		return namespace, s.set, nil
-	}
-	m := podName.FindStringSubmatch(s.hostname)
-	if m == nil {
-		return "", "", fmt.Errorf("%s is not the name of a StatefulSet's pod; write kubernetes://STATEFULSET", s.hostname)
-	}
-	return namespace, m[1], nil
+	return namespace, set, input.Unavailable(err)
 }
 
 // Self returns this pod. It asks the API server only if /etc/hosts lacks the pod's name.

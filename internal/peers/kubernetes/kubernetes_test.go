@@ -129,3 +129,14 @@ func TestSite(t *testing.T) {
 		}
 	}
 }
+
+func TestClaim(t *testing.T) {
+	api, s := start(t)
+	api.Set(core+"persistentvolumeclaims/data-q-2", `{"metadata": {"name": "data-q-2", "uid": "u"}}`)
+	v, err := s.View(t.Context())
+	for name, want := range map[string]string{"q-0": "", "q-2": "u"} {
+		if pod, _ := v.Peer(name); err != nil || pod.Claim != want {
+			t.Errorf("%s has the claim %q, want %q: %v", name, pod.Claim, want, err)
+		}
+	}
+}

@@ -39,7 +39,7 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 		}
 		m.Zone = cmp.Or(pod.Metadata.Labels[zoneLabel], p.zones[pod.Spec.NodeName])
 		m.Grace = time.Duration(pod.Spec.TerminationGracePeriodSeconds) * time.Second
-		m.Outdated = outdated(set, pod)
+		m.Outdated, m.Claim = outdated(set, pod), claimsOf(set, m.Name, p.claims)
 		machines[i] = m
 	}
 	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas, Site: p.site}
@@ -59,6 +59,18 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 	cluster.SortPeers(v.Left)
 	v.Hint = hint(set, p, v.Left)
 	return v
+}
+
+// claimsOf joins the UIDs of a pod's volume claims.
+func claimsOf(set statefulSet, pod string, claims []kube.Object) (uids string) {
+	for _, template := range set.Spec.VolumeClaimTemplates {
+		for _, claim := range claims {
+			if claim.Metadata.Name == template.Metadata.Name+"-"+pod {
+				uids += claim.Metadata.UID
+			}
+		}
+	}
+	return uids
 }
 
 // outdated reports that a rolling update may have to restart the pod. The controller deletes an

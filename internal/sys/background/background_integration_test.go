@@ -3,62 +3,76 @@
 package background
 
 import (
+	"fmt"
+	"os"
 	"os/exec"
-	"strings"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sys/unix"
 )
 
-// TestRun: the process yields, what it starts does too, and nobody else does.
-func TestRun(t *testing.T) {
-	if !revocable() {
+// scheduling returns the distinct priorities of a process's threads.
+func scheduling(t *testing.T, pid int) (all []string) {
+	threads, err := procfs.AllThreads(pid)
+	if err != nil {
+		t.Error(err)
+	}
+	for _, thread := range threads {
+		if stat, err := thread.Stat(); err == nil { // else it has ended
+			disk, _, _ := unix.Syscall(unix.SYS_IOPRIO_GET, ofThread, uintptr(thread.PID), 0)
+			all = append(all, fmt.Sprintf("idle=%t nice=%d disk-idle=%t", stat.Policy == unix.SCHED_IDLE, stat.Nice, disk == classIdle))
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// whileRunning runs a shell with one child, and returns their priorities and ours at the first
+// moment, at that age or later, at which both exist.
+func whileRunning(t *testing.T, patience, age time.Duration) (theirs, ours []string) {
+	t.Helper()
+	if os.Geteuid() != 0 {
 		t.Fatal("this test wants CAP_SYS_NICE: run it as root")
 	}
-	class, nice := policyOf(t, 0)
-	var out strings.Builder
-	cmd := exec.Command("sh", "-c", "chrt -p $$; sh -c 'chrt -p $$; nice'")
-	cmd.Stdout = &out
-	if _, err := Run(cmd, time.Hour); err != nil {
+	cmd := exec.Command("sh", "-c", "read line; cat; true")
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
-	if said := out.String(); strings.Count(said, "SCHED_IDLE") != 2 || !strings.HasSuffix(said, "\n19\n") {
-		t.Errorf("it ran as\n%s", said)
+	look := func(s sight) (work, rest time.Duration) {
+		fmt.Fprintln(stdin) // the shell has yielded, and may start its child
+		if pids := below(cmd.Process.Pid); ours == nil && len(pids) == 2 && s.Age >= age {
+			theirs, ours = slices.Concat(scheduling(t, pids[0]), scheduling(t, pids[1])), scheduling(t, os.Getpid())
+			hurry(pids[0])
+			stdin.Close()
+		}
+		return 10 * time.Millisecond, 0
 	}
-	for range 100 { // other goroutines, on whichever thread
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			if c, n := policyOf(t, 0); c != class || n != nice {
-				t.Errorf("another goroutine has class %d and nice %d, not %d and %d", c, n, class, nice)
-			}
-		}()
-		<-done
+	if _, err := run(cmd, terms{patience: patience, pace: look}); err != nil {
+		t.Fatal(err)
+	}
+	return slices.Compact(theirs), ours
+}
+
+// TestRun: the process yields, what it starts does too, and no thread of ours does meanwhile.
+func TestRun(t *testing.T) {
+	before := scheduling(t, os.Getpid())
+	theirs, ours := whileRunning(t, time.Hour, 0)
+	if !slices.Equal(theirs, []string{"idle=true nice=19 disk-idle=true"}) {
+		t.Errorf("they ran as %q", theirs)
+	}
+	if len(ours) != 1 || !slices.Equal(ours, before) {
+		t.Errorf("our threads ran as %q, and before as %q", ours, before)
 	}
 }
 
 // TestHurry: what does not end gets a share, and so does what it has started.
 func TestHurry(t *testing.T) {
-	if !revocable() {
-		t.Fatal("this test wants CAP_SYS_NICE: run it as root")
-	}
-	// Both wait until they are scheduled as others are; nothing else ends them.
-	const wait = "until chrt -p $$ | grep -q SCHED_OTHER; do sleep 0.01; done; "
-	cmd := exec.Command("sh", "-c", wait+`echo "the first $(nice)"; wait`)
-	cmd.Args[2] = "sh -c '" + wait + "echo another' & " + cmd.Args[2]
-	var out strings.Builder
-	cmd.Stdout = &out
-	ended := make(chan error)
-	go func() {
-		_, err := run(cmd, terms{patience: 100 * time.Millisecond, within: time.Hour, pace: pace})
-		ended <- err
-	}()
-	select {
-	case err := <-ended:
-		if said := out.String(); err != nil || !strings.Contains(said, "the first 19\n") || !strings.Contains(said, "another") {
-			t.Errorf("%v: it said\n%s", err, said)
-		}
-	case <-time.After(time.Minute):
-		_ = cmd.Process.Kill()
-		t.Fatal("nobody hurried it")
+	const patience = 100 * time.Millisecond
+	if theirs, _ := whileRunning(t, patience, patience); !slices.Equal(theirs, []string{"idle=false nice=19 disk-idle=false"}) {
+		t.Errorf("they ran as %q", theirs)
 	}
 }

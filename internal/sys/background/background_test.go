@@ -5,18 +5,7 @@ import (
 	"os/exec"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
-
-// policyOf is how the kernel schedules a thread: its class and its nice value.
-func policyOf(t *testing.T, tid int) (class uint32, nice int32) {
-	attr, err := unix.SchedGetAttr(tid, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return attr.Policy, attr.Nice
-}
 
 // TestRunSaysWhatIsWrong: a process that does not begin, and one that fails.
 func TestRunSaysWhatIsWrong(t *testing.T) {

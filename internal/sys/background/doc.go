@@ -58,8 +58,8 @@ func sparing(env []string) []string {
 	return append(slices.Clone(env), key+strconv.Itoa(half()))
 }
 
-// run starts the process on a thread that has yielded, which it inherits. That
-// thread lives until the process has ended, which is told to end with it.
+// run keeps its thread until the process has exited, because the kernel signals the process when
+// the thread that started it ends.
 func run(cmd *exec.Cmd, t terms) (rested time.Duration, err error) {
 	cmd.Env = sparing(cmd.Env)
 	watched, end := context.WithCancel(context.Background())
@@ -71,24 +71,16 @@ func run(cmd *exec.Cmd, t terms) (rested time.Duration, err error) {
 		}
 	}
 	g := govern(t)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		yield()
-		var line lifeline
-		if line, err = start(cmd); err != nil {
-			return
-		}
-		defer line.close()
-		left := make(chan struct{})
-		go func() {
-			defer close(left)
-			rested = g.watch(cmd.Process.Pid, line.holds, watched.Done())
-		}()
-		err = cmd.Wait()
-		end()
-		<-left
-	}()
-	<-done
-	return rested, err
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	line, err := start(cmd)
+	if err != nil {
+		return 0, err
+	}
+	defer line.close()
+	rests := make(chan time.Duration)
+	go func() { rests <- g.watch(cmd.Process.Pid, line.holds, watched.Done()) }()
+	err = cmd.Wait()
+	end()
+	return <-rests, err
 }

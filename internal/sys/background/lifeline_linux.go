@@ -17,8 +17,8 @@ type lifeline struct {
 	holds bool // without it nothing may rest
 }
 
-// start starts the process in a session of its own, on a lifeline. Its caller
-// closes that when the process has ended.
+// start starts the process at the lowest priority, in a session of its own and on a lifeline.
+// Its caller closes that when the process has ended.
 func start(cmd *exec.Cmd) (l lifeline, err error) {
 	theirs, ours, err := os.Pipe()
 	if err != nil {
@@ -33,8 +33,9 @@ func start(cmd *exec.Cmd) (l lifeline, err error) {
 		return l, err
 	}
 	l.holds = wakesAtEnd(theirs, cmd.Process.Pid)
-	lighten(cmd.Process.Pid)
 	child.Expendable(cmd.Process.Pid)
+	yield(cmd.Process.Pid)
+	lighten(cmd.Process.Pid)
 	return l, nil
 }
 

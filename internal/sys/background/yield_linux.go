@@ -5,10 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -26,31 +24,24 @@ const (
 	treeIsComplete = 3  // walks; each thread inherits, so a second one finds few
 )
 
-// yield binds the goroutine to its thread, which ends with it, and lowers that
-// thread's priority: to what nobody else wants, where that can be taken back.
-// Where that is refused, work is done as any other.
-func yield() {
-	runtime.LockOSThread()
-	_ = unix.Setpriority(unix.PRIO_PROCESS, unix.Gettid(), mostNice)
-	if revocable() {
-		_ = unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0)
+// yield gives a process that has just started, and those below it, the lowest priority that hurry
+// can raise again. If that is refused, they run as any other.
+//
+// They must not inherit it from a thread of ours. On a busy machine such a thread waits for seconds,
+// and the garbage collector then holds up every goroutine until it has run.
+func yield(pid int) {
+	idle := revocable(pid)
+	tree(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_NORMAL, Nice: mostNice}, classIdle)
+	if idle {
+		tree(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE, Nice: mostNice}, classIdle)
 	}
-	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, ofThread, 0, classIdle)
 }
 
-// revocable says whether we may raise again what we have made idle: it takes
-// CAP_SYS_NICE or RLIMIT_NICE. A thread of its own tries.
-var revocable = sync.OnceValue(func() bool {
-	may := make(chan bool)
-	go func() {
-		runtime.LockOSThread()
-		attr := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE, Nice: mostNice}
-		down := unix.SchedSetAttr(0, &attr, 0)
-		attr.Policy = unix.SCHED_NORMAL
-		may <- down == nil && unix.SchedSetAttr(0, &attr, 0) == nil
-	}()
-	return <-may
-})
+// revocable lowers a process's priority, and reports whether we may raise it again. Like leaving
+// SCHED_IDLE, that takes CAP_SYS_NICE or RLIMIT_NICE.
+func revocable(pid int) bool {
+	return unix.Setpriority(unix.PRIO_PROCESS, pid, mostNice) == nil && unix.Setpriority(unix.PRIO_PROCESS, pid, mostNice-1) == nil
+}
 
 // inSession has the command begin a session, and with it an autogroup, and the
 // kernel tell it to end when the thread that starts it has ended.

@@ -7,8 +7,6 @@ import (
 	"time"
 )
 
-func yield() {}
-
 type lifeline struct{ holds bool }
 
 func start(cmd *exec.Cmd) (lifeline, error) { return lifeline{}, cmd.Start() }

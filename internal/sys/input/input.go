@@ -42,3 +42,22 @@ func KeyOf(err error) string {
 	field, _ := errors.AsType[FieldError](err)
 	return field.Key
 }
+
+type unavailable struct{ error }
+
+func (u unavailable) Unwrap() error { return u.error }
+
+// Unavailable marks the failure of something that a well-formed setting names, and that may come
+// back: a file, credentials, a port or a service. A member with data starts without it. nil stays nil.
+func Unavailable(err error) error {
+	if err == nil {
+		return nil
+	}
+	return unavailable{err}
+}
+
+// IsUnavailable reports whether Unavailable has marked err, which must not be a joined error.
+func IsUnavailable(err error) bool {
+	_, marked := errors.AsType[unavailable](err)
+	return marked
+}

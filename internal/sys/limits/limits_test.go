@@ -1,11 +1,14 @@
 package limits
 
 import (
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestLow(t *testing.T) {
@@ -68,5 +71,21 @@ func TestOfControlGroup(t *testing.T) {
 	}
 	if got, want := ofControlGroup(root, "/slice/unit"), []Use{{Tasks, 7, 50, 0}, {Memory, 900, 1000, 0}}; !slices.Equal(got, want) {
 		t.Errorf("got %#v", got)
+	}
+}
+
+func TestFileSystemsWithoutLimit(t *testing.T) {
+	for name, row := range map[string]struct {
+		fs   unix.Statfs_t
+		want []Use
+	}{
+		"ext4 without a free inode":    {unix.Statfs_t{Files: 10}, []Use{{Inodes, 10, 10, 0}}},
+		"btrfs":                        {unix.Statfs_t{}, nil},
+		"CephFS":                       {unix.Statfs_t{Files: 10, Ffree: math.MaxUint64}, nil},
+		"more free blocks than blocks": {unix.Statfs_t{Bsize: 1, Blocks: 10, Bfree: 11}, nil},
+	} {
+		if got := ofStatfs(row.fs); !slices.Equal(got, row.want) {
+			t.Errorf("%s: got %v, want %v", name, got, row.want)
+		}
 	}
 }

@@ -12,15 +12,19 @@ import (
 )
 
 // OfFileSystem measures the file system that holds dir. Blocks that only root may use do not count.
-func OfFileSystem(dir string) (all []Use) {
+func OfFileSystem(dir string) []Use {
 	var fs unix.Statfs_t
 	if unix.Statfs(dir, &fs) != nil {
 		return nil
 	}
-	if used, block := fs.Blocks-fs.Bfree, uint64(fs.Bsize); fs.Blocks > 0 {
+	return ofStatfs(fs)
+}
+
+func ofStatfs(fs unix.Statfs_t) (all []Use) {
+	if used, block := fs.Blocks-fs.Bfree, uint64(fs.Bsize); fs.Blocks > 0 && fs.Bfree <= fs.Blocks {
 		all = append(all, Use{Resource: DiskSpace, Used: used * block, Limit: (used + fs.Bavail) * block})
 	}
-	if fs.Files > 0 { // btrfs has no fixed number
+	if fs.Files > 0 && fs.Ffree <= fs.Files { // without a fixed number, btrfs reports none and CephFS -1 free
 		all = append(all, Use{Resource: Inodes, Used: fs.Files - fs.Ffree, Limit: fs.Files})
 	}
 	return all

@@ -130,7 +130,7 @@ func load(dir, name string) (authority, error) {
 		case pair.Leaf.Version > 1 && !pair.Leaf.IsCA:
 			problem = fmt.Errorf("%s.crt: %q is not a CA", path, pair.Leaf.Subject.CommonName)
 		case time.Now().After(pair.Leaf.NotAfter):
-			problem = fmt.Errorf("%s.crt: %q expired on %s", path, pair.Leaf.Subject.CommonName, pair.Leaf.NotAfter.UTC().Format(time.RFC3339))
+			problem = fmt.Errorf("%s.crt: %q expired on %s; %s", path, pair.Leaf.Subject.CommonName, pair.Leaf.NotAfter.UTC().Format(time.RFC3339), tlsfiles.AfterCAExpiry)
 		default:
 			a.cert, a.key = pair.Leaf, pair.PrivateKey
 		}

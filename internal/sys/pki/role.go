@@ -37,6 +37,10 @@ func (r Role) subject(name string) pkix.Name {
 type Policy struct {
 	Dir       string   // the CA directory, if the node issues its own certificates
 	Operators []string // common names
+	// Members are the common names that agents use, if their certificates name no host.
+	Members []string
+	// NoViewers denies everything to certificates that are not named.
+	NoViewers bool
 }
 
 // RoleOf returns the role of a verified chain. hosts are those of the cluster's nodes.
@@ -55,10 +59,12 @@ func (p Policy) RoleOf(chain []*x509.Certificate, hosts func() []string) Role {
 		return Client
 	}
 	switch {
-	case slices.ContainsFunc(hosts(), func(h string) bool { return c.VerifyHostname(h) == nil }):
+	case slices.ContainsFunc(hosts(), func(h string) bool { return c.VerifyHostname(h) == nil }), slices.Contains(p.Members, c.Subject.CommonName):
 		return Member
 	case slices.Contains(p.Operators, c.Subject.CommonName):
 		return Operator
+	case p.NoViewers:
+		return Client
 	}
 	return Viewer
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
@@ -23,6 +24,7 @@ type Value[T any] struct {
 type loaded[T any] struct {
 	value T
 	err   error
+	at    time.Time
 }
 
 // New calls load, which reads the files at paths. what names the value in the log. Paths that
@@ -36,16 +38,19 @@ func New[T any](what string, load func() (T, error), paths ...string) *Value[T] 
 	}
 	v.changed()
 	value, err := load()
-	v.current.Store(&loaded[T]{value, err})
+	v.current.Store(&loaded[T]{value, err, time.Now()})
 	return v
 }
+
+// retryAfter is how long the error of a value that has never loaded stands, even if no file changes.
+const retryAfter = 5 * time.Second
 
 // Get returns the value, which it loads again if a file's content has changed. A failed load keeps the
 // previous value, so the error is nil once any load has succeeded. Get never waits for another call.
 func (v *Value[T]) Get() (T, error) {
 	if v.checking.TryLock() {
 		defer v.checking.Unlock()
-		if v.changed() {
+		if last := v.current.Load(); v.changed() || last.err != nil && time.Since(last.at) >= retryAfter {
 			v.reload()
 		}
 	}
@@ -60,7 +65,7 @@ func (v *Value[T]) reload() {
 		slog.Warn("a credentials file has changed and is invalid; using the previous credentials", "credentials", v.what)
 		return
 	}
-	if v.current.Store(&loaded[T]{value, err}); err == nil {
+	if v.current.Store(&loaded[T]{value, err, time.Now()}); err == nil {
 		slog.Info("loaded changed credentials", "credentials", v.what)
 	}
 }

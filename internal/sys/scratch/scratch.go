@@ -19,3 +19,17 @@ func File(dir string) (*os.File, error) {
 	}
 	return f, nil
 }
+
+// Dir creates a private directory, which the caller removes. It is in the system's temporary directory,
+// or in fallback if that is missing, full or read-only.
+func Dir(prefix, fallback string) (string, error) {
+	dir, err := os.MkdirTemp("", prefix)
+	if err == nil {
+		return dir, nil
+	}
+	dir, again := os.MkdirTemp(fallback, prefix)
+	if again != nil {
+		return "", errors.Join(err, again)
+	}
+	return dir, nil
+}

@@ -29,6 +29,9 @@ func Failure(err error) string {
 		return ""
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired: // its own text tells the time of now
 		c := invalid.Cert
+		if c.IsCA && time.Now().After(c.NotAfter) {
+			return fmt.Sprintf("the CA %q expired on %s; %s", c.Subject.CommonName, day(c.NotAfter), AfterCAExpiry)
+		}
 		return fmt.Sprintf("certificate %q is valid from %s to %s", c.Subject.CommonName, day(c.NotBefore), day(c.NotAfter))
 	case errors.As(err, &untrusted):
 		return untrusted.Err.Error()

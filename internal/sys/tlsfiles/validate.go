@@ -72,6 +72,9 @@ func checkPair(f Files, cert, key []byte) error {
 	return nil
 }
 
+// AfterCAExpiry is the remedy for an expired CA.
+const AfterCAExpiry = "make a new CA, install it on every node and restart all agents (see `quorate manual tls#after-a-ca-has-expired`)"
+
 // checkCA wants one authority that is in force; a bundle may keep old ones.
 func checkCA(path string, now time.Time) error {
 	pem, err := read(path)
@@ -89,6 +92,9 @@ func checkCA(path string, now time.Time) error {
 		}
 	}
 	if len(expired) == len(certs) {
+		if now.After(certs[0].NotAfter) {
+			return fmt.Errorf("%s: %w; %s", path, errors.Join(expired...), AfterCAExpiry)
+		}
 		return fmt.Errorf("%s: %w", path, errors.Join(expired...))
 	}
 	return nil

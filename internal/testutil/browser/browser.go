@@ -126,14 +126,17 @@ func (b *Tab) try(method string, params args, result any) error {
 			Method        string
 			Result, Error json.RawMessage
 			Params        struct {
-				Request struct{ URL string }
-				Entry   struct{ Source string }
+				DocumentURL string
+				Request     struct{ URL string }
+				Entry       struct{ Source string }
 			}
 		}
 		if err := json.Unmarshal(raw[:len(raw)-1], &m); err != nil {
 			return err
 		}
 		switch {
+		case strings.HasPrefix(m.Params.DocumentURL, "chrome-error:"):
+			// The images of Chromium's own error page.
 		case m.Method == "Network.requestWillBeSent":
 			b.Requests = append(b.Requests, m.Params.Request.URL)
 		case m.Method == "Runtime.exceptionThrown", m.Params.Entry.Source == "security":
@@ -149,8 +152,30 @@ func (b *Tab) try(method string, params args, result any) error {
 	}
 }
 
-// Open starts loading a page.
-func (b *Tab) Open(url string) { b.t.Helper(); b.call("Page.navigate", args{"url": url}, nil) }
+// Open starts loading a page. Chromium cancels its requests when the machine's network or its
+// certificate database changes, so Open logs an error and tries again, as Chromium itself would.
+func (b *Tab) Open(url string) {
+	b.t.Helper()
+	for began := time.Now(); ; {
+		failure := b.navigate(url)
+		if failure == "" {
+			return
+		}
+		b.t.Logf("chromium: open %s: %s", url, failure)
+		if time.Since(began) > hang {
+			b.t.FailNow()
+		}
+		time.Sleep(time.Second)
+	}
+}
+
+// navigate returns Chromium's error if the page does not load.
+func (b *Tab) navigate(url string) string {
+	b.t.Helper()
+	var got struct{ ErrorText string }
+	b.call("Page.navigate", args{"url": url}, &got)
+	return got.ErrorText
+}
 
 // Screen sets the width in pixels, and the color scheme: light or dark.
 func (b *Tab) Screen(width int, scheme string) {

@@ -1,5 +1,5 @@
 // Package faultys3 is an in-memory S3 bucket whose requests can fail or hang for
-// single clients. It has only what quorate's store uses, without multipart uploads.
+// single clients. It has only what quorate's store uses.
 package faultys3
 
 import (
@@ -23,7 +23,9 @@ type Bucket struct {
 	mu      sync.Mutex
 	objects map[string]object
 	faults  map[string]fault // by client IP address
-	window  time.Duration
+
+	uploading sync.Mutex                // taken before mu
+	uploads   map[string]map[int][]byte // parts by upload ID and number
 
 	// NoConditions answers 501 to If-None-Match, as Backblaze B2 does.
 	NoConditions atomic.Bool
@@ -45,13 +47,6 @@ func (b *Bucket) Keys(prefix string) []string {
 	return slices.Sorted(maps.Keys(b.below(prefix)))
 }
 
-// Race leaves this much time between the check of If-None-Match and the write. 0 makes them atomic.
-func (b *Bucket) Race(window time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.window = window
-}
-
 // Save writes the objects below dir, which quorate can then read as a directory store.
 func (b *Bucket) Save(dir string) error {
 	for key, o := range b.below("") {
@@ -71,6 +66,8 @@ func (b *Bucket) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 	switch {
 	case r.Method == http.MethodGet && key == "":
 		b.list(w, r.URL.Query().Get("prefix"))
+	case r.URL.Query().Has("uploads"), r.URL.Query().Has("uploadId"):
+		b.serveUpload(w, r, key, body)
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
 		if o, ok := b.get(key); ok {
 			http.ServeContent(w, r, "", o.modified, bytes.NewReader(o.data))
@@ -105,11 +102,6 @@ func (b *Bucket) put(key string, data []byte, header http.Header) bool {
 	defer b.mu.Unlock()
 	if _, exists := b.objects[key]; exists && header.Get("If-None-Match") == "*" {
 		return false
-	}
-	if window := b.window; window > 0 {
-		b.mu.Unlock()
-		time.Sleep(window)
-		b.mu.Lock()
 	}
 	if b.objects == nil {
 		b.objects = map[string]object{}

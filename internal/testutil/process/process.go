@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -103,18 +104,31 @@ func FreeAddr(t testing.TB) string {
 // FreeAddrAt is one at the first, second, third or fourth (3) host of this process.
 func FreeAddrAt(t testing.TB, host int) string {
 	t.Helper()
+	return FreeAddrOn(t, fmt.Sprintf("127.%d.%d.%d", 251+host, os.Getpid()>>8&0xff, os.Getpid()&0xff))
+}
+
+// FreeAddrOn returns host and a FreePort of it, as host:port.
+func FreeAddrOn(t testing.TB, host string) string {
+	t.Helper()
+	return net.JoinHostPort(host, strconv.Itoa(FreePort(t, host)))
+}
+
+// FreePort returns a port of host that is free now. It never returns one twice, although
+// the kernel may offer a port again until something listens on it.
+func FreePort(t testing.TB, host string) int {
+	t.Helper()
 	mu.Lock()
 	defer mu.Unlock()
 	for {
-		ln, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 251+host, os.Getpid()>>8&0xff, os.Getpid()&0xff))
+		ln, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		addr := ln.Addr().String()
+		addr := ln.Addr().(*net.TCPAddr)
 		ln.Close()
-		if !given[addr] {
-			given[addr] = true
-			return addr
+		if !given[addr.String()] {
+			given[addr.String()] = true
+			return addr.Port
 		}
 	}
 }

@@ -16,6 +16,7 @@ var commits = []string{
 	"628f6376872f7864786446a03338cbfcb3c36155",
 	"2dc5007323c1e6d57c502822c3bce12e9969e9ca",
 	"e291b4ba77ece75593635ff80de95826893338c8",
+	"beaeed2c1b594fc01c61ffefa1b30818d25027cb",
 }
 
 // Releases returns the names of the releases, oldest first. A name is a short commit hash.

@@ -1,10 +1,11 @@
 #!/bin/bash
 # Prepares the node in the current directory, and starts containerd and the kubelet. They end with the PID namespace.
 # KUBE is test/kube/testdata, HERE this directory, TOOLS the installed Kubernetes and ETCD an etcd release.
+# NAME and ADDRESS are set for a further node; see machine.sh.
 set -euo pipefail
 fill() { sed "s|\${DIR}|$PWD|g; s|\${TOOLS}|$TOOLS|g; s|\${FILES}|$(ulimit -Hn)|g" "$1"; }
 
-for host in 1 2 3; do ip address add 10.0.0.$host/32 dev cni0; done
+[ -n "${NAME:-}" ] || for host in 1 2 3; do ip address add 10.0.0.$host/32 dev cni0; done
 install -D "$KUBE/pods.conflist" cni/pods.conflist
 install "$KUBE/crun.sh" .
 install -D -t bin "$HERE/systemctl" "$HERE/sudo"
@@ -22,8 +23,8 @@ image() {
   install -D "$2" "layer/usr/bin/${1%:*}"
   cp --parents --dereference /lib*/ld-linux*.so.* layer # conda's programs name the loader
   tar -C layer -cf layer.tar .
-  printf '{"os": "linux", "architecture": "%s", "config": {"Env": ["PATH=/usr/bin"]}, "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}' \
-    "$(dpkg --print-architecture)" "$(sha256sum layer.tar | cut -d' ' -f1)" >image-config
+  printf '{"os": "linux", "architecture": "%s", "config": {"Env": ["PATH=/usr/bin"], "Entrypoint": ["%s"]}, "rootfs": {"type": "layers", "diff_ids": ["sha256:%s"]}}' \
+    "$(dpkg --print-architecture)" "${1%:*}" "$(sha256sum layer.tar | cut -d' ' -f1)" >image-config
   printf '[{"Config": "image-config", "RepoTags": ["localhost/%s"], "Layers": ["layer.tar"]}]' "$1" >manifest.json
   tar -c manifest.json image-config layer.tar | ctr -n k8s.io images import -
   rm -r layer layer.tar
@@ -32,9 +33,11 @@ for program in kube-apiserver kube-controller-manager kube-scheduler; do
   image "$program:$(kubeadm version -o short)" "$TOOLS/conda/bin/$program"
 done
 image "etcd:$("$ETCD" --version | sed -n 's/^etcd Version: //p')-0" "$ETCD"
+image quorate:test "$(command -v quorate)"
 
 # The kubelet's unit: it waits for kubeadm's files.
 while sleep 1; do
   [ -f /var/lib/kubelet/config.yaml ] || continue
-  kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf --enforce-node-allocatable= --node-ip 10.88.0.1 --hostname-override a || true
+  kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf --enforce-node-allocatable= \
+    ${NAME:+--bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf --address "$ADDRESS"} --node-ip "${ADDRESS:-10.88.0.1}" --hostname-override "${NAME:-a}" || true
 done &>kubelet.log &

@@ -16,11 +16,12 @@ import (
 	"slices"
 	"strings"
 
-	"gocloud.dev/gcp"
 	"gocloud.dev/secrets"
 	_ "gocloud.dev/secrets/awskms"        // by their schemes
 	_ "gocloud.dev/secrets/azurekeyvault" // likewise
 	"gocloud.dev/secrets/gcpkms"
+
+	"github.com/quorate/quorate/internal/sys/googleauth"
 )
 
 var schemes = []string{"awskms", "gcpkms", "azurekeyvault"}
@@ -65,7 +66,7 @@ func open(ctx context.Context, rawURL string) (_ *secrets.Keeper, done func(), e
 		keeper, err := secrets.OpenKeeper(ctx, rawURL)
 		return keeper, func() {}, err
 	}
-	credentials, err := gcp.DefaultCredentials(ctx)
+	credentials, err := googleauth.Find(ctx, "")
 	if err != nil {
 		return nil, nil, err
 	}

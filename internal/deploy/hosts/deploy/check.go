@@ -39,6 +39,8 @@ type Fleet struct {
 	SharesDirectory bool
 	// Size is the wanted number of voters.
 	Size int
+	// DefaultSize says that --size is not given.
+	DefaultSize bool
 	// Within bounds each wait for the cluster to be well.
 	Within time.Duration
 	// Say tells of progress: a host's name, or empty for all, and what happens.

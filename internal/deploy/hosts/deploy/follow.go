@@ -97,7 +97,7 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		for _, n := range nodes {
 			me, ok := nodeIn(s, n.Name)
 			allVote = allVote && votes(me) && me.Health == "healthy"
-			if !ok || me.Agent == "" || s.Voters < f.wanted() && !votes(me) {
+			if !ok || me.Agent == "" || s.Voters < f.wanted(s) && !votes(me) {
 				waiting = append(waiting, n.Name)
 				if me.Error != "" && cause == "" {
 					cause = "; " + n.Name + ": " + me.Error
@@ -106,8 +106,8 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		}
 		switch {
 		case len(waiting) > 0:
-			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s%s", s.Healthy, f.wanted(), strings.Join(waiting, ", "), cause)
-		case s.State == control.Degraded && (allVote || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
+			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s%s", s.Healthy, f.wanted(s), strings.Join(waiting, ", "), cause)
+		case s.State == control.Degraded && s.Code != control.CodeAuthPending && (allVote || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
 			f.Say("", "degraded: "+s.Reason)
 		case s.State != control.Healthy:
 			return false, string(s.State) + ": " + s.Reason
@@ -138,11 +138,16 @@ func (f *Fleet) Parted(ctx context.Context) error {
 }
 
 // wanted is how many of the hosts are to vote; a size of 0 is no limit.
-func (f *Fleet) wanted() int {
-	if f.Size <= 0 {
+// Without --size the agents know it, because an adopted cluster keeps its own.
+func (f *Fleet) wanted(s control.Status) int {
+	size := f.Size
+	if f.DefaultSize && s.Size > 0 {
+		size = s.Size
+	}
+	if size <= 0 {
 		return len(f.Nodes)
 	}
-	return min(f.Size, len(f.Nodes))
+	return min(size, len(f.Nodes))
 }
 
 // backAgain is content when the node's own, new agent answers, its member is
@@ -174,7 +179,7 @@ func (f *Fleet) board() func(control.Status) {
 	said := map[string]string{}
 	return func(s control.Status) {
 		for _, n := range s.Nodes {
-			line := fmt.Sprintf("%s, %s: %s", n.Role, healthOf(n), n.Doing)
+			line := fmt.Sprintf("%s, %s: %s", n.Role, healthOf(n), n.Decision())
 			if who := s.Label(n); said[who] != line {
 				said[who] = line
 				f.Say(who, line)

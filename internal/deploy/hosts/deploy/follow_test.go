@@ -20,3 +20,16 @@ func TestBoardPrintsEachNodeOnce(t *testing.T) {
 		t.Errorf("got\n%swant\n%s", said, want)
 	}
 }
+
+// Without --size a deployment waits for the voters that the agents want, as in an adopted cluster.
+func TestWantedVoters(t *testing.T) {
+	for _, row := range []struct {
+		unset        bool
+		agents, want int
+	}{{true, 1, 1}, {true, 5, 5}, {true, 7, 5}, {true, 0, 3}, {false, 5, 3}} {
+		f := Fleet{Nodes: make([]*Node, 5), Size: 3, DefaultSize: row.unset}
+		if got := f.wanted(control.Status{Size: row.agents}); got != row.want {
+			t.Errorf("%+v: got %d", row, got)
+		}
+	}
+}

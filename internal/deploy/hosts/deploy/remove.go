@@ -203,7 +203,7 @@ func (f *Fleet) leave(ctx context.Context, n *Node) error {
 				return true, "", nil
 			}
 			keeper, _ := nodeIn(s, s.Leader) // whose decision it is
-			return false, n.Name + ": still a member; " + keeper.Doing, nil
+			return false, n.Name + ": still a member; " + keeper.Decision(), nil
 		})
 	}
 	if err == nil {

@@ -1,0 +1,57 @@
+package state
+
+import (
+	"context"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// sighting is when this agent first read a member list of a later term than its leader's.
+type sighting struct {
+	term uint64
+	at   time.Time
+}
+
+// keepPosition stores the leader's Raft position with the member list, once in each term. It runs beside
+// the agent's loop, so a full or hanging store blocks no repair, and a pause does not hide an election.
+func (b *Remote) keepPosition(ctx context.Context) {
+	var later sighting
+	for ; !b.ReadOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
+		if !plan.PositionOutdated(b.Latest().Observation) {
+			continue
+		}
+		if err := b.storePosition(ctx, &later); err != nil { // other requests report a failing store
+			b.Log.Debug("could not store the Raft position", "error", err)
+			clock.Sleep(ctx, retryPace)
+		}
+	}
+}
+
+// storePosition leaves the members as they are. A list of a later term usually means that this leader
+// is deposed. If it confirms its quorum after reading that list, the disks were reverted instead.
+func (b *Remote) storePosition(ctx context.Context, later *sighting) error {
+	b.listing.Lock()
+	defer b.listing.Unlock()
+	list, err := b.ledger.Checkpoint(ctx, b.Facts().Charter.Value().Epoch)
+	if err != nil {
+		return err
+	}
+	o := b.Latest().Observation
+	o.Ledger.Checkpoint = cluster.Known(list)
+	e, confirmed := o.Etcd.Value(), o.Now.Add(-o.MembersAge)
+	if list.Term > e.Term && list.Term != later.term {
+		*later = sighting{list.Term, time.Now()}
+	}
+	if plan.PositionOutdated(o) && list.Epoch == plan.OwnEpoch(o) && confirmed.After(later.at) && time.Since(o.Now) < plan.ActFresh {
+		list.Term, list.Index, list.By, list.At = e.Term, e.Index, b.Name, o.Now
+		if err := b.ledger.ReplaceCheckpoint(ctx, list); err != nil {
+			return err
+		}
+		*later = sighting{}
+	}
+	b.updateOf(list.Epoch, func(l *plan.Ledger) { l.Checkpoint = cluster.Known(list) })
+	return nil
+}

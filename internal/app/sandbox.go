@@ -1,0 +1,82 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/deploy/bundle"
+	"github.com/quorate/quorate/internal/deploy/unit"
+	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/etcd"
+)
+
+// InstalledService asks systemd how it runs the agent. It returns nil if systemd has no such
+// service, or if this node runs without it.
+func InstalledService(ctx context.Context, c config.Config) unit.Installed {
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	shown, err := exec.CommandContext(ctx, "systemctl", "show", "quorate.service").Output()
+	if err != nil {
+		return nil
+	}
+	u := unit.ParseInstalled(string(shown))
+	if u["ActiveState"] == "inactive" {
+		if p, running, _ := etcd.Find(c.DataDir, c.EtcdDataDir); running && p.Ours() {
+			return nil
+		}
+	}
+	return u
+}
+
+// CheckSandbox returns a failed check if the service's own settings keep it from a path in c.
+func CheckSandbox(u unit.Installed, c config.Config) []doctor.Check {
+	if u == nil {
+		return nil
+	}
+	var faults []string
+	need := func(p bundle.KeyedPath, needs unit.Access) {
+		switch has, setting := u.AccessTo(p.Path, followLinks); {
+		case has >= needs, !filepath.IsAbs(p.Path):
+		case has == unit.Hidden:
+			faults = append(faults, fmt.Sprintf("%s: the service's %s hides this path; move it elsewhere", p.Key, setting))
+		default:
+			faults = append(faults, fmt.Sprintf("%s: the service's %s makes %s read-only; add ReadWritePaths=%[3]s with `systemctl edit quorate`", p.Key, setting, p.Path))
+		}
+	}
+	for _, p := range bundle.Writable(c) {
+		if c.BackupOnly && p.Key == "etcd-data-dir" {
+			need(p, unit.ReadOnly)
+		} else {
+			need(p, unit.Writable)
+		}
+	}
+	for _, p := range slices.Insert(bundle.Readable(c, strings.NewReplacer()), 0, bundle.KeyedPath{Key: "tls-dir", Path: c.TLSDir}) {
+		need(p, unit.ReadOnly)
+	}
+	for _, path := range u.Required() {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			faults = append(faults, fmt.Sprintf("%s is in the service's ReadWritePaths but does not exist, so systemd cannot start the service; create it", path))
+		}
+	}
+	if len(faults) == 0 {
+		return nil
+	}
+	return []doctor.Check{{Name: "service", Verdict: doctor.NoGo, Measured: "lacks access", Say: strings.Join(faults, "; ")}}
+}
+
+// followLinks resolves as much of a path as exists.
+func followLinks(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
+		return resolved
+	}
+	path = filepath.Clean(path)
+	return filepath.Join(followLinks(filepath.Dir(path)), filepath.Base(path))
+}

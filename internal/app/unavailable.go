@@ -1,0 +1,111 @@
+package app
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/dns/publish"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+)
+
+// A member with data needs that data, its TLS files and its etcd. It starts without whatever else
+// is unavailable (see input.Unavailable); status names it, and each use tries it again. A malformed
+// setting is an error for every node, and so is anything unavailable at a first start.
+
+// fatal returns the problems that keep this node from starting.
+func (w *Wiring) fatal(problems ...error) []error {
+	return slices.DeleteFunc(problems, func(err error) bool { return err == nil || w.resumes && input.IsUnavailable(err) })
+}
+
+// openStore returns nil without a URL.
+func (w *Wiring) openStore(ctx context.Context, key, url string) (*store.Store, error) {
+	if url == "" {
+		return nil, nil
+	}
+	open := store.Open
+	if w.resumes {
+		open = store.OpenEventually
+	}
+	st, err := open(ctx, url, w.Config.Cluster)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", key, err)
+	}
+	return st, nil
+}
+
+// watchDependencies has status name what is unavailable. A secret's next use may be hours away.
+func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
+	for was := false; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
+		err := w.unavailable(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if a.Notice(agent.Unavailable, err); was && err == nil {
+			w.Parts.Log.Info("everything that the agent ran without is available again")
+		}
+		was = err != nil
+	}
+}
+
+// unavailable tries everything that fatal lets pass. Discovery and etcd's downloads report their own failures.
+func (w *Wiring) unavailable(ctx context.Context) error {
+	_, err := w.Config.Password()
+	problems := append(w.Parts.Seal.Check(), err, w.health.open())
+	if w.Config.TLSDir != "" {
+		if err := pki.Check(w.Config.TLSDir); err != nil {
+			problems = append(problems, input.Field("tls-dir", err))
+		}
+	}
+	for _, st := range []*store.Store{w.Parts.Store, w.Parts.Copy} {
+		if st == nil {
+			continue
+		}
+		if err := st.Unopened(ctx); err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", st, err))
+		}
+	}
+	if w.names != nil {
+		_, err := w.names.publisher(ctx)
+		problems = append(problems, err)
+	}
+	return errors.Join(problems...)
+}
+
+// lateNames is a publisher that is opened once the DNS provider's credentials are there.
+type lateNames struct {
+	open func(context.Context) (*publish.Publisher, error)
+
+	mu     sync.Mutex
+	opened *publish.Publisher
+}
+
+func (l *lateNames) publisher(ctx context.Context) (_ *publish.Publisher, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.opened == nil {
+		l.opened, err = l.open(ctx)
+	}
+	return l.opened, err
+}
+
+func (l *lateNames) isOpen() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.opened != nil
+}
+
+// Reconcile implements agent.Names.
+func (l *lateNames) Reconcile(ctx context.Context, wish publish.Wish) (publish.Result, error) {
+	p, err := l.publisher(ctx)
+	if err != nil {
+		return publish.Result{}, err
+	}
+	return p.Reconcile(ctx, wish)
+}

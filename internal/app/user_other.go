@@ -1,0 +1,5 @@
+//go:build !linux
+
+package app
+
+func withCapabilities(_ uint64, changeUser func() error) error { return changeUser() }

@@ -1,0 +1,185 @@
+package config
+
+import (
+	"cmp"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
+)
+
+// foundFile, in the data directory, holds a Found.
+const foundFile = "found-etcd.json"
+
+// Found is the etcd that --backup-only backs up. The agent records it for three readers: a restart
+// while etcd is down, the commands on this node, and the adoption once the flag is dropped.
+type Found struct {
+	locate.Etcd
+	Agent  string `json:"agent"`           // its URL
+	Peers  string `json:"peers,omitempty"` // the members, as --peers takes them
+	Voters int    `json:"voters,omitempty"`
+	// KeyToken shows the agent that a command can read this file. It is new at each start.
+	KeyToken string `json:"key_token,omitempty"`
+}
+
+// ReadFound returns what is recorded in a data directory.
+func ReadFound(dataDir string) (f Found, ok bool) {
+	raw, err := os.ReadFile(filepath.Join(dataDir, foundFile))
+	ok = err == nil && dataDir != "" && format.Unmarshal(raw, &f) == nil
+	return f, ok
+}
+
+// Write records it.
+func (f Found) Write(dataDir string) error {
+	raw, err := format.MarshalIndent(f)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(dataDir, foundFile), raw, 0o600)
+}
+
+// adoptable is false for an etcd that is part of another program, or whose files are only in its container.
+func (f Found) adoptable() bool {
+	return f.PID != 0 && !strings.HasPrefix(f.DataDir, "/proc/") && !strings.HasPrefix(f.Client.Cert, "/proc/") && !strings.HasPrefix(f.Peer.Cert, "/proc/")
+}
+
+// Found returns what WithFound or the data directory has given, or the zero value.
+func (c Config) Found() Found { return *cmp.Or(c.found, new(Found)) }
+
+// Overrides returns the settings that override what is found of etcd.
+func (c Config) Overrides() locate.Given {
+	g := locate.Given{DataDir: c.EtcdDataDir, Host: c.Host, TLS: c.Files()}
+	if c.isGiven("client-port") {
+		g.ClientPort = c.ClientPort
+	}
+	return g
+}
+
+func (c Config) withRecorded() Config {
+	if f, ok := ReadFound(c.DataDir); ok && c.found == nil && (c.BackupOnly || f.adoptable()) {
+		return c.WithFound(f)
+	}
+	return c
+}
+
+// WithFound fills in the settings that are not given.
+func (c Config) WithFound(f Found) Config {
+	host, peerPort := locate.HostPort(f.PeerURL)
+	c.found, c.Name, c.Host, c.EtcdDataDir = &f, either(c.Name, f.Name), either(c.Host, host), either(c.EtcdDataDir, f.DataDir)
+	if !c.isGiven("peer-port") {
+		c.PeerPort = peerPort
+	}
+	if !c.isGiven("client-port") {
+		_, c.ClientPort = locate.HostPort(f.Endpoint)
+	}
+	switch {
+	case c.Host == "localhost":
+		c.ListenHost = either(c.ListenHost, "127.0.0.1")
+	case net.ParseIP(c.Host) == nil || !isHere(c.Host):
+		c.ListenHost = cmp.Or(c.ListenHost, f.ListenHost, listen(c.Host, true))
+	default:
+		c.ListenHost = either(c.ListenHost, c.Host)
+	}
+	if c.PeerFiles().Empty() && cluster.IsTLS(f.PeerURL) {
+		c.PeerTLS = PeerTLS{f.Peer.Cert, f.Peer.Key, f.Peer.CA, f.Peer.ClientCertAuth}
+	}
+	if c.BackupOnly {
+		c.setFiles(f.Caller)
+		return c
+	}
+	if c.Peers = either(c.Peers, f.Peers); c.Files().Empty() {
+		c.setFiles(f.Client)
+	}
+	return c
+}
+
+func (t *ServerTLS) setFiles(f tlsfiles.Files) {
+	t.CertFile, t.KeyFile, t.TrustedCAFile, t.ClientCertAuth = f.Cert, f.Key, f.CA, f.ClientCertAuth
+}
+
+// policyBesideEtcd keeps an etcd user with few rights from borrowing the agent's. If etcd's flags are
+// out of sight, it may reject certificates from its CA, so only the named ones may even read.
+func (c Config) policyBesideEtcd() pki.Policy {
+	p := pki.Policy{Operators: commaSeparated(c.Operators), NoViewers: c.Found().PID == 0}
+	if len(p.Operators) == 0 {
+		p.Operators = commaSeparated(Words{"root", c.EtcdUser})
+	}
+	if pair, err := tlsfiles.LoadPair(c.AgentFiles().Cert, c.AgentFiles().Key); err == nil && pair.Leaf.Subject.CommonName != "" {
+		p.Members = []string{pair.Leaf.Subject.CommonName}
+	}
+	return p
+}
+
+// NeedsKeyToken reports that the agent's port asks for no certificate, and that its callers may
+// lack what etcd asks for: a login, or access to another address.
+func (c Config) NeedsKeyToken() bool {
+	host, _ := locate.HostPort(c.Found().Endpoint)
+	return !c.AgentFiles().ClientCertAuth && (c.EtcdUser != "" || host != c.ListenHost && !net.ParseIP(c.ListenHost).IsLoopback())
+}
+
+func (c Config) checkBackupOnly(p *problems) {
+	if !c.BackupOnly {
+		return
+	}
+	if c.Store == "" {
+		p.say("store", "%w, and backup-only is", input.ErrNotGiven)
+	}
+	if c.TLSDir != "" || c.TLSConvert || c.EtcdEnableAuth {
+		p.say("backup-only", "cannot be combined with tls-dir, tls-convert or etcd-enable-auth, which change etcd's settings")
+	}
+	if c.found == nil {
+		p.add("data-dir", creatable(c.DataDir))
+	}
+	for _, place := range [][2]string{{"data-dir", c.DataDir}, {"store", c.Store}, {"backup-copy", c.BackupCopy}} {
+		if path := strings.TrimPrefix(place[1], "file://"); isWithin(path, c.EtcdDataDir) {
+			p.say(place[0], "%s is in etcd's data directory, where backup-only writes nothing", path)
+		}
+	}
+}
+
+// isWithin follows links. The path need not exist yet.
+func isWithin(path, dir string) bool {
+	if path == "" || dir == "" || strings.Contains(path, "://") {
+		return false
+	}
+	rel, err := filepath.Rel(withoutLinks(dir), withoutLinks(path))
+	return err == nil && filepath.IsLocal(rel)
+}
+
+func withoutLinks(path string) string {
+	path, _ = filepath.Abs(path)
+	if target, err := filepath.EvalSymlinks(path); err == nil || path == "" {
+		return target
+	}
+	return filepath.Join(withoutLinks(filepath.Dir(path)), filepath.Base(path))
+}
+
+func localDataDir() string { return cmp.Or(os.Getenv("QUORATE_DATA_DIR"), "/var/lib/quorate") }
+
+// KeyToken returns the token for the agent at that URL, if it is this machine's and has one.
+func (t Target) KeyToken(agent string) string {
+	if f, _ := ReadFound(cmp.Or(cmp.Or(t.node, new(Config)).DataDir, localDataDir())); f.Agent == agent {
+		return f.KeyToken
+	}
+	return ""
+}
+
+// OwnAgent returns the target for the agent with --backup-only on this machine, whose address and
+// TLS files are in no configuration.
+func OwnAgent() (Config, bool) {
+	f, ok := ReadFound(localDataDir())
+	c := Config{}
+	c.Host, c.AgentPort = locate.HostPort(f.Agent)
+	if cluster.IsTLS(f.Agent) {
+		c.setFiles(cmp.Or(f.Caller, f.Peer))
+	}
+	return c, ok
+}

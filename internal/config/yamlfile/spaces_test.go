@@ -1,0 +1,15 @@
+package yamlfile
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestNonBreakingSpace(t *testing.T) {
+	for text, want := range map[string]string{"a: 1\nb:\u00a02\nc: 3\n": "line 2 has a non-breaking", "a:\u00a01\n": "line 1 has a non-breaking", "a: x\u00a0y\n": "<nil>"} {
+		if _, err := Parse([]byte(text)); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}

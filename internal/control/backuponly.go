@@ -1,0 +1,94 @@
+package control
+
+import (
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// This file has the refusals and the status of a cluster that someone else runs.
+
+// Limited is an Agent that may not take every order.
+type Limited interface {
+	// AllowsOrder returns nil if the agent takes a POST to that path.
+	AllowsOrder(path string) error
+	// KeyToken returns what an order must carry to read or write keys, or "".
+	KeyToken() string
+}
+
+const keyTokenHeader = "Quorate-Key-Token"
+
+func touchesKeys(path string) bool { return strings.HasPrefix(path, "/v1/rewind/prefix") }
+
+// WithKeyToken sets the token for `rewind --prefix`, and returns c.
+func (c *Client) WithKeyToken(token string) *Client {
+	c.keyToken = token
+	return c
+}
+
+func refusedOrder(w http.ResponseWriter, r *http.Request, n Agent) bool {
+	if limited, is := n.(Limited); is {
+		if err := limited.AllowsOrder(r.URL.Path); err != nil {
+			answer(w, nil, err)
+			return true
+		}
+		if want := limited.KeyToken(); want != "" && touchesKeys(r.URL.Path) && subtle.ConstantTimeCompare([]byte(want), []byte(r.Header.Get(keyTokenHeader))) != 1 {
+			fail(w, http.StatusForbidden, errors.New("permission denied: run this command as root on the agent's machine, without --agent; set QUORATE_DATA_DIR if the agent has --data-dir"))
+			return true
+		}
+	}
+	return false
+}
+
+// BackupOnlyRefusal says what to do in place of an order, which is named by its path.
+func BackupOnlyRefusal(path string) error {
+	const restore = "write a snapshot with `quorate backup export`, and restore it with etcd's own tools"
+	instead := "use the tool that runs etcd"
+	switch order, _, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/"); order {
+	case "recover", "takeover":
+		instead = restore
+	case "rewind":
+		instead = "put keys back with `quorate rewind --prefix`, or " + restore
+	case "roll":
+		instead = "restart or upgrade the members with the tool that runs them"
+	case "leave":
+		instead = "remove the member with the tool that runs it, or with `etcdctl member remove`"
+	case "stores":
+		instead = "restart the agents with --store and --backup-copy exchanged"
+	}
+	return fmt.Errorf("%w: the agent runs with --backup-only, and does not change the cluster; instead, %s (see `quorate manual beside-etcd`)", ErrRefused, instead)
+}
+
+// withoutAgent fills in the row of a member that needs no agent, from what the other agents see of its etcd.
+func withoutAgent(n *Node, m cluster.Member, p proof, reports []cluster.Report) {
+	switch n.Doing = "no agent responds there"; {
+	case p.vouches(m, reports):
+		n.Health = "healthy"
+	case p.keeper != nil && !m.Learner:
+		n.Health = "down"
+	}
+	if p.leads(m) {
+		n.Role = "leader"
+	}
+}
+
+// judgeBackupOnly corrects the verdict. What keeps an agent from its work comes first, because it
+// may also hide the members from that agent.
+func (s *Status) judgeBackupOnly(reports []cluster.Report) {
+	switch i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Blocked != "" }); {
+	case i == 0 || i > 0 && s.State != NoQuorum:
+		s.Code, s.Reason = CodeNotBackedUp, "on "+reports[i].Name+", "+reports[i].Blocked
+		if s.Proven || s.State == Healthy || reports[i].Etcd.Healthy {
+			s.State = Degraded
+		}
+	case s.Code == CodeNotBootstrapped, s.Code == CodeNoLeader:
+		s.Code, s.Reason = CodeNoLeader, s.unsure("no member with an agent reports a leader")
+	case s.Backup == nil || s.Backup.Epoch < s.Epoch:
+		s.Degrade(CodeNotBackedUp, "the first snapshot is not stored yet")
+	}
+}

@@ -1,0 +1,46 @@
+package control
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// authTrouble keeps a cluster with --etcd-enable-auth from being healthy until an agent has seen that authentication is on.
+func authTrouble(reports []cluster.Report, epoch cluster.Epoch) (Code, string) {
+	says := func(a cluster.Auth) bool {
+		return slices.ContainsFunc(reports, func(r cluster.Report) bool {
+			return r.Auth == a && (a == cluster.AuthPending || r.Disk.Epoch() >= epoch)
+		})
+	}
+	switch {
+	case says(cluster.AuthOff):
+		return CodeAuthOff, "--etcd-enable-auth is set, but etcd's authentication is off"
+	case says(cluster.AuthPending) && !says(cluster.AuthOn):
+		return CodeAuthPending, "--etcd-enable-auth is set, and no agent has seen yet that etcd's authentication is on"
+	}
+	return "", ""
+}
+
+// rejectedLogins names the agents that etcd does not let in, or returns "".
+func (s Status) rejectedLogins() string {
+	var names []string
+	for _, n := range s.Nodes {
+		if n.Health == "denied" {
+			names = append(names, n.Name)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	return "etcd rejects the agent's login on " + strings.Join(names, ", ") + "; it still serves clients, but nothing is backed up or repaired from there"
+}
+
+// Login is what `quorate set-password` needs on the node of the agent that tells a status.
+type Login struct {
+	Node         string `json:"node"`
+	DataDir      string `json:"data_dir"`
+	User         string `json:"user"`
+	PasswordFile string `json:"password_file"`
+}

@@ -1,0 +1,18 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+)
+
+// JudgeBackupOnly is Judge for an agent that needs only to read etcd and to write to its stores.
+func JudgeBackupOnly(f Facts) []Check {
+	if f.Config != nil {
+		return []Check{{"configuration", NoGo, "refused", strings.ReplaceAll(f.Config.Error(), "\n", "; ")}}
+	}
+	etcd := Check{"etcd", Go, f.Etcd, ""}
+	if f.Node.Start != nil {
+		etcd = Check{"etcd", NoGo, f.Etcd, strings.ReplaceAll(f.Node.Start.Error(), "\n", "; ")}
+	}
+	return slices.Concat([]Check{{"configuration", Go, "accepted", ""}, etcd}, stored(f.Store), secondStore(f.Node.Copy, f.Node.Copied))
+}

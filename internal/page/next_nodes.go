@@ -1,0 +1,80 @@
+package page
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// Doing is a node's decision for people. It has the code if the runbook has a row for that.
+func Doing(n control.Node) string {
+	if n.Health == "denied" && n.Code == "etcd_not_ready" {
+		return "wait: etcd rejects this agent's login"
+	}
+	text := n.Decision()
+	if runbook().Nodes[string(n.Code)] != "" {
+		text += " [" + string(n.Code) + "]"
+	}
+	return text
+}
+
+// lastingFault is what keeps a node's etcd from serving, if waiting does not help; else "".
+func lastingFault(n control.Node) string {
+	switch {
+	case n.Health == "healthy" || n.Stall != "":
+	case n.PeerRejects != "":
+		return n.PeerRejects
+	case n.Health == "down" && n.Error != "" && decides(n, plan.VerbStart):
+		return n.Error
+	case n.Health == "down" && n.Code == "etcd_backoff":
+		return cmp.Or(n.LastExit, n.Error)
+	}
+	return ""
+}
+
+// lastingFaults has one action for each such fault.
+func lastingFaults(s control.Status) (all []Action) {
+	for _, n := range s.Nodes {
+		fault := lastingFault(n)
+		who := labels(s, func(m control.Node) bool { return lastingFault(m) == fault })
+		if a := say("Fix what keeps etcd on " + who + " from serving: " + fault + "."); fault != "" && !slices.Contains(all, a) {
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// patient is the responding node that the status code is about. For other codes it is the leader.
+func patient(s control.Status) control.Node {
+	concerned := func(n control.Node) bool {
+		return map[control.Code]bool{
+			control.CodeQuorumSlow:        n.Slow,
+			control.CodeVoterImpaired:     n.Ails != "",
+			control.CodeFlagsRefused:      n.FlagsRefused != "",
+			control.CodeCannotStart:       n.CannotStart,
+			control.CodeDiscoveryFailing:  n.DiscoveryError != "",
+			control.CodeDependencyMissing: n.Unavailable != "",
+			control.CodeStoreFailing:      strings.HasSuffix(s.Store, "(reported by "+n.Name+")"),
+		}[s.Code]
+	}
+	for _, matches := range []func(control.Node) bool{concerned, func(n control.Node) bool { return n.Role == "leader" }} {
+		if i := slices.IndexFunc(s.Nodes, matches); i >= 0 {
+			return s.Nodes[i]
+		}
+	}
+	return control.Node{}
+}
+
+// setPassword is offered only if no agent can log in. Otherwise the password is not lost, and a new one would lock that agent out.
+func setPassword(s control.Status) []Action {
+	l := s.Login
+	if l == nil || s.Healthy > 0 {
+		return nil
+	}
+	return []Action{{Text: "Only if that password is lost, give the user the one in the file. Run this on " + l.Node + ", as root. It asks first:", Local: true,
+		Command: "quorate set-password --data-dir=" + human.ShellWord(l.DataDir) + " --etcd-user=" + human.ShellWord(l.User) + " --etcd-password-file=" + human.ShellWord(l.PasswordFile)}}
+}
