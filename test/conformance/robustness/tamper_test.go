@@ -3,6 +3,7 @@
 package robustness
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,7 +51,12 @@ func (h history) changeRead(ofOldRevision bool) (undo func()) {
 	for _, r := range h.reports {
 		for _, op := range r.KeyValue {
 			request, reply := op.Input.(model.EtcdRequest), op.Output.(model.MaybeEtcdResponse)
-			if reply.Range != nil && len(reply.Range.KVs) > 0 && (request.Range.Revision != 0) == ofOldRevision && (revision == nil || op.Return < at) {
+			if reply.Range == nil || len(reply.Range.KVs) == 0 {
+				continue
+			}
+			// A read that names the current revision is judged as one that names none.
+			old := request.Range.Revision != 0 && request.Range.Revision < reply.Revision
+			if old == ofOldRevision && (revision == nil || op.Return < at) {
 				revision, at = &reply.Range.KVs[0].ModRevision, op.Return
 			}
 		}
@@ -63,7 +69,7 @@ func (h history) changeRead(ofOldRevision bool) (undo func()) {
 
 // changeWrite gives the last write, which every long watch has seen, another value in the WAL.
 func (h history) changeWrite() (undo func()) {
-	for _, r := range h.persisted {
+	for _, r := range slices.Backward(h.persisted) {
 		if r.Txn != nil && len(r.Txn.OperationsOnSuccess) == 1 && r.Txn.OperationsOnSuccess[0].Put.Key == "last" {
 			return set(&r.Txn.OperationsOnSuccess[0].Put.Value, model.ToValueOrHash("other"))
 		}
