@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +61,9 @@ func (a *Agent) rollHere(ctx context.Context, s *node.Snapshot, q control.RollRe
 	if err := control.CheckReason(q.Reason); err != nil {
 		return control.RollAnswer{}, node.Refused(err)
 	}
+	if q.Plan && q.Kind == cluster.RollUpgrade {
+		s = a.onceHealthy(ctx, s)
+	}
 	a.orders.rolling.Lock()
 	defer a.orders.rolling.Unlock()
 	roll := a.book.Facts().Roll
@@ -98,6 +102,25 @@ func (a *Agent) rollHere(ctx context.Context, s *node.Snapshot, q control.RollRe
 	order.Serial = roll.Value().NextSerial(order.Number)
 	answer.Roll, err = a.order(ctx, order)
 	return answer, err
+}
+
+// probeLag is how much later than status the leader's probes can show that a member is back: two rounds.
+const probeLag = 2500 * time.Millisecond
+
+// onceHealthy returns the first snapshot within probeLag in which every member is healthy, or else s.
+// An upgrade usually comes right after a restart of the agents.
+func (a *Agent) onceHealthy(ctx context.Context, s *node.Snapshot) *node.Snapshot {
+	ctx, cancel := context.WithTimeout(ctx, probeLag)
+	defer cancel()
+	for latest := s; ; latest = a.node.Latest() {
+		members := plan.UpgradeFacts(latest.Observation)
+		if len(members) > 0 && !slices.ContainsFunc(members, func(m plan.VersionFacts) bool { return !m.Healthy }) {
+			return latest
+		}
+		if clock.Sleep(ctx, node.RetryPause) != nil {
+			return s
+		}
+	}
 }
 
 // backupsSoon leaves of orderLimit what else an order takes.
