@@ -81,7 +81,10 @@ type cli struct {
 func Main(release string, args []string, out, errOut io.Writer) int {
 	info, _ := debug.ReadBuildInfo()
 	version = versionOf(release, info)
-	if slices.Contains([]string{"help etcd", "etcd --help", "etcd -h", "etcd --help-all"}, strings.Join(args[1:], " ")) {
+	if len(args) > 2 && args[1] == "help" && (args[2] == "etcd" || args[2] == "etcdctl") { // they print their own help
+		args = slices.Concat(args[:1], args[2:], []string{"--help"})
+	}
+	if slices.Contains([]string{"etcd --help", "etcd -h", "etcd --help-all"}, strings.Join(args[1:], " ")) {
 		fmt.Fprintf(errOut, "Example: %s\n\n", examples["etcd"][0]) // standard output is etcd's alone
 		args = []string{args[0], "etcd", "--help"}
 	}
@@ -91,7 +94,7 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 		builtin.Run(args[1:]) // ends the process itself
 		return 0
 	}
-	if slices.Contains([]string{"help etcdctl", "etcdctl --help", "etcdctl -h", "etcdctl --help-all"}, strings.Join(args[1:], " ")) {
+	if slices.Contains([]string{"etcdctl --help", "etcdctl -h", "etcdctl --help-all"}, strings.Join(args[1:], " ")) {
 		fmt.Fprintf(errOut, "Example: %s\nThis node's endpoint, certificates and etcd user are the defaults.\n\n", examples["etcdctl"][0])
 		args = []string{args[0], "etcdctl", "--help"}
 	}
