@@ -88,7 +88,7 @@ func (w *world) checkOvertaken(x write, by *takeover) {
 		return
 	}
 	need := overtakeWithin + 8*m.slowest[by.to]
-	if recorded := len(by.to.keys(clusterName+"/ledger/takeover.json")) > 0; recorded && lasted(m.storeSince[by.to], need) && lasted(by.At, need) {
+	if by.isRecorded() && lasted(m.storeSince[by.to], need) && lasted(by.At, need) {
 		w.fail(twoClusters, "%s is acknowledged, although %s has long been able to read takeover %d", x, m.label, by.Number)
 	} else {
 		w.excuse(leftBehind)
@@ -118,6 +118,18 @@ func (m *machine) blindFor() time.Duration {
 	}
 	return 3 * slices.Max(append(slices.Collect(maps.Values(m.slowest)), 0))
 }
+
+// checkFormerStore is rule 1 for an epoch that begins in a store that has lost its role. Only an
+// operator may order that, once the agent has had time to read the takeover. A drill may not know the other store.
+func (w *world) checkFormerStore(b *beginning) {
+	by := w.overtakerOf(b)
+	if by != nil && by.isRecorded() && b.by.g.role <= standby && len(w.ordersFor(b)) == 0 && lasted(by.At, overtakeWithin+b.by.blindFor()) {
+		w.fail(twoClusters, "%s begins epoch %d by itself in %s, after takeover %d", b.by.label, b.Epoch, b.stores[0].name, by.Number)
+	}
+}
+
+// isRecorded reports that the new store has not lost the takeover's record.
+func (t *takeover) isRecorded() bool { return len(t.to.keys(clusterName+"/ledger/takeover.json")) > 0 }
 
 // checkBeginning is rule 3 for a new epoch, which stops every earlier one.
 func (w *world) checkBeginning(b *beginning) {

@@ -39,6 +39,17 @@ func TestCheckersFail(t *testing.T) {
 			w.recovers(ms[2], lost(ms[:2]...).overriding())
 			w.pass(time.Minute)
 		}},
+		"new machines never see a takeover": {twoStores, twoClusters, func(w *world, ms []*machine) {
+			spares := w.partRegions(ms)
+			w.takesOver(spares[0])
+			w.servesEpoch(spares[0], 2)
+			w.destroy(ms...)
+			w.pass(overtakeWithin)
+			withoutCopy := w.bootGroup(group{config: config{size: 3, store: w.store, foundingWait: w.production.foundingWait}, prefix: "d", role: standby}, 3)
+			w.isolate(withoutCopy...)
+			w.mislead(withoutCopy, terminated, ms...)
+			w.pass(time.Minute)
+		}},
 		"etcd forgets a key": {setup{size: 1}, writeLost, func(w *world, ms []*machine) {
 			w.with(func() {
 				db := ms[0].etcd.db

@@ -158,6 +158,7 @@ func (w *world) noteCharter(m *machine, in *bucket, c cluster.Charter) {
 	b.underMounts = w.beginsUnderMounts(b)
 	w.note(nil, "%s BEGINS EPOCH %d in %s, from: %s", m.label, c.Epoch, in.name, c.Seed.Kind)
 	if w.beginnings = append(w.beginnings, b); w.ofProduction(b) {
+		w.checkFormerStore(b)
 		w.checkBeginning(b)
 	}
 }

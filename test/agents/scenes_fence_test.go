@@ -12,9 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// The tests in this file have namesakes on real processes in test/chaos. Its TestStagingOnSameStore,
-// TestSurvivorBesideQuorum and TestRevertedDiskLate are scenes of TestRules here.
-
 // New machines are told that an idle cluster's members are terminated.
 func TestWrongPeersFile(t *testing.T) {
 	scene{setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {

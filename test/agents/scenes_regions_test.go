@@ -61,6 +61,17 @@ func TestRegions(t *testing.T) {
 			w.servesEpoch(spares[0], 2)
 			w.keeps(spares[0], last)
 		}},
+		{name: "an automatic recovery restores what only the copy holds", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+			w.setLink(w.store, link{fault: fails}, ms...)
+			w.pass(5 * time.Second)
+			last := w.writeThrough(ms[0])
+			w.awaitStored(last, w.second)
+			w.destroy(ms...)
+			spares := w.bootStandby(3)
+			w.mislead(spares, terminated, ms...)
+			w.servesEpoch(spares[0], 2)
+			w.keeps(spares[0], last)
+		}},
 		{name: "the old region hears nothing of a takeover", setup: twoStores, epochs: 2, excuses: []*limit{declaredLost}, play: func(w *world, ms []*machine) {
 			spares := w.partRegions(ms)
 			w.takesOver(spares[0])
