@@ -217,7 +217,7 @@ func foundBesideEtcd(t *testing.T, secure bool) {
 	for _, h := range newcomers {
 		h.start(encrypted...)
 		r.eventually(20*time.Second, h.name+" sees the etcds", func() error {
-			if !strings.Contains(h.log(), "a peer runs etcd without a responding agent") {
+			if !strings.Contains(h.log(), "code=peer_unmanaged_etcd") {
 				return errors.New("not yet")
 			}
 			return nil

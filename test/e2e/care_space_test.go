@@ -104,6 +104,8 @@ func (r *rig) counted(port int, prefix string) (n int) {
 	return n
 }
 
+const etcdStarts = `quorate_steps_total{step="StartEtcd"}`
+
 // counted adds up the samples that begin with a prefix. etcd's must exist; an agent's appear with their first use.
 func (h *host) counted(port int, prefixes ...string) (n int) {
 	h.r.t.Helper()

@@ -284,6 +284,7 @@ func cloned(t *testing.T, size, hit int) {
 	}
 	hosts[0].statusSays(`degraded \[disk_clone\]: .* has a clone`)
 	hosts[0].crash()
+	clones[0].neverStartedEtcd()
 	clones[0].killAgent()
 	clones[0].start("--name", "a")
 	clones[0].stays(10, "it does not take the original's place", because("is a clone"))
@@ -294,9 +295,14 @@ func cloned(t *testing.T, size, hit int) {
 		t.Errorf("the members were %v and are %v", before, after)
 	}
 	for _, clone := range clones {
-		if strings.Contains(clone.log(), ": start etcd") {
-			t.Errorf("%s started etcd", clone.name)
-		}
+		clone.neverStartedEtcd()
+	}
+}
+
+func (h *host) neverStartedEtcd() {
+	h.r.t.Helper()
+	if h.counted(agentPort, etcdStarts) > 0 {
+		h.r.t.Errorf("%s started etcd", h.name)
 	}
 }
 

@@ -35,7 +35,7 @@ func TestEtcdKilled(t *testing.T) {
 	t.Parallel()
 	r, _, b, _ := formed(t)
 	r.put(r.client("a", "b", "c"), "k", "v")
-	before, said := b.etcdPID(), len(b.log())
+	before, starts := b.etcdPID(), b.counted(agentPort, etcdStarts)
 	ids := r.members(r.client("a"))
 	b.killEtcd()
 	pid := b.restarted(before)
@@ -45,9 +45,10 @@ func TestEtcdKilled(t *testing.T) {
 	if rep.Etcd.Restarts != 1 || rep.Etcd.PID != pid {
 		t.Errorf("restarts %d, pid %d, want 1 and %d", rep.Etcd.Restarts, rep.Etcd.PID, pid)
 	}
-	if news := b.log()[said:]; strings.Count(news, `msg="starting etcd on the existing data"`) != 1 || !strings.Contains(news, "etcd exited") {
-		t.Errorf("want one fresh decision to start on the data, got\n%s", news)
+	if n := b.counted(agentPort, etcdStarts) - starts; n != 1 || !b.hasDecided("data_usable") {
+		t.Errorf("etcd was started %d times, want once, on its data", n)
 	}
+	b.logs("etcd exited")
 	if now := r.members(r.client("a")); fmt.Sprint(now) != fmt.Sprint(ids) {
 		t.Errorf("members %v, before %v", now, ids)
 	}

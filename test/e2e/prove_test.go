@@ -67,7 +67,7 @@ func TestProof(t *testing.T) {
 	found := func(what string, spoil func()) {
 		t.Helper()
 		damaged := proofs("damaged")
-		snapshots := func() int { return strings.Count(a.log()+b.log()+c.log(), `msg="backup taken"`) }
+		snapshots := func() int { return r.counted(agentPort, `quorate_backups_total{result="good"}`) }
 		taken := snapshots()
 		spoil()
 		good := proofs("good")

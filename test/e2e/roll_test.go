@@ -231,7 +231,7 @@ func TestRollOfAFlag(t *testing.T) {
 	rolled := a.roll("roll")
 	r.eventually(time.Minute, "one has gone", func() error {
 		for _, h := range []*host{a, b, c} {
-			if strings.Contains(h.log(), "restart_now") && h.ready() != nil {
+			if h.hasDecided("restart_now") && h.ready() != nil {
 				return nil
 			}
 		}

@@ -78,8 +78,8 @@ func TestBadLinks(t *testing.T) {
 		w := wire(newRig(t), 3)
 		w.nodes["c"].drop(some)
 		w.statusSays("a", "c has a bad link", "lost or late")
-		if log := w.nodes["a"].log(); strings.Contains(log, "leader_bad_link") {
-			t.Errorf("leadership was transferred:\n%s", log)
+		if w.nodes["a"].hasDecided("leader_bad_link") {
+			t.Error("leadership was transferred")
 		}
 	})
 }
@@ -104,7 +104,7 @@ func TestLeaderDiskSlowerThanOthers(t *testing.T) {
 	t.Logf("leadership left after %s", took.Round(100*time.Millisecond))
 	f.end()
 	b.statusSays(`a is slow: an fsync takes 3\d\dms, against \w+ on [bc], \w+ on [bc]`)
-	if !strings.Contains(a.log(), "leader_slow") {
+	if !a.hasDecided("leader_slow") {
 		t.Error("leadership moved for another reason")
 	}
 }
