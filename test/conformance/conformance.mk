@@ -15,7 +15,7 @@ conformance-e2e conformance-storage: conformance-%: test-deps
 	$(TIMED) $(IN_MODULE) -parallel 2 ./$*
 
 test-conformance: test-deps ## one robustness history, and five changes to it that must fail
-	$(TIMED) $(IN_MODULE) -run '^TestTamperedHistoriesFail$$' ./robustness
+	$(TIMED) $(IN_MODULE) -skip '^TestHistories$$' ./robustness
 
 conformance-lint: $(TOOLS)/staticcheck
 	cd test/conformance && $(GO) vet $(INTEGRATION) ./... && $(TOOLS)/staticcheck $(INTEGRATION) ./...

@@ -98,7 +98,7 @@ func InstallAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range []program{server(OldV35), server(V35), server(V36), server(OldV37), server(V37), etcdutl(V35), etcdctl(V37)} {
+	for _, p := range []program{server(OldV35), server(V35), server(V36), server(OldV37), server(V37), etcdutl(V35), etcdutl(V37), etcdctl(V37)} {
 		if _, err := p.build(ctx, cache); err != nil {
 			return fmt.Errorf("building %s %s: %w", p.name, p.version, err)
 		}

@@ -4,7 +4,6 @@
 package e2e
 
 import (
-	"bytes"
 	_ "embed"
 	"fmt"
 	"os"
@@ -93,11 +92,30 @@ func run(t *testing.T, suite, test, dir string) {
 			require.NoError(t, os.Symlink(filepath.Join(built, name), filepath.Join(dir, name)))
 		}
 	}
-	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("--- PASS: "+test+" ")) {
+	if out, err := cmd.CombinedOutput(); err != nil || !passed(string(out), test) {
 		t.Fatalf("it did not pass (exit error: %v); the whole output is in %s\n%s", err, save(t, out), rig.Tail(out))
 	}
 	if sockets, _ := filepath.Glob(filepath.Join(dir, "gates/*/gate.sock")); len(sockets) == 0 && !rig.Plain() {
 		t.Error("no etcd ran behind its gate")
+	}
+}
+
+// passed reports that the test has passed, and so has one of its subtests if any was skipped. Some
+// skip every subtest if their first request fails.
+func passed(output, test string) bool {
+	return strings.Contains(output, "--- PASS: "+test+" ") &&
+		(strings.Contains(output, "--- PASS: "+test+"/") || !strings.Contains(output, "--- SKIP: "+test+"/"))
+}
+
+func TestSkippedIsNotPassed(t *testing.T) {
+	for output, want := range map[string]bool{
+		"--- PASS: TestA (1s)": true,
+		"--- SKIP: TestA (1s)": false,
+		"PASS":                 false,
+		"--- PASS: TestA (1s)\n--- SKIP: TestA/b (1s)":                         false,
+		"--- PASS: TestA (1s)\n--- SKIP: TestA/b (1s)\n--- PASS: TestA/c (1s)": true,
+	} {
+		require.Equal(t, want, passed(output, "TestA"), output)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/testutil/netns"
 )
@@ -66,8 +67,17 @@ func Run(t *testing.T, o Options, test func(*Cluster)) {
 			m.Boot()
 		}
 		c.Settle()
+		c.RequireGates()
 		test(c)
 	})
+}
+
+// RequireGates checks that each built-in etcd serves behind its gate. With flags that quorate cannot
+// parse, it would run as plain etcd, and the suites would pass without judging it.
+func (c *Cluster) RequireGates() {
+	for _, m := range c.Members {
+		require.Equal(c.T, c.Etcd == "", gate.Serves(m.DataDir), "whether the etcd of %s has a gate", m.Name)
+	}
 }
 
 func (c *Cluster) path(name string) string { return filepath.Join(c.Dir, name) }

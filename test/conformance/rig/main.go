@@ -4,8 +4,11 @@
 package rig
 
 import (
+	"cmp"
 	"fmt"
+	"log"
 	"os"
+	"strconv"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/netns"
@@ -38,7 +41,13 @@ func Main(m *testing.M) {
 func Program() string { return os.Getenv(programVariable) }
 
 // Plain reports that plain etcd runs in place of the built-in one, to see whose fault a failure is.
-func Plain() bool { return os.Getenv("CONFORMANCE_PLAIN") != "" }
+func Plain() bool {
+	plain, err := strconv.ParseBool(cmp.Or(os.Getenv("CONFORMANCE_PLAIN"), "0"))
+	if err != nil {
+		log.Fatalf("CONFORMANCE_PLAIN: want 0 or 1: %v", err)
+	}
+	return plain
+}
 
 // Environment keeps this machine's settings, proxies and credentials from a program that works in dir.
 func Environment(dir string) []string {

@@ -86,6 +86,7 @@ func upgrade(c *rig.Cluster, _ *load) {
 	for _, m := range c.Members {
 		require.Equal(c.T, etcdbin.V37, m.Status().Version)
 	}
+	c.RequireGates()
 }
 
 func transfer(c *rig.Cluster, l *load) {

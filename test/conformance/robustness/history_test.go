@@ -3,9 +3,9 @@
 package robustness
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,17 +59,30 @@ func (h history) save(t *testing.T, log *zap.Logger) {
 	t.Logf("the history is in %s", dir)
 }
 
-func (h history) summary(took time.Duration) string {
+// mostFailedPercent is far more than a fault causes, and less than the share of streamed reads.
+const mostFailedPercent = 5
+
+// mustHaveServed limits the failed requests, of which the validators accept any number.
+func (h history) mustHaveServed(t *testing.T, took time.Duration, oldEtcd bool) {
 	var requests, failed, events int
+	causes := map[string]int{}
 	for _, r := range h.reports {
 		events += r.WatchEventCount()
 		for _, op := range r.KeyValue {
-			if requests++; op.Output.(model.MaybeEtcdResponse).Error != "" {
+			cause := op.Output.(model.MaybeEtcdResponse).Error
+			if oldEtcd && strings.Contains(cause, "unknown method RangeStream") {
+				continue
+			}
+			if requests++; cause != "" {
 				failed++
+				causes[cause]++
 			}
 		}
 	}
-	return fmt.Sprintf("%d requests in %.1f s, %.0f a second; %d failed; %d watch events", requests, took.Seconds(), float64(requests)/took.Seconds(), failed, events)
+	t.Logf("%d requests in %.1f s, %.0f a second; %d watch events; %d failed: %v", requests, took.Seconds(), float64(requests)/took.Seconds(), events, failed, causes)
+	if 100*failed > mostFailedPercent*requests {
+		t.Errorf("more than %d%% of the requests failed", mostFailedPercent)
+	}
 }
 
 // persistedRequests reads the WALs of a stopped cluster. etcd's reader panics at requests that its

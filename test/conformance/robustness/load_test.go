@@ -100,8 +100,8 @@ func (l *load) advances() {
 	})
 }
 
-// finish ends the traffic and the cluster.
-func (l *load) finish() history {
+// finish ends the traffic and the cluster. oldEtcd says that a version without streamed reads has served.
+func (l *load) finish(oldEtcd bool) history {
 	close(l.stop)
 	took := time.Since(l.began)
 	defer time.AfterFunc(requestTimeout, l.cancel).Stop() // the Kubernetes traffic's reads have no timeout
@@ -120,7 +120,7 @@ func (l *load) finish() history {
 		m.PowerOff()
 	}
 	h := history{reports: l.clients.Reports(), persisted: persistedRequests(l.c), uniqueRevisions: l.kind.ExpectUniqueRevision()}
-	l.c.T.Log(h.summary(took))
+	h.mustHaveServed(l.c.T, took, oldEtcd)
 	return h
 }
 

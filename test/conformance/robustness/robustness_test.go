@@ -54,6 +54,6 @@ func play(t *testing.T, f fault, kind traffic.Traffic, r route, judge func(histo
 		f.inject(c, l)
 		c.Settle()
 		l.advances()
-		judge(l.finish())
+		judge(l.finish(f.etcd != ""))
 	})
 }
