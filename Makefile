@@ -126,7 +126,7 @@ test-clusters: test-deps
 	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
 
 test-share: test-deps ## some of the tests in test/long-only.txt; SHARE chooses others, or all
-	$(IN_MEMORY) test/share.sh '$(TEST) $(INTEGRATION) -p 1 -parallel 3 -timeout 90m'
+	APART='$(UNLOADED)|$(REGIONS)' $(IN_MEMORY) test/share.sh '$(TEST) $(INTEGRATION) -p 1 -parallel 3 -timeout 90m'
 
 # The flags, fields, codes and metrics of a release; see RELEASING.md.
 record: ## add the current names to the lists of released ones

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Usage: [SHARE=N|all] test/share.sh 'go test -tags integration FLAGS...'
+# Usage: [SHARE=N|all] [APART=REGEXP] test/share.sh 'go test -tags integration FLAGS...'
 # Runs one share of the tests in test/long-only.txt. Without SHARE, the commit chooses it.
+# The tests whose names match APART run first, without the others.
 set -euo pipefail
 shares=25
 read -ra command <<<"$1"
@@ -16,4 +17,10 @@ selected=$(awk -v share="$SHARE" -v shares=$shares '/^[^#]/ && (n++ % shares + 1
 tests=$(cut -d. -f2 <<<"$selected" | paste -sd '|')
 mapfile -t packages < <(awk -F. '!seen[$1]++ { print "./" $1 }' <<<"$selected")
 echo "== share $SHARE of $shares: ${tests//|/ }; to repeat it: make test-share SHARE=$SHARE" | tee -a "${QUORATE_STAGE_TIMES:-/dev/null}"
-exec "${command[@]}" -run "^($tests)\$" "${packages[@]}"
+code=0
+for invert in '' -v; do
+	if group=$(tr '|' '\n' <<<"$tests" | grep -E $invert "${APART:-^$}" | paste -sd '|'); then
+		"${command[@]}" -run "^($group)\$" "${packages[@]}" || code=$?
+	fi
+done
+exit $code
