@@ -123,7 +123,8 @@ func (m *machine) blindFor() time.Duration {
 // operator may order that, once the agent has had time to read the takeover. A drill may not know the other store.
 func (w *world) checkFormerStore(b *beginning) {
 	by := w.overtakerOf(b)
-	if by != nil && by.isRecorded() && b.by.g.role <= standby && len(w.ordersFor(b)) == 0 && lasted(by.At, overtakeWithin+b.by.blindFor()) {
+	ordered := slices.ContainsFunc(w.ordersFor(b), func(o order) bool { return !o.fromCopy || o.at.g == b.by.g })
+	if by != nil && by.isRecorded() && b.by.g.role <= standby && !ordered && lasted(by.At, overtakeWithin+b.by.blindFor()) {
 		w.fail(twoClusters, "%s begins epoch %d by itself in %s, after takeover %d", b.by.label, b.Epoch, b.stores[0].name, by.Number)
 	}
 }

@@ -69,6 +69,7 @@ type order struct {
 	at           *machine
 	epoch        cluster.Epoch
 	overrideVeto bool
+	fromCopy     bool
 	discards     bool // with --empty or --backup
 	continues    bool // reverted members go on in the same epoch, and the command says what they lack
 	given        time.Time

@@ -121,7 +121,7 @@ func (r recovery) askForVeto(ctx context.Context, c *control.Client, claim contr
 
 func (w *world) noteOrder(m *machine, s plan.Stakes, r recovery) {
 	w.with(func() {
-		w.orders = append(w.orders, order{at: m, given: time.Now(), epoch: s.Epoch, continues: s.Continues, overrideVeto: r.overrideVeto,
+		w.orders = append(w.orders, order{at: m, given: time.Now(), epoch: s.Epoch, continues: s.Continues, fromCopy: r.fromCopy, overrideVeto: r.overrideVeto,
 			discards: r.empty || r.backup != ""})
 	})
 }
