@@ -117,7 +117,12 @@ func call[A any](ctx context.Context, c *Client, method, path string, q any) (A,
 		return a, fmt.Errorf("%w: %w", ErrUnanswered, err)
 	case err != nil:
 		return a, err
-	case code/100 != 2:
+	}
+	return parse[A](c, code, raw)
+}
+
+func parse[A any](c *Client, code int, raw []byte) (a A, _ error) {
+	if code/100 != 2 {
 		return a, remoteError(c.base, code, raw)
 	}
 	if err := json.Unmarshal(raw, &a); err != nil {
@@ -128,32 +133,42 @@ func call[A any](ctx context.Context, c *Client, method, path string, q any) (A,
 
 // ask fails if no whole answer comes.
 func (c *Client) ask(ctx context.Context, method, path string, q any) (code int, raw []byte, err error) {
-	var body io.Reader
+	var body []byte
 	if q != nil {
-		b, err := json.Marshal(q)
-		if err != nil {
+		if body, err = json.Marshal(q); err != nil {
 			return 0, nil, err
 		}
-		body = bytes.NewReader(b)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
+	r, err := c.send(ctx, method, path, body, http.Header{})
+	return r.code, r.body, err
+}
+
+type response struct {
+	code   int
+	header http.Header
+	body   []byte
+}
+
+func (c *Client) send(ctx context.Context, method, path string, body []byte, header http.Header) (response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(body))
 	if err != nil {
-		return 0, nil, err
+		return response{}, err
 	}
+	req.Header = header
 	req.Header.Set(programHeader, "1")
 	if c.keyToken != "" && touchesKeys(path) {
 		req.Header.Set(keyTokenHeader, c.keyToken)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return 0, nil, fmt.Errorf("contacting agent %s: %w", c.base, err)
+		return response{}, fmt.Errorf("contacting agent %s: %w", c.base, err)
 	}
 	defer resp.Body.Close()
-	raw, err = io.ReadAll(io.LimitReader(resp.Body, 16<<20))
+	raw, err := io.ReadAll(io.LimitReader(resp.Body, 16<<20))
 	if err != nil {
-		return 0, nil, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
+		return response{}, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
 	}
-	return resp.StatusCode, raw, nil
+	return response{resp.StatusCode, resp.Header, raw}, nil
 }
 
 // passedOn matches the start of an error that an agent has from another.

@@ -117,17 +117,7 @@ func Handler(n Agent) http.Handler {
 		}
 		answer(w, withCaller(n.Report(), r), nil)
 	})
-	mux.HandleFunc("POST /v1/report", func(w http.ResponseWriter, r *http.Request) {
-		var theirs cluster.Report
-		if err := decode(w, r, &theirs); err != nil {
-			fail(w, unreadable(err), err)
-			return
-		}
-		if isSenders(theirs, r.TLS) {
-			n.Exchange(theirs)
-		}
-		answer(w, n.Report(), nil)
-	})
+	mux.HandleFunc("POST /v1/report", serveExchange(n))
 	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Status(), nil) })
 	mux.HandleFunc("GET /v1/explain", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Explain(), nil) })
 	alive := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
@@ -282,14 +272,18 @@ func unreadable(err error) int {
 	return http.StatusBadRequest
 }
 
-func decode(w http.ResponseWriter, r *http.Request, into any) error {
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBody))
-	if err != nil {
-		return err
+	if err == nil {
+		_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the answer may take longer
 	}
-	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // the answer may take longer
-	if len(body) == 0 {
-		return nil
+	return body, err
+}
+
+func decode(w http.ResponseWriter, r *http.Request, into any) error {
+	body, err := readBody(w, r)
+	if err != nil || len(body) == 0 {
+		return err
 	}
 	return json.Unmarshal(body, into)
 }

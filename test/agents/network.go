@@ -33,6 +33,8 @@ const (
 	// connection whose packets are dropped.
 	dialLimit = time.Second
 	tcpLimit  = time.Minute
+	// smallPacket is the most bytes of a report that pass where large packets are dropped.
+	smallPacket = 1000
 )
 
 var errRefused = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
@@ -64,8 +66,11 @@ func (r *run) RoundTrip(q *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.URL.Path == "/v1/report" && !locked(to.w, func() bool { return passesLarge(r.m, to) }) {
+	if q.URL.Path == "/v1/report" && (q.Method == http.MethodGet || q.ContentLength > smallPacket) && !locked(to.w, func() bool { return passesLarge(r.m, to) }) {
 		return nil, cmp.Or(r.wait(ctx, tcpLimit), error(syscall.ETIMEDOUT))
+	}
+	if locked(to.w, func() bool { return r.m.oldRelease || to.oldRelease }) {
+		q.Header.Del("Quorate-Base") // an old release exchanges only whole reports
 	}
 	response, err := to.RoundTrip(r.m.asItsRelease(q))
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 type sickness struct {
 	fsync      func() time.Duration // nil: a millisecond
 	cutFrom    map[*machine]bool
-	dropsLarge bool    // in both directions; Raft entries and reports are large
+	dropsLarge bool    // in both directions; Raft entries and whole reports are large
 	loss       float64 // the share of round trips that need a retransmission
 	busy       float64 // the share of its etcd's responses that come late, also to its own agent
 }

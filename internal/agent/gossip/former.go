@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -25,7 +26,7 @@ func (gs *Gossip) TellFormer(ctx context.Context) {
 				continue
 			}
 			gs.Work.Go(func() {
-				if r, err := gs.hearFrom(ctx, agentURL); err == nil && !r.Predates(c) {
+				if r, err := gs.hearFrom(ctx, agentURL, new(control.Exchanger)); err == nil && !r.Predates(c) {
 					informed.Store(peerURL, c.Epoch)
 				}
 			})

@@ -104,17 +104,18 @@ func (gs *Gossip) Reports() []cluster.Report {
 
 // contact is another agent that this one asks each second.
 type contact struct {
-	peerURL string
-	asking  bool
-	asked   time.Time
-	report  cluster.Report
-	at      time.Time     // when report came; zero: never
-	tried   time.Time     // when it was last clear whether anybody answers there; zero: never yet
-	seen    time.Time     // when no agent but an etcd last answered there
-	skew    time.Duration // of its clock against ours, as of its last report; 0: too little to report
-	refused bool          // its machine refused the last connection
-	other   string        // which other cluster's agent last answered there
-	otherAt time.Time
+	peerURL   string
+	asking    bool
+	exchanger control.Exchanger // used without the lock, while asking
+	asked     time.Time
+	report    cluster.Report
+	at        time.Time     // when report came; zero: never
+	tried     time.Time     // when it was last clear whether anybody answers there; zero: never yet
+	seen      time.Time     // when no agent but an etcd last answered there
+	skew      time.Duration // of its clock against ours, as of its last report; 0: too little to report
+	refused   bool          // its machine refused the last connection
+	other     string        // which other cluster's agent last answered there
+	otherAt   time.Time
 	// distrust is why TLS keeps us from that agent; told is what was last logged of that.
 	distrust, told string
 }
@@ -205,7 +206,7 @@ func (gs *Gossip) agentBeside(peerURL string) string {
 
 func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *contact) {
 	asked := time.Now()
-	r, err := gs.hearFrom(ctx, agentURL)
+	r, err := gs.hearFrom(ctx, agentURL, &c.exchanger)
 	stranger := err != nil && ctx.Err() == nil && gs.etcdAnswers(ctx, peerURL)
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
@@ -258,14 +259,14 @@ func (gs *Gossip) Refusing() (urls []string) {
 	return urls
 }
 
-func (gs *Gossip) hearFrom(ctx context.Context, agentURL string) (cluster.Report, error) {
+func (gs *Gossip) hearFrom(ctx context.Context, agentURL string, e *control.Exchanger) (cluster.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.ExchangeLimit)
 	defer cancel()
 	c := control.NewClient(agentURL, gs.HTTP)
 	if gs.ReadOnly {
 		return c.Report(ctx)
 	}
-	return c.Exchange(ctx, gs.Own())
+	return e.Exchange(ctx, c, gs.Own())
 }
 
 // etcdAnswers has time of its own: a firewall that lets only etcd's ports through
