@@ -14,7 +14,7 @@ type Fsyncs struct {
 // member crosses no network, so it shows how much of the lateness a busy machine explains.
 type Link struct {
 	Member MemberID `json:"member"`
-	// Probes counts the last half minute's round trips, and Late those that took as long as a
+	// Probes counts the last hundred round trips at most, and Late those that took as long as a
 	// TCP retransmission. Neither includes the time for which the link was down.
 	Probes int `json:"probes,omitempty"`
 	Late   int `json:"late,omitempty"`

@@ -1,26 +1,30 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 )
 
 // Pinger times round trips to one peer port, over a connection that it keeps. It is not safe
 // for concurrent use.
 type Pinger struct {
-	url   string
-	files TLSFiles
-	web   *http.Client // nil after a failure, so that the certificates are read again
+	url           string
+	files         TLSFiles
+	size, segment int          // segment is the connection's largest; 0: unknown
+	web           *http.Client // nil after a failure, so that the certificates are read again
 }
 
-// NewPinger returns a Pinger whose requests and responses each have at least size bytes.
+// NewPinger returns a Pinger whose requests and responses each have at least size bytes. After
+// the first on a connection they only fill one packet, if that is smaller.
 //
 // etcd has no echo request. But its HTTP router redirects a path that is not clean, and repeats
 // the query in the redirect. That takes no lock in etcd, and is the same in every version.
 func NewPinger(peerURL string, files TLSFiles, size int) *Pinger {
-	return &Pinger{url: strings.TrimRight(peerURL, "/") + "/./version?quorate-probe" + strings.Repeat("-", size), files: files}
+	return &Pinger{url: strings.TrimRight(peerURL, "/") + "/./version?quorate-probe", files: files, size: size}
 }
 
 // Ping makes one round trip. Any HTTP response counts.
@@ -33,7 +37,11 @@ func (p *Pinger) Ping(ctx context.Context) error {
 		web.Transport.(*http.Transport).DisableKeepAlives = false
 		p.web = web
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodHead, p.url, nil)
+	padding := strings.Repeat("-", min(p.size, cmp.Or(p.segment, p.size)))
+	if p.size > 0 {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { p.segment = largestSegment(c.Conn) }})
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, p.url+padding, nil)
 	if err != nil {
 		return err
 	}
@@ -49,6 +57,6 @@ func (p *Pinger) Ping(ctx context.Context) error {
 func (p *Pinger) Close() {
 	if p.web != nil {
 		p.web.CloseIdleConnections()
-		p.web = nil
+		p.web, p.segment = nil, 0
 	}
 }

@@ -1,8 +1,10 @@
 package etcd
 
 import (
+	"crypto/tls"
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -30,4 +32,23 @@ func sameMount(dir, inner string) bool {
 		return false
 	}
 	return a.Dev_major == b.Dev_major && a.Dev_minor == b.Dev_minor && a.Mnt_id == b.Mnt_id
+}
+
+// largestSegment returns the most bytes that one packet of a connection carries in either direction, or 0.
+func largestSegment(conn net.Conn) (size int) {
+	if secure, is := conn.(*tls.Conn); is {
+		conn = secure.NetConn()
+	}
+	tcp, is := conn.(*net.TCPConn)
+	if !is {
+		return 0
+	}
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { // it fails if the connection is closed
+			if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+				size = int(max(info.Snd_mss, info.Advmss))
+			}
+		})
+	}
+	return size
 }

@@ -5,6 +5,7 @@ package etcd
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -22,3 +23,5 @@ func sameMount(dir, inner string) bool {
 	err := unix.Stat(inner, &b)
 	return errors.Is(err, fs.ErrNotExist) || err == nil && unix.Stat(dir, &a) == nil && a.Dev == b.Dev
 }
+
+func largestSegment(net.Conn) int { return 0 }

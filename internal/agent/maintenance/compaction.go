@@ -17,35 +17,47 @@ const compactionLook = 5 * time.Second
 // the members' own, too; but once it finds a difference it serves nobody.
 func (mt *Maintenance) watchCompactions(ctx context.Context) {
 	var last etcd.Compaction
+	var settledAt uint64 // the applied index at which no compaction was left; the next one is a new entry
 	failures := 0
 	for ctx.Err() == nil {
-		if s := mt.Latest().Observation.Etcd.Value(); s.Healthy {
-			now, err := mt.hashCompaction(ctx, last, s.MemberID)
+		if s := mt.Latest().Observation.Etcd.Value(); s.Healthy && s.Applied != settledAt {
+			now, err := mt.readCompaction(ctx)
+			if err == nil && now.Revision == last.Revision {
+				settledAt = s.Applied
+			} else if err == nil {
+				last, err = mt.hashCompaction(ctx, last, now, s.MemberID)
+			}
 			if failures++; err == nil {
 				failures = 0
 			} else if failures == 2 && ctx.Err() == nil { // the first may be an etcd that has just stopped
 				mt.Log.Warn("could not read etcd's compaction hashes; a corrupt member may be detected later", "error", err)
 			}
-			last = now
 		}
 		clock.Pause(ctx, compactionLook)
 	}
 }
 
-// hashCompaction takes note of the hash, where a compaction has ended since the last
-// one, and returns the newest that is dealt with.
-func (mt *Maintenance) hashCompaction(ctx context.Context, last etcd.Compaction, id cluster.MemberID) (etcd.Compaction, error) {
+func (mt *Maintenance) readCompaction(ctx context.Context) (etcd.Compaction, error) {
 	ctx, cancel := context.WithTimeout(ctx, hashLimit)
 	defer cancel()
 	metrics, err := mt.MetricsAt(mt.ClientURL())(ctx)
 	if err != nil {
-		return last, err
+		return etcd.Compaction{}, err
 	}
 	defer metrics.Close()
 	now, err := etcd.ReadCompaction(metrics)
-	if err != nil || now.Ended == 0 || now.Ended == last.Ended || now.Revision == last.Revision {
-		return last, err // while one goes on, etcd would read its whole database to answer
+	now.Revision = max(now.Revision, 0) // it is -1 before the first
+	return now, err
+}
+
+// hashCompaction notes the hash of a new compaction once it has ended, and returns the newest
+// compaction that is dealt with.
+func (mt *Maintenance) hashCompaction(ctx context.Context, last, now etcd.Compaction, id cluster.MemberID) (etcd.Compaction, error) {
+	if now.Ended == 0 || now.Ended == last.Ended {
+		return last, nil // while one goes on, etcd would read its whole database to answer
 	}
+	ctx, cancel := context.WithTimeout(ctx, hashLimit)
+	defer cancel()
 	own := mt.Dial(mt.ClientURL())
 	defer own.Close()
 	h, err := own.HashKV(ctx, now.Revision)

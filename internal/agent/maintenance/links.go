@@ -17,17 +17,52 @@ import (
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
-// A link is probed once a second with a few single packets, whose loss TCP cannot hide. Every
+// A link is probed once a second with single packets, whose loss TCP cannot hide. Every
 // other round adds a large probe. They go to etcd's peer port, which is the path that Raft uses.
 const (
-	linkEvery   = time.Second
-	smallProbes = 3
-	largeProbe  = 9100 // bytes: more than a jumbo frame
-	linkWindow  = 100  // probes
+	linkEvery  = time.Second
+	largeProbe = 9100 // bytes: more than a jumbo frame
+	linkWindow = 100  // probes
 	// lateBy is just under Linux's least retransmission timeout. It counts from the link's
 	// fastest probe, so distance alone makes none late.
 	lateBy = 190 * time.Millisecond
 )
+
+// effort is what a round sends.
+type effort struct {
+	small int
+	large bool // in every other round
+}
+
+// thorough fills linkWindow in 22 s. That leaves 8 s of the half minute to see the first late probe.
+var thorough = effort{small: 4, large: true}
+
+// effortFor sends little while every voter's agent reports clean links. One late or lost probe
+// anywhere makes all of them thorough, because links are judged against each other.
+//
+// A large probe tests both directions, so one end of a clean link sends it. That is the follower,
+// which has to act if the leader's packets are dropped, or else the member with the lower ID.
+func effortFor(o plan.Observation, to cluster.MemberID) effort {
+	voters, self, leader := cluster.Voters(plan.KnownMembers(o)), o.Disk.MemberID, o.Etcd.Value().Leader
+	for _, m := range voters {
+		care := o.Care.Own
+		if m.ID != self {
+			i := slices.IndexFunc(o.Reports, func(r cluster.Report) bool { return r.Disk.MemberID == m.ID })
+			if i < 0 || o.Reports[i].Etcd.Leader != leader {
+				return thorough
+			}
+			care = o.Reports[i].Care
+		}
+		for _, other := range voters {
+			if l := care.LinkTo(other.ID); !isClean(l) || l.Probes == 0 && other.ID != m.ID {
+				return thorough
+			}
+		}
+	}
+	return effort{small: 1, large: self != leader && (to == leader || self < to)}
+}
+
+func isClean(l cluster.Link) bool { return l.Late+l.Failed == 0 && !l.New }
 
 // Pinger makes round trips of one size to one peer port; see etcd.Pinger.
 type Pinger interface {
@@ -113,11 +148,11 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 	defer mt.links.set(id, cluster.Link{})
 	var log linkLog
 	for ctx.Err() == nil && peerURLOf(mt.Latest().Observation, id) == url {
-		began, wasDown := time.Now(), log.link().Down()
-		if log.round(ctx, small, large); snapshotMoves(mt.Latest().Observation) {
+		began, was := time.Now(), log.link()
+		if log.round(ctx, effortFor(mt.Latest().Observation, id), small, large); snapshotMoves(mt.Latest().Observation) {
 			log.forgetLateness()
 		}
-		if mt.links.set(id, log.link()); log.link().Down() != wasDown {
+		if mt.links.set(id, log.link()); log.link().Down() != was.Down() || was.Failed == 0 && log.failed > 0 {
 			mt.Spread()
 			mt.Wake()
 		}
@@ -137,9 +172,12 @@ type linkLog struct {
 }
 
 // round sends one second's probes, up to the first that fails.
-func (l *linkLog) round(ctx context.Context, small, large Pinger) {
-	probes := slices.Repeat([]Pinger{small}, smallProbes)
-	if l.rounds++; l.rounds%2 == 1 || l.failed > 0 {
+func (l *linkLog) round(ctx context.Context, e effort, small, large Pinger) {
+	if !isClean(l.link()) { // the observation may not have that yet
+		e = thorough
+	}
+	probes := slices.Repeat([]Pinger{small}, e.small)
+	if l.rounds++; e.large && l.rounds%2 == 1 || l.failed > 0 {
 		probes = append(probes, large)
 	}
 	for i, p := range probes {
@@ -154,7 +192,7 @@ func (l *linkLog) round(ctx context.Context, small, large Pinger) {
 			*l = linkLog{}
 			return
 		default:
-			l.failed, l.largeOnly = l.failed+1, i == smallProbes
+			l.failed, l.largeOnly = l.failed+1, i == e.small
 			return
 		}
 	}

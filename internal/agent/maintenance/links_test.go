@@ -33,23 +33,23 @@ func TestLinkLog(t *testing.T) {
 	// Each letter is a round, with what its small and large probes meet.
 	rounds := map[rune][2]Pinger{'.': {near, near}, 'f': {far, far}, 'x': {never, never}, 'm': {near, never}, 'n': {unresolved, unresolved}}
 	for story, want := range map[string]cluster.Link{
-		"..":                               {Probes: 7, New: true},
-		"ff":                               {Probes: 7, New: true},
-		".f":                               {Probes: 7, Late: 3, New: true},
-		"..xxx":                            {Probes: 7, Failed: 3},
-		"..mmm":                            {Probes: 16, Failed: 3, LargeOnly: true},
-		".xx.":                             {Probes: 10, Late: 2, New: true},
-		".xxx.":                            {Probes: 8, New: true},
-		"....":                             {Probes: 14},
-		"....x.":                           {Probes: 19, Late: 1},
-		"....xxx.":                         {Probes: 18, New: true},
-		".xxn":                             {},
-		".f..............................": {Probes: linkWindow},
+		"..":                        {Probes: 9, New: true},
+		"ff":                        {Probes: 9, New: true},
+		".f":                        {Probes: 9, Late: 4, New: true},
+		"..xxx":                     {Probes: 9, Failed: 3},
+		"..mmm":                     {Probes: 21, Failed: 3, LargeOnly: true},
+		".xx.":                      {Probes: 12, Late: 2, New: true},
+		".xxx.":                     {Probes: 10, New: true},
+		"....":                      {Probes: 18},
+		"....x.":                    {Probes: 24, Late: 1},
+		"....xxx.":                  {Probes: 23, New: true},
+		".xxn":                      {},
+		".f.......................": {Probes: linkWindow},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var l linkLog
 			for _, r := range story {
-				l.round(t.Context(), rounds[r][0], rounds[r][1])
+				l.round(t.Context(), thorough, rounds[r][0], rounds[r][1])
 			}
 			if got := l.link(); got != want {
 				t.Errorf("%s: got %+v, want %+v", story, got, want)
@@ -68,5 +68,44 @@ func TestSnapshotExplainsLateness(t *testing.T) {
 	l.forgetLateness()
 	if l.add(time.Second); l.link().Late != 1 {
 		t.Errorf("only the last probe is late: %+v", l.link())
+	}
+}
+
+// cleanTrio is what member self sees of three voters with clean links, of which 2 leads.
+func cleanTrio(self cluster.MemberID) plan.Observation {
+	o := plan.Observation{Disk: cluster.Disk{MemberID: self}, Etcd: cluster.Known(cluster.EtcdState{Leader: 2})}
+	for id := cluster.MemberID(1); id <= 3; id++ {
+		o.Local = append(o.Local, cluster.Member{ID: id})
+		care := cluster.Care{Links: []cluster.Link{{Member: 1, Probes: 20}, {Member: 2, Probes: 20}, {Member: 3, Probes: 20}}}
+		if id == self {
+			o.Care.Own = care
+		} else {
+			o.Reports = append(o.Reports, cluster.Report{Disk: cluster.Disk{MemberID: id}, Etcd: o.Etcd.Value(), Care: care})
+		}
+	}
+	return o
+}
+
+func TestOneEndSendsLargeProbes(t *testing.T) {
+	for _, link := range [][2]cluster.MemberID{{1, 2}, {3, 2}, {1, 3}} {
+		one, other := effortFor(cleanTrio(link[0]), link[1]), effortFor(cleanTrio(link[1]), link[0])
+		if one != (effort{1, true}) || other != (effort{1, false}) {
+			t.Errorf("link %v: its ends send %+v and %+v", link, one, other)
+		}
+	}
+}
+
+func TestDoubtMakesProbesThorough(t *testing.T) {
+	for name, change := range map[string]func(*plan.Observation){
+		"a late probe elsewhere":  func(o *plan.Observation) { o.Reports[0].Care.Links[2].Late = 1 },
+		"a failed probe":          func(o *plan.Observation) { o.Care.Own.Links[2].Failed = 1 },
+		"a silent agent":          func(o *plan.Observation) { o.Reports = o.Reports[1:] },
+		"an agent without probes": func(o *plan.Observation) { o.Reports[0].Care.Links = nil },
+		"another leader":          func(o *plan.Observation) { o.Reports[0].Etcd.Leader = 1 },
+	} {
+		o := cleanTrio(2)
+		if change(&o); effortFor(o, 1) != thorough {
+			t.Errorf("%s: the leader sends %+v", name, effortFor(o, 1))
+		}
 	}
 }
