@@ -32,7 +32,7 @@ func (at location) openGCS(ctx context.Context, t *tally) (backend, error) {
 		return nil, err
 	}
 	transport := transportLike(http.DefaultTransport.(*http.Transport))
-	opened, err := at.gcsOpener(ctx, metered{transport}).OpenBucketURL(ctx, u)
+	opened, err := gcsOpener(ctx, at, metered{transport}).OpenBucketURL(ctx, u)
 	b := gcsBucket(opened, t)
 	b.transport = transport
 	return b, err
@@ -45,7 +45,10 @@ func gcsBucket(b *blob.Bucket, t *tally) *bucket {
 func (at location) usesGRPC() bool { return at.flag("grpc") || at.flag("zonal") }
 
 // gcsOpener finds the credentials as gocloud.dev's default opener does, which takes no transport.
-func (at location) gcsOpener(ctx context.Context, transport http.RoundTripper) *gcsblob.URLOpener {
+//
+// It is no method, nor is grpcOpener. Their result's type would then be reachable from Store, and each
+// package that imports this one would compile a thousand of OpenTelemetry's generic functions again.
+func gcsOpener(ctx context.Context, at location, transport http.RoundTripper) *gcsblob.URLOpener {
 	client := gcp.NewAnonymousHTTPClient(transport)
 	// Without this option, an emulator and anonymous access would get the default transport.
 	options := []option.ClientOption{option.WithHTTPClient(&client.Client)}

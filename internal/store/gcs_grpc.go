@@ -23,7 +23,7 @@ func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	opener := at.grpcOpener(ctx)
+	opener := grpcOpener(ctx, at)
 	g := grpcBuckets{redial.NewPool(func(life context.Context) (*bucket, error) {
 		b, err := opener.OpenBucketURL(ctx, u)
 		if err != nil {
@@ -37,7 +37,7 @@ func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
 }
 
 // grpcOpener finds the credentials as gocloud.dev's default opener does, which reads them only once.
-func (at location) grpcOpener(ctx context.Context) *gcsblob.URLOpener {
+func grpcOpener(ctx context.Context, at location) *gcsblob.URLOpener {
 	if os.Getenv("STORAGE_EMULATOR_HOST") != "" || os.Getenv("STORAGE_EMULATOR_HOST_GRPC") != "" {
 		return &gcsblob.URLOpener{TokenSource: oauth2.StaticTokenSource(new(oauth2.Token))}
 	}
