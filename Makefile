@@ -13,7 +13,12 @@ VERSION ?= $(RELEASE)$(if $(COMMIT),+g$(COMMIT))
 # `make dist` passes -trimpath. The tag drops what only Google's Direct Connectivity needs.
 BUILD_TAG := disable_grpc_modules
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -tags=%,$(shell $(GO) env GOFLAGS)) -tags=$(BUILD_TAG)
+# The linker drops DWARF anyway. The generated AWS clients are the largest part of a first build, and
+# only `make dist` optimizes them.
+QUICK := -gcflags=all=-dwarf=false '-gcflags=github.com/aws/aws-sdk-go-v2/service/...=-dwarf=false -N -l'
+export GOFLAGS := $(QUICK) $(filter-out -tags=%,$(subst $(QUICK),,$(shell $(GO) env GOFLAGS))) -tags=$(BUILD_TAG)
+# Go's compiler is faster with a larger heap. The limit is for each of its processes.
+ROOMY := GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-2GiB}
 
 # A -tags flag replaces the one in GOFLAGS, so these repeat the tag.
 INTEGRATION := -tags $(BUILD_TAG),integration
@@ -23,6 +28,7 @@ ALL_TAGS    := $(INTEGRATION),long
 .PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters test-share record lint vulnerabilities sim agents bench bench-recovery clean
 
 build: ## one static binary, etcd built in
+	@$(ROOMY) packaging/compile.sh '$(GO)' ./internal/cli
 	$(GO) build -ldflags '-s -w -X main.version=$(VERSION)' -o $(BIN) ./cmd/quorate
 
 version: ## the version that a build would get

@@ -2,7 +2,8 @@
 # Each platform compiles all dependencies once, which takes minutes.
 DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-DIST_FLAGS ?= -trimpath
+# This -gcflags replaces those in GOFLAGS, so that every package is optimized.
+DIST_FLAGS ?= -trimpath -gcflags=all=-dwarf=false
 # The gzip level, from 0 (none) to 9.
 DIST_GZIP  ?= 6
 

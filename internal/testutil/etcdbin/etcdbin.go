@@ -181,7 +181,7 @@ func (p program) buildIn(ctx context.Context, scratch string) error {
 	if err := download.Try(ctx, func() error { return run("go", "get", "-tool", p.module+"@v"+p.version) }); err != nil {
 		return err
 	}
-	// These compiler flags are CI's, so the packages that quorate shares with etcd are compiled once.
+	// These compiler flags are the Makefile's, so the packages that quorate shares with etcd are compiled once.
 	if err := run("go", "build", "-gcflags=all=-dwarf=false", "-ldflags", "-s -w", "-o", p.name, p.module); err != nil {
 		return err
 	}
