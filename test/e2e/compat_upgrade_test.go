@@ -27,10 +27,13 @@ func releasedProgram(t testing.TB, release string) string {
 
 // laterRoutes are the released routes that a release does not have yet.
 var laterRoutes = map[string][]string{
-	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2),
-	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2),
-	"e291b4b": routesOfBeaeed2,
+	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2, routesOf030),
+	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2, routesOf030),
+	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030),
+	"beaeed2": routesOf030,
 }
+
+var routesOf030 = []string{"POST /v1/doctor"}
 
 var routesOfBeaeed2 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top", "GET /v1/top/local"}
 
