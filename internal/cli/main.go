@@ -91,6 +91,7 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 	if len(args) > 1 && args[1] == "etcd" {
 		// The agent starts it as /proc/self/exe, which ps would show as "exe".
 		_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(args[0])), 0)
+		dropTableCache()
 		builtin.Run(args[1:]) // ends the process itself
 		return 0
 	}

@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/config"
 )
@@ -18,6 +20,7 @@ func (c *runCmd) problems(ctx context.Context) []error {
 	return append(app.ProblemsOf(ctx, c.Config), app.Barred(ctx, c.Config)...)
 }
 
-func (c *runCmd) Run(ctx context.Context, to streams) error {
+func (c *runCmd) Run(ctx context.Context, to streams, k *kong.Context) error {
+	keepOnlyAgent(k)
 	return app.Run(ctx, version, c.Config, to.err)
 }

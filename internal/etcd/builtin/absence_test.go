@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"context"
 	"net/url"
 	"sync/atomic"
 	"testing"
@@ -19,7 +20,7 @@ func TestKeptLogIsLongOnlyDuringAnAbsence(t *testing.T) {
 	cfg.Dir = t.TempDir()
 	k, absent := newKeptLog(cfg, cues), new(atomic.Bool)
 	k.after = 0
-	go k.follow(t.Context(), &cfg.SnapshotCatchUpEntries, absent.Load)
+	go k.follow(t.Context(), &cfg.SnapshotCatchUpEntries, absent.Load, func(context.Context) {})
 	for _, want := range []uint64{5_000, 10_000, 5_000} {
 		absent.Store(want > 5_000)
 		await(t, "a change is waiting", k.waiting)

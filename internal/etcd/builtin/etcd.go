@@ -103,7 +103,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.gate.TurnAwayWhen(g.gone)
 	g.gate.FailLostWrites(g.etcd.Server)
 	startMeter()
-	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries, absence(g.etcd.Server))
+	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries, absence(g.etcd.Server), nextEntry(g.etcd.Server))
 	close(g.up)
 	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {
 		failed <- err

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/pkg/v3/wait"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/etcdserver"
 
@@ -62,11 +63,15 @@ func (k *keptLog) fitting() uint64 {
 func (k *keptLog) waiting() bool { return k.wanted.Load() != 0 }
 
 // follow keeps etcd's setting current until ctx ends. absent reports that a member is away or behind.
-func (k *keptLog) follow(ctx context.Context, setting *uint64, absent func() bool) {
+// While none is, it sleeps in awaitEntry: an idle log is not compacted.
+func (k *keptLog) follow(ctx context.Context, setting *uint64, absent func() bool, awaitEntry func(context.Context)) {
 	k.setting = setting
 	last, long := *setting, *setting
 	missed, measured := time.Now(), time.Time{}
 	for k.dir != "" && clock.Sleep(ctx, absenceEvery) == nil {
+		if time.Since(missed) > k.after && last == etcdserver.DefaultSnapshotCatchUpEntries {
+			awaitEntry(ctx)
+		}
 		now, n := time.Now(), etcdserver.DefaultSnapshotCatchUpEntries
 		if absent() {
 			missed = now
@@ -80,6 +85,23 @@ func (k *keptLog) follow(ctx context.Context, setting *uint64, absent func() boo
 		if n != last {
 			k.wanted.Store(n)
 			last = n
+		}
+	}
+}
+
+// nextEntry returns a function that waits until etcd has applied an entry since its last call.
+// It does not wait if etcd no longer has the field.
+func nextEntry(s *etcdserver.EtcdServer) func(context.Context) {
+	applied := unexported[wait.WaitTime](s, "applyWait")
+	var seen uint64
+	return func(ctx context.Context) {
+		if applied == nil {
+			return
+		}
+		select {
+		case <-applied.Wait(seen + 1):
+			seen = s.AppliedIndex()
+		case <-ctx.Done():
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"testing"
@@ -41,7 +42,7 @@ func TestKeptLogFollowsEntrySize(t *testing.T) {
 	for range 30 {
 		put(100_000)
 	}
-	go k.follow(t.Context(), setting, func() bool { return true })
+	go k.follow(t.Context(), setting, func() bool { return true }, nextEntry(e.Server))
 	for end := time.Now().Add(time.Minute); !k.waiting(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("no change is waiting")
@@ -51,6 +52,16 @@ func TestKeptLogFollowsEntrySize(t *testing.T) {
 	if *setting != 5_000 || k.waiting() {
 		t.Errorf("etcd keeps %d large entries; a change is waiting: %t", *setting, k.waiting())
 	}
+
+	awaitEntry := nextEntry(e.Server)
+	await(t, "an idle etcd makes it wait", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), absenceEvery)
+		defer cancel()
+		awaitEntry(ctx)
+		return ctx.Err() != nil
+	})
+	put(1)
+	awaitEntry(t.Context()) // it hangs if it misses the entry
 }
 
 func TestKeptLogLeavesTheOperatorsValue(t *testing.T) {
@@ -59,7 +70,7 @@ func TestKeptLogLeavesTheOperatorsValue(t *testing.T) {
 		if !ok {
 			t.Fatal("etcd refuses the flags")
 		}
-		newKeptLog(cfg, map[string]func(){}).follow(t.Context(), &cfg.SnapshotCatchUpEntries, nil) // returns at once
+		newKeptLog(cfg, map[string]func(){}).follow(t.Context(), &cfg.SnapshotCatchUpEntries, nil, nil) // returns at once
 		if cfg.SnapshotCatchUpEntries != given {
 			t.Errorf("given %d, etcd keeps %d", given, cfg.SnapshotCatchUpEntries)
 		}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"os"
 	"runtime"
-	"runtime/debug"
-	"runtime/metrics"
 
 	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
@@ -32,39 +30,6 @@ func tuneRuntime(ctx context.Context, cfg *embed.Config) {
 		runtime.MemProfileRate = 0
 	}
 	if os.Getenv("GOGC") == "" {
-		paceGC(ctx, liveHeap, debug.SetGCPercent)
+		go paceGC(ctx)
 	}
-}
-
-// leastHeap is how large the heap may grow before a collection, however little is live. By Go's default it
-// only doubles, so a small, busy etcd collects several times a second.
-const leastHeap = 64 << 20
-
-// gcPercent is the GOGC for a live heap of this size.
-func gcPercent(live uint64) int {
-	return int(min(max(100*leastHeap/max(live, 1), 200), 500)) - 100
-}
-
-// paceGC calls set after each collection that changes gcPercent, until ctx ends. A timer would be too
-// late for a heap that grows quickly.
-func paceGC(ctx context.Context, live func() uint64, set func(percent int) int) {
-	var after func(last int)
-	after = func(last int) {
-		if ctx.Err() != nil {
-			return
-		}
-		percent := gcPercent(live()) / 10 * 10 // each change stops the world
-		if percent != last {
-			set(percent)
-		}
-		runtime.AddCleanup(new(*byte), after, percent)
-	}
-	after(100)
-}
-
-// liveHeap returns the bytes that the last collection has marked.
-func liveHeap() uint64 {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	return live[0].Value.Uint64()
 }

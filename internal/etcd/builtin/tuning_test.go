@@ -2,8 +2,6 @@ package builtin
 
 import (
 	"net"
-	"runtime"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,29 +10,6 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/process"
 )
-
-func TestGCPercent(t *testing.T) {
-	for live, want := range map[uint64]int{0: 400, 4 << 20: 400, 16 << 20: 300, 32 << 20: 100, 8 << 30: 100} {
-		if got := gcPercent(live); got != want {
-			t.Errorf("gcPercent(%d MiB) = %d, want %d", live>>20, got, want)
-		}
-	}
-}
-
-// TestGCFollowsTheHeap: a heap that grows gets Go's default back, and so never multiplies by five.
-func TestGCFollowsTheHeap(t *testing.T) {
-	var live, percent atomic.Uint64
-	paceGC(t.Context(), live.Load, func(p int) int { return int(percent.Swap(uint64(p))) })
-	for _, step := range []struct{ live, want uint64 }{{1 << 20, 400}, {1 << 30, 100}, {16 << 20, 300}} {
-		live.Store(step.live)
-		await(t, "a collection has changed GOGC", func() bool { runtime.GC(); return percent.Load() == step.want })
-	}
-	large := make([]byte, leastHeap)
-	if runtime.GC(); liveHeap() < leastHeap {
-		t.Errorf("the live heap is %d bytes", liveHeap())
-	}
-	runtime.KeepAlive(large)
-}
 
 // TestWindowsAreFixed: a new connection is offered the whole windows, which turns gRPC's pings off.
 func TestWindowsAreFixed(t *testing.T) {

@@ -21,13 +21,17 @@ const (
 	overhead = 64
 )
 
-// table counts by name in fixed memory. Each bucket is a Space-Saving summary: a new name takes over the
+// table counts by name in bounded memory. Each bucket is a Space-Saving summary: a new name takes over the
 // lightest row and inherits its weight, but not its counts. So counts are never too high, and a name
 // with more than an eighth of its bucket's weight always has a row.
 type table []bucket
 
 type bucket struct {
-	mu      sync.Mutex
+	mu       sync.Mutex
+	*summary // nil until it counts something, as most stay in a quiet cluster
+}
+
+type summary struct {
 	slot    int64 // the newest that was written
 	hashes  [ways]uint64
 	weights [ways][slots]int64
@@ -48,6 +52,9 @@ type sample struct {
 func (t table) add(now time.Duration, hash uint64, name []byte, s sample) {
 	b := &t[hash%uint64(len(t))]
 	b.mu.Lock()
+	if b.summary == nil {
+		b.summary = new(summary)
+	}
 	at, i := b.advance(now), b.find(hash, name)
 	b.weights[i][at] += s.Bytes() + overhead*(s.Requests+s.Events)
 	to := &b.rows[i].samples[at]
@@ -94,6 +101,10 @@ func (t table) each(now time.Duration, visit func(name []byte, s sample)) {
 	for i := range t {
 		b := &t[i]
 		b.mu.Lock()
+		if b.summary == nil {
+			b.mu.Unlock()
+			continue
+		}
 		b.advance(now)
 		slot := b.slot // a request may have read the clock after us
 		rows = b.rows
