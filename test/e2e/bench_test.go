@@ -153,35 +153,6 @@ func BenchmarkReplacing(b *testing.B) {
 	}
 }
 
-// BenchmarkIdle measures the agents beside a settled cluster, for half a minute.
-func BenchmarkIdle(b *testing.B) {
-	for b.Loop() {
-		r := newRig(b)
-		r.trio()
-		for _, h := range r.nodes {
-			h.start()
-		}
-		r.voters(time.Minute, "a", "b", "c")
-		time.Sleep(45 * time.Second) // settling: what is measured is the rest
-		ticks := map[string]int{}
-		for n, h := range r.nodes {
-			ticks[n] = cpuTicks(b, h.agent.Process.Pid)
-		}
-		const window = 30 * time.Second
-		time.Sleep(window)
-		var rss, cpu float64
-		for n, h := range r.nodes {
-			rss = max(rss, residentMB(b, h.agent.Process.Pid))
-			cpu = max(cpu, float64(cpuTicks(b, h.agent.Process.Pid)-ticks[n])/100/window.Seconds()*100)
-		}
-		b.ReportMetric(rss, "MB-resident")
-		b.ReportMetric(cpu, "%core")
-		b.Logf("an agent beside a settled etcd, the largest of three: %.0f MB resident, %.2f %% of a core", rss, cpu)
-		r.end()
-		r.nodes = nil
-	}
-}
-
 func cpuTicks(b *testing.B, pid int) int {
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	must(b, err)

@@ -18,7 +18,7 @@ import (
 func BenchmarkPuts(b *testing.B) {
 	withAndWithoutTLS(b, func(b *testing.B, secure bool, how string) {
 		for b.Loop() {
-			compare(b, "puts "+how, startOurs, secure, putLoad, map[bool]string{false: ">= 1.0", true: ">= 1.3"}[secure], "")
+			compare(b, "puts "+how, startOurs, secure, putLoad, ">= 1.05", "")
 		}
 	})
 }

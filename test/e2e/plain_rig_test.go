@@ -44,7 +44,7 @@ type plainWay struct {
 	ca    *authority
 	// peerTLS uses the same certificate between the members.
 	peerTLS bool
-	// stock runs etcd's own binary.
+	// stock runs etcd's own binary, in its fastest configuration: with HTTP on a port of its own.
 	stock bool
 	// sessions starts each in its own session, as an agent does: Linux shares CPU time by session.
 	sessions bool
@@ -106,7 +106,7 @@ func (p *plain) start(h string) {
 	}
 	cmd := exec.Command(program, args...)
 	if p.way.stock {
-		cmd = exec.Command(etcdbin.Etcd(p.t, etcdbin.V37), args[1:]...)
+		cmd = exec.Command(etcdbin.Etcd(p.t, etcdbin.V37), append(args[1:], "--listen-client-http-urls", strings.TrimSuffix(p.clientURL(h), "2379")+"2383")...)
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: p.way.sessions}
 	if p.way.holds {
