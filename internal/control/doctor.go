@@ -19,6 +19,10 @@ func serveDoctor(mux *http.ServeMux, n Agent) {
 			fail(w, http.StatusNotFound, ErrNoRoute)
 			return
 		}
+		if err := decode(w, r, new(struct{})); err != nil {
+			fail(w, unreadable(err), err)
+			return
+		}
 		checks, err := e.Doctor(r.Context())
 		answer(w, checks, err)
 	})
