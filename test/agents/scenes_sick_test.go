@@ -52,6 +52,12 @@ func TestSickMembers(t *testing.T) {
 			}
 			w.expect(locked(w, func() bool { return ms[0].etcd.db.members[ms[2].etcd.id] != nil }), "it to stay a member")
 		}},
+		{name: "no roll beside a follower that drops large packets", setup: idle, play: func(w *world, ms []*machine) {
+			w.pass(15 * time.Second) // until the probes are few, and the reports small
+			w.sicken("drops large packets", smallMTU, ms[2])
+			w.pass(10 * time.Second)
+			w.isRefused("does not respond", func() error { return w.roll(ms[0]) })
+		}},
 		{name: "all disks are slow", setup: idle, play: func(w *world, ms []*machine) {
 			w.sicken("slow disk", slowDisk, ms...)
 			w.keepsLeader(time.Minute)

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -26,7 +25,7 @@ func (gs *Gossip) TellFormer(ctx context.Context) {
 				continue
 			}
 			gs.Work.Go(func() {
-				if r, err := gs.hearFrom(ctx, agentURL, new(control.Exchanger)); err == nil && !r.Predates(c) {
+				if r, err := gs.hearFrom(ctx, agentURL, nil); err == nil && !r.Predates(c) {
 					informed.Store(peerURL, c.Epoch)
 				}
 			})

@@ -106,7 +106,7 @@ func (gs *Gossip) Reports() []cluster.Report {
 type contact struct {
 	peerURL   string
 	asking    bool
-	exchanger control.Exchanger // used without the lock, while asking
+	exchanger *control.Exchanger // nil: whole reports. Used without the lock, while asking
 	asked     time.Time
 	report    cluster.Report
 	at        time.Time     // when report came; zero: never
@@ -158,6 +158,11 @@ func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 			continue
 		}
 		c.asking, c.asked = true, time.Now()
+		if !passesLargePackets(o, c.report) {
+			c.exchanger = nil
+		} else if c.exchanger == nil {
+			c.exchanger = new(control.Exchanger)
+		}
 		gs.Work.Go(func() { gs.exchange(ctx, agentURL, peerURL, c) })
 	}
 }
@@ -206,7 +211,7 @@ func (gs *Gossip) agentBeside(peerURL string) string {
 
 func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *contact) {
 	asked := time.Now()
-	r, err := gs.hearFrom(ctx, agentURL, &c.exchanger)
+	r, err := gs.hearFrom(ctx, agentURL, c.exchanger)
 	stranger := err != nil && ctx.Err() == nil && gs.etcdAnswers(ctx, peerURL)
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
@@ -265,6 +270,9 @@ func (gs *Gossip) hearFrom(ctx context.Context, agentURL string, e *control.Exch
 	c := control.NewClient(agentURL, gs.HTTP)
 	if gs.ReadOnly {
 		return c.Report(ctx)
+	}
+	if e == nil {
+		return c.Exchange(ctx, gs.Own())
 	}
 	return e.Exchange(ctx, c, gs.Own())
 }
