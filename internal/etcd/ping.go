@@ -53,6 +53,14 @@ func (p *Pinger) Ping(ctx context.Context) error {
 	return r.Body.Close()
 }
 
+// responsePiece is how many bytes of a response Go's HTTP server writes at a time.
+const responsePiece = 4096
+
+// TestsBothWays reports that the response fills a packet too. With jumbo frames only the request does.
+func (p *Pinger) TestsBothWays() bool {
+	return 0 < p.segment && p.segment <= min(p.size, responsePiece)
+}
+
 // Close ends the connection. The next Ping opens another.
 func (p *Pinger) Close() {
 	if p.web != nil {

@@ -22,6 +22,9 @@ func TestLaterProbesFillOnePacket(t *testing.T) {
 				t.Errorf("the probe has %d bytes, want about %d", got, least)
 			}
 		}
+		if p.TestsBothWays() {
+			t.Error("no response fills so large a packet")
+		}
 		p.Close()
 	}
 }

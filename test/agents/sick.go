@@ -52,7 +52,8 @@ type pinger struct {
 	large   bool
 }
 
-func (pinger) Close() {}
+func (pinger) Close()              {}
+func (pinger) TestsBothWays() bool { return true }
 
 func (p pinger) Ping(ctx context.Context) (err error) {
 	if err := p.run.awake(); err != nil {

@@ -40,9 +40,9 @@ var thorough = effort{small: 4, large: true}
 // effortFor sends little while every voter's agent reports clean links. One late or lost probe
 // anywhere makes all of them thorough, because links are judged against each other.
 //
-// A large probe tests both directions, so one end of a clean link sends it. That is the follower,
+// If a large probe tests both directions, only one end of a clean link sends it. That is the follower,
 // which has to act if the leader's packets are dropped, or else the member with the lower ID.
-func effortFor(o plan.Observation, to cluster.MemberID) effort {
+func effortFor(o plan.Observation, to cluster.MemberID, bothWays bool) effort {
 	voters, self, leader := cluster.Voters(plan.KnownMembers(o)), o.Disk.MemberID, o.Etcd.Value().Leader
 	for _, m := range voters {
 		care := o.Care.Own
@@ -59,7 +59,8 @@ func effortFor(o plan.Observation, to cluster.MemberID) effort {
 			}
 		}
 	}
-	return effort{small: 1, large: self != leader && (to == leader || self < to)}
+	ourTurn := self != leader && (to == leader || self < to)
+	return effort{small: 1, large: ourTurn || !bothWays && to != self}
 }
 
 func isClean(l cluster.Link) bool { return l.Late+l.Failed == 0 && !l.New }
@@ -67,6 +68,7 @@ func isClean(l cluster.Link) bool { return l.Late+l.Failed == 0 && !l.New }
 // Pinger makes round trips of one size to one peer port; see etcd.Pinger.
 type Pinger interface {
 	Ping(context.Context) error
+	TestsBothWays() bool
 	Close()
 }
 
@@ -149,7 +151,7 @@ func (mt *Maintenance) watchLink(ctx context.Context, id cluster.MemberID, url s
 	var log linkLog
 	for ctx.Err() == nil && peerURLOf(mt.Latest().Observation, id) == url {
 		began, was := time.Now(), log.link()
-		if log.round(ctx, effortFor(mt.Latest().Observation, id), small, large); snapshotMoves(mt.Latest().Observation) {
+		if log.round(ctx, effortFor(mt.Latest().Observation, id, large.TestsBothWays()), small, large); snapshotMoves(mt.Latest().Observation) {
 			log.forgetLateness()
 		}
 		if mt.links.set(id, log.link()); log.link().Down() != was.Down() || was.Failed == 0 && log.failed > 0 {

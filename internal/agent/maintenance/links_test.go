@@ -14,6 +14,7 @@ import (
 type pingFunc func(context.Context) error
 
 func (f pingFunc) Ping(ctx context.Context) error { return f(ctx) }
+func (pingFunc) TestsBothWays() bool              { return true }
 func (pingFunc) Close()                           {}
 
 func responds(after time.Duration) pingFunc {
@@ -88,9 +89,12 @@ func cleanTrio(self cluster.MemberID) plan.Observation {
 
 func TestOneEndSendsLargeProbes(t *testing.T) {
 	for _, link := range [][2]cluster.MemberID{{1, 2}, {3, 2}, {1, 3}} {
-		one, other := effortFor(cleanTrio(link[0]), link[1]), effortFor(cleanTrio(link[1]), link[0])
+		one, other := effortFor(cleanTrio(link[0]), link[1], true), effortFor(cleanTrio(link[1]), link[0], true)
 		if one != (effort{1, true}) || other != (effort{1, false}) {
 			t.Errorf("link %v: its ends send %+v and %+v", link, one, other)
+		}
+		if !effortFor(cleanTrio(link[1]), link[0], false).large {
+			t.Errorf("link %v: with jumbo frames, one direction is not tested", link)
 		}
 	}
 }
@@ -104,8 +108,8 @@ func TestDoubtMakesProbesThorough(t *testing.T) {
 		"another leader":          func(o *plan.Observation) { o.Reports[0].Etcd.Leader = 1 },
 	} {
 		o := cleanTrio(2)
-		if change(&o); effortFor(o, 1) != thorough {
-			t.Errorf("%s: the leader sends %+v", name, effortFor(o, 1))
+		if change(&o); effortFor(o, 1, true) != thorough {
+			t.Errorf("%s: the leader sends %+v", name, effortFor(o, 1, true))
 		}
 	}
 }

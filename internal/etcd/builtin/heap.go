@@ -69,7 +69,7 @@ func (p *pacer) percent(h heap) int {
 	return defaultPercent
 }
 
-// paceGC sets GOGC until ctx ends, and returns the spare memory when a load has gone. It also looks
+// paceGC sets GOGC until ctx ends, and shrinks a small heap at once when a load has gone. It also looks
 // after each collection, because the timer would be too late for a heap that grows quickly.
 func paceGC(ctx context.Context) {
 	collected := make(chan struct{}, 1)
