@@ -31,6 +31,7 @@ var laterRoutes = map[string][]string{
 	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2, routesOf030),
 	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030),
 	"beaeed2": routesOf030,
+	"3756414": nil,
 }
 
 var routesOf030 = []string{"POST /v1/doctor"}
@@ -40,14 +41,21 @@ var routesOfBeaeed2 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top
 var routesOfE291b4b = []string{"POST /v1/acknowledge", "POST /v1/recover/claim", "POST /v1/rewind/prefix", "POST /v1/rewind/prefix/preview",
 	"POST /v1/stores/swap", "POST /v1/takeover", "POST /v1/takeover/preview"}
 
-// TestUpgradeFromReleased replaces three released agents with the current binary, one at
+// TestUpgradeFromReleased replaces three agents of the newest release with the current binary, one at
 // a time and under writes. The mixed cluster takes backups and replaces a member, once
 // led by each version. No acknowledged write is lost, in the cluster or in the store.
-// The releases between the oldest and the newest are left to `make long`.
 func TestUpgradeFromReleased(t *testing.T) {
 	t.Parallel()
 	all := quoratebin.Releases()
-	for _, release := range tier.Pick([]string{all[0], all[len(all)-1]}, all) {
+	upgradeFrom(t, all[len(all)-1])
+}
+
+// TestUpgradeFromOlderReleases does the same from the oldest release, and in `make long` from
+// every release but the newest.
+func TestUpgradeFromOlderReleases(t *testing.T) {
+	t.Parallel()
+	all := quoratebin.Releases()
+	for _, release := range tier.Pick(all[:1], all[:len(all)-1]) {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			upgradeFrom(t, release)

@@ -17,6 +17,7 @@ var commits = []string{
 	"2dc5007323c1e6d57c502822c3bce12e9969e9ca",
 	"e291b4ba77ece75593635ff80de95826893338c8",
 	"beaeed2c1b594fc01c61ffefa1b30818d25027cb",
+	"3756414a338e639cee1408e14c62b28aa6325764",
 }
 
 // Releases returns the names of the releases, oldest first. A name is a short commit hash.
