@@ -26,9 +26,7 @@ func (f fixture) readsAbandonedHistory() {
 func (f fixture) putsBackAbandonedWrites() {
 	a := f.resumes(fixtureHosts["abandoned"], 2)
 	s := a.shows("writes_lost")
-	stored := f.packed("losses.json")
-	identity := parsed[struct{ Identity string }](f.t, stored).Identity // status does not show it
-	wantFields(f.t, "losses.json", stored, map[string]any{"identity": identity, "losses": s.Losses})
+	f.wantStoredLosses(s.Losses, 1)
 	if len(s.Losses) != 1 || s.Losses[0].Salvage.At != abandonedAt || !s.Losses[0].Salvage.Logged {
 		f.t.Fatalf("the losses are %+v, want one with its log in %s", s.Losses, abandonedAt)
 	}

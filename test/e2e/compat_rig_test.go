@@ -33,7 +33,8 @@ const fixtures = "testdata"
 // etcd stores its peer URL, so these cannot come from a rig's network.
 var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14",
 	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18",
-	"abandoned": "127.0.62.19", "volumes": "127.0.62.20"}
+	"abandoned": "127.0.62.19", "volumes": "127.0.62.20",
+	"backup-only": "127.0.62.21", "reverted": "127.0.62.22", "rekeyed": "127.0.62.23", "mounted": "127.0.62.24", "named": "127.0.62.25"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -93,11 +94,11 @@ func openFixture(t *testing.T, root, name string) fixture {
 	f := fixture{rig: newRig(t, "--size", "1"), kind: path.Base(name)}
 	must(t, os.CopyFS(f.dir, os.DirFS(filepath.Join(root, name))))
 	f.relocate(f.dir)
-	if f.kind != "configmaps" { // which holds no keys
+	if f.kind != "configmaps" && f.kind != "named" { // which hold no keys
 		f.states = parsed[[]keyState](t, f.read("states.json"))
 	}
 	switch f.kind {
-	case "sealed", "rewound", "abandoned":
+	case "sealed", "rewound", "abandoned", "rekeyed":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
 	case "storeless":
@@ -137,11 +138,16 @@ func (r *rig) read(name string) string {
 // unpackDataDir gives the host the fixture's data directory.
 func (f fixture) unpackDataDir(h *host) {
 	f.t.Helper()
-	archive, err := zip.OpenReader(filepath.Join(f.dir, "data-dir.zip"))
+	f.unpack("data-dir.zip", h.dataDir())
+}
+
+func (f fixture) unpack(name, dir string) {
+	f.t.Helper()
+	archive, err := zip.OpenReader(filepath.Join(f.dir, name))
 	must(f.t, err)
 	defer archive.Close()
-	must(f.t, os.CopyFS(h.dataDir(), archive))
-	f.relocate(h.dataDir())
+	must(f.t, os.CopyFS(dir, archive))
+	f.relocate(dir)
 }
 
 // packed returns a file of the fixture's data directory, as unpackDataDir writes it.

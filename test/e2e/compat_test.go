@@ -40,6 +40,14 @@ func checkFixtures(t *testing.T, root string) {
 			"restore": fixture.restoresEachState, "data-dir": fixture.putsBackAbandonedWrites},
 		"beaeed2/volumes": {"ledger": readsLedgerIn("store", "*1/charter.json", "*1/checkpoint.json"), "member-list": fixture.awaitsListedVolume,
 			"volume-file": fixture.awaitsRememberedVolume, "data-dir": fixture.noticesCopiedDisk},
+
+		"3756414/backup-only": {"ledger": readsLedgerIn("store", "*1/journal/*", "*2/charter.json", "*2/checkpoint.json"), "list": fixture.listsEachHistory,
+			"verify": fixture.verifies, "restore": fixture.restoresEachState, "export": fixture.exportsEachState, "data-dir": fixture.continuesBesideOwner},
+		"3756414/reverted": {"ledger": readsLedgerIn("store", "*2/charter.json", "*2/journal/*"), "list": fixture.listsEachHistory,
+			"restore": fixture.restoresEachState, "data-dir": fixture.remembersRevert},
+		"3756414/rekeyed": {"list": fixture.listsEachHistory, "verify": fixture.verifies, "restore": fixture.restoresEachState, "data-dir": fixture.noticesChangedKeys},
+		"3756414/mounted": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "member-list": fixture.awaitsListedVolume, "volume-file": fixture.awaitsRememberedVolume},
+		"3756414/named":   {"address-file": fixture.readsAddress},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -8,12 +8,12 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// The member of the fixture "volumes" had its data directory on a mount of its own.
+// The member of the fixtures "volumes" and "mounted" had its data directory on a mount of its own.
 // In a copy of the fixture, nothing is mounted there.
 
 func (f fixture) volumeOwner() *host {
 	a := f.machine("a", 11)
-	a.addr = fixtureHosts["volumes"]
+	a.addr = fixtureHosts[f.kind]
 	f.list("a")
 	return a
 }

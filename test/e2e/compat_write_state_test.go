@@ -80,7 +80,7 @@ func (f *fixture) writeVolumes(to string) {
 	must(f.t, os.Mkdir(dir, 0o700))
 	must(f.t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=700"))
 	f.t.Cleanup(func() { must(f.t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
-	a := f.single("volumes")
+	a := f.single(f.kind)
 	f.writeStates(a, 1)
 	f.awaitVetoer(1)
 	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", dir)

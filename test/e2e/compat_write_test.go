@@ -34,6 +34,8 @@ func TestWriteFixtures(t *testing.T) {
 		"e291b4b/vetoed": (*fixture).writeVetoed, "e291b4b/lost": (*fixture).writeLost, "e291b4b/takeover": (*fixture).writeTakeover,
 		"e291b4b/adopted": (*fixture).writeAdopted, "e291b4b/configmaps": (*fixture).writeConfigMaps,
 		"beaeed2/abandoned": (*fixture).writeAbandoned, "beaeed2/volumes": (*fixture).writeVolumes,
+		"3756414/backup-only": (*fixture).writeBackupOnly, "3756414/reverted": (*fixture).writeReverted, "3756414/rekeyed": (*fixture).writeRekeyed,
+		"3756414/mounted": (*fixture).writeVolumes, "3756414/named": (*fixture).writeNamed,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
 			continue
@@ -41,7 +43,7 @@ func TestWriteFixtures(t *testing.T) {
 		t.Run("write "+name, func(t *testing.T) {
 			must(t, os.Mkdir(writtenIn, 0o700))
 			t.Cleanup(func() { must(t, os.RemoveAll(writtenIn)) })
-			f, to := &fixture{rig: newRig(t)}, filepath.Join(root, name)
+			f, to := &fixture{rig: newRig(t), kind: path.Base(name)}, filepath.Join(root, name)
 			f.dir, f.store = writtenIn, strings.Replace(f.store, f.dir, writtenIn, 1)
 			f.net = "127.0.63" // no rig has it, so an agent on a fixture finds nobody at the old addresses
 			f.program = releasedProgram(t, path.Dir(name))
@@ -109,11 +111,15 @@ func (f *fixture) packDataDir(a *host, to string) {
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "etcd.log")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "gate.sock")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "sockets")))
+	f.pack(a.dataDir(), filepath.Join(to, "data-dir.zip"))
+}
+
+func (f *fixture) pack(dir, file string) {
 	var packed bytes.Buffer
 	archive := zip.NewWriter(&packed)
-	must(f.t, archive.AddFS(os.DirFS(a.dataDir())))
+	must(f.t, archive.AddFS(os.DirFS(dir)))
 	must(f.t, archive.Close())
-	must(f.t, os.WriteFile(filepath.Join(to, "data-dir.zip"), packed.Bytes(), 0o644))
+	must(f.t, os.WriteFile(file, packed.Bytes(), 0o644))
 }
 
 // writeSealed goes through a rolling restart, a replacement and an operator's recovery,

@@ -38,8 +38,6 @@ func (r *rig) own(version string, members []*host, flags ...string) *owned {
 	return o
 }
 
-func (h *host) ownersDir() string { return h.dataDir() + "-owners" }
-
 // identity are the flags that etcd and etcdutl share.
 func (o *owned) identity(h *host) []string {
 	var initial []string
