@@ -84,7 +84,7 @@ func (w *world) copyOf(b *bucket) contents {
 
 // restore replaces everything in a bucket.
 func (w *world) restore(b *bucket, c contents) {
-	w.change(fmt.Sprintf("%s is replaced by %d earlier objects", b.name, len(c)), func() {
+	w.loseData(fmt.Sprintf("%s is replaced by %d earlier objects", b.name, len(c)), func() {
 		b.objects, w.harmedAt = contents{}, time.Now()
 		maps.Copy(b.objects, c)
 	})
@@ -92,7 +92,7 @@ func (w *world) restore(b *bucket, c contents) {
 
 // deletePrefix deletes a part of the cluster's objects.
 func (w *world) deletePrefix(b *bucket, prefix string) {
-	w.change(fmt.Sprintf("%s loses %q", b.name, prefix), func() {
+	w.loseData(fmt.Sprintf("%s loses %q", b.name, prefix), func() {
 		w.harmedAt = time.Now()
 		maps.DeleteFunc(b.objects, func(key string, _ object) bool { return strings.HasPrefix(key, clusterName+"/"+prefix) })
 	})

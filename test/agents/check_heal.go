@@ -62,6 +62,10 @@ func (w *world) checkWrites() {
 			continue
 		}
 		w.with(func() {
+			if i >= 0 && lost[i].heldBy == "" {
+				w.fail(writeLost, "%s is gone, although no fault has destroyed it", lost[i].write)
+				return
+			}
 			if i >= 0 {
 				w.fail(writeLost, "%s is neither served nor reported, although %s holds it", lost[i].write, lost[i].heldBy)
 				return

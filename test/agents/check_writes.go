@@ -1,10 +1,12 @@
 package agents
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -44,12 +46,18 @@ func (w *world) noteStatus(m *machine, s control.Status) {
 	w.partial[s.Epoch] = w.partial[s.Epoch] || s.Loss != ""
 }
 
+// reported says that the status has named the write's revision, or told the operator to save its data.
 func (w *world) reported(x write) bool {
-	return w.overtaken[x.life] || w.partial[x.life.Epoch+1] || slices.ContainsFunc(w.losses, func(l cluster.Loss) bool {
+	return w.overtaken[x.life] || slices.ContainsFunc(w.losses, func(l cluster.Loss) bool {
 		// Quarantined data also holds the earlier epochs that it was restored from.
 		inRange := l.FirstRevision > 0 && l.FirstRevision <= x.revision && (x.revision <= l.LastRevision || l.LastRevision == 0)
-		return l.Epoch >= x.life.Epoch && (inRange || l.Uncertain)
+		return l.Epoch >= x.life.Epoch && inRange && !l.Uncertain
 	})
+}
+
+// hintedAt says that the status has shown a loss in the write's epoch, without its exact revisions.
+func (w *world) hintedAt(x write) bool {
+	return w.partial[x.life.Epoch+1] || slices.ContainsFunc(w.losses, func(l cluster.Loss) bool { return l.Epoch >= x.life.Epoch && l.Uncertain })
 }
 
 // undone returns the limit under which an operator has given the write up, or nil.
@@ -73,7 +81,7 @@ func (w *world) undone(x write) *limit {
 type missing struct {
 	write
 	excuse *limit
-	heldBy string // if there is no excuse
+	heldBy string // empty: no disk, and nothing that a recovery restores
 }
 
 // unserved returns the acknowledged writes that a member lacks, and is not about to apply.
@@ -92,32 +100,61 @@ func (w *world) unserved(final *server) (all []write) {
 
 // missingWrites is rule 2, for the member that serves in the end.
 func (w *world) missingWrites(final *server) (all []missing) {
-	var holders map[string]string
+	holders, stored := sync.OnceValue(w.holders), sync.OnceValue(w.storedKeys)
 	for _, x := range w.unserved(final) {
-		if w.reported(x) {
+		lost := missing{write: x, heldBy: holders()[x.key]}
+		switch {
+		case lost.heldBy == "" && !w.destroyed[x.key] && !stored()[x.key]: // an agent has deleted it, which nothing excuses
+		case w.reported(x):
 			continue
-		}
-		if l := w.undone(x); l != nil {
-			all = append(all, missing{write: x, excuse: l})
-			continue
-		}
-		if holders == nil {
-			holders = w.holders()
-		}
-		lost := missing{write: x, heldBy: holders[x.key]}
-		switch lost.heldBy {
-		case "":
-			lost.excuse = lostWithDisks
-		case underAVolume:
-			lost.excuse = mountedOver
 		default:
-			if slices.ContainsFunc(w.machines, func(m *machine) bool { return m.blindAfter.After(x.acked) }) && strings.HasPrefix(lost.heldBy, onADisk) {
-				lost.excuse = blindRevert
-			}
+			lost.excuse = cmp.Or(w.undone(x), w.whyUnreported(lost))
 		}
 		all = append(all, lost)
 	}
 	return all
+}
+
+// whyUnreported returns the limit under which the status need not name the write, or nil.
+func (w *world) whyUnreported(x missing) *limit {
+	switch {
+	case x.heldBy == "" && w.destroyed[x.key]:
+		return lostWithDisks
+	case w.hintedAt(x.write):
+		return vagueLoss
+	case x.heldBy == underAVolume:
+		return mountedOver
+	case strings.HasPrefix(x.heldBy, onADisk) && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.blindAfter.After(x.acked) }):
+		return blindRevert
+	}
+	return nil
+}
+
+// loseData is change for a fault that takes data from disks or stores. It records the keys that
+// lose their last copy. So a fault on one disk does not excuse an agent that deletes another copy later.
+func (w *world) loseData(what string, f func()) {
+	w.change(what, func() {
+		for key := range w.holders() {
+			w.destroyed[key] = true
+		}
+		f()
+		for key := range w.holders() {
+			delete(w.destroyed, key)
+		}
+	})
+}
+
+// storedKeys returns those in any snapshot or segment, also in one that no recovery restores.
+func (w *world) storedKeys() map[string]bool {
+	found := map[string]bool{}
+	for _, b := range w.production.stores() {
+		for _, o := range b.objects {
+			for _, key := range o.keys() {
+				found[key] = true
+			}
+		}
+	}
+	return found
 }
 
 const underAVolume, onADisk = "a directory that a volume was mounted over", "the disk of "
@@ -184,7 +221,7 @@ func keysIn(name string, data []byte) (keys []string) {
 		defer snapshot.Close()
 		return findKeys(must(snapshot.DecodeAll(data, nil)))
 	}
-	if chain.IsKey(strings.TrimPrefix(name, clusterName+"/")) {
+	if chain.IsKey(strings.TrimPrefix(strings.TrimPrefix(name, clusterName+"/"), "abandoned/")) {
 		segment, _, err := must(chain.NewCodec(nil)).Decode(context.Background(), data)
 		check(err)
 		for _, e := range segment.Entries {

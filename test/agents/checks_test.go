@@ -57,6 +57,20 @@ func TestCheckersFail(t *testing.T) {
 				db.puts, db.savedPuts = slices.Delete(db.puts, 0, 1), db.savedPuts-1
 			})
 		}},
+		"reported writes are deleted, after a fault has taken one of their disks": {setup{noStore: true}, writeLost, func(w *world, ms []*machine) {
+			w.loseWrites(ms)
+			w.replace(ms[1])
+			w.boot(ms[0])
+			w.showsLoss(ms[0])
+			w.change("the quarantined data vanishes", func() { check(os.RemoveAll(filepath.Join(ms[0].volume, "aside"))) })
+		}},
+		"a quorum that cannot object is ended without a cause": {setup{}, quorumStopped, func(w *world, ms []*machine) {
+			w.cutStores(fails, ms[:2]...)
+			w.isolate(ms[2])
+			w.beforeStart(func() { w.change("the checkers forget the order", func() { w.orders = nil }) }, ms[2])
+			w.recovers(ms[2], lost(ms[:2]...))
+			w.pass(time.Minute)
+		}},
 		"members never see a claim": {setup{idle: true}, quorumStopped, func(w *world, ms []*machine) {
 			blind(w, "/claims/", ms[:2])
 			w.pass(5 * time.Second)
@@ -88,6 +102,13 @@ func TestCheckersFail(t *testing.T) {
 				t.Errorf("want %s, got: %v\n%s", c.breaks, w.failure, w.trace)
 			}
 		})
+	}
+}
+
+func TestUnlistedExcuses(t *testing.T) {
+	w := &world{verdict: verdict{excused: map[*limit]int{rewound: 1, stoppingOldEpoch: 2, lostWithDisks: 1}}}
+	if got := (scene{excuses: []*limit{rewound}, allows: []*limit{stoppingOldEpoch, vagueLoss}}).unlisted(w); !slices.Equal(got, []*limit{lostWithDisks}) {
+		t.Errorf("got %v, want only %v", got, lostWithDisks)
 	}
 }
 

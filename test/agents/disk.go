@@ -29,13 +29,14 @@ func (m *machine) show(dir string) {
 
 // wipe replaces the disks with empty ones.
 func (w *world) wipe(ms ...*machine) {
-	w.change("lose the disk: "+names(ms), func() {
+	w.loseData("lose the disk: "+names(ms), func() {
 		for _, m := range ms {
 			m.swapVolume(w.newDir())
 		}
 	})
 }
 
+// swapVolume is called within loseData.
 func (m *machine) swapVolume(dir string) {
 	check(os.RemoveAll(m.volume))
 	m.volume, m.mounted, m.covered, m.typo, m.knowsBetter = dir, dir, nil, "", false
@@ -61,7 +62,7 @@ func (w *world) image(ms ...*machine) images {
 
 // revert gives each machine a copy of the image of its name, if there is one.
 func (w *world) revert(from images, ms ...*machine) {
-	w.change("boot from an image: "+names(ms), func() {
+	w.loseData("boot from an image: "+names(ms), func() {
 		for _, m := range ms {
 			if image, has := from[m.name]; has {
 				m.swapVolume(w.newDir())

@@ -23,6 +23,7 @@ type history struct {
 	takeovers  []takeover
 	orders     []order
 	writes     []write              // of production
+	destroyed  map[string]bool      // the keys whose last copy a fault has taken
 	imageTimes map[string]time.Time // by directory
 	ranOn      map[string]*server   // the last etcd that has booted, by directory
 	reports
@@ -75,10 +76,13 @@ type order struct {
 	given        time.Time
 }
 
-// ofProduction reports that an epoch has begun in one of production's stores. A drill that shares
-// only the copy does that too, after the stores were swapped.
+// ofProduction reports that an epoch has begun in one of production's stores, or on one of its
+// machines. A drill that shares only the copy does the former, after the stores were swapped.
+// A machine that is given an unrelated cluster's store begins an epoch of that cluster.
 func (w *world) ofProduction(b *beginning) bool {
-	return b.stores[0] == w.store || b.stores[0] == w.second
+	in := b.stores[0]
+	return in == w.store || in == w.second ||
+		b.by.g.role <= standby && !slices.ContainsFunc(w.groups, func(g *group) bool { return g.role == unrelated && g.store == in })
 }
 
 // compare orders epochs as the manual does: by the takeover that they followed, and then by number.

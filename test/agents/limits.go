@@ -118,6 +118,7 @@ var (
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 
 	lostWithDisks   = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
+	vagueLoss       = stated("status reports a loss without its revisions", lostWrites, "status says only that the data *may* hold lost writes")
 	blindRevert     = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
 	notQuarantined  = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
 	nothingUploaded = stated("lost writes have no store to go to", lostWrites, "Without a store, nothing is uploaded.")

@@ -40,7 +40,7 @@ func TestMistakes(t *testing.T) {
 			w.boot(copies...)
 			w.staysStopped(copies)
 		}},
-		{name: "reboot after a revert is acknowledged", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "reboot after a revert is acknowledged", setup: twoStores, epochs: 2, allows: []*limit{vagueLoss, lostWithDisks}, play: func(w *world, ms []*machine) {
 			old := w.image(ms...)
 			w.pass(20 * time.Second)
 			w.powerOff(ms...)
@@ -118,7 +118,7 @@ func TestMistakes(t *testing.T) {
 			w.restore(w.store, nil)
 			w.staysStopped(copies)
 		}},
-		{name: "directories are moved after a swap", setup: twoStores, epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "directories are moved after a swap", setup: twoStores, epochs: 1, allows: moved, play: func(w *world, ms []*machine) {
 			w.swapsStores(ms)
 			w.pass(5 * time.Second)
 			w.moveFiles(ms...)
@@ -126,7 +126,7 @@ func TestMistakes(t *testing.T) {
 			w.servesEpoch(ms[0], 1)
 			w.reportsNoLoss(ms[0])
 		}},
-		{name: "directories are moved during a pause", epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "directories are moved during a pause", epochs: 1, allows: moved, play: func(w *world, ms []*machine) {
 			w.insists(func() error { return w.pause(ms[0]) })
 			w.moveFiles(ms...)
 			for _, m := range ms {
@@ -143,7 +143,7 @@ func TestMistakes(t *testing.T) {
 			w.staysStopped(copies)
 			w.servesEpoch(ms[0], 1)
 		}},
-		{name: "the original is rewound beside vetoed copies", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the original is rewound beside vetoed copies", epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			copies := w.vetoedCopies(ms)
 			w.rewindsToNow(ms[0])
 			w.becomesWhole()
@@ -151,7 +151,7 @@ func TestMistakes(t *testing.T) {
 			w.staysStopped(copies)
 			w.servesEpoch(ms[0], 2)
 		}},
-		{name: "the original is rewound beside vetoed machines of the same names", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the original is rewound beside vetoed machines of the same names", setup: setup{static: true}, epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			blank := images{}
 			for _, m := range ms {
 				blank[m.name] = locked(w, w.newDir)
@@ -161,7 +161,7 @@ func TestMistakes(t *testing.T) {
 			w.rewindsToNow(ms[0])
 			w.staysStopped(namesakes)
 		}},
-		{name: "the original is rewound beside standby machines", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the original is rewound beside standby machines", epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			spares := w.bootStandby(3)
 			w.isolate(spares...)
 			w.decides("recovery_vetoed", spares...)
@@ -197,7 +197,7 @@ func TestMistakes(t *testing.T) {
 			w.servesEpoch(ms[0], 2)
 			w.staysStopped(copies)
 		}},
-		{name: "copies add to the log of an idle cluster", setup: setup{idle: true}, play: func(w *world, ms []*machine) {
+		{name: "copies add to the log of an idle cluster", setup: setup{idle: true}, allows: []*limit{exactCopy, vagueLoss, lostWithDisks}, play: func(w *world, ms []*machine) {
 			for _, m := range ms { // each takes a turn at shipping, and compares its log
 				w.awaitStored(w.writeThrough(m), w.store)
 				w.cutStores(fails, m)
@@ -211,11 +211,11 @@ func TestMistakes(t *testing.T) {
 			w.with(func() { ms[0].g.idle = false })
 			w.showsLoss(ms[0])
 		}},
-		{name: "all directories are moved", epochs: 1, play: (*world).servesAfterMove},
-		{name: "the only directory is moved", setup: setup{size: 1}, epochs: 1, play: (*world).servesAfterMove},
-		{name: "directories are moved while the first store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.store, ms) }},
-		{name: "directories are moved while the second store is lost", setup: twoStores, play: func(w *world, ms []*machine) { w.movesWithout(w.second, ms) }},
-		{name: "the site is restored, and only one member reads the copy", setup: twoStores, epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "all directories are moved", epochs: 1, allows: moved, play: (*world).servesAfterMove},
+		{name: "the only directory is moved", setup: setup{size: 1}, epochs: 1, allows: moved, play: (*world).servesAfterMove},
+		{name: "directories are moved while the first store is lost", setup: twoStores, allows: ending(copiedFiles), play: func(w *world, ms []*machine) { w.movesWithout(w.store, ms) }},
+		{name: "directories are moved while the second store is lost", setup: twoStores, allows: ending(copiedFiles), play: func(w *world, ms []*machine) { w.movesWithout(w.second, ms) }},
+		{name: "the site is restored, and only one member reads the copy", setup: twoStores, epochs: 1, allows: diverging(lostWithDisks), play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)
 			w.boot(ms...)
@@ -229,7 +229,7 @@ func TestMistakes(t *testing.T) {
 			w.boot(ms[2])
 			w.showsLoss(ms[2])
 		}},
-		{name: "the site is restored to before a rewind", setup: twoStores, play: func(w *world, ms []*machine) {
+		{name: "the site is restored to before a rewind", setup: twoStores, allows: ending(rewound, lostWithDisks), play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)
 			w.boot(ms...)
@@ -286,7 +286,7 @@ func TestMistakes(t *testing.T) {
 			w.pass(50 * time.Second)
 			w.mount(ms...)
 		}},
-		{name: "late mount before a rewind's first member list", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "late mount before a rewind's first member list", setup: setup{static: true}, epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			off := make(chan struct{})
 			w.with(func() {
 				for _, m := range ms {
@@ -305,7 +305,7 @@ func TestMistakes(t *testing.T) {
 			w.holdsBack(40*time.Second, "disk_unread", ms...)
 			w.mount(ms...)
 		}},
-		{name: "late mount after a rewind", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "late mount after a rewind", setup: setup{static: true}, epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			w.rewindsToNow(ms[0])
 			w.becomesWhole()
 			w.powerOff(ms...)
@@ -314,7 +314,7 @@ func TestMistakes(t *testing.T) {
 			w.pass(40 * time.Second)
 			w.mount(ms...)
 		}},
-		{name: "late mount without a store after two later epochs", setup: setup{twoStores: true}, epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "late mount without a store after two later epochs", setup: setup{twoStores: true}, epochs: 3, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			w.pass(5 * time.Second)
 			w.cutStores(hangs, ms...)
 			w.powerOff(ms...)

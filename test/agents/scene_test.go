@@ -16,9 +16,24 @@ import (
 type scene struct {
 	name string
 	setup
-	epochs  int      // that begin in production's stores, with the first; 0: any number
+	epochs  int      // of production, with the first; 0: any number
 	excuses []*limit // that must be needed
+	allows  []*limit // that the timing may or may not need; any other excuse fails the scene
 	play    func(w *world, ms []*machine)
+}
+
+// These are the usual values of scene.allows.
+var (
+	unshipped = []*limit{lostWithDisks} // every disk is lost while clients write
+	moved     = []*limit{copiedFiles}
+)
+
+// ending is for a scene in which an epoch ends while its quorum is intact.
+func ending(more ...*limit) []*limit { return append(more, stoppingOldEpoch, epochEnded) }
+
+// diverging is for a scene in which reverted disks write another history.
+func diverging(more ...*limit) []*limit {
+	return append(more, vagueLoss, revertedStops, abandonedStops)
 }
 
 func (s scene) run(t *testing.T) {
@@ -38,9 +53,19 @@ func (s scene) run(t *testing.T) {
 			t.Errorf("the scene has not come to this limit: %s", l.name)
 		}
 	}
+	for _, l := range s.unlisted(w) {
+		t.Errorf("the scene needs an excuse that it does not list: %s", l.name)
+	}
 	if t.Failed() {
 		t.Logf("\n%s", w.trace)
 	}
+}
+
+// unlisted returns the excuses that a run has needed, and that the scene does not list.
+func (s scene) unlisted(w *world) []*limit {
+	return slices.DeleteFunc(slices.Clone(limits), func(l *limit) bool {
+		return w.excused[l] == 0 || slices.Contains(s.excuses, l) || slices.Contains(s.allows, l)
+	})
 }
 
 func runScenes(t *testing.T, scenes []scene) {
@@ -50,7 +75,7 @@ func runScenes(t *testing.T, scenes []scene) {
 	}
 }
 
-// epochs counts those that have begun in production's stores.
+// epochs counts those of production.
 func (w *world) epochs() (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

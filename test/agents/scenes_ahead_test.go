@@ -11,7 +11,7 @@ import (
 func TestRestoreDuringTheWait(t *testing.T) {
 	long := setup{foundingWait: 30 * time.Second}
 	runScenes(t, []scene{
-		{name: "total loss", setup: long, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "total loss", setup: long, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			x := w.writeThrough(ms[0])
 			w.awaitStored(x, w.store)
 			w.reinstall(ms...)

@@ -12,7 +12,7 @@ import (
 // store after the agent has decided to begin an epoch.
 func TestLastChecks(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the log has grown", setup: setup{size: 1}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the log has grown", setup: setup{size: 1}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			before := w.copyOf(w.store)
 			last := w.writeThrough(ms[0])
 			w.awaitStored(last, w.store)
@@ -40,7 +40,7 @@ func TestLastChecks(t *testing.T) {
 			w.servesEpoch(joined, 2)
 			w.keeps(joined, last)
 		}},
-		{name: "the copy has taken over", setup: setup{size: 1, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the copy has taken over", setup: setup{size: 1, twoStores: true}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.destroy(ms...)
 			spare := w.bootStandby(1)[0]
 			w.setLink(w.store, link{fault: hangs}, spare)

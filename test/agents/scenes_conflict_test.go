@@ -13,9 +13,9 @@ import (
 // third machine is off and the store fails. Each side then holds acknowledged writes that the other lacks.
 func TestConflictingLogs(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(3, 30)},
-		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, play: conflict(30, 3)},
-		{name: "the other reverted machine stays off", setup: setup{idle: true}, epochs: 2, play: conflictBesideLoss},
+		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflict(3, 30)},
+		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflict(30, 3)},
+		{name: "the other reverted machine stays off", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflictBesideLoss},
 	})
 }
 
@@ -87,6 +87,6 @@ func endDeadlock(w *world, b *machine, ms []*machine, givenUp, kept *write) {
 	w.showsLoss(b)
 	w.await(patience, "a report of the other side's writes", func() bool {
 		w.readStatus()
-		return locked(w, func() bool { return w.reported(*givenUp) })
+		return locked(w, func() bool { return w.reported(*givenUp) || w.hintedAt(*givenUp) })
 	})
 }

@@ -23,22 +23,22 @@ func TestEpochs(t *testing.T) {
 			w.boot(spares...)
 			w.holdsBack(20*time.Second, "members_unlisted", spares[0])
 		}},
-		{name: "new machines restore a silent store", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "new machines restore a silent store", epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.destroy(ms...)
 			w.servesEpoch(w.bootStandby(3)[0], 2)
 		}},
-		{name: "only the platform shortens the wait", setup: setup{onEC2: true, foundingWait: 5 * time.Minute}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "only the platform shortens the wait", setup: setup{onEC2: true, foundingWait: 5 * time.Minute}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			fresh := w.replace(ms...)
 			w.await(6*time.Second, "the next epoch", func() bool { return w.epochs() == 2 })
 			w.servesEpoch(fresh[0], 2)
 		}},
-		{name: "a list that says terminated does not", setup: setup{size: 1, foundingWait: 30 * time.Second}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "a list that says terminated does not", setup: setup{size: 1, foundingWait: 30 * time.Second}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.replace(ms...)
 			w.pass(30 * time.Second)
 			w.expect(w.epochs() == 1, "no epoch before the wait is over")
 			w.await(2*time.Second, "the next epoch", func() bool { return w.epochs() == 2 })
 		}},
-		{name: "an operator who comes later does not wait", setup: setup{foundingWait: 30 * time.Second}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "an operator who comes later does not wait", setup: setup{foundingWait: 30 * time.Second}, epochs: 2, allows: ending(), play: func(w *world, ms []*machine) {
 			w.powerOff(ms[1:]...)
 			w.pass(40 * time.Second)
 			w.recovers(ms[0], lost(ms[1:]...))
@@ -74,7 +74,7 @@ func TestEpochs(t *testing.T) {
 			w.holdsBack(20*time.Second, "recovery_vetoed", copies...)
 			w.expect(w.write(copies[0]) == nil, "the copies to stay stopped")
 		}},
-		{name: "vetoed disks are all that is left", epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "vetoed disks are all that is left", epochs: 3, allows: ending(lostWithDisks), play: func(w *world, ms []*machine) {
 			old := w.image(ms...)
 			w.pass(5 * time.Second)
 			copies := w.bootDuplicates(old, false)
@@ -104,7 +104,7 @@ func TestEpochs(t *testing.T) {
 			w.pass(5 * time.Second)
 			w.holdsBack(30*time.Second, "recovery_vetoed", w.bootDuplicates(backup, false)...)
 		}},
-		{name: "site restored", setup: twoStores, play: func(w *world, ms []*machine) {
+		{name: "site restored", setup: twoStores, allows: diverging(lostWithDisks), play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)
 			w.boot(ms...)
@@ -136,7 +136,7 @@ func TestEpochs(t *testing.T) {
 			_ = w.recover(d, lost(ms...)) // it may be refused
 			w.pass(time.Minute)
 		}},
-		{name: "wrong store", play: func(w *world, ms []*machine) {
+		{name: "wrong store", allows: []*limit{wrongStore}, play: func(w *world, ms []*machine) {
 			staging := w.bootUnrelated(true)
 			w.isolate(staging)
 			w.reconfigure(func(c *config) { c.store = staging.store }, ms...)
@@ -149,7 +149,7 @@ func TestEpochs(t *testing.T) {
 			w.pass(45 * time.Second)
 			w.servesEpoch(ms[0], 1)
 		}},
-		{name: "overtaken after swap", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "overtaken after swap", setup: twoStores, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.swapsStores(ms)
 			w.swapsStores(ms)
 			w.pass(2 * time.Second)
@@ -168,7 +168,7 @@ func TestEpochs(t *testing.T) {
 			w.setDown(w.store, false)
 			w.pass(time.Minute)
 		}},
-		{name: "veto outlives its cluster", setup: setup{size: 1}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "veto outlives its cluster", setup: setup{size: 1}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.isolate(ms...)
 			spare := w.bootStandby(1)[0]
 			w.decides("recovery_vetoed", spare)

@@ -25,7 +25,7 @@ func TestWrongPeersFile(t *testing.T) {
 
 // A superseded quorum without the store meets an agent of the later epoch.
 func TestToldByAnAgent(t *testing.T) {
-	scene{epochs: 2, excuses: []*limit{declaredLost}, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, excuses: []*limit{declaredLost}, allows: ending(), play: func(w *world, ms []*machine) {
 		old, survivor := ms[:2], ms[2]
 		w.cutStores(fails, old...)
 		w.isolate(survivor)
@@ -50,8 +50,8 @@ func TestToldAfterAFreeze(t *testing.T) {
 		}
 	}
 	runScenes(t, []scene{
-		{name: "by an agent", epochs: 2, play: frozen(func(w *world, old []*machine) { w.cutStores(hangs, old...) })},
-		{name: "by the store", epochs: 2, play: frozen(func(w *world, old []*machine) { w.isolate(old...) })},
+		{name: "by an agent", epochs: 2, allows: ending(declaredLost), play: frozen(func(w *world, old []*machine) { w.cutStores(hangs, old...) })},
+		{name: "by the store", epochs: 2, allows: ending(declaredLost), play: frozen(func(w *world, old []*machine) { w.isolate(old...) })},
 	})
 }
 
@@ -81,7 +81,7 @@ func TestRevertedInStoreOutage(t *testing.T) {
 
 // An operator on a partitioned member declares a busy quorum lost.
 func TestOverrideVeto(t *testing.T) {
-	scene{epochs: 2, excuses: []*limit{overridden}, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, excuses: []*limit{overridden}, allows: ending(), play: func(w *world, ms []*machine) {
 		old, survivor := ms[:2], ms[2]
 		w.isolate(survivor)
 		w.isRefused("vetoed", func() error { return w.recover(survivor, lost(old...)) })
@@ -94,7 +94,7 @@ func TestOverrideVeto(t *testing.T) {
 
 // The status names exactly the lost revisions, and their path.
 func TestLossIsReported(t *testing.T) {
-	scene{setup: setup{idle: true}, epochs: 2, play: func(w *world, ms []*machine) {
+	scene{setup: setup{idle: true}, epochs: 2, allows: ending(), play: func(w *world, ms []*machine) {
 		old, survivor := ms[:2], ms[2]
 		kept := w.writeThrough(survivor)
 		w.cutStores(fails, old...)
@@ -122,7 +122,7 @@ func TestLossIsReported(t *testing.T) {
 // The agents restart on a store whose create-if-absent is not atomic. The cluster serves, and after
 // a total loss only an operator starts the next epoch.
 func TestRacyStore(t *testing.T) {
-	scene{epochs: 2, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 		w.change("create-if-absent is not atomic", func() { w.store.racy = true })
 		w.powerOff(ms...)
 		w.boot(ms...)
@@ -157,7 +157,7 @@ func TestVetoReadLate(t *testing.T) {
 
 // After a recovery from one survivor, the other machines cannot join yet. The survivor restarts as the operator asks.
 func TestRollOfTheOnlyVoter(t *testing.T) {
-	scene{epochs: 2, excuses: []*limit{onlyVoter}, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, excuses: []*limit{onlyVoter}, allows: ending(), play: func(w *world, ms []*machine) {
 		others, survivor := ms[:2], ms[2]
 		w.powerOff(others...)
 		w.recovers(survivor, lost(others...))

@@ -13,7 +13,7 @@ import (
 
 // The former store answers again only when the epoch after the takeover has ended too.
 func TestFormerStoreReturnsLate(t *testing.T) {
-	scene{setup: setup{size: 1, twoStores: true}, epochs: 4, play: func(w *world, ms []*machine) {
+	scene{setup: setup{size: 1, twoStores: true}, epochs: 4, allows: ending(rewound, lostWithDisks), play: func(w *world, ms []*machine) {
 		member, spare := ms[0], w.bootStandby(1)[0]
 		w.awaitStored(w.writeThrough(member), w.second)
 		w.setLink(w.second, link{fault: hangs}, member)
@@ -41,7 +41,7 @@ func TestFormerStoreReturnsLate(t *testing.T) {
 
 // An operator recovers while the copy is down. It holds writes that never reached the store.
 func TestCopyAheadOfRecovery(t *testing.T) {
-	scene{setup: setup{size: 1, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+	scene{setup: setup{size: 1, twoStores: true}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 		w.awaitStored(w.writeThrough(ms[0]), w.store)
 		w.setLink(w.store, link{fault: hangs}, ms[0])
 		w.awaitStored(w.writeThrough(ms[0]), w.second)
@@ -57,7 +57,7 @@ func TestCopyAheadOfRecovery(t *testing.T) {
 
 // A rewind ends the epoch while swap-stores is still copying the ledger.
 func TestSwapDuringRewind(t *testing.T) {
-	scene{setup: twoStores, epochs: 2, play: func(w *world, _ []*machine) {
+	scene{setup: twoStores, epochs: 2, allows: ending(rewound), play: func(w *world, _ []*machine) {
 		ms := w.byLead(w.production)
 		w.awaitStored(w.writeThrough(ms[0]), w.second)
 		x := w.writeThrough(ms[0])

@@ -12,7 +12,7 @@ import (
 // Whose report is it, and whose etcd?
 func TestIdentity(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the store is lost with two members, and they return", epochs: 2, play: storeLostWithSite},
+		{name: "the store is lost with two members, and they return", epochs: 2, allows: ending(declaredLost), play: storeLostWithSite},
 		{name: "another cluster gets the addresses of two dead members", setup: setup{static: true}, epochs: 2, play: func(w *world, ms []*machine) {
 			x := w.writeThrough(ms[0])
 			others := w.reuseAddresses(ms[1:]...)
@@ -47,7 +47,6 @@ func TestIdentity(t *testing.T) {
 func storeLostWithSite(w *world, ms []*machine) {
 	survivor, site, fresh := ms[0], ms[1:], newBucket("new")
 	w.powerOff(site...)
-	w.with(func() { w.second, w.production.store = fresh, fresh }) // the checkers would take it for a drill's store
 	w.reconfigure(func(c *config) { c.store = fresh }, survivor)
 	w.recovers(survivor, lost(site...))
 	w.servesEpoch(survivor, 2)
@@ -55,12 +54,13 @@ func storeLostWithSite(w *world, ms []*machine) {
 	w.boot(site...)
 	x := w.servesEpoch(site[0], 1)
 	w.reconnect(survivor)
-	w.pass(reactWithin)
+	w.pass(2 * reactWithin)
 	w.powerOff(ms...)
 	w.boot(site...)
 	w.holdsBack(10*time.Second, "later_epoch_ledger_unread", site...)
 	w.expect(w.write(site[0]) == nil, "that the old members stay stopped")
 	w.boot(survivor)
+	w.with(func() { w.production.store = fresh }) // the operator keeps the new store when the faults end
 	w.reconfigure(func(c *config) { c.store = fresh }, site...)
 	w.showsLoss(survivor)
 	w.expect(!w.holds(survivor, x), "that the site's last write is only salvaged")

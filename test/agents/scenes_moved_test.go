@@ -50,25 +50,25 @@ func TestMovedWithoutStore(t *testing.T) {
 		w.isRefused("has quorum", func() error { return w.startCopies(ms[0], ms) })
 	}
 	runScenes(t, []scene{
-		{name: "three members", epochs: 1, play: twice},
-		{name: "discovery is down too", epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "three members", epochs: 1, allows: moved, play: twice},
+		{name: "discovery is down too", epochs: 1, allows: moved, play: func(w *world, ms []*machine) {
 			w.cutDiscovery(fails, ms...)
 			twice(w, ms)
 		}},
-		{name: "the store takes no writes", epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "the store takes no writes", epochs: 1, allows: moved, play: func(w *world, ms []*machine) {
 			w.movesBesideReadOnlyStore(ms)
 			w.insists(func() error { return w.startCopies(ms[0], ms) })
 			for _, m := range ms {
 				w.writeThrough(m)
 			}
 		}},
-		{name: "it takes writes again", epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "it takes writes again", epochs: 1, allows: moved, play: func(w *world, ms []*machine) {
 			w.movesBesideReadOnlyStore(ms)
 			w.setLink(w.store, link{}, ms...)
 			w.decides("departure_pending", ms[0])
 			w.isRefused("no copied disks are waiting", func() error { return w.startCopies(ms[0], ms) })
 			w.writeThrough(ms[0])
 		}},
-		{name: "one member and a second store", setup: setup{size: 1, twoStores: true}, epochs: 1, play: twice},
+		{name: "one member and a second store", setup: setup{size: 1, twoStores: true}, epochs: 1, allows: moved, play: twice},
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 // A partition parts two members from the third, which an operator wants to continue from the copy.
 func TestTakeoverInAPartition(t *testing.T) {
-	scene{setup: twoStores, epochs: 2, excuses: []*limit{declaredLost}, play: func(w *world, ms []*machine) {
+	scene{setup: twoStores, epochs: 2, excuses: []*limit{declaredLost}, allows: ending(), play: func(w *world, ms []*machine) {
 		old, alone := ms[:2], ms[2]
 		w.isolate(alone)
 		for _, unreached := range w.production.stores() {
@@ -37,7 +37,7 @@ func TestTakeoverInAPartition(t *testing.T) {
 
 // A paused cluster loses its region while the copy is behind.
 func TestTakeoverOnNewMachines(t *testing.T) {
-	scene{setup: setup{size: 1, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+	scene{setup: setup{size: 1, twoStores: true}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 		member, spare := ms[0], w.bootStandby(1)[0]
 		stored := w.writeThrough(member)
 		w.awaitStored(stored, w.second)
@@ -121,7 +121,7 @@ func TestTransientLoss(t *testing.T) {
 
 // A running cluster outlives its ledger. Without the disks too, an operator must name the backup.
 func TestLedgerLost(t *testing.T) {
-	scene{epochs: 2, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 		pauseAndResume := func() {
 			w.insists(func() error { return w.pause(ms[0]) })
 			w.decides("maintenance_paused", ms...)
@@ -156,8 +156,8 @@ func TestStoreRolledBack(t *testing.T) {
 	isSegment := func(q request) bool { return q.changes && strings.Contains(q.what, "/log/") }
 	listsBackups := func(q request) bool { return strings.HasSuffix(q.what, "/backups/") }
 	runScenes(t, []scene{
-		{name: "the leader compares first", epochs: 2, play: storeRolledBack(isSegment, true)},
-		{name: "a shipper refills first", epochs: 2, play: storeRolledBack(listsBackups, false)},
+		{name: "the leader compares first", epochs: 2, allows: unshipped, play: storeRolledBack(isSegment, true)},
+		{name: "a shipper refills first", epochs: 2, allows: unshipped, play: storeRolledBack(listsBackups, false)},
 	})
 }
 

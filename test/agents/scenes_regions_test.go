@@ -13,7 +13,7 @@ var twoStores = setup{twoStores: true}
 // are in the first region, and a standby group and the copy in the second.
 func TestRegions(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "two of five survive, and the stores are swapped back", setup: setup{size: 5, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "two of five survive, and the stores are swapped back", setup: setup{size: 5, twoStores: true}, epochs: 2, allows: ending(), play: func(w *world, ms []*machine) {
 			w.setDown(w.store, true)
 			w.powerOff(ms[:3]...)
 			w.takesOver(ms[3])
@@ -23,7 +23,7 @@ func TestRegions(t *testing.T) {
 			w.swapsStores(ms)
 			w.shows(ms[0], "the first store", func(s control.Status) bool { return s.Stores.Store == "mem://store" })
 		}},
-		{name: "standbys wait for the operator", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "standbys wait for the operator", setup: twoStores, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.setDown(w.store, true)
 			w.destroy(ms...)
 			onCopy := w.bootGroup(group{config: config{size: 3, store: w.second, foundingWait: w.production.foundingWait}, prefix: "d", role: drill}, 3)
@@ -37,7 +37,7 @@ func TestRegions(t *testing.T) {
 			w.takesOver(spares[0])
 			w.expect(w.servesEpoch(spares[0], 2).life.Seed.Kind == "backup", "a restore from a backup")
 		}},
-		{name: "a region returns with nothing", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "a region returns with nothing", setup: twoStores, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			w.wipe(ms...)
 			w.restore(w.store, nil)
@@ -51,7 +51,7 @@ func TestRegions(t *testing.T) {
 			w.isRefused("vetoed", func() error { return w.recover(spares[0], recovery{fromCopy: true}) })
 			w.expect(locked(w, func() bool { return len(w.takeovers) == 0 }), "no takeover")
 		}},
-		{name: "the last writes are only in the copy", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the last writes are only in the copy", setup: twoStores, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			spares := w.strandStandby(ms)
 			w.pass(5 * time.Second)
 			last := w.writeThrough(ms[0])
@@ -61,7 +61,7 @@ func TestRegions(t *testing.T) {
 			w.servesEpoch(spares[0], 2)
 			w.keeps(spares[0], last)
 		}},
-		{name: "an automatic recovery restores what only the copy holds", setup: twoStores, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "an automatic recovery restores what only the copy holds", setup: twoStores, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.setLink(w.store, link{fault: fails}, ms...)
 			w.pass(5 * time.Second)
 			last := w.writeThrough(ms[0])
@@ -72,7 +72,7 @@ func TestRegions(t *testing.T) {
 			w.servesEpoch(spares[0], 2)
 			w.keeps(spares[0], last)
 		}},
-		{name: "the old region hears nothing of a takeover", setup: twoStores, epochs: 2, excuses: []*limit{declaredLost}, play: func(w *world, ms []*machine) {
+		{name: "the old region hears nothing of a takeover", setup: twoStores, epochs: 2, excuses: []*limit{declaredLost}, allows: ending(lostWithDisks), play: func(w *world, ms []*machine) {
 			spares := w.partRegions(ms)
 			w.takesOver(spares[0])
 			w.servesEpoch(spares[0], 2)
@@ -80,17 +80,17 @@ func TestRegions(t *testing.T) {
 			w.reinstall(ms...)
 			w.holdsBack(15*time.Second, "copy_unanswered", ms...)
 		}},
-		{name: "an overtaken epoch reaches only a newer agent", setup: twoStores, epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "an overtaken epoch reaches only a newer agent", setup: twoStores, epochs: 3, allows: ending(leftBehind), play: func(w *world, ms []*machine) {
 			spares := w.twoSecondEpochs(ms)
 			w.reconnect(append(ms, spares...)...)
 			w.decides("epoch_overtaken", ms[0])
 		}},
-		{name: "an overtaken epoch reaches only the copy", setup: twoStores, epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "an overtaken epoch reaches only the copy", setup: twoStores, epochs: 3, allows: ending(leftBehind), play: func(w *world, ms []*machine) {
 			w.twoSecondEpochs(ms)
 			w.cutStores(works, ms...)
 			w.decides("epoch_overtaken", ms[0])
 		}},
-		{name: "overtaken data returns an epoch later", setup: twoStores, epochs: 4, play: func(w *world, ms []*machine) {
+		{name: "overtaken data returns an epoch later", setup: twoStores, epochs: 4, allows: ending(leftBehind, vagueLoss), play: func(w *world, ms []*machine) {
 			spares := w.twoSecondEpochs(ms)
 			w.powerOff(ms...)
 			w.pass(40 * time.Second) // the new log grows longer than the overtaken one
@@ -99,7 +99,7 @@ func TestRegions(t *testing.T) {
 			w.calm()
 			w.showsLoss(spares[0])
 		}},
-		{name: "an operator recovers in the former store", setup: setup{size: 5, twoStores: true}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "an operator recovers in the former store", setup: setup{size: 5, twoStores: true}, epochs: 2, allows: ending(leftBehind, lostWithDisks), play: func(w *world, ms []*machine) {
 			majority, minority := ms[:3], ms[3:]
 			w.isolate(minority...)
 			w.setLink(w.second, link{fault: hangs}, minority...)

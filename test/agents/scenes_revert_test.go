@@ -13,7 +13,7 @@ import (
 func TestRevertedDisks(t *testing.T) {
 	idle := setup{idle: true}
 	runScenes(t, []scene{
-		{name: "all, and the operator undoes it", setup: idle, epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "all, and the operator undoes it", setup: idle, epochs: 3, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			_, later := w.revertPastWrite(ms)
 			w.startsNextEpoch(ms, later)
 			w.becomesWhole()
@@ -21,7 +21,7 @@ func TestRevertedDisks(t *testing.T) {
 			w.servesEpoch(ms[0], 3)
 			w.keeps(ms[0], later)
 		}},
-		{name: "all, twice to the same images", setup: idle, play: func(w *world, ms []*machine) {
+		{name: "all, twice to the same images", setup: idle, allows: []*limit{vagueLoss, lostWithDisks}, play: func(w *world, ms []*machine) {
 			old, later := w.revertPastWrite(ms)
 			w.startsNextEpoch(ms, later)
 			w.servesWithVoters(ms[0], len(ms))
@@ -32,12 +32,12 @@ func TestRevertedDisks(t *testing.T) {
 			w.boot(ms...)
 			w.expect(w.servesEpoch(ms[0], 3).revision > last.revision, "that no revision repeats")
 		}},
-		{name: "the only one, and the ledger is lost", setup: setup{idle: true, size: 1}, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the only one, and the ledger is lost", setup: setup{idle: true, size: 1}, epochs: 2, allows: []*limit{vagueLoss}, play: func(w *world, ms []*machine) {
 			_, later := w.revertPastWrite(ms)
 			w.deletePrefix(w.store, "ledger/")
 			w.startsNextEpoch(ms, later)
 		}},
-		{name: "all, to before each was replaced", setup: idle, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "all, to before each was replaced", setup: idle, epochs: 2, allows: []*limit{vagueLoss}, play: func(w *world, ms []*machine) {
 			old := w.image(ms...)
 			w.replaceDisks(ms...)
 			_, later := w.revertPastWrite(ms)

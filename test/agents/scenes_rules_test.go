@@ -33,19 +33,25 @@ func TestRules(t *testing.T) {
 			w.insists(func() error { return w.authorize(ms[2], lost(ms[:2]...)) })
 			w.holdsBack(25*time.Second, "recovery_vetoed", ms[2])
 		}},
-		{name: "told by an agent that discovery does not list", epochs: 2, excuses: []*limit{calledGone}, play: func(w *world, ms []*machine) {
+		{name: "told by an agent that discovery does not list", epochs: 2, excuses: []*limit{calledGone}, allows: ending(), play: func(w *world, ms []*machine) {
 			spares := w.supersedeBy(ms)
 			w.meet(ms, spares)
 		}},
-		{name: "told by an agent of the epoch after next", epochs: 3, excuses: []*limit{calledGone}, play: func(w *world, ms []*machine) {
+		{name: "told by an agent of the epoch after next", epochs: 3, excuses: []*limit{calledGone}, allows: ending(lostWithDisks), play: func(w *world, ms []*machine) {
 			spares := w.supersedeBy(ms)
 			w.awaitStored(w.writeThrough(spares[0]), w.store)
 			w.reinstall(spares...)
 			w.servesEpoch(spares[0], 3)
 			w.meet(ms, spares)
 		}},
+		{name: "a quorum without the store is given up", epochs: 2, excuses: []*limit{declaredLost}, allows: ending(), play: func(w *world, ms []*machine) {
+			w.cutStores(fails, ms[:2]...)
+			w.isolate(ms[2])
+			w.recovers(ms[2], lost(ms[:2]...))
+			w.servesEpoch(ms[2], 2)
+		}},
 		{name: "reverted disk starts late", epochs: 1, play: revertedDiskLate},
-		{name: "the node with lost writes is the last one left", epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "the node with lost writes is the last one left", epochs: 3, allows: ending(calledGone), play: func(w *world, ms []*machine) {
 			last, survivor := ms[0], ms[2]
 			w.cutStores(fails, ms[:2]...)
 			w.strand(survivor, terminated)

@@ -39,7 +39,7 @@ func (w *world) showsSalvage(m *machine, n int) []cluster.Loss {
 // Rule 5 checks in each of these that the lost write can be read.
 func TestSalvage(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the longer log extends the shorter, and a rewind undoes the recovery", epochs: 3, play: func(w *world, ms []*machine) {
+		{name: "the longer log extends the shorter, and a rewind undoes the recovery", epochs: 3, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			lost, kept := w.loseWrites(ms)
 			w.boot(ms[1])
 			at := w.showsSalvage(ms[2], 1)[0].Salvage.At
@@ -57,7 +57,7 @@ func TestSalvage(t *testing.T) {
 			w.keeps(ms[2], lost)
 			w.expect(!w.holds(ms[2], kept), "the rewind to undo %s", kept)
 		}},
-		{name: "an interrupted upload resumes, also after the store has lost it", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "an interrupted upload resumes, also after the store has lost it", epochs: 2, allows: ending(), play: func(w *world, ms []*machine) {
 			w.loseWrites(ms)
 			uploads := 0
 			w.with(func() {
@@ -80,7 +80,7 @@ func TestSalvage(t *testing.T) {
 			w.expect(l.Salvage.History == cluster.FirstSalvaged && uploads == 1, "the same history and one snapshot, not %+v and %d", l, uploads)
 			w.deletePrefix(w.store, "abandoned/")
 		}},
-		{name: "the store has nothing of that epoch", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "the store has nothing of that epoch", epochs: 2, allows: ending(), play: func(w *world, ms []*machine) {
 			w.loseWrites(ms)
 			w.await(patience, "a backup of epoch 2", func() bool { return strings.Contains(w.newestBackup(ms[2]), "0000000002/") })
 			w.deletePrefix(w.store, "backups/0000000001/")
@@ -88,7 +88,7 @@ func TestSalvage(t *testing.T) {
 			both := w.showsSalvage(ms[2], 2)
 			w.expect(both[0].Salvage.At == both[1].Salvage.At, "one history, not %+v", both)
 		}},
-		{name: "reverted disks reuse the terms and indexes of what was restored", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "reverted disks reuse the terms and indexes of what was restored", epochs: 2, allows: ending(declaredLost, vagueLoss), play: func(w *world, ms []*machine) {
 			w.setIdle(w.production, true)
 			earlier := w.image(ms...)
 			for range 2 { // so that the store's last term and index are the higher ones
@@ -107,7 +107,7 @@ func TestSalvage(t *testing.T) {
 			w.recovers(fresh[0], lost(ms...))
 			w.servesEpoch(fresh[0], 2)
 		}},
-		{name: "a rewind drops writes that were not shipped", epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "a rewind drops writes that were not shipped", epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			w.setLink(w.store, link{latency: 500 * time.Millisecond}, ms...)
 			w.insists(func() error { return w.rewind(ms[0], w.writeThrough(ms[0]).revision) })
 			w.servesEpoch(ms[0], 2)

@@ -29,7 +29,7 @@ func TestService(t *testing.T) {
 			w.setKeys(false, ms...)
 		})},
 		{name: "boot without the backup key", setup: setup{signed: true}, epochs: 1, play: reboots(func(w *world, ms []*machine) { w.setKeys(false, ms...) })},
-		{name: "every volume is late, without a store", setup: setup{noStore: true}, epochs: 2, excuses: []*limit{unmountedBootstrap}, play: func(w *world, ms []*machine) {
+		{name: "every volume is late, without a store", setup: setup{noStore: true}, epochs: 2, excuses: []*limit{unmountedBootstrap}, allows: []*limit{mountedOver}, play: func(w *world, ms []*machine) {
 			x := w.writeThrough(ms[0])
 			reboots(func(w *world, ms []*machine) { w.unmount(ms...) })(w, ms)
 			w.mount(ms...)
@@ -37,7 +37,7 @@ func TestService(t *testing.T) {
 			w.writeThrough(ms[0])
 			w.keeps(ms[0], x)
 		}},
-		{name: "two recoveries without a store", setup: setup{noStore: true, idle: true}, epochs: 3, excuses: []*limit{recoveredTwice}, play: func(w *world, ms []*machine) {
+		{name: "two recoveries without a store", setup: setup{noStore: true, idle: true}, epochs: 3, excuses: []*limit{recoveredTwice}, allows: ending(declaredLost, lostWithDisks), play: func(w *world, ms []*machine) {
 			a, b, c := ms[0], ms[1], ms[2]
 			w.isolate(a)
 			w.isolate(b)

@@ -22,8 +22,8 @@ func TestSlowStore(t *testing.T) {
 	runScenes(t, []scene{
 		{name: "a follower is replaced", setup: one, epochs: 1, play: replacesSlowly(1, 2)},
 		{name: "the leader is replaced", setup: two, epochs: 1, play: replacesSlowly(0, 1)},
-		{name: "two machines are replaced", setup: one, epochs: 2, play: replacesSlowly(0, 2)},
-		{name: "every machine is replaced", setup: one, epochs: 2, play: replacesSlowly(0, 3)},
+		{name: "two machines are replaced", setup: one, epochs: 2, allows: []*limit{newEpochUnready}, play: replacesSlowly(0, 2)},
+		{name: "every machine is replaced", setup: one, epochs: 2, allows: []*limit{newEpochUnready}, play: replacesSlowly(0, 3)},
 		{name: "the cluster grows and shrinks", setup: one, epochs: 1, play: func(w *world, ms []*machine) {
 			w.slowStores(slowRequest, ms...)
 			all := append(w.bootOnSlowStores(1), ms...)
@@ -37,7 +37,7 @@ func TestSlowStore(t *testing.T) {
 			w.insists(func() error { return w.roll(ms[0]) })
 			w.await(4*patience, "the roll is done", func() bool { return ms[1].agent().NewestRoll().State == cluster.RollDone })
 		}},
-		{name: "a rewind", setup: one, epochs: 2, play: func(w *world, ms []*machine) {
+		{name: "a rewind", setup: one, epochs: 2, allows: ending(rewound, newEpochUnready), play: func(w *world, ms []*machine) {
 			x := w.writeThrough(ms[0])
 			w.awaitStored(x, w.store)
 			w.slowStores(slowRequest/2, ms...) // its 30 requests must fit into commandLimit

@@ -61,7 +61,7 @@ func TestLoadingIsNoDeadlock(t *testing.T) {
 
 // What a rewind of a slow member undoes stays readable, with the logins between the writes.
 func TestSlowMemberRewinds(t *testing.T) {
-	scene{setup: setup{size: 1, logins: true}, epochs: 2, play: func(w *world, ms []*machine) {
+	scene{setup: setup{size: 1, logins: true}, epochs: 2, allows: ending(rewound), play: func(w *world, ms []*machine) {
 		before := w.writeThrough(ms[0])
 		w.slowDisks(throttledFsync, ms...)
 		w.pass(7 * time.Second)

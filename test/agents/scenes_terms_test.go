@@ -14,7 +14,7 @@ import (
 // Two disks are reverted while the store fails. They repeat the term of the third member, which is off.
 func TestRepeatedTerm(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the third member is replaced", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "the third member is replaced", setup: setup{idle: true}, epochs: 1, allows: diverging(), play: func(w *world, ms []*machine) {
 			first := revertInRepeatedTerm(w, ms)
 			w.boot(ms[2])
 			w.decides("serving_voter", ms[2])
@@ -22,7 +22,7 @@ func TestRepeatedTerm(t *testing.T) {
 			w.setLink(w.store, link{}, ms...)
 			w.rejoinsWith(ms[2], first)
 		}},
-		{name: "the third member continues the stored log first", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+		{name: "the third member continues the stored log first", setup: setup{idle: true}, epochs: 1, allows: diverging(), play: func(w *world, ms []*machine) {
 			revertInRepeatedTerm(w, ms)
 			w.setLink(w.store, link{}, ms[2])
 			w.boot(ms[2])
@@ -40,11 +40,11 @@ func TestRepeatedTerm(t *testing.T) {
 // and Raft gives it entries that both sides then have.
 func TestAbandonedHistoryEnds(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the leader's agent restarts", setup: setup{idle: true}, epochs: 1, play: abandoned(func(w *world, leader, _ *machine) {
+		{name: "the leader's agent restarts", setup: setup{idle: true}, epochs: 1, allows: diverging(), play: abandoned(func(w *world, leader, _ *machine) {
 			w.killAgent(leader)
 			w.boot(leader)
 		})},
-		{name: "leadership moves", setup: setup{idle: true}, epochs: 1, play: abandoned(func(w *world, _, other *machine) { w.makeLeader(other) })},
+		{name: "leadership moves", setup: setup{idle: true}, epochs: 1, allows: diverging(), play: abandoned(func(w *world, _, other *machine) { w.makeLeader(other) })},
 	})
 }
 
