@@ -46,6 +46,10 @@ func TestTraffic(t *testing.T) {
 			}}
 			all, err := s.count(ctx, ends)
 			proposals, errProposals := s.traffic(ctx)
+			// etcd itself proposes the member's attributes and the cluster version as it starts.
+			for tick := time.Tick(20 * time.Millisecond); errProposals == nil && proposals.pending > 0 && ctx.Err() == nil; <-tick {
+				proposals, errProposals = s.traffic(ctx)
+			}
 			if err != nil || errProposals != nil || all.begun == 0 || proposals.begun != 0 || !proposals.quiet() {
 				t.Fatalf("after a read: %+v, of which proposals %+v; %v, %v", all, proposals, err, errProposals)
 			}
