@@ -77,7 +77,7 @@ func (r *rig) keyState(c *clientv3.Client) (s keyState) {
 func (h *host) wantState(want keyState) {
 	h.r.t.Helper()
 	if got := h.r.keyState(h.r.client(h.name)); len(want.Keys) == 0 || !slices.Equal(got.Keys, want.Keys) {
-		h.r.t.Errorf("%s has\n%s\nwant\n%s", h.name, strings.Join(got.Keys, "\n"), strings.Join(want.Keys, "\n"))
+		h.r.t.Errorf("lost writes, or other ones: %s has\n%s\nwant\n%s", h.name, strings.Join(got.Keys, "\n"), strings.Join(want.Keys, "\n"))
 	}
 }
 

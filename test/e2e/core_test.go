@@ -197,7 +197,7 @@ func (r *rig) wantRestored(c *clientv3.Client, lease clientv3.LeaseID, last int6
 	r.wantValue(c, "unsaved", "in no backup, and in the log")
 	ttl, err := c.TimeToLive(ctx, lease, clientv3.WithAttachedKeys())
 	if err != nil || ttl.TTL <= 0 || len(ttl.Keys) != 1 {
-		r.t.Errorf("the lease: %+v, %v", ttl, err)
+		r.t.Errorf("the lease or its key is lost: %+v, %v", ttl, err)
 	}
 	put, err := c.Put(ctx, "next", "1")
 	must(r.t, err)

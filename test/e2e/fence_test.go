@@ -32,11 +32,11 @@ func (h *host) wantAside(label string) {
 	h.r.t.Helper()
 	found := h.aside()
 	if len(found) != 1 || !strings.HasPrefix(filepath.Base(found[0]), label+"-2") {
-		h.r.t.Errorf("%s has set aside %q, want one %s-DATE", h.name, found, label)
+		h.r.t.Errorf("%s has quarantined %q, want one %s-DATE; writes may be lost", h.name, found, label)
 		return
 	}
 	if _, err := os.Stat(filepath.Join(found[0], "member", "snap", "db")); err != nil {
-		h.r.t.Errorf("what %s has set aside is no data: %v", h.name, err)
+		h.r.t.Errorf("lost writes: the quarantined directory of %s has no database: %v", h.name, err)
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // rig is a group of hosts on loopback addresses: real agents, real etcd, the
@@ -311,7 +312,7 @@ func (r *rig) wantValue(c *clientv3.Client, key, want string) {
 		case err != nil:
 			return err
 		case len(got.Kvs) != 1 || string(got.Kvs[0].Value) != want:
-			return fmt.Errorf("%s is %v, want %q", key, got.Kvs, want)
+			return fmt.Errorf("lost write: %s is %v, want %q", key, got.Kvs, want)
 		}
 		return nil
 	})
@@ -427,9 +428,9 @@ func (r *rig) end() {
 	for _, h := range r.nodes {
 		if r.t.Failed() {
 			log, _ := os.ReadFile(filepath.Join(r.dir, h.name+".log"))
-			r.t.Logf("agent %s:\n%s", h.name, tail(log, 6000))
+			r.t.Logf("agent %s:\n%s", h.name, process.LogEnd(log, 6000))
 			log, _ = os.ReadFile(filepath.Join(h.dataDir(), "etcd.log"))
-			r.t.Logf("etcd %s:\n%s", h.name, tail(log, 1500))
+			r.t.Logf("etcd %s:\n%s", h.name, process.LogEnd(log, 1500))
 		}
 	}
 }

@@ -279,13 +279,13 @@ func (j *journal) wantAuth(t *testing.T, r *rig, by time.Time, names ...string) 
 	n := 0
 	for _, user := range j.before(by, "deleted ") {
 		if n++; there[userKey(user)] {
-			t.Errorf("%s is there again", user)
+			t.Errorf("lost write: %s is there again", user)
 		}
 	}
 	for _, kind := range []string{"user ", "role "} {
 		for _, name := range j.before(by, kind) {
 			if n++; !there[kind+name] && !strings.HasPrefix(name, "gone") {
-				t.Errorf("%s%s is lost", kind, name)
+				t.Errorf("lost write: %s%s", kind, name)
 			}
 		}
 	}
@@ -294,7 +294,7 @@ func (j *journal) wantAuth(t *testing.T, r *rig, by time.Time, names ...string) 
 		user, role, _ := strings.Cut(g, " ")
 		got, err := c.UserGet(ctx, user)
 		if err != nil || len(got.Roles) != 1 || got.Roles[0] != role {
-			t.Errorf("%s has roles %v, want %s: %v", user, got, role, err)
+			t.Errorf("lost write: %s has roles %v, want %s: %v", user, got, role, err)
 		}
 	}
 	if _, err := r.client(names...).Get(ctx, "x"); !errors.Is(err, rpctypes.ErrUserEmpty) {

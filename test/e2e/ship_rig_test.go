@@ -156,7 +156,7 @@ func (r *rig) wantAllowed(said map[string]allowance, killed time.Time, lost time
 	const lag = 2 * time.Second // a member may be so far behind
 	for name, a := range said {
 		if since := killed.Sub(a.at); lost > a.age+since+lag {
-			r.t.Errorf("%s said %s, %s before, and what is lost is of %s", name, a.age, since, lost)
+			r.t.Errorf("%s said %s, %s before, and the lost writes span %s", name, a.age, since, lost)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (r *rig) inEpoch(want cluster.Epoch, names ...string) cluster.Charter {
 	var c cluster.Charter
 	for _, n := range names {
 		if c = r.nodes[n].charter(); c.Epoch != want {
-			r.t.Fatalf("%s lives in epoch %d, want %d", n, c.Epoch, want)
+			r.t.Fatalf("%s lives in epoch %d, want %d; there may be two clusters", n, c.Epoch, want)
 		}
 	}
 	return c
@@ -188,7 +188,7 @@ func (r *rig) wantMany(c *clientv3.Client, prefix string, n int) {
 		defer cancel()
 		got, err := c.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err == nil && got.Count != int64(n) {
-			err = fmt.Errorf("%d are there", got.Count)
+			err = fmt.Errorf("lost writes, or writes that should be undone: %d are there", got.Count)
 		}
 		return err
 	})

@@ -108,7 +108,7 @@ func (wr *wanWriter) wantNoLoss(names ...string) {
 func (wr *wanWriter) wantUpTo(stored ack, names ...string) {
 	wr.w.t.Helper()
 	if lost := wr.missing(names...); len(lost) > 0 && lost[0].revision <= stored.revision {
-		wr.w.t.Errorf("revision %d was stored, and %d is lost", stored.revision, lost[0].revision)
+		wr.w.t.Errorf("lost write: revision %d was stored, and %d is lost", stored.revision, lost[0].revision)
 	}
 }
 
@@ -123,7 +123,7 @@ func (w *wan) wantOneEpochAtATime(writers ...*wanWriter) {
 	ended := map[uint64]bool{}
 	for i, a := range all {
 		if ended[a.cluster] {
-			w.t.Fatalf("etcd cluster %x acknowledged %s after its successor had begun", a.cluster, a.key)
+			w.t.Fatalf("two clusters: etcd cluster %x acknowledged %s after its successor had begun", a.cluster, a.key)
 		}
 		if i > 0 && all[i-1].cluster != a.cluster {
 			ended[all[i-1].cluster] = true

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/testutil/awstest"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // machine is one instance: an agent and its etcd on a loopback address.
@@ -221,7 +222,5 @@ func (m *machine) ready() bool {
 func (m *machine) lastWords() string {
 	agent, _ := os.ReadFile(m.log)
 	etcd, _ := os.ReadFile(filepath.Join(m.dir, "etcd.log"))
-	return fmt.Sprintf("agent of %s at %s:\n%setcd:\n%s", m.id, m.addr, tail(agent, 8000), tail(etcd, 1500))
+	return fmt.Sprintf("agent of %s at %s:\n%setcd:\n%s", m.id, m.addr, process.LogEnd(agent, 8000), process.LogEnd(etcd, 1500))
 }
-
-func tail(b []byte, n int) []byte { return b[max(0, len(b)-n):] }

@@ -41,7 +41,7 @@ func testOneRegion(t *testing.T) {
 	f.scenario(t, "two are terminated at once", 3, f.terminatesTwo)
 	f.scenario(t, "instance refresh", 3, func() { f.refresh() })
 	if got := f.epochs(); !slices.Equal(got, []uint64{1}) {
-		t.Errorf("epochs %v: want the first alone, whatever was replaced", got)
+		t.Errorf("epochs %v: want no second epoch, whatever was replaced", got)
 	}
 	f.scenario(t, "all die at once", 3, f.allDie)
 	f.scenario(t, "no machine is wanted for a while", 3, f.thaws)
@@ -50,7 +50,7 @@ func testOneRegion(t *testing.T) {
 	})
 	f.scenario(t, "from one region to two", 5, f.migrates)
 	if got := f.epochs(); !slices.Equal(got, []uint64{1, 2, 3}) {
-		t.Errorf("epochs %v: want the third still, for two regions too", got)
+		t.Errorf("epochs %v: want the third still, for two regions too; there may be two clusters", got)
 	}
 }
 

@@ -22,7 +22,7 @@ func testTwoRegions(t *testing.T) {
 	f.scenario(t, "one region's API fails", 5, f.losesSight)
 	f.scenario(t, "a machine abroad is replaced", 5, f.replacesAbroad)
 	if got := f.epochs(); !slices.Equal(got, []uint64{1}) {
-		t.Errorf("epochs %v: want the first alone", got)
+		t.Errorf("epochs %v: want no second epoch", got)
 	}
 }
 
@@ -65,7 +65,7 @@ func (f *fleet) oneFounding(inRegions int) {
 		founded[one] = append(founded[one], m.region)
 	}
 	if len(founded) != 1 {
-		f.t.Errorf("founded more than once: %v", founded)
+		f.t.Errorf("two clusters were bootstrapped: %v", founded)
 	}
 	for one, regions := range founded {
 		if slices.Sort(regions); len(regions) != 5 || len(slices.Compact(regions)) != inRegions {
@@ -73,7 +73,7 @@ func (f *fleet) oneFounding(inRegions int) {
 		}
 	}
 	if got := f.epochs(); !slices.Equal(got, []uint64{1}) {
-		f.t.Errorf("epochs %v: want the first alone", got)
+		f.t.Errorf("epochs %v: want no second epoch", got)
 	}
 }
 

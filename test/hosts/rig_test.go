@@ -132,7 +132,7 @@ func (h *host) write(path, text string) {
 func (h *host) discard() {
 	if h.off != nil {
 		if h.t.Failed() {
-			log, _ := h.try("{ sudo journalctl -u quorate -u docker -o cat | grep -v '^{' | tail -30; tail /var/log/quorate-setup.log 2>/dev/null; } | cut -c-400")
+			log, _ := h.try("{ sudo journalctl -u quorate -o cat | grep -m1 -E '^(panic|fatal error): ' || true; sudo journalctl -u quorate -u docker -o cat | grep -v '^{' | tail -30; tail /var/log/quorate-setup.log 2>/dev/null; } | cut -c-400")
 			h.t.Logf("journal of %s:\n%s", h.name, log)
 		}
 		h.removeCgroup(h.cgroup + "/" + h.name)

@@ -162,7 +162,7 @@ func TestGuideBitnami(t *testing.T) {
 		t.Errorf("the old volume's policy is %s, beside the claims %q", policy, claims)
 	}
 	if out := r.sh(steps[2]); !strings.Contains(out, "\nmoved\n") {
-		t.Errorf("the new cluster lacks the key: %s", out)
+		t.Errorf("lost write: the new cluster lacks the key: %s", out)
 	}
 	r.eventually("the new cluster is whole", r.whole)
 }

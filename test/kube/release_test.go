@@ -46,7 +46,7 @@ func newRelease(t *testing.T) *release {
 	t.Cleanup(func() {
 		if t.Failed() || *showLogs {
 			out, _ := run("sh", "-c", fmt.Sprintf(`kubectl -n %[1]s get pod,pvc -o wide; kubectl -n %[1]s get events --field-selector type=Warning | tail;
-				for log in /var/log/pods/%[1]s_*/*/*.log; do echo "$log"; grep -o 'time=.*' "$log" | tail -n 40 | cut -c1-400; done`, r.namespace))
+				for log in /var/log/pods/%[1]s_*/*/*.log; do echo "$log"; grep -m1 -E 'panic: |fatal error: ' "$log"; grep -o 'time=.*' "$log" | tail -n 40 | cut -c1-400; done`, r.namespace))
 			t.Log(out)
 		}
 		_, _ = r.try("delete", "statefulset", "--all", "--wait=false")
@@ -160,7 +160,7 @@ func (r *release) status() (s control.Status, err error) {
 func (r *release) wantEpoch(want cluster.Epoch) {
 	r.t.Helper()
 	if s, err := r.status(); s.Epoch != want {
-		r.t.Fatalf("epoch %d, want %d: %v", s.Epoch, want, err)
+		r.t.Fatalf("epoch %d, want %d; there may be two clusters: %v", s.Epoch, want, err)
 	}
 }
 

@@ -37,7 +37,7 @@ func Start(t testing.TB, path string, args ...string) *os.Process {
 		_ = cmd.Wait() // killed, it says its error
 		if t.Failed() {
 			said, _ := os.ReadFile(log.Name())
-			t.Logf("%s %q:\n%s", path, args, said[max(0, len(said)-3000):])
+			t.Logf("%s %q:\n%s", path, args, LogEnd(said, 3000))
 		}
 	})
 	return cmd.Process
