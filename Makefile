@@ -24,8 +24,8 @@ ROOMY := GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-2GiB}
 INTEGRATION := -tags $(BUILD_TAG),integration
 ALL_TAGS    := $(INTEGRATION),long
 
-.PHONY: build version dev compile test test-slow test-deps test-integration test-services test-models test-agents compile-race test-concurrency
-.PHONY: test-integration-1 test-integration-2 test-fleet test-deadlines test-regions test-clusters test-share record lint vulnerabilities sim agents bench bench-recovery clean
+.PHONY: build version dev compile test test-deps gate-deps test-integration test-integration-1 test-integration-2
+.PHONY: record lint lint-format lint-vet lint-staticcheck lint-workflows lint-arch lint-vulnerabilities vulnerabilities sim agents bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	@$(ROOMY) packaging/compile.sh '$(GO)' ./internal/cli
@@ -39,8 +39,13 @@ dev: build ## a 3-member cluster on this machine; Ctrl-C stops it, the data stay
 
 # Property tests use a fixed seed, except in the long targets. `make lint` runs vet.
 export RAPID_SEED ?= 1
-GOTEST   ?= $(GO) test
-TEST     := $(GOTEST) -count=1 -shuffle=on -vet=off $(TESTFLAGS)
+TEST := $(GO) test -count=1 -shuffle=on -vet=off $(TESTFLAGS)
+
+# RUN is `go test`, but tries a failed real-process test again. STAGE_TESTS runs the tests
+# that test/stages.txt gives to the target. The timeout only detects a hang.
+RUN           := env GO='$(GO)' $(GO) run ./test/suite/run
+GO_TEST_FLAGS := -vet=off -timeout 60m $(TESTFLAGS)
+STAGE_TESTS    = $(RUN) $@ $(INTEGRATION) -count=1 $(GO_TEST_FLAGS)
 
 # Prefixes for a recipe's command. The first prints its time; the second also puts its
 # temporary directories in memory.
@@ -54,89 +59,70 @@ compile:
 	$(COMPILE) ./...
 	$(COMPILE) $(INTEGRATION) ./...
 
+SUBMAKE := --no-print-directory -o test-deps -o gate-deps
+# One stage at a time, so that no cluster is starved, and each stage also after a failure.
+IN_TURN := $(SUBMAKE) -j1 -k
+SUMMARY := test/summary.sh
+
+# The stages of the gate. The two halves share nothing, so that two machines can run one each.
+GO_ONLY := test-unit test-models test-binary
+GATE_1  := test-slow test-pack
+GATE_2  := test-agents test-services test-deadlines test-clusters test-fleet test-hosts-short test-chart
+.PHONY: $(GO_ONLY) $(GATE_1) $(GATE_2)
+
 # These need only Go too, but would add a minute to `make test`. test-slow runs them.
 SLOW          := ^Test(RestoreRefuses|Scripts|SnapshotForms|Examples|HelpAllHasEveryFlag|SimDisks|NewImages)$$
 SLOW_PACKAGES := ./test/e2e ./internal/cli ./test/sim
 
 test: ## unit, property and CLI tests, and the core scenarios on real clusters
-	GOGC=200 $(TIMED) $(TEST) -p 6 -timeout 15m -skip '$(SLOW)' ./test/... ./cmd/... ./internal/...
+	$(SUMMARY) $(MAKE) $(IN_TURN) $(GO_ONLY)
 
-test-slow:
-	GOGC=200 $(TIMED) $(TEST) -parallel 2 -timeout 15m -run '$(SLOW)' $(SLOW_PACKAGES)
+# None of these builds a program, so Go's cache knows when a package can be skipped.
+test-unit:
+	GOGC=200 $(TIMED) $(RUN) $(GO_TEST_FLAGS) -p 4 -skip '$(SLOW)' ./cmd/... ./internal/...
+
+# The packages below test/, but for some. test/conformance is a module of its own.
+tests-except = $(patsubst %/.,./%/...,$(filter-out $(patsubst %,test/%/.,$(1) conformance),$(wildcard test/*/.)))
+
+test-models:
+	GOGC=400 $(TIMED) $(RUN) -count=1 $(GO_TEST_FLAGS) -skip '$(SLOW)' $(call tests-except,e2e setup)
+
+test-binary:
+	GOGC=200 $(TIMED) $(RUN) -count=1 $(GO_TEST_FLAGS) -parallel 3 -skip '$(SLOW)' ./test/e2e/...
 
 test-deps: ## install what the integration tests run; needs root on Debian
 	$(TIMED) $(GO) run $(INTEGRATION) ./test/setup
 
-SUBMAKE := --no-print-directory -o test-deps
+gate-deps: ## only what the gate needs of that
+	$(TIMED) $(GO) run $(INTEGRATION) ./test/setup -gate
 
-test-integration: test-deps ## the other real-process tests, with moto, BIND, sshd and older releases
-	$(MAKE) $(SUBMAKE) -j1 test-integration-1 test-integration-2
+test-integration: gate-deps ## the rest of the gate's tests, with moto, BIND, systemd, Kubernetes and the last release
+	$(SUMMARY) $(MAKE) $(IN_TURN) $(GATE_1) $(GATE_2)
 
-# The two parts share nothing, so that two machines can run one each.
-#
-# The models run at low priority, beside test-fleet and then test-services. Those two take turns:
-# a fleet's agents poll for as long as its test lasts, so a slower run also costs more CPU.
-test-integration-1: test-deps
-	$(MAKE) $(SUBMAKE) -j2 -O test-models test-fleet test-agents test-services
-	$(MAKE) $(SUBMAKE) -j2 -O test-hosts-short test-slow
+test-integration-1 test-integration-2: test-integration-%: gate-deps
+	$(SUMMARY) $(MAKE) $(IN_TURN) $(GATE_$*)
 
-test-integration-2: test-deps
-	$(MAKE) $(SUBMAKE) compile-race
-	$(MAKE) $(SUBMAKE) -j2 -O test-concurrency test-dist
-	$(MAKE) $(SUBMAKE) test-chart
-	$(MAKE) $(SUBMAKE) test-deadlines
-	$(MAKE) $(SUBMAKE) test-regions
-	$(MAKE) $(SUBMAKE) test-clusters
-	$(MAKE) $(SUBMAKE) test-chaos
-	$(MAKE) $(SUBMAKE) test-conformance
-	$(MAKE) $(SUBMAKE) test-share
+test-slow:
+	GOGC=200 $(TIMED) $(RUN) -count=1 $(GO_TEST_FLAGS) -parallel 2 -run '$(SLOW)' $(SLOW_PACKAGES)
 
-test-fleet: test-deps
-	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/fleet
-
-test-services: test-deps
-	$(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -p 4 -timeout 30m -skip ^TestMutants$$' ./internal
-
-# Larger samples than in `make test`, and some of the planner's mutants.
-test-models:
-	GOGC=400 $(TIMED) nice $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate|Mutants)$$' ./test/sim ./internal/plan
-
-# The scenes that `make test` leaves out, and some random schedules.
 test-agents:
-	$(TIMED) nice test/integration.sh '$(TEST) $(INTEGRATION) -timeout 30m' ./test/agents
+	GOGC=400 $(TIMED) $(STAGE_TESTS)
 
-# The packages with the most goroutines, the slowest first.
-CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
-	etcd/meter etcd/progress ledger peers/... proxy store sys/background)
+test-services: gate-deps
+	$(TIMED) $(STAGE_TESTS) -p 4
 
-compile-race:
-	CGO_ENABLED=1 GOGC=400 $(TIMED) $(COMPILE) -race $(CONCURRENT)
+test-deadlines: gate-deps
+	$(IN_MEMORY) $(STAGE_TESTS) -parallel 3
 
-test-concurrency:
-	CGO_ENABLED=1 $(TIMED) $(TEST) -race -p 4 -timeout 20m $(CONCURRENT)
+test-clusters: gate-deps
+	GOGC=200 $(IN_MEMORY) $(STAGE_TESTS) -parallel 3
 
-# These tests need the agents to meet their own deadlines, such as the limit for holding
-# requests during a leadership transfer. They run apart from the other cluster tests.
-UNLOADED := ^Test(NoRequestFails|Proxy|JoinerDies|FrozenClient)
-
-test-deadlines: test-deps
-	ONLY='$(UNLOADED)' $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 3 -timeout 20m' ./test/e2e
-
-# In these tests the test process carries the packets between regions, so it must not be starved.
-REGIONS := ^Test(Takeover|BothStoresDown|RegionOfTheStoreLost|LeaderPlacement|WANFaults)
-
-test-regions: test-deps
-	ONLY='$(REGIONS)' $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 3 -timeout 30m' ./test/e2e
-
-test-clusters: test-deps
-	GOGC=200 $(IN_MEMORY) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 6 -timeout 45m -skip $(UNLOADED)|$(REGIONS)' ./test/e2e
-
-test-share: test-deps ## some of the tests in test/long-only.txt; SHARE chooses others, or all
-	APART='$(UNLOADED)|$(REGIONS)' $(IN_MEMORY) test/share.sh '$(TEST) $(INTEGRATION) -p 1 -parallel 3 -timeout 90m'
+test-fleet: gate-deps
+	$(TIMED) $(STAGE_TESTS)
 
 # The flags, fields, codes and metrics of a release; see RELEASING.md.
 record: ## add the current names to the lists of released ones
-	QUORATE_RECORD=1 $(GO) test -count=1 -run TestReleased ./internal/...
+	QUORATE_RECORD=1 $(GO) test -count=1 -run TestReleased ./internal/... ./test/arch
 
 sim: ## 100,000 simulated schedules
 	$(GO) test ./test/sim -run TestSim -timeout 60m -v -sim.schedules=100000
@@ -164,20 +150,29 @@ bench-recovery: test-deps ## the table of backups and recovery alone
 	@mkdir -p .tools && : > $(TABLE)
 	QUORATE_BENCH_TABLE=$(TABLE) $(BENCHES) ./test/e2e ./internal/backup ./internal/backup/replay -bench 'Recovery|TotalLoss|Survivor|ManyKeys|LossWindow|BySize|Restore|Replay'; s=$$?; $(PRINT); exit $$s
 
-# staticcheck, govulncheck, actionlint and gotestsum are built from their modules into .tools.
-lint: $(TOOLS)/staticcheck $(TOOLS)/govulncheck $(TOOLS)/actionlint ## gofmt, vet, staticcheck, workflows, architecture, known vulnerabilities
+# staticcheck, govulncheck and actionlint are built from their modules into .tools.
+lint: lint-format lint-vet lint-staticcheck lint-workflows lint-arch lint-vulnerabilities ## with -k, each check also runs after a failure
+
+lint-format:
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
+
+lint-vet:
 	$(GO) vet $(ALL_TAGS) ./...
+
+lint-staticcheck: $(TOOLS)/staticcheck
 	$(TOOLS)/staticcheck $(ALL_TAGS) ./...
+
+lint-workflows: $(TOOLS)/actionlint
 	$(TOOLS)/actionlint
-	$(GO) test ./test/arch
+
+lint-arch:
+	$(GO) test -count=1 -vet=off ./test/arch
+
+lint-vulnerabilities: $(TOOLS)/govulncheck
 	@.ci/govulncheck $(TOOLS)/govulncheck
 
 vulnerabilities: $(TOOLS)/govulncheck ## for a release: govulncheck, and fail if its database is unreachable
 	QUORATE_RELEASE=1 .ci/govulncheck $(TOOLS)/govulncheck
-
-$(TOOLS)/gotestsum:
-	GOBIN=$(TOOLS) $(GO) install gotest.tools/gotestsum@v1.13.0
 
 $(TOOLS)/staticcheck:
 	GOBIN=$(TOOLS) $(GO) install honnef.co/go/tools/cmd/staticcheck@v0.7.0
@@ -191,4 +186,4 @@ $(TOOLS)/govulncheck:
 clean:
 	rm -rf bin .tools
 
-include dist.mk test/conformance/conformance.mk long.mk test/chaos/chaos.mk
+include sweep.mk dist.mk test/conformance/conformance.mk long.mk test/chaos/chaos.mk

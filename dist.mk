@@ -13,7 +13,7 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || date +%s)
 HOST_PLATFORM = $(shell $(GO) env GOHOSTOS)/$(shell $(GO) env GOHOSTARCH)
 STAGE         = $(DIST)/stage
 
-.PHONY: dist dist-clean dist-tool dist-tool-lint test-dist test-chart test-kubernetes test-hosts test-hosts-short
+.PHONY: dist dist-clean dist-tool dist-tool-lint test-kubernetes test-hosts
 
 # The host's binary is always built, because it prints the shell completions and the manual pages.
 # With -buildvcs, untracked files and the tags of a clone would change the binary.
@@ -33,29 +33,31 @@ dist: dist-tool ## archives, deb and rpm packages, container images, the Helm ch
 dist-tool:
 	$(GO) build -C packaging/pack -ldflags '-s -w' -o $(TOOLS)/pack .
 
+test-pack:
+	$(TIMED) $(GO) test -C packaging/pack -count=1 -vet=off ./...
+
 dist-tool-lint:
 	$(GO) vet -C packaging/pack .
 
-test-chart: test-deps ## one short scene on a real Kubernetes
-	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/kube
+test-chart: gate-deps ## one short scene on a real Kubernetes
+	$(TIMED) $(STAGE_TESTS)
 
 test-kubernetes: test-deps ## every scene on a real Kubernetes
 	$(TIMED) $(TEST) -v $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
 
 # Without test-deps, these two install systemd-nspawn and build the hosts' root themselves.
 test-hosts-short: dist-tool ## the deb on three hosts under real systemd
-	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/hosts
+	$(TIMED) $(STAGE_TESTS)
 
 test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init, AWS user data and Compose
 	$(TIMED) $(TEST) -v $(ALL_TAGS) -parallel 2 -timeout 60m ./test/hosts
 
-test-dist: test-deps ## the archive, notices, manual pages, lintian, a second build, and a cluster from the unpacked image
-	$(GO) test -C packaging/pack -count=1 -vet=off .
-	$(TIMED) $(TEST) $(INTEGRATION) -timeout 20m ./test/dist
+sweep-dist: test-deps ## the archive, notices, manual pages, lintian, a second build, and a cluster from the unpacked image
+	$(TIMED) $(SWEEP)
 
 dist-clean:
 	rm -rf dist
 
 clean: dist-clean
 lint: dist-tool-lint
-test-deps: dist-tool
+test-deps gate-deps: dist-tool

@@ -51,7 +51,7 @@ long-unit: test-deps
 
 # Every package that no other target runs.
 long-services: test-deps
-	$(LONG) $$($(GO) list $(ALL_TAGS) ./... | grep -vE '/(cmd|internal)/|/test/(e2e|sim|agents|chaos|kube|kubeadm|hosts)$$')
+	$(LONG) $(call tests-except,e2e sim agents chaos kube kubeadm hosts planted)
 
 long-mutants:
 	GOGC=400 $(LONG) -run '^TestMutants$$' ./internal/plan

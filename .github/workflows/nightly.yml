@@ -1,4 +1,4 @@
-# Runs each long target, and the chaos seeds, on a machine of its own.
+# Runs each part of the sweep, each long target and the chaos seeds on a machine of its own.
 name: Nightly
 on:
   schedule:
@@ -13,6 +13,26 @@ on:
 permissions:
   contents: read
 jobs:
+  sweep:
+    runs-on: ubuntu-latest
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init # for mounts, network namespaces and systemd
+      volumes: [/tmp, /root/.cache] # overlays cannot be mounted on the container's own
+    timeout-minutes: 90 # a first run also installs and compiles everything
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          cache: ${{ matrix.part == 2 && 'race' || 'tests' }}
+      - run: make sweep PART=${{ matrix.part }}
   list:
     runs-on: ubuntu-latest
     outputs:

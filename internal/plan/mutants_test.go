@@ -3,7 +3,6 @@
 package plan
 
 import (
-	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -31,14 +30,10 @@ import (
 // sample of the enumeration. A guard whose mutant nothing notices is either
 // untested or not needed: TestMutants fails on it.
 //
-// The long tier tries every mutant. CI tries those of one fixed function, which keeps
-// the harness working, and those of the functions that the last commit changes.
+// The sweep tries every mutant. CI tries those of one fixed function, which keeps the harness working.
 
 // alwaysMutated is the function whose mutants CI tries on every commit.
 const alwaysMutated = "takeTurn"
-
-// ciLimit is the CPU time after which CI starts no further mutant.
-const ciLimit = 30 * time.Second
 
 // notMutated are the files whose guards decide nothing, or have tests of their own: which
 // version runs, and the path of an upgrade, have TestRuns, TestUpgradePath and TestStartAs.
@@ -65,9 +60,9 @@ func mut(k int, guard bool) bool {
 
 var mutantsOnly = flag.String("mutants", "", "try only the mutants whose names match this regular expression")
 
-var mutantsSince = flag.String("mutants.since", "HEAD~1", "outside the long tier, try the functions that differ from this commit")
+var mutantsSince = flag.String("mutants.since", "", "also try the functions that differ from this commit")
 
-var mutantsLimit = flag.Duration("mutants.limit", 0, "start no further mutant after this much CPU time; 0: the tier's limit")
+var mutantsLimit = flag.Duration("mutants.limit", 0, "start no further mutant after this much CPU time; 0: no limit")
 
 var mutantList = flag.String("within", "", "run the mutants of this list: the binary is the overlay's")
 
@@ -146,11 +141,14 @@ func chooseMutants(t *testing.T, every []mutant) ([]mutant, time.Duration) {
 	if len(fixed) == 0 {
 		t.Fatalf("%s has no mutants: name another function in alwaysMutated", alwaysMutated)
 	}
+	if *mutantsSince == "" {
+		return fixed, *mutantsLimit
+	}
 	lines := changedLines(t, *mutantsSince)
 	changed := where(func(m mutant) bool {
 		return m.in.name != alwaysMutated && slices.ContainsFunc(lines[m.in.file], func(n int) bool { return m.in.first <= n && n <= m.in.last })
 	})
-	return append(fixed, changed...), cmp.Or(*mutantsLimit, ciLimit)
+	return append(fixed, changed...), *mutantsLimit
 }
 
 // changedLines lists, by file, the lines of this package that differ from a commit.

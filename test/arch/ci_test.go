@@ -1,68 +1,32 @@
 package arch
 
 import (
-	"go/build/constraint"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/test/suite"
 )
 
-const longOnlyList = "test/long-only.txt"
-
-// A tier is the first of the test targets whose build tags include a test.
-type tier int
-
-const (
-	tierQuick tier = iota + 1
-	tierIntegration
-	tierLong
-)
-
-// suite is every test, named as directory.TestName.
-type suite struct {
-	tiers   map[string]tier
-	keepers map[string][]string // for each test of longOnlyList, those that keep its rule in CI
+func readSuite(t *testing.T) ([]suite.Test, suite.Rules) {
+	t.Helper()
+	tests, err := suite.Tests(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules, err := suite.ReadRules(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return tests, rules
 }
 
-func readSuite(t *testing.T) suite {
-	s := suite{map[string]tier{}, map[string][]string{}}
-	declaration := regexp.MustCompile(`(?m)^func (Test\w+)`)
-	for file := range sources(t, true) {
-		if !strings.HasSuffix(file, "_test.go") {
-			continue
-		}
-		source := read(t, file)
-		for _, test := range declaration.FindAllStringSubmatch(source, -1) {
-			s.tiers[path.Dir(file)+"."+test[1]] = tierOf(source)
-		}
-	}
-	for line := range strings.Lines(read(t, longOnlyList)) {
-		if names := strings.Fields(line); len(names) > 0 && !strings.HasPrefix(line, "#") {
-			s.keepers[names[0]] = names[1:]
-		}
-	}
-	return s
-}
-
-func tierOf(source string) tier {
-	first, _, _ := strings.Cut(source, "\n")
-	needs, err := constraint.Parse(first)
-	switch {
-	case err != nil, needs.Eval(func(tag string) bool { return tag != "integration" && tag != "long" }):
-		return tierQuick
-	case needs.Eval(func(tag string) bool { return tag != "long" }):
-		return tierIntegration
-	}
-	return tierLong
-}
-
-func (s suite) inCI(test string) bool {
-	_, listed := s.keepers[test]
-	return !listed && (s.tiers[test] == tierQuick || s.tiers[test] == tierIntegration)
+func gateTests(t *testing.T) []suite.Test {
+	tests, rules := readSuite(t)
+	return slices.DeleteFunc(tests, func(test suite.Test) bool { return !rules.InGate(test) })
 }
 
 func read(t *testing.T, file string) string {
@@ -74,33 +38,29 @@ func read(t *testing.T, file string) string {
 	return string(raw)
 }
 
-// TestLongOnly: each test that CI leaves out names tests that CI runs.
-func TestLongOnly(t *testing.T) {
-	// CI selects the tests of these with test/integration.sh, and long.mk runs them all.
-	packages := regexp.MustCompile(`^(internal/.*|test/(e2e|fleet|chaos))\.`)
-	s := readSuite(t)
-	for test, keepers := range s.keepers {
-		if s.tiers[test] != tierIntegration || !packages.MatchString(test) {
-			t.Errorf("%s lists %s: want a test in a file tagged integration that matches %s", longOnlyList, test, packages)
+// TestGateStaysShort: a test on real clusters enters the gate only by its name.
+func TestGateStaysShort(t *testing.T) {
+	const most = 50
+	tests, rules := readSuite(t)
+	clusters := 0
+	for _, test := range tests {
+		if test.Dir != "test/e2e" || test.Tier != suite.Integration || !rules.InGate(test) {
+			continue
 		}
-		if len(keepers) == 0 {
-			t.Errorf("%s names no test that keeps the rule of %s", longOnlyList, test)
+		if clusters++; rules.For(test).Pattern != test.String() {
+			t.Errorf("%s puts %s in the gate: name each test instead", rules.For(test).Pattern, test)
 		}
-		for _, keeper := range keepers {
-			if !s.inCI(keeper) {
-				t.Errorf("%s relies on %s, which CI does not run", test, keeper)
-			}
-		}
+	}
+	if clusters > most {
+		t.Errorf("the gate has %d integration tests of test/e2e, want at most %d: leave one to the sweep", clusters, most)
 	}
 }
 
 // TestInvariantsRunInCI: each row of ARCHITECTURE.md's invariants names a test that CI runs.
 func TestInvariantsRunInCI(t *testing.T) {
-	s, runs := readSuite(t), map[string]bool{}
-	for test := range s.tiers {
-		if _, name, _ := strings.Cut(test, "."); s.inCI(test) {
-			runs[name] = true
-		}
+	runs := map[string]bool{}
+	for _, test := range gateTests(t) {
+		runs[test.Name] = true
 	}
 	_, section, _ := strings.Cut(read(t, "ARCHITECTURE.md"), "\n## Invariants\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -116,27 +76,25 @@ func TestInvariantsRunInCI(t *testing.T) {
 }
 
 // TestRealScenesRunInCI: a model can share a wrong belief with the product, so each of these
-// subjects keeps a test on real processes. So does every promise of compatibility.
+// subjects keeps a test on real processes.
 func TestRealScenesRunInCI(t *testing.T) {
-	s := readSuite(t)
+	gate := gateTests(t)
 	for subject, test := range map[string]string{
-		"TLS":           "test/e2e.TestTLS",
-		"held requests": "test/e2e.TestNoRequestFails",
-		"upgrades":      "test/e2e.TestUpgradeInPlace",
-		"backups":       "test/e2e.TestBackupCommands",
-		"total loss":    "test/e2e.TestTotalLoss",
-		"takeovers":     "test/e2e.TestTakeover",
-		"systemd":       "test/hosts.TestDeb",
-		"the chart":     "test/kube.TestChart",
-		"the AWS stack": "test/fleet.TestFleet",
+		"TLS":              "test/e2e.TestTLS",
+		"held requests":    "test/e2e.TestNoRequestFails",
+		"upgrades":         "test/e2e.TestUpgradeInPlace",
+		"backups":          "test/e2e.TestBackupCommands",
+		"--backup-only":    "test/e2e.TestBackupOnly",
+		"released data":    "test/e2e.TestReleasedFixtures",
+		"the last release": "test/e2e.TestUpgradeFromReleased",
+		"total loss":       "test/e2e.TestTotalLoss",
+		"takeovers":        "test/e2e.TestTakeover",
+		"systemd":          "test/hosts.TestDeb",
+		"the chart":        "test/kube.TestChart",
+		"the AWS stack":    "test/fleet.TestFleet",
 	} {
-		if !s.inCI(test) {
+		if !slices.ContainsFunc(gate, func(in suite.Test) bool { return in.String() == test }) {
 			t.Errorf("CI does not run %s, its real scene of %s", test, subject)
-		}
-	}
-	for test := range s.keepers {
-		if strings.Contains(test, "Released") {
-			t.Errorf("%s lists the compatibility test %s", longOnlyList, test)
 		}
 	}
 }

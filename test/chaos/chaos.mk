@@ -4,10 +4,10 @@ SEEDS ?= 50
 # Clusters that run at once. More than three starve each other on two cores.
 RIGS  ?= 3
 
-.PHONY: test-chaos chaos
+.PHONY: chaos
 
-test-chaos: test-deps ## two seeds of random faults
-	CHAOS_SEED=1 CHAOS_SEEDS=2 $(TIMED) test/integration.sh '$(TEST) $(INTEGRATION) -parallel 4 -timeout 15m' ./test/chaos
+sweep-chaos: test-deps ## two seeds of random faults, and the short scenes
+	CHAOS_SEED=1 CHAOS_SEEDS=2 $(TIMED) $(SWEEP) -parallel $(RIGS)
 
 chaos: test-deps ## SEEDS seeds of random faults, starting at SEED, which follows from the date
 	@echo 'chaos: $(SEEDS) seeds from SEED=$(SEED)'

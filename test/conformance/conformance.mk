@@ -3,7 +3,7 @@ CONFORMANCE := conformance-robustness conformance-e2e conformance-storage
 # A module of its own keeps the suites out of quorate's go.mod.
 IN_MODULE   := $(GO) test -C test/conformance $(INTEGRATION) -count=1 -vet=off -v -timeout 90m $(TESTFLAGS)
 
-.PHONY: conformance $(CONFORMANCE) test-conformance conformance-lint
+.PHONY: conformance $(CONFORMANCE) conformance-lint
 
 conformance: test-deps ## every outside suite, also after a failure
 	$(MAKE) $(SUBMAKE) -j1 -k $(CONFORMANCE)
@@ -14,7 +14,7 @@ conformance-robustness: test-deps
 conformance-e2e conformance-storage: conformance-%: test-deps
 	$(TIMED) $(IN_MODULE) -parallel 2 ./$*
 
-test-conformance: test-deps ## one robustness history, and five changes to it that must fail
+sweep-conformance: test-deps ## one robustness history, and five changes to it that must fail
 	$(TIMED) $(IN_MODULE) -skip '^TestHistories$$' ./robustness
 
 conformance-lint: $(TOOLS)/staticcheck

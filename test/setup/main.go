@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 
@@ -17,28 +18,45 @@ import (
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
 
+type step struct {
+	name    string
+	install func(context.Context) error
+}
+
 func main() {
+	onlyGate := flag.Bool("gate", false, "install only what the gate's tests need")
+	flag.Parse()
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(os.Stderr, "setup: the integration tests need root for apt, mounts and network namespaces; `make test` runs as any user")
 		os.Exit(1)
 	}
-	for _, step := range []struct {
-		name    string
-		install func(context.Context) error
-	}{
+	steps := []step{
 		{"Debian packages", apt.InstallAll},
-		{"lintian and man", func(ctx context.Context) error { return apt.Install(ctx, "lintian", "man-db") }},
-		{"Prometheus", apt.UnpackPrometheus},
 		{"a Debian root for the hosts", func(ctx context.Context) error { _, err := debian.Base(ctx); return err }},
 		{"Kubernetes", kubebin.Install},
 		{"Python programs", pyvenv.InstallAll},
 		{"etcd releases (the first build takes several minutes)", etcdbin.InstallAll},
-		{"quorate releases", quoratebin.InstallReleases},
-	} {
+		{"the newest quorate release", installNewestRelease},
+	}
+	if !*onlyGate {
+		steps = append(steps,
+			step{"lintian and man", func(ctx context.Context) error { return apt.Install(ctx, "lintian", "man-db") }},
+			step{"Prometheus", apt.UnpackPrometheus},
+			step{"older quorate releases", quoratebin.InstallReleases})
+	}
+	code := 0
+	for _, step := range steps { // after a failure, the tests that do not need that step can still run
 		fmt.Println("setup:", step.name)
 		if err := step.install(context.Background()); err != nil {
 			fmt.Fprintln(os.Stderr, "setup:", err)
-			os.Exit(1)
+			code = 1
 		}
 	}
+	os.Exit(code)
+}
+
+func installNewestRelease(context.Context) error {
+	all := quoratebin.Releases()
+	_, err := quoratebin.Released(all[len(all)-1])
+	return err
 }

@@ -1,6 +1,6 @@
 // Package tier tells a test which make target runs it, so that it can choose how
 // often to repeat. Build tags select the tier: none for `make test`, integration
-// for `make test-integration`, and integration,long for `make long`.
+// for `make test-integration` and `make sweep`, and integration,long for `make long`.
 package tier
 
 // Long is true in `make long`.

@@ -1,0 +1,55 @@
+# The sweep: the tests of the integration tier that the gate leaves out, and those that do not
+# repeat exactly. Each part must take at most 25 minutes on two cores. test/stages.txt selects the tests.
+SWEEP_PARTS := 1 2 3 4 5 6
+PART        ?= $(SWEEP_PARTS)
+
+sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos
+sweep.2 := sweep-shuffled sweep-race sweep-dist sweep-conformance
+sweep.3 := sweep-deadlines sweep-fleet
+sweep.4 := sweep-clusters-1
+sweep.5 := sweep-clusters-2
+sweep.6 := sweep-clusters-3
+
+stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 6)))
+
+.PHONY: sweep $(call stages-of,$(SWEEP_PARTS))
+
+sweep: ## one PART of the tests that CI leaves out, or all six
+	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 6))
+	$(MAKE) --no-print-directory test-deps
+	$(SUMMARY) $(MAKE) $(IN_TURN) $(call stages-of,$(PART))
+
+SWEEP = $(STAGE_TESTS) -shuffle=on
+
+planted: ## ten faults in the agent, each of which a test of the gate must catch
+	$(TIMED) $(STAGE_TESTS) -v
+
+sweep-schedules:
+	$(TIMED) $(SWEEP)
+
+# Larger samples than in `make test`.
+sweep-models:
+	GOGC=400 $(TIMED) $(TEST) $(INTEGRATION) -timeout 30m -run '^Test(Sim|Alive|Subsets|Enumerate)$$' ./test/sim ./internal/plan
+
+sweep-mutants:
+	GOGC=400 $(TIMED) $(TEST) $(INTEGRATION) -timeout 30m -run '^TestMutants$$' ./internal/plan -mutants .
+
+sweep-shuffled:
+	$(TIMED) $(MAKE) $(IN_TURN) $(GO_ONLY) TESTFLAGS='-shuffle=on $(TESTFLAGS)'
+
+# The packages with the most goroutines, the slowest first.
+CONCURRENT := $(addprefix ./internal/,backup/ship backup/replay agent/... backup/mirror backup/chain control etcd/deaf etcd/gate \
+	etcd/meter etcd/progress ledger peers/... proxy store sys/background)
+
+sweep-race: test-deps
+	CGO_ENABLED=1 GOGC=400 test/timed.sh compile-race $(COMPILE) -race $(CONCURRENT)
+	CGO_ENABLED=1 $(TIMED) $(RUN) $(GO_TEST_FLAGS) -race -shuffle=on -p 4 $(CONCURRENT)
+
+sweep-fleet: test-deps
+	$(TIMED) $(SWEEP) -p 1 -parallel 1
+
+sweep-deadlines: test-deps
+	$(IN_MEMORY) $(SWEEP) -parallel 3
+
+sweep-clusters-1 sweep-clusters-2 sweep-clusters-3: test-deps
+	GOGC=200 $(IN_MEMORY) $(SWEEP) -parallel 3
