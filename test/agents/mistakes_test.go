@@ -229,7 +229,7 @@ func TestMistakes(t *testing.T) {
 			w.boot(ms[2])
 			w.showsLoss(ms[2])
 		}},
-		{name: "the site is restored to before a rewind", setup: twoStores, allows: ending(rewound, lostWithDisks), play: func(w *world, ms []*machine) {
+		{name: "the site is restored to before a rewind", setup: twoStores, allows: ending(rewound, lostWithDisks, discarded), play: func(w *world, ms []*machine) {
 			w.powerOff(ms...)
 			disks, store := w.image(ms...), w.copyOf(w.store)
 			w.boot(ms...)

@@ -29,7 +29,7 @@ type setup struct {
 func play(root string, offers *etcd.Offers, t *trace, s setup, story func(*world)) (w *world) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.began = time.Now()
-	w = &world{trace: t, root: root, offers: offers, ctx: ctx, store: newBucket("store"),
+	w = &world{trace: t, root: root, offers: offers, ctx: ctx, store: newBucket("store"), noise: newDice(1, 0),
 		history: history{destroyed: map[string]bool{}, ranOn: map[string]*server{}, imageTimes: map[string]time.Time{}, reports: reports{overtaken: map[*life]bool{}, partial: map[cluster.Epoch]bool{}}},
 		verdict: verdict{excused: map[*limit]int{}}}
 	defer func() {

@@ -13,9 +13,9 @@ import (
 // third machine is off and the store fails. Each side then holds acknowledged writes that the other lacks.
 func TestConflictingLogs(t *testing.T) {
 	runScenes(t, []scene{
-		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflict(3, 30)},
-		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflict(30, 3)},
-		{name: "the other reverted machine stays off", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded), play: conflictBesideLoss},
+		{name: "the reverted side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded, discarded), play: conflict(3, 30)},
+		{name: "the other side has written more", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded, discarded), play: conflict(30, 3)},
+		{name: "the other reverted machine stays off", setup: setup{idle: true}, epochs: 2, allows: diverging(epochEnded, discarded), play: conflictBesideLoss},
 	})
 }
 

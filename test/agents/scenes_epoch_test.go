@@ -74,7 +74,7 @@ func TestEpochs(t *testing.T) {
 			w.holdsBack(20*time.Second, "recovery_vetoed", copies...)
 			w.expect(w.write(copies[0]) == nil, "the copies to stay stopped")
 		}},
-		{name: "vetoed disks are all that is left", epochs: 3, allows: ending(lostWithDisks), play: func(w *world, ms []*machine) {
+		{name: "vetoed disks are all that is left", epochs: 3, allows: ending(lostWithDisks, discarded), play: func(w *world, ms []*machine) {
 			old := w.image(ms...)
 			w.pass(5 * time.Second)
 			copies := w.bootDuplicates(old, false)

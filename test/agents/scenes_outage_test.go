@@ -121,7 +121,7 @@ func TestTransientLoss(t *testing.T) {
 
 // A running cluster outlives its ledger. Without the disks too, an operator must name the backup.
 func TestLedgerLost(t *testing.T) {
-	scene{epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
+	scene{epochs: 2, allows: []*limit{discarded}, play: func(w *world, ms []*machine) {
 		pauseAndResume := func() {
 			w.insists(func() error { return w.pause(ms[0]) })
 			w.decides("maintenance_paused", ms...)

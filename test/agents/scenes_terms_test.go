@@ -105,10 +105,14 @@ func nextTerm(w *world, m *machine) uint64 {
 	return locked(w, func() uint64 { return m.etcd.header().RaftTerm }) + 1
 }
 
-// electIn boots the machines from the images until they serve in that term.
+// electIn boots the machines from the images until they serve in that term. The store goes back
+// too: it would show the term of a failed try, and the agents would begin a new epoch.
 func (w *world) electIn(term uint64, from images, ms []*machine) {
+	stored := w.copyOf(w.store)
 	w.await(10*patience, "an election without a split vote", func() bool {
 		w.powerOff(ms...)
+		w.pass(baseLatency) // a request that was sent before arrives
+		w.restore(w.store, stored)
 		w.revert(from, ms...)
 		return w.bootAndElect(ms) == term
 	})

@@ -3,7 +3,6 @@ package agents
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"time"
@@ -67,7 +66,7 @@ func (p pinger) Ping(ctx context.Context) (err error) {
 			delay = tcpLimit
 		case !to.etcd.runs():
 			err = errRefused
-		case rand.Float64() < to.sick.busy || to != from && rand.Float64() < from.sick.loss+to.sick.loss:
+		case from.w.noise.Float64() < to.sick.busy || to != from && from.w.noise.Float64() < from.sick.loss+to.sick.loss:
 			delay = retransmit
 		}
 	})

@@ -37,6 +37,7 @@ type world struct {
 	machines  []*machine
 	wire      []func() // Raft messages under way
 	ids       uint64
+	noise     dice      // decides which probes are lost or late
 	faultAt   time.Time // when a member or the network last failed
 	rollAsked bool      // an operator has asked for a rolling restart
 	history
