@@ -60,4 +60,4 @@ dist-clean:
 
 clean: dist-clean
 lint: dist-tool-lint
-test-deps gate-deps: dist-tool
+test-deps: dist-tool

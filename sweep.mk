@@ -12,12 +12,15 @@ sweep.6 := sweep-clusters-3
 
 stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 6)))
 
-.PHONY: sweep $(call stages-of,$(SWEEP_PARTS))
+.PHONY: sweep sweep-deps $(call stages-of,$(SWEEP_PARTS))
 
 sweep: ## one PART of the tests that CI leaves out, or all six
 	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 6))
+	$(SUMMARY) $(MAKE) $(IN_TURN) sweep-deps $(call stages-of,$(PART))
+
+# A stage, and no prerequisite, so that the others still run if an installation fails.
+sweep-deps:
 	$(MAKE) --no-print-directory test-deps
-	$(SUMMARY) $(MAKE) $(IN_TURN) $(call stages-of,$(PART))
 
 SWEEP = $(STAGE_TESTS) -shuffle=on
 

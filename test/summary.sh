@@ -24,7 +24,7 @@ echo "== total: $SECONDS s; flaky tests: $(grep -ac '^== FLAKY: ' "$work/flaky")
 if [ $code -ne 0 ]; then
 	echo "== what has failed:"
 	awk '
-		/ (agent|etcd) of / || /_test\.go:[0-9]+: (agent|etcd) [a-z0-9]+:$/ { more = 0; next }
+		/_test\.go:[0-9]+: (agent|etcd) of / || /_test\.go:[0-9]+: (agent|etcd) [a-z0-9]+:$/ { more = 0; next }
 		/^ *--- FAIL|^FAIL.|^panic: |WARNING: DATA RACE|^[^ ]+\.go:[0-9]+:[0-9]+: / { more = 0; print; next }
 		/^ +[a-z0-9_]+_test\.go:[0-9]+: / { more = 4; print; next }
 		more > 0 && /^        / && !/^ +(time=|\{"level")/ { more--; print; next }

@@ -87,7 +87,7 @@ func TestProcessesRace(t *testing.T) {
 		text, err := s.Read(t.Context(), fmt.Sprintf("key/%d", k))
 		must(t, err)
 		if won := winners[strconv.Itoa(k)]; len(won) != 1 || won[0] != string(text) {
-			t.Errorf("key %d: won by %q, holds %q", k, won, text)
+			t.Errorf("two clusters could begin: key %d: won by %q, holds %q", k, won, text)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestCounts(t *testing.T) {
 	}
 }
 
-// countFields counts each of this project's types once, with its unexported fields.
+// countFields counts each of this project's types once, with its unexported fields. Each kind of cluster.Fact is a type.
 func countFields(t reflect.Type, seen map[reflect.Type]bool) (n int) {
 	if seen[t] || t.PkgPath() != "" && !strings.HasPrefix(t.PkgPath(), module) {
 		return 0

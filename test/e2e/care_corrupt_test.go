@@ -104,7 +104,7 @@ func TestCorruptMinority(t *testing.T) {
 	got, err := own.Get(ctx, "k7", clientv3.WithSerializable())
 	must(t, err)
 	if len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "value-of-0007" {
-		t.Errorf("c serves %v, want the majority's value", got.Kvs)
+		t.Errorf("lost write: c serves %v, want the majority's value", got.Kvs)
 	}
 	c.crash()
 	c.flip(c.asides()[0], "value-of-9999", "value-of-9999") // fatal where it is not

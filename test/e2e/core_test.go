@@ -196,13 +196,14 @@ func (r *rig) wantRestored(c *clientv3.Client, lease clientv3.LeaseID, last int6
 	r.wantValue(c, "later", "only in the damaged backup, and in the log")
 	r.wantValue(c, "unsaved", "in no backup, and in the log")
 	ttl, err := c.TimeToLive(ctx, lease, clientv3.WithAttachedKeys())
-	if err != nil || ttl.TTL <= 0 || len(ttl.Keys) != 1 {
-		r.t.Errorf("the lease or its key is lost: %+v, %v", ttl, err)
+	must(r.t, err)
+	if ttl.TTL <= 0 || len(ttl.Keys) != 1 {
+		r.t.Errorf("the lease or its key is lost: %+v", ttl)
 	}
 	put, err := c.Put(ctx, "next", "1")
 	must(r.t, err)
 	if put.Header.Revision <= last {
-		r.t.Errorf("revision %d after %d: a client of the old epoch would see time run backwards", put.Header.Revision, last)
+		r.t.Errorf("two clusters share revisions: %d after %d: a client of the old epoch would see time run backwards", put.Header.Revision, last)
 	}
 	resp, said := <-c.Watch(ctx, "kept", clientv3.WithRev(last))
 	for said && resp.Err() != nil && strings.Contains(resp.Err().Error(), "invalid auth token") { // a member that is a moment behind

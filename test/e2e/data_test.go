@@ -155,12 +155,12 @@ func wantLines(t *testing.T, what string, items []dataItem, line func(dataItem) 
 	t.Helper()
 	for i, item := range items {
 		if i == len(want) || line(item) != want[i] {
-			t.Errorf("%s: line %d is %s, want %q", what, i, line(item), want[i:min(i+1, len(want))])
+			t.Errorf("lost write, or a wrong one: %s: line %d is %s, want %q", what, i, line(item), want[i:min(i+1, len(want))])
 			return
 		}
 	}
 	if len(items) != len(want) {
-		t.Errorf("%s: %d lines, want %d", what, len(items), len(want))
+		t.Errorf("lost write: %s: %d lines, want %d", what, len(items), len(want))
 	}
 }
 

@@ -100,7 +100,7 @@ func loseAllUnderLoad(t testing.TB) time.Duration {
 		}
 	}
 	r.wantAllowed(said, killed, lost)
-	t.Logf("%d writes, %d of the last %s lost, restored after %s", len(w.at), n, lost.Round(time.Millisecond), took.Round(time.Millisecond))
+	t.Logf("%d writes, %d of the last %s not shipped, restored after %s", len(w.at), n, lost.Round(time.Millisecond), took.Round(time.Millisecond))
 	return lost
 }
 

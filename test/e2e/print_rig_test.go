@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/testutil/process"
 )
 
 // bare is a machine without an agent: its owner's shell lines start its etcd.
@@ -33,7 +34,7 @@ func (r *rig) bare(name string, number int) *bare {
 		b.kill()
 		if r.t.Failed() {
 			log, _ := os.ReadFile(b.log())
-			r.t.Logf("%s:\n%s", name, tail(log, 3000))
+			r.t.Logf("%s:\n%s", name, process.LogEnd(log, 3000))
 		}
 	})
 	return b

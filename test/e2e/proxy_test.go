@@ -250,7 +250,7 @@ func TestProxyOneCluster(t *testing.T) {
 	got, err := r.dial(a+":2379").Get(t.Context(), "k")
 	must(t, err)
 	if len(got.Kvs) != 0 {
-		t.Errorf("another cluster has been given %v", got.Kvs)
+		t.Errorf("two clusters: the other one has been given %v", got.Kvs)
 	}
 }
 

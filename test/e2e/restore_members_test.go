@@ -56,7 +56,7 @@ func TestRestoreOfThree(t *testing.T) {
 			for key, want := range map[string]string{"snapshot": "1", "log": "2"} {
 				got, err := c.Get(ctx, key, clientv3.WithSerializable())
 				if err == nil && (len(got.Kvs) != 1 || string(got.Kvs[0].Value) != want) {
-					err = fmt.Errorf("%s is %v, want %s", key, got.Kvs, want)
+					err = fmt.Errorf("lost write: %s is %v, want %s", key, got.Kvs, want)
 				}
 				if err != nil {
 					return err

@@ -293,8 +293,9 @@ func (j *journal) wantAuth(t *testing.T, r *rig, by time.Time, names ...string) 
 	for _, g := range grants {
 		user, role, _ := strings.Cut(g, " ")
 		got, err := c.UserGet(ctx, user)
-		if err != nil || len(got.Roles) != 1 || got.Roles[0] != role {
-			t.Errorf("lost write: %s has roles %v, want %s: %v", user, got, role, err)
+		must(t, err)
+		if len(got.Roles) != 1 || got.Roles[0] != role {
+			t.Errorf("lost write: %s has roles %v, want %s", user, got, role)
 		}
 	}
 	if _, err := r.client(names...).Get(ctx, "x"); !errors.Is(err, rpctypes.ErrUserEmpty) {

@@ -100,7 +100,7 @@ func TestShippedWhenAllIsLost(t *testing.T) {
 	if n > 0 {
 		lost = killed.Sub(first)
 	}
-	t.Logf("%d writes in %s; %d of the last %d are lost, of the last %s; the metric said %v; killing took %s; %d entries, %d segments, %d bytes, %d hashes",
+	t.Logf("%d writes in %s; %d of the last %d were not shipped, of the last %s; the metric said %v; killing took %s; %d entries, %d segments, %d bytes, %d hashes",
 		writes, spent, n, len(last.acked), lost, said, took, len(s.entries), s.end.Number, s.bytes, s.checks)
 	if s.chains != 1 || s.checks == 0 {
 		t.Errorf("%d chains with %d hashes", s.chains, s.checks)
@@ -186,7 +186,7 @@ func (r *rig) comparesHash(t *testing.T, want chain.HashKV) bool {
 		return false
 	}
 	if hash != want.Hash {
-		t.Errorf("at revision %d, compacted at %d, the hash is %d, and was %d", want.Revision, compact, hash, want.Hash)
+		t.Errorf("lost write: at revision %d, compacted at %d, the hash is %d, and was %d", want.Revision, compact, hash, want.Hash)
 	}
 	return true
 }

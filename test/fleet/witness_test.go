@@ -76,7 +76,7 @@ func (w *witness) noteCluster(m *machine, r cluster.Report) {
 	}
 	w.clusters[e][id] = m.id
 	if len(w.clusters[e]) > 1 {
-		w.t.Errorf("epoch %d has more than one cluster: %v", e, w.clusters[e])
+		w.t.Errorf("two clusters in epoch %d: %v", e, w.clusters[e])
 	}
 }
 
@@ -197,7 +197,10 @@ func (w *witness) epochs() []uint64 {
 func (f *fleet) epochsAre(want ...uint64) {
 	f.t.Helper()
 	eventually(f.t, 10*time.Second, fmt.Sprint("epochs ", want), func() error {
-		if got := f.epochs(); !slices.Equal(got, want) {
+		switch got := f.epochs(); {
+		case slices.ContainsFunc(got, func(e uint64) bool { return !slices.Contains(want, e) }):
+			return fmt.Errorf("epochs %v; there may be two clusters", got)
+		case !slices.Equal(got, want):
 			return fmt.Errorf("epochs %v", got)
 		}
 		return nil

@@ -159,8 +159,11 @@ func (r *release) status() (s control.Status, err error) {
 
 func (r *release) wantEpoch(want cluster.Epoch) {
 	r.t.Helper()
-	if s, err := r.status(); s.Epoch != want {
-		r.t.Fatalf("epoch %d, want %d; there may be two clusters: %v", s.Epoch, want, err)
+	switch s, err := r.status(); {
+	case s.Epoch > want:
+		r.t.Fatalf("epoch %d, want %d; there may be two clusters", s.Epoch, want)
+	case s.Epoch < want:
+		r.t.Fatalf("epoch %d, want %d: %v", s.Epoch, want, err)
 	}
 }
 

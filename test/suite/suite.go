@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -29,23 +28,17 @@ const (
 type Test struct {
 	Dir, Name string // Dir is relative to the repository
 	Tier      Tier
-	// RealProcess says that its package's tests start programs or etcd servers.
+	// RealProcess says that it starts a program or an etcd server.
 	RealProcess bool
 }
 
 func (t Test) String() string { return t.Dir + "." + t.Name }
 
-// models are the packages whose tests start no server, although some of them run a tool.
-var models = []string{"internal/plan", "test/agents", "test/arch", "test/planted", "test/sim", "test/suite/run"}
-
-var (
-	testName      = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
-	startsProcess = regexp.MustCompile(`("os/exec|/server/v3/embed|/testutil/process)"$`)
-)
+var testName = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
 
 // Tests returns every test below root, in the order of the files' paths.
 func Tests(root string) (all []Test, err error) {
-	withProcesses := map[string]bool{}
+	byDir := map[string]uses{}
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -64,19 +57,23 @@ func Tests(root string) (all []Test, err error) {
 		if file == nil {
 			return err
 		}
-		tier := tierOf(path)
-		if tier == Quick && slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return startsProcess.MatchString(i.Path.Value) }) {
-			withProcesses[dir] = true
+		if byDir[dir] == nil {
+			byDir[dir] = uses{}
 		}
+		tier := tierOf(path)
 		for _, decl := range file.Decls {
-			if f, is := decl.(*ast.FuncDecl); is && f.Recv == nil && f.Name.Name != "TestMain" && testName.MatchString(f.Name.Name) {
+			f, is := decl.(*ast.FuncDecl)
+			if is && tier == Quick {
+				byDir[dir].add(f)
+			}
+			if is && f.Recv == nil && f.Name.Name != "TestMain" && testName.MatchString(f.Name.Name) {
 				all = append(all, Test{Dir: dir, Name: f.Name.Name, Tier: tier})
 			}
 		}
 		return nil
 	})
 	for i, t := range all {
-		all[i].RealProcess = (t.Tier != Quick || withProcesses[t.Dir]) && !slices.Contains(models, t.Dir)
+		all[i].RealProcess = byDir[t.Dir].isRealProcess(t)
 	}
 	return all, err
 }

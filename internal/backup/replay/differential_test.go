@@ -105,7 +105,7 @@ func (arc *archive) wantObserved(t *testing.T, seen []observed) {
 			kvs = append(kvs, kv)
 		}
 		if got := keysText(kvs); err != nil || f.Revision() != o.revision || o.keys != "" && got != o.keys {
-			t.Fatalf("seed %d, request %d: %s\nrevision %d, %s\nwant     %d, %s\nerror: %v", *differentialSeed, i, o.request, f.Revision(), got, o.revision, o.keys, err)
+			t.Fatalf("lost write, or a wrong one: seed %d, request %d: %s\nrevision %d, %s\nwant     %d, %s\nerror: %v", *differentialSeed, i, o.request, f.Revision(), got, o.revision, o.keys, err)
 		}
 	}
 	if err := f.Confirm(t.Context()); err != nil || f.Revision() < int64(len(seen)/10) {

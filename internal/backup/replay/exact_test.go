@@ -76,7 +76,7 @@ func (s *shipped) restored(t *testing.T, at sample, served bool) {
 		}
 	}
 	if err != nil || h.Hash != at.hash || h.CompactRevision != at.compacted {
-		t.Errorf("etcd serves revision %d as %+v, want %+v: %v", at.revision, h, at, err)
+		t.Errorf("lost write, or a wrong one: etcd serves revision %d as %+v, want %+v: %v", at.revision, h, at, err)
 	}
 }
 
@@ -100,6 +100,6 @@ func checkHash(t *testing.T, a *Applier, s sample) {
 	}
 	hash, compacted, err := a.Hash(s.revision)
 	if err != nil || hash != s.hash || compacted != s.compacted {
-		t.Errorf("at revision %d, compacted to %d: hash %d, want %d compacted to %d: %v", s.revision, compacted, hash, s.hash, s.compacted, err)
+		t.Errorf("lost write, or a wrong one: at revision %d, compacted to %d: hash %d, want %d compacted to %d: %v", s.revision, compacted, hash, s.hash, s.compacted, err)
 	}
 }

@@ -81,7 +81,7 @@ func createConcurrently(t *testing.T, s *store.Store) {
 		for w, err := range errs {
 			switch {
 			case err == nil && winner >= 0:
-				t.Fatalf("%s: writers %d and %d both won", key, winner, w)
+				t.Fatalf("two clusters could begin: %s: writers %d and %d both won", key, winner, w)
 			case err == nil:
 				winner = w
 			case !errors.Is(err, store.ErrExists):

@@ -13,11 +13,14 @@ const sample = `package p
 
 import (
 	"os"
-	_ %q
+	"os/exec"
 	"testing"
 )
 
+func start() { exec.Command("true").Run() }
+
 func try(t *testing.T) int {
+	%s
 	before, _ := os.ReadFile(t.Name())
 	os.WriteFile(t.Name(), append(before, '.'), 0o600)
 	return len(before) + 1
@@ -31,7 +34,7 @@ func once(name, statement string) string {
 }
 
 func realProcess(tests ...string) string {
-	return fmt.Sprintf(sample, "os/exec") + strings.Join(tests, "")
+	return fmt.Sprintf(sample, "start()") + strings.Join(tests, "")
 }
 
 func project(t *testing.T, files map[string]string) (root string) {
@@ -71,7 +74,7 @@ func TestWhatIsTriedAgain(t *testing.T) {
 		"a flaky subtest":     {realProcess(once("TestA", `t.Run("x", func(t *testing.T) { `+timesOut+` })`)), 3, ""},
 		"one pass of two":     {realProcess(`func TestA(t *testing.T) { if try(t) != 2 { t.Fail() } }`), 3, "alone either"},
 		"a skip is no pass":   {realProcess(`func TestA(t *testing.T) { if try(t) == 1 { t.Fail() } else { t.Skip() } }`), 2, "alone either"},
-		"no real process":     {fmt.Sprintf(sample, "sort") + once("TestA", timesOut), 1, "no real process"},
+		"no real process":     {fmt.Sprintf(sample, "") + once("TestA", timesOut), 1, "no real process"},
 		"a broken promise":    {realProcess(once("TestA", `t.Error("3 of 9 acknowledged writes are lost")`)), 1, "writes are lost"},
 		"a crash":             {realProcess(once("TestA", `panic(1)`)), 1, "panic"},
 		"a later test exits":  {realProcess(once("TestA", timesOut), once("TestB", "os.Exit(1)")), 1, "crashed"},
