@@ -82,14 +82,15 @@ func (f fixture) continuesBesideOwner() {
 	c := f.client("a")
 	f.put(c, "during", "the upgrade")
 	f.startBesideOwner(a)
-	f.wantStoredLosses(a.shows("").Losses, 2)
-	wantFields(f.t, "backed-up.json", f.packed("backed-up.json"), a.charter())
 	f.put(c, "after", "the upgrade")
 	now := f.keyState(c)
 	now.History = f.last().History
 	f.eventually(time.Minute, "the write is in history "+now.History, func() error {
 		return f.succeeds(f.onStore("data", "get", "after", "--at", now.at())...)
 	})
+	// An agent that ships has read the ledger.
+	f.wantStoredLosses(a.shows("").Losses, 2)
+	wantFields(f.t, "backed-up.json", f.packed("backed-up.json"), a.charter())
 	a.term()
 	f.wantExported(f.machine("m", 12), now)
 	f.does(f.onStore("backup", "verify", "--all")...)
