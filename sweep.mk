@@ -49,7 +49,7 @@ sweep-race: test-deps
 	CGO_ENABLED=1 $(TIMED) $(RUN) $(GO_TEST_FLAGS) -race -shuffle=on -p 4 $(CONCURRENT)
 
 sweep-fleet: test-deps
-	$(TIMED) $(SWEEP) -p 1 -parallel 1
+	$(TIMED) $(SWEEP) -p 1 -parallel 2
 
 sweep-deadlines: test-deps
 	$(IN_MEMORY) $(SWEEP) -parallel 3

@@ -91,7 +91,7 @@ func TestRealScenesRunInCI(t *testing.T) {
 		"takeovers":        "test/e2e.TestTakeover",
 		"systemd":          "test/hosts.TestDeb",
 		"the chart":        "test/kube.TestChart",
-		"the AWS stack":    "test/fleet.TestFleet",
+		"the AWS stack":    "test/fleet.TestFleetShort",
 	} {
 		if !slices.ContainsFunc(gate, func(in suite.Test) bool { return in.String() == test }) {
 			t.Errorf("CI does not run %s, its real scene of %s", test, subject)

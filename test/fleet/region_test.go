@@ -19,6 +19,15 @@ const (
 	zone = "fleet.example"
 )
 
+// TestFleetShort is the gate's part of TestFleet: a stack replaces its leader, and then recovers from a total loss.
+func TestFleetShort(t *testing.T) {
+	inOwnProcess(t, func(t *testing.T) {
+		f := oneRegion(t)
+		f.scenario(t, "terminate the leader", 3, func() { f.terminates(f.leader()) })
+		f.scenario(t, "all die at once", 3, f.allDie)
+	})
+}
+
 // testOneRegion is the life of one stack, scene after scene on one fleet.
 func testOneRegion(t *testing.T) {
 	f := oneRegion(t)
