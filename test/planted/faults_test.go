@@ -55,7 +55,7 @@ var faults = []fault{{
 }, {
 	name: "the log stops shipping after the first epoch",
 	file: "internal/agent/backups/ship.go", after: "case o.Disk.Epoch() != c.Value().Epoch", code: ", PLANTED && c.Value().Epoch > 1",
-	scene: "TestRules/told by an agent of the epoch after next", finding: "is stored",
+	scene: "TestFormerStoreReturnsLate",
 }, {
 	name: "a mistyped data directory is taken for a lost disk",
 	file: "internal/agent/volume/volume.go", after: "case differ(was.Path, now.Path)", code: " && !PLANTED",
