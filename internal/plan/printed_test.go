@@ -143,6 +143,7 @@ func printRows() map[string]printRow {
 		"late, and it is the first start":                   {printing(aList, first, fellow(unpublished("a"), unpublished("b"), unpublished("c"))), "found: the other initial members are waiting for this node: MarkDisk{}, StartEtcd{new}"},
 		"a list, and this disk is marked":                   {printing(aList, marked(MarkOurs)), "found: every initial member is discovered and no etcd responds: bootstrapping a new cluster: StartEtcd{new}"},
 		"founds from a list, without leave":                 {printing(aList, first, justAsks), "found: every initial member is discovered and no etcd responds: bootstrapping a new cluster: StartEtcd{new}"},
+		"beside an earlier etcd's data":                     {printing(func(o *Print) { o.Disk.OtherData = "/q/member" }), "refuse: " + CodeOtherData.Text() + " (/q/member)"},
 		"a lost disk never founds":                          {printing(marked(MarkOther)), "refuse: this node ran before on a disk that is lost, and no member responds: start the other members"},
 		"a mark unread founds nothing":                      {printing(marked("")), "wait: waiting to read whether this node has started before on another disk"},
 		"the source is not complete":                        {printing(unrecorded, registered(3, "a", "b")), "wait: waiting to bootstrap until discovery lists every initial member (2 of 3)"},

@@ -32,15 +32,17 @@ func retainLogRows() map[string]rowOf[stock] {
 	all := []cluster.Backup{at("a", 1, 10), at("b", 1, 20), at("c", 2, 5), at("d", 2, 15), at("e", 2, 25)}
 	// Nobody writes, and etcd's log grows all the same; the clock went back between the two.
 	idle := []cluster.Backup{{Key: "f", Epoch: 1, Revision: 9, Index: 20, At: noon}, {Key: "g", Epoch: 1, Revision: 9, Index: 25, At: noon.Add(-time.Hour)}}
+	crossed := []cluster.Backup{{Key: "h", Epoch: 1, Revision: 9, Index: 30}, {Key: "i", Epoch: 1, Revision: 12, Index: 4}}
 	return map[string]rowOf[stock]{
-		"nothing is known":              {stock{last: 1}, "map[] 0"},
-		"from the newest on":            {stock{backups: all, last: 1}, "map[1:20 2:25] 1"},
-		"from the last two on":          {stock{backups: all, last: 2}, "map[1:20 2:15] 1"},
-		"from the proven on":            {stock{backups: all, last: 1, proven: []string{"c"}}, "map[1:20 2:5] 1"},
-		"from an older epoch's proven":  {stock{backups: all, last: 1, proven: []string{"a"}}, "map[1:10 2:25] 1"},
-		"from the newest proven on":     {stock{backups: all, last: 1, proven: []string{"", "a", "c", "d", "gone"}}, "map[1:20 2:15] 1"}, // who proved last month kept all log since
-		"of epochs without one nothing": {stock{backups: all[2:], last: 1}, "map[2:25] 2"},
-		"no policy":                     {stock{backups: all}, "map[1:20 2:25] 1"},
+		"nothing is known":                                         {stock{last: 1}, "map[] 0"},
+		"from the newest on":                                       {stock{backups: all, last: 1}, "map[1:20 2:25] 1"},
+		"from the last two on":                                     {stock{backups: all, last: 2}, "map[1:20 2:15] 1"},
+		"from the proven on":                                       {stock{backups: all, last: 1, proven: []string{"c"}}, "map[1:20 2:5] 1"},
+		"from an older epoch's proven":                             {stock{backups: all, last: 1, proven: []string{"a"}}, "map[1:10 2:25] 1"},
+		"from the newest proven on":                                {stock{backups: all, last: 1, proven: []string{"", "a", "c", "d", "gone"}}, "map[1:20 2:15] 1"}, // who proved last month kept all log since
+		"of epochs without one nothing":                            {stock{backups: all[2:], last: 1}, "map[2:25] 2"},
+		"no policy":                                                {stock{backups: all}, "map[1:20 2:25] 1"},
+		"from the lowest index, also if the newest has it":         {stock{backups: crossed, last: 2}, "map[1:4] 1"},
 		"from the earlier of two of one revision, dated the later": {stock{backups: idle, last: 2}, "map[1:20] 1"},
 	}
 }

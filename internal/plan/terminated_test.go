@@ -92,9 +92,11 @@ func quorumEndedRows() map[string]row {
 		"EC2 has only forgotten one":     {ec2(onEC2("a", "b")), waits},
 		"one EC2 region does not answer": {ec2(listOnly), waits},
 		"a terminated instance answers":  {ec2(empty("c")), waits},
+		"a terminated spare answers":     {ec2(onEC2("a", "b", "c", "x"), empty("x")), waits},
 
 		"a static list, all are wiped":         {pods(sites("", "")), waits},
 		"0.1.0 believed that":                  {pods(sites("", ""), asReleased), restores},
+		"but not while the provider is down":   {pods(sites("", ""), asReleased, sourceDown), waits},
 		"all volumes are deleted":              {pods(), restores},
 		"wiped, the log has only just stopped": {pods(still(3 * time.Second)), waits},
 		"wiped, and one is unresponsive":       {pods(silent("c")), waits},
