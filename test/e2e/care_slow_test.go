@@ -135,15 +135,14 @@ func (r *rig) mountSlow(dir string) *slowDisk {
 	must(r.t, syscall.Stat(root.Path, &info))
 	root.Dev = uint64(info.Dev)
 	root.RootNode = &slowNode{LoopbackNode: fs.LoopbackNode{RootData: root}, disk: disk}
-	srv, err := fs.Mount(dir, root.RootNode, &fs.Options{MountOptions: fuse.MountOptions{DirectMount: true}})
+	srv, err := fs.Mount(dir, root.RootNode, &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true}})
 	must(r.t, err)
 	r.t.Cleanup(func() {
 		disk.takes.Store(0)
 		disk.hangs.Store(false)
 		r.end()
-		if err := srv.Unmount(); err != nil {
-			r.t.Errorf("unmounting: %v", err)
-		}
+		// A killed etcd keeps its files open until its last fsync returns.
+		r.eventually(30*time.Second, "the slow disk is unmounted", srv.Unmount)
 	})
 	return disk
 }
