@@ -19,7 +19,8 @@ type bucket struct {
 	objects contents
 	down    bool      // every request hangs
 	upAt    time.Time // when that last ended
-	racy    bool      // create-if-absent checks first and writes later
+	// racy selects the keys for which create-if-absent checks first and writes later. It may be nil.
+	racy func(key string) bool
 }
 
 // contents are a bucket's objects by key. The data is never changed.
@@ -152,7 +153,7 @@ func (p bucketPath) do(ctx context.Context, q request, apply func() error) error
 
 func (p bucketPath) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
 	w, data := p.run.m.w, slices.Clone(data)
-	wasFree := locked(w, func() bool { return p.racy && p.objects[key].data == nil })
+	wasFree := locked(w, func() bool { return p.racy != nil && p.racy(key) && p.objects[key].data == nil })
 	return p.do(ctx, request{what: key, data: data, changes: true}, func() error {
 		if _, exists := p.objects[key]; exists && onlyIfAbsent && !wasFree {
 			return store.ErrExists

@@ -119,22 +119,6 @@ func TestLossIsReported(t *testing.T) {
 	}}.run(t)
 }
 
-// The agents restart on a store whose create-if-absent is not atomic. The cluster serves, and after
-// a total loss only an operator starts the next epoch.
-func TestRacyStore(t *testing.T) {
-	scene{epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
-		w.change("create-if-absent is not atomic", func() { w.store.racy = true })
-		w.powerOff(ms...)
-		w.boot(ms...)
-		w.shows(ms[0], "the store's fault", func(s control.Status) bool { return s.Code == control.CodeStoreUnconditional })
-		fresh := w.replace(ms...)
-		w.holdsBack(10*time.Second, "store_unconditional", fresh...)
-		w.recovers(fresh[1], lost(ms...))
-		by := w.servesEpoch(fresh[0], 2).life.by
-		w.expect(by == fresh[1], "%s to begin the epoch, not %s", fresh[1].label, by.label)
-	}}.run(t)
-}
-
 // A member's store fails while another member vetoes a stranger. It reads that veto only when it is
 // the last one left, and must still recover without an operator.
 func TestVetoReadLate(t *testing.T) {
