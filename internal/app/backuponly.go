@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -78,20 +79,33 @@ func backUpOnce(ctx context.Context, version string, c config.Config, errOut io.
 
 // findEtcd looks once. c has only the operator's settings.
 func findEtcd(ctx context.Context, c config.Config) (config.Found, error) {
+	return findEtcdWith(ctx, c, locate.Find)
+}
+
+func findEtcdWith(ctx context.Context, c config.Config, find func(context.Context, locate.Given) (locate.Etcd, error)) (config.Found, error) {
 	last, recorded := config.ReadFound(c.DataDir)
 	given := c.Overrides()
 	given.Login, given.LastDataDir = etcdUser(c.Process), last.DataDir
-	e, err := locate.Find(ctx, given)
+	e, err := find(ctx, given)
 	if err == nil && recorded && given.DataDir == "" && !e.Continues(last.Etcd) {
 		err = fmt.Errorf("the etcd in %s is down; if the one in %s has replaced it, give --etcd-data-dir", last.DataDir, e.DataDir)
 	}
-	if e.PID == 0 && isManaged(c, cmp.Or(c.EtcdDataDir, last.DataDir, filepath.Join(c.DataDir, "etcd"))) {
+	own := cmp.Or(c.EtcdDataDir, last.DataDir, filepath.Join(c.DataDir, "etcd"))
+	// The process that was found may be an unrelated etcd on this machine.
+	ownRuns := e.PID != 0 && (sameDir(e.DataDir, own) || recorded && e.Continues(last.Etcd))
+	if !ownRuns && isManaged(c, own) {
 		err = locate.ErrManaged
 	}
 	if errors.Is(err, locate.ErrManaged) {
-		err = fmt.Errorf("backup-only: %w; remove the flag, or start etcd by other means first", err)
+		err = fmt.Errorf("backup-only: %w; remove the flag, or start etcd by other means first, and give --etcd-data-dir if its data has moved", err)
 	}
 	return config.Found{Etcd: e, Peers: last.Peers, Voters: last.Voters}, err
+}
+
+func sameDir(a, b string) bool {
+	x, _ := os.Stat(a)
+	y, _ := os.Stat(b)
+	return os.SameFile(x, y)
 }
 
 // isManaged reports that an agent has started etcd on this data, and has not merely adopted it.

@@ -98,6 +98,8 @@ func TestBackupOnlyThenAdopted(t *testing.T) {
 	a.wantRefusal("quorate runs this node's etcd", again...)
 	a.term()
 	a.wantRefusal("quorate runs this node's etcd", again...)
+	r.own(etcdbin.V36, []*host{r.machine("x", 12)})
+	a.wantRefusal("quorate runs this node's etcd", again...)
 }
 
 // TestBackupOnlyEmbedded: this process embeds etcd with mutual TLS, as k3s does.
