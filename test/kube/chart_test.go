@@ -39,6 +39,15 @@ func TestChart(t *testing.T) {
 	}
 }
 
+// TestCertificatesRenewEarly: both are renewed 10 days into cert-manager's default lifetime of 90.
+func TestCertificatesRenewEarly(t *testing.T) {
+	t.Parallel()
+	out := render("--set", "tls.issuerRef.name=a")
+	if strings.Count(out, "kind: Certificate\n") != 2 || strings.Count(out, "\n  renewBefore: 1920h0m0s\n") != 2 || strings.Contains(out, "\n  duration:") {
+		t.Error(out)
+	}
+}
+
 func TestValues(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{

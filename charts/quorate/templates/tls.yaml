@@ -59,6 +59,8 @@ data:
   {{- toYaml $client | nindent 2 }}
 {{- else if .Values.tls.issuerRef }}
 {{- $_ := required "tls.issuerRef.name: name the issuer" .Values.tls.issuerRef.name }}
+{{- /* Every 10 of the default 90 days. cert-manager renews a CA 30 days before it expires, and updates ca.crt only with the certificate. */}}
+{{- $renewBefore := "1920h0m0s" }}
 {{- $dnsNames := list (printf "*.%s-headless.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain) "localhost" }}
 {{- $addresses := list "127.0.0.1" }}
 {{- range include "quorate.tlsNames" . | fromJsonArray }}
@@ -71,6 +73,7 @@ metadata:
 spec:
   secretName: {{ $secret }}
   issuerRef: {{ toJson .Values.tls.issuerRef }}
+  renewBefore: {{ $renewBefore }}
   commonName: {{ $secret }}
   dnsNames: {{ toJson $dnsNames }}
   ipAddresses: {{ toJson $addresses }}
@@ -84,6 +87,7 @@ metadata:
 spec:
   secretName: {{ $name }}-client
   issuerRef: {{ toJson .Values.tls.issuerRef }}
+  renewBefore: {{ $renewBefore }}
   # No common name by default: with authentication on, etcd's HTTP/JSON API refuses one.
   {{- with $user }}
   commonName: {{ quote . }}
