@@ -85,7 +85,7 @@ func (a *Agent) run(ctx context.Context, ln net.Listener, shutdown func(context.
 	ctx, stopLingering := a.outlast(ctx)
 	a.node.Stopping = ctx.Done()
 	api := a.withPage()
-	srv := &http.Server{Handler: control.Handler(api), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
+	srv := &http.Server{Handler: control.WhileTrusted(ln, control.Handler(api)), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,
 		ErrorLog: slog.NewLogLogger(a.node.Log.Handler(), slog.LevelDebug)}
 	a.round(work, false) // something to publish before anyone asks
 	failed := make(chan error, 1)

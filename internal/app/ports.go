@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -24,11 +25,11 @@ func (w *Wiring) listen() (net.Listener, error) {
 		return nil, input.Bad(fmt.Errorf("agent-port: %w", err))
 	}
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
-		ln = w.eitherListener(ln, files)
+		ln = control.SecurePort{Listener: w.eitherListener(ln, files), TLS: files.Server()}
 	} else if found := w.Config.Found(); w.Config.BackupOnly && !found.Server.Empty() {
-		ln = tls.NewListener(ln, found.ServerConfig())
+		ln = control.SecurePort{Listener: tls.NewListener(ln, found.ServerConfig()), TLS: found.ServerConfig()}
 	} else if !files.Empty() {
-		ln = tlsListener(ln, files)
+		ln = control.SecurePort{Listener: tlsListener(ln, files), TLS: files.Server()}
 	}
 	return ln, nil
 }

@@ -108,7 +108,7 @@ func (c Config) Exposure() string {
 	case net.ParseIP(c.ListenHost).IsLoopback():
 		return ""
 	case c.BackupOnly && !c.AgentFiles().ClientCertAuth:
-		return fmt.Sprintf("the agent's commands are open on %s: anyone who can connect can pause its snapshots; restrict that port to the members",
+		return fmt.Sprintf("the agent's commands are open on %s: anyone who can connect can order or pause snapshots, and acknowledge lost writes (see `quorate manual security`); restrict that port to the members",
 			net.JoinHostPort(c.ListenHost, fmt.Sprint(c.AgentPort)))
 	case c.BackupOnly:
 		return ""

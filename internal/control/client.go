@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"regexp"
@@ -164,7 +163,7 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, hea
 		return response{}, fmt.Errorf("contacting agent %s: %w", c.base, err)
 	}
 	defer resp.Body.Close()
-	raw, err := io.ReadAll(io.LimitReader(resp.Body, 16<<20))
+	raw, err := readAnswer(resp, path)
 	if err != nil {
 		return response{}, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
 	}
