@@ -119,6 +119,10 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 		if a.volume.Replaced() {
 			return a.leaveHiddenDisk(work)
 		}
+		if a.volume.Repair(a.node.Latest().Observation, a.etcd.ReadData) {
+			a.node.Log.Warn("replaced a damaged state file; the agent starts again")
+			return ErrRestart
+		}
 		if a.observer.Replaced() {
 			a.node.Log.Info("etcd has other data now; the agent starts again on it")
 			return ErrRestart

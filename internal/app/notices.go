@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 const filesEvery = 5 * time.Second
@@ -26,17 +27,24 @@ func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
 	for ; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		if len(read) == 0 && w.names != nil && w.names.isOpen() {
 			for _, path := range w.readOnce() {
-				read[path] = versionOf(path)
+				if is, err := secretVersion(path); err == nil {
+					read[path] = is
+				}
 			}
 		}
 		a.Notice("access", w.checkFiles())
+		a.Notice("state files", agent.DamagedState(w.Options))
 		a.Notice("stray", w.strayData(a.Report()))
 		for path, was := range read {
-			if versionOf(path) != was {
+			if is, err := secretVersion(path); err == nil && is != was {
 				a.Notice(path, fmt.Errorf("%s has changed; restart the agent to use it", path))
 			}
 		}
 	}
+}
+
+func secretVersion(path string) (fileVersion, error) {
+	return smallfile.Await("stat "+path, func() (fileVersion, error) { return versionOf(path), nil })
 }
 
 // strayData notices data that a member does not use: a snapshot that was restored by hand into

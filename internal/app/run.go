@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // Run runs the agent until ctx ends. It logs to errOut.
@@ -27,7 +28,9 @@ func Run(ctx context.Context, version string, c config.Config, errOut io.Writer)
 		run = backUpOnce
 	}
 	for {
+		smallfile.SetPatience(0)
 		err := run(ctx, version, c, errOut, recent, func(a *agent.Agent) {
+			smallfile.SetPatience(secretPatience)
 			if before != nil {
 				a.Continue(before)
 			}
@@ -52,6 +55,9 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 		return nil
 	}
 	filled := c.Filled(ctx)
+	if filled.HasData() {
+		smallfile.SetPatience(secretPatience)
+	}
 	w, err := wire(ctx, version, filled, filled.HasData(), errOut, recent)
 	if err != nil {
 		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: filled}).checkFiles()) })

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/dns/publish"
@@ -13,11 +14,15 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // A member with data needs that data, its TLS files and its etcd. It starts without whatever else
 // is unavailable (see input.Unavailable); status names it, and each use tries it again. A malformed
 // setting is an error for every node, and so is anything unavailable at a first start.
+
+// secretPatience is how long an agent waits for a secret's file, unless a first start depends on it.
+const secretPatience = time.Second
 
 // fatal returns the problems that keep this node from starting.
 func (w *Wiring) fatal(problems ...error) []error {
@@ -58,6 +63,9 @@ func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 func (w *Wiring) unavailable(ctx context.Context) error {
 	_, err := w.Config.Password()
 	problems := append(w.Parts.Seal.Check(), err, w.health.open())
+	if err := w.Config.CheckDataDir(); err != nil {
+		problems = append(problems, input.Field("data-dir", fmt.Errorf("%w; make it writable, so that the agent can save its state", err)))
+	}
 	if w.Config.TLSDir != "" {
 		if err := pki.Check(w.Config.TLSDir); err != nil {
 			problems = append(problems, input.Field("tls-dir", err))
@@ -80,26 +88,30 @@ func (w *Wiring) unavailable(ctx context.Context) error {
 
 // lateNames is a publisher that is opened once the DNS provider's credentials are there.
 type lateNames struct {
-	open func(context.Context) (*publish.Publisher, error)
-
-	mu     sync.Mutex
-	opened *publish.Publisher
+	open   func(context.Context) (*publish.Publisher, error)
+	opened atomic.Pointer[publish.Publisher]
 }
 
-func (l *lateNames) publisher(ctx context.Context) (_ *publish.Publisher, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.opened == nil {
-		l.opened, err = l.open(ctx)
+// publisher does not wait for a provider's library that hangs on its credentials file.
+func (l *lateNames) publisher(ctx context.Context) (*publish.Publisher, error) {
+	if p := l.opened.Load(); p != nil {
+		return p, nil
 	}
-	return l.opened, err
+	p, err := smallfile.Await(fmt.Sprintf("dns %p", l), func() (*publish.Publisher, error) {
+		p, err := l.open(ctx)
+		if err != nil {
+			return nil, err
+		}
+		l.opened.CompareAndSwap(nil, p)
+		return l.opened.Load(), nil
+	})
+	if errors.Is(err, smallfile.ErrHung) {
+		err = input.Unavailable(fmt.Errorf("dns: loading the credentials: %w", smallfile.ErrHung))
+	}
+	return p, err
 }
 
-func (l *lateNames) isOpen() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.opened != nil
-}
+func (l *lateNames) isOpen() bool { return l.opened.Load() != nil }
 
 // Reconcile implements agent.Names.
 func (l *lateNames) Reconcile(ctx context.Context, wish publish.Wish) (publish.Result, error) {

@@ -11,6 +11,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/alecthomas/kong"
 
@@ -218,7 +220,10 @@ func PasswordIn(key, file string) (Secret, error) {
 	if file == "" {
 		return Secret{}, nil
 	}
-	text, err := smallfile.Read(file)
+	text, err := smallfile.ReadSecret(file)
+	if errors.Is(err, smallfile.ErrHung) {
+		return Secret{}, input.Field(key, smallfile.ErrHung)
+	}
 	if err != nil {
 		return Secret{}, input.Field(key, fmt.Errorf("%w: want the path of a file", publish.WithoutPath("reading it", err)))
 	}
@@ -227,6 +232,15 @@ func PasswordIn(key, file string) (Secret, error) {
 		return Secret{}, input.Field(key, fmt.Errorf("%s: want one line, the password", file))
 	}
 	return Secret{password}, nil
+}
+
+// isPathWithSpaces touches the file system only if it must, and briefly: the mount may hang.
+func isPathWithSpaces(text string) bool {
+	if !strings.ContainsFunc(text, unicode.IsSpace) {
+		return false
+	}
+	_, err := smallfile.AwaitFor(3*time.Second, "stat "+text, func() (os.FileInfo, error) { return os.Stat(text) })
+	return err == nil
 }
 
 // Words are words separated by spaces, or a list in the file.
@@ -241,7 +255,7 @@ func (w *Words) Decode(ctx *kong.DecodeContext) error {
 	}
 	switch v := token.Value.(type) {
 	case string:
-		if _, err := os.Stat(v); err == nil && ctx.Value.Tag.Has("paths") {
+		if ctx.Value.Tag.Has("paths") && isPathWithSpaces(v) {
 			*w = append(*w, v)
 		} else {
 			*w = append(*w, strings.Fields(v)...)

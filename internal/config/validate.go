@@ -102,7 +102,7 @@ func (c Config) checkMachine(p *problems) {
 	if addr, err := netip.ParseAddr(c.ListenHost); err != nil || addr.Zone() != "" {
 		p.say("listen-host", "%q: want an IP address", c.ListenHost)
 	}
-	p.add("data-dir", creatable(c.DataDir))
+	p.add("data-dir", c.CheckDataDir())
 	taken := map[int]string{}
 	for _, port := range []struct {
 		key    string

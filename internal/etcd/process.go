@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const (
@@ -53,6 +54,9 @@ type Process struct {
 // when there is no room for the file: an etcd is not ended for that.
 func Launch(dir string, bin Binary, args, env []string) (*Process, error) {
 	out, err := openLog(dir)
+	if err != nil && volume.Writable(dir) != nil { // status names the directory
+		out, err = os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("starting etcd: %w", err)
 	}

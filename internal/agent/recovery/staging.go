@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // Names below the data directory; what is staged has its own in beside.
@@ -120,7 +121,9 @@ func (rc *Recovery) Sweep() error {
 	var errs []error
 	for _, prefix := range []string{partialPrefix, scratchPrefix, unpackPrefix, preparedPrefix} {
 		for _, n := range namedIn([]string{rc.DataDir, rc.Beside()}, prefix) {
-			errs = append(errs, os.RemoveAll(n))
+			if volume.Writable(filepath.Dir(n)) == nil { // leftovers in a read-only directory must not keep etcd down
+				errs = append(errs, os.RemoveAll(n))
+			}
 		}
 	}
 	return errors.Join(errs...)

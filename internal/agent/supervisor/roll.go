@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // rolledFile, beside the data, holds what this node has done for rolls.
@@ -97,6 +98,10 @@ func (sv *Supervisor) GiveUpRoll(s plan.GiveUpRoll) error {
 func (sv *Supervisor) noteStart(s plan.StartEtcd, v cluster.Version, newFlags bool) error {
 	r := sv.roll.done.AfterStart(s, v, newFlags, time.Now())
 	if r == sv.roll.done {
+		return nil
+	}
+	if s.State == "resume" && s.Roll == 0 && volume.Writable(sv.DataDir) != nil { // no rolling restart depends on this record
+		sv.roll.done = r
 		return nil
 	}
 	return sv.noteRolled(r)

@@ -10,7 +10,10 @@ import (
 
 // ReadCredential reads the file that a parameter of the URL names.
 func ReadCredential(parameter, path string) ([]byte, error) {
-	raw, err := smallfile.ReadAny(path)
+	raw, err := smallfile.ReadAnySecret(path)
+	if errors.Is(err, smallfile.ErrHung) {
+		return nil, WithoutPath(parameter, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: want the path of a file", WithoutPath(parameter, err))
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/query"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // server is the etcd that holds the registry.
@@ -162,7 +162,7 @@ func (s server) config(ctx context.Context) (clientv3.Config, error) {
 	if s.passwordFile == "" {
 		return cfg, nil
 	}
-	text, err := os.ReadFile(s.passwordFile)
+	text, err := smallfile.ReadAnySecret(s.passwordFile)
 	if err != nil {
 		return cfg, fmt.Errorf("reading password-file: %w", err)
 	}

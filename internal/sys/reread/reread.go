@@ -3,7 +3,12 @@ package reread
 
 import (
 	"crypto/sha256"
+	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
+	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +42,7 @@ func New[T any](what string, load func() (T, error), paths ...string) *Value[T] 
 		}
 	}
 	v.changed()
-	value, err := load()
+	value, err := v.loadUnlessHung()
 	v.current.Store(&loaded[T]{value, err, time.Now()})
 	return v
 }
@@ -59,7 +64,13 @@ func (v *Value[T]) Get() (T, error) {
 }
 
 func (v *Value[T]) reload() {
-	value, err := v.load()
+	value, err := v.loadUnlessHung()
+	if errors.Is(err, smallfile.ErrHung) && v.current.Load().err == nil {
+		for path := range v.digests { // the change is still to be loaded
+			v.digests[path] = [sha256.Size]byte{}
+		}
+		return
+	}
 	if err != nil && v.current.Load().err == nil {
 		// A parser's error may quote the file.
 		slog.Warn("a credentials file has changed and is invalid; using the previous credentials", "credentials", v.what)
@@ -70,11 +81,31 @@ func (v *Value[T]) reload() {
 	}
 }
 
+// loadUnlessHung guards load, which reads the files without a time limit.
+func (v *Value[T]) loadUnlessHung() (value T, err error) {
+	pipe := ""
+	for _, path := range slices.Sorted(maps.Keys(v.digests)) {
+		switch _, err := smallfile.ReadSecret(path); {
+		case errors.Is(err, smallfile.ErrHung):
+			return value, err
+		case errors.Is(err, smallfile.ErrNot) && path != os.DevNull:
+			pipe = path
+		}
+	}
+	if pipe == "" {
+		return v.load()
+	}
+	if value, err = smallfile.Await("load "+pipe, v.load); errors.Is(err, smallfile.ErrHung) {
+		err = fmt.Errorf("%s: %w", pipe, err)
+	}
+	return value, err
+}
+
 // changed compares contents, because a renewal may keep a file's size and time. It ignores a file
 // that is empty or unreadable, as one is while it is being replaced.
 func (v *Value[T]) changed() (changed bool) {
 	for path, was := range v.digests {
-		data, err := smallfile.Read(path)
+		data, err := smallfile.ReadSecret(path)
 		if is := sha256.Sum256(data); err == nil && len(data) > 0 && is != was {
 			v.digests[path], changed = is, true
 		}
