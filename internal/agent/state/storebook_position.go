@@ -17,16 +17,28 @@ type sighting struct {
 
 // keepPosition stores the leader's Raft position with the member list, once in each term. It runs beside
 // the agent's loop, so a full or hanging store blocks no repair, and a pause does not hide an election.
+//
+// It also reads the list again when a history diverges, and when the next one begins. A clone may have stored
+// its own position, and that would make these disks look reverted at their next start.
 func (b *Remote) keepPosition(ctx context.Context) {
+	type history struct {
+		number   cluster.History
+		diverged bool
+	}
 	var later sighting
+	var checked history
 	for ; !b.ReadOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
-		if !plan.PositionOutdated(b.Latest().Observation) {
+		o := b.Latest().Observation
+		now := history{o.Stored.History, o.Ledger.Diverged}
+		if isNew := now != checked && o.IsKeeper() && o.Ledger.Checkpoint.Known(); !isNew && !plan.PositionOutdated(o) {
 			continue
 		}
 		if err := b.storePosition(ctx, &later); err != nil { // other requests report a failing store
 			b.Log.Debug("could not store the Raft position", "error", err)
 			clock.Sleep(ctx, retryPace)
+			continue
 		}
+		checked = now
 	}
 }
 
