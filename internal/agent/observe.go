@@ -49,7 +49,12 @@ func (a *Agent) observe(ctx context.Context) plan.Observation {
 	o.MembersAge, o.Care.Own.Loading = own.MembersAge, own.Loading
 	a.doing("save its state in " + a.node.DataDir)
 	o.Publishing, o.Settings = a.dns.Facts(), a.settings()
-	return a.withUpkeep(ctx, a.withEpoch(a.etcd.ObserveConversion(a.withGossip(o))))
+	o = a.withGossip(o)
+	o.Limits, o.Process.Auth = plan.OwnLimits(o, a.backups.OwnRetention()), a.etcd.Auth(o)
+	if o.Settings = plan.AgreedSettings(o); a.etcd.Compacts() {
+		o.Settings.Care.CompactKeep = 0
+	}
+	return a.withUpkeep(ctx, a.withEpoch(a.etcd.ObserveConversion(o)))
 }
 
 // observeForBackups is observe with --backup-only. It does not examine a stopped etcd's database,
@@ -64,6 +69,7 @@ func (a *Agent) observeForBackups(ctx context.Context) plan.Observation {
 	o.View, o.Ledger, o.Others, o.Distrusted = heard.View, heard.Ledger, heard.Others, heard.Distrusted
 	o.Disk, o.Ledger = a.observer.Observe(ctx, o)
 	o.Reports = plan.ScreenReports(heard.Reports, plan.OwnCharter(o))
+	o.Limits = plan.OwnLimits(o, a.backups.OwnRetention())
 	o = a.withEpoch(o)
 	o.Care = a.care.Observe(o)
 	o.Probes = a.members.Observe(o, a.etcd.Quota()).Probes
@@ -129,9 +135,7 @@ func (a *Agent) settings() plan.Settings {
 	a.orders.mu.Lock()
 	s := a.orders.settings
 	a.orders.mu.Unlock()
-	if s.HasCloud = a.cloud.Cloud != nil; a.etcd.Compacts() {
-		s.Care.CompactKeep = 0
-	}
+	s.HasCloud = a.cloud.Cloud != nil
 	return s
 }
 

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/gossip"
@@ -20,6 +21,11 @@ func (a *Agent) publish(o plan.Observation, d plan.Decision) {
 		}
 		a.said.topic, a.said.reasonAt = d.Topic(), o.Now
 	}
+	var differ error
+	if text := plan.Disagreement(o); text != "" {
+		differ = errors.New(text)
+	}
+	a.node.Notice("settings", differ)
 	s := &node.Snapshot{Observation: o}
 	s.Ready, s.NotReady = plan.Readiness(o)
 	if s.Ready && d.StopsEtcd() && !a.said.hasFailed(d) { // nothing is published again before the steps are taken
@@ -56,7 +62,6 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	a.care.Report(o, &r)
 	a.reportStore(o, &r)
 	a.etcd.Report(&r)
-	r.Auth = a.etcd.Auth(o)
 	if r.DiscoveryError = a.gossip.DiscoveryError(); r.Keeper {
 		r.DNSError = a.dns.Trouble()
 	}

@@ -128,6 +128,13 @@ type Report struct {
 	Lock     *Lock    `json:"lock,omitempty"`      // the newest maintenance lock it knows
 	Verdict  *Verdict `json:"verdict,omitempty"`   // the operator's word that it knows
 
+	// Limits are this agent's own settings; nil from 0.3.0 and earlier. SizedByPlatform says that their
+	// size is a StatefulSet's or an Auto Scaling group's.
+	Limits          Limits `json:"limits,omitempty"`
+	SizedByPlatform bool   `json:"sized_by_platform,omitempty"`
+	// Discovered are the members that its discovery provider lists.
+	Discovered []MemberID `json:"discovered,omitempty"`
+
 	// StartOrder is one that this agent has taken.
 	StartOrder *StartOrder `json:"start_order,omitempty"`
 

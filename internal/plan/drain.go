@@ -120,7 +120,7 @@ func (o Observation) drained() bool { id := Drains(o); return id != 0 && id == o
 // waits (takeTurn) until it has heard of the drain.
 func (o Observation) othersStay(but cluster.MemberID) bool {
 	voters, wait := cluster.Voters(o.electorate()), o.allHeard()
-	return len(voters) > 2 && !slices.ContainsFunc(voters, func(m cluster.Member) bool {
+	return len(voters) > 2 && len(o.lateDuringStop(but)) == 0 && !slices.ContainsFunc(voters, func(m cluster.Member) bool {
 		r, _ := o.reportOf(m)
 		switch m.ID {
 		case but:

@@ -112,11 +112,9 @@ func declare(o Observation, h house) (Decision, bool) {
 	return Decision{}, false
 }
 
-// readySteps enable authentication in a new cluster before any node is ready. Data that was
-// recovered or adopted keeps its own setting.
+// readySteps enable authentication in a new cluster before any node is ready.
 func readySteps(o Observation) []Step {
-	seed := o.Ledger.Charter.Value().Seed.Kind
-	if o.Settings.EnableAuth && (seed == cluster.SeedEmpty || seed == cluster.SeedBackup && o.epoch() == 1) {
+	if enablesAuth(o, o.Ledger.Charter.Value()) {
 		return []Step{EnableAuth{}, WriteReadyMark{Epoch: o.epoch()}}
 	}
 	return []Step{WriteReadyMark{Epoch: o.epoch()}}
@@ -197,6 +195,8 @@ func tendLearner(o Observation, h house) (Decision, bool) {
 			return do(VerbKeep, "learner_above_size", []any{l.Label()}), true
 		case l.caughtUp(o) && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 			return do(VerbKeep, "promote_member_list_unread", []any{l.Label()}), true
+		case l.caughtUp(o) && len(l.lateAfterPromotion(o, h)) > 0:
+			return awaitPromptQuorum("promoting", l, l.lateAfterPromotion(o, h)), true
 		case l.caughtUp(o):
 			return do(VerbKeep, "promote_learner", nil, PromoteLearner{l.ID, l.Label()}), true
 		}
@@ -238,6 +238,8 @@ func removeLost(o Observation, h house) (Decision, bool) {
 			blocked = do(VerbKeep, reason, []any{s.Label()})
 		case !h.mayGo(s):
 			blocked = do(VerbKeep, "removal_risks_quorum", []any{s.Label()})
+		case !s.leavesSoon && len(s.lateAfterRemoval(o, h)) > 0:
+			blocked = awaitPromptQuorum("removing", s, s.lateAfterRemoval(o, h))
 		case s.ID == o.Etcd.Value().MemberID: // handOver has found no successor
 			blocked = do(VerbKeep, "leader_no_successor", nil)
 		case s.inUse(o) && !Withdrawn(o, s.ID):
@@ -272,7 +274,8 @@ func fittest(o Observation, h house, among []standing) (standing, bool) {
 // fitter says that the voter should rather lead than the other.
 func (s standing) fitter(o Observation, h house, than standing) bool {
 	for _, bad := range []func(standing) bool{
-		func(x standing) bool { return x.hampered(o) }, func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
+		func(x standing) bool { return x.hampered(o) }, func(x standing) bool { return o.isLate(x.Member) },
+		func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
 	} {
 		if bad(s) != bad(than) {
 			return bad(than)
@@ -294,7 +297,7 @@ func handOver(o Observation, h house) (Decision, bool) {
 	switch {
 	case ok && self.departing():
 		return do(VerbKeep, "leader_departing", nil, step), true
-	case ok && self.uneasy && !to.uneasy && !to.comesBack(o) && !to.hampered(o): // or unburden would move it back
+	case ok && self.uneasy && !to.uneasy && !to.comesBack(o) && !to.leadsPoorly(o): // or unburden would move it back
 		return do(VerbKeep, "leader_at_risk", nil, step), true
 	}
 	return Decision{}, false
@@ -308,15 +311,16 @@ func shrink(o Observation, h house) (Decision, bool) {
 		return Decision{}, false
 	case !h.mayGo(out):
 		return do(VerbKeep, "shrink_risks_quorum", []any{out.Label()}), true
+	case len(out.lateAfterRemoval(o, h)) > 0:
+		return awaitPromptQuorum("removing", out, out.lateAfterRemoval(o, h)), true
 	case out.inUse(o) && !Withdrawn(o, out.ID):
 		return do(VerbKeep, "dns_withdrawal_pending", []any{out.Label()}), true
 	}
 	return out.part(o, "voter_surplus", []any{len(h.voters), " of ", o.size()}), true
 }
 
-// surplus is the voter to go when there are more than wanted: the unhealthy
-// before the healthy, whoever departs before all others, and never the leader; of equals
-// one whose zone has the most.
+// surplus is the voter to go when there are more than wanted: first one that departs, then an
+// unhealthy one, then a slow one, and never the leader. Of equals, it is one whose zone has the most.
 func surplus(o Observation, h house) (standing, bool) {
 	if o.size() == 0 || len(h.voters) <= o.size() || len(h.learners) > 0 || o.groupChooses() {
 		return standing{}, false
@@ -326,8 +330,10 @@ func surplus(o Observation, h house) (standing, bool) {
 		case s.ID == o.Etcd.Value().MemberID:
 			return -1
 		case s.departing():
-			return 2
+			return 3
 		case !s.healthy:
+			return 2
+		case s.leadsPoorly(o):
 			return 1
 		}
 		return 0

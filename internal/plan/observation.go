@@ -14,6 +14,8 @@ type Observation struct {
 	Nonce    string    `json:"nonce"` // fresh and random each round; names what this round creates
 	Settings Settings  `json:"settings"`
 	Self     Self      `json:"self"`
+	// Limits are this node's own. Settings has the values that the voters agree on; see agree.go.
+	Limits cluster.Limits `json:"limits,omitempty"`
 
 	Disk    cluster.Disk  `json:"disk"`
 	Staged  cluster.Epoch `json:"staged,omitempty"` // a complete seed for this epoch lies beside the data directory
@@ -89,6 +91,8 @@ type Settings struct {
 
 	// DefaultSize says that --size is not given. See Observation.AdoptedSize.
 	DefaultSize bool `json:"default_size,omitempty"`
+	// AgreedSize replaces a smaller size of this node's own; 0: it does not.
+	AgreedSize int `json:"agreed_size,omitempty"`
 	// BackupOnly says that someone else runs etcd; see backuponly.go.
 	BackupOnly bool `json:"backup_only,omitempty"`
 	// OwnersSize is how many voters there were when this node last ran with BackupOnly; 0: it never did.
@@ -165,6 +169,8 @@ type Process struct {
 	Conversion *cluster.Conversion `json:"tls_conversion,omitempty"`
 	// Fatal is an entry that crashes this node's etcd, or the restore that this node is to make.
 	Fatal cluster.FatalEntry `json:"fatal_entry,omitzero"`
+	// Auth is what this node has seen of etcd's authentication.
+	Auth cluster.Auth `json:"auth,omitempty"`
 	// Twin is the peer URL in our data, if that is not ours and an etcd of our cluster answers there.
 	Twin string `json:"twin,omitempty"`
 }
@@ -277,7 +283,7 @@ func (o Observation) me() cluster.Report {
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
 		BackupOnly: o.Settings.BackupOnly, Vetoes: !o.Fence.Legacy, EndsReverted: o.Self.EndsReverted, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
-		Care: cluster.Care{Loading: o.Care.Own.Loading}}
+		Auth: o.Process.Auth, Care: cluster.Care{Loading: o.Care.Own.Loading}}
 }
 
 // withAnswers returns o with answers worked out once, which a decision asks for dozens of times.

@@ -103,7 +103,7 @@ func (s standing) betterPlaced(o Observation, h house) bool {
 // keepsLead says that only a better place would take leadership away from the voter. Without
 // discovery, the regions are unknown.
 func (s standing) keepsLead(o Observation) bool {
-	return o.View.Known() && s.healthy && !s.hampered(o) && !s.uneasy
+	return o.View.Known() && s.healthy && !s.leadsPoorly(o) && !s.uneasy
 }
 
 // undisturbed says that no member is joining, leaving, restarting or being defragmented, and

@@ -31,8 +31,10 @@ func recovery(o Observation) Decision {
 		return wait("recovery_paused", lock.Value().Holder, ": ", lock.Value().Reason)
 	case awaitsDeadlockOrder(o):
 		return wait(CodeDeadlocked, "if their logs conflict after a disk revert, run ", deadlockCommand(o))
+	case !mayRecover(o) && reverted(o):
+		return refuse(codeRecoveryDisabled, "these disks are older than the store; if the original members are permanently off, run ", recoverCommand(votersOnDisks(o)))
 	case !mayRecover(o):
-		return refuse("recovery_disabled")
+		return refuse(codeRecoveryDisabled)
 	case !o.Settings.HasLedger() && !verdict:
 		return wait("recovery_no_store")
 	case o.Ledger.Checkpoint.Unknown():
@@ -65,10 +67,10 @@ func recovery(o Observation) Decision {
 	return reseed(o)
 }
 
-// mayRecover reports that a recovery needs no further order. Plain etcd would start on reverted disks too.
-func mayRecover(o Observation) bool {
-	return o.Settings.AutoRecover || o.toldWhatIsLost() || reverted(o)
-}
+const codeRecoveryDisabled Code = "recovery_disabled"
+
+// mayRecover reports that a recovery needs no further order.
+func mayRecover(o Observation) bool { return o.Settings.AutoRecover || o.toldWhatIsLost() }
 
 // denied names a node whose etcd has read from a quorum before it refused its
 // agent's user; empty: none has.

@@ -28,6 +28,7 @@ func Report(o Observation, d Decision) cluster.Report {
 		r.Fatal.Remedy = fatalRemedy(o, r.Fatal)
 	}
 	r.ViewHash = ViewHash(o.View.Value())
+	r.Limits, r.SizedByPlatform, r.Discovered = o.Limits, o.sizedByPlatform(), discovered(o)
 	self, _ := o.peer()
 	r.PeerID, r.Doomed, r.Uneasy = self.ID, o.Machines.Doomed, o.Machines.Uneasy
 	r.Charter, r.Grant, r.Stored = ifKnown(o.Ledger.Charter), ifKnown(o.Ledger.Grant), o.Stored
@@ -102,6 +103,8 @@ func Readiness(o Observation) (ready bool, whyNot string) {
 		return false, "etcd responds slowly, and another member does not"
 	case o.Ledger.Charter.Known() && o.Ledger.Ready.Absent() && !o.leaderWasReady():
 		return false, "the epoch is not ready: waiting for a majority of its initial members to vote"
+	case AwaitsAuth(o):
+		return false, "--etcd-enable-auth is set, and etcd's authentication is not on yet"
 	case o.Process.Unreached:
 		return false, "the other voters have not all connected to this pod's new address"
 	}

@@ -12,9 +12,9 @@ import (
 // nobody is too many.
 func (o Observation) Size() int {
 	if o.Settings.AutoSize {
-		return o.View.Value().Size
+		return cmp.Or(o.Settings.AgreedSize, o.View.Value().Size)
 	}
-	return cmp.Or(o.AdoptedSize(), o.Settings.Size)
+	return cmp.Or(o.Settings.AgreedSize, o.AdoptedSize(), o.Settings.Size)
 }
 
 func (o Observation) size() int { return o.Size() }

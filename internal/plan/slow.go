@@ -150,11 +150,14 @@ func (s standing) hampered(o Observation) bool {
 	return kind == ailsSlow || kind == ailsBadLink
 }
 
+// leadsPoorly reports that the voter is hampered, or late for any other reason.
+func (s standing) leadsPoorly(o Observation) bool { return s.hampered(o) || o.isLate(s.Member) }
+
 // comesBack says that the voter's etcd restarts, or that it is next: it may just have handed
-// over for that. Where ours is to restart, too, it may be long until its turn.
+// over for that. Where ours is to restart too, or a late voter holds it up, it may be long until its turn.
 func (s standing) comesBack(o Observation) bool {
 	r, _ := o.reportOf(s.Member)
-	return r.Restarting || s.isToRestart(o) && o.Process.Stale.Why == ""
+	return r.Restarting || s.isToRestart(o) && o.Process.Stale.Why == "" && len(o.lateDuringStop(s.ID)) == 0
 }
 
 func (s standing) isToRestart(o Observation) bool {

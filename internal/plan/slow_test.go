@@ -65,7 +65,7 @@ func slowRows() map[string]row {
 		"the leader departs, all are slow":       {house3(cloud, slow("b"), slow("c"), state("a", cluster.Terminating)), "keep: transferring leadership before the leader is removed: TransferLeadership{b}"},
 		"a slow leader, the next one restarts":   {house3(slow("a"), says("b", func(r *cluster.Report) { r.Restarting = true })), "keep: the leader's disk is slow, but no other voter can take over"},
 		"a slow leader, the next one is to":      {house3(slow("a"), says("b", func(r *cluster.Report) { r.Stale.Why = "x" })), hands("2ms", "2ms", "c")},
-		"a slow leader, all others are to":       {house3(slow("a"), isStale("b"), isStale("c")), "keep: the leader's disk is slow, but no other voter can take over"},
+		"a slow leader, all others are to":       {house5(slow("a"), isStale("b"), isStale("c"), isStale("d"), isStale("e")), "keep: the leader's disk is slow, but no other voter can take over"},
 		"a slow leader, all are to restart":      {house3(slow("a"), isStale("b"), isStale("c"), func(o *Observation) { o.Process.Stale.Why = "x" }), hands("2ms", "2ms", "b")},
 		"a slow leader alone":                    {see(size(1), peers("a"), keeping(voters("a")...), slow("a")), "keep: the leader's disk is slow, but no other voter can take over"},
 		"a slow leader, paused house":            {house3(slow("a"), paused), "keep: maintenance is paused (ann: upgrade)"},

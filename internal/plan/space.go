@@ -62,9 +62,13 @@ func DefragStale(o Observation) bool {
 		return false
 	case o.Care.Own.Room > 0 && o.Care.Own.Room < copyRoom(e):
 		return false
+	case len(o.lateDuringStop(e.MemberID)) > 0: // an announced restart would hold up the other voters' turns
+		return false
 	case float64(e.DBSize) >= nearFull*float64(quota(e)):
 		return freeable(e)
 	case len(cluster.Voters(o.electorate())) < 3: // the cluster has no quorum while one of them is stopped
+		return false
+	case len(o.worseDuringStop(e.MemberID)) > 0:
 		return false
 	case within(o.Now.Sub(o.Care.Defragged), DefragPause(o.Care.DefragVain)):
 		return false

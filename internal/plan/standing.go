@@ -48,6 +48,10 @@ func survey(o Observation) house {
 		}
 	}
 	h.distrustMassLoss()
+	for i := range h.voters {
+		s := &h.voters[i]
+		s.gone = s.gone && len(s.stillListedBy(o)) == 0
+	}
 	return h
 }
 

@@ -87,6 +87,9 @@ func takeTurn(o Observation, d Decision) Decision {
 			return o.later(why, m.Label())
 		}
 	}
+	if late := o.lateDuringStop(o.Etcd.Value().MemberID); len(late) > 0 {
+		return o.later("restart_voter_slow", join2(late))
+	}
 	if !o.leads() {
 		return do(VerbTurn, "restart_now", []any{o.staleText()}, o.turn()...)
 	}

@@ -28,6 +28,8 @@ type config struct {
 	store, second *bucket // each may be nil
 	foundingWait  time.Duration
 	backupOnly    bool
+	manual        bool // --no-auto-recover
+	keep          int  // --backup-keep; 0: 10
 }
 
 func (c config) stores() []*bucket {

@@ -18,6 +18,7 @@ type setup struct {
 	twoStores, noStore       bool
 	signed                   bool // see keys.go
 	logins                   bool // see server.login
+	manual                   bool // see config
 	onEC2                    bool
 	owned                    bool          // see owner.go
 	static, idle, namespaced bool          // see group
@@ -60,7 +61,7 @@ func (w *world) begin(s setup) {
 		check(os.Mkdir(w.keyDir(), 0o700))
 		check(seal.Generate(w.keyDir()))
 	}
-	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, backupOnly: s.owned, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
+	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, backupOnly: s.owned, manual: s.manual, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
 	if s.noStore {
 		c.store = nil
 	}

@@ -16,8 +16,8 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 347},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 741},
+		{"decision codes", len(plan.Codes()), 349},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 747},
 		{"methods of Agent", countAgentMethods(t), 111},
 		{"excuses in test/agents", countExcuses(t), 36},
 	} {

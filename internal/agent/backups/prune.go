@@ -99,8 +99,7 @@ func (bs *Backups) pruneStore(ctx context.Context) {
 	if !bs.mayPrune() { // a listing can take minutes
 		return
 	}
-	_, retention := bs.catalog()
-	remove := plan.Retain(catalog, retention, time.Now(), bs.pinned(catalog)...)
+	remove := plan.Retain(catalog, bs.agreedRetention(), time.Now(), bs.pinned(catalog)...)
 	if len(remove) > 0 {
 		if err := backup.Prune(ctx, bs.Sealed(), remove); err != nil {
 			bs.Log.Warn("could not delete old backups", "error", err)
@@ -115,6 +114,18 @@ func (bs *Backups) pruneStore(ctx context.Context) {
 	if err := bs.pruneLog(ctx, bs.Store, &bs.pruned, less(catalog, remove)); err != nil {
 		bs.Log.Warn("could not delete old log segments", "error", err)
 	}
+}
+
+// OwnRetention returns this node's retention rules.
+func (bs *Backups) OwnRetention() plan.Retention {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	return bs.retention
+}
+
+// agreedRetention returns the rules to delete by.
+func (bs *Backups) agreedRetention() plan.Retention {
+	return plan.AgreedRetention(bs.Latest().Observation, bs.OwnRetention())
 }
 
 // pinned returns the keys of the backups that stay whatever the retention.
@@ -155,12 +166,11 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 	if err != nil {
 		return err
 	}
-	_, retention := bs.catalog()
 	var proven []string
 	if bs.ProveEvery > 0 { // else the last that there ever was would keep all log
 		proven = bs.proven(s)
 	}
-	log := plan.RetainLog(kept, retention, proven...)
+	log := plan.RetainLog(kept, bs.agreedRetention(), proven...)
 	chains, err := chain.List(ctx, st, 0)
 	if err != nil {
 		return err

@@ -16,6 +16,9 @@ var errAuthOff = errors.New("etcd's authentication is off: --etcd-enable-auth ac
 // authEvery is how often the agent checks that authentication is on, until it has seen so. Each check is a Raft entry.
 const authEvery = time.Minute
 
+// authSoon replaces authEvery while the node is not ready for lack of an answer.
+const authSoon = 3 * time.Second
+
 // authCheck is what an agent with --etcd-enable-auth has learned from its etcd in one epoch.
 // The leader's agent enables authentication just before it writes the epoch's ready mark, so "off" counts only after that.
 type authCheck struct {
@@ -38,7 +41,7 @@ func (c authCheck) due(o plan.Observation, now time.Time) bool {
 	if !o.Settings.EnableAuth || c.found == cluster.AuthOn || ready.Absent() {
 		return false
 	}
-	return now.Sub(c.at) >= authEvery || ready.Known() && !c.afterReady
+	return now.Sub(c.at) >= authEvery || ready.Known() && !c.afterReady || now.Sub(c.at) >= authSoon && plan.AwaitsAuth(o)
 }
 
 func (c authCheck) answered(o plan.Observation, now time.Time, enabled bool, err error) authCheck {

@@ -131,10 +131,11 @@ type Node struct {
 	Name    string
 	Votes   bool
 	Healthy bool
+	Slow    bool // it is healthy, but answers late
 }
 
 // MayRestart says why stopping that node's etcd now would cost the cluster its
-// quorum. A cluster of one or two has none to spare, ever: there it may.
+// prompt quorum. A cluster of one or two has none to spare, ever: there it may.
 func MayRestart(name string, nodes []Node) error {
 	voters, healthy, others := 0, 0, []string{}
 	for _, n := range nodes {
@@ -145,10 +146,13 @@ func MayRestart(name string, nodes []Node) error {
 		if n.Name == name {
 			continue
 		}
-		if n.Healthy {
-			healthy++
-		} else {
+		switch {
+		case !n.Healthy:
 			others = append(others, n.Name)
+		case n.Slow:
+			others = append(others, n.Name+" is slow")
+		default:
+			healthy++
 		}
 	}
 	switch {

@@ -134,6 +134,8 @@ func TestMayRestart(t *testing.T) {
 	}{
 		"one of three healthy":        {[]Node{up, up, up}, true},
 		"another is down":             {[]Node{up, down, up}, false},
+		"another is slow":             {[]Node{up, {Votes: true, Healthy: true, Slow: true}, up}, false},
+		"this one is slow":            {[]Node{{Votes: true, Healthy: true, Slow: true}, up, up}, true},
 		"this one is down":            {[]Node{down, up, up}, true},
 		"a learner is no voter":       {[]Node{up, learner, up, up}, true},
 		"a learner makes no quorum":   {[]Node{up, up, learner}, true}, // of two voters: neither can ever be spared
