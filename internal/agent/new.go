@@ -97,6 +97,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	}
 	fenced.Book = a.book
 	a.losses, a.volume = losses.New(n, lost), volume.New(n, parts.Volumes)
+	a.volume.Stores = volume.GuardStores(n, parts.Volumes, parts.Store, parts.Copy)
 	a.stores = takeover.New(n, takeover.Parts{Store: parts.Store, Copy: parts.Copy, Seal: parts.Seal, Lost: a.losses.Add})
 	a.fence = fence.NewBoth(n, fenced, secondFence(a.stores))
 	contents := storewatch.NewContents(n, vault, a.book)
@@ -114,6 +115,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.losses.WorkDir = a.recovery.WorkDir
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
+	a.volume.Stores.Accepted = a.stored.StoreReplaced
 	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Ledger: a.book, Backups: a.backups, Recovery: a.recovery,
 		ForPrefix: rewind.PrefixParts{Backups: a.backups, Extract: parts.Extract, WorkDir: a.recovery.WorkDir, Journal: a.journalOrder}})
 	if n.BackupOnly {
@@ -127,6 +129,11 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.dns = dnssync.New(n, dnssync.Parts{Names: parts.Names, Naming: opt.Naming, AdoptNames: opt.AdoptNames})
 	a.cloud = cloud.New(n, cloud.Parts{Cloud: parts.Cloud, Hints: parts.Hints, Discovery: a.gossip})
 	return a
+}
+
+// GuardStores makes directory stores fail while they are not mounted, as they would for an agent. It writes nothing.
+func GuardStores(opt Options, parts Parts) {
+	volume.GuardStores(node.New(node.Config{Name: opt.Name, DataDir: opt.DataDir, Log: parts.Log, ReadOnly: true}), parts.Volumes, parts.Store, parts.Copy)
 }
 
 func secondFence(w *takeover.Watch) fence.Second {

@@ -69,7 +69,7 @@ func (s *Store) list(ctx context.Context, prefix, after string, limit time.Durat
 	dog.expectOr(limit, errListStalled)
 	l, err := await(ctx, s.slots, func() (l listing, err error) {
 		asked := time.Now()
-		err = s.back.list(ctx, s.base+prefix, s.base+after, func(page []Object) {
+		err = s.guarded().list(ctx, s.base+prefix, s.base+after, func(page []Object) {
 			dog.expectOr(limit, errListStalled)
 			l.objects, l.slowest, asked = append(l.objects, page...), max(l.slowest, time.Since(asked)), time.Now()
 		})

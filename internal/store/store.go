@@ -52,6 +52,7 @@ type Store struct {
 	// noConditions says that the server has rejected a conditional write; see Lenient.
 	noConditions atomic.Bool
 	silence      silence
+	guard        atomic.Pointer[func() error]
 }
 
 // backend is one kind of store, on full keys. Its methods may block: Store
@@ -133,7 +134,7 @@ func (s *Store) Close() error {
 // will be.
 func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, "creating", key, func(ctx context.Context, full string) error {
-		return s.back.create(upTo(ctx, len(data)), full, data)
+		return s.guarded().create(upTo(ctx, len(data)), full, data)
 	})
 }
 
@@ -141,18 +142,18 @@ func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 // new one, never a mixture.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, "writing", key, func(ctx context.Context, full string) error {
-		return s.back.put(upTo(ctx, len(data)), full, data)
+		return s.guarded().put(upTo(ctx, len(data)), full, data)
 	})
 }
 
 // Delete removes the object. One that is not there is no error.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	return s.brief(ctx, "deleting", key, s.back.delete)
+	return s.brief(ctx, "deleting", key, s.guarded().delete)
 }
 
 // Size is the object's size in bytes, or ErrNotFound.
 func (s *Store) Size(ctx context.Context, key string) (int64, error) {
-	return brief(ctx, s, "sizing", key, s.back.size)
+	return brief(ctx, s, "sizing", key, s.guarded().size)
 }
 
 // Read is the content of an object that fits into memory, or ErrNotFound. Unless the
@@ -166,7 +167,7 @@ func (s *Store) Read(ctx context.Context, key string) ([]byte, error) {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	s.silence.asked()
-	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.back, full) })
+	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.guarded(), full) })
 	s.silence.ended(err)
 	return b, s.wrap("reading", key, err)
 }

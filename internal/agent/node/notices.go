@@ -43,14 +43,24 @@ func (n *notices) set(subject string, fault error) (text string, changed bool) {
 // without. It also degrades the status.
 const Unavailable = "unavailable"
 
+// UnavailablePrefix begins further subjects that count as Unavailable.
+const UnavailablePrefix = Unavailable + "/"
+
 // Blocked is the subject of the notice about why an agent with --backup-only cannot connect to etcd.
 const Blocked = "blocked"
 
-// NoticeOf returns the fault that stands for a subject, or "".
+// NoticeOf returns the faults that stand for a subject and for those below it, or "".
 func (n *Node) NoticeOf(subject string) string {
 	n.notices.mu.Lock()
 	defer n.notices.mu.Unlock()
-	return n.notices.about[subject]
+	var all []string
+	for about, text := range n.notices.about {
+		if about == subject || strings.HasPrefix(about, subject+"/") {
+			all = append(all, text)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "; ")
 }
 
 // Notices returns the faults that stand.

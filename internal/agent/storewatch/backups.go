@@ -37,7 +37,7 @@ type job struct {
 // readBackups makes the requests that are due, and returns how long to wait before the next call.
 func (w *Watcher) readBackups(ctx context.Context) time.Duration {
 	s, f := w.scene()
-	if now := (role{f.epoch, s.Report.Keeper}); now != w.job.role || w.job.began.IsZero() {
+	if now := (role{f.epoch, s.Report.Keeper}); w.replaced.Swap(false) || now != w.job.role || w.job.began.IsZero() {
 		w.job = job{role: now, began: time.Now()}
 		w.setLooking(looking{})
 		w.report(nil)

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -67,8 +68,9 @@ type Parts struct {
 type Watcher struct {
 	*Contents
 	Parts
-	log  *tracker
-	kick chan struct{}
+	log      *tracker
+	kick     chan struct{}
+	replaced atomic.Bool
 
 	// Only the goroutine that reads backups uses these.
 	job     job
@@ -105,6 +107,12 @@ func wait(ctx context.Context, kick <-chan struct{}, d time.Duration) {
 	case <-kick:
 	case <-timer.C:
 	}
+}
+
+// StoreReplaced has the leader compare the store with what it once held, as a new leader does.
+func (w *Watcher) StoreReplaced() {
+	w.replaced.Store(true)
+	w.Ledger.Recheck()
 }
 
 // Round tells the Watcher that a new snapshot is published. It causes only requests that are due.

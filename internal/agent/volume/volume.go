@@ -1,5 +1,6 @@
 // Package volume holds the data directory, and notices when that is not on the disk that it was on:
-// its volume is not mounted yet, has just been mounted over it, or is a copy.
+// its volume is not mounted yet, has just been mounted over it, or is a copy. It also notices a
+// directory store that is not mounted.
 package volume
 
 import (
@@ -40,7 +41,7 @@ const (
 )
 
 // StateFiles are the JSON files that a Watch keeps in the data directory.
-var StateFiles = []string{stateFile}
+var StateFiles = []string{stateFile, storesFile}
 
 // memory is where this node's data was last known to be.
 type memory struct {
@@ -53,6 +54,9 @@ type memory struct {
 // Watch is used only by the agent's loop.
 type Watch struct {
 	*node.Node
+	// Stores runs beside the loop.
+	Stores *Stores
+
 	probe  Probe
 	saved  memory
 	unlock func()
