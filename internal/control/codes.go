@@ -30,6 +30,7 @@ const (
 	CodeDependencyMissing  Code = "dependency_missing"   // a node runs without a key, a password, credentials or its health port
 	CodeStoreFailing       Code = "store_failing"        // the store does not respond, or the log cannot be uploaded
 	CodeStoreUnconditional Code = "store_unconditional"  // the store's create-if-absent is not atomic
+	CodeStoreImmutable     Code = "store_immutable"      // the store forbids overwrites, so the member list cannot be updated
 	CodeShippingStopped    Code = "shipping_stopped"     // committed writes do not reach the store
 	CodeSnapshotsFailing   Code = "snapshots_failing"    // snapshots fail, or an agent may not take them
 	CodeBackupKeysChanged  Code = "backup_keys_changed"  // the newest snapshot does not fit the current backup keys

@@ -53,6 +53,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
+	s.Degrade(CodeStoreImmutable, s.immutableStore())
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
 	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
 	s.Degrade(CodeBackupKeysChanged, s.KeysChanged)

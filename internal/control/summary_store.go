@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -46,6 +47,21 @@ func keeperOnStore(k cluster.Report) string {
 		return fmt.Sprintf("requests to the ledger have failed since %s, so member replacement and recovery can stop: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	}
 	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
+}
+
+// ForbidsOverwrites begins a node's notice about such a store. Agents of different releases compare it, so it never changes.
+const ForbidsOverwrites = "the store forbids overwrites: "
+
+// immutableStore returns that notice, or "".
+func (s Status) immutableStore() string {
+	for _, n := range s.Nodes {
+		for _, notice := range n.Notices {
+			if strings.HasPrefix(notice, ForbidsOverwrites) {
+				return notice
+			}
+		}
+	}
+	return ""
 }
 
 // clock is a time for people; it stays the same while the trouble does.

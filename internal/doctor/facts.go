@@ -70,6 +70,7 @@ type Store struct {
 	Name       string
 	Access     error // a file of a directory store that this user cannot use
 	Create     error // create-if-absent does not hold, or is not allowed
+	Overwrite  error // set only if the store forbids overwrites
 	Put, Get   error
 	List, Drop error
 	Took       time.Duration // of a put

@@ -76,7 +76,7 @@ func LookAtStore(ctx context.Context, st *store.Store, cluster string) Store {
 	err := ledger.Open(st, cluster).Probe(probe)
 	d := lookAtRights(ctx, st)
 	d.Create = err
-	if cmp.Or(d.Access, d.Put, d.Get, d.List, d.Drop) == nil {
+	if cmp.Or(d.Access, d.Put, d.Get, d.List, d.Overwrite, d.Drop) == nil {
 		d.Probes = []Probe{
 			tryProbe(ctx, st.ProbeConsistency, Probe{Name: "consistency", Shows: "reads and listings show each change at once"}),
 			tryProbe(ctx, st.ProbeSize, Probe{Name: "size", Shows: "it takes a snapshot's largest requests"})}
@@ -108,7 +108,7 @@ func lookAtRights(ctx context.Context, st *store.Store) Store {
 		defer cancel()
 		return act(ctx)
 	}
-	d.Access = within(st.CheckAccess)
+	d.Access = cmp.Or(within(st.CheckGuard), within(st.CheckAccess))
 	key := probePrefix + rand.Text()
 	sent := time.Now()
 	d.Put = within(func(ctx context.Context) error { return st.Put(ctx, key, []byte("quorate doctor\n")) })
@@ -123,6 +123,11 @@ func lookAtRights(ctx context.Context, st *store.Store) Store {
 		}
 		return err
 	})
+	if d.Put == nil || store.IsRefusal(d.Put) {
+		if err := within(func(ctx context.Context) error { return st.ProbeOverwrite(ctx, key) }); errors.Is(err, store.ErrNoOverwrite) {
+			d.Overwrite = err
+		}
+	}
 	ctx = context.WithoutCancel(ctx) // clean up after an interrupt too
 	d.Drop = within(func(ctx context.Context) error { return st.Delete(ctx, key) })
 	return d

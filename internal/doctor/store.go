@@ -35,6 +35,9 @@ func rights(name string, s *Store) Check {
 	if s.Access != nil {
 		return Check{name, NoGo, s.Name, s.Access.Error()}
 	}
+	if s.Overwrite != nil {
+		return Check{name, NoGo, s.Name, "it forbids overwrites: " + s.Overwrite.Error()}
+	}
 	for _, r := range []struct {
 		verb string
 		err  error

@@ -48,6 +48,8 @@ var actions = map[control.Code][]Action{
 		snapshotNow("When it works again, take a snapshot:")},
 	control.CodeStoreUnconditional: {
 		say("Upgrade or replace the store with one whose create-if-absent is atomic. Then restart the agents one at a time. Automatic recovery is off until then.")},
+	control.CodeStoreImmutable: {
+		doctor("Exempt the cluster's ledger from the bucket's retention policy, or use another store. No member is replaced until then. Check the store:")},
 	control.CodeShippingStopped: {
 		doctor("New writes exist only on the members' disks. Check the store from the leader's machine:"), snapshotNow("Then take a snapshot:")},
 	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause that status names, then take a snapshot:")},
@@ -67,7 +69,7 @@ var actions = map[control.Code][]Action{
 		watch("Fix the access of the leader's agent to the DNS provider. It then updates the records by itself. Follow it:")},
 	control.CodeLogUnpruned:        {verify("The stored log is pruned only after a restore test passes. Find out why none does:")},
 	control.CodeCertificateRenewal: {say("Replace the certificate files that status names before they expire.")},
-	control.CodeDependencyMissing:  {doctor("Restore the file or the credentials that status names, or free the port. The agent needs no restart. Check them on that machine:")},
+	control.CodeDependencyMissing:  {doctor("Restore the file, the mount or the credentials that status names, or free the port. The agent needs a restart only for a changed setting. Check them on that machine:")},
 	control.CodeFlagsRefused:       {doctor("Correct or remove the etcd flag that status names, and restart the agent if the flag is on its command line. etcd keeps serving with its earlier flags. Try the corrected ones:")},
 	control.CodeAuthOff:            {say("The flag acts only at bootstrap. Create etcd's users and enable authentication with etcdctl, or remove the flag. The agents check once a minute.")},
 	control.CodeAuthPending:        {watch("The leader's agent enables authentication in a new cluster by itself. Keep clients away until then, and ask again in a few seconds:")},

@@ -34,7 +34,7 @@ func readsLedgerIn(dir string, patterns ...string) func(fixture) {
 		files, records := os.DirFS(filepath.Join(f.dir, dir, "test")), map[string]string{}
 		must(f.t, fs.WalkDir(files, "ledger", func(key string, e fs.DirEntry, err error) error {
 			signed := path.Dir(key) == "ledger/backups" || key == "ledger/log-end.json" // the backups' records, which a restore reads
-			if err == nil && !e.IsDir() && !signed {
+			if err == nil && !e.IsDir() && !signed && path.Dir(key) != "ledger/probe" {
 				records[key] = f.read(path.Join(dir, "test", key))
 			}
 			return err
