@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
@@ -53,6 +54,7 @@ func (s *start) tryStore(ctx context.Context, key string, st *store.Store) (*doc
 	if st == nil {
 		return nil, nil
 	}
+	agent.GuardStores(s.Options, s.Parts)
 	tried := doctor.LookAtStore(ctx, st, s.Config.Cluster)
 	if err := tried.Fault(); err != nil {
 		return &tried, fmt.Errorf("%s: %w", key, err)
@@ -67,6 +69,16 @@ func (s *start) backupsUnreadable(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 6*doctor.Limit)
 	defer cancel()
+	if keys := s.Parts.Seal; keys.AwaitsNewest() {
+		p, _, err := backup.NewestProtection(ctx, s.Parts.Store)
+		if err != nil {
+			return err
+		}
+		keys.SawNewest(p)
+	}
+	if err := errors.Join(s.Parts.Seal.MissingKeys()...); err != nil {
+		return err
+	}
 	key, _, err := backup.Last(ctx, s.Parts.Store)
 	if key != "" {
 		_, err = backup.Read(ctx, backup.Sealed(s.Parts.Store, s.Parts.Seal), key)

@@ -38,7 +38,8 @@ func (c Config) ValidateElsewhere() []error {
 	})
 }
 
-// Given are the settings of c that are not the defaults, by their keys.
+// Given are the settings of c that are not the defaults, by their keys. An empty backup
+// key is among them, because leaving it out would turn encryption or signing off.
 func (c Config) Given() (map[string]any, error) {
 	c = c.clone()
 	c.takeArgs()
@@ -53,7 +54,7 @@ func (c Config) Given() (map[string]any, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
-		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() {
+		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() || c.isBlank(name) {
 			out[name] = value
 		}
 	}

@@ -149,7 +149,7 @@ func convert(v yamlfile.Value, flag *kong.Flag) (any, error) {
 	_, isWords := flag.Target.Interface().(Words)
 	switch {
 	case v.Kind == yamlfile.Null:
-		return nil, errors.New("has no value")
+		return nil, noValue(flag.Name)
 	case v.Kind == yamlfile.List && isWords:
 		return words(v)
 	case v.Kind != yamlfile.Scalar && flag.Name == "peers":

@@ -34,14 +34,14 @@ func (s Sealing) Keys() seal.Keys {
 // Sealer seals and opens with these keys; nil when there are none.
 func (s Sealing) Sealer() *seal.Sealer { return seal.New(s.Keys()) }
 
-func (s Sealing) check(p *problems) {
+func (s Sealing) check(p *problems, noIdentity error) {
 	*p = append(*p, s.Sealer().Check()...)
 	if s.BackupKMS == "" {
 		return
 	}
 	p.add("backup-kms", kms.Validate(s.BackupKMS))
 	if s.BackupIdentityFile == "" {
-		p.say("backup-identity-file", "%w, and backup-kms is", input.ErrNotGiven)
+		p.say("backup-identity-file", "%w, and backup-kms is", noIdentity)
 	}
 }
 
@@ -56,9 +56,9 @@ func (s *Sealing) paths() []*string {
 
 // checkSealing is what only a node that takes backups can have wrong.
 func (c Config) checkSealing(p *problems) {
-	c.Sealing.check(p)
+	c.Sealing.check(p, c.notGiven(identityKey))
 	if len(c.BackupVerifyKeyFile) > 0 && c.BackupSignKeyFile == "" && !c.BackupAllowUnsigned {
-		p.say("backup-sign-key-file", "%w, and backup-verify-key-file is: this node would refuse its own backups", input.ErrNotGiven)
+		p.say("backup-sign-key-file", "%w, and backup-verify-key-file is: this node would refuse its own backups", c.notGiven(signKey))
 	}
 	if c.BackupCopy == "" {
 		return
@@ -116,7 +116,7 @@ type Stored struct {
 // Validate says everything that is wrong, each problem beginning with its key.
 func (s Stored) Validate() []error {
 	p := problems(s.Place.Validate())
-	s.Sealing.check(&p)
+	s.Sealing.check(&p, input.ErrNotGiven)
 	return p
 }
 

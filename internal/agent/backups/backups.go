@@ -92,12 +92,14 @@ type Backups struct {
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
-var StateFiles = []string{unshippedFile}
+var StateFiles = []string{unshippedFile, protectionFile}
 
 // New reads what earlier agents knew of restore tests. It writes nothing.
 func New(n *node.Node, p Parts) *Backups {
 	bs := &Backups{Node: n, Parts: p, turn: make(chan struct{}, 1),
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
+	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
+	bs.Prove = checkedProver(p.Prove, p.Store)
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
 	if bs.pair = bs.newPair(); bs.pair != nil {
@@ -113,6 +115,7 @@ func (bs *Backups) Open() (err error) {
 	if err := backup.SweepProof(bs.DataDir); err != nil {
 		bs.Log.Warn("could not delete the files of an interrupted restore test", "error", err)
 	}
+	bs.recallProtection()
 	bs.shipping, err = bs.newShipping()
 	return err
 }
@@ -122,7 +125,8 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys)
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys,
+		bs.readProtection, bs.watchOverwrites)
 }
 
 // SetRetention says which backups to keep.
@@ -154,6 +158,7 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 	if b := bs.newestBackup(o); b != nil {
 		f.Newest = bs.OnOwnClock(o, *b)
 	}
+	bs.hearProtection(o, f.Newest)
 	f.FullWanted, f.Failed = bs.fullWanted(o), bs.lastChoices(o)
 	if o.Etcd.Value().HasQuorum() {
 		bs.histories.hadQuorum.Store(true)

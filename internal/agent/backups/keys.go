@@ -49,7 +49,7 @@ func (bs *Backups) lastTrial() *keyTrial { return cmp.Or(bs.trial.Load(), new(ke
 // keysChanged says why the epoch's newest snapshot does not fit this leader's keys, and whether a new one would.
 func (bs *Backups) keysChanged(o plan.Observation) (why string, curable bool) {
 	b := bs.Newest()
-	if b == nil || !node.Leads(o) || b.Epoch != backupEpoch(o) {
+	if b == nil || !node.Leads(o) || b.Epoch != backupEpoch(o) || bs.Seal.Downgrade() != nil {
 		return "", false
 	}
 	switch {
@@ -69,7 +69,7 @@ func (bs *Backups) recipients() string { return cmp.Or(bs.Seal.Recipients(), noR
 
 // hasOtherRecipients reports that the node is known to be a member with another --backup-recipient than this one.
 func (bs *Backups) hasOtherRecipients(r *cluster.Report) bool {
-	return r.Disk.State == cluster.DiskData && r.Recipients != "" && r.Recipients != bs.recipients()
+	return r.Disk.State == cluster.DiskData && r.Recipients != "" && r.Recipients != bs.recipients() && bs.Seal.Downgrade() == nil
 }
 
 // mixedKeys reports that another member encrypts for other recipients than this one.

@@ -28,8 +28,11 @@ const intro = "age-encryption.org/"
 
 // Encrypt returns a writer whose plain text goes into w encrypted. Its Close
 // ends the message, without which it does not open, and leaves w open. With no
-// recipients it passes the bytes on as they are.
+// recipients it passes the bytes on as they are, unless that is a Downgrade.
 func (s *Sealer) Encrypt(w io.Writer) (io.WriteCloser, error) {
+	if err := s.Downgrade(); err != nil {
+		return nil, err
+	}
 	if !s.Encrypts() {
 		return plain{w}, nil
 	}

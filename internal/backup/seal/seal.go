@@ -45,11 +45,13 @@ type Keys struct {
 	AllowUnsigned bool
 	// Unwrap, if set, decrypts the identity file's bytes: a key service.
 	Unwrap func(context.Context, []byte) ([]byte, error)
+	// Blank are the settings that were given, but empty.
+	Blank Blank
 }
 
 // Empty says that no key is named.
 func (k Keys) Empty() bool {
-	return len(k.Recipients)+len(k.VerifyKeyFiles) == 0 && k.IdentityFile == "" && k.SignKeyFile == ""
+	return len(k.Recipients)+len(k.VerifyKeyFiles) == 0 && k.IdentityFile == "" && k.SignKeyFile == "" && k.Blank == Blank{}
 }
 
 // Sealer seals and opens with the keys that its files hold at that moment. It
@@ -57,6 +59,7 @@ func (k Keys) Empty() bool {
 type Sealer struct {
 	keys      Keys
 	unwrapped unwrapped
+	past      past
 }
 
 // New makes a Sealer; nil when no key is named. It reads no file: Check does.
@@ -109,7 +112,7 @@ func (s *Sealer) Check() (problems []error) {
 		_, err := verifyKeys(name)
 		say("backup-verify-key-file", err)
 	}
-	return problems
+	return append(problems, s.MissingKeys()...)
 }
 
 // checkIdentities asks no key service: it may be away for a while.

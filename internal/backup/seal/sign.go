@@ -18,7 +18,7 @@ import (
 // v1\n…"), so that no signature counts for something of another kind.
 func (s *Sealer) Sign(message []byte) ([]byte, error) {
 	if !s.Signs() {
-		return nil, nil
+		return nil, s.Downgrade()
 	}
 	key, err := signKey(s.keys.SignKeyFile)
 	if err != nil {
@@ -32,6 +32,9 @@ func (s *Sealer) Sign(message []byte) ([]byte, error) {
 // is allowed. Where no key is named everything passes. Any other error is about
 // the key files and says nothing of the message.
 func (s *Sealer) Verify(message, signature []byte) error {
+	if err := s.unverifiable(signature); err != nil {
+		return err
+	}
 	if s == nil || !s.Signs() && len(s.keys.VerifyKeyFiles) == 0 {
 		return nil
 	}
@@ -56,9 +59,10 @@ func (s *Sealer) Verify(message, signature []byte) error {
 
 // Signer is a short name of the signing key, for people: the first 8 bytes of
 // its public half's SHA-256, in hex. It is empty when nothing is signed.
+// Every snapshot begins with this call, so it also fails for a Downgrade.
 func (s *Sealer) Signer() (string, error) {
-	if !s.Signs() {
-		return "", nil
+	if err := s.Downgrade(); err != nil || !s.Signs() {
+		return "", err
 	}
 	key, err := signKey(s.keys.SignKeyFile)
 	if err != nil {

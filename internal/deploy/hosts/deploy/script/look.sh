@@ -20,7 +20,8 @@ others() {
 }
 
 # settings and variables are names alone: what they hold may be secret.
-settings() { sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' "$base/current/config.yaml" 2>/dev/null | tr '\n' ' '; }
+# An empty backup key is no setting that a deployment could drop.
+settings() { sed -n -e '/^backup-[a-z-]*: ""$/d' -e '/^backup-recipient: \[\]$/d' -e 's/^\([a-z][a-z0-9-]*\):.*/\1/p' "$base/current/config.yaml" 2>/dev/null | tr '\n' ' '; }
 variables() {
   sed -n '/^QUORATE_SSH_START=/d; s/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p' "$base/current/environment" 2>/dev/null | tr '\n' ' '
 }

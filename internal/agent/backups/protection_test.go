@@ -1,0 +1,50 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+)
+
+func TestEmptyRecipient(t *testing.T) {
+	st, err := store.Open(t.Context(), "file://"+t.TempDir(), "test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, empty := t.TempDir(), seal.Keys{Blank: seal.Blank{Recipient: true}}
+	take := func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+		return cluster.Backup{}, nil
+	}
+	for _, start := range []struct { // of one node, in this order
+		name    string
+		keys    seal.Keys
+		other   string // another member's recipients
+		newest  cluster.Backup
+		refuses bool
+	}{
+		{name: "there never were keys", keys: empty, other: noRecipients},
+		{name: "another member encrypts", keys: empty, other: "1234", refuses: true},
+		{name: "the newest snapshot is encrypted", keys: empty, newest: cluster.Backup{Key: "k", Encryption: "age"}, refuses: true},
+		{name: "with a recipient", keys: seal.Keys{Recipients: []string{"age1"}}},
+		{name: "empty, and the store is lost", keys: empty, refuses: true},
+		{name: "after one more restart", keys: empty, refuses: true},
+		{name: "turned off"},
+		{name: "empty after that", keys: empty},
+	} {
+		bs := New(node.New(node.Config{DataDir: dir}), Parts{Vault: node.Vault{Store: st, Seal: seal.New(start.keys)}, Take: take})
+		bs.recallProtection()
+		bs.readProtection(t.Context())
+		bs.hearProtection(plan.Observation{Reports: []cluster.Report{{Disk: cluster.Disk{State: cluster.DiskData}, Recipients: start.other}}}, start.newest)
+		if _, err := bs.Take(t.Context(), "", backup.Meta{}, 0, false); errors.Is(err, control.ErrRefused) != start.refuses {
+			t.Errorf("%s: %v", start.name, err)
+		}
+	}
+}
