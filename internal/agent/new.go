@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"slices"
 
 	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/cloud"
@@ -148,12 +146,7 @@ func secondFence(w *takeover.Watch) fence.Second {
 // agent writes anything, because most readers replace a file that they cannot parse.
 // Other read errors are left to those readers.
 func checkFormats(opt Options) error {
-	paths := append(etcd.StateFiles(opt.DataDir, opt.Etcd.DataDir), filepath.Join(opt.Etcd.DataDir, supervisor.RanFile))
-	for _, name := range slices.Concat(state.StateFiles, supervisor.StateFiles, storewatch.StateFiles, backups.StateFiles, recovery.StateFiles,
-		fence.StateFiles, losses.StateFiles, takeover.StateFiles, volume.StateFiles, observer.StateFiles) {
-		paths = append(paths, filepath.Join(opt.DataDir, name))
-	}
-	for _, path := range paths {
+	for _, path := range statePaths(opt) {
 		data, _ := os.ReadFile(path)
 		if err := format.Check(data); err != nil {
 			return fmt.Errorf("data-dir: reading %s: %w", path, err)

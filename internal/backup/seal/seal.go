@@ -5,12 +5,12 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"filippo.io/age"
 
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // The errors that someone branches on.
@@ -128,16 +128,14 @@ var errSecretAsPath = errors.New("is a secret key: want the path of a key file; 
 
 // readKeys reads a small file of keys.
 func readKeys(name string) ([]byte, error) {
-	info, err := os.Stat(name)
-	switch {
-	case isSecret(name):
+	if isSecret(name) {
 		return nil, errSecretAsPath
-	case err != nil:
-		return nil, err
-	case !info.Mode().IsRegular() || info.Size() > maxKeyFile:
+	}
+	text, err := smallfile.ReadSecret(name)
+	if errors.Is(err, smallfile.ErrNot) || len(text) > maxKeyFile {
 		return nil, fmt.Errorf("%s: want a regular key file of at most %d KiB", name, maxKeyFile>>10)
 	}
-	return os.ReadFile(name)
+	return text, err
 }
 
 // isSecret says that a setting holds a key that must be in no error.

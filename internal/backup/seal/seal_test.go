@@ -278,7 +278,7 @@ func TestCheck(t *testing.T) {
 		"no recipient":                {Keys{Recipients: []string{"age1nonsense"}}, []string{`backup-recipient: "age1nonsense": want`}},
 		"two in one":                  {Keys{Recipients: []string{a.recipient + "\n" + b.recipient}}, []string{"backup-recipient: "}},
 		"a comment":                   {Keys{Recipients: []string{"# none"}}, []string{"backup-recipient: "}},
-		"identity missing":            {Keys{IdentityFile: a.file("none")}, []string{"backup-identity-file: stat "}},
+		"identity missing":            {Keys{IdentityFile: a.file("none")}, []string{"backup-identity-file: open "}},
 		"identity, a directory":       {Keys{IdentityFile: a.dir}, []string{"backup-identity-file: " + a.dir + ": want a regular key file"}},
 		"identity spoilt":             {Keys{IdentityFile: write("i", secret[:50])}, []string{"backup-identity-file: "}},
 		"identity empty":              {Keys{IdentityFile: write("i", "# comment\n")}, []string{"backup-identity-file: "}},
