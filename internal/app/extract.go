@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 const (
@@ -27,6 +28,7 @@ const (
 type extractJob struct {
 	Stored config.Stored
 	agent.Extraction
+	Protect reserve.Etcd
 }
 
 // extraction is the job's result. Failure is a message for the operator.
@@ -41,7 +43,7 @@ func extractor(c config.Config) agent.Extractor {
 		return nil
 	}
 	return func(ctx context.Context, x agent.Extraction) (agent.Extracted, error) {
-		done, err := runJob[extraction](ctx, extractSubcommand, extractJob{storedOf(c), x}, extractGrace, asOthers)
+		done, err := runJob[extraction](ctx, extractSubcommand, extractJob{storedOf(c), x, protectedEtcd(c)}, extractGrace, asOthers)
 		switch {
 		case err != nil:
 			err = fmt.Errorf("reading the keys from the store: %w", err)
@@ -54,6 +56,7 @@ func extractor(c config.Config) agent.Extractor {
 
 // extractPrefix is the child process.
 func extractPrefix(ctx context.Context, j extractJob) (done extraction, _ error) {
+	reserve.Protect(j.Protect)
 	if err := j.save(ctx, &done.Extracted); err != nil {
 		done.Failure = err.Error()
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/background"
 	"github.com/quorate/quorate/internal/sys/child"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 const (
@@ -26,6 +27,8 @@ const (
 	rereadSubcommand      = "reread-backups"
 	// proofMemory is the soft memory limit of that process, and of the etcd that it starts.
 	proofMemory = "GOMEMLIMIT=256MiB"
+	// worthYielding is the smallest database whose restore test yields to etcd and its clients.
+	worthYielding = 64 << 20
 	// manyWrites take a second to apply: whoever does that yields, however small the
 	// database is.
 	manyWrites = 20_000
@@ -43,12 +46,13 @@ type verifyJob struct {
 	Earlier           bool
 	Scratch, Etcd     string
 	Compact, Revision int64 // of the live cluster's hash
+	Protect           reserve.Etcd
 }
 
 // prover runs restore tests in a child process, which yields to etcd unless there is little to do.
 func prover(c config.Config) agent.Prover {
 	return func(ctx context.Context, live etcd.Hash, size, writes int64) (backup.Proof, error) {
-		job := verifyJob{Stored: storedOf(c), Scratch: c.DataDir, Etcd: "built-in", Compact: live.Compact, Revision: live.Revision}
+		job := verifyJob{Stored: storedOf(c), Scratch: c.DataDir, Etcd: "built-in", Compact: live.Compact, Revision: live.Revision, Protect: protectedEtcd(c)}
 		if !c.BuiltIn() {
 			job.Etcd = c.Etcd
 		}
@@ -88,6 +92,7 @@ func rereader(c config.Config) agent.Rereader {
 
 // verifyBackups is the child process. Damage that it has found counts, even if it fails later.
 func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
+	reserve.Protect(j.Protect)
 	st, err := archive.Open(ctx, j.Stored)
 	if err != nil {
 		return nil, err

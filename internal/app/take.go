@@ -18,8 +18,9 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/background"
+	"github.com/quorate/quorate/internal/sys/child"
 	"github.com/quorate/quorate/internal/sys/local"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 const (
@@ -29,13 +30,6 @@ const (
 	// takeMemory is what Go is to hold of it, in bytes; the rest of the 64 MiB are
 	// pages of the program file.
 	takeMemory = 24 << 20
-	// worthYielding is the smallest database whose backup yields to etcd and its
-	// clients: one of less takes a quarter of a second.
-	worthYielding = 64 << 20
-	// takeWithin is how long a backup of a gigabyte may rest while others are busy, and
-	// of less in proportion: somebody may wait for it. Until it ends,
-	// etcd cannot use the room of what is deleted or written over.
-	takeWithin = 10 * time.Minute
 	// takeGrace is what it gets to take away what it has begun to upload.
 	takeGrace = 20 * time.Second
 )
@@ -51,18 +45,20 @@ type TakeJob struct {
 	User     config.Process `json:"User"` // etcd's user, and nothing else of it
 	DB       string         `json:"DB"`   // the member's database file
 	Meta     backup.Meta    `json:"Meta"`
-	ToCopy   bool           `json:"ToCopy"` // Stored is a second store, which needs no conditional writes
+	ToCopy   bool           `json:"ToCopy"`  // Stored is a second store, which needs no conditional writes
+	Scratch  string         `json:"Scratch"` // where the snapshot waits for its upload
+	Protect  reserve.Etcd   `json:"Protect"`
 }
 
 // Taken is what it prints.
 type Taken struct {
 	Backup   cluster.Backup `json:"Backup"`
-	Resident int64          `json:"Resident"` // bytes, at most; 0: unknown
+	Resident int64          `json:"Resident"`           // bytes, at most; 0: unknown
+	Streamed string         `json:"Streamed,omitempty"` // why no local file could hold the snapshot
 }
 
-// taker takes backups in a process that gets what etcd and its clients leave of
-// processors and disk: goroutines that a yielding one starts would not yield, and
-// one that waits for a processor would hold up the agent.
+// taker takes backups in a child process. It is not throttled, because etcd's read transaction
+// would stay open for longer.
 func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) agent.Taker {
 	if toCopy {
 		c.Store = c.BackupCopy
@@ -70,18 +66,21 @@ func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) 
 	if strings.HasPrefix(c.Store, "mem:") {
 		return nil // another process would have a store of its own
 	}
-	return func(ctx context.Context, endpoint string, meta backup.Meta, size int64, urgent bool) (cluster.Backup, error) {
+	return func(ctx context.Context, endpoint string, meta backup.Meta) (cluster.Backup, error) {
 		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, Here: etcdConfig(c).Local(), TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
-			User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
+			Scratch: c.DataDir, Protect: protectedEtcd(c), User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
 		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
-			if urgent || isSmall(size) {
-				return cmd.Run()
+			if err := cmd.Start(); err != nil {
+				return err
 			}
-			_, err := background.Run(cmd, within(size, takeWithin))
-			return err
+			child.Expendable(cmd.Process.Pid)
+			return cmd.Wait()
 		})
 		if err != nil {
 			return cluster.Backup{}, fmt.Errorf("taking a backup: %w", err)
+		}
+		if done.Streamed != "" {
+			log.Warn("the snapshot was streamed, so etcd's read transaction stayed open during the upload", "reason", done.Streamed)
 		}
 		log.Debug("the backup process exited", "resident_bytes", done.Resident)
 		return done.Backup, nil
@@ -94,6 +93,7 @@ func takeBackup(ctx context.Context, job TakeJob) (Taken, error) {
 	debug.SetMemoryLimit(takeMemory)
 	dropProgramPages() // what the start has touched
 	go trim(ctx)
+	reserve.Protect(job.Protect)
 	st, err := archive.Open(ctx, job.Stored)
 	if err != nil {
 		return Taken{}, err
@@ -104,8 +104,10 @@ func takeBackup(ctx context.Context, job TakeJob) (Taken, error) {
 	}
 	c := etcd.Dial(job.Endpoint, job.TLS, etcdUser(job.User), etcd.From(job.Here))
 	defer c.Close()
-	b, err := backup.Take(ctx, backup.Beside(c, job.DB), st.Sealed, job.Meta)
-	return Taken{b, mostResident()}, err
+	streamed := ""
+	live := backup.Live{Dir: job.Scratch, Probe: c.ReadLocally, Streams: func(why error) { streamed = why.Error() }}
+	b, err := live.Take(ctx, backup.Beside(c, job.DB), st.Sealed, job.Meta)
+	return Taken{b, mostResident(), streamed}, err
 }
 
 // mostResident is what this process has held at most, in bytes; 0 where the

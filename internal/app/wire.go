@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -73,6 +74,7 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 	if err := errors.Join(problems...); err != nil {
 		return nil, input.Bad(err)
 	}
+	reserve.Protect(protectedEtcd(w.Config))
 	source, err := w.openSource()
 	if err != nil {
 		return nil, input.Bad(fmt.Errorf("peers: %w", err))

@@ -7,11 +7,15 @@ import (
 	"testing"
 )
 
+func packerOf(src io.ReadCloser) (*packer, error) {
+	return openPacker(context.Background(), func(context.Context) (io.ReadCloser, error) { return src, nil }, nil)
+}
+
 // Close ends a source that would never say anything again.
 func TestPackerEnds(t *testing.T) {
 	r, w := io.Pipe()
 	defer w.Close()
-	p, err := newPacker(r, nil)
+	p, err := packerOf(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,11 +25,11 @@ func TestPackerEnds(t *testing.T) {
 	if _, err := p.Read(make([]byte, 1)); err == nil || err == io.EOF {
 		t.Errorf("after its end: %v", err)
 	}
-	// And a backup that breaks off leaves no reader of the stream.
+	// And a streamed backup that breaks off leaves no reader of the stream.
 	src := &endless{closed: make(chan struct{})}
 	st := newStore(t)
 	st.before = failOn("upload", "")
-	if _, err := Take(t.Context(), src, st, metaAt(1, testNow)); !errors.Is(err, errBroken) {
+	if _, err := (Live{Dir: "/dev/null"}).Take(t.Context(), src, st, metaAt(1, testNow)); !errors.Is(err, errBroken) {
 		t.Error(err)
 	}
 	select {

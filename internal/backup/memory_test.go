@@ -51,6 +51,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	src.state.DBSize = 128 << 20
 	const limit = 32 << 20
 	most := &highWater{}
+	most.sample() // the snapshot is packed before the store is asked
 	b := mustTake(t, watchedStore{st, most}, src, metaAt(1, testNow))
 	if b.Size != 128<<20 || most.bytes > limit {
 		t.Errorf("taking %d bytes held %d", b.Size, most.bytes)

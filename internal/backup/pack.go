@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -46,7 +47,7 @@ func (t *tally) sum() string { return hex.EncodeToString(t.h.Sum(nil)) }
 
 // packer turns etcd's database into the object's bytes: a feed reads and hashes
 // it, pressers compress it piece by piece, and whoever reads the packer gets the
-// pieces in order, encrypted, and hashes them. A stream that is cut or damaged
+// pieces in order, encrypted. A stream that is cut or damaged
 // ends in an error and never in io.EOF, so that the store keeps nothing.
 type packer struct {
 	feed    *feed
@@ -55,14 +56,18 @@ type packer struct {
 	out     bytes.Buffer
 	err     error
 	done    bool  // the whole stream has passed, checked
-	stored  tally // the object
+	size    int64 // of the object so far
 }
 
-// newPacker takes the source over: Close closes it.
-func newPacker(src io.ReadCloser, keys *seal.Sealer) (p *packer, err error) {
-	p = &packer{stored: newTally()}
+// openPacker opens the source only after it has read the keys, whose files may be slow. Close closes it.
+func openPacker(ctx context.Context, open func(context.Context) (io.ReadCloser, error), keys *seal.Sealer) (p *packer, err error) {
+	p = &packer{}
 	if p.sealing, err = keys.Encrypt(&p.out); err != nil {
-		return nil, errors.Join(err, src.Close())
+		return nil, err
+	}
+	src, err := open(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("opening etcd's snapshot stream: %w", err)
 	}
 	if p.press, err = newPress(); err != nil {
 		return nil, errors.Join(err, src.Close())
@@ -81,7 +86,7 @@ func (p *packer) Read(b []byte) (int, error) {
 		return 0, p.err
 	}
 	n, err := p.out.Read(b)
-	p.stored.Write(b[:n])
+	p.size += int64(n)
 	return n, err
 }
 

@@ -20,17 +20,15 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/flock"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // ErrNoRoom says that a disk is too full for a proof, or for what would be
 // unpacked to it.
-var ErrNoRoom = errors.New("not enough free space")
+var ErrNoRoom = reserve.ErrNoRoom
 
 // ProofDir is the name of a proof's own directory, which is deleted.
 const ProofDir = "quorate-proof"
-
-// spare is what a proof leaves free on the disk: the live etcd writes there too.
-const spare = 1 << 30
 
 // Proof is what a restored backup turned out to hold. Hash is etcd's HashKV up
 // to Revision of what is left after a compaction at Compact; two members with
@@ -78,7 +76,7 @@ func prove(ctx context.Context, st Store, t Trial) (Proof, error) {
 	if errors.Is(free(t.Scratch), flock.ErrHeld) {
 		return Proof{}, fmt.Errorf("another restore test is running in %s; wait for it to finish, or use another directory", t.Scratch)
 	}
-	if err := emptied(t.Scratch, 2*t.Backup.Size+walRoom+spare); err != nil {
+	if err := emptied(t.Scratch, RestoreNeeds(t.Backup, 0)); err != nil {
 		return Proof{}, err
 	}
 	defer os.RemoveAll(t.Scratch)
@@ -87,7 +85,7 @@ func prove(ctx context.Context, st Store, t Trial) (Proof, error) {
 		_ = flock.File(dir, 0) // see free
 	}
 	var p Proof
-	err := leaving(ctx, spare, t.Scratch, func(ctx context.Context) (err error) {
+	err := Sparing(ctx, t.Scratch, func(ctx context.Context) (err error) {
 		p, err = t.prove(ctx, st)
 		return err
 	})
@@ -119,45 +117,13 @@ func free(scratch string) error {
 	return flock.File(dir, 0)
 }
 
-// leaving does what may take more of the disk than was to be foreseen, and ends it
-// with ErrNoRoom once less than that is left there. Whatever fails on so full a disk is
-// told as that, too.
-func leaving(ctx context.Context, bytes int64, dir string, do func(context.Context) error) error {
-	ctx, enough := context.WithCancelCause(ctx)
-	defer enough(nil)
-	go keepFree(ctx, bytes, dir, enough)
-	err := do(ctx)
-	if full := roomFor(dir, bytes); err != nil && full != nil {
-		enough(fmt.Errorf("%w: %w", ErrNoRoom, full))
-	}
-	if errors.Is(context.Cause(ctx), ErrNoRoom) {
-		return context.Cause(ctx)
-	}
-	return err
-}
-
-// keepFree ends the work once so few bytes are left, or when it has ended.
-func keepFree(ctx context.Context, bytes int64, dir string, end context.CancelCauseFunc) {
-	for again := time.NewTicker(time.Second); ; {
-		if err := roomFor(dir, bytes); err != nil {
-			end(fmt.Errorf("%w: %w", ErrNoRoom, err))
-		}
-		select {
-		case <-again.C:
-		case <-ctx.Done():
-			again.Stop()
-			return
-		}
-	}
-}
-
 func (t Trial) prove(ctx context.Context, st Store) (Proof, error) {
 	if t.Build == nil {
 		t.Build = func(ctx context.Context, into Target) error { return Restore(ctx, st, t.Backup, into) }
 	}
 	const peer = "http://127.0.0.1:2380" // nobody listens there: replay has sockets of its own
 	data := filepath.Join(t.Scratch, "etcd")
-	err := t.Build(ctx, Target{DataDir: data, Name: "seed", PeerURL: peer, InitialCluster: "seed=" + peer, Token: "proof", Scratch: true})
+	err := t.Build(ctx, Target{DataDir: data, Name: "seed", PeerURL: peer, InitialCluster: "seed=" + peer, Token: "proof", Scratch: true, Sparing: true})
 	if err != nil {
 		return Proof{}, err
 	}
@@ -185,10 +151,7 @@ func emptied(scratch string, room int64) error {
 	if err := os.MkdirAll(scratch, 0o700); err != nil {
 		return err
 	}
-	if err := roomFor(scratch, room); err != nil {
-		return fmt.Errorf("%w: %w", ErrNoRoom, err)
-	}
-	return nil
+	return reserve.CheckScratch(scratch, room)
 }
 
 // comparable is the revision to hash at: the one that is wanted, or the newest of

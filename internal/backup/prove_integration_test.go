@@ -15,11 +15,8 @@ import (
 // A proof that takes more of the disk than was to be foreseen ends before the live
 // etcd has none.
 func TestProveLeavesRoom(t *testing.T) {
-	dir := t.TempDir()
-	if err := unix.Mount("none", dir, "tmpfs", 0, "size=2g"); err != nil {
-		t.Fatalf("this test wants CAP_SYS_ADMIN: run it as root: %v", err)
-	}
-	defer unix.Unmount(dir, unix.MNT_DETACH)
+	dir := mounted(t, 2048)
+	protect(t, dir, 512) // a reserve of 1 GiB
 	st := newStore(t)
 	b := mustTake(t, st, newFakeSource(7, 64<<10), metaAt(1, testNow))
 	scratch := filepath.Join(dir, "s")

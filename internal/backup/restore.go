@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -42,6 +43,9 @@ type Target struct {
 	// Scratch is a directory that nobody keeps, on the disk of a living etcd: nothing
 	// of it is made durable. Of several targets the first one's counts.
 	Scratch bool
+	// Sparing keeps the restore out of etcd's reserve. Only a recovery goes without. Of several
+	// targets the first one's counts.
+	Sparing bool
 }
 
 // Restore builds the target's data directory from a backup, in one pass: the
@@ -69,18 +73,25 @@ func RestoreAll(ctx context.Context, st Store, b cluster.Backup, amend Amendment
 	if have.Is(b) {
 		there = b.Size
 	}
-	err := room(into, RestoreNeeds(b, amend.Room), there)
-	if err == nil {
-		err = build(ctx, into, func(db string) error {
+	restore := func(ctx context.Context) error {
+		return build(ctx, into, func(db string) error {
 			err := fetch(ctx, st, b, into[0], db)
 			if err == nil && amend.Do != nil {
 				err = completeIndex(db, b)
 			}
 			if err == nil && amend.Do != nil {
-				err = leaving(ctx, amendSpare, filepath.Dir(db), func(ctx context.Context) error { return amend.Do(ctx, db) })
+				err = reserve.Rule(roomToAmend).During(ctx, filepath.Dir(db), func(ctx context.Context) error { return amend.Do(ctx, db) })
 			}
 			return err
 		})
+	}
+	err := room(into, RestoreNeeds(b, amend.Room), there)
+	switch {
+	case err != nil:
+	case into[0].Sparing:
+		err = reserve.Rule(reserve.Check).During(ctx, filepath.Dir(into[0].DataDir), restore)
+	default:
+		err = restore(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("restoring %s: %w", b.Key, err)
@@ -95,9 +106,23 @@ func room(into []Target, each, there int64) error {
 		if err := vacant(t.DataDir); err != nil {
 			return err
 		}
-		if err := roomFor(filepath.Dir(t.DataDir), each*int64(len(into))-there); err != nil {
+		dir, need := filepath.Dir(t.DataDir), each*int64(len(into))-there
+		if into[0].Sparing {
+			if err := reserve.Check(dir, need); err != nil {
+				return err
+			}
+		}
+		if err := roomFor(dir, need); err != nil {
 			return fmt.Errorf("%w: %w", ErrNoRoom, err)
 		}
+	}
+	return nil
+}
+
+// roomToAmend protects the restore itself, on any disk; see roomFor.
+func roomToAmend(dir string, need int64) error {
+	if err := roomFor(dir, need+amendSpare); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoRoom, err)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/quorate/quorate/internal/backup/packed"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
@@ -66,8 +67,8 @@ func (u Unpacker) database(f packed.File) (*os.File, error) {
 	if size > u.Limit {
 		return nil, packed.TooLarge(u.Limit)
 	}
-	if err := roomFor(u.Dir, size+scratchSpare); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoRoom, err)
+	if err := reserve.CheckScratch(u.Dir, size); err != nil {
+		return nil, err
 	}
 	rest := &io.LimitedReader{R: f, N: size + maxTail}
 	db, err := u.Spool(rest)
@@ -87,14 +88,7 @@ func (u Unpacker) Spool(r io.Reader) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	for err == nil {
-		if err = roomFor(u.Dir, scratchSpare); err != nil {
-			err = fmt.Errorf("%w: %w", ErrNoRoom, err)
-		} else {
-			_, err = io.CopyN(f, r, scratchSpare/4)
-		}
-	}
-	if err == io.EOF {
+	if _, err = io.Copy(reserve.Rule(reserve.CheckScratch).Writer(f, u.Dir), r); err == nil {
 		_, err = f.Seek(0, io.SeekStart)
 	}
 	if err != nil {

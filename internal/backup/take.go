@@ -57,6 +57,11 @@ type Meta struct {
 // error before leaves at most an object without a manifest, for Sweep; an
 // error after may hide that the backup was made, which does no harm.
 func Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup, error) {
+	return Live{}.Take(ctx, src, st, meta)
+}
+
+// Take is the function Take with these settings.
+func (l Live) Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup, error) {
 	catchUp(ctx, src)
 	state, err := src.Status(ctx)
 	if err != nil {
@@ -67,7 +72,7 @@ func Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup,
 		return cluster.Backup{}, err
 	}
 	b.Keys = countKeys(ctx, src, state.Revision)
-	if err := upload(ctx, src.Snapshot, st, &b); err != nil {
+	if err := l.upload(ctx, src, state.DBSize, st, &b); err != nil {
 		return cluster.Backup{}, err
 	}
 	if b.Entries = fingerprint(ctx, src, meta.WALDir); b.History > 0 {
@@ -146,28 +151,28 @@ func countKeys(ctx context.Context, src Source, rev int64) int64 {
 	return n
 }
 
-// upload streams the snapshot into the store and fills in sizes and hashes.
-func upload(ctx context.Context, open func(context.Context) (io.ReadCloser, error), st Store, b *cluster.Backup) (err error) {
-	ctx, cancel := context.WithCancel(ctx) // etcd's stream ends with its context
-	defer cancel()
-	snapshot, err := open(ctx)
-	if err != nil {
-		return fmt.Errorf("opening etcd's snapshot stream: %w", err)
-	}
-	p, err := newPacker(snapshot, sealerOf(st))
+// upload streams a snapshot that no running etcd holds open into the store.
+func upload(ctx context.Context, open func(context.Context) (io.ReadCloser, error), st Store, b *cluster.Backup) error {
+	p, err := openPacker(ctx, open, sealerOf(st))
 	if err != nil {
 		return err
 	}
 	defer p.Close()
-	stored, err := st.Upload(ctx, b.Object, p)
+	return storePacked(ctx, st, p, p, b)
+}
+
+// storePacked uploads object, which has the bytes of p, and fills in sizes and hashes.
+func storePacked(ctx context.Context, st Store, object io.Reader, p *packer, b *cluster.Backup) error {
+	sent := newTally()
+	stored, err := st.Upload(ctx, b.Object, io.TeeReader(object, &sent))
 	if err != nil {
 		return fmt.Errorf("uploading %s: %w", b.Object, err)
 	}
-	if !p.done || stored != p.stored.n {
-		return fmt.Errorf("uploading %s: the store accepted %d of %d bytes", b.Object, stored, p.stored.n)
+	if !p.done || stored != p.size {
+		return fmt.Errorf("uploading %s: the store accepted %d of %d bytes", b.Object, stored, p.size)
 	}
 	b.Size, b.SHA256 = p.db().n, p.db().sum()
-	b.StoredSize, b.StoredSHA = p.stored.n, p.stored.sum()
+	b.StoredSize, b.StoredSHA = sent.n, sent.sum()
 	return nil
 }
 

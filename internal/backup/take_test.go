@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -186,16 +187,16 @@ func TestPackerProperties(t *testing.T) {
 		case 2:
 			src = iotest.DataErrReader(src)
 		}
-		p, err := newPacker(io.NopCloser(src), nil)
+		p, err := packerOf(io.NopCloser(src))
 		if err != nil {
 			t.Fatal(err)
 		}
 		object, err := io.ReadAll(iotest.HalfReader(p))
 		p.Close()
-		if err != nil || !p.done || p.db().n != int64(len(db)) || p.stored.n != int64(len(object)) {
+		if err != nil || !p.done || p.db().n != int64(len(db)) || p.size != int64(len(object)) {
 			t.Fatalf("packed %d of %d: %v", p.db().n, len(db), err)
 		}
-		b := cluster.Backup{Size: p.db().n, SHA256: p.db().sum(), StoredSize: p.stored.n, StoredSHA: p.stored.sum()}
+		b := cluster.Backup{Size: p.db().n, SHA256: p.db().sum(), StoredSize: p.size, StoredSHA: fmt.Sprintf("%x", sha256.Sum256(object))}
 		var back bytes.Buffer
 		if err := unpackFrom(context.Background(), bytes.NewReader(object), nil, b, &back); err != nil || !bytes.Equal(back.Bytes(), db) {
 			t.Fatalf("unpacked %d of %d: %v", back.Len(), len(db), err)

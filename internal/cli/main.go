@@ -109,6 +109,7 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 		return deaf.Work(os.Stdin, out)
 	}
 	bypassProxyForMetadata()
+	app.ProtectRunningEtcds()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var err error

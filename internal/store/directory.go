@@ -43,7 +43,7 @@ func newDirectory(root string, makeRoot bool, t *tally) *directory {
 // and the loser is about to act on what it reads.
 func (d *directory) create(ctx context.Context, key string, data []byte) error {
 	d.tally.add("create")
-	temp, place, err := d.stage(ctx, key, writeBytes(data))
+	temp, place, err := d.stage(ctx, key, d.writeBytes(ctx, key, data))
 	if err != nil {
 		return err
 	}
@@ -65,14 +65,14 @@ func (d *directory) create(ctx context.Context, key string, data []byte) error {
 
 func (d *directory) put(ctx context.Context, key string, data []byte) error {
 	d.tally.add("put")
-	return d.replace(ctx, key, writeBytes(data))
+	return d.replace(ctx, key, d.writeBytes(ctx, key, data))
 }
 
 func (d *directory) upload(ctx context.Context, key string, r io.Reader) error {
 	d.tally.add("upload")
 	return d.replace(ctx, key, func(f *os.File) error {
 		d.sweep(f.Name())
-		return copyAll(ended{ctx, &paced{f: f}}, r)
+		return copyAll(ended{ctx, d.sparing(ctx, key, &paced{f: f})}, r)
 	})
 }
 
@@ -96,9 +96,9 @@ func (e ended) Write(p []byte) (int, error) {
 	return e.w.Write(p)
 }
 
-func writeBytes(data []byte) func(*os.File) error {
+func (d *directory) writeBytes(ctx context.Context, key string, data []byte) func(*os.File) error {
 	return func(f *os.File) error {
-		_, err := f.Write(data)
+		_, err := d.sparing(ctx, key, f).Write(data)
 		return err
 	}
 }

@@ -138,7 +138,7 @@ func TestProofWithoutRoom(t *testing.T) {
 	a := r.machine("a", 11)
 	r.list("a")
 	must(t, os.Mkdir(a.dataDir(), 0o700))
-	mount(t, a.dataDir(), "1g")
+	mount(t, a.dataDir(), "550m")
 	t.Cleanup(a.crash)
 	a.start()
 	r.voters(40*time.Second, "a")
@@ -156,6 +156,7 @@ func TestProofWithoutRoom(t *testing.T) {
 	if damaged := a.metric("quorate_backup_damaged"); damaged != "0" || proofs("good")+proofs("damaged")+proofs("failed") != "" {
 		t.Errorf("good %q, damaged %q, failed %q, and the backup is damaged: %s", proofs("good"), proofs("damaged"), proofs("failed"), damaged)
 	}
+	a.showsStatus(control.CodeRestoreTestFailing, "skipped to protect etcd", "must stay free for etcd")
 	must(t, syscall.Mount("none", a.dataDir(), "tmpfs", syscall.MS_REMOUNT, "size=4g"))
 	r.eventually(60*time.Second, "a proof with room", func() error {
 		if proofs("good") == "" {

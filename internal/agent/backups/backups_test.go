@@ -76,7 +76,7 @@ func TestBackupAcrossAnElection(t *testing.T) {
 		{"the next is this node", nil, false, true, "here"},
 	} {
 		t.Run(row.story, func(t *testing.T) {
-			a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+			a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 				return cluster.Backup{Key: "here"}, nil
 			})
 			a.shows(false, row.before...)
@@ -117,7 +117,7 @@ func TestBackupByAnother(t *testing.T) {
 		{"it is not heard any more", "", "here", ""},
 	} {
 		t.Run(row.story, func(t *testing.T) {
-			a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+			a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 				return cluster.Backup{Key: "here"}, nil
 			})
 			a.shows(true)
@@ -140,7 +140,7 @@ func TestBackupByAnother(t *testing.T) {
 func TestBackupByTheNext(t *testing.T) {
 	refuses := &agenttest.Other{Answer: func(control.BackupRequest) (cluster.Backup, error) { return cluster.Backup{}, control.ErrRefused }}
 	takes := &agenttest.Other{Answer: takenAs("by c")}
-	a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+	a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		return cluster.Backup{Key: "here"}, nil
 	})
 	a.shows(true)
@@ -166,7 +166,7 @@ func TestBackupByTheNext(t *testing.T) {
 func TestBackupsPassOver(t *testing.T) {
 	fails := errors.New("its clock is off")
 	var here, there error
-	a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+	a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		return cluster.Backup{}, here
 	})
 	b := &agenttest.Other{Answer: func(control.BackupRequest) (cluster.Backup, error) { return cluster.Backup{}, there }}
@@ -200,7 +200,7 @@ func TestBackupsPassOver(t *testing.T) {
 func TestBackupsInTurn(t *testing.T) {
 	var under, most, taken atomic.Int32
 	begun, end := make(chan struct{}, 2), make(chan struct{})
-	a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+	a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		most.Store(max(most.Load(), under.Add(1)))
 		defer under.Add(-1)
 		taken.Add(1)
@@ -242,36 +242,17 @@ func TestBackupOfTheEpochAlone(t *testing.T) {
 		"of another cluster":      {func(o *plan.Observation) { o.Disk.Stamp.Cluster = "x" }, 0},
 		"the charter is not read": {func(o *plan.Observation) { o.Ledger.Charter = cluster.Unknown[cluster.Charter]() }, 0},
 		"etcd is not healthy":     {func(o *plan.Observation) { o.Etcd = cluster.Known(cluster.EtcdState{}) }, 0},
-		"urgent: the log waits":   {func(o *plan.Observation) { o.Ledger.FullWanted = true }, 2},
-		"urgent: half of the quota": {func(o *plan.Observation) {
-			e := o.Etcd.Value()
-			e.DBSize, e.Quota = 51, 100
-			o.Etcd = cluster.Known(e)
-		}, 2},
-		"half of the quota is free": {func(o *plan.Observation) {
-			e := o.Etcd.Value()
-			e.DBSize, e.Quota = 50, 100
-			o.Etcd = cluster.Known(e)
-		}, 2},
-		"of an etcd elsewhere": {func(o *plan.Observation) { o.Disk = cluster.Disk{State: cluster.DiskEmpty} }, 2},
+		"of an etcd elsewhere":    {func(o *plan.Observation) { o.Disk = cluster.Disk{State: cluster.DiskEmpty} }, 2},
 	} {
 		t.Run(story, func(t *testing.T) {
 			var taken cluster.Epoch
-			var size int64
-			hurried := false
-			a := askedAgent(t, func(_ context.Context, _ string, m backup.Meta, dbSize int64, urgent bool) (cluster.Backup, error) {
-				taken, size, hurried = m.Epoch, dbSize, urgent
+			a := askedAgent(t, func(_ context.Context, _ string, m backup.Meta) (cluster.Backup, error) {
+				taken = m.Epoch
 				return cluster.Backup{}, nil
 			})
 			a.shows(true)
 			row.change(&a.Latest().Observation)
 			_, err := a.backupHere(t.Context())
-			if want := a.Latest().Observation.Etcd.Value().DBSize; size != want {
-				t.Errorf("paced for %d bytes, want etcd's %d", size, want)
-			}
-			if hurried != strings.Contains(story, "urgent") {
-				t.Errorf("taken in a hurry: %t", hurried)
-			}
 			if taken != row.epoch || (row.epoch == 0) != errors.Is(err, control.ErrRefused) {
 				t.Errorf("taken as epoch %d, %v: want %d", taken, err, row.epoch)
 			}

@@ -19,11 +19,11 @@ func (bs *Backups) checked(take Taker, st *store.Store) Taker {
 	if take == nil || st == nil {
 		return take
 	}
-	return func(ctx context.Context, endpoint string, meta backup.Meta, dbSize int64, urgent bool) (cluster.Backup, error) {
+	return func(ctx context.Context, endpoint string, meta backup.Meta) (cluster.Backup, error) {
 		if err := errors.Join(bs.Seal.Downgrade(), st.CheckGuard(ctx)); err != nil {
 			return cluster.Backup{}, fmt.Errorf("%w: %w", control.ErrRefused, err)
 		}
-		b, err := take(ctx, endpoint, meta, dbSize, urgent)
+		b, err := take(ctx, endpoint, meta)
 		if err == nil {
 			err = st.CheckGuard(ctx)
 		}

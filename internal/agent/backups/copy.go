@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 const (
@@ -186,7 +187,7 @@ func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Bac
 	}
 	copied := src.Log
 	copied.Objects = bs.Copy
-	n, err := replay.Mend(ctx, src, copied, b)
+	n, err := replay.Mend(reserve.ForRecovery(ctx), src, copied, b)
 	if err != nil {
 		bs.Log.Warn("could not search the second store for the missing log segments", "copy", bs.Copy.String(), "error", err)
 	}
@@ -220,8 +221,8 @@ func (bs *Backups) pruneCopy(ctx context.Context) error {
 // too, so that they are not copied again. What was proven last stays here, too: the
 // first store may have lost it.
 func (bs *Backups) extinct(all []cluster.Backup) []cluster.Backup {
-	have, retention := bs.catalog()
-	return slices.DeleteFunc(plan.Retain(all, retention, time.Now(), bs.pinned(all)...), func(b cluster.Backup) bool {
+	have, _ := bs.catalog()
+	return slices.DeleteFunc(plan.Retain(all, bs.agreedRetention(), time.Now(), bs.pinned(all)...), func(b cluster.Backup) bool {
 		return slices.ContainsFunc(have, func(h cluster.Backup) bool { return h.Key == b.Key })
 	})
 }

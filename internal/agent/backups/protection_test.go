@@ -20,7 +20,7 @@ func TestEmptyRecipient(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir, empty := t.TempDir(), seal.Keys{Blank: seal.Blank{Recipient: true}}
-	take := func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+	take := func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		return cluster.Backup{}, nil
 	}
 	for _, start := range []struct { // of one node, in this order
@@ -43,7 +43,7 @@ func TestEmptyRecipient(t *testing.T) {
 		bs.recallProtection()
 		bs.readProtection(t.Context())
 		bs.hearProtection(plan.Observation{Reports: []cluster.Report{{Disk: cluster.Disk{State: cluster.DiskData}, Recipients: start.other}}}, start.newest)
-		if _, err := bs.Take(t.Context(), "", backup.Meta{}, 0, false); errors.Is(err, control.ErrRefused) != start.refuses {
+		if _, err := bs.Take(t.Context(), "", backup.Meta{}); errors.Is(err, control.ErrRefused) != start.refuses {
 			t.Errorf("%s: %v", start.name, err)
 		}
 	}

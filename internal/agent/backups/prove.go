@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/limits"
 )
 
 // Prover restores what a restore would take now, the newest backup and the log
@@ -132,6 +133,13 @@ func (p *proofs) fail(err error) {
 	p.failures, p.failure = p.failures+1, err.Error()
 }
 
+// skip is fail for a lack of space or memory, which status shows at once.
+func (p *proofs) skip(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.failures, p.failure = max(p.failures+1, 2), err.Error()
+}
+
 // whyFailing returns the last error once two tests in a row have not completed. One alone may
 // have met a restart or an outage of the store.
 func (p *proofs) whyFailing() string {
@@ -199,6 +207,7 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 		return
 	}
 	var tried cluster.Epoch
+	var reread time.Time
 	for clock.Sleep(ctx, proofLook); ctx.Err() == nil; clock.Pause(ctx, proofLook) {
 		bs.noteProven()
 		o := bs.Latest().Observation
@@ -209,7 +218,10 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 			bs.proofs.begin(time.Now())
 			bs.proveNow(ctx)
 			bs.noteProven()
-			bs.reread(ctx)
+			if bs.proofs.whyFailing() == "" || time.Since(reread) >= bs.ProveEvery { // not after every retry
+				reread = time.Now()
+				bs.reread(ctx)
+			}
 		}
 	}
 }
@@ -229,7 +241,9 @@ func (bs *Backups) proveNow(ctx context.Context) {
 	proof, compared, err := bs.prove(ctx, c)
 	switch {
 	case ctx.Err() != nil:
-	case errors.Is(err, backup.ErrNoRoom):
+	case errors.Is(err, backup.ErrNoRoom), errors.Is(err, limits.ErrNoMemory):
+		err = skipped(err)
+		bs.proofs.skip(err)
 		bs.proofs.results.WithLabelValues("no_room").Inc()
 		bs.Log.Warn("the restore test did not complete", "error", err)
 	case errors.Is(err, backup.ErrDamaged):
@@ -277,6 +291,9 @@ func (bs *Backups) prove(ctx context.Context, c *etcd.Client) (proof backup.Proo
 			return backup.Proof{}, false, err
 		}
 		clock.Sleep(ctx, proofLag)
+		if err := bs.proofFitsMemory(ctx, c, live); err != nil {
+			return proof, false, err
+		}
 		if proof, err = bs.Prove(ctx, live, bs.dbSize(), bs.writesBehind(live.Revision)); err != nil {
 			return proof, false, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // Second is the state of the second store. Its methods return at once.
@@ -143,6 +144,9 @@ func (bs *Backups) Pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 	}
 	ctx, done := store.UntilDown(ctx, func() bool { return bs.copyDown() != nil })
 	defer done()
+	if !bs.Latest().Observation.Etcd.Value().HasQuorum() {
+		ctx = reserve.ForRecovery(ctx)
+	}
 	n, err := backup.Pull(ctx, bs.Copy, bs.Sealed(), tail)
 	if n > 0 {
 		bs.Log.Info("copied backups from the second store, which was ahead", "copy", bs.Copy.String(), "objects", n)

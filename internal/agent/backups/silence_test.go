@@ -22,7 +22,7 @@ func movesOn() *agenttest.Other {
 // impatient takes backups at once, and looks often at who takes them for it.
 func impatient(t *testing.T, look time.Duration) (*Backups, *atomic.Int32) {
 	taken := &atomic.Int32{}
-	a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+	a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		taken.Add(1)
 		return cluster.Backup{Key: "here"}, nil
 	})
@@ -127,7 +127,7 @@ func TestLooksInVain(t *testing.T) {
 // TestStopping: what fails in an agent that ends, whatever it is, another may do.
 func TestStopping(t *testing.T) {
 	for _, err := range []error{context.Canceled, control.ErrRefused} {
-		a := askedAgent(t, func(context.Context, string, backup.Meta, int64, bool) (cluster.Backup, error) {
+		a := askedAgent(t, func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 			return cluster.Backup{}, err
 		})
 		a.shows(true)

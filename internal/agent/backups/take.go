@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // backupLimit bounds one backup; within it the store's own limits on a stalled
@@ -23,9 +24,9 @@ const (
 	backupTries = 3
 )
 
-// Taker takes a backup of the member at that endpoint, in a process of its own
-// that takes only what is to spare; its contract is backup.Take's.
-type Taker func(ctx context.Context, endpoint string, meta backup.Meta, dbSize int64, urgent bool) (cluster.Backup, error)
+// Taker takes a backup of the member at that endpoint, in a process of its own.
+// Its contract is backup.Take's.
+type Taker func(ctx context.Context, endpoint string, meta backup.Meta) (cluster.Backup, error)
 
 // Backup takes one: here, or wherever the keeper decides. What fails because this
 // agent is about to end is passed back: another does it.
@@ -111,13 +112,16 @@ func (bs *Backups) noteFailure(ctx context.Context, err error) {
 	bs.failures, bs.failure = bs.failures+1, err
 }
 
-// whyFailing returns the last error once two snapshots in a row have failed. leads is false
-// once another node orders them.
+// whyFailing returns the last error once two snapshots in a row have failed, or one has met
+// etcd's reserve. leads is false once another node orders them.
 func (bs *Backups) whyFailing(leads bool) string {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	if !leads {
 		bs.failures = 0
+	}
+	if bs.failures == 1 && reserve.Refused(bs.failure) {
+		return fmt.Sprintf("the last one was skipped: %v", bs.failure)
 	}
 	if bs.failures < 2 {
 		return ""
@@ -211,7 +215,7 @@ func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
 	}
 	began := time.Now()
 	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.LiveWALDir(), BackupOnly: bs.BackupOnly,
-		MixedKeys: bs.mixedKeys(o)}, urgent(o))
+		MixedKeys: bs.mixedKeys(o)})
 	if err == nil {
 		bs.Log.Info("backup taken", "key", b.Key, "revision", b.Revision, "bytes", b.Size, "stored_bytes", b.StoredSize, "took", time.Since(began))
 	}
@@ -228,26 +232,18 @@ func backupEpoch(o plan.Observation) cluster.Epoch {
 	return c.Epoch
 }
 
-// urgent says that a backup had better not rest for the sake of clients. Until it is
-// there the log that waits for it is not stored; and etcd cannot use again what is
-// deleted or written over meanwhile: of that a database above half of its quota has no room.
-func urgent(o plan.Observation) bool {
-	e := o.Etcd.Value()
-	return o.Ledger.FullWanted || o.Ledger.Diverged || e.Quota > 0 && e.DBSize > e.Quota/2
-}
-
-func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta, urgent bool) (cluster.Backup, error) {
+func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta) (cluster.Backup, error) {
 	take, st := bs.Take, bs.Sealed()
 	if bs.storeFails() {
 		bs.Log.Warn("the store fails, so this snapshot goes to the second store", "copy", bs.Copy.String())
 		take, st = bs.TakeToCopy, backup.Sealed(store.Lenient{Store: bs.Copy}, bs.Seal)
 	}
 	if take != nil {
-		return take(ctx, bs.ClientURL(), meta, bs.dbSize(), urgent)
+		return take(ctx, bs.ClientURL(), meta)
 	}
 	c := bs.Dial(bs.ClientURL())
 	defer c.Close()
-	return backup.Take(ctx, c, st, meta)
+	return backup.Live{Dir: bs.DataDir, Probe: c.ReadLocally}.Take(ctx, c, st, meta)
 }
 
 func (bs *Backups) dbSize() int64 { return bs.Latest().Observation.Etcd.Value().DBSize }

@@ -38,7 +38,10 @@ func (rc *Recovery) PrepareRewind(ctx context.Context, next cluster.Charter) err
 	}
 	dir := rc.preparedDir(next)
 	time.AfterFunc(preparedFor, func() { _ = discardDir(dir) }) // else at the agent's next start
-	return rc.stageAs(next, dir+".partial", dir, func(t backup.Target) (cluster.Version, error) { return rc.buildSeed(ctx, next.Seed, t) })
+	return rc.stageAs(next, dir+".partial", dir, func(t backup.Target) (cluster.Version, error) {
+		t.Sparing = true
+		return rc.buildSeed(ctx, next.Seed, t)
+	})
 }
 
 // discardDir renames a directory before it deletes it, so that nobody installs a part of it.
@@ -63,6 +66,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 		return r, c, err
 	}
 	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
+	into.Sparing = true
 	defer os.RemoveAll(into.DataDir)
 	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) (err error) {
 		r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)

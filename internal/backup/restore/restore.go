@@ -185,7 +185,7 @@ func (c *Job) targets(work, token string) (all []backup.Target) {
 		if c.Name == "" || c.Name == name {
 			urls := strings.Join(c.members[name].StringSlice(), ",")
 			all = append(all, backup.Target{DataDir: filepath.Join(work, name), Name: name, PeerURL: urls, InitialCluster: c.InitialCluster,
-				Token: token, Bump: c.Bump})
+				Token: token, Bump: c.Bump, Sparing: true})
 		}
 	}
 	return all

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // An entry on which etcd crashes would end every reading of the history, so it is left out.
@@ -48,8 +49,14 @@ func (u *Uploader) FindFatal(ctx context.Context, workDir func() (string, error)
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	db := datadir.ToBackendFileName(u.Dir)
+	if info, err := os.Stat(db); err == nil { // its copy cannot be interrupted
+		if err := reserve.CheckScratch(dir, info.Size()); err != nil {
+			return nil, err
+		}
+	}
 	err = backup.Sparing(ctx, dir, func(ctx context.Context) (err error) {
-		found, err = replay.Panics(ctx, datadir.ToBackendFileName(u.Dir), dir, entries)
+		found, err = replay.Panics(ctx, db, dir, entries)
 		return err
 	})
 	return found, err

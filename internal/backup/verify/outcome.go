@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/internal/backup"
 )
@@ -19,7 +20,7 @@ func Outcome(all []Verdict) (backup.Proof, error) {
 		switch {
 		case proof != nil && (backup.CompareKeys(v.Key, proof.Key) < 0 || madeUp(v.Key, *proof)):
 		case v.NoRoom:
-			return backup.Proof{}, fmt.Errorf("%w: %s", backup.ErrNoRoom, v.Problem)
+			return backup.Proof{}, fmt.Errorf("%w: %s", backup.ErrNoRoom, strings.Replace(v.Problem, ": "+backup.ErrNoRoom.Error(), "", 1))
 		case !v.Good:
 			return backup.Proof{}, fmt.Errorf("%w: %s: %s", backup.ErrDamaged, v.Key, v.Problem)
 		}

@@ -1,13 +1,12 @@
 package raftlog
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/internal/sys/volume"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // maxHeld is how many segments are held open: etcd may purge what is not read
@@ -65,8 +64,8 @@ func (f *files) refresh() error {
 	if err := f.sameLog(names); err != nil {
 		return err
 	}
-	if costs, err := f.costs(names); err != nil || costs {
-		return cmp.Or(err, fmt.Errorf("%w: etcd purged %s, and it cannot be kept open because the disk has less than 1 GiB free", ErrGap, f.held[0].file))
+	if err := f.mayHold(names); err != nil {
+		return fmt.Errorf("%w: etcd purged %s, and it cannot be kept open: %v", ErrGap, f.held[0].file, err)
 	}
 	for _, n := range names {
 		last := f.held[len(f.held)-1].seq
@@ -83,17 +82,12 @@ func (f *files) refresh() error {
 	return nil
 }
 
-// leastRoom is what the disk must have free while purged segments are held: etcd needs
-// it more than we do.
-const leastRoom = 1 << 30
-
-// costs says that segments are held which etcd has purged, while there is no room.
-func (f *files) costs(names []name) (bool, error) {
+// mayHold refuses to hold segments that etcd has purged while their space is part of its reserve.
+func (f *files) mayHold(names []name) error {
 	if len(names) == 0 || f.held[0].seq >= names[0].seq {
-		return false, nil
+		return nil
 	}
-	free, err := volume.Free(f.dir)
-	return free < leastRoom, err
+	return reserve.CheckScratch(f.dir, 0)
 }
 
 func (f *files) open(n name) error {

@@ -1,0 +1,27 @@
+package backups
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/sys/limits"
+	"github.com/quorate/quorate/internal/sys/reserve"
+)
+
+func TestWhatIsSkippedShowsAtOnce(t *testing.T) {
+	a, full := askedAgent(t, nil), reserve.CheckScratch(t.TempDir(), 1<<60)
+	for lack, remedy := range map[error]string{full: "enlarge the file system", limits.ErrNoMemory: "MemoryMax"} {
+		a.proofs.skip(skipped(lack))
+		if why := a.proofs.whyFailing(); !strings.Contains(why, lack.Error()) || !strings.Contains(why, remedy) {
+			t.Errorf("restore test: %q", why)
+		}
+		if a.proofs.readable("key"); a.proofs.whyFailing() != "" {
+			t.Error("it still shows after a test has run")
+		}
+	}
+	a.noteFailure(t.Context(), errors.New(full.Error())) // as from another process
+	if why := a.whyFailing(true); !strings.Contains(why, full.Error()) {
+		t.Errorf("snapshot: %q", why)
+	}
+}

@@ -1,0 +1,85 @@
+// Package reserve keeps space free for etcd on its disk. Whatever quorate writes in bulk asks here
+// first, and again while it writes. Restoring etcd's own data in a recovery does not.
+package reserve
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+)
+
+const (
+	// Least is the smallest reserve. etcd allocates its next WAL file in advance, and exits if it cannot.
+	Least = 96 << 20
+	// ample is the most that is kept for growth.
+	ample = 1 << 30
+	// A WAL grows to walFiles: five that etcd retains, one that it has yet to purge, and the next.
+	walFile, walFiles = 64_000_000, 7
+	// leastInodes are kept too, because each log segment in a directory store is a file.
+	leastInodes = 200
+)
+
+// size is the reserve on a file system of total bytes. It holds a copy of the database, for a
+// defragmentation or the leader's snapshot, and growth: a quarter of the file system, or up to half
+// for the WAL files that etcd has yet to create.
+func size(total, database, comingWAL int64) int64 {
+	return database + max(Least, min(total/4, ample), min(total/2, comingWAL))
+}
+
+// Etcd is where an etcd writes. WALDir is empty unless it is outside DataDir.
+type Etcd struct{ DataDir, WALDir string }
+
+// protected belongs to the process, so that no store or temporary file can be opened without it.
+var protected atomic.Pointer[func() []Etcd]
+
+// Protect names the etcds beside which this process runs, in place of any named before.
+func Protect(all ...Etcd) { ProtectFound(func() []Etcd { return all }) }
+
+// ProtectFound is Protect for etcds that find looks up. Every check calls it.
+func ProtectFound(find func() []Etcd) { protected.Store(&find) }
+
+// ErrNoRoom is wrapped by every refusal.
+var ErrNoRoom = errors.New("not enough free space")
+
+const keptForEtcd = "must stay free for etcd"
+
+// Refused recognizes a refusal, also one that another process has passed on as text.
+func Refused(err error) bool { return err != nil && strings.Contains(err.Error(), keptForEtcd) }
+
+// A Rule says why need more bytes may not be written in dir, or returns nil. A directory that
+// cannot be measured passes, so that the write reports what is wrong with it.
+type Rule func(dir string, need int64) error
+
+// Check is the Rule for lasting files. It refuses nothing on a disk that etcd does not use.
+func Check(dir string, need int64) error {
+	d := measure(dir)
+	return d.leave(d.reserved(), need)
+}
+
+// CheckScratch is the Rule for temporary files. They leave Least on any disk, because a command
+// cannot find every etcd.
+func CheckScratch(dir string, need int64) error {
+	d := measure(dir)
+	return d.leave(max(d.reserved(), Least), need)
+}
+
+// checkRecovery is the Rule for what a recovery waits for.
+func checkRecovery(dir string, need int64) error {
+	d := measure(dir)
+	return d.leave(min(d.reserved(), Least), need)
+}
+
+// leave's text omits the free space, so that a lasting refusal is logged once.
+func (d disk) leave(reserved, need int64) error {
+	switch {
+	case d.total == 0 || reserved == 0:
+	case d.free-reserved < need && need > checkEvery:
+		return fmt.Errorf("%w in %s: %d MiB are needed, and another %d MiB %s", ErrNoRoom, d.dir, need>>20, reserved>>20, keptForEtcd)
+	case d.free-reserved < need:
+		return fmt.Errorf("%w in %s: %d MiB %s", ErrNoRoom, d.dir, reserved>>20, keptForEtcd)
+	case d.fewInodes:
+		return fmt.Errorf("%w in %s: %d inodes %s", ErrNoRoom, d.dir, leastInodes, keptForEtcd)
+	}
+	return nil
+}
