@@ -47,13 +47,15 @@ func benchTransaction(b *testing.B, mb int64, store string) {
 	case "encrypted":
 		keys := filepath.Join(r.dir, "keys")
 		r.does("backup", "keygen", keys)
-		flags = append(flags, "--backup-recipient", filepath.Join(keys, "recipient.txt"), "--backup-identity-file", filepath.Join(keys, "identity.txt"))
+		recipient, err := os.ReadFile(filepath.Join(keys, "recipient.txt"))
+		must(b, err)
+		flags = append(flags, "--backup-recipient", strings.TrimSpace(string(recipient)))
 	}
 	open := timedEtcd(b, a)
 	growTo(b, r.client("a"), a.url(2379), mb*1e6)
 	a.backUp(flags...)
 	defer a.term()
-	r.eventually(5*time.Minute, "the first snapshot", func() error {
+	r.eventually(2*time.Minute, "the first snapshot", func() error {
 		report, err := a.report()
 		if err == nil && report.Backup == nil {
 			err = fmt.Errorf("there is none: %s", report.Reason)

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -151,7 +152,7 @@ func (b *bench) elderBegins() (err error) {
 func (b *bench) find() (index uint64, err error) {
 	name := b.db + ".trial"
 	defer os.Remove(name)
-	if err := copyDB(name, b.db); err != nil {
+	if err := copyDB(b.ctx, name, b.db); err != nil {
 		return 0, err
 	}
 	w, err := startWorker(b.ctx, name, b.plan.Cut)
@@ -178,7 +179,8 @@ func (b *bench) find() (index uint64, err error) {
 	return w.at.Index, b.plan.arrived(w.at)
 }
 
-func copyDB(dst, src string) error {
+// copyDB stops with ctx, which ends when the disk gets full.
+func copyDB(ctx context.Context, dst, src string) error {
 	in, err := os.Open(src)
 	if err != nil {
 		return err
@@ -188,7 +190,14 @@ func copyDB(dst, src string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, in)
+	for err == nil {
+		if err = context.Cause(ctx); err == nil {
+			_, err = io.CopyN(out, in, 8<<20)
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
 	return errors.Join(err, out.Close())
 }
 

@@ -35,7 +35,7 @@ func Panics(ctx context.Context, db, dir string, entries []*raftpb.Entry) (all [
 
 func applyToCopy(ctx context.Context, db, name string, entries []*raftpb.Entry) (applied uint64, err error) {
 	defer os.Remove(name)
-	if err := copyDB(name, db); err != nil {
+	if err := copyDB(ctx, name, db); err != nil {
 		return 0, err
 	}
 	w, err := startWorker(ctx, name, Cut{})

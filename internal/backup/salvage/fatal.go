@@ -50,7 +50,7 @@ func (u *Uploader) FindFatal(ctx context.Context, workDir func() (string, error)
 	}
 	defer os.RemoveAll(dir)
 	db := datadir.ToBackendFileName(u.Dir)
-	if info, err := os.Stat(db); err == nil { // its copy cannot be interrupted
+	if info, err := os.Stat(db); err == nil {
 		if err := reserve.CheckScratch(dir, info.Size()); err != nil {
 			return nil, err
 		}
