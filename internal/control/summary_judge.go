@@ -41,7 +41,11 @@ func (s *Status) judge(led bool) {
 	}
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(n Node) bool { return n.Health == "denied" }))
 	s.Degrade(CodeLoginRejected, s.rejectedLogins())
-	s.Degrade(short(*s, led))
+	code, shortage := short(*s, led)
+	if code == CodeTooFewVoters { // another machine would not help
+		s.Degrade(CodeStoreImmutable, s.immutableStore())
+	}
+	s.Degrade(code, shortage)
 	for _, n := range s.Nodes {
 		if n.Stopping && (n.Role == "voter" || n.Role == "leader") {
 			s.Degrade(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping")

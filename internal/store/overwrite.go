@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNoOverwrite says that the store takes new objects, but refuses to replace one.
-var ErrNoOverwrite = errors.New("the member list cannot be updated, so no member is added or replaced, and after a member fails, snapshots and recovery can stop; " +
+var ErrNoOverwrite = errors.New("the member list cannot be updated, so no member is added or replaced; " +
 	"remove the retention policy or rule from the cluster's ledger/ prefix, or use another store")
 
 // ProbeOverwrite writes over the object at key, and leaves it there. Any other error than

@@ -75,5 +75,8 @@ func TestStoreForbidsOverwrites(t *testing.T) {
 				t.Errorf("%s: %q (%s), with %d objects", phase.name, s.Code, s.Reason, len(bucket.keys))
 			}
 		}
+		if s := control.Summarize("test", 3, []cluster.Report{r}, r.Members, r.At); s.Code != control.CodeStoreImmutable {
+			t.Errorf("%s hides why no member is added", s.Code)
+		}
 	})
 }
