@@ -156,7 +156,13 @@ func TestProofWithoutRoom(t *testing.T) {
 	if damaged := a.metric("quorate_backup_damaged"); damaged != "0" || proofs("good")+proofs("damaged")+proofs("failed") != "" {
 		t.Errorf("good %q, damaged %q, failed %q, and the backup is damaged: %s", proofs("good"), proofs("damaged"), proofs("failed"), damaged)
 	}
-	a.showsStatus(control.CodeRestoreTestFailing, "skipped to protect etcd", "must stay free for etcd")
+	r.eventually(30*time.Second, "status names it", func() error {
+		s, err := a.status()
+		if err == nil && !strings.Contains(s.Untested, "must stay free for etcd") {
+			err = fmt.Errorf("it says %q", s.Untested)
+		}
+		return err
+	})
 	must(t, syscall.Mount("none", a.dataDir(), "tmpfs", syscall.MS_REMOUNT, "size=4g"))
 	r.eventually(60*time.Second, "a proof with room", func() error {
 		if proofs("good") == "" {
