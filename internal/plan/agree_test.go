@@ -11,7 +11,7 @@ import (
 
 func agreementTables() []table {
 	return []table{{agreedSizeRows(), askAgreedSize}, {agreedSettingRows(), askAgreedSettings}, {agreedRetentionRows(), askAgreedRetention},
-		{disagreementRows(), askDisagreement}, {unlistedVoterRows(), askCode},
+		{disagreementRows(), askDisagreement}, {unlistedVoterRows(), askCode}, {ownLimitRows(), askOwnLimits},
 		{map[string]row{"a provider without c": {house3(peers("a", "b")), "[a b]"}}, func(o Observation) string { return fmt.Sprint(Report(o, Decision{}).Discovered) }},
 		{map[string]row{"all keep every snapshot": {house3(keeps(Retention{}, "b", "c")), "{0 0 0 0 0}"}}, func(o Observation) string { return fmt.Sprint(AgreedRetention(o, Retention{})) }}}
 }
@@ -49,6 +49,25 @@ func keeps(r Retention, names ...string) opt  { return configured(and(), r, name
 func manualRecovery(o *Observation)           { o.Settings.AutoRecover = false }
 func onlyBacksUp(o *Observation)              { o.Settings.BackupOnly = true }
 
+func askOwnLimits(o Observation) string {
+	var all []string
+	for _, flag := range []string{limitSize, limitRecovery} {
+		if n, has := OwnLimits(o, ownRules)[flag]; has {
+			all = append(all, flag+"="+flagValue(flag, n))
+		}
+	}
+	return fmt.Sprint(all, " ", Report(o, Decision{}).SizedByPlatform)
+}
+
+func ownLimitRows() map[string]row {
+	return map[string]row{
+		"no limits":              {house3(size(0), manualRecovery), "[size=0 auto-recover=false] false"},
+		"the length of a list":   {house3(auto(5)), "[size=5 auto-recover=true] false"},
+		"the provider is down":   {house3(auto(5), sourceDown), "[auto-recover=true] false"},
+		"someone else runs etcd": {house3(onlyBacksUp), "[] false"},
+	}
+}
+
 func askAgreedSize(o Observation) string { return fmt.Sprint(withAgreement(o).Size()) }
 
 func agreedSizeRows() map[string]row {
@@ -73,6 +92,7 @@ func agreedSizeRows() map[string]row {
 		"the others are of 0.3.0":             {house3(size(1)), "3"},
 		"an automatic size from a stale list": {house3(auto(1), runWith(auto(3), "b", "c")), "3"},
 		"the others' provider is down":        {house3(auto(1), runWith(sourceDown, "b", "c")), "1"},
+		"a voter without a size has no say":   {house3(size(1), runWith(size(5), "b"), runWith(onlyBacksUp, "c")), "5"},
 		"a StatefulSet is scaled down":        {house3(auto(1), asPods, runWith(auto(3), "b", "c")), "1"},
 		"a group is scaled down":              {house3(auto(1), inGroup, runWith(auto(3), "b", "c")), "1"},
 		"with agents of 0.3.0":                {house3(auto(1), inGroup), "1"},
