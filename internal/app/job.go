@@ -73,10 +73,34 @@ func runJob[R any](ctx context.Context, subcommand string, job any, grace time.D
 	var out, errOut bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, &out, &errOut
 	go hold.Write(append(request, '\n')) // ends with hold's Close at the latest
-	if err := run(cmd); err != nil {
+	if err := awaitChild(ctx, grace+killWait, func() error { return run(cmd) }); errors.Is(err, errChildStuck) {
+		return result, err // its output is still being written
+	} else if err != nil {
 		return result, fmt.Errorf("%w: %s", errors.Join(context.Cause(ctx), err), ends(strings.TrimSpace(errOut.String())))
 	}
 	return result, json.Unmarshal(out.Bytes(), &result)
+}
+
+// killWait is how long a killed child gets to exit. One that reads from a hung mount never does.
+const killWait = 5 * time.Second
+
+var errChildStuck = errors.New("the child process was killed, but has not exited; a mount may be hanging")
+
+// awaitChild returns the result of run, or errChildStuck if run outlasts ctx by limit.
+func awaitChild(ctx context.Context, limit time.Duration, run func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- run() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(limit):
+		return errors.Join(context.Cause(ctx), errChildStuck)
+	}
 }
 
 // ends leaves out the middle of a long output, such as a panic's.
