@@ -14,6 +14,8 @@ const (
 	Least = 96 << 20
 	// ample is the most that is kept for growth.
 	ample = 1 << 30
+	// leastGrowth is kept for an empty database whose WAL has all its files.
+	leastGrowth = 192 << 20
 	// A WAL grows to walFiles: five that etcd retains, one that it has yet to purge, and the next.
 	walFile, walFiles = 64_000_000, 7
 	// leastInodes are kept too, because each log segment in a directory store is a file.
@@ -21,10 +23,12 @@ const (
 )
 
 // size is the reserve on a file system of total bytes. It holds a copy of the database, for a
-// defragmentation or the leader's snapshot, and growth: a quarter of the file system, or up to half
-// for the WAL files that etcd has yet to create.
+// defragmentation or the leader's snapshot, and growth. That follows the database's size, so that a
+// small cluster on a crowded disk keeps its backups. It is at most a quarter of the file system,
+// or half for the WAL files that etcd has yet to create.
 func size(total, database, comingWAL int64) int64 {
-	return database + max(Least, min(total/4, ample), min(total/2, comingWAL))
+	growth := min(database+max(comingWAL, 0)+leastGrowth, total/4, ample)
+	return database + max(Least, growth, min(total/2, comingWAL))
 }
 
 // Etcd is where an etcd writes. WALDir is empty unless it is outside DataDir.

@@ -15,6 +15,8 @@ func TestSize(t *testing.T) {
 	for name, mib := range map[string]struct{ total, database, comingWAL, want int64 }{
 		"a large disk":              {100_000, 2000, 300, 3024},
 		"a quarter of a small one":  {2000, 10, 300, 510},
+		"a small database":          {100_000, 10, 300, 512},
+		"with all its WAL files":    {100_000, 10, -60, 212},
 		"the WAL has yet to grow":   {800, 10, 300, 310},
 		"the WAL has grown":         {800, 10, -60, 210},
 		"a tiny disk keeps backups": {300, 1, 300, 151},
