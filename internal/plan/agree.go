@@ -55,11 +55,27 @@ func (p poll) greatest(own cluster.Limits) cluster.Limits {
 // AgreedSettings returns the settings to decide by. o has this node's own, and their Limits.
 func AgreedSettings(o Observation) Settings {
 	p := pollVoters(o)
-	s := o.Settings.withLimits(p.greatest(o.Limits))
+	limits := p.greatest(o.Limits)
+	if keep, on := p.compaction(o.Limits[limitCompaction]); on {
+		limits[limitCompaction] = keep
+	}
+	s := o.Settings.withLimits(limits)
 	if size := p.size(o); o.IsKeeper() && o.Size() > 0 && size > o.Size() {
 		s.AgreedSize = size
 	}
 	return s
+}
+
+// compaction returns the longest history that this node or a compacting voter keeps, and whether those
+// are a quorum. A minority cannot turn compaction off, because the database would then fill its quota.
+func (p poll) compaction(own int64) (keep int64, byQuorum bool) {
+	all := []int64{own}
+	for _, r := range p.staying {
+		if n := r.Limits[limitCompaction]; n != cluster.NoLimit {
+			all = append(all, n)
+		}
+	}
+	return slices.Max(all), len(all) >= cluster.Quorum(p.voters)
 }
 
 // size is how many voters the others ask for: the present number, moved into the range of their sizes.
@@ -76,6 +92,8 @@ func (p poll) size(o Observation) int {
 		return p.voters
 	case len(sizes) == 0:
 		return 0
+	case len(p.unheard) > 0: // one of them may want fewer
+		return int(min(slices.Max(sizes), int64(p.voters)))
 	}
 	return int(max(noLimitIsZero(slices.Min(sizes)), min(slices.Max(sizes), int64(p.voters))))
 }
@@ -151,7 +169,7 @@ func Disagreement(o Observation) string {
 	}
 	switch {
 	case len(all) > 0:
-		return "settings differ, so the value that keeps most applies: " + strings.Join(all, "; ") + ". Give every voter the same settings"
+		return "the voters' settings differ, which can hold back removals and deletions: " + strings.Join(all, "; ") + ". Give every voter the same settings"
 	case o.Settings.AgreedSize > 0:
 		return "no voter is removed for --size until a majority's agents confirm it: start or upgrade those on " + strings.Join(p.unheard, ", ")
 	}

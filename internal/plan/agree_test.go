@@ -80,6 +80,7 @@ func agreedSizeRows() map[string]row {
 		"five shrink to the largest size":     {house5(size(1), runWith(size(3), "b", "c", "d", "e")), "3"},
 		"a lost voter is still replaced":      {see(keeping(voters("a", "b")...), size(1), runWith(size(3), "b")), "3"},
 		"one follower grows nothing":          {house3(runWith(size(3), "b"), runWith(size(5), "c")), "3"},
+		"also while the other is not heard":   {house3(silent("b"), runWith(size(5), "c")), "3"},
 		"the followers want fewer":            {house3(runWith(size(1), "b", "c")), "3"},
 		"the followers have no limit":         {house3(size(1), runWith(size(0), "b", "c")), "3"},
 		"the leader has no limit":             {house3(size(0), runWith(size(3), "b", "c")), "0"},
@@ -117,6 +118,7 @@ func agreedSettingRows() map[string]row {
 		"only its own are known":        {house3(hasty), "1s 2s 1 1s true"},
 		"another voter is more patient": {house3(hasty, runWith(set(time.Minute, 5, time.Hour), "c")), "1m0s 2m0s 5 1h0m0s true"},
 		"another has turned them off":   {house3(hasty, runWith(and(set(time.Second, 0, 0), manualRecovery), "c")), "1s 2s 0 0s false"},
+		"a majority still compacts":     {house3(hasty, runWith(keepsAnHour, "b"), runWith(set(time.Second, 1, 0), "c")), "1s 2s 1 1h0m0s true"},
 		"another only backs up":         {house3(hasty, runWith(and(set(time.Minute, 0, 0), onlyBacksUp), "c")), "1s 2s 1 1s true"},
 		"the stored list is outdated":   {house3(hasty, checkpoint(voter("a")), runWith(manualRecovery, "c")), "1s 2s 1 1s false"},
 		"no etcd runs":                  {stoppedThree(hasty, runWith(manualRecovery, "c")), "1s 2s 1 1s false"},
@@ -140,7 +142,7 @@ func agreedRetentionRows() map[string]row {
 }
 
 func askDisagreement(o Observation) string {
-	text := strings.TrimPrefix(Disagreement(withAgreement(o)), "settings differ, so the value that keeps most applies: ")
+	text := strings.TrimPrefix(Disagreement(withAgreement(o)), "the voters' settings differ, which can hold back removals and deletions: ")
 	return strings.TrimSuffix(text, ". Give every voter the same settings")
 }
 
