@@ -12,7 +12,8 @@ import (
 )
 
 // The member list is overwritten only when something changes. The leader's agent tests that this
-// would work, so that a retention policy shows before a member fails.
+// would work, so that a retention policy shows before a member fails. With --backup-only nothing
+// is replaced, and the backups need no overwrite.
 
 const (
 	overwriteKey     = "ledger/probe/overwrite"
@@ -31,7 +32,7 @@ type overwrites struct {
 }
 
 func (bs *Backups) watchOverwrites(ctx context.Context) {
-	for last := (overwrites{}); bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
+	for last := (overwrites{}); bs.Store != nil && !bs.BackupOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
 		s := bs.Latest()
 		if e := s.Report.Etcd; e.Leader != 0 && e.Leader != e.MemberID {
 			last = overwrites{}

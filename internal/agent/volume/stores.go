@@ -40,6 +40,8 @@ type Stores struct {
 	probe Probe
 	fstab string
 	all   []*directory
+	// knewStore says that an earlier agent has seen a store. One at another path is then an operator's choice.
+	knewStore bool
 
 	saving sync.Mutex // never held by a request, which must not wait for the data directory
 	saved  storesMemory
@@ -56,6 +58,9 @@ type directory struct {
 type sighting struct {
 	volume cluster.Volume
 	folder fs.FileInfo // while the folder is this one, the mounts need not be read again
+	// usedBy is a leader that stored backups while this node found no ledger. It is set only until
+	// the store is first seen, and keeps this node from starting a ledger of its own when it leads.
+	usedBy string
 }
 
 // misplacedError is a refusal by the guard, unlike a time-out on a hanging share.
@@ -67,6 +72,7 @@ func GuardStores(n *node.Node, p Probe, first, second *store.Store) *Stores {
 	if err := node.ReadJSON(n.Path(storesFile), &s.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the local record of the store's volume", "error", err)
 	}
+	s.knewStore = len(s.saved.Volumes) > 0
 	for _, d := range []*directory{{Store: first, setting: "store"}, {Store: second, setting: "backup-copy"}} {
 		if d.Store != nil && d.Folder() != "" {
 			d.known.Store(&sighting{volume: s.saved.Volumes[d.Folder()]})
@@ -86,12 +92,16 @@ func (s *Stores) check(d *directory) error {
 	}
 	inUse := holdsLedger(d.Folder())
 	now := s.probe.Volume(d.Folder())
-	if why := s.misplaced(known.volume, now, inUse); why != "" {
+	why := s.misplaced(known.volume, now, inUse)
+	if !inUse && known.usedBy != "" {
+		why = "has no ledger, although " + known.usedBy + " stores backups"
+	}
+	if why != "" {
 		return misplacedError{fmt.Errorf("%s: %s %s, so this node does not use it; mount the right volume, or if the store is lost or was moved, run `touch %s` on %s",
 			d.setting, d.Folder(), why, s.waiver(d), s.Name)}
 	}
 	if inUse {
-		d.known.CompareAndSwap(known, &sighting{cmp.Or(now, known.volume), folder})
+		d.known.CompareAndSwap(known, &sighting{volume: cmp.Or(now, known.volume), folder: folder})
 	}
 	return nil
 }
@@ -152,6 +162,11 @@ func (s *Stores) Run(ctx context.Context) {
 }
 
 func (s *Stores) look(ctx context.Context, d *directory) {
+	if known := d.known.Load(); d.setting == "store" && !s.knewStore && known.volume.Path == "" && known.usedBy == "" {
+		if leader := storesElsewhere(s.Latest().Observation); leader != "" {
+			d.known.CompareAndSwap(known, &sighting{usedBy: leader})
+		}
+	}
 	err := d.CheckGuard(ctx)
 	_, misplaced := errors.AsType[misplacedError](err)
 	if err != nil && !misplaced {
@@ -163,21 +178,18 @@ func (s *Stores) look(ctx context.Context, d *directory) {
 		s.Accepted()
 		err = nil
 	}
-	if err == nil && d.setting == "store" && d.known.Load().volume.Path == "" {
-		err = unshared(s.Latest().Observation, d.Folder())
-	}
 	s.Notice(node.UnavailablePrefix+d.setting, err)
 	s.save()
 }
 
-// unshared notices a node that has never seen the store, and so cannot know where it should be mounted.
-func unshared(o plan.Observation, folder string) error {
+// storesElsewhere names a leader that stores backups although this node finds no ledger, or returns "".
+func storesElsewhere(o plan.Observation) string {
 	for _, r := range o.Reports {
-		if o.Ledger.Charter.Absent() && r.Keeper && r.Backup != nil {
-			return fmt.Errorf("store: %s has no ledger, although %s stores backups; mount the same directory on every node", folder, r.Name)
+		if o.Ledger.Charter.Absent() && r.Keeper && r.Backup != nil && r.Care.Store == "" {
+			return r.Name
 		}
 	}
-	return nil
+	return ""
 }
 
 func (s *Stores) save() {

@@ -109,14 +109,27 @@ func TestStoreNeverSeen(t *testing.T) {
 	s.start()
 	s.must(os.WriteFile(s.fstab, []byte("/dev/a / ext4\n#nas:/q /data nfs\nnas:/r /dat nfs\n"), 0o600))
 	s.wantDown(false)
-	s.Publish(&node.Snapshot{Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Absent[cluster.Charter]()},
-		Reports: []cluster.Report{{Name: "b", Keeper: true, Backup: &cluster.Backup{}}}}})
-	if s.wantDown(false); !strings.Contains(s.NoticeOf(node.Unavailable), "mount the same directory") {
-		t.Error("status does not say that the others have another store")
-	}
 	s.mount(unmounted, false)
 	s.must(os.WriteFile(s.fstab, []byte("nas:/q /data/ nfs nofail\n"), 0o600))
 	s.wantDown(true)
 	s.mount(mounted, false)
+	s.wantDown(false)
+}
+
+func TestOnlyTheLeaderSeesTheStore(t *testing.T) {
+	s := &share{t: t, dir: t.TempDir()}
+	hears := func(reports ...cluster.Report) {
+		s.Publish(&node.Snapshot{Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Absent[cluster.Charter]()}, Reports: reports}})
+	}
+	s.mount(unmounted, false)
+	s.start()
+	hears(cluster.Report{Name: "b", Keeper: true, Backup: &cluster.Backup{}, Care: cluster.Care{Store: "it is lost"}})
+	s.wantDown(false)
+	s.mount(unmounted, false)
+	hears(cluster.Report{Name: "b", Keeper: true, Backup: &cluster.Backup{}})
+	s.wantDown(true)
+	hears() // this node leads now
+	s.wantDown(true)
+	s.mount(mounted, true)
 	s.wantDown(false)
 }
