@@ -43,7 +43,7 @@ func (c *backupCreate) Run(ctx context.Context, to streams) error {
 		if err != nil { // it is silent: the next one may do it
 			return cluster.Backup{}, err
 		}
-		doing := fmt.Sprintf("uploading a snapshot of the %s database; it slows down while etcd is busy", size(r.Etcd.DBSize))
+		doing := fmt.Sprintf("uploading a snapshot of the %s database", size(r.Etcd.DBSize))
 		return whileLong(to.err, func() string { return doing }, func() (cluster.Backup, error) { return a.Backup(ctx, control.BackupRequest{}) })
 	})
 	switch {

@@ -18,7 +18,7 @@ func TestBlankKeys(t *testing.T) {
 			}
 		}
 		s := c.Sealer()
-		s.SawNewest(seal.Protection{Encrypted: true, Signed: true})
+		s.SawNewest(seal.Protection{Encrypted: true, Signed: true, Readable: true})
 		return s.MissingKeys() != nil
 	}
 	if isMissing() {

@@ -17,6 +17,8 @@ type Blank struct{ Recipient, Identity, SignKey bool }
 type Protection struct {
 	Encrypted bool `json:"encrypted,omitempty"`
 	Signed    bool `json:"signed,omitempty"`
+	// Readable says that this node had an identity. Many have none, because it is kept offline.
+	Readable bool `json:"readable,omitempty"`
 }
 
 // past is what is known of the cluster's earlier backups.
@@ -44,7 +46,7 @@ func (s *Sealer) Expect(p Protection) {
 	}
 	s.past.mu.Lock()
 	defer s.past.mu.Unlock()
-	s.past.Protection = Protection{s.past.Encrypted || p.Encrypted, s.past.Signed || p.Signed}
+	s.past.Protection = Protection{s.past.Encrypted || p.Encrypted, s.past.Signed || p.Signed, s.past.Readable || p.Readable}
 }
 
 // SawNewest is Expect for the newest snapshot. p is zero if there is none. Until it is called, a
@@ -70,7 +72,7 @@ func (s *Sealer) missing() (known, open Blank) {
 	if !s.past.complete {
 		open = b
 	}
-	return Blank{b.Recipient && s.past.Encrypted, b.Identity && (s.past.Encrypted || s.Encrypts()), b.SignKey && (s.past.Signed || s.Demands())}, open
+	return Blank{b.Recipient && s.past.Encrypted, b.Identity && s.past.Readable && (s.past.Encrypted || s.Encrypts()), b.SignKey && (s.past.Signed || s.Demands())}, open
 }
 
 // AwaitsNewest reports that a setting is empty, and SawNewest has not been called.
@@ -82,7 +84,7 @@ func (s *Sealer) AwaitsNewest() bool {
 // Required is the protection that this node gives its backups, or would but for a missing key.
 func (s *Sealer) Required() Protection {
 	known, _ := s.missing()
-	return Protection{s.Encrypts() || known.Recipient, s.Signs() || known.SignKey}
+	return Protection{s.Encrypts() || known.Recipient, s.Signs() || known.SignKey, s != nil && s.keys.IdentityFile != "" || known.Identity}
 }
 
 // Downgrade says why a backup that is stored now could be less protected than earlier ones, or returns nil.

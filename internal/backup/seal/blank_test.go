@@ -13,11 +13,12 @@ func TestBlank(t *testing.T) {
 	}{
 		"the store is unread":        {Blank{Recipient: true}, nil, false, true, true},
 		"there never were keys":      {Blank{true, true, true}, &Protection{}, true, true, true},
-		"the settings are removed":   {Blank{}, &Protection{true, true}, true, true, true},
+		"the settings are removed":   {Blank{}, &Protection{true, true, true}, true, true, true},
 		"backups were encrypted":     {Blank{Recipient: true}, &Protection{Encrypted: true}, false, true, false},
 		"backups were only signed":   {Blank{Recipient: true}, &Protection{Signed: true}, true, true, true},
 		"the signing key is empty":   {Blank{SignKey: true}, &Protection{Signed: true}, false, false, false},
-		"only the identity is empty": {Blank{Identity: true}, &Protection{Encrypted: true}, true, true, false},
+		"only the identity is empty": {Blank{Identity: true}, &Protection{Encrypted: true, Readable: true}, true, true, false},
+		"it has always been offline": {Blank{Identity: true}, &Protection{Encrypted: true}, true, true, true},
 	} {
 		s := New(Keys{Blank: row.blank})
 		if row.newest != nil {
