@@ -31,7 +31,7 @@ func (w *world) awaitService() {
 	// A claim must stay unanswered for a multiple of the slowest read, also once the store is fast again.
 	longer := w.patience() + 16*locked(w, func() time.Duration { return w.worstLatency })
 	for commands := 0; !w.until(w.patience(), w.serves); commands++ {
-		if commands < maxCommands && (w.restartStuckLeader() || w.followStatus() || w.until(longer, w.serves) || w.followStatus()) {
+		if commands < maxCommands && (w.restartStuckLeader() || w.unmarkOnlyVoter() || w.followStatus() || w.until(longer, w.serves) || w.followStatus()) {
 			continue
 		}
 		if why := w.describe(); !w.until(writeLimit, w.serves) {

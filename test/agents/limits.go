@@ -114,6 +114,7 @@ var (
 	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	abandonedStops   = stated("a member of an abandoned history stops", diskFaults, "stops its etcd, even if the quorum needs its vote")
+	mutualClones     = stated("the only voter meets its clone, which has served", diskFaults, "both may stop as clones of each other")
 	onlyVoter        = stated("the only voter restarts for a rolling restart", "operate/rolling-restarts.md", "With one or two voters, each restart interrupts service")
 	staleReports     = stated("a member stops just after another has failed", "operate/rolling-restarts.md", "If another voter fails just as a member stops")
 

@@ -19,7 +19,7 @@ func TestCounts(t *testing.T) {
 		{"decision codes", len(plan.Codes()), 349},
 		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 747},
 		{"methods of Agent", countAgentMethods(t), 111},
-		{"excuses in test/agents", countExcuses(t), 36},
+		{"excuses in test/agents", countExcuses(t), 37},
 	} {
 		if c.got != c.pinned {
 			t.Errorf("there are %d %s, not %d: change the number here, and if it rises, say why in the commit message", c.got, c.what, c.pinned)
