@@ -112,6 +112,7 @@ func (w *Watch) Observe(o plan.Observation) cluster.Disk {
 		return w.withData(d, o.Etcd.Value().HasQuorum())
 	case cluster.DiskEmpty:
 		w.spent = false
+		w.replaced = w.replaced || o.Process.Running && differ(before.ID, d.ID) // a node's volume that has no data yet
 	}
 	return d
 }

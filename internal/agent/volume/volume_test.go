@@ -186,3 +186,14 @@ func TestPodsDiskNotMounted(t *testing.T) {
 		}
 	}
 }
+
+func TestVolumeWithoutDataIsMountedOverAMember(t *testing.T) {
+	for _, running := range []bool{true, false} {
+		w, before, after := New(node.New(node.Config{DataDir: t.TempDir()}), &probe{}), withData(1, true), empty
+		before.Disk.ID, after.Disk.ID, after.Process.Running = "beneath", "volume", running
+		w.Observe(before)
+		if w.Observe(after); w.Replaced() != running {
+			t.Errorf("etcd runs: %t; the agent starts again: %t", running, w.Replaced())
+		}
+	}
+}
