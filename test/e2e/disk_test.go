@@ -260,6 +260,7 @@ func TestRevertWithSnapshotsOnly(t *testing.T) {
 	stopAll(a)
 	a.revertDisk()
 	r.startUnchecked(a)
+	a.says(40*time.Second, "steady_state") // it refuses a backup until it has read the ledger
 	r.voters(40*time.Second, names...)
 	r.writeMany(r.client("a"), "c/", 5)
 	if b := r.backup(a); b.History != 1 || r.exportedKeys() != 15 {
