@@ -30,6 +30,7 @@ func (at location) openAzure(ctx context.Context, t *tally) (backend, error) {
 	b.As(&client)
 	transport := transportLike(azureTransport())
 	options := new(container.ClientOptions)
+	options.PerCallPolicies = []policy.Policy{azureStart{}}
 	options.Transport = &http.Client{Transport: metered{transport}}
 	if client, err = at.azureClient(client.URL(), options); err != nil {
 		return nil, err

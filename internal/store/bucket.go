@@ -41,6 +41,7 @@ type bucket struct {
 	sized bool
 	// transport is closed with the bucket. It is nil unless the store speaks HTTP.
 	transport *redial.Transport
+	s3        *s3Direct // nil for other providers
 }
 
 func (b *bucket) create(ctx context.Context, key string, data []byte) error {
@@ -92,13 +93,18 @@ func (b *bucket) write(ctx context.Context, key string, data []byte, onlyIfAbsen
 }
 
 func (b *bucket) open(ctx context.Context, key string) (io.ReadCloser, error) {
-	from := func(offset int64) (*blob.Reader, error) {
-		b.tally.add("read")
-		return b.blob.NewRangeReader(ctx, key, offset, -1, nil)
+	r, err := b.stream(ctx, key, 0, func(at int64) (*blob.Reader, error) { return b.rangeReader(ctx, key, at, -1) })
+	if err != nil {
+		return nil, err
 	}
-	r, err := from(0)
+	return r, nil
+}
+
+// stream reads the object from offset on, and calls from again if the connection breaks.
+func (b *bucket) stream(ctx context.Context, key string, offset int64, from func(at int64) (*blob.Reader, error)) (*resumed, error) {
+	r, err := from(offset)
 	if err == nil {
-		return &resumed{ctx: ctx, from: from, src: r}, nil
+		return &resumed{ctx: ctx, from: from, src: r, at: offset}, nil
 	}
 	return nil, b.explain(err, func() error {
 		b.tally.add("size")
@@ -111,12 +117,16 @@ func (b *bucket) open(ctx context.Context, key string) (io.ReadCloser, error) {
 // some writers would make an object of what they have got.
 func (b *bucket) upload(ctx context.Context, key string, r io.Reader) error {
 	b.tally.add("upload")
+	options := &blob.WriterOptions{ContentType: contentType(key), BufferSize: partSize, MaxConcurrency: parts}
+	if body, ok := r.(section); ok && b.s3 != nil {
+		return repeated(ctx, func() error { return b.s3.put(ctx, key, body) })
+	} else if ok {
+		options.BufferSize, options.MaxConcurrency = sectionBuffer, 1
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	src := &source{r: r, failed: cancel}
-	err := b.blob.Upload(ctx, key, src, &blob.WriterOptions{
-		ContentType: contentType(key), BufferSize: partSize, MaxConcurrency: parts,
-	})
+	err := b.blob.Upload(ctx, key, src, options)
 	if src.err != nil {
 		return src.err
 	}
@@ -151,7 +161,12 @@ func (b *bucket) size(ctx context.Context, key string) (int64, error) {
 
 func (b *bucket) delete(ctx context.Context, key string) error {
 	b.tally.add("delete")
-	err := b.blob.Delete(ctx, key)
+	var err error
+	if b.s3 != nil {
+		err = b.s3.delete(ctx, key)
+	} else {
+		err = b.blob.Delete(ctx, key)
+	}
 	if err != nil && b.explain(err, func() error { return b.tryRead(ctx, key) }) == ErrNotFound {
 		return nil
 	}
@@ -172,14 +187,18 @@ func (b *bucket) list(ctx context.Context, prefix, after string, page func([]Obj
 		if err != nil {
 			return err
 		}
-		found := make([]Object, len(objects))
-		for i, o := range objects {
-			found[i] = Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime}
-		}
-		page(found)
+		page(objectsOf(objects))
 		token = next
 	}
 	return nil
+}
+
+func objectsOf(objects []*blob.ListObject) []Object {
+	found := make([]Object, len(objects))
+	for i, o := range objects {
+		found[i] = Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime}
+	}
+	return found
 }
 
 func (b *bucket) close() error {

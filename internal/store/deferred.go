@@ -157,3 +157,12 @@ func (d *deferred) folders(ctx context.Context, prefix string) ([]string, error)
 	}
 	return nil, errors.ErrUnsupported
 }
+
+func (d *deferred) listFrom(ctx context.Context, want span, page func([]Object)) error {
+	return d.with(ctx, func(b backend) error { return b.listFrom(ctx, want, page) })
+}
+
+func (d *deferred) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	err = d.with(ctx, func(b backend) (err error) { data, err = b.readRange(ctx, key, offset, length); return err })
+	return data, err
+}

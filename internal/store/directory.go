@@ -143,19 +143,28 @@ func (d *directory) stage(ctx context.Context, key string, write func(*os.File) 
 }
 
 func (d *directory) open(ctx context.Context, key string) (io.ReadCloser, error) {
+	f, _, err := d.openFile(key)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (d *directory) openFile(key string) (_ *os.File, size int64, _ error) {
 	d.tally.add("read")
 	f, err := os.Open(d.place(key))
 	if err != nil {
-		return nil, d.explain(err)
+		return nil, 0, d.explain(err)
 	}
-	if info, err := f.Stat(); err != nil || info.IsDir() {
+	info, err := f.Stat()
+	if err != nil || info.IsDir() {
 		f.Close()
 		if err == nil {
 			err = ErrNotFound
 		}
-		return nil, err
+		return nil, 0, err
 	}
-	return f, nil
+	return f, info.Size(), nil
 }
 
 func (d *directory) size(ctx context.Context, key string) (int64, error) {

@@ -2,10 +2,7 @@ package store
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
+	"math"
 	"path/filepath"
 	"strings"
 )
@@ -56,57 +53,7 @@ func (d *directory) key(path string) (string, bool) {
 	return strings.Join(parts, "/"), true
 }
 
-// list walks the directory of the prefix. What vanishes under way is skipped,
-// as is every file that no key names.
-func (d *directory) list(ctx context.Context, prefix, _ string, page func([]Object)) error {
-	d.tally.add("list")
-	start := d.root
-	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {
-		start = d.place(prefix[:i])
-	}
-	if err := d.checkRoot(); err != nil {
-		return err
-	}
-	var found []Object
-	err := filepath.WalkDir(start, func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case ctx.Err() != nil:
-			return context.Cause(ctx)
-		case errors.Is(err, fs.ErrNotExist):
-			return nil
-		case err != nil:
-			return err
-		case path == start && entry.Type() == fs.ModeSymlink: // what it leads to is not "none"
-			return fmt.Errorf("%s is a symbolic link: want a directory", path)
-		case !entry.Type().IsRegular():
-			return nil
-		}
-		o, err := d.object(path, entry)
-		if err == nil && strings.HasPrefix(o.Key, prefix) && o.Key != "" {
-			found = append(found, o)
-		}
-		if len(found) == pageSize {
-			page(found)
-			found = nil
-		}
-		return err
-	})
-	page(found)
-	return err
-}
-
-// object is the zero Object for a file that is none.
-func (d *directory) object(path string, entry fs.DirEntry) (Object, error) {
-	key, ok := d.key(path)
-	if !ok {
-		return Object{}, nil
-	}
-	info, err := entry.Info()
-	if errors.Is(err, os.ErrNotExist) {
-		return Object{}, nil
-	}
-	if err != nil {
-		return Object{}, err
-	}
-	return Object{Key: key, Size: info.Size(), ModTime: info.ModTime()}, nil
+// list skips what vanishes under way, and every file that no key names.
+func (d *directory) list(ctx context.Context, prefix, after string, page func([]Object)) error {
+	return d.listFrom(ctx, span{prefix, after, math.MaxInt}, page)
 }

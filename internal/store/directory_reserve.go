@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
-// isBulk reports that a key is a snapshot's or a log segment's. All other objects are small, and a
+// isBulk reports that a key is a snapshot's, a log segment's or a pack's. All other objects are small, and a
 // veto, a recovery or pruning may depend on them.
 func isBulk(key string) bool {
-	return strings.HasSuffix(key, ".seg") || strings.Contains(path.Base(key), ".db.zst")
+	return strings.HasSuffix(key, ".seg") || strings.HasSuffix(key, ".pack") || strings.Contains(path.Base(key), ".db.zst")
 }
 
 // sparing keeps the writes of that object out of etcd's reserve.

@@ -113,3 +113,12 @@ func (g grpcBuckets) close() error {
 	g.pool.Close()
 	return nil
 }
+
+func (g grpcBuckets) listFrom(ctx context.Context, want span, page func([]Object)) error {
+	return g.do(ctx, func(b *bucket) error { return b.listFrom(ctx, want, page) })
+}
+
+func (g grpcBuckets) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	err = g.do(ctx, func(b *bucket) (err error) { data, err = b.readRange(ctx, key, offset, length); return err })
+	return data, err
+}

@@ -84,3 +84,12 @@ func (g guard) open(ctx context.Context, key string) (r io.ReadCloser, err error
 	}
 	return r, err
 }
+
+func (g guard) listFrom(ctx context.Context, want span, page func([]Object)) error {
+	return g.around(func() error { return g.backend.listFrom(ctx, want, page) })
+}
+
+func (g guard) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	err = g.around(func() (err error) { data, err = g.backend.readRange(ctx, key, offset, length); return err })
+	return data, err
+}

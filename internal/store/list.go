@@ -27,16 +27,29 @@ func (s *Store) List(ctx context.Context, prefix string) ([]Object, error) {
 // A versioned S3 bucket may scan delete markers for minutes before it answers. So if a page
 // does not come while the store answers other requests, the listing is repeated with twice the time.
 func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, error) {
+	all, err := s.listPatiently(ctx, prefix, func(ctx context.Context, page func([]Object)) error {
+		return s.guarded().list(ctx, s.base+prefix, s.base+after, page)
+	})
+	all = slices.DeleteFunc(all, func(o Object) bool { return o.Key <= after })
+	slices.SortFunc(all, func(a, b Object) int { return cmp.Compare(a.Key, b.Key) })
+	return all, err
+}
+
+// pager runs one listing from its start.
+type pager func(ctx context.Context, page func([]Object)) error
+
+// listPatiently collects the pages, with more time if they are slow, and makes their keys relative.
+func (s *Store) listPatiently(ctx context.Context, prefix string, pages pager) ([]Object, error) {
 	limit := readStall
 	if needed, ok := s.listStalls.Load(prefix); ok {
 		limit = needed.(time.Duration)
 	}
-	all, slowest, err := s.list(ctx, prefix, after, limit)
+	all, slowest, err := s.list(ctx, pages, limit)
 	for errors.Is(err, errListStalled) && limit < longestListStall && s.answers(ctx) {
 		limit = min(2*limit, longestListStall)
 		slog.Warn("the store is slow to list; trying again with more time. On a versioned bucket, expire old versions and delete markers",
 			"store", s.String(), "prefix", prefix, "limit", limit)
-		all, slowest, err = s.list(ctx, prefix, after, limit)
+		all, slowest, err = s.list(ctx, pages, limit)
 	}
 	if err == nil && s.closed.Load() {
 		err = errClosed
@@ -50,8 +63,6 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, 
 	for i := range all {
 		all[i].Key = strings.TrimPrefix(all[i].Key, s.base)
 	}
-	all = slices.DeleteFunc(all, func(o Object) bool { return o.Key <= after })
-	slices.SortFunc(all, func(a, b Object) int { return cmp.Compare(a.Key, b.Key) })
 	return all, nil
 }
 
@@ -59,7 +70,7 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, 
 func (s *Store) StartsAfter() bool { return s.at.scheme == "s3" }
 
 // list gives each page the limit, and returns how long the slowest took.
-func (s *Store) list(ctx context.Context, prefix, after string, limit time.Duration) ([]Object, time.Duration, error) {
+func (s *Store) list(ctx context.Context, pages pager, limit time.Duration) ([]Object, time.Duration, error) {
 	type listing struct {
 		objects []Object
 		slowest time.Duration
@@ -69,8 +80,8 @@ func (s *Store) list(ctx context.Context, prefix, after string, limit time.Durat
 	dog.expectOr(limit, errListStalled)
 	l, err := await(ctx, s.slots, func() (l listing, err error) {
 		asked := time.Now()
-		err = s.guarded().list(ctx, s.base+prefix, s.base+after, func(page []Object) {
-			dog.expectOr(limit, errListStalled)
+		err = pages(ctx, func(page []Object) {
+			dog.restart()
 			l.objects, l.slowest, asked = append(l.objects, page...), max(l.slowest, time.Since(asked)), time.Now()
 		})
 		return l, err

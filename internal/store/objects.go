@@ -21,6 +21,17 @@ type Objects interface {
 	List(ctx context.Context, prefix string) ([]Object, error)
 }
 
+// Seeker is an optional part of Objects. Without it, Store.ListFrom filters List.
+type Seeker interface {
+	// ListFrom returns the first limit objects of List whose keys are greater than after. limit is at most 1,000.
+	ListFrom(ctx context.Context, prefix, after string, limit int) ([]Object, error)
+}
+
+// RangeReader is an optional part of Objects. Without it, Store.ReadRange reads the whole object.
+type RangeReader interface {
+	ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error)
+}
+
 // OpenOn is Open for a store whose requests go to objects. rawURL gives its name and prefix.
 func OpenOn(objects Objects, rawURL, cluster string) (*Store, error) {
 	return openWith(rawURL, cluster, func(_ location, t *tally) (backend, error) { return provided{objects, t}, nil })
@@ -81,6 +92,40 @@ func (p provided) list(ctx context.Context, prefix, _ string, page func([]Object
 		page(all)
 	}
 	return err
+}
+
+func (p provided) listFrom(ctx context.Context, want span, page func([]Object)) error {
+	seeker, ok := p.Objects.(Seeker)
+	if !ok {
+		return want.filter(ctx, p, page)
+	}
+	for more := true; more && want.limit > 0; {
+		p.tally.add("list")
+		asked := min(want.limit, pageSize)
+		objects, err := seeker.ListFrom(ctx, want.prefix, want.after, asked)
+		if err != nil {
+			return err
+		}
+		found, err := want.take(objects)
+		if err != nil {
+			return err
+		}
+		if more = len(objects) >= asked; more && len(found) == 0 {
+			return ErrCannotSeek
+		}
+		page(found)
+	}
+	return nil
+}
+
+func (p provided) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	p.tally.add("read")
+	if ranges, ok := p.Objects.(RangeReader); ok {
+		return ranges.ReadRange(ctx, key, offset, length)
+	}
+	data, err = p.Read(ctx, key)
+	size := int64(len(data))
+	return bytes.Clone(data[min(offset, size):min(offset+length, size)]), err
 }
 
 func (provided) close() error { return nil }

@@ -42,6 +42,13 @@ func (s *Store) ProbeOverwrite(ctx context.Context, key string) error {
 
 // IsRefusal reports that the store has answered a write with no. An outage or a rate limit is no refusal.
 func IsRefusal(err error) bool {
+	refusals := []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusPreconditionFailed, http.StatusLocked}
+	return slices.Contains(refusals, httpStatus(err)) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrExists) ||
+		status.Code(err) == codes.PermissionDenied || status.Code(err) == codes.FailedPrecondition
+}
+
+// httpStatus returns the status of the answer that err reports, or 0.
+func httpStatus(err error) int {
 	code := 0
 	if e, ok := errors.AsType[*awshttp.ResponseError](err); ok {
 		code = e.HTTPStatusCode()
@@ -50,7 +57,5 @@ func IsRefusal(err error) bool {
 	} else if e, ok := errors.AsType[*googleapi.Error](err); ok {
 		code = e.Code
 	}
-	refusals := []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusPreconditionFailed, http.StatusLocked}
-	return slices.Contains(refusals, code) || errors.Is(err, fs.ErrPermission) || errors.Is(err, ErrExists) ||
-		status.Code(err) == codes.PermissionDenied || status.Code(err) == codes.FailedPrecondition
+	return code
 }

@@ -105,7 +105,7 @@ func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
 	client = s3.New(options, at.tuneS3)
 	opener.Options.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
 	tuned, err := s3blob.OpenBucket(ctx, client, at.bucket, &opener.Options)
-	return &bucket{blob: tuned, tally: t, absent: s3Absent, transport: transport}, err
+	return &bucket{blob: tuned, tally: t, absent: s3Absent, transport: transport, s3: newS3Direct(client, at.bucket, opener.Options)}, err
 }
 
 // findRegion looks in the environment, in AWS's own files, and on EC2.

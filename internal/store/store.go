@@ -70,6 +70,9 @@ type backend interface {
 	// list calls page for every page of objects whose key has the prefix. It may leave out
 	// the keys up to after.
 	list(ctx context.Context, prefix, after string, page func([]Object)) error
+	// listFrom calls page with exactly the wanted objects, in order. An empty page reports progress.
+	listFrom(ctx context.Context, want span, page func([]Object)) error
+	readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error)
 	close() error
 }
 
@@ -114,7 +117,7 @@ func (s *Store) ShowsPartialWrites() bool { return s.at.flag("zonal") }
 // Requests counts the requests made since Open, by operation: create, put,
 // read, upload, size, delete and list. A page of a listing, a retry after a
 // conflict and the rest of a stream that broke off count as one each; an SDK's own retries and the parts of an upload
-// do not count, nor does the HEAD that gocloud.dev sends before a delete on S3.
+// do not count.
 func (s *Store) Requests() map[string]int64 { return s.tally.counts() }
 
 // Close frees what the store holds. Operations after it fail.
@@ -160,6 +163,10 @@ func (s *Store) Size(ctx context.Context, key string) (int64, error) {
 // caller has set a deadline, it may take as long as it likes while bytes move: on a
 // slow line a segment of the log does.
 func (s *Store) Read(ctx context.Context, key string) ([]byte, error) {
+	return s.read(ctx, key, func(ctx context.Context, full string) ([]byte, error) { return readAll(ctx, s.guarded(), full) })
+}
+
+func (s *Store) read(ctx context.Context, key string, get func(ctx context.Context, full string) ([]byte, error)) ([]byte, error) {
 	full, err := s.full(key)
 	if err != nil {
 		return nil, s.wrap("reading", key, err)
@@ -167,7 +174,7 @@ func (s *Store) Read(ctx context.Context, key string) ([]byte, error) {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	s.silence.asked()
-	b, err := await(ctx, s.slots, func() ([]byte, error) { return readAll(ctx, s.guarded(), full) })
+	b, err := await(ctx, s.slots, func() ([]byte, error) { return get(ctx, full) })
 	s.silence.ended(err)
 	return b, s.wrap("reading", key, err)
 }

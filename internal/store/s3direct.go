@@ -1,0 +1,49 @@
+package store
+
+import (
+	"context"
+	"errors"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go"
+	"gocloud.dev/blob/s3blob"
+)
+
+// s3Direct has the requests that are too costly through gocloud.dev, which sends a HEAD before
+// each delete and copies an upload's parts into memory.
+//
+// They are functions, so that the SDK's types are not reachable from Store; see gcsOpener.
+type s3Direct struct {
+	name   string
+	delete func(ctx context.Context, key string) error
+	put    func(ctx context.Context, key string, body section) error
+}
+
+func newS3Direct(client *s3.Client, name string, options s3blob.Options) *s3Direct {
+	return &s3Direct{
+		name: name,
+		delete: func(ctx context.Context, key string) error {
+			_, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &name, Key: new(escapeKey(key))})
+			return err
+		},
+		put: func(ctx context.Context, key string, body section) error {
+			in := &s3.PutObjectInput{
+				Bucket: &name, Key: new(escapeKey(key)), ContentType: new(contentType(key)),
+				Body: body.rewound(), ContentLength: new(body.Size()), ServerSideEncryption: options.EncryptionType,
+			}
+			if options.KMSEncryptionID != "" {
+				in.SSEKMSKeyId = &options.KMSEncryptionID
+			}
+			_, err := client.PutObject(ctx, in)
+			return err
+		},
+	}
+}
+
+// s3Code returns the error code in an answer from S3, or "".
+func s3Code(err error) string {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
+		return api.ErrorCode()
+	}
+	return ""
+}
