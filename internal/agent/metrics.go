@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,8 @@ type metrics struct {
 	paused     prometheus.Gauge
 	clones     prometheus.Gauge
 	unfit      prometheus.Gauge
+	jobs       *prometheus.GaugeVec
+	failing    []cluster.FailingJob // as jobs has them
 	status     statusMetric
 }
 
@@ -74,6 +77,7 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	m.paused = n.Gauge("paused", "1 while an operator has paused maintenance.")
 	m.clones = n.Gauge("disk_clones", "Nodes that have a copy of another member's disk.")
 	m.unfit = n.Gauge("store_unconditional", "1 while automatic recovery is off because the store's create-if-absent is not atomic.")
+	m.jobs = n.Gauges("job_failing", "1 for each background job of this agent that keeps failing.", "name")
 	m.status.desc = prometheus.NewDesc("quorate_status", "1 for the cluster's state and status code as this agent sees them. The code of a healthy cluster is empty.", []string{"state", "code"}, nil)
 	n.Registry.MustRegister(&m.status)
 	m.storeFails = n.Counters("store_errors_total", "Failed attempts to sync the ledger with the store.").WithLabelValues()
@@ -144,6 +148,7 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 		m.ails.WithLabelValues(ails.Name, ails.Kind).Set(1)
 	}
 	m.publishLinks(s.Observation)
+	m.publishJobs(s.Report.FailingJobs)
 	m.lag.Reset()
 	for _, n := range st.Nodes {
 		if n.Role == "learner" {
@@ -179,6 +184,19 @@ func (c *statusMetric) Collect(to chan<- prometheus.Metric) {
 	if l := c.labels.Load(); l != nil {
 		to <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, 1, l[:]...)
 	}
+}
+
+// publishJobs does not reset the gauge, for the reason given at statusMetric.
+func (m *metrics) publishJobs(failing []cluster.FailingJob) {
+	for _, was := range m.failing {
+		if !slices.ContainsFunc(failing, func(j cluster.FailingJob) bool { return j.Name == was.Name }) {
+			m.jobs.DeleteLabelValues(was.Name)
+		}
+	}
+	for _, j := range failing {
+		m.jobs.WithLabelValues(j.Name).Set(1)
+	}
+	m.failing = failing
 }
 
 func (m *metrics) publishLinks(o plan.Observation) {

@@ -53,6 +53,7 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
 	r.Losses, r.Refusing, r.Notices = a.losses.All(), a.gossip.Refusing(), a.node.Notices()
 	r.Unavailable, r.PeerRejects = a.node.NoticeOf(Unavailable), a.node.NoticeOf(PeerRejects)
+	r.FailingJobs = a.node.FailingJobs()
 	r.Blocked = cmp.Or(r.Blocked, a.node.NoticeOf(Blocked))
 	r.CannotStart = a.etcd.CannotStart() && o.Process.Foreign
 	if o.Settings.Pods {

@@ -86,6 +86,8 @@ type Report struct {
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// FailingJobs are its agent's background jobs that keep failing.
+	FailingJobs []FailingJob `json:"failing_jobs,omitempty"`
 	// Unavailable is the notice about the secrets and ports that this node runs without.
 	Unavailable string `json:"unavailable,omitempty"`
 	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.

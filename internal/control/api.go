@@ -166,6 +166,8 @@ type Node struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// FailingJobs are its agent's background jobs that keep failing.
+	FailingJobs []cluster.FailingJob `json:"failing_jobs,omitempty"`
 	// Unavailable is the notice about the secrets and ports that it runs without.
 	Unavailable string `json:"unavailable,omitempty"`
 	// CannotStart says that its agent could not start etcd again after the adopted one. Notices say why.

@@ -50,12 +50,13 @@ const (
 	CodeAuthPending        Code = "auth_pending"         // --etcd-enable-auth is set, and no agent has seen authentication on yet
 	CodePeerOtherCluster   Code = "peer_other_cluster"   // a discovered peer, or an agent that was asked, belongs to another cluster
 	CodeTLSRejected        Code = "tls_rejected"         // TLS handshakes with other agents fail
+	CodeJobFailing         Code = "job_failing"          // a background job keeps failing
 )
 
-// Degrade gives a healthy status its reason. One that has a reason keeps it; an empty
-// reason changes nothing.
+// Degrade gives a healthy status its reason. One that has a reason keeps it, unless that is
+// only a failing job. An empty reason changes nothing.
 func (s *Status) Degrade(code Code, reason string) {
-	if s.State == Healthy && reason != "" {
+	if s.HealthyButForJobs() && reason != "" {
 		s.State, s.Code, s.Reason = Degraded, code, reason
 	}
 }

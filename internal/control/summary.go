@@ -84,6 +84,9 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if s.Degrade(authTrouble(reports, s.Epoch)); s.BackupOnly {
 		s.judgeBackupOnly(reports)
 	}
+	if jobs := s.DescribeFailingJobs(); len(jobs) > 0 {
+		s.Degrade(CodeJobFailing, jobs[0])
+	}
 	return s
 }
 
@@ -211,7 +214,7 @@ func fill(n *Node, r cluster.Report) {
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
 	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
 	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
-	n.Unavailable, n.PeerRejects, n.StoreError = r.Unavailable, r.PeerRejects, r.StoreError
+	n.Unavailable, n.PeerRejects, n.StoreError, n.FailingJobs = r.Unavailable, r.PeerRejects, r.StoreError, r.FailingJobs
 	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already

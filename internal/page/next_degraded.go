@@ -74,5 +74,6 @@ var actions = map[control.Code][]Action{
 	control.CodeAuthOff:            {say("The flag acts only at bootstrap. Create etcd's users and enable authentication with etcdctl, or remove the flag. The agents check once a minute.")},
 	control.CodeAuthPending:        {watch("The leader's agent enables authentication in a new cluster by itself. Keep clients away until then, and ask again in a few seconds:")},
 	control.CodePeerOtherCluster:   {say("Correct --peers so that it lists only this cluster's machines, or correct --cluster on the other machine. Leave its data alone.")},
+	control.CodeJobFailing:         {watch("Fix the cause that status names. etcd keeps serving, and the agent retries the job by itself. Follow it:")},
 	control.CodeTLSRejected:        {doctor("Give every node a certificate that names its address, from a CA that all nodes trust. Check the leader's files and connections:")},
 }

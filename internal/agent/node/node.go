@@ -72,6 +72,7 @@ type Node struct {
 
 	activity atomic.Pointer[Activity]
 	notices  notices
+	jobs     jobs
 
 	mu      sync.Mutex // guards lasting
 	lasting map[string]*lasting
@@ -89,6 +90,7 @@ type Snapshot struct {
 func New(c Config) *Node {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	n := &Node{Config: c, Since: time.Now(), Registry: prometheus.NewRegistry(), wake: make(chan struct{}, 1), lasting: map[string]*lasting{}}
+	n.jobs.failed = map[string]*failedJob{}
 	n.Publish(&Snapshot{NotReady: "the agent is starting", Report: cluster.Report{Cluster: c.Cluster, Name: c.Name}})
 	return n
 }

@@ -160,7 +160,8 @@ function member(m) {
   const heard = m.health !== "silent";
   const tone = m.health === "idle" ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched || waiting(m) ? "warn" : "bad";
   const used = m.quota > 0 ? m.db_size / m.quota : 0;
-  const problems = [m.stall, m.notices?.join("; "), m.alarms, m.ails, m.damage, m.last_exit, m.last_error, m.flags_refused, m.discovery_error, m.dns_error, m.unrenewed];
+  const problems = [m.stall, m.notices?.join("; "), m.alarms, m.ails, m.damage, m.last_exit, m.last_error, m.flags_refused, m.discovery_error, m.dns_error, m.unrenewed,
+    m.failing_jobs?.map((j) => `${j.name} keeps failing: ${j.error}`).join("; ")];
   return el(`article.member.${tone}`,
     el("div.title", el("h4", m.label), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
       el(`span.pill.${tone}`, !heard ? "unresponsive" : waiting(m) ? "running, no leader" : m.health)),

@@ -107,7 +107,7 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		switch {
 		case len(waiting) > 0:
 			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s%s", s.Healthy, f.wanted(s), strings.Join(waiting, ", "), cause)
-		case s.State == control.Degraded && s.Code != control.CodeAuthPending && (allVote || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
+		case s.State == control.Degraded && s.Code != control.CodeAuthPending && (allVote || s.HealthyButForJobs() || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
 			f.Say("", "degraded: "+s.Reason)
 		case s.State != control.Healthy:
 			return false, string(s.State) + ": " + s.Reason
@@ -166,7 +166,7 @@ func (f *Fleet) backAgain(n *Node, before int) wish {
 			return false, n.Name + ": " + me.Role + ", " + healthOf(me)
 		case s.State == control.NoQuorum:
 			return false, n.Name + " sees no quorum: " + s.Reason
-		case me.Role == "learner", s.State != control.Healthy && s.Healthy < before:
+		case me.Role == "learner", !s.HealthyButForJobs() && s.Healthy < before:
 			return false, n.Name + ": " + me.Role + "; cluster " + string(s.State) + ": " + s.Reason
 		}
 		f.Say(n.Name, me.Role+", healthy")
