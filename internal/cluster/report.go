@@ -176,8 +176,12 @@ type Report struct {
 	Diverged string `json:"diverged,omitempty"`
 	// Unpruned is set by the leader's agent: why the stored log keeps growing, and the remedy.
 	Unpruned string `json:"unpruned,omitempty"`
-	// LogSince is set by the leader's agent: when the oldest segment in the store was written.
-	LogSince time.Time `json:"log_since,omitzero"`
+	// LogSince and Restorable are set by the leader's agent. LogSince is the start of the range that
+	// reaches the log's end. Without Restorable it is only the age of the oldest segment.
+	LogSince   time.Time   `json:"log_since,omitzero"`
+	Restorable *Restorable `json:"restorable,omitempty"`
+	// Gaps are the newest that this agent has found in the stored log.
+	Gaps []LogGap `json:"log_gaps,omitempty"`
 	// Damaged says that this node has found what is stored damaged, and has not heard
 	// of a newer backup that was restored since.
 	Damaged bool `json:"damaged,omitempty"`
@@ -285,6 +289,8 @@ type Backup struct {
 	Signer      string    `json:"signer,omitempty"`     // of the manifest: the key's short name, for people
 	By          string    `json:"by"`
 	At          time.Time `json:"at"`
+	// Name exempts the snapshot from retention. A listing omits a name that has been released.
+	Name string `json:"name,omitempty"`
 	// Recipients is a short name for those that it is encrypted for. Releases up to 0.2.0 record none.
 	Recipients string `json:"recipients,omitempty"`
 	// MixedKeys says that another agent had other recipients then, so the log after it may need other keys.

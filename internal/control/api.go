@@ -85,8 +85,11 @@ type Status struct {
 	Losses []cluster.Loss `json:"losses,omitempty"`
 	// Fatal is an entry on which the members keep crashing, while there is no quorum.
 	Fatal cluster.FatalEntry `json:"fatal_entry,omitzero"`
-	// LogSince is how far back the stored log reaches. Zero: not known.
+	// LogSince is the time from which every moment up to the log's end can be restored. Zero: none is known.
 	LogSince time.Time `json:"log_since,omitzero"`
+	// Restorable is nil until a leader's agent has listed the store.
+	Restorable *cluster.Restorable `json:"restorable,omitempty"`
+	Gaps       []cluster.LogGap    `json:"log_gaps,omitempty"`
 	// StoreUnfit is why no epoch begins automatically on this store.
 	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Conversion is nil unless a node has --tls-convert.
@@ -320,6 +323,8 @@ type LeaveRequest struct {
 type BackupRequest struct {
 	Here     bool `json:"here,omitempty"`
 	PassedOn bool `json:"passed_on,omitempty"`
+	// Keep names the snapshot. An earlier release ignores it, so check the name in the answer.
+	Keep string `json:"keep,omitempty"`
 }
 
 // Error is the body of every answer that is not 2xx.
