@@ -79,7 +79,6 @@ func (a azureTokens) GetToken(ctx context.Context, options policy.TokenRequestOp
 // azureTransport has the settings of the SDK's own transport, which is not exported.
 func azureTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConnsPerHost = 10
 	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second}
 	t.TLSClientConfig = cmp.Or(t.TLSClientConfig, new(tls.Config))
 	t.TLSClientConfig.Renegotiation = tls.RenegotiateFreelyAsClient

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"time"
 
@@ -119,7 +120,11 @@ func (b *bucket) upload(ctx context.Context, key string, r io.Reader) error {
 	b.tally.add("upload")
 	options := &blob.WriterOptions{ContentType: contentType(key), BufferSize: partSize, MaxConcurrency: parts}
 	if body, ok := r.(section); ok && b.s3 != nil {
-		return repeated(ctx, func() error { return b.s3.put(ctx, key, body) })
+		err := repeated(ctx, func() error { return b.s3.put(ctx, key, body) })
+		if httpStatus(err) != http.StatusRequestEntityTooLarge {
+			return err
+		}
+		options.MaxConcurrency = 1 // a proxy limits the size of requests, so it goes in parts
 	} else if ok {
 		options.BufferSize, options.MaxConcurrency = sectionBuffer, 1
 	}

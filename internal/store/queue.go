@@ -13,6 +13,7 @@ import (
 // transportLike returns a transport over clones of model, whose connections keep their queues short.
 func transportLike(model *http.Transport) *redial.Transport {
 	model = model.Clone()
+	model.MaxIdleConnsPerHost = idleConnections
 	model.DialContext = new(link).dialer(model.DialContext)
 	return redial.Like(model)
 }

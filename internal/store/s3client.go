@@ -53,6 +53,7 @@ func s3Transport(model *awshttp.BuildableClient) *redial.Transport {
 	path := new(link)
 	return redial.New(func(life context.Context) (http.RoundTripper, error) {
 		return s3Sender{model.WithTransportOptions(func(t *http.Transport) {
+			t.MaxIdleConnsPerHost = idleConnections
 			t.DialContext = redial.Dialer(life, path.dialer(t.DialContext))
 		})}, nil
 	})

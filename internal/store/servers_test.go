@@ -85,7 +85,7 @@ func TestAzurite(t *testing.T) {
 		_, err := client.CreateContainer(t.Context(), "suite", nil)
 		return err
 	})
-	storetest.Run(t, func(t *testing.T) *store.Store {
+	storetest.Except{Seek: true}.Run(t, func(t *testing.T) *store.Store {
 		return fresh(t, "azblob://suite?prefix=a/b&protocol=http&localemu=true&domain="+addr)
 	})
 }

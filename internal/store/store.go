@@ -45,6 +45,7 @@ type Store struct {
 	base   string // "<prefix>/<cluster>/"
 	back   backend
 	slots  slots
+	bulk   slots // see lane
 	tally  *tally
 	closed atomic.Bool
 	// listStalls is how long a page may take, for the prefixes whose last listing was slow.
@@ -105,7 +106,7 @@ func openWith(rawURL, cluster string, open func(location, *tally) (backend, erro
 	if at.prefix != "" {
 		base = at.prefix + "/" + base
 	}
-	return &Store{at: at, base: base, back: back, slots: make(slots, maxRunning), tally: t}, nil
+	return &Store{at: at, base: base, back: back, slots: make(slots, maxRunning), bulk: make(slots, maxRunning), tally: t}, nil
 }
 
 // String is the store's URL, without secrets.
@@ -136,7 +137,7 @@ func (s *Store) Close() error {
 // own. Any other error leaves it open whether the object was written, or yet
 // will be.
 func (s *Store) Create(ctx context.Context, key string, data []byte) error {
-	return s.brief(ctx, "creating", key, func(ctx context.Context, full string) error {
+	return s.brief(ctx, s.slots, "creating", key, func(ctx context.Context, full string) error {
 		return s.guarded().create(upTo(ctx, len(data)), full, data)
 	})
 }
@@ -144,19 +145,19 @@ func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 // Put writes the object, over any that is there. A reader sees the old or the
 // new one, never a mixture.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
-	return s.brief(ctx, "writing", key, func(ctx context.Context, full string) error {
+	return s.brief(ctx, s.slots, "writing", key, func(ctx context.Context, full string) error {
 		return s.guarded().put(upTo(ctx, len(data)), full, data)
 	})
 }
 
-// Delete removes the object. One that is not there is no error.
+// Delete removes the object. One that is not there is no error, but gets a delete marker in a versioned S3 bucket.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	return s.brief(ctx, "deleting", key, s.guarded().delete)
+	return s.brief(ctx, s.lane(key), "deleting", key, s.guarded().delete)
 }
 
 // Size is the object's size in bytes, or ErrNotFound.
 func (s *Store) Size(ctx context.Context, key string) (int64, error) {
-	return brief(ctx, s, "sizing", key, s.guarded().size)
+	return brief(ctx, s, s.slots, "sizing", key, s.guarded().size)
 }
 
 // Read is the content of an object that fits into memory, or ErrNotFound. Unless the
@@ -174,7 +175,7 @@ func (s *Store) read(ctx context.Context, key string, get func(ctx context.Conte
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	s.silence.asked()
-	b, err := await(ctx, s.slots, func() ([]byte, error) { return get(ctx, full) })
+	b, err := await(ctx, s.lane(key), func() ([]byte, error) { return get(ctx, full) })
 	s.silence.ended(err)
 	return b, s.wrap("reading", key, err)
 }
@@ -210,7 +211,7 @@ func (s *Store) full(key string) (string, error) {
 }
 
 // brief runs an operation on an object that fits into memory; see limited for its time limit.
-func brief[T any](ctx context.Context, s *Store, verb, key string, f func(ctx context.Context, full string) (T, error)) (T, error) {
+func brief[T any](ctx context.Context, s *Store, lane slots, verb, key string, f func(ctx context.Context, full string) (T, error)) (T, error) {
 	var none T
 	full, err := s.full(key)
 	if err != nil {
@@ -218,7 +219,7 @@ func brief[T any](ctx context.Context, s *Store, verb, key string, f func(ctx co
 	}
 	ctx, cancel := limited(ctx)
 	defer cancel()
-	v, err := await(ctx, s.slots, func() (T, error) { return f(ctx, full) })
+	v, err := await(ctx, lane, func() (T, error) { return f(ctx, full) })
 	if err != nil {
 		return none, s.wrap(verb, key, err)
 	}
@@ -226,8 +227,8 @@ func brief[T any](ctx context.Context, s *Store, verb, key string, f func(ctx co
 }
 
 // brief is brief for an operation without a result.
-func (s *Store) brief(ctx context.Context, verb, key string, f func(ctx context.Context, full string) error) error {
-	_, err := brief(ctx, s, verb, key, func(ctx context.Context, full string) (struct{}, error) {
+func (s *Store) brief(ctx context.Context, lane slots, verb, key string, f func(ctx context.Context, full string) error) error {
+	_, err := brief(ctx, s, lane, verb, key, func(ctx context.Context, full string) (struct{}, error) {
 		return struct{}{}, f(ctx, full)
 	})
 	return err

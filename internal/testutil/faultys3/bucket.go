@@ -4,13 +4,16 @@ package faultys3
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -65,7 +68,7 @@ func (b *Bucket) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 	_, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	switch {
 	case r.Method == http.MethodGet && key == "":
-		b.list(w, r.URL.Query().Get("prefix"))
+		b.list(w, r.URL.Query())
 	case r.URL.Query().Has("uploads"), r.URL.Query().Has("uploadId"):
 		b.serveUpload(w, r, key, body)
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
@@ -119,18 +122,25 @@ func (b *Bucket) below(prefix string) map[string]object {
 }
 
 // list answers with one page.
-func (b *Bucket) list(w http.ResponseWriter, prefix string) {
+func (b *Bucket) list(w http.ResponseWriter, q url.Values) {
 	type entry struct {
 		Key          string
 		Size         int
 		LastModified time.Time
 	}
 	var result struct {
-		XMLName  xml.Name `xml:"ListBucketResult"`
-		Contents []entry
+		XMLName               xml.Name `xml:"ListBucketResult"`
+		Contents              []entry
+		IsTruncated           bool
+		NextContinuationToken string `xml:",omitempty"`
 	}
-	found := b.below(prefix)
-	for _, key := range slices.Sorted(maps.Keys(found)) {
+	found, after := b.below(q.Get("prefix")), cmp.Or(q.Get("continuation-token"), q.Get("start-after"))
+	maps.DeleteFunc(found, func(key string, _ object) bool { return key <= after })
+	keys := slices.Sorted(maps.Keys(found))
+	if limit, _ := strconv.Atoi(q.Get("max-keys")); 0 < limit && limit < len(keys) {
+		keys, result.IsTruncated, result.NextContinuationToken = keys[:limit], true, keys[limit-1]
+	}
+	for _, key := range keys {
 		result.Contents = append(result.Contents, entry{key, len(found[key].data), found[key].modified.UTC()})
 	}
 	_ = xml.NewEncoder(w).Encode(result) // the client may have gone

@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +12,7 @@ import (
 )
 
 // listPages has more keys than any store's page.
-func listPages(t *testing.T, s *store.Store) {
+func (e Except) listPages(t *testing.T, s *store.Store) {
 	const n = 1100
 	var g errgroup.Group
 	g.SetLimit(16)
@@ -34,6 +35,8 @@ func listPages(t *testing.T, s *store.Store) {
 	if !slices.IsSortedFunc(all, func(a, b store.Object) int { return strings.Compare(a.Key, b.Key) }) {
 		t.Error("the listing is not sorted")
 	}
+	sorted := slices.Sorted(maps.Keys(keys))
+	e.wantFrom(t, s, sorted, "many/", sorted[20], 1050)
 }
 
 func listPrefix(t *testing.T, s *store.Store) {

@@ -24,6 +24,7 @@ func Run(t *testing.T, open func(t *testing.T) *store.Store) { Except{}.Run(t, o
 type Except struct {
 	Folders   bool // a read of a key that is a folder of other keys succeeds
 	Backslash bool // a backslash in a key is listed as a slash
+	Seek      bool // a listing from a key may be ErrCannotSeek
 }
 
 // Run checks the rest of the contract.
@@ -37,7 +38,11 @@ func (e Except) Run(t *testing.T, open func(t *testing.T) *store.Store) {
 		"upload and read back a stream":      streams,
 		"an upload whose source fails":       uploadFails,
 		"an upload whose caller walks away":  uploadCancelled,
-		"a listing has every page":           listPages,
+		"a listing has every page":           e.listPages,
+		"a listing from a key":               e.listFrom,
+		"the last key of a folder":           lastKey,
+		"ranges":                             readRanges,
+		"upload a section of a file":         uploadSections,
 		"a listing is by prefix":             listPrefix,
 		"odd keys":                           e.oddKeys,
 		"keys that could escape are refused": badKeys,
