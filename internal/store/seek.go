@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // ErrCannotSeek says that the server cannot list in order from a given key. List still works.
@@ -84,3 +85,6 @@ func (w span) filter(ctx context.Context, b backend, page func([]Object)) error 
 		page(all)
 	})
 }
+
+// Hints is where callers remember the keys at which listings may begin, for as long as the store is open.
+func (s *Store) Hints() *sync.Map { return &s.hints }

@@ -50,6 +50,7 @@ type Store struct {
 	closed atomic.Bool
 	// listStalls is how long a page may take, for the prefixes whose last listing was slow.
 	listStalls sync.Map
+	hints      sync.Map
 	// noConditions says that the server has rejected a conditional write; see Lenient.
 	noConditions atomic.Bool
 	silence      silence
