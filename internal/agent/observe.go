@@ -106,6 +106,7 @@ func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 	o.Disk.Copied = o.Disk.Copied || plan.VetoedCopy(o)
 	o.Fence.HoldsLoss = a.losses.Observe(o)
 	o.Ledger.Backups, o.Stored = a.stored.Observe(o)
+	o.StoreError = a.storeError(o)
 	b := a.backups.Observe(o)
 	o.Ledger.BackupTried, o.Ledger.BackupFailed, o.Ledger.FullWanted, o.Ledger.Diverged = b.Tried, b.Failed, b.FullWanted, b.Diverged
 	if o.Copy.StoreDown {

@@ -87,6 +87,8 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 		r.Care.Store, r.Care.StoreSince = why, since
 	case o.Ledger.Charter.Unknown() && r.LastError == "":
 		r.LastError = why
+	case o.StoreError != "" && (r.LastError == "" || plan.SeeksBackup(o) && o.Ledger.Backup.Unknown()): // a recovery waits for it
+		r.LastError = o.StoreError
 	}
 }
 

@@ -118,6 +118,9 @@ func startOf(e control.Explanation) (etcd.Start, bool) {
 
 func printExplanation(out io.Writer, e control.Explanation) {
 	fmt.Fprintln(out, e.Line)
+	if why := e.Observation.StoreError; why != "" {
+		fmt.Fprintln(out, "  reading from the store fails:", why)
+	}
 	for _, other := range e.Observation.Others {
 		fmt.Fprintln(out, "  a discovered peer belongs to another cluster:", other)
 	}

@@ -49,6 +49,8 @@ func outage(s control.Status) []Action {
 		return freeSpace(s)
 	case deciding([]plan.Code{"survivor_awaited"}) && deciding(survivorRefuses):
 		return nodeActions(s)
+	case searchError(s) != "":
+		return append([]Action{watch("The recovery cannot read the backups: " + searchError(s) + ". Correct that, and it continues by itself. Follow it:")}, nodeActions(s)...)
 	case deciding(recovering) || slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return decides(n, plan.VerbRecover) }):
 		return append([]Action{watch("A recovery is under way. Leave the agents running, and follow it:")}, nodeActions(s)...)
 	case s.Code == control.CodeFatalEntry:
@@ -116,6 +118,16 @@ func declareLost(s control.Status) []Action {
 	return append(resume(s), Action{Command: command + " --wait",
 		Text: "Only if " + neverReturn(lost) + loses + ", recover without them. Do not do this if they are only restarting or cut off: " +
 			"writes that only they hold are lost, and they could run on as a second cluster. The command shows what would be lost, and asks first:"})
+}
+
+// searchError is the error of an agent whose recovery waits for the backups, or "".
+func searchError(s control.Status) string {
+	for _, n := range s.Nodes {
+		if n.Error != "" && slices.Contains([]plan.Code{"survivor_backups_unread", "backup_search", "named_backup_unverified"}, n.Code) {
+			return n.Error
+		}
+	}
+	return ""
 }
 
 // storeError is why the store fails, if it does for every responding agent.

@@ -53,6 +53,8 @@ type Observation struct {
 	// Distrusted are the machines of the view from whose agents TLS keeps ours, and why. To a
 	// decision they are silent like any other.
 	Distrusted []string `json:"distrusted,omitempty"`
+	// StoreError is why requests to the store fail while no quorum responds. No decision depends on it.
+	StoreError string `json:"store_error,omitempty"`
 
 	Etcd           cluster.Fact[cluster.EtcdState] `json:"etcd"` // of our own etcd
 	UnhealthySince time.Time                       `json:"unhealthy_since,omitzero"`

@@ -28,7 +28,8 @@ type jobs struct {
 type failedJob struct {
 	cluster.FailingJob
 	times   int
-	leading bool // it began to fail on the leader
+	leading bool      // it began to fail on the leader
+	until   time.Time // see ExpireJob; zero: no limit
 }
 
 // JobResult takes the result of one run of a background job, which is named by a gerund phrase. It logs
@@ -64,9 +65,19 @@ func (n *Node) LocalJobResult(job string, err error) {
 		j = &failedJob{FailingJob: cluster.FailingJob{Name: job, Since: time.Now()}, leading: n.Latest().Report.Keeper}
 		n.jobs.failed[job] = j
 	}
-	j.times++
+	j.times, j.until = j.times+1, time.Time{}
 	if cause := firstCause(err); !failure.Same(j.Error, cause) {
 		j.Error = cause
+	}
+}
+
+// ExpireJob forgets a job's failures unless it runs again within idle. It follows each result of a
+// job that runs on demand, and so may never run again.
+func (n *Node) ExpireJob(job string, idle time.Duration) {
+	n.jobs.mu.Lock()
+	defer n.jobs.mu.Unlock()
+	if j := n.jobs.failed[job]; j != nil {
+		j.until = time.Now().Add(idle)
 	}
 }
 
@@ -77,7 +88,7 @@ func (n *Node) FailingJobs() (all []cluster.FailingJob) {
 	defer n.jobs.mu.Unlock()
 	for name, j := range n.jobs.failed {
 		switch {
-		case j.leading && !leads:
+		case j.leading && !leads, !j.until.IsZero() && time.Now().After(j.until):
 			delete(n.jobs.failed, name)
 		case j.times > 1 && time.Since(j.Since) >= JobGrace:
 			all = append(all, j.FailingJob)

@@ -20,6 +20,7 @@ func TestFailingJobs(t *testing.T) {
 		"pass":   func(n *Node) { n.JobResult("pruning", nil) },
 		"cancel": func(n *Node) { n.JobResult("pruning", fmt.Errorf("listing: %w", context.Canceled)) },
 		"wait":   func(*Node) { time.Sleep(JobGrace) },
+		"expire": func(n *Node) { n.ExpireJob("pruning", JobGrace) },
 		"lead":   func(n *Node) { n.Publish(&Snapshot{Report: cluster.Report{Keeper: true}}) },
 		"follow": func(n *Node) { n.Publish(&Snapshot{}) },
 		"outage": func(n *Node) {
@@ -34,6 +35,8 @@ func TestFailingJobs(t *testing.T) {
 		"fail fail wait":                  true,
 		"fail wait fail pass":             false,
 		"fail wait pass fail wait":        false,
+		"fail fail expire wait":           true,
+		"fail fail expire wait wait":      false,
 		"fail cancel wait":                false,
 		"fail wait fail cancel":           true,
 		"lead fail wait fail":             true,
