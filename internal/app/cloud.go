@@ -46,7 +46,9 @@ func (w *Wiring) putFigures(ctx context.Context, a *agent.Agent) {
 	var writers sync.WaitGroup
 	for _, region := range metricsRegions(w.Config.Peers) {
 		writers.Go(func() {
-			_ = cloudwatch.New(region, w.Config.Cloudwatch, w.Config.Cluster, w.Parts.Log).Run(ctx, func() (cloudwatch.Figures, bool) {
+			writer := cloudwatch.New(region, w.Config.Cloudwatch, w.Config.Cluster, w.Parts.Log)
+			writer.Report = a.JobResult
+			_ = writer.Run(ctx, func() (cloudwatch.Figures, bool) {
 				return figures(a)
 			})
 		})

@@ -23,7 +23,7 @@ func (w *Wiring) keepFirewall(ctx context.Context, a *agent.Agent) {
 	}
 	load := func(ctx context.Context) (sdk.Config, error) { return aws.Load(ctx, "") }
 	k := firewall.Keeper{Cluster: w.Config.Cluster, Self: w.Config.Name, Addresses: addressesOf(w.Config.Peers),
-		Group: firewall.Open(load, which), Log: w.Parts.Log}
+		Group: firewall.Open(load, which), Log: w.Parts.Log, Report: a.JobResult}
 	_ = k.Run(ctx, a.View)
 }
 

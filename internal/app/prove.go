@@ -84,7 +84,7 @@ func rereader(c config.Config) agent.Rereader {
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("checking the older snapshots and log: %w", err)
+			return nil, err
 		}
 		return verify.Problems(all), nil
 	}

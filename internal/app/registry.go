@@ -33,22 +33,17 @@ func (w *Wiring) keepRegistry(ctx context.Context, source peers.Source, a *agent
 	if !ok {
 		return
 	}
-	said, synced, at := "", "", time.Time{}
+	synced, at := "", time.Time{}
 	for ctx.Err() == nil {
 		r, pause := a.Report(), registryLook
 		if members := fmt.Sprint(r.Members); r.Keeper && len(r.Members) > 0 && (members != synced || time.Since(at) > registryPace) {
 			call, cancel := context.WithTimeout(ctx, 20*time.Second)
 			err := registry.Sync(call, r.Members)
 			cancel()
-			if err != nil {
+			if a.JobResult("updating the discovery registry", err); err != nil {
 				pause = registryRetry
-			}
-			switch {
-			case err == nil:
-				said, synced, at = "", members, time.Now()
-			case err.Error() != said && ctx.Err() == nil:
-				said = err.Error()
-				w.Parts.Log.Warn("could not update the discovery registry", "error", err)
+			} else {
+				synced, at = members, time.Now()
 			}
 		}
 		select {

@@ -59,6 +59,7 @@ func (w *Wiring) renewCerts(ctx context.Context, a *agent.Agent) {
 			w.Parts.Log.Warn("cannot renew this node's certificates", "error", err)
 		}
 		said = fmt.Sprint(err)
+		a.JobResult("renewing the node's certificates", err)
 	}
 }
 

@@ -21,8 +21,8 @@ func NoteProven(ctx context.Context, st Store, key string) error {
 	}
 	keys, err := Proven(ctx, st)
 	for _, k := range keys {
-		if CompareKeys(k, key) < 0 {
-			err = errors.Join(err, st.Delete(ctx, provenPrefix+k))
+		if CompareKeys(k, key) < 0 && err == nil { // a store that refuses deletes gains a mark with each test
+			err = st.Delete(ctx, provenPrefix+k)
 		}
 	}
 	return err

@@ -149,10 +149,16 @@ func (r *recorded) eachOfStore(ctx context.Context, meant func(time.Time, string
 		fmt.Fprintf(to, "left out: %s: not a journal entry's name\n", key)
 	}
 	all = slices.DeleteFunc(all, func(n ledger.Noted) bool { return !meant(n.At, n.ID) })
+	var unread error
 	for _, n := range newest(r.Last, all) {
 		data, err := st.Read(ctx, n.Key)
 		if err != nil {
-			return err
+			if _, down := st.Read(ctx, all[len(all)-1].Key); down != nil {
+				return err
+			}
+			fmt.Fprintf(to, "left out: %s: %v\n", n.Key, err) // it may be archived
+			unread = errors.New("some entries could not be read; --since leaves out older ones")
+			continue
 		}
 		e, err := readEntry(data, n.Parse)
 		if errors.Is(err, format.ErrNewer) {
@@ -164,7 +170,7 @@ func (r *recorded) eachOfStore(ctx context.Context, meant func(time.Time, string
 			return err
 		}
 	}
-	return nil
+	return unread
 }
 
 func (r *recorded) eachOfFile(ctx context.Context, meant func(time.Time, string) bool, to io.Writer, take func(journalled) error) error {

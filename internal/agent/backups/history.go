@@ -155,6 +155,7 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 		pid    int
 		number uint64
 	}
+	const job = "comparing the Raft log with the store"
 	var checked term
 	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
 		s := bs.Latest()
@@ -162,12 +163,12 @@ func (bs *Backups) watchHistory(ctx context.Context) {
 		stored := s.Observation.Stored
 		doubted := shipperDiverged(s, epoch, stored.History) != "" || stored.Epoch == epoch && cluster.IsAbandoned(bs.knownLosses(), epoch, stored.History)
 		if !s.Report.Keeper || epoch == 0 || now == checked && !doubted {
+			bs.JobResult(job, nil)
 			continue
 		}
-		if _, _, err := bs.placeInHistory(ctx, s, epoch); err == nil {
+		_, _, err := bs.placeInHistory(ctx, s, epoch)
+		if bs.JobResult(job, err); err == nil {
 			checked = now
-		} else {
-			bs.Log.Debug("comparing the Raft log with the store", "error", err)
 		}
 		clock.Sleep(ctx, 2*time.Second)
 	}

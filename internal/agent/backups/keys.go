@@ -102,7 +102,11 @@ func (bs *Backups) keysReach(o plan.Observation) string {
 // watchKeys runs on every member, because any may come to ship the log.
 func (bs *Backups) watchKeys(ctx context.Context) {
 	for marked := ""; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, keysLook) {
-		if err := cmp.Or(bs.markMixed(ctx, &marked), bs.renewTrial(ctx)); err != nil { // others report a failing store or key file
+		err := cmp.Or(bs.markMixed(ctx, &marked), bs.renewTrial(ctx))
+		if bs.NoticeOf(node.Unavailable) == "" { // else status names the missing key file
+			bs.JobResult("checking the backup keys", err)
+		}
+		if err != nil {
 			clock.Sleep(ctx, keysRetry)
 		}
 	}
@@ -164,15 +168,21 @@ func (bs *Backups) tryKeys(ctx context.Context, known []cluster.Backup, last, ne
 			locked = append(locked, p.Key)
 		}
 	}
-	for _, b := range all {
+	byRecipients := map[string]bool{} // one snapshot answers for all with its recipients
+	for i, b := range all {
 		if b.Encryption != "" && bs.Seal.Decrypts() {
 			opens, tried := last.opens[b.Key]
+			if !tried && b.Recipients != "" {
+				opens, tried = byRecipients[b.Recipients]
+			}
 			if !tried {
-				if opens, err = backup.CanDecrypt(ctx, bs.Sealed(), b); err != nil {
+				if opens, err = backup.CanDecrypt(ctx, bs.Sealed(), b); err != nil && i == 0 {
 					return err
+				} else if err != nil { // an older one may be archived, which says nothing about the keys
+					continue
 				}
 			}
-			next.opens[b.Key] = opens
+			next.opens[b.Key], byRecipients[b.Recipients] = opens, opens
 		}
 		if next.failsOn(b) || b.Encryption != "" && !bs.Seal.Decrypts() && !bs.Seal.Encrypts() || bs.Seal.Refuses(b.Signer) {
 			locked = append(locked, b.Key)

@@ -65,6 +65,8 @@ type proofs struct {
 	failures int
 	failure  string
 
+	markAgain, rereadAgain retry // of watchProofs alone
+
 	results, rereads   *prometheus.CounterVec
 	revision, duration prometheus.Gauge
 }
@@ -223,6 +225,7 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 				bs.reread(ctx)
 			}
 		}
+		bs.retryAfterTest(ctx)
 	}
 }
 
@@ -239,8 +242,8 @@ func (bs *Backups) proveNow(ctx context.Context) {
 	c := bs.Dial(bs.ClientURL())
 	defer c.Close()
 	proof, compared, err := bs.prove(ctx, c)
-	switch {
-	case ctx.Err() != nil:
+	switch err = overdue(ctx, err); {
+	case errors.Is(ctx.Err(), context.Canceled):
 	case errors.Is(err, backup.ErrNoRoom), errors.Is(err, limits.ErrNoMemory):
 		err = skipped(err)
 		bs.proofs.skip(err)
@@ -264,14 +267,20 @@ func (bs *Backups) proveNow(ctx context.Context) {
 			result = "good"
 			bs.proofs.good(proof)
 			bs.proofs.restored(proof.Key)
-			if err := backup.NoteProven(ctx, bs.Store, proof.Key); err != nil {
-				bs.Log.Warn("could not record the restore-tested backup in the store; `quorate backup prune` may delete it", "error", err)
-			}
+			bs.markProven(ctx, proof.Key)
 		}
 		bs.proofs.readable(proof.Key)
 		bs.proofs.results.WithLabelValues(result).Inc()
 		bs.Log.Info("restore test passed", "backup", proof.Key, "revision", proof.Revision, "compared", compared, "took", proof.Took)
 	}
+}
+
+// overdue replaces the result of work that proofLimit has ended.
+func overdue(ctx context.Context, err error) error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("it did not finish within %s; check the store's speed and this machine's load", proofLimit)
+	}
+	return err
 }
 
 // writesBehind is how many revisions the newest backup is behind one.
@@ -336,7 +345,7 @@ func (bs *Backups) startAnew(ctx context.Context, why error) {
 }
 
 // Rereader reads again what a proof does not, for only a restore to an earlier moment
-// needs it: all of the log that is kept, and one of the older backups, another one as a
+// needs it: a bounded part of the log, and one of the older backups, another one as a
 // rule each time. It tells what is damaged of that. An error says nothing of what is stored.
 type Rereader func(ctx context.Context, dbSize int64) (damaged []string, err error)
 
@@ -350,11 +359,14 @@ func (bs *Backups) reread(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, proofLimit)
 	defer cancel()
 	damaged, err := bs.Reread(ctx, bs.dbSize())
+	if err = overdue(ctx, err); errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	bs.JobResult(rereadJob, err)
+	bs.proofs.rereadAgain.note(err, bs.ProveEvery)
 	switch {
-	case ctx.Err() != nil:
 	case err != nil:
 		bs.proofs.rereads.WithLabelValues("failed").Inc()
-		bs.Log.Warn("could not check the older snapshots and log", "error", err)
 	case len(damaged) > 0:
 		bs.proofs.rereads.WithLabelValues("damaged").Inc()
 		bs.Log.Error("older snapshots or log segments are damaged; some earlier moments cannot be restored", "damaged", damaged)

@@ -83,6 +83,11 @@ func New(n *node.Node, p Parts) *Machines {
 // Run starts listening for notices, until ctx ends.
 func (cl *Machines) Run(ctx context.Context) {
 	for _, h := range cl.Hints {
+		if h, ok := h.(interface {
+			ReportTo(func(job string, err error))
+		}); ok {
+			h.ReportTo(cl.LocalJobResult)
+		}
 		cl.Work.Go(func() {
 			if err := h.Run(ctx, cl.hear); err != nil && ctx.Err() == nil {
 				cl.Log.Warn("stopped listening for cloud notices; only peer discovery reports machine changes now", "error", err)
@@ -209,7 +214,18 @@ func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call f
 		}
 		cl.calls.WithLabelValues(plan.KindOf(s), node.Result(err)).Inc()
 		cl.sayCloud(plan.Describe(s), p, err)
+		cl.noteResult(s, err)
 	})
+}
+
+// noteResult has status show a request that keeps failing, for as long as the planner repeats it.
+func (cl *Machines) noteResult(s plan.Step, err error) {
+	job, idle := "calling the cloud provider ("+plan.Describe(s)+")", 2*time.Minute
+	if _, seldom := s.(plan.CondemnMachine); seldom {
+		idle = 12 * time.Minute
+	}
+	cl.LocalJobResult(job, err)
+	cl.ExpireJob(job, idle)
 }
 
 // sayCloud logs an outcome; the same failure once.

@@ -75,7 +75,7 @@ func (ls *Losses) Run(ctx context.Context) {
 			errs = append(errs, ls.check(ctx, dir, o.Ledger.Charter.Value()))
 		}
 		err := errors.Join(errs...)
-		if ls.WarnOnce("could not check quarantined data for lost writes; retrying", err); err != nil {
+		if ls.JobResult("checking quarantined data for lost writes", err); err != nil {
 			clock.Sleep(ctx, 2*time.Second)
 			continue
 		}

@@ -55,6 +55,7 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 	hourly := time.NewTicker(time.Hour)
 	defer hourly.Stop()
 	var retry <-chan time.Time
+	var unpruned error
 	for began, pause := time.Now(), firstRetry; ; {
 		var r round
 		select {
@@ -62,14 +63,17 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 			return
 		case <-hourly.C:
 			r.everyByte = true
-			ls.WarnOnce("could not delete an acknowledged history", ls.prune(ctx))
 		case <-ls.upload:
 			began, pause = time.Now(), firstRetry
 		case <-retry:
 		}
+		if r.everyByte || unpruned != nil {
+			unpruned = ls.prune(ctx)
+			ls.JobResult("deleting acknowledged histories", unpruned)
+		}
 		var failure error
 		r.patient = time.Since(began) < patience
-		if retry = nil; slices.ContainsFunc(cluster.OpenLosses(ls.All()), func(l cluster.Loss) bool { return l.Node == ls.Name }) {
+		if retry = nil; unpruned != nil || slices.ContainsFunc(cluster.OpenLosses(ls.All()), func(l cluster.Loss) bool { return l.Node == ls.Name }) {
 			retry = time.After(lastRetry)
 		}
 		for _, dir := range etcd.Quarantined(ls.DataDir, ls.Etcd.DataDir) {

@@ -172,9 +172,11 @@ func (mt *Maintenance) StartComparing(ctx context.Context, s plan.CompareHashes)
 			mt.care.hashes = &c
 		}
 		mt.mu.Unlock()
+		const job = "comparing the members' key hashes"
+		mt.LocalJobResult(job, err)
+		mt.ExpireJob(job, time.Hour) // a last member has nobody to compare with
 		switch {
 		case err != nil:
-			mt.Log.Warn("could not compare the members' key hashes", "error", err)
 		case !c.Last().Agree():
 			mt.Log.Error("the members' key hashes differ", "hashes", fmt.Sprint(c.Rounds))
 		default:

@@ -109,6 +109,9 @@ func (mt *Maintenance) StartCompacting(ctx context.Context, s plan.Compact) {
 		c := mt.Dial(mt.ClientURL())
 		defer c.Close()
 		head, err := c.Compact(ctx, s.Revision)
+		const job = "compacting etcd's history"
+		mt.LocalJobResult(job, err)
+		mt.ExpireJob(job, mt.Latest().Observation.Settings.Care.CompactKeep/2+time.Minute) // five attempts
 		if err == nil {
 			mt.mu.Lock()
 			mt.space.compacted = plan.Compacted{Moment: plan.Moment{At: time.Now(), Revision: s.Revision}, Head: head}
@@ -139,6 +142,9 @@ func (mt *Maintenance) DefragmentData(ctx context.Context, inUse int64) error {
 	d, err := etcd.DefragmentData(mt.Etcd.DataDir, inUse, func(done, most int64) {
 		mt.Log.Info("defragmenting", "bytes", done, "of_at_most", most)
 	})
+	const job = "defragmenting etcd's database"
+	mt.LocalJobResult(job, err)
+	mt.ExpireJob(job, 2*plan.DefragPause(mt.space.vain))
 	if err == nil {
 		soon := !last.IsZero() && time.Since(last) < 2*plan.DefragPause(mt.space.vain)
 		if mt.space.vain++; !soon {

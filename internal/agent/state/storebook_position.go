@@ -25,16 +25,18 @@ func (b *Remote) keepPosition(ctx context.Context) {
 		number   cluster.History
 		diverged bool
 	}
+	const job = "storing the Raft position"
 	var later sighting
 	var checked history
 	for ; !b.ReadOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
 		o := b.Latest().Observation
 		now := history{o.Stored.History, o.Ledger.Diverged}
 		if isNew := now != checked && o.IsKeeper() && o.Ledger.Checkpoint.Known(); !isNew && !plan.PositionOutdated(o) {
+			b.JobResult(job, nil)
 			continue
 		}
-		if err := b.storePosition(ctx, &later); err != nil { // other requests report a failing store
-			b.Log.Debug("could not store the Raft position", "error", err)
+		err := b.storePosition(ctx, &later)
+		if b.JobResult(job, err); err != nil {
 			clock.Sleep(ctx, retryPace)
 			continue
 		}

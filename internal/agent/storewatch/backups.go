@@ -87,7 +87,7 @@ func (w *Watcher) readCatalog(ctx context.Context, e cluster.Epoch) error {
 		err = w.compareStore(ctx, before, all)
 	}
 	for _, p := range problems {
-		w.Log.Warn("skipping a backup with an invalid manifest", "key", p.Key, "error", p.Err)
+		w.Log.Warn("skipping a backup whose manifest cannot be used", "key", p.Key, "error", p.Err)
 	}
 	if err == nil {
 		w.setCatalog(ctx, e, all)

@@ -42,7 +42,7 @@ type launchState struct {
 // watchLog keeps the log of an etcd that runs for long within its bound.
 func (sv *Supervisor) watchLog(ctx context.Context) {
 	for ; ctx.Err() == nil; clock.Sleep(ctx, 10*time.Second) {
-		sv.WarnOnce("could not trim etcd's log file", etcd.TrimLog(sv.DataDir))
+		sv.LocalJobResult("trimming etcd's log file", etcd.TrimLog(sv.DataDir))
 	}
 }
 

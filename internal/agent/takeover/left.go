@@ -29,7 +29,7 @@ func (w *Watch) watchLeft(ctx context.Context) {
 		for e := max(2, at.TakenAt+1); e <= c.Epoch && err == nil; e++ {
 			err = w.checkLeft(ctx, c, e, e == at.TakenAt+1)
 		}
-		if w.WarnOnce("could not check the second store for lost writes; retrying", err); err == nil {
+		if w.JobResult("checking the second store for lost writes", err); err == nil {
 			checked = c.Nonce
 		}
 	}

@@ -3,6 +3,7 @@
 package cloudwatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ type Figures struct {
 
 // Writer puts figures with the dimension Cluster. Use it once.
 type Writer struct {
+	Report func(job string, err error) // if set, learns the result of each put
+
 	region, namespace, cluster string
 	log                        *slog.Logger
 	every                      time.Duration
@@ -45,7 +48,7 @@ const callLimit = 20 * time.Second
 
 // New asks nothing yet. An empty region is this machine's own.
 func New(region, namespace, cluster string, log *slog.Logger) *Writer {
-	return &Writer{region, namespace, cluster, log, time.Minute}
+	return &Writer{region: region, namespace: namespace, cluster: cluster, log: log, every: time.Minute}
 }
 
 // Run puts the figures each minute until ctx ends, when there are any: figures
@@ -67,6 +70,9 @@ func (w *Writer) Run(ctx context.Context, figures func() (Figures, bool)) error 
 			continue
 		}
 		err := w.put(ctx, &client, f)
+		if w.Report != nil {
+			w.Report("publishing metrics to CloudWatch in "+cmp.Or(w.region, "this region"), err)
+		}
 		switch kind := kindOf(err); {
 		case ctx.Err() != nil, kind == said:
 		case err != nil:

@@ -27,6 +27,7 @@ type Keeper struct {
 	Addresses Addresses
 	Group     *Group
 	Log       *slog.Logger
+	Report    func(job string, err error) // if set, learns the result of each round
 
 	rounds int    // since the machines changed
 	said   string // the last failure, logged once
@@ -68,6 +69,9 @@ func (k *Keeper) every(v cluster.View) []Rule {
 
 // say logs a failure when it is another than before, and its end.
 func (k *Keeper) say(err error) {
+	if k.Report != nil {
+		k.Report("updating the security group rules", err)
+	}
 	text := ""
 	if err != nil {
 		text = err.Error()

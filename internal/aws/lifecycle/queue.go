@@ -27,8 +27,9 @@ import (
 // message matters, so none is worth the dead letters; what could not be read
 // is in the log. Those are for messages that end the reader.
 type Queue struct {
-	url string
-	log *slog.Logger
+	url    string
+	log    *slog.Logger
+	report func(job string, err error) // may be nil
 
 	wait     int32         // seconds of a long poll
 	minPause time.Duration // after a failure; doubles
@@ -56,6 +57,9 @@ func OpenQueue(queueURL string, log *slog.Logger) *Queue {
 	return &Queue{url: queueURL, log: log, wait: longPoll, minPause: time.Second, maxPause: time.Minute}
 }
 
+// ReportTo sets who learns the result of each receive. Call it before Run.
+func (q *Queue) ReportTo(report func(job string, err error)) { q.report = report }
+
 // Run receives until ctx ends and calls hear with each notice. Failures are
 // logged when they change, and waited out: the poll of the group goes on.
 func (q *Queue) Run(ctx context.Context, hear func(cluster.Notice)) error {
@@ -63,6 +67,9 @@ func (q *Queue) Run(ctx context.Context, hear func(cluster.Notice)) error {
 	said, pause := "", q.minPause
 	for ctx.Err() == nil {
 		err := q.round(ctx, &client, hear)
+		if q.report != nil {
+			q.report("receiving from the SQS queue", err)
+		}
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
