@@ -116,56 +116,6 @@ type Problem struct {
 
 func (p Problem) String() string { return p.Key + ": " + p.Err.Error() }
 
-// List reads every manifest, newest first by cluster.CompareBackups. One that
-// makes no sense is left out and told as a problem; a store that fails is an
-// error. A manifest never changes, so what a caller knows already is not read
-// again: then a listing is one request.
-func List(ctx context.Context, st Store, known ...cluster.Backup) ([]cluster.Backup, []Problem, error) {
-	return listUnder(ctx, st, prefix, known)
-}
-
-// ListSalvaged is List for the snapshots of an epoch's salvaged histories, or with 0 of all.
-func ListSalvaged(ctx context.Context, st Store, epoch cluster.Epoch) ([]cluster.Backup, []Problem, error) {
-	under := cluster.SalvagePrefix + prefix
-	if epoch > 0 {
-		under += fmt.Sprintf("%010d/", epoch)
-	}
-	return listUnder(ctx, st, under, nil)
-}
-
-func listUnder(ctx context.Context, st Store, prefix string, known []cluster.Backup) ([]cluster.Backup, []Problem, error) {
-	objects, err := st.List(ctx, prefix)
-	if err != nil {
-		return nil, nil, fmt.Errorf("listing backups: %w", err)
-	}
-	read := map[string]cluster.Backup{}
-	for _, b := range known {
-		read[b.Key] = b
-	}
-	var backups []cluster.Backup
-	var problems []Problem
-	for _, o := range objects {
-		if !isManifest(o.Key) {
-			continue
-		}
-		b, ok := read[o.Key]
-		if !ok {
-			b, err = Read(ctx, st, o.Key)
-		}
-		switch {
-		case ok || err == nil:
-			backups = append(backups, b)
-		case errors.Is(err, ErrDamaged), errors.Is(err, ErrUntrusted):
-			problems = append(problems, Problem{Key: o.Key, Err: err})
-		case errors.Is(err, store.ErrNotFound): // pruned since it was listed
-		default:
-			return nil, nil, err
-		}
-	}
-	sortNewestFirst(backups)
-	return backups, problems, nil
-}
-
 // Read reads one manifest. One that makes no sense is ErrDamaged, one that is
 // not signed as it should be ErrUntrusted, one that is not there
 // store.ErrNotFound.
@@ -174,6 +124,10 @@ func Read(ctx context.Context, st Store, key string) (cluster.Backup, error) {
 	if err != nil {
 		return cluster.Backup{}, fmt.Errorf("reading manifest %s: %w", key, err)
 	}
+	return openManifest(st, key, data)
+}
+
+func openManifest(st Store, key string, data []byte) (cluster.Backup, error) {
 	b, err := decodeManifest(data, sealerOf(st))
 	if err == nil {
 		err = sound(b, key)
@@ -237,8 +191,12 @@ func Newest(ctx context.Context, st Store, epoch cluster.Epoch) (cluster.Backup,
 }
 
 // ManifestKeys lists an epoch's manifests, the newest key first.
-func ManifestKeys(ctx context.Context, st Store, epoch cluster.Epoch) (keys []string, err error) {
-	objects, err := st.List(ctx, fmt.Sprintf("%s%010d/", prefix, epoch))
+func ManifestKeys(ctx context.Context, st Store, epoch cluster.Epoch) ([]string, error) {
+	return manifestsUnder(ctx, st, fmt.Sprintf("%s%010d/", prefix, epoch))
+}
+
+func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string, err error) {
+	objects, err := st.List(ctx, prefix)
 	if err != nil {
 		return nil, fmt.Errorf("listing backups: %w", err)
 	}

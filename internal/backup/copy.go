@@ -6,18 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 )
-
-// logPrefix is package chain's: where the segments of the log are.
-const logPrefix = "log/"
 
 // Copy brings into a second store what it lacks of the first: backups, the log,
 // notes. It needs no keys: bytes are copied as they are, and a snapshot is held
@@ -27,33 +22,28 @@ const logPrefix = "log/"
 // stop the others, and a chain that differs is left as it is. Nothing is deleted. What has failed is noted in late, unless that
 // is nil, and fails again without a try until it is due.
 func Copy(ctx context.Context, from, to Store, late Late) (done int, err error) {
-	return copyPrefixes(ctx, from, to, late, prefix, logPrefix)
+	return copyParts(ctx, from, to, late, copyBackups, copyLog)
 }
 
 // CopySnapshots is Copy without the log, which is expensive to list.
 func CopySnapshots(ctx context.Context, from, to Store, late Late) (done int, err error) {
-	return copyPrefixes(ctx, from, to, late, prefix)
+	return copyParts(ctx, from, to, late, copyBackups)
 }
 
-// copyPrefixes copies them in order. The notes come last, because they say what must be there, and
+// copyParts copies the parts in order. The notes come last, because they say what must be there, and
 // only once it is, but for damage.
-func copyPrefixes(ctx context.Context, from, to Store, late Late, copied ...string) (done int, err error) {
+func copyParts(ctx context.Context, from, to Store, late Late, parts ...func(context.Context, Store, Store, Late) (int, []error)) (done int, err error) {
 	notes, err := lacking(ctx, from, to, notePrefix) // before what they speak of grows
 	if err != nil {
 		return 0, err
 	}
 	var errs []error
-	for _, p := range copied {
-		missing, err := lacking(ctx, from, to, p)
-		if err != nil {
-			return done, errors.Join(append(errs, err)...)
-		}
-		n, failed := copyThese(ctx, from, to, missing, p == logPrefix, late) // a later segment is nothing without it
-		failed = slices.DeleteFunc(failed, func(err error) bool { return errors.Is(err, ErrDiffers) })
+	for _, part := range parts {
+		n, failed := part(ctx, from, to, late)
 		done, errs = done+n, append(errs, failed...)
 	}
 	if OnlyDamage(errors.Join(errs...)) {
-		n, failed := copyThese(ctx, from, to, notes, false, late)
+		n, failed := copyThese(ctx, from, to, notes, late)
 		done, errs = done+n, append(errs, failed...)
 	}
 	return done, errors.Join(errs...)
@@ -67,29 +57,25 @@ func OnlyDamage(err error) bool {
 	return err == nil || errors.Is(err, ErrDamaged) || errors.Is(err, errNoObject)
 }
 
-// copyThese copies what it can; in order, of each chain up to the first that it cannot,
-// and that the copy has not.
-func copyThese(ctx context.Context, from, to Store, these []lack, inOrder bool, late Late) (done int, errs []error) {
-	stuck := map[string]bool{} // chains
-	for _, l := range these {
-		key := l.key
-		if stuck[path.Dir(key)] {
-			continue
-		}
-		err := late.try(ctx, key, func() error {
-			wrote, err := copyOne(ctx, from, to, key)
-			if wrote {
-				done++
-			}
-			return err
-		})
+func copyBackups(ctx context.Context, from, to Store, late Late) (int, []error) {
+	missing, err := lacking(ctx, from, to, prefix)
+	if err != nil {
+		return 0, []error{err}
+	}
+	return copyThese(ctx, from, to, missing, late)
+}
+
+// copyThese copies what it can.
+func copyThese(ctx context.Context, from, to Store, keys []string, late Late) (done int, errs []error) {
+	for _, key := range keys {
+		err := late.try(ctx, key, func() error { return copyOne(ctx, from, to, key) })
 		if err == nil {
+			done++
 			continue
 		}
 		if errs = append(errs, fmt.Errorf("copying %s: %w", key, err)); ctx.Err() != nil {
 			break
 		}
-		stuck[path.Dir(key)] = inOrder && !(l.cut && errors.Is(err, ErrDamaged)) // what is no good here may be good there
 	}
 	return done, errs
 }
@@ -131,16 +117,9 @@ func (l Late) try(ctx context.Context, key string, do func() error) error {
 	return err
 }
 
-// lack is an object that a copy has not, or only a part of.
-type lack struct {
-	key string
-	cut bool // there is one, and it is shorter
-}
-
 // lacking are the objects under the prefix that one store has and the other has
-// not, the oldest first and each object before its manifest. Segments come and go in
-// their order: what was before the first that the copy has of a chain is not missing.
-func lacking(ctx context.Context, from, to Store, prefix string) ([]lack, error) {
+// not, the oldest first and each object before its manifest.
+func lacking(ctx context.Context, from, to Store, prefix string) ([]string, error) {
 	have, err := from.List(ctx, prefix)
 	if err != nil {
 		return nil, fmt.Errorf("listing the objects to copy: %w", err)
@@ -150,27 +129,20 @@ func lacking(ctx context.Context, from, to Store, prefix string) ([]lack, error)
 		return nil, fmt.Errorf("listing the destination store: %w", err)
 	}
 	size := map[string]int64{}
-	first := map[string]string{} // of each chain of the log that the copy has
 	for _, o := range there {
 		size[o.Key] = o.Size
-		if dir := path.Dir(o.Key); prefix == logPrefix && first[dir] == "" {
-			first[dir] = o.Key
-		}
 	}
-	var all []lack
+	var all []string
 	for _, o := range have {
-		if o.Key < first[path.Dir(o.Key)] { // the copy has let it go already
-			continue
-		}
 		n, there := size[o.Key]
-		if there && (prefix == logPrefix || prefix == notePrefix) && n > o.Size { // they never change: the shorter one is cut off
+		if there && prefix == notePrefix && n > o.Size { // they never change: the shorter one is cut off
 			continue
 		}
 		if (!there || n != o.Size) && !isOrphan(o.Key, have) {
-			all = append(all, lack{o.Key, there})
+			all = append(all, o.Key)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b lack) int { return strings.Compare(orderOf(a.key), orderOf(b.key)) })
+	slices.SortStableFunc(all, func(a, b string) int { return strings.Compare(orderOf(a), orderOf(b)) })
 	return all, nil
 }
 
@@ -192,42 +164,14 @@ func orderOf(key string) string {
 	return key
 }
 
-// copyOne reports whether it has written the object. A segment that is already there does not count,
-// because a recovery takes a write for a sign that the log has grown.
-func copyOne(ctx context.Context, from, to Store, key string) (wrote bool, err error) {
+func copyOne(ctx context.Context, from, to Store, key string) error {
 	switch {
 	case isManifest(key):
-		err = copyManifest(ctx, from, to, key)
+		return copyManifest(ctx, from, to, key)
 	case isObject(key):
-		err = copyObject(ctx, from, to, key)
-	case chain.IsKey(key):
-		return copySegment(ctx, from, to, key)
-	default:
-		err = stream(ctx, from, to, key, nil)
+		return copyObject(ctx, from, to, key)
 	}
-	return err == nil, err
-}
-
-// ErrDiffers says that the two stores continue a chain with different segments. That happens if
-// the shipper changed while one of them was down. Each chain is valid, and they are never mixed.
-var ErrDiffers = errors.New("the two stores hold different segments")
-
-func copySegment(ctx context.Context, from, to Store, key string) (wrote bool, err error) {
-	data, err := from.Read(ctx, key)
-	if errors.Is(err, store.ErrNotFound) { // pruned since it was listed
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	switch outcome, err := chain.Put(ctx, to, key, data, chain.Known{}); {
-	case errors.Is(err, chain.ErrDamaged): // the destination's may be the good one
-		return false, fmt.Errorf("%w: %w", ErrDamaged, err)
-	case outcome == chain.Differs:
-		return false, ErrDiffers
-	default:
-		return outcome == chain.Written, err
-	}
+	return stream(ctx, from, to, key, nil)
 }
 
 // errNoObject follows from another error, that of the object; where there is none, the

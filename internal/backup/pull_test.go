@@ -59,8 +59,8 @@ func TestPull(t *testing.T) {
 	if n, err := Pull(t.Context(), second, first, end); n != 0 || err != nil {
 		t.Errorf("from an earlier tail, segments that are already there count: %d, %v", n, err)
 	}
-	if err := Verify(t.Context(), first, newer); err != nil || count(t, first, prefix) != 4 || count(t, first, logPrefix) != 5 {
-		t.Errorf("the store holds %d backup objects and %d segments: %v", count(t, first, prefix), count(t, first, logPrefix), err)
+	if err := Verify(t.Context(), first, newer); err != nil || count(t, first, prefix) != 4 || count(t, first, "log/") != 5 {
+		t.Errorf("the store holds %d backup objects and %d segments: %v", count(t, first, prefix), count(t, first, "log/"), err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
@@ -33,6 +34,9 @@ type sealed struct {
 
 // Sealer is how the package finds the keys of a store.
 func (s sealed) Sealer() *seal.Sealer { return s.keys }
+
+// Source gives package chain the abilities of the store itself.
+func (s sealed) Source() chain.Objects { return s.Store }
 
 // sealerOf is nil for a store without keys.
 func sealerOf(st Store) *seal.Sealer {

@@ -72,18 +72,12 @@ type pruning struct {
 // beginning is the part of a chain that is to go.
 type beginning struct {
 	chain.Chain
-	gone int // segments
+	gone chain.Chain
 }
 
 func (b beginning) String() string {
-	first := chain.Chain{Segments: b.Segments[:b.gone]}
-	return fmt.Sprintf("%d of %d segments, %s", b.gone, len(b.Segments), size(first.Size()))
+	return fmt.Sprintf("%d of %d segments, %s", b.gone.Len(), b.Len(), size(b.gone.Size()))
 }
-
-// counting deletes nothing: who prunes by it learns how much would go.
-type counting struct{}
-
-func (counting) Delete(context.Context, string) error { return nil }
 
 func (c *backupPrune) Run(ctx context.Context, to streams) error {
 	if err := errors.Join(c.problems(ctx)...); err != nil {
@@ -103,11 +97,11 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 		fmt.Fprintf(out, "%s  epoch %d, revision %d, of %s\n", b.Key, b.Epoch, b.Revision, b.At.UTC().Format(time.RFC3339))
 	}
 	for _, l := range p.whole {
-		done.LogSegments += len(l.Segments)
+		done.LogSegments += l.Len()
 		fmt.Fprintf(out, "the log of epoch %d, chain %d: all of it, %s\n", l.Epoch, l.Number, size(l.Size()))
 	}
 	for _, l := range p.begins {
-		done.LogSegments += l.gone
+		done.LogSegments += l.gone.Len()
 		fmt.Fprintf(out, "the log of epoch %d, chain %d: %s, everything before index %d\n", l.Epoch, l.Number, l, p.log.From[l.Epoch]+1)
 	}
 	switch {
@@ -168,9 +162,9 @@ func (c *backupPrune) decide(ctx context.Context, st *archive.Archive, to stream
 		switch {
 		case drop:
 			p.whole = append(p.whole, l)
-		case from > 0 && len(l.Segments) > 1:
-			gone, err := st.Log.Prune(ctx, counting{}, l, from)
-			if gone > 0 {
+		case from > 0 && l.Len() > 1:
+			gone, err := st.Log.Expired(ctx, l, from)
+			if gone.Len() > 0 {
 				p.begins = append(p.begins, beginning{l, gone})
 			}
 			p.unread = errors.Join(p.unread, err)

@@ -162,11 +162,10 @@ func restorable(ctx context.Context, log chain.Reader, backups []cluster.Backup)
 		return nil, nil
 	}
 	c := chains[len(chains)-1]
-	i := len(c.Segments) - 1
-	for i > 0 && c.Segments[i-1].Number+1 == c.Segments[i].Number {
-		i--
+	for n, missing := c.Missing(); missing; n, missing = c.Missing() {
+		c = c.After(n)
 	}
-	first, _, err := log.Header(ctx, c.Epoch, c.Number, c.Segments[i].Number)
+	first, _, err := log.Header(ctx, c.Epoch, c.Number, c.First())
 	var end cluster.LogEnd
 	if err == nil {
 		_, end, err = log.Header(ctx, c.Epoch, c.Number, c.Last())

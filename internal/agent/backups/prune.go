@@ -15,7 +15,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -201,26 +200,6 @@ func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, 
 		problems = append(problems, stored.Log.PruneAll(ctx, st, of[epoch], from, say))
 	}
 	return errors.Join(append(problems, chain.NoteStarts(ctx, st))...)
-}
-
-// watchChains has the leader record the start of each new chain, for later listings of the log.
-func (bs *Backups) watchChains(ctx context.Context) {
-	if bs.shipping == nil || !bs.Store.StartsAfter() {
-		return
-	}
-	var noted cluster.LogEnd
-	for ; ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
-		end := bs.LogReport().End
-		if !bs.Latest().Report.Keeper || end.Number == 0 || end.Epoch == noted.Epoch && end.Chain == noted.Chain {
-			continue
-		}
-		err := chain.NoteChain(ctx, bs.Store, end)
-		if bs.WarnOnce("could not record where the stored log starts", err); err != nil {
-			clock.Sleep(ctx, time.Minute)
-			continue
-		}
-		noted = end
-	}
 }
 
 // less is all without those that are gone.

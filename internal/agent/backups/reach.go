@@ -38,6 +38,6 @@ func (bs *Backups) watchReach(ctx context.Context) {
 			clock.Sleep(ctx, time.Minute)
 			continue
 		}
-		r.since.Store(new(chains[0].Segments[0].At.UTC()))
+		r.since.Store(new(chains[0].Between(0, chains[0].First()).StoredAt().UTC()))
 	}
 }

@@ -146,7 +146,7 @@ func (b *search) outdone(ctx context.Context, d cluster.Disk) (newest cluster.Ba
 	if d.State != cluster.DiskData || d.Damage != "" || b.key != "" || d.Space.Short() {
 		return cluster.Backup{}, false, nil
 	}
-	all, problems, err := backup.List(ctx, b.Sealed())
+	all, problems, err := backup.ListBackTo(ctx, b.Sealed(), func(x cluster.Backup) bool { return x.Cluster == "" || x.Cluster == b.Cluster })
 	if err != nil {
 		return cluster.Backup{}, false, err
 	}

@@ -160,7 +160,7 @@ func (t *tracker) measure(ctx context.Context, e cluster.Epoch) (err error) {
 
 // begin notes the tail. Growth since an earlier watch is of unknown age, so it does not set Grew.
 func (t *tracker) begin(ctx context.Context, e cluster.Epoch) error {
-	tail, err := t.list(ctx, e)
+	tail, err := chain.LastOf(ctx, t.Store, e)
 	if t.watching = err == nil; err != nil {
 		return err
 	}
@@ -182,7 +182,7 @@ func (t *tracker) follow(ctx context.Context) error {
 		}
 		t.advance(next)
 	}
-	tail, err := t.list(ctx, t.tail.Epoch)
+	tail, err := chain.LastOf(ctx, t.Store, t.tail.Epoch)
 	if err == nil && tail != t.tail {
 		t.advance(tail)
 	}
@@ -217,14 +217,4 @@ func (t *tracker) successor(ctx context.Context) (cluster.LogEnd, error) {
 		}
 	}
 	return t.tail, nil
-}
-
-// list returns the last segment of the epoch's log.
-func (t *tracker) list(ctx context.Context, e cluster.Epoch) (cluster.LogEnd, error) {
-	chains, err := chain.List(ctx, t.Store, e)
-	tail := cluster.LogEnd{Epoch: e}
-	if n := len(chains); n > 0 {
-		tail.Chain, tail.Number = chains[n-1].Number, chains[n-1].Last()
-	}
-	return tail, err
 }

@@ -41,7 +41,7 @@ func New(st *store.Store, name string, keys *seal.Sealer, etcds replay.Etcds) (*
 		return nil, err
 	}
 	return &Archive{Store: st, Sealed: backup.Sealed(st, keys), Cluster: name, Etcds: etcds,
-		Log: chain.Reader{Objects: st, Codec: codec, Cluster: name}}, nil
+		Log: chain.Reader{Objects: chain.WithPacks(st), Codec: codec, Cluster: name}}, nil
 }
 
 // Settings name a store and its keys, as a command's flags do.

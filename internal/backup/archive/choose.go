@@ -44,7 +44,7 @@ type Choice struct {
 	Shortfalls []Shortfall // at most one of each kind
 	LogRead    bool        // every byte of the plan's log was read
 
-	Problems []backup.Problem  // the manifests that cannot be used
+	Problems []backup.Problem  // the manifests that cannot be used; older ones than the plan's may be left out
 	Rejected []replay.Rejected // the snapshots that cannot be used, newest first
 }
 
@@ -96,10 +96,8 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 			return c, err
 		}
 	}
-	l, err := ch.list(ctx)
-	if err == nil {
-		c.Plan, err = ch.newestUsable(ctx, l)
-	}
+	var l replay.Listing
+	l, c.Plan, err = ch.plan(ctx)
 	c.Problems, c.Rejected = l.Problems, ch.target.Rejected
 	if err != nil {
 		return c, err
@@ -109,6 +107,9 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 			return c, err
 		}
 		c.LogRead = true
+	}
+	if err := c.Plan.Unread(); err != nil {
+		return c, err
 	}
 	c.addLosses()
 	if everything {
@@ -120,15 +121,33 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 	return c, err
 }
 
-func (ch *chooser) list(ctx context.Context) (replay.Listing, error) {
+// plan reads the older manifests and log only if the newest snapshot before the target is not enough.
+func (ch *chooser) plan(ctx context.Context) (l replay.Listing, p replay.Plan, err error) {
 	t, src := ch.target, ch.Source()
-	if t.NoLog {
+	if src.Log = src.Log.Remembering(); t.NoLog {
 		src.Log.Objects = noLog{}
 	}
-	if t.Snapshot != "" {
-		return replay.ListOne(ctx, src, t.Snapshot, t.Cut)
+	if t.Snapshot == "" && len(t.Rejected) == 0 {
+		var ok bool
+		if l, ok, err = replay.ListRecent(ctx, src, t.Cut); ok {
+			p, err = ch.newestUsable(ctx, l)
+		}
+		if (ok || err != nil) && !NoneUsable(err) {
+			return l, p, err
+		}
 	}
-	return replay.List(ctx, src, t.Cut)
+	if t.Snapshot != "" {
+		l, err = replay.ListOne(ctx, src, t.Snapshot, t.Cut)
+	} else {
+		l, err = replay.List(ctx, src, t.Cut)
+	}
+	if err == nil {
+		p, err = ch.newestUsable(ctx, l)
+	}
+	if NoneUsable(err) {
+		err = cmp.Or(l.Unread(), err)
+	}
+	return l, p, err
 }
 
 // noLog is a store without segments.

@@ -19,6 +19,15 @@
 // opens it. It holds the SHA-256 of the rest as stored, and so a signature of
 // the header is one of the whole. Entries may hold passwords' hashes and tokens.
 //
+// Old segments are moved into packs, unchanged and in order:
+//
+//	log/packs/<epoch>/<chain>/<last number>-<first number>-<nonce>.pack
+//
+//	quorate pack v1\n
+//	<the size of each segment: 4 bytes, big-endian>
+//	<the SHA-256 of everything above: 32 bytes>
+//	<the segments>
+//
 // Two members may ship at once: only one can create a number, and the other
 // reads it, finds the entries it has itself (package history compares their
 // digest with its WAL), and goes on behind them.

@@ -3,122 +3,45 @@ package chain
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"path"
-	"regexp"
+	"math"
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 )
 
-// Objects is the part of store.Store that reading needs; the whole contract
-// stands there.
-type Objects interface {
-	// Read says store.ErrNotFound only when it is proven that there is no such
-	// object.
-	Read(ctx context.Context, key string) ([]byte, error)
-	// List holds every object under the prefix, or is an error.
-	List(ctx context.Context, prefix string) ([]store.Object, error)
-}
-
-// Prefix is where all segments are.
-const Prefix = "log/"
-
-var ours = regexp.MustCompile(`^(?:` + cluster.SalvagePrefix + `)?log/(\d{10,})/(\d{6,})/(\d{10,})\.seg$`)
-
-// Key is where a segment is stored.
-func Key(epoch cluster.Epoch, chain int, number uint64) string {
-	return fmt.Sprintf("%s%010d/%06d/%010d.seg", cluster.HistoryOf(chain).Prefix()+Prefix, epoch, chain, number)
-}
-
-// IsKey reports that a key is a segment's.
-func IsKey(key string) bool {
-	_, _, _, ok := parseKey(key)
-	return ok
-}
-
-// parseKey takes a key apart; false if it is not a segment's. Nothing else
-// under the prefix is ever read or deleted.
-func parseKey(key string) (epoch cluster.Epoch, chain int, number uint64, ok bool) {
-	parts := ours.FindStringSubmatch(key)
-	if parts == nil {
-		return 0, 0, 0, false
-	}
-	e, err1 := strconv.ParseUint(parts[1], 10, 64)
-	c, err2 := strconv.Atoi(parts[2])
-	n, err3 := strconv.ParseUint(parts[3], 10, 64)
-	ok = err1 == nil && err2 == nil && err3 == nil && Key(cluster.Epoch(e), c, n) == key
-	return cluster.Epoch(e), c, n, ok
-}
-
-// Stored is one segment in a listing.
-type Stored struct {
-	Number uint64    `json:"number"`
-	Size   int64     `json:"size"` // bytes of the object
-	At     time.Time `json:"at"`   // the store's time
-}
-
-// Chain is one chain in a listing: at least one segment, in order. The first
-// ones may have been pruned; a number that is missing later is a loss.
-type Chain struct {
-	Epoch    cluster.Epoch `json:"epoch"`
-	Number   int           `json:"number"`
-	Segments []Stored      `json:"segments"`
-}
-
-// Key is where a segment of the chain is stored.
-func (c Chain) Key(number uint64) string { return Key(c.Epoch, c.Number, number) }
-
-// History returns the history that the chain belongs to.
-func (c Chain) History() cluster.History { return cluster.HistoryOf(c.Number) }
-
-// First and Last are the numbers at the chain's ends.
-func (c Chain) First() uint64 { return c.Segments[0].Number }
-
-// Last is the greatest number, whatever is missing before it.
-func (c Chain) Last() uint64 { return c.Segments[len(c.Segments)-1].Number }
-
-// Size is how many bytes the chain takes in the store.
-func (c Chain) Size() (n int64) {
-	for _, s := range c.Segments {
-		n += s.Size
-	}
-	return n
-}
-
-// Missing is the first number after First that is not there though a later
-// one is.
-func (c Chain) Missing() (uint64, bool) {
-	for i, s := range c.Segments {
-		if s.Number != c.First()+uint64(i) {
-			return c.First() + uint64(i), true
-		}
-	}
-	return 0, false
-}
-
-// MissingBefore is the first of the numbers that are missing right before one,
-// where an earlier segment is there.
-func (c Chain) MissingBefore(number uint64) (uint64, bool) {
-	for _, s := range slices.Backward(c.Segments) {
-		if s.Number < number {
-			return s.Number + 1, s.Number+1 < number
-		}
-	}
-	return 0, false
-}
-
-// List is every chain of an epoch, or with 0 of all of them, oldest first. It
-// reads no segment.
+// List is every chain of an epoch, or with 0 of all of them, oldest first. It takes a few
+// requests for each chain, however long that is, and reads no segment.
 func List(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
-	objects, err := listSegments(ctx, st, epoch)
-	if err != nil {
-		return nil, fmt.Errorf("listing the log: %w", err)
+	found, err := newOutliner(ctx, st).all(ctx, epoch)
+	if err == nil { // in this order, a segment that is being packed is in one of the two
+		err = found.addPacks(ctx, st, under(packPrefix, epoch))
 	}
-	return sorted(objects), nil
+	return found.chains(err)
+}
+
+// ListUnpacked is List without the packs, so the log looks as if they had been pruned.
+func ListUnpacked(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
+	found, err := newOutliner(ctx, st).all(ctx, epoch)
+	return found.chains(err)
+}
+
+// Tail is ListUnpacked, but may leave out everything before the last few segments.
+func Tail(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
+	found, err := newOutliner(ctx, st).tail(ctx, epoch)
+	return found.chains(err)
+}
+
+// LastOf returns the chain and the number of an epoch's last segment. Both are 0 if there is none.
+func LastOf(ctx context.Context, st Objects, epoch cluster.Epoch) (cluster.LogEnd, error) {
+	chains, err := Tail(ctx, st, epoch)
+	end := cluster.LogEnd{Epoch: epoch}
+	if n := len(chains); n > 0 {
+		end.Chain, end.Number = chains[n-1].Number, chains[n-1].Last()
+	}
+	return end, err
 }
 
 // ListWith is List if the history is one of the cluster's own, and otherwise lists only that salvaged history.
@@ -126,36 +49,192 @@ func ListWith(ctx context.Context, st Objects, epoch cluster.Epoch, h cluster.Hi
 	if !h.Salvaged() {
 		return List(ctx, st, epoch)
 	}
-	objects, err := st.List(ctx, path.Dir(Key(epoch, h.FirstChain(), 1))+"/")
+	found, err := listEvery(ctx, st, id{epoch, h.FirstChain()}.folder())
+	return found.chains(err)
+}
+
+// ListAfter lists every segment and pack of end's epoch after it. If there is none, that is one request.
+func ListAfter(ctx context.Context, st Objects, end cluster.LogEnd) (later []Chain, err error) {
+	objects, err := listAtLeast(ctx, st, EpochPrefix(end.Epoch), Key(end.Epoch, end.Chain, end.Number), math.MaxInt32)
+	found := listing{}
+	if found.add(objects); err == nil && len(found) > 0 {
+		err = found.addPacks(ctx, st, under(packPrefix, end.Epoch))
+	}
+	all, err := found.chains(err)
+	for _, c := range all {
+		if c.Number == end.Chain {
+			c = c.After(end.Number)
+		}
+		if c.Number >= end.Chain && c.Len() > 0 {
+			later = append(later, c)
+		}
+	}
+	return later, err
+}
+
+// ListEvery lists every object of the log, without hints. It takes a request for each thousand.
+func ListEvery(ctx context.Context, st Objects) ([]Chain, error) {
+	found, err := listEvery(ctx, st, Prefix)
+	return found.chains(err)
+}
+
+func listEvery(ctx context.Context, st Objects, prefix string) (listing, error) {
+	objects, err := st.List(ctx, prefix)
+	found := listing{}
+	found.add(objects)
+	return found, err
+}
+
+// listing collects chains.
+type listing map[id]*Chain
+
+func (l listing) of(in id) *Chain {
+	if l[in] == nil {
+		l[in] = &Chain{Epoch: in.epoch, Number: in.chain}
+	}
+	return l[in]
+}
+
+func (l listing) add(objects []store.Object) {
+	for _, o := range objects {
+		if in, n, ok := locate(o.Key); ok {
+			l.of(in).loose = append(l.of(in).loose, Part{First: n, Last: n, Size: o.Size, At: o.ModTime})
+		} else if in, first, last, ok := parsePackKey(o.Key); ok {
+			l.of(in).packs = append(l.of(in).packs, Part{First: first, Last: last, Size: o.Size, At: o.ModTime, Pack: o.Key})
+		}
+	}
+}
+
+// addPacks also tells a reader of packs what it has found.
+func (l listing) addPacks(ctx context.Context, st Objects, prefix string) error {
+	objects, err := st.List(ctx, prefix)
+	if reader, ok := ability[*unpacker](st); ok {
+		reader.learn(objects)
+	}
+	l.add(objects)
+	return err
+}
+
+// chains returns the result of a listing that ended with err.
+func (l listing) chains(err error) (all []Chain, _ error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing the log: %w", err)
 	}
-	return sorted(objects), nil
-}
-
-func sorted(objects []store.Object) (chains []Chain) {
-	type id struct {
-		epoch cluster.Epoch
-		chain int
+	for _, c := range l {
+		slices.SortFunc(c.loose, byFirst)
+		slices.SortFunc(c.packs, byFirst)
+		c.packs = slices.CompactFunc(c.packs, func(a, b Part) bool { return a.Pack == b.Pack })
+		all = append(all, *c)
 	}
-	at := map[id]int{}
-	for _, o := range objects {
-		e, c, n, ok := parseKey(o.Key)
-		if !ok {
-			continue
-		}
-		i, known := at[id{e, c}]
-		if !known {
-			i = len(chains)
-			at[id{e, c}], chains = i, append(chains, Chain{Epoch: e, Number: c})
-		}
-		chains[i].Segments = append(chains[i].Segments, Stored{n, o.Size, o.ModTime})
-	}
-	for _, c := range chains {
-		slices.SortFunc(c.Segments, func(a, b Stored) int { return cmp.Compare(a.Number, b.Number) })
-	}
-	slices.SortFunc(chains, func(a, b Chain) int {
+	slices.SortFunc(all, func(a, b Chain) int {
 		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Number, b.Number))
 	})
-	return chains
+	return all, nil
+}
+
+// scanBatch is how many listed segments are in memory at once.
+const scanBatch = 4000
+
+// eachLoose calls do with the chain's unpacked segments, in order and in batches. It lists what is unlisted.
+func eachLoose(ctx context.Context, st Objects, c Chain, do func([]Part) error) error {
+	for rest := c.loose; len(rest) > 0; {
+		n := 0
+		for n < min(len(rest), scanBatch) && !rest[n].unlisted && rest[n].len() == 1 {
+			n++
+		}
+		var err error
+		if n > 0 {
+			err = do(rest[:n])
+		} else {
+			err = scan(ctx, st, c.id(), rest[0], do)
+		}
+		if err != nil {
+			return err
+		}
+		rest = rest[max(n, 1):]
+	}
+	return nil
+}
+
+func scan(ctx context.Context, st Objects, in id, p Part, do func([]Part) error) error {
+	for after := in.key(p.First - 1); after < in.key(p.Last); {
+		_, done, _ := locate(after)
+		limit := int(min(p.Last-done, scanBatch))
+		objects, err := listAtLeast(ctx, st, in.folder(), after, limit)
+		if err != nil {
+			return fmt.Errorf("listing the log: %w", err)
+		}
+		found := listing{}
+		found.add(objects)
+		if err := do(found.of(in).Between(p.First, p.Last).loose); err != nil || len(objects) != limit {
+			return err
+		}
+		after = objects[limit-1].Key
+	}
+	return nil
+}
+
+// Exact lists the chain's unlisted segments up to a number, so that holes and sizes are known there.
+func Exact(ctx context.Context, st Objects, c Chain, upTo uint64) (Chain, error) {
+	return relist(ctx, st, c, upTo, func(all spans, p Part) spans { return append(all, p) })
+}
+
+// Runs lists all of a chain in little memory, and returns its stretches without a hole.
+func Runs(ctx context.Context, st Objects, c Chain) (runs []Chain, err error) {
+	if c, err = relist(ctx, st, c, c.Last(), spans.with); err != nil {
+		return nil, err
+	}
+	for _, p := range c.spans() {
+		runs = append(runs, c.Between(p.First, p.Last))
+	}
+	return runs, nil
+}
+
+func relist(ctx context.Context, st Objects, c Chain, upTo uint64, add func(spans, Part) spans) (Chain, error) {
+	front := c.Between(0, upTo)
+	if front.isExact() {
+		return c, nil
+	}
+	var listed spans
+	if err := eachLoose(ctx, st, front, func(batch []Part) error {
+		for _, p := range batch {
+			listed = add(listed, p)
+		}
+		return nil
+	}); err != nil {
+		return c, err
+	}
+	now := c
+	if now.loose = append(listed, c.After(upTo).loose...); now.Len() == c.Len() {
+		return now, nil
+	}
+	// What is gone may have been packed since the chain was listed.
+	now, err := withItsPacks(ctx, st, now)
+	if err != nil {
+		return c, err
+	}
+	return withoutPruned(ctx, st, now.Between(c.First(), c.Last()))
+}
+
+// withItsPacks returns c with the packs that it has now.
+func withItsPacks(ctx context.Context, st Objects, c Chain) (Chain, error) {
+	found := listing{}
+	_, err := found.chains(found.addPacks(ctx, st, c.id().packFolder()))
+	c.packs = found.of(c.id()).packs
+	return c, err
+}
+
+// withoutPruned drops the segments before a hole if they are gone too, because pruning has
+// overtaken the listing.
+func withoutPruned(ctx context.Context, st Objects, c Chain) (Chain, error) {
+	for {
+		n, missing := c.Missing()
+		if !missing {
+			return c, nil
+		}
+		if _, err := WithPacks(st).Read(ctx, c.Key(n-1)); !errors.Is(err, store.ErrNotFound) {
+			return c, ctx.Err()
+		}
+		c = c.After(n)
+	}
 }

@@ -5,8 +5,16 @@ import (
 	"testing"
 )
 
+func chainOf(number int, segments ...uint64) Chain {
+	c := Chain{Epoch: 1, Number: number}
+	for _, n := range segments {
+		c.loose = append(c.loose, Part{First: n, Last: n})
+	}
+	return c
+}
+
 func TestMissingBefore(t *testing.T) {
-	c := Chain{Segments: []Stored{{Number: 3}, {Number: 4}, {Number: 8}, {Number: 9}, {Number: 11}}}
+	c := chainOf(1, 3, 4, 8, 9, 11)
 	for number, want := range map[uint64]uint64{2: 0, 3: 0, 4: 0, 5: 0, 7: 5, 8: 5, 9: 0, 11: 10, 12: 0, 14: 12} {
 		if got, missing := c.MissingBefore(number); missing != (want > 0) || missing && got != want {
 			t.Errorf("before %d: %d, %v, want %d", number, got, missing, want)
@@ -19,7 +27,7 @@ func TestMissingBefore(t *testing.T) {
 func TestBegin(t *testing.T) {
 	w := newWriter(t, newCodec(t, nil))
 	w.write(w.segment(3, 2))
-	there, gone := Chain{Epoch: 1, Number: 1, Segments: []Stored{{Number: 1}}}, Chain{Epoch: 1, Number: 9, Segments: []Stored{{Number: 1}}}
+	there, gone := chainOf(1, 1), chainOf(9, 1)
 	if h, err := w.reader().Begin(t.Context(), there); err != nil || h.Number != 1 {
 		t.Errorf("it begins with %+v, %v", h, err)
 	}

@@ -15,8 +15,8 @@ func (w *writer) remaining() (numbers []uint64) {
 		w.t.Fatal(err)
 	}
 	for _, c := range chains {
-		for _, s := range c.Segments {
-			numbers = append(numbers, s.Number)
+		for n := range c.Numbers() {
+			numbers = append(numbers, n)
 		}
 	}
 	return numbers

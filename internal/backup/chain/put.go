@@ -11,7 +11,7 @@ import (
 
 // Writable is the part of store.Store that Put needs.
 type Writable interface {
-	Read(ctx context.Context, key string) ([]byte, error)
+	Objects
 	Create(ctx context.Context, key string, data []byte) error
 	Upload(ctx context.Context, key string, r io.Reader) (int64, error)
 }
@@ -77,8 +77,8 @@ func Put(ctx context.Context, to Writable, key string, object []byte, known Know
 
 // intactHash returns the SHA-256 of a stored segment, or "" if it is absent or damaged.
 func intactHash(ctx context.Context, st Writable, key string) (string, error) {
-	object, err := st.Read(ctx, key)
-	if err != nil && !errors.Is(err, store.ErrNotFound) {
+	object, err := WithPacks(st).Read(ctx, key)
+	if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, store.ErrNotFound) {
 		return "", err
 	}
 	_, end, _ := Peek(key, object)

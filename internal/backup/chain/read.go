@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"sort"
 	"sync"
 	"time"
 
@@ -27,7 +26,9 @@ type Reader struct {
 
 // Remembering is a reader that reads each header once.
 func (r Reader) Remembering() Reader {
-	r.headers = new(sync.Map)
+	if r.headers == nil {
+		r.headers = new(sync.Map)
+	}
 	return r
 }
 
@@ -125,13 +126,18 @@ func (r Reader) owns(key string, h Header) error {
 // epoch has none. When its last segments are no whole chain the error is
 // ErrDamaged and the LogEnd says which chain it is: nothing may be added to it.
 func (r Reader) End(ctx context.Context, epoch cluster.Epoch) (cluster.LogEnd, error) {
-	chains, err := List(ctx, r.Objects, epoch)
+	chains, err := Tail(ctx, r.Objects, epoch)
 	if err != nil || len(chains) == 0 {
 		return cluster.LogEnd{}, err
 	}
 	c := chains[len(chains)-1]
 	broken := cluster.LogEnd{Epoch: c.Epoch, Chain: c.Number}
-	if n, missing := c.Missing(); missing {
+	if _, missing := c.Missing(); missing { // a pack may hold it
+		if c, err = withItsPacks(ctx, r.Objects, c); err != nil {
+			return cluster.LogEnd{}, err
+		}
+	}
+	if n, missing := c.Newest(page).Missing(); missing {
 		return broken, fmt.Errorf("segment %d of chain %d: %w: it is missing", n, c.Number, ErrDamaged)
 	}
 	_, end, err := r.Header(ctx, c.Epoch, c.Number, c.Last())
@@ -148,74 +154,10 @@ func (h Header) Claimed() cluster.LogEnd {
 		Revision: h.FirstRevision, SHA256: h.Previous, At: h.From}
 }
 
-// Find is the first segment of which found is true, where it is false of all
-// before and true of all after: it reads a few of them. ErrNone when there is
-// none.
-func (r Reader) Find(ctx context.Context, c Chain, found func(Header) bool) (Header, error) {
-	var failed error
-	headers := map[int]Header{}
-	i := sort.Search(len(c.Segments), func(i int) bool {
-		if failed != nil {
-			return true
-		}
-		headers[i], _, failed = r.Header(ctx, c.Epoch, c.Number, c.Segments[i].Number)
-		return failed != nil || found(headers[i])
-	})
-	switch {
-	case failed != nil:
-		return Header{}, failed
-	case i == len(c.Segments):
-		return Header{}, ErrNone
-	}
-	return headers[i], nil
-}
-
-// ErrNone says that no segment is the wanted one.
-var ErrNone = errors.New("no such segment in the chain")
-
-// From is where to begin a Walk for all entries after an index: the end of the
-// segment before the one that holds index+1. ErrNone when the chain does not
-// reach so far; ErrGap when it goes on later, with where that is.
-func (r Reader) From(ctx context.Context, c Chain, index uint64) (cluster.LogEnd, error) {
-	h, err := r.behind(ctx, c, index)
-	switch {
-	case err != nil:
-		return cluster.LogEnd{}, err
-	case h.First > index+1:
-		return h.Claimed(), fmt.Errorf("%w: it begins at index %d, after %d", ErrGap, h.First, index+1)
-	}
-	return h.Claimed(), nil
-}
-
-// behind is the first segment that holds anything after an index. Bad ones before it
-// are no matter, as all are that a key has signed which is not trusted any more: they
-// count as older, and what is found is believed if it holds the very next entry.
-func (r Reader) behind(ctx context.Context, c Chain, index uint64) (Header, error) {
-	h, err := r.Find(ctx, c, func(h Header) bool { return h.Last > index })
-	if !IsBad(err) {
-		return h, err
-	}
-	var next Header
-	sort.Search(len(c.Segments), func(i int) bool {
-		h, _, err := r.Header(ctx, c.Epoch, c.Number, c.Segments[i].Number)
-		if err == nil && h.Last > index {
-			next = h
-		}
-		return err == nil && h.Last > index
-	})
-	if next.Last > index && next.First <= index+1 {
-		return next, nil
-	}
-	return h, err
-}
-
 // IsBad reports that the segment itself is at fault: it is damaged, or no trusted key signed it.
 func IsBad(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, seal.ErrUnsigned) || errors.Is(err, seal.ErrForged)
 }
-
-// ErrGap says that a chain does not hold the entry after a snapshot.
-var ErrGap = errors.New("the chain does not continue from that index")
 
 // Walk reads the segments after previous, up to the number last, each held
 // against the one before. It reads ahead; an error ends it, and everything it
@@ -223,7 +165,7 @@ var ErrGap = errors.New("the chain does not continue from that index")
 // fails is asked again, a few times: whoever walks would have to begin anew.
 func (r Reader) Walk(ctx context.Context, previous cluster.LogEnd, last uint64) iter.Seq2[Segment, error] {
 	return func(yield func(Segment, error) bool) {
-		ctx, cancel := context.WithCancel(ctx)
+		ctx, cancel := context.WithCancel(context.WithValue(ctx, walking{}, true))
 		defer cancel()
 		queue, seen := readAhead{r: r, after: previous, last: last}, splices{}
 		for number := previous.Number + 1; number <= last; number++ {

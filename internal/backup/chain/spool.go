@@ -31,12 +31,8 @@ type extent struct{ offset, size int64 }
 
 // NewSpool returns an empty Spool whose file is in dir. Close frees it.
 func NewSpool(from Objects, dir string) (*Spool, error) {
-	f, err := os.CreateTemp(dir, "spool-")
+	f, err := unlinkedFile(dir, "spool-")
 	if err != nil {
-		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
 		return nil, err
 	}
 	return &Spool{from: from, file: f, at: map[string]extent{}}, nil

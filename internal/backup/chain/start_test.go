@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -17,6 +18,7 @@ import (
 // markedBucket keeps a marker for each deleted key, and counts those that listings pass.
 type markedBucket struct {
 	objects map[string][]byte // nil: a delete marker
+	mu      sync.Mutex        // guards scanned during a listing
 	scanned int
 }
 
@@ -35,13 +37,15 @@ func (v *markedBucket) Read(_ context.Context, key string) ([]byte, error) {
 }
 
 func (v *markedBucket) List(ctx context.Context, prefix string) ([]store.Object, error) {
-	return v.ListAfter(ctx, prefix, "")
+	return v.ListFrom(ctx, prefix, "", len(v.objects))
 }
 
-func (v *markedBucket) ListAfter(_ context.Context, prefix, after string) (all []store.Object, _ error) {
+func (v *markedBucket) ListFrom(_ context.Context, prefix, after string, limit int) (all []store.Object, _ error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(v.objects)) {
 		switch {
-		case !strings.HasPrefix(key, prefix) || key <= after:
+		case !strings.HasPrefix(key, prefix) || key <= after || len(all) == limit:
 		case v.objects[key] == nil:
 			v.scanned++
 		default:
@@ -60,13 +64,14 @@ func (v *markedBucket) wantWhole(t *testing.T, when string) (scanned int) {
 	}
 	defer spool.Close()
 	for epoch := range cluster.Epoch(5) {
-		objects, _ := v.List(t.Context(), EpochPrefix(epoch))
+		every, _ := listEvery(t.Context(), v, EpochPrefix(epoch))
+		want, _ := every.chains(nil)
 		for _, st := range []Objects{v, spool, spool.Filling()} {
 			v.scanned = 0
-			if got, err := List(t.Context(), st, epoch); err != nil || !reflect.DeepEqual(got, sorted(objects)) {
-				t.Fatalf("%s: epoch %d: got %v, %v; want %v", when, epoch, got, err, sorted(objects))
+			if got, err := List(t.Context(), st, epoch); err != nil || !reflect.DeepEqual(got, want) {
+				t.Fatalf("%s: epoch %d: got %v, %v; want %v", when, epoch, got, err, want)
 			}
-			if len(objects) > 0 {
+			if len(want) > 0 {
 				scanned += v.scanned
 			}
 		}
@@ -79,22 +84,22 @@ func (v *markedBucket) wantWhole(t *testing.T, when string) (scanned int) {
 func TestListFromStarts(t *testing.T) {
 	for seed := range uint64(30) {
 		r, v := rand.New(rand.NewPCG(seed, 0)), &markedBucket{objects: map[string][]byte{}}
-		end := start{1, 1, 0}
+		end := position{id{1, 1}, 0}
 		for step := range 40 {
 			chains, _ := List(t.Context(), v, 0)
 			switch n := r.IntN(10); {
 			case n == 0 && end.epoch < 4:
-				end = start{end.epoch + 1, 1, 0}
+				end = position{id{end.epoch + 1, 1}, 0}
 			case n == 1:
-				end = start{end.epoch, end.chain + 1, 0}
+				end = position{id{end.epoch, end.chain + 1}, 0}
 			case n < 5 && len(chains) > 0:
 				c := chains[r.IntN(len(chains))]
-				gone := c.Segments[:r.IntN(len(c.Segments))]
+				gone := c.loose[:r.IntN(c.Len())]
 				if n == 2 && len(chains) > 1 {
-					c, gone = chains[0], chains[0].Segments
+					c, gone = chains[0], chains[0].loose
 				}
 				for _, s := range gone {
-					v.objects[c.Key(s.Number)] = nil
+					v.objects[c.Key(s.First)] = nil
 				}
 			default:
 				end.number++
@@ -118,7 +123,7 @@ func TestWrongStartsHideNothing(t *testing.T) {
 	for _, hint := range []string{"", "{", `{"format":99}`, `{"segments":["x"]}`, `{"segments":["` + Key(1, 1, 0) + `"]}`,
 		`{"segments":["` + Key(1, 1, 3) + `"]}`, `{"segments":["` + Key(1, 1, 9) + `"]}`, `{"segments":["` + Key(4, 1, 1) + `"]}`,
 		`{"segments":["` + Key(1, 1, 1) + `","` + Key(1, 1, 2) + `"]}`} {
-		v := &markedBucket{objects: map[string][]byte{startsKey: []byte(hint), Key(1, 1, 1): {1}, Key(1, 1, 2): {1}, Key(1, 1, 3): {1}}}
+		v := &markedBucket{objects: map[string][]byte{hintsKey: []byte(hint), Key(1, 1, 1): {1}, Key(1, 1, 2): {1}, Key(1, 1, 3): {1}}}
 		v.wantWhole(t, hint)
 	}
 }

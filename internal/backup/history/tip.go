@@ -25,7 +25,7 @@ type Tip struct {
 // Index returns the highest Raft index that is stored.
 func (t Tip) Index() uint64 { return max(t.Snapshot.Index, t.Segment.Last) }
 
-// ReadTip finds the tip. A recent end of the log, if known, saves listing all segments.
+// ReadTip finds the tip. A recent end of the log, if known, saves a listing.
 func ReadTip(ctx context.Context, st backup.Store, log chain.Reader, epoch cluster.Epoch, hint cluster.LogEnd) (t Tip, err error) {
 	if t.Snapshot, err = backup.Newest(ctx, st, epoch); err != nil {
 		return Tip{}, err
@@ -60,6 +60,7 @@ const maxFollowed = 16
 // follow reads forward from a segment to the end of the log. It returns the zero header if
 // that end is not near, or on any error.
 func follow(ctx context.Context, log chain.Reader, from cluster.LogEnd) (last chain.Header) {
+	log.Objects = chain.WithoutPacks(log.Objects)
 	if _, err := log.Objects.Read(ctx, chain.Key(from.Epoch, from.Chain+1, 1)); !errors.Is(err, store.ErrNotFound) {
 		return last
 	}
@@ -79,16 +80,21 @@ func follow(ctx context.Context, log chain.Reader, from cluster.LogEnd) (last ch
 // lastSegment passes over a few bad segments in each chain. After a change of the signing
 // key all of them are bad, and no restore uses them.
 func lastSegment(ctx context.Context, log chain.Reader, epoch cluster.Epoch) (chain.Header, error) {
-	chains, err := chain.List(ctx, log.Objects, epoch)
-	for _, c := range slices.Backward(chains) {
-		for _, s := range slices.Backward(c.Segments[max(0, len(c.Segments)-maxFollowed):]) {
-			h, _, err := log.Header(ctx, epoch, c.Number, s.Number)
-			if !chain.IsBad(err) && !errors.Is(err, store.ErrNotFound) {
-				return h, err
+	for _, list := range []func(context.Context, chain.Objects, cluster.Epoch) ([]chain.Chain, error){chain.Tail, chain.List} {
+		chains, err := list(ctx, log.Objects, epoch)
+		if err != nil || len(chains) == 0 {
+			return chain.Header{}, err
+		}
+		for _, c := range slices.Backward(chains) {
+			for n := range c.Newest(maxFollowed).Backward() {
+				h, _, err := log.Header(ctx, epoch, c.Number, n)
+				if !chain.IsBad(err) && !errors.Is(err, store.ErrNotFound) {
+					return h, err
+				}
 			}
 		}
 	}
-	return chain.Header{}, err
+	return chain.Header{}, nil
 }
 
 // After returns the first segment of a history that ends after a Raft index, as a tip to compare with.
@@ -100,17 +106,19 @@ func After(ctx context.Context, log chain.Reader, epoch cluster.Epoch, h cluster
 		if c.History() != h || t.Segment.Number > 0 {
 			continue
 		}
-		for low, high := 0, len(c.Segments); low < high; {
-			middle := (low + high) / 2
-			switch found, _, err := log.Header(ctx, epoch, c.Number, c.Segments[middle].Number); {
-			case err != nil && !chain.IsBad(err) && !errors.Is(err, store.ErrNotFound):
-				return t, err
-			case err == nil && found.Last > index:
-				t.Segment, high = found, middle
-			default:
-				low = middle + 1
+		c.Search(func(n uint64) bool {
+			if err != nil {
+				return true
 			}
-		}
+			found, _, failed := log.Header(ctx, epoch, c.Number, n)
+			if !chain.IsBad(failed) && !errors.Is(failed, store.ErrNotFound) {
+				err = failed
+			}
+			if found.Last > index {
+				t.Segment = found
+			}
+			return found.Last > index
+		})
 	}
 	return t, err
 }

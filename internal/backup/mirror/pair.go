@@ -117,6 +117,14 @@ func (p *Pair) List(ctx context.Context, prefix string) ([]store.Object, error) 
 	return s.Store.List(ctx, prefix)
 }
 
+// ListFrom lists a part of the better store.
+func (p *Pair) ListFrom(ctx context.Context, prefix, after string, limit int) ([]store.Object, error) {
+	s := p.order()[0]
+	ctx, done := p.limit(ctx, s)
+	defer done()
+	return chain.ListFrom(ctx, s.Store, prefix, after, limit)
+}
+
 // errLacksPrevious means that a store answers, but cannot take a segment yet.
 var errLacksPrevious = errors.New("the previous segment is missing or differs")
 

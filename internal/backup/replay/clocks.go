@@ -1,11 +1,14 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -91,22 +94,31 @@ func unlessBad(err error) error {
 // before end before it and those after do not: a log whose times go back may have
 // several such places.
 func (c Cut) agree(ctx context.Context, log chain.Reader, in chain.Chain, found uint64) error {
-	for step := uint64(1); step <= uint64(len(in.Segments)); step += step/2 + 1 {
+	var numbers []uint64
+	for step, first, last := uint64(1), in.First(), in.Last(); step <= last-first+1; step += step/2 + 1 {
 		for _, n := range []uint64{found - min(step, found), found + step} {
-			if n < in.First() || n > in.Last() {
-				continue
-			}
-			h, _, err := log.Header(ctx, in.Epoch, in.Number, n)
-			switch {
-			case chain.IsBad(err):
-			case err != nil:
-				return err
-			case c.within(h) != (n >= found):
-				return c.disagree(h)
+			if first <= n && n <= last {
+				numbers = append(numbers, n)
 			}
 		}
 	}
-	return nil
+	problems := make([]error, len(numbers))
+	var reads errgroup.Group
+	reads.SetLimit(8)
+	for i, n := range numbers {
+		reads.Go(func() error {
+			switch h, _, err := log.Header(ctx, in.Epoch, in.Number, n); {
+			case lacks(err):
+			case err != nil:
+				problems[i] = err
+			case c.within(h) != (n >= found):
+				problems[i] = c.disagree(h)
+			}
+			return nil
+		})
+	}
+	_ = reads.Wait()
+	return cmp.Or(problems...)
 }
 
 // disagree tells of a segment on the wrong side of the moment.

@@ -43,12 +43,8 @@ func Fixed(ctx context.Context, src Source, b cluster.Backup, end cluster.LogEnd
 	if err != nil {
 		return Plan{}, fmt.Errorf("finding the log after %s: %w", b.Key, err)
 	}
-	for _, s := range chains[i].Segments {
-		if s.Number > p.From.Number && s.Number <= end.Number {
-			p.Segments++
-			p.Bytes += s.Size
-		}
-	}
+	needed := chains[i].Between(p.From.Number+1, end.Number)
+	p.Segments, p.Bytes = needed.Len(), needed.Size()
 	_, p.Last, err = src.Log.Header(ctx, end.Epoch, end.Chain, end.Number)
 	if err == nil && p.Last.SHA256 != end.SHA256 {
 		err = fmt.Errorf("segment %d: %w: its SHA-256 does not match the bootstrap record", end.Number, chain.ErrDamaged)

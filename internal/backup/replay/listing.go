@@ -29,14 +29,23 @@ type Listing struct {
 	chains  []chain.Chain
 	later   lived
 	stray   string
+	planned *Plan // for the only snapshot, by ListRecent
 }
 
 // List reads the manifests and a few segment headers. With ErrNothing, the Listing still has its Problems.
-func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
+func List(ctx context.Context, src Source, cut Cut) (Listing, error) { return list(ctx, src, cut, nil) }
+
+// list reads the snapshots back to the first of which enough is true, or with nil all.
+func list(ctx context.Context, src Source, cut Cut, enough func(cluster.Backup) bool) (l Listing, err error) {
 	src.Log = src.Log.Remembering() // each snapshot asks for the same headers
 	l.src, l.cut = src, cut
 	l.cut.In = Line{}
-	if err := l.read(ctx, cut.In); err != nil {
+	if enough == nil || cut.In.History.Salvaged() {
+		err = l.read(ctx, cut.In)
+	} else {
+		err = l.readBackTo(ctx, enough)
+	}
+	if err != nil {
 		return l, err
 	}
 	l.chains = slices.DeleteFunc(l.chains, func(c chain.Chain) bool { return cut.excludes(lineOfChain(c)) })
@@ -64,8 +73,8 @@ func List(ctx context.Context, src Source, cut Cut) (l Listing, err error) {
 	if cut != (Cut{}) {
 		l.Snapshots = slices.DeleteFunc(l.Snapshots, func(b cluster.Backup) bool { return LineOf(b) != line })
 	}
-	since := slices.DeleteFunc(slices.Clone(l.chains), func(c chain.Chain) bool { return lineOfChain(c).Before(line) })
-	l.stray, err = stray(ctx, src.Log, since, listed, l.cut)
+	logs := slices.DeleteFunc(slices.Clone(l.chains), func(c chain.Chain) bool { return lineOfChain(c).Before(line) })
+	l.stray, err = stray(ctx, src.Log, logs, listed, l.cut)
 	return l, err
 }
 
@@ -88,7 +97,12 @@ func (l *Listing) read(ctx context.Context, in Line) (err error) {
 	if l.chains, err = chain.ListWith(ctx, l.src.Log.Objects, in.Epoch, in.History); err != nil {
 		return err
 	}
-	if l.all, l.Problems, err = snapshots(ctx, l.src, in); err != nil || in.History.Salvaged() {
+	if in.History.Salvaged() {
+		l.all, l.Problems, err = backup.ListSalvaged(ctx, l.src.Store, in.Epoch)
+	} else {
+		l.all, l.Problems, err = backup.List(ctx, l.src.Store)
+	}
+	if l.dropOtherClusters(); err != nil || in.History.Salvaged() {
 		return err
 	}
 	l.orphans, err = orphans(ctx, l.src)
@@ -121,6 +135,9 @@ type Rejected struct {
 // Plan plans a restore from one of the Snapshots, instead of the rejected newer ones.
 // ErrNothing means that no log leads from it to the cut.
 func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected) (Plan, error) {
+	if l.planned != nil {
+		return *l.planned, nil
+	}
 	p, err := Plan{Cut: l.cut, Base: b, Etcd: b.Etcd, newer: l.stray}.survey(ctx, l.src, l.chains)
 	if errors.Is(err, ErrNothing) {
 		return Plan{}, fmt.Errorf("%w%s", err, l.next(b))

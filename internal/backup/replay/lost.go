@@ -17,24 +17,14 @@ import (
 // What a store has lost it does not list. What is left beside tells of it: a
 // snapshot's data without its manifest, and a log that no snapshot leads to.
 
-// snapshots are those of the cluster, newest first, and what is there of others
-// that cannot be used.
-func snapshots(ctx context.Context, src Source, in Line) (all []cluster.Backup, problems []backup.Problem, err error) {
-	if in.History.Salvaged() {
-		all, problems, err = backup.ListSalvaged(ctx, src.Store, in.Epoch)
-	} else {
-		all, problems, err = backup.List(ctx, src.Store)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	all = slices.DeleteFunc(all, func(b cluster.Backup) bool {
-		if b.Cluster != src.Cluster {
-			problems = append(problems, backup.Problem{Key: b.Key, Err: fmt.Errorf("it belongs to cluster %q", b.Cluster)})
+// dropOtherClusters turns the snapshots of other clusters into problems.
+func (l *Listing) dropOtherClusters() {
+	l.all = slices.DeleteFunc(l.all, func(b cluster.Backup) bool {
+		if b.Cluster != l.src.Cluster {
+			l.Problems = append(l.Problems, backup.Problem{Key: b.Key, Err: fmt.Errorf("it belongs to cluster %q", b.Cluster)})
 		}
-		return b.Cluster != src.Cluster
+		return b.Cluster != l.src.Cluster
 	})
-	return all, problems, nil
 }
 
 // orphans are the snapshots that have no manifest.
@@ -105,7 +95,7 @@ func stray(ctx context.Context, log chain.Reader, chains []chain.Chain, listed [
 		switch {
 		case errors.Is(err, chain.ErrNone): // pruned since it was listed
 			continue
-		case err != nil && !chain.IsBad(err):
+		case err != nil && !chain.IsBad(err) && !reachesNewest(ctx, log, c, listed):
 			return "", err
 		}
 		switch {
@@ -118,6 +108,16 @@ func stray(ctx context.Context, log chain.Reader, chains []chain.Chain, listed [
 			c.First(), c.Last(), c.Number, c.Epoch, begins(h, err)), nil
 	}
 	return "", nil
+}
+
+// reachesNewest reports that a chain begins before its history's newest snapshot, without needing its beginning.
+func reachesNewest(ctx context.Context, log chain.Reader, c chain.Chain, listed []cluster.Backup) bool {
+	i := slices.IndexFunc(listed, func(b cluster.Backup) bool { return LineOf(b) == lineOfChain(c) })
+	if i < 0 {
+		return false
+	}
+	_, err := log.From(ctx, c, listed[i].Index)
+	return err == nil || errors.Is(err, chain.ErrNone)
 }
 
 // led says that a log which begins at an index goes on from some snapshot, or ends
@@ -147,11 +147,17 @@ func storedBefore(ctx context.Context, src Source, c chain.Chain, b cluster.Back
 			began = o.ModTime
 		}
 	}
-	return c.Segments[len(c.Segments)-1].At.Add(5 * time.Second).Before(began), nil
+	return c.StoredAt().Add(5 * time.Second).Before(began), nil
 }
 
 // brokenBehind is cutShort, if the chain can hold anything behind the snapshot.
 func brokenBehind(ctx context.Context, src Source, c chain.Chain, b cluster.Backup, begin cluster.LogEnd, err error) (string, error) {
+	if errors.Is(err, chain.ErrGap) {
+		var failed error
+		if c, failed = chain.Exact(ctx, src.Log.Objects, c, begin.Number); failed != nil {
+			return "", failed
+		}
+	}
 	why := cutShort(c, begin, err)
 	if why == "" {
 		return "", nil

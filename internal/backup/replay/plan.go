@@ -34,14 +34,14 @@ type Plan struct {
 	// end of the log and the requested time. It is 0 if there is no doubt either way.
 	Quiet int64 `json:"quiet_revision,omitempty"`
 
-	committed uint64         // of a salvaged history: the last entry that is known to be committed
-	open      bool           // nothing is stored of the time after the plan's end
-	past      bool           // a later epoch has begun
-	hole      string         // a moment's, of which nothing is stored
-	next      string         // names the first snapshot after the cut, for errors
-	latest    uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
-	newer     string         // Broken, of a newer chain than the plan's
-	stored    []chain.Stored // the segments
+	committed uint64      // of a salvaged history: the last entry that is known to be committed
+	open      bool        // nothing is stored of the time after the plan's end
+	past      bool        // a later epoch has begun
+	hole      string      // a moment's, of which nothing is stored
+	next      string      // names the first snapshot after the cut, for errors
+	latest    uint64      // of a moment's: the last entry that was surely there by then; 0: the log does not tell
+	newer     string      // Broken, of a newer chain than the plan's
+	stored    chain.Chain // the segments
 
 	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
 	problems []backup.Problem // Passed is computed from these and rejected

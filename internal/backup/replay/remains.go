@@ -31,8 +31,8 @@ func Reached(ctx context.Context, src Source, b cluster.Backup, why string) (clu
 // missing before it, and how many behind it cannot.
 func lastReadable(ctx context.Context, log chain.Reader, chains []chain.Chain) (end cluster.LogEnd, unreadable int, err error) {
 	for _, c := range slices.Backward(chains) {
-		for _, s := range slices.Backward(c.Segments) {
-			if _, end, err = log.Header(ctx, c.Epoch, c.Number, s.Number); !lacks(err) {
+		for n := range c.Backward() {
+			if _, end, err = log.Header(ctx, c.Epoch, c.Number, n); !lacks(err) {
 				return end, unreadable, err
 			}
 			unreadable++
@@ -47,6 +47,7 @@ func lacks(err error) bool { return chain.IsBad(err) || errors.Is(err, store.Err
 // Mend puts back into the store what it has lost of the log behind a snapshot, as far as
 // a copy holds it whole, and says how many segments that were. What is good stays.
 func Mend(ctx context.Context, src Source, copied chain.Reader, b cluster.Backup) (mended int, err error) {
+	copied.Objects = chain.WithPacks(copied.Objects)
 	chains, err := chain.List(ctx, copied.Objects, b.Epoch)
 	if err != nil {
 		return 0, err
@@ -59,11 +60,8 @@ func Mend(ctx context.Context, src Source, copied chain.Reader, b cluster.Backup
 		if err != nil && !errors.Is(err, chain.ErrGap) {
 			return mended, err
 		}
-		for _, s := range c.Segments {
-			if s.Number <= begin.Number {
-				continue
-			}
-			did, err := mend(ctx, src, copied, c, s.Number)
+		for n := range c.After(begin.Number).Numbers() {
+			did, err := mend(ctx, src, copied, c, n)
 			if err != nil {
 				return mended, err
 			}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -17,9 +19,13 @@ type Stretches struct {
 	Broken string
 }
 
-// StretchesOf lists a history that has at least one snapshot.
-func StretchesOf(ctx context.Context, src Source, in Line) (s Stretches, err error) {
-	l, err := List(ctx, src, Cut{In: in})
+// StretchesOf lists a history that has at least one snapshot. It leaves out what is before the
+// snapshot with the key since, if that is set.
+func StretchesOf(ctx context.Context, src Source, in Line, since string) (s Stretches, err error) {
+	l, err := list(ctx, src, Cut{In: in}, backup.Is(since))
+	for i := 0; err == nil && i < len(l.chains); i++ { // once, and not for each plan
+		l.chains[i], err = chain.Exact(ctx, src.Log.Objects, l.chains[i], l.chains[i].Last())
+	}
 	if err != nil {
 		return s, err
 	}
@@ -29,7 +35,7 @@ func StretchesOf(ctx context.Context, src Source, in Line) (s Stretches, err err
 		if err != nil {
 			return s, err
 		}
-		p.stored = nil // many lists of the same segments would fill the memory
+		p.stored = chain.Chain{} // many lists of the same segments would fill the memory
 		if s.Broken = p.Damage(); p.Segments > 0 {
 			s.Plans = append(s.Plans, p)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // Source is where a cluster's snapshots and its log are.
@@ -72,6 +73,11 @@ func (p Plan) survey(ctx context.Context, src Source, chains []chain.Chain) (Pla
 			ended = ended || errors.Is(err, chain.ErrNone) && !chain.IsBad(err) // by a newer chain, which is whole
 			continue
 		}
+		if err != nil && ended { // an old chain, which may be archived
+			if old, _ := storedBefore(ctx, src, c, b); old {
+				continue
+			}
+		}
 		if err != nil {
 			return Plan{}, err
 		}
@@ -93,9 +99,13 @@ func from(ctx context.Context, log chain.Reader, c chain.Chain, index uint64) (c
 	if !chain.IsBad(err) {
 		return end, err
 	}
+	near, failed := log.Around(ctx, c, func(h chain.Header) bool { return h.Last > index })
+	if failed != nil {
+		return cluster.LogEnd{}, failed
+	}
 	var bad error
-	for _, s := range c.Segments {
-		h, _, err := log.Header(ctx, c.Epoch, c.Number, s.Number)
+	for n := range near.Numbers() {
+		h, _, err := log.Header(ctx, c.Epoch, c.Number, n)
 		switch {
 		case chain.IsBad(err):
 			bad = cmp.Or(bad, err)
@@ -109,6 +119,9 @@ func from(ctx context.Context, log chain.Reader, c chain.Chain, index uint64) (c
 			bad = nil
 		}
 	}
+	if near.Last() < c.Last() { // the rest was not read
+		bad = cmp.Or(bad, err)
+	}
 	return cluster.LogEnd{}, beside(chain.ErrNone, bad)
 }
 
@@ -116,10 +129,22 @@ func from(ctx context.Context, log chain.Reader, c chain.Chain, index uint64) (c
 // index is known for sure; the revision of a segment's end may be greater than
 // it says.
 func (p Plan) until(ctx context.Context, src Source, c chain.Chain) (Plan, error) {
-	c.Segments = slices.DeleteFunc(slices.Clone(c.Segments), func(s chain.Stored) bool { return s.Number <= p.From.Number })
+	c = c.After(p.From.Number)
+	needed := c.Last()
+	if p.Cut != (Cut{}) {
+		if h, err := src.Log.Find(ctx, c, p.Cut.within); err == nil { // otherwise last reports it
+			needed = h.Number
+		}
+	}
+	c, err := chain.Exact(ctx, src.Log.Objects, c, needed)
+	if err != nil {
+		return Plan{}, err
+	}
+	if c.First() != p.From.Number+1 {
+		return Plan{}, fmt.Errorf("segment %d of chain %d has just been deleted: %w", p.From.Number+1, c.Number, store.ErrNotFound)
+	}
 	if n, missing := c.Missing(); missing {
-		p.Broken = missingSegment(n, c)
-		c.Segments = slices.DeleteFunc(c.Segments, func(s chain.Stored) bool { return s.Number > n })
+		p.Broken, c = missingSegment(n, c), c.Between(0, n)
 	}
 	last, found, err := p.last(ctx, src.Log, c)
 	if chain.IsBad(err) {
@@ -131,7 +156,7 @@ func (p Plan) until(ctx context.Context, src Source, c chain.Chain) (Plan, error
 	if found {
 		p.Broken, p.newer = "", ""
 	}
-	p.stored = c.Segments
+	p.stored = c
 	p = p.upTo(last)
 	if found && !p.Cut.Time.IsZero() {
 		p.latest = p.End()
@@ -144,11 +169,8 @@ func (p Plan) until(ctx context.Context, src Source, c chain.Chain) (Plan, error
 
 // upTo is the plan with its log up to the end of a segment, or with none.
 func (p Plan) upTo(last cluster.LogEnd) Plan {
-	p.stored = slices.DeleteFunc(slices.Clone(p.stored), func(s chain.Stored) bool { return s.Number > last.Number })
-	p.Last, p.Segments, p.Bytes = last, len(p.stored), 0
-	for _, s := range p.stored {
-		p.Bytes += s.Size
-	}
+	p.stored = p.stored.Between(0, last.Number)
+	p.Last, p.Segments, p.Bytes = last, p.stored.Len(), p.stored.Size()
 	if p.Segments == 0 {
 		p.From = cluster.LogEnd{}
 	}
@@ -189,8 +211,8 @@ func (p Plan) last(ctx context.Context, log chain.Reader, c chain.Chain) (end cl
 // it reads the last ones alone.
 func (p Plan) beforeDamage(ctx context.Context, log chain.Reader, c chain.Chain) (_ Plan, last cluster.LogEnd, found bool, err error) {
 	if p.Cut == (Cut{}) {
-		for _, s := range slices.Backward(c.Segments) {
-			_, end, err := log.Header(ctx, c.Epoch, c.Number, s.Number)
+		for n := range c.Backward() {
+			_, end, err := log.Header(ctx, c.Epoch, c.Number, n)
 			if !chain.IsBad(err) {
 				return p, end, false, err
 			}
@@ -198,8 +220,8 @@ func (p Plan) beforeDamage(ctx context.Context, log chain.Reader, c chain.Chain)
 		}
 		return p, last, false, nil
 	}
-	for _, s := range c.Segments {
-		h, end, err := log.Header(ctx, c.Epoch, c.Number, s.Number)
+	for n := range c.Numbers() {
+		h, end, err := log.Header(ctx, c.Epoch, c.Number, n)
 		switch {
 		case chain.IsBad(err):
 			p.Broken = err.Error()

@@ -35,9 +35,9 @@ func Check(ctx context.Context, a *archive.Archive, b cluster.Backup) (end clust
 	}
 	chains, err := chain.ListWith(ctx, a, b.Epoch, b.History)
 	for _, c := range chains {
-		for _, s := range c.Segments {
-			h, next, err := a.Log.Header(ctx, c.Epoch, c.Number, s.Number)
-			if err == nil && s.Number > 1 {
+		for n := range c.Numbers() {
+			h, next, err := a.Log.Header(ctx, c.Epoch, c.Number, n)
+			if err == nil && n > 1 {
 				err = chain.Verify(end, h)
 			}
 			if err != nil {

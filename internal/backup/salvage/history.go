@@ -118,8 +118,8 @@ func Delete(ctx context.Context, st backup.Store, epoch cluster.Epoch, h cluster
 		return 0, err
 	}
 	for _, c := range chains {
-		for _, s := range c.Segments {
-			keys = append(keys, c.Key(s.Number))
+		for n := range c.Numbers() {
+			keys = append(keys, c.Key(n))
 		}
 	}
 	for i, key := range keys {

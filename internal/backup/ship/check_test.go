@@ -16,8 +16,8 @@ func (w *world) checks() (all []chain.HashKV, segments int) {
 	w.must(err)
 	c := chains[len(chains)-1]
 	r := chain.Reader{Objects: w.store, Codec: w.codec, Cluster: "test"}
-	for _, s := range c.Segments {
-		h, _, err := r.Header(context.Background(), c.Epoch, c.Number, s.Number)
+	for n := range c.Numbers() {
+		h, _, err := r.Header(context.Background(), c.Epoch, c.Number, n)
 		w.must(err)
 		if h.Check == nil {
 			continue
@@ -28,7 +28,7 @@ func (w *world) checks() (all []chain.HashKV, segments int) {
 			w.t.Errorf("segment %d, up to revision %d, carries %+v", h.Number, h.Last, h.Check)
 		}
 	}
-	return all, len(c.Segments)
+	return all, c.Len()
 }
 
 // TestChecks: now and then a segment carries a hash of the keys, of a revision

@@ -194,9 +194,9 @@ func TestAgeOutlivesTheAgent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, s := range all[0].Segments { // who asks for a moment of the outage gets it, about
-			if h, _, err := r.Header(context.Background(), w.epoch, 1, s.Number); err != nil || h.To.Sub(h.From) > longWait+2*time.Second {
-				t.Errorf("segment %d is of %s to %s, %v", s.Number, h.From, h.To, err)
+		for n := range all[0].Numbers() { // who asks for a moment of the outage gets it, about
+			if h, _, err := r.Header(context.Background(), w.epoch, 1, n); err != nil || h.To.Sub(h.From) > longWait+2*time.Second {
+				t.Errorf("segment %d is of %s to %s, %v", n, h.From, h.To, err)
 			}
 		}
 		for _, m := range w.nodes {
@@ -220,8 +220,8 @@ func TestSlowStore(t *testing.T) {
 		w.pass(20 * time.Second)
 		w.wantStored(1)
 		all, err := chain.List(context.Background(), w.store, 1)
-		if err != nil || len(all[0].Segments) > 30 {
-			t.Errorf("%d segments of 10 MB in 25 s at 2 s each, %v", len(all[0].Segments), err)
+		if err != nil || all[0].Len() > 30 {
+			t.Errorf("%d segments of 10 MB in 25 s at 2 s each, %v", all[0].Len(), err)
 		}
 	})
 }

@@ -25,7 +25,9 @@ type Reader struct {
 
 // New returns a Reader of an archive, which the caller keeps open.
 func New(a *archive.Archive, o Options) *Reader {
-	r := &Reader{Options: o, archive: *a, source: a.Source()}
+	r := &Reader{Options: o, archive: *a}
+	r.archive.Log = a.Log.Remembering()
+	r.source = r.archive.Source()
 	r.archive.Etcds = func(string) ([]string, error) { return nil, nil } // a Follower needs no other etcd
 	return r
 }
@@ -44,7 +46,7 @@ func (r *Reader) warnWithoutLog(ctx context.Context, p replay.Plan) {
 	if p.Segments > 0 {
 		return
 	}
-	if chains, err := chain.List(ctx, r.source.Log.Objects, p.Base.Epoch); err == nil && len(chains) == 0 {
+	if chains, err := chain.Tail(ctx, r.source.Log.Objects, p.Base.Epoch); err == nil && len(chains) == 0 {
 		r.warn(fmt.Sprintf("the store has no log of this epoch, so it cannot show any write after the snapshot of %s", replay.Cut{Time: p.Base.At}))
 	}
 }
@@ -118,8 +120,9 @@ func (r *Reader) reach(ctx context.Context, f *replay.Follower, p replay.Plan) e
 }
 
 // histories lists the stored histories from first to last. A salvaged one is listed only as one of those two.
-func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []replay.Stretches, err error) {
-	snapshots, _, err := backup.List(ctx, r.source.Store)
+// If since is set, it is the key of the oldest snapshot that is needed.
+func (r *Reader) histories(ctx context.Context, first, last replay.Line, since string) (all []replay.Stretches, err error) {
+	snapshots, _, err := backup.ListBackTo(ctx, r.source.Store, backup.Is(since))
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +139,10 @@ func (r *Reader) histories(ctx context.Context, first, last replay.Line) (all []
 	}
 	slices.SortFunc(lines, replay.Line.Compare)
 	for _, line := range lines {
-		stored, err := replay.StretchesOf(ctx, r.source, line)
+		if line != first {
+			since = ""
+		}
+		stored, err := replay.StretchesOf(ctx, r.source, line, since)
 		if err != nil {
 			return nil, err
 		}

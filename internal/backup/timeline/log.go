@@ -58,25 +58,8 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 	if err != nil {
 		return Span{}, err
 	}
-	first, last, stop := replay.Line{}, replay.LineOf(end.Base), stopOf(end)
-	if from != nil {
-		switch early, err := r.isBeforeLog(ctx, *from, last); {
-		case err != nil:
-			return Span{}, err
-		case early:
-			from = nil
-		}
-	}
-	if from != nil {
-		start, err := r.choose(ctx, *from)
-		if err != nil {
-			return Span{}, err
-		}
-		first = replay.LineOf(start.Base)
-	} else if last.History.Salvaged() {
-		first = last
-	}
-	histories, err := r.histories(ctx, first, last) // before any keys take memory
+	last, stop := replay.LineOf(end.Base), stopOf(end)
+	from, histories, err := r.historiesFrom(ctx, from, last) // before any keys take memory
 	if err != nil {
 		return Span{}, err
 	}
@@ -87,6 +70,13 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 			return Span{}, err
 		}
 		w.Span, w.toAt, w.reached = Span{w.follower.Point(), w.follower.Point()}, w.follower.At(), w.follower.Index()
+		base := w.follower.Base()
+		first := replay.LineOf(base)
+		if len(histories) > 0 && cluster.CompareBackups(base, histories[0].Oldest) < 0 { // the chosen snapshot was unusable
+			if histories, err = r.histories(ctx, first, last, base.Key); err != nil {
+				return Span{}, err
+			}
+		}
 		inOrder := to.Cut == replay.Cut{} || !from.Time.IsZero() && !from.Time.After(to.Time)
 		if !inOrder && (last.Before(first) || first == last && w.follower.Passed(stop)) {
 			return Span{}, fmt.Errorf("%w: --%s is %s, and --%s is %s", ErrOrder, from.Flag, from.Cut, to.Flag, to.Cut)

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,8 +19,9 @@ func (r *Reader) notBeforeSnapshots(ctx context.Context, t Target) (Target, erro
 	if t.Time.IsZero() {
 		return t, nil
 	}
-	all, _, err := backup.List(ctx, r.source.Store)
-	all = slices.DeleteFunc(all, func(b cluster.Backup) bool { return b.Epoch == 0 || t.In.Epoch > 0 && replay.LineOf(b) != t.In })
+	excluded := func(b cluster.Backup) bool { return b.Epoch == 0 || t.In.Epoch > 0 && replay.LineOf(b) != t.In }
+	all, _, err := backup.ListBackTo(ctx, r.source.Store, func(b cluster.Backup) bool { return !excluded(b) && !b.At.After(t.Time) })
+	all = slices.DeleteFunc(all, excluded)
 	if err != nil || len(all) == 0 || slices.ContainsFunc(all, func(b cluster.Backup) bool { return !b.At.After(t.Time) }) {
 		return t, err
 	}
@@ -29,12 +31,35 @@ func (r *Reader) notBeforeSnapshots(ctx context.Context, t Target) (Target, erro
 	return t, nil
 }
 
+// historiesFrom lists the histories from a start up to last. It returns a nil start if that is
+// before the oldest stored log.
+func (r *Reader) historiesFrom(ctx context.Context, from *Target, last replay.Line) (_ *Target, all []replay.Stretches, err error) {
+	if from != nil {
+		start, err := r.choose(ctx, *from)
+		if err == nil {
+			all, err = r.histories(ctx, replay.LineOf(start.Base), last, start.Base.Key)
+		}
+		if err == nil && len(all) > 0 && len(all[0].Plans) > 0 && !from.Time.Before(all[0].Plans[0].Base.At) {
+			return from, all, nil
+		}
+		if early, failed := r.isBeforeLog(ctx, *from, last); !early {
+			return from, all, cmp.Or(failed, err)
+		}
+	}
+	var first replay.Line
+	if last.History.Salvaged() {
+		first = last
+	}
+	all, err = r.histories(ctx, first, last, "")
+	return nil, all, err
+}
+
 // isBeforeLog reports whether a time is before the oldest stored log, and then says so.
 func (r *Reader) isBeforeLog(ctx context.Context, t Target, last replay.Line) (bool, error) {
 	if t.Time.IsZero() || t.In.Epoch > 0 {
 		return false, nil
 	}
-	histories, err := r.histories(ctx, replay.Line{}, last)
+	histories, err := r.histories(ctx, replay.Line{}, last, "")
 	i := slices.IndexFunc(histories, func(h replay.Stretches) bool { return len(h.Plans) > 0 })
 	if err != nil || i < 0 || !t.Time.Before(histories[i].Plans[0].Base.At) {
 		return false, err

@@ -32,7 +32,7 @@ func (c *Job) verifyLog(ctx context.Context, st *archive.Archive, of []cluster.B
 		})
 	}
 	for _, l := range chains {
-		c.does("checking %d log segments of epoch %d", len(l.Segments), l.Epoch)
+		c.does("checking %d log segments of epoch %d", l.Len(), l.Epoch)
 		v, err := verifyChain(ctx, st, l)
 		if err != nil {
 			return all, err
@@ -47,7 +47,7 @@ func (c *Job) verifyLog(ctx context.Context, st *archive.Archive, of []cluster.B
 // verifyChain reads a chain whole. What retention lets go meanwhile, from its beginning
 // on, is no damage; there is no verdict on a chain of which nothing is left.
 func verifyChain(ctx context.Context, s *archive.Archive, l chain.Chain) (v Verdict, err error) {
-	for len(l.Segments) > 0 {
+	for l.Len() > 0 {
 		v = Verdict{Key: fmt.Sprintf("%s%010d/%06d/", chain.Prefix, l.Epoch, l.Number), Epoch: l.Epoch}
 		err := walk(ctx, s, l, &v)
 		if !archive.IsDamage(err) && !errors.Is(err, store.ErrNotFound) {
@@ -58,7 +58,7 @@ func verifyChain(ctx context.Context, s *archive.Archive, l chain.Chain) (v Verd
 		if listing != nil {
 			return v, listing
 		}
-		if len(left.Segments) > 0 && left.First() == l.First() {
+		if left.Len() > 0 && left.First() == l.First() {
 			v.Problem = err.Error()
 			return v, nil
 		}
@@ -72,8 +72,7 @@ func left(ctx context.Context, s *archive.Archive, l chain.Chain) (chain.Chain, 
 	chains, err := chain.List(ctx, s.Store, l.Epoch)
 	for _, now := range chains {
 		if now.Number == l.Number {
-			now.Segments = slices.DeleteFunc(now.Segments, func(one chain.Stored) bool { return one.Number > l.Last() })
-			return now, err
+			return now.Between(0, l.Last()), err
 		}
 	}
 	return chain.Chain{}, err
