@@ -10,11 +10,12 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // ErrUnread marks an older manifest that the store fails to return, for example because it is
-// archived. The backup may be intact.
-var ErrUnread = errors.New("the store does not return it")
+// archived, or that a newer release wrote. The backup may be intact.
+var ErrUnread = errors.New("it cannot be read now")
 
 // manifestsAtOnce is how many manifests are read concurrently.
 const manifestsAtOnce = 16
@@ -123,7 +124,7 @@ func (m *manifests) read(ctx context.Context, keys []string) error {
 		case errors.Is(err, ErrDamaged), errors.Is(err, ErrUntrusted):
 			m.problems = append(m.problems, Problem{Key: key, Err: err})
 		case errors.Is(err, store.ErrNotFound): // pruned since it was listed
-		case failed[i] == nil:
+		case failed[i] == nil && !(errors.Is(err, format.ErrNewer) && m.hasNewerThan(key)):
 			return err
 		case ctx.Err() == nil && m.hasNewerThan(key):
 			m.problems = append(m.problems, Problem{Key: key, Err: fmt.Errorf("%w: %w", ErrUnread, err)})
