@@ -26,7 +26,7 @@ type backupVerify struct {
 	Deep     bool     `help:"Also restore each into --scratch, start an etcd on it and print its key hash (as etcdctl endpoint hashkv does)."`
 	Scratch  string   `placeholder:"DIR" help:"With --deep: working directory. Its subdirectory quorate-proof is deleted before and after. Default: the system's temporary directory."`
 	Etcd     string   `key:"etcd" default:"built-in" placeholder:"ETCD" help:"With --deep: the etcd binary or directory of versions to use, as for quorate run (default ${default})."`
-	Earlier  bool     `hidden:"" help:"What only a restore to an earlier moment needs: every chain of the log, and one of the older backups, a random one."`
+	Earlier  bool     `hidden:"" help:"What only a restore to an earlier moment needs: a sample of the log, and one of the older backups, a random one."`
 	Compact  int64    `hidden:"" help:"For --deep: hash what is left after a compaction at this revision."`
 	Revision int64    `hidden:"" help:"For --deep: hash the keys as of this revision, if they go as far."`
 	Output   string   `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`

@@ -33,7 +33,7 @@ func TestVerifyBesidePruning(t *testing.T) {
 		for _, n := range step.segments {
 			must(t, st.Delete(t.Context(), chain.Key(1, 1, uint64(n))))
 		}
-		v, err := verifyChain(t.Context(), st, chains[0])
+		v, err := new(Job).verifyChain(t.Context(), st, chains[0])
 		if err != nil || v.Problem != step.problem || v.Index != step.index || v.Good != (step.problem == "" && step.index > 0) {
 			t.Errorf("%s: %+v, %v", step.what, v, err)
 		}

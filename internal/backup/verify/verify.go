@@ -28,6 +28,10 @@ type Job struct {
 	Compact, Revision  int64
 
 	doing atomic.Pointer[string]
+
+	newest string  // the key of the newest usable manifest among those asked for
+	walked uint64  // the last segment that was read
+	unread []error // see passOver
 }
 
 // Doing says how far Run is. Any goroutine may call it.
@@ -55,17 +59,20 @@ type Verdict struct {
 	NoRoom   bool          `json:"no_room,omitempty"` // to restore it: it may be good or not
 }
 
-// Run reads what is wanted. A store or a key that fails ends it: that says
-// nothing of the backups.
-func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) (all []Verdict, err error) {
+// Run reads what is wanted. A failure of the store or a key is an error, and says nothing about
+// the backups. If it concerns only older objects, the others are still read.
+func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) ([]Verdict, error) {
+	all, err := c.run(ctx, st, to)
+	return all, errors.Join(append(c.unread, err)...)
+}
+
+func (c *Job) run(ctx context.Context, st *archive.Archive, to io.Writer) (all []Verdict, err error) {
 	st.Etcds = archive.EtcdsOf(c.Etcd, c.Scratch)
 	wanted, problems, err := c.wanted(ctx, st)
 	if err != nil {
 		return nil, err
 	}
-	for _, p := range problems {
-		all = append(all, Verdict{Key: p.Key, Problem: p.Err.Error()})
-	}
+	all = c.judgeManifests(problems, to)
 	if len(wanted)+len(problems) == 0 && !c.Earlier {
 		fmt.Fprintf(to, "%s holds no backups of cluster %s\n", st.Store, st.Cluster)
 	}
@@ -80,6 +87,8 @@ func (c *Job) Run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 			continue
 		case archive.IsDamage(err), errors.Is(err, backup.ErrNoRoom):
 			v.Good, v.Problem, v.NoRoom = false, err.Error(), errors.Is(err, backup.ErrNoRoom)
+		case err != nil && b.Key != c.newest && c.passOver(ctx, st, err) == nil:
+			continue
 		case err != nil:
 			return all, err
 		}
@@ -116,6 +125,12 @@ func (c *Job) wanted(ctx context.Context, st *archive.Archive) (all []cluster.Ba
 		}
 		return b.Cluster != st.Cluster
 	})
+	if len(all) > 0 {
+		c.newest = all[0].Key
+	}
+	if i := slices.IndexFunc(problems, backup.Problem.IsUnread); i >= 0 && c.Earlier {
+		c.unread = append(c.unread, problems[i].Err)
+	}
 	switch {
 	case c.Earlier && len(all) < 2:
 		return nil, nil, nil
@@ -145,6 +160,9 @@ func (c *Job) listed(ctx context.Context, st *archive.Archive) (all []cluster.Ba
 	}
 	if len(c.Keys) > 0 {
 		return all, problems, nil
+	}
+	if !c.All && !c.Earlier {
+		return backup.ListBackTo(ctx, st.Sealed, func(b cluster.Backup) bool { return b.Cluster == "" || b.Cluster == st.Cluster })
 	}
 	return backup.List(ctx, st.Sealed)
 }
