@@ -122,10 +122,12 @@ func (a *Agent) journalNote(ctx context.Context, o plan.Observation, text string
 	return a.book.Journal(ctx, ledger.Entry{Epoch: plan.OwnCharter(o).Epoch, At: o.Now, Nonce: node.Nonce(), What: entry})
 }
 
-func (a *Agent) noteGap(ctx context.Context, end cluster.LogEnd) {
-	if a.observer != nil {
-		a.observer.NoteGap(ctx, end)
-	}
+// journalGap records a gap in the stored log, at the time when it begins. The entry's key follows
+// from the gap, so there is one entry however many agents find it.
+func (a *Agent) journalGap(ctx context.Context, g cluster.LogGap) error {
+	o := onOneClock(a.node.Latest().Observation)
+	entry := JournalEntry{Node: a.node.Name, Decision: "gap: " + g.String(), Outcome: plan.Decide(o).Outcome(), Observation: o}
+	return a.book.Journal(ctx, ledger.Entry{Epoch: g.Epoch, At: g.From, Nonce: g.ID(), What: entry})
 }
 
 // journalledAs leaves the detail out: it may tell how long something has lasted.

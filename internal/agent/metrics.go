@@ -32,6 +32,8 @@ type metrics struct {
 	stuck      prometheus.Gauge
 	restarts   prometheus.Gauge
 	backupAge  prometheus.Gauge
+	restorable prometheus.Gauge
+	gaps       prometheus.Gauge
 	history    prometheus.Gauge
 	diverged   prometheus.Gauge
 	stopped    prometheus.Gauge
@@ -67,6 +69,8 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	n.GaugeFunc("ready", "1 when this node is a voter in a healthy cluster.", func() float64 { return node.OneIf(current().Ready) })
 	n.GaugeFunc("stalled", "1 while this node's disk completes no write or its agent is stuck.", func() float64 { return node.OneIf(current().Report.Stall != "") })
 	m.backupAge = n.Gauge("backup_age_seconds", "Age of the newest good backup; -1 if none is known.")
+	m.restorable = n.Gauge("backup_restorable_seconds", "How far back every moment can be restored, up to the end of the stored log; -1 if that is not known.")
+	m.gaps = n.Gauge("backup_log_gaps", "Gaps in the stored log that status shows.")
 	m.history = n.Gauge("backup_history", "Number of the current history in this epoch. It rises when the cluster diverges from its backups, as after a disk revert.")
 	m.diverged = n.Gauge("backup_diverged", "1 while the cluster's Raft log differs from the stored one and no new history has begun.")
 	m.stopped = n.Gauge("backup_shipping_stopped", "1 while committed writes do not reach the store.")
@@ -134,6 +138,8 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 	if st.Backup != nil {
 		m.backupAge.Set(st.BackupAge.Seconds())
 	}
+	m.restorable.Set(restorableSeconds(st))
+	m.gaps.Set(float64(len(st.Gaps)))
 	var current cluster.History
 	if st.Backup != nil && st.Backup.Epoch == st.Epoch {
 		current = st.Backup.History
@@ -155,6 +161,13 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 			m.lag.WithLabelValues(n.Name).Set(float64(n.Lag))
 		}
 	}
+}
+
+func restorableSeconds(st control.Status) float64 {
+	if st.Restorable == nil {
+		return -1
+	}
+	return st.LogReach().Seconds()
 }
 
 // publishState has gauges beside the status code, because a more urgent code hides the others.

@@ -18,7 +18,7 @@ type paged struct {
 }
 
 func (a *Agent) withPage() paged {
-	p := page.New(a.pageFacts, page.FromStore(a.backups.Store, a.backups.Seal, a.node.Cluster))
+	p := page.New(a.pageFacts, page.FromStore(a.backups.Store, a.backups.Seal))
 	p.AuthEnabled = a.authEnabled
 	return paged{a, p}
 }

@@ -81,5 +81,5 @@ func (j extractJob) save(ctx context.Context, done *agent.Extracted) error {
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {},
 		Warn: func(text string) { done.Warnings = append(done.Warnings, text) }})
 	done.Point, done.AfterEnd, err = r.Save(ctx, keytable.Prefix(string(j.Prefix)), timeline.Target{Cut: cut, Flag: "at"}, file)
-	return errors.Join(err, file.Close())
+	return errors.Join(st.WithRanges(ctx, err), file.Close())
 }

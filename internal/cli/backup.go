@@ -61,6 +61,8 @@ type backupList struct {
 	nodeFile
 	config.Stored
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+
+	printRanges func(io.Writer) // from where the backups were listed
 }
 
 func (*backupList) needs() need { return needAgent | needStore }
@@ -75,6 +77,9 @@ func (c *backupList) Run(ctx context.Context, to streams) error {
 		return writeJSON(out, append([]cluster.Backup{}, all...)) // none is [], not null
 	}
 	printBackups(out, all)
+	if len(all) > 0 {
+		c.printRanges(to.err) // scripts parse the table
+	}
 	return nil
 }
 
@@ -96,6 +101,7 @@ func (c *backupList) list(ctx context.Context, to streams) ([]cluster.Backup, er
 }
 
 func (c *backupList) fromAgent(ctx context.Context, to streams) ([]cluster.Backup, error) {
+	c.printRanges = func(out io.Writer) { printAgentRanges(ctx, out, c.Target) }
 	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) {
 		if c.Cluster != "quorate" { // not the default
 			if r, err := a.Report(ctx); err == nil && r.Cluster != c.Cluster {
@@ -113,6 +119,7 @@ func (c *backupList) fromStore(ctx context.Context, to streams) ([]cluster.Backu
 	}
 	defer st.Close()
 	all, err := st.Backups(ctx, to.err)
+	c.printRanges = func(out io.Writer) { printStoredRanges(ctx, out, c.Stored, all) }
 	if err == nil && len(all) == 0 {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))
 	}

@@ -53,7 +53,7 @@ func (s *dataSource) read(ctx context.Context, to streams, work func(r *timeline
 	out := &listing{Writer: bufio.NewWriter(to.out), json: s.Output == "json"}
 	r := timeline.New(st, timeline.Options{Dir: os.TempDir(), Progress: out.progress(to.err),
 		Warn: func(text string) { fmt.Fprintln(to.err, "WARNING:", text) }})
-	err = work(r, out)
+	err = st.WithRanges(ctx, work(r, out))
 	switch err = cmp.Or(err, out.Flush()); {
 	case errors.Is(err, backup.ErrNoRoom):
 		err = fmt.Errorf("%w; set TMPDIR to a directory with more free space", err)

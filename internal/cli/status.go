@@ -113,10 +113,11 @@ func printFacts(out io.Writer, s control.Status) {
 	if s.Log != nil {
 		fmt.Fprintf(out, "  log stored up to revision %d or later (index %d, %s ago)", s.Log.Revision, s.Log.Index, s.At.Sub(s.Log.At).Round(time.Second))
 		if !s.LogSince.IsZero() {
-			fmt.Fprintf(out, "  log reaches back %s", max(0, s.At.Sub(s.LogSince)).Round(time.Second))
+			fmt.Fprintf(out, "  log reaches back %s", s.LogReach())
 		}
 	}
 	fmt.Fprintln(out)
+	printRanges(out, s)
 	if s.BackupOnly {
 		fmt.Fprintln(out, "backup only: someone else runs this cluster; `quorate journal` lists what quorate would have done")
 	}

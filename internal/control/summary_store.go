@@ -69,7 +69,8 @@ func clock(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // noteBackups adds what the reports say about backups that have stopped, grow or lost writes.
 func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
-	s.Unpruned, s.LogSince, s.Fatal = leader.Unpruned, leader.LogSince, cluster.FirstFatal(reports)
+	s.Unpruned, s.Fatal = leader.Unpruned, cluster.FirstFatal(reports)
+	s.noteRanges(reports, leader)
 	s.BackupsUnread = s.Backup == nil && len(reports) > 0 && !slices.ContainsFunc(reports, func(r cluster.Report) bool { return !r.BackupsUnread })
 	s.KeysChanged, s.KeysReach = leader.KeysChanged, leader.KeysReach
 	if leader.Diverged != "" {

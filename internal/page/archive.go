@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
@@ -32,7 +29,6 @@ const (
 type Archive struct {
 	Snapshots  []snapshot   `json:"snapshots"`            // newest first
 	Unreadable int          `json:"unreadable,omitempty"` // snapshots whose manifest is damaged or untrusted
-	Range      *timeRange   `json:"range,omitempty"`
 	Test       *restoreTest `json:"test,omitempty"`
 
 	backups []cluster.Backup
@@ -48,32 +44,17 @@ type snapshot struct {
 	Tested   bool          `json:"tested,omitempty"`
 }
 
-// timeRange is where a snapshot and an unbroken log after it cover every moment.
-type timeRange struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"`
-	end  cluster.LogEnd
-}
-
 // restoreTest is the newest snapshot that passed a restore test, and when it first did.
 type restoreTest struct {
 	At       time.Time `json:"at"`
 	Snapshot time.Time `json:"snapshot"`
 }
 
-// upTo extends the range by what was shipped since the store was read.
-func (a Archive) upTo(end *cluster.LogEnd) Archive {
-	if r := a.Range; r != nil && end != nil && end.Epoch == r.end.Epoch && end.Chain == r.end.Chain && r.end.Before(*end) {
-		a.Range = &timeRange{From: r.From, To: end.At, end: *end}
-	}
-	return a
-}
-
 // ReadArchive reads the store. It does not read again the immutable objects that last has.
 type ReadArchive func(ctx context.Context, last Archive) (Archive, error)
 
 // watchArchive makes one read at a time, and only after a viewer has asked. It pauses longer
-// after a slow read, because listing a long log takes many requests.
+// after a slow read.
 func (p *Page) watchArchive(ctx context.Context) {
 	for {
 		select {
@@ -103,8 +84,8 @@ func (p *Page) watchArchive(ctx context.Context) {
 	}
 }
 
-// FromStore reads the named cluster's store. It returns nil if st is nil.
-func FromStore(st *store.Store, keys *seal.Sealer, name string) ReadArchive {
+// FromStore reads a cluster's store, but not its log. It returns nil if st is nil.
+func FromStore(st *store.Store, keys *seal.Sealer) ReadArchive {
 	if st == nil {
 		return nil
 	}
@@ -120,13 +101,6 @@ func FromStore(st *store.Store, keys *seal.Sealer, name string) ReadArchive {
 		}
 		for _, b := range a.backups {
 			a.Snapshots = append(a.Snapshots, snapshot{b.At, b.Epoch, b.Revision, b.StoredSize, b.Key == tested})
-		}
-		stored, err := archive.New(st, name, keys, nil)
-		if err != nil {
-			return a, err
-		}
-		if a.Range, err = restorable(ctx, stored.Log, a.backups); err != nil {
-			return a, fmt.Errorf("reading the stored log: %w", err)
 		}
 		return a, a.readJournal(ctx, st, last.entries)
 	}
@@ -146,47 +120,6 @@ func lastTest(ctx context.Context, st *store.Store) (key string, test *restoreTe
 	return key, test, nil
 }
 
-// restorable returns the newest range, or nil if no log follows a snapshot. It looks only at
-// the newest chain of the newest snapshot's history, and there at the segments after the last gap.
-func restorable(ctx context.Context, log chain.Reader, backups []cluster.Backup) (*timeRange, error) {
-	if len(backups) == 0 {
-		return nil, nil
-	}
-	newest := backups[0]
-	chains, err := chain.List(ctx, log.Objects, newest.Epoch)
-	if err != nil {
-		return nil, err
-	}
-	chains = slices.DeleteFunc(chains, func(c chain.Chain) bool { return c.Epoch != newest.Epoch || c.History() != newest.History })
-	if len(chains) == 0 {
-		return nil, nil
-	}
-	c := chains[len(chains)-1]
-	for n, missing := c.Missing(); missing; n, missing = c.Missing() {
-		c = c.After(n)
-	}
-	first, _, err := log.Header(ctx, c.Epoch, c.Number, c.First())
-	var end cluster.LogEnd
-	if err == nil {
-		_, end, err = log.Header(ctx, c.Epoch, c.Number, c.Last())
-	}
-	if chain.IsBad(err) {
-		return nil, nil // promise nothing, and still show the snapshots
-	} else if err != nil {
-		return nil, err
-	}
-	for _, b := range slices.Backward(backups) {
-		if b.Epoch == c.Epoch && b.History == c.History() && b.Index+1 >= first.First && b.Index < end.Index {
-			r := &timeRange{From: b.At, To: end.At, end: end}
-			if r.To.Before(r.From) { // the upload ended after the last write
-				r.To = r.From
-			}
-			return r, nil
-		}
-	}
-	return nil, nil
-}
-
 // readJournal reads the newest entries that are not known yet.
 func (a *Archive) readJournal(ctx context.Context, st *store.Store, known map[string]event) error {
 	all, _, err := ledger.Journalled(ctx, st)
@@ -200,8 +133,11 @@ func (a *Archive) readJournal(ctx context.Context, st *store.Store, known map[st
 			data, err := st.Read(ctx, n.Key)
 			if errors.Is(err, store.ErrNotFound) {
 				continue
-			} else if err != nil {
+			} else if err != nil && ctx.Err() != nil {
 				return fmt.Errorf("reading the journal: %w", err)
+			} else if err != nil { // it may be archived
+				a.journal = append(a.journal, journalEvent(n, nil))
+				continue
 			}
 			e = journalEvent(n, data)
 		}

@@ -48,6 +48,7 @@ type Page struct {
 	readAt  time.Time // when archive was read
 	reading time.Time // when the running read began; zero if none runs
 	readErr string
+	ranged  *control.Status // the last that said what can be restored
 	history history
 	auth    *bool // nil: unknown
 }
@@ -83,7 +84,9 @@ func (p *Page) observe() Facts {
 	f := p.facts()
 	p.events = append(p.events, changes(p.last, f.Status)...)
 	p.events = p.events[max(0, len(p.events)-maxEvents):]
-	p.last = &f.Status
+	if p.last = &f.Status; f.Status.Restorable != nil {
+		p.ranged = p.last
+	}
 	zones := map[string]string{}
 	for _, n := range f.Status.Nodes {
 		zones[n.Name] = p.zones[n.Name]
@@ -128,6 +131,7 @@ type member struct {
 
 type storeState struct {
 	Archive
+	ranges
 	ReadAt  time.Time `json:"read_at,omitzero"`
 	Waiting float64   `json:"waiting"` // seconds that the running read has taken
 	Error   string    `json:"error,omitempty"`
@@ -154,7 +158,7 @@ func (p *Page) state() state {
 	slices.SortStableFunc(s.Events, func(a, b event) int { return a.At.Compare(b.At) })
 	slices.Reverse(s.Events)
 	if p.read != nil {
-		s.Store = &storeState{Archive: p.archive.upTo(f.Status.Log), ReadAt: p.readAt, Error: p.readErr}
+		s.Store = &storeState{Archive: p.archive, ranges: p.rangesNow(f.Status), ReadAt: p.readAt, Error: p.readErr}
 		if !p.reading.IsZero() {
 			s.Store.Waiting = time.Since(p.reading).Seconds()
 		}

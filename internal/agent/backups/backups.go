@@ -39,7 +39,8 @@ type Parts struct {
 	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones. Both may be nil.
 	Lost   func(context.Context, cluster.Loss) error
 	Losses func() []cluster.Loss
-	Gap    func(context.Context, cluster.LogEnd) // see ship.Parts
+	// Gap journals a gap in the stored log, unless some agent has already. It may be nil.
+	Gap func(context.Context, cluster.LogGap) error
 }
 
 // Contents is what this node knows of the store. It is safe for concurrent use.
@@ -70,6 +71,7 @@ type Backups struct {
 	proofs    proofs
 	pruned    pruned
 	reach     logReach
+	gaps      logGaps
 	histories histories
 	dates     dates
 	vanished  vanished
@@ -125,7 +127,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchReach, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys,
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys,
 		bs.readProtection, bs.watchOverwrites)
 }
 
@@ -182,8 +184,9 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	if r.Recipients = bs.recipients(); r.Keeper {
 		r.KeysChanged, _ = bs.keysChanged(o)
 		r.KeysReach = bs.keysReach(o)
-		r.Unpruned, r.LogSince = bs.unpruned(), bs.reach.get()
+		r.Unpruned = bs.unpruned()
 	}
+	bs.reportRanges(r)
 }
 
 func (bs *Backups) lacks() string {

@@ -59,7 +59,7 @@ func (bs *Backups) newShipping() (*shipping, error) {
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: codec,
-		Status: bs.ofObservedData(quiet.ask), Gap: bs.Gap, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: bs.ofObservedData(quiet.ask), Gap: bs.noteGap, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of this member's oldest committed entry that is not in the store; 0 if all are stored.",
 		func() float64 { return s.Unshipped(time.Now()).Seconds() })
 	return &shipping{s, member}, nil
@@ -220,7 +220,7 @@ func (bs *Backups) watchEnd(ctx context.Context) {
 			continue
 		}
 		err := backup.NoteLog(ctx, bs.Sealed(), bs.Cluster, end)
-		if bs.WarnOnce("could not store the signed record of the log's end", err); err == nil {
+		if bs.JobResult("storing the signed record of the log's end", err); err == nil {
 			noted, at = end, time.Now()
 		}
 	}

@@ -2,11 +2,9 @@ package observer
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -14,8 +12,6 @@ import (
 const (
 	// A withheld decision is journalled again after a day, or when it returns after a minute without it.
 	repeatAfter, endsAfter = 24 * time.Hour, time.Minute
-	// gapShownFor is how long status names a gap. The journal keeps it.
-	gapShownFor = 24 * time.Hour
 	// journalTries bounds the attempts to store one entry.
 	journalTries = 12
 )
@@ -45,21 +41,6 @@ func (ob *Observer) NoteWithheld(ctx context.Context, o plan.Observation) {
 		}
 		ob.withheld[topic] = s
 	}
-}
-
-// NoteGap reports that etcd has deleted WAL files before any agent shipped them.
-func (ob *Observer) NoteGap(ctx context.Context, end cluster.LogEnd) {
-	o := ob.Latest().Observation
-	gap := fmt.Errorf("the stored log has a gap from %s (revision %d) to the snapshot after %s, because etcd no longer had those entries; moments in it cannot be restored",
-		end.At.UTC().Format(time.RFC3339), end.Revision, o.Now.UTC().Format(time.RFC3339))
-	ob.Notice("gap", gap)
-	ob.journal(ctx, o, "gap: "+gap.Error(), plan.Outcome{})
-	number := ob.gaps.Add(1)
-	ob.Work.Go(func() {
-		if clock.Sleep(ctx, gapShownFor) == nil && ob.gaps.Load() == number {
-			ob.Notice("gap", nil)
-		}
-	})
 }
 
 // journal writes in the background, so that a slow store delays no round.

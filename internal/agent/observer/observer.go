@@ -31,7 +31,7 @@ type Parts struct {
 	Journal func(ctx context.Context, o plan.Observation, text string, withheld plan.Outcome) error
 }
 
-// Observer belongs to the agent's loop, except for View and NoteGap.
+// Observer belongs to the agent's loop, except for View.
 type Observer struct {
 	*node.Node
 	Parts
@@ -44,7 +44,6 @@ type Observer struct {
 
 	withheld map[string]sighting
 	counter  *prometheus.CounterVec
-	gaps     atomic.Int64
 }
 
 // stateFile stands in for the metadata that quorate otherwise keeps in etcd's data directory.

@@ -75,5 +75,5 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	if err == nil {
 		c, err = backup.Inspect(datadir.ToBackendFileName(into.DataDir))
 	}
-	return r, c, err
+	return r, c, st.WithRanges(ctx, err)
 }

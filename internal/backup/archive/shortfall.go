@@ -62,10 +62,10 @@ func (c *Choice) addIf(k Kind, err, sentinel error) error {
 func (c *Choice) addLosses() {
 	p := c.Plan
 	if i := slices.IndexFunc(p.Passed, func(b replay.Passed) bool { return b.Lost }); i >= 0 {
-		c.add(UnusableBackup, unusable(p.Passed[i]))
+		c.add(UnusableBackup, refusal{unusable(p.Passed[i])})
 	}
 	if why := p.Damage(); why != "" {
-		c.add(BrokenLog, fmt.Errorf("the log is broken: %s", why))
+		c.add(BrokenLog, refusal{fmt.Errorf("the log is broken: %s", why)})
 	}
 	if err := p.Short(); err != nil && len(c.Shortfalls) == 0 { // otherwise the damage is the reason
 		c.add(NotStored, err)

@@ -22,7 +22,7 @@ func (c *Job) rehearse(ctx context.Context, st *archive.Archive, to Output) erro
 		depth = archive.EveryByte
 	}
 	choice, err := st.Choose(ctx, archive.Target{Cut: c.cut}, depth)
-	refused := c.blameAt(choice.Plan, cmp.Or(err, choice.Refusal()))
+	refused := c.blameAt(choice.Plan, st.WithRanges(ctx, cmp.Or(err, choice.Refusal())))
 	if choice.Plan.Base.Key == "" {
 		return refused
 	}

@@ -113,7 +113,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	})
 	warn.ofPlan(p)
 	if err != nil {
-		return c.blameAt(p, err)
+		return c.blameAt(p, st.WithRanges(ctx, err))
 	}
 	return to.Built(c.result(r, time.Since(began)))
 }

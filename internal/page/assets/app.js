@@ -188,15 +188,28 @@ function members({members: all}) {
 // timeline draws the restorable range, and a mark for each snapshot in it.
 function timeline(range, snapshots) {
   const from = Date.parse(range.from), length = Math.max(1, Date.parse(range.to) - from);
-  const marks = snapshots.filter(s => Date.parse(s.at) >= from).map(s => {
+  const marks = snapshots.filter(s => Date.parse(s.at) > from - 1000).map(s => {
     const mark = el("span");
-    mark.style.left = `${Math.min(100, 100 * (Date.parse(s.at) - from) / length).toFixed(1)}%`;
+    mark.style.left = `${Math.min(100, 100 * Math.max(0, Date.parse(s.at) - from) / length).toFixed(1)}%`;
     return mark;
   });
   return [
     el("p", "Any moment in this range can be restored:"),
     el("div.timeline", marks),
-    el("div.row", el("span", stamp(range.from)), el("span", stamp(range.to)))];
+    el("div.row", el("span", bound(range.from)), el("span", bound(range.to)))];
+}
+
+// bound keeps the fraction of a second that the agent could not round away.
+const bound = at => at.replace("T", " ").replace("Z", "");
+
+function restorable(store, all, d) {
+  return [
+    store.range ? [timeline(store.range, all), store.current && unshipped(d.unshipped)]
+      : el("p", !all.length ? "There is no snapshot yet."
+        : store.reported ? "No stored log follows the newest snapshot." : "No leader has reported yet what can be restored."),
+    (store.others || []).map(text => el("p.muted", `Restorable: ${text}`)),
+    store.outdated && el("p.muted", `The leader last reported this ${ago(store.reported)}.`),
+    (store.gaps || []).map(text => note("warn", capital(text)))];
 }
 
 // unshipped explains why the range does not reach the present.
@@ -217,8 +230,7 @@ function backups({store, status: s, details: d}) {
     s.keys_reach && note("warn", capital(s.keys_reach)),
     store.unreadable > 0 && note("bad", `Unreadable: ${plural(store.unreadable, "snapshot")}.`),
     !store.read_at ? !trouble && el("p.muted", "Reading the store…") : [
-      store.range ? [timeline(store.range, all), unshipped(d.unshipped)]
-        : el("p", all.length ? "No stored log follows the snapshots, so only they can be restored." : "There is no snapshot yet."),
+      restorable(store, all, d),
       el("dl.figures",
         figure("Snapshots", `${all.length}`),
         figure("Newest", all.length ? ago(all[0].at) : "–"),

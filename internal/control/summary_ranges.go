@@ -1,0 +1,26 @@
+package control
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// noteRanges adds what can be restored, and each gap once.
+func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
+	if s.Restorable = leader.Restorable; s.Restorable != nil { // an earlier release overstates LogSince
+		s.LogSince = leader.LogSince
+	}
+	s.Gaps = leader.Gaps
+	for _, r := range reports {
+		s.Gaps = cluster.NewestGaps(s.Gaps, r.Gaps)
+	}
+}
+
+// LogReach is the time since LogSince in whole seconds, rounded down. It is 0 without one.
+func (s Status) LogReach() time.Duration {
+	if s.LogSince.IsZero() {
+		return 0
+	}
+	return max(0, s.At.Sub(s.LogSince)).Truncate(time.Second)
+}
