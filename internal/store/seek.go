@@ -22,7 +22,8 @@ type span struct {
 // in order. It returns fewer only if there are no more. The server skips the earlier keys; if it
 // cannot, the error is ErrCannotSeek. Slow pages are treated as in ListAfter.
 func (s *Store) ListFrom(ctx context.Context, prefix, after string, limit int) ([]Object, error) {
-	if limit <= 0 {
+	// No key with the prefix follows such a start, but SeaweedFS would list other keys.
+	if limit <= 0 || after > prefix && !strings.HasPrefix(after, prefix) {
 		return nil, nil
 	}
 	want := span{s.base + prefix, s.base + after, limit}
@@ -64,7 +65,7 @@ func (w *span) take(page []Object) ([]Object, error) {
 	}
 	previous := w.after
 	for _, o := range page {
-		if o.Key <= previous {
+		if o.Key <= previous || !strings.HasPrefix(o.Key, w.prefix) {
 			return nil, fmt.Errorf("%w: it listed %q after %q", ErrCannotSeek, o.Key, previous)
 		}
 		previous = o.Key

@@ -10,12 +10,12 @@ import (
 )
 
 func (e Except) listFrom(t *testing.T, s *store.Store) {
-	keys := []string{"a/b/1", "a/b/2", "a/b/3", "a/bc", "a/c/d/1", "a/e", "b"}
+	keys := []string{"a/b/1", "a/b/2", "a/b/3", "a/bc", "a/c/d/1", "a/c/d/2", "a/c/e/1", "a/e", "b"}
 	for _, key := range keys {
 		must(t, s.Put(t.Context(), key, []byte(key)))
 	}
 	for _, prefix := range []string{"", "a/", "a/b/", "x/"} {
-		for _, after := range append([]string{"", "a/b/", "a/b/15", "a/d/1", "z"}, keys...) {
+		for _, after := range append([]string{"", "a/b/", "a/b/15", "a/c/d/0", "a/c/d/9", "a/d/1", "z"}, keys...) {
 			for _, limit := range []int{1, 2, 10} {
 				e.wantFrom(t, s, keys, prefix, after, limit)
 			}
