@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/agedstore"
 )
 
 // bucket is an object store.
@@ -21,6 +23,15 @@ type bucket struct {
 	upAt    time.Time // when that last ended
 	// racy selects the keys for which create-if-absent checks first and writes later. It may be nil.
 	racy func(key string) bool
+	// archived has the keys that are listed, and cannot be read.
+	archived map[string]bool
+
+	latency  time.Duration // of each request over a fast link
+	requests agedstore.Requests
+	// past has an aged store's log up to its newest snapshot. Only agents see it: no checker, and no fault that copies or deletes objects.
+	past *agedstore.Bucket
+	// frozenKey ignores writes, so that every agent finds the hint that an earlier release left.
+	frozenKey string
 }
 
 // contents are a bucket's objects by key. The data is never changed.
@@ -32,7 +43,9 @@ type object struct {
 	keys    func() []string // of the clients, that it holds
 }
 
-func newBucket(name string) *bucket { return &bucket{name: name, objects: contents{}} }
+func newBucket(name string) *bucket {
+	return &bucket{name: name, objects: contents{}, latency: baseLatency, past: agedstore.New()}
+}
 
 // link is one machine's path to a bucket. The zero value is fast and works.
 type link struct {
@@ -120,12 +133,13 @@ var errUnavailable = errors.New("503 Service Unavailable")
 
 // do carries out a request halfway through the link's latency. A request that has been sent
 // arrives, even if its sender has given up or crashed.
-func (p bucketPath) do(ctx context.Context, q request, apply func() error) error {
+func (p bucketPath) do(ctx context.Context, verb string, q request, apply func() error) error {
 	r, w := p.run, p.run.m.w
 	q.to, q.bucket = toStore, p.bucket
 	if err := errors.Join(r.send(q), ctx.Err()); err != nil {
 		return err
 	}
+	p.requests.Add(verb, q.what)
 	var l link
 	var failing bool
 	w.with(func() {
@@ -138,7 +152,7 @@ func (p bucketPath) do(ctx context.Context, q request, apply func() error) error
 	if l.fault == hangs {
 		return errors.Join(r.wait(ctx, tcpLimit), errUnavailable)
 	}
-	half, err := (l.latency+baseLatency)/2, errUnavailable
+	half, err := (l.latency+p.latency)/2, errUnavailable
 	if time.Sleep(half); !failing {
 		err = locked(w, apply)
 	}
@@ -154,40 +168,66 @@ func (p bucketPath) do(ctx context.Context, q request, apply func() error) error
 func (p bucketPath) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
 	w, data := p.run.m.w, slices.Clone(data)
 	wasFree := locked(w, func() bool { return p.racy != nil && p.racy(key) && p.objects[key].data == nil })
-	return p.do(ctx, request{what: key, data: data, changes: true}, func() error {
+	return p.do(ctx, "write", request{what: key, data: data, changes: true}, func() error {
 		if _, exists := p.objects[key]; exists && onlyIfAbsent && !wasFree {
 			return store.ErrExists
 		}
+		if _, err := p.past.ReadRange(ctx, key, 0, 0); err == nil && onlyIfAbsent {
+			return store.ErrExists
+		}
+		if key == p.frozenKey {
+			return nil
+		}
+		check(p.past.Delete(ctx, key))
 		p.objects[key] = object{data, time.Now(), sync.OnceValue(func() []string { return keysIn(key, data) })}
 		w.noteWrite(p.run.m, p.bucket, key, data)
 		return nil
 	})
 }
 
-func (p bucketPath) Read(ctx context.Context, key string) (data []byte, err error) {
-	err = p.do(ctx, request{what: key}, func() error {
-		o, exists := p.objects[key]
-		if data = o.data; !exists || p.run.m.blindTo != "" && strings.Contains(key, p.run.m.blindTo) {
-			return store.ErrNotFound
+func (p bucketPath) Read(ctx context.Context, key string) ([]byte, error) {
+	return p.ReadRange(ctx, key, 0, math.MaxInt64)
+}
+
+func (p bucketPath) ReadRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	err = p.do(ctx, "read", request{what: key}, func() (err error) {
+		switch o, exists := p.objects[key]; {
+		case p.archived[key]:
+			err = errors.New("403 InvalidObjectState: the object is archived")
+		case p.run.m.blindTo != "" && strings.Contains(key, p.run.m.blindTo):
+			err = store.ErrNotFound
+		case exists:
+			size := int64(len(o.data))
+			data = slices.Clone(o.data[min(offset, size):min(offset+length, size)])
+		default:
+			data, err = p.past.ReadRange(ctx, key, offset, length)
 		}
-		return nil
+		return err
 	})
 	return data, err
 }
 
 func (p bucketPath) Delete(ctx context.Context, key string) error {
-	return p.do(ctx, request{what: key, changes: true}, func() error {
+	return p.do(ctx, "delete", request{what: key, changes: true}, func() error {
 		delete(p.objects, key)
-		return nil
+		return p.past.Delete(ctx, key)
 	})
 }
 
-func (p bucketPath) List(ctx context.Context, prefix string) (all []store.Object, err error) {
-	err = p.do(ctx, request{what: prefix}, func() error {
-		for _, key := range p.keys(prefix) {
-			all = append(all, store.Object{Key: key, Size: int64(len(p.objects[key].data)), ModTime: p.objects[key].written})
+// List makes a request for each page.
+func (p bucketPath) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	return agedstore.ListPages(ctx, p, prefix)
+}
+
+func (p bucketPath) ListFrom(ctx context.Context, prefix, after string, limit int) (all []store.Object, err error) {
+	err = p.do(ctx, "list", request{what: prefix}, func() error {
+		all = must(p.past.ListFrom(ctx, prefix, after, limit))
+		for key, o := range p.objects {
+			if key > after && strings.HasPrefix(key, prefix) {
+				all = append(all, store.Object{Key: key, Size: int64(len(o.data)), ModTime: o.written})
+			}
 		}
 		return nil
 	})
-	return all, err
+	return agedstore.First(all, limit), err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/testutil/agedstore"
 )
 
 // setup describes production before anything goes wrong.
@@ -20,9 +21,10 @@ type setup struct {
 	logins                   bool // see server.login
 	manual                   bool // see config
 	onEC2                    bool
-	owned                    bool          // see owner.go
-	static, idle, namespaced bool          // see group
-	foundingWait             time.Duration // 0: 10 s, because waiting agents cost the most time
+	owned                    bool           // see owner.go
+	static, idle, namespaced bool           // see group
+	foundingWait             time.Duration  // 0: 10 s, because waiting agents cost the most time
+	past                     agedstore.Past // zero: a new cluster; see aged.go
 }
 
 // play runs a story in a new world, inside a bubble of testing/synctest. The story begins with a
@@ -77,6 +79,9 @@ func (w *world) begin(s setup) {
 	w.every(serviceCheck, w.checkService)
 	w.boot(ms...)
 	w.await(time.Minute, "a healthy cluster", w.isWhole)
+	if s.past.Age > 0 {
+		w.age(s.past, ms)
+	}
 	w.setIdle(g, s.idle)
 	w.awaitStored(w.writeThrough(ms[0]), w.production.stores()...)
 	w.note(nil, "THE STORY BEGINS")

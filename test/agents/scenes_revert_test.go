@@ -10,9 +10,11 @@ import (
 )
 
 // The store answers, and so shows the revert before etcd starts.
-func TestRevertedDisks(t *testing.T) {
+func TestRevertedDisks(t *testing.T) { runScenes(t, revertedDisks()) }
+
+func revertedDisks() []scene {
 	idle := setup{idle: true}
-	runScenes(t, []scene{
+	return []scene{
 		{name: "all, and the operator undoes it", setup: idle, epochs: 3, allows: ending(rewound), play: func(w *world, ms []*machine) {
 			_, later := w.revertPastWrite(ms)
 			w.startsNextEpoch(ms, later)
@@ -63,7 +65,7 @@ func TestRevertedDisks(t *testing.T) {
 			w.pass(3 * time.Second)
 			w.waitForThird(old, ms[0], ms[2])
 		}},
-	})
+	}
 }
 
 // revertPastWrite leaves the machines off, with images from before a write that the store holds.
