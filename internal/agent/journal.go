@@ -99,7 +99,8 @@ func (a *Agent) record(epoch cluster.Epoch, e JournalEntry) {
 	a.node.Work.Go(func() {
 		ctx, cancel := context.WithTimeout(until, recordLimit)
 		defer cancel()
-		if err := journal(ctx, entry); err != nil {
+		err := journal(ctx, entry)
+		if a.node.JournalResult(err); err != nil {
 			a.node.Log.Warn("could not write to the journal", "entry", plan.Readable(e.Decision), "error", err)
 		}
 	})

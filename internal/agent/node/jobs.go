@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/failure"
 )
 
@@ -79,6 +80,18 @@ func (n *Node) ExpireJob(job string, idle time.Duration) {
 	if j := n.jobs.failed[job]; j != nil {
 		j.until = time.Now().Add(idle)
 	}
+}
+
+// JournalResult is JobResult for a journal entry that is written in the background. The next entry may
+// be months away, so only a refusal counts: an outage would show long after its end.
+func (n *Node) JournalResult(err error) {
+	const job = "writing to the journal"
+	if err != nil && !store.IsRefusal(err) {
+		n.WarnOnce(jobFailed, err, "name", job)
+		return
+	}
+	n.JobResult(job, err)
+	n.ExpireJob(job, time.Hour)
 }
 
 // FailingJobs returns the jobs that keep failing, sorted by name.

@@ -48,7 +48,7 @@ func (ob *Observer) journal(ctx context.Context, o plan.Observation, text string
 	ob.Work.Go(func() {
 		for range journalTries {
 			err := ob.Journal(ctx, o, text, withheld)
-			if ob.WarnOnce("could not write to the journal", err); err == nil || clock.Sleep(ctx, retryPause) != nil {
+			if ob.JournalResult(err); err == nil || clock.Sleep(ctx, retryPause) != nil {
 				return
 			}
 		}

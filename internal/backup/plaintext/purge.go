@@ -169,9 +169,6 @@ func (p Purge) Do(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if len(p.Log) > 0 {
-		_ = chain.NoteStarts(ctx, p.st.Store) // only a hint, and this user may have no right to write
-	}
 	for _, b := range slices.Backward(p.Snapshots) {
 		if b.History.Salvaged() {
 			err = errors.Join(err, p.deleteSalvaged(ctx, b))
