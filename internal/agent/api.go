@@ -109,6 +109,11 @@ func (a *Agent) Notice(subject string, fault error)                    { a.node.
 func (a *Agent) Unshipped() (time.Duration, bool)                      { return a.backups.Unshipped() }
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }
 
+// ReleaseBackup implements control.Releaser.
+func (a *Agent) ReleaseBackup(ctx context.Context, q control.ReleaseRequest) (cluster.Backup, error) {
+	return a.backups.Release(ctx, q.Name)
+}
+
 func (a *Agent) Backup(ctx context.Context, q control.BackupRequest) (cluster.Backup, error) {
 	b, err := a.backups.Backup(ctx, q)
 	if err == nil && !q.Here { // the caller may ask for the status next

@@ -284,7 +284,7 @@ func settings(c config.Config) plan.Settings {
 }
 
 func retention(c config.Config) plan.Retention {
-	return plan.Retention{Last: c.BackupKeep, Hourly: c.BackupKeepHourly, Daily: c.BackupKeepDaily, Weekly: c.BackupKeepWeekly, Monthly: c.BackupKeepMonthly}
+	return plan.Retention{Last: c.BackupKeep, Hourly: c.BackupKeepHourly, Daily: c.BackupKeepDaily, Weekly: c.BackupKeepWeekly, Monthly: c.BackupKeepMonthly, Window: c.Window()}
 }
 
 // etcdRunsHere says that an etcd answers here: ours from an earlier agent, or one to adopt.

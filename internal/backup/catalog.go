@@ -192,13 +192,13 @@ func Newest(ctx context.Context, st Store, epoch cluster.Epoch) (cluster.Backup,
 
 // ManifestKeys lists an epoch's manifests, the newest key first.
 func ManifestKeys(ctx context.Context, st Store, epoch cluster.Epoch) ([]string, error) {
-	return manifestsUnder(ctx, st, fmt.Sprintf("%s%010d/", prefix, epoch))
+	keys, _, err := manifestsUnder(ctx, st, fmt.Sprintf("%s%010d/", prefix, epoch))
+	return keys, err
 }
 
-func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string, err error) {
-	objects, err := st.List(ctx, prefix)
-	if err != nil {
-		return nil, fmt.Errorf("listing backups: %w", err)
+func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string, objects []store.Object, err error) {
+	if objects, err = st.List(ctx, prefix); err != nil {
+		return nil, nil, fmt.Errorf("listing backups: %w", err)
 	}
 	for _, o := range objects {
 		if isManifest(o.Key) {
@@ -206,7 +206,7 @@ func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string
 		}
 	}
 	slices.SortFunc(keys, func(a, b string) int { return CompareKeys(b, a) })
-	return keys, nil
+	return keys, objects, nil
 }
 
 func firstUsable(ctx context.Context, st Store, keys []string) (cluster.Backup, error) {

@@ -62,7 +62,7 @@ func copyBackups(ctx context.Context, from, to Store, late Late) (int, []error) 
 	if err != nil {
 		return 0, []error{err}
 	}
-	return copyThese(ctx, from, to, missing, late)
+	return copyThese(ctx, from, to, slices.DeleteFunc(missing, func(key string) bool { return declines(to, key) }), late)
 }
 
 // copyThese copies what it can.

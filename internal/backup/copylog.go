@@ -30,6 +30,8 @@ func copyLog(ctx context.Context, from, to Store, late Late) (done int, errs []e
 		var held chain.Chain
 		if i := slices.IndexFunc(there, func(d chain.Chain) bool { return d.Epoch == c.Epoch && d.Number == c.Number }); i >= 0 {
 			held = there[i]
+		} else if declines(to, c.Key(c.Last())) {
+			continue
 		}
 		copier.copy(ctx, c, held)
 	}

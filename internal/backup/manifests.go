@@ -59,7 +59,7 @@ func ListSalvaged(ctx context.Context, st Store, epoch cluster.Epoch) ([]cluster
 func (p Problem) IsUnread() bool { return errors.Is(p.Err, ErrUnread) }
 
 func listUnder(ctx context.Context, st Store, prefix string, known []cluster.Backup, enough func(cluster.Backup) bool) ([]cluster.Backup, []Problem, error) {
-	keys, err := manifestsUnder(ctx, st, prefix)
+	keys, objects, err := manifestsUnder(ctx, st, prefix)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -76,6 +76,7 @@ func listUnder(ctx context.Context, st Store, prefix string, known []cluster.Bac
 		}
 		keys = keys[n:]
 	}
+	clearReleased(m.usable, objects)
 	sortNewestFirst(m.usable)
 	slices.Reverse(m.problems)
 	return m.usable, m.problems, nil

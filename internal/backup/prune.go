@@ -73,6 +73,9 @@ func rubbish(objects []store.Object) (keys []string) {
 		if isObject(o.Key) && !manifests[manifestOf(o.Key)] && newest.Sub(o.ModTime) > rubbishAge {
 			keys = append(keys, o.Key)
 		}
+		if m, isMarker := releasedManifest(o.Key); isMarker && !manifests[m] && newest.Sub(o.ModTime) > releaseAge {
+			keys = append(keys, o.Key)
+		}
 	}
 	return keys
 }
@@ -102,7 +105,11 @@ func Orphans(ctx context.Context, st Store) (keys []string, err error) {
 
 // sweepOne looks once more for the manifest: a listing may lag, a read does not.
 func sweepOne(ctx context.Context, st Store, object string) error {
-	_, err := st.Read(ctx, manifestOf(object))
+	manifest, isMarker := releasedManifest(object)
+	if !isMarker {
+		manifest = manifestOf(object)
+	}
+	_, err := st.Read(ctx, manifest)
 	switch {
 	case err == nil:
 		return errors.New("its manifest exists, so the object is kept")

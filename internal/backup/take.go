@@ -50,6 +50,7 @@ type Meta struct {
 	WALDir     string       // the member's; empty if its data is not on this machine
 	BackupOnly bool         `json:",omitempty"`
 	MixedKeys  bool         `json:",omitempty"`
+	Name       string       `json:",omitempty"`
 }
 
 // Take copies the member's database into the store and returns the manifest.
@@ -114,6 +115,7 @@ func describe(state cluster.EtcdState, meta Meta, keys *seal.Sealer) (cluster.Ba
 	b := cluster.Backup{
 		Key:         stem + manifestSuffix,
 		Object:      stem + objectSuffix,
+		Name:        meta.Name,
 		Cluster:     meta.Cluster,
 		Epoch:       meta.Epoch,
 		History:     meta.History,

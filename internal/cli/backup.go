@@ -1,39 +1,52 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"text/tabwriter"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // backupCmd is about full snapshots, the log behind them, and their keys.
 type backupCmd struct {
-	Create backupCreate `cmd:"" help:"Take a full snapshot now, and wait until it is in the store."`
-	List   backupList   `cmd:"" help:"List the backups in the store, newest first."`
-	Verify backupVerify `cmd:"" help:"Check every byte of backups and of the Raft log stored after them. Needs no agent."`
-	Prune  backupPrune  `cmd:"" help:"Delete old backups by the retention rules. Never deletes the last good one."`
-	Import backupImport `cmd:"" help:"Store an etcdctl snapshot for a new cluster to bootstrap from, or load an etcd-aws backup (v2 keys) into a running cluster."`
-	Export backupExport `cmd:"" help:"Write a snapshot file for etcdutl, as of any revision or time. Needs no agent."`
-	Keygen backupKeygen `cmd:"" help:"Generate keys to encrypt and sign backups."`
+	Create  backupCreate  `cmd:"" help:"Take a full snapshot now, and wait until it is in the store."`
+	List    backupList    `cmd:"" help:"List the backups in the store, newest first."`
+	Verify  backupVerify  `cmd:"" help:"Check every byte of backups and of the Raft log stored after them. Needs no agent."`
+	Prune   backupPrune   `cmd:"" help:"Delete old backups by the retention rules. Never deletes the last good one."`
+	Release backupRelease `cmd:"" help:"Release a snapshot that was made with create --keep, so that retention applies to it."`
+	Import  backupImport  `cmd:"" help:"Store an etcdctl snapshot for a new cluster to bootstrap from, or load an etcd-aws backup (v2 keys) into a running cluster."`
+	Export  backupExport  `cmd:"" help:"Write a snapshot file for etcdutl, as of any revision or time. Needs no agent."`
+	Keygen  backupKeygen  `cmd:"" help:"Generate keys to encrypt and sign backups."`
 }
 
 type backupCreate struct {
 	config.Target
 	nodeFile
-	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+	Keep   *string `placeholder:"NAME" help:"Name the snapshot, and keep it until backup release. --at takes the name. Default: retention applies."`
+	Output string  `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 func (*backupCreate) needs() need { return needAgent }
 
 func (c *backupCreate) Run(ctx context.Context, to streams) error {
+	var q control.BackupRequest
+	if c.Keep != nil {
+		q.Keep = *c.Keep
+		if err := backup.CheckName(q.Keep); err != nil {
+			return input.Bad(fmt.Errorf("keep: %w", err))
+		}
+	}
 	out, t := to.out, c.Target
 	t.Timeout = max(t.Timeout, 6*time.Hour) // of the agent: a large database takes its time
 	b, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
@@ -44,11 +57,13 @@ func (c *backupCreate) Run(ctx context.Context, to streams) error {
 			return cluster.Backup{}, err
 		}
 		doing := fmt.Sprintf("uploading a snapshot of the %s database", size(r.Etcd.DBSize))
-		return whileLong(to.err, func() string { return doing }, func() (cluster.Backup, error) { return a.Backup(ctx, control.BackupRequest{}) })
+		return whileLong(to.err, func() string { return doing }, func() (cluster.Backup, error) { return a.Backup(ctx, q) })
 	})
 	switch {
 	case err != nil:
 		return err
+	case b.Name != q.Keep:
+		return fmt.Errorf("keep: %s was stored without the name and is not kept, because an agent runs an earlier release of quorate; upgrade all agents, or save a file with `quorate backup export`", b.Key)
 	case c.Output == "json":
 		return writeJSON(out, b)
 	}
@@ -128,14 +143,21 @@ func (c *backupList) fromStore(ctx context.Context, to streams) ([]cluster.Backu
 
 func printBackups(out io.Writer, all []cluster.Backup) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "TAKEN\tEPOCH\tREVISION\tKEYS\tDB\tSTORED\tETCD\tBY\tKEY")
+	anyNamed := slices.ContainsFunc(all, func(b cluster.Backup) bool { return b.Name != "" })
+	nameColumn := func(name string) string {
+		if !anyNamed {
+			return ""
+		}
+		return "\t" + cmp.Or(name, "-")
+	}
+	fmt.Fprintln(w, "TAKEN\tEPOCH\tREVISION\tKEYS\tDB\tSTORED\tETCD\tBY\tKEY"+nameColumn("NAME"))
 	for _, b := range all {
 		keys := fmt.Sprint(b.Keys)
 		if b.Keys < 0 {
 			keys = "?"
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t%s\n", b.At.UTC().Format(time.RFC3339Nano), b.Epoch, b.Revision, keys,
-			size(b.Size), size(b.StoredSize), b.Etcd, b.By, b.Key)
+			size(b.Size), size(b.StoredSize), b.Etcd, b.By, b.Key+nameColumn(b.Name))
 	}
 	w.Flush()
 }

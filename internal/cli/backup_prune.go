@@ -5,11 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/plan"
@@ -21,24 +25,40 @@ type backupPrune struct {
 	config.Stored
 	nodeFile
 	report
-	KeepLast    int  `key:"backup-keep" default:"10" placeholder:"N" help:"Keep the newest N snapshots, and the log since the oldest of them (default ${default})."`
-	KeepHourly  int  `key:"backup-keep-hourly" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default})."`
-	KeepDaily   int  `key:"backup-keep-daily" default:"7" placeholder:"N" help:"The same for days, in UTC (default ${default})."`
-	KeepWeekly  int  `key:"backup-keep-weekly" default:"4" placeholder:"N" help:"The same for weeks, from Monday (default ${default})."`
-	KeepMonthly int  `key:"backup-keep-monthly" default:"0" placeholder:"N" help:"The same for months (default ${default})."`
-	DryRun      bool `help:"Show what would be deleted; delete nothing."`
-	Yes         bool `short:"y" help:"Do not ask for confirmation."`
+	BackupWindow time.Duration `env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time (default ${default}, or 0 if --keep-last is set)."`
+	KeepLast     int           `key:"backup-keep" default:"10" placeholder:"N" help:"Keep the newest N snapshots, and the log since the oldest of them (default ${default})."`
+	KeepHourly   int           `key:"backup-keep-hourly" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default})."`
+	KeepDaily    int           `key:"backup-keep-daily" default:"7" placeholder:"N" help:"The same for days, in UTC (default ${default})."`
+	KeepWeekly   int           `key:"backup-keep-weekly" default:"4" placeholder:"N" help:"The same for weeks, from Monday (default ${default})."`
+	KeepMonthly  int           `key:"backup-keep-monthly" default:"0" placeholder:"N" help:"The same for months (default ${default})."`
+	DryRun       bool          `help:"Show what would be deleted; delete nothing."`
+	Yes          bool          `short:"y" help:"Do not ask for confirmation."`
+
+	keepAlone bool // --keep-last is given, and --backup-window is not
+}
+
+// AfterApply is kong's call when every value is set.
+func (c *backupPrune) AfterApply(k *kong.Context) error {
+	c.keepAlone = isGiven(k, "keep-last") && !isGiven(k, "backup-window")
+	return nil
 }
 
 func (*backupPrune) needs() need { return needStore }
 
 func (c *backupPrune) policy() plan.Retention {
-	return plan.Retention{Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
+	window := c.BackupWindow
+	if c.keepAlone && !c.windowInFile { // as config.Config.Window
+		window = 0
+	}
+	return plan.Retention{Window: window, Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
 }
 
 // problems is everything that is wrong with the flags.
 func (c *backupPrune) problems(context.Context) []error {
 	var all []error
+	if c.BackupWindow < 0 {
+		all = append(all, fmt.Errorf("backup-window: %s: want a time such as 7d, or 0 for no window", c.BackupWindow))
+	}
 	if c.KeepLast < 1 {
 		all = append(all, fmt.Errorf("keep-last: %d: want 1 or more", c.KeepLast))
 	}
@@ -60,25 +80,6 @@ type pruned struct {
 	LogSegments int              `json:"log_segments"`
 }
 
-// pruning is what is to go.
-type pruning struct {
-	backups []cluster.Backup
-	whole   []chain.Chain // whole chains
-	begins  []beginning
-	log     plan.LogRetention
-	unread  error // of chains that stay, because nobody can tell what of them is to go
-}
-
-// beginning is the part of a chain that is to go.
-type beginning struct {
-	chain.Chain
-	gone chain.Chain
-}
-
-func (b beginning) String() string {
-	return fmt.Sprintf("%d of %d segments, %s", b.gone.Len(), b.Len(), size(b.gone.Size()))
-}
-
 func (c *backupPrune) Run(ctx context.Context, to streams) error {
 	if err := errors.Join(c.problems(ctx)...); err != nil {
 		return input.Bad(err)
@@ -88,39 +89,46 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	defer st.Close()
-	p, err := c.decide(ctx, st, to)
+	s, err := c.survey(ctx, st, to)
 	if err != nil {
 		return withOtherClusters(ctx, c.Place, err)
 	}
-	out, done := c.text(to), pruned{DryRun: c.DryRun, Backups: list(p.backups)}
-	for _, b := range p.backups {
+	d := s.Decide(ctx)
+	out, done := c.text(to), pruned{DryRun: c.DryRun, Backups: list(d.Snapshots)}
+	for _, b := range d.Snapshots {
 		fmt.Fprintf(out, "%s  epoch %d, revision %d, of %s\n", b.Key, b.Epoch, b.Revision, b.At.UTC().Format(time.RFC3339))
 	}
-	for _, l := range p.whole {
+	for _, l := range d.Log {
 		done.LogSegments += l.Len()
-		fmt.Fprintf(out, "the log of epoch %d, chain %d: all of it, %s\n", l.Epoch, l.Number, size(l.Size()))
-	}
-	for _, l := range p.begins {
-		done.LogSegments += l.gone.Len()
-		fmt.Fprintf(out, "the log of epoch %d, chain %d: %s, everything before index %d\n", l.Epoch, l.Number, l, p.log.From[l.Epoch]+1)
+		what := "all of it, " + size(l.Size())
+		if !l.Whole {
+			what = fmt.Sprintf("%d of %d segments, %s, everything before index %d", l.Len(), l.Of, size(l.Size()), l.Through+1)
+		}
+		fmt.Fprintf(out, "the log of epoch %d, chain %d: %s\n", l.Epoch, l.Number, what)
 	}
 	switch {
-	case len(p.backups)+len(p.whole)+len(p.begins) == 0:
+	case d.IsEmpty():
 		fmt.Fprintln(out, "nothing to delete")
 	case c.DryRun:
 	case !c.Yes && !agreed(ctx, out, "Delete these permanently?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
-		if err := p.do(ctx, st); err != nil {
-			return errors.Join(err, p.unread)
+		var gone atomic.Int64
+		doing := func() string { return fmt.Sprintf("deleting: %d objects of the log are gone", gone.Load()) }
+		_, err := whileLong(to.err, doing, func() (struct{}, error) { return struct{}{}, s.Delete(ctx, d, func(n int) { gone.Add(int64(n)) }) })
+		if len(d.Log) > 0 {
+			_ = chain.NoteStarts(ctx, st.Store) // only a hint, and this user may have no right to write
+		}
+		if err != nil {
+			return errors.Join(err, d.Unread)
 		}
 	}
-	return errors.Join(c.result(to, done), p.unread)
+	return errors.Join(c.result(to, done), d.Unread)
 }
 
-// decide reads the best backup whole before anything else may go: it stays, as does what a
+// survey reads the best backup whole before anything else may go: it stays, as does what a
 // proof has found good, and newer ones that are no good do not count.
-func (c *backupPrune) decide(ctx context.Context, st *archive.Archive, to streams) (pruning, error) {
+func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, to streams) (*retention.Survey, error) {
 	choice, err := st.Choose(ctx, archive.Target{NoLog: true}, archive.EveryByte)
 	if choice.Shortfall(archive.BackupsRolledBack) != nil { // the log may make up for it, but can be long
 		choice, err = st.Choose(ctx, archive.Target{Rejected: choice.Rejected}, archive.EveryByte)
@@ -131,15 +139,15 @@ func (c *backupPrune) decide(ctx context.Context, st *archive.Archive, to stream
 		bad[p.Key] = true
 	}
 	if archive.NoneUsable(err) {
-		return pruning{}, errNoGoodBackup
+		return nil, errNoGoodBackup
 	}
 	if err = cmp.Or(err, choice.Shortfall(archive.BackupsRolledBack)); err != nil {
-		return pruning{}, err
+		return nil, err
 	}
 	best := choice.Plan.Base
-	all, _, err := backup.List(ctx, st.Sealed)
+	all, problems, err := backup.List(ctx, st.Sealed)
 	if err != nil {
-		return pruning{}, err
+		return nil, err
 	}
 	var good []cluster.Backup
 	for _, b := range all {
@@ -149,56 +157,11 @@ func (c *backupPrune) decide(ctx context.Context, st *archive.Archive, to stream
 	}
 	proven, err := backup.Proven(ctx, st.Store)
 	if err != nil {
-		return pruning{}, err
+		return nil, err
 	}
-	p := pruning{backups: plan.Retain(good, c.policy(), time.Now(), append(proven, best.Key)...)}
-	if len(proven) == 0 {
-		proven = []string{best.Key}
+	s := retention.NewSurvey(st, c.policy(), good, problems)
+	if s.Pinned, s.Tested = append(proven, best.Key), proven; len(proven) == 0 {
+		s.Tested = []string{best.Key}
 	}
-	p.log = plan.RetainLog(except(good, p.backups), c.policy(), proven...)
-	chains, err := chain.List(ctx, st.Store, 0)
-	for _, l := range chains {
-		from, drop := p.log.Of(l.Epoch, l.History())
-		switch {
-		case drop:
-			p.whole = append(p.whole, l)
-		case from > 0 && l.Len() > 1:
-			gone, err := st.Log.Expired(ctx, l, from)
-			if gone.Len() > 0 {
-				p.begins = append(p.begins, beginning{l, gone})
-			}
-			p.unread = errors.Join(p.unread, err)
-		}
-	}
-	return p, err
-}
-
-// do deletes, the backups first: a log without its snapshot is only rubbish.
-func (p pruning) do(ctx context.Context, st *archive.Archive) error {
-	err := backup.Prune(ctx, st.Sealed, p.backups)
-	for _, l := range p.whole {
-		_, failed := chain.Drop(ctx, st.Store, l)
-		err = errors.Join(err, failed)
-	}
-	for _, l := range p.begins {
-		_, failed := st.Log.Prune(ctx, st.Store, l.Chain, p.log.From[l.Epoch])
-		err = errors.Join(err, failed)
-	}
-	if len(p.whole)+len(p.begins) > 0 {
-		_ = chain.NoteStarts(ctx, st.Store) // only a hint, and this user may have no right to write
-	}
-	return err
-}
-
-func except(all, gone []cluster.Backup) (left []cluster.Backup) {
-	keys := map[string]bool{}
-	for _, b := range gone {
-		keys[b.Key] = true
-	}
-	for _, b := range all {
-		if !keys[b.Key] {
-			left = append(left, b)
-		}
-	}
-	return left
+	return s, s.ListLog(ctx)
 }

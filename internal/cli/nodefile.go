@@ -60,6 +60,8 @@ type nodeFile struct {
 	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: ${config_default=the installed service's, such as /etc/quorate/config.yaml, if the command would otherwise find no cluster}."`
 	// inherited are the flags that were set from the file.
 	inherited map[string]bool
+	// windowInFile says that an inherited backup-window is not just the default.
+	windowInFile bool
 }
 
 // operating is a command that embeds nodeFile.
@@ -207,6 +209,7 @@ func (f *nodeFile) use(k *kong.Context, node config.Config) error {
 			f.inherited[flag.Name] = true
 		}
 	}
+	f.windowInFile = node.WindowGiven()
 	if t, ok := selected[asksAgents](k); ok {
 		t.UseNode(node)
 	}

@@ -24,7 +24,7 @@ type recoverCmd struct {
 	nodeFile
 	report
 	Lost         []string `help:"Members whose disks will never come back, by name, or by peer URL if one has no name yet." placeholder:"NAME"`
-	Backup       string   `help:"Key of the backup to restore, from backup list, if no disk survives or it is unknown whether the backup is newer than the survivors. Default: the newest good one." placeholder:"KEY"`
+	Backup       string   `help:"Key or name of the backup to restore, from backup list, if no disk survives or it is unknown whether the backup is newer than the survivors. Default: the newest good one." placeholder:"KEY"`
 	NoLog        bool     `help:"Restore --backup without the Raft log stored after it, for example to undo a mistake. Default: replay all of the log."`
 	Empty        bool     `help:"Continue without backups. If no disk survives and nothing can be restored, bootstrap an empty cluster: all data is lost."`
 	GiveUp       []string `help:"With --empty: every reachable node whose data the empty cluster abandons." placeholder:"NAME"`
@@ -74,6 +74,7 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 		fmt.Fprintf(out, "WARNING: a recovery needs the store, and the last requests of %s have failed: %s\n", r.Name, r.StoreError)
 	}
 	listed, err := c.listed(ctx)
+	q.Backup = c.resolveName(listed)
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func (c *recoverCmd) fromCopy(ctx context.Context, to streams, q control.Recover
 	if err != nil {
 		return err
 	}
-	q.Lost = c.Lost
+	q.Lost, q.Backup = c.Lost, c.resolveName(p.Backups)
 	if err := errors.Join(agent.Misnamed(p.Observation, q), c.unlisted(p.Backups, nil)); err != nil {
 		return err
 	}

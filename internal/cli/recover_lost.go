@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -18,6 +19,14 @@ import (
 // for a person to read, and whether they are whole is not known.
 func (c *recoverCmd) listed(ctx context.Context) ([]cluster.Backup, error) {
 	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) { return a.Backups(ctx) })
+}
+
+// resolveName replaces a name in --backup with that snapshot's key, and returns the flag's value.
+func (c *recoverCmd) resolveName(listed []cluster.Backup) string {
+	if b, err := backup.ByName(listed, c.Backup); err == nil {
+		c.Backup = b.Key
+	}
+	return c.Backup
 }
 
 // unlisted refuses a --backup that the store does not hold. While nobody can say, it

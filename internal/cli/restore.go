@@ -20,7 +20,7 @@ type restoreCmd struct {
 	config.Stored
 	nodeFile
 	To             string  `placeholder:"DIR" help:"Data directory to create; it must be missing or empty. With several members and no --name, each gets DIR/NAME."`
-	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago) or a Raft index. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: everything stored."`
+	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago), a Raft index, or the name given to backup create --keep. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: everything stored."`
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
 	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default})."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`

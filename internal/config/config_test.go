@@ -101,7 +101,7 @@ func TestDefaults(t *testing.T) {
 			FoundingWait: 30 * time.Second, DeadAfter: 5 * time.Minute, HashCheck: time.Hour, LearnerWait: time.Minute, CompactKeep: time.Hour, DefragBelow: 0.5, AutoRecover: true,
 		},
 		Process: Process{Etcd: "built-in", EtcdDataDir: "/var/lib/quorate/etcd"},
-		Backups: Backups{BackupInterval: time.Hour, BackupDelta: true, BackupDeltaInterval: 500 * time.Millisecond, BackupKeep: 10, BackupKeepHourly: 24, BackupKeepDaily: 7, BackupKeepWeekly: 4, BackupVerify: 6 * time.Hour},
+		Backups: Backups{BackupInterval: time.Hour, BackupDelta: true, BackupDeltaInterval: 500 * time.Millisecond, BackupWindow: week, BackupKeep: 10, BackupKeepHourly: 24, BackupKeepDaily: 7, BackupKeepWeekly: 4, BackupVerify: 6 * time.Hour},
 		Cloud:   Cloud{SurgeWait: 5 * time.Minute, CrashLimit: 5},
 		Logs:    Logs{LogLevel: "info", LogFormat: "text"},
 	}
@@ -302,7 +302,7 @@ func TestReload(t *testing.T) {
 	write(t, path, "size: 5\nlog-level: debug\ndead-after: 9m\nbackup-keep: 3\nzone: x\n")
 	next, changed, err = c.Reload()
 	if got := fmt.Sprintln(changed, err, next.Size, next.LogLevel, next.DeadAfter, next.BackupKeep, c.Size); got !=
-		"[backup-keep log-level size] <nil> 5 debug 1m0s 3 3\n" {
+		"[backup-keep backup-window log-level size] <nil> 5 debug 1m0s 3 3\n" {
 		t.Fatal(got)
 	}
 	if next.Name != "a" || next.Host != "127.0.0.11" || len(next.EtcdFlags) != 1 {

@@ -54,7 +54,7 @@ func (c Config) Given() (map[string]any, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
-		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() || c.isBlank(name) {
+		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() || c.given.has(name) || c.isBlank(name) {
 			out[name] = value
 		}
 	}

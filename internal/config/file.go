@@ -51,6 +51,7 @@ func (c *Config) AfterApply() error {
 	if err != nil {
 		return err
 	}
+	c.given = retentionGiven{keep: c.isGiven("backup-keep"), window: c.isGiven("backup-window")}
 	c.asRead = map[string]any{}
 	for name, flag := range known {
 		c.asRead[name] = flag.Target.Interface()

@@ -29,6 +29,7 @@ func (c Config) Values() (map[string]any, error) {
 	for name, flag := range known {
 		values[name] = flag.Target.Interface()
 	}
+	values["backup-window"] = c.Window()
 	if c.TLSDir != "" {
 		values["cert-file"], values["key-file"], values["trusted-ca-file"] = files.Cert, files.Key, files.CA
 	}

@@ -18,7 +18,7 @@ var ErrRestart = errors.New("needs a restart of the agent")
 
 // live are the keys that may change while an agent runs.
 var live = []string{
-	"auto-recover", "backup-interval", "backup-keep", "backup-keep-daily", "backup-keep-hourly", "backup-keep-monthly", "backup-keep-weekly",
+	"auto-recover", "backup-interval", "backup-keep", "backup-keep-daily", "backup-keep-hourly", "backup-keep-monthly", "backup-keep-weekly", "backup-window",
 	"compaction-keep", "crash-limit", "dead-after", "defragment-below", "etcd-flags", "hash-check-interval", "join", "leader-zones", "learner-patience", "log-level", "size", "surge-wait",
 }
 
@@ -77,7 +77,7 @@ func (c Config) Reload() (Config, []string, error) {
 		slices.Sort(gone)
 		return c, nil, fmt.Errorf("config: %s lacks %s: the file may be incomplete, so no setting was changed. To return to a default, set it explicitly or restart the agent", c.File, strings.Join(gone, ", "))
 	}
-	changed = next.flagsAgain(next.sizeAfter(c, changed))
+	changed = next.flagsAgain(next.sizeAfter(c, next.windowAfter(c, fresh, changed)))
 	if err := errors.Join(about(next.Validate(), changed)...); err != nil {
 		return c, nil, err
 	}

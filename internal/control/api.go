@@ -262,6 +262,8 @@ func checkNames(q any) error {
 		return errors.Join(checkLines("by", q.By), checkLines("lost", q.Lost...), checkLines("give_up", q.GiveUp...))
 	case TakeoverRequest:
 		return checkNames(q.RecoverRequest)
+	case ReleaseRequest:
+		return checkLines("by", q.By)
 	case SwapRequest:
 		return checkLines("by", q.By)
 	case ClaimRequest:

@@ -59,6 +59,8 @@ func orderOf(q any) (o Order, passedOn bool) {
 	switch q := q.(type) {
 	case PauseRequest:
 		return Order{Command: "pause for " + q.For.String(), By: q.Holder, Reason: q.Reason}, false
+	case ReleaseRequest:
+		return Order{Command: "backup release " + q.Name, By: q.By}, false
 	case ResumeRequest:
 		return Order{Command: "resume", By: q.Holder}, false
 	case LeaveRequest:

@@ -39,6 +39,7 @@ var rights = map[string]pki.Role{
 	"POST /v1/leave":          pki.Operator,
 	"POST /v1/roll":           pki.Operator,
 	"POST /v1/backup":         pki.Operator,
+	"POST /v1/backup/release": pki.Operator,
 	"POST /v1/rewind/preview": pki.Operator,
 	"POST /v1/rewind":         pki.Operator,
 

@@ -139,6 +139,7 @@ func Handler(n Agent) http.Handler {
 	mux.HandleFunc("POST /v1/roll", post(n.Roll))
 	mux.HandleFunc("GET /v1/roll", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.NewestRoll(), nil) })
 	mux.HandleFunc("POST /v1/backup", post(n.Backup))
+	serveRelease(mux, n)
 	serveRewind(mux, n)
 	servePrefixRewind(mux, n)
 	serveFence(mux, n)

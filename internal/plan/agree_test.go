@@ -13,7 +13,7 @@ func agreementTables() []table {
 	return []table{{agreedSizeRows(), askAgreedSize}, {agreedSettingRows(), askAgreedSettings}, {agreedRetentionRows(), askAgreedRetention},
 		{disagreementRows(), askDisagreement}, {unlistedVoterRows(), askCode}, {ownLimitRows(), askOwnLimits},
 		{map[string]row{"a provider without c": {house3(peers("a", "b")), "[a b]"}}, func(o Observation) string { return fmt.Sprint(Report(o, Decision{}).Discovered) }},
-		{map[string]row{"all keep every snapshot": {house3(keeps(Retention{}, "b", "c")), "{0 0 0 0 0}"}}, func(o Observation) string { return fmt.Sprint(AgreedRetention(o, Retention{})) }}}
+		{map[string]row{"all keep every snapshot": {house3(keeps(Retention{}, "b", "c")), "{0 0 0 0 0 0s}"}}, func(o Observation) string { return fmt.Sprint(AgreedRetention(o, Retention{})) }}}
 }
 
 func TestAgreement(t *testing.T) {
@@ -128,10 +128,11 @@ func agreedSettingRows() map[string]row {
 func askAgreedRetention(o Observation) string { return fmt.Sprint(AgreedRetention(o, ownRules)) }
 
 func agreedRetentionRows() map[string]row {
-	const own, everything = "{2 0 7 0 0}", "{2147483647 0 7 0 0}"
+	const own, everything = "{2 0 7 0 0 0s}", "{2147483647 0 7 0 0 0s}"
 	alone := and(silent("b"), silent("c"))
 	return map[string]row{
-		"the rules add up":              {house3(keeps(Retention{Last: 10, Hourly: 24}, "b"), keeps(Retention{Weekly: 4, Monthly: 3}, "c")), "{10 24 7 4 3}"},
+		"the rules add up":              {house3(keeps(Retention{Last: 10, Hourly: 24}, "b"), keeps(Retention{Weekly: 4, Monthly: 3}, "c")), "{10 24 7 4 3 0s}"},
+		"the longest window counts":     {house3(keeps(Retention{Last: 1, Window: time.Hour}, "b"), keeps(ownRules, "c")), "{2 0 7 0 0 1h0m0s}"},
 		"one voter deletes nothing":     {house3(keeps(Retention{}, "b")), everything},
 		"a majority has the same rules": {house3(keeps(ownRules, "b"), silent("c")), own},
 		"the other agents are down":     {house3(alone), everything},

@@ -22,6 +22,7 @@ const (
 	limitDaily           = "backup-keep-daily"
 	limitWeekly          = "backup-keep-weekly"
 	limitMonthly         = "backup-keep-monthly"
+	limitWindow          = "backup-window"
 )
 
 // OwnLimits returns what this node's settings allow. It has no size while `--size auto` has no answer.
@@ -51,6 +52,7 @@ func (s Settings) withLimits(l cluster.Limits) Settings {
 
 func (r Retention) limits() cluster.Limits {
 	l := cluster.Limits{limitLast: int64(r.Last), limitHourly: int64(r.Hourly), limitDaily: int64(r.Daily), limitWeekly: int64(r.Weekly), limitMonthly: int64(r.Monthly)}
+	l[limitWindow] = int64(r.Window)
 	if r.empty() {
 		l[limitLast] = cluster.NoLimit
 	}
@@ -58,7 +60,8 @@ func (r Retention) limits() cluster.Limits {
 }
 
 func retentionOf(l cluster.Limits) Retention {
-	return Retention{Last: int(min(l[limitLast], math.MaxInt32)), Hourly: int(l[limitHourly]), Daily: int(l[limitDaily]), Weekly: int(l[limitWeekly]), Monthly: int(l[limitMonthly])}
+	return Retention{Last: int(min(l[limitLast], math.MaxInt32)), Hourly: int(l[limitHourly]), Daily: int(l[limitDaily]), Weekly: int(l[limitWeekly]), Monthly: int(l[limitMonthly]),
+		Window: time.Duration(l[limitWindow])}
 }
 
 func zeroIsNoLimit[N int | time.Duration](n N) int64 { return cmp.Or(int64(n), cluster.NoLimit) }
@@ -75,7 +78,7 @@ func flagValue(flag string, n int64) string {
 	switch flag {
 	case limitRecovery:
 		return strconv.FormatBool(n == 0)
-	case limitDeadAfter, limitLearnerPatience, limitCompaction:
+	case limitDeadAfter, limitLearnerPatience, limitCompaction, limitWindow:
 		return time.Duration(noLimitIsZero(n)).String()
 	}
 	return strconv.FormatInt(noLimitIsZero(n), 10)

@@ -16,6 +16,8 @@ type Retention struct {
 	Daily   int `json:"daily"`   // likewise of days, in UTC
 	Weekly  int `json:"weekly"`  // of weeks from Monday on, in UTC
 	Monthly int `json:"monthly"` // of months, in UTC
+	// Window is the time within which every second can be restored. Only Expire applies it.
+	Window time.Duration `json:"window,omitempty"`
 }
 
 func (r Retention) empty() bool {

@@ -66,16 +66,17 @@ type Backups struct {
 	pair     *mirror.Pair  // nil: there is no second store
 	results  *prometheus.CounterVec
 
+	storeUpkeep, copyUpkeep *upkeep // never nil
+
 	// Each of these synchronizes itself.
 	copying   lagging
 	proofs    proofs
-	pruned    pruned
 	reach     logReach
 	gaps      logGaps
 	histories histories
 	dates     dates
 	vanished  vanished
-	pruning   node.Turn
+	naming    node.Turn
 	trial     atomic.Pointer[keyTrial]
 
 	mu        sync.Mutex // guards what follows
@@ -102,6 +103,7 @@ func New(n *node.Node, p Parts) *Backups {
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)
+	bs.storeUpkeep, bs.copyUpkeep = newUpkeep(p.Store, ""), newUpkeep(p.Copy, " in the second store")
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
 	if bs.pair = bs.newPair(); bs.pair != nil {
@@ -127,7 +129,7 @@ func (bs *Backups) Run(ctx context.Context) {
 	if bs.shipping != nil {
 		bs.Go(ctx, bs.ship)
 	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchKeys,
+	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchSecondStore, bs.watchKeys,
 		bs.readProtection, bs.watchOverwrites)
 }
 

@@ -124,7 +124,7 @@ func TestBackupByAnother(t *testing.T) {
 			if row.at != "" {
 				a.shows(true, cluster.Report{Name: "b", Agent: row.at})
 			}
-			b, err := a.backupAt(t.Context(), "b")
+			b, err := a.backupAt(t.Context(), "b", "")
 			switch {
 			case row.fails == "" && (err != nil || b.Key != row.want):
 				t.Errorf("%q, %v: want %q", b.Key, err, row.want)
@@ -188,7 +188,7 @@ func TestBackupsPassOver(t *testing.T) {
 		{t.Context(), "a", nil, nil, "[]"},
 	} {
 		here, there = step.here, step.there
-		a.backupAt(step.ctx, step.by)
+		a.backupAt(step.ctx, step.by, "")
 		if got := fmt.Sprint(a.Observe(plan.Observation{}).Failed); got != step.want {
 			t.Errorf("after %+v: %s have failed, want %s", step, got, step.want)
 		}
@@ -211,12 +211,12 @@ func TestBackupsInTurn(t *testing.T) {
 	a.shows(true)
 	done := make(chan error, 2)
 	for range 2 {
-		go func() { _, err := a.backupHere(t.Context()); done <- err }()
+		go func() { _, err := a.backupHere(t.Context(), ""); done <- err }()
 	}
 	<-begun
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := a.backupHere(ctx); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := a.backupHere(ctx, ""); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("who waits no longer: %v", err)
 	}
 	close(end)
@@ -252,7 +252,7 @@ func TestBackupOfTheEpochAlone(t *testing.T) {
 			})
 			a.shows(true)
 			row.change(&a.Latest().Observation)
-			_, err := a.backupHere(t.Context())
+			_, err := a.backupHere(t.Context(), "")
 			if taken != row.epoch || (row.epoch == 0) != errors.Is(err, control.ErrRefused) {
 				t.Errorf("taken as epoch %d, %v: want %d", taken, err, row.epoch)
 			}

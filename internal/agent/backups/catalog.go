@@ -29,6 +29,7 @@ type vanished struct {
 
 // SetCatalog notes what the store holds, newest first.
 func (bs *Backups) SetCatalog(ctx context.Context, all []cluster.Backup) {
+	bs.storeUpkeep.settled.Store(false)
 	bs.noteVanished(ctx, all)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
@@ -39,17 +40,27 @@ func (bs *Backups) SetCatalog(ctx context.Context, all []cluster.Backup) {
 }
 
 // relist renews the catalog and returns it. It reads only the manifests that it does not know.
-func (bs *Backups) relist(ctx context.Context) ([]cluster.Backup, error) {
+func (bs *Backups) relist(ctx context.Context) ([]cluster.Backup, []backup.Problem, error) {
 	known, _ := bs.catalog()
-	all, _, err := backup.List(ctx, bs.Sealed(), known...)
+	all, problems, err := backup.List(ctx, bs.Sealed(), known...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	bs.noteVanished(ctx, all)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.listed = slices.Concat(less(bs.listed, slices.Concat(known, all)), all) // with those noted meanwhile
-	return all, nil
+	return all, problems, nil
+}
+
+// forget takes deleted snapshots out of the catalog. After a failure, only a listing tells which are gone.
+func (bs *Backups) forget(ctx context.Context, gone []cluster.Backup, failure error) {
+	bs.mu.Lock()
+	bs.listed = less(bs.listed, gone)
+	bs.mu.Unlock()
+	if failure != nil && len(gone) > 0 {
+		_, _, _ = bs.relist(ctx) // the retry lists again
+	}
 }
 
 // noteVanished compares a listing of the store with the snapshots that were known before it.
@@ -64,9 +75,18 @@ func (bs *Backups) noteVanished(ctx context.Context, all []cluster.Backup) {
 	bs.mu.Unlock()
 	var expired []cluster.Backup // another leader may have pruned these
 	for _, r := range rules {
-		expired = append(expired, plan.Retain(slices.Concat(all, known), r, time.Now())...)
+		if !bs.storeUpkeep.settled.Load() { // its window may have given way, or it had none
+			r.Window = 0
+		}
+		expired = append(expired, plan.Dispensable(slices.Concat(all, known), r, time.Now())...)
 	}
 	for _, b := range less(known, slices.Concat(all, expired)) {
+		if b.Encryption == "" && bs.Seal.Encrypts() { // status advises to delete these
+			continue
+		}
+		if b.Name != "" && !isAbsent(ctx, bs.Store, backup.ReleaseKey(b.Key)) {
+			continue
+		}
 		// A listing may be out of date, and a snapshot may have gone to the second store alone.
 		if isAbsent(ctx, bs.Store, b.Key) && (bs.Copy == nil || bs.copyDown() == nil && isAbsent(ctx, bs.Copy, b.Key)) {
 			bs.vanished.add(b.Key)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
@@ -42,9 +43,12 @@ type lagging struct {
 	failure  error
 
 	logAt atomic.Pointer[time.Time] // when the last successful comparison of the logs began
+	// hasAllChains says that this leader's last comparison of the logs has ended, and succeeded.
+	hasAllChains atomic.Bool
 
-	late   backup.Late // of watchCopy alone, as what follows
-	pruned pruned
+	late     backup.Late // of watchCopy alone, as what follows
+	unpulled bool        // the last Pull failed
+	wasFull  bool        // the last comparison failed for lack of space
 }
 
 func (l *lagging) begin() {
@@ -98,6 +102,7 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 		s := bs.Latest()
 		if !s.Report.Keeper || bs.Store.Down() != nil {
 			last = compared{}
+			bs.copying.hasAllChains.Store(false)
 			bs.copying.end(nil)
 			continue
 		}
@@ -113,7 +118,7 @@ func (bs *Backups) watchCopy(ctx context.Context) {
 		}
 		first, second := bs.logLags()
 		age := time.Since(last.logAt)
-		withLog := now.chain != last.chain || age >= wholeEvery || age >= copyGap && (bs.unfed() || max(first.Behind, second.Behind) >= logLate+bs.ShipDelay)
+		withLog := now.chain != last.chain || age >= wholeEvery || bs.copying.unpulled && age >= freeEvery || age >= copyGap && (bs.unfed() || max(first.Behind, second.Behind) >= logLate+bs.ShipDelay)
 		if _, failures := bs.copying.lag(); !withLog && now.snapshot == last.snapshot && failures == 0 {
 			continue
 		}
@@ -151,15 +156,15 @@ func (bs *Backups) copyHasLost(ctx context.Context, last *compared) bool {
 	return err == nil
 }
 
-// copyOnce compares and copies, and then lets go in the copy what retention no
-// longer wants there. It does so too if something could not be copied: there may
-// have been no room for it.
+// copyOnce compares and copies, and then has the copy pruned. It does so too if something
+// could not be copied: there may have been no room for it.
 func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	ctx, cancel := context.WithTimeout(ctx, copyLimit)
 	defer cancel()
 	copyAll := backup.CopySnapshots
 	if withLog {
 		copyAll = backup.Copy
+		bs.copying.hasAllChains.Store(false)
 	}
 	var unpulled error
 	if epoch := backupEpoch(bs.Latest().Observation); epoch > 0 {
@@ -168,16 +173,32 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 		if withLog {
 			_, err := bs.Pull(ctx, cluster.LogEnd{Epoch: epoch})
 			bs.WarnOnce("the store lacks backups that the second store holds", err)
+			if errors.Is(err, backup.ErrDiffers) || bs.copyDown() != nil { // a new chain follows, or status shows it
+				err = nil
+			}
+			bs.copying.unpulled = err != nil
+			bs.JobResult("copying backups back from the second store", err)
 		}
 	}
-	n, err := copyAll(ctx, bs.Store, store.Lenient{Store: bs.Copy}, bs.copying.late)
+	u := bs.copyUpkeep
+	if u.freed.Swap(false) && bs.copying.wasFull {
+		clear(bs.copying.late)
+	}
+	n, err := copyAll(ctx, bs.Store, bs.copyTarget(ctx), bs.copying.late)
+	if withLog {
+		bs.copying.hasAllChains.Store(err == nil)
+	}
+	if bs.copying.wasFull = err != nil && bs.Copy.SaysFull(err.Error()); !u.freed.Load() { // else the failure is out of date
+		u.noteWrite(err)
+	}
 	if n > 0 {
 		bs.Log.Info("backups copied", "copy", bs.Copy.String(), "objects", n)
 	}
 	if ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(unpulled, err, bs.pruneCopy(ctx))
+	u.wanted.Store(true)
+	return errors.Join(unpulled, err)
 }
 
 // MendLog puts back, out of the copy, what the store has lost of the log behind a backup.
@@ -198,33 +219,18 @@ func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Bac
 	return n > 0
 }
 
-// pruneCopy goes by the copy's own listing.
-func (bs *Backups) pruneCopy(ctx context.Context) error {
-	sealed := backup.Sealed(bs.Copy, bs.Seal)
+// extinct is what retention deletes from the copy. It omits the snapshots and whole chains that the
+// first store still has, because they would be copied again.
+func (bs *Backups) extinct(ctx context.Context, s *retention.Survey) retention.Deletion {
 	have, _ := bs.catalog()
-	all, _, err := backup.List(ctx, sealed, have...)
-	if err != nil {
-		return err
+	for _, b := range have {
+		if b.Name == "" { // a named one stays anyway, and must not hold the log
+			s.Pinned = append(s.Pinned, b.Key)
+		}
 	}
-	if bs.Latest().Report.Care.Torn != "" {
-		return nil // whichever is let go may be the right one
-	}
-	gone := bs.extinct(all)
-	if err := backup.Prune(ctx, sealed, gone); err != nil {
-		return err
-	}
-	bs.copying.pruned.sweep(ctx, sealed, bs.Log)
-	return bs.pruneLog(ctx, bs.Copy, &bs.copying.pruned, less(all, gone))
-}
-
-// extinct are those that retention lets go and that the first store has let go
-// too, so that they are not copied again. What was proven last stays here, too: the
-// first store may have lost it.
-func (bs *Backups) extinct(all []cluster.Backup) []cluster.Backup {
-	have, _ := bs.catalog()
-	return slices.DeleteFunc(plan.Retain(all, bs.agreedRetention(), time.Now(), bs.pinned(all)...), func(b cluster.Backup) bool {
-		return slices.ContainsFunc(have, func(h cluster.Backup) bool { return h.Key == b.Key })
-	})
+	d := s.Decide(ctx)
+	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool { return l.Whole && !isAbsent(ctx, bs.Store, l.Key(l.Last())) })
+	return d
 }
 
 // catalog is what the first store holds, and which of it is to stay.

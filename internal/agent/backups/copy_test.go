@@ -70,6 +70,8 @@ func TestCopyKeepsTheProven(t *testing.T) {
 	if err := a.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
+	a.leads()
+	a.keepUp(t.Context(), a.copyUpkeep)
 	left, _, err := backup.List(t.Context(), a.Copy)
 	if err != nil || len(left) != 2 || left[0].Key != newest.Key || left[1].Key != proven.Key {
 		t.Errorf("the copy holds %v, %v", left, err)
@@ -107,6 +109,8 @@ func TestCopyPrunesWhateverFails(t *testing.T) {
 	if err := a.copyOnce(t.Context(), true); !errors.Is(err, backup.ErrDamaged) {
 		t.Error(err)
 	}
+	a.leads()
+	a.keepUp(t.Context(), a.copyUpkeep)
 	left, _, err := backup.List(t.Context(), a.Copy)
 	if err != nil || len(left) != 1 || left[0].Key != newest.Key {
 		t.Errorf("the copy holds %v, %v", left, err)

@@ -6,15 +6,15 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
-	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/store"
 )
 
 const (
@@ -51,7 +51,7 @@ func (l *pruned) makeDue() {
 }
 
 // sweep deletes, now and then, the objects that no manifest speaks of.
-func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) {
+func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) error {
 	l.mu.Lock()
 	due := time.Since(l.swept) >= sweepGap
 	if due {
@@ -59,22 +59,13 @@ func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) {
 	}
 	l.mu.Unlock()
 	if !due {
-		return
+		return nil
 	}
 	gone, err := backup.Sweep(ctx, st)
 	if len(gone) > 0 {
 		log.Info("deleted the remains of unfinished backups", "objects", gone)
 	}
-	if err != nil {
-		log.Warn("could not delete the remains of unfinished backups", "error", err)
-	}
-}
-
-// prune follows a snapshot. It waits while the second store is ahead of the first.
-func (bs *Backups) prune(ctx context.Context) {
-	if bs.mayPrune() && !bs.storeLags() {
-		bs.pruneStore(ctx)
-	}
+	return err
 }
 
 // mayPrune is true on the leader once it has compared the store with what that once held. It is false
@@ -85,34 +76,93 @@ func (bs *Backups) mayPrune() bool {
 	return s.Report.Keeper && s.Report.Care.Torn == "" && !lock.Unknown() && !lock.Value().Held(time.Now()) && bs.Contents.Compared()
 }
 
-// pruneStore deletes what retention no longer keeps. It lists the snapshots first: one that has
-// vanished must not take the place of one that is still there.
-func (bs *Backups) pruneStore(ctx context.Context) {
-	bs.pruning.Lock()
-	defer bs.pruning.Unlock()
-	catalog, err := bs.relist(ctx)
+// prune deletes what retention no longer keeps, and shortens the window if space is still short.
+// It returns its survey if that is still current. done counts the log's objects.
+func (bs *Backups) prune(ctx context.Context, u *upkeep, policy plan.Retention, done *atomic.Int64) (*retention.Survey, error) {
+	s, err := bs.survey(ctx, u, policy)
 	if err != nil {
-		bs.Log.Warn("could not list the backups to delete old ones", "error", err)
-		return
+		u.term.step.extend()
+		return nil, err
 	}
-	if !bs.mayPrune() { // a listing can take minutes
-		return
+	var d retention.Deletion
+	if u == bs.copyUpkeep {
+		d = bs.extinct(ctx, s)
+	} else {
+		d = s.Decide(ctx)
 	}
-	remove := plan.Retain(catalog, bs.agreedRetention(), time.Now(), bs.pinned(catalog)...)
-	if len(remove) > 0 {
-		if err := backup.Prune(ctx, bs.Sealed(), remove); err != nil {
-			bs.Log.Warn("could not delete old backups", "error", err)
-			return
+	var expired int64
+	if err = bs.delete(ctx, u, s, d, done); errors.Is(err, context.Canceled) {
+		return nil, err
+	} else if err == nil {
+		expired = d.Bytes()
+	}
+	err = errors.Join(err, d.Unread, u.pruned.sweep(ctx, backup.Sealed(u.st, bs.Seal), bs.Log))
+	if policy.Window > 0 {
+		defer bs.syncShortening(ctx, u)
+		if lack := bs.lackOfSpace(ctx, u); lack != enoughSpace {
+			return nil, errors.Join(err, bs.giveWay(ctx, u, policy, lack, expired, done))
 		}
-		bs.Log.Info("deleted old backups", "count", len(remove))
-		bs.mu.Lock()
-		bs.listed = less(bs.listed, remove)
-		bs.mu.Unlock()
 	}
-	bs.pruned.sweep(ctx, bs.Sealed(), bs.Log)
-	if err := bs.pruneLog(ctx, bs.Store, &bs.pruned, less(catalog, remove)); err != nil {
-		bs.Log.Warn("could not delete old log segments", "error", err)
+	if len(d.Log) > 0 {
+		return nil, err
 	}
+	return s, err
+}
+
+// survey lists a store anew: a snapshot that has vanished must not take the place of one that is still there.
+func (bs *Backups) survey(ctx context.Context, u *upkeep, policy plan.Retention) (*retention.Survey, error) {
+	stored, err := archive.New(u.st, bs.Cluster, bs.Seal, nil)
+	if err != nil {
+		return nil, err
+	}
+	var all []cluster.Backup
+	var problems []backup.Problem
+	if have, _ := bs.catalog(); u == bs.copyUpkeep {
+		all, problems, err = backup.List(ctx, stored.Sealed, have...)
+	} else {
+		all, problems, err = bs.relist(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	u.settled.Store(true)
+	return bs.surveyOf(ctx, retention.NewSurvey(stored, policy, all, problems), &u.pruned)
+}
+
+// surveyOf completes a survey. Without a window it adds the log only now and then, and only if that has grown.
+func (bs *Backups) surveyOf(ctx context.Context, s *retention.Survey, last *pruned) (*retention.Survey, error) {
+	now := bs.Latest()
+	if s.Pinned = bs.pinned(s.Snapshots); bs.ProveEvery > 0 { // else the last that there ever was would keep all log
+		s.Tested = bs.proven(now)
+	}
+	if s.Policy.Window > 0 || bs.Deltas && last.due(bs.loggedMark(now), time.Now()) {
+		return s, s.ListLog(ctx)
+	}
+	return s, nil
+}
+
+// delete carries out a deletion, and keeps the catalog and status true.
+func (bs *Backups) delete(ctx context.Context, u *upkeep, s *retention.Survey, d retention.Deletion, done *atomic.Int64) error {
+	switch {
+	case ctx.Err() != nil || !bs.mayKeepUp(u): // a listing can take minutes
+		return context.Canceled
+	case d.IsEmpty():
+		return nil
+	case u == bs.storeUpkeep:
+		defer bs.reach.stale.Store(true)
+		defer bs.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
+	}
+	err := s.Delete(ctx, d, func(objects int) { done.Add(int64(objects)) })
+	if u == bs.storeUpkeep {
+		bs.forget(ctx, d.Snapshots, err)
+		bs.copyUpkeep.wanted.Store(true)
+	}
+	if err == nil {
+		if u.freed.Store(true); len(d.Snapshots) > 0 {
+			bs.Log.Info("deleted old backups", "store", u.st.String(), "count", len(d.Snapshots))
+		}
+	}
+	return err
 }
 
 // OwnRetention returns this node's retention rules.
@@ -152,54 +202,6 @@ func (bs *Backups) unpruned() string {
 		bs.Log.Warn(why)
 	}
 	return why
-}
-
-// pruneLog lets go the log before the snapshots that keep theirs, now and then,
-// and only if there is new log.
-func (bs *Backups) pruneLog(ctx context.Context, st *store.Store, last *pruned, kept []cluster.Backup) error {
-	s := bs.Latest()
-	if !bs.Deltas || !last.due(bs.loggedMark(s), time.Now()) {
-		return nil
-	}
-	stored, err := archive.New(st, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return err
-	}
-	var proven []string
-	if bs.ProveEvery > 0 { // else the last that there ever was would keep all log
-		proven = bs.proven(s)
-	}
-	log := plan.RetainLog(kept, bs.agreedRetention(), proven...)
-	chains, err := chain.List(ctx, st, 0)
-	if err != nil {
-		return err
-	}
-	pruned := false
-	defer func() {
-		if pruned && st == bs.Store {
-			bs.reach.stale.Store(true)
-		}
-	}()
-	say := func(c chain.Chain, gone int) {
-		pruned = true
-		bs.Log.Info("deleted old log segments", "epoch", c.Epoch, "chain", c.Number, "segments", gone)
-	}
-	var problems []error
-	of := map[cluster.Epoch][]chain.Chain{}
-	for _, c := range chains {
-		switch from, drop := log.Of(c.Epoch, c.History()); {
-		case drop:
-			gone, err := chain.Drop(ctx, st, c)
-			say(c, gone)
-			problems = append(problems, err)
-		case from > 0:
-			of[c.Epoch] = append(of[c.Epoch], c)
-		}
-	}
-	for epoch, from := range log.From {
-		problems = append(problems, stored.Log.PruneAll(ctx, st, of[epoch], from, say))
-	}
-	return errors.Join(append(problems, chain.NoteStarts(ctx, st))...)
 }
 
 // less is all without those that are gone.

@@ -15,7 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/state"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
@@ -70,10 +72,18 @@ func TestPruneLog(t *testing.T) {
 		{Key: "p", Epoch: 3, Revision: 2, Index: 3},
 		{Key: "n", Epoch: 3, Revision: 3, Index: 8},
 	}
+	stored, err := archive.New(st, "rig", nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	var last pruned
 	left := func() string {
 		t.Helper()
-		if err := a.pruneLog(t.Context(), st, &last, kept); err != nil {
+		found, err := a.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil), &last)
+		if err == nil {
+			err = found.Delete(t.Context(), retention.Deletion{Log: found.Decide(t.Context()).Log}, func(int) {})
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 		chains, err := chain.List(t.Context(), st, 0)

@@ -39,26 +39,29 @@ func (bs *Backups) Backup(ctx context.Context, q control.BackupRequest) (cluster
 }
 
 func (bs *Backups) backup(ctx context.Context, q control.BackupRequest) (cluster.Backup, error) {
-	switch {
+	switch badName := backup.CheckName(q.Keep); {
+	case q.Keep != "" && badName != nil:
+		return cluster.Backup{}, node.Refused(fmt.Errorf("keep: %w", badName))
 	case q.Here:
-		return bs.backupHere(ctx)
+		return bs.backupHere(ctx, q.Keep)
 	case bs.Store == nil:
 		return cluster.Backup{}, fmt.Errorf("%w: this cluster has no store: set --store", control.ErrRefused)
 	}
 	return node.AtKeeper(ctx, bs.Node, node.Errand[cluster.Backup]{
 		Passed: q.PassedOn, Wait: node.KeeperWait, Tries: backupTries,
-		Here: func(*node.Snapshot) (cluster.Backup, error) { return bs.backupBy(ctx, bs.taker()) },
+		Here: func(*node.Snapshot) (cluster.Backup, error) { return bs.backupAs(ctx, q.Keep) },
 		There: func(k cluster.Report) (cluster.Backup, error) {
-			return bs.backupFrom(ctx, k, control.BackupRequest{PassedOn: true}, func() bool { return bs.replaced(k) })
+			return bs.backupFrom(ctx, k, control.BackupRequest{PassedOn: true, Keep: q.Keep}, func() bool { return bs.replaced(k) })
 		},
 	})
 }
 
-// BackupUnpruned has a backup taken, and deletes no old ones afterwards.
+// BackupUnpruned has a backup taken, and deletes no old ones until the next, or for upkeepEvery.
 func (bs *Backups) BackupUnpruned(ctx context.Context) (cluster.Backup, error) {
 	began := time.Now()
-	b, err := bs.backupAt(ctx, bs.taker())
+	b, err := bs.backupAt(ctx, bs.taker(), "")
 	if err == nil {
+		bs.storeUpkeep.held.Store(new(time.Now().Add(upkeepEvery)))
 		bs.dates.noteOrdered(b, began)
 		bs.Note(b)
 	}
@@ -76,7 +79,7 @@ func (bs *Backups) StartBackup(ctx context.Context, by string) {
 	}
 	bs.asked = true
 	bs.Work.Go(func() {
-		if _, err := bs.backupBy(ctx, by); err != nil {
+		if _, err := bs.backupBy(ctx, by, ""); err != nil {
 			bs.Log.Warn("backup failed", "by", by, "error", err)
 		}
 		bs.mu.Lock()
@@ -85,12 +88,12 @@ func (bs *Backups) StartBackup(ctx context.Context, by string) {
 	})
 }
 
-// backupBy has one node take a backup, notes it, and then lets old ones go.
-func (bs *Backups) backupBy(ctx context.Context, by string) (cluster.Backup, error) {
+// backupBy has one node take a backup, notes it, and has old ones deleted in the background.
+func (bs *Backups) backupBy(ctx context.Context, by, name string) (cluster.Backup, error) {
 	ctx, cancel := context.WithTimeout(ctx, backupLimit)
 	defer cancel()
 	began := time.Now()
-	b, err := bs.backupAt(ctx, by)
+	b, err := bs.backupAt(ctx, by, name)
 	bs.results.WithLabelValues(node.Result(err)).Inc()
 	if err != nil {
 		bs.noteFailure(ctx, err)
@@ -98,7 +101,9 @@ func (bs *Backups) backupBy(ctx context.Context, by string) (cluster.Backup, err
 	}
 	bs.dates.noteOrdered(b, began)
 	bs.Note(b)
-	bs.prune(ctx)
+	bs.storeUpkeep.noteWrite(nil)
+	bs.storeUpkeep.held.Store(nil)
+	bs.storeUpkeep.wanted.Store(true)
 	return b, nil
 }
 
@@ -107,6 +112,7 @@ func (bs *Backups) noteFailure(ctx context.Context, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, control.ErrRefused) {
 		return
 	}
+	bs.storeUpkeep.noteWrite(err)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.failures, bs.failure = bs.failures+1, err
@@ -131,14 +137,14 @@ func (bs *Backups) whyFailing(leads bool) string {
 
 // backupAt asks that node. Where it has died since it reported, dies or falls
 // silent over it, or cannot just now, another takes it, at last the keeper itself.
-func (bs *Backups) backupAt(ctx context.Context, by string) (cluster.Backup, error) {
+func (bs *Backups) backupAt(ctx context.Context, by, name string) (cluster.Backup, error) {
 	for range backupTries - 1 {
 		reports := bs.Latest().Observation.Reports
 		i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Name == by && by != bs.Name })
 		if i < 0 {
 			break
 		}
-		b, err := bs.backupFrom(ctx, reports[i], control.BackupRequest{Here: true}, func() bool { return false })
+		b, err := bs.backupFrom(ctx, reports[i], control.BackupRequest{Here: true, Keep: name}, func() bool { return false })
 		bs.noteTaker(ctx, by, err)
 		if !node.Undone(err) && !node.Lost(err) && !errors.Is(err, control.ErrRefused) || ctx.Err() != nil {
 			return b, err
@@ -150,7 +156,7 @@ func (bs *Backups) backupAt(ctx context.Context, by string) (cluster.Backup, err
 		}
 		by = next
 	}
-	b, err := bs.backupHere(ctx)
+	b, err := bs.backupHere(ctx, name)
 	bs.noteTaker(ctx, bs.Name, err)
 	return b, err
 }
@@ -190,7 +196,7 @@ func (bs *Backups) noteTaker(ctx context.Context, by string, err error) {
 }
 
 // backupHere streams our own etcd's snapshot to the store.
-func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
+func (bs *Backups) backupHere(ctx context.Context, name string) (cluster.Backup, error) {
 	if bs.Store == nil {
 		return cluster.Backup{}, fmt.Errorf("%w: this node has no store: set --store", control.ErrRefused)
 	}
@@ -215,7 +221,7 @@ func (bs *Backups) backupHere(ctx context.Context) (cluster.Backup, error) {
 	}
 	began := time.Now()
 	b, err := bs.takeHere(ctx, backup.Meta{Cluster: bs.Cluster, Epoch: epoch, By: bs.Name, Now: began, History: in, Fork: fork, WALDir: bs.LiveWALDir(), BackupOnly: bs.BackupOnly,
-		MixedKeys: bs.mixedKeys(o)})
+		MixedKeys: bs.mixedKeys(o), Name: name})
 	if err == nil {
 		bs.Log.Info("backup taken", "key", b.Key, "revision", b.Revision, "bytes", b.Size, "stored_bytes", b.StoredSize, "took", time.Since(began))
 	}

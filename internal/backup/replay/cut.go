@@ -23,6 +23,8 @@ type Cut struct {
 	// segment: what is restored was all committed by then, and may lack what was
 	// committed in the half second before.
 	Time time.Time
+	// Name is that of a snapshot, which is then restored without any log.
+	Name string
 	// In limits the restore to one history. List resolves it: a Plan's cut has none.
 	In Line
 }
@@ -58,7 +60,7 @@ func parseInLine(s string) (c Cut, err error) {
 		}
 	}
 	var in Line
-	if _, err := fmt.Sscanf(line, "history=%d/%d", &in.Epoch, &in.History); err != nil || in.String() != line || in.Epoch == 0 || in.History < 0 || c.Epoch > 0 || c.In.Epoch > 0 {
+	if _, err := fmt.Sscanf(line, "history=%d/%d", &in.Epoch, &in.History); err != nil || in.String() != line || in.Epoch == 0 || in.History < 0 || c.Epoch > 0 || c.In.Epoch > 0 || c.Name != "" {
 		return Cut{}, fmt.Errorf("%q: want history=EPOCH/N, such as history=1/0, optionally followed by @REVISION, @TIME or @index=N", s)
 	}
 	if in.History.Salvaged() && !c.Time.IsZero() {
@@ -68,7 +70,9 @@ func parseInLine(s string) (c Cut, err error) {
 	return c, nil
 }
 
-// ParseCut reads what people type: a revision, index=N, index=EPOCH/N, a time, or a history.
+const wantCut = `want a revision, index=N, a snapshot's name, or a time such as 2026-01-31T12:00:00Z or "10m ago"`
+
+// ParseCut reads what people type: a revision, index=N, index=EPOCH/N, a time, a history, or a snapshot's name.
 func ParseCut(s string) (Cut, error) {
 	if strings.HasPrefix(s, "history=") {
 		return parseInLine(s)
@@ -96,7 +100,10 @@ func ParseCut(s string) (Cut, error) {
 			return Cut{Time: at}, nil
 		}
 	}
-	return Cut{}, fmt.Errorf("%q: want a revision, index=N, or a time such as 2026-01-31T12:00:00Z or \"10m ago\"", s)
+	if backup.CheckName(s) == nil {
+		return Cut{Name: s}, nil
+	}
+	return Cut{}, fmt.Errorf("%q: %s", s, wantCut)
 }
 
 // ParsePast is ParseCut for a point that must not be in the future.
@@ -110,6 +117,8 @@ func ParsePast(s string, now time.Time) (Cut, error) {
 
 func (c Cut) String() string {
 	switch {
+	case c.Name != "":
+		return "snapshot " + c.Name
 	case c.In.Epoch > 0:
 		in := c.In
 		c.In = Line{}

@@ -37,6 +37,9 @@ func List(ctx context.Context, src Source, cut Cut) (Listing, error) { return li
 
 // list reads the snapshots back to the first of which enough is true, or with nil all.
 func list(ctx context.Context, src Source, cut Cut, enough func(cluster.Backup) bool) (l Listing, err error) {
+	if cut.Name != "" {
+		return listNamed(ctx, src, cut)
+	}
 	src.Log = src.Log.Remembering() // each snapshot asks for the same headers
 	l.src, l.cut = src, cut
 	l.cut.In = Line{}

@@ -52,14 +52,16 @@ type Software struct {
 
 // Retention is how often there is a snapshot, and for how long.
 type Retention struct {
-	Bucket           string        `placeholder:"NAME" help:"Existing bucket for the store. The stack does not change its settings. Default: a new bucket."`
-	BackupInterval   time.Duration `default:"1h" placeholder:"TIME" help:"Time between full snapshots; with 0, only when log shipping needs one (default ${default})."`
-	BackupKeep       int           `default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default})."`
-	BackupKeepHourly int           `default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours (default ${default})."`
-	BackupKeepDaily  int           `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`
-	BackupRecipient  []string      `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: only the bucket's encryption."`
-	BackupKeys       string        `placeholder:"/PATH" help:"Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
-	KeepDeleted      int           `default:"30" placeholder:"DAYS" help:"Days that the bucket keeps deleted and overwritten objects (default ${default})."`
+	Bucket           string         `placeholder:"NAME" help:"Existing bucket for the store. The stack does not change its settings. Default: a new bucket."`
+	BackupInterval   time.Duration  `default:"1h" placeholder:"TIME" help:"Time between full snapshots; with 0, only when log shipping needs one (default ${default})."`
+	BackupWindow     *time.Duration `placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: 7d, or none if --backup-keep is set."`
+	KeepGiven        bool           `kong:"-"` // --backup-keep is set, even to its default
+	BackupKeep       int            `default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default})."`
+	BackupKeepHourly int            `default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours (default ${default})."`
+	BackupKeepDaily  int            `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`
+	BackupRecipient  []string       `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: only the bucket's encryption."`
+	BackupKeys       string         `placeholder:"/PATH" help:"Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
+	KeepDeleted      int            `default:"30" placeholder:"DAYS" help:"Days that the bucket keeps deleted and overwritten objects (default ${default})."`
 }
 
 // Security is encryption, in flight and at rest.

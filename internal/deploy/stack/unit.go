@@ -49,7 +49,12 @@ func (b *builder) config() string {
 	set("queue", "@{Queue}")
 	set("cloudwatch", MetricsNamespace)
 	set("backup-interval", b.BackupInterval)
-	set("backup-keep", b.BackupKeep)
+	if b.BackupWindow != nil {
+		set("backup-window", *b.BackupWindow)
+	}
+	if b.KeepGiven || b.BackupKeep != Default().BackupKeep { // the key turns off the default window
+		set("backup-keep", b.BackupKeep)
+	}
 	set("backup-keep-hourly", b.BackupKeepHourly)
 	set("backup-keep-daily", b.BackupKeepDaily)
 	if b.HostedZoneID != "" {

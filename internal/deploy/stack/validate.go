@@ -244,6 +244,9 @@ func (p Params) checkBackups(bad *problems) {
 	if p.BackupInterval != 0 && (p.BackupInterval < time.Minute || p.BackupInterval > 24*time.Hour) {
 		bad.say("backup-interval", "%s: want 1m to 24h, or 0 for no scheduled snapshots", p.BackupInterval)
 	}
+	if w := p.BackupWindow; w != nil && *w < 0 {
+		bad.say("backup-window", "%s: want a time such as 7d, or 0 for no window", *w)
+	}
 	for _, keep := range []struct {
 		key   string
 		value int

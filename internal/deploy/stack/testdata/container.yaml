@@ -596,7 +596,6 @@ Resources:
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "1h0m0s"
-                    backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
                 - path: /etc/quorate/environment

@@ -708,7 +708,6 @@ Resources:
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "1h0m0s"
-                    backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
                     dns: "route53://example.org?id=Z0123456789ABCDEFGHIJ&ttl=60&style=stups&prefix=prod"

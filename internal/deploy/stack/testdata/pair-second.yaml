@@ -710,7 +710,6 @@ Resources:
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "1h0m0s"
-                    backup-keep: 10
                     backup-keep-hourly: 24
                     backup-keep-daily: 7
                     backup-copy: "s3://${CopyBucket}?region=eu-west-1"

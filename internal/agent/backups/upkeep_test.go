@@ -1,0 +1,298 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/reserve"
+	"github.com/quorate/quorate/internal/testutil/agedstore"
+)
+
+const oneDay = 24 * time.Hour
+
+// guardedBucket asks before each deletion.
+type guardedBucket struct {
+	*agedstore.Bucket
+	beforeDelete func(key string) error
+}
+
+func (b *guardedBucket) Delete(ctx context.Context, key string) error {
+	if err := b.beforeDelete(key); err != nil {
+		return err
+	}
+	return b.Bucket.Delete(ctx, key)
+}
+
+// tenDays is a leader whose store has ten days of hourly segments, and a snapshot every six hours.
+// Revisions and indexes count the hours. The first snapshot is named.
+type tenDays struct {
+	*Backups
+	t      *testing.T
+	bucket *guardedBucket
+	taken  []cluster.Backup
+}
+
+// leads publishes that this node is the leader and the only member, and hears those agents.
+func (bs *Backups) leads(others ...cluster.Report) {
+	s := &node.Snapshot{Report: cluster.Report{Keeper: true}}
+	o := &s.Observation
+	o.Ledger.Lock, o.Reports, o.Self.PeerURL = cluster.Absent[cluster.Lock](), others, "http://a:2380"
+	o.Members = cluster.Known([]cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{o.Self.PeerURL}}})
+	bs.Publish(s)
+}
+
+func withTenDays(t *testing.T, test func(*testing.T, tenDays)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := tenDays{t: t, bucket: &guardedBucket{agedstore.New(), func(string) error { return nil }}}
+		first, err1 := store.OpenOn(r.bucket, "mem://first", "rig")
+		second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
+		codec, err3 := chain.NewCodec(nil)
+		r.ok(errors.Join(err1, err2, err3))
+		var end cluster.LogEnd
+		for hour := uint64(1); hour <= 241; hour++ {
+			time.Sleep(time.Hour)
+			s := chain.Segment{Header: chain.Header{Cluster: "rig", Epoch: 1, Chain: 1, Number: hour, Previous: end.SHA256, Etcd: "3.7.3", From: time.Now(), To: time.Now()},
+				Entries: []*raftpb.Entry{{Term: new(uint64(1)), Index: &hour, Type: raftpb.EntryNormal.Enum(), Data: []byte("x")}}}
+			meta := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()}
+			if hour == 1 {
+				s.Base, meta.Name = "b", "first"
+			}
+			object, next, err := codec.Encode(s)
+			r.ok(errors.Join(err, first.Create(t.Context(), s.Key(), object)))
+			if end = next; hour%6 == 1 {
+				b, err := backup.Take(t.Context(), atRevision(hour), first, meta)
+				r.ok(err)
+				r.taken = append(r.taken, b)
+			}
+		}
+		r.Backups = bare(t, node.Config{Cluster: "rig", DataDir: t.TempDir()}, Parts{Vault: node.Vault{Store: first}, Copy: second, Deltas: true, ProveEvery: 6 * time.Hour})
+		r.SetRetention(plan.Retention{Last: 2, Window: 7 * oneDay})
+		r.leads(cluster.Report{Name: "old"}) // so nothing is packed
+		r.ok(r.copyOnce(t.Context(), true))
+		r.storeUpkeep.wanted.Store(true)
+		test(t, r)
+	})
+}
+
+func (r tenDays) ok(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// pass runs both jobs for a time.
+func (r tenDays) pass(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(storeLook) {
+		r.keepUp(r.t.Context(), r.storeUpkeep)
+		r.keepUp(r.t.Context(), r.copyUpkeep)
+	}
+}
+
+// holds checks the snapshots' revisions, and the log.
+func (r tenDays) holds(st *store.Store, want string) {
+	r.t.Helper()
+	all, _, err := backup.List(r.t.Context(), st)
+	chains, unlisted := chain.List(r.t.Context(), st, 0)
+	r.ok(errors.Join(err, unlisted))
+	got := fmt.Sprintf("| %d segments from %d", chains[0].Len(), chains[0].First())
+	for _, b := range all {
+		got = fmt.Sprint(b.Revision, " ", got)
+	}
+	for _, p := range chains[0].Packs() {
+		got += fmt.Sprintf(", pack to %d", p.Last)
+	}
+	if got != want {
+		r.t.Errorf("%s holds %s, want %s", st, got, want)
+	}
+}
+
+func (r tenDays) shows(want string) {
+	r.t.Helper()
+	if got := r.Notices(); len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
+		r.t.Errorf("status shows %q, want %q", got, want)
+	}
+}
+
+const (
+	wholeWindow = "1 67 91 115 139 163 187 211 235 241 | 174 segments from 68"
+	oneDayLess  = "1 91 115 139 163 187 211 235 241 | 150 segments from 92"
+	noWindow    = "1 235 241 | 6 segments from 236"
+)
+
+func TestUpkeepPrunesAndPacks(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.pass(7 * time.Hour)
+		r.holds(r.Store, wholeWindow)
+		r.shows("not packed, because an earlier release of quorate runs on old")
+		r.leads()
+		r.pass(time.Minute)
+		r.shows("")
+		for _, st := range []*store.Store{r.Store, r.Copy} {
+			r.holds(st, wholeWindow+", pack to 225")
+			stored, err := archive.New(st, "rig", nil, nil)
+			r.ok(err)
+			for back := range uint64(7 * 24) {
+				at := r.taken[40].At.Add(-time.Duration(back)*time.Hour - time.Second)
+				c, err := stored.Choose(t.Context(), archive.Target{Cut: replay.Cut{Time: at}}, archive.List)
+				if err = errors.Join(err, c.Refusal()); err != nil || c.Plan.End() != 240-back {
+					t.Fatalf("%d hours ago: index %d, %v", back, c.Plan.End(), err)
+				}
+			}
+		}
+	})
+}
+
+func TestPackingWaitsForALaggingStore(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.leads(cluster.Report{Limits: plan.OwnLimits(plan.Observation{}, r.OwnRetention()), Log: &cluster.LogReport{Shipping: true, Copy: cluster.Lag{Behind: time.Minute}}})
+		r.pass(time.Hour)
+		r.holds(r.Store, wholeWindow)
+		r.pass(plan.PackPatience)
+		r.holds(r.Store, wholeWindow+", pack to 225")
+		r.holds(r.Copy, wholeWindow)
+	})
+}
+
+func TestWindowGivesWayOnADisk(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		fitsFrom := uint64(80)
+		r.storeUpkeep.room = func(ctx context.Context) (reserve.Room, bool) {
+			if isAbsent(ctx, r.Store, chain.Key(1, 1, fitsFrom)) {
+				return reserve.Room{Total: 1 << 30, Free: 1 << 29}, true
+			}
+			return reserve.Room{Total: 1 << 30, Free: 1 << 20}, true
+		}
+		r.pass(10 * time.Minute)
+		r.holds(r.Store, oneDayLess)
+		r.Publish(&node.Snapshot{})
+		r.pass(time.Second)
+		r.leads(cluster.Report{Name: "old"})
+		r.pass(2 * firstUpkeep)
+		r.shows("the backup window is shortened to begin at 2000-01-04T19:00:01Z")
+		fitsFrom = 241
+		r.pass(time.Hour)
+		r.holds(r.Store, noWindow)
+		r.holds(r.Copy, wholeWindow)
+		time.Sleep(7 * oneDay)
+		r.leads()
+		r.pass(time.Second)
+		r.shows("")
+	})
+}
+
+func TestOnlyAFullBucketShortensTheWindow(t *testing.T) {
+	for reply, want := range map[string]string{"HTTP 403 QuotaExceeded": oneDayLess, "HTTP 403 AccessDenied": wholeWindow, "i/o timeout": wholeWindow} {
+		withTenDays(t, func(t *testing.T, r tenDays) {
+			r.pass(time.Minute)
+			r.noteFailure(t.Context(), fmt.Errorf("%s (uploading x in store %s)", reply, r.Store))
+			r.pass(time.Hour)
+			r.holds(r.Store, want)
+		})
+	}
+}
+
+func TestFullCopyIsNotRefilled(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.pass(time.Minute)
+		r.copyUpkeep.noteWrite(fmt.Errorf("HTTP 507 (uploading x in store %s)", r.Copy))
+		r.pass(time.Minute)
+		r.copyUpkeep.shortened.Store(nil) // as on a new leader
+		r.ok(r.copyOnce(t.Context(), true))
+		r.holds(r.Copy, oneDayLess)
+		r.holds(r.Store, wholeWindow)
+		r.shows("the backup window in the second store is shortened")
+	})
+}
+
+func TestLockedObjectsStopNothing(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.bucket.beforeDelete = func(key string) error {
+			if strings.HasSuffix(key, r.taken[1].Key) || strings.HasSuffix(key, chain.Key(1, 1, 3)) {
+				return errors.New("legal hold")
+			}
+			return nil
+		}
+		r.pass(time.Minute)
+		r.holds(r.Store, "1 7 67 91 115 139 163 187 211 235 241 | 175 segments from 3")
+		if jobs := r.FailingJobs(); len(jobs) != 1 || !strings.Contains(jobs[0].Error, "legal hold") {
+			t.Errorf("failing: %v", jobs)
+		}
+		r.bucket.beforeDelete = func(string) error { return nil }
+		r.pass(freeEvery)
+		r.holds(r.Store, wholeWindow)
+		if r.shows(""); len(r.FailingJobs()) > 0 {
+			t.Errorf("still failing: %v", r.FailingJobs())
+		}
+	})
+}
+
+func TestUpkeepEndsWithLeadership(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		var deletions atomic.Int64
+		r.bucket.beforeDelete = func(string) error {
+			deletions.Add(1)
+			r.Publish(&node.Snapshot{})
+			time.Sleep(3 * time.Second)
+			return nil
+		}
+		if r.pass(time.Minute); deletions.Load() != 1 {
+			t.Errorf("%d deletions", deletions.Load())
+		}
+	})
+}
+
+func TestNamedSnapshot(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		refuses := func(name, want string) {
+			t.Helper()
+			if _, err := r.Backup(t.Context(), control.BackupRequest{Keep: name}); !errors.Is(err, control.ErrRefused) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %q", name, err, want)
+			}
+		}
+		refuses("second", "an earlier release of quorate runs on old")
+		r.leads()
+		r.SetRetention(plan.Retention{Last: 2})
+		r.pass(time.Minute)
+		r.holds(r.Copy, noWindow)
+		for name, want := range map[string]string{"first": "already named", "42": "must be a letter", "7d": "must be a letter", "a/b": "want up to", "Yesterday": "reads as a time"} {
+			refuses(name, want)
+		}
+		stored, err := archive.New(r.Store, "rig", nil, nil)
+		r.ok(err)
+		named := archive.Target{Cut: replay.Cut{Name: "first"}}
+		if c, err := stored.Choose(t.Context(), named, archive.Headers); errors.Join(err, c.Refusal()) != nil || c.Plan.End() != 1 {
+			t.Errorf("plan %+v, %v", c, err)
+		}
+		if _, err := r.Release(t.Context(), "other"); !strings.Contains(fmt.Sprint(err), "the names are first") {
+			t.Error(err)
+		}
+		_, err = r.Release(t.Context(), "first")
+		r.ok(err)
+		if _, err := stored.Choose(t.Context(), named, archive.Headers); !errors.Is(err, replay.ErrNothing) {
+			t.Errorf("after the release: %v", err)
+		}
+		r.storeUpkeep.wanted.Store(true)
+		r.pass(time.Minute)
+		r.holds(r.Store, strings.TrimPrefix(noWindow, "1 "))
+		r.holds(r.Copy, strings.TrimPrefix(noWindow, "1 "))
+		r.shows("")
+	})
+}

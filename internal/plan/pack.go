@@ -1,0 +1,69 @@
+package plan
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+const (
+	// unpackedFresh is never packed: shippers race there, and the leader's agent checks the log's end.
+	unpackedFresh = 3 * time.Minute
+	// unpackedUntested stays unpacked without a recent restore test.
+	unpackedUntested = 6 * time.Hour
+	// recentTest is the age of a tested snapshot up to which its log stays unpacked. By default one is
+	// at most seven hours old, and eight hours are 57,600 segments.
+	recentTest = 7*time.Hour + 30*time.Minute
+	// PackPatience is how long packing waits for a store that lags, or for an agent with --backup-only.
+	PackPatience = 6 * time.Hour
+)
+
+// PackBound limits packing to the segments that end by a Raft index and before a time.
+type PackBound struct {
+	Through uint64 // 0: nothing is packed
+	Before  time.Time
+}
+
+// Packable says how much of a chain may be packed. Release 0.3.0 reads no packs, so the log that it
+// needs for a recovery stays as it is.
+func Packable(in Inventory, policy Retention, c StoredChain) PackBound {
+	all := newestFirst(in.Snapshots)
+	newest := slices.IndexFunc(all, func(b cluster.Backup) bool { return lineOfBackup(b) == c.line() })
+	tested := slices.IndexFunc(all, func(b cluster.Backup) bool { return slices.Contains(in.Tested, b.Key) })
+	switch {
+	case policy.Window <= 0, newest < 0:
+		return PackBound{}
+	case tested >= 0 && tested < newest: // of a later history
+		return PackBound{math.MaxUint64, in.Now.Add(-unpackedFresh)}
+	case tested >= 0 && lineOfBackup(all[tested]) == c.line() && in.Now.Sub(all[tested].At) <= recentTest:
+		return PackBound{all[tested].Index, in.Now.Add(-unpackedFresh)}
+	}
+	return PackBound{all[newest].Index, in.Now.Add(-unpackedUntested)}
+}
+
+// PackingWaits returns why some member might not read packs, or "". waited is how long that has been so.
+// With --backup-only a member needs no agent, and one that it had may be gone permanently.
+func PackingWaits(o Observation, waited time.Duration) string {
+	if old := OlderAgents(o); len(old) > 0 {
+		return "an earlier release of quorate runs on " + strings.Join(old, ", ") + "; upgrade it"
+	}
+	members, stored := KnownMembers(o), o.Ledger.Checkpoint.Value()
+	if len(members) == 0 {
+		return "etcd does not list its members"
+	}
+	var unheard []string
+	for _, m := range members {
+		_, heard := o.reportOf(m)
+		mayHaveAgent := slices.Contains(stored.Vetoers, m.Label()) || slices.Contains(stored.BackupOnly, m.Label()) || o.Now.Sub(o.Self.Since) < turnAfter
+		if !heard && !m.Listens(o.Self.PeerURL) && (!o.Settings.BackupOnly || mayHaveAgent && waited < PackPatience) {
+			unheard = append(unheard, m.Label())
+		}
+	}
+	if len(unheard) > 0 {
+		return "no agent responds on " + strings.Join(unheard, ", ") + ", so its release is unknown; start it, or remove the member"
+	}
+	return ""
+}

@@ -1,0 +1,104 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// The window keeps a further snapshot where a restore would otherwise replay more than this.
+const (
+	replayEntries = 5_000_000
+	replayBytes   = 2 << 30
+)
+
+// windowSlot is the time of which the window keeps one snapshot.
+func windowSlot(window time.Duration) time.Duration { return min(window/4, 24*time.Hour) }
+
+// inWindow returns the newest snapshot before the window and all later ones, oldest first. The window
+// ends at the newest snapshot, so a cluster that takes none loses nothing. Its longest pause does not
+// count: a stopped cluster and a clock that has jumped ahead look alike.
+func inWindow(in Inventory, window time.Duration) []cluster.Backup {
+	all := newestFirst(in.Snapshots)
+	if window <= 0 || len(all) == 0 {
+		return nil
+	}
+	end := slices.MinFunc([]time.Time{in.Now, all[0].At}, time.Time.Compare)
+	start := end.Add(-window).Add(-min(window/10, time.Minute)) // a snapshot may be a little newer than its date
+	var pause time.Duration
+	for i := range windowBase(all, start, in.Now) {
+		pause = max(pause, all[i].At.Sub(all[i+1].At))
+	}
+	if pause > 2*windowSlot(window)+2*time.Hour { // more than thinning explains
+		start = start.Add(-pause)
+	}
+	all = slices.DeleteFunc(all[:windowBase(all, start, in.Now)+1], func(b cluster.Backup) bool {
+		return in.Floor.Key != "" && cluster.CompareBackups(b, in.Floor) < 0
+	})
+	slices.Reverse(all)
+	return all
+}
+
+// windowBase returns the position of the snapshot that precedes all those after start, or of the oldest.
+// One that is dated in the future counts only until a later one has left the window. all is newest first.
+func windowBase(all []cluster.Backup, start, now time.Time) (base int) {
+	passed := false
+	for i, b := range all {
+		if b.At.After(start) && !(passed && b.At.After(now)) {
+			base = i + 1
+		}
+		passed = passed || !b.At.After(start)
+	}
+	return min(base, len(all)-1)
+}
+
+// WindowSteps returns the values of Inventory.Floor by which the window can give way, oldest first.
+func WindowSteps(in Inventory, policy Retention) []cluster.Backup { return inWindow(in, policy.Window) }
+
+// isMilestone reports that a snapshot is the first or last of its history in the window, or the last
+// of its slot. With slots of a day, those are the ones that Retention.Daily keeps too.
+func isMilestone(within []cluster.Backup, i int, window time.Duration) bool {
+	if i == 0 || i == len(within)-1 {
+		return true
+	}
+	slotOf := inSpan(windowSlot(window))
+	return lineOfBackup(within[i-1]) != lineOfBackup(within[i+1]) || slotOf(within[i]) != slotOf(within[i+1])
+}
+
+// windowNeeds returns the snapshots from which the log leads to every second of the window.
+func windowNeeds(in Inventory, window time.Duration) (needed []cluster.Backup) {
+	within := inWindow(in, window)
+	for i, b := range within {
+		if isMilestone(within, i, window) || !servesFor(needed[len(needed)-1], b, within[i+1], in.Chains) {
+			needed = append(needed, b)
+		}
+	}
+	return needed
+}
+
+// servesFor reports that an earlier snapshot of b's history serves as well as b, up to the next one.
+func servesFor(earlier, b, next cluster.Backup, chains []StoredChain) bool {
+	c, known := chainAfter(b, chains)
+	switch same, _ := chainAfter(earlier, chains); {
+	case !known, c != same:
+		return false
+	case c.Number == 0: // two snapshots of one revision show that nothing was written between them
+		return b.Revision != earlier.Revision || b.Revision == next.Revision
+	case b.Etcd != earlier.Etcd, b.Recipients != earlier.Recipients: // the older etcd or key may be gone
+		return false
+	}
+	entries := float64(min(next.Index, c.Last)) - float64(earlier.Index)
+	bytes := entries * float64(c.Size) / float64(c.Last-c.First+1)
+	return entries <= replayEntries && bytes <= float64(max(replayBytes, 4*b.StoredSize))
+}
+
+// chainAfter returns the chain that a restore from b follows: the newest that holds the next entry, or none.
+func chainAfter(b cluster.Backup, chains []StoredChain) (_ StoredChain, known bool) {
+	for _, c := range slices.Backward(chains) {
+		if c.line() == lineOfBackup(b) && c.First <= b.Index+1 && (c.Last == 0 || b.Index < c.Last) {
+			return c, c.First > 0 && c.Last > 0
+		}
+	}
+	return StoredChain{}, true
+}
