@@ -48,7 +48,7 @@ func told(problems []backup.Problem) (s string) {
 // passed lists the unusable backups that are newer than the plan's and not after its cut, newest first.
 func (p Plan) passed() (all []Passed) {
 	for _, r := range p.rejected {
-		shorter := p.End() < r.end && (!p.Cut.exact() || p.Damage() != "")
+		shorter := p.End() < r.end && !p.holdsTime() && (!p.Cut.exact() || p.Damage() != "")
 		if lost := shorter || LineOf(r.base) != LineOf(p.Base); lost || !errors.Is(r.err, errPassed) {
 			all = append(all, Passed{Key: r.base.Key, Why: r.err.Error(), Lost: lost})
 		}
@@ -65,6 +65,7 @@ func (p Plan) passed() (all []Passed) {
 		one := Passed{Key: problem.Key, Why: problem.Err.Error()}
 		switch reaches := LineOf(b) == LineOf(p.Base) && p.Segments > 0; {
 		case p.Cut.exact() || reaches && b.Revision <= p.Last.Revision:
+		case LineOf(b) == LineOf(p.Base) && p.holdsTime():
 		case reaches && b.Revision <= p.most():
 			one.Wants = b.Revision
 		default:

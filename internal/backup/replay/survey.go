@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -25,13 +24,13 @@ type Source struct {
 // ErrNothing says that nothing stored leads to the cut.
 var ErrNothing = errors.New("no stored snapshot or log reaches that point")
 
-// earliest names the oldest state that can be restored, if there is one.
+// earliest names the oldest snapshot, if there is one. Its time is exact, because it may have no log.
 func earliest(snapshots []cluster.Backup) string {
 	if len(snapshots) == 0 {
 		return ""
 	}
 	b := slices.MinFunc(snapshots, func(a, b cluster.Backup) int { return backup.CompareKeys(a.Key, b.Key) })
-	return fmt.Sprintf("; the earliest is revision %d, at %s (index=%d/%d)", b.Revision, b.At.UTC().Add(time.Second-1).Format(time.RFC3339), b.Epoch, b.Index)
+	return fmt.Sprintf("; the earliest is revision %d, at %s (index=%d/%d)", b.Revision, Cut{Time: b.At}, b.Epoch, b.Index)
 }
 
 // beside tells of a fault together with what it has led to.
@@ -88,7 +87,7 @@ func (p Plan) survey(ctx context.Context, src Source, chains []chain.Chain) (Pla
 		return Plan{}, fmt.Errorf("no log continues from %s (index %d, revision %d) to %s: %w%s; the last restorable point before it is revision %d",
 			b.Key, b.Index, b.Revision, cut, ErrNothing, because(p.Damage()), b.Revision)
 	}
-	return p, nil
+	return p.datedByLog(ctx, src.Log, chains), nil
 }
 
 // from is where the log goes on behind an index. Damage before it is no matter;
