@@ -10,6 +10,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
@@ -77,18 +79,20 @@ type backupList struct {
 	config.Stored
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 
-	printRanges func(io.Writer) // from where the backups were listed
+	printRanges func(io.Writer)                              // from where the backups were listed
+	unencrypted func(*kong.Context, []cluster.Backup) string // likewise
 }
 
 func (*backupList) needs() need { return needAgent | needStore }
 
-func (c *backupList) Run(ctx context.Context, to streams) error {
+func (c *backupList) Run(ctx context.Context, k *kong.Context, to streams) error {
 	out := to.out
 	all, err := c.list(ctx, to)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case c.Output == "json":
+	}
+	defer func() { fmt.Fprint(to.err, c.unencrypted(k, all)) }()
+	if c.Output == "json" {
 		return writeJSON(out, append([]cluster.Backup{}, all...)) // none is [], not null
 	}
 	printBackups(out, all)
@@ -117,6 +121,7 @@ func (c *backupList) list(ctx context.Context, to streams) ([]cluster.Backup, er
 
 func (c *backupList) fromAgent(ctx context.Context, to streams) ([]cluster.Backup, error) {
 	c.printRanges = func(out io.Writer) { printAgentRanges(ctx, out, c.Target) }
+	c.unencrypted = func(k *kong.Context, all []cluster.Backup) string { return c.unencryptedAtAgent(ctx, k, all) }
 	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) {
 		if c.Cluster != "quorate" { // not the default
 			if r, err := a.Report(ctx); err == nil && r.Cluster != c.Cluster {
@@ -135,6 +140,7 @@ func (c *backupList) fromStore(ctx context.Context, to streams) ([]cluster.Backu
 	defer st.Close()
 	all, err := st.Backups(ctx, to.err)
 	c.printRanges = func(out io.Writer) { printStoredRanges(ctx, out, c.Stored, all) }
+	c.unencrypted = func(k *kong.Context, _ []cluster.Backup) string { return c.unencryptedInStore(ctx, k) }
 	if err == nil && len(all) == 0 {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))
 	}

@@ -33,6 +33,7 @@ type backupPrune struct {
 	KeepMonthly  int           `key:"backup-keep-monthly" default:"0" placeholder:"N" help:"The same for months (default ${default})."`
 	DryRun       bool          `help:"Show what would be deleted; delete nothing."`
 	Yes          bool          `short:"y" help:"Do not ask for confirmation."`
+	unencryptedFlags
 
 	keepAlone bool // --keep-last is given, and --backup-window is not
 }
@@ -89,6 +90,9 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	defer st.Close()
+	if c.unencryptedFlags != (unencryptedFlags{}) {
+		return c.pruneUnencrypted(ctx, st, to)
+	}
 	s, err := c.survey(ctx, st, to)
 	if err != nil {
 		return withOtherClusters(ctx, c.Place, err)

@@ -45,7 +45,7 @@ type paste struct {
 
 // pasteFor repeats how this invocation found the cluster that s describes.
 func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
-	p := paste{sudo: os.Geteuid() == 0 && os.Getenv("SUDO_USER") != ""}
+	p := paste{sudo: underSudo()}
 	for _, flag := range k.Flags() {
 		// A variable may have been set for this one command, so it becomes a flag too.
 		if !slices.Contains(reachingFlags, flag.Name) || !isGiven(k, flag.Name) || flag.Name == "config" && f.inherited == nil {
@@ -73,6 +73,8 @@ func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
 	}
 	return p
 }
+
+func underSudo() bool { return os.Geteuid() == 0 && os.Getenv("SUDO_USER") != "" }
 
 // pasteOnHost is for a status that was fetched through SSH.
 func pasteOnHost(s control.Status) paste {

@@ -78,6 +78,7 @@ type Backups struct {
 	vanished  vanished
 	naming    node.Turn
 	trial     atomic.Pointer[keyTrial]
+	purges    atomic.Int64 // how often unencrypted snapshots have gone; the catalog lacks the unsigned ones
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
@@ -130,7 +131,7 @@ func (bs *Backups) Run(ctx context.Context) {
 		bs.Go(ctx, bs.ship)
 	}
 	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchSecondStore, bs.watchKeys,
-		bs.readProtection, bs.watchOverwrites)
+		bs.readProtection, bs.watchOverwrites, bs.watchUnencrypted)
 }
 
 // SetRetention says which backups to keep.

@@ -202,6 +202,7 @@ func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call f
 			delete(cl.handled, k)
 		}
 	}
+	pause := min(m.At.Sub(cl.handled[key]), handledKept)
 	cl.handled[key] = m.At
 	cl.mu.Unlock()
 	cl.Work.Go(func() {
@@ -214,18 +215,10 @@ func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call f
 		}
 		cl.calls.WithLabelValues(plan.KindOf(s), node.Result(err)).Inc()
 		cl.sayCloud(plan.Describe(s), p, err)
-		cl.noteResult(s, err)
+		job := "calling the cloud provider (" + plan.Describe(s) + ")"
+		cl.LocalJobResult(job, err)
+		cl.ExpireJob(job, 2*pause+cloudCall) // unless the planner repeats it
 	})
-}
-
-// noteResult has status show a request that keeps failing, for as long as the planner repeats it.
-func (cl *Machines) noteResult(s plan.Step, err error) {
-	job, idle := "calling the cloud provider ("+plan.Describe(s)+")", 2*time.Minute
-	if _, seldom := s.(plan.CondemnMachine); seldom {
-		idle = 12 * time.Minute
-	}
-	cl.LocalJobResult(job, err)
-	cl.ExpireJob(job, idle)
 }
 
 // sayCloud logs an outcome; the same failure once.
