@@ -173,6 +173,19 @@ func TestWindowBoundsAReplay(t *testing.T) {
 	}
 }
 
+func TestWindowOfAFewHoursHasSteps(t *testing.T) {
+	a, policy := newAgeing(), Retention{Last: 1, Window: 7 * aDay}
+	for range 40 {
+		a.write(time.Minute, 100)
+		a.Chains[0].Size += 10 << 20
+		a.snapshot()
+		a.prune(policy)
+	}
+	if n := len(WindowSteps(a.Inventory, policy)); n < 5 || n > 10 {
+		t.Errorf("%d steps", n)
+	}
+}
+
 func TestWindowAndWrongClocks(t *testing.T) {
 	for _, jump := range []time.Duration{4 * aDay, 400 * aDay, -4 * aDay, -9000 * aDay} {
 		for _, corrected := range []bool{false, true} {

@@ -90,7 +90,18 @@ func servesFor(earlier, b, next cluster.Backup, chains []StoredChain) bool {
 	}
 	entries := float64(min(next.Index, c.Last)) - float64(earlier.Index)
 	bytes := entries * float64(c.Size) / float64(c.Last-c.First+1)
-	return entries <= replayEntries && bytes <= float64(max(replayBytes, 4*b.StoredSize))
+	return entries <= replayEntries && bytes <= float64(max(stretchBytes(chains), 4*b.StoredSize))
+}
+
+// stretchBytes is how much log may lie between two snapshots. The window gives way by such stretches,
+// so one is at most a quarter of the log, even in a store that holds less than a day.
+func stretchBytes(chains []StoredChain) int64 {
+	const least = 4 << 20
+	var total int64
+	for _, c := range chains {
+		total += c.Size
+	}
+	return min(max(total/4, least), replayBytes)
 }
 
 // chainAfter returns the chain that a restore from b follows: the newest that holds the next entry, or none.
