@@ -80,6 +80,8 @@ type LogGap struct {
 	// To is where the next range begins. It is zero if that is not known.
 	To     time.Time `json:"to,omitzero"`
 	Reason string    `json:"reason"`
+	// Detail is the gap as a sentence. Status has it, and reports do not.
+	Detail string `json:"detail,omitempty"`
 }
 
 // GapAfter returns the gap that begins at the end of a segment.

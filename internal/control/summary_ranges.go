@@ -11,9 +11,12 @@ func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
 	if s.Restorable = leader.Restorable; s.Restorable != nil { // an earlier release overstates LogSince
 		s.LogSince = leader.LogSince
 	}
-	s.Gaps = leader.Gaps
+	s.Gaps = cluster.NewestGaps(leader.Gaps)
 	for _, r := range reports {
 		s.Gaps = cluster.NewestGaps(s.Gaps, r.Gaps)
+	}
+	for i, g := range s.Gaps {
+		s.Gaps[i].Detail = g.String()
 	}
 }
 
