@@ -34,6 +34,8 @@ type Inventory struct {
 	Chains []StoredChain // oldest first
 	Pinned []string      // keys of the snapshots that stay whatever the policy
 	Tested []string      // keys of restore-tested snapshots; the newest keeps its log
+	// Starts are the keys of the snapshots that no earlier one leads to, as after a lost segment.
+	Starts []string
 	// Floor, if it has a key, is the snapshot before which the window gives way to free space.
 	Floor cluster.Backup
 }

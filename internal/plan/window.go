@@ -70,7 +70,7 @@ func isMilestone(within []cluster.Backup, i int, window time.Duration) bool {
 func windowNeeds(in Inventory, window time.Duration) (needed []cluster.Backup) {
 	within := inWindow(in, window)
 	for i, b := range within {
-		if isMilestone(within, i, window) || !servesFor(needed[len(needed)-1], b, within[i+1], in.Chains) {
+		if isMilestone(within, i, window) || slices.Contains(in.Starts, b.Key) || !servesFor(needed[len(needed)-1], b, within[i+1], in.Chains) {
 			needed = append(needed, b)
 		}
 	}

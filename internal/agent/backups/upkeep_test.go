@@ -160,6 +160,16 @@ func TestUpkeepPrunesAndPacks(t *testing.T) {
 	})
 }
 
+// A lost object costs the time up to the next snapshot, and pruning does not make that a day.
+func TestWindowResumesAfterALoss(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.ok(errors.Join(r.Store.Delete(t.Context(), chain.Key(1, 1, 118)), r.Copy.Delete(t.Context(), chain.Key(1, 1, 142))))
+		r.pass(time.Minute)
+		r.holds(r.Store, "1 67 91 115 121 139 163 187 211 235 241 | 173 segments from 68")
+		r.holds(r.Copy, "1 67 91 115 121 139 145 163 187 211 235 241 | 173 segments from 68")
+	})
+}
+
 func TestPackingWaitsForALaggingStore(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
 		r.leads(cluster.Report{Limits: plan.OwnLimits(plan.Observation{}, r.OwnRetention()), Log: &cluster.LogReport{Shipping: true, Copy: cluster.Lag{Behind: time.Minute}}})

@@ -31,6 +31,16 @@ func (r Ranges) All() (all []cluster.Range) {
 	return all
 }
 
+// Starts returns the keys of the snapshots with which the ranges that have a log begin.
+func (r Ranges) Starts() (keys []string) {
+	for _, s := range r.spans {
+		if s.end.Number > 0 {
+			keys = append(keys, s.bases[0].Key)
+		}
+	}
+	return keys
+}
+
 // Newest returns at most n ranges, oldest first, and counts the others. It omits single points, except the newest.
 func (r Ranges) Newest(n int) (newest []cluster.Range, omitted int) {
 	all, newest := r.All(), []cluster.Range{}

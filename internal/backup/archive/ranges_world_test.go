@@ -278,8 +278,12 @@ func (w *world) decay() {
 		default:
 			w.say("pruned the log before %s", b.Key)
 			own := slices.DeleteFunc(chains(), func(c chain.Chain) bool { return c.Epoch != b.Epoch || c.History() != b.History })
-			if err := w.Log.PruneAll(ctx, w.Store, own, b.Index, func(chain.Chain, int) {}); !chain.IsBad(err) {
-				must(w.t, err)
+			for _, c := range own {
+				if expired, err := w.Log.Expired(ctx, c, b.Index); !chain.IsBad(err) {
+					must(w.t, err)
+					_, err = chain.Drop(ctx, w.Store, expired)
+					must(w.t, err)
+				}
 			}
 		}
 	}

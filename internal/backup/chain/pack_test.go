@@ -274,7 +274,7 @@ func TestPruneDeletesWholePacks(t *testing.T) {
 	for _, step := range [][2]uint64{{99, 1}, {100, 101}, {199, 101}, {1500, 1501}, {9999, 4 * page}} {
 		chains, err := List(t.Context(), p.st, 1)
 		must(t, err)
-		gone, err := p.reader().Prune(t.Context(), p.st, chains[0], base.Index+step[0])
+		gone, err := p.reader().prune(t.Context(), p.st, chains[0], base.Index+step[0])
 		if c := p.chain(); err != nil || c.First() != step[1] || c.Len() != int(4*page-step[1]+1) || gone != chains[0].Len()-c.Len() {
 			t.Errorf("up to segment %d: %d are gone, and %d stay from %d on, %v", step[0], gone, c.Len(), c.First(), err)
 		}

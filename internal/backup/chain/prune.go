@@ -45,36 +45,6 @@ func isClipped(pack Part) bool {
 	return pack.First != first || pack.Last != last
 }
 
-// Prune drops what has Expired, and returns how many segments are gone.
-func (r Reader) Prune(ctx context.Context, from Deleter, c Chain, index uint64) (gone int, err error) {
-	expired, err := r.Expired(ctx, c, index)
-	if err != nil {
-		return 0, err
-	}
-	return Drop(ctx, from, expired)
-}
-
-// PruneAll lets go all that an epoch's chains hold before an index that is still wanted,
-// and goes on past one that cannot be read. Such a one goes whole where a later chain
-// begins before the index.
-func (r Reader) PruneAll(ctx context.Context, from Deleter, chains []Chain, index uint64, say func(c Chain, gone int)) error {
-	var problems []error
-	for i, c := range chains {
-		gone, err := r.Prune(ctx, from, c, index)
-		if IsBad(err) && slices.ContainsFunc(chains[i+1:], func(later Chain) bool {
-			h, err := r.Begin(ctx, later)
-			return err == nil && h.First <= index+1
-		}) {
-			gone, err = Drop(ctx, from, c)
-		}
-		if gone > 0 {
-			say(c, gone)
-		}
-		problems = append(problems, err)
-	}
-	return errors.Join(problems...)
-}
-
 // Drop deletes a chain, the oldest segments first. A pack that is only partly in c stays.
 // A failure may leave holes among the first 16 remaining segments of a long chain.
 func Drop(ctx context.Context, from Deleter, c Chain) (gone int, err error) {

@@ -34,7 +34,7 @@ func TestPrune(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return w.reader().Prune(t.Context(), from, chains[0], index)
+		return w.reader().prune(t.Context(), from, chains[0], index)
 	}
 	for _, step := range []struct {
 		index uint64
@@ -69,10 +69,10 @@ func TestPruneBehindAnotherKey(t *testing.T) {
 	if end, err := w.reader().From(t.Context(), chains[0], 40); err != nil || end.Number != 10 {
 		t.Errorf("the log behind 40 begins after %+v, %v", end, err)
 	}
-	if gone, err := w.reader().Prune(t.Context(), w.st, chains[0], 20); err == nil || gone != 0 {
+	if gone, err := w.reader().prune(t.Context(), w.st, chains[0], 20); err == nil || gone != 0 {
 		t.Errorf("up to 20: %d gone, %v", gone, err)
 	}
-	if gone, err := w.reader().Prune(t.Context(), w.st, chains[0], 40); err != nil || gone != 10 {
+	if gone, err := w.reader().prune(t.Context(), w.st, chains[0], 40); err != nil || gone != 10 {
 		t.Errorf("up to 40: %d gone, %v", gone, err)
 	}
 }
@@ -102,7 +102,7 @@ func TestPruneThatIsCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if gone, err := w.reader().Prune(t.Context(), failing{w.st, "02.seg"}, chains[0], 20); !errors.Is(err, errBroken) || gone != 1 {
+	if gone, err := w.reader().prune(t.Context(), failing{w.st, "02.seg"}, chains[0], 20); !errors.Is(err, errBroken) || gone != 1 {
 		t.Errorf("%d gone, %v", gone, err)
 	}
 	if left := w.remaining(); len(left) != 3 || left[0] != 2 {
@@ -113,35 +113,11 @@ func TestPruneThatIsCutOff(t *testing.T) {
 	}
 }
 
-// TestPruneAll: a chain whose end is damaged keeps no other from being pruned, and goes
-// itself once a later one has all that is wanted.
-func TestPruneAll(t *testing.T) {
-	w := newWriter(t, newCodec(t, nil))
-	for range 3 { // 11-13, 14-16, 17-19
-		w.write(w.segment(3, 2))
+// prune drops what has expired.
+func (r Reader) prune(ctx context.Context, from Deleter, c Chain, index uint64) (gone int, err error) {
+	expired, err := r.Expired(ctx, c, index)
+	if err != nil {
+		return 0, err
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(w.st.Put(t.Context(), Key(1, 1, 3), []byte("x")))
-	w.end = Base(snapshot, 2, base.SHA256)
-	w.end.Index = 19
-	for range 4 { // 20-22, … 29-31
-		w.write(w.segment(3, 2))
-	}
-	for _, step := range []struct {
-		index uint64
-		fails bool
-		left  int
-	}{{18, true, 7}, {19, false, 4}, {25, false, 2}} {
-		chains, err := List(t.Context(), w.st, 1)
-		must(err)
-		err = w.reader().PruneAll(t.Context(), w.st, chains, step.index, func(Chain, int) {})
-		if left := w.remaining(); (err != nil) != step.fails || len(left) != step.left {
-			t.Errorf("up to %d: left %v, %v, want %d", step.index, left, err, step.left)
-		}
-	}
+	return Drop(ctx, from, expired)
 }

@@ -46,6 +46,11 @@ func (s *Survey) ListLog(ctx context.Context) (err error) {
 		last, _, _ := s.archive.Log.Header(ctx, c.Epoch, c.Number, c.Last())
 		s.Chains = append(s.Chains, plan.StoredChain{Epoch: c.Epoch, Number: c.Number, First: first.First, Last: last.Last, Size: c.Size()})
 	}
+	if s.Policy.Window > 0 && len(s.chains) > 0 && len(plan.Dispensable(s.Snapshots, s.Policy, s.Now)) > 0 { // only then is it worth listing every segment
+		ranges, err := s.archive.Ranges(ctx, archive.RangeOptions{Known: s.Snapshots})
+		s.Starts = ranges.Starts()
+		return err
+	}
 	return ctx.Err()
 }
 
