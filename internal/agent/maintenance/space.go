@@ -103,6 +103,7 @@ func (mt *Maintenance) freeSpace(ctx context.Context, what string, work func(con
 
 func (mt *Maintenance) StartCompacting(ctx context.Context, s plan.Compact) {
 	mt.mu.Lock()
+	pause := min(time.Since(mt.space.tried), 24*time.Hour)
 	mt.space.tried = time.Now()
 	mt.mu.Unlock()
 	mt.freeSpace(ctx, fmt.Sprintf("compacting to revision %d", s.Revision), func(ctx context.Context) error {
@@ -111,7 +112,7 @@ func (mt *Maintenance) StartCompacting(ctx context.Context, s plan.Compact) {
 		head, err := c.Compact(ctx, s.Revision)
 		const job = "compacting etcd's history"
 		mt.LocalJobResult(job, err)
-		mt.ExpireJob(job, mt.Latest().Observation.Settings.Care.CompactKeep/2+time.Minute) // five attempts
+		mt.ExpireJob(job, 2*pause+time.Minute) // unless the planner repeats it
 		if err == nil {
 			mt.mu.Lock()
 			mt.space.compacted = plan.Compacted{Moment: plan.Moment{At: time.Now(), Revision: s.Revision}, Head: head}
