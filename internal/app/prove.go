@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -100,6 +101,9 @@ func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
 	defer st.Close()
 	job := verify.Job{Stored: j.Stored, Deep: !j.Earlier, Earlier: j.Earlier, Scratch: j.Scratch, Etcd: j.Etcd, Compact: j.Compact, Revision: j.Revision}
 	all, err := job.Run(ctx, st, io.Discard)
+	if j.Earlier {
+		err = errors.Join(err, st.MarkDamage(ctx, verify.Damaged(all)))
+	}
 	if len(verify.Problems(all)) > 0 {
 		return all, nil
 	}

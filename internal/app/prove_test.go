@@ -10,6 +10,7 @@ import (
 
 	etcdversion "go.etcd.io/etcd/api/v3/version"
 
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/seal"
@@ -64,5 +65,25 @@ func TestRereadFindsDamage(t *testing.T) {
 	bad, err := rereader(onStore(t, dir))(t.Context(), 1<<20)
 	if err != nil || len(bad) != 1 || !strings.HasPrefix(bad[0], "log/0000000001/000001/: segment 2 of chain 1") {
 		t.Errorf("got %q, %v; want the missing segment", bad, err)
+	}
+}
+
+// Damage that no listing shows ends a range once a reread has found it, and until it is repaired.
+func TestRereadEndsARange(t *testing.T) {
+	t.Parallel()
+	dir, _ := storefixture.Write(t, etcdversion.Version, true, nil)
+	st, err := archive.Open(t.Context(), storedOf(onStore(t, dir)))
+	must(t, err)
+	key := chain.Key(1, 1, 6)
+	intact, err := st.Read(t.Context(), key)
+	must(t, err)
+	for i, want := range []int64{46, 64} {
+		must(t, st.Put(t.Context(), key, intact[:len(intact)-1+i]))
+		_, err = rereader(onStore(t, dir))(t.Context(), 1<<20)
+		must(t, err)
+		ranges, err := st.Ranges(t.Context(), archive.RangeOptions{})
+		if must(t, err); ranges.All()[0].LastRevision != want || len(ranges.Gaps) != 1-i {
+			t.Errorf("got %v and the gaps %v; want a range up to revision %d", ranges.All(), ranges.Gaps, want)
+		}
 	}
 }

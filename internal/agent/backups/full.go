@@ -92,7 +92,11 @@ func (bs *Backups) giveWay(ctx context.Context, u *upkeep, policy plan.Retention
 		return err
 	}
 	step := s.Shorten(ctx, want)
-	if room, _ := u.room(ctx); step.Spare == 0 || lack == testIsTight && room.Free+step.Spare < bs.dbSize()+testSpace {
+	switch room, _ := u.room(ctx); {
+	case step.Spare == 0, lack == testIsTight && room.Free+step.Spare < bs.dbSize()+testSpace:
+		return step.Unread
+	case lack == diskIsTight && !room.IsWorthFreeing(step.Spare, bs.snapshotSize()):
+		t.step.pause = min(t.step.pause, time.Minute)
 		return step.Unread
 	}
 	before, logGone := u.shortened.Load(), done.Load()

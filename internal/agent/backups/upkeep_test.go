@@ -208,6 +208,14 @@ func TestWindowGivesWayOnADisk(t *testing.T) {
 	})
 }
 
+func TestWindowStaysIfItsSpaceWouldNotHelp(t *testing.T) {
+	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.storeUpkeep.room = func(context.Context) (reserve.Room, bool) { return reserve.Room{Total: 1 << 30, Free: 50 << 20}, true }
+		r.pass(3 * time.Minute)
+		r.holds(r.Store, wholeWindow)
+	})
+}
+
 func TestOnlyAFullBucketShortensTheWindow(t *testing.T) {
 	for reply, want := range map[string]string{"HTTP 403 QuotaExceeded": oneDayLess, "HTTP 403 AccessDenied": wholeWindow, "i/o timeout": wholeWindow} {
 		withTenDays(t, func(t *testing.T, r tenDays) {

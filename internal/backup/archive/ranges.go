@@ -20,17 +20,22 @@ type RangeOptions struct {
 
 // Ranges finds what can be restored, salvaged histories aside. Choose accepts every point of the
 // result, and may accept a little more. It lists the store and reads a few headers for each
-// unbroken run of segments, so it does not see damage within other objects.
+// unbroken run of segments, so it sees damage within other objects only after MarkDamage.
 //
 // It fails if a listing does. An object that cannot be read only shortens the ranges.
 func (s *Archive) Ranges(ctx context.Context, o RangeOptions) (Ranges, error) {
 	in := &inventory{log: s.Log.Remembering()}
-	if err := in.listSnapshots(ctx, s, o); err != nil { // first, so that the log has time to reach the newest
+	marks, err := s.damageMarks(ctx)
+	if err != nil {
+		return Ranges{}, err
+	}
+	if err := in.listSnapshots(ctx, s, o, marks); err != nil { // first, so that the log has time to reach the newest
 		return Ranges{}, err
 	}
 	if err := in.listRuns(ctx, s); err != nil {
 		return Ranges{}, err
 	}
+	in.splitAtMarks(ctx, marks)
 	var all []span
 	for _, next := range in.spans(ctx) {
 		if n := len(all) - 1; n >= 0 && in.joins(all[n], next) {

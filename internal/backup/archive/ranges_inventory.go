@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -53,7 +54,7 @@ func (p place) before(r run) bool {
 	return cluster.LogEnd{Epoch: p.epoch, Chain: p.chain, Number: p.number}.Before(r.end)
 }
 
-func (in *inventory) listSnapshots(ctx context.Context, s *Archive, o RangeOptions) error {
+func (in *inventory) listSnapshots(ctx context.Context, s *Archive, o RangeOptions, marks map[string]time.Time) error {
 	all, problems, err := backup.List(ctx, s.Sealed, s.stillTrusted(ctx, o.Known)...)
 	if err != nil {
 		return err
@@ -67,12 +68,13 @@ func (in *inventory) listSnapshots(ctx context.Context, s *Archive, o RangeOptio
 	if err != nil {
 		return fmt.Errorf("listing backups: %w", err)
 	}
-	sizes := map[string]int64{}
+	sizes, written := map[string]int64{}, map[string]time.Time{}
 	for _, object := range objects {
-		sizes[object.Key] = object.Size
+		sizes[object.Key], written[object.Key] = object.Size, object.ModTime
 	}
 	for _, b := range slices.Backward(all) {
-		if b.Cluster == s.Cluster && sizes[b.Object] == b.StoredSize && (o.Skip == nil || !o.Skip(b)) {
+		marked, damaged := marks[b.Key]
+		if repaired := written[b.Object].After(marked); (!damaged || repaired) && b.Cluster == s.Cluster && sizes[b.Object] == b.StoredSize && (o.Skip == nil || !o.Skip(b)) {
 			in.snapshots = append(in.snapshots, b)
 		}
 		delete(sizes, b.Key)

@@ -39,6 +39,15 @@ func madeUp(key string, proof backup.Proof) bool {
 	return known && earlier && claimed.Revision > proof.Revision
 }
 
+// Damaged returns the verdicts as archive.MarkDamage takes them.
+func Damaged(all []Verdict) map[string]bool {
+	damaged := map[string]bool{}
+	for _, v := range all {
+		damaged[cmp.Or(v.segment, v.Key)] = !v.Good && !v.NoRoom
+	}
+	return damaged
+}
+
 // Problems describes each verdict that is not good.
 func Problems(all []Verdict) (bad []string) {
 	for _, v := range all {

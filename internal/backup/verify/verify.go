@@ -57,6 +57,8 @@ type Verdict struct {
 	Sealed   bool          `json:"encrypted"`
 	Proof    *backup.Proof `json:"proof,omitempty"`
 	NoRoom   bool          `json:"no_room,omitempty"` // to restore it: it may be good or not
+
+	segment string // the key of the one at which a chain is damaged
 }
 
 // Run reads what is wanted. A failure of the store or a key is an error, and says nothing about

@@ -25,5 +25,15 @@ func RoomIn(dir string) Room {
 
 // IsTight reports that two snapshots of that size, a pack and some log would not fit.
 func (r Room) IsTight(snapshot int64) bool {
-	return r.Total > 0 && (r.FewInodes || r.Free < 2*snapshot+min(r.Total/10, 128<<20))
+	return r.Total > 0 && (r.FewInodes || r.Free < 2*snapshot+r.margin())
+}
+
+func (r Room) margin() int64 { return min(r.Total/10, 128<<20) }
+
+// IsWorthFreeing reports that so many bytes would end the tightness, or that the next snapshot
+// and a little log are about not to fit. Otherwise other files have taken the space, and may go again.
+func (r Room) IsWorthFreeing(spare, snapshot int64) bool {
+	urgent := r.FewInodes || r.Free < snapshot+r.margin()/4
+	r.Free += spare
+	return urgent || !r.IsTight(snapshot)
 }
