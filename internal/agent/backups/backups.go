@@ -141,6 +141,9 @@ func (bs *Backups) SetRetention(r plan.Retention) {
 	if (bs.listed != nil || bs.newest != nil) && !slices.Contains(bs.formerRules, bs.retention) {
 		bs.formerRules = append(bs.formerRules, bs.retention)
 	}
+	if bs.retention.Window > 0 && r.Window <= 0 {
+		bs.Log.Warn("the backup window is now off, so the older log will be deleted after the next snapshot; to keep it, set --backup-window beside --backup-keep")
+	}
 	bs.retention = r
 }
 
