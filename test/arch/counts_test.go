@@ -17,7 +17,7 @@ func TestCounts(t *testing.T) {
 		got, pinned int
 	}{
 		{"decision codes", len(plan.Codes()), 349},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 772},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 773},
 		{"methods of Agent", countAgentMethods(t), 114},
 		{"excuses in test/agents", countExcuses(t), 37},
 	} {

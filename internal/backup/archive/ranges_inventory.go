@@ -112,7 +112,7 @@ func (in *inventory) listRuns(ctx context.Context, s *Archive) error {
 			return err
 		}
 		for i, part := range parts {
-			first, broken := place{c.Epoch, c.Number, part.First()}, i < len(parts)-1
+			first, broken := place{c.Epoch, c.Number, part.First()}, i < len(parts)-1 || c.EndsInPack()
 			if broken {
 				in.faults = append(in.faults, first.at(part.Last()+1))
 			}

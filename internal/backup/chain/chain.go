@@ -70,6 +70,9 @@ func (c Chain) Last() uint64 { return c.lastPart().Last }
 // StoredAt is the store's time of the object that holds the last segment.
 func (c Chain) StoredAt() time.Time { return c.lastPart().At }
 
+// EndsInPack reports that a whole chain has lost its end, because the last segment is never packed.
+func (c Chain) EndsInPack() bool { return c.lastPart().Pack != "" }
+
 func (c Chain) lastPart() (last Part) {
 	if n := len(c.loose); n > 0 {
 		last = c.loose[n-1]

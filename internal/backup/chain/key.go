@@ -88,6 +88,9 @@ func (in id) packFolder() string {
 	return fmt.Sprintf("%s%06d/", under(packPrefix, in.epoch), in.chain)
 }
 
+// packsFrom sorts right before the packs that end at or after a number.
+func (in id) packsFrom(number uint64) string { return fmt.Sprintf("%s%010d", in.packFolder(), number) }
+
 // locate is parseKey with the chain as an id.
 func locate(key string) (in id, number uint64, ok bool) {
 	in.epoch, in.chain, number, ok = parseKey(key)

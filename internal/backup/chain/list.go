@@ -224,6 +224,14 @@ func withItsPacks(ctx context.Context, st Objects, c Chain) (Chain, error) {
 	return c, err
 }
 
+// packsAfter lists the packs of c's epoch that reach beyond it.
+func packsAfter(ctx context.Context, st Objects, c Chain) ([]Chain, error) {
+	objects, err := listAtLeast(ctx, st, under(packPrefix, c.Epoch), c.id().packsFrom(c.Last()+1), math.MaxInt32)
+	found := listing{}
+	found.add(objects)
+	return found.chains(err)
+}
+
 // withoutPruned drops the segments before a hole if they are gone too, because pruning has
 // overtaken the listing.
 func withoutPruned(ctx context.Context, st Objects, c Chain) (Chain, error) {

@@ -268,6 +268,14 @@ func TestSegmentCreatedAfterItsPack(t *testing.T) {
 	p.want(2, 2)
 }
 
+func TestOnlyPacksAreLeft(t *testing.T) {
+	p := newPacking(t, newCodec(t, nil), 100)
+	must(t, errors.Join(p.pack(999), p.st.Delete(t.Context(), Key(1, 1, 100))))
+	if end, err := p.writer.reader().End(t.Context(), 1); !errors.Is(err, ErrDamaged) || end.Chain != 1 || !p.chain().EndsInPack() {
+		t.Errorf("the log ends at %+v, %v; a shipper would write chain 1 again", end, err)
+	}
+}
+
 func TestPruneDeletesWholePacks(t *testing.T) {
 	p := newPacking(t, newCodec(t, nil), 4*page)
 	must(t, errors.Join(p.pack(101), p.pack(201)))

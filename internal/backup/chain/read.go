@@ -127,10 +127,21 @@ func (r Reader) owns(key string, h Header) error {
 // ErrDamaged and the LogEnd says which chain it is: nothing may be added to it.
 func (r Reader) End(ctx context.Context, epoch cluster.Epoch) (cluster.LogEnd, error) {
 	chains, err := Tail(ctx, r.Objects, epoch)
-	if err != nil || len(chains) == 0 {
+	if err != nil {
 		return cluster.LogEnd{}, err
 	}
-	c := chains[len(chains)-1]
+	c := Chain{Epoch: epoch}
+	if len(chains) > 0 {
+		c = chains[len(chains)-1]
+	}
+	// A chain of which only packs are left must not be written again.
+	switch later, err := packsAfter(ctx, r.Objects, c); {
+	case err != nil, len(later)+len(chains) == 0:
+		return cluster.LogEnd{}, err
+	case len(later) > 0:
+		c = later[len(later)-1]
+		return cluster.LogEnd{Epoch: epoch, Chain: c.Number}, fmt.Errorf("segment %d of chain %d: %w: it is missing", c.Last()+1, c.Number, ErrDamaged)
+	}
 	broken := cluster.LogEnd{Epoch: c.Epoch, Chain: c.Number}
 	if _, missing := c.Missing(); missing { // a pack may hold it
 		if c, err = withItsPacks(ctx, r.Objects, c); err != nil {

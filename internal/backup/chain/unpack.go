@@ -104,7 +104,7 @@ func (u *unpacker) Read(ctx context.Context, key string) ([]byte, error) {
 		return nil, unusable
 	}
 	// It may have been packed just now. A segment is deleted only after its pack is stored.
-	packs, failed := listAtLeast(ctx, u.Objects, in.packFolder(), fmt.Sprintf("%s%010d", in.packFolder(), number), atOnce)
+	packs, failed := listAtLeast(ctx, u.Objects, in.packFolder(), in.packsFrom(number), atOnce)
 	if failed != nil {
 		return nil, failed
 	}

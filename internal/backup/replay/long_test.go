@@ -68,4 +68,10 @@ func TestPlansInALongLog(t *testing.T) {
 		}
 		check(s.st.Put(ctx, key, intact))
 	}
+	_, err = chain.Drop(ctx, s.st, chains[0].After(packed-1))
+	l, unlisted := List(ctx, s.src, Cut{})
+	check(errors.Join(err, unlisted))
+	if p, err := l.Plan(ctx, l.Snapshots[2], nil); err != nil || p.Broken == "" {
+		t.Errorf("a log that ends in a pack counts as complete: %v", err)
+	}
 }

@@ -144,6 +144,8 @@ func (p Plan) until(ctx context.Context, src Source, c chain.Chain) (Plan, error
 	}
 	if n, missing := c.Missing(); missing {
 		p.Broken, c = missingSegment(n, c), c.Between(0, n)
+	} else if c.EndsInPack() {
+		p.Broken = missingSegment(c.Last()+1, c)
 	}
 	last, found, err := p.last(ctx, src.Log, c)
 	if chain.IsBad(err) {
