@@ -8,7 +8,9 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/testutil/storefixture"
 )
 
 // An old object that the store does not return blocks a restore only if the result would lack its writes.
@@ -41,5 +43,15 @@ func TestOldObjectCannotBeRead(t *testing.T) {
 				t.Errorf("log %v, %+v: ends at index %d, %v", log, c, got.Plan.End(), err)
 			}
 		}
+	}
+}
+
+func TestTimeAfterAnArchivedSegment(t *testing.T) {
+	t.Parallel()
+	st, _ := fixture(t, true)
+	st.Log.Objects = failing{st.Sealed, chain.Key(1, 1, 1)}
+	c, err := st.Choose(t.Context(), Target{Cut: replay.Cut{Time: storefixture.Moment(29)}}, EveryByte)
+	if err = errors.Join(err, c.Refusal()); err != nil || c.Plan.Last.Revision != 28 {
+		t.Errorf("the plan ends at revision %d, %v", c.Plan.Last.Revision, err)
 	}
 }

@@ -28,6 +28,13 @@ func before(ctx context.Context, log chain.Reader, chains []chain.Chain, listed 
 	var parts []parted
 	for _, c := range chains {
 		p, err := part(ctx, log, c, cut)
+		if err != nil { // its beginning, or all of it, may be archived
+			if rest, ok := readableBefore(ctx, log, c, cut); ok {
+				p, err = part(ctx, log, rest, cut)
+			} else if c.StoredAt().Before(cut.Time.Add(-time.Hour)) {
+				continue
+			}
+		}
 		if err != nil {
 			return nil, false, err
 		}
@@ -41,6 +48,19 @@ func before(ctx context.Context, log chain.Reader, chains []chain.Chain, listed 
 		}
 		return beyond(b, cut)
 	}), goesOn, nil
+}
+
+// readableBefore leaves out a beginning that the store does not return, if the rest begins before the moment.
+func readableBefore(ctx context.Context, log chain.Reader, c chain.Chain, cut Cut) (chain.Chain, bool) {
+	if _, _, err := log.Header(ctx, c.Epoch, c.Number, c.Last()); err != nil {
+		return c, false
+	}
+	first, _ := c.Search(func(n uint64) bool {
+		_, _, err := log.Header(ctx, c.Epoch, c.Number, n)
+		return err == nil
+	})
+	h, _, err := log.Header(ctx, c.Epoch, c.Number, first)
+	return c.After(first - 1), err == nil && !cut.within(h)
 }
 
 // parted is a chain that a moment has parted: its entries from first to early came
