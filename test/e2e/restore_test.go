@@ -91,7 +91,7 @@ func (r *rig) badRestores(restore func(...string) []string, full string, taken c
 			t.Errorf("%v left %s", args, fresh)
 		}
 	}
-	_, errOut, code := r.quorate("restore", "--at", "soon", "--name", "z")
+	_, errOut, code := r.quorate("restore", "--at", "very soon", "--name", "z")
 	if code != 2 || strings.Count(errOut, "\n") < 4 {
 		t.Errorf("not all problems at once: exit code %d\n%s", code, errOut)
 	}
