@@ -28,8 +28,9 @@ type config struct {
 	store, second *bucket // each may be nil
 	foundingWait  time.Duration
 	backupOnly    bool
-	manual        bool // --no-auto-recover
-	keep          int  // --backup-keep; 0: 10
+	manual        bool          // --no-auto-recover
+	keep          int           // --backup-keep; 0: 10
+	window        time.Duration // --backup-window; 0: none
 }
 
 func (c config) stores() []*bucket {

@@ -64,6 +64,9 @@ func (w *world) begin(s setup) {
 		check(seal.Generate(w.keyDir()))
 	}
 	c := config{size: cmp.Or(s.size, 3), store: w.store, second: w.second, backupOnly: s.owned, manual: s.manual, foundingWait: cmp.Or(s.foundingWait, 10*time.Second)}
+	if s.past.Age > 0 {
+		c.window = s.past.Age + agedstore.Day
+	}
 	if s.noStore {
 		c.store = nil
 	}

@@ -170,7 +170,7 @@ const deadAfter = 30 * time.Second
 func (r *run) options() agent.Options {
 	m := r.m
 	return agent.Options{Name: m.name, Host: m.host, AgentPort: agentPort, DataDir: m.dataDir(), Version: "test", Deltas: true,
-		Retention: plan.Retention{Last: cmp.Or(r.keep, 10), Hourly: 24, Daily: 7, Weekly: 4},
+		Retention: plan.Retention{Last: cmp.Or(r.keep, 10), Hourly: 24, Daily: 7, Weekly: 4, Window: r.window},
 		Etcd:      etcd.Config{Name: m.name, DataDir: filepath.Join(m.dataDir(), "etcd"), AdvertiseHost: m.host, ClientPort: clientPort, PeerPort: peerPort},
 		Settings: plan.Settings{Cluster: clusterName, BackupOnly: r.backupOnly, Size: r.size, Join: cluster.JoinReplace, HasStore: r.store != nil, AutoRecover: !r.manual,
 			FoundingWait: r.foundingWait, DeadAfter: deadAfter, LearnerPatience: time.Minute, BackupEvery: time.Hour, ShipEvery: 500 * time.Millisecond,

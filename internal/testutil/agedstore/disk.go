@@ -76,7 +76,8 @@ func update(path string, change func(*bbolt.Tx) error) error {
 	return errors.Join(db.Update(change), db.Close())
 }
 
-// writeDatabase gives a data directory the database after segment n, with only the last version of each key.
+// writeDatabase gives a data directory the database after segment n. A snapshot has only the last version
+// of each key. The writes after the newest snapshot all stay, so that a replay arrives at the same key hash.
 func (l *log) writeDatabase(dataDir string, n uint64) error {
 	path := datadir.ToBackendFileName(dataDir)
 	if err := os.WriteFile(path, l.database, 0o600); err != nil {
@@ -86,7 +87,8 @@ func (l *log) writeDatabase(dataDir string, n uint64) error {
 		meta, last := tx.Bucket(schema.Meta.Name()), n*l.writes
 		err := errors.Join(meta.Put(schema.MetaConsistentIndexKeyName, binary.BigEndian.AppendUint64(nil, l.indexAfter(n))),
 			meta.Put(schema.MetaTermKeyName, binary.BigEndian.AppendUint64(nil, l.term)))
-		for w := last - min(last, keys) + 1; w <= last; w++ {
+		compacted := min(n, l.last-segmentsIn(Tail)) * l.writes
+		for w := compacted - min(compacted, keys) + 1; w <= last; w++ {
 			put := write(w)
 			kv := &mvccpb.KeyValue{Key: put.Key, Value: put.Value, Version: int64((w-1)/keys + 1),
 				CreateRevision: l.revision + int64((w-1)%keys+1), ModRevision: l.revision + int64(w)}
