@@ -173,15 +173,17 @@ func BenchmarkAge(b *testing.B) {
 	}
 }
 
-// BenchmarkAgeRestore restores noon of five days ago, which is about 12 hours of log after a daily snapshot.
-// It needs 4 GB of disk.
+// BenchmarkAgeRestore restores a second of five days ago. By default it is 12 hours after a daily snapshot, which is the mean.
 func BenchmarkAgeRestore(b *testing.B) {
 	p := agedstore.Past{Age: agedWeek, Layout: agedstore.Packed}
-	at := time.Now().UTC().Add(-5 * agedstore.Day).Truncate(agedstore.Day).Add(12 * time.Hour)
-	p.Linked.To = agedWeek - time.Since(at) + time.Hour
-	p.Linked.From = p.Linked.To - 15*time.Hour
+	began, replayed := time.Now().UTC().Add(-agedWeek-agedstore.Tail), time.Duration(setting(b, "QUORATE_BENCH_AGE_HOURS", 12))*time.Hour
+	snapshot := agedstore.Day + time.Duration(23-began.Hour())*time.Hour // the last of the second day
+	at := began.Add(snapshot + replayed)
+	p.Linked.From, p.Linked.To = snapshot-time.Hour-time.Minute, snapshot+replayed+time.Hour/2
 	m := newAgedMember(b, p)
 	local, restored := filepath.Join(m.r.dir, "local"), filepath.Join(m.r.dir, "restored")
+	restore := []string{"restore", "--to", restored, "--at", at.Format(time.RFC3339)}
+	m.command(m.r.store, append(restore, "--dry-run", "--verify")...)
 	must(b, m.bucket.Save(b.Context(), local))
 	var times [2][]time.Duration
 	for range setting(b, "QUORATE_BENCH_AGE_RUNS", 3) {
@@ -189,7 +191,7 @@ func BenchmarkAgeRestore(b *testing.B) {
 			syscall.Sync()
 			m.bucket.Reset()
 			began := time.Now()
-			m.command(store, "restore", "--to", restored, "--at", at.Format(time.RFC3339))
+			m.command(store, restore...)
 			times[i] = append(times[i], time.Since(began))
 			must(b, os.RemoveAll(restored))
 		}

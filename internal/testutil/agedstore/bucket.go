@@ -2,6 +2,8 @@ package agedstore
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -25,8 +27,9 @@ type Bucket struct {
 	mu      sync.Mutex
 	stored  map[string]object
 	log     *log
-	hidden  map[int]bool // the log's objects that were deleted or overwritten
-	saved   string       // a directory with the log's objects
+	hidden  map[int]bool    // the log's objects that were deleted or overwritten
+	opened  map[string]bool // the log's objects that were read
+	saved   string          // a directory with the log's objects
 }
 
 type object struct {
@@ -40,7 +43,7 @@ func New() *Bucket { return &Bucket{stored: map[string]object{}, log: new(log)} 
 func (b *Bucket) setLog(l *log) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.log, b.hidden, b.saved = l, map[int]bool{}, ""
+	b.log, b.hidden, b.opened, b.saved = l, map[int]bool{}, map[string]bool{}, ""
 }
 
 // Stored returns the objects that are in memory. They include the snapshots, and the log after the newest.
@@ -93,6 +96,7 @@ func (b *Bucket) open(key string) (store.Object, func(from, to int64) []byte) {
 	if !found || b.hidden[i] {
 		return store.Object{}, nil
 	}
+	b.opened[key] = true
 	return l.object(i), func(from, to int64) []byte {
 		if saved == "" {
 			return l.read(i, from, to)
@@ -186,14 +190,22 @@ func First(objects []store.Object, limit int) []store.Object {
 }
 
 // Save writes every object below dir, as a directory store. The bucket then reads the log from
-// there, so that generating it is no part of a measurement.
+// there, so that generating it is no part of a measurement. A pack that has never been read is
+// saved as zeros, so run the measured command once before.
 func (b *Bucket) Save(ctx context.Context, dir string) error {
+	b.mu.Lock()
+	opened := maps.Clone(b.opened)
+	b.mu.Unlock()
 	for _, o := range must(b.List(ctx, "")) {
 		path := filepath.Join(dir, o.Key)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			return err
 		}
-		if err := os.WriteFile(path, must(b.Read(ctx, o.Key)), 0o600); err != nil {
+		var data []byte
+		if opened[o.Key] || !strings.HasSuffix(o.Key, ".pack") {
+			data = must(b.Read(ctx, o.Key))
+		}
+		if err := errors.Join(os.WriteFile(path, data, 0o600), os.Truncate(path, o.Size)); err != nil {
 			return err
 		}
 	}
