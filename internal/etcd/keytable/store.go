@@ -112,11 +112,13 @@ func (w *writing) next() int64 {
 func (w *writing) Put(key, value []byte, id lease.LeaseID) int64 {
 	w.changed = true
 	r := row{key: string(key), created: w.next(), modified: w.next(), version: 1, lease: int64(id), size: int64(len(value))}
+	c := Change{Key: r.key, Value: value, Size: len(value), Lease: r.lease}
 	if p, exists := w.t.rows.Get(probe(r.key)); exists {
-		old := p.unpack()
-		r.created, r.version = old.created, old.version+1
-		w.release(old)
+		c.table, c.replaced = w.t, p.unpack()
+		r.created, r.version = c.replaced.created, c.replaced.version+1
 	}
+	w.tell(c) // before the old value's space is reused
+	w.release(c.replaced)
 	if r.size > 0 {
 		var err error
 		r.place, err = w.t.spill.write(value)
@@ -127,7 +129,6 @@ func (w *writing) Put(key, value []byte, id lease.LeaseID) int64 {
 	if id != lease.NoLease {
 		_ = w.leases.Attach(id, []lease.LeaseItem{{Key: r.key}})
 	}
-	w.tell(Change{Key: r.key, Value: value, Size: len(value), Lease: r.lease})
 	return w.next()
 }
 
@@ -143,7 +144,7 @@ func (w *writing) DeleteRange(key, end []byte) (deleted, revision int64) {
 			w.changed = true
 			w.t.rows.Delete(probe(r.key))
 			w.release(r)
-			w.tell(Change{Key: r.key, Deleted: true, Size: int(r.size), Lease: r.lease})
+			w.tell(Change{Key: r.key, Deleted: true, Size: int(r.size), Lease: r.lease, table: w.t, replaced: r})
 		}
 		if deleted += int64(len(some)); len(some) < deleteAtOnce {
 			return deleted, w.next()

@@ -23,6 +23,22 @@ type Change struct {
 	Value    []byte // of a put
 	Size     int    // of the value that was put or deleted
 	Lease    int64
+
+	table    *Table // nil: the key did not exist
+	replaced row
+}
+
+// Previous reads the version that a write replaces or deletes, or returns nil for a new key. It
+// works only during OnChange. After a failure to read, it returns nil and Table.Err is set.
+func (c Change) Previous() *mvccpb.KeyValue {
+	if c.table == nil {
+		return nil
+	}
+	kv, err := c.table.keyValue(c.replaced)
+	if c.table.fail(err); err != nil {
+		return nil
+	}
+	return kv
 }
 
 // Table holds the keys at one revision. It is for one goroutine.
