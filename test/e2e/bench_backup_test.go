@@ -32,7 +32,8 @@ func BenchmarkRecovery(b *testing.B) {
 		name string
 		do   func(*rig, *testing.B)
 	}{
-		{"backup-and-loss", func(r *rig, b *testing.B) { r.benchBackup(b); r.benchLoss(b) }},
+		{"backup", (*rig).benchBackup},
+		{"loss", (*rig).benchLoss},
 		{"beside-start", func(r *rig, b *testing.B) { r.besideBackup(b); r.besideProof(b) }},
 		{"beside-whole-backup", (*rig).besideWholeBackup},
 		{"beside-whole-proof", (*rig).besideWholeProof},
