@@ -79,7 +79,7 @@ func (n *node) applyDaemonSet() {
 	const example = "examples/backup-only/daemonset.yaml"
 	raw, err := os.ReadFile("../../" + example)
 	must(n.t, err)
-	n.write(n.dir+"/daemonset.yaml", strings.NewReplacer("registry.example.org/quorate:0.3.0", "localhost/quorate:test",
+	n.write(n.dir+"/daemonset.yaml", strings.NewReplacer("registry.example.org/quorate:0.4.0", "localhost/quorate:test",
 		"volumeMounts:\n", "volumeMounts:\n            - {name: store, mountPath: "+store+"}\n",
 		"volumes:\n", "volumes:\n        - {name: store, hostPath: {path: "+store+"}}\n").Replace(string(raw)))
 	n.sh(n.documented(besidePage, "create secret", pageStore, store, example, "daemonset.yaml"))
