@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/kubedata"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -149,7 +150,8 @@ func (l *listing) abort(err error) {
 	_ = l.Flush()
 }
 
-// jsonVersion is one version of a key in JSON output. With values, one of those two fields is set.
+// jsonVersion is one version of a key in JSON output. With values, one of those two fields is set,
+// unless --decode hides the value.
 type jsonVersion struct {
 	CreateRevision int64   `json:"create_revision"`
 	ModRevision    int64   `json:"mod_revision"`
@@ -158,14 +160,15 @@ type jsonVersion struct {
 	Size           int     `json:"size"`
 	Value          *string `json:"value,omitempty"`
 	ValueBase64    []byte  `json:"value_base64,omitempty"`
+	kubedata.View
 }
 
-func versionInJSON(kv *mvccpb.KeyValue, withValue bool) *jsonVersion {
+func versionInJSON(kv *mvccpb.KeyValue, view kubedata.View, withValue bool) *jsonVersion {
 	if kv == nil {
 		return nil
 	}
-	v := &jsonVersion{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: leaseText(kv.Lease), Size: len(kv.Value)}
-	if withValue {
+	v := &jsonVersion{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: leaseText(kv.Lease), Size: len(kv.Value), View: view}
+	if withValue && !view.Hidden {
 		v.Value, v.ValueBase64 = inJSON(string(kv.Value))
 	}
 	return v

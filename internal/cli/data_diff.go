@@ -16,6 +16,7 @@ type dataDiff struct {
 	To     *point  `placeholder:"REVISION|TIME" help:"The second state. Default: the newest stored state."`
 	Prefix keyText `placeholder:"PREFIX" help:"Compare only the keys under this prefix."`
 	Values bool    `help:"Print the old and the new values; of a long or binary one, the part that has changed. They may be secrets."`
+	decoding
 	dataSource
 }
 
@@ -23,7 +24,7 @@ func (c *dataDiff) Run(ctx context.Context, to streams) error {
 	keys, badKeys := c.prefix(c.Prefix)
 	from, badFrom := target(fromOrSince(c.From, c.Since))
 	end, badEnd := target("to", c.To)
-	if err := errors.Join(badKeys, badFrom, badEnd); err != nil {
+	if err := errors.Join(badKeys, badFrom, badEnd, c.checkDecoding()); err != nil {
 		return err
 	}
 	return c.read(ctx, to, func(r *timeline.Reader, out *listing) error {
@@ -58,16 +59,17 @@ func (c *dataDiff) print(out *listing, kind, key string, p keyfile.Pair) error {
 		return out.item("keys", struct {
 			Change string `json:"change"`
 			jsonKey
-			Old *jsonVersion `json:"old,omitempty"`
-			New *jsonVersion `json:"new,omitempty"`
-		}{kind, keyInJSON(key), versionInJSON(p.Old, c.Values), versionInJSON(p.New, c.Values)})
+			jsonPair
+		}{kind, keyInJSON(key), c.pairInJSON(p, c.Values)})
 	}
 	note := ""
 	if kind == "changed" && p.Old.Lease != p.New.Lease {
 		note = "  (its lease changed)"
 	}
 	err := out.line("", "%-8s %s%s", kind, human.Escaped(key), note)
-	if c.Values {
+	if c.Decode {
+		_, err = out.WriteString(c.diffLines(p, c.Values))
+	} else if c.Values {
 		_, err = out.WriteString(valueLines(p.Old, p.New))
 	}
 	return err

@@ -23,19 +23,22 @@ type dataGet struct {
 	Prefix   bool    `help:"Print every key that begins with KEY."`
 	KeysOnly bool    `help:"Print no values."`
 	Raw      bool    `help:"Print only the value of one key, byte for byte, for a file or a pipe."`
+	decoding
 	dataSource
 }
 
 func (c *dataGet) Run(ctx context.Context, to streams) error {
 	key, badKey := c.key("key", c.Key)
 	at, badAt := target("at", c.At)
-	switch err := errors.Join(badKey, badAt); {
+	switch err := errors.Join(badKey, badAt, c.checkDecoding()); {
 	case err != nil:
 		return err
 	case key == "" && !c.Prefix:
 		return input.Bad(errors.New("key: empty; add --prefix to print all keys"))
 	case c.Raw && (c.Prefix || c.KeysOnly || c.Output == "json"):
 		return input.Bad(errors.New("raw: prints one value, so it cannot be combined with --prefix, --keys-only or -o json"))
+	case c.Decode && (c.Raw || c.KeysOnly):
+		return input.Bad(errors.New("decode: prints values as YAML, so it cannot be combined with --raw or --keys-only"))
 	}
 	keys, missing := keytable.Key(key), "there was no key "
 	if c.Prefix {
@@ -71,7 +74,10 @@ func (c *dataGet) print(out *listing, kv *mvccpb.KeyValue) error {
 		return out.item("keys", struct {
 			jsonKey
 			*jsonVersion
-		}{keyInJSON(key), versionInJSON(kv, !c.KeysOnly)})
+		}{keyInJSON(key), versionInJSON(kv, c.view(kv), !c.KeysOnly)})
+	case c.Decode:
+		_, err := out.WriteString(c.document(kv))
+		return err
 	case c.Raw:
 		_, err := out.Write(kv.Value)
 		return err

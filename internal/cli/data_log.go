@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // largeDelete is the number of keys above which one revision's deletes are listed as one change.
@@ -29,6 +30,7 @@ type dataLog struct {
 	From   *point   `xor:"start" placeholder:"REVISION|TIME" help:"List the changes after this point, given as for restore --at. Default: the oldest stored log, which an earlier time also means."`
 	Since  *since   `xor:"start" placeholder:"DURATION|TIME" help:"The same as --from, and it also takes a duration such as 1h."`
 	To     *point   `placeholder:"REVISION|TIME" help:"List the changes up to and including this point. Default: the newest stored state."`
+	decoding
 	dataSource
 }
 
@@ -51,7 +53,7 @@ func (c *dataLog) Run(ctx context.Context, to streams) error {
 	flag, begin := fromOrSince(c.From, c.Since)
 	start, badStart := target(flag, begin)
 	end, badEnd := target("to", c.To)
-	if err := errors.Join(badKeys, badStart, badEnd); err != nil {
+	if err := errors.Join(badKeys, badStart, badEnd, c.checkDecoding()); err != nil {
 		return err
 	}
 	from := &start
@@ -59,7 +61,15 @@ func (c *dataLog) Run(ctx context.Context, to streams) error {
 		from = nil
 	}
 	return c.read(ctx, to, func(r *timeline.Reader, out *listing) error {
-		p := &logPrinter{out: out}
+		p := &logPrinter{out: out, decoding: c.decoding}
+		if c.Decode {
+			file, err := scratch.File(r.Dir)
+			if err != nil {
+				return err
+			}
+			defer file.Close()
+			p.held = &heldValues{file: file}
+		}
 		span, err := r.Log(ctx, keys, from, end, p)
 		if err != nil {
 			return err
@@ -87,13 +97,19 @@ type loggedChange struct {
 	Rewind bool `json:"rewind,omitempty"`
 	// Unconfirmed marks a write in an abandoned history that may never have been acknowledged.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
+	// With --decode, a change of one key has a jsonPair, and a large delete has NotDecoded.
+	jsonPair
+	NotDecoded string `json:"not_decoded,omitempty"`
 
-	name string // the key or the prefix
+	name   string // the key or the prefix
+	values heldPlace
 }
 
 // logPrinter implements timeline.Listener.
 type logPrinter struct {
+	decoding
 	out     *listing
+	held    *heldValues    // with --decode
 	pending []loggedChange // of the current revision, without the deletes after largeDelete
 	deletes loggedChange   // their sum
 	gaps    []timeline.Gap
@@ -111,6 +127,9 @@ func (p *logPrinter) Change(c keytable.Change) {
 		p.deletes.Keys, p.deletes.Size, p.deletes.name = p.deletes.Keys+1, p.deletes.Size+one.Size, commonPrefix(p.deletes.name, c.Key)
 	}
 	if !c.Deleted || p.deletes.Keys <= largeDelete {
+		if p.Decode {
+			one.values = p.held.hold(c)
+		}
 		p.pending = append(p.pending, one)
 	}
 }
@@ -142,11 +161,41 @@ func (p *logPrinter) show(changes []loggedChange, at cluster.Point, origin repla
 			c.Cause, c.Lease = "lease_ended", leaseText(origin.EndedLease)
 		}
 		p.changes += c.Keys
+		lines, err := p.decode(&c)
+		if err != nil {
+			return err
+		}
 		if err := p.print(c, deleted); err != nil {
+			return err
+		}
+		if _, err := p.out.WriteString(lines); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// decode returns the lines that --decode prints below a change. For JSON it adds to the change instead.
+func (p *logPrinter) decode(c *loggedChange) (lines string, err error) {
+	if !p.Decode {
+		return "", nil
+	}
+	if c.Keys > 1 {
+		c.NotDecoded = fmt.Sprintf("more than %d deletes in one revision; `quorate data diff --decode` shows them", largeDelete)
+		if !p.out.json {
+			lines = "# Not decoded: " + c.NotDecoded + ".\n"
+		}
+		return lines, nil
+	}
+	pair, err := p.held.take(c.values)
+	if err != nil {
+		return "", err
+	}
+	if p.out.json {
+		c.jsonPair = p.pairInJSON(pair, false)
+		return "", nil
+	}
+	return p.diffLines(pair, false), nil
 }
 
 const logHeading = "REVISION    TIME                      CHANGE  SIZE      KEY"

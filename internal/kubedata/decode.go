@@ -43,7 +43,6 @@ type decoded struct {
 }
 
 type protobufMessage interface {
-	Marshal() ([]byte, error)
 	Unmarshal([]byte) error
 }
 

@@ -3,6 +3,7 @@ package storefixture
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/version"
 	"go.etcd.io/etcd/server/v3/storage/backend"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"go.etcd.io/raft/v3/raftpb"
@@ -54,6 +56,19 @@ func (s fileSource) Snapshot(context.Context) (io.ReadCloser, error) {
 // Write returns the directory and the keys of the manifests.
 func Write(t *testing.T, etcd string, log bool, keys *seal.Sealer) (dir string, manifests []string) {
 	t.Helper()
+	return write(t, etcd, log, keys, nil)
+}
+
+// WriteRequests is Write with a log and without keys. The requests replace the puts of their
+// revisions, so each must change a key.
+func WriteRequests(t *testing.T, requests map[int64]*pb.InternalRaftRequest) (dir string) {
+	t.Helper()
+	dir, _ = write(t, version.Version, true, nil, requests)
+	return dir
+}
+
+func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[int64]*pb.InternalRaftRequest) (dir string, manifests []string) {
+	t.Helper()
 	dir = t.TempDir()
 	st, err := store.Open(t.Context(), "file://"+dir, "test")
 	must(t, err)
@@ -70,7 +85,9 @@ func Write(t *testing.T, etcd string, log bool, keys *seal.Sealer) (dir string, 
 	must(t, be.Close())
 	var all []*raftpb.Entry
 	for i := range uint64(63) {
-		data, err := proto.Marshal(&pb.InternalRaftRequest{Header: &pb.RequestHeader{ID: i + 1}, Put: &pb.PutRequest{Key: []byte("k"), Value: fmt.Append(nil, i)}})
+		request := cmp.Or(requests[int64(i)+2], &pb.InternalRaftRequest{Put: &pb.PutRequest{Key: []byte("k"), Value: fmt.Append(nil, i)}})
+		request.Header = &pb.RequestHeader{ID: i + 1}
+		data, err := proto.Marshal(request)
 		must(t, err)
 		all = append(all, &raftpb.Entry{Term: proto.Uint64(1), Index: proto.Uint64(11 + i), Type: raftpb.EntryNormal.Enum(), Data: data})
 	}
