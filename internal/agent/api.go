@@ -147,3 +147,11 @@ func (a *Agent) PreviewPrefix(ctx context.Context, q control.PrefixQuery) (contr
 func (a *Agent) RewindPrefix(ctx context.Context, q control.PrefixRequest) (control.PrefixAnswer, error) {
 	return a.rewind.Prefix.RewindPrefix(withKeyWrites(ctx), q)
 }
+
+func (a *Agent) PreviewUndelete(ctx context.Context, q control.UndeleteQuery) (control.UndeletePreview, error) {
+	return a.rewind.Prefix.PreviewUndelete(ctx, q)
+}
+
+func (a *Agent) Undelete(ctx context.Context, q control.PrefixRequest) (control.UndeleteAnswer, error) {
+	return a.rewind.Prefix.Undelete(withKeyWrites(ctx), q)
+}

@@ -28,7 +28,7 @@ func backupParts(opt Options, p Parts) Parts {
 		p.Probes.Fsync = maintenance.FsyncFrom(opt.DataDir)
 	}
 	return Parts{Log: p.Log, RecentLog: p.RecentLog, Configured: p.Configured, Doctor: p.Doctor, Source: p.Source, HTTP: p.HTTP, Secure: p.Secure, Login: p.Login,
-		Store: p.Store, Copy: p.Copy, Seal: p.Seal, Take: p.Take, TakeToCopy: p.TakeToCopy, Prove: p.Prove, Reread: p.Reread, Extract: p.Extract,
+		Store: p.Store, Copy: p.Copy, Seal: p.Seal, Take: p.Take, TakeToCopy: p.TakeToCopy, Prove: p.Prove, Reread: p.Reread, Extract: p.Extract, FindDeleted: p.FindDeleted,
 		Offers: p.Offers, Volumes: p.Volumes, Probes: p.Probes, UnusedWAL: p.UnusedWAL,
 		Launcher: supervisor.WithoutProcesses(p.Launcher),
 		Dial:     func(endpoint string) *etcd.Client { return p.Dial(endpoint).Restrict(allowRequest) },
@@ -60,7 +60,7 @@ var readRequests = []string{pb.KV_Range_FullMethodName, pb.Cluster_MemberList_Fu
 
 type keyWrites struct{}
 
-// withKeyWrites marks the one exception: an operator's `rewind --prefix`.
+// withKeyWrites marks the one exception: an operator's `rewind --prefix` or `undelete`.
 func withKeyWrites(ctx context.Context) context.Context {
 	return context.WithValue(ctx, keyWrites{}, true)
 }
@@ -73,7 +73,8 @@ func allowRequest(ctx context.Context, method string) error {
 }
 
 var (
-	backupOrders = []string{"/v1/report", "/v1/backup", "/v1/backup/release", "/v1/pause", "/v1/resume", "/v1/acknowledge", "/v1/doctor", "/v1/rewind/prefix/preview", "/v1/rewind/prefix"}
+	backupOrders = []string{"/v1/report", "/v1/backup", "/v1/backup/release", "/v1/pause", "/v1/resume", "/v1/acknowledge", "/v1/doctor", "/v1/rewind/prefix/preview", "/v1/rewind/prefix",
+		"/v1/undelete/preview", "/v1/undelete"}
 	// The other agents of a mixed cluster also take these, by which an operator declares members lost.
 	recoveryOrders = []string{"/v1/recover", "/v1/recover/claim", "/v1/takeover", "/v1/takeover/preview"}
 )

@@ -63,23 +63,24 @@ type Options struct {
 // Parts are what an agent works with. Without Store there are no backups. Without Ledger too,
 // bootstrap is by unanimous consent.
 type Parts struct {
-	Log     *slog.Logger
-	Source  Source
-	Store   *store.Store
-	Ledger  ledger.Store // holds the ledger if Store is nil
-	Seal    *seal.Sealer // of backups; nil: plain and unsigned
-	Copy    *store.Store // a second store, for copies of backups; nil: none
-	Take    Taker        // nil: backups are taken in this process
-	Prove   Prover       // nil: nothing is proven
-	Reread  Rereader     // nil: nor is what is older read again
-	Extract Extractor    // nil: no prefix can be put back
-	Offers  *etcd.Offers // the etcds that this node could run
-	Environ []string
-	Dial    func(endpoint string) *etcd.Client                               // of etcd, with the right certificates and user
-	HTTP    *http.Client                                                     // to other agents
-	AtPeer  func(ctx context.Context, peerURL string) (etcd.PeerPort, error) // what an etcd tells on that peer port
-	Login   func() (backup.Login, error)                                     // what Dial logs in with
-	Secure  Schemes
+	Log         *slog.Logger
+	Source      Source
+	Store       *store.Store
+	Ledger      ledger.Store // holds the ledger if Store is nil
+	Seal        *seal.Sealer // of backups; nil: plain and unsigned
+	Copy        *store.Store // a second store, for copies of backups; nil: none
+	Take        Taker        // nil: backups are taken in this process
+	Prove       Prover       // nil: nothing is proven
+	Reread      Rereader     // nil: nor is what is older read again
+	Extract     Extractor    // nil: no prefix can be put back
+	FindDeleted Finder       // nil: nothing can be undeleted
+	Offers      *etcd.Offers // the etcds that this node could run
+	Environ     []string
+	Dial        func(endpoint string) *etcd.Client                               // of etcd, with the right certificates and user
+	HTTP        *http.Client                                                     // to other agents
+	AtPeer      func(ctx context.Context, peerURL string) (etcd.PeerPort, error) // what an etcd tells on that peer port
+	Login       func() (backup.Login, error)                                     // what Dial logs in with
+	Secure      Schemes
 	// PlainCallers lists who uses the agent's port without TLS. Only --tls-convert needs it.
 	PlainCallers func() []cluster.PlainClient
 
@@ -115,6 +116,8 @@ type (
 	Extractor  = rewind.Extractor
 	Extraction = rewind.Extraction
 	Extracted  = rewind.Extracted
+	Finder     = rewind.Finder
+	Finding    = rewind.Finding
 	Rereader   = backups.Rereader
 	Schemes    = node.Schemes
 	Names      = dnssync.Names

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd/putback"
@@ -37,7 +38,18 @@ func (c *rewindCmd) prefixQuery() (q control.PrefixQuery, err error) {
 	if err != nil {
 		return q, input.Bad(err)
 	}
-	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, OnlyMissing: c.OnlyMissing, DryRun: c.DryRun}, nil
+	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, OnlyMissing: c.OnlyMissing, DryRun: c.DryRun, Names: putback.MostNames}, nil
+}
+
+// servingAgent returns the first agent whose etcd serves clients.
+func servingAgent(ctx context.Context, t config.Target) (*control.Client, error) {
+	return onAgent(ctx, t, func(ctx context.Context, a *control.Client) (*control.Client, error) {
+		r, err := a.Report(ctx)
+		if err == nil && (!r.Etcd.Healthy || r.Etcd.Learner) {
+			err = fmt.Errorf("the etcd of %s does not serve clients now; see `quorate status`", r.Name)
+		}
+		return a, err
+	})
 }
 
 func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
@@ -45,13 +57,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	a, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (*control.Client, error) {
-		r, err := a.Report(ctx)
-		if err == nil && (!r.Etcd.Healthy || r.Etcd.Learner) {
-			err = fmt.Errorf("the etcd of %s does not serve clients now; see `quorate status`", r.Name)
-		}
-		return a, err
-	})
+	a, err := servingAgent(ctx, c.Target)
 	if err != nil {
 		return err
 	}

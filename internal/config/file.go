@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -224,7 +223,7 @@ func suggestion(key string, known map[string]*kong.Flag) string {
 	}
 	best, least := "", len(key)/3+2
 	for name := range known {
-		d := distance(key, name)
+		d := human.Distance(key, name)
 		if d < least || (d == least && best != "" && name < best) {
 			best, least = name, d
 		}
@@ -233,25 +232,4 @@ func suggestion(key string, known map[string]*kong.Flag) string {
 		return ""
 	}
 	return "; did you mean " + best + "?"
-}
-
-// distance is Levenshtein's.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := diagonal
-			if a[i] != b[j] {
-				change++
-			}
-			diagonal = row[j+1]
-			row[j+1] = slices.Min([]int{change, row[j] + 1, row[j+1] + 1})
-		}
-	}
-	return row[len(b)]
 }

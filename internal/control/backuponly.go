@@ -23,9 +23,11 @@ type Limited interface {
 
 const keyTokenHeader = "Quorate-Key-Token"
 
-func touchesKeys(path string) bool { return strings.HasPrefix(path, "/v1/rewind/prefix") }
+func touchesKeys(path string) bool {
+	return strings.HasPrefix(path, "/v1/rewind/prefix") || strings.HasPrefix(path, "/v1/undelete")
+}
 
-// WithKeyToken sets the token for `rewind --prefix`, and returns c.
+// WithKeyToken sets the token for `rewind --prefix` and `undelete`, and returns c.
 func (c *Client) WithKeyToken(token string) *Client {
 	c.keyToken = token
 	return c

@@ -13,6 +13,9 @@ const reportPath = "/v1/report"
 // maxAnswer bounds the response to an operator's question, which may list every backup or hold a log.
 const maxAnswer = 16 << 20
 
+// maxPreview bounds a response that names each key to write.
+const maxPreview = 512 << 20
+
 // unprompted are the paths that agents call by themselves. Their responses are bounded as requests
 // are: a report travels in both directions, and takes many times its size in memory.
 var unprompted = []string{reportPath, "/v1/hold", "/readyz"}
@@ -22,6 +25,8 @@ func readAnswer(resp *http.Response, target string) ([]byte, error) {
 	limit := maxAnswer
 	if path, _, _ := strings.Cut(target, "?"); slices.Contains(unprompted, path) || resp.StatusCode/100 != 2 {
 		limit = maxBody
+	} else if touchesKeys(path) {
+		limit = maxPreview
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
 	if len(raw) > limit {

@@ -19,6 +19,8 @@ type PrefixQuery struct {
 	OnlyMissing bool `json:"only_missing,omitempty"`
 	// DryRun says that no PrefixRequest follows, so the agent keeps no plan.
 	DryRun bool `json:"dry_run,omitempty"`
+	// Names is how many of the keys to write the client wants named, if more than 1,000.
+	Names int `json:"names,omitempty"`
 }
 
 // PrefixPreview compares a prefix at the target with the live one. It names the keys that are

@@ -45,6 +45,8 @@ var rights = map[string]pki.Role{
 
 	"POST /v1/rewind/prefix/preview": pki.Operator,
 	"POST /v1/rewind/prefix":         pki.Operator,
+	"POST /v1/undelete/preview":      pki.Operator,
+	"POST /v1/undelete":              pki.Operator,
 	"POST /v1/takeover/preview":      pki.Operator,
 	"POST /v1/takeover":              pki.Operator,
 	"POST /v1/stores/swap":           pki.Operator,

@@ -21,6 +21,7 @@ import (
 type Agent interface {
 	Rewinder
 	PrefixRewinder
+	Undeleter
 	Fencer
 	Swapper
 	Report() cluster.Report
@@ -142,6 +143,7 @@ func Handler(n Agent) http.Handler {
 	serveRelease(mux, n)
 	serveRewind(mux, n)
 	servePrefixRewind(mux, n)
+	serveUndelete(mux, n)
 	serveFence(mux, n)
 	serveTop(mux, n)
 	serveTakeover(mux, n)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"sync"
@@ -54,19 +55,20 @@ type PrefixParts struct {
 		Backup(context.Context, control.BackupRequest) (cluster.Backup, error)
 	}
 	Extract Extractor // nil: there is no store
+	Find    Finder    // likewise
 	// WorkDir makes an empty directory that the agent's next start removes.
 	WorkDir func() (string, error)
 	// Journal returns once the order is stored.
 	Journal func(context.Context, control.Order) error
 }
 
-// PrefixRewinder serves `quorate rewind --prefix` through this node's etcd, whichever member
-// leads. Safe for concurrent use.
+// PrefixRewinder serves `quorate rewind --prefix` and `quorate undelete` through this node's etcd,
+// whichever member leads. Safe for concurrent use.
 type PrefixRewinder struct {
 	*node.Node
 	PrefixParts
 	busy    sync.Mutex // held for a whole preview or rewind; guards pending
-	pending *prefixPlan
+	pending io.Closer  // a *prefixPlan or an *undeletePlan
 }
 
 // prefixPlan is a preview that waits for its confirmation.
@@ -78,7 +80,11 @@ type prefixPlan struct {
 	etcd    cluster.ClusterID // each epoch has its own
 }
 
-var errBusy = errors.New("this agent is previewing or putting back another prefix; try again when that has ended")
+var (
+	errBusy    = errors.New("this agent is busy with another rewind --prefix or undelete; try again when that has ended")
+	errNoStore = errors.New("the cluster has no store: set --store")
+	errExpired = errors.New("the preview has expired, or a newer one has replaced it; nothing was written, so run the command again")
+)
 
 // PreviewPrefix implements control.PrefixRewinder.
 func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQuery) (none control.PrefixPreview, err error) {
@@ -89,7 +95,7 @@ func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQue
 	case len(q.Prefix) == 0:
 		return none, node.Refused(errors.New("the prefix is empty"))
 	case pr.Extract == nil:
-		return none, node.Refused(errors.New("the cluster has no store: set --store"))
+		return none, node.Refused(errNoStore)
 	case !pr.busy.TryLock():
 		return none, node.Refused(errBusy)
 	}
@@ -104,7 +110,7 @@ func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQue
 	if err != nil {
 		return none, node.Refused(errors.Join(err, p.Close()))
 	}
-	preview := control.PrefixPreview{Target: p.target.Point, Warnings: p.target.Warnings, Preview: p.Preview, OnlyMissing: q.OnlyMissing, NoSpace: pr.noSpace(now, p)}
+	preview := control.PrefixPreview{Target: p.target.Point, Warnings: p.target.Warnings, Preview: p.Preview, OnlyMissing: q.OnlyMissing, NoSpace: pr.noSpace(now, p.Preview)}
 	if q.DryRun || preview.NoSpace != "" || p.Total() == 0 {
 		return preview, p.Close()
 	}
@@ -114,7 +120,7 @@ func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQue
 }
 
 // keep replaces the pending plan.
-func (pr *PrefixRewinder) keep(p *prefixPlan) {
+func (pr *PrefixRewinder) keep(p io.Closer) {
 	if pr.pending != nil {
 		_ = pr.pending.Close()
 	}
@@ -149,7 +155,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew, OnlyMissing: q.OnlyMissing}}
+	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew, OnlyMissing: q.OnlyMissing, Names: q.Names}}
 	job := Extraction{At: q.At, Prefix: q.Prefix, File: filepath.Join(dir, "keys")}
 	if p.target, err = pr.Extract(ctx, job); err != nil {
 		return nil, err
@@ -162,7 +168,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 		return nil, err
 	}
 	defer wanted.Close()
-	live := pr.keysOf(p)
+	live := pr.keysOf(p.etcd)
 	defer live.Close()
 	err = backup.Sparing(ctx, dir, func(ctx context.Context) (err error) {
 		p.Plan, err = putback.Prepare(ctx, live, p.request, keyfile.Read(wanted), dir)
@@ -175,8 +181,8 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 }
 
 // keysOf reaches the epoch that the plan is for, and no later one.
-func (pr *PrefixRewinder) keysOf(p *prefixPlan) *etcd.Keys {
-	return etcd.KeysOf(p.etcd, func() *etcd.Client { return pr.Dial(pr.ClientURL()) })
+func (pr *PrefixRewinder) keysOf(id cluster.ClusterID) *etcd.Keys {
+	return etcd.KeysOf(id, func() *etcd.Client { return pr.Dial(pr.ClientURL()) })
 }
 
 // awaitShipping gives the writes so far a few seconds to reach the store.
@@ -191,7 +197,7 @@ func (pr *PrefixRewinder) awaitShipping(ctx context.Context) {
 }
 
 // noSpace says why the plan's writes do not fit on some member, or returns "".
-func (pr *PrefixRewinder) noSpace(own cluster.EtcdState, p *prefixPlan) string {
+func (pr *PrefixRewinder) noSpace(own cluster.EtcdState, p putback.Preview) string {
 	s := pr.Latest()
 	own.Quota = cmp.Or(own.Quota, s.Report.Etcd.Quota)
 	return p.NoSpace(append([]cluster.Report{{Name: pr.Name, Etcd: own}}, s.Observation.Reports...))
@@ -203,9 +209,9 @@ func (pr *PrefixRewinder) RewindPrefix(ctx context.Context, q control.PrefixRequ
 		return answer, node.Refused(errBusy)
 	}
 	defer pr.busy.Unlock()
-	p := pr.pending
+	p, _ := pr.pending.(*prefixPlan)
 	if p == nil || p.id != q.ID {
-		return answer, node.Refused(errors.New("the preview has expired, or a newer one has replaced it; nothing was written, so run the command again"))
+		return answer, node.Refused(errExpired)
 	}
 	pr.pending = nil
 	defer p.Close()
@@ -214,7 +220,7 @@ func (pr *PrefixRewinder) RewindPrefix(ctx context.Context, q control.PrefixRequ
 	if answer.Undo, err = pr.begin(ctx, c, p, q.By); err != nil {
 		return answer, node.Refused(fmt.Errorf("nothing was written: %w", err))
 	}
-	live := pr.keysOf(p)
+	live := pr.keysOf(p.etcd)
 	defer live.Close()
 	if answer.Result, err = p.Apply(ctx, live); err != nil {
 		answer.Failed = err.Error()
@@ -226,15 +232,9 @@ func (pr *PrefixRewinder) RewindPrefix(ctx context.Context, q control.PrefixRequ
 
 // begin checks that the plan still holds, and journals it with its undo before the first write.
 func (pr *PrefixRewinder) begin(ctx context.Context, c *etcd.Client, p *prefixPlan, by string) (undo string, err error) {
-	now, err := pr.state(ctx, c)
-	switch {
-	case err != nil:
+	now, err := pr.recheck(ctx, c, p.etcd, p.Preview)
+	if err != nil {
 		return "", err
-	case now.ClusterID != p.etcd:
-		return "", errors.New("a new epoch has begun since the preview; run the command again")
-	}
-	if why := pr.noSpace(now, p); why != "" {
-		return "", errors.New(why)
 	}
 	at, err := pr.present(ctx, now)
 	if err != nil {
@@ -251,12 +251,31 @@ func (pr *PrefixRewinder) begin(ctx context.Context, c *etcd.Client, p *prefixPl
 	if p.request.OnlyMissing {
 		order.Command += " --only-missing"
 	}
+	return order.Undo, pr.journal(ctx, order)
+}
+
+// recheck fails unless the previewed cluster still serves, and has space for the writes.
+func (pr *PrefixRewinder) recheck(ctx context.Context, c *etcd.Client, id cluster.ClusterID, p putback.Preview) (cluster.EtcdState, error) {
+	now, err := pr.state(ctx, c)
+	switch {
+	case err != nil:
+		return now, err
+	case now.ClusterID != id:
+		return now, errors.New("a new epoch has begun since the preview; run the command again")
+	}
+	if why := pr.noSpace(now, p); why != "" {
+		return now, errors.New(why)
+	}
+	return now, nil
+}
+
+func (pr *PrefixRewinder) journal(ctx context.Context, order control.Order) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	if err := pr.Journal(ctx, control.SentBy(ctx, order)); err != nil {
-		return "", fmt.Errorf("writing to the journal: %w", err)
+		return fmt.Errorf("writing to the journal: %w", err)
 	}
-	return order.Undo, nil
+	return nil
 }
 
 // present returns an --at for the cluster's present state. Without log shipping, that takes a snapshot.

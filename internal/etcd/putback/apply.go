@@ -3,6 +3,7 @@ package putback
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -56,6 +57,22 @@ func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
 	return a.Result, err
 }
 
+// ErrChanged means that Put has found a key at another revision than expected.
+var ErrChanged = errors.New("a client has written one of the keys meanwhile")
+
+// Put writes keys in one transaction, or in their order in several if etcd's limits are lower. Each
+// ModRevision is the one that the live key must have, or 0 if it must be missing. Put stops at the
+// first transaction that fails, and returns how many keys it has written before.
+func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64, err error) {
+	a := applier{etcd: etcd, skipsNone: true}
+	var batch []*write
+	for _, kv := range keys {
+		batch = append(batch, &write{Key: kv.Key, Value: kv.Value, Version: 1, ModRevision: kv.ModRevision})
+	}
+	err = a.commit(ctx, batch)
+	return a.Total(), err
+}
+
 // size counts the key twice, for the condition names it too.
 func size(w *write) int { return 2*len(w.Key) + len(w.Value) + 32 }
 
@@ -63,6 +80,7 @@ type applier struct {
 	Result
 	etcd                  Etcd
 	mostWrites, mostBytes int
+	skipsNone             bool
 }
 
 // commit writes a batch. If etcd refuses it, commit halves it until it has found the keys at fault.
@@ -81,6 +99,8 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 		return nil
 	case err != nil && !(tooMany || tooLarge || leaseEnded):
 		return err
+	case err == nil && a.skipsNone:
+		return ErrChanged
 	case len(batch) > 1:
 		if tooMany {
 			a.mostWrites = min(a.mostWrites, len(batch)/2)
@@ -93,11 +113,13 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 			}
 		}
 		return nil
+	case a.skipsNone:
+		return fmt.Errorf("writing %q: %w", batch[0].Key, err)
 	case tooLarge:
-		a.TooLarge.add(batch[0].Key)
+		a.TooLarge.add(batch[0].Key, 0)
 		return nil
 	case leaseEnded:
-		a.LeaseEnded.add(batch[0].Key)
+		a.LeaseEnded.add(batch[0].Key, 0)
 		return nil
 	case err != nil:
 		return err
@@ -121,7 +143,7 @@ func (a *applier) changed(ctx context.Context, w *write) error {
 	if deletes := w.Version == 0; deletes && now == nil || !deletes && (keyfile.Pair{Old: now, New: w}).Same() {
 		a.Counts.add(w)
 	} else {
-		a.Conflicts.add(w.Key)
+		a.Conflicts.add(w.Key, 0)
 	}
 	return nil
 }

@@ -38,6 +38,8 @@ type Request struct {
 	KeepNew bool
 	// OnlyMissing leaves every live key as it is.
 	OnlyMissing bool
+	// Names is how many keys each List of the preview may name, up to MostNames.
+	Names int
 }
 
 // Written is the prefix under which keys change.
@@ -58,17 +60,20 @@ type Counts struct {
 // Total is the number of writes.
 func (c Counts) Total() int64 { return c.Created + c.Overwritten + c.Deleted }
 
-// mostListed bounds the names in a List.
-const mostListed = 1000
+// A List names mostListed keys, or on request up to MostNames.
+const (
+	mostListed = 1000
+	MostNames  = 200_000
+)
 
-// List counts keys, and names the first thousand.
+// List counts keys, and names the first ones.
 type List struct {
 	Count int64    `json:"count"`
 	Keys  [][]byte `json:"keys_base64,omitempty"`
 }
 
-func (l *List) add(key []byte) {
-	if l.Count++; len(l.Keys) < mostListed {
+func (l *List) add(key []byte, names int) {
+	if l.Count++; len(l.Keys) < max(mostListed, min(names, MostNames)) {
 		l.Keys = append(l.Keys, key)
 	}
 }
@@ -115,8 +120,9 @@ func (c *Counts) add(w *write) {
 	}
 }
 
-// growth allows for etcd's record around a key, and for pages that are not full.
-func growth(w *write) int64 { return int64(len(w.Key)+len(w.Value)+64) * 3 / 2 }
+// Growth estimates what a key and its value of that size add to the database. It allows for etcd's
+// record around them, and for pages that are not full.
+func Growth(size int) int64 { return int64(size+64) * 3 / 2 }
 
 // Prepare plans the writes that make the live keys equal to wanted, which all begin with
 // q.Prefix. It keeps them in a temporary file in dir.
@@ -127,7 +133,7 @@ func Prepare(ctx context.Context, etcd Etcd, q Request, wanted keyfile.Keys, dir
 	}
 	p, leases := &Plan{writes: file}, leaseCache{etcd, map[int64]bool{0: true}}
 	err = keyfile.Write(file, func(yield func(*write, error) bool) {
-		for pair, err := range keyfile.Join(live(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
+		for pair, err := range keyfile.Join(Read(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
 			var w *write
 			if err == nil {
 				w, err = p.writeFor(ctx, pair, q, leases)
@@ -157,25 +163,25 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 		p.Kept++
 		return nil, nil
 	case now != nil && q.OnlyMissing:
-		p.Differing.add(now.Key)
+		p.Differing.add(now.Key, 0)
 		return nil, nil
 	case wanted == nil:
-		p.Deletes.add(now.Key)
+		p.Deletes.add(now.Key, q.Names)
 		w = &write{Key: now.Key, ModRevision: now.ModRevision}
 	default:
 		if exists, err := leases.exists(ctx, wanted.Lease); err != nil || !exists {
-			p.LeaseEnded.add(wanted.Key)
+			p.LeaseEnded.add(wanted.Key, 0)
 			return nil, err
 		}
 		if now != nil {
-			p.Overwrites.add(now.Key)
+			p.Overwrites.add(now.Key, q.Names)
 		} else {
-			p.Creates.add(wanted.Key)
+			p.Creates.add(wanted.Key, q.Names)
 		}
 		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
 	}
 	p.Counts.add(w)
-	p.Growth += growth(w)
+	p.Growth += Growth(len(w.Key) + len(w.Value))
 	return w, nil
 }
 
@@ -200,10 +206,19 @@ const (
 	mostPage  = 2000
 )
 
-// live reads a range in pages. They need not be of one revision: each key has its own condition.
-func live(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
+// Read reads a range in pages. They need not be of one revision: each key has its own condition.
+func Read(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
+	return pages(ctx, etcd, in, &pb.RangeRequest{})
+}
+
+// ReadKeys is Read without the values.
+func ReadKeys(ctx context.Context, etcd Etcd, in keytable.Range) keyfile.Keys {
+	return pages(ctx, etcd, in, &pb.RangeRequest{KeysOnly: true})
+}
+
+func pages(ctx context.Context, etcd Etcd, in keytable.Range, q *pb.RangeRequest) keyfile.Keys {
 	return func(yield func(*mvccpb.KeyValue, error) bool) {
-		q := &pb.RangeRequest{Key: []byte(in.From), RangeEnd: []byte(in.To), Limit: firstPage}
+		q.Key, q.RangeEnd, q.Limit = []byte(in.From), []byte(in.To), firstPage
 		if in.To == "" {
 			q.RangeEnd = []byte{0}
 		}

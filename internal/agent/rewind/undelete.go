@@ -1,0 +1,144 @@
+package rewind
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/kubedata"
+)
+
+// Finding asks for a search of the stored log. The values go to a new file, whose directory is
+// free for temporary ones.
+type Finding struct {
+	Search kubedata.Search
+	File   string
+	// Applied is the cluster's Raft index, and Wait how long the store may take to reach it.
+	Applied uint64
+	Wait    time.Duration
+}
+
+// Finder carries out a Finding.
+type Finder func(context.Context, Finding) (kubedata.Found, error)
+
+// undeletePlan is a preview that waits for its confirmation.
+type undeletePlan struct {
+	id     string
+	etcd   cluster.ClusterID
+	found  kubedata.Found
+	values *os.File
+	shown  *kubedata.Plan
+}
+
+func (p *undeletePlan) Close() error { return p.values.Close() }
+
+// PreviewUndelete implements control.Undeleter.
+func (pr *PrefixRewinder) PreviewUndelete(ctx context.Context, q control.UndeleteQuery) (preview control.UndeletePreview, _ error) {
+	switch {
+	case pr.Find == nil:
+		return preview, node.Refused(errNoStore)
+	case !pr.busy.TryLock():
+		return preview, node.Refused(errBusy)
+	}
+	defer pr.busy.Unlock()
+	c := pr.Dial(pr.ClientURL())
+	defer c.Close()
+	now, err := pr.state(ctx, c)
+	if err != nil {
+		return preview, node.Refused(err)
+	}
+	p, err := pr.findDeleted(ctx, q.Query, now)
+	if err != nil {
+		return preview, node.Refused(err)
+	}
+	if preview.Preview = p.shown.Preview; preview.Refused == "" {
+		preview.Refused = pr.noSpace(now, p.shown.Space)
+	}
+	if q.DryRun || preview.Refused != "" || preview.Creates() == 0 {
+		return preview, p.Close()
+	}
+	pr.keep(p)
+	preview.ID = p.id
+	return preview, nil
+}
+
+func (pr *PrefixRewinder) findDeleted(ctx context.Context, q kubedata.Query, now cluster.EtcdState) (*undeletePlan, error) {
+	live, o := pr.keysOf(now.ClusterID), pr.Latest().Observation
+	defer live.Close()
+	search, err := kubedata.NewSearch(ctx, live, q, cluster.Point{Epoch: o.Disk.Epoch(), History: o.Disk.History, Revision: now.Revision, Time: time.Now()})
+	if err != nil {
+		return nil, err
+	}
+	dir, err := pr.WorkDir()
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	p := &undeletePlan{id: node.Nonce(), etcd: now.ClusterID}
+	job := Finding{Search: search, File: filepath.Join(dir, "values"), Applied: now.Applied, Wait: shipLimit + o.Settings.ShipDelay()}
+	if p.found, err = pr.Find(ctx, job); err != nil {
+		return nil, err
+	}
+	if p.values, err = os.Open(job.File); err != nil {
+		return nil, err
+	}
+	if p.shown, err = kubedata.Prepare(ctx, live, p.found, p.values); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return p, nil
+}
+
+// Undelete implements control.Undeleter.
+func (pr *PrefixRewinder) Undelete(ctx context.Context, q control.PrefixRequest) (answer control.UndeleteAnswer, _ error) {
+	if !pr.busy.TryLock() {
+		return answer, node.Refused(errBusy)
+	}
+	defer pr.busy.Unlock()
+	p, _ := pr.pending.(*undeletePlan)
+	if p == nil || p.id != q.ID {
+		return answer, node.Refused(errExpired)
+	}
+	pr.pending = nil
+	defer p.Close()
+	live := pr.keysOf(p.etcd)
+	defer live.Close()
+	plan, err := pr.beginUndelete(ctx, live, p, q.By)
+	if err != nil {
+		return answer, node.Refused(fmt.Errorf("nothing was written: %w", err))
+	}
+	if answer.Result, err = plan.Apply(ctx); err != nil {
+		answer.Failed = err.Error()
+	}
+	pr.Log.Info("brought Kubernetes objects back", "written", answer.Created, "planned", plan.Creates(), "conflicts", len(answer.Conflicts))
+	return answer, nil
+}
+
+// beginUndelete plans again, because the operator may have taken minutes to confirm. It journals
+// the order before the first write.
+func (pr *PrefixRewinder) beginUndelete(ctx context.Context, live *etcd.Keys, p *undeletePlan, by string) (*kubedata.Plan, error) {
+	c := pr.Dial(pr.ClientURL())
+	defer c.Close()
+	if _, err := pr.recheck(ctx, c, p.etcd, p.shown.Space); err != nil {
+		return nil, err
+	}
+	plan, err := kubedata.Prepare(ctx, live, p.found, p.values)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Equal(plan.Objects, p.shown.Objects) {
+		return nil, errors.New("the cluster has changed since the preview; run the command again")
+	}
+	order := control.Order{By: by, Command: "undelete"}
+	for _, d := range plan.Deletions {
+		order.Command += fmt.Sprintf(" %q as of %s", d.Ref, d.At) // `quorate report` leaves out what is quoted
+	}
+	return plan, pr.journal(ctx, order)
+}

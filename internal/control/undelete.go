@@ -1,0 +1,50 @@
+package control
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/quorate/quorate/internal/kubedata"
+)
+
+// UndeleteQuery asks what was deleted in Kubernetes, or what bringing objects back would write
+// (POST /v1/undelete/preview). It changes nothing.
+type UndeleteQuery struct {
+	kubedata.Query
+	// DryRun says that no request follows, so the agent keeps no plan.
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// UndeletePreview answers an UndeleteQuery.
+type UndeletePreview struct {
+	ID string `json:"id,omitempty"` // of the plan that the agent keeps
+	kubedata.Preview
+}
+
+// UndeleteAnswer is what was written (POST /v1/undelete).
+type UndeleteAnswer struct {
+	kubedata.Result
+	// Failed is why the agent stopped before the end.
+	Failed string `json:"failed,omitempty"`
+}
+
+// Undeleter is the part of an Agent that brings Kubernetes objects back in the running cluster.
+type Undeleter interface {
+	PreviewUndelete(context.Context, UndeleteQuery) (UndeletePreview, error)
+	Undelete(context.Context, PrefixRequest) (UndeleteAnswer, error)
+}
+
+func serveUndelete(mux *http.ServeMux, n Undeleter) {
+	mux.HandleFunc("POST /v1/undelete/preview", post(n.PreviewUndelete))
+	mux.HandleFunc("POST /v1/undelete", post(n.Undelete))
+}
+
+// PreviewUndelete lists deletions, or asks what undoing some would write.
+func (c *Client) PreviewUndelete(ctx context.Context, q UndeleteQuery) (UndeletePreview, error) {
+	return call[UndeletePreview](ctx, c, http.MethodPost, "/v1/undelete/preview", q)
+}
+
+// Undelete carries out a preview and waits for its end.
+func (c *Client) Undelete(ctx context.Context, q PrefixRequest) (UndeleteAnswer, error) {
+	return call[UndeleteAnswer](ctx, c, http.MethodPost, "/v1/undelete", q)
+}

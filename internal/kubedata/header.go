@@ -1,0 +1,145 @@
+package kubedata
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// header is the part of an object's metadata that deletions depend on. It can be read for any
+// kind, also one that is newer than this program.
+type header struct {
+	Type metav1.TypeMeta
+	// Opaque marks a value that is encrypted or cannot be read. Its UID is then a hash of its bytes.
+	Opaque      bool
+	UID         types.UID
+	Owners      []metav1.OwnerReference
+	Terminating *metav1.Time
+	Finalizers  []string
+	Generated   bool // by one of Kubernetes' endpoint controllers
+}
+
+// Field numbers in Kubernetes' protobuf messages.
+const (
+	envelopeRaw           = 2
+	objectMetadata        = 1
+	metaDeletionTimestamp = 9
+	metaOwnerReferences   = 13
+	allocationData        = 3
+)
+
+func headerOf(value []byte) header {
+	var o metav1.PartialObjectMetadata
+	var err error
+	if message, is := bytes.CutPrefix(value, []byte(protobufMagic)); is {
+		var envelope runtime.Unknown
+		if err = envelope.Unmarshal(message); err == nil {
+			o.APIVersion, o.Kind = envelope.APIVersion, envelope.Kind
+			err = o.ObjectMeta.Unmarshal(field(envelope.Raw, objectMetadata))
+		}
+	} else {
+		err = readInto(value, &o)
+	}
+	if err != nil {
+		return header{Opaque: true, UID: types.UID(fmt.Sprintf("%x", sha256.Sum256(value)))}
+	}
+	h := header{Type: o.TypeMeta, UID: o.UID, Owners: o.OwnerReferences, Terminating: o.DeletionTimestamp, Finalizers: o.Finalizers}
+	h.Generated = o.Labels["endpoints.kubernetes.io/managed-by"] == "endpoint-controller" ||
+		strings.HasSuffix(o.Labels["endpointslice.kubernetes.io/managed-by"], "controller.k8s.io")
+	if uid := o.Annotations["kubernetes.io/service-account.uid"]; o.Kind == "Secret" && uid != "" { // a token is deleted with its account
+		h.Owners = append(h.Owners, metav1.OwnerReference{APIVersion: "v1", Kind: "ServiceAccount", Name: o.Annotations["kubernetes.io/service-account.name"], UID: types.UID(uid)})
+	}
+	return h
+}
+
+// isTerminating is quick for the usual answer, because it sees every put in the log.
+func isTerminating(value []byte) bool {
+	if message, is := bytes.CutPrefix(value, []byte(protobufMagic)); is {
+		return len(field(message, envelopeRaw, objectMetadata, metaDeletionTimestamp)) > 0
+	}
+	return bytes.Contains(value, []byte("deletionTimestamp")) && headerOf(value).Terminating != nil
+}
+
+// is reports whether an object at an owner's key may be that owner, and not a later one of its name.
+func (h header) is(owner metav1.OwnerReference) bool { return h.Opaque || h.UID == owner.UID }
+
+func (h header) hasController() bool {
+	return slices.ContainsFunc(h.Owners, func(o metav1.OwnerReference) bool { return o.Controller != nil && *o.Controller })
+}
+
+// readInto decodes a stored value into a struct, as if it were JSON.
+func readInto(value []byte, into any) error {
+	if !bytes.HasPrefix(value, []byte("{")) {
+		all, err := fields(value)
+		if err != nil {
+			return err
+		}
+		if value, err = json.Marshal(all); err != nil {
+			return err
+		}
+	}
+	return json.Unmarshal(value, into)
+}
+
+// field returns the content of a nested protobuf field, or nil.
+func field(message []byte, path ...protowire.Number) []byte {
+	for len(path) > 0 {
+		number, kind, size := protowire.ConsumeField(message)
+		switch {
+		case size < 0:
+			return nil
+		case number == path[0] && kind == protowire.BytesType:
+			message, _ = protowire.ConsumeBytes(message[protowire.SizeTag(number):])
+			path = path[1:]
+		default:
+			message = message[size:]
+		}
+	}
+	return message
+}
+
+// withField replaces a nested protobuf field, or removes it if content is nil. Unlike decoding and
+// encoding again, that keeps the fields of a newer Kubernetes.
+func withField(message, content []byte, path ...protowire.Number) []byte {
+	if len(path) > 1 {
+		content = withField(field(message, path[0]), content, path[1:]...)
+	}
+	var before, after []byte
+	for {
+		number, _, size := protowire.ConsumeField(message)
+		if size < 0 {
+			break
+		} else if number < path[0] {
+			before = append(before, message[:size]...)
+		} else if number > path[0] {
+			after = append(after, message[:size]...)
+		}
+		message = message[size:]
+	}
+	if content != nil {
+		before = protowire.AppendBytes(protowire.AppendTag(before, path[0], protowire.BytesType), content)
+	}
+	return append(before, after...)
+}
+
+// edited changes one field of a stored value: a protobuf value as withField does, and any other
+// with inJSON. The API server reads JSON, whichever encoding it writes.
+func edited(value []byte, inJSON func(map[string]any), content []byte, path ...protowire.Number) ([]byte, error) {
+	if message, is := bytes.CutPrefix(value, []byte(protobufMagic)); is {
+		return append([]byte(protobufMagic), withField(message, content, slices.Insert(path, 0, envelopeRaw)...)...), nil
+	}
+	all, err := fields(value)
+	if err != nil {
+		return nil, err
+	}
+	inJSON(all)
+	return json.Marshal(all)
+}

@@ -1,0 +1,132 @@
+package kubedata
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/etcd/putback"
+)
+
+const defaultPrefix = "/registry/"
+
+// live reads the running cluster. It keeps its first error, after which nothing that it returns counts.
+type live struct {
+	Catalog
+	etcd    putback.Etcd
+	headers map[Name]*header // nil: missing
+	err     error
+}
+
+func newLive(c Catalog, etcd putback.Etcd) *live {
+	return &live{Catalog: c, etcd: etcd, headers: map[Name]*header{}}
+}
+
+func (l *live) each(ctx context.Context, in keytable.Range, use func(Name, *mvccpb.KeyValue)) {
+	if l.err != nil {
+		return
+	}
+	for kv, err := range putback.Read(ctx, l.etcd, in) {
+		if l.err = err; err == nil {
+			n, _ := l.parse(string(kv.Key))
+			use(n, kv)
+		}
+	}
+}
+
+func (l *live) get(ctx context.Context, n Name) (found *mvccpb.KeyValue) {
+	l.each(ctx, keytable.Key(l.key(n)), func(_ Name, kv *mvccpb.KeyValue) { found = kv })
+	return found
+}
+
+// header returns that of the object with this name, or nil if there is none.
+func (l *live) header(ctx context.Context, n Name) *header {
+	if _, known := l.headers[n]; !known {
+		l.load(ctx, []Name{n})
+	}
+	return l.headers[n]
+}
+
+// load reads many headers, with one range for each kind and namespace.
+func (l *live) load(ctx context.Context, names []Name) {
+	groups := map[Name][]string{}
+	for _, n := range names {
+		group := Name{n.Path, n.Namespace, ""}
+		groups[group], l.headers[n] = append(groups[group], l.key(n)), nil
+	}
+	for _, keys := range groups {
+		l.each(ctx, keytable.Range{From: slices.Min(keys), To: slices.Max(keys) + "\x00"}, func(n Name, kv *mvccpb.KeyValue) {
+			if _, wanted := l.headers[n]; wanted {
+				l.headers[n] = new(headerOf(kv.Value))
+			}
+		})
+	}
+}
+
+// terminating says that a deletion is under way if the object with this name is terminating, or returns "".
+func (l *live) terminating(ctx context.Context, n Name) string {
+	h := l.header(ctx, n)
+	if h == nil || h.Terminating == nil {
+		return ""
+	}
+	if len(h.Finalizers) > 0 {
+		return underWay(fmt.Sprintf("%s waits for its finalizers (%s)", l.ref(n), human.Escaped(strings.Join(h.Finalizers, ", "))))
+	}
+	return underWay(l.ref(n).String() + " is terminating")
+}
+
+func underWay(why string) string {
+	return "the deletion is still under way: " + why + "; run the command again when it is gone"
+}
+
+// NewSearch reads the prefix and the custom kinds from the running cluster, which is at now. It
+// fails if a named object is still terminating.
+func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Point) (s Search, err error) {
+	prefix := strings.TrimSuffix(path.Join("/", q.Prefix), "/") + "/" // as the API server does
+	if q.Prefix == "" {
+		if prefix, err = findPrefix(ctx, etcd); err != nil {
+			return s, err
+		}
+	}
+	l := newLive(newCatalog(prefix), etcd)
+	l.each(ctx, keytable.Prefix(l.key(Name{Path: definitions})), func(n Name, kv *mvccpb.KeyValue) { l.read(n, kv.Value) })
+	for _, object := range q.Objects {
+		for _, n := range q.names(l.Catalog, object) {
+			if n.Path == "events" {
+				return s, errors.New("events are never brought back; `quorate data get --decode` prints one")
+			}
+			if why := l.terminating(ctx, n); why != "" {
+				return s, errors.New("nothing was written, because " + why)
+			}
+		}
+	}
+	return Search{q, l.Catalog, now}, l.err
+}
+
+// findPrefix returns the default prefix if that has namespaces, or else the only one that has.
+func findPrefix(ctx context.Context, etcd putback.Etcd) (string, error) {
+	for _, err := range putback.ReadKeys(ctx, etcd, keytable.Prefix(defaultPrefix+namespaces+"/")) {
+		return defaultPrefix, err
+	}
+	var found []string
+	for kv, err := range putback.ReadKeys(ctx, etcd, keytable.Prefix("/")) {
+		if err != nil {
+			return "", err
+		}
+		if prefix, is := strings.CutSuffix(path.Dir(string(kv.Key)), "/"+namespaces); is && !slices.Contains(found, prefix+"/") {
+			found = append(found, prefix+"/")
+		}
+	}
+	if len(found) > 1 {
+		return "", fmt.Errorf("etcd has namespaces below both %s and %s; give the API server's --etcd-prefix", human.Escaped(found[0]), human.Escaped(found[1]))
+	}
+	return append(found, defaultPrefix)[0], nil
+}

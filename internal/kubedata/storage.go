@@ -1,0 +1,108 @@
+package kubedata
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// volume is what decides the fate of a PersistentVolume's data.
+type volume struct {
+	Spec struct {
+		PersistentVolumeReclaimPolicy string
+		ClaimRef                      struct {
+			Namespace, Name string
+			UID             types.UID
+		}
+	}
+}
+
+func (v volume) claim() Name { return Name{claims, v.Spec.ClaimRef.Namespace, v.Spec.ClaimRef.Name} }
+
+// isReclaimed reports whether Kubernetes deletes the data once the claim is gone.
+func (v volume) isReclaimed() bool {
+	policy := v.Spec.PersistentVolumeReclaimPolicy
+	return (policy == "Delete" || policy == "Recycle") && v.Spec.ClaimRef.UID != ""
+}
+
+// checkStorage says which data is gone, and keeps a write from deleting more or hiding the loss.
+func (p *Plan) checkStorage(ctx context.Context) {
+	for _, c := range p.creates(volumes) {
+		var v volume
+		if readInto(p.value(c), &v) != nil || !v.isReclaimed() {
+			continue
+		}
+		if claim := p.live.header(ctx, v.claim()); claim == nil || claim.UID != v.Spec.ClaimRef.UID {
+			c.Action, c.Note = Blocked, "its claim is gone and it is not retained, so Kubernetes would delete it again, with any data that is left"
+		} else {
+			c.Note = "it was not retained, so its data may have been deleted; only the object comes back"
+		}
+	}
+	for _, c := range p.creates(claims) {
+		c.Note = p.dataOf(ctx, c)
+	}
+	for _, c := range p.creates(statefulSets) {
+		for _, claim := range claimsOf(c.Name, p.value(c)) {
+			if old := p.byName[claim]; p.future(ctx, claim) == nil {
+				c.Note = fmt.Sprintf("%s does not exist, so its pod starts on a new, empty volume", p.live.ref(claim).Short())
+			} else if old != nil && old.Action == Exists && old.Note != "" {
+				c.Note = fmt.Sprintf("%s was created again, so its pod does not get the old volume", p.live.ref(claim).Short())
+			}
+		}
+		for _, claim := range c.LostClaims {
+			if p.future(ctx, claim) == nil {
+				c.Action, c.Note = Blocked, fmt.Sprintf("it would start on a new, empty volume; name %s too, or create that claim first", p.live.ref(claim))
+			}
+		}
+	}
+}
+
+// dataOf says why a claim does not get its data back, or returns "". Such a claim is still
+// written: its pods then wait, and do not start on an empty volume.
+func (p *Plan) dataOf(ctx context.Context, c *candidate) string {
+	var claim struct{ Spec struct{ VolumeName string } }
+	if readInto(p.value(c), &claim) != nil {
+		return "it cannot be read, so its volume was not checked"
+	}
+	name := Name{volumes, "", claim.Spec.VolumeName}
+	if back := p.byName[name]; name.Name == "" || back != nil && back.Action == Create {
+		return ""
+	}
+	const lost = "; the claim will be Lost, and its pods will wait"
+	var v volume
+	switch ref := p.live.ref(name); {
+	case p.future(ctx, name) == nil:
+		return fmt.Sprintf("%s was deleted, and its data cannot come back from etcd"+lost, ref)
+	case readInto(p.live.get(ctx, name).GetValue(), &v) != nil:
+		return fmt.Sprintf("%s cannot be read, so it was not checked", ref)
+	case v.Spec.ClaimRef.Name != "" && (v.claim() != c.Name || v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != c.UID):
+		return fmt.Sprintf("%s now belongs to another claim, %s"+lost, ref, p.live.ref(v.claim()))
+	case v.isReclaimed() || v.Spec.PersistentVolumeReclaimPolicy == "Recycle":
+		return fmt.Sprintf("%s is not retained, so Kubernetes has begun to delete its data, which cannot come back from etcd", ref)
+	}
+	return ""
+}
+
+// mostReplicas bounds the claims that are checked for one StatefulSet.
+const mostReplicas = 1000
+
+// claimsOf lists the claims that a StatefulSet's controller creates if they are missing.
+func claimsOf(n Name, value []byte) (all []Name) {
+	var set struct {
+		Spec struct {
+			Replicas             int
+			Ordinals             struct{ Start int }
+			VolumeClaimTemplates []struct{ Metadata struct{ Name string } }
+		}
+	}
+	if set.Spec.Replicas = 1; readInto(value, &set) != nil {
+		return nil
+	}
+	for _, template := range set.Spec.VolumeClaimTemplates {
+		for i := range min(set.Spec.Replicas, mostReplicas) {
+			all = append(all, Name{claims, n.Namespace, fmt.Sprintf("%s-%s-%d", template.Metadata.Name, n.Name, set.Spec.Ordinals.Start+i)})
+		}
+	}
+	return all
+}
