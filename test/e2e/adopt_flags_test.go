@@ -39,15 +39,6 @@ func (h *host) logs(texts ...string) {
 	h.r.eventually(20*time.Second, "the log of "+h.name, func() error { return containsAll(h.log(), texts) })
 }
 
-func containsAll(text string, parts []string) error {
-	for _, part := range parts {
-		if !strings.Contains(text, part) {
-			return fmt.Errorf("no %q in:\n%s", part, text)
-		}
-	}
-	return nil
-}
-
 // runsEtcdWith waits until an etcd that the agent started serves the old key, and checks its flags.
 func (h *host) runsEtcdWith(flags ...string) (args []string) {
 	h.r.t.Helper()

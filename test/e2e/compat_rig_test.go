@@ -29,12 +29,16 @@ import (
 // A fixture's name is RELEASE/KIND. TestWriteFixtures shows how each was made.
 const fixtures = "testdata"
 
+// isUnreleased reports that the current binary writes the fixture. testdata gets it once its release has a commit.
+func isUnreleased(name string) bool { return path.Dir(name) == "next" }
+
 // fixtureHosts are the addresses of the single members in the data directory fixtures.
 // etcd stores its peer URL, so these cannot come from a rig's network.
 var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14",
 	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18",
 	"abandoned": "127.0.62.19", "volumes": "127.0.62.20",
-	"backup-only": "127.0.62.21", "reverted": "127.0.62.22", "rekeyed": "127.0.62.23", "mounted": "127.0.62.24", "named": "127.0.62.25"}
+	"backup-only": "127.0.62.21", "reverted": "127.0.62.22", "rekeyed": "127.0.62.23", "mounted": "127.0.62.24", "named": "127.0.62.25",
+	"packed": "127.0.62.26", "store-volume": "127.0.62.27", "emptied": "127.0.62.28", "adopted-later": "127.0.62.29"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -98,7 +102,7 @@ func openFixture(t *testing.T, root, name string) fixture {
 		f.states = parsed[[]keyState](t, f.read("states.json"))
 	}
 	switch f.kind {
-	case "sealed", "rewound", "abandoned", "rekeyed":
+	case "sealed", "rewound", "abandoned", "rekeyed", "packed":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
 	case "storeless":
@@ -176,6 +180,23 @@ func (r *rig) succeeds(args ...string) error {
 		return fmt.Errorf("exit code %d: %s%s", code, out, errOut)
 	}
 	return nil
+}
+
+func containsAll(text string, parts []string) error {
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			return fmt.Errorf("no %q in:\n%s", part, text)
+		}
+	}
+	return nil
+}
+
+// fails runs a command that must exit with the code and say the text.
+func (r *rig) fails(code int, text string, args ...string) {
+	r.t.Helper()
+	if out, said, got := r.quorate(args...); got != code || !strings.Contains(said, text) {
+		r.t.Fatalf("%v: exit code %d, want %d and %q:\n%s%s", args, got, code, text, out, said)
+	}
 }
 
 // awaitHealthy waits until `quorate status` exits with 0, and returns the status.

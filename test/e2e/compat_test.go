@@ -48,7 +48,17 @@ func checkFixtures(t *testing.T, root string) {
 		"3756414/rekeyed": {"list": fixture.listsEachHistory, "verify": fixture.verifies, "restore": fixture.restoresEachState, "data-dir": fixture.noticesChangedKeys},
 		"3756414/mounted": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "member-list": fixture.awaitsListedVolume, "volume-file": fixture.awaitsRememberedVolume},
 		"3756414/named":   {"address-file": fixture.readsAddress},
+
+		"next/packed": {"names": fixture.knowsSnapshotNames, "restore": fixture.restoresEachState,
+			"recover": func(f fixture) { f.recoversAlone(2) }, "data-dir": fixture.continuesPackedLog},
+		"next/store-volume": {"data-dir": fixture.awaitsStoreVolume},
+		"next/emptied": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "newest": fixture.asksWhichHistory,
+			"export": fixture.exportsEachState, "data-dir": fixture.remembersLostData},
+		"next/adopted-later": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.remembersAdoption},
 	} {
+		if root == fixtures && isUnreleased(name) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for what, check := range checks {

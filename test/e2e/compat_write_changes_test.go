@@ -15,16 +15,18 @@ func (f *fixture) writeStateOf(h *host, history string) {
 	f.states[len(f.states)-1].History = history
 }
 
+// serveAsOwner runs the release's etcd without an agent.
+func (f *fixture) serveAsOwner(a *host, dir string, more ...string) (stop func()) {
+	return a.oldService([]string{}, append([]string{f.program, "etcd", "--name=a", "--data-dir=" + dir,
+		"--listen-client-urls=" + a.url(2379), "--advertise-client-urls=" + a.url(2379), "--listen-peer-urls=" + a.url(2380),
+		"--initial-advertise-peer-urls=" + a.url(2380), "--initial-cluster=a=" + a.url(2380), "--initial-cluster-token=first"}, more...)...)
+}
+
 // writeBackupOnly backs up an etcd whose owner restores it twice: under the same cluster ID, and under a new one.
 func (f *fixture) writeBackupOnly(to string) {
 	a := f.machine("a", 11)
 	a.addr = fixtureHosts[f.kind]
-	serve := func() (stop func()) {
-		return a.oldService([]string{}, f.program, "etcd", "--name=a", "--data-dir="+a.ownersDir(),
-			"--listen-client-urls="+a.url(2379), "--advertise-client-urls="+a.url(2379), "--listen-peer-urls="+a.url(2380),
-			"--initial-advertise-peer-urls="+a.url(2380), "--initial-cluster=a="+a.url(2380), "--initial-cluster-token=first")
-	}
-	stop := serve()
+	stop := f.serveAsOwner(a, a.ownersDir())
 	f.put(f.client("a"), "kept", "by both restores")
 	f.startBesideOwner(a, "--compaction-keep", "2s")
 	a.showsStatus("")
@@ -35,7 +37,7 @@ func (f *fixture) writeBackupOnly(to string) {
 		stop()
 		must(f.t, os.RemoveAll(a.ownersDir()))
 		a.restoreAsOwner(file, next.token)
-		stop = serve()
+		stop = f.serveAsOwner(a, a.ownersDir())
 		f.putStored(f.client("a"), "restored", "into "+next.history)
 		a.showsStatus("", "history="+f.last().History)
 		f.writeStateOf(a, next.history)

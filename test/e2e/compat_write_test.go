@@ -36,8 +36,10 @@ func TestWriteFixtures(t *testing.T) {
 		"beaeed2/abandoned": (*fixture).writeAbandoned, "beaeed2/volumes": (*fixture).writeVolumes,
 		"3756414/backup-only": (*fixture).writeBackupOnly, "3756414/reverted": (*fixture).writeReverted, "3756414/rekeyed": (*fixture).writeRekeyed,
 		"3756414/mounted": (*fixture).writeVolumes, "3756414/named": (*fixture).writeNamed,
+		"next/packed": (*fixture).writePacked, "next/store-volume": (*fixture).writeStoreVolume,
+		"next/emptied": (*fixture).writeEmptied, "next/adopted-later": (*fixture).writeAdoptedLater,
 	} {
-		if _, err := os.Stat(filepath.Join(root, name)); err == nil {
+		if _, err := os.Stat(filepath.Join(root, name)); err == nil || root == fixtures && isUnreleased(name) {
 			continue
 		}
 		t.Run("write "+name, func(t *testing.T) {
@@ -46,7 +48,9 @@ func TestWriteFixtures(t *testing.T) {
 			f, to := &fixture{rig: newRig(t), kind: path.Base(name)}, filepath.Join(root, name)
 			f.dir, f.store = writtenIn, strings.Replace(f.store, f.dir, writtenIn, 1)
 			f.net = "127.0.63" // no rig has it, so an agent on a fixture finds nobody at the old addresses
-			f.program = releasedProgram(t, path.Dir(name))
+			if f.program = program; !isUnreleased(name) {
+				f.program = releasedProgram(t, path.Dir(name))
+			}
 			must(t, os.MkdirAll(to, 0o755))
 			write(f, to)
 			f.end()

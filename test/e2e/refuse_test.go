@@ -14,14 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
-// fails runs a command that must exit with the code and say the text.
-func (r *rig) fails(code int, text string, args ...string) {
-	r.t.Helper()
-	if out, said, got := r.quorate(args...); got != code || !strings.Contains(said, text) {
-		r.t.Fatalf("%v: exit code %d, want %d and %q:\n%s%s", args, got, code, text, out, said)
-	}
-}
-
 // TestRecoverRefusesOrFollows: `recover` exits 0 only if something follows from it.
 func TestRecoverRefusesOrFollows(t *testing.T) {
 	t.Parallel()

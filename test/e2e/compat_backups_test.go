@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/config/record"
+	"github.com/quorate/quorate/internal/control"
+)
+
+// The checks of what a release stores about its backups: packs, names, the store's volume, and what followed --backup-only.
+
+// knowsSnapshotNames: one name still selects its snapshot, and the released one does not.
+func (f fixture) knowsSnapshotNames() {
+	h := f.machine("m", 11)
+	f.does(f.onStore("restore", "--at", "kept", "--to", h.dataDir(), "--initial-cluster", "m="+h.url(2380))...)
+	h.runEtcd(h.name, h.dataDir())
+	h.wantState(f.states[1])
+	f.fails(2, "the names are kept", f.onStore("restore", "--dry-run", "--at", "released")...)
+}
+
+func (f fixture) continuesPackedLog() {
+	if packs, err := filepath.Glob(f.object("log/packs/*/*/*.pack")); len(packs) == 0 {
+		f.t.Fatalf("the fixture has no pack: %v", err)
+	}
+	wantFields(f.t, "protection.json", f.packed("protection.json"), seal.Protection{Encrypted: true, Signed: true, Readable: true})
+	f.resumes(fixtureHosts[f.kind], 1)
+	f.awaitShipped(f.client("a"), f.keys...)
+	f.does(f.onStore("backup", "verify", "--all")...)
+}
+
+// awaitsStoreVolume: the copy of the store is on no volume, so the agent does not use it.
+func (f fixture) awaitsStoreVolume() {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts[f.kind]
+	f.list("a")
+	f.unpackDataDir(a)
+	a.start()
+	a.says(time.Minute, "departure_ledger_unread")
+	f.eventually(time.Minute, "the agent misses the store's volume", func() error {
+		return containsAll(a.log(), []string{"was on a volume at " + filepath.Join(f.dir, "store")})
+	})
+}
+
+// asksWhichHistory: the store alone shows that etcd has lost its data.
+func (f fixture) asksWhichHistory() {
+	f.fails(1, "history=1/0", f.onStore("restore", "--dry-run")...)
+}
+
+// remembersLostData also reads the release's record of its settings, before an agent replaces it.
+func (f fixture) remembersLostData() {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts[f.kind]
+	f.unpackDataDir(a)
+	wantFields(f.t, record.File, f.packed(record.File), record.Read(a.dataDir()).Record)
+	f.unpack("owners-dir.zip", a.ownersDir())
+	a.runEtcd(a.name, a.ownersDir())
+	a.wantState(f.last())
+	f.startBesideOwner(a)
+	f.wantStoredLosses(a.shows(control.CodeDataLost).Losses, 1)
+}
+
+// remembersAdoption: adoption.json alone gives etcd its flags, as on a member that joined later and has lost the store.
+func (f fixture) remembersAdoption() {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts[f.kind]
+	f.list("a")
+	f.unpackDataDir(a)
+	must(f.t, os.Remove(filepath.Join(a.dataDir(), "adopted-flags.json")))
+	must(f.t, os.RemoveAll(f.object("ledger")))
+	a.start()
+	f.voters(time.Minute, "a")
+	a.wantState(f.last())
+	if got := a.etcdFlags(); !slices.Contains(got, adoptedQuota) {
+		f.t.Errorf("etcd runs with %q, want %s", got, adoptedQuota)
+	}
+}

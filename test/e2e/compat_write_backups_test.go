@@ -1,0 +1,108 @@
+//go:build integration && long
+
+package e2e
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/control"
+)
+
+// writePacked has its first state in a pack, a named snapshot of the second, and a released name.
+// It takes minutes, because the agent packs no fresh segment.
+func (f *fixture) writePacked(to string) {
+	f.does("backup", "keygen", filepath.Join(to, "test-keys"))
+	f.keys = flagsOfKeys(f.t, filepath.Join(to, "test-keys"))
+	f.flags = append(f.flags, f.keys...)
+	a := f.single(f.kind)
+	c := f.client("a")
+	f.writeStateOf(a, "1/0")
+	f.eventually(3*time.Minute, "enough segments for a pack", func() error {
+		f.put(c, "filler", "x")
+		_, err := os.Stat(f.object(chain.Key(1, 1, 90)))
+		return err
+	})
+	f.does("backup", "create", a.agentFlag(), "--keep", "released")
+	f.does("backup", "release", "released", a.agentFlag())
+	f.writeStateOf(a, "1/0")
+	f.does("backup", "create", a.agentFlag(), "--keep", "kept")
+	a.term()
+	a.start("--backup-interval", "1m", "--backup-verify-interval", "1m")
+	f.eventually(10*time.Minute, "the first segments are only in a pack", func() error {
+		if _, err := os.Stat(f.object(chain.Key(1, 1, 64))); err == nil {
+			f.put(c, "filler", "x") // an idle cluster takes no snapshot
+			time.Sleep(10 * time.Second)
+			return errors.New("they are unpacked")
+		}
+		return nil
+	})
+	f.writeStateOf(a, "1/0")
+	f.awaitSignedLogEnd()
+	f.awaitVetoer(1)
+	f.packDataDir(a, to)
+}
+
+// writeStoreVolume has its directory store on a volume.
+func (f *fixture) writeStoreVolume(to string) {
+	dir := filepath.Join(f.dir, "store")
+	must(f.t, os.Mkdir(dir, 0o700))
+	must(f.t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=700"))
+	f.t.Cleanup(func() { must(f.t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
+	a := f.single(f.kind)
+	f.writeStates(a, 1)
+	f.awaitFile("a/store-volumes.json", dir)
+	f.packDataDir(a, to)
+}
+
+// writeEmptied backs up an etcd that then starts without its data. Nobody acknowledges the loss.
+func (f *fixture) writeEmptied(to string) {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts[f.kind]
+	stop := f.serveAsOwner(a, a.ownersDir())
+	f.put(f.client("a"), "lost", "with the directory")
+	f.startBesideOwner(a)
+	a.showsStatus("")
+	f.writeStateOf(a, "1/0")
+	stop()
+	must(f.t, os.RemoveAll(a.ownersDir()))
+	stop = f.serveAsOwner(a, a.ownersDir())
+	a.showsStatus(control.CodeDataLost)
+	a.wantMetric("quorate_backup_history", "1")
+	f.put(f.client("a"), "written", "after the loss")
+	f.backup(a)
+	f.states = append(f.states, f.keyState(f.client("a")))
+	f.states[1].History = "1/1"
+	f.packDataDir(a, to)
+	stop()
+	f.pack(a.ownersDir(), filepath.Join(to, "owners-dir.zip"))
+}
+
+// writeAdoptedLater adopts an etcd that got its flags after --backup-only had written the bootstrap record.
+func (f *fixture) writeAdoptedLater(to string) {
+	a := f.machine("a", 11)
+	a.addr, f.flags = fixtureHosts[f.kind], append(f.flags, "--size", "1")
+	f.list("a")
+	dir := filepath.Join(a.dataDir(), "etcd")
+	stop := f.serveAsOwner(a, dir)
+	f.put(f.client("a"), "before", "the backups")
+	f.startBesideOwner(a, "--etcd-data-dir", dir)
+	a.showsStatus("")
+	a.term()
+	stop()
+	stop = f.serveAsOwner(a, dir, adoptedQuota, adoptedOwnFlag)
+	f.put(f.client("a"), "before", "the adoption")
+	a.start()
+	a.storesAdoptedFlags()
+	stop()
+	a.runsEtcdWith(adoptedQuota, adoptedOwnFlag)
+	a.awaitHealthy()
+	f.writeStates(a, 1)
+	f.awaitVetoer(1)
+	f.awaitFile("a/adoption.json", adoptedQuota)
+	f.packDataDir(a, to)
+}
