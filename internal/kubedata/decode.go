@@ -79,7 +79,7 @@ func decodeProtobuf(data []byte) (d decoded, err error) {
 		return d, err
 	}
 	kind := d.envelope.APIVersion + " " + d.envelope.Kind
-	object, err := scheme.New(d.envelope.GroupVersionKind())
+	object, err := scheme.New(readAs(d.envelope.GroupVersionKind()))
 	if d.message, _ = object.(protobufMessage); err != nil || d.message == nil {
 		return d, fmt.Errorf("protobuf of the unknown kind %q", kind)
 	}

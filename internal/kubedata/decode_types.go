@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"slices"
 	"sync"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -21,6 +22,7 @@ import (
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // builtinTypes returns the types that an API server stores as protobuf. It registers them on first
@@ -49,3 +51,20 @@ var builtinTypes = sync.OnceValues(func() (*runtime.Scheme, error) {
 	)
 	return scheme, groups.AddToScheme(scheme)
 })
+
+// sameAsV1 lists beta kinds that have the fields of their v1. An API server still stores the beta
+// version in the release that makes a kind stable. TestKubernetesSamplesDecode checks each entry.
+var sameAsV1 = map[string][]string{
+	"admissionregistration.k8s.io/v1beta1": {"MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"},
+	"networking.k8s.io/v1beta1":            {"IPAddress", "ServiceCIDR"},
+	"resource.k8s.io/v1beta2":              {"DeviceClass", "ResourceClaim", "ResourceClaimTemplate", "ResourceSlice"},
+	"storage.k8s.io/v1beta1":               {"VolumeAttributesClass"},
+}
+
+// readAs returns the kind whose type decodes a stored kind.
+func readAs(stored schema.GroupVersionKind) schema.GroupVersionKind {
+	if slices.Contains(sameAsV1[stored.GroupVersion().String()], stored.Kind) {
+		stored.Version = "v1"
+	}
+	return stored
+}

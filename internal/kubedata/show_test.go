@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
@@ -54,7 +55,8 @@ func TestKubernetesSamplesDecode(t *testing.T) {
 		want, _ := os.ReadFile(strings.TrimSuffix(file, "pb") + "yaml")
 		d, err := decodeValue(value)
 		neverStored := strings.Contains(file, "WatchEvent")
-		if neverStored || err != nil && strings.Contains(err.Error(), "unknown kind") {
+		isListed := slices.Contains(sameAsV1[d.envelope.APIVersion], d.envelope.Kind)
+		if neverStored || !isListed && err != nil && strings.Contains(err.Error(), "unknown kind") {
 			continue
 		}
 		known++
