@@ -1,0 +1,160 @@
+//go:build integration
+
+package e2e
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/quorate/quorate/internal/testutil/etcdbin"
+)
+
+// kubeKeys writes objects as an API server that stores JSON does. Keys are given without the prefix.
+type kubeKeys struct {
+	r      *rig
+	client *clientv3.Client
+	prefix string
+}
+
+func (k kubeKeys) put(key, kind, moreMetadata string) {
+	k.r.t.Helper()
+	version := "v1"
+	if strings.HasSuffix(kind, "Binding") {
+		version = "rbac.authorization.k8s.io/v1"
+	}
+	if parts := strings.Split(key, "/"); len(parts) == 3 {
+		moreMetadata += fmt.Sprintf(`,"namespace":%q`, parts[1])
+	}
+	k.r.put(k.client, k.prefix+key, fmt.Sprintf(`{"apiVersion":%q,"kind":%q,"metadata":{"name":%q,"uid":%q%s}}`, version, kind, path.Base(key), key, moreMetadata))
+}
+
+func (k kubeKeys) delete(keys ...string) {
+	k.r.t.Helper()
+	for _, key := range keys {
+		_, err := k.client.Delete(k.r.t.Context(), k.prefix+key)
+		must(k.r.t, err)
+	}
+}
+
+func (k kubeKeys) all() map[string]string {
+	k.r.t.Helper()
+	got, err := k.client.Get(k.r.t.Context(), k.prefix, clientv3.WithPrefix())
+	must(k.r.t, err)
+	values := map[string]string{}
+	for _, kv := range got.Kvs {
+		values[strings.TrimPrefix(string(kv.Key), k.prefix)] = string(kv.Value)
+	}
+	return values
+}
+
+func (k kubeKeys) want(when string, want map[string]string) {
+	k.r.t.Helper()
+	if got := k.all(); !maps.Equal(got, want) {
+		k.r.t.Errorf("%s, etcd has\n%v\nwant\n%v", when, got, want)
+	}
+}
+
+// deleteShop fills a namespace and deletes it in a controller's steps, between other deletions.
+// It calls halfway in the middle, and returns what etcd must hold after an undelete.
+func (k kubeKeys) deleteShop(halfway func()) map[string]string {
+	k.put("namespaces/shop", "Namespace", "")
+	k.put("namespaces/shop-2", "Namespace", "")
+	k.put("configmaps/shop/web", "ConfigMap", "")
+	k.put("rolebindings/shop/clerk", "RoleBinding", "")
+	k.r.put(k.client, k.prefix+"secrets/shop/till", "k8s:enc:aescbc:v1:first:\x00\xff\x80")
+	want := k.all()
+
+	k.put("rolebindings/shop/former", "RoleBinding", "")
+	k.put("clusterrolebindings/former", "ClusterRoleBinding", "")
+	k.put("configmaps/shop-2/web", "ConfigMap", "")
+	k.put("events/shop/web.1", "Event", "")
+	k.delete("rolebindings/shop/former")
+	k.put("namespaces/shop", "Namespace", fmt.Sprintf(`,"deletionTimestamp":%q`, time.Now().UTC().Format(time.RFC3339)))
+	k.delete("configmaps/shop/web", "clusterrolebindings/former")
+	halfway()
+	k.delete("configmaps/shop-2/web", "events/shop/web.1", "rolebindings/shop/clerk", "secrets/shop/till", "namespaces/shop")
+	return want
+}
+
+// TestUndelete asks a follower's agent right after the deletion. The newest snapshot is from the
+// middle of the deletion, and holds no earlier revision.
+func TestUndelete(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	_, names := r.backedUp(3)
+	leader, followers := r.led(names...)
+	k, agent := kubeKeys{r, r.client(names...), "/registry/"}, followers[0].agentFlag()
+	refuses := func(text string, args ...string) {
+		t.Helper()
+		before := k.all()
+		if _, errOut, code := r.quorate(append([]string{"undelete", agent}, args...)...); code == 0 || !strings.Contains(errOut, text) {
+			t.Errorf("%q: exit code %d, want %q in: %s", args, code, text, errOut)
+		}
+		k.want("after a refusal", before)
+	}
+	want := k.deleteShop(func() {
+		refuses("still under way", "namespace/shop", "--yes")
+		now, err := k.client.Put(t.Context(), "compact_rev_key", "")
+		must(t, err)
+		_, err = k.client.Compact(t.Context(), now.Header.Revision, clientv3.WithCompactPhysical())
+		must(t, err)
+		r.backup(leader)
+	})
+	deleted := k.all()
+	preview := r.does("undelete", agent, "namespace/shop", "--dry-run")
+	if !strings.Contains(preview, "/clerk") || !strings.Contains(preview, "/till") || strings.Contains(preview, "former") {
+		t.Errorf("the preview:\n%s", preview)
+	}
+	k.want("after a dry run", deleted)
+	refuses("not confirmed", "namespace/shop")
+	refuses("namespace/shop", "namespace/shoop", "--yes")
+
+	r.does("undelete", agent, "ns/shop", "--yes")
+	k.want("after the undelete", want)
+	if journal := r.journal(); len(regexp.MustCompile(`order: undelete \S+/shop.*, by ".+"`).FindAllString(journal, -1)) != 1 {
+		t.Errorf("want one order in the journal:\n%s", journal)
+	}
+
+	k.put("configmaps/shop/web", "ConfigMap", `,"labels":{"changed":"later"}`)
+	k.delete("rolebindings/shop/clerk")
+	want = k.all()
+	r.does("undelete", agent, "ns/shop", "--yes")
+	k.want("after later changes and a second run", want)
+	r.onlyEpochOne()
+}
+
+// TestUndeleteBackupOnly: two API servers share an etcd that requires a login. Only a command
+// that can read the agent's key token may see or write their objects.
+func TestUndeleteBackupOnly(t *testing.T) {
+	t.Parallel()
+	r := withAuth(t)
+	a := r.machine("a", 11)
+	r.own(etcdbin.V35, []*host{a}, "--bcrypt-cost", "4")
+	r.put(r.client("a"), "k", "v")
+	r.enableAuth(r.client("a"))
+	a.backUp(r.flags[slices.Index(r.flags, "--etcd-user"):]...)
+	root := r.asRoot("a")
+	r.putStored(root, "k", "stored")
+
+	usual, other := kubeKeys{r, root, "/registry/"}, kubeKeys{r, root, "/tenants/blue/"}
+	usual.deleteShop(func() {})
+	want, deleted := other.deleteShop(func() {}), usual.all()
+	if out, code := a.command("undelete", "namespace/shop", "--etcd-prefix", "/tenants/blue", "--yes"); code != 0 {
+		t.Fatal(out)
+	}
+	other.want("after the undelete", want)
+
+	stranger := r.machine("x", 12)
+	stranger.wantRefusal("permission denied", "undelete", a.agentFlag())
+	stranger.wantRefusal("permission denied", "undelete", a.agentFlag(), "namespace/shop", "--yes")
+	usual.want("under the other prefix", deleted)
+	r.storeSays("order: undelete", "journal")
+}
