@@ -16,6 +16,12 @@ const aDay = 24 * time.Hour
 
 var weekOfLog = Retention{Last: 10, Hourly: 24, Daily: 7, Weekly: 4, Window: 7 * aDay}
 
+// failer is the part of testing.T that these checks use, so that TestMutants can run them too.
+type failer interface {
+	Errorf(format string, args ...any)
+	Fatalf(format string, args ...any)
+}
+
 // ageing is a store that gets log and snapshots, and is pruned.
 type ageing struct {
 	Inventory
@@ -116,7 +122,9 @@ func (a *ageing) randomEvent(r *rand.Rand) {
 	}
 }
 
-func TestWindowProperties(t *testing.T) {
+func TestWindowProperties(t *testing.T) { checkWindowProperties(t) }
+
+func checkWindowProperties(t failer) {
 	for seed := range uint64(16) {
 		r, a, plain, full := rand.New(rand.NewPCG(seed, 0)), newAgeing(), newAgeing(), newAgeing()
 		policy := Retention{Last: 1 + r.IntN(10), Hourly: r.IntN(3), Daily: r.IntN(8), Window: time.Duration(1+r.IntN(200)) * time.Hour}
@@ -151,7 +159,9 @@ func TestWindowProperties(t *testing.T) {
 	}
 }
 
-func TestWindowStaysSmall(t *testing.T) {
+func TestWindowStaysSmall(t *testing.T) { checkWindowStaysSmall(t) }
+
+func checkWindowStaysSmall(t failer) {
 	a := newAgeing()
 	a.Snapshots[0].Name = "first"
 	for range 35 {
@@ -163,7 +173,9 @@ func TestWindowStaysSmall(t *testing.T) {
 	}
 }
 
-func TestWindowBoundsAReplay(t *testing.T) {
+func TestWindowBoundsAReplay(t *testing.T) { checkWindowBoundsAReplay(t) }
+
+func checkWindowBoundsAReplay(t failer) {
 	a := newAgeing()
 	a.run(5*24, 1_000_000)
 	for i, b := range a.Snapshots[1:] {
@@ -173,7 +185,9 @@ func TestWindowBoundsAReplay(t *testing.T) {
 	}
 }
 
-func TestWindowOfAFewHoursHasSteps(t *testing.T) {
+func TestWindowOfAFewHoursHasSteps(t *testing.T) { checkWindowOfAFewHoursHasSteps(t) }
+
+func checkWindowOfAFewHoursHasSteps(t failer) {
 	a, policy := newAgeing(), Retention{Last: 1, Window: 7 * aDay}
 	for range 40 {
 		a.write(time.Minute, 100)
@@ -186,7 +200,9 @@ func TestWindowOfAFewHoursHasSteps(t *testing.T) {
 	}
 }
 
-func TestWindowAndWrongClocks(t *testing.T) {
+func TestWindowAndWrongClocks(t *testing.T) { checkWindowAndWrongClocks(t) }
+
+func checkWindowAndWrongClocks(t failer) {
 	for _, jump := range []time.Duration{4 * aDay, 400 * aDay, -4 * aDay, -9000 * aDay} {
 		for _, corrected := range []bool{false, true} {
 			a := newAgeing()
@@ -208,7 +224,9 @@ func TestWindowAndWrongClocks(t *testing.T) {
 	}
 }
 
-func TestUnreadManifestKeepsItsLog(t *testing.T) {
+func TestUnreadManifestKeepsItsLog(t *testing.T) { checkUnreadManifestKeepsItsLog(t) }
+
+func checkUnreadManifestKeepsItsLog(t failer) {
 	a := newAgeing()
 	a.run(3*24, 10)
 	base := a.Snapshots[0]
@@ -217,14 +235,14 @@ func TestUnreadManifestKeepsItsLog(t *testing.T) {
 		t.Errorf("the log begins at %d", a.Chains[0].First)
 	}
 	if a.run(6*24, 10); a.Chains[0].First == base.Index+1 {
-		t.Error("it holds the log beyond the window")
+		t.Errorf("it holds the log beyond the window")
 	}
 }
 
-func TestPackable(t *testing.T) {
-	at := func(key string, e cluster.Epoch, index uint64, age time.Duration) cluster.Backup {
-		return cluster.Backup{Key: key, Epoch: e, Index: index, Revision: int64(index), At: noon.Add(-age)}
-	}
+func TestPackable(t *testing.T) { checkPackable(t) }
+
+func checkPackable(t failer) {
+	at := snapshotOf
 	all := []cluster.Backup{at("former", 1, 90, 2*aDay), at("stale", 2, 10, aDay), at("recent", 2, 20, 7*time.Hour), at("newest", 2, 30, 0)}
 	fresh, untested := noon.Add(-unpackedFresh), noon.Add(-6*time.Hour)
 	for _, row := range []struct {
@@ -245,21 +263,30 @@ func TestPackable(t *testing.T) {
 			t.Errorf("%+v: got %+v", row, got)
 		}
 	}
+	all[0].At = noon.Add(-time.Hour)
+	if got := Packable(Inventory{Now: noon, Snapshots: all, Tested: []string{"former"}}, weekOfLog, StoredChain{Epoch: 2, Number: 1}); got != (PackBound{30, untested}) {
+		t.Errorf("after a recent test of the former epoch: got %+v", got)
+	}
 }
 
-func TestPackingWaits(t *testing.T) {
+func TestPackingWaits(t *testing.T) { checkPackingWaits(t) }
+
+func checkPackingWaits(t failer) {
 	upgraded, neverHad := keeps(ownRules, "b"), storedList(func(c *cluster.Checkpoint) { c.Vetoers = []string{"a", "b"} })
 	for name, row := range map[string]struct {
 		o      Observation
 		waited time.Duration
 		want   string
 	}{
-		"all are upgraded":            {house3(keeps(ownRules, "b", "c")), 0, ""},
-		"one is older":                {house3(upgraded), 9 * aDay, "an earlier release of quorate runs on c"},
-		"one is unresponsive":         {house3(upgraded, silent("c")), 9 * aDay, "no agent responds on c"},
-		"a backup agent is down":      {house3(upgraded, silent("c"), onlyBacksUp), time.Hour, "no agent responds on c"},
-		"it is gone":                  {house3(upgraded, silent("c"), onlyBacksUp), aDay, ""},
-		"a member never had an agent": {house3(upgraded, silent("c"), onlyBacksUp, neverHad), 0, ""},
+		"all are upgraded":              {house3(keeps(ownRules, "b", "c")), 0, ""},
+		"one is older":                  {house3(upgraded), 9 * aDay, "an earlier release of quorate runs on c"},
+		"one is unresponsive":           {house3(upgraded, silent("c")), 9 * aDay, "no agent responds on c"},
+		"a backup agent is down":        {house3(upgraded, silent("c"), onlyBacksUp), time.Hour, "no agent responds on c"},
+		"it is gone":                    {house3(upgraded, silent("c"), onlyBacksUp), aDay, ""},
+		"a member never had an agent":   {house3(upgraded, silent("c"), onlyBacksUp, neverHad), 0, ""},
+		"it had one that only backs up": {house3(upgraded, silent("c"), onlyBacksUp, neverHad, storedBackupOnly("c")), 0, "no agent responds on c"},
+		"this agent has just started":   {house3(upgraded, silent("c"), onlyBacksUp, neverHad, func(o *Observation) { o.Self.Since = o.Now }), 0, "no agent responds on c"},
+		"the members are unknown":       {Observation{}, 9 * aDay, "etcd does not list its members"},
 	} {
 		if got := PackingWaits(row.o, row.waited); !strings.HasPrefix(got, row.want) || row.want == "" && got != "" {
 			t.Errorf("%s: %q", name, got)

@@ -55,6 +55,9 @@ func mut(k int, guard bool) bool {
 	if mutantOn == k {
 		return mutantForce
 	}
+	if outcomesSeen != nil {
+		outcomesSeen[guardOutcome{k, guard}] = true
+	}
 	return guard
 }
 
@@ -183,16 +186,13 @@ func runWithin(t *testing.T, list string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables, sample := specification(), sampled()
-	if notices(tables, sample) {
-		t.Fatal("the tests fail without any mutant")
-	}
+	reaching := checksByOutcome(t, mutantChecks())
 	for _, m := range mutants {
 		if *mutantsLimit > 0 && cpuTime(t) > *mutantsLimit {
 			return
 		}
 		mutantOn, mutantForce = m.K, m.Force
-		noticed := notices(tables, sample)
+		noticed := slices.ContainsFunc(reaching[guardOutcome{m.K, !m.Force}], notices)
 		mutantOn = -1
 		if noticed {
 			fmt.Println("killed: " + m.Name)
@@ -232,39 +232,6 @@ func specification() []table {
 	return append(out, table{claimRows(), askClaim}, table{shutdownRows(), askShutdown}, table{explainRows(), askExplain}, table{stepsRows(), askSteps}, table{stakesRows(), askStakes}, table{rememberRows(), askRemember}, table{unheardRows(), askUnheard}, table{outrunRows(), askOutrun}, table{seeksRows(), askSeeks},
 		table{successorRows(), askSuccessor}, table{misplacedRows(), askMisplaced}, table{nextPlacementRows(), askNextPlacement}, table{quorumEndedRows(), askEarly}, table{watchesLogRows(), askWatches},
 		table{obstacleRows(), RewindObstacle}, table{guardClaimRows(), askClaim}, table{guardExplainRows(), askExplain}, table{guardShutdownRows(), askShutdown})
-}
-
-// notices says that a sentence of the specification or an invariant fails; a
-// mutant that panics is noticed too.
-func notices(tables []table, sample []Observation) (noticed bool) {
-	defer func() { noticed = noticed || recover() != nil }()
-	for _, t := range tables {
-		if wrong(t.rows, t.ask) {
-			return true
-		}
-	}
-	if wrong(backlogRows(), askBacklog) {
-		return true
-	}
-	if wrong(inheritedRows(), askInherited) || wrong(stillValidRows(), askStillValid) || wrong(afterStartRows(), askAfterStart) || wrong(lateFounderRows(), askLateFounder) || len(wrongFenceReads()) > 0 || len(wrongEdges()) > 0 ||
-		wrong(outdatedRows(), askOutdated) {
-		return true
-	}
-	if wrong(printRows(), askPrint) || wrong(printStartRows(), askPrintStart) || wrong(provesRows(), askProves) || wrong(retainLogRows(), askRetainLog) ||
-		wrong(historyLogRows(), askHistoryLog) || wrong(unprunedRows(), askUnpruned) || wrong(looksRows(), askLooks) || wrong(gapRows(), askGap) {
-		return true
-	}
-	return slices.ContainsFunc(sample, func(o Observation) bool { return violated(o, Decide(o)) != "" })
-}
-
-// wrong says that a sentence of the table fails.
-func wrong[S any](rows map[string]rowOf[S], ask func(S) string) bool {
-	for _, r := range rows {
-		if ask(r.see) != r.want {
-			return true
-		}
-	}
-	return false
 }
 
 func writeJSON(t *testing.T, name string, v any) {
@@ -390,6 +357,8 @@ func rewrite(src []byte, sites []site, k int) []byte {
 var equivalent = map[string]string{
 	"lastMembers: o.table == nil is true":                                "the cache only saves time",
 	"lastMembers: *o.table == nil is true":                               "likewise",
+	"Expire: len(in.Unread) == 0 is false":                               "the second pass would give the same result",
+	"inWindow: in.Floor.Key != \"\" is true":                             "no snapshot sorts before the zero one",
 	"obstacle: len(survivors) > 0 is true":                               "a survivor is awaited only if there is one; the guard protects MaxFunc",
 	"LostStamp: led is true":                                             "without a leader the report is zero, and has no stamp",
 	"census: m.vote == isRemoved is false":                               "a removed member holds data or is given up, and has no vote",
