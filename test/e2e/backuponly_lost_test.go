@@ -73,7 +73,7 @@ func TestBackupOnlyDataLost(t *testing.T) {
 func TestBackupOnlyRevertAfterRestore(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	a, image := r.machine("a", 11), t.TempDir()
+	a, image := r.machine("a", 11), filepath.Join(r.dir, "image")
 	o, c := r.own(etcdbin.V34, []*host{a}), r.client("a")
 	a.backUp()
 	r.putStored(c, "k", "exported")
