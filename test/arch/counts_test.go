@@ -18,7 +18,7 @@ func TestCounts(t *testing.T) {
 	}{
 		{"decision codes", len(plan.Codes()), 350},
 		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 789},
-		{"methods of Agent", countAgentMethods(t), 114},
+		{"methods of Agent", countAgentMethods(t), 116},
 		{"excuses in test/agents", countExcuses(t), 37},
 	} {
 		if c.got != c.pinned {

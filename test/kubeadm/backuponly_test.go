@@ -53,22 +53,14 @@ func TestBackupOnly(t *testing.T) {
 	})
 }
 
-// putsBack deletes the Deployment and the ConfigMap, finds the first deletion, and undoes both.
+// putsBack deletes the Deployment and the ConfigMap, and undoes both.
 func (n *node) putsBack(quorate string) {
 	n.t.Helper()
 	const pods = "kubectl get pods -l app=web -o name | grep pod/"
 	n.until(pods)
 	n.sh("kubectl delete configmap web; kubectl delete deployment web")
 	n.until("! " + pods)
-	log, rewind, _ := strings.Cut(n.documented(besidePage, "data log", "sudo quorate", quorate), "\n")
-	forBoth := func(line string) string {
-		return strings.Replace(line, "deployments", "configmaps", 1) + "\n" + line + "\n"
-	}
-	find := "{ " + forBoth(log) + "} >changes.log; "
-	n.until(find + "grep configmaps changes.log | tail -1 | grep -i delete; grep deployments changes.log | tail -1 | grep -i delete")
-	n.t.Log(n.sh("cat changes.log"))
-	before := n.sh("grep configmaps changes.log | tail -1 | awk '{print $1 - 1}'")
-	n.sh(forBoth(strings.Replace(rewind, "4711", before+" --yes", 1)))
+	n.t.Log(n.sh(n.documented(besidePage, "quorate undelete", "sudo quorate undelete", quorate+" undelete --yes")))
 	n.until("kubectl get configmap web -o yaml | grep blue")
 	n.until(pods)
 }
