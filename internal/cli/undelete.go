@@ -106,6 +106,15 @@ func writeObjects(ctx context.Context, a *control.Client, p control.UndeletePrev
 		return nil, err
 	}
 	fmt.Fprintf(to.out, "Brought back %s.\n", counted(done.Created, "object"))
+	notes := 0
+	for _, o := range p.Objects {
+		if o.Note != "" {
+			notes++
+		}
+	}
+	if notes > 0 {
+		fmt.Fprintf(to.out, "Not everything is as it was: see the NOTE on %s above.\n", counted(notes, "object"))
+	}
 	for _, ref := range done.Conflicts {
 		fmt.Fprintf(to.out, "Not written, because someone else has just taken its name, its owner's name or its address: %s\n", ref)
 	}

@@ -67,7 +67,8 @@ clusterroles - ClusterRole.rbac.authorization.k8s.io
 rolebindings ns RoleBinding.rbac.authorization.k8s.io
 roles ns Role.rbac.authorization.k8s.io
 priorityclasses - PriorityClass.scheduling.k8s.io pc
-storageclasses - StorageClass.storage.k8s.io sc`
+storageclasses - StorageClass.storage.k8s.io sc
+volumeattributesclasses - VolumeAttributesClass.storage.k8s.io vac`
 
 // Name is where an object is stored: PREFIX/Path/Namespace/Name.
 type Name struct{ Path, Namespace, Name string }

@@ -23,9 +23,11 @@ func TestPeriods(t *testing.T) {
 		"a missing segment":         {remove(2), "2-10 21-64", "between revisions 10 and 20 is not stored"},
 		"a damaged segment":         {damageSegment(2), "2-10 21-64", "between revisions 10 and 20 is not stored"},
 	} {
-		for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}} {
-			t.Run(fmt.Sprint(name, order), func(t *testing.T) {
-				r, warnings := fixture(t, true, c.damage), ""
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			stored := fixture(t, true, c.damage)
+			for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}} {
+				r, warnings := *stored, ""
 				r.Warn = func(text string) { warnings += text + "\n" }
 				periods := r.Periods()
 				if start, err := periods.Start(t.Context(), 3); err != nil || start != (cluster.Point{}) {
@@ -50,8 +52,8 @@ func TestPeriods(t *testing.T) {
 				if got.end(); strings.Join(got.text, " ") != c.want || !strings.Contains(warnings, c.warns) || c.warns == "" && warnings != "" {
 					t.Errorf("read %v, with the warnings %q", got.text, warnings)
 				}
-			})
-		}
+			}
+		})
 	}
 }
 
