@@ -52,6 +52,7 @@ func finder(c config.Config) agent.Finder {
 }
 
 // findDeleted is the child process. A failure repeats the warnings, because a gap in the log may explain it.
+// It does not call SaveMemory, because that slows the search while an operator waits.
 func findDeleted(ctx context.Context, j findJob) (findResult, error) {
 	reserve.Protect(j.Protect)
 	var warnings []string
@@ -73,7 +74,6 @@ func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Fou
 		return none, err
 	}
 	defer st.Close()
-	SaveMemory()
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {}, Warn: warn})
 	r.Await(ctx, j.Search.Now, j.Applied, j.Wait)
 	var at cluster.Point

@@ -23,6 +23,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
 const (
@@ -157,7 +159,7 @@ func (a *Applier) Revision() int64 { return a.kv.Rev() }
 // Apply applies the entry after the last one; one that is applied already is
 // passed over. After an error nothing more can be done but Close.
 func (a *Applier) Apply(e *raftpb.Entry) error {
-	return a.applyEntry(e, func(r *pb.InternalRaftRequest) { _ = applyWith(a.apply, r) })
+	return a.applyEntry(e, func(r *pb.InternalRaftRequest) { _ = a.applyWith(a.apply, r) })
 }
 
 // applyEntry is Apply, with do to carry out the entry's request.
@@ -213,7 +215,11 @@ func (alone) ForceSnapshot()           {}
 
 // applyWith returns etcd's refusal of a request, or nil. Nobody waits for the result, so what a
 // transaction only reads is not looked up.
-func applyWith(u apply.UberApplier, r *pb.InternalRaftRequest) error {
+func (a *Applier) applyWith(u apply.UberApplier, r *pb.InternalRaftRequest) error {
+	if table, is := a.kv.(keytable.Expecter); is {
+		table.Expect(r.Txn)
+		defer table.Expect(nil)
+	}
 	if result := u.Apply(&apply.InternalRaftRequestWrapper{InternalRaftRequest: r, SkipRangeExecution: r.Txn != nil}, membership.ApplyBoth); result != nil {
 		return result.Err
 	}

@@ -78,15 +78,15 @@ func (in *interpreter) apply(r *pb.InternalRaftRequest, unusual func(cause) bool
 	if in.stoppedBy(alarm, r) {
 		return false
 	}
-	err := applyWith(in.unalarmed, r)
+	err := in.a.applyWith(in.unalarmed, r)
 	if isDenied(err) && in.alarmsReplace && alarm != pb.AlarmType_NONE && !unusual(cause{Alarm: true}) {
 		r.Header = in.root()
-		err = applyWith(in.unalarmed, r)
+		err = in.a.applyWith(in.unalarmed, r)
 	}
 	if in.dropsReads && in.failedOnRead(r, err) && unusual(cause{Answerer: answerer}) {
 		r.Txn = withoutReads(r.Txn)
 		in.permit(r)
-		err = applyWith(in.unalarmed, r)
+		err = in.a.applyWith(in.unalarmed, r)
 	}
 	return err == nil
 }
@@ -94,7 +94,7 @@ func (in *interpreter) apply(r *pb.InternalRaftRequest, unusual func(cause) bool
 func (in *interpreter) applyNotingAlarms(r *pb.InternalRaftRequest) {
 	kind := r.GetAlarm().GetAlarm()
 	was := in.a.alarmed(kind)
-	_ = applyWith(in.a.apply, r) // a refusal is a result like any other
+	_ = in.a.applyWith(in.a.apply, r) // a refusal is a result like any other
 	switch is := in.a.alarmed(kind); {
 	case is && !was:
 		in.lastAlarm = kind

@@ -3,7 +3,9 @@ package keytable
 import (
 	"context"
 	"errors"
+	"slices"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/traceutil"
 	"go.etcd.io/etcd/server/v3/lease"
@@ -35,6 +37,23 @@ type store struct {
 	mvcc.KV
 	t      *Table
 	leases lease.Lessor
+	// skipsValues is set while no comparison needs a value.
+	skipsValues bool
+}
+
+// Expecter is implemented by the result of Table.Store.
+type Expecter interface {
+	// Expect announces the transaction that is applied next, or nil after it. Values are on disk,
+	// and most transactions compare only revisions.
+	Expect(*pb.TxnRequest)
+}
+
+func (s *store) Expect(txn *pb.TxnRequest) { s.skipsValues = txn != nil && !comparesValues(txn) }
+
+func comparesValues(txn *pb.TxnRequest) bool {
+	nested := func(op *pb.RequestOp) bool { return comparesValues(op.GetRequestTxn()) }
+	return slices.ContainsFunc(txn.GetCompare(), func(c *pb.Compare) bool { return c.GetTarget() == pb.Compare_VALUE }) ||
+		slices.ContainsFunc(txn.GetSuccess(), nested) || slices.ContainsFunc(txn.GetFailure(), nested)
 }
 
 func (s *store) Rev() int64      { return s.t.revision }
@@ -77,6 +96,18 @@ func (s *store) Compact(_ *traceutil.Trace, revision int64) (<-chan struct{}, er
 type reading struct{ *store }
 
 func (reading) End() {}
+
+// Range serves a transaction's comparisons and checks. Its writes read through writing.
+func (rd reading) Range(ctx context.Context, key, end []byte, o mvcc.RangeOptions) (*mvcc.RangeResult, error) {
+	if !rd.skipsValues || o.Rev != 0 {
+		return rd.store.Range(ctx, key, end, o)
+	}
+	found := &mvcc.RangeResult{Rev: rd.t.revision}
+	for r := range rd.t.within(rangeOf(key, end)) {
+		found.KVs, found.Count = append(found.KVs, r.withoutValue()), found.Count+1
+	}
+	return found, nil
+}
 
 // writing is one write transaction. All of its changes get the next revision.
 type writing struct {

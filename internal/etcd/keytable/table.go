@@ -133,8 +133,12 @@ func (t *Table) within(in Range) iter.Seq[row] {
 	}
 }
 
+func (r row) withoutValue() *mvccpb.KeyValue {
+	return &mvccpb.KeyValue{Key: []byte(r.key), CreateRevision: r.created, ModRevision: r.modified, Version: r.version, Lease: r.lease}
+}
+
 func (t *Table) keyValue(r row) (kv *mvccpb.KeyValue, err error) {
-	kv = &mvccpb.KeyValue{Key: []byte(r.key), CreateRevision: r.created, ModRevision: r.modified, Version: r.version, Lease: r.lease}
+	kv = r.withoutValue()
 	switch {
 	case r.size == 0:
 	case r.spilled:
