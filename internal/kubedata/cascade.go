@@ -21,7 +21,7 @@ type candidate struct {
 	Note         string
 	Named        bool   // in the query
 	Needs        []Name // its namespace and its CRD
-	LostClaims   []Name // of a StatefulSet: those of its claims that the log shows as deleted
+	Claims       []Name // of a StatefulSet: those of its claims that have existed
 	Offset, Size int64  // of its value
 }
 
@@ -100,9 +100,23 @@ func (c *cascade) candidates() (all []candidate, _ error) {
 			all = append(all, candidate{Name: n, Action: LeftOut, Note: "it was deleted right after " + ref.Short() + ", but its owners are encrypted; to bring it back, name it too"})
 		}
 	}
+	all = append(all, c.newerThanState(seen)...)
 	c.warnOfEarlier()
 	c.found.Deletions = append(c.found.Deletions, Deletion{Ref: ref, Began: c.root.began, At: c.root.state.At(), Took: took})
 	return all, nil
+}
+
+// newerThanState lists what the deletion took, but an earlier --at does not have.
+func (c *cascade) newerThanState(seen map[Name]bool) (all []candidate) {
+	for n, some := range c.of {
+		if !seen[n] && slices.ContainsFunc(some, func(d *deletion) bool {
+			return d.created > c.root.state.Revision && d.created < c.root.began.Revision && slices.Contains(c.chain(d), c.root.deletion)
+		}) {
+			all = append(all, candidate{Name: n, Action: LeftOut, Note: "it was created after --at"})
+		}
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return a.compare(b.Name) })
+	return all
 }
 
 // readHeaders reads the objects that the deletion could reach. An owner in a namespace has dependents only there.
@@ -148,7 +162,7 @@ func (c *cascade) wasDeletedEarlier(n Name) bool {
 func (c *cascade) wasDeletedAgain(n Name) bool {
 	later, ofRoot := c.after(n, c.root.state), c.after(c.root.Name, c.root.state)
 	return len(later) > 1 && slices.ContainsFunc(later[1:], func(d *deletion) bool {
-		return d.UID == c.headers[n].UID && (len(ofRoot) < 2 || comparePoints(d.first(), ofRoot[1].first()) < 0)
+		return (d.Opaque || d.UID == c.headers[n].UID) && (len(ofRoot) < 2 || comparePoints(d.first(), ofRoot[1].first()) < 0)
 	})
 }
 
@@ -165,9 +179,9 @@ func (c *cascade) candidate(n Name) candidate {
 	case isMadeAgain(n, o.header), n.Path == endpoints && hasSelector(c.value(Name{services, n.Namespace, n.Name})):
 		o.Action = LeftOut
 	case c.wasDeletedAgain(n):
-		o.Action, o.Note = LeftOut, "it came back before, and was deleted again; to bring it back, name it"
+		o.Action, o.Note = LeftOut, "it was deleted again later; to bring it back, name it"
 	case n.Path == statefulSets:
-		o.LostClaims = slices.DeleteFunc(claimsOf(n, c.value(n)), func(claim Name) bool { return len(c.of[claim]) == 0 })
+		o.Claims = slices.DeleteFunc(claimsOf(n, c.value(n)), func(claim Name) bool { return len(c.of[claim]) == 0 && !c.existed(claim) })
 	}
 	return o
 }

@@ -119,6 +119,14 @@ func (ds *deletions) cause(d *deletion) *deletion {
 	return nil
 }
 
+// chain returns d, its cause, the cause of that, and so on.
+func (ds *deletions) chain(d *deletion) (all []*deletion) {
+	for ; d != nil && !slices.Contains(all, d); d = ds.cause(d) {
+		all = append(all, d)
+	}
+	return all
+}
+
 // takenBy lists the objects whose deletion takes this one, although they do not own it.
 func takenBy(n Name) []Name {
 	if n.Path == endpoints {
@@ -133,10 +141,7 @@ func (ds *deletions) cascades(namespace string, since cluster.Point) (all []Dele
 	took := map[*deletion]int{}
 	for _, some := range ds.of {
 		for _, d := range some {
-			chain := []*deletion{d}
-			for e := ds.cause(d); e != nil && !slices.Contains(chain, e); e = ds.cause(e) {
-				chain = append(chain, e)
-			}
+			chain := ds.chain(d)
 			if namespace == "" || d.Namespace == namespace || d.Name == (Name{namespaces, "", namespace}) {
 				took[chain[len(chain)-1]] += min(1, len(chain)-1)
 			}
@@ -157,7 +162,7 @@ func isRolloutHistory(path string) bool {
 }
 
 // nearest returns up to five deleted objects that KIND/NAME may be a mistake for.
-func (ds *deletions) nearest(object string) (near []string) {
+func (ds *deletions) nearest(object string) []Name {
 	kind, name, _ := strings.Cut(strings.ToLower(object), "/")
 	paths, distances := ds.resolve(kind), map[Name]int{}
 	for n := range ds.of {
@@ -169,8 +174,5 @@ func (ds *deletions) nearest(object string) (near []string) {
 		}
 	}
 	names := slices.SortedFunc(maps.Keys(distances), func(a, b Name) int { return cmp.Or(distances[a]-distances[b], a.compare(b)) })
-	for _, n := range names[:min(5, len(names))] {
-		near = append(near, ds.ref(n).String())
-	}
-	return near
+	return names[:min(5, len(names))]
 }

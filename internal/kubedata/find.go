@@ -39,6 +39,8 @@ type Search struct {
 	Query
 	Catalog Catalog
 	Now     cluster.Point // of the running cluster
+	// Exists says that a named object exists, so this may be a repeated run.
+	Exists bool
 }
 
 // Found is the result of a search, for Prepare.
@@ -147,8 +149,9 @@ func (f *finder) warn(format string, args ...any) {
 	f.found.Warnings = append(f.found.Warnings, fmt.Sprintf(format, args...))
 }
 
+// hasReadPastCascades is false in a repeated run, which must see what was deleted since the first.
 func (f *finder) hasReadPastCascades() bool {
-	return len(f.asked) > 0 && !slices.ContainsFunc(f.search.Objects, func(object string) bool {
+	return len(f.asked) > 0 && !f.search.Exists && !slices.ContainsFunc(f.search.Objects, func(object string) bool {
 		d := f.chosen(object)
 		return len(d) == 0 || comparePoints(d[0].ended, f.at) < 0 || f.found.To.Time.Sub(d[0].ended.Time) < cascadeLasts
 	})
@@ -166,7 +169,10 @@ func (f *finder) needsEarlier() bool {
 		if d := f.chosen(object); len(d) > 0 { // a pod's deletionTimestamp is the end of its grace period
 			return isZero(d[0].began) && d[0].Terminating != nil && d[0].Terminating.Sub(f.found.From.Time) < searchFor
 		}
-		return read < lately || read < searchFor && len(f.nearest(object)) == 0
+		kind, _, _ := strings.Cut(object, "/")
+		paths := f.resolve(kind)
+		looksMistyped := slices.ContainsFunc(f.nearest(object), func(n Name) bool { return len(paths) == 0 || slices.Contains(paths, n.Path) })
+		return read < lately || read < searchFor && !looksMistyped
 	})
 }
 
@@ -198,6 +204,9 @@ func (f *finder) rootOf(object string) (root, error) {
 		return root{}, fmt.Errorf("%s may mean %s or %s; name one of them", object, f.ref(chosen[0].Name).Short(), f.ref(chosen[1].Name).Short())
 	}
 	d := chosen[0]
+	if !isZero(d.ended) && comparePoints(d.ended, f.at) < 0 {
+		f.warn("%s was not deleted after --at, so this undoes its last deletion before that", f.ref(d.Name))
+	}
 	const giveAt = "give --at with a point just before that; `quorate data log %s` shows its changes"
 	switch ref, existed := f.ref(d.Name), !isZero(f.at) && d.created <= f.at.Revision && comparePoints(f.at, d.before()) <= 0; {
 	case existed && (isZero(d.began) || d.Opaque): // only the operator can say when it began
@@ -223,7 +232,10 @@ func (f *finder) notFound(object string) error {
 	}
 	text := fmt.Sprintf("the log shows no deletion of %s below %s since %s", what, f.Prefix, f.found.From.Time.UTC().Format(time.RFC3339))
 	if near := f.nearest(object); len(near) > 0 {
-		text += "\nthe nearest deleted objects are:\n  " + strings.Join(near, "\n  ")
+		text += "\nthe nearest deleted objects are:"
+		for _, n := range near {
+			text += "\n  " + f.ref(n).String()
+		}
 	}
 	return errors.New(text + "\n`quorate undelete` lists deletions, and with --at TIME earlier ones")
 }

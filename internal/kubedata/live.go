@@ -106,9 +106,10 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 			if why := l.terminating(ctx, n); why != "" {
 				return s, errors.New("nothing was written, because " + why)
 			}
+			s.Exists = s.Exists || l.header(ctx, n) != nil
 		}
 	}
-	return Search{q, l.Catalog, now}, l.err
+	return Search{q, l.Catalog, now, s.Exists}, l.err
 }
 
 // findPrefix returns the default prefix if that has namespaces, or else the only one that has.

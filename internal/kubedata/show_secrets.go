@@ -65,11 +65,12 @@ func secretValues(secret map[string]any) map[[2]string]secretValue {
 			add(section, data, name)
 		}
 	}
-	// kubectl, kapp and other tools keep a copy of the object in an annotation.
+	// kubectl, kapp and other tools keep a copy of the object in an annotation. OpenShift keeps a token in one.
 	annotations := innerMap(innerMap(secret, "metadata"), "annotations")
 	for name, value := range annotations {
 		text, _ := value.(string)
-		if name == corev1.LastAppliedConfigAnnotation || strings.Contains(text, `"data"`) || strings.Contains(text, `"stringData"`) {
+		isCopy := slices.ContainsFunc([]string{`"data"`, "data:", "stringData"}, func(mark string) bool { return strings.Contains(text, mark) })
+		if isCopy || name == corev1.LastAppliedConfigAnnotation || name == "openshift.io/token-secret.value" {
 			add("metadata", annotations, name)
 		}
 	}

@@ -171,3 +171,11 @@ func TestWhatIsNotDecodedIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretAnnotations(t *testing.T) {
+	annotations := map[string]any{"openshift.io/token-secret.value": "token", "copy": "data:\n  a: Yg==", "team": "shop"}
+	hidden := secretValues(map[string]any{"metadata": map[string]any{"annotations": annotations}})
+	if _, hidesTeam := hidden[[2]string{"metadata", "team"}]; len(hidden) != 2 || hidesTeam {
+		t.Errorf("hides %v", hidden)
+	}
+}

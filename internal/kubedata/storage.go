@@ -3,6 +3,7 @@ package kubedata
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -44,16 +45,26 @@ func (p *Plan) checkStorage(ctx context.Context) {
 	}
 	for _, c := range p.creates(statefulSets) {
 		for _, claim := range claimsOf(c.Name, p.value(c)) {
-			if old := p.byName[claim]; p.future(ctx, claim) == nil {
-				c.Note = fmt.Sprintf("%s does not exist, so its pod starts on a new, empty volume", p.live.ref(claim).Short())
-			} else if old != nil && old.Action == Exists && old.Note != "" {
-				c.Note = fmt.Sprintf("%s was created again, so its pod does not get the old volume", p.live.ref(claim).Short())
+			set, ref, old := p.live.ref(c.Name).Short(), p.live.ref(claim), p.byName[claim]
+			switch future := p.future(ctx, claim); {
+			case c.Action != Create:
+			case future == nil && slices.Contains(c.Claims, claim):
+				p.blockWithOwners(c, fmt.Sprintf("%s would start on a new, empty volume; name %s too, or create that claim first", set, ref))
+			case future == nil:
+				c.Note = fmt.Sprintf("%s does not exist, so its pod starts on a new, empty volume", ref.Short())
+			case old != nil && old.Action == Exists && !old.Opaque && future.UID != old.UID:
+				p.blockWithOwners(c, fmt.Sprintf("%s would start on another volume, because %s was created again; delete that claim, or undelete %[1]s by itself", set, ref))
 			}
 		}
-		for _, claim := range c.LostClaims {
-			if p.future(ctx, claim) == nil {
-				c.Action, c.Note = Blocked, fmt.Sprintf("it would start on a new, empty volume; name %s too, or create that claim first", p.live.ref(claim))
-			}
+	}
+}
+
+// blockWithOwners also holds back the owners, whose operator would create the object anew.
+func (p *Plan) blockWithOwners(c *candidate, why string) {
+	if c.Action == Create && rankOf(c) > rankPassive {
+		c.Action, c.Note = Blocked, why
+		for _, o := range p.owners(c) {
+			p.blockWithOwners(o, why)
 		}
 	}
 }

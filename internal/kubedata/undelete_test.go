@@ -183,6 +183,25 @@ func TestSearch(t *testing.T) {
 			r.undeleteAt(early, "ns/shop", "shop | settings", "without later changes")
 			r.holds(settings, "first")
 		},
+		"a second run with --at keeps later revocations": func(r *rig) {
+			r.put("rolebindings/shop/admins")
+			r.encrypt("secrets/shop/token")
+			at := r.now()
+			r.put(settings)
+			r.deleteShop()
+			r.hours(2)
+			r.undeleteAt(at, "ns/shop", "shop | admins | token", "left_out settings: it was created after --at")
+			r.encrypt("secrets/shop/token")
+			r.del("rolebindings/shop/admins", "secrets/shop/token")
+			r.undeleteAt(at, "ns/shop", "", "deleted again")
+		},
+		"another kind of that name does not end the search": func(r *rig) {
+			r.putAll(web, "configmaps/ci/web")
+			r.del(web)
+			r.hours(5)
+			r.del("configmaps/ci/web")
+			r.undeleteAt(r.now(), "deploy/web", "web", "its last deletion before that")
+		},
 		"a store that is behind": func(r *rig) {
 			r.put(settings)
 			r.del(settings)
@@ -232,7 +251,7 @@ func TestVolumes(t *testing.T) {
 	play(t, map[string]func(*rig){
 		"retained": func(r *rig) {
 			deleted(r, "Retain")
-			r.undelete("sts/db", "", "it would start on a new, empty volume; name persistentvolumeclaim/data-db-0")
+			r.undelete("sts/db", "", "would start on a new, empty volume; name persistentvolumeclaim/data-db-0")
 			r.undelete("sts/db pvc/data-db-0", "data-db-0 | db", "create data-db-0: \n")
 		},
 		"deleted": func(r *rig) {
@@ -240,6 +259,25 @@ func TestVolumes(t *testing.T) {
 			r.del(disk)
 			r.undelete("pv/disk", "", "would delete it again")
 			r.undelete("pvc/data-db-0", "data-db-0", "its data cannot come back")
+		},
+		"created again": func(r *rig) {
+			r.putAll(dbClaim, widget)
+			r.put(db, withTemplate, "owner "+widget)
+			r.deleteShop()
+			r.put("namespaces/shop", newUID)
+			r.put(dbClaim, newUID)
+			r.undelete("ns/shop", "", "blocked widget: statefulset/db would start on another volume")
+			r.del(dbClaim)
+			r.undelete("ns/shop", "data-db-0 | widget db")
+		},
+		"deleted long after --at": func(r *rig) {
+			r.put(dbClaim)
+			r.put(db, withTemplate)
+			at := r.now()
+			r.del(db)
+			r.hours(2)
+			r.del(dbClaim)
+			r.undeleteAt(at, "sts/db", "", "would start on a new, empty volume")
 		},
 		"being deleted": func(r *rig) {
 			deleted(r, "Delete")
