@@ -162,7 +162,8 @@ func (c *cascade) wasDeletedEarlier(n Name) bool {
 func (c *cascade) wasDeletedAgain(n Name) bool {
 	later, ofRoot := c.after(n, c.root.state), c.after(c.root.Name, c.root.state)
 	return len(later) > 1 && slices.ContainsFunc(later[1:], func(d *deletion) bool {
-		return (d.Opaque || d.UID == c.headers[n].UID) && (len(ofRoot) < 2 || comparePoints(d.first(), ofRoot[1].first()) < 0)
+		cameBack := d.created != later[0].created && (d.Opaque || d.UID == c.headers[n].UID) // and not through a rewind
+		return cameBack && (len(ofRoot) < 2 || comparePoints(d.first(), ofRoot[1].first()) < 0)
 	})
 }
 

@@ -26,6 +26,8 @@ func comparePoints(p, q cluster.Point) int {
 	return cmp.Or(cmp.Compare(p.Epoch, q.Epoch), cmp.Compare(p.History, q.History), cmp.Compare(p.Revision, q.Revision))
 }
 
+func inOneHistory(p, q cluster.Point) bool { return p.Epoch == q.Epoch && p.History == q.History }
+
 // first is the earliest point that is known of the deletion.
 func (d *deletion) first() cluster.Point { return cmp.Or(d.began, d.ended) }
 
@@ -73,13 +75,14 @@ func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
 	}
 }
 
-// insert adds a deletion, or one half of it, which it joins with the other.
+// insert adds a deletion, or one half of it, which it joins with the other. After a rewind into a
+// deletion, that has an end in each history.
 func (ds *deletions) insert(d *deletion) {
 	all := ds.of[d.Name]
 	i, _ := slices.BinarySearchFunc(all, d, func(a, b *deletion) int { return comparePoints(a.first(), b.first()) })
 	all = slices.Insert(all, i, d)
 	for j := max(i, 1); j < min(i+2, len(all)); j++ {
-		if mark, end := all[j-1], all[j]; isZero(mark.ended) && isZero(end.began) && mark.created == end.created {
+		if mark, end := all[j-1], all[j]; isZero(mark.ended) && isZero(end.began) && mark.created == end.created && inOneHistory(mark.began, end.ended) {
 			end.began, end.Finalizers = mark.began, mark.Finalizers
 			all = slices.Delete(all, j-1, j)
 		}
@@ -100,7 +103,7 @@ func (ds *deletions) after(n Name, p cluster.Point) []*deletion {
 func (ds *deletions) cause(d *deletion) *deletion {
 	latest := func(n Name) *deletion { // that had begun before d
 		for _, e := range slices.Backward(ds.of[n]) {
-			if comparePoints(e.began, d.first()) <= 0 && (isZero(e.ended) || comparePoints(e.ended, cluster.Point{Epoch: d.first().Epoch, History: d.first().History, Revision: d.created}) >= 0) {
+			if inOneHistory(e.first(), d.first()) && e.began.Revision <= d.first().Revision && (isZero(e.ended) || e.ended.Revision >= d.created) {
 				return e
 			}
 		}

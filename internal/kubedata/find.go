@@ -114,7 +114,7 @@ func (f *finder) firstPeriod(ctx context.Context) (int, error) {
 		case err != nil:
 			return 0, err
 		case isZero(start) && period == 0:
-			return 0, errors.New("the store has no log, so it shows no deletions; `quorate data diff` compares snapshots, and `quorate rewind --prefix` puts keys back from one")
+			return 0, errors.New("the store has no log, so it shows no deletions: nothing was written since the first snapshot, or the log is not shipped; `quorate data diff` compares snapshots")
 		case isZero(start):
 			return period - 1, nil
 		case isZero(f.at) || comparePoints(start, f.at) < 0:
@@ -205,7 +205,8 @@ func (f *finder) rootOf(object string) (root, error) {
 	}
 	d := chosen[0]
 	if !isZero(d.ended) && comparePoints(d.ended, f.at) < 0 {
-		f.warn("%s was not deleted after --at, so this undoes its last deletion before that", f.ref(d.Name))
+		return root{}, fmt.Errorf("the log shows no deletion of %s after --at; to undo an earlier one, of %s, use --at %s",
+			f.ref(d.Name), d.first().Time.UTC().Format(time.RFC3339), d.before().At())
 	}
 	const giveAt = "give --at with a point just before that; `quorate data log %s` shows its changes"
 	switch ref, existed := f.ref(d.Name), !isZero(f.at) && d.created <= f.at.Revision && comparePoints(f.at, d.before()) <= 0; {

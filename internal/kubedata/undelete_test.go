@@ -200,7 +200,8 @@ func TestSearch(t *testing.T) {
 			r.del(web)
 			r.hours(5)
 			r.del("configmaps/ci/web")
-			r.undeleteAt(r.now(), "deploy/web", "web", "its last deletion before that")
+			r.undeleteAt(r.now(), "deploy/web", "", "no deletion of deployment/web -n shop after --at", "use --at history=1/0@6")
+			r.undelete("deploy/web", "web")
 		},
 		"a store that is behind": func(r *rig) {
 			r.put(settings)
@@ -410,6 +411,32 @@ func TestApplyBesideOthers(t *testing.T) {
 			r.undelete("ns/shop", "")
 		},
 	})
+}
+
+// The cluster is rewound to revision 20, where the namespace is terminating, and deletes it again.
+func TestRewindIntoADeletion(t *testing.T) {
+	at := func(epoch cluster.Epoch, revision int64) cluster.Point {
+		return cluster.Point{Epoch: epoch, Revision: revision}
+	}
+	shop, taken, old := Name{namespaces, "", "shop"}, Name{"configmaps", "shop", "taken"}, Name{"configmaps", "shop", "old"}
+	f := &finder{deletions: deletions{Catalog: newCatalog(defaultPrefix), of: map[Name][]*deletion{}}}
+	for _, d := range []*deletion{
+		{Name: taken, created: 3, began: at(2, 100), ended: at(2, 100)}, {Name: shop, created: 2, ended: at(2, 101)},
+		{Name: old, created: 4, began: at(1, 10), ended: at(1, 10)}, {Name: shop, created: 2, began: at(1, 20)},
+		{Name: taken, created: 3, began: at(1, 21), ended: at(1, 21)}, {Name: shop, created: 2, ended: at(1, 22)},
+	} {
+		f.insert(d)
+	}
+	got := ""
+	for _, d := range f.cascades("", cluster.Point{}) {
+		got += fmt.Sprint(d.Name, " ", d.At, " ", d.Took, "; ")
+	}
+	if got != "old history=1/0@9 0; shop history=1/0@19 1; shop history=2/0@100 1; " {
+		t.Errorf("the listing is %s", got)
+	}
+	if c := (&cascade{finder: f, root: root{f.of[shop][0], at(1, 19)}}); c.wasDeletedAgain(taken) {
+		t.Error("the second cascade counts as a later deletion")
+	}
 }
 
 func TestResolve(t *testing.T) {
