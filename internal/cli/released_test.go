@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/restore"
+	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/backup/v2backup"
 	"github.com/quorate/quorate/internal/backup/verify"
@@ -132,6 +133,7 @@ func TestReleasedJSON(t *testing.T) {
 		"pause-request":         released.Filled[control.PauseRequest](),
 		"recover":               released.Filled[cluster.Verdict](),
 		"recover-request":       released.Filled[control.RecoverRequest](),
+		"release-request":       released.Filled[control.ReleaseRequest](),
 		"report":                released.Filled[cluster.Report](),
 		"restore":               released.Filled[restore.Result](),
 		"restore-dry-run":       released.Filled[restorePlan](),
@@ -144,6 +146,7 @@ func TestReleasedJSON(t *testing.T) {
 		"rewind-request":        released.Filled[control.RewindRequest](),
 		"roll":                  released.Filled[control.RollAnswer](),
 		"roll-request":          released.Filled[control.RollRequest](),
+		"shortened-window":      released.Filled[retention.Shortening](), // stored, and in no fixture
 		"ssh-check":             released.Filled[[]hosts.Fault](),
 		"status":                released.Filled[control.Status](),
 		"swap-stores":           released.Filled[control.SwapAnswer](),
@@ -154,6 +157,8 @@ func TestReleasedJSON(t *testing.T) {
 		"top":                   released.Filled[top.View](),
 		"top-local":             released.Filled[top.Local](),
 		"takeover-request":      released.Filled[control.TakeoverRequest](),
+		"undelete":              released.Filled[undeleted](), // with the answers of both routes
+		"undelete-query":        released.Filled[control.UndeleteQuery](),
 	} {
 		fields = append(fields, released.JSONFields(t, name, document)...)
 	}
@@ -189,7 +194,10 @@ func TestReleasedCommandJSON(t *testing.T) {
 		fields = append(fields, released.JSONFields(t, c.name, json.RawMessage(out.Bytes()))...)
 	}
 	for name, part := range map[string]any{ // with the fields that this store does not show
-		"data-diff.keys[]":     released.Filled[jsonKey](),
+		"data-diff.keys[]": released.Filled[struct {
+			jsonKey
+			jsonPair
+		}](),
 		"data-diff.keys[].new": released.Filled[jsonVersion](),
 		"data-diff.keys[].old": released.Filled[jsonVersion](),
 		"data-get.keys[]": released.Filled[struct {

@@ -27,12 +27,14 @@ func releasedProgram(t testing.TB, release string) string {
 
 // laterRoutes are the released routes that a release does not have yet.
 var laterRoutes = map[string][]string{
-	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2, routesOf030),
-	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2, routesOf030),
-	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030),
-	"beaeed2": routesOf030,
-	"3756414": nil,
+	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2, routesOf030, routesOf040),
+	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2, routesOf030, routesOf040),
+	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030, routesOf040),
+	"beaeed2": slices.Concat(routesOf030, routesOf040),
+	"3756414": routesOf040,
 }
+
+var routesOf040 = []string{"POST /v1/backup/release", "POST /v1/undelete", "POST /v1/undelete/preview"}
 
 var routesOf030 = []string{"POST /v1/doctor"}
 
