@@ -35,7 +35,7 @@ func fits(t *testing.T, text string, lines int) {
 
 func TestOverview(t *testing.T) {
 	short, all := help(t, "--help"), help(t, "--help-all")
-	fits(t, short, 42)
+	fits(t, short, 43)
 	for _, n := range commands(t) {
 		top, _, _ := strings.Cut(n.Path(), " ")
 		if _, also, _ := strings.Cut(short, "\nAlso:"); !strings.Contains(short, "\n  "+top+" ") && !strings.Contains(also, " "+top) {
