@@ -51,6 +51,7 @@ func TestVanishedBackups(t *testing.T) {
 		{name: "only the snapshots go", setup: setup{idle: true}, epochs: 2, play: loses("backups/")},
 		{name: "older ones go, and count for nothing", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
 			w.takesSnapshots(ms[0], 11)
+			w.pass(5 * time.Second) // pruning runs in the background
 			s, _ := ms[0].status()
 			w.expect(!saysVanished(s), "no notice of what retention has deleted")
 			all := w.snapshots()
@@ -58,6 +59,7 @@ func TestVanishedBackups(t *testing.T) {
 				w.deletePrefix(w.store, strings.TrimPrefix(key, clusterName+"/"))
 			}
 			w.takesSnapshots(ms[0], 2)
+			w.pass(5 * time.Second)
 			w.expect(len(w.snapshots()) == len(all)-5+2, "that nothing is pruned")
 			w.shows(ms[1], "that backups have vanished", saysVanished)
 		}},
