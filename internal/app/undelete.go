@@ -52,8 +52,8 @@ func finder(c config.Config) agent.Finder {
 }
 
 // findDeleted is the child process. A failure repeats the warnings, because a gap in the log may explain it.
-// It does not call SaveMemory, because that slows the search while an operator waits.
 func findDeleted(ctx context.Context, j findJob) (findResult, error) {
+	replay.Hurry()
 	reserve.Protect(j.Protect)
 	var warnings []string
 	found, err := j.find(ctx, func(text string) { warnings = append(warnings, text) })

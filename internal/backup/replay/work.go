@@ -27,13 +27,19 @@ const (
 	hashingTime, hashingPart = 200 * time.Millisecond, 10
 )
 
+// Hurry lets a child process that replays a log use more memory, for speed. If memory runs out,
+// the kernel ends this process before any etcd.
+func Hurry() {
+	debug.SetGCPercent(garbage)
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+}
+
 // Work is the worker: a process of its own, which applies a log to a database as
 // it is told on in, and tells on out how it goes. It has no secrets, no store and
 // no network: what makes etcd give up or takes all memory ends this process and no
 // other. It ends with its orders. The result is the exit code.
 func Work(in io.Reader, out io.Writer) int {
-	debug.SetGCPercent(garbage)
-	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // before any etcd
+	Hurry()
 	w := work{out: json.NewEncoder(out)}
 	orders := make(chan task, 1)
 	go read(in, orders)
