@@ -141,7 +141,7 @@ func TestPutBack(t *testing.T) {
 	server, _ := startEtcd(t, "first", "127.0.9.1:0")
 	shared := rigOf(t, server)
 	for name, test := range map[string]func(*rig){
-		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers,
+		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers, "long lists": longLists,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &rig{t, shared.client, shared.etcd}
@@ -194,6 +194,18 @@ func limits(r *rig) {
 	r.want("\xff", values)
 	if got := r.apply(r.prepare(Request{Prefix: "\xff"}, nil), r.etcd); got.Deleted != 198 {
 		r.t.Errorf("did %+v", got)
+	}
+}
+
+func longLists(r *rig) {
+	var wanted []*mvccpb.KeyValue
+	for i := range 1500 {
+		wanted = append(wanted, &mvccpb.KeyValue{Key: fmt.Appendf(nil, "a/%04d", i)})
+	}
+	for asked, named := range map[int]int{0: 1000, 1200: 1200, MostNames: 1500} {
+		if got := r.prepare(Request{Prefix: "a/", Names: asked}, wanted).Creates; got.Count != 1500 || len(got.Keys) != named {
+			r.t.Errorf("asked for %d names: got %d of %d, want %d", asked, len(got.Keys), got.Count, named)
+		}
 	}
 }
 
