@@ -40,7 +40,8 @@ type Search struct {
 	Catalog Catalog
 	Now     cluster.Point // of the running cluster
 	// Exists says that a named object exists, so this may be a repeated run.
-	Exists bool
+	Exists   bool
+	Warnings []string
 }
 
 // Found is the result of a search, for Prepare.
@@ -62,7 +63,7 @@ type finder struct {
 // took to values. at is the point that s.At names.
 func Find(ctx context.Context, h History, s Search, at cluster.Point, values io.Writer) (Found, error) {
 	f := &finder{deletions: deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}}, search: s, history: h, at: at}
-	f.found = Found{Preview: Preview{Prefix: s.Catalog.Prefix}, Catalog: s.Catalog}
+	f.found = Found{Preview: Preview{Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog}
 	for _, object := range s.Objects {
 		f.asked = append(f.asked, object[strings.Index(object, "/")+1:])
 	}

@@ -2,12 +2,16 @@ package kubedata
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/quorate/quorate/internal/config/human"
 )
 
 // Kind is one resource of the API, with the names that kubectl takes for it.
@@ -198,6 +202,26 @@ func (c Catalog) resolve(typed string) (paths []string) {
 	}
 	slices.Sort(paths)
 	return paths
+}
+
+// checkKind refuses a likely misspelling. Any other unknown kind is searched for, because the log
+// may hold its deleted CRD.
+func (c Catalog) checkKind(typed string) error {
+	if strings.Contains(typed, ".") || len(c.resolve(typed)) > 0 {
+		return nil
+	}
+	nearest, distance := "", min(len(typed)/5, 2)+1
+	for _, path := range slices.Sorted(maps.Keys(c.Kinds)) {
+		for _, name := range c.Kinds[path].Names {
+			if d := human.Distance(strings.ToLower(typed), name); d < distance {
+				nearest, distance = name, d
+			}
+		}
+	}
+	if nearest == "" {
+		return nil
+	}
+	return fmt.Errorf("unknown kind %q; did you mean %s? If not, write it as KIND.GROUP", typed, human.Escaped(nearest))
 }
 
 // ref describes an object for people and for JSON.

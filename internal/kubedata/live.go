@@ -98,7 +98,18 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 	}
 	l := newLive(newCatalog(prefix), etcd)
 	l.each(ctx, keytable.Prefix(l.key(Name{Path: definitions})), func(n Name, kv *mvccpb.KeyValue) { l.read(n, kv.Value) })
+	s = Search{Query: q, Catalog: l.Catalog, Now: now}
+	isUsed, err := hasKeys(ctx, etcd, prefix)
+	if err = errors.Join(err, l.err); err != nil {
+		return s, err
+	} else if !isUsed {
+		s.Warnings = []string{fmt.Sprintf("etcd has no key below %s; check that this is the API server's --etcd-prefix", human.Escaped(prefix))}
+	}
 	for _, object := range q.Objects {
+		kind, _, _ := strings.Cut(object, "/")
+		if err := l.checkKind(kind); err != nil {
+			return s, err
+		}
 		for _, n := range q.names(l.Catalog, object) {
 			if n.Path == "events" {
 				return s, errors.New("events are never brought back; `quorate data get --decode` prints one")
@@ -109,12 +120,19 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 			s.Exists = s.Exists || l.header(ctx, n) != nil
 		}
 	}
-	return Search{q, l.Catalog, now, s.Exists}, l.err
+	return s, l.err
+}
+
+func hasKeys(ctx context.Context, etcd putback.Etcd, prefix string) (bool, error) {
+	for _, err := range putback.ReadKeys(ctx, etcd, keytable.Prefix(prefix)) {
+		return err == nil, err
+	}
+	return false, nil
 }
 
 // findPrefix returns the default prefix if that has namespaces, or else the only one that has.
 func findPrefix(ctx context.Context, etcd putback.Etcd) (string, error) {
-	for _, err := range putback.ReadKeys(ctx, etcd, keytable.Prefix(defaultPrefix+namespaces+"/")) {
+	if has, err := hasKeys(ctx, etcd, defaultPrefix+namespaces+"/"); has || err != nil {
 		return defaultPrefix, err
 	}
 	var found []string

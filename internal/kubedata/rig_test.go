@@ -36,6 +36,7 @@ type rig struct {
 	read   int      // periods
 	stored int      // the length of the log in the store; 0: all
 
+	givenPrefix  string // --etcd-prefix
 	transactions []string
 	beforeTxn    func() error
 }
@@ -246,7 +247,7 @@ func (r *rig) LeaseExists(context.Context, int64) (bool, error) { return false, 
 func (r *rig) plan(at cluster.Point, objects ...string) (*Plan, error) {
 	ctx := r.t.Context()
 	r.read, r.transactions = 0, nil
-	s, err := NewSearch(ctx, r, Query{Objects: objects, Namespace: "shop"}, r.now())
+	s, err := NewSearch(ctx, r, Query{Objects: objects, Namespace: "shop", Prefix: r.givenPrefix}, r.now())
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,8 @@ func TestWhatComesBack(t *testing.T) {
 			r.del(replicas)
 			r.undelete("rs/web-1", "", "its owner deployment/web is gone")
 			r.undelete("deploy/wbe", "", "no deletion of deployment/wbe -n shop", "\n  deployment/web -n shop")
-			r.undelete("deplyment/web", "", "of that kind", "\n  deployment/web -n shop")
+			r.undelete("deplyment/web", "", "did you mean deployment?")
+			r.undelete("deplyment.apps/web", "", "of that kind", "\n  deployment/web -n shop")
 			r.undelete("deploy/web", "web web-1")
 		},
 		"no orphan that was deleted later": func(r *rig) {
@@ -160,7 +161,7 @@ func TestSearch(t *testing.T) {
 				at              cluster.Point
 				object, written string
 				periods         int
-			}{{object: "cm/settings", periods: 25}, {object: "deploy/wbe", periods: 3}, {object: "deploy/web", written: "web", periods: 2}, {at, "cm/settings", "settings", 1}} {
+			}{{object: "cm/settings", periods: 25}, {object: "deplyoment/other"}, {object: "deploy/wbe", periods: 3}, {object: "deploy/web", written: "web", periods: 2}, {at, "cm/settings", "settings", 1}} {
 				if r.undeleteAt(c.at, c.object, c.written, ""); r.read != c.periods {
 					r.t.Errorf("%s: read %d periods, want %d", c.object, r.read, c.periods)
 				}
@@ -202,6 +203,10 @@ func TestSearch(t *testing.T) {
 			r.del("configmaps/ci/web")
 			r.undeleteAt(r.now(), "deploy/web", "", "no deletion of deployment/web -n shop after --at", "use --at history=1/0@6")
 			r.undelete("deploy/web", "web")
+		},
+		"a wrong prefix": func(r *rig) {
+			r.givenPrefix = "/registy"
+			r.undelete("", "", "no key below /registy/")
 		},
 		"a store that is behind": func(r *rig) {
 			r.put(settings)
@@ -305,6 +310,16 @@ func TestOrder(t *testing.T) {
 			if strings.Contains(r.value(dbClaim), "owner") {
 				r.t.Errorf("the claim is %s", r.value(dbClaim))
 			}
+		},
+		"a namespace with an owner": func(r *rig) {
+			const tenant = "example.org/widgets/tenant"
+			r.write(r.prefix+widgetCRD, []byte(strings.Replace(r.value(widgetCRD), "Namespaced", "Cluster", 1)))
+			r.put(tenant)
+			r.put("namespaces/shop", "owner "+tenant)
+			r.putAll("serviceaccounts/shop/default", settings)
+			r.del(tenant)
+			r.deleteShop()
+			r.undelete("widget/tenant", "default | settings | tenant shop")
 		},
 		"a cycle of owners": func(r *rig) {
 			r.put(widget, "owner "+settings)
