@@ -126,8 +126,27 @@ func (w *world) whyUnreported(x missing) *limit {
 		return mountedOver
 	case strings.HasPrefix(x.heldBy, onADisk) && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.blindAfter.After(x.acked) }):
 		return blindRevert
+	case strings.HasPrefix(x.heldBy, onADisk) && w.production.store == nil && x.isOfRepeatedTerm():
+		return repeatedTerm
 	}
 	return nil
+}
+
+// election is one that a member has won.
+type election struct {
+	term uint64
+	at   time.Time
+}
+
+// isOfRepeatedTerm reports whether the write's leader won a Raft term that had been won before.
+func (x write) isOfRepeatedTerm() (repeated bool) {
+	won := map[uint64]bool{}
+	for _, e := range x.life.elections {
+		if !e.at.After(x.acked) {
+			repeated, won[e.term] = won[e.term], true
+		}
+	}
+	return repeated
 }
 
 // loseData is change for a fault that takes data from disks or stores. It records the keys that

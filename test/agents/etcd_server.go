@@ -157,6 +157,7 @@ func (s *server) handle(r raft.Ready) {
 	if r.SoftState != nil {
 		if s.leader = types.ID(r.Lead); r.RaftState == raft.StateLeader {
 			s.w.note(s.m, "etcd leads in term %d", s.raft.BasicStatus().GetTerm())
+			s.life.elections = append(s.life.elections, election{s.raft.BasicStatus().GetTerm(), time.Now()})
 		}
 	}
 	s.save(r)

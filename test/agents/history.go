@@ -53,6 +53,7 @@ type life struct {
 	realm             int
 	firstAck, lastAck time.Time
 	twinCause         *limit // under which it may serve beside an earlier cluster of the same epoch
+	elections         []election
 	service
 }
 

@@ -121,6 +121,7 @@ var (
 	lostWithDisks   = stated("a write is lost with every disk and store that held it", "runbook.md", "new writes exist only on the members' disks")
 	vagueLoss       = stated("status reports a loss without its revisions", lostWrites, "status says only that the data *may* hold lost writes")
 	blindRevert     = stated("a reverted member starts cut off from the stores and the later writes", diskFaults, "status does not report those writes")
+	repeatedTerm    = stated("reverted voters without a store repeat a Raft term", diskFaults, "Without a store, it can vote twice in one Raft term")
 	notQuarantined  = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
 	nothingUploaded = stated("lost writes have no store to go to", lostWrites, "Without a store, nothing is uploaded.")
 	uploadedOnce    = stated("the store loses writes that an operator has given up", lostWrites, "If the store loses the history while the loss is unacknowledged")
