@@ -86,6 +86,7 @@ func TestBothStoresDown(t *testing.T) {
 	}
 
 	w.powerOff(1)
+	w.holds(2, wr.goesOn()) // for a segment that only the first store has, see TestBothStoresDownLogsDiffer
 	w.powerOff(2)
 	w.shows("a", "both failures", func(s control.Status) bool { return s.Store != "" && s.CopyBehind != "" })
 	wr.goesOn()
@@ -103,6 +104,40 @@ func TestBothStoresDown(t *testing.T) {
 	w.powerOn(1)
 	a.run(a.ran)
 	w.voters(2*time.Minute, "a")
+	w.inEpoch(2, "a")
+	wr.wantUpTo(stored, "a")
+}
+
+// TestBothStoresDownLogsDiffer: each store continues the log in its own way, and then every disk
+// is lost. The recovery waits, and a takeover keeps the copy's later writes.
+func TestBothStoresDownLogsDiffer(t *testing.T) {
+	if ranInOwnProcess(t) {
+		return
+	}
+	w := newWAN(t, 0, 0, 1)
+	w.forms()
+	a := w.nodes["a"]
+	wr := w.writes(3, "a")
+	w.holds(2, wr.goesOn())
+	w.powerOff(2)
+	w.holds(1, wr.goesOn())
+	w.powerOff(1)
+	w.shows("a", "both failures", func(s control.Status) bool { return s.Store != "" && s.CopyBehind != "" })
+
+	a.killAgent() // with its memory of the last segments
+	w.powerOn(2)
+	a.run(a.ran)
+	w.holds(2, wr.goesOn())
+	time.Sleep(10 * time.Second) // the copy gets more segments than the store has
+	stored := wr.goesOn()
+	w.holds(2, stored)
+
+	a.wipe()
+	w.powerOn(1)
+	a.run(a.ran)
+	a.holds(time.Minute, "copy_unanswered", 3)
+	w.order("a", takeOver, 0)
+	w.voters(time.Minute, "a")
 	w.inEpoch(2, "a")
 	wr.wantUpTo(stored, "a")
 }
