@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"testing"
@@ -168,13 +169,20 @@ func (l *slowLog) Read(_ context.Context, key string) ([]byte, error) {
 	return object, err
 }
 
-func (l *slowLog) List(context.Context, string) (all []store.Object, _ error) {
-	for i := range l.ends {
-		if i%1000 == 0 {
+func (l *slowLog) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	return l.ListFrom(ctx, prefix, "", len(l.ends))
+}
+
+func (l *slowLog) ListFrom(_ context.Context, prefix, after string, limit int) (all []store.Object, _ error) {
+	key := func(i int) string { return chain.Key(1, 1, uint64(i+1)) }
+	first := sort.Search(len(l.ends), func(i int) bool { return key(i) > after && key(i) >= prefix })
+	l.request()
+	for i := first; i < len(l.ends) && len(all) < limit && strings.HasPrefix(key(i), prefix); i++ {
+		if len(all) > 0 && len(all)%1000 == 0 {
 			l.request()
 		}
 		_, size := l.extent(i)
-		all = append(all, store.Object{Key: chain.Key(1, 1, uint64(i+1)), Size: size, ModTime: start})
+		all = append(all, store.Object{Key: key(i), Size: size, ModTime: start})
 	}
 	return all, nil
 }
