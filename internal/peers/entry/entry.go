@@ -46,7 +46,10 @@ func either(port, usual int) int {
 
 // A name is an object key's part in the store and a word in etcd's
 // --initial-cluster, so it has nothing in it that either would read as more.
-var name = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]{0,252}$`)
+var name = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`)
+
+// maxName is not part of the pattern, because a counted repeat of these classes takes megabytes.
+const maxName = 253
 
 // maxNonASCII keeps a name's key within a file name's 255 bytes. The ledger writes three for each byte that it escapes.
 const maxNonASCII = 72
@@ -63,6 +66,8 @@ func CheckName(s string) error {
 		return fmt.Errorf("name %q: want letters, digits, dot, dash and underscore, a letter or digit first", s)
 	case !IsASCII(s) && len(s) > maxNonASCII:
 		return fmt.Errorf("name %q: want at most %d bytes in a name with non-ASCII letters", s, maxNonASCII)
+	case len(s) > maxName:
+		return fmt.Errorf("name %q: want at most %d characters", s, maxName)
 	}
 	return nil
 }

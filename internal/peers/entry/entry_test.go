@@ -24,6 +24,7 @@ func TestCheckName(t *testing.T) {
 	for name, valid := range map[string]bool{
 		"a.b_c-1": true, "zürich": true, "zu\u0308rich": true, "東京1": true, strings.Repeat("ü", 36): true, strings.Repeat("a", 253): true,
 		"": false, "-a": false, "a b": false, "a,b": false, "a=b": false, "a/b": false, "a\xff": false, "a\u202e": false, strings.Repeat("ü", 37): false,
+		strings.Repeat("a", 254): false,
 	} {
 		if err := CheckName(name); (err == nil) != valid {
 			t.Errorf("%q: %v", name, err)
