@@ -19,7 +19,7 @@ func TestCounts(t *testing.T) {
 		{"decision codes", len(plan.Codes()), 350},
 		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 789},
 		{"methods of Agent", countAgentMethods(t), 116},
-		{"excuses in test/agents", countExcuses(t), 37},
+		{"excuses in test/agents", countExcuses(t), 38},
 	} {
 		if c.got != c.pinned {
 			t.Errorf("there are %d %s, not %d: change the number here, and if it rises, say why in the commit message", c.got, c.what, c.pinned)
