@@ -32,6 +32,7 @@ var laterRoutes = map[string][]string{
 	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030, routesOf040),
 	"beaeed2": slices.Concat(routesOf030, routesOf040),
 	"3756414": routesOf040,
+	"94e4d89": nil,
 }
 
 var routesOf040 = []string{"POST /v1/backup/release", "POST /v1/undelete", "POST /v1/undelete/preview"}
