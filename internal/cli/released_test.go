@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/verify"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/config/record"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
@@ -108,6 +109,7 @@ func TestReleasedJSON(t *testing.T) {
 	for name, document := range map[string]any{
 		"acknowledge":           released.Filled[control.AcknowledgeAnswer](),
 		"acknowledge-request":   released.Filled[control.AcknowledgeRequest](),
+		"agent-settings":        released.Filled[record.Record](), // stored; no fixture has every field
 		"aws-status":            released.Filled[deploy.Status](),
 		"backup":                released.Filled[cluster.Backup](),
 		"backup-export":         released.Filled[exported](),
@@ -124,6 +126,7 @@ func TestReleasedJSON(t *testing.T) {
 		"doctor":                json.RawMessage(checks.Bytes()),
 		"error":                 released.Filled[control.Error](),
 		"explain":               released.Filled[control.Explanation](),
+		"found-etcd":            released.Filled[config.Found](), // stored; no fixture has every field
 		"hold-request":          released.Filled[control.HoldRequest](),
 		"journal":               entry,
 		"journal-order":         released.Filled[control.Order](),
