@@ -26,6 +26,7 @@ func (f fixture) continuesPackedLog() {
 	if packs, err := filepath.Glob(f.object("log/packs/*/*/*.pack")); len(packs) == 0 {
 		f.t.Fatalf("the fixture has no pack: %v", err)
 	}
+	must(f.t, containsAll(f.read("store/test/ledger/log-start.json"), []string{`"ends"`})) // the hint from which the agent lists the log
 	wantFields(f.t, "protection.json", f.packed("protection.json"), seal.Protection{Encrypted: true, Signed: true, Readable: true})
 	f.resumes(fixtureHosts[f.kind], 1)
 	f.awaitShipped(f.client("a"), f.keys...)

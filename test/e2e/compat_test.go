@@ -49,12 +49,13 @@ func checkFixtures(t *testing.T, root string) {
 		"3756414/mounted": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "member-list": fixture.awaitsListedVolume, "volume-file": fixture.awaitsRememberedVolume},
 		"3756414/named":   {"address-file": fixture.readsAddress},
 
-		"next/packed": {"names": fixture.knowsSnapshotNames, "restore": fixture.restoresEachState,
+		"94e4d89/packed": {"names": fixture.knowsSnapshotNames, "restore": fixture.restoresEachState,
 			"recover": func(f fixture) { f.recoversAlone(2) }, "data-dir": fixture.continuesPackedLog},
-		"next/store-volume": {"data-dir": fixture.awaitsStoreVolume},
-		"next/emptied": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "newest": fixture.asksWhichHistory,
+		"94e4d89/store-volume": {"data-dir": fixture.awaitsStoreVolume},
+		"94e4d89/emptied": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "newest": fixture.asksWhichHistory,
 			"export": fixture.exportsEachState, "data-dir": fixture.remembersLostData},
-		"next/adopted-later": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.remembersAdoption},
+		"94e4d89/adopted-later": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.remembersAdoption},
+		"94e4d89/restored":      {"ledger": readsLedgerIn("store", "*2/charter.json", "*2/checkpoint.json"), "data-dir": fixture.continuesBesideOwner},
 	} {
 		if root == fixtures && isUnreleased(name) {
 			continue

@@ -22,9 +22,9 @@ func (f *fixture) writePacked(to string) {
 	a := f.single(f.kind)
 	c := f.client("a")
 	f.writeStateOf(a, "1/0")
-	f.eventually(3*time.Minute, "enough segments for a pack", func() error {
+	f.eventually(6*time.Minute, "enough segments for a pack, and for a hint of the log's end", func() error {
 		f.put(c, "filler", "x")
-		_, err := os.Stat(f.object(chain.Key(1, 1, 90)))
+		_, err := os.Stat(f.object("ledger/log-start.json"))
 		return err
 	})
 	f.does("backup", "create", a.agentFlag(), "--keep", "released")

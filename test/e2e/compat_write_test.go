@@ -36,8 +36,8 @@ func TestWriteFixtures(t *testing.T) {
 		"beaeed2/abandoned": (*fixture).writeAbandoned, "beaeed2/volumes": (*fixture).writeVolumes,
 		"3756414/backup-only": (*fixture).writeBackupOnly, "3756414/reverted": (*fixture).writeReverted, "3756414/rekeyed": (*fixture).writeRekeyed,
 		"3756414/mounted": (*fixture).writeVolumes, "3756414/named": (*fixture).writeNamed,
-		"next/packed": (*fixture).writePacked, "next/store-volume": (*fixture).writeStoreVolume,
-		"next/emptied": (*fixture).writeEmptied, "next/adopted-later": (*fixture).writeAdoptedLater,
+		"94e4d89/packed": (*fixture).writePacked, "94e4d89/store-volume": (*fixture).writeStoreVolume,
+		"94e4d89/emptied": (*fixture).writeEmptied, "94e4d89/adopted-later": (*fixture).writeAdoptedLater, "94e4d89/restored": (*fixture).writeBackupOnly,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil || root == fixtures && isUnreleased(name) {
 			continue
