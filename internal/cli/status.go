@@ -139,7 +139,7 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.SlowRequests}
+	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.EtcdChanged, s.SlowRequests}
 	notes = append(notes, s.DescribeFailingJobs()...)
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))

@@ -35,6 +35,8 @@ type Seed struct {
 	Log LogEnd `json:"log,omitzero"`
 	// Epoch is that of the backup (SeedBackup). Earlier releases did not record it.
 	Epoch Epoch `json:"epoch,omitempty"`
+	// Etcd is the version that wrote the backup or the survivor's data. A rewind, and 0.4.0 and earlier, record none.
+	Etcd Version `json:"etcd_version,omitzero"`
 	// Survivor is the name of the founder whose data is the seed (SeedSurvivor). Term and Index
 	// are the last Raft entry of that data or of the backup. Revision is at most its revision.
 	Survivor string   `json:"survivor,omitempty"`
@@ -120,6 +122,20 @@ type Charter struct {
 	// Size is the number of voters that an adopted cluster keeps unless --size is given. Each epoch
 	// inherits it. 0: the cluster was bootstrapped, or adopted by a release that recorded none.
 	Size int `json:"size,omitempty"`
+	// EtcdVersions is the minor version that every initial member starts, with patch 0. If the writer
+	// does not know a backup's version, it lists all that they share, oldest first, and the backup decides
+	// among those. 0.4.0 and earlier record none, and drop it from a record that they pass on.
+	EtcdVersions []Version `json:"etcd_versions,omitempty"`
+}
+
+// EtcdChange returns the minor version that wrote the epoch's first data and the one that the epoch
+// started on, if they are known to differ.
+func (c Charter) EtcdChange() (from, to Version, changed bool) {
+	if c.Seed.Etcd.Minor == 0 || len(c.EtcdVersions) != 1 { // an imported snapshot says 3.0 if its cluster had agreed on no version
+		return from, to, false
+	}
+	from, to = c.Seed.Etcd, c.EtcdVersions[0]
+	return from, to, !from.SameMinor(to)
 }
 
 // InitialMembers returns the founders as members without IDs.

@@ -155,6 +155,8 @@ type Report struct {
 	Vetoes bool `json:"vetoes,omitempty"`
 	// EndsReverted says that this agent starts a new epoch from reverted disks. 0.2.0 continues the old one.
 	EndsReverted bool `json:"ends_reverted,omitempty"`
+	// FollowsEpochEtcd says that this agent starts the version in the bootstrap record. 0.4.0 and earlier choose their own.
+	FollowsEpochEtcd bool `json:"follows_epoch_etcd,omitempty"`
 	// Stranger says that this node has seen the cluster alive against its discovery provider's word.
 	Stranger bool `json:"stranger,omitempty"`
 	// Volumes is the stored member list's, from the leader's agent.

@@ -34,6 +34,9 @@ func ParseVersion(s string) (Version, error) {
 
 func (v Version) String() string { return fmt.Sprintf("%d.%d.%d", v.Major, v.Minor, v.Patch) }
 
+// MinorString returns the version without its patch, such as "3.6".
+func (v Version) MinorString() string { return fmt.Sprintf("%d.%d", v.Major, v.Minor) }
+
 // Zero says that the version is not known.
 func (v Version) Zero() bool { return v == Version{} }
 

@@ -86,6 +86,9 @@ type Status struct {
 	CopyBehind string  `json:"copy_behind,omitempty"`
 	// Loss describes the writes lost by the restore that began this epoch.
 	Loss string `json:"loss,omitempty"`
+	// EtcdChanged says that this epoch began on another minor version than its data was from, while
+	// a member runs that version. It does not affect State.
+	EtcdChanged string `json:"etcd_changed,omitempty"`
 	// Losses are quarantined data directories with writes that the current epoch lacks, until an
 	// operator acknowledges them.
 	Losses []cluster.Loss `json:"losses,omitempty"`

@@ -75,6 +75,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	s.Lacks, s.Store = leader.Lacks, storeTrouble(reports, leader)
 	s.noteBackups(reports, leader)
 	s.noteStores(reports, leader)
+	s.EtcdChanged = etcdChange(reports, s.Epoch)
 	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
 		s.Damaged = reports[i].Name
 	}

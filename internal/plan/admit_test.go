@@ -85,7 +85,7 @@ func admitVersionsRows() map[string]row {
 		return "keep: cannot add a node: it has no etcd version that can join this cluster (d: " + why + ")"
 	}
 	lacks := func(runs, offers string) string {
-		return "the cluster runs etcd " + runs + ", and --etcd provides " + offers + ": a joining node needs the cluster's minor version or the next"
+		return "the cluster runs etcd " + runs + ", and --etcd provides " + offers + ": a joining node needs the cluster's minor version or the next; install etcd 3.5, and name it in --etcd"
 	}
 	yet := "keep: a joining node waits for the members to agree on a cluster version that its etcd supports (d: " + lacks("3.5.32", "3.7.3") + ")"
 	older := says("b", func(r *cluster.Report) { r.Etcd.Version = "3.5.33" })

@@ -59,7 +59,8 @@ func mayStartAsFounder(o Observation) bool {
 		o.Ledger.Mark.Unknown() || !found && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown() {
 		return false
 	}
-	return !replaced(o)
+	givesUp := o.toldWhatIsLost() && o.lacksEpochEtcd() // so that the next epoch can choose another version
+	return !replaced(o) && !givesUp
 }
 
 // hasLived says that a charter was written for a cluster that had its members already.

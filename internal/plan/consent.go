@@ -67,6 +67,9 @@ func propose(o Observation) Decision {
 		return wait("earlier_proposal_open", "by ", g.Value().By)
 	}
 	if g.Value().By != o.Self.Name || !fair(o, g.Value()) {
+		if _, d, ok := withOneEtcd(o, viewFounders(o), o.foundingSize(), cluster.Version{}); !ok {
+			return d
+		}
 		c := newCharter(o, 1, viewFounders(o), cluster.Seed{Kind: cluster.SeedEmpty}, "first bootstrap, accepted by every peer")
 		return do(VerbFound, "propose_bootstrap", nil, GrantCharter{c})
 	}

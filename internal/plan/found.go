@@ -28,7 +28,7 @@ func found(o Observation) Decision {
 	if v := o.View.Value(); v.Gathers && len(v.Peers) < o.foundingSize() {
 		return wait("discovery_incomplete", len(v.Peers), " of ", o.foundingSize())
 	}
-	founders, d, ok := electFounders(o, o.foundingSize())
+	founders, d, ok := electFounders(o, o.foundingSize(), wroteBackup(o.Ledger.Backup.Value()))
 	if !ok {
 		return d
 	}
@@ -39,7 +39,7 @@ func found(o Observation) Decision {
 	case b.Unknown():
 		return wait("backups_unchecked")
 	case b.Value().Imported:
-		seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Value().Key, SHA256: b.Value().SHA256, Bump: revisionBump}
+		seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Value().Key, SHA256: b.Value().SHA256, Etcd: wroteBackup(b.Value()), Bump: revisionBump}
 		return do(VerbFound, "bootstrap_import", []any{seed.Backup}, WriteCharter{Charter: newCharter(o, 1, founders, seed, "imported snapshot")})
 	case b.Known():
 		return refuse("ledger_lost", b.Value().Key)
@@ -106,20 +106,19 @@ func notOurPlace(o Observation) (Decision, bool) {
 }
 
 // electFounders are `size` peers that answer with an empty disk, of each zone the oldest:
-// as many as wanted, or after the founding wait a majority of that.
-func electFounders(o Observation, size int) ([]cluster.Founder, Decision, bool) {
+// as many as wanted, or after the founding wait a majority of that. Peers that lack the
+// etcd for data of the version wrote are left out.
+func electFounders(o Observation, size int, wrote cluster.Version) ([]cluster.Founder, Decision, bool) {
 	if size <= 0 {
 		return nil, refuse("size_unknown"), false
 	}
 	empty, others := emptyPeers(o)
 	waited := o.Now.Sub(o.Self.Since) >= o.Settings.peersWait()
-	switch {
-	case len(empty) >= size:
-		return spread(o, empty, size), Decision{}, true
-	case waited && len(empty) >= cluster.Quorum(size):
-		return empty, Decision{}, true
+	if enough := len(empty) >= size || waited && len(empty) >= cluster.Quorum(size); !enough {
+		return nil, wait("too_few_peers", len(empty), " of ", size, missing(others)), false
 	}
-	return nil, wait("too_few_peers", len(empty), " of ", size, missing(others)), false
+	able, d, ok := withOneEtcd(o, empty, size, wrote)
+	return spread(o, able, min(size, len(able))), d, ok
 }
 
 // spread takes so many of them, oldest first: none of a zone that has more than another
@@ -183,7 +182,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		Cluster: o.Settings.Cluster, Epoch: e, Founders: founders, Seed: seed,
 		Token: o.Settings.Cluster + "-" + itoa(e) + "-" + o.Nonce,
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o, founders),
-		Takeovers: o.Copy.Takeovers,
+		Takeovers: o.Copy.Takeovers, EtcdVersions: etcdToRecord(o, founders, seed),
 	}
 	c.Volumes = volumes(o, c.InitialMembers())
 	last := o.Ledger.Charter.Value()
@@ -203,7 +202,10 @@ func execute(o Observation) Decision {
 	switch {
 	case o.Staged == c.Epoch:
 		return do(VerbFound, "restore_staged", detail, WriteStartedMark{Epoch: c.Epoch}, InstallSeed{c.Epoch, founderIdentity(c.Epoch)})
+	case o.lacksEpochEtcd():
+		return awaitEpochEtcd(o)
 	case c.Seed.Kind == cluster.SeedBackup:
+		c.EtcdVersions = o.epochEtcd(c)
 		return awaitSpace(o, do(VerbFound, "restore_backup", append(detail, ", ", c.Seed.Backup), RestoreSeed{c}))
 	case o.Ledger.Checkpoint.Known() && awaitsSurvey(o): // it is late, and must learn which etcd the others run
 		return wait("startup_survey")

@@ -276,6 +276,8 @@ var reasons = map[Code]struct{ text, released string }{
 	"fatal_entry_unconfirmed":     {"waiting to recover until this node has found that etcd crashes on the authorized entry", ""},
 	"recover_before_entry":        {"recovering from this node's log, up to just before the entry on which etcd crashes", ""},
 	"recovery_no_space":           {"the epoch is not ended, because there is too little free space to restore the next one: free space, or enlarge the volume", ""},
+	"no_common_etcd":              {"no majority of the nodes has an etcd version in common that suits the next epoch: install the same minor version on them, and name it in --etcd", ""},
+	"epoch_etcd_missing":          {"this initial member lacks the epoch's etcd version: install it, and name it in --etcd", ""},
 	"restore_no_space":            {"there is too little free space to restore the new epoch: free space, or enlarge the volume", ""},
 	"recover_backup_fits":         {"quorum is permanently lost: recovering from the backup, because there is too little free space to restore this node's log", ""},
 	"survivor_awaited":            {"waiting for the surviving member with the newest log to start the next epoch", "the survivor with the newest log founds the next epoch"},

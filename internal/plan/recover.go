@@ -177,7 +177,7 @@ func reseed(o Observation) Decision {
 	if !o.Settings.HasLedger() {
 		return reseedAlone(o, seed)
 	}
-	founders, d, ok := electFounders(o, reseedSize(o))
+	founders, d, ok := electFounders(o, reseedSize(o), seed.Etcd)
 	if !ok {
 		return d
 	}

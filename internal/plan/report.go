@@ -47,6 +47,7 @@ func Report(o Observation, d Decision) cluster.Report {
 func (p Process) reportVersions(r *cluster.Report) {
 	r.Offers, r.Unfit, r.Unusable = p.Offers, p.Unfit, p.Unusable
 	r.V2, r.Elder, r.ElderUnread = p.V2, p.Elder, p.ElderUnread
+	r.FollowsEpochEtcd = true
 }
 
 func reportedCare(o Observation) cluster.Care {

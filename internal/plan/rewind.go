@@ -32,7 +32,7 @@ func RewindObstacle(o Observation) string {
 			return s.Label() + " is leaving: wait until it is removed"
 		}
 	}
-	return ""
+	return rewindEtcdObstacle(o)
 }
 
 // RewindCharter returns the bootstrap record of a rewind. Its initial members are exactly the

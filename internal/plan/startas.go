@@ -33,11 +33,13 @@ func StartAs(o Observation, s StartEtcd, ran LastRun) (cluster.Version, string) 
 		}
 	}
 	offers := o.Process.Offers
-	if s.State == "new" {
-		offers = o.foundersOffer(s.Charter)
-		if running.Zero() {
+	switch s.State {
+	case "new":
+		if offers = o.foundersOffer(s.Charter); running.Zero() {
 			running = o.foundersRun(s.Charter)
 		}
+	case "existing":
+		offers, running = o.joinsWith(offers, running)
 	}
 	v, why := Runs(offers, last, running, s.Version)
 	bar := o.panics(v, last, running, s, ran)
@@ -80,11 +82,22 @@ func (o Observation) unready(j cluster.Report, running cluster.Version) string {
 	if len(j.Offers) == 0 {
 		return ""
 	}
-	v, why := Runs(j.Offers, cluster.Version{}, running, cluster.Version{})
+	offers, running := o.joinsWith(j.Offers, running)
+	v, why := Runs(offers, cluster.Version{}, running, cluster.Version{})
 	if v.Zero() {
 		return why
 	}
 	return o.panics(v, cluster.Version{}, running, StartEtcd{State: "existing"}, LastRun{})
+}
+
+// joinsWith returns the versions that a joining node may take, and the one that they must suit. If all
+// of its versions are older than the epoch's, that is what the members run, so that the refusal names it.
+func (o Observation) joinsWith(offers []cluster.Version, running cluster.Version) ([]cluster.Version, cluster.Version) {
+	if recent := o.notBeforeEpoch(offers); len(recent) > 0 {
+		return recent, running
+	}
+	oldest, _ := o.oldestRun()
+	return offers, oldest
 }
 
 // sixth is the first minor that does not start on content of the v2 store, and
@@ -207,8 +220,14 @@ func (o Observation) otherMinor(b cluster.Backup) bool {
 			oldest = v
 		}
 	}
-	of, _ := cluster.ParseVersion(b.Etcd)
+	of := wroteBackup(b)
 	return !of.Zero() && !newest.Zero() && (minor(newest).Less(minor(of)) || minor(of).Less(minor(oldest)))
+}
+
+// wroteBackup is the version of the etcd that a backup was taken from; zero: not known.
+func wroteBackup(b cluster.Backup) cluster.Version {
+	v, _ := cluster.ParseVersion(b.Etcd)
+	return v
 }
 
 // decided is the version that a cluster has agreed on, and zero while it has not:
@@ -220,17 +239,21 @@ func decided(v cluster.Version) cluster.Version {
 	return v
 }
 
-// foundersOffer are the versions that every founder that answers offers, else
-// our own: founders of different minors would do, but for two in between.
+// foundersOffer returns this node's patches of the epoch's version: those that every responding
+// initial member has, or else all.
 func (o Observation) foundersOffer(c cluster.Charter) []cluster.Version {
-	all := slices.Clone(o.Process.Offers)
+	own := slices.Clone(o.Process.Offers)
+	if epoch := o.epochEtcd(c); len(epoch) > 0 {
+		own = slices.DeleteFunc(own, func(v cluster.Version) bool { return !slices.Contains(epoch, minor(v)) })
+	}
+	all := slices.Clone(own)
 	for _, f := range c.Founders {
 		if r, ok := o.reportAt(f.PeerURL); ok && len(r.Offers) > 0 {
 			all = slices.DeleteFunc(all, func(v cluster.Version) bool { return !slices.Contains(r.Offers, v) })
 		}
 	}
 	if len(all) == 0 {
-		return o.Process.Offers
+		return own
 	}
 	return all
 }
@@ -241,7 +264,7 @@ func (o Observation) foundersRun(c cluster.Charter) (oldest cluster.Version) {
 	for _, f := range c.Founders {
 		r, _ := o.reportAt(f.PeerURL)
 		var v cluster.Version
-		if r.Etcd.Running {
+		if superseded := r.Disk.Stamp != nil && r.Disk.Epoch() < c.Epoch; r.Etcd.Running && !superseded {
 			v = versionOf(r.Etcd)
 		}
 		if v.Zero() && holdsLog(o, r.Disk) {

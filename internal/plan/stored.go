@@ -135,13 +135,13 @@ func longerHistory(o Observation) (seed cluster.Seed, reason Code, d Decision, o
 // survivorSeed is the restore source for this node's log.
 func survivorSeed(o Observation) cluster.Seed {
 	return cluster.Seed{Kind: cluster.SeedSurvivor, Survivor: o.Self.Name, Member: o.Disk.MemberID,
-		Term: o.Disk.Term, Index: o.Disk.Index, Revision: o.Etcd.Value().Revision, Bump: revisionBump}
+		Term: o.Disk.Term, Index: o.Disk.Index, Revision: o.Etcd.Value().Revision, Etcd: o.Process.LastRun.Version, Bump: revisionBump}
 }
 
 // backupSeed is the restore source for a backup and the log stored after it.
 func backupSeed(o Observation, b cluster.Backup) cluster.Seed {
 	term, index, _ := reach(b)
-	seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Epoch: b.Epoch,
+	seed := cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Log: b.Log, Epoch: b.Epoch, Etcd: wroteBackup(b),
 		Term: term, Index: index, Revision: b.Revision, Bump: revisionBump, Loss: o.Ledger.Loss}
 	if f, is := o.dropped(b.Epoch); is && f.Index <= index {
 		return seed.EndingBefore(f)

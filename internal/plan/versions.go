@@ -114,7 +114,7 @@ func joins(offers []cluster.Version, running cluster.Version) (cluster.Version, 
 	next := newestOf(offers, nextMinor(running))
 	switch {
 	case next.Zero():
-		return next, fmt.Sprintf("the cluster runs etcd %s, and --etcd provides %s: a joining node needs the cluster's minor version or the next", running, listing(offers))
+		return next, fmt.Sprintf("the cluster runs etcd %s, and --etcd provides %s: a joining node needs the cluster's minor version or the next; install etcd %s, and name it in --etcd", running, listing(offers), running.MinorString())
 	case !mayLeave(running):
 		return cluster.Version{}, fmt.Sprintf("the cluster runs etcd %s, and --etcd provides %s: %d.%d can join only when every member runs %s or later", running, listing(offers), next.Major, next.Minor, floor(running))
 	}

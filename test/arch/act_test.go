@@ -13,6 +13,7 @@ var plannedWhileActing = map[string]string{
 	"Describe":    "it only names a step",
 	"FlagsFor":    "etcd's flags may hold secrets, so they stay out of the observation, which is journalled",
 	"SeedAs":      "a backup's etcd version is read from the store during the restore",
+	"RestoreAs":   "it limits the result of SeedAs to the versions in the step's bootstrap record",
 	"Binds":       "an entry that wins against this node's in the ledger is noted like any other that is read",
 	"DefragPause": "it is the limit by which the result of a defragmentation is recorded",
 }

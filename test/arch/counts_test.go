@@ -16,8 +16,8 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 350},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 789},
+		{"decision codes", len(plan.Codes()), 352},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 792},
 		{"methods of Agent", countAgentMethods(t), 116},
 		{"excuses in test/agents", countExcuses(t), 38},
 	} {

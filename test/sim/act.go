@@ -162,7 +162,11 @@ func (w *World) actRestore(m *machine, c cluster.Charter) error {
 		return fmt.Errorf("restoring %s: the hash is wrong", b.Key)
 	}
 	a.seedFails = 0
-	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: slices.Clone(b.writes), version: plan.SeedAs(w.offersOf(m), b.version)}
+	v, err := plan.RestoreAs(c, w.offersOf(m), plan.SeedAs(w.offersOf(m), b.version))
+	if err != nil {
+		return err
+	}
+	m.disk.staged = &staged{epoch: c.Epoch, charter: c, base: slices.Clone(b.writes), version: v}
 	return nil
 }
 
@@ -360,7 +364,7 @@ func (w *World) actBackup(m *machine, by string) error {
 		b := backup{writes: d.writes(d.applied), version: d.ran, damaged: w.chance(w.profile.damagedBackups)}
 		b.Backup = cluster.Backup{Key: fmt.Sprintf("backup-%d", w.serial()), Cluster: w.settings.Cluster, Epoch: d.stamp.Epoch,
 			Revision: d.bump + int64(len(b.writes)), Index: uint64(d.applied), Term: d.term, ClusterID: d.cluster, At: w.clockOf(other), By: by}
-		b.History = history
+		b.History, b.Etcd = history, d.ran.String()
 		w.store.backups = append(w.store.backups, b)
 		other.disk.stored = other.disk.stored.Farther(b.Stored())
 		return nil

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -55,4 +56,59 @@ func newImages(seed uint64, authoritative bool) (why string) {
 		return "not well: " + w.notWell()
 	}
 	return ""
+}
+
+// loseAllFor wipes every disk after a backup. The first n machines come back with only the newest release.
+func (w *World) loseAllFor(n int) {
+	w.becomesWell()
+	w.await("a backup", func() bool { return len(w.store.backups) > 0 })
+	for i, m := range w.live {
+		if i < n {
+			m.image = releases[2:]
+		}
+		w.wipe(m)
+	}
+}
+
+// servesWithout checks that epoch 2 serves on a version while m waits, and then gives m every release.
+func (w *World) servesWithout(m *machine, v cluster.Version) {
+	w.await("the next epoch", func() bool { return w.truth.ready[2] })
+	w.passFor(3 * time.Minute)
+	if p := w.keeping(); p == nil || p.version != v || w.truth.epoch != 2 || !m.decides("no_joinable_version") {
+		w.fail("epoch 2 does not serve on %s without %s: %s", v, m.name, w.doing())
+	}
+	m.image = releases
+}
+
+func oneLacksTheEtcd(w *World) {
+	w.loseAllFor(1)
+	w.servesWithout(w.live[0], releases[0])
+}
+
+func twoLackTheEtcd(w *World) {
+	w.loseAllFor(2)
+	w.servesWithout(w.live[2], releases[2])
+}
+
+// epochEtcdRemoved takes the binary away after the bootstrap record, and follows the advice in status.
+func epochEtcdRemoved(w *World) {
+	w.loseAllFor(0)
+	w.await("the bootstrap record", func() bool { return w.truth.epoch == 2 })
+	var names []string
+	for _, m := range w.live {
+		if m.disk.staged == nil && m.disk.data == nil {
+			m.image, names = releases[2:], append(names, m.name)
+		}
+	}
+	w.passFor(3 * time.Minute)
+	for _, name := range names {
+		if d := w.byName(name).agent.decision; d.Code != "epoch_etcd_missing" || !strings.Contains(d.Detail, "quorate recover --lost "+strings.Join(names, ",")) {
+			w.fail("%s names no way out: %s", name, d)
+		}
+	}
+	w.store.verdicts[2] = cluster.Verdict{Epoch: 2, Lost: names, By: "operator", At: zeroTime.Add(w.now)}
+	w.await("the next epoch", func() bool { return w.truth.ready[3] })
+	for _, m := range w.live {
+		m.image = releases
+	}
 }

@@ -25,6 +25,9 @@ func TestScenes(t *testing.T) {
 	for _, s := range []scene{
 		{name: "an adopted member is given up on its own machine", adopts: true, play: adoptedGivenUp},
 		{name: "a late initial member starts the others' etcd", play: lateInitialMember},
+		{name: "one new machine lacks the backup's etcd", play: oneLacksTheEtcd},
+		{name: "two new machines lack the backup's etcd", play: twoLackTheEtcd},
+		{name: "the initial members lose the epoch's etcd", play: epochEtcdRemoved},
 		{name: "the new etcd does not start on one member", play: failedUpgrade},
 		{name: "a member is replaced before its upgrade is healthy", play: replacedOnTrial},
 		{name: "a reverted member takes a backup while it catches up", play: laggingBackup},

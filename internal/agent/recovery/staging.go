@@ -55,6 +55,9 @@ func (rc *Recovery) stageAs(c cluster.Charter, partial, complete string, build r
 		return err
 	}
 	v, err := build(backup.Target{DataDir: partial, Name: f.Name, PeerURL: f.PeerURL, InitialCluster: c.InitialCluster(), Token: c.Token, Bump: c.Seed.Bump})
+	if err == nil && len(c.EtcdVersions) > 0 {
+		v, err = plan.RestoreAs(c, rc.Offers.WithFormer(), v)
+	}
 	if err == nil {
 		err = etcd.WriteStamp(partial, rc.Stamp(c))
 	}

@@ -124,6 +124,7 @@ function health({status: s, since}) {
       s.lock && note("warn", `${s.lock.holder} paused maintenance until ${clock(s.lock.expires)} UTC: ${s.lock.reason}`),
       s.tls_conversion && note("warn", `Converting to TLS, stage ${s.tls_conversion.stage}. Clients may still connect in plain text; quorate status lists them.`),
       s.slow_requests && note("warn", capital(s.slow_requests)),
+      s.etcd_changed && note("warn", capital(s.etcd_changed)),
       s.loss && note("warn", s.loss)),
     el("dl.figures",
       tone === "bad" ? figure("Running voters", `${s.nodes.filter(runningVoter).length} of ${s.voters}`)
