@@ -41,7 +41,7 @@ func (s *Store) Unopened(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, openPatience, errOpening)
 	defer cancel()
 	_, err := d.get(ctx)
-	return err
+	return s.at.withCredentialsAdvice(err)
 }
 
 var errOpening = errors.New("its credentials or region are still being loaded")

@@ -101,7 +101,7 @@ func openWith(rawURL, cluster string, open func(location, *tally) (backend, erro
 	t := newTally()
 	back, err := open(at, t)
 	if err != nil {
-		return nil, fmt.Errorf("opening store %s: %w", at, redact(err))
+		return nil, at.withCredentialsAdvice(fmt.Errorf("opening store %s: %w", at, redact(err)))
 	}
 	base := cluster + "/"
 	if at.prefix != "" {
@@ -239,5 +239,5 @@ func (s *Store) wrap(verb, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w (%s %s in store %s)", redact(cause(err)), verb, key, s)
+	return s.at.withCredentialsAdvice(fmt.Errorf("%w (%s %s in store %s)", redact(cause(err)), verb, key, s))
 }
