@@ -21,19 +21,24 @@ import (
 // InstalledService asks systemd how it runs the agent. It returns nil if systemd has no such
 // service, or if this node runs without it.
 func InstalledService(ctx context.Context, c config.Config) unit.Installed {
-	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
-	defer cancel()
-	shown, err := exec.CommandContext(ctx, "systemctl", "show", "quorate.service").Output()
-	if err != nil {
-		return nil
-	}
-	u := unit.ParseInstalled(string(shown))
+	u := showService(ctx)
 	if u["ActiveState"] == "inactive" {
 		if p, running, _ := etcd.Find(c.DataDir, c.EtcdDataDir); running && p.Ours() {
 			return nil
 		}
 	}
 	return u
+}
+
+// showService returns nil if systemd has no such service.
+func showService(ctx context.Context) unit.Installed {
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	shown, err := exec.CommandContext(ctx, "systemctl", "show", "quorate.service").Output()
+	if err != nil {
+		return nil
+	}
+	return unit.ParseInstalled(string(shown))
 }
 
 // CheckSandbox returns a failed check if the service's own settings keep it from a path in c.

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 
+	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -17,8 +19,9 @@ type backupKeygen struct {
 
 func (*backupKeygen) needs() need { return needNothing }
 
-func (c *backupKeygen) Run(to streams) error {
-	if err := seal.Generate(c.Dir); err != nil {
+func (c *backupKeygen) Run(ctx context.Context, to streams) error {
+	owner, err := app.WriteServiceKeys(ctx, c.Dir, seal.Generate)
+	if err != nil {
 		return input.Bad(fmt.Errorf("dir: %w", err))
 	}
 	dir, err := filepath.Abs(c.Dir)
@@ -29,6 +32,7 @@ func (c *backupKeygen) Run(to streams) error {
 	fmt.Fprintf(to.err, `Keep a copy of %s away from these machines: without it no backup can be read.
 A machine that only restores needs identity.txt and verify.pem in its directory.
 `, filepath.Join(c.Dir, "identity.txt"))
+	fmt.Fprint(to.err, owner)
 	in := func(name string) string { return filepath.Join(c.Dir, name) }
 	return c.result(to, map[string]string{"identity_file": in("identity.txt"), "recipient_file": in("recipient.txt"), "sign_key_file": in("sign.pem"), "verify_key_file": in("verify.pem")})
 }

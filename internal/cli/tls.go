@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/pki"
@@ -24,15 +26,17 @@ type tlsInit struct {
 
 func (*tlsInit) needs() need { return needNothing }
 
-func (c *tlsInit) Run(to streams) error {
+func (c *tlsInit) Run(ctx context.Context, to streams) error {
 	if c.Dir == "" {
 		return input.Bad(errors.New("dir: empty: want a directory"))
 	}
-	if err := pki.Init(c.Dir); err != nil {
+	owner, err := app.WriteServiceKeys(ctx, c.Dir, pki.Init)
+	if err != nil {
 		return input.Bad(input.Field("dir", err))
 	}
 	fmt.Fprintf(c.text(to), "created the CAs in %s; whoever can read their keys controls the cluster\n"+
 		"Pass it as --tls-dir to `quorate ssh deploy`, which copies it to the nodes. With `quorate run`, copy it to each node yourself.\n", c.Dir)
+	fmt.Fprint(c.text(to), owner)
 	return c.result(to, map[string]string{"tls_dir": c.Dir})
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/peers"
+	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -226,6 +227,9 @@ func PasswordIn(key, file string) (Secret, error) {
 	text, err := smallfile.ReadSecret(file)
 	if errors.Is(err, smallfile.ErrHung) {
 		return Secret{}, input.Field(key, smallfile.ErrHung)
+	}
+	if advice := access.SecretAdvice(err, ""); advice != "" {
+		return Secret{}, input.Field(key, fmt.Errorf("%w%s", publish.WithoutPath("reading it", err), advice))
 	}
 	if err != nil {
 		return Secret{}, input.Field(key, fmt.Errorf("%w: want the path of a file", publish.WithoutPath("reading it", err)))

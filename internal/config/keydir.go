@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/dns/publish"
+	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
@@ -21,6 +22,8 @@ func KeyFilesIn(dir string) (names []string, err error) {
 	entries, err := smallfile.Await("list "+dir, func() ([]os.DirEntry, error) { return os.ReadDir(dir) })
 	if errors.Is(err, smallfile.ErrHung) {
 		return nil, smallfile.ErrHung
+	} else if advice := access.SecretAdvice(err, dir); advice != "" {
+		return nil, fmt.Errorf("%w%s", publish.WithoutPath("reading it", err), advice)
 	} else if err != nil { // people put a key where its path should be
 		return nil, fmt.Errorf("%w: want a directory from `quorate backup keygen`", publish.WithoutPath("reading it", err))
 	}
@@ -62,15 +65,18 @@ func (s Sealing) withKeyDir() Sealing {
 // recipientsIn reads one recipient a line, as age does.
 func recipientsIn(path string) (all Words, err error) {
 	text, err := smallfile.ReadSecret(path)
+	if err != nil {
+		return nil, fmt.Errorf("%w%s", err, access.SecretAdvice(err, filepath.Dir(path)))
+	}
 	for line := range strings.Lines(string(smallfile.Tidy(text))) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			all = append(all, line)
 		}
 	}
-	if err == nil && (len(all) == 0 || len(seal.New(seal.Keys{Recipients: all}).Check()) > 0) {
+	if len(all) == 0 || len(seal.New(seal.Keys{Recipients: all}).Check()) > 0 {
 		return nil, fmt.Errorf("%s: want an age recipient, age1…, on each line", path)
 	}
-	return all, err
+	return all, nil
 }
 
 // withAgentsKeyDir is withKeyDir for a node that takes backups. An identity shows that they are meant to be encrypted.

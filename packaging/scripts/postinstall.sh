@@ -23,6 +23,12 @@ mkdir -p /var/lib/quorate
 if [ -z "$(find /var/lib/quorate/ -mindepth 1 -maxdepth 1 ! -name lost+found)" ]; then
   chown quorate:quorate /var/lib/quorate
   chmod 0700 /var/lib/quorate
+  # Root may have made the service's keys before its user existed.
+  for keys in /etc/quorate/keys /etc/quorate/tls; do
+    if [ -d "$keys" ] && [ "$(stat -c %u:%g "$keys")" = 0:0 ]; then
+      chown -R quorate:quorate "$keys" || true
+    fi
+  done
 fi
 
 if [ -d /run/systemd/system ]; then

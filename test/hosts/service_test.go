@@ -123,10 +123,11 @@ func TestDoctorAndTLS(t *testing.T) {
 	scene(t, func(s *site) {
 		a := s.hosts("a")[0]
 		a.sh("sudo useradd --uid 2379 other")
-		a.installDeb(alone+"tls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", `sudo quorate tls init /etc/quorate/tls
+		a.installDeb(alone+"tls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", `sudo quorate tls init /etc/quorate/tls; sudo quorate doctor
+			sudo chown -R root: /etc/quorate/tls # as after a copy from another node
 			if sudo quorate doctor >verdict; then cat verdict; exit 1; fi
-			sudo chown -R quorate: /etc/quorate/tls; sudo quorate doctor`)
-		contains(t, a.sh("cat verdict"), "/etc/quorate/tls/ca.crt: permission denied", "give access to quorate", "no-go")
+			sudo chown -R quorate /etc/quorate/tls; sudo quorate doctor`)
+		contains(t, a.sh("cat verdict"), "/etc/quorate/tls/ca.crt: permission denied", "`sudo chown -R quorate /etc/quorate/tls`", "no-go")
 		healthy(a)
 		a.commandsWork("sudo quorate")
 		a.sh("sudo systemctl stop quorate; sudo quorate backup verify")

@@ -9,6 +9,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
@@ -136,6 +137,9 @@ func readKeys(name string) ([]byte, error) {
 	text, err := smallfile.ReadSecret(name)
 	if errors.Is(err, smallfile.ErrNot) || len(text) > maxKeyFile {
 		return nil, fmt.Errorf("%s: want a regular key file of at most %d KiB", name, maxKeyFile>>10)
+	}
+	if advice := access.SecretAdvice(err, ""); advice != "" {
+		return nil, fmt.Errorf("%w%s", err, advice)
 	}
 	return text, err
 }

@@ -9,7 +9,6 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -62,13 +61,7 @@ func Check(dir string, need func(path string) Need) (denied *Denied) {
 		if !errors.Is(unix.Access(path, uint32(mode)), unix.EACCES) {
 			return nil
 		}
-		info, err := os.Stat(path)
-		for ; err != nil && path != filepath.Dir(path); info, err = os.Stat(path) { // a directory above it is closed
-			path = filepath.Dir(path)
-		}
-		if err == nil {
-			denied = &Denied{path, int(info.Sys().(*syscall.Stat_t).Uid), info.Mode()}
-		}
+		denied = deniedAt(path)
 		return fs.SkipAll
 	})
 	return denied

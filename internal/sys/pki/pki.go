@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -70,6 +71,9 @@ func Check(dir string) error {
 	_, err := load(dir, mainCA)
 	if err == nil {
 		_, err = load(dir, peerCA)
+	}
+	if advice := access.SecretAdvice(err, dir); advice != "" {
+		return fmt.Errorf("%w%s", err, advice)
 	}
 	return err
 }
