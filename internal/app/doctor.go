@@ -55,7 +55,7 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	if err != nil {
 		return f // nothing tells where the others and the store are
 	}
-	f.Unheld = own.Unheld
+	f.Unheld, f.Unconfigured = own.Unheld, cfg.Unconfigured()
 	f.Ports = w.lookAtPorts(own)
 	f.Peers = w.lookAtPeers(ctx)
 	w.lookAtQuota(&f, own)

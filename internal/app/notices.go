@@ -23,7 +23,7 @@ func (w *Wiring) checkFiles() error { return etcd.CheckAccess(w.Config.DataDir, 
 // watchFiles has status name the files that this user cannot use, and the changed files that
 // count only after a restart.
 func (w *Wiring) watchFiles(ctx context.Context, a *agent.Agent) {
-	a.Notice("found TLS", w.Config.UnconfiguredTLS())
+	a.Notice("found settings", w.Config.Unconfigured())
 	read := map[string]fileVersion{}
 	for ; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		if len(read) == 0 && w.names != nil && w.names.isOpen() {

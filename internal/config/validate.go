@@ -168,7 +168,7 @@ func (c Config) checkPeers(p *problems) {
 		return
 	}
 	if c.Peers == "" {
-		p.say("peers", "%w: want a=10.0.0.1,b=10.0.0.2,c=10.0.0.3, or %s", input.ErrNotGiven, peers.Sources)
+		p.say("peers", "%w: want a=10.0.0.1,b=10.0.0.2,c=10.0.0.3, or %s; %s", input.ErrNotGiven, peers.Sources, c.peersAdvice())
 		return
 	}
 	source, err := peers.Open(c.Peers, c.Ports())

@@ -282,7 +282,7 @@ func TestRefusedIsNotMissing(t *testing.T) {
 			t.Errorf("%s: %s", path, got)
 		}
 	}
-	if got := problems(file(t, "size: x\n")); !strings.Contains(got, "peers: not given") {
+	if got := problems(file(t, "size: x\n")); !strings.Contains(got, "peers: not given") || !strings.Contains(got, "add `peers: NAME=HOST` to /") {
 		t.Errorf("a file without peers: %s", got)
 	}
 }

@@ -54,7 +54,7 @@ func Judge(f Facts) []Check {
 		say := strings.ReplaceAll(f.Config.Error(), "\n", "; ")
 		if f.Node.Files != nil {
 			say += "; " + f.Node.Files.Error()
-		} else if strings.Contains(say, "permission denied") {
+		} else if strings.Contains(say, "permission denied") && !strings.Contains(say, "sudo ch") {
 			say += "; use chown or chmod to give access to " + orElse(f.Node.User, "this user")
 		}
 		add("configuration", NoGo, "refused", say)
@@ -82,6 +82,9 @@ func Judge(f Facts) []Check {
 	}
 	out = append(out, secondStore(f.Node.Copy, f.Node.Copied)...)
 	out = append(out, f.Caveats.checks()...)
+	if f.Unconfigured != nil {
+		add("adopted settings", Warn, "not in the configuration", f.Unconfigured.Error())
+	}
 	for _, c := range f.Certs {
 		out = append(out, cert(c, f.Now))
 	}

@@ -28,6 +28,8 @@ func TestTutorial(t *testing.T) {
 		a.want("sudo quorate data get marker --raw --at "+first+" 2>/dev/null", "as a service")
 		a.want("sudo quorate etcdctl get shop/price --print-value-only", "42")
 		a.sh("sudo quorate restore --to restored")
+		a.configureAdopted()
+		a.survivesLostDisk()
 	})
 }
 
