@@ -27,7 +27,7 @@ func (p *point) Decode(ctx *kong.DecodeContext) error {
 }
 
 func pointOf(text string, now time.Time) (point, error) {
-	if _, err := replay.ParseCut(text); err == nil {
+	if _, err := replay.ParseCut(text); err == nil && !human.IsNowMinus(text) { // which also has the form of a snapshot's name
 		return point(text), nil
 	}
 	if history, within, ok := strings.Cut(text, "@"); ok && strings.HasPrefix(history, "history=") {
@@ -42,6 +42,23 @@ func pointOf(text string, now time.Time) (point, error) {
 		return point(text), nil
 	}
 	return point(at.UTC().Format(time.RFC3339Nano)), err
+}
+
+// instantOf returns the time that the text means at now, in now's zone. It is zero for any other point.
+func instantOf(text string, now time.Time) time.Time {
+	p, _ := pointOf(text, now) // the flag's decoder reports what is wrong
+	cut, _ := replay.ParseCut(string(p))
+	return cut.Time
+}
+
+// movesWithClock reports that the text, such as "10m ago", is another instant a moment later.
+func movesWithClock(text string, now time.Time) bool {
+	return instantOf(text, now.Add(time.Nanosecond)).Sub(instantOf(text, now)) == time.Nanosecond
+}
+
+// dependsOnZone reports that the text is another instant here than on a machine that runs on UTC.
+func dependsOnZone(text string, now time.Time) bool {
+	return !instantOf(text, now).Equal(instantOf(text, now.UTC()))
 }
 
 // since is the value of --since: a point, or a duration before now.
@@ -76,7 +93,7 @@ func tellTimes(k *kong.Context, to io.Writer) {
 	for _, flag := range k.Flags() {
 		text, typed := typedValue(k, flag.Name)
 		value := reflect.Indirect(flag.Target)
-		if _, err := replay.ParseCut(text); !typed || err == nil || !value.IsValid() {
+		if _, err := replay.ParseCut(text); !typed || err == nil && !human.IsNowMinus(text) || !value.IsValid() {
 			continue
 		}
 		var at time.Time

@@ -70,10 +70,14 @@ func parseInLine(s string) (c Cut, err error) {
 	return c, nil
 }
 
-const wantCut = `want a revision, index=N, a snapshot's name, or a time such as 2026-01-31T12:00:00Z or "10m ago"`
+const wantCut = `want a revision, index=N, a snapshot's name, latest, or a time such as 2026-01-31T12:00:00Z or "10m ago"`
 
 // ParseCut reads what people type: a revision, index=N, index=EPOCH/N, a time, a history, or a snapshot's name or key.
+// "latest" is the zero Cut.
 func ParseCut(s string) (Cut, error) {
+	if strings.EqualFold(s, "latest") || strings.EqualFold(s, "newest") {
+		return Cut{}, nil
+	}
 	if strings.HasPrefix(s, "history=") {
 		return parseInLine(s)
 	}
