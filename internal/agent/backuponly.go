@@ -28,7 +28,7 @@ func backupParts(opt Options, p Parts) Parts {
 		p.Probes.Fsync = maintenance.FsyncFrom(opt.DataDir)
 	}
 	return Parts{Log: p.Log, RecentLog: p.RecentLog, Configured: p.Configured, Doctor: p.Doctor, Source: p.Source, HTTP: p.HTTP, Secure: p.Secure, Login: p.Login,
-		Store: p.Store, Copy: p.Copy, Seal: p.Seal, Take: p.Take, TakeToCopy: p.TakeToCopy, Prove: p.Prove, Reread: p.Reread, Extract: p.Extract, FindDeleted: p.FindDeleted,
+		Store: p.Store, Copy: p.Copy, Seal: p.Seal, Take: p.Take, TakeToCopy: p.TakeToCopy, Prove: p.Prove, Reread: p.Reread, Extract: p.Extract, FindDeleted: p.FindDeleted, ReadLast: p.ReadLast,
 		Offers: p.Offers, Volumes: p.Volumes, Probes: p.Probes, UnusedWAL: p.UnusedWAL,
 		Launcher: supervisor.WithoutProcesses(p.Launcher),
 		Dial:     func(endpoint string) *etcd.Client { return p.Dial(endpoint).Restrict(allowRequest) },
@@ -38,7 +38,7 @@ func backupParts(opt Options, p Parts) Parts {
 
 // background returns the work that runs beside the loop.
 func (a *Agent) background() []func(context.Context) {
-	work := []func(context.Context){a.gossip.Run, a.book.Run, a.stored.Run, a.care.Run, a.backups.Run, a.fence.Run, a.stores.Run, a.volume.Stores.Run, a.losses.RunAnnouncements, a.watchStalls, a.etcd.WatchCaveats}
+	work := []func(context.Context){a.gossip.Run, a.book.Run, a.stored.Run, a.care.Run, a.backups.Run, a.fence.Run, a.stores.Run, a.volume.Stores.Run, a.losses.RunAnnouncements, a.losses.RunLastStates, a.watchStalls, a.etcd.WatchCaveats}
 	if a.node.BackupOnly {
 		return append(work, func(ctx context.Context) { a.members.Checker.Run(ctx, a.care.PingPeer) })
 	}

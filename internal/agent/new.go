@@ -112,7 +112,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})
-	a.losses.WorkDir = a.recovery.WorkDir
+	a.losses.WorkDir, a.losses.ReadLast = a.recovery.WorkDir, parts.ReadLast
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
 	a.volume.Stores.Accepted = a.stored.StoreReplaced

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/failover"
 	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/handover"
+	"github.com/quorate/quorate/internal/agent/losses"
 	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/observer"
@@ -72,6 +73,7 @@ type Parts struct {
 	Take        Taker        // nil: backups are taken in this process
 	Prove       Prover       // nil: nothing is proven
 	Reread      Rereader     // nil: nor is what is older read again
+	ReadLast    LastReader   // nil: status does not count the keys of the last good backup
 	Extract     Extractor    // nil: no prefix can be put back
 	FindDeleted Finder       // nil: nothing can be undeleted
 	Offers      *etcd.Offers // the etcds that this node could run
@@ -113,6 +115,7 @@ type (
 	Source     = gossip.Source
 	Taker      = backups.Taker
 	Prover     = backups.Prover
+	LastReader = losses.LastReader
 	Extractor  = rewind.Extractor
 	Extraction = rewind.Extraction
 	Extracted  = rewind.Extracted

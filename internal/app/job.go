@@ -30,6 +30,8 @@ func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Write
 		return serveJob(verifyBackups)
 	case extractSubcommand:
 		return serveJob(extractPrefix)
+	case lastStateSubcommand:
+		return serveJob(readLastState)
 	case findSubcommand:
 		return serveJob(findDeleted)
 	}

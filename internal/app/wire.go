@@ -111,6 +111,7 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 	if len(w.Kept) > 0 {
 		w.refusedBy = w.etcds()
 	}
+	w.Parts.ReadLast = lastReader(w.Config)
 	w.Parts.Take, w.Parts.Extract, w.Parts.FindDeleted = taker(w.Config, false, client, log), extractor(w.Config), finder(w.Config)
 	w.Parts.TakeToCopy = taker(w.Config, true, client, log)
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them

@@ -27,12 +27,23 @@ type Loss struct {
 	ByOwner bool `json:"by_owner,omitempty"`
 	// Cause is set with ByOwner, except by 0.3.0.
 	Cause LossCause `json:"cause,omitempty"`
+	// EmptyAt is when etcd started empty, if that is the cause. Last is the state before the loss, once
+	// an agent has read it. Releases up to 0.4.0 record neither.
+	EmptyAt time.Time `json:"empty_at,omitzero"`
+	Last    LastState `json:"last_state,omitzero"`
 	// Uncertain says that the point where the two diverged is unknown, so nothing may be lost.
 	Uncertain      bool      `json:"uncertain,omitempty"`
 	At             time.Time `json:"at"`
 	AcknowledgedBy string    `json:"acknowledged_by,omitempty"`
 	AcknowledgedAt time.Time `json:"acknowledged_at,omitzero"`
 	Salvage        Salvage   `json:"salvage,omitzero"`
+}
+
+// LastState describes the end of a stored history.
+type LastState struct {
+	Keys     int64     `json:"keys"`
+	Revision int64     `json:"revision"`
+	At       time.Time `json:"at"`
 }
 
 // LossCause says how an etcd that someone else runs came to have other data.
@@ -44,14 +55,24 @@ const (
 	CauseDataLost LossCause = "data_lost" // it has started empty, or from a reverted disk
 )
 
-// LostData returns the oldest unacknowledged loss of etcd's data.
-func LostData(all []Loss) (Loss, bool) {
+// LostData returns the unacknowledged loss of etcd's data that names the last good backup. That is the
+// oldest, unless the owner has restored etcd since, and it has then lost its data again. all is oldest first.
+func LostData(all []Loss) (lost Loss, found bool) {
+	restored := false
 	for _, l := range OpenLosses(all) {
-		if l.Cause == CauseDataLost {
-			return l, true
+		switch {
+		case l.Cause == CauseRestore:
+			restored = true
+		case l.Cause == CauseDataLost && (!found || restored):
+			lost, found, restored = l, true, false
 		}
 	}
-	return Loss{}, false
+	return lost, found
+}
+
+// RestoredSince reports that etcd's owner has restored it after that loss.
+func RestoredSince(all []Loss, lost Loss) bool {
+	return slices.ContainsFunc(all, func(l Loss) bool { return l.Cause == CauseRestore && l.At.After(lost.At) })
 }
 
 // Salvage says what has become of the upload of a loss. It is zero without a store, and from earlier releases.
@@ -89,7 +110,9 @@ func (l Loss) WithNextStep() string {
 
 // Updates reports that l tells more about the same loss than old does.
 func (l Loss) Updates(old Loss) bool {
-	return l.AcknowledgedBy != "" && old.AcknowledgedBy == "" || l.Salvage.Since.After(old.Salvage.Since) || l.Cause == CauseDataLost && old.Cause != CauseDataLost
+	acknowledged := l.AcknowledgedBy != "" && old.AcknowledgedBy == ""
+	worseCause := l.Cause == CauseDataLost && old.Cause != CauseDataLost
+	return acknowledged || worseCause || l.Salvage.Since.After(old.Salvage.Since) || l.Last.At.After(old.Last.At)
 }
 
 const historyPrefix = "history="
@@ -127,12 +150,7 @@ func (l Loss) String() string {
 		what = fmt.Sprint("revisions from ", l.FirstRevision)
 	}
 	if l.ByOwner {
-		event := "etcd's data was restored or replaced"
-		if l.Cause == CauseDataLost {
-			event = "etcd lost its data"
-		}
-		return fmt.Sprintf("%s before %s; the store in use then keeps the earlier data, and `quorate backup export FILE --at %s` writes its last state",
-			event, l.At.UTC().Format(time.RFC3339), l.Path)
+		return l.ownersEvent() + ". " + l.lastBackup()
 	}
 	if l.InStore && strings.HasPrefix(l.Path, historyPrefix) {
 		return fmt.Sprintf("the cluster continues from reverted disks, and the store %s writes that it lacks; `quorate rewind --at %s` returns to them", holds, l.Path)
@@ -141,6 +159,30 @@ func (l Loss) String() string {
 		return fmt.Sprintf("the second store %s writes that epoch %d lacks: %s of epoch %d, in %s until they are pruned", holds, l.MissingIn, what, l.Epoch, l.Path)
 	}
 	return fmt.Sprintf("quarantined data on %s %s writes that epoch %d lacks: %s of epoch %d, in %s", l.Node, holds, l.MissingIn, what, l.Epoch, l.Path)
+}
+
+func (l Loss) ownersEvent() string {
+	switch {
+	case l.Cause != CauseDataLost:
+		return "etcd's data was restored or replaced before " + l.At.UTC().Format(time.RFC3339)
+	case l.EmptyAt.IsZero():
+		return "etcd lost its data before " + l.At.UTC().Format(time.RFC3339)
+	}
+	return "etcd started empty at " + l.EmptyAt.UTC().Format(time.RFC3339)
+}
+
+func (l Loss) lastBackup() string {
+	switch {
+	case l.Cause != CauseDataLost:
+		return fmt.Sprintf("The store keeps the data from before that as --at %s", l.Path)
+	case l.Last.At.IsZero():
+		return fmt.Sprintf("The last good backup is --at %s", l.Path)
+	}
+	keys := fmt.Sprint(l.Last.Keys, " keys")
+	if l.Last.Keys == 1 {
+		keys = "1 key"
+	}
+	return fmt.Sprintf("The last good backup, --at %s, has %s and is from %s", l.Path, keys, l.Last.At.UTC().Format(time.RFC3339))
 }
 
 // keptAcknowledged bounds the acknowledged losses that agents pass on.
@@ -160,6 +202,12 @@ func MergeLosses(lists ...[]Loss) (all []Loss) {
 		}
 		if l.Salvage.Since.After(all[i].Salvage.Since) {
 			all[i].Salvage = l.Salvage
+		}
+		if l.Last.At.After(all[i].Last.At) {
+			all[i].Last = l.Last
+		}
+		if all[i].EmptyAt.IsZero() {
+			all[i].EmptyAt = l.EmptyAt
 		}
 		if all[i].Cause == "" || l.Cause == CauseDataLost {
 			all[i].Cause = l.Cause

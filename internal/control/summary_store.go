@@ -106,7 +106,7 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 // DescribeLoss is a loss with the next step.
 func DescribeLoss(l cluster.Loss) string {
 	if l.ByOwner {
-		return l.String() + "; once etcd has the right data, run `quorate acknowledge`"
+		return l.String() + ". Once etcd has the right data, run `quorate acknowledge`"
 	}
 	return l.WithNextStep() + "; salvage what you need, then run `quorate acknowledge`"
 }

@@ -59,6 +59,8 @@ func Next(s control.Status) *NextStep {
 		next.Actions = append(unhealthyVoters(s), nodeActions(s)...)
 	case s.Code == control.CodeLoginRejected: // the nodes' own entries would repeat it
 		next.Actions = slices.Concat(actions[s.Code], setPassword(s), absentAgents(s))
+	case s.Code == control.CodeDataLost:
+		next.Actions = append(afterDataLoss(s), nodeActions(s)...)
 	case s.Code == control.CodeTooFewVoters:
 		next.Actions = slices.Concat(lastingFaults(s), actions[s.Code], nodeActions(s))
 	case actions[s.Code] != nil:

@@ -19,10 +19,6 @@ var actions = map[control.Code][]Action{
 	control.CodeTwoClusters: {
 		say("Decide which cluster your clients should use, and stop the agents and etcd of the other. Keep its data. If it is a recovery drill, cut it off from this network.")},
 	control.CodeNotBackedUp: {watch("Fix the cause that status names, or wait for the first snapshot. etcd itself is not affected. Follow it:")},
-	control.CodeDataLost: {
-		{Text: "Compare the state before the loss with the newest one. Then repeat this with the --at that it shows, and restore etcd from the file:", Command: "quorate backup export snapshot.db", Local: true},
-		say("If quorate runs etcd by now, give that --at to `quorate rewind` instead."),
-		{Text: "Only when etcd has the right data, acknowledge the loss:", Command: "quorate acknowledge"}},
 	control.CodeWritesLost: {
 		say("Look at the lost writes with the command that status names, and put back those that you need."),
 		{Text: "Only when you need none of them any more, acknowledge the loss:", Command: "quorate acknowledge"}},

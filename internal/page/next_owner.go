@@ -1,15 +1,17 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 )
 
 var (
 	ownersOutage = []Action{
 		say("Bring back the members with the tool that runs etcd. With --backup-only, quorate starts none."),
-		{Text: "If the data is permanently lost, export the newest stored state, and restore it with etcd's own tools:", Command: "quorate backup export snapshot.db", Local: true}}
+		{Text: "If the data is permanently lost, restore the newest stored state. Begin on one member, which prints the command for the others:", Command: "quorate restore --in-place", Local: true}}
 	ownersMembers = []Action{
 		say("Repair, restart or replace the member with the tool that runs etcd. With --backup-only, quorate does not. Backups continue while a member with an agent is healthy.")}
 	ownersAgents = []Action{watch("One of the agents takes over the backups within a few seconds. Follow it:")}
@@ -47,4 +49,19 @@ var ownersActions = map[control.Code][]Action{
 	control.CodeEtcdAlarm: {
 		say("With --backup-only, quorate clears no alarm. For NOSPACE, run `etcdctl compact` and `etcdctl defrag`. For CORRUPT, replace that member. Then run `etcdctl alarm disarm`.")},
 	control.CodePeerOtherCluster: {say("That member runs on another cluster's data. If you are restoring etcd, restore that member too.")},
+}
+
+// afterDataLoss gives the command that brings back the last good backup.
+func afterDataLoss(s control.Status) []Action {
+	loss, _ := cluster.LostData(s.Losses)
+	if cluster.RestoredSince(s.Losses, loss) { // to restore again would drop the writes since then
+		return []Action{{Text: "etcd has been restored since the loss. Check that it has the right data, and then acknowledge the loss:", Command: "quorate acknowledge"}}
+	}
+	at := " --at " + cmp.Or(loss.Path, "POINT")
+	back := Action{Text: "Restore the last good backup. Run this on one member: it says how to stop etcd, asks before it changes anything, " +
+		"and prints the command for the other members.", Command: "quorate restore --in-place" + at, Local: true}
+	if !s.BackupOnly {
+		back = Action{Text: "Take the cluster back to the last good backup:", Command: "quorate rewind" + at}
+	}
+	return []Action{back, {Text: "Only when etcd has the right data, acknowledge the loss:", Command: "quorate acknowledge"}}
 }

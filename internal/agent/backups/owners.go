@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
@@ -88,8 +89,20 @@ func (bs *Backups) byOwner(ctx context.Context, l cluster.Loss, e cluster.EtcdSt
 	}
 	if l.ByOwner, l.Cause = true, cluster.CauseDataLost; intended {
 		l.Cause = cluster.CauseRestore
+	} else if shared < 0 && len(all) > 0 {
+		l.EmptyAt = bs.startedEmpty(all[0].At)
 	}
 	return l, err
+}
+
+// startedEmpty returns when etcd created its data directory. That is not known, and zero, if the directory
+// is older than the last snapshot: an agent that cannot read the WAL takes a reverted disk for an empty one.
+func (bs *Backups) startedEmpty(lastSnapshot time.Time) time.Time {
+	info, err := os.Stat(datadir.ToMemberDir(bs.Etcd.DataDir))
+	if err != nil || info.ModTime().Before(lastSnapshot) || info.ModTime().After(time.Now()) {
+		return time.Time{}
+	}
+	return info.ModTime().UTC()
 }
 
 // isInWAL is false if the WAL cannot be read.

@@ -161,6 +161,9 @@ func (ls *Losses) Add(ctx context.Context, loss cluster.Loss) error {
 	if slices.ContainsFunc(ls.All(), func(l cluster.Loss) bool { return loss.Same(l) && !loss.Updates(l) }) {
 		return nil
 	}
+	if loss.Cause == cluster.CauseDataLost {
+		loss.Last, _ = ls.readLast(ctx, loss, quickRead) // RunLastStates tries again, without a limit
+	}
 	ls.Log.Error(loss.String() + "; salvage what you need, then run `quorate acknowledge`")
 	return ls.report(ctx, loss)
 }

@@ -31,6 +31,8 @@ type Parts struct {
 	LastRun func(dir string) cluster.Version
 	// WorkDir makes an empty directory that the agent's next start removes.
 	WorkDir func() (string, error)
+	// ReadLast may be nil.
+	ReadLast LastReader
 }
 
 // Losses are those that this node has found or heard of. It is safe for concurrent use.

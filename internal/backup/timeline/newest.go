@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
@@ -64,19 +65,24 @@ func (r *Reader) beforeLosses(ctx context.Context, p replay.Plan) (lines []repla
 }
 
 // describe returns the keys, revision and time at the end of a history.
-func (r *Reader) describe(ctx context.Context, line replay.Line) (text string) {
-	quiet := *r
-	quiet.Warn = func(string) {}
-	err := quiet.withState(ctx, Target{Cut: replay.Cut{In: line}, Flag: "at"}, nil, func(_ context.Context, f *replay.Follower) error {
-		keys, at := 0, f.Point()
-		for range f.Sizes(keytable.Range{}) {
-			keys++
-		}
-		text = fmt.Sprintf("%s at revision %d, as of %s", english.Plural(keys, "key", ""), at.Revision, at.Time.UTC().Format(time.RFC3339))
-		return nil
-	})
+func (r *Reader) describe(ctx context.Context, line replay.Line) string {
+	last, err := r.LastState(ctx, line)
 	if err != nil {
 		return fmt.Sprintf("(its keys could not be counted: %v)", err)
 	}
-	return text
+	return fmt.Sprintf("%s at revision %d, as of %s", english.Plural(int(last.Keys), "key", ""), last.Revision, last.At.Format(time.RFC3339))
+}
+
+// LastState reads the end of a history.
+func (r *Reader) LastState(ctx context.Context, line replay.Line) (last cluster.LastState, err error) {
+	quiet := *r
+	quiet.Warn = func(string) {}
+	err = quiet.withState(ctx, Target{Cut: replay.Cut{In: line}, Flag: "at"}, nil, func(_ context.Context, f *replay.Follower) error {
+		last = cluster.LastState{Revision: f.Point().Revision, At: f.Point().Time.UTC()}
+		for range f.Sizes(keytable.Range{}) {
+			last.Keys++
+		}
+		return nil
+	})
+	return last, err
 }
