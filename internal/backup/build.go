@@ -25,6 +25,14 @@ func build(ctx context.Context, into []Target, fill func(db string) error) (err 
 			}
 		}
 	}()
+	if into[0].Settle != nil { // the token is part of what is planted, so the database comes first
+		first := into[0].DataDir + ".settling"
+		defer os.Remove(first)
+		if into, err = settle(ctx, into, first, fill); err != nil {
+			return err
+		}
+		fill = func(db string) error { return os.Rename(first, db) }
+	}
 	for _, t := range into {
 		if err := plant(t); err != nil {
 			return fmt.Errorf("building %s: %w", t.DataDir, err)
@@ -39,6 +47,19 @@ func build(ctx context.Context, into []Target, fill func(db string) error) (err 
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// settle fills db, and returns the targets with the token that follows from it.
+func settle(ctx context.Context, into []Target, db string, fill func(db string) error) ([]Target, error) {
+	if err := fill(db); err != nil {
+		return into, err
+	}
+	token, err := into[0].Settle(ctx, db)
+	settled := slices.Clone(into)
+	for i := range settled {
+		settled[i].Token = token
+	}
+	return settled, err
 }
 
 // Rebuild builds the target's data directory from one that was restored without a bump, on the same

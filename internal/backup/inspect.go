@@ -12,7 +12,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -87,10 +86,7 @@ func (c *Contents) read(tx *bbolt.Tx) error {
 func CountKeys(db string) (int64, error) {
 	live := newLiveKeys()
 	add := func(revision, record []byte) error {
-		if field, _, n := protowire.ConsumeTag(record); field == 1 { // KeyValue.Key comes first
-			key, _ := protowire.ConsumeBytes(record[n:])
-			live.apply(revision, key)
-		}
+		live.apply(revision, keyOf(record))
 		return nil
 	}
 	err := inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second}, func(b *bbolt.DB) error {

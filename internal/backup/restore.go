@@ -31,6 +31,10 @@ type Target struct {
 	PeerURL        string // the founder's; several are parted by commas
 	InitialCluster string // of all founders, as etcd's --initial-cluster
 	Token          string // fresh for each epoch
+	// Settle, if set, gets the database before the members are put in. It may change the file, and
+	// returns the Token of all targets. Of several targets the first one's counts. The caller must
+	// clear the parent of DataDir after a crash.
+	Settle func(ctx context.Context, db string) (token string, err error)
 	// Bump is added to the revision, and everything up to there marked
 	// compacted, so that a watcher from before gets an error. 0 does neither.
 	Bump uint64

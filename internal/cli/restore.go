@@ -11,10 +11,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // restoreCmd makes data directories out of the store, for an etcd that is run
@@ -22,15 +25,18 @@ import (
 type restoreCmd struct {
 	config.Stored
 	nodeFile
-	To             string  `placeholder:"DIR" help:"Data directory to create; it must be missing or empty. With several members and no --name, each gets DIR/NAME."`
-	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago), a Raft index, or the name given to backup create --keep. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: everything stored."`
+	InPlace        bool    `help:"Replace the data of this machine's stopped etcd, which someone else runs. Its directories, owner, name and members come from the agent's record and the store. The old data is quarantined."`
+	To             string  `aliases:"etcd-data-dir" placeholder:"DIR" help:"Data directory to create; it must be missing or empty. With several members and no --name, each gets DIR/NAME. With --in-place, or if the agent found etcd there: the data directory to replace."`
+	WALDir         string  `name:"wal-dir" placeholder:"DIR" help:"With --in-place: etcd's separate WAL directory, if no agent has recorded it."`
+	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago), a Raft index, or the name given to backup create --keep. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: latest, which is everything stored."`
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
-	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default})."`
+	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default}; with --in-place, the recorded members)."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`
 	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default})."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
 	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small, but does not read the snapshot."`
 	Verify         bool    `help:"With --dry-run: read every byte of the snapshot and the log, as a restore does."`
+	Yes            bool    `short:"y" help:"Do not ask before replacing etcd's data."`
 	Output         string  `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
@@ -40,10 +46,24 @@ func (c *restoreCmd) job() *restore.Job {
 	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify}
 }
 
-func (c *restoreCmd) problems(ctx context.Context) []error { return c.job().Problems(ctx) }
+func (c *restoreCmd) problems(ctx context.Context) []error {
+	job := c.job()
+	if c.InPlace { // Replace checks the directory and the members
+		job.To, job.Name, job.DryRun = "", "", true
+	}
+	return job.Problems(ctx)
+}
 
-func (c *restoreCmd) Run(ctx context.Context, to streams) error {
-	err := c.job().Run(ctx, restore.Output{Warnings: to.err,
+func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
+	site, inPlace, err := c.site(k)
+	if err != nil {
+		return input.Bad(err)
+	}
+	job := c.job()
+	if job.AtDiffers = atDiffers(k, inPlace); inPlace {
+		return c.runInPlace(ctx, k, job, site, to)
+	}
+	err = job.Run(ctx, restore.Output{Warnings: to.err,
 		Planned: func(p replay.Plan, read restore.BytesRead) error {
 			return printRestorePlan(to.out, c.Output, p, read, time.Now())
 		},
@@ -68,7 +88,7 @@ func (c *restoreCmd) warnOfOneMember(to io.Writer, voters []cluster.Member) {
 	}
 	slices.Sort(initial)
 	fmt.Fprintf(to, "WARNING: this directory is a cluster of one member, but the backup is of %d. Do not start one such directory on each machine: they would be separate clusters.\n"+
-		"To restore them all, give each its --name, the same --at, and --initial-cluster %s\n", len(voters), strings.Join(initial, ","))
+		"To restore them all, use --in-place on each, or give each its --name, the same --at, and --initial-cluster %s\n", len(voters), strings.Join(initial, ","))
 }
 
 // tellOwner says what to do where that owner is root.

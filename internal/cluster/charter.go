@@ -242,6 +242,8 @@ type Checkpoint struct {
 	Volumes map[string]Volume `json:"volumes,omitempty"`
 	// Adoption is dropped when 0.3.0 or earlier writes the list. A later leader's agent stores it again.
 	Adoption Adoption `json:"adoption,omitzero"`
+	// Replaced is set only with --backup-only, and is dropped when 0.4.0 or earlier writes the list.
+	Replaced ReplacedMembers `json:"replaced,omitzero"`
 }
 
 // Lock is the maintenance lock: while it is held, housekeeping rests.

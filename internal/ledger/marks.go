@@ -85,12 +85,13 @@ var ErrFenced = errors.New("the leader's agent of a later term has written it")
 // election gets ErrFenced. The look and the write are two requests: what comes
 // between them the age of the keeper's facts must bound.
 func (l *Ledger) WriteCheckpoint(ctx context.Context, c cluster.Checkpoint) error {
+	var stored cluster.Checkpoint
 	err := checkEpoch(c.Epoch)
 	if err == nil {
-		err = l.fenced(ctx, c)
+		stored, err = l.fenced(ctx, c)
 	}
 	if err == nil {
-		err = l.ReplaceCheckpoint(ctx, c)
+		err = l.ReplaceCheckpoint(ctx, c.Following(stored))
 	}
 	if err != nil {
 		return fmt.Errorf("writing the member list of epoch %d: %w", c.Epoch, err)
@@ -107,24 +108,24 @@ func (l *Ledger) ReplaceCheckpoint(ctx context.Context, c cluster.Checkpoint) er
 	return l.store.Put(ctx, checkpointKey(c.Epoch), data)
 }
 
-// fenced is ErrFenced, or why nobody knows. A list that is not there, or is
+// fenced returns the stored list, and ErrFenced or why nobody knows. A list that is not there, or is
 // damaged, fences nobody; one that is unread, or in a newer format, may.
-func (l *Ledger) fenced(ctx context.Context, c cluster.Checkpoint) error {
+func (l *Ledger) fenced(ctx context.Context, c cluster.Checkpoint) (there cluster.Checkpoint, _ error) {
 	key := checkpointKey(c.Epoch)
 	data, err := l.store.Read(ctx, key)
 	if errors.Is(err, store.ErrNotFound) {
-		return nil
+		return there, nil
 	}
 	if err != nil {
-		return err
+		return there, err
 	}
-	switch there, err := decode[cluster.Checkpoint](key, data); {
+	switch there, err = decode[cluster.Checkpoint](key, data); {
 	case errors.Is(err, format.ErrNewer):
-		return err
+		return there, err
 	case err == nil && there.Term > c.Term:
-		return fmt.Errorf("%w: %s in term %d, ours is %d", ErrFenced, there.By, there.Term, c.Term)
+		return there, fmt.Errorf("%w: %s in term %d, ours is %d", ErrFenced, there.By, there.Term, c.Term)
 	}
-	return nil
+	return there, nil
 }
 
 // Checkpoint is the epoch's copy of the member list, or ErrNone.

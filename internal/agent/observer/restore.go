@@ -26,6 +26,9 @@ func (ob *Observer) beginEpoch(ctx context.Context, a *admission, o plan.Observa
 		return err
 	}
 	o.Ledger.Checkpoint, o.Copy.Takeovers = cluster.Known(stored), ob.Latest().Observation.Copy.Takeovers
+	if data := etcd.ReadRestored(ob.Etcd.DataDir); data.Replaces == old.Nonce && data.ClusterID == plan.EtcdID(o) {
+		last = old // `restore --in-place` has built this etcd to take that one's place, perhaps on a new machine
+	}
 	next, whyNot := plan.AfterRestore(o, last)
 	if whyNot != "" {
 		return refusal(whyNot)

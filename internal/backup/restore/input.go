@@ -89,7 +89,7 @@ func empty(dir string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != unfinished && e.Name() != "lost+found" {
-			return fmt.Errorf("%s is not empty (it contains %s): want a new or empty directory, because a restore never overwrites files", dir, e.Name())
+			return fmt.Errorf("%s is not empty (it contains %s): want a new or empty directory, because --to never overwrites files; --in-place quarantines the data of an etcd, and replaces it", dir, e.Name())
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ package restore
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -36,9 +35,13 @@ type Job struct {
 	At, Token                      *string // nil: not given
 	Bump                           uint64
 	DryRun, Verify                 bool
+	// AtDiffers says why At, as it was typed, is another instant on another machine. Empty: it is not.
+	AtDiffers string
 
 	cut     replay.Cut
 	members types.URLsMap
+	inPlace bool
+	derived string // the token that follows from the restored database
 }
 
 // Output receives what a restore reports.
@@ -48,46 +51,68 @@ type Output struct {
 	Built    func(Result) error
 }
 
-// Problems is everything that is wrong with the input, each with its flag.
-func (c *Job) Problems(context.Context) (all []error) {
-	all = c.Stored.Validate()
-	say := func(key string, err error) {
-		if err != nil {
-			all = append(all, fmt.Errorf("%s: %w", key, err))
-		}
-	}
-	if c.At != nil {
-		var err error
-		c.cut, err = replay.ParseCut(*c.At)
-		say("at", err)
-	}
-	if c.Token != nil && *c.Token == "" {
-		say("token", errors.New("empty: give a value, or omit --token"))
-	}
-	say("etcd", etcdThere(c.Etcd))
-	var err error
-	c.members, err = membersOf(c.InitialCluster)
-	say("initial-cluster", err)
-	if _, listed := c.members[c.Name]; c.Name != "" && err == nil && !listed {
-		say("name", fmt.Errorf("%q is not in initial-cluster: want one of its names", c.Name))
-	}
-	if c.Bump > 1<<40 {
-		say("bump", fmt.Errorf("%d: want at most %d", c.Bump, uint64(1)<<40))
-	}
-	if c.Verify && !c.DryRun {
-		say("verify", errors.New("requires --dry-run: a real restore already verifies every byte"))
+// Problems is everything that is wrong with the input of Run, each with its flag.
+func (c *Job) Problems(context.Context) []error {
+	all := problems(c.commonProblems())
+	if c.InitialCluster == "" {
+		_, err := membersOf("")
+		all.add("initial-cluster", err)
 	}
 	switch {
 	case c.To != "":
 		if err := empty(c.To); err != nil {
-			say("to", err)
+			all.add("to", err)
 		} else {
-			say("to", makeable(c.To))
+			all.add("to", makeable(c.To))
 		}
 	case !c.DryRun:
-		say("to", errors.New("not given: want the data directory to create, or --dry-run"))
+		all.add("to", errors.New("not given: want the data directory to create, or --in-place to replace the data of this machine's etcd, or --dry-run"))
 	}
 	return all
+}
+
+type problems []error
+
+func (p *problems) add(flag string, err error) {
+	if err != nil {
+		*p = append(*p, fmt.Errorf("%s: %w", flag, err))
+	}
+}
+
+// commonProblems are those of Run and Replace alike. It parses the flags.
+func (c *Job) commonProblems() []error {
+	all := problems(c.Stored.Validate())
+	var err error
+	if c.At != nil {
+		c.cut, err = replay.ParseCut(*c.At)
+		all.add("at", err)
+	}
+	if c.Token != nil && *c.Token == "" {
+		all.add("token", errors.New("empty: give a value, or omit --token"))
+	}
+	all.add("etcd", etcdThere(c.Etcd))
+	if c.InitialCluster != "" {
+		c.members, err = membersOf(c.InitialCluster)
+		all.add("initial-cluster", err)
+		if _, listed := c.members[c.Name]; c.Name != "" && err == nil && !listed {
+			all.add("name", fmt.Errorf("%q is not in initial-cluster: want one of its names", c.Name))
+		}
+	}
+	if c.Bump > 1<<40 {
+		all.add("bump", fmt.Errorf("%d: want at most %d", c.Bump, uint64(1)<<40))
+	}
+	if c.Verify && !c.DryRun {
+		all.add("verify", errors.New("requires --dry-run: a real restore already verifies every byte"))
+	}
+	return all
+}
+
+func (c *Job) open(ctx context.Context) (*archive.Archive, error) {
+	st, err := archive.Open(ctx, c.Stored)
+	if err == nil {
+		st.Etcds = archive.EtcdsOf(c.Etcd, "")
+	}
+	return st, err
 }
 
 // Run builds the data directories or, for a dry run, plans them.
@@ -95,44 +120,55 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	if err := errors.Join(c.Problems(ctx)...); err != nil {
 		return input.Bad(err)
 	}
-	st, err := archive.Open(ctx, c.Stored)
+	st, err := c.open(ctx)
 	if err != nil {
 		return err
 	}
 	defer st.Close()
-	st.Etcds = archive.EtcdsOf(c.Etcd, "")
 	if c.DryRun {
 		return c.rehearse(ctx, st, to)
 	}
+	done, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.build(ctx, st.Source(), p, to) })
+	if err != nil {
+		return err
+	}
+	if done.Keys, err = backup.CountKeys(datadir.ToBackendFileName(done.Dirs[0])); err != nil {
+		return fmt.Errorf("counting the restored keys: %w", err)
+	}
+	if base := done.Plan.Base; base.BackupOnly {
+		list, _ := ledger.Open(st.Store, st.Cluster).Checkpoint(ctx, base.Epoch) // only for a warning
+		done.Voters = cluster.Voters(list.Members)
+	}
+	return to.Built(done)
+}
+
+// restore calls build with the best plan, and with the next if that one's snapshot is damaged.
+func (c *Job) restore(ctx context.Context, st *archive.Archive, to Output, build func(replay.Plan) (replay.Result, error)) (Result, error) {
 	var r replay.Result
 	warn, began := &warnings{to: to.Warnings}, time.Now()
+	isOneOfSeveral := c.Name != "" && len(c.members) > 1
 	p, err := st.Restore(ctx, archive.Target{Cut: c.cut}, func(p replay.Plan) (err error) {
 		if err := c.checkNewest(ctx, st, p, to); err != nil {
 			return err
 		}
+		if err := c.checkPoint(p); err != nil && isOneOfSeveral {
+			return input.Bad(err)
+		}
 		warn.ofPlan(p)
-		if c.Token != nil && c.Name != "" && len(c.members) > 1 && c.At == nil { // a derived token tells them apart
+		if c.Token != nil && isOneOfSeveral && c.cut == (replay.Cut{}) { // a derived token tells them apart
 			warn.once("warning: members that share a token must have identical data; restore the others with --at %s, so that later writes are excluded", archive.SameAs(p))
 		}
-		r, err = c.build(ctx, st.Source(), p, progressTo(to.Warnings))
+		r, err = build(p)
 		return err
 	})
 	warn.ofPlan(p)
 	if err != nil {
-		return c.blameAt(p, st.WithRanges(ctx, err))
+		return Result{}, c.blameAt(p, st.WithRanges(ctx, err))
 	}
 	for _, text := range r.Warnings() {
 		warn.once("WARNING: %s", text)
 	}
-	done := c.result(r, time.Since(began))
-	if done.Keys, err = backup.CountKeys(datadir.ToBackendFileName(done.Dirs[0])); err != nil {
-		return fmt.Errorf("counting the restored keys: %w", err)
-	}
-	if p.Base.BackupOnly {
-		list, _ := ledger.Open(st.Store, st.Cluster).Checkpoint(ctx, p.Base.Epoch) // only for a warning
-		done.Voters = cluster.Voters(list.Members)
-	}
-	return to.Built(done)
+	return c.result(r, time.Since(began)), nil
 }
 
 // checkNewest asks for --at if etcd has lost its data.
@@ -156,7 +192,7 @@ func (c *Job) blameAt(p replay.Plan, err error) error {
 // makes a data directory exist.
 const unfinished = ".quorate-restore"
 
-func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say replay.Progress) (r replay.Result, err error) {
+func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, to Output) (r replay.Result, err error) {
 	made := missing(c.To)
 	held, err := hold(c.To)
 	if err != nil {
@@ -179,15 +215,11 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say r
 			os.Remove(c.To) // only if it is empty
 		}
 	}()
-	targets := c.targets(work, c.tokenOf(p))
-	if r, err = replay.Build(ctx, src, p, say, targets...); err == nil {
-		err = archive.Incomplete(r)
-	}
-	if err != nil {
+	if r, err = c.stage(ctx, src, p, work, to); err != nil {
 		return r, err
 	}
 	handOver(work)
-	for _, t := range targets {
+	for _, t := range c.targets(work, "") {
 		from, into := t.DataDir, filepath.Join(c.To, t.Name)
 		if c.alone() {
 			from, into = datadir.ToMemberDir(from), datadir.ToMemberDir(c.To)
@@ -197,6 +229,19 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, say r
 		}
 	}
 	return r, nil
+}
+
+// stage builds each member's data directory in work, under the member's name.
+func (c *Job) stage(ctx context.Context, src replay.Source, p replay.Plan, work string, to Output) (replay.Result, error) {
+	targets, say := c.targets(work, c.tokenOf(p)), progressTo(to.Warnings)
+	if c.inPlace || len(c.members) > 1 {
+		targets[0].Settle = c.settle(p, to.Warnings, say)
+	}
+	r, err := replay.Build(ctx, src, p, say, targets...)
+	if err == nil {
+		err = archive.Incomplete(r)
+	}
+	return r, err
 }
 
 // alone says that --to itself becomes a data directory.
@@ -211,14 +256,4 @@ func (c *Job) targets(work, token string) (all []backup.Target) {
 		}
 	}
 	return all
-}
-
-// tokenOf makes the token of what is restored: runs that restore the same make
-// members of one cluster, and no others.
-func (c *Job) tokenOf(p replay.Plan) string {
-	if c.Token != nil {
-		return *c.Token
-	}
-	sum := sha256.Sum256(fmt.Append(nil, p.Base.SHA256, p.Last.SHA256, p.Cut, c.Bump))
-	return fmt.Sprintf("restored-%x", sum[:8])
 }

@@ -37,7 +37,7 @@ func progressTo(out io.Writer) replay.Progress {
 		if what != "log" {
 			done, total = done>>20, total>>20
 		}
-		fmt.Fprintf(out, "%s: %d of %d %s\n", what, done, total, map[string]string{"snapshot": "MiB", "keys": "MiB", "log": "segments"}[what])
+		fmt.Fprintf(out, "%s: %d of %d %s\n", what, done, total, map[string]string{"snapshot": "MiB", "keys": "MiB", "defragmenting": "MiB", "log": "segments"}[what])
 	}
 }
 

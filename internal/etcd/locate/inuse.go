@@ -33,3 +33,17 @@ func isUnlocked(path string) bool {
 	lock := unix.Flock_t{Type: unix.F_RDLCK}
 	return unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock) == nil && lock.Type == unix.F_UNLCK
 }
+
+// RunsOn reports that an etcd runs on a data directory or its WAL, even if the files have been deleted.
+// Locks show an etcd that is embedded in another program, or in a container that is out of sight.
+func RunsOn(dataDir, walDir string) bool {
+	isOurs := func(p process) bool {
+		return sameFile(p.dataDir, dataDir) || p.dataDir != "" && p.onMachine(p.dataDir) == dataDir
+	}
+	return slices.ContainsFunc(processes(), isOurs) || hasLockedWAL(walDir)
+}
+
+func hasLockedWAL(walDir string) bool {
+	files, _ := filepath.Glob(filepath.Join(walDir, "*.wal"))
+	return slices.ContainsFunc(files, func(path string) bool { return unix.Access(path, unix.R_OK) == nil && !isUnlocked(path) })
+}

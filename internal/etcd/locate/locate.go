@@ -41,6 +41,7 @@ type Etcd struct {
 	DataDir     string `json:"data_dir"`
 	SeparateWAL string `json:"separate_wal,omitempty"`
 	TLS
+	Setup Setup `json:"setup,omitzero"`
 }
 
 // ErrSeveral and ErrManaged are the errors that waiting does not end.
@@ -56,7 +57,7 @@ func Find(ctx context.Context, g Given) (Etcd, error) {
 		return Etcd{}, err
 	}
 	e := Etcd{PID: p.PID(), DataDir: cmp.Or(g.DataDir, p.dataDir), ListenHost: p.peerListenHost()}
-	e.SeparateWAL = p.separateWAL(e.DataDir)
+	e.SeparateWAL, e.Setup = p.separateWAL(e.DataDir), p.setup(e.DataDir)
 	m, unread := storedMember(e.DataDir, p.Flag("name"))
 	endpoints := slices.Concat(m.ClientURLs, p.urls("listen-client-urls"), p.urls("advertise-client-urls"))
 	if len(endpoints) == 0 {

@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/server/v3/storage/schema"
+)
+
+// This file prepares a restored database for a cluster that its owner starts, without an agent to repair it.
+
+// Renew removes what belongs to the old cluster and would stop a new one: its alarms, which name
+// members that no longer exist, and its version, which an older etcd refuses. etcd records a version
+// again when it starts. From 3.4 to 3.7 the formats differ in nothing else.
+func Renew(db string) (err error) {
+	defer damagedOnPanic(&err)
+	if err := withEmptyFreelist(db); err != nil {
+		return err
+	}
+	return inDB(db, &bbolt.Options{NoFreelistSync: true, NoSync: true}, func(b *bbolt.DB) error {
+		return b.Update(func(tx *bbolt.Tx) (err error) {
+			if tx.Bucket(schema.Alarm.Name()) != nil {
+				err = tx.DeleteBucket(schema.Alarm.Name()) // etcd creates it again
+			}
+			if b := tx.Bucket(schema.Cluster.Name()); b != nil {
+				err = errors.Join(err, b.Delete(schema.ClusterClusterVersionKeyName), b.Delete(schema.ClusterDowngradeKeyName))
+			}
+			if b := tx.Bucket(schema.Meta.Name()); b != nil {
+				err = errors.Join(err, b.Delete(schema.MetaStorageVersionName))
+			}
+			return err
+		})
+	})
+}
+
+// StateOf returns a digest that is equal for two databases of one history if members can start on them
+// side by side: they have the same keys, leases and users. It does not depend on the snapshot that
+// each came from, nor on Raft entries that changed nothing. It covers the compaction only if withHistory.
+func StateOf(db string, withHistory bool) (digest []byte, err error) {
+	defer damagedOnPanic(&err)
+	sum := sha256.New()
+	read := func(tx *bbolt.Tx) error {
+		meta, keys := tx.Bucket(schema.Meta.Name()), tx.Bucket(schema.Key.Name())
+		if meta == nil || keys == nil {
+			return fmt.Errorf("%w: it is a bbolt file without etcd's buckets", ErrDamaged)
+		}
+		fmt.Fprintf(sum, "revision %d\n", newestOf(keys))
+		if withHistory {
+			fmt.Fprintf(sum, "compacted %x\n", meta.Get(schema.ScheduledCompactKeyName))
+		}
+		if auth := tx.Bucket(schema.Auth.Name()); auth != nil { // each change of a user or role raises the revision
+			enabled := string(auth.Get(schema.AuthEnabledKeyName)) == "\x01"
+			fmt.Fprintf(sum, "auth %t %x\n", enabled, auth.Get(schema.AuthRevisionKeyName))
+		}
+		if leases := tx.Bucket(schema.Lease.Name()); leases != nil {
+			return leases.ForEach(func(id, _ []byte) error {
+				_, err := fmt.Fprintf(sum, "lease %x\n", id)
+				return err
+			})
+		}
+		return nil
+	}
+	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error { return b.View(read) })
+	return sum.Sum(nil), err
+}
+
+// damagedOnPanic is to be deferred. bbolt panics over a bad page.
+func damagedOnPanic(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%w: reading the database: %v", ErrDamaged, p)
+	}
+}
+
+// faultsPanic turns a read beyond the end of a mapped file into a panic, until its result is called.
+func faultsPanic() (restore func()) {
+	before := debug.SetPanicOnFault(true)
+	return func() { debug.SetPanicOnFault(before) }
+}
+
+// SizeOf returns the size of a closed database as etcd's quota counts it. The file may be longer.
+func SizeOf(db string) (size int64, err error) {
+	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error {
+		return b.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil })
+	})
+	return size, err
+}

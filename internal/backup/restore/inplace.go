@@ -1,0 +1,238 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/input"
+)
+
+// Replacement describes a restore in place.
+type Replacement struct {
+	Site
+	Plan replay.Plan
+	Read BytesRead
+	// Members are those of the new cluster, and Self is this machine's.
+	Members []cluster.Member
+	Self    cluster.Member
+	// WithAgent are the names of the members that have run an agent.
+	WithAgent []string
+	// Running says that this member's etcd runs. OthersRunning are the names of the others that do.
+	Running       bool
+	OthersRunning []string
+	Warnings      []string
+
+	stored storedCluster
+}
+
+// InitialCluster is Members as etcd's --initial-cluster.
+func (r Replacement) InitialCluster() string { return initialCluster(r.Members) }
+
+// Replaced is the result of a restore in place.
+type Replaced struct {
+	Result
+	Quarantine Quarantine
+	Undo       []Move // none if there was no old data
+}
+
+// Operator is who a restore in place talks to.
+type Operator interface {
+	// Preview shows what will be done. An error ends the restore, which has changed nothing.
+	Preview(Replacement) error
+	// Done tells the result.
+	Done(Replacement, Replaced) error
+}
+
+// ErrRunning refuses to replace the data of an etcd that runs.
+var ErrRunning = errors.New("etcd is running, so nothing was changed")
+
+// Replace restores the data of the Site's etcd. An empty InitialCluster stands for the members that the
+// agents have recorded. It builds the new data before it quarantines the old, and is safe to repeat.
+func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Output) error {
+	site, err := site.completed()
+	if err := errors.Join(append(c.commonProblems(), err)...); err != nil {
+		return input.Bad(err)
+	}
+	st, err := c.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer st.Close()
+	r := Replacement{Site: site}
+	to.Planned = func(p replay.Plan, read BytesRead) error { r.Plan, r.Read = p, read; return nil }
+	if err := c.rehearse(ctx, st, to); err != nil {
+		return err
+	}
+	if err := c.describe(ctx, st, &r); err != nil {
+		return err
+	}
+	if err := operator.Preview(r); err != nil || c.DryRun {
+		return err
+	}
+	if r.Running {
+		return input.Bad(ErrRunning)
+	}
+	release, err := site.open()
+	if err != nil {
+		return err
+	}
+	defer release()
+	return c.replace(ctx, st, r, operator, to)
+}
+
+// describe completes r, and refuses what would not give one cluster.
+func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement) (err error) {
+	if r.stored, err = readCluster(ctx, st, r.Plan); err != nil && c.InitialCluster == "" {
+		return fmt.Errorf("%w; to restore without the stored member list, give --initial-cluster", err)
+	}
+	if err := c.findMembers(ctx, r); err != nil {
+		return input.Bad(err)
+	}
+	running := answering(ctx, r.Members)
+	r.Running = r.runs() || slices.Contains(running, r.Self.Name)
+	r.OthersRunning = slices.DeleteFunc(running, func(name string) bool { return name == r.Self.Name })
+	r.WithAgent = r.stored.list.BackupOnly
+	if good, err := replay.ParseCut(r.stored.lost.Path); err == nil && good.In.Before(replay.LineOf(r.Plan.Base)) {
+		r.Warnings = append(r.Warnings, "this state is from after etcd lost its data; the last state before that is --at "+r.stored.lost.Path)
+	}
+	if len(r.Members) == 1 {
+		return nil
+	}
+	if err := c.checkPoint(r.Plan); err != nil {
+		return input.Bad(err)
+	}
+	followsTheLog := c.cut == (replay.Cut{}) || r.Plan.AfterEnd()
+	if followsTheLog && !r.Running && 2*len(r.OthersRunning) > len(r.Members) {
+		return input.Bad(fmt.Errorf("%w; if the others are restored already, use the command that they printed instead", &PointError{
+			Why: fmt.Sprintf("the newest state can still change while %s run", strings.Join(r.OthersRunning, " and ")), Fixed: FixedPoint(r.Plan)}))
+	}
+	return nil
+}
+
+// findMembers sets r's Members and Self.
+func (c *Job) findMembers(ctx context.Context, r *Replacement) (err error) {
+	ownURLs := r.ownURLs()
+	if r.Members = asMembers(c.members); c.InitialCluster == "" {
+		all, err := chooseMembers(r.stored, r.Site, c.Name)
+		if err != nil {
+			return err
+		}
+		r.Members = voting(all)
+		for _, m := range all {
+			isOwn := slices.ContainsFunc(ownURLs, m.Listens) || c.Name != "" && m.Name == c.Name
+			switch isLeftOut := m.Learner || !m.Started(); {
+			case isLeftOut && isOwn:
+				return fmt.Errorf("%s is no voter of the stored cluster; restore the voters, and then add it with `etcdctl member add`", m.Label())
+			case isLeftOut:
+				r.Warnings = append(r.Warnings, fmt.Sprintf("%s is left out, because it is a learner or has never started; add it again with `etcdctl member add`", m.Label()))
+			}
+		}
+	}
+	local := func(url string) bool { return isLocal(ctx, url) }
+	self, err := chooseSelf(r.Members, c.Name, ownURLs, local)
+	if err != nil {
+		return err
+	}
+	r.Members[self].Name = cmp.Or(c.Name, r.Members[self].Name)
+	r.Self = r.Members[self]
+	if !slices.ContainsFunc(ownURLs, r.Self.Listens) && !slices.ContainsFunc(r.Self.PeerURLs, local) {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s is not an address of this machine; if the member has moved, give its new peer URL with --initial-cluster", r.Self.PeerURLs[0]))
+	}
+	c.members, err = membersOf(r.InitialCluster())
+	return err
+}
+
+// ownURLs returns the member's peer URLs as the agent has recorded them, or else as the old data has them.
+func (s Site) ownURLs() []string {
+	if s.PeerURL != "" {
+		return []string{s.PeerURL}
+	}
+	own, _ := cluster.ByID(etcd.StoredMembers(s.DataDir), etcd.ReadDisk(s.DataDir, s.DataDir).MemberID)
+	return own.PeerURLs
+}
+
+func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, operator Operator, to Output) error {
+	c.To, c.Name, c.InitialCluster, c.inPlace = r.DataDir, r.Self.Name, r.InitialCluster(), true
+	staged := filepath.Join(r.stagingDir(), c.Name)
+	built, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
+	if err != nil {
+		return fmt.Errorf("%w; etcd's data is unchanged", err)
+	}
+	r.Plan, r.Warnings = built.Plan, nil
+	done := Replaced{Result: built}
+	db, data := datadir.ToBackendFileName(staged), etcd.ReadDisk(staged, staged)
+	if done.Keys, err = backup.CountKeys(db); err != nil {
+		return fmt.Errorf("counting the restored keys: %w", err)
+	}
+	if text := r.overQuota(db); text != "" {
+		r.Warnings = append(r.Warnings, text)
+	}
+	if err := (etcd.Restored{Replaces: r.stored.charter.Nonce, ClusterID: data.ClusterID}).Write(staged); err != nil {
+		return err
+	}
+	if err := r.prepare(staged); err != nil {
+		return fmt.Errorf("%w; etcd's data is unchanged", err)
+	}
+	if err := cmp.Or(context.Cause(ctx), r.checkRejoin(ctx, data)); err != nil {
+		return err
+	}
+	if r.runs() { // its manager may have started it during the restore
+		return input.Bad(ErrRunning)
+	}
+	x := r.planExchange(staged, time.Now())
+	if earlier, _ := r.kept(r.pending()); r.pending() != x.name && earlier.DataDir != "" {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("an interrupted restore has quarantined the data from before it in %s", earlier.DataDir))
+	}
+	if err := r.carryOut(x); err != nil {
+		return err
+	}
+	done.Quarantine, done.Undo = r.kept(x.name)
+	if err := operator.Done(r, done); err != nil {
+		return err
+	}
+	return os.Remove(r.pendingFile())
+}
+
+// checkRejoin refuses to take a member back to the start of a cluster in which it has voted, while that
+// cluster runs. The others would count on entries that it no longer has. data is the new data.
+func (r Replacement) checkRejoin(ctx context.Context, data cluster.Disk) error {
+	old := etcd.ReadDisk(r.DataDir, r.DataDir)
+	listed, _ := cluster.ByID(r.stored.list.Members, data.MemberID)
+	hasRun := old.ClusterID == data.ClusterID && old.Term > data.Term || len(listed.ClientURLs) > 0
+	if !hasRun {
+		return nil
+	}
+	running := slices.DeleteFunc(answering(ctx, r.Members), func(name string) bool { return name == r.Self.Name })
+	if len(running) == 0 {
+		return nil
+	}
+	return input.Bad(fmt.Errorf("%s has been restored to this state before, and has run since; nothing was changed, because etcd still runs on %s\n"+
+		"To restore the cluster again, stop every member, and restore them all before you start one.\n"+
+		"To repair only this member, use `etcdctl member remove` and `etcdctl member add`", r.Self.Name, strings.Join(running, ", ")))
+}
+
+// overQuota says why etcd will refuse writes on this database, or returns "".
+func (s Site) overQuota(db string) string {
+	quota := cmp.Or(s.Quota, storage.DefaultQuotaBytes)
+	used, err := backup.SizeOf(db)
+	if err != nil || quota < 0 || used < quota-quota/20 {
+		return ""
+	}
+	return fmt.Sprintf("the restored database has %d MiB, and etcd's quota is %d MiB unless you have raised it, so etcd will soon refuse writes; "+
+		"raise --quota-backend-bytes on every member before you start them, or restore an earlier point", used>>20, quota>>20)
+}

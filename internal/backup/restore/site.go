@@ -1,0 +1,150 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/sys/volume"
+)
+
+// Site is an etcd on this machine that its owner runs, and whose data a restore replaces.
+// Only DataDir is required. Paths are absolute.
+type Site struct {
+	locate.Setup
+	// Name, PeerURL and Peers are what the agent has recorded of this member and its cluster.
+	Name, PeerURL, Peers string
+	// KnowsWAL says that the agent has seen etcd's flags, so that an empty WALDir means none.
+	KnowsWAL bool
+}
+
+// ErrEmbedded refuses the data of k3s and RKE2, which keep their own state beside it.
+var ErrEmbedded = errors.New("this etcd is part of k3s or RKE2, which must restore it themselves; " +
+	"export a snapshot with `quorate backup export`, and follow `quorate manual backup-only#k3s-and-rke2`")
+
+// completed adds what the data directory shows, and refuses a place that cannot be replaced.
+func (s Site) completed() (Site, error) {
+	if strings.HasSuffix(s.DataDir, "/server/db/etcd") {
+		return s, ErrEmbedded
+	}
+	if strings.HasPrefix(s.DataDir, "/proc/") || strings.HasPrefix(s.WALDir, "/proc/") {
+		return s, errors.New("etcd's data is in its container, and the agent found no volume behind it; " +
+			"name the directory on this machine with --to, and a separate WAL directory with --wal-dir")
+	}
+	if filepath.Base(s.DataDir) == "member" && (exist(filepath.Join(s.DataDir, "snap")) || exist(filepath.Join(s.DataDir, "wal"))) {
+		return s, fmt.Errorf("to: %s is inside etcd's data directory; give --to %s", s.DataDir, filepath.Dir(s.DataDir))
+	}
+	s.Owner = s.owner()
+	s, err := s.withWAL()
+	if err != nil {
+		return s, err
+	}
+	for _, dir := range []string{s.memberDir(), s.WALDir} {
+		if dir != "" && etcd.IsMountPoint(dir) {
+			return s, fmt.Errorf("%s is a mount point, so it cannot be quarantined; move its files into a directory on that disk, and link to that", dir)
+		}
+	}
+	if err := makeable(s.DataDir); err != nil {
+		return s, fmt.Errorf("%w; run this with sudo, or as etcd's user", err)
+	}
+	return s, nil
+}
+
+// owner prefers another user to root, who can use anybody's files.
+func (s Site) owner() locate.Owner {
+	ofData, hasData := locate.OwnerOf(datadir.ToMemberDir(s.DataDir))
+	if known := cmp.Or(ofData, s.Owner); known.UID != 0 || hasData {
+		return known
+	}
+	around, _ := locate.OwnerOf(volume.Nearest(s.DataDir))
+	return around
+}
+
+// withWAL sets WALDir to the real path of a separate WAL directory, or to "".
+func (s Site) withWAL() (Site, error) {
+	usual := filepath.Join(s.memberDir(), "wal")
+	if link, err := os.Readlink(usual); err == nil && s.WALDir == "" {
+		if s.WALLink, s.WALDir = link, link; !filepath.IsAbs(link) {
+			s.WALDir = filepath.Join(s.memberDir(), link)
+		}
+	}
+	if s.WALDir == "" && !s.KnowsWAL && exist(datadir.ToSnapDir(s.DataDir)) && !exist(usual) {
+		return s, fmt.Errorf("wal-dir: not given, and %s has no WAL; give etcd's --wal-dir, or --wal-dir %s if it has none", s.DataDir, usual)
+	}
+	if s.WALDir = realPath(s.WALDir); s.WALDir == "" || s.WALDir == usual {
+		s.WALDir, s.WALLink = "", ""
+		return s, nil
+	}
+	if strings.HasPrefix(s.WALDir+"/", s.memberDir()+"/") {
+		return s, fmt.Errorf("wal-dir: %s is inside %s; give etcd and this command the WAL directory %s", s.WALDir, s.memberDir(), usual)
+	}
+	s.WALLink = cmp.Or(s.WALLink, s.WALDir)
+	if err := holdsOnlyWAL(s.WALDir); err != nil {
+		return s, fmt.Errorf("wal-dir: %w", err)
+	}
+	return s, nil
+}
+
+// holdsOnlyWAL keeps a mistaken --wal-dir from moving other files.
+func holdsOnlyWAL(dir string) error {
+	if _, err := os.Stat(filepath.Dir(dir)); err != nil {
+		return fmt.Errorf("%w; mount the WAL's disk, or create that directory", err)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range entries {
+		if !slices.Contains([]string{".wal", ".tmp", ".broken"}, filepath.Ext(e.Name())) && e.Name() != "lost+found" {
+			return fmt.Errorf("%s holds %s, which is no WAL file; give etcd's own --wal-dir, or move that away", dir, e.Name())
+		}
+	}
+	return makeable(filepath.Dir(dir))
+}
+
+// memberDir is the real path of the directory that holds all of etcd's files but a separate WAL.
+func (s Site) memberDir() string { return realPath(datadir.ToMemberDir(s.DataDir)) }
+
+// HoldsData reports that there is something to quarantine in the data directory.
+func (s Site) HoldsData() bool { return exist(s.memberDir()) }
+
+func (s Site) runs() bool {
+	return locate.RunsOn(s.DataDir, cmp.Or(s.WALDir, datadir.ToWALDir(s.DataDir)))
+}
+
+// realPath follows links, also one whose target is gone. The path need not exist.
+func realPath(path string) string {
+	const mostLinks = 8
+	return followLinks(path, mostLinks)
+}
+
+func followLinks(path string, links int) string {
+	if path == "" || path == filepath.Dir(path) {
+		return path
+	}
+	path = filepath.Join(followLinks(filepath.Dir(path), links), filepath.Base(path))
+	link, err := os.Readlink(path)
+	if err != nil || links == 0 {
+		return path
+	}
+	if !filepath.IsAbs(link) {
+		link = filepath.Join(filepath.Dir(path), link)
+	}
+	return followLinks(filepath.Clean(link), links-1)
+}
+
+// SamePath reports that two absolute paths lead to one directory, which need not exist.
+func SamePath(a, b string) bool {
+	x, _ := os.Stat(a)
+	y, _ := os.Stat(b)
+	return a != "" && realPath(a) == realPath(b) || os.SameFile(x, y)
+}

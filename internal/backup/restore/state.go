@@ -1,0 +1,82 @@
+package restore
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/replay"
+)
+
+// This file makes members that are restored on different machines form one cluster.
+
+// FixedPoint is the value of --at that gives the plan's state on every machine, whatever is stored later.
+func FixedPoint(p replay.Plan) string {
+	line := replay.LineOf(p.Base)
+	switch {
+	case p.Cut.Revision > 0:
+		return fmt.Sprintf("%s@%d", line, p.Cut.Revision)
+	case p.Cut.Index > 0:
+		return fmt.Sprintf("%s@index=%d", line, p.Cut.Index)
+	case p.Segments > 0 || p.Base.History.Salvaged():
+		return fmt.Sprintf("%s@index=%d", line, p.End())
+	}
+	return p.Base.Key // a snapshot may hold a little more than its manifest says
+}
+
+// PointError refuses a value of --at that gives another state on each machine.
+type PointError struct {
+	Why   string
+	Fixed string // what it gives here and now, as FixedPoint
+}
+
+func (e *PointError) Error() string {
+	return fmt.Sprintf("at: %s, so the members would not form one cluster; use --at %s on every member", e.Why, e.Fixed)
+}
+
+// checkPoint is for a run that restores one member of several.
+func (c *Job) checkPoint(p replay.Plan) error {
+	if c.AtDiffers == "" {
+		return nil
+	}
+	return &PointError{Why: c.AtDiffers, Fixed: FixedPoint(p)}
+}
+
+// settle returns the backup.Target.Settle for members that their owner starts. They must take
+// writes, and must not differ in their alarms. It keeps the token in c.
+func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) func(context.Context, string) (string, error) {
+	return func(ctx context.Context, db string) (string, error) {
+		if err := backup.Renew(db); err != nil {
+			return "", err
+		}
+		err := backup.Shrink(ctx, db, c.Bump > 0, func(done, total int64) { say("defragmenting", done, total) })
+		if errors.As(err, new(*backup.SpaceError)) {
+			fmt.Fprintf(warnings, "warning: %v; the restore goes on without it, so run `etcdctl defrag` once etcd serves\n", err)
+		} else if err != nil {
+			return "", err
+		}
+		state, err := backup.StateOf(db, c.Bump == 0)
+		c.derived = tokenFrom(p.Base.ClusterID, replay.LineOf(p.Base), state, c.Bump)
+		return c.tokenOf(p), err
+	}
+}
+
+// tokenOf makes the token of what is restored: runs that restore the same make
+// members of one cluster, and no others.
+func (c *Job) tokenOf(p replay.Plan) string {
+	switch {
+	case c.Token != nil:
+		return *c.Token
+	case c.derived != "":
+		return c.derived
+	}
+	return tokenFrom(p.Base.SHA256, p.Last.SHA256, p.Cut, c.Bump)
+}
+
+func tokenFrom(facts ...any) string {
+	sum := sha256.Sum256(fmt.Append(nil, facts...))
+	return fmt.Sprintf("restored-%x", sum[:8])
+}

@@ -1,0 +1,249 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/flock"
+)
+
+// This file exchanges a Site's data by renames, and deletes nothing of the old. The data directory
+// itself stays, because it is often a mount point. The directory member leaves first and arrives
+// last, so that etcd never finds a database beside the other cluster's WAL.
+
+// Move is one rename.
+type Move struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// Quarantine is where the old data is. A field is empty if there was nothing to keep.
+type Quarantine struct {
+	DataDir string `json:"data_dir,omitempty"`
+	WALDir  string `json:"wal_dir,omitempty"`
+}
+
+// workDir is on the file system of memberDir.
+func (s Site) workDir() string { return filepath.Join(filepath.Dir(s.memberDir()), "quorate") }
+
+// stagingDir holds the new data while it is built, and stagedWAL its separate WAL.
+func (s Site) stagingDir() string { return filepath.Join(s.workDir(), "restoring") }
+func (s Site) stagedWAL() string  { return s.WALDir + ".restoring" }
+
+// pendingFile names the quarantine of an exchange that has begun and not ended.
+func (s Site) pendingFile() string { return filepath.Join(s.workDir(), "restore-pending") }
+
+// QuarantineDir holds every quarantined copy of the directory member.
+func (s Site) QuarantineDir() string { return filepath.Join(s.workDir(), "aside") }
+
+func (s Site) quarantine(name string) (q Quarantine) {
+	if q.DataDir = filepath.Join(s.QuarantineDir(), name); s.WALDir != "" {
+		q.WALDir = s.WALDir + "." + name // its disk may be another, and etcd may delete what is inside it
+	}
+	return q
+}
+
+// open creates the directories for the new data, and keeps other restores out until release, which
+// removes what is left of the new data.
+func (s Site) open() (release func(), err error) {
+	made := missing(s.workDir())
+	if err := durable.MkdirAll(s.workDir(), 0o700); err != nil {
+		return nil, err
+	}
+	if err := s.handOverParents(made); err != nil {
+		return nil, err
+	}
+	lock, err := os.Open(s.workDir())
+	if err != nil {
+		return nil, err
+	}
+	if errors.Is(flock.File(lock, 0), flock.ErrHeld) {
+		lock.Close()
+		return nil, fmt.Errorf("another restore is running in %s; wait for it to finish", s.DataDir)
+	}
+	clear := func() (err error) {
+		if s.WALDir != "" {
+			err = os.RemoveAll(s.stagedWAL())
+		}
+		return errors.Join(err, os.RemoveAll(s.stagingDir()))
+	}
+	release = func() {
+		_ = clear()                // the next run tries again
+		_ = os.Remove(s.workDir()) // only if it is empty
+		lock.Close()
+	}
+	if err = clear(); err == nil {
+		err = os.Mkdir(s.stagingDir(), 0o700)
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// handOverParents gives etcd's user the directories that were made from top down, and an empty data directory.
+func (s Site) handOverParents(top string) error {
+	dataDir := filepath.Dir(s.workDir())
+	if entries, _ := os.ReadDir(dataDir); top == s.workDir() && (len(entries) == 1 || len(entries) == 2 && entries[0].Name() == "lost+found") {
+		top = dataDir // a new disk
+	}
+	if top == "" {
+		top = s.workDir()
+	}
+	for dir := s.workDir(); len(dir) >= len(top); dir = filepath.Dir(dir) {
+		if err := s.chown(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s Site) chown(path string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	return os.Lchown(path, s.Owner.UID, s.Owner.GID)
+}
+
+// prepare finishes a staged data directory: it moves a separate WAL to its disk, and gives all to etcd's user.
+func (s Site) prepare(staged string) error {
+	trees := []string{s.stagingDir()}
+	if s.WALDir != "" {
+		wal := datadir.ToWALDir(staged)
+		if err := copyDir(s.stagedWAL(), wal); err != nil {
+			return fmt.Errorf("writing the new WAL: %w", err)
+		}
+		if err := errors.Join(os.RemoveAll(wal), os.Symlink(s.WALLink, wal), durable.SyncDir(filepath.Dir(wal))); err != nil { // the agent needs the link
+			return err
+		}
+		trees = append(trees, s.stagedWAL())
+	}
+	for _, tree := range trees {
+		err := filepath.WalkDir(tree, func(path string, _ fs.DirEntry, err error) error { return errors.Join(err, s.chown(path)) })
+		if err != nil {
+			return fmt.Errorf("giving the new data to etcd's user: %w", err)
+		}
+	}
+	return nil
+}
+
+func copyDir(to, from string) error {
+	entries, err := os.ReadDir(from)
+	if err == nil {
+		err = os.Mkdir(to, 0o700)
+	}
+	for _, e := range entries {
+		if err == nil {
+			err = copyFile(filepath.Join(to, e.Name()), filepath.Join(from, e.Name()))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return durable.SyncDir(to)
+}
+
+func copyFile(to, from string) error {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, in)
+	return errors.Join(err, out.Sync(), out.Close())
+}
+
+// exchange is the renames that put a prepared directory in place.
+type exchange struct {
+	name  string // of the quarantine that has the old data afterwards
+	moves []Move
+}
+
+// planExchange goes on with the quarantine of an interrupted exchange, so that the old database and its WAL stay a pair.
+func (s Site) planExchange(staged string, now time.Time) (x exchange) {
+	fresh := "before-restore-" + now.UTC().Format("20060102T150405Z")
+	for n, base := 2, fresh; exist(s.quarantine(fresh).DataDir) || exist(s.quarantine(fresh).WALDir); n++ {
+		fresh = fmt.Sprint(base, "-", n)
+	}
+	x.name = fresh
+	if pending := s.pending(); pending != "" && !s.HoldsData() {
+		x.name = pending
+	}
+	old := s.quarantine(x.name)
+	if s.HoldsData() {
+		x.moves = append(x.moves, Move{s.memberDir(), datadir.ToMemberDir(old.DataDir)})
+	}
+	if s.WALDir != "" {
+		if exist(old.WALDir) { // what is in its place is the interrupted run's
+			old = s.quarantine(fresh)
+		}
+		if exist(s.WALDir) {
+			x.moves = append(x.moves, Move{s.WALDir, old.WALDir})
+		}
+		x.moves = append(x.moves, Move{s.stagedWAL(), s.WALDir})
+	}
+	x.moves = append(x.moves, Move{datadir.ToMemberDir(staged), s.memberDir()})
+	return x
+}
+
+// pending returns the quarantine's name from pendingFile, or "".
+func (s Site) pending() string {
+	name, _ := os.ReadFile(s.pendingFile())
+	if !strings.HasPrefix(string(name), "before-restore-") || strings.Contains(string(name), "/") {
+		return ""
+	}
+	return string(name)
+}
+
+// carryOut leaves pendingFile for the caller to remove, once it has told where the old data is.
+func (s Site) carryOut(x exchange) error {
+	if s.HoldsData() {
+		dir := s.quarantine(x.name).DataDir
+		if err := errors.Join(durable.MkdirAll(dir, 0o700), s.chown(s.QuarantineDir()), s.chown(dir)); err != nil {
+			return err
+		}
+	}
+	if err := durable.WriteFile(s.pendingFile(), []byte(x.name), 0o600); err != nil {
+		return err
+	}
+	for _, m := range x.moves {
+		if err := durable.Rename(m.From, m.To); err != nil {
+			return fmt.Errorf("%w; do not start etcd, and run this command again", err)
+		}
+	}
+	return nil
+}
+
+// kept returns what a quarantine holds, and the renames that bring it back.
+func (s Site) kept(name string) (q Quarantine, undo []Move) {
+	places := s.quarantine(name)
+	if exist(places.WALDir) {
+		q.WALDir = places.WALDir
+	}
+	if old := datadir.ToMemberDir(places.DataDir); exist(old) {
+		q.DataDir = places.DataDir
+		undo = []Move{{s.memberDir(), filepath.Join(places.DataDir, "restored")}}
+		if s.WALDir != "" {
+			undo = append(undo, Move{s.WALDir, places.WALDir + ".restored"})
+		}
+		if q.WALDir != "" {
+			undo = append(undo, Move{q.WALDir, s.WALDir})
+		}
+		undo = append(undo, Move{old, s.memberDir()})
+	}
+	return q, undo
+}

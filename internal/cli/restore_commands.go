@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/quorate/quorate/internal/backup/restore"
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/config/human"
+)
+
+// restoreCommands writes the commands that a restore in place leaves to the operator.
+type restoreCommands struct {
+	sudo     string
+	managers []manager
+	typed    string // the flags of this run that every member needs too
+	store    string // the further flags with which a machine without an agent reads the backups
+}
+
+// manager is what runs etcd, with the commands that stop and start it.
+type manager struct {
+	Name  string   `json:"name"`
+	Stop  []string `json:"stop"`
+	Start []string `json:"start"`
+}
+
+// memberCommand restores another member.
+type memberCommand struct {
+	Name    string `json:"name"`
+	Command string `json:"command"`
+}
+
+// readingFlags say which backups a command reads, and how. stateFlags change what it builds from them.
+var (
+	readingFlags = slices.Concat([]string{"store", "cluster", "backup-allow-unsigned"}, keyFlags)
+	stateFlags = []string{"config", "bump", "token", "etcd"}
+)
+
+func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r restoreCommands) {
+	if os.Geteuid() == 0 && (underSudo() || hasSudo()) {
+		r.sudo = "sudo "
+	}
+	r.managers = managersOf(site, r.sudo, kubeadmDir)
+	for _, f := range k.Flags() {
+		switch isStore := slices.Contains(readingFlags, f.Name); {
+		case f.Name == "cluster" && c.Cluster == config.DefaultCluster && !isGiven(k, "cluster"):
+		case f.Name == "store" && isGiven(k, "store"):
+			r.typed += flagText("store", absoluteStore(c.Store))
+		case (isStore || slices.Contains(stateFlags, f.Name)) && isGiven(k, f.Name):
+			r.typed += flagsText(f)
+		case isStore:
+			r.store += flagsText(f)
+		}
+	}
+	return r
+}
+
+func hasSudo() bool {
+	_, err := exec.LookPath("sudo")
+	return err == nil
+}
+
+// absoluteStore makes a relative directory mean the same in another working directory.
+func absoluteStore(url string) string {
+	if path, err := filepath.Abs(url); err == nil && !strings.Contains(url, ":") {
+		return path
+	}
+	return url
+}
+
+// flagsText writes a flag once for each of its values, and not at all if it is empty.
+func flagsText(f *kong.Flag) (text string) {
+	switch value := f.Target.Interface().(type) {
+	case config.Words:
+		for _, word := range value {
+			text += flagText(f.Name, word)
+		}
+	case *string:
+		text = flagText(f.Name, *value)
+	case uint64:
+		text = flagText(f.Name, value)
+	default:
+		if !f.Target.IsZero() {
+			text = flagText(f.Name, value)
+		}
+	}
+	return text
+}
+
+const kubeadmDir = "/etc/kubernetes"
+
+// managersOf returns what runs the etcd, or each that may. All of kubeadm's static pods stop, because the
+// API server and the controllers would keep their caches.
+func managersOf(site restore.Site, sudo, kubeadm string) []manager {
+	unit := human.ShellWord(strings.TrimSuffix(cmp.Or(site.Unit, "etcd"), ".service"))
+	systemd := manager{"systemd", []string{sudo + "systemctl stop " + unit}, []string{sudo + "systemctl start --no-block " + unit}}
+	running, stopped := kubeadm+"/manifests", kubeadm+"/stopped"
+	pods := manager{"kubeadm", []string{sudo + "mkdir -p " + stopped, sudo + "sh -c 'mv " + running + "/*.yaml " + stopped + "'"},
+		[]string{sudo + "sh -c 'mv " + stopped + "/*.yaml " + running + "'"}}
+	manifests, _ := filepath.Glob(kubeadm + "/*/etcd.yaml")
+	switch {
+	case site.Unit != "":
+		return []manager{systemd}
+	case site.InPod || len(manifests) > 0:
+		return []manager{pods}
+	}
+	return []manager{systemd, pods}
+}
+
+// forOthers returns the command for each other member. It names the members, so that no machine chooses others.
+func (c restoreCommands) forOthers(r restore.Replacement) (all []memberCommand) {
+	for _, m := range r.Members {
+		if m.Name == r.Self.Name {
+			continue
+		}
+		command := c.sudo + "quorate restore --in-place --at " + human.ShellWord(restore.FixedPoint(r.Plan)) + " --name " + human.ShellWord(m.Name) +
+			" --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.typed
+		if !slices.Contains(r.WithAgent, m.Name) || r.Name == "" { // without a record here, there may be none there
+			command += c.store + placeFlags(r, m.Name)
+		}
+		all = append(all, memberCommand{m.Name, command})
+	}
+	return all
+}
+
+// withoutRecord returns the flags that a new machine must add to forOthers' commands, or "" if all have them.
+func (c restoreCommands) withoutRecord(r restore.Replacement) string {
+	if r.Name == "" || !slices.ContainsFunc(r.WithAgent, func(name string) bool { return name != r.Self.Name }) {
+		return ""
+	}
+	return c.store + " --to DATA-DIR"
+}
+
+// placeFlags names another member's directories, on the assumption that it is set up like this one.
+func placeFlags(r restore.Replacement, name string) string {
+	theirs := func(dir string) string {
+		parts := strings.Split(dir, "/")
+		for i := len(parts) - 1; i >= max(0, len(parts)-2); i-- {
+			if base, suffix, dotted := strings.Cut(parts[i], ".etcd"); base == r.Self.Name && suffix == "" {
+				if parts[i] = name; dotted {
+					parts[i] += ".etcd"
+				}
+				break
+			}
+		}
+		return human.ShellWord(strings.Join(parts, "/"))
+	}
+	flags := " --to " + theirs(r.DataDir)
+	if r.WALDir != "" {
+		flags += " --wal-dir " + theirs(r.WALDir)
+	}
+	return flags
+}
+
+func (c restoreCommands) moves(all []restore.Move) (commands []string) {
+	for _, m := range all {
+		commands = append(commands, c.sudo+"mv -T "+human.ShellWord(m.From)+" "+human.ShellWord(m.To))
+	}
+	return commands
+}

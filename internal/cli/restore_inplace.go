@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/quorate/quorate/internal/app"
+	"github.com/quorate/quorate/internal/backup/restore"
+	"github.com/quorate/quorate/internal/sys/input"
+)
+
+// site returns the etcd whose data the command replaces. There is none for a scratch directory.
+func (c *restoreCmd) site(k *kong.Context) (s restore.Site, inPlace bool, err error) {
+	dir := c.To
+	if dir != "" {
+		if dir, err = filepath.Abs(dir); err != nil {
+			return s, false, err
+		}
+	}
+	switch {
+	case c.InPlace:
+		inPlace = true
+		s, err = thisMachine(k).Site(dir, c.Store)
+	case dir != "":
+		s, inPlace = thisMachine(k).FoundAt(dir)
+	}
+	switch {
+	case err != nil || c.WALDir == "":
+	case !inPlace:
+		err = errors.New("wal-dir: requires --in-place")
+	default:
+		var walDir string
+		if walDir, err = filepath.Abs(c.WALDir); !restore.SamePath(walDir, s.WALDir) {
+			s.WALDir, s.WALLink = walDir, ""
+		}
+	}
+	return s, inPlace, err
+}
+
+// thisMachine reads the settings of this machine's agent, whichever store the command uses.
+func thisMachine(k *kong.Context) app.Machine {
+	g := gathered{inputs: gather(k)}
+	g.loadFile(io.Discard) // the command has reported its problems
+	unset(g.added, "")
+	if !g.own.Exists() {
+		g.own = localAgent(g.node)
+		g.node.DataDir = cmp.Or(g.own.DataDir, g.node.DataDir)
+		g.node.BackupOnly = g.node.BackupOnly || g.own.Setting("backup-only") == "true"
+	}
+	return app.Machine{Node: g.node, Agent: g.own}
+}
+
+// atDiffers says why --at, as typed, is another instant on another machine, or returns "".
+// Scripts for a scratch directory have always been free to use local time.
+func atDiffers(k *kong.Context, inPlace bool) string {
+	switch text, _ := typedValue(k, "at"); {
+	case movesWithClock(text, time.Now()):
+		return fmt.Sprintf("%q is another instant each time that it is used", text)
+	case inPlace && dependsOnZone(text, time.Now()):
+		return fmt.Sprintf("%q depends on each machine's time zone", text)
+	}
+	return ""
+}
+
+func (c *restoreCmd) runInPlace(ctx context.Context, k *kong.Context, job *restore.Job, site restore.Site, to streams) error {
+	if !isGiven(k, "initial-cluster") {
+		job.InitialCluster = ""
+	}
+	talk := &inPlaceDialog{restoreCmd: c, ctx: ctx, to: to, commands: restoreCommandsFor(k, c, site)}
+	err := job.Replace(ctx, site, talk, restore.Output{Warnings: to.err})
+	if errors.Is(err, restore.ErrRunning) {
+		return fmt.Errorf("%w\n%s", err, strings.TrimSuffix(talk.howToStop(), "\n"))
+	}
+	return withOtherClusters(ctx, c.Place, err)
+}
+
+// inPlaceDialog is the restore.Operator of the command line.
+type inPlaceDialog struct {
+	*restoreCmd
+	ctx      context.Context
+	to       streams
+	commands restoreCommands
+	several  bool // the cluster has more than one member
+}
+
+// inPlaceReport is the field in_place of the JSON output.
+type inPlaceReport struct {
+	Name           string   `json:"name"`
+	PeerURLs       []string `json:"peer_urls"`
+	InitialCluster string   `json:"initial_cluster"`
+	At             string   `json:"at"` // a fixed point
+	DataDir        string   `json:"data_dir"`
+	WALDir         string   `json:"wal_dir,omitempty"`
+	Owner          string   `json:"owner"`
+	Running        bool     `json:"running"`
+	Warnings       []string `json:"warnings"`
+	// These are commands for a shell.
+	Managers []manager       `json:"managers"`
+	Others   []memberCommand `json:"other_members"`
+	Undo     []string        `json:"undo"`
+
+	Quarantine restore.Quarantine `json:"quarantine"`
+}
+
+func (d *inPlaceDialog) report(r restore.Replacement) inPlaceReport {
+	return inPlaceReport{Name: r.Self.Name, PeerURLs: r.Self.PeerURLs, InitialCluster: r.InitialCluster(), At: restore.FixedPoint(r.Plan),
+		DataDir: r.DataDir, WALDir: r.WALDir, Owner: ownerName(r.Owner), Running: r.Running, Warnings: list(r.Warnings),
+		Managers: d.commands.managers, Others: list(d.commands.forOthers(r)), Undo: []string{}}
+}
+
+// Preview implements restore.Operator.
+func (d *inPlaceDialog) Preview(r restore.Replacement) error {
+	d.several = len(r.Members) > 1
+	if r.Running && !d.DryRun {
+		return nil // the refusal follows
+	}
+	if len(r.OthersRunning) > 0 {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("etcd runs on %s; unless it has been restored to this same state, stop it and restore it too. "+
+			"To repair one member of a healthy cluster, use `etcdctl member remove` and `etcdctl member add` instead", strings.Join(r.OthersRunning, ", ")))
+	}
+	text := report{d.Output}.text(d.to)
+	printReplacement(text, r, time.Now())
+	printWarnings(d.to.err, r.Warnings)
+	if d.DryRun {
+		return d.endDryRun(r)
+	}
+	asks := d.InPlace || r.HoldsData() // --to has never asked about an empty directory
+	if asks && !d.Yes && !agreed(d.ctx, text, "Replace the data of "+r.Self.Name+"?") {
+		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
+	}
+	return nil
+}
+
+func (d *inPlaceDialog) endDryRun(r restore.Replacement) error {
+	plan := planOf(r.Plan, time.Now())
+	if plan.Broken, plan.Read = r.Plan.Damage(), r.Read; d.Output == "json" {
+		return writeJSON(d.to.out, struct {
+			restorePlan
+			InPlace inPlaceReport `json:"in_place"`
+		}{plan, d.report(r)})
+	}
+	fmt.Fprintln(d.to.out)
+	if err := printRestorePlan(d.to.out, d.Output, r.Plan, r.Read, time.Now()); err != nil {
+		return err
+	}
+	if fmt.Fprintln(d.to.out, "\nThis was a dry run, so nothing was changed."); r.Running {
+		fmt.Fprint(d.to.out, "etcd is running. ", d.howToStop())
+	}
+	return nil
+}
+
+// Done implements restore.Operator.
+func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error {
+	printWarnings(d.to.err, r.Warnings)
+	all := d.report(r)
+	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.moves(done.Undo))
+	if d.Output == "json" {
+		return writeJSON(d.to.out, struct {
+			restore.Result
+			InPlace inPlaceReport `json:"in_place"`
+		}{done.Result, all})
+	}
+	if err := d.printRestored(d.to.out, done.Result); err != nil {
+		return err
+	}
+	if r.Owner.UID == 0 && r.Name == "" && done.Quarantine.DataDir == "" { // nothing has told etcd's user
+		d.To = r.DataDir
+		d.tellOwner(d.to.err)
+	}
+	printNextSteps(d.to.out, all, d.commands.withoutRecord(r))
+	return nil
+}

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os/user"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/restore"
+	"github.com/quorate/quorate/internal/etcd/locate"
+)
+
+// This file has the text of a restore in place.
+
+func printReplacement(out io.Writer, r restore.Replacement, now time.Time) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	asOf := r.Plan.Reaches()
+	when := fmt.Sprintf(", as of %s (%s ago)", asOf.UTC().Format(time.RFC3339), now.Sub(asOf).Round(time.Second))
+	if r.Plan.Cut.Revision > 0 || r.Plan.Cut.Index > 0 { // only the replay finds its time
+		when = ""
+	}
+	fmt.Fprintf(w, "restore\t%s%s\n", restore.FixedPoint(r.Plan), when)
+	fmt.Fprintf(w, "member\t%s at %s\n", r.Self.Name, strings.Join(r.Self.PeerURLs, ", "))
+	if len(r.Members) > 1 {
+		fmt.Fprintf(w, "cluster\t%s\n", r.InitialCluster())
+	}
+	fmt.Fprintf(w, "data\t%s, owned by %s\n", r.DataDir, ownerName(r.Owner))
+	if r.WALDir != "" {
+		fmt.Fprintf(w, "WAL directory\t%s\n", r.WALDir)
+	}
+	if r.HoldsData() {
+		fmt.Fprintf(w, "old data\tmoves to %s, and is not deleted\n", r.QuarantineDir())
+	} else {
+		fmt.Fprintln(w, "old data\tnone in that directory")
+	}
+	w.Flush()
+}
+
+func ownerName(o locate.Owner) string {
+	if u, err := user.LookupId(strconv.Itoa(o.UID)); err == nil {
+		return u.Username
+	}
+	return fmt.Sprintf("%d:%d", o.UID, o.GID)
+}
+
+func printWarnings(to io.Writer, all []string) {
+	for _, text := range all {
+		fmt.Fprintln(to, "WARNING:", text)
+	}
+}
+
+func (d *inPlaceDialog) howToStop() string {
+	var b strings.Builder
+	where := ""
+	if d.several {
+		where = " on every member"
+	}
+	fmt.Fprintf(&b, "Stop it%s, wait until it has exited, and run the restore again:\n", where)
+	printManagers(&b, d.commands.managers, func(m manager) []string { return m.Stop })
+	fmt.Fprintln(&b, "After the restore, start it with:")
+	printManagers(&b, d.commands.managers, func(m manager) []string { return m.Start })
+	return b.String()
+}
+
+func printManagers(out io.Writer, all []manager, commands func(manager) []string) {
+	for _, m := range all {
+		if len(all) > 1 {
+			fmt.Fprintf(out, "  with %s:\n", m.Name)
+		}
+		printCommands(out, commands(m)...)
+	}
+}
+
+func printCommands(out io.Writer, all ...string) {
+	for _, command := range all {
+		fmt.Fprintf(out, "    %s\n", command)
+	}
+}
+
+// printNextSteps follows a restore. newMachine are the flags that a machine without the agent's record adds.
+func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
+	if r.Quarantine.DataDir != "" {
+		fmt.Fprintf(out, "old data: %s\n", r.Quarantine.DataDir)
+	}
+	if r.Quarantine.WALDir != "" {
+		fmt.Fprintf(out, "old WAL directory: %s\n", r.Quarantine.WALDir)
+	}
+	start := "\nStart etcd:\n"
+	if len(r.Others) > 0 {
+		start = "\nThen start etcd on every member:\n"
+		fmt.Fprintln(out, "\nRestore each other member that is not restored yet, with its etcd stopped.")
+		for _, other := range r.Others {
+			fmt.Fprintf(out, "  on %s:\n", other.Name)
+			printCommands(out, other.Command)
+		}
+		if newMachine != "" {
+			fmt.Fprintf(out, "  On a new machine, add:%s\n", newMachine)
+		}
+	}
+	fmt.Fprint(out, start)
+	printManagers(out, r.Managers, func(m manager) []string { return m.Start })
+	if len(r.Undo) > 0 {
+		back := "\nTo go back to the old data, stop etcd, and run:\n"
+		if len(r.Others) > 0 {
+			back = "\nTo go back to the old data, stop every member, and run on each what it has printed. Here:\n"
+		}
+		fmt.Fprint(out, back)
+		printCommands(out, r.Undo...)
+	}
+}
