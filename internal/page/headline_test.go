@@ -55,7 +55,7 @@ func TestBackupHeadline(t *testing.T) {
 func TestRestoreIsOfferedOnEvidence(t *testing.T) {
 	for unchecked, want := range []bool{true, true, false} {
 		next := Next(control.Status{BackupOnly: true, State: control.NoQuorum, Code: control.CodeNoLeader, Voters: 3, Unchecked: unchecked})
-		if strings.Contains(fmt.Sprint(next.Actions), "backup export") != want {
+		if strings.Contains(fmt.Sprint(next.Actions), "restore --in-place") != want {
 			t.Errorf("%d of 3 voters are not checked: %v", unchecked, next.Actions)
 		}
 	}

@@ -195,8 +195,10 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 		return input.Bad(ErrRunning)
 	}
 	x := r.planExchange(staged, time.Now())
-	if earlier, _ := r.kept(r.pending()); r.pending() != x.name && earlier.DataDir != "" {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("an interrupted restore has quarantined the data from before it in %s", earlier.DataDir))
+	if name := r.pending().Quarantine; name != "" && name != x.name {
+		if earlier, _ := r.kept(name); earlier.DataDir != "" {
+			r.Warnings = append(r.Warnings, "an earlier restore was interrupted; the data from before that one is in "+earlier.DataDir)
+		}
 	}
 	if err := r.carryOut(x); err != nil {
 		return err

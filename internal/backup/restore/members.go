@@ -51,6 +51,13 @@ func readCluster(ctx context.Context, st *archive.Archive, p replay.Plan) (s sto
 			return s, err
 		}
 	}
+	if slices.ContainsFunc(s.list.Members, func(m cluster.Member) bool { return !m.Started() }) && s.list.Epoch > 1 {
+		earlier, err := listOf(s.list.Epoch - 1)
+		if err != nil {
+			return s, err
+		}
+		nameLateMembers(s.list.Members, earlier.Members)
+	}
 	open, err := st.OpenLosses(ctx, max(p.Base.Epoch, 1), s.charter.Epoch)
 	if err != nil {
 		return s, err
@@ -68,9 +75,21 @@ func readCluster(ctx context.Context, st *archive.Archive, p replay.Plan) (s sto
 	return s, err
 }
 
+// nameLateMembers names those that have run in the earlier epoch. The others have been restored and started before them.
+func nameLateMembers(members, earlier []cluster.Member) {
+	for i, m := range members {
+		for _, e := range earlier {
+			if !m.Started() && slices.ContainsFunc(m.PeerURLs, e.Listens) {
+				members[i].Name = e.Name
+			}
+		}
+	}
+}
+
 // isRunByQuorate reports that agents run the stored cluster's members.
 func (s storedCluster) isRunByQuorate() bool {
-	return s.charter.Epoch > 0 && len(s.list.Members) > 0 && len(s.list.BackupOnly) == 0
+	isManaged := func(name string) bool { return !slices.Contains(s.list.BackupOnly, name) }
+	return s.charter.Epoch > 0 && (s.charter.Seed.Kind != cluster.SeedAdopted || slices.ContainsFunc(s.list.Vetoers, isManaged))
 }
 
 // ErrRunByQuorate refuses to replace data that an agent is in charge of.

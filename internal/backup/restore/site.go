@@ -77,6 +77,9 @@ func (s Site) withWAL() (Site, error) {
 			s.WALDir = filepath.Join(s.memberDir(), link)
 		}
 	}
+	if interrupted := s.pending(); s.WALDir == "" && !s.HoldsData() {
+		s.WALDir, s.WALLink = interrupted.WALDir, interrupted.WALLink
+	}
 	if s.WALDir == "" && !s.KnowsWAL && exist(datadir.ToSnapDir(s.DataDir)) && !exist(usual) {
 		return s, fmt.Errorf("wal-dir: not given, and %s has no WAL; give etcd's --wal-dir, or --wal-dir %s if it has none", s.DataDir, usual)
 	}

@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/flock"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // This file exchanges a Site's data by renames, and deletes nothing of the old. The data directory
@@ -39,8 +39,8 @@ func (s Site) workDir() string { return filepath.Join(filepath.Dir(s.memberDir()
 func (s Site) stagingDir() string { return filepath.Join(s.workDir(), "restoring") }
 func (s Site) stagedWAL() string  { return s.WALDir + ".restoring" }
 
-// pendingFile names the quarantine of an exchange that has begun and not ended.
-func (s Site) pendingFile() string { return filepath.Join(s.workDir(), "restore-pending") }
+// pendingFile describes an exchange that has begun and not ended.
+func (s Site) pendingFile() string { return filepath.Join(s.workDir(), "restore-pending.json") }
 
 // QuarantineDir holds every quarantined copy of the directory member.
 func (s Site) QuarantineDir() string { return filepath.Join(s.workDir(), "aside") }
@@ -180,7 +180,7 @@ func (s Site) planExchange(staged string, now time.Time) (x exchange) {
 		fresh = fmt.Sprint(base, "-", n)
 	}
 	x.name = fresh
-	if pending := s.pending(); pending != "" && !s.HoldsData() {
+	if pending := s.pending().Quarantine; pending != "" && !s.HoldsData() {
 		x.name = pending
 	}
 	old := s.quarantine(x.name)
@@ -200,13 +200,20 @@ func (s Site) planExchange(staged string, now time.Time) (x exchange) {
 	return x
 }
 
-// pending returns the quarantine's name from pendingFile, or "".
-func (s Site) pending() string {
-	name, _ := os.ReadFile(s.pendingFile())
-	if !strings.HasPrefix(string(name), "before-restore-") || strings.Contains(string(name), "/") {
-		return ""
+// pendingExchange is the content of pendingFile. It has the WAL's place, because the link to that is in quarantine.
+type pendingExchange struct {
+	Quarantine string `json:"quarantine"`
+	WALDir     string `json:"wal_dir,omitempty"`
+	WALLink    string `json:"wal_link,omitempty"`
+}
+
+// pending returns the zero value if no exchange was interrupted.
+func (s Site) pending() (p pendingExchange) {
+	raw, _ := os.ReadFile(s.pendingFile())
+	if format.Unmarshal(raw, &p) != nil || p.Quarantine != filepath.Base(p.Quarantine) {
+		return pendingExchange{}
 	}
-	return string(name)
+	return p
 }
 
 // carryOut leaves pendingFile for the caller to remove, once it has told where the old data is.
@@ -217,7 +224,11 @@ func (s Site) carryOut(x exchange) error {
 			return err
 		}
 	}
-	if err := durable.WriteFile(s.pendingFile(), []byte(x.name), 0o600); err != nil {
+	raw, err := format.Marshal(pendingExchange{x.name, s.WALDir, s.WALLink})
+	if err == nil {
+		err = durable.WriteFile(s.pendingFile(), raw, 0o600)
+	}
+	if err != nil {
 		return err
 	}
 	for _, m := range x.moves {

@@ -53,14 +53,14 @@ func TestRestoreBesideAnother(t *testing.T) {
 	src := st.Source()
 	choice, err := st.Choose(t.Context(), archive.Target{}, archive.List)
 	must(t, err)
-	if _, err := c.build(t.Context(), src, choice.Plan, nil); err != nil {
+	if _, err := c.build(t.Context(), src, choice.Plan, Output{}); err != nil {
 		t.Errorf("the first: %v", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 1 || left[0].Name() != "member" {
 		t.Errorf("%s holds %v, want only member: %v", dir, left, err)
 	}
 	// One that found the directory empty, and comes to its work only now.
-	if _, err := c.build(t.Context(), src, choice.Plan, nil); err == nil || !strings.Contains(err.Error(), "to: "+dir+" is not empty") {
+	if _, err := c.build(t.Context(), src, choice.Plan, Output{}); err == nil || !strings.Contains(err.Error(), "to: "+dir+" is not empty") {
 		t.Errorf("a late one: %v", err)
 	}
 }
