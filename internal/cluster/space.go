@@ -5,6 +5,10 @@ package cluster
 type RestoreSpace struct {
 	// Free includes the scratch files of restores, which the next one uses or deletes. It is at least 1.
 	Free int64 `json:"free,omitempty"`
+	// Total is the size of the volume.
+	Total int64 `json:"total,omitempty"`
+	// Quarantined names the quarantined copies on the volume, and says how to delete them.
+	Quarantined string `json:"quarantined,omitempty"`
 	// OwnLog is what a restore from this node's data needs.
 	OwnLog int64 `json:"own_log,omitempty"`
 	// Retry is what the current epoch's restore needs, once it has failed here.

@@ -162,11 +162,12 @@ func withoutLinks(path string) string {
 	return filepath.Join(withoutLinks(filepath.Dir(path)), filepath.Base(path))
 }
 
-func localDataDir() string { return cmp.Or(os.Getenv("QUORATE_DATA_DIR"), "/var/lib/quorate") }
+// LocalDataDir is where a command expects the data directory of this machine's agent.
+func LocalDataDir() string { return cmp.Or(os.Getenv("QUORATE_DATA_DIR"), "/var/lib/quorate") }
 
 // KeyToken returns the token for the agent at that URL, if it is this machine's and has one.
 func (t Target) KeyToken(agent string) string {
-	if f, _ := ReadFound(cmp.Or(cmp.Or(t.node, new(Config)).DataDir, localDataDir())); f.Agent == agent {
+	if f, _ := ReadFound(cmp.Or(cmp.Or(t.node, new(Config)).DataDir, LocalDataDir())); f.Agent == agent {
 		return f.KeyToken
 	}
 	return ""
@@ -175,7 +176,7 @@ func (t Target) KeyToken(agent string) string {
 // OwnAgent returns the target for the agent with --backup-only on this machine, whose address and
 // TLS files are in no configuration.
 func OwnAgent() (Config, bool) {
-	f, ok := ReadFound(localDataDir())
+	f, ok := ReadFound(LocalDataDir())
 	c := Config{}
 	c.Host, c.AgentPort = locate.HostPort(f.Agent)
 	if cluster.IsTLS(f.Agent) {

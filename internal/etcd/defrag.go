@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -107,7 +108,7 @@ func roomFor(n int64, dir string) error {
 		return fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
 	if free < n+defragRoom {
-		return fmt.Errorf("the disk has %d bytes free, and the copy may need %d", free, n+defragRoom)
+		return reserve.WithQuarantined(fmt.Errorf("the disk has %d bytes free, and the copy may need %d", free, n+defragRoom), dir)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -148,7 +149,7 @@ func (o *Offers) canHold(exe *os.File) error {
 		return fmt.Errorf("%w: its file system is mounted noexec", errCannotHold)
 	}
 	if free, err := volume.Free(dir); err == nil && free < need {
-		return fmt.Errorf("%w: its file system has less than %d MiB free", errCannotHold, need>>20+1)
+		return reserve.WithQuarantined(fmt.Errorf("%w: its file system has less than %d MiB free", errCannotHold, need>>20+1), dir)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func surviveFatal(o Observation) Decision {
 	case !o.Process.Fatal.Is(f.Term, f.Index):
 		return wait("fatal_entry_unconfirmed", f.Index)
 	case o.Disk.Space.Short():
-		return refuseForSpace(CodeNoSpaceToRecover, shortage(o.me(), o.Disk.Space.OwnLog))
+		return refuseForSpace(CodeNoSpaceToRecover, shortage(o.me(), o.Disk.Space.OwnLog), o.me())
 	}
 	c := newCharter(o, o.epoch()+1, []cluster.Founder{{Name: o.Self.Name, PeerURL: o.Self.PeerURL}}, survivorSeed(o).EndingBefore(f), f.String())
 	return do(VerbRecover, "recover_before_entry", []any{f.Index}, WriteCharter{Charter: c})

@@ -22,6 +22,10 @@ func hasFree(name string, mib int64) opt {
 		ledger(func(l *Ledger) { l.Needs = 250 << 20 }))
 }
 
+func hasCopies(name string) opt {
+	return diskAt(name, func(d *cluster.Disk) { d.Space.Quarantined = "delete the copies" })
+}
+
 // cramped is the only survivor, whose log ends at index 100, beside a backup that goes as far.
 func cramped(mib int64, opts ...opt) Observation {
 	return leftover(lost("b", "c"), reaching("k", 5, 50), logged(5, 100), hasFree("a", mib), and(opts...))
@@ -81,11 +85,16 @@ func restoreSpaceRows() map[string]row {
 func restoreSpaceDetailRows() map[string]row {
 	const short = "a needs 450 MiB and has 300 MiB free"
 	return map[string]row{
-		"no backup":          {cramped(300, noBackup), short},
-		"an earlier epoch's": {cramped(300, ledger(func(l *Ledger) { l.Backup = cluster.Known(cluster.Backup{Key: "old"}) })), short},
-		"a shorter one":      {cramped(300, logged(5, 99)), short + "; the backup ends at index 99 and may lack later writes: to give those up, add --backup k to the recover command"},
-		"after the epoch":    {afterItsEpoch(300, retryNeeds(450)), short},
-		"initial members":    {fresh(hasFree("f", 9), hasFree("d", 100)), "d needs 250 MiB and has 100 MiB free; f needs 250 MiB and has 9 MiB free"},
+		"no backup":                       {cramped(300, noBackup), short},
+		"an earlier epoch's":              {cramped(300, ledger(func(l *Ledger) { l.Backup = cluster.Known(cluster.Backup{Key: "old"}) })), short},
+		"a shorter one":                   {cramped(300, logged(5, 99)), short + "; the backup ends at index 99 and may lack later writes: to give those up, add --backup k to the recover command"},
+		"with copies":                     {cramped(300, noBackup, hasCopies("a")), short + "; on a, delete the copies"},
+		"with copies, after the epoch":    {afterItsEpoch(300, retryNeeds(450), hasCopies("a")), short + "; on a, delete the copies"},
+		"with copies, and a newer backup": {cramped(249, logged(5, 120), hasCopies("a")), "a needs 250 MiB and has 249 MiB free; on a, delete the copies"},
+		"with copies on initial members": {fresh(hasFree("f", 9), hasFree("d", 100), hasCopies("e"), hasCopies("f")),
+			"d needs 250 MiB and has 100 MiB free; f needs 250 MiB and has 9 MiB free; on f, delete the copies"},
+		"after the epoch": {afterItsEpoch(300, retryNeeds(450)), short},
+		"initial members": {fresh(hasFree("f", 9), hasFree("d", 100)), "d needs 250 MiB and has 100 MiB free; f needs 250 MiB and has 9 MiB free"},
 	}
 }
 

@@ -176,15 +176,15 @@ func copyRoom(e cluster.EtcdState) int64 { return cmp.Or(e.DBInUse, e.DBSize) + 
 // have room, and a failure is not repeated at once.
 func (o Observation) cannotFree(s standing, e cluster.EtcdState) string {
 	r, _ := o.reportOf(s.Member) // none is the zero report, which tells no room
-	room := r.Care.Room
+	room, disk := r.Care.Room, r.Disk
 	if s.ID == o.Etcd.Value().MemberID {
-		room = o.Care.Own.Room
+		room, disk = o.Care.Own.Room, o.Disk
 	}
 	need, failed := copyRoom(e), o.Care.Unfreed[s.ID]
 	pause := min(defragRetry<<min(failed.Times, 10)/2, defragAgain) // of none: it is long ago
 	switch {
 	case room > 0 && room < need:
-		return fmt.Sprintf("its disk lacks the %s of free space that the copy may need", mb(need))
+		return fmt.Sprintf("its disk lacks the %s of free space that the copy may need", mb(need)) + quarantinedOn(s.Label(), disk)
 	case within(o.Now.Sub(failed.At), pause):
 		return fmt.Sprintf("the last attempt failed, retrying after %s: %s", pause, failed.Why)
 	}

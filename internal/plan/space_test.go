@@ -158,6 +158,8 @@ func spaceRows() map[string]row {
 		// With a nearly full disk it was tried twice a second, for ever, and each time the
 		// disk was full to the last byte under etcd's own log.
 		"no space: no room for the copy":     {house3(roomy, noSpace("c"), db("c", 999, 100), room("c", 163)), "keep: etcd is out of space, and a member cannot be defragmented (c: its disk lacks the 164.0 MB of free space that the copy may need)"},
+		"no space: quarantined copies":       {house3(roomy, noSpace("c"), db("c", 999, 100), room("c", 163), hasCopies("c")), "keep: etcd is out of space, and a member cannot be defragmented (c: its disk lacks the 164.0 MB of free space that the copy may need; on c, delete the copies)"},
+		"no space: our own copies":           {house3(roomy, noSpace("a"), db("a", 999, 100), room("a", 163), hasCopies("a")), "keep: etcd is out of space, and a member cannot be defragmented (a: its disk lacks the 164.0 MB of free space that the copy may need; on a, delete the copies)"},
 		"no space: room for the copy":        {house3(roomy, noSpace("c"), db("c", 999, 100), room("c", 164), room("a", 1)), "keep: etcd is out of space: defragmenting a member (c: 100.0 MB used of 999.0 MB): Defragment{c}"},
 		"no space: no room on our own disk":  {house3(roomy, noSpace("a"), db("a", 999, 100), room("a", 163)), "keep: etcd is out of space, and a member cannot be defragmented (a: its disk lacks the 164.0 MB of free space that the copy may need)"},
 		"no space: no room, the next one":    {house3(roomy, noSpace("c"), db("b", 999, 100), room("b", 1), db("c", 999, 100)), "keep: etcd is out of space: defragmenting a member (c: 100.0 MB used of 999.0 MB): Defragment{c}"},

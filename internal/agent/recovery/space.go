@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -62,6 +63,7 @@ func (rc *Recovery) ObserveSpace(ctx context.Context, o plan.Observation) cluste
 		return w.last
 	}
 	s := cluster.RestoreSpace{Free: rc.freeSpace(), Retry: w.failed.awaits(o.Ledger.Charter.Value().Epoch, o.Now)}
+	s.Total, s.Quarantined = reserve.RoomIn(rc.Beside()).Total, reserve.Quarantined(rc.Beside())
 	if o.Disk.State == cluster.DiskData {
 		s.OwnLog, _ = backup.SurvivorNeeds(rc.Etcd.DataDir) // unknown holds nothing back
 	}
@@ -80,8 +82,9 @@ func spaceWarning(s cluster.RestoreSpace, dir string) error {
 	if !s.Short() {
 		return nil
 	}
-	return fmt.Errorf("a recovery from this member's data would need up to %d MiB of free space in %s, which has less: free space, or enlarge the file system",
+	warning := fmt.Errorf("a recovery from this member's data would need up to %d MiB of free space in %s, which has less: free space, or enlarge the file system",
 		(s.OwnLog+spaceStep-1)/spaceStep*spaceStep>>20, dir)
+	return reserve.WithQuarantined(warning, dir)
 }
 
 // freeSpace is cluster.RestoreSpace.Free. A restore may be writing or deleting its files meanwhile,

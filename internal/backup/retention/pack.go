@@ -47,7 +47,8 @@ func (s *Survey) packChain(ctx context.Context, c chain.Chain, bound plan.PackBo
 	}
 	need := min(loose.Between(0, before-1).Size(), largestPack)
 	if room, known := s.archive.Room(ctx); known && need > 0 && room.Free < need+need/8 { // the log must not wait for that space
-		return fmt.Errorf("%w in %s for a pack of the log; add space", reserve.ErrNoRoom, s.archive.Store)
+		refusal := fmt.Errorf("%w in %s for a pack of the log; add space", reserve.ErrNoRoom, s.archive.Store)
+		return reserve.WithQuarantined(refusal, s.archive.Folder())
 	}
 	return chain.Pack(ctx, s.archive.Store, c, before, scratch, say)
 }

@@ -31,6 +31,9 @@ func size(total, database, comingWAL int64) int64 {
 	return database + max(Least, growth, min(total/2, comingWAL))
 }
 
+// AfterRestore is the reserve beside an etcd that has just started on a restored database, with two WAL files.
+func AfterRestore(total, database int64) int64 { return size(total, database, (walFiles-2)*walFile) }
+
 // Etcd is where an etcd writes. WALDir is empty unless it is outside DataDir.
 type Etcd struct{ DataDir, WALDir string }
 
@@ -74,8 +77,12 @@ func checkRecovery(dir string, need int64) error {
 	return d.leave(min(d.reserved(), Least), need)
 }
 
-// leave's text omits the free space, so that a lasting refusal is logged once.
 func (d disk) leave(reserved, need int64) error {
+	return WithQuarantined(d.refusal(reserved, need), d.dir)
+}
+
+// refusal's text omits the free space, so that a lasting refusal is logged once.
+func (d disk) refusal(reserved, need int64) error {
 	switch {
 	case d.total == 0 || reserved == 0:
 	case d.free-reserved < need && need > checkEvery:
