@@ -26,7 +26,8 @@ image:
 imagePullSecrets: []
 
 persistence:
-  # Allow four times etcd's quota, which is 2 GiB by default. To raise it later, see `quorate manual kubernetes#grow-the-volumes`.
+  # 8Gi suits a database of up to 1.5 GiB. Allow four times the database plus 2 GiB.
+  # To raise it later, see `quorate manual kubernetes#grow-the-volumes`.
   size: 8Gi
   # Default: the cluster's default class. "-" is no class, for volumes that were made by hand.
   storageClass: ""

@@ -20,6 +20,7 @@ type Contents struct {
 	Index    uint64 // of the last applied Raft entry
 	Revision int64
 	Keys     int64            // at Revision
+	Size     int64            // of the pages in the file, in bytes
 	Version  string           // the cluster version, such as 3.5.0; empty if none is recorded
 	LastPut  *mvccpb.KeyValue // the newest put since the last compaction, or nil
 
@@ -56,6 +57,7 @@ func (c *Contents) read(tx *bbolt.Tx) error {
 	if meta == nil || keys == nil {
 		return fmt.Errorf("%w: it is a bbolt file without etcd's buckets", ErrDamaged)
 	}
+	c.Size = tx.Size()
 	c.Index, _ = consistentIndex(tx) // etcd 3.4 records none before the first write
 	if b := tx.Bucket(schema.Cluster.Name()); b != nil {
 		c.Version = string(b.Get(schema.ClusterClusterVersionKeyName))

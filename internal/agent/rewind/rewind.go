@@ -38,6 +38,8 @@ type Parts struct {
 		Trial(context.Context, replay.Cut) (replay.Result, backup.Contents, error)
 		PrepareRewind(context.Context, cluster.Charter) error
 	}
+	// Store is asked only if the cluster has one.
+	Store     interface{ Folder() string }
 	ForPrefix PrefixParts
 }
 
@@ -135,6 +137,7 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	if err != nil {
 		return p, err
 	}
+	p.Warnings = append(p.Warnings, rw.undoWarnings(o, now, b, then.Size)...)
 	p.Now = control.KeySpace{Epoch: p.Epoch, History: o.Disk.History, Revision: now.Revision, At: time.Now().UTC()}
 	p.Now.Keys, err = c.KeyCount(ctx, now.Revision)
 	return p, err
