@@ -140,6 +140,7 @@ func TestReleasedJSON(t *testing.T) {
 		"report":                released.Filled[cluster.Report](),
 		"restore":               released.Filled[restore.Result](),
 		"restore-dry-run":       released.Filled[restorePlan](),
+		"restore-in-place":      released.Filled[inPlaceReport](),
 		"resume-request":        released.Filled[control.ResumeRequest](),
 		"rewind":                released.Filled[rewound](), // with the answers of both routes
 		"rewind-prefix":         released.Filled[putBack](), // likewise

@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -245,4 +246,34 @@ func TestInPlaceWhereQuorateRuns(t *testing.T) {
 	b.wantRefusal("k3s-and-rke2", append([]string{"restore", "--in-place", "--yes", "--to", filepath.Join(b.dataDir(), "server/db/etcd")}, r.storeFlags(nil)...)...)
 	a.start()
 	r.wantValue(r.client("a"), "k", "kept")
+}
+
+// TestInPlaceByTo: --to the directory that the agent found keeps the member's peer URL and replaces its
+// separate WAL. --to any other directory stays a copy, and refuses a time that moves for one member of several.
+func TestInPlaceByTo(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a, wal, scratch := r.machine("a", 11), filepath.Join(t.TempDir(), "wal"), t.TempDir()
+	o, c := r.own(etcdbin.V37, []*host{a}, "--wal-dir", wal), r.client("a")
+	r.put(c, "k", "first")
+	must(t, os.Symlink(wal, filepath.Join(a.ownersDir(), "member", "wal")))
+	a.backUp()
+	good := fmt.Sprint(r.putStored(c, "k", "good"))
+	r.putStored(c, "k", "spoilt")
+	a.wantRefusal("use --at history=1/0@index=", "restore", "--to", scratch, "--at", "now", "--name", "a", "--initial-cluster", "a="+a.url(2380)+",b=http://b:2380")
+	if out, code := a.command("restore", "--to", scratch); code != 0 || etcd.StoredMembers(scratch)[0].Listens(a.url(2380)) {
+		t.Errorf("a scratch directory has the members %v; exit code %d: %s", etcd.StoredMembers(scratch), code, out)
+	}
+
+	must(t, os.RemoveAll(a.ownersDir()))
+	a.wantRefusal("etcd is running", "restore", "--to", a.ownersDir())
+	o.stopEtcd(a)
+	if out, code := a.command("restore", "--to", a.ownersDir(), "--at", good); code != 0 {
+		t.Fatal(out)
+	}
+	o.startEtcd(a)
+	o.servesAndIsBackedUp("k", "good")
+	if m := r.members(c)["a"]; !m.Listens(a.url(2380)) {
+		t.Errorf("the member is now %v", m)
+	}
 }
