@@ -15,6 +15,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func changeDB(t *testing.T, db string, change func(tx *bbolt.Tx) error) {
 	t.Helper()
 	must(t, inDB(db, &bbolt.Options{NoSync: true}, func(b *bbolt.DB) error { return b.Update(change) }))

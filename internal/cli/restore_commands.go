@@ -46,7 +46,7 @@ func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r re
 	if os.Geteuid() == 0 && (underSudo() || hasSudo()) {
 		r.sudo = "sudo "
 	}
-	r.managers = managersOf(site, r.sudo, kubeadmDir)
+	r.managers = managersOf(site, r.sudo)
 	for _, f := range k.Flags() {
 		switch isStore := slices.Contains(readingFlags, f.Name); {
 		case f.Name == "cluster" && c.Cluster == config.DefaultCluster && !isGiven(k, "cluster"):
@@ -93,22 +93,26 @@ func flagsText(f *kong.Flag) (text string) {
 	return text
 }
 
-const kubeadmDir = "/etc/kubernetes"
+const kubeadm = "/etc/kubernetes"
 
 // managersOf returns what runs the etcd, or each that may. All of kubeadm's static pods stop, because the
 // API server and the controllers would keep their caches.
-func managersOf(site restore.Site, sudo, kubeadm string) []manager {
+func managersOf(site restore.Site, sudo string) []manager {
 	unit := human.ShellWord(strings.TrimSuffix(cmp.Or(site.Unit, "etcd"), ".service"))
 	systemd := manager{"systemd", []string{sudo + "systemctl stop " + unit}, []string{sudo + "systemctl start --no-block " + unit}}
 	running, stopped := kubeadm+"/manifests", kubeadm+"/stopped"
 	pods := manager{"kubeadm", []string{sudo + "mkdir -p " + stopped, sudo + "sh -c 'mv " + running + "/*.yaml " + stopped + "'"},
 		[]string{sudo + "sh -c 'mv " + stopped + "/*.yaml " + running + "'"}}
 	manifests, _ := filepath.Glob(kubeadm + "/*/etcd.yaml")
+	_, noKubelet := os.Stat(running)
+	_, noSystemd := os.Stat("/run/systemd/system")
 	switch {
 	case site.Unit != "":
 		return []manager{systemd}
 	case site.InPod || len(manifests) > 0:
 		return []manager{pods}
+	case noKubelet != nil && noSystemd == nil:
+		return []manager{systemd}
 	}
 	return []manager{systemd, pods}
 }

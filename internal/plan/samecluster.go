@@ -47,7 +47,7 @@ func AdmitToStore(o Observation, r Resemblance) Admission {
 	// On localhost, equal addresses say nothing. A restored etcd there may be anybody's drill.
 	unrelated := otherHost && slices.ContainsFunc(c.Founders, func(f cluster.Founder) bool { return cluster.IsLocalhost(f.PeerURL) })
 	refused := Admission{WhyNot: fmt.Sprintf("they are of the etcd on %s, and this one's WAL is not known to continue them; "+
-		"if that etcd has lost its data, `quorate backup export` gets it back", c.Seed.Machine)}
+		"if that etcd has lost its data, `quorate restore --in-place` gets it back", c.Seed.Machine)}
 	switch {
 	case r.Log == LogContinues:
 		return Admission{}

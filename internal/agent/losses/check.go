@@ -161,10 +161,15 @@ func (ls *Losses) Add(ctx context.Context, loss cluster.Loss) error {
 	if slices.ContainsFunc(ls.All(), func(l cluster.Loss) bool { return loss.Same(l) && !loss.Updates(l) }) {
 		return nil
 	}
-	if loss.Cause == cluster.CauseDataLost {
+	switch loss.Cause {
+	case cluster.CauseRestore:
+		ls.Log.Warn(loss.String())
+	case cluster.CauseDataLost:
 		loss.Last, _ = ls.readLast(ctx, loss, quickRead) // RunLastStates tries again, without a limit
+		ls.Log.Error(loss.String() + ". `quorate status` gives the command that restores it")
+	default:
+		ls.Log.Error(loss.String() + "; salvage what you need, then run `quorate acknowledge`")
 	}
-	ls.Log.Error(loss.String() + "; salvage what you need, then run `quorate acknowledge`")
 	return ls.report(ctx, loss)
 }
 
