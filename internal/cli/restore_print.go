@@ -23,6 +23,13 @@ func printReplacement(out io.Writer, r restore.Replacement, now time.Time) {
 		when = ""
 	}
 	fmt.Fprintf(w, "restore\t%s%s\n", restore.FixedPoint(r.Plan), when)
+	switch last := r.LastGood; {
+	case last == nil:
+	case last.At.IsZero():
+		fmt.Fprintln(w, "\tthe last state before etcd lost its data")
+	default:
+		fmt.Fprintf(w, "\tthe last state before etcd lost its data, with %s\n", counted(last.Keys, "key"))
+	}
 	fmt.Fprintf(w, "member\t%s at %s\n", r.Self.Name, strings.Join(r.Self.PeerURLs, ", "))
 	if len(r.Members) > 1 {
 		fmt.Fprintf(w, "cluster\t%s\n", r.InitialCluster())

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -276,4 +277,35 @@ func TestInPlaceByTo(t *testing.T) {
 	if m := r.members(c)["a"]; !m.Listens(a.url(2380)) {
 		t.Errorf("the member is now %v", m)
 	}
+}
+
+// TestInPlaceOnAFullVolume: the data directory is a mount point. The restore is refused while
+// that is full, also in a dry run, and works once the owner has deleted what the refusal names.
+func TestInPlaceOnAFullVolume(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	a := r.machine("a", 11)
+	must(t, os.MkdirAll(a.ownersDir(), 0o700))
+	must(t, syscall.Mount("tmpfs", a.ownersDir(), "tmpfs", 0, "size=450m"))
+	t.Cleanup(func() { _ = syscall.Unmount(a.ownersDir(), syscall.MNT_DETACH) })
+	o, c := r.own(etcdbin.V37, []*host{a}), r.client("a")
+	a.backUp()
+	good := fmt.Sprint(r.putStored(c, "k", "good"))
+	r.putStored(c, "k", "spoilt")
+	o.stopEtcd(a)
+	a.restoreInPlace()
+	o.startEtcd(a)
+	o.servesAndIsBackedUp("k", "spoilt")
+
+	o.stopEtcd(a)
+	a.wantRefusal("MiB beside the old", "restore", "--in-place", "--dry-run", "--at", good)
+	refusal, code := a.command("restore", "--in-place", "--yes", "--at", good)
+	remove := regexp.MustCompile("`(rm -r .*)`").FindStringSubmatch(refusal)
+	if code == 0 || remove == nil {
+		t.Fatalf("exit code %d: %s", code, refusal)
+	}
+	a.paste(remove[1])
+	a.restoreInPlace("--at", good)
+	o.startEtcd(a)
+	o.servesAndIsBackedUp("k", "good")
 }

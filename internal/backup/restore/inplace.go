@@ -30,6 +30,8 @@ type Replacement struct {
 	// Members are those of the new cluster, and Self is this machine's.
 	Members []cluster.Member
 	Self    cluster.Member
+	// LastGood is set if this is the last state before etcd lost its data. It is zero if no agent has read that.
+	LastGood *cluster.LastState
 	// WithAgent are the names of the members that have run an agent.
 	WithAgent []string
 	// Running says that this member's etcd runs. OthersRunning are the names of the others that do.
@@ -81,6 +83,9 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	if err := c.describe(ctx, st, &r); err != nil {
 		return err
 	}
+	if err := site.checkSpace(r.Plan); err != nil {
+		return err
+	}
 	if err := operator.Preview(r); err != nil || c.DryRun {
 		return err
 	}
@@ -107,7 +112,11 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	r.Running = r.runs() || slices.Contains(running, r.Self.Name)
 	r.OthersRunning = slices.DeleteFunc(running, func(name string) bool { return name == r.Self.Name })
 	r.WithAgent = r.stored.list.BackupOnly
-	if good, err := replay.ParseCut(r.stored.lost.Path); err == nil && good.In.Before(replay.LineOf(r.Plan.Base)) {
+	switch good, err := replay.ParseCut(r.stored.lost.Path); {
+	case err != nil: // nothing is lost
+	case good == c.cut:
+		r.LastGood = &r.stored.lost.Last
+	case good.In.Before(replay.LineOf(r.Plan.Base)) && !cluster.RestoredSince(r.stored.losses, r.stored.lost):
 		r.Warnings = append(r.Warnings, "this state is from after etcd lost its data; the last state before that is --at "+r.stored.lost.Path)
 	}
 	if len(r.Members) == 1 {
@@ -148,7 +157,10 @@ func (c *Job) findMembers(ctx context.Context, r *Replacement) (err error) {
 	if err != nil {
 		return err
 	}
-	r.Members[self].Name = cmp.Or(c.Name, r.Members[self].Name)
+	if listed := r.Members[self].Name; c.Name != "" && c.Name != listed {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the only member was named %s, not %s; etcd takes the name from its own --name when it starts", listed, c.Name))
+		r.Members[self].Name = c.Name
+	}
 	r.Self = r.Members[self]
 	if !slices.ContainsFunc(ownURLs, r.Self.Listens) && !slices.ContainsFunc(r.Self.PeerURLs, local) {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s is not an address of this machine; if the member has moved, give its new peer URL with --initial-cluster", r.Self.PeerURLs[0]))

@@ -26,8 +26,9 @@ import (
 type storedCluster struct {
 	charter cluster.Charter    // the newest; zero if there is none
 	list    cluster.Checkpoint // of that epoch
-	// lost is the unacknowledged loss of etcd's data, or zero.
-	lost cluster.Loss
+	// losses are the unacknowledged ones, and lost is that of etcd's data, or zero.
+	losses []cluster.Loss
+	lost   cluster.Loss
 	// beforeLoss are the members before etcd lost the data that is to be restored, or nil.
 	beforeLoss []cluster.Member
 }
@@ -62,6 +63,7 @@ func readCluster(ctx context.Context, st *archive.Archive, p replay.Plan) (s sto
 	if err != nil {
 		return s, err
 	}
+	s.losses = open
 	s.lost, _ = cluster.LostData(open)
 	i := slices.IndexFunc(open, func(l cluster.Loss) bool { return l.Cause == cluster.CauseDataLost && l.Epoch >= p.Base.Epoch })
 	if i < 0 {

@@ -145,7 +145,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 // restore calls build with the best plan, and with the next if that one's snapshot is damaged.
 func (c *Job) restore(ctx context.Context, st *archive.Archive, to Output, build func(replay.Plan) (replay.Result, error)) (Result, error) {
 	var r replay.Result
-	warn, began := &warnings{to: to.Warnings}, time.Now()
+	warn, began := &warnings{to: to.Warnings, namedHistory: c.inPlace && c.cut.In.Epoch > 0}, time.Now()
 	isOneOfSeveral := c.Name != "" && len(c.members) > 1
 	p, err := st.Restore(ctx, archive.Target{Cut: c.cut}, func(p replay.Plan) (err error) {
 		if err := c.checkNewest(ctx, st, p, to); err != nil {

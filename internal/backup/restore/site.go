@@ -12,8 +12,11 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -42,6 +45,10 @@ func (s Site) completed() (Site, error) {
 	}
 	if filepath.Base(s.DataDir) == "member" && (exist(filepath.Join(s.DataDir, "snap")) || exist(filepath.Join(s.DataDir, "wal"))) {
 		return s, fmt.Errorf("to: %s is inside etcd's data directory; give --to %s", s.DataDir, filepath.Dir(s.DataDir))
+	}
+	if inner, _ := filepath.Glob(filepath.Join(s.DataDir, "*", "member", "snap")); len(inner) > 0 && !s.HoldsData() && s.Name == "" {
+		return s, fmt.Errorf("to: %s holds no data of etcd, but %s does; give that with --to, or move it away if etcd does not use it",
+			s.DataDir, filepath.Dir(filepath.Dir(inner[0])))
 	}
 	s.Owner = s.owner()
 	s, err := s.withWAL()
@@ -112,6 +119,25 @@ func holdsOnlyWAL(dir string) error {
 		}
 	}
 	return makeable(filepath.Dir(dir))
+}
+
+// checkSpace refuses a disk that cannot hold the new data beside the old.
+func (s Site) checkSpace(p replay.Plan) error {
+	const walNeeds = 128 << 20 // etcd allocates its next file in advance
+	if exist(s.stagingDir()) { // of an interrupted run, which the next one clears first
+		return nil
+	}
+	for _, place := range []struct {
+		dir   string
+		needs int64
+	}{{s.workDir(), p.Needs()}, {s.WALDir, walNeeds}} {
+		dir := volume.Nearest(place.dir)
+		if free, err := volume.Free(dir); place.dir != "" && err == nil && free < place.needs {
+			return reserve.WithQuarantined(fmt.Errorf("%w: %s has %d MiB free, and the new data needs %d MiB beside the old; "+
+				"free some space, grow the volume, or move the old data to another disk while etcd is stopped", backup.ErrNoRoom, dir, free>>20, place.needs>>20), dir)
+		}
+	}
+	return nil
 }
 
 // memberDir is the real path of the directory that holds all of etcd's files but a separate WAL.

@@ -100,6 +100,7 @@ func TestSitesThatCannotBeReplaced(t *testing.T) {
 		"holds wal, which is no WAL file":   {DataDir: root + "/data", WALDir: root + "/fast"},
 		"mount the WAL's disk":              {DataDir: root + "/data", WALDir: root + "/gone/wal"},
 		"is inside etcd's data directory":   {DataDir: root + "/data/member"},
+		"/data does; give that with --to":   {DataDir: root},
 		"found no volume":                   {DataDir: "/proc/7/root/etcd-data"},
 		"k3s-and-rke2":                      {DataDir: "/var/lib/rancher/rke2/server/db/etcd"},
 	} {

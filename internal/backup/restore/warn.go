@@ -14,6 +14,8 @@ import (
 type warnings struct {
 	to   io.Writer
 	said []string
+	// namedHistory says that the operator has asked for this history, and has seen a preview.
+	namedHistory bool
 }
 
 func (w *warnings) once(format string, args ...any) {
@@ -25,7 +27,7 @@ func (w *warnings) once(format string, args ...any) {
 
 // ofPlan names what is newer than the plan and is not restored.
 func (w *warnings) ofPlan(p replay.Plan) {
-	if p.Abandoned {
+	if p.Abandoned && !w.namedHistory {
 		w.once("WARNING: %s", AbandonedNote(p.Base))
 	}
 	if note := (replay.Result{Plan: p, Index: cmp.Or(p.Cut.Index, p.End())}).Unconfirmed(); note != "" && p.Cut.Revision == 0 {
@@ -39,6 +41,9 @@ func (w *warnings) ofPlan(p replay.Plan) {
 func AbandonedNote(b cluster.Backup) string {
 	if b.History.Salvaged() {
 		return fmt.Sprintf("this state is from history %d of epoch %d, which holds lost writes from quarantined data", b.History, b.Epoch)
+	}
+	if b.BackupOnly {
+		return fmt.Sprintf("this state is from history %d of epoch %d, which ended when etcd lost its data or was restored", b.History, b.Epoch)
 	}
 	return fmt.Sprintf("this state is from history %d of epoch %d, which the cluster abandoned after a disk revert or a restore", b.History, b.Epoch)
 }
