@@ -41,7 +41,10 @@ func (m Machine) Site(dir, store string) (restore.Site, error) {
 		return restore.Site{}, restore.ErrRunByQuorate
 	}
 	if dir != "" {
-		site, _ := m.FoundAt(dir)
+		site, found := m.FoundAt(dir)
+		if usual, recorded := siteOf(m.agents()[0].DataDir); !found && recorded && !strings.HasPrefix(usual.DataDir, "/proc/") {
+			site.Elsewhere = usual.DataDir
+		}
 		site.DataDir = dir
 		return site, nil
 	}

@@ -34,12 +34,14 @@ type manager struct {
 type memberCommand struct {
 	Name    string `json:"name"`
 	Command string `json:"command"`
+	// GuessesDirs says that no agent is known there, so the command names directories like this member's.
+	GuessesDirs bool `json:"guesses_dirs"`
 }
 
 // readingFlags say which backups a command reads, and how. stateFlags change what it builds from them.
 var (
 	readingFlags = slices.Concat([]string{"store", "cluster", "backup-allow-unsigned"}, keyFlags)
-	stateFlags = []string{"config", "bump", "token", "etcd"}
+	stateFlags   = []string{"config", "bump", "token", "etcd"}
 )
 
 func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r restoreCommands) {
@@ -125,10 +127,11 @@ func (c restoreCommands) forOthers(r restore.Replacement) (all []memberCommand) 
 		}
 		command := c.sudo + "quorate restore --in-place --at " + human.ShellWord(restore.FixedPoint(r.Plan)) + " --name " + human.ShellWord(m.Name) +
 			" --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.typed
-		if !slices.Contains(r.WithAgent, m.Name) || r.Name == "" { // without a record here, there may be none there
+		guesses := !slices.Contains(r.WithAgent, m.Name) || r.Name == "" // without a record here, there may be none there
+		if guesses {
 			command += c.store + placeFlags(r, m.Name)
 		}
-		all = append(all, memberCommand{m.Name, command})
+		all = append(all, memberCommand{m.Name, command, guesses})
 	}
 	return all
 }

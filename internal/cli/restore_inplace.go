@@ -106,6 +106,8 @@ type inPlaceReport struct {
 	Managers []manager       `json:"managers"`
 	Others   []memberCommand `json:"other_members"`
 	Undo     []string        `json:"undo"`
+	// UndoInterrupted is restore.Replaced's.
+	UndoInterrupted []string `json:"undo_interrupted,omitempty"`
 
 	Quarantine restore.Quarantine `json:"quarantine"`
 }
@@ -162,6 +164,7 @@ func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error
 	printWarnings(d.to.err, r.Warnings)
 	all := d.report(r)
 	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.moves(done.Undo))
+	all.UndoInterrupted = d.commands.moves(done.UndoInterrupted)
 	if d.Output == "json" {
 		return writeJSON(d.to.out, struct {
 			restore.Result

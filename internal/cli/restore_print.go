@@ -100,7 +100,11 @@ func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
 		start = "\nThen start etcd on every member:\n"
 		fmt.Fprintln(out, "\nRestore each other member that is not restored yet, with its etcd stopped.")
 		for _, other := range r.Others {
-			fmt.Fprintf(out, "  on %s:\n", other.Name)
+			note := ""
+			if other.GuessesDirs {
+				note = " (first check that --to is its data directory)"
+			}
+			fmt.Fprintf(out, "  on %s:%s\n", other.Name, note)
 			printCommands(out, other.Command)
 		}
 		if newMachine != "" {
@@ -116,5 +120,9 @@ func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
 		}
 		fmt.Fprint(out, back)
 		printCommands(out, r.Undo...)
+	}
+	if len(r.UndoInterrupted) > 0 {
+		fmt.Fprintln(out, "An earlier restore was interrupted. To go back to the data from before that one, run this instead:")
+		printCommands(out, r.UndoInterrupted...)
 	}
 }

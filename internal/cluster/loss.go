@@ -176,13 +176,13 @@ func (l Loss) lastBackup() string {
 	case l.Cause != CauseDataLost:
 		return fmt.Sprintf("The store keeps the data from before that as --at %s", l.Path)
 	case l.Last.At.IsZero():
-		return fmt.Sprintf("The last good backup is --at %s", l.Path)
+		return fmt.Sprintf("The last backup before that is --at %s", l.Path)
 	}
 	keys := fmt.Sprint(l.Last.Keys, " keys")
 	if l.Last.Keys == 1 {
 		keys = "1 key"
 	}
-	return fmt.Sprintf("The last good backup, --at %s, has %s and is from %s", l.Path, keys, l.Last.At.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("The last backup before that, --at %s, has %s and is from %s", l.Path, keys, l.Last.At.UTC().Format(time.RFC3339))
 }
 
 // keptAcknowledged bounds the acknowledged losses that agents pass on.

@@ -50,6 +50,9 @@ type Replaced struct {
 	Result
 	Quarantine Quarantine
 	Undo       []Move // none if there was no old data
+	// UndoInterrupted takes the place of Undo to bring back the data from before an interrupted restore,
+	// if etcd has had other data since.
+	UndoInterrupted []Move
 }
 
 // Operator is who a restore in place talks to.
@@ -78,7 +81,7 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	r := Replacement{Site: site}
 	to.Planned = func(p replay.Plan, read BytesRead) error { r.Plan, r.Read = p, read; return nil }
 	if err := c.rehearse(ctx, st, to); err != nil {
-		return err
+		return withLastGood(ctx, st, err)
 	}
 	if err := c.describe(ctx, st, &r); err != nil {
 		return err
@@ -100,6 +103,18 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	return c.replace(ctx, st, r, operator, to)
 }
 
+// withLastGood names the state before a loss of etcd's data, if the point that was asked for is not stored.
+func withLastGood(ctx context.Context, st *archive.Archive, refusal error) error {
+	if !errors.Is(refusal, replay.ErrNothing) {
+		return refusal
+	}
+	stored, _ := readCluster(ctx, st, replay.Plan{}) // only for the hint
+	if stored.lost.Path == "" {
+		return refusal
+	}
+	return fmt.Errorf("%w\netcd has lost its data; the last state before that is --at %s", refusal, stored.lost.Path)
+}
+
 // describe completes r, and refuses what would not give one cluster.
 func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement) (err error) {
 	if r.stored, err = readCluster(ctx, st, r.Plan); err != nil && c.InitialCluster == "" {
@@ -111,6 +126,11 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	running := answering(ctx, r.Members)
 	r.Running = r.runs() || slices.Contains(running, r.Self.Name)
 	r.OthersRunning = slices.DeleteFunc(running, func(name string) bool { return name == r.Self.Name })
+	if r.Elsewhere != "" {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the agent found etcd in %s, not in %s; omit --to, unless you will change etcd's --data-dir", r.Elsewhere, r.DataDir))
+	} else if !r.HoldsData() && r.Name == "" && r.pending().Quarantine == "" {
+		r.Warnings = append(r.Warnings, r.DataDir+" holds no data of etcd; that is right on a new machine or disk, but check that it is etcd's --data-dir")
+	}
 	r.WithAgent = r.stored.list.BackupOnly
 	switch good, err := replay.ParseCut(r.stored.lost.Path); {
 	case err != nil: // nothing is lost
@@ -174,7 +194,7 @@ func (s Site) ownURLs() []string {
 	if s.PeerURL != "" {
 		return []string{s.PeerURL}
 	}
-	own, _ := cluster.ByID(etcd.StoredMembers(s.DataDir), etcd.ReadDisk(s.DataDir, s.DataDir).MemberID)
+	own, _ := cluster.ByID(etcd.StoredMembers(s.DataDir), etcd.ReadWALMember(s.walDir()).MemberID)
 	return own.PeerURLs
 }
 
@@ -183,11 +203,11 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	staged := filepath.Join(r.stagingDir(), c.Name)
 	built, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
 	if err != nil {
-		return fmt.Errorf("%w; etcd's data is unchanged", err)
+		return fmt.Errorf("%w\netcd's data is unchanged", withLastGood(ctx, st, err))
 	}
 	r.Plan, r.Warnings = built.Plan, nil
 	done := Replaced{Result: built}
-	db, data := datadir.ToBackendFileName(staged), etcd.ReadDisk(staged, staged)
+	db, data := datadir.ToBackendFileName(staged), etcd.ReadWALMember(datadir.ToWALDir(staged))
 	if done.Keys, err = backup.CountKeys(db); err != nil {
 		return fmt.Errorf("counting the restored keys: %w", err)
 	}
@@ -207,15 +227,14 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 		return input.Bad(ErrRunning)
 	}
 	x := r.planExchange(staged, time.Now())
-	if name := r.pending().Quarantine; name != "" && name != x.name {
-		if earlier, _ := r.kept(name); earlier.DataDir != "" {
-			r.Warnings = append(r.Warnings, "an earlier restore was interrupted; the data from before that one is in "+earlier.DataDir)
-		}
-	}
+	interrupted := r.pending().Quarantine
 	if err := r.carryOut(x); err != nil {
 		return err
 	}
 	done.Quarantine, done.Undo = r.kept(x.name)
+	if interrupted != "" && interrupted != x.name {
+		_, done.UndoInterrupted = r.kept(interrupted)
+	}
 	if err := operator.Done(r, done); err != nil {
 		return err
 	}
@@ -224,8 +243,8 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 
 // checkRejoin refuses to take a member back to the start of a cluster in which it has voted, while that
 // cluster runs. The others would count on entries that it no longer has. data is the new data.
-func (r Replacement) checkRejoin(ctx context.Context, data cluster.Disk) error {
-	old := etcd.ReadDisk(r.DataDir, r.DataDir)
+func (r Replacement) checkRejoin(ctx context.Context, data etcd.WALMember) error {
+	old := etcd.ReadWALMember(r.walDir())
 	listed, _ := cluster.ByID(r.stored.list.Members, data.MemberID)
 	hasRun := old.ClusterID == data.ClusterID && old.Term > data.Term || len(listed.ClientURLs) > 0
 	if !hasRun {

@@ -172,6 +172,8 @@ func chooseSelf(members []cluster.Member, name string, ownURLs []string, isLocal
 	switch {
 	case named >= 0 && known >= 0 && named != known:
 		return 0, fmt.Errorf("name: this is the data directory of %s, not of %s; run this command on %[2]s's machine", members[known].Name, name)
+	case named >= 0 && known < 0 && len(local) == 1 && local[0] != named:
+		return 0, fmt.Errorf("name: this machine has the address of %s, not of %s; run this command on %[2]s's machine", members[local[0]].Name, name)
 	case named >= 0:
 		return named, nil
 	case len(members) == 1:

@@ -67,6 +67,7 @@ func TestChooseSelf(t *testing.T) {
 		"the only one, renamed":    {named("a"), "new", "", "", "a"},
 		"all addresses are local":  {three, "", "", "http", "name: not given"},
 		"a command for another":    {three, "c", "http://b:2380", "", "name: this is the data directory of b"},
+		"the same, by the address": {three, "c", "", "//b:", "name: this machine has the address of b"},
 		"a name that is not there": {three, "x", "", "", `name: "x" is not among`},
 	} {
 		i, err := chooseSelf(c.members, c.name, []string{c.own}, func(url string) bool { return c.local != "" && strings.Contains(url, c.local) })

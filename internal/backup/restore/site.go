@@ -26,6 +26,8 @@ type Site struct {
 	locate.Setup
 	// Name, PeerURL and Peers are what the agent has recorded of this member and its cluster.
 	Name, PeerURL, Peers string
+	// Elsewhere is the data directory that the agent has recorded, if the operator has named another.
+	Elsewhere string
 	// KnowsWAL says that the agent has seen etcd's flags, so that an empty WALDir means none.
 	KnowsWAL bool
 }
@@ -146,9 +148,9 @@ func (s Site) memberDir() string { return realPath(datadir.ToMemberDir(s.DataDir
 // HoldsData reports that there is something to quarantine in the data directory.
 func (s Site) HoldsData() bool { return exist(s.memberDir()) }
 
-func (s Site) runs() bool {
-	return locate.RunsOn(s.DataDir, cmp.Or(s.WALDir, datadir.ToWALDir(s.DataDir)))
-}
+func (s Site) walDir() string { return cmp.Or(s.WALDir, datadir.ToWALDir(s.DataDir)) }
+
+func (s Site) runs() bool { return locate.RunsOn(s.DataDir, s.walDir()) }
 
 // realPath follows links, also one whose target is gone. The path need not exist.
 func realPath(path string) string {
