@@ -46,7 +46,7 @@ test-kubernetes: test-deps ## every scene on a real Kubernetes
 	$(TIMED) $(TEST) -v $(ALL_TAGS) -parallel 2 -timeout 60m ./test/kube
 
 # Without test-deps, these two install systemd-nspawn and build the hosts' root themselves.
-test-hosts-short: dist-tool ## the deb on three hosts, and the tutorial, under real systemd
+test-hosts-short: dist-tool ## the deb on three hosts, the tutorial and a restore on a new machine, under real systemd
 	$(TIMED) $(STAGE_TESTS)
 
 test-hosts: dist-tool ## every scene under real systemd: the deb, ssh deploy, cloud-init, AWS user data and Compose

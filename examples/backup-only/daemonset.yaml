@@ -43,6 +43,7 @@ spec:
             - {name: cert, mountPath: /etc/kubernetes/pki/etcd/server.crt, readOnly: true}
             - {name: key, mountPath: /etc/kubernetes/pki/etcd/server.key, readOnly: true}
             - {name: ca, mountPath: /etc/kubernetes/pki/etcd/ca.crt, readOnly: true}
+            - {name: backup-keys, mountPath: /etc/quorate/keys, readOnly: true}
             - {name: state, mountPath: /var/lib/quorate}
             - {name: tmp, mountPath: /tmp}
       volumes:
@@ -50,6 +51,8 @@ spec:
         - {name: cert, hostPath: {path: /etc/kubernetes/pki/etcd/server.crt, type: File}}
         - {name: key, hostPath: {path: /etc/kubernetes/pki/etcd/server.key, type: File}}
         - {name: ca, hostPath: {path: /etc/kubernetes/pki/etcd/ca.crt, type: File}}
-        # Restore tests copy the database here. The agent leaves etcd its space; a sizeLimit would only evict the pod.
-        - {name: state, emptyDir: {}}
+        # `quorate restore --in-place` runs on the node while the API server is stopped. It reads these two, at the same paths.
+        - {name: backup-keys, hostPath: {path: /etc/quorate/keys, type: DirectoryOrCreate}}
+        # Restore tests copy the database here. The agent leaves etcd its space.
+        - {name: state, hostPath: {path: /var/lib/quorate, type: DirectoryOrCreate}}
         - {name: tmp, emptyDir: {}}

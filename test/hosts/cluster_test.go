@@ -55,7 +55,7 @@ func (s *site) client(all ...*host) *clientv3.Client {
 	for _, h := range all {
 		endpoints = append(endpoints, h.addr+":2379")
 	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: s.tls, Logger: zap.NewNop()})
 	must(s.t, err)
 	s.t.Cleanup(func() { c.Close() })
 	return c

@@ -3,6 +3,7 @@
 package hosts
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -34,6 +35,7 @@ type site struct {
 	dir     string // on disk: the hosts' files
 	sockets string // a short path
 	cgroup  string
+	tls     *tls.Config // of etcd's clients; nil: none
 }
 
 // scene runs test in its own network, PID and mount namespaces.
@@ -187,6 +189,12 @@ func (h *host) reboot() {
 	_, _ = run("ssh", "-F", "none", "-S", h.sockets+"/"+h.name, "-O", "exit", h.addr) // it may have noticed by itself
 	_, _ = run("ip", "link", "delete", "vb-"+h.name)                                  // the kernel removes it only later
 	boot(h)
+}
+
+// powerOff ends the host's processes at once.
+func (h *host) powerOff() {
+	h.removeCgroup(h.cgroup + "/" + h.name)
+	h.off = nil
 }
 
 // try runs a script as the user op, who has sudo, and stops at its first error.

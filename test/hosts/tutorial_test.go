@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -53,8 +54,6 @@ func (h *host) followTutorial() (revision string) {
 			h.until("sudo quorate status | tee status; grep '^backups ok' status")
 		case has("quorate data log"):
 			h.until(script + " | grep delete")
-		case has("quorate rewind"):
-			script, shown = "echo y | "+script, strings.Replace(shown, "[y/N] y\n", "[y/N] ", 1) // only a terminal echoes the answer
 		case has("stop etcd"):
 			h.until("sudo quorate data get shop/price --raw | grep -x 42")
 		case has("user.conf"):
@@ -70,13 +69,34 @@ func (h *host) followTutorial() (revision string) {
 			h.adoptBackedUp()
 			continue
 		}
-		printed := h.sh("exec 2>&1\n" + script)
-		h.t.Logf("$ %s\n%s", script, printed)
-		if shown != "" && !sample(shown).MatchString(withoutNumbers(printed)) {
-			h.t.Errorf("%s shows other output for `%s`:\n%s", tutorialPage, script, shown)
-		}
+		h.runStep(script, shown)
 	}
 	return revision
+}
+
+// follow runs the first block of a page that contains the text, as runStep does.
+func (h *host) follow(page, text string, replacements ...string) (printed string) {
+	h.t.Helper()
+	raw, err := os.ReadFile("../../docs/" + page)
+	must(h.t, err)
+	script, steps := documented(h.t, page, text, replacements...), tutorialStep.FindAllStringSubmatch(string(raw), -1)
+	return h.runStep(script, steps[slices.IndexFunc(steps, func(step []string) bool { return strings.Contains(step[1], text) })][2])
+}
+
+// runStep runs a page's commands, and answers a question as the page does. If the page shows their output, it must match.
+func (h *host) runStep(script, shown string) (printed string) {
+	h.t.Helper()
+	const question = "[y/N] "
+	input := "exec 2>&1\n"
+	if strings.Contains(shown, question+"y\n") {
+		input, shown = "exec 2>&1 <<<y\n", strings.Replace(shown, question+"y\n", question, 1) // only a terminal echoes the answer
+	}
+	printed = h.sh(input + script)
+	h.t.Logf("%s$ %s\n%s", h.name, strings.TrimSpace(script), printed)
+	if shown != "" && !sample(shown).MatchString(withoutNumbers(printed)) {
+		h.t.Errorf("the page shows other output for `%s`:\n%s", script, shown)
+	}
+	return printed
 }
 
 // number matches a word with a digit in it, such as a time, a duration or an ID, with the unit of a size.
@@ -94,11 +114,20 @@ func sample(shown string) *regexp.Regexp {
 }
 
 func (h *host) installBackupOnly() {
+	h.installPackage()
+	h.startBackupOnly()
+	h.want("sudo journalctl -q -u quorate -p err", "")
+}
+
+// installPackage also gives the service the store's credentials.
+func (h *host) installPackage() {
 	h.write("/home/op/credentials", credentials)
 	h.sh("sudo dpkg -i /dist/" + artifact(".deb") + "; sudo install -m600 credentials /etc/quorate/environment")
+}
+
+func (h *host) startBackupOnly() {
 	h.sh(documented(h.t, tutorialPage, "user.conf", "s3://my-bucket", s3Store))
 	h.until("sudo quorate status")
-	h.want("sudo journalctl -q -u quorate -p err", "")
 }
 
 // backsUp writes a value, waits until the store has it, and returns its revision.

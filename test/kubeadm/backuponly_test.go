@@ -3,17 +3,25 @@
 package kubeadm
 
 import (
+	"net"
+	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
+	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
 const (
 	tutorialPage     = "start/beside-etcd.md"
 	besidePage       = "deploy/backup-only.md"
 	pageStore, store = "s3://my-bucket", "/var/lib/backups"
+
+	bucketAddress = "10.0.0.1:9000"
+	s3Store       = pageStore + "?region=eu-central-1&endpoint=http://" + bucketAddress
+	accessKey     = "key-of-the-nodes"
 )
 
 // TestBackupOnly runs the page's commands: first the one command on the host, and then the DaemonSet.
@@ -33,23 +41,23 @@ func TestBackupOnly(t *testing.T) {
 		n.sh("kill $(cat agent.pid); while kill -0 $(cat agent.pid); do sleep 0.1; done; rm -r /var/lib/quorate/*")
 
 		const inPod = "kubectl -n kube-system exec -i ds/quorate -- quorate"
-		n.applyDaemonSet()
+		applyDaemonSet(n)
 		n.until(inPod + " status")
 		n.putsBack(inPod)
 		n.until(inPod + " backup verify --deep --scratch /var/lib/quorate") // refused during the agent's own test
 
-		n.sh("kubectl create configmap marker; sleep 2")
-		n.sh(n.documented(besidePage, "mkdir /etc/kubernetes/stopped") + "pkill -9 -x etcd; pkill -9 -x quorate")
+		n.backsUp("marker")
+		n.sh(n.documented(besidePage, "mkdir -p /etc/kubernetes/stopped"))
+		n.crash("etcd")
 		n.until("! pidof etcd kube-apiserver")
-		n.sh("rm -r /var/lib/etcd/member /var/lib/kubelet/pods/*/volumes/*empty-dir/state/*; pkill -9 -x quorate || true")
-		n.sh(n.documented(besidePage, "backup export", pageStore, store))
-		n.sh(`ln -s "$ETCDUTL" bin/etcdutl` + "\n" + n.documented(besidePage, "etcdutl snapshot restore", ",b=https://10.0.0.2:2380,c=https://10.0.0.3:2380", ""))
+		n.sh("rm -r /var/lib/etcd/member")
+		t.Log(n.sh("echo y | " + n.documented(besidePage, "--at 90210", " --at 90210", "")))
+		n.sh(n.documented(besidePage, "stopped/*.yaml"))
 		n.serves()
 		n.sh("test $(kubectl get configmap marker -o jsonpath='{.metadata.resourceVersion}') -gt 1000000000")
 		n.until(inPod + " status >status.log; grep history=1/0 status.log")
 		t.Log(n.sh("cat status.log"))
-		n.sh("kubectl create configmap later")
-		n.until("quorate data get --store " + store + " /registry/configmaps/default/later")
+		n.backsUp("later")
 	})
 }
 
@@ -65,14 +73,58 @@ func (n *node) putsBack(quorate string) {
 	n.until(pods)
 }
 
-// applyDaemonSet changes only the image, and mounts the directory that stands in for a bucket.
-func (n *node) applyDaemonSet() {
-	n.t.Helper()
+// applyDaemonSet prepares the nodes as the page says, and changes only the image. The bucket
+// accepts only the credentials in /etc/quorate/environment.
+func applyDaemonSet(nodes ...*node) {
 	const example = "examples/backup-only/daemonset.yaml"
+	first := nodes[0]
+	first.serveBucket()
+	first.sh("quorate backup keygen keys")
+	for _, n := range nodes {
+		n.write(n.dir+"/environment", "AWS_ACCESS_KEY_ID="+accessKey+"\nAWS_SECRET_ACCESS_KEY=secret\nAWS_EC2_METADATA_DISABLED=true\n")
+		n.sh(`install -m600 environment /etc/quorate/; cp -r "$HOME/keys" /etc/quorate/`)
+		n.sh(`cp "$HERE/../../../packaging/config.yaml" /etc/quorate/; chmod 700 /var/lib/quorate; chown -R 2379:2379 /var/lib/quorate /etc/quorate/keys`) // as with the package
+	}
 	raw, err := os.ReadFile("../../" + example)
+	must(first.t, err)
+	first.write(first.dir+"/daemonset.yaml", regexp.MustCompile(`image: .*`).ReplaceAllString(string(raw), "image: localhost/quorate:test"))
+	first.sh(first.documented(besidePage, "create secret", pageStore, s3Store, example, "daemonset.yaml"))
+}
+
+func (n *node) serveBucket() {
+	var bucket faultys3.Bucket
+	ln, err := net.Listen("tcp", bucketAddress)
 	must(n.t, err)
-	n.write(n.dir+"/daemonset.yaml", strings.NewReplacer("registry.example.org/quorate:0.4.0", "localhost/quorate:test",
-		"volumeMounts:\n", "volumeMounts:\n            - {name: store, mountPath: "+store+"}\n",
-		"volumes:\n", "volumes:\n        - {name: store, hostPath: {path: "+store+"}}\n").Replace(string(raw)))
-	n.sh(n.documented(besidePage, "create secret", pageStore, store, example, "daemonset.yaml"))
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.Contains(r.Header.Get("Authorization"), "Credential="+accessKey+"/") {
+			http.Error(w, "<Error><Code>InvalidAccessKeyId</Code></Error>", http.StatusForbidden)
+			return
+		}
+		bucket.ServeHTTP(w, r)
+	})}
+	go server.Serve(ln)
+	n.t.Cleanup(func() { server.Close() })
+}
+
+// backsUp creates a ConfigMap, and waits until the store has it.
+func (n *node) backsUp(name string) {
+	n.t.Helper()
+	n.until("kubectl create configmap " + name)
+	n.until("sudo quorate data get /registry/configmaps/default/" + name)
+}
+
+// crash kills the node's containers of that name.
+func (n *node) crash(container string) {
+	n.t.Helper()
+	n.sh(`for id in $(ctr -n k8s.io containers list -q 'labels."io.kubernetes.container.name"==` + container + `'); do
+		ctr -n k8s.io tasks kill --signal KILL "$id" || true # it may have exited
+	done`)
+}
+
+// stopAgent leaves the node as a reboot would while the API server is stopped: its kubelet knows no DaemonSet.
+func (n *node) stopAgent() {
+	n.t.Helper()
+	n.sh("kill -9 $(cat kubelet.pid)")
+	n.crash("quorate")
+	n.until("! pidof quorate")
 }

@@ -70,7 +70,7 @@ func onNode(t *testing.T, test func(*node)) {
 	defer runtime.UnlockOSThread()
 	cmd := exec.Command("unshare", "--net", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child", "--propagation=private", "--mount-proc",
 		kube+"/confine.sh", dir, os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-	cmd.Env = []string{"QUORATE_TEST_KUBEADM=1", "TOOLS=" + tools, "HERE=" + here, "KUBE=" + kube, "ETCD=" + etcdbin.Etcd(t, etcdbin.V36), "ETCDUTL=" + etcdbin.Etcdutl(t, etcdbin.V36), "HOME=" + dir, "TMPDIR=" + dir + "/tmp",
+	cmd.Env = []string{"QUORATE_TEST_KUBEADM=1", "TOOLS=" + tools, "HERE=" + here, "KUBE=" + kube, "ETCD=" + etcdbin.Etcd(t, etcdbin.V36), "HOME=" + dir, "TMPDIR=" + dir + "/tmp",
 		"KUBECONFIG=/etc/kubernetes/admin.conf", "AWS_EC2_METADATA_DISABLED=true",
 		"PATH=" + strings.Join([]string{dir + "/bin", filepath.Dir(program), tools + "/conda/bin", tools + "/deb/usr/bin", "/usr/sbin:/usr/bin:/sbin:/bin"}, ":")}
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = t.Output(), t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

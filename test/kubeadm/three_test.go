@@ -30,6 +30,25 @@ func (n *node) machine(name, address string) *node {
 	return m
 }
 
+// hosts are the addresses of the nodes a, b and c.
+var hosts = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
+
+// threeNodes makes a stacked control plane of a and two further nodes, and returns them by name.
+func threeNodes(a *node) map[string]*node {
+	a.sh("for i in 2 3; do ip address del 10.0.0.$i/32 dev cni0; done; ip route add 10.0.0.0/24 dev cni0 src 10.0.0.1")
+	a.configure("etcd: {local: {imageTag: " + etcdbin.V36 + "-0}}\n")
+	a.sh(a.documented(page, "kubeadm init"))
+	a.until("kubectl create configmap marker")
+	a.sh("tar -cf cas.tar /etc/kubernetes/pki/{ca,sa,front-proxy-ca,etcd/ca}.*")
+	join, nodes := a.sh("kubeadm token create --print-join-command 2>/dev/null"), map[string]*node{"a": a}
+	for i, name := range []string{"b", "c"} {
+		nodes[name] = a.machine(name, hosts[i+1])
+		nodes[name].sh("tar -C / -xf ../cas.tar; " + join + " --control-plane --apiserver-advertise-address " + hosts[i+1] + joinFlags)
+		a.t.Log(name, "has joined")
+	}
+	return nodes
+}
+
 // noWriteFails runs do while a client writes through the API server of each host. It never retries.
 func (n *node) noWriteFails(what string, hosts []string, do func()) {
 	admin := []byte(n.sh(`awk '/client-(certificate|key)-data/ {print $2}' /etc/kubernetes/admin.conf | base64 -d`))
@@ -76,19 +95,8 @@ func createConfigMap(client *http.Client, host string) error {
 // TestThreeNodes: a stacked control plane is adopted and restarted, has a node replaced, and goes back to static pods.
 func TestThreeNodes(t *testing.T) {
 	onNode(t, func(a *node) {
-		hosts := []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
-		a.sh("mkdir store; for i in 2 3; do ip address del 10.0.0.$i/32 dev cni0; done; ip route add 10.0.0.0/24 dev cni0 src 10.0.0.1")
-		a.configure("etcd: {local: {imageTag: " + etcdbin.V36 + "-0}}\n")
-		a.sh(a.documented(page, "kubeadm init"))
-		a.until("kubectl create configmap marker")
-		a.sh("tar -cf cas.tar /etc/kubernetes/pki/{ca,sa,front-proxy-ca,etcd/ca}.*")
-		join, nodes := a.sh("kubeadm token create --print-join-command 2>/dev/null"), map[string]*node{"a": a}
-		for i, name := range []string{"b", "c"} {
-			nodes[name] = a.machine(name, hosts[i+1])
-			nodes[name].sh("tar -C / -xf ../cas.tar; " + join + " --control-plane --apiserver-advertise-address " + hosts[i+1] + joinFlags)
-			t.Log(name, "has joined")
-		}
-
+		a.sh("mkdir store")
+		nodes := threeNodes(a)
 		start := a.documented(page, "adopt.conf") + a.documented(page, "quorate doctor")
 		for name, n := range nodes {
 			n.write(n.dir+"/config.yaml", a.documented(page, "etcd-data-dir:", "name: a", "name: "+name, "s3://my-bucket?region=eu-central-1", a.dir+"/store"))

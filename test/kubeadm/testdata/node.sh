@@ -39,5 +39,7 @@ image quorate:test "$(command -v quorate)"
 while sleep 1; do
   [ -f /var/lib/kubelet/config.yaml ] || continue
   kubelet --config /var/lib/kubelet/config.yaml --kubeconfig /etc/kubernetes/kubelet.conf --enforce-node-allocatable= \
-    ${NAME:+--bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf --address "$ADDRESS"} --node-ip "${ADDRESS:-10.88.0.1}" --hostname-override "${NAME:-a}" || true
+    ${NAME:+--bootstrap-kubeconfig /etc/kubernetes/bootstrap-kubelet.conf --address "$ADDRESS"} --node-ip "${ADDRESS:-10.88.0.1}" --hostname-override "${NAME:-a}" &
+  echo $! >kubelet.pid
+  wait $! || true
 done &>kubelet.log &
