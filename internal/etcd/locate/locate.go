@@ -78,7 +78,8 @@ func Find(ctx context.Context, g Given) (Etcd, error) {
 			return e, errors.Join(unread, err)
 		}
 	}
-	e.Name, e.PeerURL = m.Name, m.PeerURLs[0]
+	// Just after a restore on a new machine, the database still has the lost member's name.
+	e.Name, e.PeerURL = cmp.Or(p.Flag("name"), m.Name), m.PeerURLs[0]
 	return e, nil
 }
 
