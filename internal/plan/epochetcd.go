@@ -63,11 +63,13 @@ func (all inventories) heldBy(n int) (versions []cluster.Version) {
 }
 
 // commonest returns the versions that most nodes have, oldest first. Nodes beyond enough do not count.
-func (all inventories) commonest(enough int) (versions []cluster.Version) {
-	for n := enough; n > 0 && len(versions) == 0; n-- {
-		versions = all.heldBy(n)
+func (all inventories) commonest(enough int) []cluster.Version {
+	for lacking := range enough {
+		if versions := all.heldBy(enough - lacking); len(versions) > 0 {
+			return versions
+		}
 	}
-	return versions
+	return nil
 }
 
 func (all inventories) String() string {
