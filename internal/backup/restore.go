@@ -193,7 +193,7 @@ func roomFor(dir string, bytes int64) error {
 		return fmt.Errorf("checking the free space of %s: %w", dir, err)
 	}
 	if free < bytes {
-		return &SpaceError{dir, free, bytes}
+		return reserve.WithQuarantined(&SpaceError{dir, free, bytes}, dir)
 	}
 	return nil
 }

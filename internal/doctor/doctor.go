@@ -123,6 +123,9 @@ func disk(d Disk) []Check {
 	case d.Free < grows+d.Quota:
 		room.Verdict, room.Say = Warn, fmt.Sprintf("a database at its quota, plus its copy, needs %s", bytes(grows+d.Quota))
 	}
+	if room.Verdict != Go && d.Quarantined != "" {
+		room.Say += "; " + d.Quarantined
+	}
 	return []Check{fsync, room}
 }
 

@@ -49,6 +49,7 @@ func TestJudge(t *testing.T) {
 		"no etcd for this cluster":         {func(f *Facts) { f.Bar = "--etcd offers 3.7.3" }, "no-go etcd versions here 3.7.3, b 3.7.1 --etcd offers 3.7.3"},
 		"no right, and slow":               {func(f *Facts) { f.Store.Put, f.Store.Took = no, 2*time.Second }, "no-go store rights s3://x put: denied"},
 		"no room for a copy":               {func(f *Facts) { f.Disk.Free, f.Disk.DB = 5<<30, 6<<30 }, "no-go room"},
+		"no room beside quarantined data":  {func(f *Facts) { f.Disk.Free, f.Disk.Quarantined = 0, "delete it" }, "no-go room 0 B free; the database uses 1.0 GiB of its 8.0 GiB quota not enough for the database and the copy made by a defragmentation or restore: free space, or use a larger disk; delete it"},
 		"a port held by us":                {func(f *Facts) { f.Ports[0] = Port{Ours: true} }, ""},
 		"a port in use":                    {func(f *Facts) { f.Ports[0].Free, f.Ports[0].Holder = false, "nginx" }, "no-go port 2379 (etcd's clients) in use held by nginx"},
 		"a port that is forbidden":         {func(f *Facts) { f.Ports[0].Free, f.Ports[0].Err = false, no }, "no-go port 2379 (etcd's clients) cannot be opened denied"},

@@ -41,6 +41,8 @@ type Disk struct {
 	DB       int64 // of this node's database, 0 when there is none
 	Quota    int64 // what the database may grow to
 	NoSpace  bool  // etcd has raised its NOSPACE alarm
+	// Quarantined is the text of reserve.Quarantined.
+	Quarantined string
 }
 
 // Port is one that this node needs.

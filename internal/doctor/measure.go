@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
@@ -42,6 +43,7 @@ func LookAtDisk(c config.Config) Disk {
 func measureDisk(c config.Config) Disk {
 	d := Disk{Path: c.EtcdDataDir, Quota: etcd.Quota(c.EtcdFlags, os.Environ())}
 	at := volume.Nearest(d.Path)
+	d.Quarantined = reserve.Quarantined(at)
 	if d.Free, d.Err = volume.Free(at); d.Err != nil {
 		return d
 	}
