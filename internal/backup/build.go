@@ -49,15 +49,15 @@ func build(ctx context.Context, into []Target, fill func(db string) error) (err 
 	return context.Cause(ctx)
 }
 
-// settle fills db, and returns the targets with the token that follows from it.
+// settle fills db, and returns the targets with the token and the bump that follow from it.
 func settle(ctx context.Context, into []Target, db string, fill func(db string) error) ([]Target, error) {
 	if err := fill(db); err != nil {
 		return into, err
 	}
-	token, err := into[0].Settle(ctx, db)
+	token, bump, err := into[0].Settle(ctx, db)
 	settled := slices.Clone(into)
 	for i := range settled {
-		settled[i].Token = token
+		settled[i].Token, settled[i].Bump = token, bump
 	}
 	return settled, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -36,10 +37,17 @@ func Renew(db string) (err error) {
 	})
 }
 
-// StateOf returns a digest that is equal for two databases of one history if members can start on them
-// side by side: they have the same keys, leases and users. It does not depend on the snapshot that
-// each came from, nor on Raft entries that changed nothing. It covers the compaction only if withHistory.
-func StateOf(db string, withHistory bool) (digest []byte, err error) {
+// State identifies the contents of a database within one history.
+type State struct {
+	// Digest is equal for two databases if members can start on them side by side: they have the same keys,
+	// leases and users. It does not depend on the snapshot that each came from, nor on entries that changed nothing.
+	Digest   string
+	Revision int64
+}
+
+// StateOf reads a database that no etcd has open. The digest covers the compaction only if withHistory.
+func StateOf(db string, withHistory bool) (s State, err error) {
+	defer faultsPanic()()
 	defer damagedOnPanic(&err)
 	sum := sha256.New()
 	read := func(tx *bbolt.Tx) error {
@@ -47,7 +55,8 @@ func StateOf(db string, withHistory bool) (digest []byte, err error) {
 		if meta == nil || keys == nil {
 			return fmt.Errorf("%w: it is a bbolt file without etcd's buckets", ErrDamaged)
 		}
-		fmt.Fprintf(sum, "revision %d\n", newestOf(keys))
+		s.Revision = newestOf(keys)
+		fmt.Fprintf(sum, "revision %d\n", s.Revision)
 		if withHistory {
 			fmt.Fprintf(sum, "compacted %x\n", meta.Get(schema.ScheduledCompactKeyName))
 		}
@@ -63,8 +72,9 @@ func StateOf(db string, withHistory bool) (digest []byte, err error) {
 		}
 		return nil
 	}
-	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error { return b.View(read) })
-	return sum.Sum(nil), err
+	err = inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second}, func(b *bbolt.DB) error { return b.View(read) })
+	s.Digest = fmt.Sprintf("%x", sum.Sum(nil))
+	return s, err
 }
 
 // damagedOnPanic is to be deferred. bbolt panics over a bad page.

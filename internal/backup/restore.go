@@ -32,9 +32,9 @@ type Target struct {
 	InitialCluster string // of all founders, as etcd's --initial-cluster
 	Token          string // fresh for each epoch
 	// Settle, if set, gets the database before the members are put in. It may change the file, and
-	// returns the Token of all targets. Of several targets the first one's counts. The caller must
+	// returns the Token and the Bump of all targets. Of several targets the first one's counts. The caller must
 	// clear the parent of DataDir after a crash.
-	Settle func(ctx context.Context, db string) (token string, err error)
+	Settle func(ctx context.Context, db string) (token string, bump uint64, err error)
 	// Bump is added to the revision, and everything up to there marked
 	// compacted, so that a watcher from before gets an error. 0 does neither.
 	Bump uint64

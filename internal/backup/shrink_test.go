@@ -69,9 +69,9 @@ func valuesIn(t *testing.T, db string) map[string]string {
 }
 
 func stateOf(t *testing.T, db string) string {
-	digest, err := StateOf(db, false)
+	state, err := StateOf(db, false)
 	must(t, err)
-	return string(digest)
+	return state.Digest
 }
 
 // TestShrinkKeepsTheState: a member that had no space to shrink its database still fits the others.

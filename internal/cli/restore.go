@@ -32,7 +32,7 @@ type restoreCmd struct {
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
 	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default}; with --in-place, the recorded members)."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`
-	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default})."`
+	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default}; in place, a multiple of it that also covers earlier restores)."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
 	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small, but does not read the snapshot."`
 	Verify         bool    `help:"With --dry-run: read every byte of the snapshot and the log, as a restore does."`
@@ -60,6 +60,7 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 		return input.Bad(err)
 	}
 	job := c.job()
+	job.ExactBump = isGiven(k, "bump")
 	if job.AtDiffers = atDiffers(k, inPlace); inPlace {
 		return c.runInPlace(ctx, k, job, site, to)
 	}
@@ -112,8 +113,8 @@ func (c *restoreCmd) printRestored(out io.Writer, r restore.Result) error {
 	if r.Checked > 0 {
 		fmt.Fprintf(out, "at revision %d the key hash matches the live cluster's\n", r.Checked)
 	}
-	if c.Bump > 0 {
-		fmt.Fprintf(out, "the new cluster begins at revision %d; older ones are compacted\n", r.Revision+int64(c.Bump))
+	if r.Bump > 0 {
+		fmt.Fprintf(out, "the new cluster begins at revision %d; older ones are compacted\n", r.Revision+int64(r.Bump))
 	}
 	for _, dir := range r.Dirs {
 		fmt.Fprintf(out, "data directory: %s\n", dir)

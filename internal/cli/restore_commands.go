@@ -20,6 +20,7 @@ type restoreCommands struct {
 	sudo     string
 	managers []manager
 	typed    string // the flags of this run that every member needs too
+	identity string // --token and --bump, if they do not follow from the state alone
 	store    string // the further flags with which a machine without an agent reads the backups
 }
 
@@ -41,7 +42,7 @@ type memberCommand struct {
 // readingFlags say which backups a command reads, and how. stateFlags change what it builds from them.
 var (
 	readingFlags = slices.Concat([]string{"store", "cluster", "backup-allow-unsigned"}, keyFlags)
-	stateFlags   = []string{"config", "bump", "token", "etcd"}
+	stateFlags   = []string{"config", "etcd"}
 )
 
 func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r restoreCommands) {
@@ -54,6 +55,8 @@ func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r re
 		case f.Name == "cluster" && c.Cluster == config.DefaultCluster && !isGiven(k, "cluster"):
 		case f.Name == "store" && isGiven(k, "store"):
 			r.typed += flagText("store", absoluteStore(c.Store))
+		case (f.Name == "token" || f.Name == "bump") && isGiven(k, f.Name):
+			r.identity += flagsText(f)
 		case (isStore || slices.Contains(stateFlags, f.Name)) && isGiven(k, f.Name):
 			r.typed += flagsText(f)
 		case isStore:
@@ -61,6 +64,10 @@ func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r re
 		}
 	}
 	return r
+}
+
+func (c *restoreCommands) pin(token string, bump uint64) {
+	c.identity = flagText("token", token) + flagText("bump", bump)
 }
 
 func hasSudo() bool {
@@ -126,7 +133,7 @@ func (c restoreCommands) forOthers(r restore.Replacement) (all []memberCommand) 
 			continue
 		}
 		command := c.sudo + "quorate restore --in-place --at " + human.ShellWord(restore.FixedPoint(r.Plan)) + " --name " + human.ShellWord(m.Name) +
-			" --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.typed
+			" --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.identity + c.typed
 		guesses := !slices.Contains(r.WithAgent, m.Name) || r.Name == "" // without a record here, there may be none there
 		if guesses {
 			command += c.store + placeFlags(r, m.Name)

@@ -75,11 +75,20 @@ func (c *restoreCmd) runInPlace(ctx context.Context, k *kong.Context, job *resto
 		job.InitialCluster = ""
 	}
 	talk := &inPlaceDialog{restoreCmd: c, ctx: ctx, to: to, commands: restoreCommandsFor(k, c, site)}
+	var reading context.Context
+	reading, talk.hasRead = context.WithCancel(ctx)
+	defer talk.hasRead()
+	go sayWhileLong(reading, to.err, "reading the store")
 	err := job.Replace(ctx, site, talk, restore.Output{Warnings: to.err})
 	if errors.Is(err, restore.ErrRunning) {
 		return fmt.Errorf("%w\n%s", err, strings.TrimSuffix(talk.howToStop(), "\n"))
 	}
 	return withOtherClusters(ctx, c.Place, err)
+}
+
+// sayWhileLong prints nothing if ctx ends soon.
+func sayWhileLong(ctx context.Context, out io.Writer, doing string) {
+	_, _ = whileLong(out, func() string { return doing }, func() (any, error) { <-ctx.Done(); return nil, nil })
 }
 
 // inPlaceDialog is the restore.Operator of the command line.
@@ -88,7 +97,8 @@ type inPlaceDialog struct {
 	ctx      context.Context
 	to       streams
 	commands restoreCommands
-	several  bool // the cluster has more than one member
+	hasRead  func() // ends the progress of reading the store
+	several  bool   // the cluster has more than one member
 }
 
 // inPlaceReport is the field in_place of the JSON output.
@@ -120,6 +130,7 @@ func (d *inPlaceDialog) report(r restore.Replacement) inPlaceReport {
 
 // Preview implements restore.Operator.
 func (d *inPlaceDialog) Preview(r restore.Replacement) error {
+	d.hasRead()
 	d.several = len(r.Members) > 1
 	if r.Running && !d.DryRun {
 		return nil // the refusal follows
@@ -162,6 +173,9 @@ func (d *inPlaceDialog) endDryRun(r restore.Replacement) error {
 // Done implements restore.Operator.
 func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error {
 	printWarnings(d.to.err, r.Warnings)
+	if done.IsRepeat { // the other members need not find that out again
+		d.commands.pin(done.Token, done.Bump)
+	}
 	all := d.report(r)
 	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.moves(done.Undo))
 	all.UndoInterrupted = d.commands.moves(done.UndoInterrupted)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -58,14 +59,69 @@ func TestInPlace(t *testing.T) {
 	o.startEtcd(c)
 	o.servesAndIsBackedUp("k", "good")
 
-	o.stopEtcd(a)
-	a.wantRefusal("has been restored to this state before", "restore", "--in-place", "--yes", "--at", good)
-	o.stopEtcd(b, c)
+	o.stopEtcd(a, b, c)
 	for h, out := range said {
 		h.paste(r.printed(out, "To go back")...)
 	}
 	o.startEtcd(a, b, c)
 	o.servesAndIsBackedUp("k", "spoilt")
+}
+
+// TestInPlaceTwice: the same mistake is undone twice, and c misses the second restore. It must not bring its data
+// back to the others, and a watch from before must end. Without an agent, only the disks know of the first restore.
+func TestInPlaceTwice(t *testing.T) {
+	t.Parallel()
+	for _, agentRuns := range []bool{true, false} {
+		t.Run(fmt.Sprint("agent runs: ", agentRuns), func(t *testing.T) {
+			t.Parallel()
+			r := newRig(t)
+			a, b, c := r.trio()
+			o, client := r.own(etcdbin.V37, []*host{a, b, c}), r.client("a")
+			a.backUp()
+			a.showsStatus("", `"healthy_voters": 3`)
+			good := fmt.Sprint(r.putStored(client, "k", "good"))
+			restore := func(h *host) string {
+				return h.restoreInPlace("--store", r.store, "--cluster", "test", "--to", h.ownersDir(), "--at", good)
+			}
+			if o.stopEtcd(a, b, c); !agentRuns {
+				a.term()
+			}
+			for _, h := range o.members {
+				restore(h)
+			}
+			o.startEtcd(a, b, c)
+			for _, h := range o.members {
+				r.put(r.client(h.name), "k", "spoilt")
+			}
+			if agentRuns {
+				r.putStored(client, "k", "spoilt again")
+			}
+			seen, err := client.Get(t.Context(), "k")
+			must(t, err)
+
+			o.stopEtcd(a, b, c)
+			said := restore(a)
+			restore(b)
+			o.startEtcd(c, a, b)
+			r.wantValue(client, "k", "good")
+			if agentRuns {
+				watch, cancel := context.WithTimeout(t.Context(), ownedPatience)
+				defer cancel()
+				if got := <-client.Watch(watch, "k", clientv3.WithRev(seen.Header.Revision+1)); !errors.Is(got.Err(), rpctypes.ErrCompacted) {
+					t.Errorf("a watch from before the restore gets %+v", got)
+				}
+			} else if !strings.Contains(said, "old watchers would miss events") {
+				t.Errorf("no warning of the lower revision: %s", said)
+			}
+			o.stopEtcd(c)
+			late := strings.ReplaceAll(r.printed(said, "on c:")[0], a.ownersDir(), c.ownersDir())
+			c.paste(late)
+			o.startEtcd(c)
+			r.wantValue(r.client("c"), "k", "good")
+			o.stopEtcd(c)
+			c.wantRefusal("has already run in the cluster", append(strings.Fields(strings.ReplaceAll(late[strings.Index(late, "restore"):], "'", "")), "--yes")...)
+		})
+	}
 }
 
 // TestInPlaceAfterDataLoss: as with kubeadm, the first member starts empty as a cluster of one, and the

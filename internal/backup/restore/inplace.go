@@ -200,6 +200,11 @@ func (s Site) ownURLs() []string {
 
 func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, operator Operator, to Output) error {
 	c.To, c.Name, c.InitialCluster, c.inPlace = r.DataDir, r.Self.Name, r.InitialCluster(), true
+	c.since.old = etcd.ReadWALMember(r.walDir())
+	old, _ := backup.StateOf(datadir.ToBackendFileName(r.DataDir), false) // it may be damaged or gone
+	if len(r.Members) == 1 {                                              // several could not agree on it
+		c.since.oldRevision = old.Revision
+	}
 	staged := filepath.Join(r.stagingDir(), c.Name)
 	built, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
 	if err != nil {
@@ -214,13 +219,17 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	if text := r.overQuota(db); text != "" {
 		r.Warnings = append(r.Warnings, text)
 	}
+	if first := done.Revision + int64(done.Bump); done.Bump > 0 && first <= old.Revision {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the old data had reached revision %d, and the new begins at %d, so old watchers would miss events; "+
+			"restart etcd's clients, or restore every member with a larger --bump", old.Revision, first))
+	}
 	if err := (etcd.Restored{Replaces: r.stored.charter.Nonce, ClusterID: data.ClusterID}).Write(staged); err != nil {
 		return err
 	}
 	if err := r.prepare(staged); err != nil {
 		return fmt.Errorf("%w; etcd's data is unchanged", err)
 	}
-	if err := cmp.Or(context.Cause(ctx), r.checkRejoin(ctx, data)); err != nil {
+	if err := cmp.Or(context.Cause(ctx), c.checkRejoin(data)); err != nil {
 		return err
 	}
 	if r.runs() { // its manager may have started it during the restore
@@ -241,22 +250,15 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	return os.Remove(r.pendingFile())
 }
 
-// checkRejoin refuses to take a member back to the start of a cluster in which it has voted, while that
-// cluster runs. The others would count on entries that it no longer has. data is the new data.
-func (r Replacement) checkRejoin(ctx context.Context, data etcd.WALMember) error {
-	old := etcd.ReadWALMember(r.walDir())
-	listed, _ := cluster.ByID(r.stored.list.Members, data.MemberID)
-	hasRun := old.ClusterID == data.ClusterID && old.Term > data.Term || len(listed.ClientURLs) > 0
-	if !hasRun {
+// checkRejoin refuses to take a member back to the start of a cluster in which it has voted, which only
+// --token leads to. The others would count on entries that it no longer has, or give it their data again.
+func (c *Job) checkRejoin(data etcd.WALMember) error {
+	if len(c.members) == 1 || !c.since.hasRun(data) {
 		return nil
 	}
-	running := slices.DeleteFunc(answering(ctx, r.Members), func(name string) bool { return name == r.Self.Name })
-	if len(running) == 0 {
-		return nil
-	}
-	return input.Bad(fmt.Errorf("%s has been restored to this state before, and has run since; nothing was changed, because etcd still runs on %s\n"+
-		"To restore the cluster again, stop every member, and restore them all before you start one.\n"+
-		"To repair only this member, use `etcdctl member remove` and `etcdctl member add`", r.Self.Name, strings.Join(running, ", ")))
+	return input.Bad(fmt.Errorf("token: %s has already run in the cluster that this token gives, so nothing was changed\n"+
+		"To restore the cluster again, omit --token and --bump on the first member, and use the commands that it prints.\n"+
+		"To repair only this member, use `etcdctl member remove` and `etcdctl member add`", c.Name))
 }
 
 // overQuota says why etcd will refuse writes on this database, or returns "".

@@ -35,13 +35,16 @@ type Job struct {
 	At, Token                      *string // nil: not given
 	Bump                           uint64
 	DryRun, Verify                 bool
+	// ExactBump says that the operator has chosen Bump, so that earlier restores do not raise it.
+	ExactBump bool
 	// AtDiffers says why At, as it was typed, is another instant on another machine. Empty: it is not.
 	AtDiffers string
 
 	cut     replay.Cut
 	members types.URLsMap
 	inPlace bool
-	derived string // the token that follows from the restored database
+	since   since
+	settled identity // zero until the database is restored, and for a single scratch member
 }
 
 // Output receives what a restore reports.
@@ -153,6 +156,11 @@ func (c *Job) restore(ctx context.Context, st *archive.Archive, to Output, build
 		}
 		if err := c.checkPoint(p); err != nil && isOneOfSeveral {
 			return input.Bad(err)
+		}
+		if c.inPlace || isOneOfSeveral && p.Base.BackupOnly { // it may be for a member without an agent
+			if err := c.readSince(ctx, st, p); err != nil {
+				return err
+			}
 		}
 		warn.ofPlan(p)
 		if c.Token != nil && isOneOfSeveral && c.cut == (replay.Cut{}) { // a derived token tells them apart

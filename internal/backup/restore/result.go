@@ -18,7 +18,10 @@ type Result struct {
 	Keys  int64         `json:"keys"`
 	Took  time.Duration `json:"took"`
 	Token string        `json:"token"`
+	Bump  uint64        `json:"bump"`
 	Dirs  []string      `json:"data_dirs"`
+	// IsRepeat says that Token and Bump depend on the cluster's earlier restores.
+	IsRepeat bool `json:"-"`
 	// Voters are those of the cluster that was backed up with --backup-only, if they are known.
 	Voters []cluster.Member `json:"-"`
 }
@@ -42,7 +45,7 @@ func progressTo(out io.Writer) replay.Progress {
 }
 
 func (c *Job) result(r replay.Result, took time.Duration) Result {
-	all := Result{Result: r, AsOf: r.Plan.Reaches(), Took: took, Token: c.tokenOf(r.Plan)}
+	all := Result{Result: r, AsOf: r.Plan.Reaches(), Took: took, Token: c.tokenOf(r.Plan), Bump: max(c.Bump, c.settled.bump), IsRepeat: c.settled.isRepeat}
 	for _, t := range c.targets(c.To, "") {
 		dir := t.DataDir
 		if c.alone() {

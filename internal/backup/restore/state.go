@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -11,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 )
 
-// This file makes members that are restored on different machines form one cluster.
+// This file makes members that are restored on different machines have one state.
 
 // FixedPoint is the value of --at that gives the plan's state on every machine, whatever is stored later.
 func FixedPoint(p replay.Plan) string {
@@ -46,37 +45,31 @@ func (c *Job) checkPoint(p replay.Plan) error {
 }
 
 // settle returns the backup.Target.Settle for members that their owner starts. They must take
-// writes, and must not differ in their alarms. It keeps the token in c.
-func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) func(context.Context, string) (string, error) {
-	return func(ctx context.Context, db string) (string, error) {
+// writes, and must not differ in their alarms. It keeps their identity in c.
+func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) func(context.Context, string) (string, uint64, error) {
+	return func(ctx context.Context, db string) (string, uint64, error) {
 		if err := backup.Renew(db); err != nil {
-			return "", err
+			return "", 0, err
 		}
 		err := backup.Shrink(ctx, db, c.Bump > 0, func(done, total int64) { say("defragmenting", done, total) })
 		if errors.As(err, new(*backup.SpaceError)) {
-			fmt.Fprintf(warnings, "warning: %v; the restore goes on without it, so run `etcdctl defrag` once etcd serves\n", err)
+			fmt.Fprintf(warnings, "warning: the restore goes on without %v. Run `etcdctl defrag` once etcd serves\n", err)
 		} else if err != nil {
-			return "", err
+			return "", 0, err
 		}
 		state, err := backup.StateOf(db, c.Bump == 0)
-		c.derived = tokenFrom(p.Base.ClusterID, replay.LineOf(p.Base), state, c.Bump)
-		return c.tokenOf(p), err
+		c.settled = c.identityOf(p, state)
+		return c.settled.token, c.settled.bump, err
 	}
 }
 
-// tokenOf makes the token of what is restored: runs that restore the same make
-// members of one cluster, and no others.
+// tokenOf returns the token of what is restored. Without a Settle it follows from the plan.
 func (c *Job) tokenOf(p replay.Plan) string {
 	switch {
 	case c.Token != nil:
 		return *c.Token
-	case c.derived != "":
-		return c.derived
+	case c.settled.token != "":
+		return c.settled.token
 	}
 	return tokenFrom(p.Base.SHA256, p.Last.SHA256, p.Cut, c.Bump)
-}
-
-func tokenFrom(facts ...any) string {
-	sum := sha256.Sum256(fmt.Append(nil, facts...))
-	return fmt.Sprintf("restored-%x", sum[:8])
 }
