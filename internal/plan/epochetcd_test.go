@@ -125,6 +125,7 @@ func recordedEtcdRows() map[string]row {
 		"no store: every peer is named":  {storeless(images('a', e37, e34, e34)), "[a b c] [3.4.0]"},
 		"no store: all differ":           {storeless(images('a', e34, e35, e37)), "no_common_etcd: a has 3.4.23; b has 3.5.33; c has 3.7.5"},
 		"a survivor keeps its version":   {survivor(provides("a", e36+e37)), "[a] [3.6.0]"},
+		"only a survivor's data tells":   {survivor(provides("a", e36+e37), func(o *Observation) { o.Process.LastRun = LastRun{Agreed: version("3.6.0")} }), "[a] [3.6.0]"},
 		"a survivor has only the next":   {survivor(provides("a", e37)), "[a] [3.7.0] from 3.6"},
 		"a survivor restores the backup": {survivor(logged(5, 120), backupFrom(e35), provides("a", e35+e36)), "[a] [3.5.0]"},
 		"an adoption":                    {house3(unstamped, bareLedger, provides("a", e37)), "[a b c] []"},
@@ -171,6 +172,7 @@ func initialEtcdRows() map[string]row {
 		"unrecorded: all differ":         {starts(images('a', e37, e34, e35)), "start 3.7.5"},
 		"unrecorded: the lone oldest":    {starts(images('a', e34, e37, e35)), "start 3.4.23"},
 		"unrecorded: what all have":      {starts(images('a', e36+e37, e36+e37, e36)), "start 3.6.14"},
+		"unrecorded: patches differ":     {starts(images('a', "3.6.11 "+e37, e36+e37, e36)), "start 3.6.11"},
 		"unrecorded: what most have":     {starts(images('a', e37, e34, e34)), lacks},
 	}
 }
