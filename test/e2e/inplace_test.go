@@ -41,6 +41,7 @@ func TestInPlace(t *testing.T) {
 	if out, code := a.command("restore", "--in-place", "--dry-run", "--at", good); code != 0 || !strings.Contains(out, "etcd is running") {
 		t.Errorf("a dry run beside etcd: exit code %d: %s", code, out)
 	}
+	b.wantRefusal("is in use", "restore", "--in-place", "--yes", "--store", r.store, "--cluster", "test", "--name", "b", "--to", t.TempDir())
 	o.stopEtcd(a)
 	a.wantRefusal("can still change while b and c run", "restore", "--in-place", "--yes")
 	o.stopEtcd(b, c)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 	"go.uber.org/zap"
@@ -35,7 +34,6 @@ type since struct {
 	// old is whose data this machine has. oldRevision is that data's, if this is the only member.
 	old         etcd.WALMember
 	oldRevision int64
-	othersRun   bool
 }
 
 // readSince reads what the store knows. The caller has set the rest.
@@ -46,25 +44,25 @@ func (c *Job) readSince(ctx context.Context, st *archive.Archive, p replay.Plan)
 	if isGiven := c.Token != nil && c.ExactBump; err != nil && !isGiven {
 		return fmt.Errorf("looking for earlier restores: %w; to restore without that, give every member the same --token and --bump", err)
 	}
-	others := slices.DeleteFunc(asMembers(c.members), func(m cluster.Member) bool { return m.Name == c.Name })
-	c.since.othersRun = len(answering(ctx, others)) > 0
 	return nil
 }
 
-// identityOf returns the identity for a database of the plan's history. The first case that matches wins.
+// identityOf returns the identity for a database of the plan's history.
 func (c *Job) identityOf(p replay.Plan, state backup.State) identity {
 	newest := max(c.since.stored.charter.Epoch, p.Base.Epoch)
 	after := func(epoch cluster.Epoch, again bool) identity {
 		id := identity{bump: c.bumpAfter(epoch, state.Revision)}
 		id.token = tokenFrom(p.Base.ClusterID, replay.LineOf(p.Base), state.Digest, id.bump, epoch-p.Base.Epoch, again)
-		if id.isRepeat = epoch > p.Base.Epoch || again || id.bump != c.Bump; c.Token != nil {
+		id.isRepeat = epoch > p.Base.Epoch || again || id.bump != c.Bump
+		if c.Token != nil {
 			id.token = *c.Token
 		}
 		return id
 	}
-	if newest > p.Base.Epoch && c.since.othersRun { // the others may have been restored and started first
+	if newest > p.Base.Epoch { // the others may have been restored and started first
 		for _, theirs := range []identity{after(newest-1, false), after(newest-1, true)} {
 			if ids := c.idsOf(theirs); ids.ClusterID == c.since.stored.charter.Seed.ClusterID && !c.since.hasRun(ids) {
+				theirs.isRepeat = true // the others have run, so they would choose another
 				return theirs
 			}
 		}

@@ -92,7 +92,9 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	if err := operator.Preview(r); err != nil || c.DryRun {
 		return err
 	}
-	if r.Running {
+	if r.Running && !site.runs() { // in another directory, or on the machine that this one replaces
+		return input.Bad(fmt.Errorf("the peer URL %s is in use: %w", r.Self.PeerURLs[0], ErrRunning))
+	} else if r.Running {
 		return input.Bad(ErrRunning)
 	}
 	release, err := site.open()
