@@ -44,7 +44,7 @@ func TestBackupOnly(t *testing.T) {
 		applyDaemonSet(n)
 		n.until(inPod + " status")
 		n.putsBack(inPod)
-		n.putsBack("sudo quorate") // on the node, through the pod's agent
+		n.putsBack("sudo quorate")                                          // on the node, through the pod's agent
 		n.until(inPod + " backup verify --deep --scratch /var/lib/quorate") // refused during the agent's own test
 
 		n.backsUp("marker")
