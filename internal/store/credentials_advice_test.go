@@ -3,12 +3,13 @@ package store
 import (
 	"strings"
 	"testing"
+
+	"gocloud.dev/blob/azureblob"
 )
 
-// TestCredentialsAdvice uses the real SDKs, with their metadata services turned off. Google's cannot be, so test/hosts has it.
+// TestCredentialsAdvice uses the real SDK, with its metadata service turned off. Google's cannot be, so test/hosts has it.
 func TestCredentialsAdvice(t *testing.T) {
-	for _, name := range strings.Fields(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE AWS_REGION AWS_DEFAULT_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3
-		AZURE_STORAGE_ACCOUNT AZURE_STORAGE_KEY AZURE_STORAGE_SAS_TOKEN AZURE_STORAGE_CONNECTION_STRING AZURE_TENANT_ID AZURE_CLIENT_ID`) {
+	for _, name := range strings.Fields(`AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_PROFILE AWS_REGION AWS_DEFAULT_REGION AWS_ENDPOINT_URL AWS_ENDPOINT_URL_S3`) {
 		t.Setenv(name, "")
 	}
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", t.TempDir()+"/none")
@@ -18,7 +19,6 @@ func TestCredentialsAdvice(t *testing.T) {
 		"s3://bucket": "AWS_REGION",
 		"s3://bucket?endpoint=http://127.0.0.1:1":               "AWS_ACCESS_KEY_ID",
 		"s3://bucket?endpoint=http://127.0.0.1:1&profile=other": "AWS_ACCESS_KEY_ID",
-		"azblob://container":                                    "AZURE_STORAGE_ACCOUNT",
 	} {
 		s, err := OpenEventually(t.Context(), url, "c")
 		if err != nil {
@@ -29,5 +29,13 @@ func TestCredentialsAdvice(t *testing.T) {
 			t.Errorf("%s: %v", url, err)
 		}
 		s.Close()
+	}
+}
+
+// TestCredentialsAdviceForAzure opens no store, because the driver keeps the first environment that it sees for every later test.
+func TestCredentialsAdviceForAzure(t *testing.T) {
+	_, noAccount := azureblob.NewServiceURL(&azureblob.ServiceURLOptions{})
+	if err := (location{scheme: "azblob"}).withCredentialsAdvice(noAccount); err == nil || !strings.Contains(err.Error(), "--preserve-env=AZURE_STORAGE_ACCOUNT") {
+		t.Error(err)
 	}
 }
