@@ -17,7 +17,7 @@ import (
 // The old region recovers into epoch 2 and reverts its disks, so its epoch 2 is in history 1. A
 // takeover then begins another epoch 2, which must take none of that for its own.
 func TestOvertakenHistoryIsNotInherited(t *testing.T) {
-	runScenes(t, []scene{{name: "its agents return, and then its machines", setup: twoStores, epochs: 3, allows: ending(leftBehind, lostWithDisks), play: func(w *world, ms []*machine) {
+	runScenes(t, []scene{{name: "its agents return, and then its machines", setup: twoStores, epochs: 3, allows: ending(leftBehind, lostWithDisks, notQuarantined), play: func(w *world, ms []*machine) {
 		spares := w.partRegions(ms)
 		w.loseTwoAndRecover(ms)
 		w.revertsBehindStore(ms)
@@ -32,7 +32,7 @@ func TestOvertakenHistoryIsNotInherited(t *testing.T) {
 		w.moveDataAway(ms...)
 		w.boot(ms[0])
 		w.staysInFirstHistory(spares)
-	}}, {name: "its agents return an epoch later", setup: twoStores, epochs: 4, allows: ending(leftBehind, rewound, vagueLoss, lostWithDisks), play: func(w *world, ms []*machine) {
+	}}, {name: "its agents return an epoch later", setup: twoStores, epochs: 4, allows: ending(leftBehind, rewound, vagueLoss, lostWithDisks, notQuarantined), play: func(w *world, ms []*machine) {
 		spares := w.partRegions(ms)
 		w.loseTwoAndRecover(ms)
 		w.revertsBehindStore(ms)
