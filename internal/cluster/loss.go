@@ -31,6 +31,9 @@ type Loss struct {
 	// an agent has read it. Releases up to 0.4.0 record neither.
 	EmptyAt time.Time `json:"empty_at,omitzero"`
 	Last    LastState `json:"last_state,omitzero"`
+	// RestoredAt is when a restore by etcd's owner was seen. A loss of etcd's data gets it too, if the
+	// restore came before the first snapshot of the empty etcd, and so has no loss of its own.
+	RestoredAt time.Time `json:"restored_at,omitzero"`
 	// Uncertain says that the point where the two diverged is unknown, so nothing may be lost.
 	Uncertain      bool      `json:"uncertain,omitempty"`
 	At             time.Time `json:"at"`
@@ -64,7 +67,7 @@ func LostData(all []Loss) (lost Loss, found bool) {
 		case l.Cause == CauseRestore:
 			restored = true
 		case l.Cause == CauseDataLost && (!found || restored):
-			lost, found, restored = l, true, false
+			lost, found, restored = l, true, !l.RestoredAt.IsZero()
 		}
 	}
 	return lost, found
@@ -72,7 +75,8 @@ func LostData(all []Loss) (lost Loss, found bool) {
 
 // RestoredSince reports that etcd's owner has restored it after that loss.
 func RestoredSince(all []Loss, lost Loss) bool {
-	return slices.ContainsFunc(all, func(l Loss) bool { return l.Cause == CauseRestore && l.At.After(lost.At) })
+	isLaterRestore := func(l Loss) bool { return l.Cause == CauseRestore && l.At.After(lost.At) }
+	return !lost.RestoredAt.IsZero() || slices.ContainsFunc(all, isLaterRestore)
 }
 
 // Salvage says what has become of the upload of a loss. It is zero without a store, and from earlier releases.
@@ -112,7 +116,9 @@ func (l Loss) WithNextStep() string {
 func (l Loss) Updates(old Loss) bool {
 	acknowledged := l.AcknowledgedBy != "" && old.AcknowledgedBy == ""
 	worseCause := l.Cause == CauseDataLost && old.Cause != CauseDataLost
-	return acknowledged || worseCause || l.Salvage.Since.After(old.Salvage.Since) || l.Last.At.After(old.Last.At)
+	restored := !l.RestoredAt.IsZero() && old.RestoredAt.IsZero() && old.Cause == CauseDataLost
+	knowsMore := l.Salvage.Since.After(old.Salvage.Since) || l.Last.At.After(old.Last.At)
+	return acknowledged || worseCause || restored || knowsMore
 }
 
 const historyPrefix = "history="
@@ -205,6 +211,9 @@ func MergeLosses(lists ...[]Loss) (all []Loss) {
 		}
 		if l.Last.At.After(all[i].Last.At) {
 			all[i].Last = l.Last
+		}
+		if all[i].RestoredAt.IsZero() {
+			all[i].RestoredAt = l.RestoredAt
 		}
 		if all[i].EmptyAt.IsZero() {
 			all[i].EmptyAt = l.EmptyAt

@@ -47,3 +47,14 @@ func TestLastGoodBackup(t *testing.T) {
 		}
 	}
 }
+
+// The empty etcd has no snapshot yet, so the restore is reported as the same loss.
+func TestRestoreSoonAfterALoss(t *testing.T) {
+	lost := AbandonedHistory(1, 0, time.Unix(1, 0))
+	restore := AbandonedHistory(1, 0, time.Unix(9, 0))
+	lost.Cause, restore.Cause, restore.RestoredAt = CauseDataLost, CauseRestore, restore.At
+	all := MergeLosses([]Loss{lost}, []Loss{restore})
+	if got, found := LostData(all); !restore.Updates(lost) || !found || !RestoredSince(all, got) {
+		t.Errorf("%+v", all)
+	}
+}

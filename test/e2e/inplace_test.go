@@ -162,7 +162,7 @@ func TestInPlaceAfterDataLoss(t *testing.T) {
 	}
 	o.members = []*host{a, b, c}
 	o.startEtcd(a, b, c)
-	a.showsStatus(control.CodeDataLost, `"cause": "restore"`)
+	a.showsStatus(control.CodeDataLost, `"restored_at"`)
 	if status, _ := a.command("status"); strings.Contains(status, "quorate restore") {
 		t.Errorf("status advises another restore:\n%s", status)
 	}

@@ -88,7 +88,7 @@ func (bs *Backups) byOwner(ctx context.Context, l cluster.Loss, e cluster.EtcdSt
 		}
 	}
 	if l.ByOwner, l.Cause = true, cluster.CauseDataLost; intended {
-		l.Cause = cluster.CauseRestore
+		l.Cause, l.RestoredAt = cluster.CauseRestore, l.At
 	} else if shared < 0 && len(all) > 0 {
 		l.EmptyAt = bs.startedEmpty(all[0].At)
 	}
