@@ -38,9 +38,13 @@ func (rc *Recovery) PrepareRewind(ctx context.Context, next cluster.Charter) err
 	}
 	dir := rc.preparedDir(next)
 	time.AfterFunc(preparedFor, func() { _ = discardDir(dir) }) // else at the agent's next start
-	return rc.stageAs(next, dir+".partial", dir, func(t backup.Target) (cluster.Version, error) {
+	return rc.stageAs(next, dir+".partial", dir, func(t backup.Target) (v cluster.Version, err error) {
 		t.Sparing = true
-		return rc.buildSeed(ctx, next.Seed, t)
+		err = afterRestoreTest(ctx, rc.DataDir, func() (err error) {
+			v, err = rc.buildSeed(ctx, next.Seed, t)
+			return err
+		})
+		return v, err
 	})
 }
 
@@ -68,8 +72,11 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
 	into.Sparing = true
 	defer os.RemoveAll(into.DataDir)
-	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) (err error) {
-		r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)
+	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) error {
+		err := afterRestoreTest(ctx, rc.DataDir, func() (err error) {
+			r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)
+			return err
+		})
 		return cmp.Or(err, archive.Incomplete(r))
 	})
 	if err == nil {

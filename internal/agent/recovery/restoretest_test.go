@@ -1,0 +1,34 @@
+package recovery
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup"
+)
+
+func TestRewindWaitsForARestoreTest(t *testing.T) {
+	for lasts, fits := range map[time.Duration]bool{20 * time.Second: true, time.Hour: false} {
+		synctest.Test(t, func(t *testing.T) {
+			dataDir, began := t.TempDir(), time.Now()
+			scratch := filepath.Join(dataDir, backup.ProofDir)
+			if err := os.Mkdir(scratch, 0o700); err != nil {
+				t.Fatal(err)
+			}
+			defer time.AfterFunc(lasts, func() { _ = os.Remove(scratch) }).Stop()
+			err := afterRestoreTest(t.Context(), dataDir, func() error {
+				if _, err := os.Stat(scratch); err == nil {
+					return errors.New("96 MiB must stay free for etcd")
+				}
+				return nil
+			})
+			if waited := time.Since(began); (err == nil) != fits || waited > min(lasts, restoreTestWait)+time.Second {
+				t.Errorf("beside a test of %s: %v after %s", lasts, err, waited)
+			}
+		})
+	}
+}
