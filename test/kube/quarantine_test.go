@@ -5,7 +5,6 @@ package kube
 import (
 	"fmt"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -14,11 +13,12 @@ import (
 func TestGuideQuarantine(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
+	r.size = 1
 	r.install(append(r.bucket(), "replicaCount=1")...)
 	r.says("backups/0000000001", "backup", "list")
-	put, err := r.client("", "").Put(t.Context(), "key", "good")
-	must(t, err)
-	r.step("rewind", func() { r.says("epoch 2", "rewind", "--at", strconv.FormatInt(put.Header.Revision, 10), "--yes") })
+	r.says("OK", "etcdctl", "put", "key", "good")
+	r.says("good", "data", "get", "key")
+	r.step("rewind", func() { r.says("epoch 2", "rewind", "--at", "latest", "--yes") })
 
 	volume := strings.TrimPrefix(r.kubectl("get", "pvc", "data-etcd-0", "-o", "jsonpath={.spec.volumeName}"), "volume-")
 	copies := func() []string {
@@ -39,8 +39,5 @@ func TestGuideQuarantine(t *testing.T) {
 		}
 		return nil
 	})
-	got, err := r.client("", "").Get(t.Context(), "key")
-	if err != nil || got.Count != 1 {
-		t.Errorf("after the deletion, etcd has %v: %v", got, err)
-	}
+	r.says("good", "etcdctl", "get", "key")
 }
