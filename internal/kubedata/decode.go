@@ -25,6 +25,15 @@ var (
 // isEncrypted reports whether the API server has encrypted the value at rest.
 func isEncrypted(value []byte) bool { return bytes.HasPrefix(value, []byte(encryptedMagic)) }
 
+// IsObject reports whether a value looks as if an API server had stored it. It does not decode the value.
+func IsObject(value []byte) bool {
+	if bytes.HasPrefix(value, []byte(protobufMagic)) || isEncrypted(value) {
+		return true
+	}
+	hasFields := bytes.HasPrefix(value, []byte(cborMagic)) || bytes.HasPrefix(bytes.TrimSpace(value), []byte("{"))
+	return hasFields && bytes.Contains(value, []byte("apiVersion")) && bytes.Contains(value, []byte("kind"))
+}
+
 // fields returns a stored object as kubectl's JSON has it, with nothing hidden. A number is an int64
 // or a float64. Protobuf fields that our types lack are left out.
 func fields(value []byte) (map[string]any, error) {

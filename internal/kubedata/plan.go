@@ -156,7 +156,7 @@ func (p *Plan) describe() {
 		for _, c := range b.objects {
 			o := Object{p.live.ref(c.Name), Create, p.grants(c), c.Note}
 			p.Objects = append(p.Objects, o)
-			p.Space.Created, p.Space.Growth = p.Space.Created+1, p.Space.Growth+putback.Growth(len(o.Key)+int(c.Size))
+			p.Space.Created, p.Space.Growth = p.Space.Created+1, p.Space.Growth+2*putback.Growth(len(o.Key)+int(c.Size)) // putback.Put writes twice
 		}
 	}
 	for _, c := range p.candidates {

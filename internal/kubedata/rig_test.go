@@ -39,6 +39,8 @@ type rig struct {
 	givenPrefix  string // --etcd-prefix
 	transactions []string
 	beforeTxn    func() error
+	repeatFails  func() error    // for a put of the value that a key has, which transactions leaves out
+	shared       map[string]bool // by key: its last write had no revision of its own
 }
 
 type logged struct {
@@ -48,7 +50,7 @@ type logged struct {
 }
 
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, prefix: defaultPrefix, empty: filepath.Join(t.TempDir(), "db"), keys: map[string]*mvccpb.KeyValue{}, starts: []int{0}}
+	r := &rig{t: t, prefix: defaultPrefix, empty: filepath.Join(t.TempDir(), "db"), keys: map[string]*mvccpb.KeyValue{}, starts: []int{0}, shared: map[string]bool{}}
 	db, err := bbolt.Open(r.empty, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
 	r.must(err)
 	r.must(errors.Join(db.Update(func(tx *bbolt.Tx) error {
@@ -68,7 +70,9 @@ func (r *rig) must(err error) {
 
 func (r *rig) write(key string, value []byte) {
 	r.log = append(r.log, logged{key, value, time.Now()})
-	if r.keys[key] = (&mvccpb.KeyValue{Key: []byte(key), Value: value, ModRevision: r.now().Revision}); value == nil {
+	delete(r.shared, key)
+	created := cmp.Or(r.keys[key].GetCreateRevision(), r.now().Revision)
+	if r.keys[key] = (&mvccpb.KeyValue{Key: []byte(key), Value: value, CreateRevision: created, ModRevision: r.now().Revision}); value == nil {
 		delete(r.keys, key)
 	}
 }
@@ -209,7 +213,7 @@ func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, e
 	for _, key := range slices.Sorted(maps.Keys(r.keys)) {
 		if kv := r.keys[key]; key >= string(q.Key) && key < string(q.RangeEnd) {
 			if page.More = len(page.Kvs) == int(q.Limit); !page.More {
-				page.Kvs = append(page.Kvs, &mvccpb.KeyValue{Key: kv.Key, Value: kv.Value, ModRevision: kv.ModRevision})
+				page.Kvs = append(page.Kvs, &mvccpb.KeyValue{Key: kv.Key, Value: kv.Value, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision})
 			}
 		}
 	}
@@ -217,7 +221,14 @@ func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, e
 }
 
 func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if r.beforeTxn != nil {
+	first := q.Success[0].GetRequestPut()
+	isRepeat := len(q.Success) == 1 && bytes.Equal(first.Value, r.keys[string(first.Key)].GetValue())
+	if isRepeat && r.repeatFails != nil {
+		if err := r.repeatFails(); err != nil {
+			return nil, err
+		}
+	}
+	if r.beforeTxn != nil && !isRepeat {
 		if err := r.beforeTxn(); err != nil {
 			return nil, err
 		}
@@ -232,13 +243,22 @@ func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) 
 		r.transactions = append(r.transactions, "pause")
 	}
 	var names []string
+	revision := r.now().Revision + int64(len(q.Success)) // the live keys share it; the log has one for each
 	for _, op := range q.Success {
 		put := op.GetRequestPut()
 		r.write(string(put.Key), put.Value)
+		kv := r.keys[string(put.Key)]
+		if kv.CreateRevision == kv.ModRevision {
+			kv.CreateRevision = revision
+		}
+		kv.ModRevision = revision
+		r.shared[string(put.Key)] = len(q.Success) > 1
 		names = append(names, filepath.Base(string(put.Key)))
 	}
-	r.transactions = append(r.transactions, strings.Join(names, " "))
-	return &pb.TxnResponse{Succeeded: true}, nil
+	if !isRepeat {
+		r.transactions = append(r.transactions, strings.Join(names, " "))
+	}
+	return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: revision}, Succeeded: true}, nil
 }
 
 func (r *rig) LeaseExists(context.Context, int64) (bool, error) { return false, nil }
@@ -278,6 +298,11 @@ func (r *rig) undeleteAt(at cluster.Point, objects, transactions string, phrases
 		said = fmt.Sprintf("%+v %v %v", result, p.Warnings, p.Reserves)
 		for _, o := range p.Objects {
 			said += fmt.Sprintf("\n%s %s: %s%s", o.Action, o.Name, o.Grants, o.Note)
+		}
+	}
+	for key, isShared := range r.shared {
+		if isShared && err == nil {
+			r.t.Errorf("%s has no revision of its own", key)
 		}
 	}
 	said += fmt.Sprint("\n", err)

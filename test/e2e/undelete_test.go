@@ -49,7 +49,12 @@ func (k kubeKeys) all() map[string]string {
 	got, err := k.client.Get(k.r.t.Context(), k.prefix, clientv3.WithPrefix())
 	must(k.r.t, err)
 	values := map[string]string{}
+	revisions := map[int64]bool{}
 	for _, kv := range got.Kvs {
+		if revisions[kv.ModRevision] {
+			k.r.t.Errorf("%s has no revision of its own", kv.Key)
+		}
+		revisions[kv.ModRevision] = true
 		values[strings.TrimPrefix(string(kv.Key), k.prefix)] = string(kv.Value)
 	}
 	return values

@@ -45,7 +45,8 @@ func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
 		if err != nil {
 			return a.Result, err
 		}
-		if len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes {
+		isFull := len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes
+		if isFull || isAlone(w) || len(batch) > 0 && isAlone(batch[0]) {
 			if err := a.commit(ctx, batch); err != nil {
 				return a.Result, err
 			}
@@ -63,6 +64,9 @@ var ErrChanged = errors.New("a client has written one of the keys meanwhile")
 // Put writes keys in one transaction, or in their order in several if etcd's limits are lower. Each
 // ModRevision is the one that the live key must have, or 0 if it must be missing. Put stops at the
 // first transaction that fails, and returns how many keys it has written before.
+//
+// Each key ends with a revision of its own: keys that shared a transaction are put once more,
+// alone. Request.Alone says why.
 func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64, err error) {
 	a := applier{etcd: etcd, skipsNone: true}
 	var batch []*write
@@ -70,7 +74,25 @@ func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64
 		batch = append(batch, &write{Key: kv.Key, Value: kv.Value, Version: 1, ModRevision: kv.ModRevision})
 	}
 	err = a.commit(ctx, batch)
+	// An interrupted command must not leave the keys that it has written on one revision.
+	if err := separate(context.WithoutCancel(ctx), etcd, a.shared); err != nil {
+		return a.Total(), err
+	}
 	return a.Total(), err
+}
+
+// separate puts each key again. If its condition fails, a client has given it a revision already.
+func separate(ctx context.Context, etcd Etcd, shared []*write) error {
+	for _, w := range shared {
+		if _, err := send(ctx, etcd, []*write{w}); err != nil {
+			return fmt.Errorf("giving %q a revision of its own: %w", w.Key, err)
+		}
+	}
+	return nil
+}
+
+func send(ctx context.Context, etcd Etcd, batch []*write) (*pb.TxnResponse, error) {
+	return retry(ctx, func(ctx context.Context) (*pb.TxnResponse, error) { return etcd.Txn(ctx, transaction(batch)) })
 }
 
 // size counts the key twice, for the condition names it too.
@@ -81,6 +103,7 @@ type applier struct {
 	etcd                  Etcd
 	mostWrites, mostBytes int
 	skipsNone             bool
+	shared                []*write // with skipsNone: the keys that were written together, with their new revision
 }
 
 // commit writes a batch. If etcd refuses it, commit halves it until it has found the keys at fault.
@@ -88,13 +111,16 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	answer, err := retry(ctx, func(ctx context.Context) (*pb.TxnResponse, error) { return a.etcd.Txn(ctx, transaction(batch)) })
+	answer, err := send(ctx, a.etcd, batch)
 	tooMany, leaseEnded := errors.Is(err, rpctypes.ErrTooManyOps), errors.Is(err, rpctypes.ErrLeaseNotFound)
 	tooLarge := errors.Is(err, rpctypes.ErrRequestTooLarge) || status.Code(err) == codes.ResourceExhausted
 	switch {
 	case err == nil && answer.Succeeded:
 		for _, w := range batch {
 			a.Counts.add(w)
+			if a.skipsNone && len(batch) > 1 {
+				a.shared = append(a.shared, &write{Key: w.Key, Value: w.Value, Version: 1, ModRevision: answer.GetHeader().GetRevision()})
+			}
 		}
 		return nil
 	case err != nil && !(tooMany || tooLarge || leaseEnded):

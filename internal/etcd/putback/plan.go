@@ -40,6 +40,10 @@ type Request struct {
 	OnlyMissing bool
 	// Names is how many keys each List of the preview may name, up to MostNames.
 	Names int
+	// Alone, if set, says which values need a revision of their own to be written or deleted.
+	// Kubernetes resumes a watch after the last revision that it saw, and so skips the rest of
+	// a transaction.
+	Alone func(value []byte) bool
 }
 
 // Written is the prefix under which keys change.
@@ -106,8 +110,10 @@ type Plan struct {
 }
 
 // write is one change, stored as a KeyValue. ModRevision is the live key's, or 0 if there is
-// none. A Version of 0 deletes the key.
+// none. A Version of 0 deletes the key. A CreateRevision of 1 asks for a transaction of its own.
 type write = mvccpb.KeyValue
+
+func isAlone(w *write) bool { return w.CreateRevision == 1 }
 
 func (c *Counts) add(w *write) {
 	switch {
@@ -179,6 +185,9 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 			p.Creates.add(wanted.Key, q.Names)
 		}
 		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
+	}
+	if q.Alone != nil && (q.Alone(wanted.GetValue()) || q.Alone(now.GetValue())) {
+		w.CreateRevision = 1
 	}
 	p.Counts.add(w)
 	p.Growth += Growth(len(w.Key) + len(w.Value))

@@ -142,6 +142,7 @@ func TestPutBack(t *testing.T) {
 	shared := rigOf(t, server)
 	for name, test := range map[string]func(*rig){
 		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers, "long lists": longLists,
+		"written alone": writtenAlone, "put again": putAgain,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &rig{t, shared.client, shared.etcd}
@@ -320,5 +321,48 @@ func TestNoSpace(t *testing.T) {
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q", name, got)
 		}
+	}
+}
+
+func (r *rig) revision() int64 {
+	found, err := r.client.Get(r.t.Context(), "a")
+	r.must(nil, err)
+	return found.Header.Revision
+}
+
+func writtenAlone(r *rig) {
+	for i, value := range []string{"plain", "plain", "object", "object", "plain", "plain"} {
+		r.put(fmt.Sprint("a/", i), value)
+	}
+	q := Request{Prefix: "a/", Alone: func(value []byte) bool { return string(value) == "object" }}
+	for _, wanted := range [][]*mvccpb.KeyValue{nil, r.keys("a/")} {
+		before := r.revision()
+		got := r.apply(r.prepare(q, wanted), r.etcd)
+		if made := r.revision() - before; got.Total() != 6 || made != 4 {
+			r.t.Errorf("did %+v in %d revisions, want 4", got.Counts, made)
+		}
+	}
+}
+
+// After the shared transaction, a client writes two of the keys, and the command is interrupted.
+func putAgain(r *rig) {
+	wanted, values := many(6, 1)
+	ctx, cancel := context.WithCancel(r.t.Context())
+	defer cancel()
+	meanwhile := sync.OnceFunc(func() {
+		r.put("\xff001", "client")
+		r.remove("\xff002")
+		cancel()
+	})
+	r.must(Put(ctx, faulty{r.etcd, func(_ *pb.TxnResponse, err error) error { meanwhile(); return err }}, wanted))
+	values["\xff001"] = "client"
+	delete(values, "\xff002")
+	r.want("\xff", values)
+	revisions := map[int64]bool{}
+	for _, kv := range r.keys("\xff") {
+		if kv.ModRevision == kv.CreateRevision || revisions[kv.ModRevision] {
+			r.t.Errorf("%q has no revision of its own", kv.Key)
+		}
+		revisions[kv.ModRevision] = true
 	}
 }
