@@ -39,25 +39,52 @@ func (r *Reader) Point(ctx context.Context, t Target) (p cluster.Point, err erro
 	return p, err
 }
 
-// States calls each with the keys at each point. The points are in order, and those after one
-// snapshot share its download. What each has learned may be used only if States succeeds.
+// States calls each with the keys at each point. The points are in order. Those after one snapshot
+// share one pass over its log and one table, whose OnChange each may set. What each has learned
+// may be used only if States succeeds.
 func (r *Reader) States(ctx context.Context, at []cluster.Point, each func(i int, keys *keytable.Table) error) (err error) {
 	for i := 0; i < len(at) && err == nil; {
 		err = r.withState(ctx, targetOf(at[i]), nil, func(ctx context.Context, f *replay.Follower) error {
-			for {
-				err := each(i, f.Table)
-				if i++; err != nil || i == len(at) {
-					return err
-				}
-				next, err := r.choose(ctx, targetOf(at[i]))
-				if err != nil || next.Base.Key != f.Base().Key {
-					return err
-				}
-				if err := r.reach(ctx, f, next); err != nil {
-					return err
-				}
+			if err := each(i, f.Table); err != nil {
+				return err
 			}
+			i++
+			count, plan, err := r.sharingBase(ctx, f.Base(), at[i:])
+			if err != nil || count == 0 {
+				return err
+			}
+			end := i + count
+			visit := func() (err error) {
+				for ; err == nil && i < end && at[i].Revision <= f.Revision(); i++ {
+					err = each(i, f.Table)
+				}
+				return err
+			}
+			if err := visit(); err != nil {
+				return err
+			}
+			if err := f.Follow(ctx, plan, plan.Cut, visit); err != nil {
+				return err
+			}
+			return r.reach(ctx, f, plan)
 		})
 	}
 	return err
+}
+
+// sharingBase counts the first points that are read from a snapshot, and returns the plan for the
+// last of them. Planning asks the store, so it tries the last point first and then bisects.
+func (r *Reader) sharingBase(ctx context.Context, base cluster.Backup, at []cluster.Point) (count int, last replay.Plan, _ error) {
+	for try, most := len(at), len(at); count < most; try = (count + most + 1) / 2 {
+		plan, err := r.choose(ctx, targetOf(at[try-1]))
+		switch {
+		case err != nil:
+			return 0, last, err
+		case plan.Base.Key == base.Key:
+			count, last = try, plan
+		default:
+			most = try - 1
+		}
+	}
+	return count, last, nil
 }
