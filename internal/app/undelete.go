@@ -86,10 +86,26 @@ func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Fou
 			return none, st.WithRanges(ctx, err)
 		}
 	}
+	until, err := untilPoint(ctx, r, j.Search.Until)
+	if err != nil {
+		return none, st.WithRanges(ctx, err)
+	}
 	values, err := os.OpenFile(j.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return none, err
 	}
-	found, err := kubedata.Find(ctx, r.Periods(), j.Search, at, values)
+	found, err := kubedata.Find(ctx, r.Periods(), j.Search, at, until, values)
 	return found, errors.Join(err, values.Close())
+}
+
+// untilPoint returns the state that --until names. A time needs no state, and so no replay.
+func untilPoint(ctx context.Context, r *timeline.Reader, text string) (cluster.Point, error) {
+	if text == "" {
+		return cluster.Point{}, nil
+	}
+	cut, err := replay.ParseCut(text)
+	if err != nil || !cut.Time.IsZero() {
+		return cluster.Point{Time: cut.Time}, err
+	}
+	return r.Point(ctx, timeline.Target{Cut: cut, Flag: "until"})
 }

@@ -66,7 +66,7 @@ var examples = map[string][]string{
 	"data diff":      {"quorate data diff --prefix shop/ --from 4711"},
 	"data get":       {`quorate data get shop/price --at "10m ago"`},
 	"data usage":     {"quorate data usage --depth 3"},
-	"undelete":       {"quorate undelete namespace/shop", "quorate undelete deployment/web -n shop --dry-run"},
+	"undelete":       {"quorate undelete namespace/shop", "quorate undelete deployment/web -n shop --dry-run", `quorate undelete --all --at "10m ago"`},
 	"rewind":         {`quorate rewind --at "10m ago" --dry-run`, "quorate rewind --at 4711 --prefix shop/"},
 	"restore":        {"sudo quorate restore --in-place --at 4711", "quorate restore --store s3://my-bucket --cluster prod --to restored", `quorate restore --at "10m ago" --dry-run`},
 	"recover":        {"quorate recover --lost b,c --wait"},

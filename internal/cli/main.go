@@ -55,7 +55,7 @@ type cli struct {
 
 	Backup      backupCmd      `cmd:"" group:"Back up and recover" brief:"Create, list, verify, prune, import and export backups" help:"Create, list, verify, prune, import and export backups."`
 	Data        dataCmd        `cmd:"" group:"Back up and recover" brief:"Show what changed and when, and earlier values" help:"Show from the store what changed and when, earlier values, and what fills the database."`
-	Undelete    undeleteCmd    `cmd:"" group:"Back up and recover" brief:"Undo kubectl delete" help:"Bring back deleted Kubernetes objects, with all that their deletion took. Without a name, list what was deleted lately."`
+	Undelete    undeleteCmd    `cmd:"" group:"Back up and recover" brief:"Undo kubectl delete" help:"Bring back deleted Kubernetes objects, with all that their deletion took, or cancel a deletion that is under way. Without a name, list what was deleted lately."`
 	Rewind      rewindCmd      `cmd:"" group:"Back up and recover" brief:"Take the cluster, or one prefix, back in time" help:"Take the running cluster, or one prefix, back to an earlier revision or time."`
 	Restore     restoreCmd     `cmd:"" group:"Back up and recover" brief:"Restore etcd's data directory from the store" help:"Restore a data directory from the store, as of any revision or time, for an etcd that you run yourself. --in-place replaces the data of this machine's etcd."`
 	Recover     recoverCmd     `cmd:"" group:"Back up and recover" brief:"Authorize a recovery after quorum is lost" help:"Authorize a recovery after quorum is permanently lost."`

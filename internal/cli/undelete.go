@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
@@ -16,12 +20,16 @@ import (
 type undeleteCmd struct {
 	config.Target
 	nodeFile
-	Objects    []string `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"What to bring back, as kubectl takes it: KIND/NAME, or KIND and names."`
-	Namespace  string   `short:"n" placeholder:"NAMESPACE" help:"The objects' namespace. Default: the namespace default, or in a listing all of them."`
-	At         *point   `placeholder:"TIME|REVISION" help:"Undo the first deletion after this point, with the objects as they were then; or list the deletions since. Default: just before the latest deletion."`
-	EtcdPrefix string   `placeholder:"PREFIX" help:"The API server's --etcd-prefix. Default: /registry, or else the only prefix with namespaces."`
-	DryRun     bool     `help:"Show what would come back; change nothing."`
-	Yes        bool     `short:"y" help:"Do not ask for confirmation."`
+	Objects    objectWords `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"What to bring back, as kubectl takes it: KIND/NAME, or KIND and names. A Helm release is helm/NAME. With --all: only these kinds."`
+	Namespace  string      `short:"n" placeholder:"NAMESPACE" help:"The objects' namespace. For several namespaces, repeat it after each name. Default: the namespace default, or without names all of them."`
+	At         *point      `placeholder:"TIME|REVISION" help:"Undo the first deletion after this point, with the objects as they were then; without names, start at this point. Default: just before the latest deletion."`
+	Until      *point      `placeholder:"TIME|REVISION" help:"With --all, or in a listing: leave out the deletions that began after this point."`
+	All        bool        `help:"Undo every deletion that the listing shows since --at."`
+	Routine    bool        `help:"With --all, or in a listing: include finished Jobs and Pods, hooks and Helm's old history."`
+	Replace    bool        `help:"Put the old content into objects that were created again. This overwrites their new content."`
+	EtcdPrefix string      `placeholder:"PREFIX" help:"The API server's --etcd-prefix. Default: /registry, or else the only prefix with namespaces."`
+	DryRun     bool        `help:"Show what would come back; change nothing."`
+	Yes        bool        `short:"y" help:"Do not ask for confirmation."`
 	report
 }
 
@@ -33,71 +41,73 @@ type undeleted struct {
 	Result  *control.UndeleteAnswer `json:"result,omitempty"`
 }
 
-func (c *undeleteCmd) query() (control.UndeleteQuery, error) {
-	q := control.UndeleteQuery{Query: kubedata.Query{Namespace: c.Namespace, Prefix: c.EtcdPrefix}, DryRun: c.DryRun}
-	if _, err := target("at", c.At); err != nil {
-		return q, err
-	} else if c.At != nil {
-		q.At = string(*c.At)
-	}
-	objects, kind := c.Objects, ""
-	if len(objects) > 1 && !strings.Contains(objects[0], "/") {
-		objects, kind = objects[1:], objects[0]+"/"
-	}
-	for _, object := range objects {
-		if parts := strings.Split(kind+object, "/"); len(parts) != 2 || parts[0] == "" || parts[1] == "" {
-			return q, input.Bad(fmt.Errorf("object: %q: want KIND/NAME, such as namespace/shop or deployment/web -n shop; `quorate undelete` lists what was deleted", kind+object))
-		}
-		q.Objects = append(q.Objects, kind+object)
-	}
-	return q, nil
-}
-
-func (c *undeleteCmd) Run(ctx context.Context, to streams) error {
-	q, err := c.query()
+func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
+	q, err := c.query(k)
 	if err != nil {
-		return err
+		return input.Bad(err)
 	}
 	a, err := servingAgent(ctx, c.Target)
 	if err != nil {
 		return err
 	}
 	var r undeleted
-	r.Preview, err = withProgress(to.err, "searching the stored log for deletions", func() (control.UndeletePreview, error) {
-		return a.PreviewUndelete(ctx, q)
-	})
-	if errors.Is(err, control.ErrNoRoute) {
-		return fmt.Errorf("agent %s runs a release without undelete; upgrade it, or use another --agent", a.Base())
-	} else if err != nil {
+	if r.Preview, err = previewUndelete(ctx, a, control.UndeleteQuery{Query: q, DryRun: c.DryRun}, to.err); err != nil {
 		return err
 	}
 	p, text := r.Preview.Preview, c.text(to)
-	for _, warning := range p.Warnings {
-		fmt.Fprintln(to.err, "WARNING:", warning)
-	}
-	if len(q.Objects) == 0 {
-		printDeletions(text, p)
+	if q.IsListing() {
+		c.printDeletions(text, p)
 		return c.result(to, r)
 	}
 	printUndeletePreview(text, p)
 	switch {
 	case p.Refused != "":
 		err = errors.New("nothing was written, because " + p.Refused)
-	case p.Creates() == 0:
+	case p.Writes() == 0:
 		fmt.Fprintln(text, "There is nothing to write.")
+		err = notBack(p.Missing())
 	case c.DryRun:
-	case !c.Yes && !agreed(ctx, text, "Bring back "+counted(p.Creates(), "object")+"?"):
+	case !c.Yes && !agreed(ctx, text, "Bring back "+counted(p.Writes(), "object")+"?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
-		r.Result, err = writeObjects(ctx, a, r.Preview, streams{text, to.err})
+		if r.Result, err = writeObjects(ctx, a, r.Preview, streams{text, to.err}); err == nil {
+			err = notBack(missingAfter(r.Result.Result))
+		}
 	}
 	return errors.Join(err, c.result(to, r))
 }
 
-// writeObjects carries out a preview. It fails unless each object that it was to create is there.
+// previewUndelete asks an agent, and prints its warnings. It fails if the agent has ignored a part of the query.
+func previewUndelete(ctx context.Context, a *control.Client, q control.UndeleteQuery, errOut io.Writer) (control.UndeletePreview, error) {
+	p, err := withProgress(errOut, "searching the stored log for deletions", func() (control.UndeletePreview, error) {
+		return a.PreviewUndelete(ctx, q)
+	})
+	hasNewFlags := q.All || q.Replace || q.Until != ""
+	switch {
+	case errors.Is(err, control.ErrNoRoute):
+		return p, fmt.Errorf("agent %s runs a release without undelete; upgrade it, or use another --agent", a.Base())
+	case err != nil:
+		return p, err
+	case p.Version >= kubedata.Version:
+	case hasNewFlags || len(q.Targets) > 0:
+		return p, fmt.Errorf("agent %s runs a release without --all, --until, --replace and pasted lines, so nothing was written; upgrade it, or use another --agent", a.Base())
+	case !q.IsListing():
+		p.Warnings = append(p.Warnings, fmt.Sprintf("agent %s runs release 0.4.0, whose writes Kubernetes' watchers can miss; upgrade it, and run the command again", a.Base()))
+	}
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(errOut, "WARNING:", warning)
+	}
+	return p, nil
+}
+
+// writeObjects carries out a preview. It fails if the agent stops before the end.
 func writeObjects(ctx context.Context, a *control.Client, p control.UndeletePreview, to streams) (*control.UndeleteAnswer, error) {
 	const again = "to finish, run the same command again"
-	done, err := withProgress(to.err, "writing "+counted(p.Creates(), "object"), func() (control.UndeleteAnswer, error) {
+	doing := "writing " + counted(p.Writes(), "object")
+	if p.UnderWay {
+		doing += ", and waiting until the deletion has stopped"
+	}
+	done, err := withProgress(to.err, doing, func() (control.UndeleteAnswer, error) {
 		return a.Undelete(ctx, control.PrefixRequest{ID: p.ID, By: operator()})
 	})
 	if errors.Is(err, control.ErrUnanswered) {
@@ -105,26 +115,34 @@ func writeObjects(ctx context.Context, a *control.Client, p control.UndeletePrev
 	} else if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(to.out, "Brought back %s.\n", counted(done.Created, "object"))
-	notes := 0
-	for _, o := range p.Objects {
-		if o.Note != "" {
-			notes++
-		}
-	}
-	if notes > 0 {
-		fmt.Fprintf(to.out, "Not everything is as it was: see the NOTE on %s above.\n", counted(notes, "object"))
-	}
-	for _, ref := range done.Conflicts {
-		fmt.Fprintf(to.out, "Not written, because someone else has just taken its name, its owner's name or its address: %s\n", ref)
-	}
-	for _, ref := range done.Vanished {
-		fmt.Fprintf(to.out, "Written, but deleted again at once: %s\n", ref)
-	}
-	if missing := len(done.Conflicts) + len(done.Vanished); done.Failed != "" {
+	printUndeleteResult(to.out, p.Preview, done.Result)
+	if done.Failed != "" {
 		err = fmt.Errorf("stopped before the end: %s; %s", done.Failed, again)
-	} else if missing > 0 {
-		err = fmt.Errorf("%s did not come back; see `quorate manual undelete`", counted(missing, "object"))
 	}
 	return &done, err
+}
+
+func missingAfter(r kubedata.Result) (all []kubedata.Object) {
+	for _, ref := range r.Conflicts {
+		all = append(all, kubedata.Object{Ref: ref, Note: "someone else has just taken its name, its owner's name or its address; run the command again to see which"})
+	}
+	for _, ref := range r.Vanished {
+		all = append(all, kubedata.Object{Ref: ref, Note: "it was written, but deleted again at once"})
+	}
+	return append(all, r.Missing...)
+}
+
+// notBack is the error for objects that did not come back, with the way on. It is nil for none.
+func notBack(missing []kubedata.Object) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	lines := []string{counted(len(missing), "object") + " did not come back whole:"}
+	for _, o := range missing {
+		lines = append(lines, fmt.Sprintf("    %s: %s", o.Ref, o.Note))
+	}
+	if slices.ContainsFunc(missing, func(o kubedata.Object) bool { return o.Replaceable }) {
+		lines = append(lines, "To put the old content into the new objects, stop the tool that created them, and run the command again with --replace.")
+	}
+	return errors.New(strings.Join(append(lines, "See `quorate manual undelete`."), "\n"))
 }

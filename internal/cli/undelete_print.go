@@ -13,29 +13,54 @@ import (
 	"github.com/quorate/quorate/internal/kubedata"
 )
 
-func printDeletions(out io.Writer, p kubedata.Preview) {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	if len(p.Deletions) > 0 {
-		fmt.Fprintln(table, "DELETED\tAT\tOBJECT")
-	}
+// printDeletions prints lines that objectWords takes back, so they hold nothing that a shell would read.
+func (c *undeleteCmd) printDeletions(out io.Writer, p kubedata.Preview) {
+	table, shown, folded := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), 0, 0
 	for _, d := range p.Deletions {
-		what := d.Ref.String()
-		if d.Took > 0 {
-			what += "  with " + counted(d.Took, "object")
+		switch {
+		case d.PartOf != nil:
+		case d.Routine != "" && !c.Routine:
+			folded++
+		default:
+			if shown++; shown == 1 {
+				fmt.Fprintln(table, "DELETED\tAT\tOBJECT")
+			}
+			fmt.Fprintf(table, "%s\t%s\t%s\n", d.Began.Time.UTC().Format(time.RFC3339), d.At, strings.TrimSpace(d.Ref.String()+"  "+remarksOn(d)))
 		}
-		if d.UnderWay {
-			what += "  (still under way)"
-		} else if d.Exists {
-			what += "  (exists again)"
-		}
-		fmt.Fprintf(table, "%s\t%s\t%s\n", d.Began.Time.UTC().Format(time.RFC3339), d.At, what)
 	}
 	_ = table.Flush()
-	fmt.Fprintf(out, "%s below %s since %s. For earlier ones, use --at TIME.\n", counted(len(p.Deletions), "deletion"), human.Escaped(p.Prefix), p.From.Time.UTC().Format(time.RFC3339))
+	fmt.Fprintf(out, "%s below %s since %s. For earlier ones, use --at TIME.\n", counted(shown, "deletion"), human.Escaped(p.Prefix), p.From.Time.UTC().Format(time.RFC3339))
+	if folded > 0 {
+		fmt.Fprintf(out, "Not shown: %s of finished Jobs and Pods, hooks or Helm's old history. To list them, add --routine.\n", counted(folded, "routine deletion"))
+	}
+}
+
+func remarksOn(d kubedata.Deletion) string {
+	var remarks []string
+	if d.Took > 0 {
+		remarks = append(remarks, "with "+counted(d.Took, "object"))
+	}
+	switch {
+	case d.Cancelled:
+		remarks = append(remarks, "cancelled")
+	case d.UnderWay:
+		remarks = append(remarks, "still under way")
+	case d.Exists:
+		remarks = append(remarks, "exists again")
+	}
+	if d.Routine != "" {
+		remarks = append(remarks, "routine")
+	}
+	return strings.Join(remarks, ", ")
 }
 
 func printUndeletePreview(out io.Writer, p kubedata.Preview) {
+	printed := map[kubedata.Ref]bool{}
 	for _, d := range p.Deletions {
+		if d.PartOf != nil && printed[*d.PartOf] {
+			continue
+		}
+		printed[d.Ref] = true
 		fmt.Fprintf(out, "%s was deleted at %s. Its objects are read from --at %s.\n", d.Ref, d.Began.Time.UTC().Format(time.RFC3339), d.At)
 	}
 	byAction, madeAgain, granting := map[kubedata.Action][]kubedata.Object{}, map[string]int{}, 0
@@ -49,7 +74,10 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 			byAction[o.Action] = append(byAction[o.Action], o)
 		}
 	}
+	printObjects(out, "To be changed, to cancel their deletion", byAction[kubedata.Cancel])
 	printObjects(out, "To be created", byAction[kubedata.Create])
+	printObjects(out, "To be OVERWRITTEN with their old content", byAction[kubedata.Replace])
+	printObjects(out, "To be written again unchanged, because watchers may have missed them", byAction[kubedata.Rewrite])
 	printObjects(out, "Left alone, because they exist", byAction[kubedata.Exists])
 	printObjects(out, "Left out", byAction[kubedata.LeftOut])
 	printObjects(out, "CANNOT COME BACK", byAction[kubedata.Blocked])
@@ -65,6 +93,37 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 	}
 	if granting > 0 {
 		fmt.Fprintf(out, "Rights come back with %s.\n", counted(granting, "object"))
+	}
+	if len(byAction[kubedata.Replace]) > 0 {
+		fmt.Fprintf(out, "The overwritten content stays in the backups: `quorate data get KEY --at %s` prints it.\n", p.To.At())
+	}
+	if p.UnderWay && p.Refused == "" {
+		fmt.Fprintln(out, "The deletion goes on until you confirm. Objects that it takes meanwhile come back too.")
+		fmt.Fprintln(out, "Cancelling cannot reverse cleanup that a finalizer has already done, such as deleting a disk or a load balancer.")
+	}
+}
+
+func printUndeleteResult(out io.Writer, p kubedata.Preview, r kubedata.Result) {
+	if r.Cancelled > 0 {
+		fmt.Fprintf(out, "Cancelled the deletion of %s.\n", counted(r.Cancelled, "object"))
+	}
+	if r.Created > 0 || r.Cancelled+r.Replaced+r.Rewritten == 0 {
+		fmt.Fprintf(out, "Brought back %s.\n", counted(r.Created, "object"))
+	}
+	if r.Replaced > 0 {
+		fmt.Fprintf(out, "Put the old content into %s. Restart the pods that have read the newer content.\n", counted(r.Replaced, "object"))
+	}
+	if r.Rewritten > 0 {
+		fmt.Fprintf(out, "Wrote %s again.\n", counted(r.Rewritten, "object"))
+	}
+	notes := 0
+	for _, o := range p.Objects {
+		if o.Note != "" {
+			notes++
+		}
+	}
+	if notes > 0 {
+		fmt.Fprintf(out, "See the NOTE on %s above.\n", counted(notes, "object"))
 	}
 }
 

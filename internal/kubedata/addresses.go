@@ -77,7 +77,7 @@ func (p *Plan) checkAddresses(ctx context.Context) {
 		}
 		wanted := s.addresses()
 		if i := slices.IndexFunc(wanted, func(a address) bool { return holders[a] != Name{} }); i >= 0 {
-			c.Action, c.Note = Blocked, fmt.Sprintf("%s now belongs to %s", wanted[i], p.live.ref(holders[wanted[i]]))
+			c.block("%s now belongs to %s", wanted[i], p.live.ref(holders[wanted[i]]))
 			continue
 		}
 		for _, a := range wanted {

@@ -1,15 +1,17 @@
 package kubedata
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/etcd/putback"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -19,42 +21,169 @@ import (
 // checks afterwards that nothing was deleted again.
 const settle = 2 * time.Second
 
-// mostPlans bounds how often Apply plans again because someone else has written first.
-const mostPlans = 10
+const (
+	// mostPlans bounds how often in a row Apply plans again because someone else has written first.
+	mostPlans = 10
+	// mostWrites bounds how often one object is brought back while a deletion is under way.
+	mostWrites = 3
+	// patience bounds each wait for such a deletion to stop.
+	patience = 5 * time.Minute
+	// podPatience bounds the wait for a Pod to stop. It is three times the default grace period.
+	podPatience = 90 * time.Second
+	poll        = 500 * time.Millisecond
+)
 
-// Apply writes the objects, each only if its key is still missing. If one is not, its transaction
+// Confirm plans again, because the operator may have taken minutes to agree to p. It fails if the
+// preview has changed, unless a deletion is under way: that one must not win by being quicker.
+func (p *Plan) Confirm(ctx context.Context, etcd putback.Etcd) (*Plan, error) {
+	if p.quiet > 0 {
+		same := *p
+		same.live = newLive(p.found.Catalog, etcd)
+		return &same, nil
+	}
+	next, err := Prepare(ctx, etcd, p.found, p.values)
+	if err == nil && !(slices.Equal(next.Objects, p.Objects) && maps.Equal(next.replaced, p.replaced)) {
+		err = errors.New("the cluster has changed since the preview; run the command again")
+	}
+	return next, err
+}
+
+// Apply writes the objects, each only if its key is as the plan saw it. If one is not, its transaction
 // writes nothing and Apply plans again: the dependents of an owner that was created again would
 // be deleted, and a claim's data with them.
 //
 // The result is valid with an error too, except that the last transaction may have been applied
 // without being counted.
 func (p *Plan) Apply(ctx context.Context) (Result, error) {
-	w := &writer{confirmed: p, written: map[Name]bool{}, stage: math.MaxInt}
-	err := w.write(ctx, p)
-	for plans := 1; errors.Is(err, putback.ErrChanged) && plans < mostPlans; plans++ {
-		var next *Plan
-		if next, err = Prepare(ctx, p.live.etcd, p.found, p.values); err == nil {
-			err = w.write(ctx, next)
-		}
+	if p.Refused != "" {
+		return Result{}, errors.New(p.Refused)
+	}
+	w := &writer{confirmed: p, written: map[Name][]outcome{}, stage: math.MaxInt}
+	var err error
+	if p.quiet > 0 {
+		err = w.outlastDeletion(ctx)
+	} else if err = w.persist(ctx, p, w.writeAll); err == nil && slices.ContainsFunc(p.candidates, mayBeUndone) {
+		clock.Sleep(ctx, settle)
 	}
 	if err != nil {
-		return Result{Created: len(w.written)}, err
+		return w.soFar(), err
 	}
 	return w.check(ctx)
 }
 
-type writer struct {
-	confirmed *Plan
-	written   map[Name]bool
-	stage     int // of the last transaction
+// mayBeUndone reports that the garbage collector, or the tool that created the object again, may act on the write.
+func mayBeUndone(c *candidate) bool {
+	return c.Action == Replace || c.returns() && (len(c.Owners) > 0 || c.Opaque)
 }
 
-func (w *writer) write(ctx context.Context, p *Plan) error {
-	if p.Refused != "" {
-		return errors.New(p.Refused)
+type writer struct {
+	confirmed *Plan
+	written   map[Name][]outcome // one for each write
+	stage     int                // of the last transaction
+	wrote     time.Time          // likewise
+}
+
+// outlastDeletion cancels a deletion that is under way. DESIGN.md gives the reason for each step.
+func (w *writer) outlastDeletion(ctx context.Context) error {
+	if slices.ContainsFunc(w.confirmed.candidates, func(c *candidate) bool { return c.Action == Cancel && c.isContainer() }) {
+		if err := w.untilQuiet(ctx, w.writeUrgent, func(*candidate) bool { return false }); err != nil {
+			return err
+		}
 	}
-	for _, c := range p.creates() {
-		if shown := w.confirmed.byName[c.Name]; shown.Action != Create || shown.Note != c.Note && c.Path == statefulSets {
+	return w.untilQuiet(ctx, w.writeAll, (*candidate).isStopping)
+}
+
+// untilQuiet plans and writes until the plan has stayed the same for a while, and has no awaited object.
+func (w *writer) untilQuiet(ctx context.Context, write func(context.Context, *Plan) error, isAwaited func(*candidate) bool) error {
+	var last []Object
+	for began, changed := time.Now(), time.Now(); ctx.Err() == nil; clock.Sleep(ctx, poll) {
+		p, err := w.planAgain(ctx)
+		if err == nil {
+			err = w.persist(ctx, p, write)
+		}
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(p.Objects, last) || w.wrote.After(changed) {
+			last, changed = p.Objects, time.Now()
+		}
+		isQuiet := time.Since(changed) >= w.confirmed.quiet
+		switch {
+		case isQuiet && (!slices.ContainsFunc(p.candidates, isAwaited) || time.Since(began) >= podPatience):
+			return nil
+		case changed.Sub(began) >= patience:
+			return fmt.Errorf("objects are still being deleted after %s; stop the tool that deletes them, and undo those deletions with --all --at %s", patience, p.Deletions[0].At)
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// persist writes a plan, and newer ones for as long as someone else writes first.
+func (w *writer) persist(ctx context.Context, p *Plan, write func(context.Context, *Plan) error) error {
+	for failures := 1; ; failures++ {
+		before := len(w.written)
+		err := write(ctx, p)
+		if len(w.written) > before {
+			failures = 1
+		}
+		if !errors.Is(err, putback.ErrChanged) || failures == mostPlans {
+			return err
+		}
+		if p, err = w.planAgain(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// planAgain plans only what the operator has agreed to.
+func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
+	confirmed, allowed := w.confirmed, 1
+	if confirmed.quiet > 0 {
+		allowed = mostWrites
+	}
+	return prepare(ctx, confirmed.live.etcd, confirmed.found, confirmed.values, func(p *Plan) {
+		for _, c := range p.candidates {
+			switch shown := confirmed.byName[c.Name]; {
+			case !c.Action.writes() || c.Action == Rewrite:
+			case !confirmed.promises(shown):
+				c.outcome = shown.outcome
+			case c.Action == Replace && (p.replaced[c.Name] != confirmed.replaced[c.Name] || len(w.written[c.Name]) > 0):
+				c.block("someone else has written it meanwhile; stop that tool, and run the command again")
+			case len(w.written[c.Name]) >= allowed:
+				c.block("it was deleted again")
+			}
+		}
+	})
+}
+
+// promises reports that the object is to be there after Apply. While a deletion is under way, that
+// includes what it has not reached yet.
+func (p *Plan) promises(c *candidate) bool {
+	isAtRisk := p.quiet > 0 && c.Action == Exists && c.isSame() && !c.Missing
+	return c.Action.writes() || isAtRisk
+}
+
+// writeUrgent stops the controllers' next pass, and keeps the volumes.
+func (w *writer) writeUrgent(ctx context.Context, p *Plan) error {
+	for _, c := range p.where((*candidate).returns) {
+		var objects []*candidate
+		if c.Action == Cancel && (c.isContainer() || c.Path == claims || c.Path == volumes) {
+			objects = append(objects, c)
+		}
+		account := p.byName[Name{"serviceaccounts", c.Name.Name, "default"}]
+		if len(objects) > 0 && c.Path == namespaces && account != nil && account.returns() {
+			objects = append(objects, account)
+		}
+		if err := w.put(ctx, p, objects); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *writer) writeAll(ctx context.Context, p *Plan) error {
+	for _, c := range p.creates(statefulSets) {
+		if shown := w.confirmed.byName[c.Name]; shown.Action == Create && shown.Note != c.Note {
 			return fmt.Errorf("the preview no longer holds for %s", p.live.ref(c.Name))
 		}
 	}
@@ -66,57 +195,55 @@ func (w *writer) write(ctx context.Context, p *Plan) error {
 			clock.Sleep(ctx, settle)
 		}
 		w.stage = b.stage
-		puts, err := p.puts(b)
-		if err != nil {
-			return err
-		}
-		done, err := putback.Put(ctx, p.live.etcd, puts)
-		for _, c := range b.objects[:done] {
-			w.written[c.Name] = true
-		}
-		if err != nil {
+		if err := w.put(ctx, p, b.objects); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Plan) puts(b batch) (puts []*mvccpb.KeyValue, err error) {
-	for _, c := range b.objects {
-		value := p.value(c)
-		if p.disowned[c.Name] {
-			inJSON := func(all map[string]any) { unstructured.RemoveNestedField(all, "metadata", "ownerReferences") }
-			if value, err = edited(value, inJSON, nil, objectMetadata, metaOwnerReferences); err != nil {
-				return nil, err
-			}
+// put writes objects in one transaction.
+func (w *writer) put(ctx context.Context, p *Plan, objects []*candidate) error {
+	var puts []*mvccpb.KeyValue
+	for _, c := range objects {
+		kv, err := p.putFor(ctx, c)
+		if err = cmp.Or(p.live.err, p.err, err); err != nil {
+			return fmt.Errorf("writing %s: %w", p.live.ref(c.Name), err)
 		}
-		puts = append(puts, &mvccpb.KeyValue{Key: []byte(p.live.key(c.Name)), Value: value})
+		puts = append(puts, kv)
 	}
-	return puts, p.err
+	done, err := putback.Put(ctx, p.live.etcd, puts)
+	for _, c := range objects[:done] {
+		w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
+	}
+	return err
 }
 
-// check reads the objects back, after the garbage collector has had time to look at their owners.
-func (w *writer) check(ctx context.Context) (r Result, _ error) {
-	all, l := w.confirmed.creates(), w.confirmed.live
-	if slices.ContainsFunc(all, func(c *candidate) bool { return len(c.Owners) > 0 || c.Opaque }) {
-		clock.Sleep(ctx, settle)
-	}
-	var names []Name
-	for _, c := range all {
-		names = append(names, c.Name)
-	}
-	if l.load(ctx, names); l.err != nil {
-		return Result{Created: len(w.written)}, fmt.Errorf("reading the objects back: %w", l.err)
-	}
-	for _, c := range all {
-		switch now := l.header(ctx, c.Name); {
-		case now != nil && now.Terminating == nil && (now.UID == c.UID || (now.Opaque || c.Opaque) && w.written[c.Name]):
-			r.Created++
-		case w.written[c.Name]:
-			r.Vanished = append(r.Vanished, l.ref(c.Name))
-		default:
-			r.Conflicts = append(r.Conflicts, l.ref(c.Name))
+// putFor returns an object's new value, with the revision that its key must have. It reads an
+// existing object once more, so that a controller's updates of the status do not keep it out.
+func (p *Plan) putFor(ctx context.Context, c *candidate) (_ *mvccpb.KeyValue, err error) {
+	var now *mvccpb.KeyValue
+	if c.now != nil {
+		now = p.live.get(ctx, c.Name)
+		if now == nil || headerOf(now.Value).UID != c.now.UID {
+			return nil, putback.ErrChanged
 		}
 	}
-	return r, nil
+	value := p.value(c)
+	switch {
+	case c.Action == Rewrite:
+		value = now.Value
+	case c.Action == Replace && contentDigest(now.Value) != p.replaced[c.Name]:
+		err = putback.ErrChanged
+	case c.Action == Replace:
+		value, err = replacement(c.Name, value, now.Value)
+	case c.Action == Cancel && !isRecord(c.Name):
+		value, err = revived(c.Name, now.Value, value)
+	case c.Terminating != nil: // see root.unseen
+		value, err = revived(c.Name, value, value)
+	}
+	if err == nil && p.disowned[c.Name] {
+		value, err = withMetadata(value, func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })
+	}
+	return &mvccpb.KeyValue{Key: []byte(p.live.key(c.Name)), Value: value, ModRevision: now.GetModRevision()}, err
 }

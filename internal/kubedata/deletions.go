@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keytable"
@@ -18,6 +20,12 @@ type deletion struct {
 	header                     // of the last version that was seen
 	created      int64         // revision
 	began, ended cluster.Point // zero if that is not in the log that was read
+	modified     int64         // the revision of the last version before it began
+	cancelled    bool          // it ended with an undelete, and the object stayed
+	routine      Routine
+	// parts are the deletions that a Helm uninstall made, and partOf leads back from those.
+	parts  []*deletion
+	partOf *deletion
 }
 
 func isZero(p cluster.Point) bool { return p.Epoch == 0 }
@@ -38,20 +46,36 @@ func (d *deletion) before() cluster.Point {
 	return p
 }
 
+// leftItsObject reports that the deletion is under way, or was cancelled.
+func (d *deletion) leftItsObject() bool { return isZero(d.ended) || d.cancelled }
+
+// takesOthers reports whether Kubernetes deletes other objects while this one is terminating.
+func (d *deletion) takesOthers() bool {
+	return d.isContainer() || slices.Contains(d.Finalizers, metav1.FinalizerDeleteDependents)
+}
+
 // deletions collects the deletions in the parts of a log, which may be read in any order.
 type deletions struct {
 	Catalog
-	asked []string             // names to keep even if controllers make them again
-	of    map[Name][]*deletion // the oldest first
+	helm    helmLog
+	foreign []foreignDeletion
+	asked   []string             // names to keep even if controllers make them again
+	of      map[Name][]*deletion // the oldest first
 }
 
-// hear takes note of a change if it begins or ends a deletion.
+// hear takes note of a change if it begins, ends or cancels a deletion.
 func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
-	if c.Lease != 0 || !c.Deleted && !isTerminating(c.Value) {
+	if c.Lease != 0 {
+		return
+	}
+	ds.hearHelm(c, at)
+	isMarked := isTerminating(c.Value)
+	if !c.Deleted && !isMarked && !c.PutBack {
 		return
 	}
 	n, isObject := ds.parse(c.Key)
 	if !isObject {
+		ds.hearForeign(c, at)
 		return
 	}
 	previous := c.Previous()
@@ -60,17 +84,18 @@ func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
 	}
 	d, wasMarked := &deletion{Name: n, created: previous.CreateRevision}, isTerminating(previous.Value)
 	switch {
-	case c.Deleted:
-		d.header, d.ended = ds.read(n, previous.Value), at()
-	case wasMarked:
-		return
-	default:
+	case c.Deleted, wasMarked && !isMarked:
+		d.header, d.ended, d.cancelled = ds.read(n, previous.Value), at(), !c.Deleted
+	case isMarked && !wasMarked:
 		d.header = ds.read(n, c.Value)
+	default:
+		return
 	}
 	if !wasMarked {
-		d.began = at()
+		d.began, d.modified = at(), previous.ModRevision
 	}
 	if !isMadeAgain(n, d.header) || slices.Contains(ds.asked, n.Name) {
+		d.routine = routineOf(n, d.header, previous.Value)
 		ds.insert(d)
 	}
 }
@@ -84,6 +109,7 @@ func (ds *deletions) insert(d *deletion) {
 	for j := max(i, 1); j < min(i+2, len(all)); j++ {
 		if mark, end := all[j-1], all[j]; isZero(mark.ended) && isZero(end.began) && mark.created == end.created && inOneHistory(mark.began, end.ended) {
 			end.began, end.Finalizers = mark.began, mark.Finalizers
+			end.modified, end.routine = mark.modified, mark.routine
 			all = slices.Delete(all, j-1, j)
 		}
 	}
@@ -103,6 +129,9 @@ func (ds *deletions) after(n Name, p cluster.Point) []*deletion {
 func (ds *deletions) cause(d *deletion) *deletion {
 	latest := func(n Name) *deletion { // that had begun before d
 		for _, e := range slices.Backward(ds.of[n]) {
+			if e.cancelled && comparePoints(e.ended, d.first()) < 0 {
+				return nil
+			}
 			if inOneHistory(e.first(), d.first()) && e.began.Revision <= d.first().Revision && (isZero(e.ended) || e.ended.Revision >= d.created) {
 				return e
 			}
@@ -132,32 +161,13 @@ func (ds *deletions) chain(d *deletion) (all []*deletion) {
 
 // takenBy lists the objects whose deletion takes this one, although they do not own it.
 func takenBy(n Name) []Name {
+	if n.Path == releases {
+		return nil
+	}
 	if n.Path == endpoints {
 		return append(n.containers(), Name{services, n.Namespace, n.Name})
 	}
 	return n.containers()
-}
-
-// cascades lists the deletions that no other one caused, the oldest first. It leaves out what
-// controllers prune by themselves.
-func (ds *deletions) cascades(namespace string, since cluster.Point) (all []Deletion) {
-	took := map[*deletion]int{}
-	for _, some := range ds.of {
-		for _, d := range some {
-			chain := ds.chain(d)
-			if namespace == "" || d.Namespace == namespace || d.Name == (Name{namespaces, "", namespace}) {
-				took[chain[len(chain)-1]] += min(1, len(chain)-1)
-			}
-		}
-	}
-	inOrder := func(a, b *deletion) int { return cmp.Or(comparePoints(a.first(), b.first()), a.compare(b.Name)) }
-	for _, d := range slices.SortedFunc(maps.Keys(took), inOrder) {
-		isPruned := d.hasController() && (isRolloutHistory(d.Path) || d.Path == "jobs")
-		if !isPruned && (isZero(d.ended) || comparePoints(d.ended, since) >= 0) {
-			all = append(all, Deletion{Ref: ds.ref(d.Name), Began: d.first(), At: d.before().At(), Took: took[d], UnderWay: isZero(d.ended)})
-		}
-	}
-	return all
 }
 
 func isRolloutHistory(path string) bool {

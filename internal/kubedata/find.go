@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
@@ -22,7 +20,8 @@ type History interface {
 	Start(ctx context.Context, period int) (cluster.Point, error)
 	// Read calls each for every change in a period, and returns the states before and after them.
 	Read(ctx context.Context, period int, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, err error)
-	// States calls each with the keys at each point. The points are in order.
+	// States calls each with the keys at each point. The points are in order. Where it passes the
+	// same table again, that table has told OnChange of each change in between.
 	States(ctx context.Context, at []cluster.Point, each func(i int, keys *keytable.Table) error) error
 }
 
@@ -42,52 +41,57 @@ type Search struct {
 	// Exists says that a named object exists, so this may be a repeated run.
 	Exists   bool
 	Warnings []string
+	// Live are the named objects that exist.
+	Live []current
 }
 
 // Found is the result of a search, for Prepare.
 type Found struct {
 	Preview
 	Catalog    Catalog
+	Query      Query
 	Candidates []candidate
+	// Foreign were deleted with a namespace, below a prefix that the catalog does not know.
+	Foreign []Ref
+	// Marks has the revision at which an uninstall last wrote a release's record, by its key.
+	Marks map[string]int64
 }
 
 type finder struct {
 	deletions
-	search  Search
-	history History
-	at      cluster.Point // of the query; zero: none
-	found   Found
+	search    Search
+	history   History
+	targets   []Target
+	at, until cluster.Point // of the query; zero: none
+	found     Found
 }
 
 // Find searches a history for the deletions that s asks for, and writes the values of what they
-// took to values. at is the point that s.At names.
-func Find(ctx context.Context, h History, s Search, at cluster.Point, values io.Writer) (Found, error) {
-	f := &finder{deletions: deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}}, search: s, history: h, at: at}
-	f.found = Found{Preview: Preview{Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog}
-	for _, object := range s.Objects {
-		f.asked = append(f.asked, object[strings.Index(object, "/")+1:])
+// took to values. at and until are the points that s.At and s.Until name. until may have only a time.
+func Find(ctx context.Context, h History, s Search, at, until cluster.Point, values io.Writer) (Found, error) {
+	f := &finder{deletions: deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}}, search: s, history: h, targets: s.targets(), at: at, until: until}
+	f.found = Found{Preview: Preview{Version: Version, Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog, Query: s.Query}
+	for _, t := range f.targets {
+		f.asked = append(f.asked, t.name())
 	}
 	if err := f.readLog(ctx); err != nil {
 		return Found{}, err
 	}
-	if len(s.Objects) == 0 {
-		f.found.Deletions = f.cascades(s.Namespace, at)
+	f.found.Marks = f.helm.marks
+	if s.IsListing() {
+		for _, l := range f.listing() {
+			f.found.Deletions = append(f.found.Deletions, f.entry(l.deletion, l.before(), l.took))
+		}
 		if comparePoints(at, f.found.From) > 0 {
 			f.found.From = at
 		}
 		return f.found, nil
 	}
-	var roots []root
-	for _, object := range s.Objects {
-		r, err := f.rootOf(object)
-		if err != nil {
-			return Found{}, err
-		}
-		if !slices.Contains(roots, r) {
-			roots = append(roots, r)
-		}
+	roots, err := f.roots()
+	if err != nil {
+		return Found{}, err
 	}
-	err := f.collect(ctx, roots, values)
+	err = f.collect(ctx, roots, values)
 	return f.found, err
 }
 
@@ -97,7 +101,7 @@ func (f *finder) readLog(ctx context.Context) error {
 	for period := first; err == nil && period >= 0 && !f.hasReadPastCascades(); period-- {
 		err = f.readPeriod(ctx, period)
 	}
-	for period := first + 1; err == nil && f.needsEarlier(); period++ {
+	for period := first + 1; err == nil && f.needsEarlier(ctx); period++ {
 		var start cluster.Point
 		if start, err = f.history.Start(ctx, period); err != nil || isZero(start) {
 			break
@@ -129,6 +133,7 @@ func (f *finder) readPeriod(ctx context.Context, period int) error {
 	if err != nil || isZero(from) {
 		return err
 	}
+	f.findUninstalls()
 	p, isFirst := &f.found.Preview, isZero(f.found.From)
 	if isFirst || comparePoints(from, p.From) <= 0 {
 		p.From = from
@@ -150,15 +155,18 @@ func (f *finder) warn(format string, args ...any) {
 	f.found.Warnings = append(f.found.Warnings, fmt.Sprintf(format, args...))
 }
 
-// hasReadPastCascades is false in a repeated run, which must see what was deleted since the first.
+// hasReadPastCascades is false in what may be a repeated run, which must see what was deleted since the first.
 func (f *finder) hasReadPastCascades() bool {
-	return len(f.asked) > 0 && !f.search.Exists && !slices.ContainsFunc(f.search.Objects, func(object string) bool {
-		d := f.chosen(object)
+	if f.search.IsListing() {
+		return f.isAfterUntil(f.found.To) && f.found.To.Time.Sub(f.until.Time) > uninstallLasts
+	}
+	return len(f.asked) > 0 && !f.search.Exists && !slices.ContainsFunc(f.targets, func(t Target) bool {
+		d := f.chosen(t)
 		return len(d) == 0 || comparePoints(d[0].ended, f.at) < 0 || f.found.To.Time.Sub(d[0].ended.Time) < cascadeLasts
 	})
 }
 
-func (f *finder) needsEarlier() bool {
+func (f *finder) needsEarlier(ctx context.Context) bool {
 	if isZero(f.found.From) {
 		return true
 	}
@@ -166,78 +174,43 @@ func (f *finder) needsEarlier() bool {
 	if len(f.asked) == 0 {
 		return isZero(f.at) && read < lately
 	}
-	return slices.ContainsFunc(f.search.Objects, func(object string) bool {
-		if d := f.chosen(object); len(d) > 0 { // a pod's deletionTimestamp is the end of its grace period
-			return isZero(d[0].began) && d[0].Terminating != nil && d[0].Terminating.Sub(f.found.From.Time) < searchFor
+	return slices.ContainsFunc(f.targets, func(t Target) bool {
+		if d := f.chosen(t); len(d) > 0 {
+			return f.mayBeginEarlier(ctx, d[0])
 		}
-		kind, _, _ := strings.Cut(object, "/")
-		paths := f.resolve(kind)
-		looksMistyped := slices.ContainsFunc(f.nearest(object), func(n Name) bool { return len(paths) == 0 || slices.Contains(paths, n.Path) })
+		if t.At != "" { // from a listing, so it is not mistyped
+			return comparePoints(t.point(), f.found.From) < 0
+		}
+		paths := f.resolve(t.kind())
+		looksMistyped := slices.ContainsFunc(f.nearest(t.Object), func(n Name) bool { return len(paths) == 0 || slices.Contains(paths, n.Path) })
 		return read < lately || read < searchFor && !looksMistyped
 	})
 }
 
-// chosen returns the deletion of each object that KIND/NAME may mean: the first one that had not
-// ended before the query's point, or else the latest.
-func (f *finder) chosen(object string) (all []*deletion) {
-	for _, n := range f.search.names(f.Catalog, object) {
-		for i, d := range f.of[n] {
-			if i == len(f.of[n])-1 || !isZero(f.at) && comparePoints(cmp.Or(d.ended, d.began), f.at) >= 0 {
-				all = append(all, d)
-				break
-			}
+// mayBeginEarlier reports whether it is worth reading an earlier period for a deletion's beginning.
+func (f *finder) mayBeginEarlier(ctx context.Context, d *deletion) bool {
+	from := f.found.From.Time
+	switch {
+	case d.Path == releases || isRecord(d.Name):
+		return d.first().Time.Sub(from) < uninstallLasts
+	case !isZero(d.began) || d.Terminating == nil:
+		return false
+	case d.Terminating.Sub(from) >= searchFor: // a pod's deletionTimestamp is the end of its grace period
+		return false
+	case !d.leftItsObject():
+		return true
+	}
+	// The deletion can be cancelled without its beginning, which only shows what else it took.
+	isRecent := f.search.Now.Time.Sub(d.Terminating.Time) < searchFor
+	return (isRecent || d.takesOthers()) && f.logBeginsBefore(ctx, d.Terminating.Add(cascadeLasts))
+}
+
+// logBeginsBefore is true after an error too, which the next read then reports.
+func (f *finder) logBeginsBefore(ctx context.Context, t time.Time) bool {
+	for period := 0; ; period++ {
+		start, err := f.history.Start(ctx, period)
+		if err != nil || start.Time.Before(t) {
+			return err != nil || !isZero(start)
 		}
 	}
-	return all
-}
-
-// root is a deletion that was asked for.
-type root struct {
-	*deletion
-	state cluster.Point // from which its objects come back
-}
-
-func (f *finder) rootOf(object string) (root, error) {
-	chosen := f.chosen(object)
-	if len(chosen) == 0 {
-		return root{}, f.notFound(object)
-	} else if len(chosen) > 1 {
-		return root{}, fmt.Errorf("%s may mean %s or %s; name one of them", object, f.ref(chosen[0].Name).Short(), f.ref(chosen[1].Name).Short())
-	}
-	d := chosen[0]
-	if !isZero(d.ended) && comparePoints(d.ended, f.at) < 0 {
-		return root{}, fmt.Errorf("the log shows no deletion of %s after --at; to undo an earlier one, of %s, use --at %s",
-			f.ref(d.Name), d.first().Time.UTC().Format(time.RFC3339), d.before().At())
-	}
-	const giveAt = "give --at with a point just before that; `quorate data log %s` shows its changes"
-	switch ref, existed := f.ref(d.Name), !isZero(f.at) && d.created <= f.at.Revision && comparePoints(f.at, d.before()) <= 0; {
-	case existed && (isZero(d.began) || d.Opaque): // only the operator can say when it began
-		d.began = f.at
-		d.began.Revision++
-	case existed && comparePoints(f.at, d.before()) < 0:
-		f.warn("%s comes back as it was at revision %d, without later changes; its last state is --at %s", ref, f.at.Revision, d.before().At())
-		return root{d, f.at}, nil
-	case isZero(d.began):
-		return root{}, fmt.Errorf("the stored log does not show when the deletion of %s began; "+giveAt, ref, human.Escaped(ref.Key))
-	case d.Opaque && slices.Contains([]string{namespaces, definitions, claims, volumes, "pods"}, d.Path):
-		return root{}, fmt.Errorf("%s is encrypted or unreadable, so it does not show when it began to terminate; "+giveAt, ref, human.Escaped(ref.Key))
-	}
-	return root{d, d.before()}, nil
-}
-
-func (f *finder) notFound(object string) error {
-	what := human.Escaped(object)
-	if names := f.search.names(f.Catalog, object); len(names) == 1 {
-		what = f.ref(names[0]).String()
-	} else if len(names) == 0 {
-		what += ", or of any object of that kind,"
-	}
-	text := fmt.Sprintf("the log shows no deletion of %s below %s since %s", what, f.Prefix, f.found.From.Time.UTC().Format(time.RFC3339))
-	if near := f.nearest(object); len(near) > 0 {
-		text += "\nthe nearest deleted objects are:"
-		for _, n := range near {
-			text += "\n  " + f.ref(n).String()
-		}
-	}
-	return errors.New(text + "\n`quorate undelete` lists deletions, and with --at TIME earlier ones")
 }

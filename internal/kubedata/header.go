@@ -2,6 +2,7 @@ package kubedata
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -19,26 +20,33 @@ import (
 type header struct {
 	Type metav1.TypeMeta
 	// Opaque marks a value that is encrypted or cannot be read. Its UID is then a hash of its bytes.
-	Opaque      bool
-	UID         types.UID
-	Owners      []metav1.OwnerReference
-	Terminating *metav1.Time
-	Finalizers  []string
-	Generated   bool // by one of Kubernetes' endpoint controllers
+	Opaque        bool
+	UID           types.UID
+	Owners        []metav1.OwnerReference
+	Terminating   *metav1.Time
+	Finalizers    []string
+	Generated     bool // by one of Kubernetes' endpoint controllers
+	Generation    int64
+	Hook          string // the events at which Helm or Argo CD creates it
+	Release       Name   // the Helm release that it is a part of
+	ReleaseStatus string // of a release's record
 }
 
 // Field numbers in Kubernetes' protobuf messages.
 const (
 	envelopeRaw           = 2
 	objectMetadata        = 1
+	objectSpec            = 2
+	objectStatus          = 3
 	metaDeletionTimestamp = 9
 	metaOwnerReferences   = 13
 	allocationData        = 3
 )
 
-func headerOf(value []byte) header {
-	var o metav1.PartialObjectMetadata
-	var err error
+// tokenAccount is the annotation with the ServiceAccount of a token.
+const tokenAccount = "kubernetes.io/service-account.name"
+
+func metadataOf(value []byte) (o metav1.PartialObjectMetadata, err error) {
 	if message, is := bytes.CutPrefix(value, []byte(protobufMagic)); is {
 		var envelope runtime.Unknown
 		if err = envelope.Unmarshal(message); err == nil {
@@ -48,14 +56,26 @@ func headerOf(value []byte) header {
 	} else {
 		err = readInto(value, &o)
 	}
+	return o, err
+}
+
+func headerOf(value []byte) header {
+	o, err := metadataOf(value)
 	if err != nil {
 		return header{Opaque: true, UID: types.UID(fmt.Sprintf("%x", sha256.Sum256(value)))}
 	}
-	h := header{Type: o.TypeMeta, UID: o.UID, Owners: o.OwnerReferences, Terminating: o.DeletionTimestamp, Finalizers: o.Finalizers}
+	h := header{Type: o.TypeMeta, UID: o.UID, Owners: o.OwnerReferences, Terminating: o.DeletionTimestamp, Finalizers: o.Finalizers, Generation: o.Generation}
+	h.Hook = cmp.Or(o.Annotations[helmHook], o.Annotations["argocd.argoproj.io/hook"])
+	if name := o.Annotations["meta.helm.sh/release-name"]; name != "" {
+		h.Release = Name{releases, o.Annotations["meta.helm.sh/release-namespace"], name}
+	}
+	if o.Labels["owner"] == "helm" {
+		h.ReleaseStatus = o.Labels["status"]
+	}
 	h.Generated = o.Labels["endpoints.kubernetes.io/managed-by"] == "endpoint-controller" ||
 		strings.HasSuffix(o.Labels["endpointslice.kubernetes.io/managed-by"], "controller.k8s.io")
 	if uid := o.Annotations["kubernetes.io/service-account.uid"]; o.Kind == "Secret" && uid != "" { // a token is deleted with its account
-		h.Owners = append(h.Owners, metav1.OwnerReference{APIVersion: "v1", Kind: "ServiceAccount", Name: o.Annotations["kubernetes.io/service-account.name"], UID: types.UID(uid)})
+		h.Owners = append(h.Owners, metav1.OwnerReference{APIVersion: "v1", Kind: "ServiceAccount", Name: o.Annotations[tokenAccount], UID: types.UID(uid)})
 	}
 	return h
 }
@@ -104,42 +124,4 @@ func field(message []byte, path ...protowire.Number) []byte {
 		}
 	}
 	return message
-}
-
-// withField replaces a nested protobuf field, or removes it if content is nil. Unlike decoding and
-// encoding again, that keeps the fields of a newer Kubernetes.
-func withField(message, content []byte, path ...protowire.Number) []byte {
-	if len(path) > 1 {
-		content = withField(field(message, path[0]), content, path[1:]...)
-	}
-	var before, after []byte
-	for {
-		number, _, size := protowire.ConsumeField(message)
-		if size < 0 {
-			break
-		} else if number < path[0] {
-			before = append(before, message[:size]...)
-		} else if number > path[0] {
-			after = append(after, message[:size]...)
-		}
-		message = message[size:]
-	}
-	if content != nil {
-		before = protowire.AppendBytes(protowire.AppendTag(before, path[0], protowire.BytesType), content)
-	}
-	return append(before, after...)
-}
-
-// edited changes one field of a stored value: a protobuf value as withField does, and any other
-// with inJSON. The API server reads JSON, whichever encoding it writes.
-func edited(value []byte, inJSON func(map[string]any), content []byte, path ...protowire.Number) ([]byte, error) {
-	if message, is := bytes.CutPrefix(value, []byte(protobufMagic)); is {
-		return append([]byte(protobufMagic), withField(message, content, slices.Insert(path, 0, envelopeRaw)...)...), nil
-	}
-	all, err := fields(value)
-	if err != nil {
-		return nil, err
-	}
-	inJSON(all)
-	return json.Marshal(all)
 }

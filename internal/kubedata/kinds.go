@@ -30,6 +30,15 @@ const (
 	claims       = "persistentvolumeclaims"
 	volumes      = "persistentvolumes"
 	statefulSets = "statefulsets"
+	// releases stands for Helm's releases. No key has this path.
+	releases = "helm"
+)
+
+// OpenShift keeps its own kinds below a second prefix. Here their paths begin with openShiftPath.
+const (
+	openShiftMainPrefix = "/kubernetes.io/"
+	openShiftPrefix     = "/openshift.io/"
+	openShiftPath       = "openshift/"
 )
 
 // builtIn has a line for each kind: its path, its scope, Kind.group, and further names. A kind
@@ -37,6 +46,7 @@ const (
 const builtIn = `configmaps ns ConfigMap cm
 controllers ns ReplicationController replicationcontrollers rc
 events ns Event ev
+helm ns Helm
 limitranges ns LimitRange limits
 minions - Node nodes no
 namespaces - Namespace ns
@@ -74,6 +84,12 @@ priorityclasses - PriorityClass.scheduling.k8s.io pc
 storageclasses - StorageClass.storage.k8s.io sc
 volumeattributesclasses - VolumeAttributesClass.storage.k8s.io vac`
 
+const openShiftKinds = `openshift/buildconfigs ns BuildConfig.build.openshift.io bc
+openshift/deploymentconfigs ns DeploymentConfig.apps.openshift.io dc
+openshift/imagestreams ns ImageStream.image.openshift.io is
+openshift/routes ns Route.route.openshift.io
+`
+
 // Name is where an object is stored: PREFIX/Path/Namespace/Name.
 type Name struct{ Path, Namespace, Name string }
 
@@ -84,6 +100,8 @@ func (n Name) compare(m Name) int {
 func isCustom(path string) bool {
 	return strings.Contains(path, ".") && path != definitions && !strings.HasPrefix(path, "apiregistration.k8s.io/")
 }
+
+func (n Name) isContainer() bool { return n.Path == namespaces || n.Path == definitions }
 
 // containers returns the namespace and the CRD whose deletion takes the object.
 func (n Name) containers() (all []Name) {
@@ -105,7 +123,11 @@ type Catalog struct {
 
 func newCatalog(prefix string) Catalog {
 	c := Catalog{prefix, map[string]Kind{}, map[string]string{}}
-	for line := range strings.Lines(builtIn) {
+	lines := builtIn
+	if prefix == openShiftMainPrefix {
+		lines = openShiftKinds + lines
+	}
+	for line := range strings.Lines(lines) {
 		words := strings.Fields(line)
 		kind, group, _ := strings.Cut(words[2], ".")
 		c.add(words[0], Kind{kind, group, words[3:], words[1] == "ns"})
@@ -147,12 +169,16 @@ func (c Catalog) read(n Name, value []byte) header {
 // parse returns the name in a key. Events and the API server's own records have none.
 func (c Catalog) parse(key string) (Name, bool) {
 	rest, ours := strings.CutPrefix(key, c.Prefix)
+	if own, is := strings.CutPrefix(key, openShiftPrefix); is && c.Prefix == openShiftMainPrefix {
+		rest, ours = openShiftPath+own, !strings.HasPrefix(own, "oauth/") // a revoked login must not come back
+	}
 	parts := strings.Split(rest, "/")
-	if len(parts) > 2 && (strings.Contains(parts[0], ".") || parts[0] == "services") {
+	hasLongPath := strings.Contains(parts[0], ".") || parts[0] == "services" || parts[0]+"/" == openShiftPath
+	if len(parts) > 2 && hasLongPath {
 		parts = slices.Replace(parts, 0, 2, parts[0]+"/"+parts[1])
 	}
 	switch {
-	case !ours || slices.Contains([]string{"events", "masterleases", "peerserverleases", "ranges"}, parts[0]):
+	case !ours || slices.Contains([]string{"events", "masterleases", "peerserverleases", "ranges", releases}, parts[0]):
 	case len(parts) == 2:
 		return Name{parts[0], "", parts[1]}, true
 	case len(parts) == 3:
@@ -163,10 +189,14 @@ func (c Catalog) parse(key string) (Name, bool) {
 
 // key is the key of an object. Without a name, it is the prefix of a kind or of its part of a namespace.
 func (c Catalog) key(n Name) string {
-	if n.Namespace == "" {
-		return c.Prefix + n.Path + "/" + n.Name
+	kind := c.Prefix + n.Path
+	if own, is := strings.CutPrefix(n.Path, openShiftPath); is && c.Prefix == openShiftMainPrefix {
+		kind = openShiftPrefix + own
 	}
-	return c.Prefix + n.Path + "/" + n.Namespace + "/" + n.Name
+	if n.Namespace == "" {
+		return kind + "/" + n.Name
+	}
+	return kind + "/" + n.Namespace + "/" + n.Name
 }
 
 // owner returns where a dependent's owner is stored. Its Path is empty if the kind is unknown.

@@ -18,16 +18,23 @@ import (
 
 const defaultPrefix = "/registry/"
 
+// current is an object in the running cluster.
+type current struct {
+	Name
+	header
+	Created, Modified int64 // revisions
+}
+
 // live reads the running cluster. It keeps its first error, after which nothing that it returns counts.
 type live struct {
 	Catalog
 	etcd    putback.Etcd
-	headers map[Name]*header // nil: missing
+	headers map[Name]*current // nil: missing
 	err     error
 }
 
 func newLive(c Catalog, etcd putback.Etcd) *live {
-	return &live{Catalog: c, etcd: etcd, headers: map[Name]*header{}}
+	return &live{Catalog: c, etcd: etcd, headers: map[Name]*current{}}
 }
 
 func (l *live) each(ctx context.Context, in keytable.Range, use func(Name, *mvccpb.KeyValue)) {
@@ -48,7 +55,7 @@ func (l *live) get(ctx context.Context, n Name) (found *mvccpb.KeyValue) {
 }
 
 // header returns that of the object with this name, or nil if there is none.
-func (l *live) header(ctx context.Context, n Name) *header {
+func (l *live) header(ctx context.Context, n Name) *current {
 	if _, known := l.headers[n]; !known {
 		l.load(ctx, []Name{n})
 	}
@@ -65,31 +72,17 @@ func (l *live) load(ctx context.Context, names []Name) {
 	for _, keys := range groups {
 		l.each(ctx, keytable.Range{From: slices.Min(keys), To: slices.Max(keys) + "\x00"}, func(n Name, kv *mvccpb.KeyValue) {
 			if _, wanted := l.headers[n]; wanted {
-				l.headers[n] = new(headerOf(kv.Value))
+				l.headers[n] = &current{n, headerOf(kv.Value), kv.CreateRevision, kv.ModRevision}
 			}
 		})
 	}
 }
 
-// terminating says that a deletion is under way if the object with this name is terminating, or returns "".
-func (l *live) terminating(ctx context.Context, n Name) string {
-	h := l.header(ctx, n)
-	if h == nil || h.Terminating == nil {
-		return ""
-	}
-	if len(h.Finalizers) > 0 {
-		return underWay(fmt.Sprintf("%s waits for its finalizers (%s)", l.ref(n), human.Escaped(strings.Join(h.Finalizers, ", "))))
-	}
-	return underWay(l.ref(n).String() + " is terminating")
-}
-
-func underWay(why string) string {
-	return "the deletion is still under way: " + why + "; run the command again when it is gone"
-}
-
-// NewSearch reads the prefix and the custom kinds from the running cluster, which is at now. It
-// fails if a named object is still terminating.
+// NewSearch reads the prefix and the custom kinds from the running cluster, which is at now.
 func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Point) (s Search, err error) {
+	if err := q.Check(); err != nil {
+		return s, err
+	}
 	prefix := strings.TrimSuffix(path.Join("/", q.Prefix), "/") + "/" // as the API server does
 	if q.Prefix == "" {
 		if prefix, err = findPrefix(ctx, etcd); err != nil {
@@ -105,19 +98,25 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 	} else if !isUsed {
 		s.Warnings = []string{fmt.Sprintf("etcd has no key below %s; check that this is the API server's --etcd-prefix", human.Escaped(prefix))}
 	}
-	for _, object := range q.Objects {
-		kind, _, _ := strings.Cut(object, "/")
+	kinds := slices.Clone(q.Kinds)
+	var names []Name
+	for _, t := range q.targets() {
+		kinds, names = append(kinds, t.kind()), append(names, t.names(l.Catalog)...)
+	}
+	for _, kind := range kinds {
 		if err := l.checkKind(kind); err != nil {
 			return s, err
 		}
-		for _, n := range q.names(l.Catalog, object) {
-			if n.Path == "events" {
-				return s, errors.New("events are never brought back; `quorate data get --decode` prints one")
-			}
-			if why := l.terminating(ctx, n); why != "" {
-				return s, errors.New("nothing was written, because " + why)
-			}
-			s.Exists = s.Exists || l.header(ctx, n) != nil
+	}
+	l.load(ctx, names)
+	for _, n := range names {
+		if n.Path == "events" {
+			return s, errors.New("events are never brought back; `quorate data get --decode` prints one")
+		}
+		now := l.header(ctx, n)
+		s.Exists = s.Exists || now != nil || n.Path == releases && len(l.records(ctx, n)) > 0
+		if now != nil {
+			s.Live = append(s.Live, *now)
 		}
 	}
 	return s, l.err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Controllers run while the objects are written. DESIGN.md gives the reason for each rule here.
@@ -36,7 +35,8 @@ func rankOf(c *candidate) rank {
 		if c.Opaque {
 			return rankOpaque
 		}
-	case "deployments", statefulSets, "daemonsets", "replicasets", "controllers", "cronjobs", "jobs", "pods", "ingress", "horizontalpodautoscalers":
+	case "deployments", statefulSets, "daemonsets", "replicasets", "controllers", "cronjobs", "jobs", "pods", "ingress", "horizontalpodautoscalers",
+		openShiftPath + "deploymentconfigs", openShiftPath + "buildconfigs":
 		return rankWorkload
 	}
 	if isCustom(c.Path) {
@@ -86,9 +86,13 @@ func (p *Plan) order() {
 // families returns the groups that each need one transaction, in order.
 func (p *Plan) families() (all []batch) {
 	depths, dependents := map[Name]int{}, map[*candidate][]*candidate{}
-	for _, c := range p.creates() {
+	for _, c := range p.where((*candidate).isDue) {
 		switch depth := p.depth(c, depths); {
-		case depth == 1 && rankOf(p.lastOwner(c)) > rankNamespace && p.lastOwner(c).Action == Create:
+		case !c.returns() && rankOf(c) == rankOpaque: // before the workloads, which would start with the newer content
+			all = append(all, batch{[]*candidate{c}, 1, rankPassive})
+		case !c.returns(): // it exists, and keeps its owners
+			all = append(all, batch{[]*candidate{c}, 1, rankOf(c)})
+		case depth == 1 && rankOf(p.lastOwner(c)) > rankNamespace && p.lastOwner(c).returns() && p.lastOwner(c).isDue():
 			dependents[p.lastOwner(c)] = append(dependents[p.lastOwner(c)], c)
 		case depth > 1 && isRolloutHistory(c.Path):
 			c.Action = LeftOut
@@ -135,7 +139,7 @@ func (p *Plan) family(objects []*candidate, depth int) (parts []batch) {
 // disown lets a claim come before its owner, when the two cannot share a transaction.
 func (p *Plan) disown(c *candidate) batch {
 	p.disowned[c.Name] = true
-	c.Note = strings.TrimPrefix(c.Note+"; it comes back before its owner, and so without its ownerReferences", "; ")
+	c.addNote("it comes back before its owner, and so without its ownerReferences")
 	return batch{[]*candidate{c}, 1, rankPassive}
 }
 

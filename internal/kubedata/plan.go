@@ -2,11 +2,12 @@ package kubedata
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -29,12 +30,23 @@ type Plan struct {
 	byName     map[Name]*candidate
 	reserve    []*mvccpb.KeyValue // the API server's allocation records
 	batches    []batch
-	disowned   map[Name]bool // claims that are written without their owners
+	disowned   map[Name]bool              // claims that are written without their owners
+	replaced   map[Name][sha256.Size]byte // a digest of the content that Replace overwrites
+	// quiet is how long nothing must be deleted before a deletion that is under way counts as stopped. It is 0 without one.
+	quiet time.Duration
 }
 
 // Prepare compares what Find has found with the running cluster.
 func Prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt) (*Plan, error) {
-	p := &Plan{Preview: found.Preview, found: found, live: newLive(found.Catalog, etcd), values: values, byName: map[Name]*candidate{}, disowned: map[Name]bool{}}
+	p, err := prepare(ctx, etcd, found, values, func(*Plan) {})
+	p.Refused = p.refusal()
+	return p, err
+}
+
+// prepare lets restrict take back writes, before it checks what depends on them.
+func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt, restrict func(*Plan)) (*Plan, error) {
+	p := &Plan{Preview: found.Preview, found: found, live: newLive(found.Catalog, etcd), values: values}
+	p.byName, p.disowned, p.replaced = map[Name]*candidate{}, map[Name]bool{}, map[Name][sha256.Size]byte{}
 	p.Deletions, p.Objects = append([]Deletion{}, p.Deletions...), []Object{}
 	var names []Name
 	for _, d := range p.Deletions {
@@ -47,19 +59,41 @@ func Prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.Read
 	p.live.load(ctx, names)
 	for i := range p.Deletions {
 		d, now := &p.Deletions[i], p.live.header(ctx, names[i])
-		d.UnderWay, d.Exists = d.UnderWay && now != nil && now.Terminating != nil, now != nil
+		isMarked := now != nil && p.isMarkedRecord(now)
+		d.Exists = now != nil && !isMarked
+		d.UnderWay = d.UnderWay && now != nil && (now.Terminating != nil || isMarked)
 	}
-	if p.Refused = p.stillDeleting(ctx); p.Refused == "" {
-		p.keepExisting(ctx)
-		p.checkAddresses(ctx)
-		p.blockOrphans(ctx)
-		p.checkStorage(ctx)
-		p.blockOrphans(ctx)
-		p.order()
-		p.reserveAddresses()
-		p.describe()
-	}
+	p.compare(ctx)
+	restrict(p)
+	p.checkReleases(ctx)
+	p.checkAddresses(ctx)
+	p.checkAllotments(ctx)
+	p.blockOrphans(ctx)
+	p.checkStorage(ctx)
+	p.blockOrphans(ctx)
+	p.checkCancels(ctx)
+	p.order()
+	p.reserveAddresses()
+	p.describe()
+	p.describeForeign(ctx)
 	return p, errors.Join(p.live.err, p.err)
+}
+
+// refusal says why nothing is to be written, or returns "". A name that cannot come back does not
+// stop a cancellation, which may be all that keeps a volume.
+func (p *Plan) refusal() string {
+	if cancels := p.where(func(c *candidate) bool { return c.Action == Cancel }); len(cancels) > 0 {
+		if p.found.Query.Version >= Version {
+			return ""
+		}
+		return fmt.Sprintf("the deletion is still under way: %s is terminating; to cancel that, run the command with quorate 0.5.0 or later", p.live.ref(cancels[0].Name))
+	}
+	for _, c := range p.candidates {
+		if c.Named && c.Action == Blocked {
+			return fmt.Sprintf("%s cannot come back: %s", p.live.ref(c.Name), c.Note)
+		}
+	}
+	return ""
 }
 
 func (p *Plan) value(c *candidate) []byte {
@@ -70,20 +104,41 @@ func (p *Plan) value(c *candidate) []byte {
 	return value
 }
 
-// creates returns the objects to create: all, or those with one of these paths.
-func (p *Plan) creates(paths ...string) []*candidate {
-	return slices.DeleteFunc(slices.Clone(p.candidates), func(c *candidate) bool {
-		return c.Action != Create || len(paths) > 0 && !slices.Contains(paths, c.Path)
-	})
+func (p *Plan) where(is func(*candidate) bool) []*candidate {
+	return slices.DeleteFunc(slices.Clone(p.candidates), func(c *candidate) bool { return !is(c) })
 }
+
+// creates returns the objects with a path that are to be created.
+func (p *Plan) creates(path string) []*candidate {
+	return p.where(func(c *candidate) bool { return c.Path == path && c.Action == Create })
+}
+
+// returning is creates with the objects whose deletion is to be cancelled.
+func (p *Plan) returning(path string) []*candidate {
+	return p.where(func(c *candidate) bool { return c.Path == path && c.returns() })
+}
+
+// returns reports that the old object itself is brought back.
+func (c *candidate) returns() bool { return c.Action == Create || c.Action == Cancel }
+
+// isStopping reports that the object can be created only when its terminating self has gone.
+func (c *candidate) isStopping() bool { return c.Action == Create && c.now != nil }
+
+// isDue reports that the object can be written now.
+func (c *candidate) isDue() bool { return c.Action.writes() && !c.isStopping() }
 
 // future returns the header that a name will have after the writes, or nil.
 func (p *Plan) future(ctx context.Context, n Name) *header {
-	if c := p.byName[n]; c != nil && c.Action == Create {
+	if c := p.byName[n]; c != nil && c.returns() {
 		return &c.header
 	}
-	if h := p.live.header(ctx, n); h != nil && h.Terminating == nil {
-		return h
+	return p.present(ctx, n)
+}
+
+// present returns the header of an object that exists and is not terminating, or nil.
+func (p *Plan) present(ctx context.Context, n Name) *header {
+	if now := p.live.header(ctx, n); now != nil && now.Terminating == nil {
+		return &now.header
 	}
 	return nil
 }
@@ -101,103 +156,60 @@ func (p *Plan) isGarbage(ctx context.Context, n Name, h header, find func(contex
 	})
 }
 
-// stillDeleting says what the deletions have yet to take, or returns "". Pods that a controller
-// makes again do not count, because one on a dead node never goes.
-func (p *Plan) stillDeleting(ctx context.Context) string {
-	for _, c := range p.creates() {
-		for _, n := range append(c.containers(), c.Name) {
-			if why := p.live.terminating(ctx, n); why != "" {
-				return why
-			}
-		}
-		if now := p.live.header(ctx, c.Name); now != nil && p.isGarbage(ctx, c.Name, *now, p.live.header) {
-			return underWay(fmt.Sprintf("the garbage collector has not deleted %s yet", p.live.ref(c.Name)))
-		}
-	}
-	return ""
-}
-
-func (p *Plan) keepExisting(ctx context.Context) {
-	for _, c := range p.creates() {
-		switch now := p.live.header(ctx, c.Name); {
-		case now == nil:
-		case now.UID == c.UID:
-			c.Action = Exists
-		case now.Opaque || c.Opaque:
-			c.Action, c.Note = Exists, "it has been changed, or created again"
-		default:
-			c.Action, c.Note = Exists, "it was created again, so the deleted one does not come back"
-		}
-	}
-}
-
 // blockOrphans leaves out what would lack its namespace, its CRD or its owners.
 func (p *Plan) blockOrphans(ctx context.Context) {
 	for changed := true; changed; {
 		changed = false
-		for _, c := range p.creates() {
+		for _, c := range p.where((*candidate).returns) {
 			if i := slices.IndexFunc(c.Needs, func(n Name) bool { return p.future(ctx, n) == nil }); i >= 0 {
-				c.Action, c.Note = Blocked, fmt.Sprintf("%s does not exist; undelete or create that first", p.live.ref(c.Needs[i]))
+				p.blockFor(ctx, c, c.Needs[i], fmt.Sprintf("%s does not exist; undelete or create that first", p.live.ref(c.Needs[i])))
 			} else if p.isGarbage(ctx, c.Name, c.header, p.future) {
 				owner := p.live.owner(c.Name, c.Owners[0])
-				c.Action, c.Note = Blocked, fmt.Sprintf("its owner %s is gone or was replaced, so Kubernetes would delete it again", p.live.ref(owner).Short())
-				if o := p.byName[owner]; o != nil && o.Action == LeftOut && o.Note == "" {
-					c.Action, c.Note = LeftOut, ""
+				p.blockFor(ctx, c, owner, fmt.Sprintf("its owner %s is gone or was replaced, so Kubernetes would delete it again", p.live.ref(owner).Short()))
+				// A new owner makes its own ReplicaSets and Jobs.
+				c.Missing = c.Named || !isRolloutHistory(c.Path) && c.Path != "jobs"
+				if o := p.byName[owner]; o != nil && o.Action == LeftOut {
+					c.outcome = outcome{Action: LeftOut, Missing: c.Named}
+					if o.Note != "" || c.Named {
+						c.Note = fmt.Sprintf("its owner %s is left out", p.live.ref(owner).Short())
+					}
 				}
 			}
-			changed = changed || c.Action != Create
+			changed = changed || !c.returns()
 		}
+	}
+}
+
+// blockFor blocks an object for lack of another, which is terminating or gone.
+func (p *Plan) blockFor(ctx context.Context, c *candidate, needed Name, ifGone string) {
+	if now := p.live.header(ctx, needed); now != nil && now.Terminating != nil {
+		c.block("%s is being deleted, and would take it again; undelete that", p.live.ref(needed))
+	} else {
+		c.block("%s", ifGone)
 	}
 }
 
 // describe fills in the preview.
 func (p *Plan) describe() {
+	p.UnderWay = p.quiet > 0
+	var all []*candidate
 	for _, b := range p.batches {
-		for _, c := range b.objects {
-			o := Object{p.live.ref(c.Name), Create, p.grants(c), c.Note}
-			p.Objects = append(p.Objects, o)
-			p.Space.Created, p.Space.Growth = p.Space.Created+1, p.Space.Growth+2*putback.Growth(len(o.Key)+int(c.Size)) // putback.Put writes twice
-		}
+		all = append(all, b.objects...)
 	}
-	for _, c := range p.candidates {
-		ref := p.live.ref(c.Name)
-		if c.Action != Create {
-			p.Objects = append(p.Objects, Object{Ref: ref, Action: c.Action, Note: c.Note})
-		}
-		if c.Named && c.Action == Blocked {
-			p.Refused = fmt.Sprintf("%s cannot come back: %s", ref, c.Note)
+	for _, c := range append(all, p.where(func(c *candidate) bool { return !c.isDue() })...) {
+		o := p.object(c)
+		p.Objects = append(p.Objects, o)
+		if c.Action.writes() {
+			p.Space.Created++
+			p.Space.Growth += 2 * putback.Growth(len(o.Key)+int(c.Size)) // putback.Put may write it twice
 		}
 	}
 }
 
-// grants says which rights an object gives, or returns "".
-func (p *Plan) grants(c *candidate) string {
-	type subject struct{ Kind, Name string }
-	var o struct {
-		Type     string
-		RoleRef  subject
-		Subjects []subject
+func (p *Plan) object(c *candidate) Object {
+	o := Object{Ref: p.live.ref(c.Name), Action: c.Action, Note: c.Note, Missing: c.Missing, Replaceable: c.Replaceable}
+	if c.returns() || c.Action == Replace {
+		o.Grants = p.grants(c)
 	}
-	switch c.Path {
-	case "roles", "clusterroles":
-		return "its rules, to all who are bound to it"
-	case "serviceaccounts":
-		return "its unexpired tokens work again"
-	case "secrets":
-		if readInto(p.value(c), &o) != nil {
-			return ""
-		} else if o.Type == "kubernetes.io/service-account-token" || o.Type == "bootstrap.kubernetes.io/token" {
-			return "this token works again"
-		}
-	case "rolebindings", "clusterrolebindings":
-		if readInto(p.value(c), &o) != nil || len(o.Subjects) == 0 {
-			return "its role, to its subjects"
-		}
-		var to []string
-		for _, s := range o.Subjects {
-			to = append(to, s.Kind+" "+s.Name)
-		}
-		return o.RoleRef.Kind + " " + o.RoleRef.Name + " to " + strings.Join(to, ", ")
-	}
-	return ""
+	return o
 }

@@ -1,29 +1,12 @@
 package kubedata
 
 import (
-	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config/human"
 )
-
-// Query names the objects to bring back. Without any, it asks what was deleted.
-type Query struct {
-	Objects   []string `json:"objects,omitempty"`   // each as KIND/NAME
-	Namespace string   `json:"namespace,omitempty"` // "": default, or in a listing all
-	At        string   `json:"at,omitempty"`        // as for `quorate restore --at`
-	Prefix    string   `json:"etcd_prefix,omitempty"`
-}
-
-// names returns the objects that one KIND/NAME may mean.
-func (q Query) names(c Catalog, object string) (all []Name) {
-	kind, name, _ := strings.Cut(object, "/")
-	for _, path := range c.resolve(kind) {
-		all = append(all, c.named(path, cmp.Or(q.Namespace, "default"), name))
-	}
-	return all
-}
 
 // Ref names one object.
 type Ref struct {
@@ -57,18 +40,29 @@ type Deletion struct {
 	Took     int  `json:"took"`
 	UnderWay bool `json:"under_way,omitempty"`
 	Exists   bool `json:"exists,omitempty"` // an object of that name exists now
+	// Cancelled says that an undelete has stopped the deletion.
+	Cancelled bool `json:"cancelled,omitempty"`
+	// Routine says why the deletion was probably no mistake.
+	Routine Routine `json:"routine,omitempty"`
+	// PartOf is the Helm release whose uninstall deleted the object. The release has an entry too.
+	PartOf *Ref `json:"part_of,omitempty"`
 }
 
 // Action is what becomes of an object.
 type Action string
 
-// Only Create writes.
+// The first four write.
 const (
 	Create  Action = "create"
+	Cancel  Action = "cancel"  // its deletion, which is under way
+	Replace Action = "replace" // the content of a newer object with its name
+	Rewrite Action = "rewrite" // unchanged, because an earlier run left it without a revision of its own
 	Exists  Action = "exists"
 	LeftOut Action = "left_out" // without a note: a controller makes it again
 	Blocked Action = "blocked"  // it cannot come back
 )
+
+func (a Action) writes() bool { return a == Create || a == Cancel || a == Replace || a == Rewrite }
 
 // Object is one line of a preview.
 type Object struct {
@@ -76,38 +70,55 @@ type Object struct {
 	Action Action `json:"action"`
 	Grants string `json:"grants,omitempty"` // the rights that it gives
 	Note   string `json:"note,omitempty"`
+	// Missing says that the object, or a claim's data, does not come back. Note says why.
+	Missing bool `json:"missing,omitempty"`
+	// Replaceable says that Query.Replace would bring its content back.
+	Replaceable bool `json:"replaceable,omitempty"`
 }
 
 // Preview is what was deleted, and what bringing it back would write. It holds no values.
 type Preview struct {
-	Prefix string `json:"etcd_prefix"`
+	Version int    `json:"version,omitempty"` // of the agent
+	Prefix  string `json:"etcd_prefix"`
 	// From and To bound the part of the history that was searched.
 	From      cluster.Point `json:"from"`
 	To        cluster.Point `json:"to"`
 	Deletions []Deletion    `json:"deletions"`
-	Objects   []Object      `json:"objects"` // those to create come first, in their order
+	Objects   []Object      `json:"objects"` // those to write come first, in their order
 	// Reserves names the ports and addresses that are marked as taken in the API server's records.
 	Reserves []string `json:"reserves,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// UnderWay says that a deletion goes on until the writes stop it.
+	UnderWay bool `json:"under_way,omitempty"`
 	// Refused is why nothing can be written.
 	Refused string `json:"refused,omitempty"`
 }
 
-// Creates counts the objects to write.
-func (p Preview) Creates() (n int) {
+// Writes counts the objects to write.
+func (p Preview) Writes() (n int) {
 	for _, o := range p.Objects {
-		if o.Action == Create {
+		if o.Action.writes() {
 			n++
 		}
 	}
 	return n
 }
 
+// Missing returns the objects that would not be back after the writes.
+func (p Preview) Missing() []Object {
+	return slices.DeleteFunc(slices.Clone(p.Objects), func(o Object) bool { return !o.Missing })
+}
+
 // Result is what was written.
 type Result struct {
-	Created int `json:"created"`
+	Created   int `json:"created"`
+	Cancelled int `json:"cancelled,omitempty"`
+	Replaced  int `json:"replaced,omitempty"`
+	Rewritten int `json:"rewritten,omitempty"`
 	// Conflicts were not written: meanwhile someone else took the name, the owner's name or the port.
 	Conflicts []Ref `json:"conflicts,omitempty"`
 	// Vanished were written, and then deleted again at once.
 	Vanished []Ref `json:"vanished,omitempty"`
+	// Missing are the other objects that are not back, including those that the preview named.
+	Missing []Object `json:"missing,omitempty"`
 }

@@ -36,7 +36,8 @@ type rig struct {
 	read   int      // periods
 	stored int      // the length of the log in the store; 0: all
 
-	givenPrefix  string // --etcd-prefix
+	query        Query // without its objects and --at
+	until        cluster.Point
 	transactions []string
 	beforeTxn    func() error
 	repeatFails  func() error    // for a put of the value that a key has, which transactions leaves out
@@ -44,13 +45,15 @@ type rig struct {
 }
 
 type logged struct {
-	key   string
-	value []byte // nil: a delete
-	at    time.Time
+	key     string
+	value   []byte // nil: a delete
+	at      time.Time
+	putBack bool
 }
 
 func newRig(t *testing.T) *rig {
 	r := &rig{t: t, prefix: defaultPrefix, empty: filepath.Join(t.TempDir(), "db"), keys: map[string]*mvccpb.KeyValue{}, starts: []int{0}, shared: map[string]bool{}}
+	r.query = Query{Version: Version, Namespace: "shop"}
 	db, err := bbolt.Open(r.empty, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
 	r.must(err)
 	r.must(errors.Join(db.Update(func(tx *bbolt.Tx) error {
@@ -69,7 +72,7 @@ func (r *rig) must(err error) {
 }
 
 func (r *rig) write(key string, value []byte) {
-	r.log = append(r.log, logged{key, value, time.Now()})
+	r.log = append(r.log, logged{key, value, time.Now(), false})
 	delete(r.shared, key)
 	created := cmp.Or(r.keys[key].GetCreateRevision(), r.now().Revision)
 	if r.keys[key] = (&mvccpb.KeyValue{Key: []byte(key), Value: value, CreateRevision: created, ModRevision: r.now().Revision}); value == nil {
@@ -176,8 +179,13 @@ func (r *rig) replay(length int, each func(keytable.Change)) *keytable.Table {
 	r.must(err)
 	r.t.Cleanup(func() { table.Close() })
 	table.OnChange = each
+	r.advance(table, length)
+	return table
+}
+
+func (r *rig) advance(table *keytable.Table, length int) {
 	store := table.Store(&lease.FakeLessor{}, nil)
-	for _, l := range r.log[:length] {
+	for _, l := range r.log[table.Revision()-1 : length] {
 		txn := store.Write(traceutil.TODO())
 		if l.value != nil {
 			txn.Put([]byte(l.key), l.value, 0)
@@ -186,7 +194,6 @@ func (r *rig) replay(length int, each func(keytable.Change)) *keytable.Table {
 		}
 		txn.End()
 	}
-	return table
 }
 
 func (r *rig) Read(_ context.Context, period int, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, _ error) {
@@ -195,6 +202,7 @@ func (r *rig) Read(_ context.Context, period int, each func(keytable.Change, fun
 	from = r.point(r.starts[period])
 	r.replay(end, func(c keytable.Change) {
 		if c.Revision > from.Revision {
+			c.PutBack = r.log[c.Revision-2].putBack
 			each(c, func() cluster.Point { return r.point(int(c.Revision) - 1) })
 		}
 	})
@@ -202,8 +210,10 @@ func (r *rig) Read(_ context.Context, period int, each func(keytable.Change, fun
 }
 
 func (r *rig) States(_ context.Context, at []cluster.Point, each func(int, *keytable.Table) error) (err error) {
+	table := r.replay(0, nil)
 	for i := 0; i < len(at) && err == nil; i++ {
-		err = each(i, r.replay(int(at[i].Revision)-1, nil))
+		r.advance(table, int(at[i].Revision)-1)
+		err = each(i, table)
 	}
 	return err
 }
@@ -247,6 +257,7 @@ func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) 
 	for _, op := range q.Success {
 		put := op.GetRequestPut()
 		r.write(string(put.Key), put.Value)
+		r.log[len(r.log)-1].putBack = true
 		kv := r.keys[string(put.Key)]
 		if kv.CreateRevision == kv.ModRevision {
 			kv.CreateRevision = revision
@@ -267,12 +278,16 @@ func (r *rig) LeaseExists(context.Context, int64) (bool, error) { return false, 
 func (r *rig) plan(at cluster.Point, objects ...string) (*Plan, error) {
 	ctx := r.t.Context()
 	r.read, r.transactions = 0, nil
-	s, err := NewSearch(ctx, r, Query{Objects: objects, Namespace: "shop", Prefix: r.givenPrefix}, r.now())
+	q, now := r.query, r.now()
+	if q.Objects, now.Time = objects, time.Now(); !isZero(at) {
+		q.At = at.At()
+	}
+	s, err := NewSearch(ctx, r, q, now)
 	if err != nil {
 		return nil, err
 	}
 	var values bytes.Buffer
-	found, err := Find(ctx, r, s, at, &values)
+	found, err := Find(ctx, r, s, at, r.until, &values)
 	if err != nil {
 		return nil, err
 	}

@@ -29,25 +29,25 @@ func (v volume) isReclaimed() bool {
 
 // checkStorage says which data is gone, and keeps a write from deleting more or hiding the loss.
 func (p *Plan) checkStorage(ctx context.Context) {
-	for _, c := range p.creates(volumes) {
+	for _, c := range p.returning(volumes) {
 		var v volume
 		if readInto(p.value(c), &v) != nil || !v.isReclaimed() {
 			continue
 		}
 		if claim := p.live.header(ctx, v.claim()); claim == nil || claim.UID != v.Spec.ClaimRef.UID {
-			c.Action, c.Note = Blocked, "its claim is gone and it is not retained, so Kubernetes would delete it again, with any data that is left"
-		} else {
+			c.block("its claim is gone and it is not retained, so Kubernetes would delete it again, with any data that is left")
+		} else if c.Action == Create {
 			c.Note = "it was not retained, so its data may have been deleted; only the object comes back"
 		}
 	}
-	for _, c := range p.creates(claims) {
-		c.Note = p.dataOf(ctx, c)
+	for _, c := range p.returning(claims) {
+		c.Note, c.Missing = p.dataOf(ctx, c)
 	}
-	for _, c := range p.creates(statefulSets) {
+	for _, c := range p.returning(statefulSets) {
 		for _, claim := range claimsOf(c.Name, p.value(c)) {
 			set, ref, old := p.live.ref(c.Name).Short(), p.live.ref(claim), p.byName[claim]
 			switch future := p.future(ctx, claim); {
-			case c.Action != Create:
+			case !c.returns():
 			case future == nil && slices.Contains(c.Claims, claim):
 				p.blockWithOwners(c, fmt.Sprintf("%s would start on a new, empty volume; name %s too, or create that claim first", set, ref))
 			case future == nil:
@@ -61,38 +61,49 @@ func (p *Plan) checkStorage(ctx context.Context) {
 
 // blockWithOwners also holds back the owners, whose operator would create the object anew.
 func (p *Plan) blockWithOwners(c *candidate, why string) {
-	if c.Action == Create && rankOf(c) > rankPassive {
-		c.Action, c.Note = Blocked, why
+	if c.returns() && rankOf(c) > rankPassive {
+		c.block("%s", why)
 		for _, o := range p.owners(c) {
 			p.blockWithOwners(o, why)
 		}
 	}
 }
 
-// dataOf says why a claim does not get its data back, or returns "". Such a claim is still
-// written: its pods then wait, and do not start on an empty volume.
-func (p *Plan) dataOf(ctx context.Context, c *candidate) string {
-	var claim struct{ Spec struct{ VolumeName string } }
-	if readInto(p.value(c), &claim) != nil {
-		return "it cannot be read, so its volume was not checked"
+// dataOf says why a claim may not get its data back, and whether that is certain. Such a claim is
+// still written: its pods then wait, and do not start on an empty volume.
+func (p *Plan) dataOf(ctx context.Context, c *candidate) (note string, isLost bool) {
+	name, err := volumeOf(p.value(c))
+	if err != nil {
+		return "it cannot be read, so its volume was not checked", false
 	}
-	name := Name{volumes, "", claim.Spec.VolumeName}
-	if back := p.byName[name]; name.Name == "" || back != nil && back.Action == Create {
-		return ""
+	if back := p.byName[name]; name.Name == "" || back != nil && back.returns() {
+		return "", false
 	}
 	const lost = "; the claim will be Lost, and its pods will wait"
-	var v volume
-	switch ref := p.live.ref(name); {
-	case p.future(ctx, name) == nil:
-		return fmt.Sprintf("%s was deleted, and its data cannot come back from etcd"+lost, ref)
-	case readInto(p.live.get(ctx, name).GetValue(), &v) != nil:
-		return fmt.Sprintf("%s cannot be read, so it was not checked", ref)
-	case v.Spec.ClaimRef.Name != "" && (v.claim() != c.Name || v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != c.UID):
-		return fmt.Sprintf("%s now belongs to another claim, %s"+lost, ref, p.live.ref(v.claim()))
-	case v.isReclaimed() || v.Spec.PersistentVolumeReclaimPolicy == "Recycle":
-		return fmt.Sprintf("%s is not retained, so Kubernetes has begun to delete its data, which cannot come back from etcd", ref)
+	ref, now := p.live.ref(name), p.live.header(ctx, name)
+	if now != nil && now.Terminating != nil && c.Action == Cancel {
+		return fmt.Sprintf("%s is being deleted too, and stays only as long as this claim; undelete it as well", ref), false
 	}
-	return ""
+	var v volume
+	switch {
+	case p.future(ctx, name) == nil:
+		return fmt.Sprintf("%s was deleted, and its data cannot come back from etcd"+lost, ref), true
+	case readInto(p.live.get(ctx, name).GetValue(), &v) != nil:
+		return fmt.Sprintf("%s cannot be read, so it was not checked", ref), false
+	case v.Spec.ClaimRef.Name != "" && (v.claim() != c.Name || v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != c.UID):
+		return fmt.Sprintf("%s now belongs to another claim, %s"+lost, ref, p.live.ref(v.claim())), true
+	case c.Action == Cancel: // it has held its volume all along
+	case v.isReclaimed() || v.Spec.PersistentVolumeReclaimPolicy == "Recycle":
+		return fmt.Sprintf("%s is not retained, so Kubernetes has begun to delete its data, which cannot come back from etcd", ref), true
+	}
+	return "", false
+}
+
+// volumeOf returns the volume of a claim. It has no name if the claim is not bound.
+func volumeOf(value []byte) (Name, error) {
+	var claim struct{ Spec struct{ VolumeName string } }
+	err := readInto(value, &claim)
+	return Name{volumes, "", claim.Spec.VolumeName}, err
 }
 
 // mostReplicas bounds the claims that are checked for one StatefulSet.

@@ -57,6 +57,7 @@ func TestWhatComesBack(t *testing.T) {
 			r.mark("namespaces/shop")
 			r.put(web, `"spec":{"replicas":0}`)
 			r.del("configmaps/shop-2/other")
+			r.query.Version = 0 // a command that would not show a cancellation
 			r.undelete("ns/shop", "", "still under way: namespace/shop is terminating")
 			r.hours(30)
 			r.deleteShop()
@@ -77,7 +78,6 @@ func TestWhatComesBack(t *testing.T) {
 			r.deployment()
 			r.put(web + "-2")
 			r.del(web, web+"-2")
-			r.undelete("deploy/web", "", "still under way: the garbage collector has not deleted replicaset/web-1")
 			r.del(replicas)
 			r.undelete("rs/web-1", "", "its owner deployment/web is gone")
 			r.undelete("deploy/wbe", "", "no deletion of deployment/wbe -n shop", "\n  deployment/web -n shop")
@@ -205,7 +205,7 @@ func TestSearch(t *testing.T) {
 			r.undelete("deploy/web", "web")
 		},
 		"a wrong prefix": func(r *rig) {
-			r.givenPrefix = "/registy"
+			r.query.Prefix = "/registy"
 			r.undelete("", "", "no key below /registy/")
 		},
 		"a store that is behind": func(r *rig) {
@@ -409,7 +409,7 @@ func TestApplyBesideOthers(t *testing.T) {
 		"an owner is created meanwhile": func(r *rig) {
 			deleted(r)
 			r.once(2, func() { r.put(db, newUID) })
-			r.undelete("ns/shop", "shop | settings | web", "Created:3 Conflicts:[persistentvolumeclaim/data-db-0 -n shop statefulset/db -n shop]")
+			r.undelete("ns/shop", "shop | settings | web", "Created:3", "Conflicts:[persistentvolumeclaim/data-db-0 -n shop statefulset/db -n shop]")
 			r.holds(db, "new")
 		},
 		"an object is collected": func(r *rig) {
@@ -443,13 +443,13 @@ func TestRewindIntoADeletion(t *testing.T) {
 		f.insert(d)
 	}
 	got := ""
-	for _, d := range f.cascades("", cluster.Point{}) {
-		got += fmt.Sprint(d.Name, " ", d.At, " ", d.Took, "; ")
+	for _, d := range f.listing() {
+		got += fmt.Sprint(d.Name.Name, " ", d.before().At(), " ", d.took, "; ")
 	}
 	if got != "old history=1/0@9 0; shop history=1/0@19 1; shop history=2/0@100 1; " {
 		t.Errorf("the listing is %s", got)
 	}
-	if c := (&cascade{finder: f, root: root{f.of[shop][0], at(1, 19)}}); c.wasDeletedAgain(taken) {
+	if c := (&cascade{collector: f.newCollector(nil), root: root{deletion: f.of[shop][0], state: at(1, 19)}}); c.wasDeletedAgain(taken) {
 		t.Error("the second cascade counts as a later deletion")
 	}
 }

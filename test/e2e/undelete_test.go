@@ -106,7 +106,9 @@ func TestUndelete(t *testing.T) {
 		k.want("after a refusal", before)
 	}
 	want := k.deleteShop(func() {
-		refuses("still under way", "namespace/shop", "--yes")
+		if preview := r.does("undelete", agent, "namespace/shop", "--dry-run"); !strings.Contains(preview, "to cancel their deletion: 1 object") {
+			t.Errorf("the preview during the deletion:\n%s", preview)
+		}
 		now, err := k.client.Put(t.Context(), "compact_rev_key", "")
 		must(t, err)
 		_, err = k.client.Compact(t.Context(), now.Header.Revision, clientv3.WithCompactPhysical())

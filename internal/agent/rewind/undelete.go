@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -62,7 +61,7 @@ func (pr *PrefixRewinder) PreviewUndelete(ctx context.Context, q control.Undelet
 	if preview.Preview = p.shown.Preview; preview.Refused == "" {
 		preview.Refused = pr.noSpace(now, p.shown.Space)
 	}
-	if q.DryRun || preview.Refused != "" || preview.Creates() == 0 {
+	if q.DryRun || preview.Refused != "" || preview.Writes() == 0 {
 		return preview, p.Close()
 	}
 	pr.keep(p)
@@ -117,27 +116,33 @@ func (pr *PrefixRewinder) Undelete(ctx context.Context, q control.PrefixRequest)
 	if answer.Result, err = plan.Apply(ctx); err != nil {
 		answer.Failed = err.Error()
 	}
-	pr.Log.Info("brought Kubernetes objects back", "written", answer.Created, "planned", plan.Creates(), "conflicts", len(answer.Conflicts))
+	pr.Log.Info("brought Kubernetes objects back", "written", answer.Created, "cancelled", answer.Cancelled, "replaced", answer.Replaced, "planned", plan.Writes(), "conflicts", len(answer.Conflicts))
 	return answer, nil
 }
 
-// beginUndelete plans again, because the operator may have taken minutes to confirm. It journals
-// the order before the first write.
+// mostJournalled bounds the deletions that an order names.
+const mostJournalled = 200
+
+// beginUndelete checks that the preview still holds, and journals the order before the first write.
 func (pr *PrefixRewinder) beginUndelete(ctx context.Context, live *etcd.Keys, p *undeletePlan, by string) (*kubedata.Plan, error) {
 	c := pr.Dial(pr.ClientURL())
 	defer c.Close()
 	if _, err := pr.recheck(ctx, c, p.etcd, p.shown.Space); err != nil {
 		return nil, err
 	}
-	plan, err := kubedata.Prepare(ctx, live, p.found, p.values)
+	plan, err := p.shown.Confirm(ctx, live)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Equal(plan.Objects, p.shown.Objects) {
-		return nil, errors.New("the cluster has changed since the preview; run the command again")
-	}
 	order := control.Order{By: by, Command: "undelete"}
-	for _, d := range plan.Deletions {
+	if p.found.Query.Replace {
+		order.Command += " --replace"
+	}
+	for i, d := range plan.Deletions {
+		if i == mostJournalled {
+			order.Command += fmt.Sprintf(" and %d more", len(plan.Deletions)-i)
+			break
+		}
 		order.Command += fmt.Sprintf(" %q as of %s", d.Ref, d.At) // `quorate report` leaves out what is quoted
 	}
 	return plan, pr.journal(ctx, order)

@@ -147,6 +147,11 @@ func (f *Follower) Origin() Origin {
 	return o
 }
 
+// IsPutBack is Origin().Rewind, but quick enough to ask of every entry.
+func (f *Follower) IsPutBack() bool {
+	return putback.MayHaveMade(f.entry.GetData()) && f.Origin().Rewind
+}
+
 func (f *Follower) standing() answer { return answer{Index: f.Index(), Revision: f.Revision()} }
 
 // Reached reports that the table is at or after an index or a revision.

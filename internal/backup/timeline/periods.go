@@ -89,6 +89,7 @@ func (ps *Periods) Read(ctx context.Context, i int, each func(keytable.Change, f
 		defer f.Close()
 		from = f.Point()
 		f.OnChange = func(c keytable.Change) {
+			c.PutBack = f.IsPutBack()
 			each(c, func() cluster.Point {
 				return cluster.Point{Epoch: from.Epoch, History: from.History, Revision: c.Revision, Time: f.Origin().To}
 			})

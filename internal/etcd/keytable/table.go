@@ -23,6 +23,8 @@ type Change struct {
 	Value    []byte // of a put
 	Size     int    // of the value that was put or deleted
 	Lease    int64
+	// PutBack says that package putback made the change. Only a reader of the log can set it.
+	PutBack bool
 
 	table    *Table // nil: the key did not exist
 	replaced row

@@ -1,6 +1,7 @@
 package putback
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -196,6 +197,9 @@ const markKey = "quorate rewind"
 func Made(txn *pb.TxnRequest) bool {
 	return len(txn.GetFailure()) == 1 && string(txn.Failure[0].GetRequestRange().GetKey()) == markKey
 }
+
+// MayHaveMade is false for an encoded request that Made would not accept.
+func MayHaveMade(request []byte) bool { return bytes.Contains(request, []byte(markKey)) }
 
 // A request is repeated for long enough to outlast an election or a restart of the member.
 const (

@@ -1,0 +1,248 @@
+package kubedata
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config/human"
+)
+
+// root is a deletion that is to be undone.
+type root struct {
+	*deletion
+	state cluster.Point // from which its objects come back
+	named bool          // nothing is written if it cannot come back
+	// unseen says that the log does not show its beginning, so the object is terminating in state.
+	unseen bool
+}
+
+// roots returns the deletions that the query asks for. An uninstall is followed by its parts.
+func (f *finder) roots() (all []root, _ error) {
+	asked := f.namedRoots
+	if f.search.All {
+		asked = f.listedRoots
+	}
+	roots, err := asked()
+	seen := map[Name]bool{}
+	add := func(r root) {
+		if !seen[r.Name] {
+			seen[r.Name], all = true, append(all, r)
+		}
+	}
+	for _, r := range roots {
+		add(r)
+		for i, part := range r.parts {
+			add(root{deletion: part, state: stateFor(part, r.state), named: r.named && i == 0})
+		}
+		if r.Path == releases && r.Opaque {
+			f.warn("the records of %s are encrypted, so its last state and its Secrets were inferred from the order of Helm's writes; check `helm status` afterwards", f.ref(r.Name))
+		}
+	}
+	for _, r := range roots {
+		if r.partOf != nil && !seen[r.partOf.Name] && !seen[r.partOf.parts[0].Name] {
+			seen[r.partOf.Name] = true
+			f.warn("%s was deleted by `helm uninstall`; to bring back the whole release, name %s", f.ref(r.Name), f.ref(r.partOf.Name))
+		}
+	}
+	return all, err
+}
+
+// stateFor returns a shared state if that has the deleted object, or else its own last one.
+func stateFor(d *deletion, shared cluster.Point) cluster.Point {
+	if inOneHistory(shared, d.first()) && d.created <= shared.Revision {
+		return shared
+	}
+	return d.before()
+}
+
+// listedRoots returns the roots for --all. They share the state before the first of them.
+func (f *finder) listedRoots() (all []root, _ error) {
+	if to := f.found.To; comparePoints(to, f.search.Now) < 0 && !f.isAfterUntil(to) && isZero(f.until) {
+		return nil, fmt.Errorf("the stored log ends at revision %d and the cluster is at %d, so the latest deletions are unknown; see `quorate status`, or add --until %s", to.Revision, f.search.Now.Revision, to.At())
+	}
+	paths, err := f.pathsOfKinds()
+	if err != nil {
+		return nil, err
+	}
+	routine := 0
+	for _, l := range f.listing() {
+		whole := cmp.Or(l.partOf, l.deletion)
+		switch {
+		case len(paths) == 0 && l.partOf != nil, len(paths) > 0 && !slices.Contains(paths, l.Path):
+		case whole.routine != "" && !f.search.Routine:
+			routine++
+		case comparePoints(whole.began, f.at) <= 0:
+			f.warn("this leaves out %s, whose deletion began before --at; to undo that too, give an earlier --at", f.ref(l.Name))
+		default:
+			all = append(all, root{deletion: l.deletion, state: whole.before()})
+		}
+	}
+	if routine > 0 {
+		f.warn("this leaves out %s; --routine includes finished Jobs and Pods, hooks and Helm's old history", english.Plural(routine, "routine deletion", ""))
+	}
+	if len(all) == 0 {
+		return nil, errors.New(strings.Join(append([]string{"the log shows no such deletion in that time; `quorate undelete` lists the deletions"}, f.found.Warnings...), "\n"))
+	}
+	shared := slices.MinFunc(all, compareStates).state
+	if slices.ContainsFunc(all, func(r root) bool { return r.hidesItsBeginning() }) {
+		shared = f.at
+	}
+	for i := range all {
+		all[i].state = stateFor(all[i].deletion, shared)
+	}
+	f.warnOfRepeats(all)
+	return all, nil
+}
+
+func (f *finder) warnOfRepeats(roots []root) {
+	count := map[Name]int{}
+	for _, r := range roots {
+		if count[r.Name]++; count[r.Name] == 2 {
+			f.warn("%s was deleted more than once in that time, and this undoes the first deletion; for the next, use --at %s", f.ref(r.Name), r.before().At())
+		}
+	}
+}
+
+func compareStates(a, b root) int { return comparePoints(a.state, b.state) }
+
+func (f *finder) pathsOfKinds() (all []string, _ error) {
+	for _, kind := range f.search.Kinds {
+		paths := f.resolve(kind)
+		if len(paths) == 0 {
+			return nil, fmt.Errorf("the log shows no deletion of any object of the kind %q; without a kind, --all takes every kind", kind)
+		}
+		all = append(all, paths...)
+	}
+	return all, nil
+}
+
+// hidesItsBeginning reports that the object cannot be read, and is of a kind that terminates before it goes.
+func (d *deletion) hidesItsBeginning() bool {
+	return d.Opaque && slices.Contains([]string{namespaces, definitions, claims, volumes, "pods"}, d.Path)
+}
+
+func (f *finder) namedRoots() (all []root, _ error) {
+	for _, t := range f.targets {
+		r, err := f.rootOf(t)
+		if err != nil {
+			return nil, err
+		}
+		r.named = true
+		all = append(all, r)
+	}
+	return all, nil
+}
+
+// chosen returns the deletion of each object that a target may mean.
+func (f *finder) chosen(t Target) (all []*deletion) {
+	for _, n := range t.names(f.Catalog) {
+		if d := f.choose(n, t); d != nil {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// choose returns the deletion on the target's line of a listing, or the first one that had not
+// ended before the query's point, or else the latest.
+func (f *finder) choose(n Name, t Target) (latest *deletion) {
+	for _, d := range f.of[n] {
+		switch {
+		case t.At != "":
+			if t.At == d.before().At() || t.point().Revision+1 == d.ended.Revision {
+				return d
+			}
+		case !isZero(f.at) && comparePoints(cmp.Or(d.ended, d.began), f.at) >= 0:
+			return d
+		default:
+			latest = d
+		}
+	}
+	now := f.liveNow(n)
+	isInLog := latest != nil && latest.UID == now.UID
+	if now.Terminating != nil && !isInLog && t.At == "" {
+		return &deletion{Name: n, header: now.header, created: now.Created}
+	}
+	return latest
+}
+
+// liveNow returns a named object as the running cluster has it, or the zero value.
+func (f *finder) liveNow(n Name) current {
+	for _, o := range f.search.Live {
+		if o.Name == n {
+			return o
+		}
+	}
+	return current{}
+}
+
+func (f *finder) rootOf(t Target) (root, error) {
+	chosen := f.chosen(t)
+	if len(chosen) == 0 {
+		return root{}, f.notFound(t)
+	} else if len(chosen) > 1 {
+		return root{}, fmt.Errorf("%s may mean %s or %s; name one of them", t.Object, f.ref(chosen[0].Name).Short(), f.ref(chosen[1].Name).Short())
+	}
+	d := chosen[0]
+	if !isZero(d.ended) && comparePoints(d.ended, f.at) < 0 {
+		return root{}, fmt.Errorf("the log shows no deletion of %s after --at; to undo an earlier one, of %s, use --at %s",
+			f.ref(d.Name), d.first().Time.UTC().Format(time.RFC3339), d.before().At())
+	}
+	const giveAt = "give --at with a point just before that; `quorate data log %s` shows its changes"
+	ref := f.ref(d.Name)
+	existed := !isZero(f.at) && d.created <= f.at.Revision && comparePoints(f.at, d.before()) <= 0
+	switch {
+	case existed && (isZero(d.began) || d.Opaque): // only the operator can say when it began
+		d.began = f.at
+		d.began.Revision++
+	case existed && comparePoints(f.at, d.before()) < 0:
+		f.warn("%s comes back as it was at revision %d, without later changes; its last state is --at %s", ref, f.at.Revision, d.before().At())
+		return root{deletion: d, state: f.at}, nil
+	case isZero(d.began) && d.leftItsObject():
+		d.began = d.ended
+		if !d.cancelled {
+			d.began = f.found.To
+			d.began.Revision++
+		}
+		d.began.Time = d.Terminating.Time
+		return root{deletion: d, state: d.before(), unseen: true}, nil
+	case isZero(d.began):
+		return root{}, fmt.Errorf("the stored log does not show when the deletion of %s began; "+giveAt, ref, human.Escaped(ref.Key))
+	case d.hidesItsBeginning():
+		return root{}, fmt.Errorf("%s is encrypted or unreadable, so it does not show when it began to terminate; "+giveAt, ref, human.Escaped(ref.Key))
+	case d.partOf != nil && isRecord(d.Name):
+		return root{deletion: d, state: stateFor(d, d.partOf.before())}, nil
+	}
+	return root{deletion: d, state: d.before()}, nil
+}
+
+func (f *finder) notFound(t Target) error {
+	what, names := human.Escaped(t.Object), t.names(f.Catalog)
+	if len(names) == 1 {
+		what = f.ref(names[0]).String()
+	} else if len(names) == 0 {
+		what += ", or of any object of that kind,"
+	}
+	if t.At != "" {
+		what += " at " + human.Escaped(t.At)
+	}
+	text := fmt.Sprintf("the log shows no deletion of %s below %s since %s", what, f.Prefix, f.found.From.Time.UTC().Format(time.RFC3339))
+	if len(names) == 1 && f.liveNow(names[0]).Opaque {
+		text += "\nit exists, but is encrypted, so quorate cannot see whether it is terminating; if it is, put it back with `quorate rewind " +
+			human.KeyFlag("--prefix", f.key(names[0])) + " --keep-new --at TIME`"
+	}
+	if near := f.nearest(t.Object); len(near) > 0 {
+		text += "\nthe nearest deleted objects are:"
+		for _, n := range near {
+			text += "\n  " + f.ref(n).String()
+		}
+	}
+	return errors.New(text + "\n`quorate undelete` lists deletions, and with --at TIME earlier ones")
+}

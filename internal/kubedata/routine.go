@@ -1,0 +1,63 @@
+package kubedata
+
+import "time"
+
+// Routine names a kind of deletion that clusters and their tools make all the time.
+type Routine string
+
+// The values are part of the JSON.
+const (
+	Finished    Routine = "finished" // a Job or a Pod
+	Hook        Routine = "hook"     // of Helm or Argo CD
+	HelmHistory Routine = "helm_history"
+)
+
+// routineOf judges a deletion by the object's last value. findUninstalls adds HelmHistory.
+func routineOf(n Name, h header, value []byte) Routine {
+	var pod struct{ Status struct{ Phase string } }
+	switch {
+	case n.Path == claims || n.isContainer(): // they hold data, even if a hook made them
+	case h.Hook != "":
+		return Hook
+	case n.Path == "jobs":
+		if _, is := jobOf(value).finished(); is {
+			return Finished
+		}
+	case n.Path == "pods" && !isTerminating(value) && readInto(value, &pod) == nil: // a deletion ends any Pod
+		if pod.Status.Phase == "Succeeded" || pod.Status.Phase == "Failed" {
+			return Finished
+		}
+	}
+	return ""
+}
+
+type condition struct {
+	Type, Status       string
+	LastTransitionTime time.Time
+}
+
+type job struct {
+	Spec   struct{ TTLSecondsAfterFinished *int32 }
+	Status struct{ Conditions []condition }
+}
+
+func jobOf(value []byte) (j job) {
+	_ = readInto(value, &j) // one that cannot be read counts as running
+	return j
+}
+
+func (j job) finished() (at time.Time, is bool) {
+	for _, c := range j.Status.Conditions {
+		if (c.Type == "Complete" || c.Type == "Failed") && c.Status == "True" {
+			return c.LastTransitionTime, true
+		}
+	}
+	return at, false
+}
+
+// hasExpired reports whether Kubernetes would delete the Job at once.
+func (j job) hasExpired(now time.Time) bool {
+	at, isFinished := j.finished()
+	ttl := j.Spec.TTLSecondsAfterFinished
+	return isFinished && ttl != nil && now.Sub(at) >= time.Duration(*ttl)*time.Second
+}
