@@ -78,6 +78,7 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 	printObjects(out, "To be created", byAction[kubedata.Create])
 	printObjects(out, "To be OVERWRITTEN with their old content", byAction[kubedata.Replace])
 	printObjects(out, "To be written again unchanged, because watchers may have missed them", byAction[kubedata.Rewrite])
+	printObjects(out, "To be written again unchanged, so that they start new Pods", byAction[kubedata.Wake])
 	printObjects(out, "Left alone, because they exist", byAction[kubedata.Exists])
 	printObjects(out, "Left out", byAction[kubedata.LeftOut])
 	printObjects(out, "CANNOT COME BACK", byAction[kubedata.Blocked])

@@ -145,6 +145,8 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 		for _, c := range p.candidates {
 			switch shown := confirmed.byName[c.Name]; {
 			case !c.Action.writes() || c.Action == Rewrite:
+			case c.Action == Wake && len(w.written[c.Name]) > 0:
+				c.outcome = c.afterWake(w.written[c.Name][0].Action)
 			case !confirmed.promises(shown):
 				c.outcome = shown.outcome
 			case c.Action == Replace && (p.replaced[c.Name] != confirmed.replaced[c.Name] || len(w.written[c.Name]) > 0):
@@ -199,7 +201,11 @@ func (w *writer) writeAll(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
-	return nil
+	return w.wake(ctx, p)
+}
+
+func (w *writer) noteWrite(c *candidate) {
+	w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
 }
 
 // put writes objects in one transaction.
@@ -214,7 +220,7 @@ func (w *writer) put(ctx context.Context, p *Plan, objects []*candidate) error {
 	}
 	done, err := putback.Put(ctx, p.live.etcd, puts)
 	for _, c := range objects[:done] {
-		w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
+		w.noteWrite(c)
 	}
 	return err
 }

@@ -71,7 +71,7 @@ func (p *Plan) quietFor(ctx context.Context, c *candidate) time.Duration {
 	switch {
 	case c.Action == Cancel && c.Path == namespaces && passFails(p.live.get(ctx, c.Name).GetValue()):
 		return failingPassQuiet
-	case c.UnderWay && c.returns(), c.Action == Cancel && (c.isContainer() || c.Uninstalled):
+	case c.UnderWay && (c.returns() || c.Action == Wake), c.Action == Cancel && (c.isContainer() || c.Uninstalled):
 		return passQuiet
 	case c.isSame() && p.isGarbage(ctx, c.Name, c.now.header, p.present): // the garbage collector has yet to take it
 		return passQuiet
@@ -90,7 +90,9 @@ func namespaceOf(value []byte) (ns corev1.Namespace) {
 func passFails(value []byte) bool {
 	return slices.ContainsFunc(namespaceOf(value).Status.Conditions, func(c corev1.NamespaceCondition) bool {
 		isFailure := c.Type == corev1.NamespaceDeletionContentFailure || c.Type == corev1.NamespaceDeletionDiscoveryFailure
-		return isFailure && c.Status == corev1.ConditionTrue
+		// A pass reports this for Pods that are still stopping. Other wording only lengthens the wait.
+		isOrdinary := strings.Contains(c.Message, "unexpected items still remain") && !strings.Contains(c.Message, "webhook")
+		return isFailure && c.Status == corev1.ConditionTrue && !isOrdinary
 	})
 }
 

@@ -115,7 +115,7 @@ func (c *cascade) wasDeletedAgain(n Name) bool {
 	for i, d := range later {
 		isSameObject := d.Opaque || d.UID == c.headers[n].UID
 		cameBack := i > 0 && (d.created != later[0].created || later[0].cancelled) // and not through a rewind
-		wasSpared := c.root.cancelled && d.first().Time.Sub(c.root.ended.Time) > cascadeLasts
+		wasSpared := c.root.cancelled && !d.putBack && d.first().Time.Sub(c.root.ended.Time) > cascadeLasts
 		if isSameObject && !d.cancelled && (cameBack || wasSpared) && isBetween(d.first(), whole.first(), next) {
 			return true
 		}

@@ -16,7 +16,7 @@ func (r *Result) count(a Action) {
 		r.Cancelled++
 	case Replace:
 		r.Replaced++
-	case Rewrite:
+	case Rewrite, Wake:
 		r.Rewritten++
 	}
 }
@@ -44,7 +44,12 @@ func (w *writer) check(ctx context.Context) (r Result, _ error) {
 				done = o
 			}
 		}
+		if len(writes) == 0 && shown.Action == Wake { // it has started its Pods by itself
+			done = outcome{Action: Exists}
+		}
 		switch {
+		case w.isBack(c, shown) && c.isSame() && c.Missing && !shown.Missing:
+			r.Missing = append(r.Missing, p.object(c))
 		case w.isBack(c, shown):
 			r.count(done.Action)
 			if done.Missing && !shown.Missing { // its volume went after the preview

@@ -28,7 +28,8 @@ type candidate struct {
 	Claims       []Name        // of a StatefulSet: those of its claims that have existed
 	Offset, Size int64         // of its value
 
-	now *current // the object with its name in the running cluster; set by Prepare
+	now       *current // the object with its name in the running cluster; set by Prepare
+	recreated bool     // by Wake
 }
 
 // outcome is what becomes of a candidate. Object describes the fields.

@@ -22,6 +22,7 @@ type deletion struct {
 	began, ended cluster.Point // zero if that is not in the log that was read
 	modified     int64         // the revision of the last version before it began
 	cancelled    bool          // it ended with an undelete, and the object stayed
+	putBack      bool          // quorate made it
 	routine      Routine
 	// parts are the deletions that a Helm uninstall made, and partOf leads back from those.
 	parts  []*deletion
@@ -82,7 +83,7 @@ func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
 	if previous == nil {
 		return
 	}
-	d, wasMarked := &deletion{Name: n, created: previous.CreateRevision}, isTerminating(previous.Value)
+	d, wasMarked := &deletion{Name: n, created: previous.CreateRevision, putBack: c.PutBack}, isTerminating(previous.Value)
 	switch {
 	case c.Deleted, wasMarked && !isMarked:
 		d.header, d.ended, d.cancelled = ds.read(n, previous.Value), at(), !c.Deleted

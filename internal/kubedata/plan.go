@@ -124,8 +124,8 @@ func (c *candidate) returns() bool { return c.Action == Create || c.Action == Ca
 // isStopping reports that the object can be created only when its terminating self has gone.
 func (c *candidate) isStopping() bool { return c.Action == Create && c.now != nil }
 
-// isDue reports that the object can be written now.
-func (c *candidate) isDue() bool { return c.Action.writes() && !c.isStopping() }
+// isDue reports that the object belongs in a batch.
+func (c *candidate) isDue() bool { return c.Action.writes() && c.Action != Wake && !c.isStopping() }
 
 // future returns the header that a name will have after the writes, or nil.
 func (p *Plan) future(ctx context.Context, n Name) *header {

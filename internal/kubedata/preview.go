@@ -51,18 +51,19 @@ type Deletion struct {
 // Action is what becomes of an object.
 type Action string
 
-// The first four write.
+// The first five write.
 const (
 	Create  Action = "create"
 	Cancel  Action = "cancel"  // its deletion, which is under way
 	Replace Action = "replace" // the content of a newer object with its name
 	Rewrite Action = "rewrite" // unchanged, because an earlier run left it without a revision of its own
+	Wake    Action = "wake"    // unchanged, so that its controller replaces the deleted Pods
 	Exists  Action = "exists"
 	LeftOut Action = "left_out" // without a note: a controller makes it again
 	Blocked Action = "blocked"  // it cannot come back
 )
 
-func (a Action) writes() bool { return a == Create || a == Cancel || a == Replace || a == Rewrite }
+func (a Action) writes() bool { return a != Exists && a != LeftOut && a != Blocked }
 
 // Object is one line of a preview.
 type Object struct {

@@ -40,6 +40,7 @@ type rig struct {
 	until        cluster.Point
 	transactions []string
 	beforeTxn    func() error
+	beforeRange  func()
 	repeatFails  func() error    // for a put of the value that a key has, which transactions leaves out
 	shared       map[string]bool // by key: its last write had no revision of its own
 }
@@ -219,6 +220,9 @@ func (r *rig) States(_ context.Context, at []cluster.Point, each func(int, *keyt
 }
 
 func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, error) {
+	if r.beforeRange != nil {
+		r.beforeRange()
+	}
 	var page pb.RangeResponse
 	for _, key := range slices.Sorted(maps.Keys(r.keys)) {
 		if kv := r.keys[key]; key >= string(q.Key) && key < string(q.RangeEnd) {
@@ -231,6 +235,14 @@ func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, e
 }
 
 func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if key := string(q.Success[0].GetRequestDeleteRange().GetKey()); key != "" {
+		holds := r.keys[key].GetModRevision() == q.Compare[0].GetModRevision()
+		if holds {
+			r.write(key, nil)
+			r.log[len(r.log)-1].putBack, r.transactions = true, append(r.transactions, "delete "+filepath.Base(key))
+		}
+		return &pb.TxnResponse{Succeeded: holds}, nil
+	}
 	first := q.Success[0].GetRequestPut()
 	isRepeat := len(q.Success) == 1 && bytes.Equal(first.Value, r.keys[string(first.Key)].GetValue())
 	if isRepeat && r.repeatFails != nil {

@@ -1,6 +1,9 @@
 package kubedata
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Routine names a kind of deletion that clusters and their tools make all the time.
 type Routine string
@@ -53,6 +56,12 @@ func (j job) finished() (at time.Time, is bool) {
 		}
 	}
 	return at, false
+}
+
+func (j job) hasFailed() bool {
+	return slices.ContainsFunc(j.Status.Conditions, func(c condition) bool {
+		return (c.Type == "Failed" || c.Type == "FailureTarget") && c.Status == "True"
+	})
 }
 
 // hasExpired reports whether Kubernetes would delete the Job at once.

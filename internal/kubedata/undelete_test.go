@@ -244,7 +244,6 @@ func TestSearch(t *testing.T) {
 }
 
 func TestVolumes(t *testing.T) {
-	const disk = "persistentvolumes/disk"
 	bound := func(r *rig, policy, uid string) {
 		r.put(disk, fmt.Sprintf(`"spec":{"persistentVolumeReclaimPolicy":%q,"claimRef":{"namespace":"shop","name":"data-db-0","uid":%q}}`, policy, uid))
 	}

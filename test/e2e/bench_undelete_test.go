@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -202,14 +201,8 @@ func BenchmarkUndelete(b *testing.B) {
 		b.Fatalf("the store has %d snapshots, want 2: %v", len(all), err)
 	}
 
-	seconds := func(args ...string) float64 {
-		syscall.Sync()
-		began := time.Now()
-		must(b, r.patiently(b.Context(), args...))
-		return time.Since(began).Seconds()
-	}
-	restore := seconds("restore", "--store", r.store, "--cluster", "test", "--to", b.TempDir(), "--at", fmt.Sprint(before))
-	undelete := seconds("undelete", "namespace/team-0", "--yes", a.agentFlag())
+	restore := secondsOf(b, r, "restore", "--store", r.store, "--cluster", "test", "--to", b.TempDir(), "--at", fmt.Sprint(before))
+	undelete := secondsOf(b, r, "undelete", "namespace/team-0", "--yes", a.agentFlag())
 	back, err := p.client.Get(b.Context(), "/registry/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if must(b, err); back.Count != int64(len(p.revisions)) {
 		b.Fatalf("etcd has %d objects, want %d", back.Count, len(p.revisions))

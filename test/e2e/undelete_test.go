@@ -165,3 +165,46 @@ func TestUndeleteBackupOnly(t *testing.T) {
 	usual.want("under the other prefix", deleted)
 	r.storeSays("order: undelete", "journal")
 }
+
+// TestUndeleteAll undoes one mistake in two namespaces. One object is still terminating, and a
+// tool has created another again.
+func TestUndeleteAll(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	_, names := r.backedUp(1)
+	leader, _ := r.led(names...)
+	k, agent := kubeKeys{r, r.client(names...), "/registry/"}, leader.agentFlag()
+	revision := func() string {
+		now, err := k.client.Get(t.Context(), "k")
+		must(t, err)
+		return fmt.Sprint(now.Header.Revision)
+	}
+	for _, namespace := range []string{"blog", "shop"} {
+		k.put("namespaces/"+namespace, "Namespace", "")
+		k.put("configmaps/"+namespace+"/web", "ConfigMap", `,"labels":{"is":"old"}`)
+		k.put("rolebindings/"+namespace+"/revoked", "RoleBinding", "")
+	}
+	k.put("persistentvolumeclaims/shop/data", "PersistentVolumeClaim", "")
+	k.delete("rolebindings/blog/revoked")
+	at := revision()
+	k.put("persistentvolumeclaims/shop/data", "PersistentVolumeClaim", fmt.Sprintf(`,"deletionTimestamp":%q`, time.Now().UTC().Format(time.RFC3339)))
+	k.delete("configmaps/blog/web", "configmaps/shop/web")
+	all := []string{"undelete", agent, "--all", "--at", at, "--until", revision(), "--yes"}
+	k.delete("rolebindings/shop/revoked")
+	r.put(k.client, "/registry/configmaps/shop/web", `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"uid":"new"}}`)
+
+	if _, errOut, code := r.quorate(all...); code != 1 || !strings.Contains(errOut, "--replace") {
+		t.Errorf("exit code %d, want 1 and the way on: %s", code, errOut)
+	}
+	r.does(append(all, "--replace")...)
+	if got := fmt.Sprint(k.all()); strings.Count(got, `"old"`) != 2 || strings.Contains(got, "revoked") || strings.Contains(got, "deletionTimestamp") {
+		t.Errorf("etcd has %s", got)
+	}
+	if listing := r.does("undelete", agent); !strings.Contains(listing, "data -n shop  cancelled") {
+		t.Errorf("the listing:\n%s", listing)
+	}
+	r.does("rewind", agent, "--prefix", "/registry/", "--at", at, "--yes")
+	if got := k.all(); len(got) != 6 { // each with a revision of its own
+		t.Errorf("after a rewind, etcd has %v", got)
+	}
+}

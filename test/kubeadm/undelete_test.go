@@ -89,7 +89,9 @@ func undeleteNamespace(n *node) {
 	n.sh("kubectl delete namespace shop --wait=false; kubectl delete clusterrolebinding revoked")
 	const emptied = `left=$(kubectl -n shop get deploy,pods,pvc,svc,secrets -o name); test -z "$left"`
 	n.until(emptied)
-	n.refuses("quorate undelete namespace/shop --yes", "still under way")
+	if o := n.undelete("namespace/shop --dry-run")["ConfigMap/held"]; o.Action != "cancel" {
+		n.t.Errorf("want the deletion cancelled, got %+v", o)
+	}
 	n.sh(emptied)
 	n.sh(`kubectl -n shop patch configmap held -p '{"metadata": {"finalizers": null}}'; kubectl wait --for delete namespace/shop --timeout 5m`)
 	n.until("kubectl get pv shop | grep Released")
@@ -98,7 +100,7 @@ func undeleteNamespace(n *node) {
 	n.wantListed("namespace/shop", "/web", "/db", "/data-db-0", "/till", "/held", "/10.96.0.81")
 	n.t.Log(n.sh("quorate undelete namespace/shop --dry-run"))
 
-	objects := n.undelete("namespace/shop --yes")
+	objects := n.undelete("namespace/shop --yes && exit 3; test $? = 1") // two Services cannot come back
 	n.wantAllocated()
 	for name, taken := range map[string]string{"Service/loses-port": "30081", "Service/loses-address": "10.96.0.81"} {
 		if o := objects[name]; o.Action != "blocked" || !strings.Contains(o.Note, taken) {
