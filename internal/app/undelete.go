@@ -75,6 +75,7 @@ func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Fou
 	}
 	defer st.Close()
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {}, Warn: warn})
+	defer r.KeepLastSnapshot()()
 	r.Await(ctx, j.Search.Now, j.Applied, j.Wait)
 	var at cluster.Point
 	if j.Search.At != "" {

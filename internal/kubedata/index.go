@@ -24,20 +24,26 @@ type index struct {
 func (f *finder) newIndex(keys *keytable.Table, roots []root) (*index, error) {
 	x := &index{keys, map[Name]map[Name]bool{}, map[string]map[Name]bool{}}
 	scopes := map[string]bool{} // "": the whole cluster
+	isRoot := map[Name]bool{}
 	for _, r := range roots {
+		isRoot[r.Name] = true
 		if r.Path == namespaces {
 			scopes[r.Name.Name] = true
 		} else {
 			scopes[r.Namespace] = true
 		}
 	}
-	reaches := func(key string) (Name, bool) {
+	add := func(key string, value []byte) {
 		n, isObject := f.parse(key)
-		return n, isObject && (scopes[""] || scopes[n.Namespace] || len(f.of[n]) > 0)
-	}
-	add := func(n Name, value []byte) {
+		isInReach := scopes[""] || scopes[n.Namespace] || len(f.of[n]) > 0
+		if !isObject || !isInReach {
+			return
+		}
+		if _, known := f.Kinds[n.Path]; !known { // an owner may be of this kind
+			f.read(n, value)
+		}
 		for _, container := range takenBy(n) {
-			if len(f.of[container]) > 0 || n.Path == endpoints || slices.Contains(f.asked, container.Name) {
+			if isRoot[container] || len(f.of[container]) > 0 || n.Path == endpoints {
 				link(x.contents, container, n)
 			}
 		}
@@ -50,23 +56,11 @@ func (f *finder) newIndex(keys *keytable.Table, roots []root) (*index, error) {
 		}
 	}
 	keys.OnChange = func(c keytable.Change) {
-		if n, is := reaches(c.Key); is && !c.Deleted {
-			add(n, c.Value)
+		if !c.Deleted {
+			add(c.Key, c.Value)
 		}
 	}
-	for key := range keys.Sizes(keytable.Range{}) {
-		if n, is := reaches(key); is {
-			kv, err := x.get(key)
-			if err != nil {
-				return nil, err
-			}
-			if _, known := f.Kinds[n.Path]; !known { // an owner may be of this kind
-				f.read(n, kv.Value)
-			}
-			add(n, kv.Value)
-		}
-	}
-	return x, nil
+	return x, keys.Scan(add)
 }
 
 func link[K comparable](sets map[K]map[Name]bool, key K, n Name) {

@@ -64,7 +64,9 @@ type Origin struct {
 // Load reads a plan's snapshot, with temporary files in dir. For stored, see keytable.Load.
 // The caller closes the Follower.
 func Load(ctx context.Context, src Source, p Plan, dir string, say Progress, stored func(keytable.Change)) (*Follower, error) {
-	db, err := backup.Scratch(ctx, src.Store, p.Base, dir, func(done int64) { say("snapshot", done, p.Base.Size) })
+	db, err := src.Last.open(p.Base.Key, func() (*os.File, error) {
+		return backup.Scratch(ctx, src.Store, p.Base, dir, func(done int64) { say("snapshot", done, p.Base.Size) })
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,8 @@ type Source struct {
 	Store   backup.Store // with its keys, see backup.Sealed
 	Log     chain.Reader
 	Cluster string
-	Etcds   Etcds // for a log of another minor; nil: there are none
+	Etcds   Etcds         // for a log of another minor; nil: there are none
+	Last    *LastSnapshot // optional
 }
 
 // ErrNothing says that nothing stored leads to the cut.

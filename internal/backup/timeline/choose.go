@@ -32,6 +32,12 @@ func New(a *archive.Archive, o Options) *Reader {
 	return r
 }
 
+// KeepLastSnapshot spares the download of a snapshot that is read twice in a row, until release is called.
+func (r *Reader) KeepLastSnapshot() (release func()) {
+	r.source.Last = new(replay.LastSnapshot)
+	return r.source.Last.Close
+}
+
 // choose plans the way to a point, and refuses where a restore would.
 func (r *Reader) choose(ctx context.Context, t Target) (replay.Plan, error) {
 	c, err := r.archive.Choose(ctx, archive.Target{Cut: t.Cut}, archive.Headers)

@@ -29,6 +29,7 @@ func TestPeriods(t *testing.T) {
 			for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}} {
 				r, warnings := *stored, ""
 				r.Warn = func(text string) { warnings += text + "\n" }
+				defer r.KeepLastSnapshot()()
 				periods := r.Periods()
 				if start, err := periods.Start(t.Context(), 3); err != nil || start != (cluster.Point{}) {
 					t.Fatalf("a fourth period: %v, %v", start, err)

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
-	"syscall"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // bbolt maps its file, and each page that is read stays in the process's resident memory. The
@@ -62,14 +63,8 @@ func (s *snapshot) view(read func(tx *bbolt.Tx, keys *bbolt.Bucket) error) (err 
 	})
 }
 
-// duplicate opens the file again, which may have no name.
-func (s *snapshot) duplicate(name string, _ int, _ os.FileMode) (*os.File, error) {
-	fd, err := syscall.Dup(int(s.file.Fd()))
-	if err != nil {
-		return nil, err
-	}
-	syscall.CloseOnExec(fd)
-	return os.NewFile(uintptr(fd), name), nil
+func (s *snapshot) duplicate(string, int, os.FileMode) (*os.File, error) {
+	return scratch.Reopen(s.file)
 }
 
 func (s *snapshot) unmap() error {
@@ -98,7 +93,7 @@ func (s *snapshot) compacted() (revision int64, err error) {
 }
 
 // each reads all records, oldest first. progress is told the bytes so far.
-func (s *snapshot) each(progress func(done int64) error, record func(r row, deleted bool)) error {
+func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool)) error {
 	var done int64
 	for next := []byte{}; next != nil; {
 		err := s.view(func(_ *bbolt.Tx, keys *bbolt.Bucket) error {
@@ -111,7 +106,7 @@ func (s *snapshot) each(progress func(done int64) error, record func(r row, dele
 				}
 				revision, deleted := mvcc.BytesToRev(at), mvcc.IsTombstone(at)
 				record(row{key: string(kv.Key), created: kv.CreateRevision, modified: revision.Main, version: kv.Version,
-					lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, deleted)
+					lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, kv.Value, deleted)
 				if s.newest = append(s.newest[:0], at...); !deleted && len(kv.Key) > 0 {
 					s.newestPut = append(s.newestPut[:0], at...)
 				}

@@ -65,7 +65,7 @@ func Load(db *os.File, dir string, stored func(Change), progress func(done int64
 	t.compacted, err = t.snapshot.compacted()
 	if err == nil {
 		t.revision = max(1, t.compacted)
-		err = t.snapshot.each(progress, func(r row, deleted bool) { t.load(r, deleted, stored) })
+		err = t.snapshot.each(progress, func(r row, _ []byte, deleted bool) { t.load(r, deleted, stored) })
 	}
 	if err != nil {
 		return nil, errors.Join(err, t.Close())
@@ -116,6 +116,25 @@ func (t *Table) Keys(in Range) iter.Seq2[*mvccpb.KeyValue, error] {
 			}
 		}
 	}
+}
+
+// Scan calls each for every key, in no order. It reads the snapshot from front to back, which is
+// faster than Keys. each must not use the table.
+func (t *Table) Scan(each func(key string, value []byte)) error {
+	for r := range t.within(Range{}) {
+		if r.spilled || r.size == 0 {
+			kv, err := t.keyValue(r)
+			if err != nil {
+				return err
+			}
+			each(r.key, kv.Value)
+		}
+	}
+	return t.snapshot.each(nil, func(r row, value []byte, _ bool) {
+		if current, _ := t.rows.Get(probe(r.key)); r.size > 0 && current == r.pack() {
+			each(r.key, value)
+		}
+	})
 }
 
 // Sizes yields the keys in a range with the sizes of their values, in order.

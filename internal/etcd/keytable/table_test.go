@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,5 +107,23 @@ func TestNotADatabase(t *testing.T) {
 	}
 	if !errors.Is(err, ErrUnreadable) {
 		t.Error(err)
+	}
+}
+
+func TestScanEqualsKeys(t *testing.T) {
+	table := loaded(t, 2000)
+	w := &writing{store: &store{t: table}}
+	w.Put([]byte("k00001"), []byte("changed"), 0)
+	w.Put([]byte("k00002"), nil, 0)
+	w.Put([]byte("new"), []byte("new"), 0)
+	w.DeleteRange([]byte("k00003"), nil)
+	w.End()
+	var got, want []string
+	for kv := range table.Keys(Range{}) {
+		want = append(want, string(kv.Key)+string(kv.Value))
+	}
+	err := table.Scan(func(key string, value []byte) { got = append(got, key+string(value)) })
+	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		t.Errorf("scanned %d keys, want %d: %v", len(got), len(want), err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"syscall"
 )
 
 // File creates an empty file on the file system of dir; "" is the system's temporary directory.
@@ -32,4 +33,14 @@ func Dir(prefix, fallback string) (string, error) {
 		return "", errors.Join(err, again)
 	}
 	return dir, nil
+}
+
+// Reopen returns another handle of a file that may have no name. The two share their offset.
+func Reopen(f *os.File) (*os.File, error) {
+	fd, err := syscall.Dup(int(f.Fd()))
+	if err != nil {
+		return nil, err
+	}
+	syscall.CloseOnExec(fd)
+	return os.NewFile(uintptr(fd), f.Name()), nil
 }
