@@ -96,7 +96,12 @@ func (w objectWords) targets() (all []kubedata.Target, _ error) {
 			} else {
 				t.Namespace = namespaceAfter(i, runs, namespaces)
 			}
-			all, at = append(all, t), ""
+			kinds, name, _ := strings.Cut(t.Object, "/")
+			for kind := range strings.SplitSeq(kinds, ",") {
+				t.Object = kind + "/" + name
+				all = append(all, t)
+			}
+			at = ""
 		}
 	}
 	if at != "" || len(all) == 0 && len(words) > 0 {

@@ -68,7 +68,8 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 		if o.Grants != "" {
 			granting++
 		}
-		if o.Action == kubedata.LeftOut && o.Note == "" {
+		ownerMakesIt := o.Action == kubedata.Blocked && !o.Missing
+		if ownerMakesIt || o.Action == kubedata.LeftOut && o.Note == "" {
 			madeAgain[o.Kind]++
 		} else {
 			byAction[o.Action] = append(byAction[o.Action], o)
@@ -101,6 +102,9 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 	if p.UnderWay && p.Refused == "" {
 		fmt.Fprintln(out, "The deletion goes on until you confirm. Objects that it takes meanwhile come back too.")
 		fmt.Fprintln(out, "Cancelling cannot reverse cleanup that a finalizer has already done, such as deleting a disk or a load balancer.")
+		if len(p.AtRisk) > 0 {
+			fmt.Fprintf(out, "DATA AT RISK: the deletion may destroy %s, whose data cannot come back. Confirm now, or first run:\n    %s\n", counted(len(p.AtRisk), "volume"), kubedata.RetainCommand(p.AtRisk...))
+		}
 	}
 }
 
@@ -119,7 +123,7 @@ func printUndeleteResult(out io.Writer, p kubedata.Preview, r kubedata.Result) {
 	}
 	notes := 0
 	for _, o := range p.Objects {
-		if o.Note != "" {
+		if o.Note != "" && (o.Action != kubedata.Blocked || o.Missing) {
 			notes++
 		}
 	}
@@ -132,7 +136,13 @@ func printObjects(out io.Writer, heading string, all []kubedata.Object) {
 	if len(all) > 0 {
 		fmt.Fprintf(out, "%s: %s\n", heading, counted(len(all), "object"))
 	}
-	for _, o := range all {
+	const mostUntouched = 20
+	folded := 0
+	for i, o := range all {
+		if i >= mostUntouched && o.Action == kubedata.Exists && o.Note == "" {
+			folded++
+			continue
+		}
 		line := "    " + o.Ref.String()
 		if o.Grants != "" {
 			line += "  GRANTS RIGHTS: " + human.Escaped(o.Grants)
@@ -141,5 +151,8 @@ func printObjects(out io.Writer, heading string, all []kubedata.Object) {
 			line += "  NOTE: " + o.Note
 		}
 		fmt.Fprintln(out, line)
+	}
+	if folded > 0 {
+		fmt.Fprintf(out, "    and %d more\n", folded)
 	}
 }

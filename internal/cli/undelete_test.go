@@ -42,6 +42,7 @@ func TestUndeleteArguments(t *testing.T) {
 		"cm/x -n=a cm/y --yes -n b":       "[{cm/x a } {cm/y b }]",
 		"-n a cm/x -n b cm/y":             "[{cm/x a } {cm/y b }]",
 		"--all deploy,svc cm -n a --at 5": "[deploy svc cm] in a",
+		"deploy,svc web":                  "[deploy/web svc/web] in ",
 		"cm/x -n":                         "-n needs a namespace",
 		"cm":                              "want KIND/NAME",
 		"cm/x y":                          "want KIND/NAME",

@@ -147,6 +147,8 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 			case !c.Action.writes() || c.Action == Rewrite:
 			case c.Action == Wake && len(w.written[c.Name]) > 0:
 				c.outcome = c.afterWake(w.written[c.Name][0].Action)
+			case c.Action == Replace && shown.Action != Replace && c.isSame() && !c.Opaque: // it was edited after it came back
+				c.outcome = outcome{Action: Exists}
 			case !confirmed.promises(shown):
 				c.outcome = shown.outcome
 			case c.Action == Replace && (p.replaced[c.Name] != confirmed.replaced[c.Name] || len(w.written[c.Name]) > 0):

@@ -3,24 +3,14 @@ package kubedata
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/quorate/quorate/internal/config/human"
-)
-
-// A controller that deletes the contents of a namespace, or an owner's dependents, finishes the
-// pass that it has begun. etcd shows that pass only by its deletions.
-const (
-	passQuiet = 10 * time.Second
-	// failingPassQuiet outlasts the API server's timeout, for which one request can hold up a pass.
-	failingPassQuiet = 70 * time.Second
 )
 
 // finalizersOfDeletion are added by the deletion itself.
@@ -45,6 +35,26 @@ func (p *Plan) checkCancels(ctx context.Context) {
 	}
 }
 
+// findVolumesAtRisk names the volumes whose data goes if the deletion reaches their claims before Apply.
+func (p *Plan) findVolumesAtRisk(ctx context.Context) {
+	for _, c := range p.where(func(c *candidate) bool { return c.Path == claims && c.isSame() && p.quiet > 0 && p.promises(c) }) {
+		var v volume
+		name, err := volumeOf(p.value(c))
+		if err == nil && readInto(p.live.get(ctx, name).GetValue(), &v) == nil && v.isReclaimed() {
+			p.AtRisk = append(p.AtRisk, name.Name)
+		}
+	}
+}
+
+// RetainCommand keeps the data of volumes whose claims are deleted.
+func RetainCommand(volumes ...string) string {
+	command := "kubectl patch pv"
+	for _, name := range volumes {
+		command += " " + human.ShellWord(name)
+	}
+	return command + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+}
+
 // foreignFinalizers names the finalizers that may clean something up.
 func foreignFinalizers(h header) string {
 	some := slices.DeleteFunc(slices.Clone(h.Finalizers), func(name string) bool {
@@ -63,37 +73,13 @@ func (p *Plan) sayHowToKeepData(c *candidate) {
 		volume, _ = volumeOf(p.value(c)) // an unreadable claim gives no name
 	}
 	if volume.Path == volumes && volume.Name != "" {
-		c.addNote(fmt.Sprintf("to keep the data, run `kubectl patch pv %s -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'` now", human.ShellWord(volume.Name)))
+		c.addNote("to keep the data, run `" + RetainCommand(volume.Name) + "` now")
 	}
-}
-
-func (p *Plan) quietFor(ctx context.Context, c *candidate) time.Duration {
-	switch {
-	case c.Action == Cancel && c.Path == namespaces && passFails(p.live.get(ctx, c.Name).GetValue()):
-		return failingPassQuiet
-	case c.UnderWay && (c.returns() || c.Action == Wake), c.Action == Cancel && (c.isContainer() || c.Uninstalled):
-		return passQuiet
-	case c.isSame() && p.isGarbage(ctx, c.Name, c.now.header, p.present): // the garbage collector has yet to take it
-		return passQuiet
-	case c.Action == Cancel, c.isStopping():
-		return settle
-	}
-	return 0
 }
 
 func namespaceOf(value []byte) (ns corev1.Namespace) {
 	_ = readInto(value, &ns) // an unreadable one has no finalizers and no conditions
 	return ns
-}
-
-// passFails reports that some requests of the namespace controller fail, perhaps after a timeout.
-func passFails(value []byte) bool {
-	return slices.ContainsFunc(namespaceOf(value).Status.Conditions, func(c corev1.NamespaceCondition) bool {
-		isFailure := c.Type == corev1.NamespaceDeletionContentFailure || c.Type == corev1.NamespaceDeletionDiscoveryFailure
-		// A pass reports this for Pods that are still stopping. Other wording only lengthens the wait.
-		isOrdinary := strings.Contains(c.Message, "unexpected items still remain") && !strings.Contains(c.Message, "webhook")
-		return isFailure && c.Status == corev1.ConditionTrue && !isOrdinary
-	})
 }
 
 // lostItsFinalizer reports that a pass has finalized a namespace after its deletion was cancelled.

@@ -118,7 +118,7 @@ func TestCancel(t *testing.T) {
 			r.hours(1)
 			r.del(widget, "rolebindings/shop/spared")
 			r.lists("namespace/shop cancelled", "widget.example.org/widget", "rolebinding/spared")
-			r.undelete("ns/shop", "", "left_out spared: it was deleted again", "left_out widget")
+			r.undelete("ns/shop", "", "left_out spared: it was deleted after the cancellation", "Missing:[widget", "left_out widget")
 		},
 		"a CRD": func(r *rig) {
 			r.put(widget)
@@ -168,7 +168,8 @@ func TestCancelOutlastsControllers(t *testing.T) {
 	play(t, map[string]func(*rig){
 		"a pass that ends in a minute": func(r *rig) {
 			keys := emptying(r, 15)
-			r.undelete("ns/shop", "any", "Created:15 Cancelled:2", allBack)
+			r.undelete("ns/shop", "any", "Created:15 Cancelled:2", "at risk: [disk]", allBack)
+			r.undelete("ns/shop", "", allBack)
 			r.whole(append(keys, dbClaim)...)
 			r.holds("namespaces/shop", `"kubernetes"`)
 		},
@@ -182,6 +183,13 @@ func TestCancelOutlastsControllers(t *testing.T) {
 			r.mark("namespaces/shop")
 			r.edit("namespaces/shop", `"metadata"`, `"status":{"conditions":[{"type":"NamespaceDeletionContentFailure","status":"True"}]},"metadata"`)
 			r.every(time.Minute, func() { r.del(settings) })
+			r.undelete("ns/shop", "shop | pause | settings", allBack)
+		},
+		"a pass that waits for a webhook": func(r *rig) {
+			r.put("validatingwebhookconfigurations/slow", `"webhooks":[{"timeoutSeconds":30,"rules":[{"operations":["*"]}]}]`)
+			r.put(settings)
+			r.mark("namespaces/shop")
+			r.every(31*time.Second, func() { r.del(settings) })
 			r.undelete("ns/shop", "shop | pause | settings", allBack)
 		},
 		"a tool that always deletes again": func(r *rig) {

@@ -135,13 +135,19 @@ func (c *cascade) candidate(n Name) candidate {
 	kv, isRoot := c.get(n), n == c.root.Name
 	o := candidate{Name: n, header: c.header(n), outcome: outcome{Action: Create}, State: c.root.state, Created: kv.GetCreateRevision()}
 	o.Named, o.UnderWay = isRoot && c.root.named, c.root.takesOthers() && c.root.leftItsObject()
-	o.Uninstalled = isRecord(n) && c.root.partOf != nil
+	if o.Uninstalled = isRecord(n) && c.root.partOf != nil; o.Uninstalled {
+		o.UnderWay = isZero(c.root.partOf.ended)
+	}
 	o.Needs = slices.DeleteFunc(n.containers(), func(needed Name) bool { return !c.existed(needed) })
 	switch {
 	case isMadeAgain(n, o.header), n.Path == endpoints && hasSelector(c.value(Name{services, n.Namespace, n.Name})):
 		o.Action = LeftOut
 	case c.wasDeletedAgain(n):
 		o.Action, o.Note = LeftOut, "it was deleted again later; to bring it back, name it"
+		o.DeletedAgain = true
+		if c.root.cancelled && c.root.takesOthers() { // a slow controller may have done that
+			o.Missing, o.Note = true, "it was deleted after the cancellation; if that was not on purpose, name it, or use --all --at "+c.root.ended.At()
+		}
 	case n.Path == statefulSets:
 		o.Claims = slices.DeleteFunc(claimsOf(n, kv.GetValue()), func(claim Name) bool { return len(c.of[claim]) == 0 && !c.existed(claim) })
 	case n.Path == "jobs":
@@ -158,7 +164,7 @@ func (c *cascade) candidate(n Name) candidate {
 		o.Missing, o.Note = true, "its deletion began before the stored log, so what has already gone cannot come back"
 	}
 	if isRoot && c.search.All && c.wasEditedAfterState() {
-		c.warn("%s comes back as it was at revision %d, without later changes; its last state is --at %s", c.ref(n), c.root.state.Revision, c.root.before().At())
+		c.warn("%s comes back as it was at revision %d, without later changes; for its last state, give a later --at, or afterwards run `quorate undelete %[1]s --replace`", c.ref(n), c.root.state.Revision)
 	}
 	return o
 }

@@ -21,6 +21,7 @@ type candidate struct {
 	Named        bool          // in the query
 	UnderWay     bool          // the deletion that took it had not finished, or was cancelled
 	Uninstalled  bool          // it is a record of a release that comes back
+	DeletedAgain bool          // by itself, after an earlier undelete
 	Expires      bool          // it is a Job with a time to live
 	State        cluster.Point // that it is read from
 	Created      int64         // revision

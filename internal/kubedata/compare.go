@@ -2,6 +2,7 @@ package kubedata
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -22,6 +23,11 @@ func (p *Plan) compare(ctx context.Context) {
 			p.compareContent(ctx, c, "it has been changed, or created again")
 		default:
 			p.compareContent(ctx, c, "it was created again, so the deleted one does not come back")
+		}
+	}
+	for _, c := range p.candidates {
+		if c.DeletedAgain && p.present(ctx, c.Name) != nil {
+			c.outcome = outcome{Action: Exists}
 		}
 	}
 	p.findSharedRevisions()
@@ -45,11 +51,20 @@ func (p *Plan) compareSame(ctx context.Context, c *candidate) {
 		c.Action = Cancel
 	case p.isMarkedRecord(c.now) && !c.isUninstalled() && c.now.Modified > c.State.Revision:
 		c.Action = Cancel
-	case c.UnderWay && c.now.UID != c.UID:
+	case c.UnderWay && !c.Uninstalled && c.now.UID != c.UID:
 		p.compareContent(ctx, c, "it is encrypted and has changed since the deletion began, so it may be terminating")
+	case c.Named && p.found.Query.Replace && p.hasOtherContent(ctx, c):
+		p.compareContent(ctx, c, "it is back, but with other content")
 	default:
 		c.outcome = outcome{Action: Exists}
 	}
+}
+
+// hasOtherContent reports that the old object is back, but differs in what Replace can change.
+func (p *Plan) hasOtherContent(ctx context.Context, c *candidate) bool {
+	now := p.live.get(ctx, c.Name).GetValue()
+	wanted, obstacle := replacement(c.Name, p.value(c), now)
+	return obstacle == nil && contentDigest(wanted) != contentDigest(now)
 }
 
 // isMarkedRecord reports whether an object is a release's record as an uninstall left it.
@@ -89,6 +104,9 @@ func (p *Plan) checkReleases(ctx context.Context) {
 		})
 		if isBack || !installedAgain {
 			continue
+		}
+		if p.found.Query.Replace {
+			p.Warnings = append(slices.Clip(p.Warnings), fmt.Sprintf("Helm keeps the new values of %s, so give the next `helm upgrade` the old ones, or it undoes this", p.live.ref(release)))
 		}
 		for _, c := range old {
 			if p.found.Query.Replace {

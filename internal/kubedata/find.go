@@ -63,6 +63,7 @@ type finder struct {
 	history   History
 	targets   []Target
 	at, until cluster.Point // of the query; zero: none
+	afterAt   cluster.Point // the next change; only for --all
 	found     Found
 }
 
@@ -129,11 +130,17 @@ func (f *finder) firstPeriod(ctx context.Context) (int, error) {
 }
 
 func (f *finder) readPeriod(ctx context.Context, period int) error {
-	from, to, err := f.history.Read(ctx, period, f.hear)
+	from, to, err := f.history.Read(ctx, period, func(c keytable.Change, at func() cluster.Point) {
+		if f.search.All && c.Revision == f.at.Revision+1 && inOneHistory(at(), f.at) {
+			f.afterAt = at()
+		}
+		f.hear(c, at)
+	})
 	if err != nil || isZero(from) {
 		return err
 	}
 	f.findUninstalls()
+	f.findReplacedHooks()
 	p, isFirst := &f.found.Preview, isZero(f.found.From)
 	if isFirst || comparePoints(from, p.From) <= 0 {
 		p.From = from

@@ -65,7 +65,7 @@ func headerOf(value []byte) header {
 		return header{Opaque: true, UID: types.UID(fmt.Sprintf("%x", sha256.Sum256(value)))}
 	}
 	h := header{Type: o.TypeMeta, UID: o.UID, Owners: o.OwnerReferences, Terminating: o.DeletionTimestamp, Finalizers: o.Finalizers, Generation: o.Generation}
-	h.Hook = cmp.Or(o.Annotations[helmHook], o.Annotations["argocd.argoproj.io/hook"])
+	h.Hook = cmp.Or(o.Annotations[helmHook], o.Annotations[argoHook])
 	if name := o.Annotations["meta.helm.sh/release-name"]; name != "" {
 		h.Release = Name{releases, o.Annotations["meta.helm.sh/release-namespace"], name}
 	}

@@ -18,6 +18,7 @@ import (
 const (
 	recordPrefix = "sh.helm.release.v1."
 	helmHook     = "helm.sh/hook"
+	argoHook     = "argocd.argoproj.io/hook"
 	uninstalling = "uninstalling"
 	uninstalled  = "uninstalled"
 	// uninstallLasts allows for one hook and one wait, each with Helm's default timeout.
@@ -63,13 +64,14 @@ type recordChange struct {
 
 // hookRun is the creation of a hook's object.
 type hookRun struct {
-	namespace string
-	at        cluster.Point
-	onDelete  bool
+	Name
+	at       cluster.Point
+	onDelete bool
 }
 
 func (ds *deletions) hearHelm(c keytable.Change, at func() cluster.Point) {
-	if !strings.Contains(c.Key, recordPrefix) && !bytes.Contains(c.Value, []byte(helmHook)) {
+	mayBeHook := !c.PutBack && (bytes.Contains(c.Value, []byte(helmHook)) || bytes.Contains(c.Value, []byte(argoHook)))
+	if !mayBeHook && !strings.Contains(c.Key, recordPrefix) {
 		return
 	}
 	n, isObject := ds.parse(c.Key)
@@ -84,7 +86,7 @@ func (ds *deletions) hearHelm(c keytable.Change, at func() cluster.Point) {
 		}
 		ds.helm.changes[release] = append(ds.helm.changes[release], change)
 	} else if isObject && previous == nil && h.Hook != "" {
-		ds.helm.hooks = append(ds.helm.hooks, hookRun{n.Namespace, at(), strings.Contains(h.Hook, "-delete")})
+		ds.helm.hooks = append(ds.helm.hooks, hookRun{n, at(), strings.Contains(h.Hook, "-delete")})
 	}
 }
 

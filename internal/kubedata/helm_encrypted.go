@@ -85,7 +85,7 @@ func (r releaseLog) sequelOf(i int) (first sequel) {
 	}
 	for _, h := range r.helm.hooks {
 		switch {
-		case h.namespace != "" && h.namespace != r.release.Namespace:
+		case h.Namespace != "" && h.Namespace != r.release.Namespace:
 		case h.onDelete:
 			consider(h.at, runsDeleteHook)
 		default:

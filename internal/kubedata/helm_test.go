@@ -120,7 +120,7 @@ func TestHelm(t *testing.T) {
 			h.deploy(1)
 			h.undelete("helm/blog", "", "has been installed or upgraded since")
 			h.query.Replace = true
-			h.undelete("helm/blog", "", "keeps its new history", allBack)
+			h.undelete("helm/blog", "", "keeps its new history", "Helm keeps the new values", allBack)
 		},
 		"not by Helm": func(h helm) {
 			at := h.now()

@@ -44,7 +44,7 @@ func TestAll(t *testing.T) {
 		r.putAll(before, after, settings, other)
 		r.deployment()
 		r.finishedJob("jobs/shop/done")
-		r.put("secrets/shop/hook", `meta "annotations":{"helm.sh/hook":"pre-upgrade"}`)
+		r.put("secrets/shop/hook", `meta "annotations":{"helm.sh/hook":"pre-upgrade","helm.sh/hook-delete-policy":"hook-succeeded"}`)
 		r.del(before)
 		at = r.now()
 		time.Sleep(1500 * time.Millisecond)
@@ -90,6 +90,25 @@ func TestAll(t *testing.T) {
 			r.query = Query{Version: Version, All: true}
 			r.undeleteAt(at, "", "shop | settings | web widget", "without later changes", "leaves out secret/stuck")
 			r.holds(web, `"replicas":3`)
+			r.query = Query{Version: Version, Namespace: "shop", Replace: true}
+			r.undelete("deploy/web", "web", "Replaced:1", allBack)
+			r.holds(web, `"replicas":0`)
+		},
+		"a hook that stays is routine only if it runs again": func(r *rig) {
+			for range 2 {
+				r.put(settings, `meta "annotations":{"helm.sh/hook":"pre-upgrade"}`)
+				r.del(settings)
+			}
+			r.lists("configmap/settings hook", "configmap/settings")
+		},
+		"doubtful edges are named": func(r *rig) {
+			r.putAll(settings, web)
+			at := r.now()
+			time.Sleep(time.Minute)
+			r.del(settings)
+			r.query.All, r.until = true, r.now()
+			r.del(web)
+			r.undeleteAt(at, "", "settings", "if no agent ran then", "leaves out deployment/web")
 		},
 		"a pasted line chooses its deletion": func(r *rig) {
 			r.put(settings, `"data":{"v":"first"}`)

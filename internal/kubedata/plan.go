@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -39,8 +40,10 @@ type Plan struct {
 // Prepare compares what Find has found with the running cluster.
 func Prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt) (*Plan, error) {
 	p, err := prepare(ctx, etcd, found, values, func(*Plan) {})
+	p.allowForWebhooks(ctx)
+	p.findVolumesAtRisk(ctx)
 	p.Refused = p.refusal()
-	return p, err
+	return p, cmp.Or(err, p.live.err, p.err)
 }
 
 // prepare lets restrict take back writes, before it checks what depends on them.
@@ -92,6 +95,9 @@ func (p *Plan) refusal() string {
 		if c.Named && c.Action == Blocked {
 			return fmt.Sprintf("%s cannot come back: %s", p.live.ref(c.Name), c.Note)
 		}
+	}
+	if missing := p.Missing(); len(missing) > 0 && p.Writes() == 0 && p.found.Query.Version < Version { // that command would exit with 0
+		return fmt.Sprintf("%s cannot come back: %s", missing[0].Ref, missing[0].Note)
 	}
 	return ""
 }

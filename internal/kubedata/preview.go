@@ -91,6 +91,8 @@ type Preview struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// UnderWay says that a deletion goes on until the writes stop it.
 	UnderWay bool `json:"under_way,omitempty"`
+	// AtRisk names the volumes whose data that deletion may take first.
+	AtRisk []string `json:"volumes_at_risk,omitempty"`
 	// Refused is why nothing can be written.
 	Refused string `json:"refused,omitempty"`
 }

@@ -322,7 +322,7 @@ func (r *rig) undeleteAt(at cluster.Point, objects, transactions string, phrases
 	if err == nil {
 		var result Result
 		result, err = p.Apply(r.t.Context())
-		said = fmt.Sprintf("%+v %v %v", result, p.Warnings, p.Reserves)
+		said = fmt.Sprintf("%+v %v %v at risk: %v", result, p.Warnings, p.Reserves, p.AtRisk)
 		for _, o := range p.Objects {
 			said += fmt.Sprintf("\n%s %s: %s%s", o.Action, o.Name, o.Grants, o.Note)
 		}

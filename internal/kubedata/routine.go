@@ -2,6 +2,7 @@ package kubedata
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -15,12 +16,12 @@ const (
 	HelmHistory Routine = "helm_history"
 )
 
-// routineOf judges a deletion by the object's last value. findUninstalls adds HelmHistory.
+// routineOf judges a deletion by the object's last value. findUninstalls and findReplacedHooks add more.
 func routineOf(n Name, h header, value []byte) Routine {
 	var pod struct{ Status struct{ Phase string } }
 	switch {
-	case n.Path == claims || n.isContainer(): // they hold data, even if a hook made them
-	case h.Hook != "":
+	case holdsData(n):
+	case h.Hook != "" && (n.Path == "jobs" || n.Path == "pods" || goesAfterItsRun(value)):
 		return Hook
 	case n.Path == "jobs":
 		if _, is := jobOf(value).finished(); is {
@@ -33,6 +34,28 @@ func routineOf(n Name, h header, value []byte) Routine {
 	}
 	return ""
 }
+
+// goesAfterItsRun tells a hook from one that stays, such as a Secret with a generated key.
+func goesAfterItsRun(value []byte) bool {
+	o, _ := metadataOf(value) // its header was read
+	policy := strings.ToLower(o.Annotations[helmHook+"-delete-policy"] + o.Annotations[argoHook+"-delete-policy"])
+	return strings.Contains(policy, "succeeded")
+}
+
+// findReplacedHooks marks the hooks that were deleted to make way for their next run.
+func (ds *deletions) findReplacedHooks() {
+	for _, run := range ds.helm.hooks {
+		for _, d := range ds.of[run.Name] {
+			wentJustBefore := comparePoints(d.ended, run.at) < 0 && run.at.Time.Sub(d.ended.Time) < cascadeLasts
+			if d.Hook != "" && wentJustBefore && !holdsData(d.Name) {
+				d.routine = Hook
+			}
+		}
+	}
+}
+
+// holdsData reports that no deletion of the object is routine, even if a hook made it.
+func holdsData(n Name) bool { return n.Path == claims || n.isContainer() }
 
 type condition struct {
 	Type, Status       string
