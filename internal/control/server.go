@@ -235,7 +235,7 @@ func post[Q, A any](do func(context.Context, Q) (A, error)) http.HandlerFunc {
 // answer, and may have ordered the opposite since, wants it no more.
 func isOrder(q any) bool {
 	switch q := q.(type) {
-	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, TakeoverQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
+	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, UndeleteQuery, TakeoverQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
 		return false
 	case RollRequest:
 		return !q.Plan

@@ -3,6 +3,7 @@ package kubedata
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -138,4 +139,14 @@ func withoutTerminatingCondition(crd map[string]any) {
 			return condition["type"] == "Terminating"
 		})
 	}
+}
+
+// Explain adds to the error of a search how to keep the data that a named deletion may take meanwhile.
+func (s Search) Explain(err error) error {
+	for _, o := range s.Live {
+		if o.Terminating != nil && holdsData(o.Name) {
+			return fmt.Errorf("%w\n%s is still being deleted, so do not stop its pods; to keep a volume's data, run: %s", err, s.Catalog.ref(o.Name), RetainCommand("NAME"))
+		}
+	}
+	return err
 }

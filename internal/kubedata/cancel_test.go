@@ -79,6 +79,14 @@ func TestCancel(t *testing.T) {
 			r.undelete("ns/shop", "shop | pause | widget", "Missing:[namespace/shop]", "began before the stored log")
 			r.whole("namespaces/shop", widget)
 		},
+		"a claim while the store is behind": func(r *rig) {
+			r.boundClaim()
+			at := r.now()
+			r.stored = len(r.log)
+			r.mark(dbClaim)
+			r.undelete("pvc/data-db-0", "", "do not stop its pods", "Retain", "--at "+at.At())
+			r.undeleteAt(at, "pvc/data-db-0", "data-db-0", allBack)
+		},
 		"a claim in a terminating namespace": func(r *rig) {
 			r.boundClaim()
 			r.mark("namespaces/shop")

@@ -31,7 +31,9 @@ func (p *Plan) compare(ctx context.Context) {
 		}
 	}
 	p.findSharedRevisions()
-	p.findIdleWorkloads(ctx)
+	if p.found.Query.Version >= Version {
+		p.findIdleWorkloads(ctx)
+	}
 }
 
 // isSame reports that the running cluster has the old object, and not a later one of its name.

@@ -2,7 +2,6 @@ package kubedata
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -89,7 +88,7 @@ func (x *index) below(n Name) []Name {
 	return slices.Compact(all)
 }
 
-// quickOwners returns at least an object's owners, and seldom decodes more than those.
+// quickOwners returns at least an object's owners, perhaps with only their names. It seldom decodes JSON.
 func quickOwners(value []byte) (all []metav1.OwnerReference) {
 	if bytes.Contains(value, []byte(tokenAccount)) || bytes.HasPrefix(value, []byte(cborMagic)) {
 		return headerOf(value).Owners
@@ -101,9 +100,14 @@ func quickOwners(value []byte) (all []metav1.OwnerReference) {
 		return headerOf(value).Owners
 	}
 	for _, rest := range bytes.Split(value, []byte(`"ownerReferences":`))[1:] {
-		var some []metav1.OwnerReference
-		if json.NewDecoder(bytes.NewReader(rest)).Decode(&some) == nil {
-			all = append(all, some...)
+		list, _, _ := bytes.Cut(rest, []byte("]"))
+		// A name may have an escape or a bracket, and only the API server's JSON is free of spaces.
+		if bytes.ContainsAny(list, `\ `) || bytes.Count(list, []byte(`"`))%2 != 0 {
+			return headerOf(value).Owners
+		}
+		for _, after := range bytes.Split(list, []byte(`"name":"`))[1:] {
+			name, _, _ := bytes.Cut(after, []byte(`"`))
+			all = append(all, metav1.OwnerReference{Name: string(name)})
 		}
 	}
 	return all

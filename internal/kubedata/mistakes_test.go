@@ -1,6 +1,7 @@
 package kubedata
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -254,4 +255,14 @@ func TestWhatIsNotBack(t *testing.T) {
 		}
 	}
 	play(t, scenes)
+}
+
+func TestQuickOwners(t *testing.T) {
+	for _, name := range []string{"plain", "a]b", `a"b`, "a b", "a<b"} {
+		text, _ := json.Marshal(name)
+		value := `{"a":{"ownerReferences":null},"metadata":{"ownerReferences":[{"name":` + string(text) + `},{"name":"last"}]}}`
+		if got := quickOwners([]byte(value)); len(got) < 2 || got[len(got)-2].Name != name || got[len(got)-1].Name != "last" {
+			t.Errorf("%s: got %v", value, got)
+		}
+	}
 }

@@ -301,7 +301,7 @@ func (r *rig) plan(at cluster.Point, objects ...string) (*Plan, error) {
 	var values bytes.Buffer
 	found, err := Find(ctx, r, s, at, r.until, &values)
 	if err != nil {
-		return nil, err
+		return nil, s.Explain(err)
 	}
 	var received Found
 	sent, err := json.Marshal(found)

@@ -54,7 +54,7 @@ func (ds *deletions) findReplacedHooks() {
 	}
 }
 
-// holdsData reports that no deletion of the object is routine, even if a hook made it.
+// holdsData reports that deleting the object may delete a volume. That is never routine.
 func holdsData(n Name) bool { return n.Path == claims || n.isContainer() }
 
 type condition struct {

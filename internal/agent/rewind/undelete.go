@@ -84,7 +84,7 @@ func (pr *PrefixRewinder) findDeleted(ctx context.Context, q kubedata.Query, now
 	p := &undeletePlan{id: node.Nonce(), etcd: now.ClusterID}
 	job := Finding{Search: search, File: filepath.Join(dir, "values"), Applied: now.Applied, Wait: shipLimit + o.Settings.ShipDelay()}
 	if p.found, err = pr.Find(ctx, job); err != nil {
-		return nil, err
+		return nil, search.Explain(err)
 	}
 	if p.values, err = os.Open(job.File); err != nil {
 		return nil, err
