@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -136,7 +137,17 @@ func TestBothStoresDownLogsDiffer(t *testing.T) {
 	w.powerOn(1)
 	a.run(a.ran)
 	a.holds(time.Minute, "copy_unanswered", 3)
-	w.order("a", takeOver, 0)
+	// The agent has just fetched segments from the copy. For a few seconds, that looks like a cluster that uploads its log.
+	w.eventually(30*time.Second, "the takeover is accepted", func() error {
+		out, errOut, code := w.quorateIn(w.region["a"], append(takeOver, a.agentFlag())...)
+		t.Logf("exit code %d\n%s%s", code, out, errOut)
+		if code != 0 && strings.Contains(errOut, "still uploading its Raft log") {
+			return errors.New(errOut)
+		} else if code != 0 {
+			t.Fatal("the takeover was refused for another reason")
+		}
+		return nil
+	})
 	w.voters(time.Minute, "a")
 	w.inEpoch(2, "a")
 	wr.wantUpTo(stored, "a")
