@@ -99,6 +99,9 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 func (c *rewindCmd) printPrefixPreview(out io.Writer, p control.PrefixPreview) {
 	fmt.Fprintf(out, "target     %s\n", pointText(p.Target))
 	fmt.Fprintf(out, "create     %s\noverwrite  %s\ndelete     %s\n", counted(p.Created, "key"), counted(p.Overwritten, "key"), counted(p.Deleted, "key"))
+	if p.Rewritten > 0 {
+		fmt.Fprintf(out, "rewrite    %s without a change, because Kubernetes' watchers may have missed an earlier run\n", counted(p.Rewritten, "key"))
+	}
 	fmt.Fprintf(out, "leave      %d unchanged, %d new\n", p.Unchanged, p.Kept)
 	printKeys(out, "To be created", p.Creates)
 	printKeys(out, "To be overwritten", p.Overwrites)
@@ -126,6 +129,9 @@ func (c *rewindCmd) writePrefix(ctx context.Context, a *control.Client, p contro
 	}
 	done.Undo += c.sameCluster
 	fmt.Fprintf(to.out, "Created %d, overwrote %d and deleted %d. To undo: %s\n", done.Created, done.Overwritten, done.Deleted, done.Undo)
+	if done.Rewritten > 0 {
+		fmt.Fprintf(to.out, "Wrote %s again.\n", counted(done.Rewritten, "key"))
+	}
 	printKeys(to.out, "Skipped, because their lease ended meanwhile", done.LeaseEnded)
 	printKeys(to.out, "Left alone, because a client changed them meanwhile", done.Conflicts)
 	printKeys(to.out, "Not written, because they exceed etcd's --max-request-bytes", done.TooLarge)

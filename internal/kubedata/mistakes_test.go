@@ -235,7 +235,7 @@ func TestWhatIsNotBack(t *testing.T) {
 			}
 			r.undelete("ns/shop", "any", "stopped")
 			r.repeatFails = nil
-			r.undelete("ns/shop", "", "rewrite settings-2", "Rewritten:1")
+			r.undelete("ns/shop", "", "rewrite settings:", "Rewritten:1")
 			r.undelete("ns/shop", "", "Rewritten:0")
 		},
 	}

@@ -23,7 +23,7 @@ func TestUndeleteMistakes(t *testing.T) {
 		n.step("watchers", watchersSeeEverything)
 		mistakes := map[string]mistake{
 			"claim": claimInUse, "stuck": stuckNamespace, "emptied": namespaceBeingEmptied, "definition": stuckDefinition, "foreground": foregroundDeletion,
-			"manifest": deletedManifest, "pasted": pastedLines, "again": createdAgain, "job": expiredJob, "stopping": stoppingPod,
+			"manifest": deletedManifest, "pasted": pastedLines, "again": createdAgain, "job": expiredJob, "stopping": stoppingPod, "rewound": rewoundOwner,
 			"helm-encrypted": helmUninstall("secret", ""), "helm-encrypted-kept": helmUninstall("secret", "--keep-history"),
 			"helm-readable": helmUninstall("configmap", ""), "helm-readable-kept": helmUninstall("configmap", "--keep-history"),
 		}
@@ -196,6 +196,20 @@ func expiredJob(n *node, ns string) string {
 		kubectl patch job migrate -p '{"spec": {"ttlSecondsAfterFinished": 5}}'; kubectl delete namespace ` + ns)
 	n.undo("namespace/"+ns, "past its time to live")
 	return "! kubectl get job migrate"
+}
+
+// rewoundOwner returns a claim and its owner to the owner's old UID. Many changed objects lie
+// between their keys, so the garbage collector has time to see one without the other.
+func rewoundOwner(n *node, ns string) string {
+	n.installWithVolume(ns)
+	const createOwner = `uid=$(kubectl create serviceaccount owner -o jsonpath={.metadata.uid})
+		kubectl patch pvc data -p '{"metadata": {"ownerReferences": [{"apiVersion": "v1", "kind": "ServiceAccount", "name": "owner", "uid": "'$uid'"}]}}'`
+	n.sh(`seq -f '{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": {"name": "r%g"}}' 60 | kubectl create -f -; ` + createOwner)
+	at := n.sh("kubectl create configmap mark -o jsonpath={.metadata.resourceVersion}")
+	n.sh("kubectl delete serviceaccount owner --cascade=orphan; kubectl label roles --all changed=yes; " + createOwner)
+	// Leases are renewed all the time, so the command may name one as changed by a client.
+	n.t.Log(n.sh("quorate rewind --yes --keep-new --prefix /registry/ --at " + at + " || test $? = 1"))
+	return volumeIsKept + `; test -z "$(kubectl get roles -l changed -o name)"`
 }
 
 // helmUninstall keeps the release's records in Secrets, which this cluster encrypts, or in ConfigMaps.

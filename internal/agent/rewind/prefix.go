@@ -157,7 +157,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 	}
 	defer os.RemoveAll(dir)
 	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew, OnlyMissing: q.OnlyMissing, Names: q.Names}}
-	p.request.Alone = kubedata.IsObject
+	p.request.NeedsOwnRevision = kubedata.IsObject
 	job := Extraction{At: q.At, Prefix: q.Prefix, File: filepath.Join(dir, "keys")}
 	if p.target, err = pr.Extract(ctx, job); err != nil {
 		return nil, err

@@ -37,8 +37,9 @@ type Result struct {
 	TooLarge List `json:"too_large"`
 }
 
-// Apply carries out the plan in batches, each of which is atomic. The result is valid with an
-// error too, except that the last batch may have been applied without being counted.
+// Apply carries out the plan in batches. Each is atomic, apart from its writes that are sent alone.
+// The result is valid with an error too, except that the last batch may have been applied without
+// being counted.
 func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
 	a := applier{etcd: etcd, mostWrites: batchWrites, mostBytes: batchBytes}
 	var batch []*write
@@ -47,16 +48,15 @@ func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
 		if err != nil {
 			return a.Result, err
 		}
-		isFull := len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes
-		if isFull || isAlone(w) || len(batch) > 0 && isAlone(batch[0]) {
-			if err := a.commit(ctx, batch); err != nil {
+		if len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes {
+			if err := a.apply(ctx, batch); err != nil {
 				return a.Result, err
 			}
 			batch, bytes = nil, 0
 		}
 		batch, bytes = append(batch, w), bytes+size(w)
 	}
-	err := a.commit(ctx, batch)
+	err := a.apply(ctx, batch)
 	return a.Result, err
 }
 
@@ -67,19 +67,14 @@ var ErrChanged = errors.New("a client has written one of the keys meanwhile")
 // ModRevision is the one that the live key must have, or 0 if it must be missing. Put stops at the
 // first transaction that fails, and returns how many keys it has written before.
 //
-// Each key ends with a revision of its own: keys that shared a transaction are put once more,
-// alone. Request.Alone says why.
+// Each key ends with a revision of its own; see sharing.
 func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64, err error) {
 	a := applier{etcd: etcd, skipsNone: true}
 	var batch []*write
 	for _, kv := range keys {
-		batch = append(batch, &write{Key: kv.Key, Value: kv.Value, Version: 1, ModRevision: kv.ModRevision})
+		batch = append(batch, &write{Key: kv.Key, Value: kv.Value, Version: 1, ModRevision: kv.ModRevision, CreateRevision: repeated})
 	}
-	err = a.commit(ctx, batch)
-	// An interrupted command must not leave the keys that it has written on one revision.
-	if err := separate(context.WithoutCancel(ctx), etcd, a.shared); err != nil {
-		return a.Total(), err
-	}
+	err = a.apply(ctx, batch)
 	return a.Total(), err
 }
 
@@ -99,16 +94,6 @@ func Recreate(ctx context.Context, etcd Etcd, kv *mvccpb.KeyValue) error {
 	return nil
 }
 
-// separate puts each key again. If its condition fails, a client has given it a revision already.
-func separate(ctx context.Context, etcd Etcd, shared []*write) error {
-	for _, w := range shared {
-		if _, err := send(ctx, etcd, []*write{w}); err != nil {
-			return fmt.Errorf("giving %q a revision of its own: %w", w.Key, err)
-		}
-	}
-	return nil
-}
-
 func send(ctx context.Context, etcd Etcd, batch []*write) (*pb.TxnResponse, error) {
 	return retry(ctx, func(ctx context.Context) (*pb.TxnResponse, error) { return etcd.Txn(ctx, transaction(batch)) })
 }
@@ -121,7 +106,7 @@ type applier struct {
 	etcd                  Etcd
 	mostWrites, mostBytes int
 	skipsNone             bool
-	shared                []*write // with skipsNone: the keys that were written together, with their new revision
+	shared                []*write // the puts that separate has yet to repeat
 }
 
 // commit writes a batch. If etcd refuses it, commit halves it until it has found the keys at fault.
@@ -136,8 +121,8 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 	case err == nil && answer.Succeeded:
 		for _, w := range batch {
 			a.Counts.add(w)
-			if a.skipsNone && len(batch) > 1 {
-				a.shared = append(a.shared, &write{Key: w.Key, Value: w.Value, Version: 1, ModRevision: answer.GetHeader().GetRevision()})
+			if len(batch) > 1 {
+				a.noteShared(w, answer.GetHeader().GetRevision())
 			}
 		}
 		return nil
@@ -184,9 +169,13 @@ func (a *applier) changed(ctx context.Context, w *write) error {
 	if len(found.Kvs) > 0 {
 		now = found.Kvs[0]
 	}
-	if deletes := w.Version == 0; deletes && now == nil || !deletes && (keyfile.Pair{Old: now, New: w}).Same() {
+	switch deletes := w.Version == 0; {
+	case deletes && now == nil, isRewrite(w): // any change has given the key a revision of its own
 		a.Counts.add(w)
-	} else {
+	case !deletes && (keyfile.Pair{Old: now, New: w}).Same():
+		a.Counts.add(w)
+		a.noteShared(w, now.ModRevision)
+	default:
 		a.Conflicts.add(w.Key, 0)
 	}
 	return nil

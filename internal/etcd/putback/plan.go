@@ -40,10 +40,9 @@ type Request struct {
 	OnlyMissing bool
 	// Names is how many keys each List of the preview may name, up to MostNames.
 	Names int
-	// Alone, if set, says which values need a revision of their own to be written or deleted.
-	// Kubernetes resumes a watch after the last revision that it saw, and so skips the rest of
-	// a transaction.
-	Alone func(value []byte) bool
+	// NeedsOwnRevision, if set, picks the values whose put or delete must end with a revision
+	// that no other key has. See sharing.
+	NeedsOwnRevision func(value []byte) bool
 }
 
 // Written is the prefix under which keys change.
@@ -59,10 +58,12 @@ type Counts struct {
 	Created     int64 `json:"created"`
 	Overwritten int64 `json:"overwritten"`
 	Deleted     int64 `json:"deleted"`
+	// Rewritten keys keep their value. An earlier run left them without a revision of their own.
+	Rewritten int64 `json:"rewritten,omitempty"`
 }
 
 // Total is the number of writes.
-func (c Counts) Total() int64 { return c.Created + c.Overwritten + c.Deleted }
+func (c Counts) Total() int64 { return c.Created + c.Overwritten + c.Deleted + c.Rewritten }
 
 // A List names mostListed keys, or on request up to MostNames.
 const (
@@ -100,25 +101,26 @@ type Preview struct {
 
 // Wanted is the number of keys in the wanted state.
 func (p Preview) Wanted() int64 {
-	return p.Created + p.Overwritten + p.Unchanged + p.LeaseEnded.Count + p.Differing.Count
+	return p.Created + p.Overwritten + p.Rewritten + p.Unchanged + p.LeaseEnded.Count + p.Differing.Count
 }
 
 // Plan is a prepared set of writes. The caller closes it.
 type Plan struct {
 	Preview
-	writes *os.File // of write
+	writes    *os.File       // of write
+	revisions map[int64]bool // see sharesRevision
 }
 
 // write is one change, stored as a KeyValue. ModRevision is the live key's, or 0 if there is
-// none. A Version of 0 deletes the key. A CreateRevision of 1 asks for a transaction of its own.
+// none. A Version of 0 deletes the key. CreateRevision holds its sharing.
 type write = mvccpb.KeyValue
-
-func isAlone(w *write) bool { return w.CreateRevision == 1 }
 
 func (c *Counts) add(w *write) {
 	switch {
 	case w.Version == 0:
 		c.Deleted++
+	case isRewrite(w):
+		c.Rewritten++
 	case w.ModRevision == 0:
 		c.Created++
 	default:
@@ -137,7 +139,7 @@ func Prepare(ctx context.Context, etcd Etcd, q Request, wanted keyfile.Keys, dir
 	if err != nil {
 		return nil, err
 	}
-	p, leases := &Plan{writes: file}, leaseCache{etcd, map[int64]bool{0: true}}
+	p, leases := &Plan{writes: file, revisions: map[int64]bool{}}, leaseCache{etcd, map[int64]bool{0: true}}
 	err = keyfile.Write(file, func(yield func(*write, error) bool) {
 		for pair, err := range keyfile.Join(Read(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
 			var w *write
@@ -162,6 +164,8 @@ func (p *Plan) Close() error { return p.writes.Close() }
 func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, leases leaseCache) (w *write, err error) {
 	now, wanted := pair.Old, pair.New
 	switch {
+	case pair.Same() && p.sharesRevision(pair, q):
+		w = &write{Key: now.Key, Value: now.Value, Lease: now.Lease, Version: 1, ModRevision: now.ModRevision}
 	case pair.Same():
 		p.Unchanged++
 		return nil, nil
@@ -186,11 +190,13 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 		}
 		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
 	}
-	if q.Alone != nil && (q.Alone(wanted.GetValue()) || q.Alone(now.GetValue())) {
-		w.CreateRevision = 1
-	}
+	w.CreateRevision = q.sharingOf(pair)
 	p.Counts.add(w)
-	p.Growth += Growth(len(w.Key) + len(w.Value))
+	growth := Growth(len(w.Key) + len(w.Value))
+	if w.CreateRevision == repeated {
+		growth *= 2
+	}
+	p.Growth += growth
 	return w, nil
 }
 

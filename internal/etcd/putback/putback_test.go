@@ -142,7 +142,8 @@ func TestPutBack(t *testing.T) {
 	shared := rigOf(t, server)
 	for name, test := range map[string]func(*rig){
 		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers, "long lists": longLists,
-		"written alone": writtenAlone, "put again": putAgain, "recreated": recreated,
+		"objects change together": objectsChangeTogether, "objects after a lost answer": objectsAfterLostAnswer, "objects after a crash": objectsAfterCrash,
+		"rewrite beside a client": rewriteBesideAClient, "put again": putAgain, "recreated": recreated,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &rig{t, shared.client, shared.etcd}
@@ -322,62 +323,4 @@ func TestNoSpace(t *testing.T) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
-}
-
-func (r *rig) revision() int64 {
-	found, err := r.client.Get(r.t.Context(), "a")
-	r.must(nil, err)
-	return found.Header.Revision
-}
-
-func writtenAlone(r *rig) {
-	for i, value := range []string{"plain", "plain", "object", "object", "plain", "plain"} {
-		r.put(fmt.Sprint("a/", i), value)
-	}
-	q := Request{Prefix: "a/", Alone: func(value []byte) bool { return string(value) == "object" }}
-	for _, wanted := range [][]*mvccpb.KeyValue{nil, r.keys("a/")} {
-		before := r.revision()
-		got := r.apply(r.prepare(q, wanted), r.etcd)
-		if made := r.revision() - before; got.Total() != 6 || made != 4 {
-			r.t.Errorf("did %+v in %d revisions, want 4", got.Counts, made)
-		}
-	}
-}
-
-// After the shared transaction, a client writes two of the keys, and the command is interrupted.
-func putAgain(r *rig) {
-	wanted, values := many(6, 1)
-	ctx, cancel := context.WithCancel(r.t.Context())
-	defer cancel()
-	meanwhile := sync.OnceFunc(func() {
-		r.put("\xff001", "client")
-		r.remove("\xff002")
-		cancel()
-	})
-	r.must(Put(ctx, faulty{r.etcd, func(_ *pb.TxnResponse, err error) error { meanwhile(); return err }}, wanted))
-	values["\xff001"] = "client"
-	delete(values, "\xff002")
-	r.want("\xff", values)
-	revisions := map[int64]bool{}
-	for _, kv := range r.keys("\xff") {
-		if kv.ModRevision == kv.CreateRevision || revisions[kv.ModRevision] {
-			r.t.Errorf("%q has no revision of its own", kv.Key)
-		}
-		revisions[kv.ModRevision] = true
-	}
-}
-
-func recreated(r *rig) {
-	r.put("a", "old")
-	old := r.keys("a")[0]
-	r.put("a", "new")
-	if err := Recreate(r.t.Context(), r.etcd, old); !errors.Is(err, ErrChanged) {
-		r.t.Errorf("after a client's write: %v", err)
-	}
-	lost := errors.New("the answer was lost")
-	err := Recreate(r.t.Context(), faulty{r.etcd, func(*pb.TxnResponse, error) error { return lost }}, r.keys("a")[0])
-	if now := r.keys("a"); !errors.Is(err, lost) || len(now) != 1 || now[0].Version != 1 {
-		r.t.Errorf("etcd has %v: %v", now, err)
-	}
-	r.want("a", map[string]string{"a": "new"})
 }

@@ -15,7 +15,7 @@ const quotaMargin = 2 << 20
 
 // NoSpace says why the databases of these members cannot take the writes, or returns "".
 func (p Preview) NoSpace(members []cluster.Report) string {
-	if p.Created+p.Overwritten == 0 {
+	if p.Total() == p.Deleted {
 		return "" // etcd accepts deletes at any size
 	}
 	const advice = "compact and defragment, or raise --quota-backend-bytes"
