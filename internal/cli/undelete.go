@@ -21,7 +21,7 @@ type undeleteCmd struct {
 	config.Target
 	nodeFile
 	Objects    objectWords `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"What to bring back, as kubectl takes it: KIND/NAME, or KIND and names. A Helm release is helm/NAME. With --all: only these kinds."`
-	Namespace  string      `short:"n" placeholder:"NAMESPACE" help:"The objects' namespace. For several namespaces, repeat it after each name. Default: the namespace default, or without names all of them."`
+	Namespace  []string    `short:"n" sep:"none" placeholder:"NAMESPACE" help:"The objects' namespace. For names in several namespaces, repeat it after each name. Default: the namespace default, or without names all of them."`
 	At         *point      `placeholder:"TIME|REVISION" help:"Undo the first deletion after this point, with the objects as they were then; without names, start at this point. Default: just before the latest deletion."`
 	Until      *point      `placeholder:"TIME|REVISION" help:"With --all, or in a listing: leave out the deletions that began after this point."`
 	All        bool        `help:"Undo every deletion that the listing shows since --at."`

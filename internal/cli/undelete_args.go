@@ -125,26 +125,28 @@ func notAnObject(text string) error {
 	return fmt.Errorf("object: %q: want KIND/NAME, such as namespace/shop or deployment/web -n shop; `quorate undelete` lists what was deleted", text)
 }
 
-// words returns the arguments with the -n that kong has taken, in its place before or after them.
+// words returns the arguments with each -n that kong has taken, before or after them.
 func (c *undeleteCmd) words(k *kong.Context) objectWords {
-	if c.Namespace == "" {
-		return c.Objects
-	}
-	flag := objectWords{namespaceFlag, c.Namespace}
-	for _, step := range slices.Backward(k.Path) {
-		if step.Positional != nil {
-			return append(flag, c.Objects...)
-		} else if step.Flag != nil && step.Flag.Name == "namespace" {
-			break
+	var all objectWords
+	namespaces := c.Namespace
+	for _, step := range k.Path {
+		switch {
+		case step.Positional != nil:
+			all = append(all, c.Objects...)
+		case step.Flag != nil && step.Flag.Name == "namespace" && len(namespaces) > 0:
+			all, namespaces = append(all, namespaceFlag, namespaces[0]), namespaces[1:]
 		}
 	}
-	return slices.Concat(c.Objects, flag)
+	return all
 }
 
 func (c *undeleteCmd) query(k *kong.Context) (q kubedata.Query, err error) {
-	q = kubedata.Query{Version: kubedata.Version, Namespace: c.Namespace, Prefix: c.EtcdPrefix, All: c.All, Routine: c.Routine, Replace: c.Replace}
+	q = kubedata.Query{Version: kubedata.Version, Prefix: c.EtcdPrefix, All: c.All, Routine: c.Routine, Replace: c.Replace}
 	if q.At, q.Until, err = c.span(); err != nil {
 		return q, err
+	}
+	if len(c.Namespace) > 0 {
+		q.Namespace = c.Namespace[len(c.Namespace)-1]
 	}
 	words := c.words(k)
 	hasNames := slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, "/") })
@@ -167,7 +169,7 @@ func (c *undeleteCmd) query(k *kong.Context) (q kubedata.Query, err error) {
 func (w objectWords) kinds() (kinds []string, namespace string, _ error) {
 	runs, namespaces, err := w.split()
 	if namespaces = slices.Compact(namespaces); len(namespaces) > 1 {
-		err = errors.New("--all takes one -n; without -n it covers every namespace")
+		err = errors.New("--all takes one -n; run it once for each namespace, or without -n for all of them")
 	}
 	for _, word := range slices.Concat(runs...) {
 		kinds = append(kinds, strings.FieldsFunc(word, func(r rune) bool { return r == ',' })...)

@@ -111,6 +111,18 @@ func TestAll(t *testing.T) {
 			r.del(web)
 			r.undeleteAt(at, "", "settings", "if no agent ran then", "leaves out deployment/web")
 		},
+		"an earlier state is only named if the object changed after it": func(r *rig) {
+			r.putAll(settings, other)
+			at := r.now()
+			r.put(web)
+			r.put(web, `"spec":{"replicas":0}`)
+			r.del(settings, web)
+			if p, err := r.plan(at, "cm/settings"); err != nil || len(p.Warnings) > 0 {
+				r.t.Errorf("%v: %+v", err, p)
+			}
+			at.Revision++
+			r.undeleteAt(at, "deploy/web", "web", "without later changes")
+		},
 		"a pasted line chooses its deletion": func(r *rig) {
 			r.put(settings, `"data":{"v":"first"}`)
 			r.query.Targets = []Target{{"cm/settings", "shop", r.now().At()}, {"cm/other", "default", ""}}

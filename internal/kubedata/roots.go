@@ -141,7 +141,9 @@ func (f *finder) rootOf(t Target) (root, error) {
 		d.began = f.at
 		d.began.Revision++
 	case existed && comparePoints(f.at, d.before()) < 0:
-		f.warn("%s comes back as it was at revision %d, without later changes; its last state is --at %s", ref, f.at.Revision, d.before().At())
+		if d.isContainer() || d.Path == releases || d.modified > f.at.Revision {
+			f.warn("%s comes back as it was at revision %d, without later changes; its last state is --at %s", ref, f.at.Revision, d.before().At())
+		}
 		return root{deletion: d, state: f.at}, nil
 	case isZero(d.began) && d.leftItsObject():
 		d.began = d.ended
