@@ -194,7 +194,9 @@ func (c *cascade) warnOfEarlier() {
 	earlier := 0
 	for n, all := range c.of {
 		if slices.Contains(takenBy(n), c.root.Name) && slices.ContainsFunc(all, func(d *deletion) bool {
-			return comparePoints(d.first(), c.root.began) < 0 && c.root.began.Time.Sub(d.first().Time) < cascadeLasts && !c.existed(n)
+			wentJustBefore := comparePoints(d.first(), c.root.began) < 0 && c.root.began.Time.Sub(d.first().Time) < cascadeLasts
+			isListed := d.routine == "" && !c.isPruned(d)
+			return wentJustBefore && isListed && !c.existed(n)
 		}) {
 			earlier++
 		}

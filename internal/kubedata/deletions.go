@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config/human"
@@ -62,6 +63,8 @@ type deletions struct {
 	foreign []foreignDeletion
 	asked   []string             // names to keep even if controllers make them again
 	of      map[Name][]*deletion // the oldest first
+	// replacedPods are the deleted Pods that a controller makes again. They are not in of.
+	replacedPods map[types.UID]bool
 }
 
 // hear takes note of a change if it begins, ends or cancels a deletion.
@@ -98,7 +101,17 @@ func (ds *deletions) hear(c keytable.Change, at func() cluster.Point) {
 	if !isMadeAgain(n, d.header) || slices.Contains(ds.asked, n.Name) {
 		d.routine = routineOf(n, d.header, previous.Value)
 		ds.insert(d)
+	} else if n.Path == "pods" {
+		ds.replacedPods[d.UID] = true
 	}
+}
+
+// isPruned reports that Kubernetes made a deletion by itself, as old rollout history or along with a replaced Pod.
+func (ds *deletions) isPruned(d *deletion) bool {
+	isOldHistory := d.hasController() && (isRolloutHistory(d.Path) || d.Path == "jobs")
+	hasOtherOwner := slices.ContainsFunc(d.Owners, func(o metav1.OwnerReference) bool { return !ds.replacedPods[o.UID] })
+	wentWithItsPod := len(d.Owners) > 0 && !hasOtherOwner
+	return isOldHistory || wentWithItsPod && !holdsData(d.Name) // a StatefulSet that is scaled down may give a claim to its Pod
 }
 
 // insert adds a deletion, or one half of it, which it joins with the other. After a rewind into a

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
@@ -70,7 +72,8 @@ type finder struct {
 // Find searches a history for the deletions that s asks for, and writes the values of what they
 // took to values. at and until are the points that s.At and s.Until name. until may have only a time.
 func Find(ctx context.Context, h History, s Search, at, until cluster.Point, values io.Writer) (Found, error) {
-	f := &finder{deletions: deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}}, search: s, history: h, targets: s.targets(), at: at, until: until}
+	f := &finder{search: s, history: h, targets: s.targets(), at: at, until: until}
+	f.deletions = deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}, replacedPods: map[types.UID]bool{}}
 	f.found = Found{Preview: Preview{Version: Version, Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog, Query: s.Query}
 	for _, t := range f.targets {
 		f.asked = append(f.asked, t.name())

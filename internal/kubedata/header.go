@@ -25,7 +25,7 @@ type header struct {
 	Owners        []metav1.OwnerReference
 	Terminating   *metav1.Time
 	Finalizers    []string
-	Generated     bool // by one of Kubernetes' endpoint controllers
+	Generated     bool // by one of Kubernetes' endpoint controllers, or by the API server for a CRD
 	Generation    int64
 	Hook          string // the events at which Helm or Argo CD creates it
 	Release       Name   // the Helm release that it is a part of
@@ -73,7 +73,8 @@ func headerOf(value []byte) header {
 		h.ReleaseStatus = o.Labels["status"]
 	}
 	h.Generated = o.Labels["endpoints.kubernetes.io/managed-by"] == "endpoint-controller" ||
-		strings.HasSuffix(o.Labels["endpointslice.kubernetes.io/managed-by"], "controller.k8s.io")
+		strings.HasSuffix(o.Labels["endpointslice.kubernetes.io/managed-by"], "controller.k8s.io") ||
+		o.Labels["kube-aggregator.kubernetes.io/automanaged"] == "true"
 	if uid := o.Annotations["kubernetes.io/service-account.uid"]; o.Kind == "Secret" && uid != "" { // a token is deleted with its account
 		h.Owners = append(h.Owners, metav1.OwnerReference{APIVersion: "v1", Kind: "ServiceAccount", Name: o.Annotations[tokenAccount], UID: types.UID(uid)})
 	}

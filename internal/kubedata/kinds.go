@@ -25,6 +25,7 @@ type Kind struct {
 const (
 	namespaces   = "namespaces"
 	definitions  = "apiextensions.k8s.io/customresourcedefinitions"
+	apiServices  = "apiregistration.k8s.io/apiservices"
 	services     = "services/specs"
 	endpoints    = "services/endpoints"
 	claims       = "persistentvolumeclaims"
@@ -274,5 +275,5 @@ func isMadeAgain(n Name, h header) bool {
 	case "configmaps":
 		return n.Name == "kube-root-ca.crt"
 	}
-	return h.Generated && (n.Path == endpoints || n.Path == "endpointslices")
+	return h.Generated && (n.Path == endpoints || n.Path == "endpointslices" || n.Path == apiServices)
 }

@@ -36,9 +36,8 @@ func (f *finder) listing() (all []line) {
 	}
 	for _, d := range slices.SortedFunc(maps.Keys(took), compareDeletions) {
 		whole := cmp.Or(d.partOf, d)
-		isPruned := d.hasController() && (isRolloutHistory(d.Path) || d.Path == "jobs")
 		endedEarlier := !isZero(whole.ended) && comparePoints(whole.ended, f.at) <= 0
-		if !isPruned && !endedEarlier && !f.isAfterUntil(whole.first()) {
+		if !f.isPruned(d) && !endedEarlier && !f.isAfterUntil(whole.first()) {
 			all = append(all, line{d, took[d]})
 		}
 	}

@@ -64,6 +64,32 @@ func TestAll(t *testing.T) {
 			r.query.Routine = true
 			r.undeleteAt(at, "", "hook | done", "left_out settings: it was deleted again")
 		},
+		"nothing that Kubernetes removes by itself": func(r *rig) {
+			const automatic, replaced, running = apiServices + "/v1.example.org", "pods/shop/replaced", "pods/shop/running"
+			r.deployment()
+			r.put(automatic, `meta "labels":{"kube-aggregator.kubernetes.io/automanaged":"true"}`)
+			r.put(replaced, "owner "+replicas)
+			r.put(running, "owner "+replicas)
+			r.put(widget, "owner "+replaced)
+			r.put(settings, "owner "+running)
+			at := r.now()
+			r.mark(replaced)
+			r.del(widget, replaced, automatic, settings)
+			r.lists("configmap/settings")
+			r.query.All, r.query.Namespace = true, ""
+			r.undeleteAt(at, "", "settings", allBack)
+			r.put(dbClaim, "owner "+replaced)
+			r.del(dbClaim)
+			r.lists("configmap/settings", "persistentvolumeclaim/data-db-0")
+		},
+		"no warning of a routine deletion before a namespace's": func(r *rig) {
+			r.finishedJob("jobs/shop/done")
+			r.del("jobs/shop/done")
+			r.deleteShop()
+			if p, err := r.plan(cluster.Point{}, "ns/shop"); err != nil || len(p.Warnings) > 0 {
+				r.t.Errorf("%v: %+v", err, p)
+			}
+		},
 		"a namespace and a kind": func(r *rig) {
 			at := mistake(r)
 			r.query.Namespace, r.query.Kinds = "shop", []string{"cm"}
@@ -163,6 +189,8 @@ func TestMadeAgain(t *testing.T) {
 				r.holds(secret, text)
 			}
 			r.undelete("secret/db", "", allBack)
+			r.query.Replace = false
+			r.undelete("secret/db", "", "Missing:[secret/db", "if you need the old UID, delete the new one")
 		},
 		"is edited after the preview": func(r *rig) {
 			again(r, secret, precious, fresh)

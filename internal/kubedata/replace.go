@@ -32,8 +32,7 @@ func (p *Plan) compareContent(ctx context.Context, c *candidate, note string) {
 	case isEqual && !wantsIdentity:
 		c.Note, c.Missing = "it was created again, with the same content", false
 	case isEqual:
-		c.addNote("the new one has the same content, but another UID")
-		c.Replaceable = true
+		c.Note = "it was created again with the same content, but another UID; if you need the old UID, delete the new one and run the command again with --at " + c.State.At()
 	case c.Path == definitions: // deleting the new one would delete its resources
 		c.addNote("compare the two with `quorate data diff --decode`")
 		c.Missing = c.Named

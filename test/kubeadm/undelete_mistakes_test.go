@@ -153,6 +153,10 @@ END`)
 	n.sh("for name in held free; do " + create + "; done; kubectl patch pool held" + hold)
 	n.sh("kubectl delete crd pools.example.org --wait=false; kubectl wait --for delete pool/free")
 	n.undo("crd/pools.example.org", "Cancelled the deletion of 2 objects")
+	// The API server removes the CRD's APIService by itself, and makes it again.
+	at := n.sh(`kubectl patch pool held --type merge -p '{"metadata": {"finalizers": null}}' -o jsonpath={.metadata.resourceVersion}`)
+	n.sh("kubectl delete crd pools.example.org; kubectl wait --for delete apiservice/v1.example.org")
+	n.undo("--all --at "+at, "Brought back 3 objects")
 	return `kubectl get pool held free; test -z "$(kubectl get pools -o jsonpath={..deletionTimestamp})"; name=new; ` + create
 }
 
