@@ -63,6 +63,9 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 	switch {
 	case p.Refused != "":
 		err = errors.New("nothing was written, because " + p.Refused)
+	case c.DryRun && len(p.Missing()) > 0:
+		fmt.Fprintln(text, "Without --dry-run, the command would end with this error:")
+		fmt.Fprintln(text, notBack(p.Missing()))
 	case p.Writes() == 0:
 		fmt.Fprintln(text, "There is nothing to write.")
 		err = notBack(p.Missing())

@@ -76,6 +76,7 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 		}
 	}
 	printObjects(out, "To be changed, to cancel their deletion", byAction[kubedata.Cancel])
+	printObjects(out, "To get their namespace as a second owner, so that the garbage collector spares them", byAction[kubedata.Protect])
 	printObjects(out, "To be created", byAction[kubedata.Create])
 	printObjects(out, "To be OVERWRITTEN with their old content", byAction[kubedata.Replace])
 	printObjects(out, "To be written again unchanged, because watchers may have missed them", byAction[kubedata.Rewrite])

@@ -28,9 +28,10 @@ const (
 	mostWrites = 3
 	// patience bounds each wait for such a deletion to stop.
 	patience = 5 * time.Minute
-	// podPatience bounds the wait for a Pod to stop. It is three times the default grace period.
-	podPatience = 90 * time.Second
-	poll        = 500 * time.Millisecond
+	// awaitFor bounds the wait for a Pod to stop, or for the garbage collector to reach an object.
+	// It is three times a Pod's default grace period.
+	awaitFor = 90 * time.Second
+	poll     = 500 * time.Millisecond
 )
 
 // Confirm plans again, because the operator may have taken minutes to agree to p. It fails if the
@@ -58,7 +59,7 @@ func (p *Plan) Apply(ctx context.Context) (Result, error) {
 	if p.Refused != "" {
 		return Result{}, errors.New(p.Refused)
 	}
-	w := &writer{confirmed: p, written: map[Name][]outcome{}, stage: math.MaxInt}
+	w := &writer{confirmed: p, written: map[Name][]outcome{}, queued: map[Name]bool{}, stage: math.MaxInt}
 	var err error
 	if p.quiet > 0 {
 		err = w.outlastDeletion(ctx)
@@ -79,6 +80,7 @@ func mayBeUndone(c *candidate) bool {
 type writer struct {
 	confirmed *Plan
 	written   map[Name][]outcome // one for each write
+	queued    map[Name]bool      // by a plan since their last write
 	stage     int                // of the last transaction
 	wrote     time.Time          // likewise
 }
@@ -90,7 +92,7 @@ func (w *writer) outlastDeletion(ctx context.Context) error {
 			return err
 		}
 	}
-	return w.untilQuiet(ctx, w.writeAll, (*candidate).isStopping)
+	return w.untilQuiet(ctx, w.writeAll, func(c *candidate) bool { return c.isStopping() || w.isQueued(c) })
 }
 
 // untilQuiet plans and writes until the plan has stayed the same for a while, and has no awaited object.
@@ -109,7 +111,7 @@ func (w *writer) untilQuiet(ctx context.Context, write func(context.Context, *Pl
 		}
 		isQuiet := time.Since(changed) >= w.confirmed.quiet
 		switch {
-		case isQuiet && (!slices.ContainsFunc(p.candidates, isAwaited) || time.Since(began) >= podPatience):
+		case isQuiet && (!slices.ContainsFunc(p.candidates, isAwaited) || time.Since(began) >= awaitFor):
 			return nil
 		case changed.Sub(began) >= patience:
 			return fmt.Errorf("objects are still being deleted after %s; stop the tool that deletes them, and undo those deletions with --all --at %s", patience, p.Deletions[0].At)
@@ -143,6 +145,7 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 	}
 	return prepare(ctx, confirmed.live.etcd, confirmed.found, confirmed.values, func(p *Plan) {
 		for _, c := range p.candidates {
+			w.queued[c.Name] = w.queued[c.Name] || c.queued
 			switch shown := confirmed.byName[c.Name]; {
 			case !c.Action.writes() || c.Action == Rewrite:
 			case c.Action == Wake && len(w.written[c.Name]) > 0:
@@ -207,6 +210,7 @@ func (w *writer) writeAll(ctx context.Context, p *Plan) error {
 }
 
 func (w *writer) noteWrite(c *candidate) {
+	w.queued[c.Name] = w.queued[c.Name] && !c.returns()
 	w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
 }
 
@@ -241,6 +245,8 @@ func (p *Plan) putFor(ctx context.Context, c *candidate) (_ *mvccpb.KeyValue, er
 	switch {
 	case c.Action == Rewrite:
 		value = now.Value
+	case c.Action == Protect:
+		value, err = p.protected(ctx, c.Name, now.Value)
 	case c.Action == Replace && contentDigest(now.Value) != p.replaced[c.Name]:
 		err = putback.ErrChanged
 	case c.Action == Replace:

@@ -152,9 +152,18 @@ func TestCancel(t *testing.T) {
 			r.boundClaim()
 			r.mark(dbClaim)
 			r.once(0, func() { r.del(dbClaim, disk) })
-			r.undelete("pvc/data-db-0", "data-db-0", "Missing:[persistentvolumeclaim")
+			r.undelete("pvc/data-db-0", "data-db-0", "Created:1", "Missing:[persistentvolumeclaim")
+			r.undelete("pvc/data-db-0", "", "persistentvolume/disk was deleted", "Missing:[persistentvolumeclaim")
 		},
 	})
+}
+
+// outlivedOwner deletes a StatefulSet, and leaves its dependents in the garbage collector's queue.
+func (r *rig) outlivedOwner() {
+	r.put(db, withTemplate)
+	r.put(settings, "owner "+db)
+	r.boundClaim("owner " + db)
+	r.del(db)
 }
 
 func TestCancelOutlastsControllers(t *testing.T) {
@@ -215,6 +224,35 @@ func TestCancelOutlastsControllers(t *testing.T) {
 			r.del(web)
 			r.every(5*time.Second, func() { r.del(replicas) })
 			r.undelete("deploy/web", "web | web-1", allBack)
+		},
+		"a garbage collector that arrives in a minute": func(r *rig) {
+			r.outlivedOwner()
+			r.every(time.Minute, func() { r.del(settings) })
+			r.undelete("sts/db", "data-db-0 | db | settings", "protect data-db-0", "Created:2 Cancelled:1", allBack)
+			r.holds(dbClaim, `"kind":"Namespace","name":"shop","uid":"namespaces/shop"`)
+		},
+		"a garbage collector that never arrives": func(r *rig) {
+			r.outlivedOwner()
+			r.query.Version = 0
+			r.undelete("sts/db", "", "still under way")
+			r.query.Version = Version
+			r.undelete("sts/db", "data-db-0 | db", "Missing:[configmap/settings -n shop]")
+			r.undelete("sts/db", "", allBack)
+		},
+		"a claim two owners below": func(r *rig) {
+			r.put(widget)
+			r.put(db, withTemplate, "owner "+widget)
+			r.boundClaim("owner " + db)
+			r.del(widget)
+			r.every(30*time.Second, func() { r.del(db) })
+			r.undelete("widget/widget", "data-db-0 | widget | db", allBack)
+		},
+		"a dependent of an owner that never went": func(r *rig) {
+			r.put(db, withTemplate)
+			r.put(settings, "owner "+db)
+			r.boundClaim("owner " + db)
+			r.mark(db, "foregroundDeletion")
+			r.undelete("sts/db", "db", allBack)
 		},
 		"a pod that stops in a minute": func(r *rig) {
 			r.put(pod)

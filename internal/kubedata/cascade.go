@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/dustin/go-humanize/english"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -159,6 +160,8 @@ func (c *cascade) candidate(n Name) candidate {
 		}
 	case o.ReleaseStatus == uninstalling:
 		o.Missing, o.Note = true, "Helm had already marked it as uninstalling; give --at with a point before the first `helm uninstall`"
+	case o.Uninstalled && n == c.root.partOf.parts[0].Name && strings.HasPrefix(o.ReleaseStatus, "pending-"):
+		o.Note = "Helm's last operation on the release had not finished, so `helm upgrade` will refuse; run `helm rollback` first"
 	}
 	if isRoot && c.root.unseen && c.root.takesOthers() {
 		o.Missing, o.Note = true, "its deletion began before the stored log, so what has already gone cannot come back"

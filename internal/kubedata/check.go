@@ -12,7 +12,7 @@ func (r *Result) count(a Action) {
 	switch a {
 	case Create:
 		r.Created++
-	case Cancel:
+	case Cancel, Protect:
 		r.Cancelled++
 	case Replace:
 		r.Replaced++
@@ -48,7 +48,12 @@ func (w *writer) check(ctx context.Context) (r Result, _ error) {
 			done = outcome{Action: Exists}
 		}
 		switch {
+		case w.isQueued(c):
+			c.addNote("the garbage collector may still delete it; restart kube-controller-manager to prevent that, and run the command again")
+			c.Missing = true
+			r.Missing = append(r.Missing, p.object(c))
 		case w.isBack(c, shown) && c.isSame() && c.Missing && !shown.Missing:
+			r.count(done.Action)
 			r.Missing = append(r.Missing, p.object(c))
 		case w.isBack(c, shown):
 			r.count(done.Action)

@@ -31,6 +31,7 @@ type candidate struct {
 
 	now       *current // the object with its name in the running cluster; set by Prepare
 	recreated bool     // by Wake
+	queued    bool     // see findQueued
 }
 
 // outcome is what becomes of a candidate. Object describes the fields.

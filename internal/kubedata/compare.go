@@ -30,6 +30,7 @@ func (p *Plan) compare(ctx context.Context) {
 			c.outcome = outcome{Action: Exists}
 		}
 	}
+	p.findQueued(ctx)
 	p.findSharedRevisions()
 	if p.found.Query.Version >= Version {
 		p.findIdleWorkloads(ctx)
@@ -104,11 +105,11 @@ func (p *Plan) checkReleases(ctx context.Context) {
 		installedAgain := slices.ContainsFunc(p.live.records(ctx, release), func(now current) bool {
 			return now.Created > old[0].State.Revision
 		})
+		if installedAgain && p.found.Query.Replace && (!isBack || len(p.replaced) > 0) {
+			p.Warnings = append(slices.Clip(p.Warnings), fmt.Sprintf("Helm keeps the new values of %s, so give the next `helm upgrade` the old ones, or it undoes this", p.live.ref(release)))
+		}
 		if isBack || !installedAgain {
 			continue
-		}
-		if p.found.Query.Replace {
-			p.Warnings = append(slices.Clip(p.Warnings), fmt.Sprintf("Helm keeps the new values of %s, so give the next `helm upgrade` the old ones, or it undoes this", p.live.ref(release)))
 		}
 		for _, c := range old {
 			if p.found.Query.Replace {

@@ -142,5 +142,24 @@ func TestHelm(t *testing.T) {
 			}
 		}
 	}
+	scenes["a release that was stuck in an upgrade"] = func(r *rig) {
+		h := helm{rig: r}
+		h.deploy(1)
+		h.set(2, "pending-upgrade")
+		h.beginUninstall(2)
+		h.del(record(1), record(2))
+		h.undelete("helm/blog", "any", "run `helm rollback` first", allBack)
+	}
+	scenes["installed again on the kept history"] = func(r *rig) {
+		h := helm{rig: r}
+		h.deploy(1)
+		h.deploy(2)
+		h.beginUninstall(2)
+		h.set(2, uninstalled)
+		h.deploy(3)
+		h.put(web, ofBlog, newUID, `"spec":{"replicas":2}`)
+		h.query.Replace = true
+		h.undelete("helm/blog", "any", "Replaced:1", "Helm keeps the new values")
+	}
 	play(t, scenes)
 }

@@ -88,6 +88,8 @@ func (p *Plan) families() (all []batch) {
 	depths, dependents := map[Name]int{}, map[*candidate][]*candidate{}
 	for _, c := range p.where((*candidate).isDue) {
 		switch depth := p.depth(c, depths); {
+		case c.Action == Protect: // first, because a later plan would see its owner, and no danger
+			all = append(all, batch{[]*candidate{c}, 1, rankDefinition})
 		case !c.returns() && rankOf(c) == rankOpaque: // before the workloads, which would start with the newer content
 			all = append(all, batch{[]*candidate{c}, 1, rankPassive})
 		case !c.returns(): // it exists, and keeps its owners

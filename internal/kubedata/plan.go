@@ -85,7 +85,7 @@ func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.Read
 // refusal says why nothing is to be written, or returns "". A name that cannot come back does not
 // stop a cancellation, which may be all that keeps a volume.
 func (p *Plan) refusal() string {
-	if cancels := p.where(func(c *candidate) bool { return c.Action == Cancel }); len(cancels) > 0 {
+	if cancels := p.where(func(c *candidate) bool { return c.Action == Cancel || c.Action == Protect }); len(cancels) > 0 {
 		if p.found.Query.Version >= Version {
 			return ""
 		}

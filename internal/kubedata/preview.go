@@ -51,10 +51,11 @@ type Deletion struct {
 // Action is what becomes of an object.
 type Action string
 
-// The first five write.
+// The first six write.
 const (
 	Create  Action = "create"
 	Cancel  Action = "cancel"  // its deletion, which is under way
+	Protect Action = "protect" // a claim from the garbage collector, with its namespace as a second owner
 	Replace Action = "replace" // the content of a newer object with its name
 	Rewrite Action = "rewrite" // unchanged, because an earlier run left it without a revision of its own
 	Wake    Action = "wake"    // unchanged, so that its controller replaces the deleted Pods

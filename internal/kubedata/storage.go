@@ -40,7 +40,8 @@ func (p *Plan) checkStorage(ctx context.Context) {
 			c.Note = "it was not retained, so its data may have been deleted; only the object comes back"
 		}
 	}
-	for _, c := range p.returning(claims) {
+	// A claim that an earlier run brought back may lack its data too.
+	for _, c := range p.where(func(c *candidate) bool { return c.Path == claims && (c.returns() || c.isSame() && !c.Missing) }) {
 		c.Note, c.Missing = p.dataOf(ctx, c)
 	}
 	for _, c := range p.returning(statefulSets) {
@@ -92,9 +93,9 @@ func (p *Plan) dataOf(ctx context.Context, c *candidate) (note string, isLost bo
 		return fmt.Sprintf("%s cannot be read, so it was not checked", ref), false
 	case v.Spec.ClaimRef.Name != "" && (v.claim() != c.Name || v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != c.UID):
 		return fmt.Sprintf("%s now belongs to another claim, %s"+lost, ref, p.live.ref(v.claim())), true
-	case c.Action == Cancel: // it has held its volume all along
+	case c.Action != Create: // it holds its volume
 	case v.isReclaimed() || v.Spec.PersistentVolumeReclaimPolicy == "Recycle":
-		return fmt.Sprintf("%s is not retained, so Kubernetes has begun to delete its data, which cannot come back from etcd", ref), true
+		return fmt.Sprintf("%s is not retained, so Kubernetes has begun to delete its data, which cannot come back from etcd; to keep any that is left, run `%s` now", ref, RetainCommand(name.Name)), true
 	}
 	return "", false
 }

@@ -193,6 +193,9 @@ func TestUndeleteAll(t *testing.T) {
 	k.delete("rolebindings/shop/revoked")
 	r.put(k.client, "/registry/configmaps/shop/web", `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"uid":"new"}}`)
 
+	if preview := r.does(append(all, "--dry-run")...); !strings.Contains(preview, "would end with this error") {
+		t.Errorf("the preview:\n%s", preview)
+	}
 	if _, errOut, code := r.quorate(all...); code != 1 || !strings.Contains(errOut, "--replace") {
 		t.Errorf("exit code %d, want 1 and the way on: %s", code, errOut)
 	}

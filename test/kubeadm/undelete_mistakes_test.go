@@ -24,6 +24,7 @@ func TestUndeleteMistakes(t *testing.T) {
 		mistakes := map[string]mistake{
 			"claim": claimInUse, "stuck": stuckNamespace, "emptied": namespaceBeingEmptied, "definition": stuckDefinition, "foreground": foregroundDeletion,
 			"manifest": deletedManifest, "pasted": pastedLines, "again": createdAgain, "job": expiredJob, "stopping": stoppingPod, "rewound": rewoundOwner,
+			"backlog":        collectorBacklog,
 			"helm-encrypted": helmUninstall("secret", ""), "helm-encrypted-kept": helmUninstall("secret", "--keep-history"),
 			"helm-readable": helmUninstall("configmap", ""), "helm-readable-kept": helmUninstall("configmap", "--keep-history"),
 		}
@@ -168,6 +169,20 @@ func foregroundDeletion(n *node, ns string) string {
 	n.undo("deployment/web -n "+ns, "Cancelled the deletion of 2 objects")
 	n.sh("kubectl patch " + pod + ` -p '{"metadata": {"finalizers": null}}'`)
 	return "kubectl rollout restart deployment/web; kubectl rollout status deployment/web"
+}
+
+// collectorBacklog deletes a StatefulSet while the garbage collector, which sends 20 requests a
+// second, has hundreds of other objects to delete first.
+func collectorBacklog(n *node, ns string) string {
+	const setRuns = "kubectl wait pod/set-0 --for condition=Ready; kubectl get pv set | grep Bound"
+	n.install()
+	n.sh(`kubectl create -f "$HERE/undelete/set.yaml"; uid=$(kubectl create configmap owner -o jsonpath={.metadata.uid})
+		owner='[{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": "'$uid'"}]'
+		seq -f '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c%g", "ownerReferences": '"$owner"'}}' 600 | kubectl create --validate=false -f -`)
+	n.until(setRuns + "; kubectl get pvc data-set-0 -o jsonpath={.metadata.ownerReferences} | grep StatefulSet")
+	n.sh("kubectl delete configmap owner --wait=false; kubectl delete statefulset set --wait=false")
+	n.undo("statefulset/set -n "+ns, "as a second owner")
+	return setRuns
 }
 
 func deletedManifest(n *node, ns string) string {
