@@ -70,7 +70,7 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 		fmt.Fprintln(text, "There is nothing to write.")
 		err = notBack(p.Missing())
 	case c.DryRun:
-	case !c.Yes && !agreed(ctx, text, "Bring back "+counted(p.Writes(), "object")+"?"):
+	case !c.Yes && !agreed(ctx, text, "Write "+counted(p.Writes(), "object")+"?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
 		if r.Result, err = writeObjects(ctx, a, r.Preview, streams{text, to.err}); err == nil {
@@ -94,7 +94,7 @@ func previewUndelete(ctx context.Context, a *control.Client, q control.UndeleteQ
 		return p, fmt.Errorf("agent %s runs a release without undelete; upgrade it, or use another --agent", a.Base())
 	case p.Version < kubedata.Version && strings.Contains(fmt.Sprint(err, p.Refused), underWayIn040):
 		return p, fmt.Errorf("the deletion is still under way, and agent %s runs release 0.4.0, which cannot cancel it; upgrade it, or use another --agent\n"+
-			"Until then, do not stop a pod whose claim is being deleted. To keep a volume's data, run: %s", a.Base(), kubedata.RetainCommand("NAME"))
+			"Until then, do not stop a pod whose claim is being deleted. To keep a volume's data, run: %s", a.Base(), kubedata.RetainCommand())
 	case err != nil:
 		return p, err
 	case p.Version >= kubedata.Version:

@@ -61,7 +61,11 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 			continue
 		}
 		printed[d.Ref] = true
-		fmt.Fprintf(out, "%s was deleted at %s. Its objects are read from --at %s.\n", d.Ref, d.Began.Time.UTC().Format(time.RFC3339), d.At)
+		happened := "was deleted at"
+		if d.UnderWay {
+			happened = "is being deleted, since"
+		}
+		fmt.Fprintf(out, "%s %s %s. Its objects are read from --at %s.\n", d.Ref, happened, d.Began.Time.UTC().Format(time.RFC3339), d.At)
 	}
 	byAction, madeAgain, granting := map[kubedata.Action][]kubedata.Object{}, map[string]int{}, 0
 	for _, o := range p.Objects {

@@ -47,8 +47,11 @@ func (p *Plan) findVolumesAtRisk(ctx context.Context) {
 	}
 }
 
-// RetainCommand keeps the data of volumes whose claims are deleted.
+// RetainCommand keeps the data of volumes whose claims are deleted. Without names, it has a placeholder.
 func RetainCommand(volumes ...string) string {
+	if len(volumes) == 0 {
+		volumes = []string{"NAME"}
+	}
 	command := "kubectl patch pv"
 	for _, name := range volumes {
 		command += " " + human.ShellWord(name)
@@ -145,7 +148,7 @@ func withoutTerminatingCondition(crd map[string]any) {
 func (s Search) Explain(err error) error {
 	for _, o := range s.Live {
 		if o.Terminating != nil && holdsData(o.Name) {
-			return fmt.Errorf("%w\n%s is still being deleted, so do not stop its pods; to keep a volume's data, run: %s", err, s.Catalog.ref(o.Name), RetainCommand("NAME"))
+			return fmt.Errorf("%w\n%s is still being deleted, so do not stop its pods; to keep a volume's data, run: %s", err, s.Catalog.ref(o.Name), RetainCommand(s.Volumes...))
 		}
 	}
 	return err

@@ -81,11 +81,14 @@ func TestCancel(t *testing.T) {
 		},
 		"a claim while the store is behind": func(r *rig) {
 			r.boundClaim()
+			r.put(settings)
 			at := r.now()
 			r.stored = len(r.log)
 			r.mark(dbClaim)
-			r.undelete("pvc/data-db-0", "", "do not stop its pods", "Retain", "--at "+at.At())
-			r.undeleteAt(at, "pvc/data-db-0", "data-db-0", allBack)
+			r.del(settings)
+			r.undelete("pvc/data-db-0 cm/settings", "", "do not stop its pods", "kubectl patch pv disk", "--at "+at.At())
+			r.undelete("pvc/data-db-0", "data-db-0", "the latest deletions are unknown", allBack)
+			r.whole(dbClaim)
 		},
 		"a claim in a terminating namespace": func(r *rig) {
 			r.boundClaim()

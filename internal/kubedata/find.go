@@ -45,6 +45,8 @@ type Search struct {
 	Warnings []string
 	// Live are the named objects that exist.
 	Live []current
+	// Volumes are those of the claims among them.
+	Volumes []string
 }
 
 // Found is the result of a search, for Prepare.
@@ -153,12 +155,18 @@ func (f *finder) readPeriod(ctx context.Context, period int) error {
 	}
 	if isFirst && isZero(f.at) && comparePoints(to, f.search.Now) < 0 {
 		behind := fmt.Sprintf("the stored log ends at revision %d and the cluster is at %d, so the latest deletions are unknown", to.Revision, f.search.Now.Revision)
-		if len(f.asked) > 0 { // an older deletion of that name must not pass for the latest
+		if len(f.asked) > 0 && !f.asksOnlyForTerminatingClaims() { // an older deletion of that name must not pass for the latest
 			return fmt.Errorf("%s; see `quorate status`, or undo an earlier one with --at %s", behind, to.At())
 		}
 		f.warn("%s", behind)
 	}
 	return nil
+}
+
+// asksOnlyForTerminatingClaims reports that the running cluster shows all that the query needs to know.
+func (f *finder) asksOnlyForTerminatingClaims() bool {
+	isTerminatingClaim := func(n Name) bool { return n.Path == claims && f.liveNow(n).Terminating != nil }
+	return !slices.ContainsFunc(f.targets, func(t Target) bool { return !slices.ContainsFunc(t.names(f.Catalog), isTerminatingClaim) })
 }
 
 func (f *finder) warn(format string, args ...any) {

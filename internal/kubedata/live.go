@@ -118,6 +118,11 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 		if now != nil {
 			s.Live = append(s.Live, *now)
 		}
+		if now != nil && n.Path == claims {
+			if volume, _ := volumeOf(l.get(ctx, n).GetValue()); volume.Name != "" { // an unreadable claim gives no name
+				s.Volumes = append(s.Volumes, volume.Name)
+			}
+		}
 	}
 	return s, l.err
 }

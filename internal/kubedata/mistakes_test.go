@@ -192,6 +192,11 @@ func TestMadeAgain(t *testing.T) {
 			r.query.Replace = false
 			r.undelete("secret/db", "", "Missing:[secret/db", "if you need the old UID, delete the new one")
 		},
+		"and is deleted too": func(r *rig) {
+			again(r, secret, precious, fresh)
+			r.del(secret)
+			r.undelete("secret/db", "db", "an earlier object of that name was deleted", allBack)
+		},
 		"is edited after the preview": func(r *rig) {
 			again(r, secret, precious, fresh)
 			p, err := r.plan(cluster.Point{}, "secret/db")

@@ -27,8 +27,8 @@ func (p *Plan) compareContent(ctx context.Context, c *candidate, note string) {
 	wantsIdentity := c.Named && !c.isContainer() && !p.found.Query.Replace
 	c.outcome = outcome{Action: Exists, Note: note, Missing: true}
 	switch isEqual := contentDigest(wanted) == contentDigest(now); {
-	case isRolloutHistory(c.Path) && !c.Named: // its new owner has made it
-		c.Missing = false
+	case isRolloutHistory(c.Path) && !c.Named:
+		c.outcome = outcome{Action: Exists} // its new owner has made it
 	case isEqual && !wantsIdentity:
 		c.Note, c.Missing = "it was created again, with the same content", false
 	case isEqual:

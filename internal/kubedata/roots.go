@@ -72,10 +72,24 @@ func (f *finder) namedRoots() (all []root, _ error) {
 		if err != nil {
 			return nil, err
 		}
+		if isZero(f.at) && t.At == "" {
+			f.warnOfEarlierObject(r.deletion)
+		}
 		r.named = true
 		all = append(all, r)
 	}
 	return all, nil
+}
+
+// warnOfEarlierObject points out that the latest deletion may only have removed a replacement.
+func (f *finder) warnOfEarlierObject(latest *deletion) {
+	for _, d := range slices.Backward(f.of[latest.Name]) {
+		if d.UID != latest.UID && !d.Opaque && comparePoints(d.first(), latest.first()) < 0 {
+			f.warn("this undoes the latest deletion of %s; an earlier object of that name was deleted at %s, and comes back with --at %s",
+				f.ref(d.Name), d.first().Time.UTC().Format(time.RFC3339), d.before().At())
+			return
+		}
+	}
 }
 
 // chosen returns the deletion of each object that a target may mean.
