@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
@@ -161,7 +162,7 @@ func (c *cascade) candidate(n Name) candidate {
 	case o.ReleaseStatus == uninstalling:
 		o.Missing, o.Note = true, "Helm had already marked it as uninstalling; give --at with a point before the first `helm uninstall`"
 	case o.Uninstalled && n == c.root.partOf.parts[0].Name && strings.HasPrefix(o.ReleaseStatus, "pending-"):
-		o.Note = "Helm's last operation on the release had not finished, so `helm upgrade` will refuse; run `helm rollback` first"
+		o.Note = fmt.Sprintf("the release was %s before the uninstall, so `helm upgrade` will refuse; run `helm rollback` first", human.Escaped(o.ReleaseStatus))
 	}
 	if isRoot && c.root.unseen && c.root.takesOthers() {
 		o.Missing, o.Note = true, "its deletion began before the stored log, so what has already gone cannot come back"

@@ -148,7 +148,7 @@ func TestHelm(t *testing.T) {
 		h.set(2, "pending-upgrade")
 		h.beginUninstall(2)
 		h.del(record(1), record(2))
-		h.undelete("helm/blog", "any", "run `helm rollback` first", allBack)
+		h.undelete("helm/blog", "any", "was pending-upgrade", "run `helm rollback` first", allBack)
 	}
 	scenes["installed again on the kept history"] = func(r *rig) {
 		h := helm{rig: r}
