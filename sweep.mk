@@ -3,7 +3,7 @@
 SWEEP_PARTS := 1 2 3 4 5 6
 PART        ?= $(SWEEP_PARTS)
 
-sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos
+sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos sweep-undelete
 sweep.2 := sweep-shuffled sweep-race sweep-dist sweep-conformance
 sweep.3 := sweep-deadlines sweep-fleet
 sweep.4 := sweep-clusters-1
@@ -48,7 +48,7 @@ sweep-race: test-deps
 	CGO_ENABLED=1 GOGC=400 test/timed.sh compile-race $(COMPILE) -race $(CONCURRENT)
 	CGO_ENABLED=1 $(TIMED) $(RUN) $(GO_TEST_FLAGS) -race -shuffle=on -p 4 $(CONCURRENT)
 
-sweep-fleet: test-deps
+sweep-fleet sweep-undelete: test-deps
 	$(TIMED) $(SWEEP) -p 1 -parallel 2
 
 sweep-deadlines: test-deps
