@@ -99,7 +99,7 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 func (a *Agent) Report() cluster.Report {
 	s := a.current()
 	r := s.Report
-	r.Log = a.backups.LogReport()
+	r.Log, r.SendsKinds = a.backups.LogReport(), true
 	if !s.Observation.Now.IsZero() {
 		r.Age = time.Since(s.Observation.Now)
 	}

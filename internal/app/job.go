@@ -13,13 +13,16 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/kinds"
 	"github.com/quorate/quorate/internal/sys/child"
 )
 
 // A job is work that the agent gives to a child process, so that it can run at a lower priority
 // and cannot crash the agent. The child reads the job from its standard input, which other
 // users cannot see, and prints its result. Both are JSON. It stops when its input ends.
+// If it fails, it prints the kind of its error instead, and the text goes to its standard error.
 
 // Job returns the main function of the child process with that subcommand, or nil.
 func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Writer) error {
@@ -52,7 +55,7 @@ func serveJob[J, R any](do func(context.Context, J) (R, error)) func(context.Con
 		}()
 		result, err := do(ctx, job)
 		if err != nil {
-			return err
+			return errors.Join(err, json.NewEncoder(out).Encode(kinds.Of(err)))
 		}
 		return json.NewEncoder(out).Encode(result)
 	}
@@ -80,7 +83,9 @@ func runJob[R any](ctx context.Context, subcommand string, job any, grace time.D
 	if err := awaitChild(ctx, grace+killWait, func() error { return run(cmd) }); errors.Is(err, errChildStuck) {
 		return result, err // its output is still being written
 	} else if err != nil {
-		return result, fmt.Errorf("%w: %s", errors.Join(context.Cause(ctx), err), ends(strings.TrimSpace(errOut.String())))
+		var kind cluster.FailureKind
+		_ = json.Unmarshal(out.Bytes(), &kind) // a child that crashed has printed none
+		return result, kinds.Mark(fmt.Errorf("%w: %s", errors.Join(context.Cause(ctx), err), ends(strings.TrimSpace(errOut.String()))), kind)
 	}
 	return result, json.Unmarshal(out.Bytes(), &result)
 }

@@ -65,7 +65,7 @@ func (l Live) upload(ctx context.Context, src Source, dbSize int64, st Store, b 
 	if full != nil && l.Probe != nil {
 		watch.Go(func() {
 			if l.stalls(reading) {
-				giveUp(fmt.Errorf("%w; to avoid streaming, make space for a local copy: %v", errStalled, full))
+				giveUp(fmt.Errorf("%w; to avoid streaming, make space for a local copy: %w", errStalled, full))
 			}
 		})
 	}

@@ -157,6 +157,8 @@ type Report struct {
 	EndsReverted bool `json:"ends_reverted,omitempty"`
 	// FollowsEpochEtcd says that this agent starts the version in the bootstrap record. 0.4.0 and earlier choose their own.
 	FollowsEpochEtcd bool `json:"follows_epoch_etcd,omitempty"`
+	// SendsKinds says that the failures in Log have their kinds. 0.4.0 and earlier send only the text.
+	SendsKinds bool `json:"sends_kinds,omitempty"`
 	// Stranger says that this node has seen the cluster alive against its discovery provider's word.
 	Stranger bool `json:"stranger,omitempty"`
 	// Volumes is the stored member list's, from the leader's agent.

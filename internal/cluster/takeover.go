@@ -18,6 +18,8 @@ type Lag struct {
 	Behind time.Duration `json:"behind,omitempty"`
 	// Failing is the last error, while requests keep failing.
 	Failing string `json:"failing,omitempty"`
+	// FailingKind is set only in a LogReport.
+	FailingKind FailureKind `json:"failing_kind,omitzero"`
 }
 
 // CopyReport is what an agent with a second store tells the others.

@@ -343,4 +343,6 @@ type BackupRequest struct {
 // Error is the body of every answer that is not 2xx.
 type Error struct {
 	Message string `json:"message"`
+	// Kind is nil from 0.4.0 and earlier.
+	Kind *cluster.FailureKind `json:"kind,omitempty"`
 }

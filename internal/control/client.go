@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kinds"
 )
 
 // Client speaks to one agent. Every call ends with its context; an order that
@@ -127,6 +128,7 @@ func parse[A any](c *Client, code int, raw []byte) (a A, _ error) {
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return a, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
 	}
+	deriveKinds(&a)
 	return a, nil
 }
 
@@ -185,6 +187,12 @@ func remoteError(base string, code int, raw []byte) error {
 			e.Message += ": " + text
 		}
 	}
+	deriveKinds(&e)
+	return kinds.Mark(e.from(base, code), *e.Kind)
+}
+
+// from returns the error that the agent at base has sent with that status code.
+func (e Error) from(base string, code int) error {
 	if m := passedOn.FindStringSubmatch(e.Message); m != nil { // only the agent that failed matters
 		base, e.Message = m[1], e.Message[len(m[0]):]
 	}

@@ -1,6 +1,12 @@
 package control
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+)
 
 // AilmentKind returns Ailment. An older agent sends it only as the start of Ails.
 func (n Node) AilmentKind() string {
@@ -8,4 +14,43 @@ func (n Node) AilmentKind() string {
 		return kind
 	}
 	return n.Ailment
+}
+
+// deriveKinds adds the kinds to what has arrived from release 0.4.0 or earlier, which sent only sentences.
+// Nothing else reads those sentences. They are spelled out here, because the current ones may change.
+func deriveKinds(arrived any) {
+	switch a := arrived.(type) {
+	case *Error:
+		if a.Kind == nil {
+			a.Kind = new(olderFailureKind(a.Message))
+		}
+	case *cluster.Report:
+		if l := a.Log; l != nil && !a.SendsKinds {
+			l.UnableKind = olderFailureKind(l.Unable)
+			l.Store.FailingKind = olderFailureKind(l.Store.Failing)
+			l.Copy.FailingKind = olderFailureKind(l.Copy.Failing)
+		}
+	}
+}
+
+var (
+	// olderRequest matches a provider's answer, and the URL of its store. A URL may hold parentheses.
+	olderRequest       = regexp.MustCompile(`(.*?) in store (\w+:.*?)\)(?:[;:,]? |$)`)
+	olderDirectoryFull = regexp.MustCompile(`no space left on device|dis[kc] quota exceeded|not enough free space`)
+)
+
+// olderFailureKind is a part of deriveKinds.
+func olderFailureKind(text string) cluster.FailureKind {
+	kind := cluster.FailureKind{Reserve: strings.Contains(text, "must stay free for etcd")}
+	for line := range strings.SplitSeq(text, "\n") {
+		for _, m := range olderRequest.FindAllStringSubmatch(line, -1) {
+			answer, url := m[1], m[2]
+			directoryIsFull := strings.HasPrefix(url, "file:") && olderDirectoryFull.MatchString(answer)
+			if directoryIsFull || store.IsFullReply(answer) {
+				kind.FullStore = url
+				return kind
+			}
+		}
+	}
+	return kind
 }

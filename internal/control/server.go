@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kinds"
 )
 
 // Agent is the agent behind the API. All methods are safe for concurrent use;
@@ -308,5 +309,5 @@ func answer(w http.ResponseWriter, v any, err error) {
 func fail(w http.ResponseWriter, code int, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(Error{err.Error()})
+	_ = json.NewEncoder(w).Encode(Error{Message: err.Error(), Kind: new(kinds.Of(err))})
 }

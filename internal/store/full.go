@@ -2,8 +2,10 @@ package store
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"strings"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/sys/reserve"
 )
@@ -13,23 +15,46 @@ var (
 	// GCS's quotaExceeded, in lower case, limits the rate of requests.
 	bucketFull = regexp.MustCompile(`HTTP 507\b|Error 507\b|HTTP [45]\d\d .*(QuotaExceeded|StorageFull|InsufficientStorage|` +
 		`(?i:storage cap exceeded|(size|object) quota is reached|(bucket|storage|disk) quota exceeded|no space left on device))`)
-	rateLimited   = regexp.MustCompile(`HTTP 429\b|SlowDown|(?i:throttl|(request|rate|bandwidth|egress|transaction)s? ?(quota|limit|cap))`)
-	directoryFull = regexp.MustCompile(`no space left on device|dis[kc] quota exceeded|` + reserve.ErrNoRoom.Error())
+	rateLimited = regexp.MustCompile(`HTTP 429\b|SlowDown|(?i:throttl|(request|rate|bandwidth|egress|transaction)s? ?(quota|limit|cap))`)
 )
 
-// SaysFull reports that the text of an error, which may come from another agent, means that this
-// store has no space or is over its quota. An outage, a refusal or a rate limit does not.
-func (s *Store) SaysFull(failure string) bool {
-	for line := range strings.Lines(failure) {
-		cause, _, ours := strings.Cut(line, " in store "+s.String()+")")
-		if i := strings.LastIndex(cause, " in store "); i >= 0 { // another store's failure comes first
-			cause = cause[i:]
-		}
-		if ours && (s.at.scheme == "file" && directoryFull.MatchString(cause) || bucketFull.MatchString(cause) && !rateLimited.MatchString(cause)) {
-			return true
-		}
+// ErrFull says that a store has no space or is over its quota. An outage, a refusal or a rate limit does not.
+var ErrFull = errors.New("the store is full")
+
+// FullError wraps ErrFull and names the store. Its text is that of Err.
+type FullError struct {
+	Store string // as Store.String returns it
+	Err   error
+}
+
+func (e FullError) Error() string   { return e.Err.Error() }
+func (e FullError) Unwrap() []error { return []error{e.Err, ErrFull} }
+
+// Is lets errors.Is find one store among several failures.
+func (e FullError) Is(target error) bool { return target == fullAt(e.Store) }
+
+// fullAt is the target for FullError.Is.
+type fullAt string
+
+func (f fullAt) Error() string { return "store " + string(f) + " is full" }
+
+// IsFull reports that err says that this store is full, and not only another one.
+func (s *Store) IsFull(err error) bool { return errors.Is(err, fullAt(s.String())) }
+
+// IsFullReply reports that a bucket's reply means ErrFull. Providers share no code for that.
+func IsFullReply(reply string) bool {
+	return bucketFull.MatchString(reply) && !rateLimited.MatchString(reply)
+}
+
+// meansFull classifies the provider's answer to one request.
+func (s *Store) meansFull(answer error) bool {
+	switch {
+	case strings.Contains(answer.Error(), " in store "): // the source of a copy has failed; an SDK may pass on only its text
+		return false
+	case s.at.scheme == "file":
+		return errors.Is(answer, syscall.ENOSPC) || errors.Is(answer, syscall.EDQUOT) || errors.Is(answer, reserve.ErrNoRoom)
 	}
-	return false
+	return IsFullReply(answer.Error())
 }
 
 // Room measures the file system of a directory store. It is unknown for other stores, and while the

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSaysFull(t *testing.T) {
+func TestIsFull(t *testing.T) {
 	bucket, other, dir := &Store{at: location{scheme: "s3", bucket: "b"}}, &Store{at: location{scheme: "s3", bucket: "b2"}}, &Store{at: location{scheme: "file", dir: "/d"}}
 	for reply, want := range map[string]bool{
 		"HTTP 403 QuotaExceeded: UnknownError":                                true,
@@ -21,13 +21,19 @@ func TestSaysFull(t *testing.T) {
 		"context deadline exceeded":                                           false,
 		"write /data/spool: no space left on device":                          false,
 	} {
-		text := bucket.wrap("creating", "log/507.seg", errors.New(reply)).Error()
-		if bucket.SaysFull(text) != want || other.SaysFull(text+"; "+other.wrap("creating", "k", syscall.ETIMEDOUT).Error()) {
-			t.Errorf("%s: want %v, and only of that store", text, want)
+		err := bucket.wrap("creating", "log/507.seg", errors.New(reply))
+		if bucket.IsFull(err) != want || errors.Is(err, ErrFull) != want {
+			t.Errorf("%s: want %v", err, want)
+		}
+		if other.IsFull(errors.Join(err, other.wrap("creating", "k", syscall.ETIMEDOUT))) || other.IsFull(other.wrap("uploading", "k", err)) {
+			t.Errorf("%s: another store counts as full", err)
+		}
+		if both := errors.Join(dir.wrap("creating", "k", syscall.ENOSPC), err); bucket.IsFull(both) != want || !dir.IsFull(both) {
+			t.Errorf("%s: want %v beside another full store", err, want)
 		}
 	}
 	for errno, want := range map[syscall.Errno]bool{syscall.ENOSPC: true, syscall.EDQUOT: true, syscall.EACCES: false, syscall.EROFS: false, syscall.EIO: false} {
-		if dir.SaysFull(dir.wrap("creating", "k", errno).Error()) != want {
+		if dir.IsFull(dir.wrap("creating", "k", errno)) != want {
 			t.Errorf("%v: want %v", errno, want)
 		}
 	}

@@ -239,5 +239,10 @@ func (s *Store) wrap(verb, key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return s.at.withCredentialsAdvice(fmt.Errorf("%w (%s %s in store %s)", redact(cause(err)), verb, key, s))
+	answer := redact(cause(err))
+	err = s.at.withCredentialsAdvice(fmt.Errorf("%w (%s %s in store %s)", answer, verb, key, s))
+	if s.meansFull(answer) {
+		return FullError{s.String(), err}
+	}
+	return err
 }

@@ -188,7 +188,7 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	if withLog {
 		bs.copying.hasAllChains.Store(err == nil)
 	}
-	if bs.copying.wasFull = err != nil && bs.Copy.SaysFull(err.Error()); !u.freed.Load() { // else the failure is out of date
+	if bs.copying.wasFull = bs.Copy.IsFull(err); !u.freed.Load() { // else the failure is out of date
 		u.noteWrite(err)
 	}
 	if n > 0 {

@@ -2,7 +2,6 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // spaceLack is why the window gives way.
@@ -43,7 +41,7 @@ func (bs *Backups) lackOfSpace(ctx context.Context, u *upkeep) spaceLack {
 		return diskIsTight
 	case u.refused.Load() || bs.isReportedFull(u.st):
 		return storeIsFull
-	case known && room.HoldsEtcd && room.Free < bs.dbSize()+testSpace && reserve.Refused(errors.New(bs.proofs.whyFailing())):
+	case known && room.HoldsEtcd && room.Free < bs.dbSize()+testSpace && bs.proofs.isRefusedForReserve():
 		return testIsTight
 	}
 	return enoughSpace
@@ -61,7 +59,11 @@ func (bs *Backups) snapshotSize() int64 {
 // isReportedFull goes by the node that ships, which keeps trying. Another's failure may be old.
 func (bs *Backups) isReportedFull(st *store.Store) bool {
 	says := func(r cluster.Report) bool {
-		return r.Log != nil && r.Log.Shipping && (st.SaysFull(r.Log.Unable) || st.SaysFull(r.Log.Store.Failing) || st.SaysFull(r.Log.Copy.Failing))
+		if r.Log == nil || !r.Log.Shipping {
+			return false
+		}
+		full := []string{r.Log.UnableKind.FullStore, r.Log.Store.FailingKind.FullStore, r.Log.Copy.FailingKind.FullStore}
+		return slices.Contains(full, st.String())
 	}
 	s := bs.Latest()
 	return says(s.Report) || slices.ContainsFunc(s.Observation.Reports, says)
@@ -69,7 +71,7 @@ func (bs *Backups) isReportedFull(st *store.Store) bool {
 
 // noteWrite takes the result of storing or copying a snapshot.
 func (u *upkeep) noteWrite(err error) {
-	u.refused.Store(u.st != nil && err != nil && u.st.SaysFull(err.Error()))
+	u.refused.Store(u.st != nil && u.st.IsFull(err))
 }
 
 // giveWay shortens the window by one step. expired is how many bytes retention has just freed.

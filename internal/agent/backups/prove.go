@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/limits"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // Prover restores what a restore would take now, the newest backup and the log
@@ -63,7 +64,7 @@ type proofs struct {
 	// failures counts the last tests here that did not complete, and failure is the last one's
 	// error. They end when any node restores a backup that was not restored before.
 	failures int
-	failure  string
+	failure  error
 
 	markAgain, rereadAgain retry // of watchProofs alone
 
@@ -132,14 +133,14 @@ func (p *proofs) spoil(newest string) {
 func (p *proofs) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.failures, p.failure = p.failures+1, err.Error()
+	p.failures, p.failure = p.failures+1, err
 }
 
 // skip is fail for a lack of space or memory, which status shows at once.
 func (p *proofs) skip(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.failures, p.failure = max(p.failures+1, 2), err.Error()
+	p.failures, p.failure = max(p.failures+1, 2), err
 }
 
 // whyFailing returns the last error once two tests in a row have not completed. One alone may
@@ -150,7 +151,14 @@ func (p *proofs) whyFailing() string {
 	if p.failures < 2 {
 		return ""
 	}
-	return p.failure
+	return p.failure.Error()
+}
+
+// isRefusedForReserve reports that the cause in whyFailing is etcd's reserve.
+func (p *proofs) isRefusedForReserve() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.failures >= 2 && reserve.Refused(p.failure)
 }
 
 // schedule returns what decides when the next test is due. tried is the epoch of the last one here.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/kinds"
 	"github.com/quorate/quorate/internal/sys/limits"
 	"github.com/quorate/quorate/internal/sys/reserve"
 )
@@ -16,11 +17,14 @@ func TestWhatIsSkippedShowsAtOnce(t *testing.T) {
 		if why := a.proofs.whyFailing(); !strings.Contains(why, lack.Error()) || !strings.Contains(why, remedy) {
 			t.Errorf("restore test: %q", why)
 		}
+		if a.proofs.isRefusedForReserve() != (lack == full) {
+			t.Errorf("%v: only the reserve counts as the reserve", lack)
+		}
 		if a.proofs.readable("key"); a.proofs.whyFailing() != "" {
 			t.Error("it still shows after a test has run")
 		}
 	}
-	a.noteFailure(t.Context(), errors.New(full.Error())) // as from another process
+	a.noteFailure(t.Context(), kinds.Mark(errors.New(full.Error()), kinds.Of(full))) // as from another process
 	if why := a.whyFailing(true); !strings.Contains(why, full.Error()) {
 		t.Errorf("snapshot: %q", why)
 	}

@@ -179,7 +179,7 @@ func (bs *Backups) runUpkeep(ctx context.Context, u *upkeep, policy plan.Retenti
 		unpacked = bs.while(ctx, goesOn, "packing old log segments"+u.suffix, &packed, func(ctx context.Context) error {
 			return bs.pack(ctx, u, policy, current, &packed)
 		})
-		if lack == diskIsTight || unpacked != nil && u.st.SaysFull(unpacked.Error()) { // else the next try would end the same way
+		if lack == diskIsTight || u.st.IsFull(unpacked) { // else the next try would end the same way
 			u.refused.Store(true)
 		}
 	}

@@ -220,7 +220,11 @@ func TestOnlyAFullBucketShortensTheWindow(t *testing.T) {
 	for reply, want := range map[string]string{"HTTP 403 QuotaExceeded": oneDayLess, "HTTP 403 AccessDenied": wholeWindow, "i/o timeout": wholeWindow} {
 		withTenDays(t, func(t *testing.T, r tenDays) {
 			r.pass(time.Minute)
-			r.noteFailure(t.Context(), fmt.Errorf("%s (uploading x in store %s)", reply, r.Store))
+			err := errors.New(reply)
+			if store.IsFullReply(reply) {
+				err = store.FullError{Store: r.Store.String(), Err: err}
+			}
+			r.noteFailure(t.Context(), err)
 			r.pass(time.Hour)
 			r.holds(r.Store, want)
 		})
@@ -230,7 +234,7 @@ func TestOnlyAFullBucketShortensTheWindow(t *testing.T) {
 func TestFullCopyIsNotRefilled(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
 		r.pass(time.Minute)
-		r.copyUpkeep.noteWrite(fmt.Errorf("HTTP 507 (uploading x in store %s)", r.Copy))
+		r.copyUpkeep.noteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
 		r.pass(time.Minute)
 		r.copyUpkeep.shortened.Store(nil) // as on a new leader
 		r.ok(r.copyOnce(t.Context(), true))

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 func TestRewindWaitsForARestoreTest(t *testing.T) {
@@ -22,7 +22,7 @@ func TestRewindWaitsForARestoreTest(t *testing.T) {
 			defer time.AfterFunc(lasts, func() { _ = os.Remove(scratch) }).Stop()
 			err := afterRestoreTest(t.Context(), dataDir, func() error {
 				if _, err := os.Stat(scratch); err == nil {
-					return errors.New("96 MiB must stay free for etcd")
+					return reserve.ErrKept
 				}
 				return nil
 			})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kinds"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -83,7 +84,7 @@ func (p *Pair) lagOf(s *side) (lag cluster.Lag) {
 		lag.Behind = max(time.Since(s.behind), 1)
 	}
 	if s.failure != nil {
-		lag.Failing = s.failure.Error()
+		lag.Failing, lag.FailingKind = s.failure.Error(), kinds.Of(s.failure)
 	}
 	return lag
 }

@@ -329,6 +329,9 @@ func (s *Shipper) last(ctx context.Context) {
 func (s *Shipper) publish() {
 	r := cluster.LogReport{End: s.end, Safe: s.marks.safeIndex(), Unable: s.unable, Hole: s.hole, Shipping: s.active, Diverged: s.diverged}
 	r.WantsFull = s.active && (s.wantsFull || s.growth.tooMuch(s.end))
+	if s.unable != "" {
+		r.UnableKind = s.kind
+	}
 	if s.unable != "" && !strings.HasPrefix(s.unable, encoding) {
 		r.Failing = s.failing
 	}

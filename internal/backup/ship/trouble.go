@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kinds"
 )
 
 const (
@@ -18,9 +19,10 @@ const (
 // trouble is what keeps us from shipping.
 type trouble struct {
 	unable    string
-	hole      bool      // our log lacks what comes next
-	until     time.Time // unable ends then, unless there is a hole
-	failing   time.Time // since when the store fails; zero: it does not
+	kind      cluster.FailureKind // of unable, while that is set
+	hole      bool                // our log lacks what comes next
+	until     time.Time           // unable ends then, unless there is a hole
+	failing   time.Time           // since when the store fails; zero: it does not
 	pause     time.Duration
 	notBefore time.Time
 	wantsFull bool
@@ -54,6 +56,7 @@ func (s *Shipper) cannot(doing string, err error) {
 		s.log.Warn("this member cannot upload the Raft log; another member takes over if it can", "doing", doing, "error", err)
 	}
 	s.unable, s.until = doing+": "+err.Error(), time.Now().Add(unableFor)
+	s.kind = kinds.Of(err)
 }
 
 // well ends the trouble with the store.

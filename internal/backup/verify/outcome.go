@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/kinds"
 )
 
 // Outcome is the result of a restore test with these verdicts. A fault in a backup older than
@@ -20,7 +22,8 @@ func Outcome(all []Verdict) (backup.Proof, error) {
 		switch {
 		case proof != nil && (backup.CompareKeys(v.Key, proof.Key) < 0 || madeUp(v.Key, *proof)):
 		case v.NoRoom:
-			return backup.Proof{}, fmt.Errorf("%w: %s", backup.ErrNoRoom, strings.Replace(v.Problem, ": "+backup.ErrNoRoom.Error(), "", 1))
+			err := fmt.Errorf("%w: %s", backup.ErrNoRoom, strings.Replace(v.Problem, ": "+backup.ErrNoRoom.Error(), "", 1))
+			return backup.Proof{}, kinds.Mark(err, cluster.FailureKind{Reserve: v.Reserve})
 		case !v.Good:
 			return backup.Proof{}, fmt.Errorf("%w: %s: %s", backup.ErrDamaged, v.Key, v.Problem)
 		}

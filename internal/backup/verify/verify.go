@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 // Job selects what to verify. Its fields are the flags of `quorate backup verify`.
@@ -57,6 +58,7 @@ type Verdict struct {
 	Sealed   bool          `json:"encrypted"`
 	Proof    *backup.Proof `json:"proof,omitempty"`
 	NoRoom   bool          `json:"no_room,omitempty"` // to restore it: it may be good or not
+	Reserve  bool          `json:"reserve,omitempty"` // with NoRoom: the space is kept for etcd
 
 	segment string // the key of the one at which a chain is damaged
 }
@@ -89,6 +91,7 @@ func (c *Job) run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 			continue
 		case archive.IsDamage(err), errors.Is(err, backup.ErrNoRoom):
 			v.Good, v.Problem, v.NoRoom = false, err.Error(), errors.Is(err, backup.ErrNoRoom)
+			v.Reserve = reserve.Refused(err)
 		case err != nil && b.Key != c.newest && c.passOver(ctx, st, err) == nil:
 			continue
 		case err != nil:

@@ -5,7 +5,6 @@ package reserve
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 )
 
@@ -49,10 +48,11 @@ func ProtectFound(find func() []Etcd) { protected.Store(&find) }
 // ErrNoRoom is wrapped by every refusal.
 var ErrNoRoom = errors.New("not enough free space")
 
-const keptForEtcd = "must stay free for etcd"
+// ErrKept is also wrapped if the space is there, but belongs to etcd's reserve.
+var ErrKept = errors.New("must stay free for etcd")
 
-// Refused recognizes a refusal, also one that another process has passed on as text.
-func Refused(err error) bool { return err != nil && strings.Contains(err.Error(), keptForEtcd) }
+// Refused reports that err is a refusal by a Rule.
+func Refused(err error) bool { return errors.Is(err, ErrKept) }
 
 // A Rule says why need more bytes may not be written in dir, or returns nil. A directory that
 // cannot be measured passes, so that the write reports what is wrong with it.
@@ -86,11 +86,11 @@ func (d disk) refusal(reserved, need int64) error {
 	switch {
 	case d.total == 0 || reserved == 0:
 	case d.free-reserved < need && need > checkEvery:
-		return fmt.Errorf("%w in %s: %d MiB are needed, and another %d MiB %s", ErrNoRoom, d.dir, need>>20, reserved>>20, keptForEtcd)
+		return fmt.Errorf("%w in %s: %d MiB are needed, and another %d MiB %w", ErrNoRoom, d.dir, need>>20, reserved>>20, ErrKept)
 	case d.free-reserved < need:
-		return fmt.Errorf("%w in %s: %d MiB %s", ErrNoRoom, d.dir, reserved>>20, keptForEtcd)
+		return fmt.Errorf("%w in %s: %d MiB %w", ErrNoRoom, d.dir, reserved>>20, ErrKept)
 	case d.fewInodes:
-		return fmt.Errorf("%w in %s: %d inodes %s", ErrNoRoom, d.dir, leastInodes, keptForEtcd)
+		return fmt.Errorf("%w in %s: %d inodes %w", ErrNoRoom, d.dir, leastInodes, ErrKept)
 	}
 	return nil
 }

@@ -1,0 +1,10 @@
+package cluster
+
+// FailureKind is what programs need to know about a failure. It is sent beside the text, which is
+// for people and may change. The zero value is any other failure.
+type FailureKind struct {
+	// FullStore is the URL of the store that has no space, without secrets.
+	FullStore string `json:"full_store,omitempty"`
+	// Reserve says that a write was refused to keep space free for etcd.
+	Reserve bool `json:"reserve,omitempty"`
+}
