@@ -51,7 +51,8 @@ func (a *Agent) report(o plan.Observation, d plan.Decision, ready bool) cluster.
 	r := plan.Report(o, d)
 	r.Host, r.Zone, r.Client, r.Agent, r.Version = a.node.Host, a.node.Zone, a.node.ClientURL(), a.node.AgentURL(), a.node.Version
 	r.Ready, r.Since, r.LastError, r.Unheld = ready, a.said.reasonAt, a.said.lastErr, a.handover.Unheld()
-	r.Losses, r.Refusing, r.Notices = a.losses.All(), a.gossip.Refusing(), a.node.Notices()
+	r.Losses, r.Refusing = a.losses.All(), a.gossip.Refusing()
+	r.Notices, r.NoticeKinds = a.node.NoticesWithKinds()
 	r.Unavailable, r.PeerRejects = a.node.NoticeOf(Unavailable), a.node.NoticeOf(PeerRejects)
 	r.FailingJobs = a.node.FailingJobs()
 	r.Blocked = cmp.Or(r.Blocked, a.node.NoticeOf(Blocked))

@@ -38,7 +38,7 @@ var ownFields = listed(`
 	doomed downgrade_to drains elder encryption epoch_nonce error errors etcd_changed etcd_version etcd_versions exit failed failing files flags_refused follower
 	foreign format former from full_store give_up gone group hashes health hears hint history holder hop host id identity inner
 	invitations join key kind lacks last_error last_etcd last_exit late leader leader_zones level line lineage log loss
-	lost machine member member_id mount msg name named no_key node nodes nonce not_following notices object of offers
+	lost machine member member_id mount msg name named no_key node nodes nonce not_following notice_kinds notices object of offers
 	ordered_by other_data others over owner_nonce part path peer_id peer_url peer_urls previous proven quarantined quorate_version reason
 	refuses_clients refusing region remedy request resting result role runs scheme sha256 shipping_stopped signer silent site
 	slow_requests spent stage stall state step steps stopped storage store store_unfit store_url stored_sha256 strangers

@@ -139,12 +139,8 @@ func (c *backupList) unencryptedAtAgent(ctx context.Context, k *kong.Context, li
 		return ""
 	}
 	s, _ := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
-	for _, n := range s.Nodes {
-		for _, notice := range n.Notices {
-			if strings.HasPrefix(notice, plaintext.Warning) {
-				return withUnencrypted(listed, pasteFor(k, c.nodeFile, s).inText(notice))
-			}
-		}
+	if notice := s.Notice(cluster.FaultUnencrypted); notice != "" {
+		return withUnencrypted(listed, pasteFor(k, c.nodeFile, s).inText(notice))
 	}
 	return ""
 }

@@ -8,3 +8,14 @@ type FailureKind struct {
 	// Reserve says that a write was refused to keep space free for etcd.
 	Reserve bool `json:"reserve,omitempty"`
 }
+
+// FaultKind identifies the fault in a node's notice, whatever its wording.
+type FaultKind string
+
+// The kinds of notices that programs look for. A reader ignores one that it does not know.
+const (
+	FaultOther        FaultKind = "other"
+	FaultNoOverwrites FaultKind = "store_forbids_overwrites"
+	FaultV2Keys       FaultKind = "v2_keys"
+	FaultUnencrypted  FaultKind = "unencrypted_backups"
+)

@@ -89,6 +89,8 @@ type Report struct {
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// NoticeKinds has the kind of each notice, in the same order. 0.4.0 and earlier send none.
+	NoticeKinds []FaultKind `json:"notice_kinds,omitempty"`
 	// FailingJobs are its agent's background jobs that keep failing.
 	FailingJobs []FailingJob `json:"failing_jobs,omitempty"`
 	// Unavailable is the notice about the secrets and ports that this node runs without.

@@ -180,6 +180,8 @@ type Node struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// Notices are faults in its files and settings, each with its remedy.
 	Notices []string `json:"notices,omitempty"`
+	// NoticeKinds has the kind of each notice, in the same order.
+	NoticeKinds []cluster.FaultKind `json:"notice_kinds,omitempty"`
 	// FailingJobs are its agent's background jobs that keep failing.
 	FailingJobs []cluster.FailingJob `json:"failing_jobs,omitempty"`
 	// Unavailable is the notice about the secrets and ports that it runs without.

@@ -48,6 +48,7 @@ func longReport() cluster.Report {
 	r := cluster.Report{Name: rand.Text()}
 	for range 100 {
 		r.Notices = append(r.Notices, rand.Text())
+		r.NoticeKinds = append(r.NoticeKinds, cluster.FaultOther)
 	}
 	return r
 }

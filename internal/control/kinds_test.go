@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/internal/backup/plaintext"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kinds"
 )
 
@@ -94,6 +97,30 @@ func TestFailureKindsIgnoreTheWording(t *testing.T) {
 		_, err := c.Backup(t.Context(), BackupRequest{})
 		if kinds.Of(err) != want || err.Error() != fmt.Sprintf("agent %s: %s", c.base, text) {
 			t.Errorf("%q as an error: got %q with %+v, want %+v", text, err, kinds.Of(err), want)
+		}
+	}
+}
+
+// TestNoticeKinds takes the older sentences from today's code, because 0.4.0 still looks for them.
+func TestNoticeKinds(t *testing.T) {
+	want := []cluster.FaultKind{cluster.FaultOther, cluster.FaultNoOverwrites, cluster.FaultV2Keys, cluster.FaultUnencrypted}
+	older := cluster.Report{Name: "a", Notices: []string{"a file has changed", ForbidsOverwrites + "HTTP 403", etcd.ErrV2Keys.Error(), plaintext.Warning + " in the store"}}
+	reworded := cluster.Report{Name: "a", Notices: []string{ForbidsOverwrites, "one", "two", "three"}, NoticeKinds: want}
+	for _, sent := range []cluster.Report{older, reworded} {
+		var n Node
+		fill(&n, sent)
+		s, err := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			answer(w, Status{Nodes: []Node{n}}, nil)
+		})).Status(t.Context())
+		for i, kind := range want {
+			if got := s.Notice(kind); got != sent.Notices[i] {
+				t.Errorf("%s in a status: got %q (%v), want %q", kind, got, err, sent.Notices[i])
+			}
+		}
+		for _, r := range arrivals(t, sent) {
+			if !slices.Equal(r.NoticeKinds, want) {
+				t.Errorf("%q in a report: got %q", r.Notices, r.NoticeKinds)
+			}
 		}
 	}
 }

@@ -24,7 +24,16 @@ func deriveKinds(arrived any) {
 		if a.Kind == nil {
 			a.Kind = new(olderFailureKind(a.Message))
 		}
+	case *Status:
+		for i, n := range a.Nodes {
+			if n.NoticeKinds == nil {
+				a.Nodes[i].NoticeKinds = olderNoticeKinds(n.Notices)
+			}
+		}
 	case *cluster.Report:
+		if a.NoticeKinds == nil {
+			a.NoticeKinds = olderNoticeKinds(a.Notices)
+		}
 		if l := a.Log; l != nil && !a.SendsKinds {
 			l.UnableKind = olderFailureKind(l.Unable)
 			l.Store.FailingKind = olderFailureKind(l.Store.Failing)
@@ -53,4 +62,21 @@ func olderFailureKind(text string) cluster.FailureKind {
 		}
 	}
 	return kind
+}
+
+// olderNoticeKinds is a part of deriveKinds.
+func olderNoticeKinds(notices []string) (all []cluster.FaultKind) {
+	for _, text := range notices {
+		kind := cluster.FaultOther
+		switch {
+		case strings.HasPrefix(text, "the store forbids overwrites: "):
+			kind = cluster.FaultNoOverwrites
+		case strings.HasPrefix(text, "etcd has v2 keys, "):
+			kind = cluster.FaultV2Keys
+		case strings.HasPrefix(text, "unencrypted backups remain"):
+			kind = cluster.FaultUnencrypted
+		}
+		all = append(all, kind)
+	}
+	return all
 }

@@ -216,7 +216,8 @@ func fill(n *Node, r cluster.Report) {
 	n.Foreign, n.Unheld, n.FlagsRefused, n.Unrenewed = r.Etcd.Running && r.Etcd.Foreign, r.Unheld, r.FlagsRefused, r.Unrenewed
 	n.PID, n.Restarts, n.Doing, n.Since, n.Error, n.Alarms = r.Etcd.PID, r.Etcd.Restarts, r.Reason, r.Since, r.LastError, nil
 	n.LastExit, n.Damage, n.CloneOf, n.Stall = r.LastExit, r.Disk.Damage, r.Disk.CloneOf, r.Stall
-	n.Code, n.DiscoveryError, n.DNSError, n.Notices = plan.Code(r.Code), r.DiscoveryError, r.DNSError, r.Notices
+	n.Code, n.DiscoveryError, n.DNSError = plan.Code(r.Code), r.DiscoveryError, r.DNSError
+	n.Notices, n.NoticeKinds = r.Notices, r.NoticeKinds
 	n.Unavailable, n.PeerRejects, n.StoreError, n.FailingJobs = r.Unavailable, r.PeerRejects, r.StoreError, r.FailingJobs
 	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
 	n.DiskFull = r.Care.Room > 0 && r.Care.Room < walFileSize

@@ -46,7 +46,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeLoginRejected, s.rejectedLogins())
 	code, shortage := short(*s, led)
 	if code == CodeTooFewVoters { // another machine would not help
-		s.Degrade(CodeStoreImmutable, s.immutableStore())
+		s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
 	}
 	s.Degrade(code, shortage)
 	for _, n := range s.Nodes {
@@ -60,7 +60,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
-	s.Degrade(CodeStoreImmutable, s.immutableStore())
+	s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
 	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
 	s.Degrade(CodeBackupKeysChanged, s.KeysChanged)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -49,16 +48,14 @@ func keeperOnStore(k cluster.Report) string {
 	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 }
 
-// ForbidsOverwrites begins a node's notice about such a store. Agents of different releases compare it, so it never changes.
+// ForbidsOverwrites begins a node's notice about such a store. 0.4.0 looks for it, so it never changes.
 const ForbidsOverwrites = "the store forbids overwrites: "
 
-// immutableStore returns that notice, or "".
-func (s Status) immutableStore() string {
+// Notice returns the first notice of that kind on any node, or "".
+func (s Status) Notice(kind cluster.FaultKind) string {
 	for _, n := range s.Nodes {
-		for _, notice := range n.Notices {
-			if strings.HasPrefix(notice, ForbidsOverwrites) {
-				return notice
-			}
+		if i := slices.Index(n.NoticeKinds, kind); i >= 0 && i < len(n.Notices) {
+			return n.Notices[i]
 		}
 	}
 	return ""

@@ -2,12 +2,10 @@ package page
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/etcd"
 )
 
 // Headline says what can be restored, and how much that would lose. With --backup-only, it begins
@@ -134,11 +132,7 @@ func whyAtRisk(s control.Status) string {
 	return ""
 }
 
-func hasV2Keys(s control.Status) bool {
-	return slices.ContainsFunc(s.Nodes, func(n control.Node) bool {
-		return strings.Contains(strings.Join(n.Notices, "\n"), etcd.ErrV2Keys.Error())
-	})
-}
+func hasV2Keys(s control.Status) bool { return s.Notice(cluster.FaultV2Keys) != "" }
 
 // onlyOfMembers are the status codes that say nothing against the backups. Any other one counts as a risk.
 var onlyOfMembers = []control.Code{control.CodeVotersUnhealthy, control.CodeVoterImpaired, control.CodeTooFewVoters, control.CodeQuorumSlow,

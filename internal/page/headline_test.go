@@ -33,7 +33,7 @@ func TestBackupHeadline(t *testing.T) {
 		},
 		"backups ok: can restore the state of 168h0m0s ago; would lose nothing now": func(s *control.Status) { s.Restorable.Ranges[0].To = from },
 		"backups AT RISK: the v2 keys are in no backup; " + can + "no v3 write now": func(s *control.Status) {
-			s.Nodes = []control.Node{{Notices: []string{etcd.ErrV2Keys.Error()}}}
+			s.Nodes = []control.Node{{Notices: []string{etcd.ErrV2Keys.Error()}, NoticeKinds: []cluster.FaultKind{cluster.FaultV2Keys}}}
 		},
 		"backups STOPPED: why; what can be restored is not checked yet": func(s *control.Status) {
 			s.Restorable, s.BackupsUnread = nil, true

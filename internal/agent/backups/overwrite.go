@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -16,9 +17,8 @@ import (
 // is replaced, and the backups need no overwrite.
 
 const (
-	overwriteKey     = "ledger/probe/overwrite"
-	overwriteSubject = "overwrites"
-	overwriteEvery   = 10 * time.Minute
+	overwriteKey   = "ledger/probe/overwrite"
+	overwriteEvery = 10 * time.Minute
 	// overwriteSoon is the pause after a new snapshot or a failed step, and while the test fails.
 	overwriteSoon = 15 * time.Second
 )
@@ -36,7 +36,7 @@ func (bs *Backups) watchOverwrites(ctx context.Context) {
 		s := bs.Latest()
 		if e := s.Report.Etcd; e.Leader != 0 && e.Leader != e.MemberID {
 			last = overwrites{}
-			bs.Notice(overwriteSubject, nil)
+			bs.Notice(node.Overwrites, nil)
 		}
 		if !s.Report.Keeper || !s.Observation.Ledger.Charter.Known() {
 			continue
@@ -52,10 +52,10 @@ func (bs *Backups) watchOverwrites(ctx context.Context) {
 		switch last.at, last.occasion, last.passed = time.Now(), occasion, err == nil; {
 		case err == nil:
 			last.forbidden = false
-			bs.Notice(overwriteSubject, nil)
+			bs.Notice(node.Overwrites, nil)
 		case errors.Is(err, store.ErrNoOverwrite): // others report a failing store
 			last.forbidden = true
-			bs.Notice(overwriteSubject, fmt.Errorf("%s%w", control.ForbidsOverwrites, err))
+			bs.Notice(node.Overwrites, fmt.Errorf("%s%w", control.ForbidsOverwrites, err))
 		}
 	}
 }

@@ -70,7 +70,8 @@ func TestStoreForbidsOverwrites(t *testing.T) {
 			bucket.mu.Unlock()
 			time.Sleep(phase.lasts)
 			synctest.Wait()
-			r.At, r.Notices = time.Now(), bs.Notices()
+			r.At = time.Now()
+			r.Notices, r.NoticeKinds = bs.NoticesWithKinds()
 			if s := control.Summarize("test", 1, []cluster.Report{r}, r.Members, r.At); s.Code != phase.want || len(bucket.keys) != phase.objects {
 				t.Errorf("%s: %q (%s), with %d objects", phase.name, s.Code, s.Reason, len(bucket.keys))
 			}

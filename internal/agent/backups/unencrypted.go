@@ -6,17 +6,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/plaintext"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-const (
-	unencryptedSubject = "unencrypted backups"
-	// unencryptedLook is how often the store is asked whether they have been deleted.
-	unencryptedLook = 5 * time.Second
-)
+// unencryptedLook is how often the store is asked whether they have been deleted.
+const unencryptedLook = 5 * time.Second
 
 // unencrypted is the last search of one store.
 type unencrypted struct {
@@ -35,7 +33,7 @@ func (bs *Backups) watchUnencrypted(ctx context.Context) {
 		newest := bs.Newest()
 		if !bs.Latest().Report.Keeper || newest == nil {
 			first, second = unencrypted{}, unencrypted{}
-			bs.Notice(unencryptedSubject, nil)
+			bs.Notice(node.Unencrypted, nil)
 			continue
 		}
 		had, flags := first.Found, ""
@@ -57,7 +55,7 @@ func (bs *Backups) watchUnencrypted(ctx context.Context) {
 		if text := plaintext.Describe(first.Found, second.Found, flags); text != "" {
 			notice = errors.New(text)
 		}
-		bs.Notice(unencryptedSubject, notice)
+		bs.Notice(node.Unencrypted, notice)
 		if bs.JobResult("checking that all backups are encrypted", err); err != nil {
 			clock.Sleep(ctx, keysRetry)
 		}

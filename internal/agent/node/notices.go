@@ -1,10 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // notices are faults in this node's files and settings that only an operator can correct.
@@ -49,8 +52,18 @@ const UnavailablePrefix = Unavailable + "/"
 // Blocked is the subject of the notice about why an agent with --backup-only cannot connect to etcd.
 const Blocked = "blocked"
 
-// V2Keys is the subject of the notice that etcd has keys which are in no backup.
-const V2Keys = "v2 keys"
+// These subjects have a kind in reports.
+const (
+	V2Keys      = "v2 keys"             // etcd has keys that are in no backup
+	Overwrites  = "overwrites"          // the store forbids them
+	Unencrypted = "unencrypted backups" // they remain from before encryption
+)
+
+var noticeKinds = map[string]cluster.FaultKind{
+	V2Keys:      cluster.FaultV2Keys,
+	Overwrites:  cluster.FaultNoOverwrites,
+	Unencrypted: cluster.FaultUnencrypted,
+}
 
 // NoticeOf returns the faults that stand for a subject and for those below it, or "".
 func (n *Node) NoticeOf(subject string) string {
@@ -68,7 +81,19 @@ func (n *Node) NoticeOf(subject string) string {
 
 // Notices returns the faults that stand.
 func (n *Node) Notices() []string {
+	texts, _ := n.NoticesWithKinds()
+	return texts
+}
+
+// NoticesWithKinds returns the faults that stand, sorted, and the kind of each.
+func (n *Node) NoticesWithKinds() (texts []string, kinds []cluster.FaultKind) {
 	n.notices.mu.Lock()
 	defer n.notices.mu.Unlock()
-	return slices.Sorted(maps.Values(n.notices.about))
+	about := n.notices.about
+	byText := func(a, b string) int { return cmp.Or(cmp.Compare(about[a], about[b]), cmp.Compare(a, b)) }
+	for _, subject := range slices.SortedFunc(maps.Keys(about), byText) {
+		texts = append(texts, about[subject])
+		kinds = append(kinds, cmp.Or(noticeKinds[subject], cluster.FaultOther))
+	}
+	return texts, kinds
 }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// Warning begins each text of Describe. Commands of other releases look for it, so it never changes.
+	// Warning begins each text of Describe. The commands of 0.4.0 look for it, so it never changes.
 	Warning = "unencrypted backups remain"
 	// Command deletes them.
 	Command = "quorate backup prune --unencrypted"
