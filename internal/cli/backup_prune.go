@@ -167,10 +167,10 @@ func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, to stream
 	if err != nil {
 		return nil, err
 	}
-	s := retention.NewSurvey(st, c.policy(), good, problems)
-	if s.Pinned, s.Tested = append(proven, best.Key), proven; len(proven) == 0 {
-		s.Tested = []string{best.Key}
+	tested := retention.Tested{WithLog: proven, WithoutLog: []string{best.Key}}
+	if len(proven) == 0 {
+		tested = retention.Tested{WithLog: []string{best.Key}}
 	}
-	s.Pinned = append(s.Pinned, plan.Unacknowledged(good, open)...)
+	s := retention.NewSurvey(st, c.policy(), good, problems, tested, open)
 	return s, s.ListLog(ctx)
 }

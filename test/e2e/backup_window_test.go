@@ -94,8 +94,8 @@ func TestReleasedRecoversFromAPackedStore(t *testing.T) {
 	stored, err := archive.New(st, "test", nil, nil)
 	all, _, unlisted := backup.List(t.Context(), st)
 	must(t, errors.Join(err, unlisted))
-	s, packed := retention.NewSurvey(stored, plan.Retention{Last: 10, Window: 168 * time.Hour}, all, nil), 0
-	s.Now, s.Tested = s.Now.Add(time.Hour), []string{all[0].Key}
+	s, packed := retention.NewSurvey(stored, plan.Retention{Last: 10, Window: 168 * time.Hour}, all, nil, retention.Tested{WithLog: []string{all[0].Key}}, nil), 0
+	s.Now = s.Now.Add(time.Hour)
 	must(t, errors.Join(s.ListLog(t.Context()), s.Pack(t.Context(), t.TempDir(), func(n int) { packed += n }), chain.NoteStarts(t.Context(), st)))
 	if packed < 66 {
 		t.Fatalf("%d segments were packed", packed)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -13,39 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 )
-
-// spaceLack is why the window gives way.
-type spaceLack int
-
-const (
-	enoughSpace spaceLack = iota
-	diskIsTight           // a directory store is about to fill its file system, or to reach etcd's reserve
-	storeIsFull           // it has refused a write for lack of space
-	testIsTight           // it has taken the space of this node's restore test
-)
-
-const (
-	// spaceSettles is how long a file system may take to count deleted files as free.
-	spaceSettles = 5 * time.Second
-	// testSpace is what a restore test needs beyond the database's size, with some log.
-	testSpace = 256 << 20
-)
-
-// lackOfSpace is enoughSpace also during the pause after a step, whose effect may not show yet.
-func (bs *Backups) lackOfSpace(ctx context.Context, u *upkeep) spaceLack {
-	if !u.term.step.isOver() {
-		return enoughSpace
-	}
-	switch room, known := u.room(ctx); {
-	case known && room.IsTight(bs.snapshotSize()):
-		return diskIsTight
-	case u.refused.Load() || bs.isReportedFull(u.st):
-		return storeIsFull
-	case known && room.HoldsEtcd && room.Free < bs.dbSize()+testSpace && bs.proofs.isRefusedForReserve():
-		return testIsTight
-	}
-	return enoughSpace
-}
 
 func (bs *Backups) snapshotSize() int64 {
 	bs.mu.Lock()
@@ -72,46 +38,6 @@ func (bs *Backups) isReportedFull(st *store.Store) bool {
 // noteWrite takes the result of storing or copying a snapshot.
 func (u *upkeep) noteWrite(err error) {
 	u.refused.Store(u.st != nil && u.st.IsFull(err))
-}
-
-// giveWay shortens the window by one step. expired is how many bytes retention has just freed.
-func (bs *Backups) giveWay(ctx context.Context, u *upkeep, policy plan.Retention, lack spaceLack, expired int64, done *atomic.Int64) error {
-	t, want := &u.term, int64(1) // a file system is measured again after the smallest step
-	if time.Since(t.step.until) > time.Hour {
-		t.step = backoff{}
-	}
-	defer func() {
-		u.refused.Store(false)
-		t.step.until = time.Now().Add(t.step.pause)
-	}()
-	if t.step.extend(); lack == storeIsFull { // a bucket may count its usage minutes late, so the pauses grow
-		if want = max(bs.snapshotSize(), 1); expired >= want {
-			return nil
-		}
-	}
-	s, err := bs.survey(ctx, u, policy)
-	if err != nil {
-		return err
-	}
-	step := s.Shorten(ctx, want)
-	switch room, _ := u.room(ctx); {
-	case step.Spare == 0, lack == testIsTight && room.Free+step.Spare < bs.dbSize()+testSpace:
-		return step.Unread
-	case lack == diskIsTight && !room.IsWorthFreeing(step.Spare, bs.snapshotSize()):
-		t.step.pause = min(t.step.pause, time.Minute)
-		return step.Unread
-	}
-	before, logGone := u.shortened.Load(), done.Load()
-	u.shortened.Store(new(bs.shortening(ctx, u).After(step, policy.Window))) // first, so that nothing is copied back
-	switch err = bs.delete(ctx, u, s, step.Deletion, done); {
-	case err != nil && done.Load() == logGone:
-		u.shortened.Store(before)
-		return err
-	case lack != storeIsFull:
-		t.step.pause = spaceSettles
-	}
-	t.unsaved = true
-	return err
 }
 
 // shortening returns the store's record, which it reads once in a leadership.
@@ -165,7 +91,7 @@ func (bs *Backups) copyTarget(ctx context.Context) declining {
 	if policy.Window > 0 {
 		have, _ := bs.catalog()
 		to.Shortening, policy.Window = bs.shortening(ctx, bs.copyUpkeep), 0
-		to.snapshots = slices.DeleteFunc(plan.Expire(plan.Inventory{Now: time.Now(), Snapshots: have, Pinned: bs.pinned(have)}, policy).Snapshots,
+		to.snapshots = slices.DeleteFunc(plan.Expire(retention.NewSurvey(nil, policy, have, nil, bs.tested(), bs.knownLosses()).Inventory, policy).Snapshots,
 			func(b cluster.Backup) bool { return backup.CompareKeys(b.Key, to.Floor) >= 0 })
 	}
 	return to

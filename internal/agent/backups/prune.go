@@ -2,11 +2,9 @@ package backups
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -68,47 +66,6 @@ func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) e
 	return err
 }
 
-// mayPrune is true on the leader once it has compared the store with what that once held. It is false
-// while maintenance is paused or its lock is unread, and while no majority agrees on the key hash.
-func (bs *Backups) mayPrune() bool {
-	s := bs.Latest()
-	lock := s.Observation.Ledger.Lock
-	return s.Report.Keeper && s.Report.Care.Torn == "" && !lock.Unknown() && !lock.Value().Held(time.Now()) && bs.Contents.Compared()
-}
-
-// prune deletes what retention no longer keeps, and shortens the window if space is still short.
-// It returns its survey if that is still current. done counts the log's objects.
-func (bs *Backups) prune(ctx context.Context, u *upkeep, policy plan.Retention, done *atomic.Int64) (*retention.Survey, error) {
-	s, err := bs.survey(ctx, u, policy)
-	if err != nil {
-		u.term.step.extend()
-		return nil, err
-	}
-	var d retention.Deletion
-	if u == bs.copyUpkeep {
-		d = bs.extinct(ctx, s)
-	} else {
-		d = s.Decide(ctx)
-	}
-	var expired int64
-	if err = bs.delete(ctx, u, s, d, done); errors.Is(err, context.Canceled) {
-		return nil, err
-	} else if err == nil {
-		expired = d.Bytes()
-	}
-	err = errors.Join(err, d.Unread, u.pruned.sweep(ctx, backup.Sealed(u.st, bs.Seal), bs.Log))
-	if policy.Window > 0 {
-		defer bs.syncShortening(ctx, u)
-		if lack := bs.lackOfSpace(ctx, u); lack != enoughSpace {
-			return nil, errors.Join(err, bs.giveWay(ctx, u, policy, lack, expired, done))
-		}
-	}
-	if len(d.Log) > 0 {
-		return nil, err
-	}
-	return s, err
-}
-
 // survey lists a store anew: a snapshot that has vanished must not take the place of one that is still there.
 func (bs *Backups) survey(ctx context.Context, u *upkeep, policy plan.Retention) (*retention.Survey, error) {
 	stored, err := archive.New(u.st, bs.Cluster, bs.Seal, nil)
@@ -126,43 +83,15 @@ func (bs *Backups) survey(ctx context.Context, u *upkeep, policy plan.Retention)
 		return nil, err
 	}
 	u.settled.Store(true)
-	return bs.surveyOf(ctx, retention.NewSurvey(stored, policy, all, problems), &u.pruned)
+	return bs.surveyOf(ctx, retention.NewSurvey(stored, policy, all, problems, bs.tested(), bs.knownLosses()), &u.pruned)
 }
 
 // surveyOf completes a survey. Without a window it adds the log only now and then, and only if that has grown.
 func (bs *Backups) surveyOf(ctx context.Context, s *retention.Survey, last *pruned) (*retention.Survey, error) {
-	now := bs.Latest()
-	if s.Pinned = bs.pinned(s.Snapshots); bs.ProveEvery > 0 { // else the last that there ever was would keep all log
-		s.Tested = bs.proven(now)
-	}
-	if s.Policy.Window > 0 || bs.Deltas && last.due(bs.loggedMark(now), time.Now()) {
+	if s.Policy.Window > 0 || bs.Deltas && last.due(bs.loggedMark(bs.Latest()), time.Now()) {
 		return s, s.ListLog(ctx)
 	}
 	return s, nil
-}
-
-// delete carries out a deletion, and keeps the catalog and status true.
-func (bs *Backups) delete(ctx context.Context, u *upkeep, s *retention.Survey, d retention.Deletion, done *atomic.Int64) error {
-	switch {
-	case ctx.Err() != nil || !bs.mayKeepUp(u): // a listing can take minutes
-		return context.Canceled
-	case d.IsEmpty():
-		return nil
-	case u == bs.storeUpkeep:
-		defer bs.reach.stale.Store(true)
-		defer bs.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
-	}
-	err := s.Delete(ctx, d, func(objects int) { done.Add(int64(objects)) })
-	if u == bs.storeUpkeep {
-		bs.forget(ctx, d.Snapshots, err)
-		bs.copyUpkeep.wanted.Store(true)
-	}
-	if err == nil {
-		if u.freed.Store(true); len(d.Snapshots) > 0 {
-			bs.Log.Info("deleted old backups", "store", u.st.String(), "count", len(d.Snapshots))
-		}
-	}
-	return err
 }
 
 // OwnRetention returns this node's retention rules.
@@ -177,9 +106,13 @@ func (bs *Backups) agreedRetention() plan.Retention {
 	return plan.AgreedRetention(bs.Latest().Observation, bs.OwnRetention())
 }
 
-// pinned returns the keys of the backups that stay whatever the retention.
-func (bs *Backups) pinned(all []cluster.Backup) []string {
-	return append(bs.proven(bs.Latest()), plan.Unacknowledged(all, bs.knownLosses())...)
+// tested returns the restore-tested snapshots. Without restore tests they keep no log, because the
+// last one would keep all of it.
+func (bs *Backups) tested() retention.Tested {
+	if bs.ProveEvery <= 0 {
+		return retention.Tested{WithoutLog: bs.proven(bs.Latest())}
+	}
+	return retention.Tested{WithLog: bs.proven(bs.Latest())}
 }
 
 // proven are the backups that some node has restored and found good: they stay.

@@ -79,7 +79,7 @@ func TestPruneLog(t *testing.T) {
 	var last pruned
 	left := func() string {
 		t.Helper()
-		found, err := a.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil), &last)
+		found, err := a.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil, a.tested(), nil), &last)
 		if err == nil {
 			err = found.Delete(t.Context(), retention.Deletion{Log: found.Decide(t.Context()).Log}, func(int) {})
 		}

@@ -43,7 +43,7 @@ func TestChainWithADamagedEnd(t *testing.T) {
 		unread bool
 		left   int
 	}{{2, true, 7}, {3, false, 4}, {5, false, 2}} {
-		s := NewSurvey(a, plan.Retention{Last: 1}, []cluster.Backup{{Key: "b", Epoch: 1, Index: step.index}}, nil)
+		s := NewSurvey(a, plan.Retention{Last: 1}, []cluster.Backup{{Key: "b", Epoch: 1, Index: step.index}}, nil, Tested{}, nil)
 		must(s.ListLog(ctx))
 		d := s.Decide(ctx)
 		must(s.Delete(ctx, d, func(int) {}))

@@ -5,6 +5,7 @@ package retention
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -14,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// Survey is what a store held at one moment. The caller sets Pinned and Tested. Take a new one after a deletion.
+// Survey is what a store held at one moment. Take a new one after a deletion.
 type Survey struct {
 	plan.Inventory
 	Policy plan.Retention
@@ -23,9 +24,17 @@ type Survey struct {
 	chains  []chain.Chain // as Inventory.Chains
 }
 
-// NewSurvey begins with the results of backup.List. With a window, call ListLog before anything is decided.
-func NewSurvey(a *archive.Archive, policy plan.Retention, snapshots []cluster.Backup, problems []backup.Problem) *Survey {
-	s := &Survey{Inventory: plan.Inventory{Now: time.Now(), Snapshots: snapshots}, Policy: policy, archive: a}
+// Tested are the keys of the snapshots that are known to be good. They all stay.
+type Tested struct {
+	WithLog    []string // the newest of these also keeps the log after it
+	WithoutLog []string
+}
+
+// NewSurvey begins with the results of backup.List. The histories of unacknowledged losses keep their newest
+// snapshots. With a window, call ListLog before anything is decided.
+func NewSurvey(a *archive.Archive, policy plan.Retention, snapshots []cluster.Backup, problems []backup.Problem, tested Tested, losses []cluster.Loss) *Survey {
+	pinned := slices.Concat(tested.WithLog, tested.WithoutLog, plan.Unacknowledged(snapshots, losses))
+	s := &Survey{Inventory: plan.Inventory{Now: time.Now(), Snapshots: snapshots, Pinned: pinned, Tested: tested.WithLog}, Policy: policy, archive: a}
 	for _, p := range problems {
 		// Within the window, a key that is missing for an hour must not cost days of log either.
 		if b, known := backup.Named(p.Key); known && (policy.Window > 0 || errors.Is(p.Err, backup.ErrUnread)) {

@@ -22,18 +22,3 @@ func RoomIn(dir string) Room {
 	few := unix.Statfs(volume.Nearest(d.dir), &space) == nil && space.Files > 0 && uint64(space.Ffree) < leastInodes+min(space.Files/10, 15_000)
 	return Room{Total: d.total, Free: d.free - reserved, HoldsEtcd: reserved > 0, FewInodes: few}
 }
-
-// IsTight reports that two snapshots of that size, a pack and some log would not fit.
-func (r Room) IsTight(snapshot int64) bool {
-	return r.Total > 0 && (r.FewInodes || r.Free < 2*snapshot+r.margin())
-}
-
-func (r Room) margin() int64 { return min(r.Total/10, 128<<20) }
-
-// IsWorthFreeing reports that so many bytes would end the tightness, or that the next snapshot
-// and a little log are about not to fit. Otherwise other files have taken the space, and may go again.
-func (r Room) IsWorthFreeing(spare, snapshot int64) bool {
-	urgent := r.FewInodes || r.Free < snapshot+r.margin()/4
-	r.Free += spare
-	return urgent || !r.IsTight(snapshot)
-}
