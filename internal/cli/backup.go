@@ -25,7 +25,7 @@ type backupCmd struct {
 	Create  backupCreate  `cmd:"" help:"Take a full snapshot now, and wait until it is in the store."`
 	List    backupList    `cmd:"" help:"List the backups in the store, newest first."`
 	Verify  backupVerify  `cmd:"" help:"Check every byte of backups and of the Raft log stored after them. Needs no agent."`
-	Prune   backupPrune   `cmd:"" help:"Delete old backups by the retention rules. Never deletes the last good one."`
+	Prune   backupPrune   `cmd:"" help:"Delete old backups by the agents' retention rules, or by those given. Never deletes the last good one."`
 	Release backupRelease `cmd:"" help:"Release a snapshot that was made with create --keep, so that retention applies to it."`
 	Import  backupImport  `cmd:"" help:"Store an etcdctl snapshot for a new cluster to bootstrap from, or load an etcd-aws backup (v2 keys) into a running cluster."`
 	Export  backupExport  `cmd:"" help:"Write a snapshot file for etcdutl, as of any revision or time. Needs no agent."`

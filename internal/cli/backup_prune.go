@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -25,34 +24,29 @@ type backupPrune struct {
 	config.Stored
 	nodeFile
 	report
-	BackupWindow time.Duration `env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time (default ${default}, or 0 if --keep-last is set)."`
-	KeepLast     int           `key:"backup-keep" default:"10" placeholder:"N" help:"Keep the newest N snapshots, and the log since the oldest of them (default ${default})."`
-	KeepHourly   int           `key:"backup-keep-hourly" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default})."`
-	KeepDaily    int           `key:"backup-keep-daily" default:"7" placeholder:"N" help:"The same for days, in UTC (default ${default})."`
-	KeepWeekly   int           `key:"backup-keep-weekly" default:"4" placeholder:"N" help:"The same for weeks, from Monday (default ${default})."`
-	KeepMonthly  int           `key:"backup-keep-monthly" default:"0" placeholder:"N" help:"The same for months (default ${default})."`
-	DryRun       bool          `help:"Show what would be deleted; delete nothing."`
+	BackupWindow time.Duration `env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: 0 if --keep-last is set; else what the agents have recorded in the store; else ${default}."`
+	KeepLast     int           `key:"backup-keep" default:"10" placeholder:"N" help:"Keep the newest N snapshots, and the log since the oldest of them. Default: the agents' rule, else ${default}."`
+	KeepHourly   int           `key:"backup-keep-hourly" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one. Default: the agents' rule, else ${default}."`
+	KeepDaily    int           `key:"backup-keep-daily" default:"7" placeholder:"N" help:"The same for days, in UTC. Default: the agents' rule, else ${default}."`
+	KeepWeekly   int           `key:"backup-keep-weekly" default:"4" placeholder:"N" help:"The same for weeks, from Monday. Default: the agents' rule, else ${default}."`
+	KeepMonthly  int           `key:"backup-keep-monthly" default:"0" placeholder:"N" help:"The same for months. Default: the agents' rule, else ${default}."`
+	DryRun       bool          `help:"Show the rules, what would be deleted, and what could be restored after that; delete nothing."`
 	Yes          bool          `short:"y" help:"Do not ask for confirmation."`
 	unencryptedFlags
 
-	keepAlone bool // --keep-last is given, and --backup-window is not
+	given map[string]bool // the ruleFlags that a flag or a variable sets
 }
 
 // AfterApply is kong's call when every value is set.
 func (c *backupPrune) AfterApply(k *kong.Context) error {
-	c.keepAlone = isGiven(k, "keep-last") && !isGiven(k, "backup-window")
+	c.given = map[string]bool{}
+	for _, flag := range ruleFlags {
+		c.given[flag] = isGiven(k, flag)
+	}
 	return nil
 }
 
 func (*backupPrune) needs() need { return needStore }
-
-func (c *backupPrune) policy() plan.Retention {
-	window := c.BackupWindow
-	if c.keepAlone && !c.windowInFile { // as config.Config.Window
-		window = 0
-	}
-	return plan.Retention{Window: window, Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
-}
 
 // problems is everything that is wrong with the flags.
 func (c *backupPrune) problems(context.Context) []error {
@@ -79,6 +73,9 @@ type pruned struct {
 	DryRun      bool             `json:"dry_run"`
 	Backups     []cluster.Backup `json:"backups"`
 	LogSegments int              `json:"log_segments"`
+	// Rules and Restorable are nil with --unencrypted.
+	Rules      *pruneRules `json:"rules,omitempty"`
+	Restorable *restorable `json:"restorable,omitempty"`
 }
 
 func (c *backupPrune) Run(ctx context.Context, to streams) error {
@@ -93,30 +90,37 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 	if c.unencryptedFlags != (unencryptedFlags{}) {
 		return c.pruneUnencrypted(ctx, st, to)
 	}
-	s, err := c.survey(ctx, st, to)
+	rules, err := c.readRules(ctx, st)
+	if err != nil {
+		return err
+	}
+	s, err := c.survey(ctx, st, rules, to)
 	if err != nil {
 		return withOtherClusters(ctx, c.Place, err)
 	}
 	d := s.Decide(ctx)
-	out, done := c.text(to), pruned{DryRun: c.DryRun, Backups: list(d.Snapshots)}
-	for _, b := range d.Snapshots {
-		fmt.Fprintf(out, "%s  epoch %d, revision %d, of %s\n", b.Key, b.Epoch, b.Revision, b.At.UTC().Format(time.RFC3339))
-	}
+	out, done := c.text(to), pruned{DryRun: c.DryRun, Backups: list(d.Snapshots), Rules: &rules}
 	for _, l := range d.Log {
 		done.LogSegments += l.Len()
-		what := "all of it, " + size(l.Size())
-		if !l.Whole {
-			what = fmt.Sprintf("%d of %d segments, %s, everything before index %d", l.Len(), l.Of, size(l.Size()), l.Through+1)
-		}
-		fmt.Fprintf(out, "the log of epoch %d, chain %d: %s\n", l.Epoch, l.Number, what)
+	}
+	done.Restorable, err = whileLong(to.err, func() string { return "finding what can be restored" },
+		func() (*restorable, error) { return findRestorable(ctx, st, s.Snapshots, d) })
+	if err != nil {
+		return err
+	}
+	printRules(out, rules)
+	printPruning(out, d, done.Restorable)
+	if !d.IsEmpty() {
+		c.warnOfRules(to.err, rules)
 	}
 	switch {
-	case d.IsEmpty():
-		fmt.Fprintln(out, "nothing to delete")
-	case c.DryRun:
+	case d.IsEmpty(), c.DryRun:
 	case !c.Yes && !agreed(ctx, out, "Delete these permanently?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
+		if err := c.checkRules(ctx, st, rules); err != nil {
+			return err
+		}
 		var gone atomic.Int64
 		doing := func() string { return fmt.Sprintf("deleting: %d objects of the log are gone", gone.Load()) }
 		_, err := whileLong(to.err, doing, func() (struct{}, error) { return struct{}{}, s.Delete(ctx, d, func(n int) { gone.Add(int64(n)) }) })
@@ -132,7 +136,7 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 
 // survey reads the best backup whole before anything else may go: it stays, as does what a
 // proof has found good, and newer ones that are no good do not count.
-func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, to streams) (*retention.Survey, error) {
+func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, rules pruneRules, to streams) (*retention.Survey, error) {
 	choice, err := st.Choose(ctx, archive.Target{NoLog: true}, archive.EveryByte)
 	if choice.Shortfall(archive.BackupsRolledBack) != nil { // the log may make up for it, but can be long
 		choice, err = st.Choose(ctx, archive.Target{Rejected: choice.Rejected}, archive.EveryByte)
@@ -163,6 +167,9 @@ func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, to stream
 	if err != nil {
 		return nil, err
 	}
+	if r := rules.recorded; r != nil && r.Tested != "" { // a second store has no marks of restore tests
+		proven = append(proven, r.Tested)
+	}
 	open, err := st.OpenLosses(ctx, 1, best.Epoch)
 	if err != nil {
 		return nil, err
@@ -171,6 +178,6 @@ func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, to stream
 	if len(proven) == 0 {
 		tested = retention.Tested{WithLog: []string{best.Key}}
 	}
-	s := retention.NewSurvey(st, c.policy(), good, problems, tested, open)
+	s := retention.NewSurvey(st, rules.Retention, good, problems, tested, open)
 	return s, s.ListLog(ctx)
 }

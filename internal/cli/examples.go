@@ -58,7 +58,7 @@ var examples = map[string][]string{
 	"backup release": {"quorate backup release before-upgrade"},
 	"backup list":    {"quorate backup list", "quorate backup list --store s3://my-bucket --cluster prod"},
 	"backup verify":  {"quorate backup verify --deep", "quorate backup verify --store s3://my-bucket --cluster prod --all"},
-	"backup prune":   {"quorate backup prune --keep-last 5 --dry-run"},
+	"backup prune":   {"quorate backup prune --dry-run", "quorate backup prune --backup-window 2d --keep-last 5 --dry-run"},
 	"backup import":  {"quorate backup import snapshot.db --store s3://my-bucket --cluster prod"},
 	"backup export":  {`quorate backup export snapshot.db --at "1h ago"`},
 	"backup keygen":  {"quorate backup keygen /etc/quorate/keys"},

@@ -64,6 +64,21 @@ func retentionOf(l cluster.Limits) Retention {
 		Window: time.Duration(l[limitWindow])}
 }
 
+// Explicit returns the same rules with the greatest Last, if they are all zero and so keep every snapshot.
+func (r Retention) Explicit() Retention { return retentionOf(r.limits()) }
+
+// Union returns the greater of each rule, as AgreedRetention does for the voters.
+func (r Retention) Union(other Retention) Retention {
+	all := r.limits()
+	for flag, n := range other.limits() {
+		all[flag] = max(all[flag], n)
+	}
+	return retentionOf(all)
+}
+
+// Covers reports that no rule of other is greater.
+func (r Retention) Covers(other Retention) bool { return r.Union(other) == r.Explicit() }
+
 func zeroIsNoLimit[N int | time.Duration](n N) int64 { return cmp.Or(int64(n), cluster.NoLimit) }
 
 func noLimitIsZero(n int64) int64 {

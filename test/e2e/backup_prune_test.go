@@ -7,7 +7,7 @@ import (
 	etcdversion "go.etcd.io/etcd/api/v3/version"
 )
 
-// TestPruneSaysWhatGoes: it tells how much of a log goes, and is content once that has gone.
+// TestPruneSaysWhatGoes: it tells what can be restored afterwards, and is content once that has gone.
 func TestPruneSaysWhatGoes(t *testing.T) {
 	t.Parallel()
 	s := lay(t, etcdversion.Version, true)
@@ -18,7 +18,7 @@ func TestPruneSaysWhatGoes(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %q:\n%s%s", flag, code, want, out, errOut)
 		}
 	}
-	part := "the log of epoch 1, chain 1: 3 of 7 segments, " // the snapshot that stays is of index 43, in the fourth
+	part := " of the log of epoch 1\nrestorable before:\n  every second from "
 	prune("--dry-run", part)
 	prune("--yes", part)
 	prune("--dry-run", "nothing to delete\n")

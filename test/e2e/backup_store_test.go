@@ -74,7 +74,7 @@ func TestStoreCommands(t *testing.T) {
 	}
 	must(t, os.Remove(proven))
 	out, errOut, code = r.quorate(with(append([]string{"prune", "--dry-run"}, few...)...)...)
-	if code != 0 || !strings.HasPrefix(out, taken[0].Key) || strings.Contains(out, taken[1].Key) || strings.Contains(out, taken[2].Key) || !strings.Contains(errOut, taken[2].Key) {
+	if code != 0 || !strings.Contains(out, "to delete:\n  "+taken[0].Key) || strings.Contains(out, taken[1].Key) || strings.Contains(out, taken[2].Key) || !strings.Contains(errOut, taken[2].Key) {
 		t.Errorf("prune --dry-run: exit code %d\n%s%s", code, out, errOut)
 	}
 	if _, errOut, code := r.quorate(with(append([]string{"prune", "--allow-unsigned"}, few...)...)...); code != 2 || !strings.Contains(errOut, "not confirmed") {

@@ -47,6 +47,7 @@ type upkeepTerm struct {
 	retry    backoff // after a failure
 	step     backoff // after the window has given way
 	unsaved  bool    // the store lacks upkeep.shortened
+	recorded recordedRules
 
 	agentsWait, storesWait time.Time // since when packing waits for each
 }
@@ -99,6 +100,7 @@ func (bs *Backups) keepUp(ctx context.Context, u *upkeep) {
 		u.shortened.Store(nil)
 		return
 	}
+	bs.recordRules(ctx, u)
 	facts, cause := bs.upkeepFacts(ctx, u, plan.UpkeepIdle)
 	decision := plan.DecideUpkeep(facts)
 	if decision.Action != plan.UpkeepPrune {

@@ -16,6 +16,8 @@ import (
 type RangeOptions struct {
 	Known []cluster.Backup          // manifests that need not be read again
 	Skip  func(cluster.Backup) bool // snapshots that no range may depend on; nil: none
+	// SkipLog returns the number up to which a chain's segments count as deleted; nil: none.
+	SkipLog func(chain.Chain) uint64
 }
 
 // Ranges finds what can be restored, salvaged histories aside. Choose accepts every point of the
@@ -32,7 +34,7 @@ func (s *Archive) Ranges(ctx context.Context, o RangeOptions) (Ranges, error) {
 	if err := in.listSnapshots(ctx, s, o, marks); err != nil { // first, so that the log has time to reach the newest
 		return Ranges{}, err
 	}
-	if err := in.listRuns(ctx, s); err != nil {
+	if err := in.listRuns(ctx, s, o); err != nil {
 		return Ranges{}, err
 	}
 	in.splitAtMarks(ctx, marks)

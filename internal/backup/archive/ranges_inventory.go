@@ -101,7 +101,7 @@ func (s *Archive) stillTrusted(ctx context.Context, known []cluster.Backup) []cl
 	})
 }
 
-func (in *inventory) listRuns(ctx context.Context, s *Archive) error {
+func (in *inventory) listRuns(ctx context.Context, s *Archive, o RangeOptions) error {
 	chains, err := chain.List(ctx, s.Log.Objects, 0)
 	if err != nil {
 		return err
@@ -112,6 +112,11 @@ func (in *inventory) listRuns(ctx context.Context, s *Archive) error {
 			return err
 		}
 		for i, part := range parts {
+			if o.SkipLog != nil {
+				if part = part.After(o.SkipLog(c)); part.Len() == 0 {
+					continue
+				}
+			}
 			first, broken := place{c.Epoch, c.Number, part.First()}, i < len(parts)-1 || c.EndsInPack()
 			if broken {
 				in.faults = append(in.faults, first.at(part.Last()+1))

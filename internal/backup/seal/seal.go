@@ -79,10 +79,11 @@ func (s *Sealer) Encrypts() bool { return s != nil && len(s.keys.Recipients) > 0
 // Signs says that what is written is signed.
 func (s *Sealer) Signs() bool { return s != nil && s.keys.SignKeyFile != "" }
 
+// Verifies says that there is a key to check signatures with.
+func (s *Sealer) Verifies() bool { return s != nil && (s.Signs() || len(s.keys.VerifyKeyFiles) > 0) }
+
 // Demands says that what nobody has signed is refused.
-func (s *Sealer) Demands() bool {
-	return s != nil && !s.keys.AllowUnsigned && (s.Signs() || len(s.keys.VerifyKeyFiles) > 0)
-}
+func (s *Sealer) Demands() bool { return s.Verifies() && !s.keys.AllowUnsigned }
 
 // Check reads every key and says all that is wrong with them, each error
 // beginning with the setting's name: "backup-recipient: …". Where there are
