@@ -126,17 +126,13 @@ func (r Reader) owns(key string, h Header) error {
 // epoch has none. When its last segments are no whole chain the error is
 // ErrDamaged and the LogEnd says which chain it is: nothing may be added to it.
 func (r Reader) End(ctx context.Context, epoch cluster.Epoch) (cluster.LogEnd, error) {
-	chains, err := Tail(ctx, r.Objects, epoch)
-	if err != nil {
-		return cluster.LogEnd{}, err
-	}
-	c := Chain{Epoch: epoch}
-	if len(chains) > 0 {
-		c = chains[len(chains)-1]
+	c, later, err := lastChain(ctx, r.Objects, epoch)
+	if err == nil && len(later) > 0 { // the log may have grown and been packed between the two listings
+		c, later, err = lastChain(ctx, r.Objects, epoch)
 	}
 	// A chain of which only packs are left must not be written again.
-	switch later, err := packsAfter(ctx, r.Objects, c); {
-	case err != nil, len(later)+len(chains) == 0:
+	switch {
+	case err != nil, len(later)+c.Len() == 0:
 		return cluster.LogEnd{}, err
 	case len(later) > 0:
 		c = later[len(later)-1]
@@ -151,11 +147,26 @@ func (r Reader) End(ctx context.Context, epoch cluster.Epoch) (cluster.LogEnd, e
 	if n, missing := c.Newest(page).Missing(); missing {
 		return broken, fmt.Errorf("segment %d of chain %d: %w: it is missing", n, c.Number, ErrDamaged)
 	}
+	r.Objects = WithPacks(r.Objects)
 	_, end, err := r.Header(ctx, c.Epoch, c.Number, c.Last())
 	if err != nil {
 		return broken, err
 	}
 	return end, nil
+}
+
+// lastChain lists the end of the epoch's last chain with an unpacked segment, and the packs beyond it.
+func lastChain(ctx context.Context, st Objects, epoch cluster.Epoch) (c Chain, later []Chain, err error) {
+	chains, err := Tail(ctx, st, epoch)
+	if err != nil {
+		return c, nil, err
+	}
+	c.Epoch = epoch
+	if len(chains) > 0 {
+		c = chains[len(chains)-1]
+	}
+	later, err = packsAfter(ctx, st, c)
+	return c, later, err
 }
 
 // Claimed is what the segment says that it continues: where to begin a Walk
