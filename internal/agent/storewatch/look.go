@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -61,42 +62,63 @@ func (w *Watcher) look(ctx context.Context, s *node.Snapshot) {
 	w.report(err)
 }
 
-// missing is witness, or the first segment after it up to newest, if the store has lost
-// it: a full snapshot that reaches as far makes up for it.
+// missing returns what the store lacks of witness and of the segments after it up to newest. Of
+// several objects it is the one that a full snapshot must reach farthest to make up for.
 func (w *Watcher) missing(ctx context.Context, witness, newest plan.Witness) (plan.Witness, error) {
 	gone, err := w.hasGone(ctx, witness.Key)
-	switch {
-	case err != nil:
+	if err != nil {
 		return plan.Witness{}, err
-	case gone:
-		return witness, nil
 	}
-	from, to := witness.Gap(newest)
-	if last := segmentKey(witness.Log); from <= to && witness.Log.Number > 0 && witness.Key != last {
-		if gone, err := w.hasGone(ctx, last); err != nil || gone { // let go, and what follows it maybe too
+	segment, err := w.missingSegment(ctx, witness, newest)
+	if gone && !segment.Covers(witness.Stored) {
+		return witness, err
+	}
+	return segment, err
+}
+
+// missingSegment returns a segment after witness up to newest that the store lacks, if there is one.
+// Retention leaves no hole, so after one a snapshot must reach as far as newest.
+func (w *Watcher) missingSegment(ctx context.Context, witness, newest plan.Witness) (plan.Witness, error) {
+	from, _ := witness.Gap(newest)
+	absent, err := chain.Absent(ctx, w.Store, from, newest.Log)
+	if len(absent) == 0 {
+		return plan.Witness{}, err
+	}
+	keyOf := func(number uint64) string { return chain.Key(newest.Log.Epoch, newest.Log.Chain, number) }
+	for _, stretch := range absent {
+		if stretch.First == 1 {
+			continue
+		}
+		if isHole, err := chain.Holds(ctx, w.Store, keyOf(stretch.First-1)); err != nil {
+			return plan.Witness{}, err
+		} else if isHole {
+			return plan.Witness{Key: keyOf(stretch.First), Stored: newest.Stored}, nil
+		}
+	}
+	return w.lastPruned(ctx, absent[len(absent)-1].Last, newest)
+}
+
+// lastPruned returns the last segment of a chain's absent beginning, which reaches at least to a
+// number. Retention may have deleted it, so a snapshot need only reach the first remaining segment.
+func (w *Watcher) lastPruned(ctx context.Context, number uint64, newest plan.Witness) (plan.Witness, error) {
+	st, err := archive.New(w.Store, w.Cluster, w.Seal, nil)
+	if err != nil {
+		return plan.Witness{}, err
+	}
+	last := newest.Log
+	for last.Number = number; last.Number < newest.Log.Number; last.Number++ {
+		next, _, err := st.Log.Header(ctx, last.Epoch, last.Chain, last.Number+1)
+		if err == nil {
+			return plan.Witness{Key: segmentKey(last), Stored: next.Claimed().Stored()}, nil
+		}
+		if chain.IsBad(err) {
+			break
+		}
+		if !errors.Is(err, store.ErrNotFound) { // else retention has gone on
 			return plan.Witness{}, err
 		}
 	}
-	there, listed := map[string]bool{}, ""
-	for e := newest.Log; from <= to; from++ {
-		e.Number = from
-		key := segmentKey(e)
-		if prefix := manyOf(key, to-from); prefix != listed {
-			objects, err := w.Store.List(ctx, prefix)
-			if err != nil {
-				return plan.Witness{}, err
-			}
-			for _, o := range objects {
-				there[o.Key] = true
-			}
-			listed = prefix
-		}
-		if !there[key] {
-			newest.Key = key
-			return newest, nil
-		}
-	}
-	return plan.Witness{}, nil
+	return plan.Witness{Key: segmentKey(last), Stored: newest.Stored}, nil
 }
 
 // missingSnapshot is the newest snapshot if the store has lost it. The log is of no use without one.
@@ -114,22 +136,10 @@ func (w *Watcher) missingSnapshot(ctx context.Context, checked plan.Witness) (pl
 
 func segmentKey(e cluster.LogEnd) string { return chain.Key(e.Epoch, e.Chain, e.Number) }
 
-// manyOf is a prefix that a segment's key shares with a hundred others, or with a
-// thousand, which is a page of a listing.
-func manyOf(key string, wanted uint64) string {
-	digits := len("00.seg")
-	if wanted > 500 {
-		digits++
-	}
-	return key[:len(key)-digits]
-}
-
+// hasGone reports that the store holds neither the object nor a pack with it.
 func (c *Contents) hasGone(ctx context.Context, key string) (bool, error) {
-	_, err := c.Store.Read(ctx, key)
-	if errors.Is(err, store.ErrNotFound) {
-		return true, nil
-	}
-	return false, err
+	held, err := chain.Holds(ctx, c.Store, key)
+	return !held && err == nil, err
 }
 
 // miss is for a witness that has gone: unless the store holds as much without it,

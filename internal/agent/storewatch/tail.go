@@ -2,11 +2,13 @@ package storewatch
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -16,6 +18,9 @@ const (
 	settleTime = time.Second
 	// maxFollowed is how many new segments one check reads before it lists the log instead.
 	maxFollowed = 16
+	// listEvery is how often a watch lists the log. A node that has fallen behind needs that,
+	// because the segments after its tail may be packed or pruned. A chain's last one never is.
+	listEvery = 30 * time.Second
 )
 
 // tracker follows the end of the current epoch's stored log. It maintains Still and Grew, and
@@ -28,6 +33,7 @@ type tracker struct {
 	tail     cluster.LogEnd // the last segment seen; chain 0: none; epoch 0: not listed yet
 	watching bool           // tail was listed during this watch, not an earlier one
 	since    time.Time      // the start of the watch, the last growth or the last failure
+	listed   time.Time      // when the last listing began; zero: the next check lists
 }
 
 func newTracker(c *Contents) *tracker {
@@ -106,7 +112,7 @@ func (t *tracker) checkBeforeSearch(ctx context.Context, e cluster.Epoch) error 
 		if err := t.measure(ctx, e); err != nil || t.tail.Number == 0 {
 			return err
 		}
-		if gone, err := t.hasGone(ctx, segmentKey(t.tail)); err != nil || !gone {
+		if there, err := t.isUnpacked(ctx, t.tail); err != nil || there {
 			return err
 		}
 		t.since = time.Now()
@@ -114,12 +120,13 @@ func (t *tracker) checkBeforeSearch(ctx context.Context, e cluster.Epoch) error 
 	})
 }
 
-// recheck is check, if a tail of epoch e has been noted.
+// recheck is check with a listing, if a tail of epoch e has been noted.
 func (t *tracker) recheck(ctx context.Context, e cluster.Epoch) error {
 	return t.inTurn(ctx, func() error {
 		if t.tail.Epoch != e {
 			return nil
 		}
+		t.listed = time.Time{}
 		return t.measure(ctx, e)
 	})
 }
@@ -160,7 +167,7 @@ func (t *tracker) measure(ctx context.Context, e cluster.Epoch) (err error) {
 
 // begin notes the tail. Growth since an earlier watch is of unknown age, so it does not set Grew.
 func (t *tracker) begin(ctx context.Context, e cluster.Epoch) error {
-	tail, err := chain.LastOf(ctx, t.Store, e)
+	tail, err := t.list(ctx, e)
 	if t.watching = err == nil; err != nil {
 		return err
 	}
@@ -177,16 +184,33 @@ func (f *facts) noteGrowth() { f.growths, f.Unread, f.Still = f.growths+1, true,
 func (t *tracker) follow(ctx context.Context) error {
 	for range maxFollowed {
 		next, err := t.successor(ctx)
-		if err != nil || next == t.tail {
+		if err != nil {
+			t.listed = time.Time{}
 			return err
+		}
+		if next == t.tail && time.Since(t.listed) < listEvery {
+			return nil
+		}
+		if next == t.tail {
+			break
 		}
 		t.advance(next)
 	}
-	tail, err := chain.LastOf(ctx, t.Store, t.tail.Epoch)
-	if err == nil && tail != t.tail {
+	tail, err := t.list(ctx, t.tail.Epoch)
+	if err == nil && t.tail.Before(tail) {
 		t.advance(tail)
 	}
 	return err
+}
+
+// list finds the last segment of an epoch.
+func (t *tracker) list(ctx context.Context, e cluster.Epoch) (cluster.LogEnd, error) {
+	t.listed = time.Now()
+	tail, err := chain.LastOf(ctx, t.Store, e)
+	if err != nil {
+		t.listed = time.Time{}
+	}
+	return tail, err
 }
 
 func (t *tracker) advance(to cluster.LogEnd) {
@@ -200,8 +224,8 @@ func (t *tracker) advance(to cluster.LogEnd) {
 	})
 }
 
-// successor returns the next segment, or the start of the next chain or history. If the store has
-// none of them, it returns the tail.
+// successor returns the next segment, or the start of the next chain or history. If none of them
+// is unpacked, it returns the tail.
 func (t *tracker) successor(ctx context.Context) (cluster.LogEnd, error) {
 	e := t.tail.Epoch
 	for _, next := range []cluster.LogEnd{
@@ -212,9 +236,18 @@ func (t *tracker) successor(ctx context.Context) (cluster.LogEnd, error) {
 		if next.Chain == 0 {
 			continue
 		}
-		if absent, err := t.hasGone(ctx, segmentKey(next)); err != nil || !absent {
+		if there, err := t.isUnpacked(ctx, next); err != nil || there {
 			return next, err
 		}
 	}
 	return t.tail, nil
+}
+
+// isUnpacked reports whether a segment is at its own key. It takes one request.
+func (t *tracker) isUnpacked(ctx context.Context, segment cluster.LogEnd) (bool, error) {
+	_, err := t.Store.Read(ctx, segmentKey(segment))
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }
