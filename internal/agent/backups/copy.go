@@ -229,7 +229,13 @@ func (bs *Backups) extinct(ctx context.Context, s *retention.Survey) retention.D
 		}
 	}
 	d := s.Decide(ctx)
-	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool { return l.Whole && !isAbsent(ctx, bs.Store, l.Key(l.Last())) })
+	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool {
+		if !l.Whole {
+			return false
+		}
+		held, err := chain.Holds(ctx, bs.Store, l.Key(l.Last()))
+		return held || err != nil
+	})
 	return d
 }
 

@@ -60,7 +60,6 @@ const maxFollowed = 16
 // follow reads forward from a segment to the end of the log. It returns the zero header if
 // that end is not near, or on any error.
 func follow(ctx context.Context, log chain.Reader, from cluster.LogEnd) (last chain.Header) {
-	log.Objects = chain.WithoutPacks(log.Objects)
 	if _, err := log.Objects.Read(ctx, chain.Key(from.Epoch, from.Chain+1, 1)); !errors.Is(err, store.ErrNotFound) {
 		return last
 	}

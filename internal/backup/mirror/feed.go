@@ -219,6 +219,7 @@ func (p *Pair) noteOldest(s *side, at time.Time) {
 	}
 }
 
+// fetch reads no packs. The leader's agent copies those whole, and locate then finds them.
 func (p *Pair) fetch(ctx context.Context, from *side, in cluster.LogEnd, number uint64) (segment, error) {
 	p.mu.Lock()
 	seg, found := p.recent.find(keyOf(in, number))
@@ -239,49 +240,4 @@ func write(ctx context.Context, st Store, seg segment) error {
 		return fmt.Errorf("%w at %s", errDiffers, seg.key)
 	}
 	return err
-}
-
-// locate finds the last segment up to end that the store holds, in a logarithmic number of
-// requests. Its Number is 0 if there is none.
-func locate(ctx context.Context, st Store, end cluster.LogEnd) (cluster.LogEnd, error) {
-	var failure error
-	has := func(n uint64) bool {
-		if failure != nil {
-			return true // ends the search
-		}
-		_, err := st.Size(ctx, keyOf(end, n))
-		if !errors.Is(err, store.ErrNotFound) {
-			failure = err
-		}
-		return err == nil
-	}
-	found, missing := end.Number, end.Number+1
-	for step := uint64(1); found > 0 && !has(found); step *= 2 {
-		missing, found = found, found-min(step, found)
-	}
-	for missing-found > 1 {
-		if middle := found + (missing-found)/2; has(middle) {
-			found = middle
-		} else {
-			missing = middle
-		}
-	}
-	if last := found; end.Number-last > batch { // an interrupted batch may have left a gap
-		for n := last; n > 0 && last-n < batch; n-- {
-			if !has(n) {
-				found = n - 1
-			}
-		}
-	}
-	if failure != nil {
-		return cluster.LogEnd{}, failure
-	}
-	if found == 0 {
-		return cluster.LogEnd{Epoch: end.Epoch, Chain: end.Chain}, nil
-	}
-	seg, err := read(ctx, st, end, found)
-	if err != nil {
-		return cluster.LogEnd{}, err
-	}
-	return seg.end, nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -70,8 +72,24 @@ func (b *bucket) Size(ctx context.Context, key string) (int64, error) {
 	return int64(len(data)), err
 }
 
-func (b *bucket) List(ctx context.Context, _ string) ([]store.Object, error) {
-	return nil, b.do(ctx, "list", func() error { return nil })
+func (b *bucket) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	data, err := b.read(ctx, "read", key)
+	if err != nil {
+		return nil, err
+	}
+	return data[offset : offset+length], nil
+}
+
+func (b *bucket) List(ctx context.Context, prefix string) (all []store.Object, err error) {
+	err = b.do(ctx, "list", func() error {
+		for _, key := range slices.Sorted(maps.Keys(b.objects)) {
+			if strings.HasPrefix(key, prefix) {
+				all = append(all, store.Object{Key: key, Size: int64(len(b.objects[key]))})
+			}
+		}
+		return nil
+	})
+	return all, err
 }
 
 func (b *bucket) Upload(ctx context.Context, key string, r io.Reader) (int64, error) {

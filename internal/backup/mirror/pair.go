@@ -1,8 +1,8 @@
 // Package mirror keeps the shipped Raft log in two stores, byte for byte.
 //
 // The shipper creates each segment in one store, which decides what that segment is. That is the
-// cluster's store unless it fails or lags. A feeder then writes it to the other, by segment number
-// and without listings. A segment is only ever written after the one whose hash it records, so each
+// cluster's store unless it fails or lags. A feeder then writes it to the other, by segment number.
+// A segment is only ever written after the one whose hash it records, so each
 // store's chain is valid by itself, even if the two differ.
 package mirror
 
@@ -153,6 +153,14 @@ func (p *Pair) Create(ctx context.Context, key string, data []byte) error {
 		default:
 			failure = cmp.Or(failure, err)
 			p.noteResult(s, err)
+		}
+	}
+	if lacking != nil { // the previous segment may be packed, and then this one exists too
+		switch exists, err := chain.Holds(ctx, p, key); {
+		case exists:
+			return fmt.Errorf("writing %s: %w", key, store.ErrExists)
+		case err != nil:
+			failure = cmp.Or(failure, err)
 		}
 	}
 	if p.isStuck(lacking != nil) {

@@ -28,7 +28,7 @@ func parse(key string, data []byte) (segment, error) {
 func keyOf(in cluster.LogEnd, number uint64) string { return chain.Key(in.Epoch, in.Chain, number) }
 
 // read returns the segment with that number in the chain of in.
-func read(ctx context.Context, st Store, in cluster.LogEnd, number uint64) (segment, error) {
+func read(ctx context.Context, st chain.Objects, in cluster.LogEnd, number uint64) (segment, error) {
 	data, err := st.Read(ctx, keyOf(in, number))
 	if err != nil {
 		return segment{}, err

@@ -200,6 +200,7 @@ func (s *Shipper) begin(b cluster.Backup, number int, manifest string) {
 	s.base = b.Key
 }
 
+// chains reads no packs, so findEnd does not take a packed segment for the end of the log.
 func (s *Shipper) chains() chain.Reader {
 	return chain.Reader{Objects: s.parts.Store, Codec: s.parts.Codec, Cluster: s.parts.Cluster}
 }

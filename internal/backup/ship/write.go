@@ -103,7 +103,9 @@ func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd
 	if !errors.Is(err, store.ErrExists) {
 		return func() { s.fail("writing to the store", err) }
 	}
-	h, end, err := s.chains().Header(ctx, before.Epoch, before.Chain, before.Number+1)
+	log := s.chains()
+	log.Objects = chain.WithPacks(log.Objects)
+	h, end, err := log.Header(ctx, before.Epoch, before.Chain, before.Number+1)
 	if err == nil {
 		err = fits(before, h, sent)
 	}

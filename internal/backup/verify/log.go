@@ -73,7 +73,7 @@ func (c *Job) verifyAfter(ctx context.Context, st *archive.Archive, b cluster.Ba
 
 // endsBy reports that a chain claims to hold nothing after an index. It checks no signature.
 func endsBy(ctx context.Context, st *archive.Archive, l chain.Chain, index uint64) bool {
-	object, err := st.Read(ctx, l.Key(l.Last()))
+	object, err := st.Log.Objects.Read(ctx, l.Key(l.Last()))
 	h, _, damage := chain.Peek(l.Key(l.Last()), object)
 	return err == nil && damage == nil && h.Last <= index
 }
