@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/debian"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/testutil/kubebin"
+	"github.com/quorate/quorate/internal/testutil/minio"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
@@ -42,6 +43,7 @@ func main() {
 		steps = append(steps,
 			step{"lintian and man", func(ctx context.Context) error { return apt.Install(ctx, "lintian", "man-db") }},
 			step{"Prometheus", apt.UnpackPrometheus},
+			step{"MinIO", func(ctx context.Context) error { _, err := minio.Install(ctx); return err }},
 			step{"older quorate releases", quoratebin.InstallReleases})
 	}
 	code := 0
