@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // OfFileSystem measures the file system that holds dir. Blocks that only root may use do not count.
@@ -21,7 +23,7 @@ func OfFileSystem(dir string) []Use {
 }
 
 func ofStatfs(fs unix.Statfs_t) (all []Use) {
-	if used, block := fs.Blocks-fs.Bfree, uint64(fs.Bsize); fs.Blocks > 0 && fs.Bfree <= fs.Blocks {
+	if used, block := fs.Blocks-fs.Bfree, uint64(volume.BlockSize(&fs)); fs.Blocks > 0 && fs.Bfree <= fs.Blocks {
 		all = append(all, Use{Resource: DiskSpace, Used: used * block, Limit: (used + fs.Bavail) * block})
 	}
 	if fs.Files > 0 && fs.Ffree <= fs.Files { // without a fixed number, btrfs reports none and CephFS -1 free

@@ -25,7 +25,8 @@ func measure(dir string) disk {
 	var space unix.Statfs_t
 	var file unix.Stat_t
 	if at := volume.Nearest(d.dir); unix.Statfs(at, &space) == nil && unix.Stat(at, &file) == nil {
-		d.device, d.total, d.free = uint64(file.Dev), int64(space.Blocks)*int64(space.Bsize), int64(space.Bavail)*int64(space.Bsize)
+		block := volume.BlockSize(&space)
+		d.device, d.total, d.free = uint64(file.Dev), int64(space.Blocks)*block, int64(space.Bavail)*block
 		d.fewInodes = space.Files > 0 && space.Ffree < leastInodes
 	}
 	return d

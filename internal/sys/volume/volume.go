@@ -15,7 +15,7 @@ func Free(dir string) (int64, error) {
 	if err := unix.Statfs(dir, &fs); err != nil {
 		return 0, err
 	}
-	return int64(fs.Bavail) * int64(fs.Bsize), nil
+	return int64(fs.Bavail) * BlockSize(&fs), nil
 }
 
 // Nearest returns dir, or its closest ancestor that is an existing directory.
