@@ -131,6 +131,13 @@ func (a *Agent) journalGap(ctx context.Context, g cluster.LogGap) error {
 	return a.book.Journal(ctx, ledger.Entry{Epoch: g.Epoch, At: g.From, Nonce: g.ID(), What: entry})
 }
 
+// journalShortening records the times that the backup window has given up. As for a gap, there is one entry.
+func (a *Agent) journalShortening(ctx context.Context, s cluster.Shortening) error {
+	o := onOneClock(a.node.Latest().Observation)
+	entry := JournalEntry{Node: a.node.Name, Decision: "shortened: " + s.String(), Outcome: plan.Decide(o).Outcome(), Observation: o}
+	return a.book.Journal(ctx, ledger.Entry{Epoch: s.Epoch, At: s.At, Nonce: s.ID(), What: entry})
+}
+
 // journalledAs leaves the detail out: it may tell how long something has lasted.
 func journalledAs(d plan.Decision) string {
 	d.Detail = ""

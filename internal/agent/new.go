@@ -108,7 +108,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 		Low: supervisor.LowGauge(n), PlainLog: parts.Store != nil && opt.Deltas && !parts.Seal.Encrypts()})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
 		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents,
-		Lost: a.losses.Add, Losses: a.losses.All, Gap: a.journalGap})
+		Lost: a.losses.Add, Losses: a.losses.All, Gap: a.journalGap, Shortened: a.journalShortening})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,
 		EtcdFor: a.etcd.EtcdFor, WriteRun: supervisor.WriteRun})

@@ -97,6 +97,16 @@ const (
 	lateRoom = 10 * time.Minute // of what may not be damaged: a store may have room again
 )
 
+// FailedSince reports that an object was tried in vain at that time or later.
+func (l Late) FailedSince(t time.Time) bool {
+	for _, last := range l {
+		if !last.until.Add(-last.pause).Before(t) {
+			return true
+		}
+	}
+	return false
+}
+
 func (l Late) try(ctx context.Context, key string, do func() error) error {
 	last := l[key]
 	if time.Now().Before(last.until) {

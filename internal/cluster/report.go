@@ -195,6 +195,8 @@ type Report struct {
 	Restorable *Restorable `json:"restorable,omitempty"`
 	// Gaps are the newest that this agent has found in the stored log.
 	Gaps []LogGap `json:"log_gaps,omitempty"`
+	// Shortenings are the recent ones that this agent has made or heard of.
+	Shortenings []Shortening `json:"shortenings,omitempty"`
 	// Damaged says that this node has found what is stored damaged, and has not heard
 	// of a newer backup that was restored since.
 	Damaged bool `json:"damaged,omitempty"`

@@ -36,8 +36,10 @@ type Inventory struct {
 	Tested []string      // keys of restore-tested snapshots; the newest keeps its log
 	// Starts are the keys of the snapshots that no earlier one leads to, as after a lost segment.
 	Starts []string
-	// Floor, if it has a key, is the snapshot before which the window gives way to free space.
-	Floor cluster.Backup
+	// Spacing and Floor make the window give up space; see WindowStep. Spacing is the least time between its
+	// snapshots. Floor, if it has a key, is the snapshot before which it keeps nothing.
+	Spacing time.Duration
+	Floor   cluster.Backup
 }
 
 // Expiry is what retention deletes from a store.

@@ -195,7 +195,7 @@ func checkWindowOfAFewHoursHasSteps(t failer) {
 		a.snapshot()
 		a.prune(policy)
 	}
-	if n := len(WindowSteps(a.Inventory, policy)); n < 5 || n > 10 {
+	if n := len(inWindow(a.Inventory, policy.Window)); n < 7 || n > 20 {
 		t.Errorf("%d steps", n)
 	}
 }

@@ -78,6 +78,7 @@ func expireRows() map[string]rowOf[pruning] {
 		}
 	}
 	tested := func(p *pruning) { p.Pinned, p.Tested = []string{"unread2"}, []string{"unread2"} }
+	sized := func(p *pruning) { p.Chains[0].Size = 1 }
 	idleUntil := func(i int) change { return func(p *pruning) { p.Snapshots[i].Revision = 10 } }
 	reverted := func(p *pruning) { p.Snapshots[c].History, p.Snapshots[c].Index = 1, 5 }
 	return map[string]rowOf[pruning]{
@@ -88,6 +89,10 @@ func expireRows() map[string]rowOf[pruning] {
 		"the log's start is unread":  {with(log(chain(2, 1, 0, 40))), "[] 10"},
 		"its end is unread":          {with(log(chain(2, 1, 11, 0))), "[] 10"},
 		"it ends before b":           {with(log(chain(2, 1, 11, 15))), "[] 10"},
+
+		"the log is large enough for hourly snapshots": {with(sized), "[] 10"},
+		"nothing was written before b":                 {with(sized, idleUntil(b)), "[b] 10"},
+		"the log begins after c":                       {with(log(chain(2, 1, 31, 40)), sized), "[b] 10"},
 
 		"no log":                            {with(log()), "[b]"},
 		"b ends an idle time":               {with(log(), idleUntil(b)), "[]"},

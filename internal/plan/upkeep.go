@@ -17,7 +17,6 @@ const (
 	UpkeepIdle UpkeepStage = iota
 	UpkeepPruning
 	UpkeepPruned
-	UpkeepSurveyed // the space that the window could free is known
 	UpkeepShortening
 	UpkeepPacking
 )
@@ -65,9 +64,11 @@ type UpkeepRun struct {
 	Due    time.Time // when a regular run is next
 	Retry  time.Time // when a failed run is repeated; zero: it did not fail
 	Held   time.Time // no run begins before then
+	Look   time.Time // when a shortage is next worth a run
 
 	// What has happened since it began.
 	NewSnapshot, NewTest, NewLog, PackingChanged bool
+	ShortageHasLasted                            bool // StoreSpace.HasLasted has become true
 }
 
 // UpkeepAction is what the leader's agent does next in one store.
@@ -87,8 +88,8 @@ type Upkeep struct {
 	Reason string
 	// Thorough has a pruning also list the log and the remains of uploads, whenever it last did so.
 	Thorough bool
-	// Want is how many bytes a shortening frees at least.
-	Want int64
+	// Step is what a shortening deletes.
+	Step WindowStep
 }
 
 func (u Upkeep) String() string { return string(u.Action) + ": " + u.Reason }
@@ -104,7 +105,7 @@ func DecideUpkeep(f UpkeepFacts) Upkeep {
 		return f.due()
 	case UpkeepPruning:
 		return Upkeep{Action: UpkeepPrune, Reason: "pruning is under way"}
-	case UpkeepPruned, UpkeepSurveyed:
+	case UpkeepPruned:
 		return f.giveWay()
 	case UpkeepShortening:
 		return Upkeep{Action: UpkeepShorten, Reason: "shortening is under way"}
@@ -152,6 +153,7 @@ func (f UpkeepFacts) due() Upkeep {
 	mayBeFull := !f.Second && f.Stores.FirstFails
 	rested := f.Now.Sub(r.Ended) >= PruneAgain
 	hasRun := !r.Ended.IsZero()
+	needsSpace := r.ShortageHasLasted || f.Space.IsShort() && !f.Now.Before(r.Look)
 	switch {
 	case mayBeFull && (newRules || rested):
 		return Upkeep{Action: UpkeepPrune, Reason: "writes to the store fail", Thorough: true}
@@ -161,9 +163,9 @@ func (f UpkeepFacts) due() Upkeep {
 		return prune("the last run failed")
 	case f.Policy.Window <= 0:
 		return Upkeep{Action: UpkeepWait, Reason: "without a window, only a snapshot lets backups expire"}
-	case f.Leader.AwaitsSnapshot && !(f.Stores.FirstFails && f.Space.isShort(f.Now)):
+	case f.Leader.AwaitsSnapshot && !(f.Stores.FirstFails && needsSpace):
 		return Upkeep{Action: UpkeepWait, Reason: "the epoch has no snapshot yet"}
-	case f.Space.isShort(f.Now):
+	case needsSpace:
 		return prune("the store is short of space")
 	case r.NewTest:
 		return prune("a restore test has passed")
@@ -182,7 +184,7 @@ func (f UpkeepFacts) pack() Upkeep {
 		return Upkeep{Action: UpkeepWait, Reason: "without a window, the log is not packed"}
 	case why != "":
 		return Upkeep{Action: UpkeepWait, Reason: why}
-	case f.Space.isShort(f.Now):
+	case f.Space.HasStopped(), f.Run.ShortageHasLasted:
 		return Upkeep{Action: UpkeepWait, Reason: "the store is short of space"}
 	}
 	return Upkeep{Action: UpkeepPack, Reason: "the old log may be packed"}

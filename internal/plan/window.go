@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -13,8 +14,17 @@ const (
 	replayBytes   = 2 << 30
 )
 
-// windowSlot is the time of which the window keeps one snapshot.
-func windowSlot(window time.Duration) time.Duration { return min(window/4, 24*time.Hour) }
+// spacings are the times between the window's snapshots, the best first. With noSpacing it keeps one for each slot.
+var spacings = []time.Duration{time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour}
+
+const (
+	noSpacing = time.Duration(math.MaxInt64)
+	// snapshotShare is how many times the log's space the window's snapshots may take.
+	snapshotShare = 2
+)
+
+// windowSlot is the time of which the window keeps at least one snapshot. It gives way by such parts.
+func windowSlot(window time.Duration) time.Duration { return min(window/windowParts, 24*time.Hour) }
 
 // inWindow returns the newest snapshot before the window and all later ones, oldest first. The window
 // ends at the newest snapshot, so a cluster that takes none loses nothing. Its longest pause does not
@@ -53,9 +63,6 @@ func windowBase(all []cluster.Backup, start, now time.Time) (base int) {
 	return min(base, len(all)-1)
 }
 
-// WindowSteps returns the values of Inventory.Floor by which the window can give way, oldest first.
-func WindowSteps(in Inventory, policy Retention) []cluster.Backup { return inWindow(in, policy.Window) }
-
 // isMilestone reports that a snapshot is the first or last of its history in the window, or the last
 // of its slot. With slots of a day, those are the ones that Retention.Daily keeps too.
 func isMilestone(within []cluster.Backup, i int, window time.Duration) bool {
@@ -66,15 +73,63 @@ func isMilestone(within []cluster.Backup, i int, window time.Duration) bool {
 	return lineOfBackup(within[i-1]) != lineOfBackup(within[i+1]) || slotOf(within[i]) != slotOf(within[i+1])
 }
 
-// windowNeeds returns the snapshots from which the log leads to every second of the window.
-func windowNeeds(in Inventory, window time.Duration) (needed []cluster.Backup) {
+// windowNeeds returns the snapshots from which the log leads to every second of the window. They are as
+// close together as their share of the space allows.
+func windowNeeds(in Inventory, window time.Duration) []cluster.Backup {
 	within := inWindow(in, window)
+	for _, spacing := range spacings {
+		if spacing < in.Spacing {
+			continue
+		}
+		if needed := spacedBy(spacing, within, in, window); storedBytes(needed) < snapshotShare*logBytes(in.Chains) {
+			return needed
+		}
+	}
+	return spacedBy(noSpacing, within, in, window)
+}
+
+// spacedBy returns the snapshots that the window cannot do without, and those that keep the spacing.
+func spacedBy(spacing time.Duration, within []cluster.Backup, in Inventory, window time.Duration) (needed []cluster.Backup) {
 	for i, b := range within {
-		if isMilestone(within, i, window) || slices.Contains(in.Starts, b.Key) || !servesFor(needed[len(needed)-1], b, within[i+1], in.Chains) {
+		if isMilestone(within, i, window) || slices.Contains(in.Starts, b.Key) {
+			needed = append(needed, b)
+			continue
+		}
+		earlier, next := needed[len(needed)-1], within[i+1]
+		c, _ := chainAfter(b, in.Chains)
+		shortensReplay := c.Number > 0 && b.Revision != earlier.Revision && keepsSpacing(spacing, earlier, b, next)
+		if shortensReplay || !servesFor(earlier, b, next, in.Chains) {
 			needed = append(needed, b)
 		}
 	}
 	return needed
+}
+
+// keepsSpacing reports that the spacing needs b between the two others. The wider spacings keep the last
+// snapshot of fixed spans, so that each keeps a part of what the one before it has kept.
+func keepsSpacing(spacing time.Duration, earlier, b, next cluster.Backup) bool {
+	const delay = 5 * time.Minute // by which a snapshot may follow its time
+	switch spacing {
+	case noSpacing:
+		return false
+	case time.Hour:
+		return next.At.Sub(earlier.At) > spacing+delay
+	}
+	return inSpan(spacing)(b) != inSpan(spacing)(next)
+}
+
+func storedBytes(all []cluster.Backup) (total int64) {
+	for _, b := range all {
+		total += b.StoredSize
+	}
+	return total
+}
+
+func logBytes(chains []StoredChain) (total int64) {
+	for _, c := range chains {
+		total += c.Size
+	}
+	return total
 }
 
 // servesFor reports that an earlier snapshot of b's history serves as well as b, up to the next one.
@@ -94,14 +149,10 @@ func servesFor(earlier, b, next cluster.Backup, chains []StoredChain) bool {
 }
 
 // stretchBytes is how much log may lie between two snapshots. The window gives way by such stretches,
-// so one is at most a quarter of the log, even in a store that holds less than a day.
+// so one is at most a seventh of the log, even in a store that holds less than a day.
 func stretchBytes(chains []StoredChain) int64 {
 	const least = 4 << 20
-	var total int64
-	for _, c := range chains {
-		total += c.Size
-	}
-	return min(max(total/4, least), replayBytes)
+	return min(max(logBytes(chains)/windowParts, least), replayBytes)
 }
 
 // chainAfter returns the chain that a restore from b follows: the newest that holds the next entry, or none.

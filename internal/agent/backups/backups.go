@@ -47,6 +47,8 @@ type Parts struct {
 	}
 	// Gap journals a gap in the stored log, unless some agent has already. It may be nil.
 	Gap func(context.Context, cluster.LogGap) error
+	// Shortened does the same for a shortening of the window.
+	Shortened func(context.Context, cluster.Shortening) error
 }
 
 // Contents is what this node knows of the store. It is safe for concurrent use.
@@ -77,16 +79,17 @@ type Backups struct {
 	caughtUp time.Time // of the loop alone; see unshippedByRevision
 
 	// Each of these synchronizes itself.
-	copying   lagging
-	proofs    proofs
-	reach     logReach
-	gaps      logGaps
-	histories histories
-	dates     dates
-	vanished  vanished
-	naming    node.Turn
-	trial     atomic.Pointer[keyTrial]
-	purges    atomic.Int64 // how often unencrypted snapshots have gone; the catalog lacks the unsigned ones
+	copying     lagging
+	proofs      proofs
+	reach       logReach
+	gaps        logGaps
+	shortenings shortenings
+	histories   histories
+	dates       dates
+	vanished    vanished
+	naming      node.Turn
+	trial       atomic.Pointer[keyTrial]
+	purges      atomic.Int64 // how often unencrypted snapshots have gone; the catalog lacks the unsigned ones
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
@@ -104,7 +107,7 @@ type Backups struct {
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
-var StateFiles = []string{unshippedFile, protectionFile}
+var StateFiles = []string{unshippedFile, protectionFile, shorteningsFile}
 
 // New reads what earlier agents knew of restore tests. It writes nothing.
 func New(n *node.Node, p Parts) *Backups {
@@ -113,6 +116,7 @@ func New(n *node.Node, p Parts) *Backups {
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)
 	bs.storeUpkeep, bs.copyUpkeep = newUpkeep(p.Store, ""), newUpkeep(p.Copy, " in the second store")
+	bs.shortenings.recall(n)
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
 	if bs.pair = bs.newPair(); bs.pair != nil {
@@ -194,6 +198,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	if follows {
 		bs.Contents.ForgetLack()
 	}
+	r.Shortenings = bs.shortenings.all()
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
 	if r.Recipients = bs.recipients(); r.Keeper {
 		r.KeysChanged, _ = bs.keysChanged(o)

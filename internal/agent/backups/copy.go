@@ -184,11 +184,14 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	if u.freed.Swap(false) && bs.copying.wasFull {
 		clear(bs.copying.late)
 	}
+	began := time.Now()
 	n, err := copyAll(ctx, bs.Store, bs.copyTarget(ctx), bs.copying.late)
 	if withLog {
 		bs.copying.hasAllChains.Store(err == nil)
 	}
-	if bs.copying.wasFull = bs.Copy.IsFull(err); !u.freed.Load() { // else the failure is out of date
+	bs.copying.wasFull = bs.Copy.IsFull(err)
+	isRepeated := bs.copying.wasFull && !bs.copying.late.FailedSince(began) // the store was not asked again
+	if !isRepeated && !u.freed.Load() {
 		u.noteWrite(err)
 	}
 	if n > 0 {

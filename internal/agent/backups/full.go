@@ -13,33 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-func (bs *Backups) snapshotSize() int64 {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	if bs.newest == nil {
-		return 0
-	}
-	return bs.newest.StoredSize
-}
-
-// isReportedFull goes by the node that ships, which keeps trying. Another's failure may be old.
-func (bs *Backups) isReportedFull(st *store.Store) bool {
-	says := func(r cluster.Report) bool {
-		if r.Log == nil || !r.Log.Shipping {
-			return false
-		}
-		full := []string{r.Log.UnableKind.FullStore, r.Log.Store.FailingKind.FullStore, r.Log.Copy.FailingKind.FullStore}
-		return slices.Contains(full, st.String())
-	}
-	s := bs.Latest()
-	return says(s.Report) || slices.ContainsFunc(s.Observation.Reports, says)
-}
-
-// noteWrite takes the result of storing or copying a snapshot.
-func (u *upkeep) noteWrite(err error) {
-	u.refused.Store(u.st != nil && u.st.IsFull(err))
-}
-
 // shortening returns the store's record, which it reads once in a leadership.
 func (bs *Backups) shortening(ctx context.Context, u *upkeep) retention.Shortening {
 	if known := u.shortened.Load(); known != nil {
@@ -90,9 +63,14 @@ func (bs *Backups) copyTarget(ctx context.Context) declining {
 	to, policy := declining{Lenient: store.Lenient{Store: bs.Copy}}, bs.agreedRetention()
 	if policy.Window > 0 {
 		have, _ := bs.catalog()
-		to.Shortening, policy.Window = bs.shortening(ctx, bs.copyUpkeep), 0
+		to.Shortening = bs.shortening(ctx, bs.copyUpkeep)
+		thinned := slices.DeleteFunc(plan.Dispensable(have, policy, time.Now()), func(b cluster.Backup) bool {
+			return backup.CompareKeys(b.Key, to.Thinned) > 0 || slices.Contains(bs.proven(bs.Latest()), b.Key)
+		})
+		policy.Window = 0
 		to.snapshots = slices.DeleteFunc(plan.Expire(retention.NewSurvey(nil, policy, have, nil, bs.tested(), bs.knownLosses()).Inventory, policy).Snapshots,
 			func(b cluster.Backup) bool { return backup.CompareKeys(b.Key, to.Floor) >= 0 })
+		to.snapshots = append(to.snapshots, thinned...)
 	}
 	return to
 }

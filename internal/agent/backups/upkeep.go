@@ -30,7 +30,7 @@ type upkeep struct {
 	room   func(context.Context) (reserve.Room, bool)
 
 	wanted    atomic.Bool                          // a snapshot is new in the store
-	refused   atomic.Bool                          // the last snapshot or pack did not fit, and nothing was freed since
+	refused   atomic.Pointer[plan.Refusals]        // of snapshots; nil: the last one was not refused as full
 	freed     atomic.Bool                          // what did not fit is worth another try
 	settled   atomic.Bool                          // the catalog is of this leadership, so no other leader has pruned since
 	shortened atomic.Pointer[retention.Shortening] // nil: not read in this leadership
@@ -45,9 +45,10 @@ type upkeepTerm struct {
 	ran, due time.Time // when the last run ended, and when a regular one is next
 	after    upkeepCause
 	retry    backoff // after a failure
-	step     backoff // after the window has given way
 	unsaved  bool    // the store lacks upkeep.shortened
 	recorded recordedRules
+
+	space spaceTerm
 
 	agentsWait, storesWait time.Time // since when packing waits for each
 }
@@ -58,6 +59,7 @@ type upkeepCause struct {
 	tested  string
 	logMark string
 	mayPack bool
+	lasted  bool // a shortage has
 }
 
 type backoff struct {
@@ -93,14 +95,16 @@ func (bs *Backups) watchSecondStore(ctx context.Context) {
 func (bs *Backups) keepUp(ctx context.Context, u *upkeep) {
 	defer bs.showUpkeep(u)
 	t := &u.term
+	bs.shortenings.hear(bs.Latest().Observation.Reports)
 	if !bs.Latest().Report.Keeper {
 		*t = upkeepTerm{}
-		u.refused.Store(false)
+		u.refused.Store(nil)
 		u.settled.Store(false)
 		u.shortened.Store(nil)
 		return
 	}
 	bs.recordRules(ctx, u)
+	defer bs.shortenings.journal(ctx, bs.Shortened)
 	facts, cause := bs.upkeepFacts(ctx, u, plan.UpkeepIdle)
 	decision := plan.DecideUpkeep(facts)
 	if decision.Action != plan.UpkeepPrune {
@@ -122,11 +126,13 @@ func (bs *Backups) keepUp(ctx context.Context, u *upkeep) {
 		t.retry.extend()
 	}
 	t.ran, t.due = time.Now(), time.Now().Add(upkeepEvery)
+	t.space.look.extend()
 }
 
 // showUpkeep keeps status current.
 func (bs *Backups) showUpkeep(u *upkeep) {
 	bs.Notice("shortened window"+u.suffix, bs.shortenedNotice(u))
+	bs.Notice("full store"+u.suffix, u.stoppedNotice())
 	if u == bs.storeUpkeep {
 		bs.Notice("unpacked log", bs.unpackedNotice(u))
 	}

@@ -28,23 +28,29 @@ func (bs *Backups) upkeepFacts(ctx context.Context, u *upkeep, stage plan.Upkeep
 		Stores: bs.storesFacts(u),
 	}
 	if f.Policy.Window > 0 {
-		f.Space = bs.spaceFacts(ctx, u)
+		f.Space = bs.spaceFacts(ctx, u, s)
+	} else {
+		t.space = spaceTerm{}
 	}
-	cause := upkeepCause{policy: f.Policy, tested: bs.proofs.provenKey(), logMark: bs.loggedMark(s), mayPack: f.PackingHindrance() == ""}
+	cause := upkeepCause{policy: f.Policy, tested: bs.proofs.provenKey(), logMark: bs.loggedMark(s), mayPack: f.PackingHindrance() == "",
+		lasted: f.Space.HasLasted(f.Now)}
+	t.after.lasted = t.after.lasted && cause.lasted
 	if t.due.IsZero() {
 		t.due, t.after = f.Now.Add(firstUpkeep), cause
-		t.after.logMark = ""
+		t.after.logMark, t.after.lasted = "", false
 	}
 	f.Run = plan.UpkeepRun{
-		Stage:          stage,
-		Policy:         t.after.policy,
-		Ended:          t.ran,
-		Due:            t.due,
-		Retry:          t.retry.until,
-		NewSnapshot:    u.wanted.Load(),
-		NewTest:        cause.tested != t.after.tested,
-		NewLog:         cause.logMark != t.after.logMark,
-		PackingChanged: cause.mayPack != t.after.mayPack,
+		Stage:             stage,
+		Policy:            t.after.policy,
+		Ended:             t.ran,
+		Due:               t.due,
+		Retry:             t.retry.until,
+		Look:              t.space.look.until,
+		NewSnapshot:       u.wanted.Load(),
+		NewTest:           cause.tested != t.after.tested,
+		NewLog:            cause.logMark != t.after.logMark,
+		PackingChanged:    cause.mayPack != t.after.mayPack,
+		ShortageHasLasted: cause.lasted && !t.after.lasted,
 	}
 	if held := u.held.Load(); held != nil {
 		f.Run.Held = *held
@@ -67,20 +73,6 @@ func (bs *Backups) storesFacts(u *upkeep) plan.UpkeepStores {
 		s.OwnLags, s.OtherLags = s.OtherLags, s.OwnLags
 	}
 	s.LagLasted = max(lasted(&u.term.storesWait, s.OtherLags), first.Behind, second.Behind)
-	return s
-}
-
-func (bs *Backups) spaceFacts(ctx context.Context, u *upkeep) plan.StoreSpace {
-	s := plan.StoreSpace{
-		Refused:     u.refused.Load() || bs.isReportedFull(u.st),
-		TestRefused: bs.proofs.isRefusedForReserve(),
-		Snapshot:    bs.snapshotSize(),
-		Database:    bs.dbSize(),
-		Settles:     u.term.step.until,
-	}
-	if room, known := u.room(ctx); known {
-		s.Room = plan.StoreRoom(room)
-	}
 	return s
 }
 

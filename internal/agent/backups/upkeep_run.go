@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,12 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-const (
-	// progressEvery is how often a long run logs.
-	progressEvery = time.Minute
-	// spaceSettles is how long a file system may take to count deleted files as free.
-	spaceSettles = 5 * time.Second
-)
+// progressEvery is how often a long run logs.
+const progressEvery = time.Minute
 
 // upkeepRun carries out the decisions of plan.DecideUpkeep in one store.
 type upkeepRun struct {
@@ -28,8 +25,7 @@ type upkeepRun struct {
 	u      *upkeep
 	policy plan.Retention
 
-	current         *retention.Survey // nil: there is none, or log has been deleted since
-	expired, spare  int64             // see plan.StoreSpace
+	current         *retention.Survey // nil: there is none, or something has been deleted since
 	deleted, packed atomic.Int64      // objects of the log
 }
 
@@ -58,14 +54,9 @@ func (r *upkeepRun) all(ctx context.Context) error {
 	return errors.Join(unpruned, unpacked)
 }
 
-func (r *upkeepRun) facts(ctx context.Context, stage plan.UpkeepStage) plan.UpkeepFacts {
-	f, _ := r.bs.upkeepFacts(ctx, r.u, stage)
-	f.Space.Expired, f.Space.Spare = r.expired, r.spare
-	return f
-}
-
 func (r *upkeepRun) ask(ctx context.Context, stage plan.UpkeepStage) plan.Upkeep {
-	return plan.DecideUpkeep(r.facts(ctx, stage))
+	facts, _ := r.bs.upkeepFacts(ctx, r.u, stage)
+	return plan.DecideUpkeep(facts)
 }
 
 // during runs work for as long as the planner does not say to wait, and logs its progress.
@@ -98,105 +89,71 @@ func (r *upkeepRun) during(ctx context.Context, stage plan.UpkeepStage, work fun
 	return context.Canceled
 }
 
-// survey makes r.current a survey that no deletion of log has outdated.
-func (r *upkeepRun) survey(ctx context.Context) (err error) {
-	if r.current == nil {
-		if r.current, err = r.bs.survey(ctx, r.u, r.policy); err != nil {
-			r.current = nil
-		}
+// survey renews r.current if a deletion has outdated it.
+func (r *upkeepRun) survey(ctx context.Context) error {
+	if r.current != nil {
+		return nil
+	}
+	s, err := r.bs.survey(ctx, r.u, r.policy)
+	if err == nil {
+		r.current = s
 	}
 	return err
 }
 
-// prune deletes what retention no longer keeps. ended is false if it could not list the store, or was stopped.
+// expired returns what retention no longer keeps.
+func (r *upkeepRun) expired(ctx context.Context) (retention.Deletion, error) {
+	if err := r.survey(ctx); err != nil {
+		return retention.Deletion{}, err
+	}
+	if r.u == r.bs.storeUpkeep {
+		return r.current.Decide(ctx), nil
+	}
+	pinning := *r.current // extinct adds pins, which must not hold when the copy is full
+	pinning.Pinned = slices.Clone(pinning.Pinned)
+	return r.bs.extinct(ctx, &pinning), nil
+}
+
+// prune deletes what has expired. ended is false if it could not list the store, or was stopped.
 func (r *upkeepRun) prune(ctx context.Context) (ended bool, err error) {
 	var d retention.Deletion
-	err = r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) error {
-		if err := r.survey(ctx); err != nil {
-			return err
-		}
-		if r.u == r.bs.copyUpkeep {
-			d = r.bs.extinct(ctx, r.current)
-		} else {
-			d = r.current.Decide(ctx)
-		}
-		return nil
-	})
-	if err != nil {
-		r.u.term.step.extend()
+	if err := r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) (err error) {
+		d, err = r.expired(ctx)
+		return err
+	}); err != nil {
 		return false, err
 	}
-	var expired int64
-	err = r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) error {
-		err := r.delete(ctx, d)
-		if err == nil {
-			expired = d.Bytes()
-		}
-		return errors.Join(err, d.Unread, r.u.pruned.sweep(ctx, backup.Sealed(r.u.st, r.bs.Seal), r.bs.Log))
+	space := &r.u.term.space
+	space.disk.Surveyed(r.current.Size())
+	err = r.delete(ctx, plan.UpkeepPruning, d)
+	if err == nil && space.hasStopped && !d.IsEmpty() {
+		space.freedAt = time.Now()
+	}
+	unswept := r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) error {
+		return r.u.pruned.sweep(ctx, backup.Sealed(r.u.st, r.bs.Seal), r.bs.Log)
 	})
-	r.expired = expired
+	err = errors.Join(err, d.Unread, unswept)
 	return !errors.Is(err, context.Canceled), err
 }
 
-// shorten shortens the window by one step, if the planner says so.
-func (r *upkeepRun) shorten(ctx context.Context) error {
-	u, t := r.u, &r.u.term
-	f := r.facts(ctx, plan.UpkeepPruned)
-	lack, decision := f.Space.Shortage(f.Now), plan.DecideUpkeep(f)
-	if lack == plan.NoShortage {
-		return nil
-	}
-	if time.Since(t.step.until) > time.Hour {
-		t.step = backoff{}
-	}
-	pause := t.step
-	pause.extend() // a bucket may count its usage minutes late, so the pauses grow
-	defer func() {
-		u.refused.Store(false)
-		t.step = backoff{pause.pause, time.Now().Add(pause.pause)}
-	}()
-	if decision.Action != plan.UpkeepShorten {
-		return nil
-	}
-	var step retention.Step
-	r.current = nil
-	if err := r.during(ctx, plan.UpkeepShortening, func(ctx context.Context) (err error) {
-		if err = r.survey(ctx); err == nil {
-			step = r.current.Shorten(ctx, decision.Want)
-		}
-		return err
-	}); err != nil {
-		return err
-	}
-	if r.spare = step.Spare; r.ask(ctx, plan.UpkeepSurveyed).Action != plan.UpkeepShorten {
-		if lack == plan.DiskIsTight && step.Spare > 0 {
-			pause.pause = min(pause.pause, time.Minute)
-		}
-		return step.Unread
-	}
-	before, logGone := u.shortened.Load(), r.deleted.Load()
-	u.shortened.Store(new(r.bs.shortening(ctx, u).After(step, r.policy.Window))) // first, so that nothing is copied back
-	err := r.during(ctx, plan.UpkeepShortening, func(ctx context.Context) error { return r.delete(ctx, step.Deletion) })
-	switch r.current = nil; {
-	case err != nil && r.deleted.Load() == logGone:
-		u.shortened.Store(before)
-		return err
-	case lack != plan.StoreIsFull:
-		pause.pause = spaceSettles
-	}
-	t.unsaved = true
-	return err
-}
-
-// delete carries out a deletion from r.current, and keeps the catalog and status true.
-func (r *upkeepRun) delete(ctx context.Context, d retention.Deletion) error {
-	bs, u, s := r.bs, r.u, r.current
+// delete carries out a deletion from r.current.
+func (r *upkeepRun) delete(ctx context.Context, stage plan.UpkeepStage, d retention.Deletion) error {
 	if d.IsEmpty() {
 		return nil
 	}
-	if len(d.Log) > 0 {
-		r.current = nil
+	s, disk := r.current, &r.u.term.space.disk
+	r.current = nil
+	disk.Freeing(time.Now(), d.Bytes())
+	err := r.during(ctx, stage, func(ctx context.Context) error { return r.deleteFrom(ctx, s, d) })
+	if err != nil {
+		disk.NotFreed(d.Bytes())
 	}
+	return err
+}
+
+// deleteFrom keeps the catalog and status true.
+func (r *upkeepRun) deleteFrom(ctx context.Context, s *retention.Survey, d retention.Deletion) error {
+	bs, u := r.bs, r.u
 	if u == bs.storeUpkeep {
 		defer bs.reach.stale.Store(true)
 		defer bs.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
@@ -218,6 +175,7 @@ func (r *upkeepRun) delete(ctx context.Context, d retention.Deletion) error {
 
 func (r *upkeepRun) pack(ctx context.Context) error {
 	if r.ask(ctx, plan.UpkeepPacking).Action != plan.UpkeepPack {
+		r.u.term.space.packs = plan.Refusals{}
 		return nil
 	}
 	err := r.during(ctx, plan.UpkeepPacking, func(ctx context.Context) error {
@@ -226,9 +184,10 @@ func (r *upkeepRun) pack(ctx context.Context) error {
 		}
 		return r.current.Pack(ctx, r.bs.DataDir, func(segments int) { r.packed.Add(int64(segments)) })
 	})
-	f := r.facts(ctx, plan.UpkeepPacking)
-	if err != nil && f.Space.Shortage(f.Now) == plan.DiskIsTight || r.u.st.IsFull(err) { // else the next try would end the same way
-		r.u.refused.Store(true)
+	if space := &r.u.term.space; r.u.st.IsFull(err) {
+		space.packs = space.packs.Add(time.Now())
+	} else {
+		space.packs = plan.Refusals{}
 	}
 	return err
 }

@@ -1,9 +1,13 @@
 package backups
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
+	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,7 +25,6 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
 )
 
@@ -58,7 +61,23 @@ func (bs *Backups) leads(others ...cluster.Report) {
 	bs.Publish(s)
 }
 
-func withTenDays(t *testing.T, test func(*testing.T, tenDays)) {
+// withNoise is a member whose snapshot does not compress to less than so many bytes.
+type withNoise struct {
+	atRevision
+	bytes int
+}
+
+func (m withNoise) Snapshot(context.Context) (io.ReadCloser, error) {
+	db := make([]byte, 16<<10)
+	rand.NewChaCha8([32]byte{}).Read(db[:m.bytes])
+	sum := sha256.Sum256(db)
+	return io.NopCloser(bytes.NewReader(append(db, sum[:]...))), nil
+}
+
+// withTenDays has snapshots so large that the window keeps one a day.
+func withTenDays(t *testing.T, test func(*testing.T, tenDays)) { withTenDaysOf(t, 14<<10, test) }
+
+func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDays)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := tenDays{t: t, bucket: &guardedBucket{agedstore.New(), func(string) error { return nil }}}
 		first, err1 := store.OpenOn(r.bucket, "mem://first", "rig")
@@ -77,7 +96,7 @@ func withTenDays(t *testing.T, test func(*testing.T, tenDays)) {
 			object, next, err := codec.Encode(s)
 			r.ok(errors.Join(err, first.Create(t.Context(), s.Key(), object)))
 			if end = next; hour%6 == 1 {
-				b, err := backup.Take(t.Context(), atRevision(hour), first, meta)
+				b, err := backup.Take(t.Context(), withNoise{atRevision(hour), snapshotBytes}, first, meta)
 				r.ok(err)
 				r.taken = append(r.taken, b)
 			}
@@ -178,69 +197,6 @@ func TestPackingWaitsForALaggingStore(t *testing.T) {
 		r.pass(plan.PackPatience)
 		r.holds(r.Store, wholeWindow+", pack to 225")
 		r.holds(r.Copy, wholeWindow)
-	})
-}
-
-func TestWindowGivesWayOnADisk(t *testing.T) {
-	withTenDays(t, func(t *testing.T, r tenDays) {
-		fitsFrom := uint64(80)
-		r.storeUpkeep.room = func(ctx context.Context) (reserve.Room, bool) {
-			if isAbsent(ctx, r.Store, chain.Key(1, 1, fitsFrom)) {
-				return reserve.Room{Total: 1 << 30, Free: 1 << 29}, true
-			}
-			return reserve.Room{Total: 1 << 30, Free: 1 << 20}, true
-		}
-		r.pass(10 * time.Minute)
-		r.holds(r.Store, oneDayLess)
-		r.Publish(&node.Snapshot{})
-		r.pass(time.Second)
-		r.leads(cluster.Report{Name: "old"})
-		r.pass(2 * firstUpkeep)
-		r.shows("the backup window is shortened to begin at 2000-01-04T19:00:01Z")
-		fitsFrom = 241
-		r.pass(time.Hour)
-		r.holds(r.Store, noWindow)
-		r.holds(r.Copy, wholeWindow)
-		time.Sleep(7 * oneDay)
-		r.leads()
-		r.pass(time.Second)
-		r.shows("")
-	})
-}
-
-func TestWindowStaysIfItsSpaceWouldNotHelp(t *testing.T) {
-	withTenDays(t, func(t *testing.T, r tenDays) {
-		r.storeUpkeep.room = func(context.Context) (reserve.Room, bool) { return reserve.Room{Total: 1 << 30, Free: 50 << 20}, true }
-		r.pass(3 * time.Minute)
-		r.holds(r.Store, wholeWindow)
-	})
-}
-
-func TestOnlyAFullBucketShortensTheWindow(t *testing.T) {
-	for reply, want := range map[string]string{"HTTP 403 QuotaExceeded": oneDayLess, "HTTP 403 AccessDenied": wholeWindow, "i/o timeout": wholeWindow} {
-		withTenDays(t, func(t *testing.T, r tenDays) {
-			r.pass(time.Minute)
-			err := errors.New(reply)
-			if store.IsFullReply(reply) {
-				err = store.FullError{Store: r.Store.String(), Err: err}
-			}
-			r.noteFailure(t.Context(), err)
-			r.pass(time.Hour)
-			r.holds(r.Store, want)
-		})
-	}
-}
-
-func TestFullCopyIsNotRefilled(t *testing.T) {
-	withTenDays(t, func(t *testing.T, r tenDays) {
-		r.pass(time.Minute)
-		r.copyUpkeep.noteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
-		r.pass(time.Minute)
-		r.copyUpkeep.shortened.Store(nil) // as on a new leader
-		r.ok(r.copyOnce(t.Context(), true))
-		r.holds(r.Copy, oneDayLess)
-		r.holds(r.Store, wholeWindow)
-		r.shows("the backup window in the second store is shortened")
 	})
 }
 

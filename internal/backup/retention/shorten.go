@@ -4,46 +4,64 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
-// Step is one shortening of the window.
-type Step struct {
-	Deletion
-	Floor cluster.Backup // where the window then begins
-	Spare int64          // the bytes that this and all further steps would free; 0: there is no step
-}
-
-// Shorten returns the least of the window's oldest end that frees want bytes more than Decide, or else
-// all that only the window keeps.
-func (s *Survey) Shorten(ctx context.Context, want int64) Step {
-	floors := plan.WindowSteps(s.Inventory, s.Policy)
-	if len(floors) < 2 {
-		return Step{}
-	}
-	upTo := func(floor cluster.Backup) Deletion {
-		in := s.Inventory
-		in.Floor = floor
-		return s.decide(ctx, in)
-	}
-	anyway := s.Decide(ctx).Bytes()
-	spare := upTo(floors[len(floors)-1]).Bytes() - anyway
-	for i := 1; i < len(floors) && spare > 0; i++ {
-		switch d := upTo(floors[i]); {
-		case d.Bytes()-anyway >= min(max(want, 1), spare):
-			return Step{d, floors[i], spare}
-		case d.Unread != nil && !chain.IsBad(d.Unread): // a failing store must not make the step larger
-			return Step{Deletion: Deletion{Unread: d.Unread}}
+// Steps returns those of plan.WindowSteps that free more than the one before, with their sizes. regular is what
+// pruning deletes anyway. It fails with the store, because a failure must not make a step look small.
+func (s *Survey) Steps(ctx context.Context, regular Deletion) (steps []plan.WindowStep, _ error) {
+	var last plan.Expiry
+	var freed int64
+	for _, step := range plan.WindowSteps(s.Inventory, s.Policy) {
+		e := plan.Expire(step.Apply(s.Inventory), s.Policy)
+		if len(e.Snapshots) == len(last.Snapshots) && slices.Equal(e.Chains, last.Chains) {
+			continue
+		}
+		last = e
+		d := s.Shortened(ctx, step)
+		if d.Unread != nil && !chain.IsBad(d.Unread) {
+			return nil, d.Unread
+		}
+		step.Bytes, step.Objects = d.Bytes()-regular.Bytes(), d.objects()-regular.objects()
+		if step.Bytes > freed {
+			steps, freed = append(steps, step), step.Bytes
 		}
 	}
-	return Step{}
+	return steps, nil
+}
+
+// Shortened is Decide after a step.
+func (s *Survey) Shortened(ctx context.Context, step plan.WindowStep) Deletion {
+	return s.decide(ctx, step.Apply(s.Inventory))
+}
+
+func (d Deletion) objects() int64 {
+	n := 2 * len(d.Snapshots) // with their manifests
+	for _, l := range d.Log {
+		n += l.Len()
+		for _, pack := range l.Packs() {
+			n -= int(pack.Last - pack.First)
+		}
+	}
+	return int64(n)
+}
+
+// Size is that of the snapshots and the log.
+func (s *Survey) Size() (bytes int64) {
+	for _, b := range s.Snapshots {
+		bytes += b.StoredSize
+	}
+	for _, c := range s.Chains {
+		bytes += c.Size
+	}
+	return bytes
 }
 
 const shorteningKey = "retention/shortened.json"
@@ -51,17 +69,26 @@ const shorteningKey = "retention/shortened.json"
 // Shortening records that the window has given way in a store, for later leaders. It is unsigned, so
 // nothing that retention keeps is deleted because of it.
 type Shortening struct {
-	Floor string    `json:"floor"`           // the key of Step.Floor
+	Floor string    `json:"floor"`           // the key of plan.WindowStep.Floor
 	Chain string    `json:"chain,omitempty"` // the folder of the newest chain that went whole
 	Until time.Time `json:"until"`           // when the window has its full length again
+	// Thinned is the key of the newest snapshot that went.
+	Thinned string `json:"thinned,omitempty"`
+	// Size is the last result of plan.StoreSpace.SizeToKeep. Without it, each new leader would keep a step less.
+	Size int64 `json:"size,omitempty"`
 }
 
 // After returns the record after a further step.
-func (r Shortening) After(step Step, window time.Duration) Shortening {
-	if backup.CompareKeys(step.Floor.Key, r.Floor) >= 0 {
+func (r Shortening) After(step plan.WindowStep, d Deletion, window time.Duration) Shortening {
+	if step.Floor.Key != "" && backup.CompareKeys(step.Floor.Key, r.Floor) >= 0 {
 		r.Floor, r.Until = step.Floor.Key, step.Floor.At.Add(window)
 	}
-	for _, l := range step.Log {
+	for _, b := range d.Snapshots {
+		if backup.CompareKeys(b.Key, r.Thinned) > 0 {
+			r.Thinned = b.Key
+		}
+	}
+	for _, l := range d.Log {
 		if l.Whole {
 			r.Chain = max(r.Chain, path.Dir(l.Key(1)))
 		}

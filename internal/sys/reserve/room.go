@@ -8,17 +8,22 @@ import (
 
 // Room is the space on a file system.
 type Room struct {
-	Total, Free int64 // bytes; Free is beyond etcd's reserve, and may be negative
-	HoldsEtcd   bool
-	// FewInodes says that less than a tenth of them is free, and too few for two hours of log.
-	FewInodes bool
+	Total    int64 // bytes
+	Free     int64 // beyond Reserved; it may be negative
+	Reserved int64 // for etcd
+	// LacksInodes is how many more must be free for two hours of log, or for a tenth of all if that is less.
+	LacksInodes int64
 }
 
 // RoomIn measures the file system of dir. Total is 0 if it cannot be measured.
 func RoomIn(dir string) Room {
 	d := measure(dir)
-	reserved := d.reserved()
+	room := Room{Total: d.total, Reserved: d.reserved()}
+	room.Free = d.free - room.Reserved
 	var space unix.Statfs_t
-	few := unix.Statfs(volume.Nearest(d.dir), &space) == nil && space.Files > 0 && uint64(space.Ffree) < leastInodes+min(space.Files/10, 15_000)
-	return Room{Total: d.total, Free: d.free - reserved, HoldsEtcd: reserved > 0, FewInodes: few}
+	if unix.Statfs(volume.Nearest(d.dir), &space) == nil && space.Files > 0 {
+		wanted := leastInodes + min(space.Files/10, 15_000)
+		room.LacksInodes = int64(wanted - min(uint64(space.Ffree), wanted))
+	}
+	return room
 }

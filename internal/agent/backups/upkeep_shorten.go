@@ -1,0 +1,87 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/retention"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// shorten shows the planner how the window could give way, and takes the step that it chooses.
+func (r *upkeepRun) shorten(ctx context.Context) error {
+	t := &r.u.term.space
+	facts, _ := r.bs.upkeepFacts(ctx, r.u, plan.UpkeepPruned)
+	isShort := facts.Space.IsShort()
+	var steps []plan.WindowStep
+	if isShort {
+		if err := r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) error {
+			regular, err := r.expired(ctx)
+			if err == nil {
+				steps, err = r.current.Steps(ctx, regular)
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+		t.disk.Surveyed(r.current.Size())
+		facts, _ = r.bs.upkeepFacts(ctx, r.u, plan.UpkeepPruned)
+		if all := r.current.Snapshots; len(all) > 0 {
+			facts.Space.SnapshotAt = slices.MaxFunc(all, cluster.CompareBackups).At
+		}
+	}
+	facts.Space.Steps = steps
+	if t.kept == 0 { // this leader has not surveyed the store before
+		facts.Space.Kept = facts.Space.Disk.Size
+		if record := r.bs.shortening(ctx, r.u); facts.Now.Before(record.Until) {
+			facts.Space.Kept = max(facts.Space.Kept, record.Size)
+		}
+	}
+	t.kept = facts.Space.SizeToKeep()
+	facts.Space.Kept = t.kept
+
+	decision := plan.DecideUpkeep(facts)
+	if decision.Action != plan.UpkeepShorten {
+		if isShort {
+			t.keptWhy = decision.Reason
+		}
+		return nil
+	}
+	return r.take(ctx, decision)
+}
+
+// take carries out a step, and records it if anything was deleted.
+func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
+	bs, u, step := r.bs, r.u, decision.Step
+	d := r.current.Shortened(ctx, step)
+	before, logGone := u.shortened.Load(), r.deleted.Load()
+	record := bs.shortening(ctx, u).After(step, d, r.policy.Window)
+	record.Size = u.term.space.kept
+	u.shortened.Store(&record) // first, so that nothing is copied back
+	err := r.delete(ctx, plan.UpkeepShortening, d)
+	if err != nil && r.deleted.Load() == logGone && !r.mayHaveDeleted(ctx, d, err) {
+		u.shortened.Store(before)
+		return err
+	}
+	u.term.unsaved = true
+	u.term.space.freedAt, u.term.space.look, u.term.space.keptWhy = time.Now(), backoff{}, ""
+	if step.Lost == 0 {
+		bs.Log.Info("thinned the snapshots of the backup window; every second can still be restored",
+			"store", u.st.String(), "bytes", step.Bytes, "reason", decision.Reason)
+		return err
+	}
+	made := cluster.Shortening{Store: u.st.String(), Epoch: plan.OwnCharter(bs.Latest().Observation).Epoch, At: time.Now().UTC(),
+		From: step.From, To: step.To, Lost: step.Lost, Bytes: step.Bytes, Reason: decision.Reason}
+	bs.Log.Warn("shortened the backup window: " + made.String())
+	bs.shortenings.add(made)
+	return err
+}
+
+// mayHaveDeleted reports that a snapshot may be gone although its deletion failed.
+func (r *upkeepRun) mayHaveDeleted(ctx context.Context, d retention.Deletion, failure error) bool {
+	isGone := func(b cluster.Backup) bool { return isAbsent(ctx, r.u.st, b.Key) }
+	return errors.Is(failure, context.Canceled) || slices.ContainsFunc(d.Snapshots, isGone)
+}

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Shortening is a part of the backup window that was deleted to free space. The agents report it to
+// each other, because a full store cannot record it, and a new leader must not delete as much again.
+type Shortening struct {
+	Store string    `json:"store"` // its URL, without secrets
+	Epoch Epoch     `json:"epoch"` // the cluster's, at that time
+	At    time.Time `json:"at"`
+	// From and To bound the times that were lost. Lost is their total, without earlier gaps.
+	From       time.Time     `json:"from"`
+	To         time.Time     `json:"to"`
+	Lost       time.Duration `json:"lost"`
+	Bytes      int64         `json:"bytes"`
+	Reason     string        `json:"reason"`
+	Journalled bool          `json:"journalled,omitempty"`
+}
+
+const (
+	// ShorteningCounts is how long a shortening limits the next ones.
+	ShorteningCounts = 24 * time.Hour
+	// shorteningsKept bounds the reports, which go out every second.
+	shorteningsKept = 16
+)
+
+// ID is the same on every node.
+func (s Shortening) ID() string {
+	sum := sha256.Sum256(fmt.Append(nil, s.Store, s.At.UnixNano()))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+// String rounds the times outwards.
+func (s Shortening) String() string {
+	return fmt.Sprintf("the times from %s to %s can no longer be restored from %s; they were deleted to free %.1f MiB, because %s",
+		s.From.UTC().Format(time.RFC3339), s.To.Add(time.Second-1).UTC().Format(time.RFC3339), s.Store, float64(s.Bytes)/(1<<20), s.Reason)
+}
+
+// MergeShortenings returns the newest shortenings that still count, or await their journal entry, oldest first.
+func MergeShortenings(now time.Time, lists ...[]Shortening) []Shortening {
+	var all []Shortening
+	for _, s := range slices.Concat(lists...) {
+		i := slices.IndexFunc(all, func(known Shortening) bool { return known.Store == s.Store && known.At.Equal(s.At) })
+		if i < 0 {
+			all = append(all, s)
+		} else if s.Journalled {
+			all[i].Journalled = true
+		}
+	}
+	all = slices.DeleteFunc(all, func(s Shortening) bool { return s.Journalled && now.Sub(s.At).Abs() >= ShorteningCounts })
+	slices.SortFunc(all, func(a, b Shortening) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Store, b.Store)) })
+	return all[max(0, len(all)-shorteningsKept):]
+}
