@@ -33,7 +33,7 @@ func readsLedgerIn(dir string, patterns ...string) func(fixture) {
 	return func(f fixture) {
 		files, records := os.DirFS(filepath.Join(f.dir, dir, "test")), map[string]string{}
 		must(f.t, fs.WalkDir(files, "ledger", func(key string, e fs.DirEntry, err error) error {
-			ofBackups := path.Dir(key) == "ledger/backups" || key == "ledger/log-end.json" || key == "ledger/log-start.json" // a restore reads these
+			ofBackups := path.Dir(key) == "ledger/backups" || key == "ledger/log-end.json" || path.Dir(key) == "ledger/log-end" || key == "ledger/log-start.json" // a restore reads these
 			if err == nil && !e.IsDir() && !ofBackups && path.Dir(key) != "ledger/probe" {
 				records[key] = f.read(path.Join(dir, "test", key))
 			}

@@ -108,15 +108,15 @@ func TestRolledBackStore(t *testing.T) {
 				return err
 			})
 			r.eventually(40*time.Second, "a note of that", func() error {
-				text, err := os.ReadFile(r.object("ledger/log-end.json"))
-				var noted struct{ End cluster.LogEnd }
-				if err == nil {
-					err = json.Unmarshal(text, &noted)
+				updates, _ := filepath.Glob(r.object("ledger/log-end/*.json"))
+				for _, path := range append(updates, r.object("ledger/log-end.json")) {
+					text, _ := os.ReadFile(path)
+					var noted struct{ End cluster.LogEnd }
+					if json.Unmarshal(text, &noted) == nil && noted.End.Index >= before.Log.End.Index {
+						return nil
+					}
 				}
-				if err == nil && noted.End.Index < before.Log.End.Index {
-					err = fmt.Errorf("%+v", noted)
-				}
-				return err
+				return errors.New("not yet")
 			})
 		})
 	})
