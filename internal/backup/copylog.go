@@ -32,10 +32,23 @@ func copyLog(ctx context.Context, from, to Store, late Late) (done int, errs []e
 			held = there[i]
 		} else if declines(to, c.Key(c.Last())) {
 			continue
+		} else if endsAfter(there, c) {
+			if err := chain.ForgetStarts(ctx, to); err != nil { // they would hide this chain
+				copier.errs = append(copier.errs, fmt.Errorf("resetting the record of where the destination's log starts: %w", err))
+			}
 		}
 		copier.copy(ctx, c, held)
 	}
 	return copier.done, slices.DeleteFunc(copier.errs, func(err error) bool { return errors.Is(err, ErrDiffers) })
+}
+
+// endsAfter reports that the last of the chains is later than c.
+func endsAfter(chains []chain.Chain, c chain.Chain) bool {
+	if len(chains) == 0 {
+		return false
+	}
+	last := chains[len(chains)-1]
+	return last.Epoch > c.Epoch || last.Epoch == c.Epoch && last.Number > c.Number
 }
 
 // logCopier copies chains, and collects the results.

@@ -1,11 +1,16 @@
 package backup
 
 import (
+	"context"
 	"errors"
+	"math"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
 )
 
 func packBefore(t *testing.T, st *faulty, number uint64) {
@@ -56,5 +61,49 @@ func TestCopyAndPullWithPacks(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// asS3 is a store whose listings begin at the recorded starts. It notes where they begin.
+type asS3 struct {
+	*faulty
+	listedAfter *[]string
+}
+
+func (asS3) StartsAfter() bool { return true }
+
+func (s asS3) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	return s.ListFrom(ctx, prefix, "", math.MaxInt32)
+}
+
+func (s asS3) ListFrom(ctx context.Context, prefix, after string, limit int) ([]store.Object, error) {
+	if strings.HasPrefix(chain.Key(1, 1, 1), prefix) {
+		*s.listedAfter = append(*s.listedAfter, after)
+	}
+	return s.faulty.ListFrom(ctx, prefix, after, limit)
+}
+
+func TestCopyListsBehindThePacks(t *testing.T) {
+	var listedAfter []string
+	from, to := asS3{newStore(t), &listedAfter}, asS3{newStore(t), &listedAfter}
+	end := extend(t, cluster.LogEnd{}, 1, "a", 100, from.faulty, to.faulty)
+	extend(t, end, 1, "a", 5, from.faulty)
+	packBefore(t, from.faulty, 91)
+	packBefore(t, to.faulty, 91)
+	if n, err := Copy(t.Context(), from, to, nil); n != 5 || err != nil || len(listedAfter) != 2 || slices.Min(listedAfter) < chain.Key(1, 1, 70) {
+		t.Errorf("copied %d segments, want 5, and listed after %q: %v", n, listedAfter, err)
+	}
+}
+
+// The destination's recorded starts must not hide a chain that arrives later.
+func TestCopyOfAnEarlierChain(t *testing.T) {
+	from, to := newStore(t), asS3{newStore(t), new([]string)}
+	extend(t, cluster.LogEnd{}, 1, "a", 3, from)
+	if err := errors.Join(to.Put(t.Context(), chain.Key(1, 2, 1), []byte("later")), chain.NoteStarts(t.Context(), to)); err != nil {
+		t.Fatal(err)
+	}
+	n, err := Copy(t.Context(), from, to, nil)
+	if chains, _ := chain.List(t.Context(), to, 0); n != 3 || err != nil || len(chains) != 2 {
+		t.Errorf("copied %d segments, and lists %d chains: %v", n, len(chains), err)
 	}
 }

@@ -2,16 +2,19 @@ package chain
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
 	versioned "github.com/quorate/quorate/internal/sys/format"
 )
 
 const hintsKey = "ledger/log-start.json"
 
-// NoteEvery is after how many new segments NoteChain is due again, so that one page reaches the log's end.
-const NoteEvery = page / 2
+// NoteEvery is after how many new segments NoteChain is due again. Two pages then reach the log's end.
+// Under constant writes the hint gets 180 versions a day, and some S3 servers take only 10,000 of a key.
+const NoteEvery = 2*page - 50
 
 // hints say where listings may begin. Each is a list of segments' keys, oldest chain first.
 type hints struct {
@@ -34,12 +37,17 @@ func hasMarkers(st Objects) bool {
 	return ok && s.StartsAfter()
 }
 
-// readHints returns none if they cannot be read.
-func readHints(ctx context.Context, st Objects) (h hints) {
-	if data, err := st.Read(ctx, hintsKey); err != nil || versioned.Unmarshal(data, &h) != nil {
-		return hints{}
+// readHints returns none if they are absent or damaged. It also returns none with an error, so a
+// listing may ignore that. A writer must not, or it would drop what is recorded.
+func readHints(ctx context.Context, st Objects) (h hints, _ error) {
+	data, err := st.Read(ctx, hintsKey)
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return hints{}, err
 	}
-	return h
+	if versioned.Unmarshal(data, &h) != nil {
+		return hints{}, nil
+	}
+	return h, nil
 }
 
 // positions returns those of the epoch, or with 0 of all. It returns none if the hint is unusable.
@@ -60,8 +68,20 @@ func positions(keys []string, epoch cluster.Epoch) (all []position) {
 }
 
 // NoteStarts records where each chain starts and ends now. Call it after pruning or packing.
+// If no start is recorded, it lists from the front, and so finds whatever has been put back.
 func NoteStarts(ctx context.Context, st Objects) error {
-	chains, err := ListUnpacked(ctx, st, 0)
+	recorded, err := readHints(ctx, st)
+	if err != nil {
+		return err
+	}
+	o := newOutliner(ctx, st)
+	o.hints = func() hints { return recorded }
+	list := o.all
+	if len(positions(recorded.Starts, 0)) == 0 {
+		list = o.fromFront
+	}
+	found, err := list(ctx, 0)
+	chains, err := found.chains(err)
 	if err != nil {
 		return err
 	}
@@ -77,12 +97,23 @@ func NoteStarts(ctx context.Context, st Objects) error {
 	return writeHints(ctx, st, h)
 }
 
-// NoteChain is NoteEnd, but calls NoteStarts if the chain's start is needed and not recorded.
+// NoteChain is NoteEnd, and then NoteStarts if the starts are needed and out of date. They are if
+// the chain is new, or if a packer or pruner is at work or was killed.
 func NoteChain(ctx context.Context, st Objects, end cluster.LogEnd) error {
-	if hasMarkers(st) && !slices.ContainsFunc(positions(readHints(ctx, st).Starts, end.Epoch), func(p position) bool { return p.chain == end.Chain }) {
-		return NoteStarts(ctx, st)
+	// The end comes first, because the boot check needs it, and the starts may take a long listing.
+	if err := NoteEnd(ctx, st, end); err != nil || !hasMarkers(st) {
+		return err
 	}
-	return NoteEnd(ctx, st, end)
+	h, err := readHints(ctx, st)
+	if err != nil {
+		return err
+	}
+	starts := positions(h.Starts, 0)
+	isRecorded := slices.ContainsFunc(starts, func(p position) bool { return p.id == id{end.Epoch, end.Chain} })
+	if isRecorded && !slices.ContainsFunc(starts, func(p position) bool { return isDeleted(ctx, st, p.key(p.number)) }) {
+		return nil
+	}
+	return NoteStarts(ctx, st)
 }
 
 // NoteEnd records how far a long chain reaches.
@@ -90,7 +121,11 @@ func NoteEnd(ctx context.Context, st Objects, end cluster.LogEnd) error {
 	if end.Number < NoteEvery {
 		return nil
 	}
-	h, in := readHints(ctx, st), id{end.Epoch, end.Chain}
+	h, err := readHints(ctx, st)
+	if err != nil {
+		return err
+	}
+	in := id{end.Epoch, end.Chain}
 	ends := []string{in.key(end.Number)}
 	for _, p := range positions(h.Ends, 0) {
 		if p.id != in {
@@ -103,7 +138,13 @@ func NoteEnd(ctx context.Context, st Objects, end cluster.LogEnd) error {
 }
 
 // ForgetStarts makes listings cover the whole log again. Call it after putting segments back.
-func ForgetStarts(ctx context.Context, st Objects) error { return writeHints(ctx, st, hints{}) }
+func ForgetStarts(ctx context.Context, st Objects) error {
+	h, err := readHints(ctx, st)
+	if err == nil && len(h.Starts) == 0 {
+		return nil
+	}
+	return writeHints(ctx, st, hints{Ends: h.Ends})
+}
 
 func writeHints(ctx context.Context, st Objects, h hints) error {
 	s, ok := ability[interface {

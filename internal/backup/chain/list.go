@@ -15,9 +15,13 @@ import (
 // List is every chain of an epoch, or with 0 of all of them, oldest first. It takes a few
 // requests for each chain, however long that is, and reads no segment.
 func List(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
-	found, err := newOutliner(ctx, st).all(ctx, epoch)
+	return newOutliner(ctx, st).withPacks(ctx, epoch)
+}
+
+func (o outliner) withPacks(ctx context.Context, epoch cluster.Epoch) ([]Chain, error) {
+	found, err := o.all(ctx, epoch)
 	if err == nil { // in this order, a segment that is being packed is in one of the two
-		err = found.addPacks(ctx, st, under(packPrefix, epoch))
+		err = found.addPacks(ctx, o.st, under(packPrefix, epoch))
 	}
 	return found.chains(err)
 }
@@ -55,6 +59,9 @@ func ListWith(ctx context.Context, st Objects, epoch cluster.Epoch, h cluster.Hi
 
 // ListAfter lists every segment and pack of end's epoch after it. If there is none, that is one request.
 func ListAfter(ctx context.Context, st Objects, end cluster.LogEnd) (later []Chain, err error) {
+	if end.Chain == 0 && hasMarkers(st) {
+		return listExactly(ctx, st, end.Epoch)
+	}
 	objects, err := listAtLeast(ctx, st, EpochPrefix(end.Epoch), Key(end.Epoch, end.Chain, end.Number), math.MaxInt32)
 	found := listing{}
 	if found.add(objects); err == nil && len(found) > 0 {
@@ -72,10 +79,21 @@ func ListAfter(ctx context.Context, st Objects, end cluster.LogEnd) (later []Cha
 	return later, err
 }
 
-// ListEvery lists every object of the log, without hints. It takes a request for each thousand.
+// ListEvery is List with every object of the log, so its chains are exact. It takes a request for
+// every few hundred.
 func ListEvery(ctx context.Context, st Objects) ([]Chain, error) {
-	found, err := listEvery(ctx, st, Prefix)
-	return found.chains(err)
+	if !hasMarkers(st) {
+		found, err := listEvery(ctx, st, Prefix)
+		return found.chains(err)
+	}
+	return listExactly(ctx, st, 0)
+}
+
+// listExactly is List without skipping the middle of long chains.
+func listExactly(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain, error) {
+	o := newOutliner(ctx, st)
+	o.every = true
+	return o.withPacks(ctx, epoch)
 }
 
 func listEvery(ctx context.Context, st Objects, prefix string) (listing, error) {
@@ -226,10 +244,11 @@ func withItsPacks(ctx context.Context, st Objects, c Chain) (Chain, error) {
 
 // packsAfter lists the packs of c's epoch that reach beyond it.
 func packsAfter(ctx context.Context, st Objects, c Chain) ([]Chain, error) {
-	objects, err := listAtLeast(ctx, st, under(packPrefix, c.Epoch), c.id().packsFrom(c.Last()+1), math.MaxInt32)
-	found := listing{}
-	found.add(objects)
-	return found.chains(err)
+	later, err := packsFrom(ctx, st, c.Epoch, position{c.id(), c.Last() + 1})
+	if err != nil {
+		return nil, fmt.Errorf("listing the log: %w", err)
+	}
+	return later, nil
 }
 
 // withoutPruned drops the segments before a hole if they are gone too, because pruning has

@@ -3,7 +3,6 @@ package chain
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -31,10 +30,15 @@ type outliner struct {
 	st    Objects
 	hints func() hints
 	seen  *sync.Map // this process's own hints: by id, the last number listed
+	every bool      // list the middle of long chains too
 }
 
 func newOutliner(ctx context.Context, st Objects) outliner {
-	o := outliner{st, sync.OnceValue(func() hints { return readHints(ctx, st) }), new(sync.Map)}
+	o := outliner{st: st, seen: new(sync.Map)}
+	o.hints = sync.OnceValue(func() hints {
+		h, _ := readHints(ctx, st) // listings work without them
+		return h
+	})
 	if s, ok := ability[interface{ Hints() *sync.Map }](st); ok {
 		o.seen = s.Hints()
 	}
@@ -42,29 +46,56 @@ func newOutliner(ctx context.Context, st Objects) outliner {
 }
 
 // all lists an epoch, or with 0 the whole log.
-func (o outliner) all(ctx context.Context, epoch cluster.Epoch) (found listing, err error) {
+func (o outliner) all(ctx context.Context, epoch cluster.Epoch) (listing, error) {
 	if hasMarkers(o.st) {
-		found, err = o.fromStarts(ctx, epoch)
+		found, err := o.fromStarts(ctx, epoch)
+		if found != nil || err != nil && !errors.Is(err, store.ErrCannotSeek) {
+			return found, err
+		}
 	}
-	if found == nil && err == nil {
-		found, err = o.from(ctx, EpochPrefix(epoch), "")
-	}
+	return o.fromFront(ctx, epoch)
+}
+
+// fromFront is all without the recorded starts, so it passes every delete marker.
+func (o outliner) fromFront(ctx context.Context, epoch cluster.Epoch) (listing, error) {
+	found, err := o.from(ctx, EpochPrefix(epoch), "")
 	if errors.Is(err, store.ErrCannotSeek) {
 		return listEvery(ctx, o.st, EpochPrefix(epoch))
 	}
 	return found, err
 }
 
-// tail lists from the last hinted end on, or else everything.
+// tail lists from the last known end on, or else everything.
 func (o outliner) tail(ctx context.Context, epoch cluster.Epoch) (listing, error) {
-	if ends := positions(o.hints().Ends, epoch); len(ends) > 0 {
-		in := ends[len(ends)-1].id
-		found, err := o.from(ctx, EpochPrefix(epoch), in.key(before(o.hintedEnd(in))))
+	end, err := o.knownEnd(ctx, epoch)
+	if err != nil {
+		return nil, err
+	}
+	if end.number > 0 {
+		found, err := o.from(ctx, EpochPrefix(epoch), end.key(before(end.number)))
 		if len(found) > 0 || err != nil && !errors.Is(err, store.ErrCannotSeek) {
 			return found, err
 		}
 	}
 	return o.all(ctx, epoch)
+}
+
+// knownEnd returns a position that the epoch's log has reached, or the zero position. If packing has
+// overtaken the hint, delete markers follow it, so the newest pack's end counts instead.
+func (o outliner) knownEnd(ctx context.Context, epoch cluster.Epoch) (end position, _ error) {
+	if ends := positions(o.hints().Ends, epoch); len(ends) > 0 {
+		end.id = ends[len(ends)-1].id
+		end.number = o.hintedEnd(end.id)
+	}
+	if !hasMarkers(o.st) {
+		return end, nil
+	}
+	later, err := packsFrom(ctx, o.st, epoch, end)
+	if n := len(later); n > 0 {
+		end.id = later[n-1].id()
+		end.number = max(later[n-1].Last(), o.hintedEnd(end.id))
+	}
+	return end, err
 }
 
 // before returns the number after which to list, to get a segment and its margin.
@@ -83,43 +114,6 @@ func (o outliner) hintedEnd(in id) (end uint64) {
 	return end
 }
 
-// fromStarts lists each known chain from its start, and everything after an epoch's last one.
-// It returns nil if there is no hint, or if the store contradicts it.
-func (o outliner) fromStarts(ctx context.Context, epoch cluster.Epoch) (listing, error) {
-	known := positions(o.hints().Starts, epoch)
-	parts, putBack := make([]listing, len(known)), make([]bool, len(known))
-	var requests errgroup.Group
-	requests.SetLimit(atOnce)
-	for i, s := range known {
-		prefix, previous := EpochPrefix(epoch), s.key(s.number-1)
-		if i+1 < len(known) {
-			if prefix = EpochPrefix(s.epoch); known[i+1].epoch == s.epoch {
-				prefix = s.folder()
-			}
-		}
-		requests.Go(func() (err error) {
-			parts[i], err = o.from(ctx, prefix, previous)
-			return err
-		})
-		if s.number > 1 {
-			requests.Go(func() error {
-				_, err := WithoutPacks(o.st).Read(ctx, previous)
-				putBack[i] = !errors.Is(err, store.ErrNotFound)
-				return nil
-			})
-		}
-	}
-	err := requests.Wait()
-	leadsNowhere := slices.ContainsFunc(parts, func(l listing) bool { return len(l) == 0 })
-	if err != nil || len(known) == 0 || leadsNowhere || slices.Contains(putBack, true) {
-		return nil, err
-	}
-	for _, more := range parts[1:] {
-		maps.Copy(parts[0], more)
-	}
-	return parts[0], nil
-}
-
 // from lists the segments under a prefix, after a key.
 func (o outliner) from(ctx context.Context, prefix, after string) (listing, error) {
 	found, long := listing{}, map[id]bool{}
@@ -132,7 +126,7 @@ func (o outliner) from(ctx context.Context, prefix, after string) (listing, erro
 			return found, nil
 		}
 		after = objects[page-1].Key
-		if in, _, ok := locate(after); ok {
+		if in, _, ok := locate(after); ok && !o.every {
 			long[in] = true
 			objects, err = o.skip(ctx, prefix, found[in])
 		} else {
@@ -154,6 +148,9 @@ func (o outliner) skip(ctx context.Context, prefix string, c *Chain) ([]store.Ob
 	for _, search := range []bool{false, true} {
 		end := o.hintedEnd(in)
 		if search {
+			if end <= listed && listed < end+NoteEvery { // the next hint may not be due yet, so the end is near
+				break
+			}
 			var err error
 			if end, err = o.searchEnd(ctx, in, listed); err != nil {
 				return nil, err

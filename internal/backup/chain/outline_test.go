@@ -117,7 +117,7 @@ func TestEndInFewRequests(t *testing.T) {
 		t.Run(fmt.Sprint(hours, "h"), func(t *testing.T) {
 			last := hours * 7200
 			s := &sparse{log: []stretch{{id{1, 1}, 1, last}}, markers: true}
-			for _, most := range []int64{33, 2} { // without a hint, and with the oldest that an agent leaves
+			for _, most := range []int64{36, 4} { // without a hint, and with the oldest that an agent leaves
 				s.requests.Store(0)
 				if end, err := LastOf(t.Context(), s, 1); err != nil || end.Number != last || s.requests.Load() > most {
 					t.Errorf("found %d in %d requests, %v; want %d in %d", end.Number, s.requests.Load(), err, last, most)
