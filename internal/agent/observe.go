@@ -83,7 +83,7 @@ func (a *Agent) observeForBackups(ctx context.Context) plan.Observation {
 
 // withGossip adds the discovered peers, the other agents' reports and the ledger.
 func (a *Agent) withGossip(o plan.Observation) plan.Observation {
-	tipRead := a.backups.TipRead() // first, so that the facts read after it include its result
+	tipRead, listingLog := a.backups.TipRead(), a.backups.ListingLog() // first, so that the facts read after them include the result
 	heard := a.gossip.Observe(o)
 	o.View, o.Ledger = heard.View, plan.Screen(heard.Ledger, o.Disk)
 	o.Reports = plan.ScreenReports(heard.Reports, plan.OwnCharter(o))
@@ -93,6 +93,7 @@ func (a *Agent) withGossip(o plan.Observation) plan.Observation {
 		o.Disk.OtherData = etcd.OtherData(a.node.DataDir, a.node.Etcd.DataDir)
 	}
 	o.Process.Surveying = !a.node.ReadOnly && (!tipRead || heard.Surveying)
+	o.Process.ListingLog = !tipRead && listingLog
 	return o
 }
 

@@ -161,6 +161,8 @@ type Process struct {
 	AdoptedFlags []string `json:"adopted_flags,omitempty"`
 	// Surveying says that the agent has not yet asked the store and every discovered peer once.
 	Surveying bool `json:"surveying,omitempty"`
+	// ListingLog says that a store answers the survey, and the end of its log has not been found yet.
+	ListingLog bool `json:"listing_log,omitempty"`
 	// Unreached says that this node is a pod that the other voters have not all connected to yet.
 	Unreached bool `json:"unreached,omitempty"`
 	// Unled says that this agent started etcd, and etcd has had no quorum since.

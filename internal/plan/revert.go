@@ -21,7 +21,11 @@ func delayStart(o Observation) (Decision, bool) {
 
 // awaitsSurvey reports that an agent that has just started should hear the others before it starts etcd.
 func awaitsSurvey(o Observation) bool {
-	return o.Process.Surveying && o.Now.Sub(o.Self.Since) < ledgerPatience && (!o.quorumAnswers() || moved(o))
+	patience := ledgerPatience
+	if o.Process.ListingLog {
+		patience = listingPatience
+	}
+	return o.Process.Surveying && o.Now.Sub(o.Self.Since) < patience && (!o.quorumAnswers() || moved(o))
 }
 
 // yieldElection keeps a quorum of members that lack committed entries from running without a

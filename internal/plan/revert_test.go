@@ -2,6 +2,7 @@ package plan
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -17,6 +18,11 @@ func revertRows() map[string]row {
 	oldB, newC := holds("b", 1, 5, 100), holds("c", 1, 5, 150)
 	off := func(name string) opt { return diskAt(name, func(d *cluster.Disk) { d.OffHistory = true }) }
 	surveying := func(o *Observation) { o.Process.Surveying = true }
+	listingFor := func(d time.Duration) opt {
+		return func(o *Observation) {
+			o.Process.Surveying, o.Process.ListingLog, o.Self.Since = true, true, o.Now.Add(-d)
+		}
+	}
 	twin := func(o *Observation) { o.Process.Twin = at("c") }
 	copyOfC := disk(func(d *cluster.Disk) { *d = diskOf("c", 1, 5, 100); d.PeerURLs = []string{at("c")} })
 	cHere := voter("c")
@@ -83,6 +89,9 @@ func revertRows() map[string]row {
 		"a survivor of an abandoned history":          {leftover(peers("a"), off("a")), "recover: quorum is permanently lost: recovering from a backup that is newer than any surviving log (term 5 index 100; in the store k1, term 0 index 0): WriteCharter{2 backup a}"},
 		"the leader has diverged":                     {see(keeping(abc...), diverged), "keep: the cluster's history differs from the stored one: taking a full snapshot: TakeBackup{a}"},
 		"its snapshot was just tried":                 {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
+
+		"the store answers, and lists its log": {ended(data(1), listingFor(9*time.Second)), asking},
+		"that listing does not end":            {ended(data(1), listingFor(10*time.Second)), start},
 
 		"two are behind, and the store is down":        {old(twoReverted, storeDown), yields},
 		"two are behind, and the ledger is gone":       {old(twoReverted, ledgerGone), yields},

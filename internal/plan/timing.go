@@ -53,6 +53,11 @@ const (
 // ExchangeLimit < ledgerPatience.
 const ledgerPatience = 3 * time.Second
 
+// listingPatience replaces ledgerPatience while a store that has answered lists its log. That is no
+// outage, and the result may show a revert. It leaves time to serve within 15 s, whatever the store does.
+// ledgerPatience < listingPatience.
+const listingPatience = 10 * time.Second
+
 // The age of facts.
 const (
 	// ExchangeLimit is how long an agent may take to answer another.

@@ -24,6 +24,7 @@ func (w *world) age(p agedstore.Past, ms []*machine) {
 	}
 	w.pass(time.Second) // requests under way arrive
 	past := agedstore.New()
+	p.Keys = ms[0].sealer()
 	check(past.Age(w.ctx, p, etcdVersion, dirs...))
 	w.change("the store gets a past: "+p.String(), func() {
 		b := w.store
@@ -39,6 +40,9 @@ func (w *world) age(p agedstore.Past, ms []*machine) {
 		}
 		if b.past, b.latency = past, agedLatency; p.Layout == agedstore.Unpacked {
 			b.frozenKey = agedstore.HintKey
+		}
+		if p.Hint != agedstore.Current { // or the first leader would repair it
+			b.refusedKey = agedstore.HintKey
 		}
 	})
 	w.boot(ms...)

@@ -39,22 +39,49 @@ func TestRequestsAtAnyAge(t *testing.T) {
 	}
 }
 
+// fewMarkers is what a listing may pass. S3 returns as many objects with one request.
+const fewMarkers = agedstore.Page
+
+// TestNoListingPassesMarkers runs the operations of TestRequestsAtAnyAge on a versioned bucket with a
+// million delete markers. A hint that is not current cannot be written either.
+func TestNoListingPassesMarkers(t *testing.T) {
+	t.Parallel()
+	for _, hint := range []agedstore.Hint{agedstore.Current, agedstore.Stale, agedstore.Missing} {
+		for _, signed := range []bool{false, true} {
+			for _, c := range costsIn(t, setup{past: versionedWeek(hint), signed: signed}) {
+				if c.markers > fewMarkers {
+					t.Errorf("%s, signed %t, %s: a listing passed %d delete markers", versionedWeek(hint), signed, c.what, c.markers)
+				}
+			}
+		}
+	}
+}
+
+func versionedWeek(hint agedstore.Hint) agedstore.Past {
+	return agedstore.Past{Age: 7 * agedstore.Day, Layout: agedstore.Packed, Pruned: 2 * agedstore.Day, Versioned: true, Hint: hint}
+}
+
 // cost has the requests to the store during one operation, also those of background jobs.
 // A poll counts once, because how often it repeats depends on the order of timers.
 type cost struct {
 	what     string
 	requests int
+	markers  int // the most that one listing passed
 }
 
-func costsOf(t *testing.T, p agedstore.Past) (costs []cost) {
-	w := playIn(t, setup{size: 1, idle: true, past: p}, func(w *world) {
+func costsOf(t *testing.T, p agedstore.Past) []cost { return costsIn(t, setup{past: p}) }
+
+func costsIn(t *testing.T, s setup) (costs []cost) {
+	p := s.past
+	s.size, s.idle = 1, true
+	w := playIn(t, s, func(w *world) {
 		m, began, polled, repeats := w.all()[0], time.Now(), map[string]bool{}, 0
 		begin := func(before func(request)) {
 			w.powerOff(m)
 			w.pass(time.Second)
 			w.store.requests.Reset()
 			w.with(func() {
-				began, polled, repeats = time.Now(), map[string]bool{}, 0
+				began, polled, repeats, w.store.mostMarkers = time.Now(), map[string]bool{}, 0, 0
 				m.before = func(q request) {
 					before(q)
 					w.with(func() {
@@ -69,7 +96,7 @@ func costsOf(t *testing.T, p agedstore.Past) (costs []cost) {
 		end := func(what string) { // only its first call counts
 			w.with(func() {
 				if all := w.store.requests.Counts(); !slices.ContainsFunc(costs, func(c cost) bool { return c.what == what }) {
-					costs = append(costs, cost{what, all.Total() - repeats})
+					costs = append(costs, cost{what, all.Total() - repeats, w.store.mostMarkers})
 					t.Logf("%s, %s: %d requests in %s, and %d repeated polls: %v", p, what, all.Total()-repeats, time.Since(began), repeats, all)
 				}
 			})
@@ -130,7 +157,7 @@ func startsEtcd(q request) bool { return q.to == toEtcd && q.what == "start" }
 
 // readLastMinute is `quorate data log --since 1m` on that machine.
 func (w *world) readLastMinute(m *machine) {
-	a := must(archive.New(must(store.OpenOn(bucketPath{&run{m: m}, w.store}, "mem://store", clusterName)), clusterName, nil, nil))
+	a := must(archive.New(must(store.OpenOn(bucketPath{&run{m: m}, w.store}, w.store.url(), clusterName)), clusterName, m.sealer(), nil))
 	r := timeline.New(a, timeline.Options{Dir: w.root, Progress: func(string, int64, int64) {}, Warn: func(string) {}})
 	var seen changeCount
 	_, err := r.Log(w.ctx, keytable.Range{}, &timeline.Target{Cut: replay.Cut{Time: time.Now().Add(-time.Minute)}, Flag: "since"}, timeline.Target{Flag: "to"}, &seen)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
 )
@@ -32,6 +33,14 @@ type bucket struct {
 	past *agedstore.Bucket
 	// frozenKey ignores writes, so that every agent finds the hint that an earlier release left.
 	frozenKey string
+	// versioned makes it an S3 bucket, whose listings are slowed by the past's delete markers.
+	versioned bool
+	// refusedKey cannot be written.
+	refusedKey string
+	// logListing is how much longer a listing of the log takes.
+	logListing time.Duration
+	// mostMarkers is the most delete markers that one listing has passed.
+	mostMarkers int
 }
 
 // contents are a bucket's objects by key. The data is never changed.
@@ -175,6 +184,9 @@ func (p bucketPath) Write(ctx context.Context, key string, data []byte, onlyIfAb
 		if _, err := p.past.ReadRange(ctx, key, 0, 0); err == nil && onlyIfAbsent {
 			return store.ErrExists
 		}
+		if key == p.refusedKey {
+			return errors.New("403 AccessDenied")
+		}
 		if key == p.frozenKey {
 			return nil
 		}
@@ -229,5 +241,29 @@ func (p bucketPath) ListFrom(ctx context.Context, prefix, after string, limit in
 		}
 		return nil
 	})
-	return agedstore.First(all, limit), err
+	all = agedstore.First(all, limit)
+	if err == nil && strings.HasPrefix(prefix, clusterName+"/"+chain.Prefix) {
+		err = p.scanLog(ctx, prefix, after, limit, all)
+	}
+	return all, err
+}
+
+// scanLog delays a listing of the log. S3 sends an empty page for every thousand delete markers.
+func (p bucketPath) scanLog(ctx context.Context, prefix, after string, limit int, found []store.Object) error {
+	delay := locked(p.run.m.w, func() time.Duration {
+		markers := p.past.Markers(prefix, after, limit, found)
+		p.mostMarkers = max(p.mostMarkers, markers)
+		return p.logListing + time.Duration(markers/agedstore.Page)*agedLatency
+	})
+	if delay == 0 {
+		return nil
+	}
+	return p.run.wait(ctx, delay)
+}
+
+func (b *bucket) url() string {
+	if b.versioned {
+		return "s3://" + b.name
+	}
+	return "mem://" + b.name
 }

@@ -59,6 +59,7 @@ func (w *world) begin(s setup) {
 	if s.twoStores {
 		w.second = newBucket("copy")
 	}
+	w.store.versioned = s.past.Versioned
 	if w.signed = s.signed; s.signed {
 		check(os.Mkdir(w.keyDir(), 0o700))
 		check(seal.Generate(w.keyDir()))

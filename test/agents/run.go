@@ -198,7 +198,7 @@ func (r *run) parts() agent.Parts {
 }
 
 func (r *run) open(b *bucket) *store.Store {
-	return must(store.OpenOn(bucketPath{r, b}, "mem://"+b.name, clusterName))
+	return must(store.OpenOn(bucketPath{r, b}, b.url(), clusterName))
 }
 
 // destination is what a request goes to.

@@ -21,6 +21,7 @@ import (
 // histories is what the agent knows about the stored history.
 type histories struct {
 	diverged      atomic.Pointer[divergence] // found by this node as the leader
+	logsListing   atomic.Int32               // stores in which hearTip is reading the log
 	tipsTried     atomic.Int32               // stores for which readFirstTips has made its first attempt, or needs none
 	copyUnchecked atomic.Bool                // see checkCopy
 	hadQuorum     atomic.Bool                // our etcd has, since the agent started

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
@@ -101,17 +102,35 @@ func (bs *Backups) tipOf(ctx context.Context, from *store.Store, epoch cluster.E
 	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
 }
 
+// ListingLog reports that a store has answered for its snapshots, and the end of its log is still being read.
+func (bs *Backups) ListingLog() bool { return bs.histories.logsListing.Load() > 0 }
+
+// hearTip notes the newest snapshot before it reads the log. That can take much longer, and the
+// snapshot alone shows an older disk to be behind.
 func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observation) error {
-	tip, err := bs.tipOf(ctx, from, o.Disk.Epoch(), cluster.LogEnd{})
+	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
+	if err != nil {
+		return err
+	}
+	newest, err := backup.Newest(ctx, st.Sealed, o.Disk.Epoch())
+	if err != nil {
+		return err
+	}
+	walUnread := o.Disk.ClusterID == 0 && from == bs.Store
+	isOurs := newest.Key != "" && (newest.ClusterID == o.Disk.ClusterID || walUnread)
+	if isOurs {
+		bs.Contents.HearStored(newest.Stored())
+	}
+	bs.histories.logsListing.Add(1)
+	defer bs.histories.logsListing.Add(-1)
+	tip, err := history.ReadTipFrom(ctx, newest, st.Log, o.Disk.Epoch(), cluster.LogEnd{})
 	if err != nil {
 		return err
 	}
 	if h := tip.Segment; h.Number > 0 && h.ClusterID == o.Disk.ClusterID {
 		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
 	}
-	walUnread := o.Disk.ClusterID == 0 && from == bs.Store
-	if b := tip.Snapshot; b.Key != "" && (b.ClusterID == o.Disk.ClusterID || walUnread) {
-		bs.Contents.HearStored(b.Stored())
+	if b := tip.Snapshot; b.Key != "" && isOurs {
 		bs.mu.Lock()
 		defer bs.mu.Unlock()
 		if bs.newest == nil || b.History > bs.newest.History {

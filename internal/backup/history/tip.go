@@ -26,10 +26,17 @@ type Tip struct {
 func (t Tip) Index() uint64 { return max(t.Snapshot.Index, t.Segment.Last) }
 
 // ReadTip finds the tip. A recent end of the log, if known, saves a listing.
-func ReadTip(ctx context.Context, st backup.Store, log chain.Reader, epoch cluster.Epoch, hint cluster.LogEnd) (t Tip, err error) {
-	if t.Snapshot, err = backup.Newest(ctx, st, epoch); err != nil {
+func ReadTip(ctx context.Context, st backup.Store, log chain.Reader, epoch cluster.Epoch, hint cluster.LogEnd) (Tip, error) {
+	newest, err := backup.Newest(ctx, st, epoch)
+	if err != nil {
 		return Tip{}, err
 	}
+	return ReadTipFrom(ctx, newest, log, epoch, hint)
+}
+
+// ReadTipFrom is ReadTip for a caller that has read the epoch's newest snapshot.
+func ReadTipFrom(ctx context.Context, newest cluster.Backup, log chain.Reader, epoch cluster.Epoch, hint cluster.LogEnd) (t Tip, err error) {
+	t.Snapshot = newest
 	if hint.Epoch == epoch && hint.Number > 0 && hint.History() >= t.Snapshot.History {
 		t.Segment = follow(ctx, log, hint)
 	}

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -34,6 +35,9 @@ type log struct {
 	began        time.Time
 	writes       uint64 // in a segment
 	packed, last uint64 // the last segment in a pack, and of all
+	prunedPacks  uint64 // the first packs, which are deleted
+	versioned    bool
+	keys         *seal.Sealer
 	base         string // the first snapshot's key
 	baseHash     [sha256.Size]byte
 
@@ -52,7 +56,7 @@ func (l *log) indexAfter(n uint64) uint64   { return l.index + n*l.writes }
 func (l *log) revisionAfter(n uint64) int64 { return l.revision + int64(n*l.writes) }
 
 func (l *log) link(p Past) {
-	l.codec, l.hashes = must(chain.NewCodec(nil)), map[uint64][sha256.Size]byte{0: l.baseHash}
+	l.codec, l.hashes = must(chain.NewCodec(l.keys)), map[uint64][sha256.Size]byte{0: l.baseHash}
 	l.size = int64(max(len(l.encode(1)), len(l.encode(l.last)))) + 32 + 24*int64(l.writes)
 	l.packIndex = chain.PackIndex(slices.Repeat([]uint32{uint32(l.size)}, int(perPack)))
 	for _, part := range [][2]time.Duration{{p.Linked.From, p.Linked.To}, {p.Age - Tail, p.Age + Tail}} {
@@ -90,15 +94,17 @@ func (l *log) encode(n uint64) []byte {
 	return must(object, err)
 }
 
-// segment pads the header's JSON with spaces to the common size.
+// segment pads the header's JSON with spaces to the common size, and signs it again.
 func (l *log) segment(n uint64) []byte {
 	object := l.encode(n)
-	return slices.Insert(object, bytes.IndexByte(object, '\n'), bytes.Repeat([]byte(" "), int(l.size)-len(object))...)
+	parts := bytes.SplitN(object, []byte("\n"), 3)
+	header := slices.Concat(parts[0], bytes.Repeat([]byte(" "), int(l.size)-len(object)))
+	return fmt.Appendf(nil, "%s\n%x\n%s", header, must(l.keys.Sign(header)), parts[2])
 }
 
 // The log's objects are numbered from 0 in the order of their keys: the unpacked segments, then the packs.
 
-func (l *log) count() int { return int(l.last - l.packed + l.packed/perPack) }
+func (l *log) count() int { return int(l.last - l.packed + l.packed/perPack - l.prunedPacks) }
 
 // span returns the segments in an object.
 func (l *log) span(i int) (first, last uint64) {
@@ -106,7 +112,7 @@ func (l *log) span(i int) (first, last uint64) {
 	if n <= l.last {
 		return n, n
 	}
-	last = (n - l.last) * perPack
+	last = (n - l.last + l.prunedPacks) * perPack
 	return last - perPack + 1, last
 }
 
@@ -115,7 +121,7 @@ func (l *log) object(i int) store.Object {
 	if first == last {
 		return store.Object{Key: segmentKey(last), Size: l.size, ModTime: l.timeAfter(last)}
 	}
-	return store.Object{Key: root + chain.PackKey(1, 1, first, last, "a9ed"), Size: int64(len(l.packIndex)) + int64(perPack)*l.size, ModTime: l.timeAfter(last)}
+	return store.Object{Key: packKey(first, last), Size: int64(len(l.packIndex)) + int64(perPack)*l.size, ModTime: l.timeAfter(last)}
 }
 
 // search returns the first object whose key is not less than key, and whether it is equal.
