@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -58,7 +59,11 @@ func (plain) Close() error { return nil }
 // says that no key here opens it; an error of r itself is returned as it is. The
 // context is for the key service alone.
 func (s *Sealer) Decrypt(ctx context.Context, r io.Reader) (io.Reader, error) {
-	in := bufio.NewReaderSize(r, 64<<10)
+	size := 64 << 10
+	if inMemory, is := r.(*bytes.Reader); is { // a segment, which is often far smaller
+		size = min(size, max(inMemory.Len(), len(intro)))
+	}
+	in := bufio.NewReaderSize(r, size)
 	start, err := in.Peek(len(intro))
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
@@ -100,11 +105,11 @@ func (s *Sealer) identities(ctx context.Context) ([]age.Identity, error) {
 			return nil, fmt.Errorf("unwrapping %s: %w", s.keys.IdentityFile, err)
 		}
 	}
-	all, err := age.ParseIdentities(bytes.NewReader(smallfile.Tidy(text)))
+	all, err := s.parsedIdentities.of(text, func() ([]age.Identity, error) { return age.ParseIdentities(bytes.NewReader(smallfile.Tidy(text))) })
 	if err != nil || len(all) == 0 { // age's own error may quote the line
 		return nil, fmt.Errorf("%s: want age identities (AGE-SECRET-KEY-1…), one per line", s.keys.IdentityFile)
 	}
-	return all, nil
+	return slices.Clone(all), nil // age sorts them
 }
 
 // unwrapped is what the key service has made of the identity file last. Its lock is

@@ -63,6 +63,9 @@ type Sealer struct {
 	keys      Keys
 	unwrapped unwrapped
 	past      past
+
+	parsedIdentities parsed[[]age.Identity]
+	parsedSignKey    parsed[ed25519.PrivateKey]
 }
 
 // New makes a Sealer; nil when no key is named. It reads no file: Check does.
@@ -109,7 +112,7 @@ func (s *Sealer) Check() (problems []error) {
 		say("backup-identity-file", fmt.Errorf("%s: cannot decrypt new backups: add its public key to backup-recipient", s.keys.IdentityFile))
 	}
 	if s.Signs() {
-		_, err = signKey(s.keys.SignKeyFile)
+		_, err = s.signKey()
 		say("backup-sign-key-file", err)
 	}
 	for _, name := range s.keys.VerifyKeyFiles {
@@ -170,7 +173,7 @@ func (s *Sealer) recipients() ([]age.Recipient, error) {
 func (s *Sealer) trusted() ([]ed25519.PublicKey, error) {
 	var all []ed25519.PublicKey
 	if s.Signs() {
-		key, err := signKey(s.keys.SignKeyFile)
+		key, err := s.signKey()
 		if err != nil {
 			return nil, err
 		}

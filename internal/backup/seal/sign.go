@@ -20,7 +20,7 @@ func (s *Sealer) Sign(message []byte) ([]byte, error) {
 	if !s.Signs() {
 		return nil, s.Downgrade()
 	}
-	key, err := signKey(s.keys.SignKeyFile)
+	key, err := s.signKey()
 	if err != nil {
 		return nil, fmt.Errorf("signing: backup-sign-key-file: %w", err)
 	}
@@ -64,7 +64,7 @@ func (s *Sealer) Signer() (string, error) {
 	if err := s.Downgrade(); err != nil || !s.Signs() {
 		return "", err
 	}
-	key, err := signKey(s.keys.SignKeyFile)
+	key, err := s.signKey()
 	if err != nil {
 		return "", fmt.Errorf("identifying the signing key: backup-sign-key-file: %w", err)
 	}
@@ -90,11 +90,15 @@ func shortName(key ed25519.PublicKey) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-func signKey(name string) (ed25519.PrivateKey, error) {
-	text, err := readKeys(name)
+func (s *Sealer) signKey() (ed25519.PrivateKey, error) {
+	text, err := readKeys(s.keys.SignKeyFile)
 	if err != nil {
 		return nil, err
 	}
+	return s.parsedSignKey.of(text, func() (ed25519.PrivateKey, error) { return parseSignKey(s.keys.SignKeyFile, text) })
+}
+
+func parseSignKey(name string, text []byte) (ed25519.PrivateKey, error) {
 	block, _ := pem.Decode(smallfile.Tidy(text))
 	if block == nil || block.Type != "PRIVATE KEY" {
 		return nil, fmt.Errorf("%s: want a PEM PRIVATE KEY, as written by `openssl genpkey -algorithm ed25519`", name)
