@@ -13,7 +13,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
@@ -65,8 +64,8 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 		return c.runInPlace(ctx, k, job, site, to)
 	}
 	err = job.Run(ctx, restore.Output{Warnings: to.err,
-		Planned: func(p replay.Plan, read restore.BytesRead) error {
-			return printRestorePlan(to.out, c.Output, p, read, time.Now())
+		Planned: func(dry restore.Rehearsal) error {
+			return printRestorePlan(to.out, c.Output, dry, time.Now())
 		},
 		Built: func(r restore.Result) error {
 			defer c.tellOwner(to.err)

@@ -10,14 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/restore"
 )
 
-// What a restore takes, for an estimate: rough figures of two cores and one disk with
-// 1 KiB values; another machine may be twice as fast or slow.
-const (
-	unpackSpeed = 300 << 20 // bytes of a database a second
-	openSpeed   = 400 << 20 // likewise, to begin a replay on it
-	replaySpeed = 60_000    // entries a second
-)
-
 // describeRead says what is known to be whole, and what only a restore would find.
 func describeRead(r restore.BytesRead, p replay.Plan) string {
 	log, snapshot := "", "the snapshot's existence and size; --verify reads its contents"
@@ -43,20 +35,17 @@ type restorePlan struct {
 	Read     restore.BytesRead `json:"read"`
 }
 
-func planOf(p replay.Plan, now time.Time) restorePlan {
-	r := restorePlan{Plan: p, Until: p.Reaches(), Loss: now.Sub(p.Reaches())}
-	seconds := float64(p.Base.Size) / unpackSpeed
-	if p.Segments > 0 {
+func planOf(dry restore.Rehearsal, now time.Time) restorePlan {
+	p := dry.Plan
+	r := restorePlan{Plan: p, Expected: dry.Takes, Until: p.Reaches(), Loss: now.Sub(p.Reaches()), Read: dry.Read}
+	if r.Broken = p.Damage(); p.Segments > 0 {
 		r.Entries = p.Last.Index - min(p.Base.Index, p.Last.Index)
-		seconds += float64(p.Base.Size)/openSpeed + float64(r.Entries)/replaySpeed
 	}
-	r.Expected = time.Duration(seconds * float64(time.Second))
 	return r
 }
 
-func printRestorePlan(out io.Writer, format string, p replay.Plan, read restore.BytesRead, now time.Time) error {
-	r := planOf(p, now)
-	r.Broken, r.Read = p.Damage(), read
+func printRestorePlan(out io.Writer, format string, dry restore.Rehearsal, now time.Time) error {
+	r, p := planOf(dry, now), dry.Plan
 	if format == "json" {
 		return writeJSON(out, r)
 	}
@@ -71,7 +60,7 @@ func printRestorePlan(out io.Writer, format string, p replay.Plan, read restore.
 	}
 	fmt.Fprintf(w, "takes\tabout %s\n", r.Expected.Round(100*time.Millisecond)+100*time.Millisecond)
 	fmt.Fprintf(w, "loses\twhat was written after %s (%s ago)\n", r.Until.UTC().Format(time.RFC3339Nano), r.Loss.Round(100*time.Millisecond))
-	fmt.Fprintf(w, "checked\t%s\n", describeRead(read, p))
+	fmt.Fprintf(w, "checked\t%s\n", describeRead(dry.Read, p))
 	if p.Abandoned {
 		fmt.Fprintf(w, "ABANDONED\t%s\n", restore.AbandonedNote(p.Base))
 	}

@@ -153,15 +153,14 @@ func (d *inPlaceDialog) Preview(r restore.Replacement) error {
 }
 
 func (d *inPlaceDialog) endDryRun(r restore.Replacement) error {
-	plan := planOf(r.Plan, time.Now())
-	if plan.Broken, plan.Read = r.Plan.Damage(), r.Read; d.Output == "json" {
+	if d.Output == "json" {
 		return writeJSON(d.to.out, struct {
 			restorePlan
 			InPlace inPlaceReport `json:"in_place"`
-		}{plan, d.report(r)})
+		}{planOf(r.Rehearsal, time.Now()), d.report(r)})
 	}
 	fmt.Fprintln(d.to.out)
-	if err := printRestorePlan(d.to.out, d.Output, r.Plan, r.Read, time.Now()); err != nil {
+	if err := printRestorePlan(d.to.out, d.Output, r.Rehearsal, time.Now()); err != nil {
 		return err
 	}
 	if fmt.Fprintln(d.to.out, "\nThis was a dry run, so nothing was changed."); r.Running {

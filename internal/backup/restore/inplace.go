@@ -25,8 +25,7 @@ import (
 // Replacement describes a restore in place.
 type Replacement struct {
 	Site
-	Plan replay.Plan
-	Read BytesRead
+	Rehearsal // without a dry run, only its Plan is set
 	// Members are those of the new cluster, and Self is this machine's.
 	Members []cluster.Member
 	Self    cluster.Member
@@ -79,7 +78,7 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	}
 	defer st.Close()
 	r := Replacement{Site: site}
-	to.Planned = func(p replay.Plan, read BytesRead) error { r.Plan, r.Read = p, read; return nil }
+	to.Planned = func(dry Rehearsal) error { r.Rehearsal = dry; return nil }
 	if err := c.rehearse(ctx, st, to); err != nil {
 		return withLastGood(ctx, st, err)
 	}

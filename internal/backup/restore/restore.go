@@ -49,8 +49,8 @@ type Job struct {
 
 // Output receives what a restore reports.
 type Output struct {
-	Warnings io.Writer                          // and progress
-	Planned  func(replay.Plan, BytesRead) error // the result of a dry run
+	Warnings io.Writer             // and progress
+	Planned  func(Rehearsal) error // the result of a dry run
 	Built    func(Result) error
 }
 
