@@ -100,7 +100,7 @@ func (c *rewindCmd) printPrefixPreview(out io.Writer, p control.PrefixPreview) {
 	fmt.Fprintf(out, "target     %s\n", pointText(p.Target))
 	fmt.Fprintf(out, "create     %s\noverwrite  %s\ndelete     %s\n", counted(p.Created, "key"), counted(p.Overwritten, "key"), counted(p.Deleted, "key"))
 	if p.Rewritten > 0 {
-		fmt.Fprintf(out, "rewrite    %s without a change, because Kubernetes' watchers may have missed an earlier run\n", counted(p.Rewritten, "key"))
+		fmt.Fprintf(out, "rewrite    %s with the same value, so that Kubernetes notices what an earlier rewind wrote\n", counted(p.Rewritten, "key"))
 	}
 	fmt.Fprintf(out, "leave      %d unchanged, %d new\n", p.Unchanged, p.Kept)
 	printKeys(out, "To be created", p.Creates)

@@ -63,7 +63,7 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 		printed[d.Ref] = true
 		happened := "was deleted at"
 		if d.UnderWay {
-			happened = "is being deleted, since"
+			happened = "has been terminating since"
 		}
 		fmt.Fprintf(out, "%s %s %s. Its objects are read from --at %s.\n", d.Ref, happened, d.Began.Time.UTC().Format(time.RFC3339), d.At)
 	}
