@@ -76,6 +76,8 @@ func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Fou
 	defer st.Close()
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {}, Warn: warn})
 	defer r.KeepLastSnapshot()()
+	kept := r.KeepLog()
+	defer kept.Close()
 	r.Await(ctx, j.Search.Now, j.Applied, j.Wait)
 	var at cluster.Point
 	if j.Search.At != "" {
@@ -90,6 +92,9 @@ func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Fou
 	until, err := untilPoint(ctx, r, j.Search.Until)
 	if err != nil {
 		return none, st.WithRanges(ctx, err)
+	}
+	if j.Search.IsListing() { // which reads the rest of the log only once
+		kept.Freeze()
 	}
 	values, err := os.OpenFile(j.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

@@ -157,7 +157,8 @@ func (c *collector) warnOfClaims(roots []root) {
 	}
 	for _, n := range slices.SortedFunc(maps.Keys(c.of), Name.compare) {
 		_, comesBack := c.places[n]
-		isTerminatingClaim := n.Path == claims && isZero(c.of[n][len(c.of[n])-1].ended)
+		latest := c.of[n][len(c.of[n])-1]
+		isTerminatingClaim := n.Path == claims && isZero(latest.ended) && !c.isBeforeUnreadLog(latest)
 		isBeside := func(r root) bool { return r.Namespace == n.Namespace || slices.Contains(n.containers(), r.Name) }
 		if isTerminatingClaim && !comesBack && slices.ContainsFunc(roots, isBeside) {
 			c.warn("%s is being deleted too, and may lose its data when its pods stop; to keep it, undelete it now", c.ref(n))

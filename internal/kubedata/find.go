@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -21,16 +22,21 @@ type History interface {
 	// Start returns about where a period begins, or the zero Point if there is no such period.
 	Start(ctx context.Context, period int) (cluster.Point, error)
 	// Read calls each for every change in a period, and returns the states before and after them.
-	Read(ctx context.Context, period int, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, err error)
+	// If until is set, it may stop after that time. The states are zero if the period's snapshot is
+	// damaged. The period before it then has its changes too.
+	Read(ctx context.Context, period int, until time.Time, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, err error)
+	// Lookup returns the state at which a period begins, or zero as Read does, and the wanted keys
+	// in it. It is much faster than Read.
+	Lookup(ctx context.Context, period int, wanted func(key []byte) bool) (cluster.Point, []*mvccpb.KeyValue, error)
 	// States calls each with the keys at each point. The points are in order. Where it passes the
 	// same table again, that table has told OnChange of each change in between.
 	States(ctx context.Context, at []cluster.Point, each func(i int, keys *keytable.Table) error) error
 }
 
-// Reading a period takes about as long as a restore, so a search without --at is bounded.
+// Reading a period takes about as long as a restore, so a search without --at reads only a part of the log.
 const (
-	lately    = 2 * time.Hour  // for a listing, and for a name that looks mistyped
-	searchFor = 24 * time.Hour // for other names
+	lately    = 2 * time.Hour  // is read for a listing, and before the snapshots are searched for a name
+	searchFor = 24 * time.Hour // is read for a name whose deletion no snapshot shows
 	// cascadeLasts is how long after an owner the garbage collector usually has deleted its dependents.
 	cascadeLasts = time.Minute
 )
@@ -69,12 +75,19 @@ type finder struct {
 	at, until cluster.Point // of the query; zero: none
 	afterAt   cluster.Point // the next change; only for --all
 	found     Found
+
+	spans map[int]span // of the periods that were read
+	// oldestSnapshot is how far back the snapshots were searched; zero: they were not.
+	oldestSnapshot cluster.Point
 }
+
+// span is the states before and after a part of the log.
+type span struct{ from, to cluster.Point }
 
 // Find searches a history for the deletions that s asks for, and writes the values of what they
 // took to values. at and until are the points that s.At and s.Until name. until may have only a time.
 func Find(ctx context.Context, h History, s Search, at, until cluster.Point, values io.Writer) (Found, error) {
-	f := &finder{search: s, history: h, targets: s.targets(), at: at, until: until}
+	f := &finder{search: s, history: h, targets: s.targets(), at: at, until: until, spans: map[int]span{}}
 	f.deletions = deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}, replacedPods: map[types.UID]bool{}}
 	f.found = Found{Preview: Preview{Version: Version, Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog, Query: s.Query}
 	for _, t := range f.targets {
@@ -82,6 +95,11 @@ func Find(ctx context.Context, h History, s Search, at, until cluster.Point, val
 	}
 	if err := f.readLog(ctx); err != nil {
 		return Found{}, err
+	}
+	if isZero(at) && len(f.missing()) > 0 {
+		if err := f.searchWindow(ctx); err != nil {
+			return Found{}, err
+		}
 	}
 	f.found.Marks = f.helm.marks
 	if s.IsListing() {
@@ -105,7 +123,7 @@ func Find(ctx context.Context, h History, s Search, at, until cluster.Point, val
 func (f *finder) readLog(ctx context.Context) error {
 	first, err := f.firstPeriod(ctx)
 	for period := first; err == nil && period >= 0 && !f.hasReadPastCascades(); period-- {
-		err = f.readPeriod(ctx, period)
+		err = f.readPeriodUntil(ctx, period, f.enoughAt(period))
 	}
 	for period := first + 1; err == nil && f.needsEarlier(ctx); period++ {
 		var start cluster.Point
@@ -134,14 +152,27 @@ func (f *finder) firstPeriod(ctx context.Context) (int, error) {
 	}
 }
 
+// readPeriod reads a whole period, unless it has been read.
 func (f *finder) readPeriod(ctx context.Context, period int) error {
-	from, to, err := f.history.Read(ctx, period, func(c keytable.Change, at func() cluster.Point) {
+	if f.hasRead(period) {
+		return nil
+	}
+	return f.readPeriodUntil(ctx, period, time.Time{})
+}
+
+func (f *finder) hasRead(period int) bool {
+	_, has := f.spans[period]
+	return has
+}
+
+func (f *finder) readPeriodUntil(ctx context.Context, period int, until time.Time) error {
+	from, to, err := f.history.Read(ctx, period, until, func(c keytable.Change, at func() cluster.Point) {
 		if f.search.All && c.Revision == f.at.Revision+1 && inOneHistory(at(), f.at) {
 			f.afterAt = at()
 		}
 		f.hear(c, at)
 	})
-	if err != nil || isZero(from) {
+	if f.spans[period] = (span{from, to}); err != nil || isZero(from) {
 		return err
 	}
 	f.findUninstalls()
@@ -184,6 +215,24 @@ func (f *finder) hasReadPastCascades() bool {
 	})
 }
 
+// enoughAt returns the time at which a period that follows the named deletions may stop, or zero.
+// The newest period is read to its end, for warnOfClaims.
+func (f *finder) enoughAt(period int) (enough time.Time) {
+	if period == 0 || f.search.Exists {
+		return time.Time{}
+	}
+	for _, t := range f.targets {
+		d := f.chosen(t)
+		if len(d) == 0 || comparePoints(d[0].ended, f.at) < 0 {
+			return time.Time{}
+		}
+		if quiet := d[0].ended.Time.Add(uninstallLasts); quiet.After(enough) {
+			enough = quiet
+		}
+	}
+	return enough
+}
+
 func (f *finder) needsEarlier(ctx context.Context) bool {
 	if isZero(f.found.From) {
 		return true
@@ -194,20 +243,23 @@ func (f *finder) needsEarlier(ctx context.Context) bool {
 	}
 	return slices.ContainsFunc(f.targets, func(t Target) bool {
 		if d := f.chosen(t); len(d) > 0 {
-			return f.mayBeginEarlier(ctx, d[0])
+			return f.mayBeginEarlier(ctx, d[0], f.found.From.Time)
 		}
 		if t.At != "" { // from a listing, so it is not mistyped
 			return comparePoints(t.point(), f.found.From) < 0
 		}
-		paths := f.resolve(t.kind())
-		looksMistyped := slices.ContainsFunc(f.nearest(t.Object), func(n Name) bool { return len(paths) == 0 || slices.Contains(paths, n.Path) })
-		return read < lately || read < searchFor && !looksMistyped
+		return read < lately || !isZero(f.at) && read < searchFor && !f.looksMistyped(t)
 	})
 }
 
-// mayBeginEarlier reports whether it is worth reading an earlier period for a deletion's beginning.
-func (f *finder) mayBeginEarlier(ctx context.Context, d *deletion) bool {
-	from := f.found.From.Time
+// looksMistyped reports that an object with a similar name was deleted.
+func (f *finder) looksMistyped(t Target) bool {
+	paths := f.resolve(t.kind())
+	return slices.ContainsFunc(f.nearest(t.Object), func(n Name) bool { return len(paths) == 0 || slices.Contains(paths, n.Path) })
+}
+
+// mayBeginEarlier reports whether it is worth reading the log before from for a deletion's beginning.
+func (f *finder) mayBeginEarlier(ctx context.Context, d *deletion, from time.Time) bool {
 	switch {
 	case d.Path == releases || isRecord(d.Name):
 		return d.first().Time.Sub(from) < uninstallLasts

@@ -36,6 +36,10 @@ type rig struct {
 	read   int      // periods
 	stored int      // the length of the log in the store; 0: all
 
+	damaged []int // the periods whose snapshots are
+	lost    int64 // a revision that the stored log lacks
+	rewound int   // the length of the log at which epoch 2 begins; 0: never
+
 	query        Query // without its objects and --at
 	until        cluster.Point
 	transactions []string
@@ -161,7 +165,11 @@ func (r *rig) hours(n int) {
 }
 
 func (r *rig) point(length int) cluster.Point {
-	return cluster.Point{Epoch: 1, Revision: int64(length) + 1, Time: r.log[max(0, length-1)].at}
+	p := cluster.Point{Epoch: 1, Revision: int64(length) + 1, Time: r.log[max(0, length-1)].at}
+	if r.rewound > 0 && length >= r.rewound {
+		p.Epoch = 2
+	}
+	return p
 }
 
 func (r *rig) now() cluster.Point { return r.point(len(r.log)) }
@@ -197,17 +205,42 @@ func (r *rig) advance(table *keytable.Table, length int) {
 	}
 }
 
-func (r *rig) Read(_ context.Context, period int, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, _ error) {
+func (r *rig) Read(_ context.Context, period int, until time.Time, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, _ error) {
+	if slices.Contains(r.damaged, period) {
+		return from, to, nil
+	}
 	r.read++
-	end := append([]int{cmp.Or(r.stored, len(r.log))}, r.starts...)[period]
+	next := period - 1
+	for slices.Contains(r.damaged, next) {
+		next--
+	}
+	end := append([]int{cmp.Or(r.stored, len(r.log))}, r.starts...)[next+1]
+	if i := slices.IndexFunc(r.log, func(l logged) bool { return l.at.After(until) }); i >= 0 && !until.IsZero() {
+		end = min(end, max(i, r.starts[period])+1)
+	}
 	from = r.point(r.starts[period])
 	r.replay(end, func(c keytable.Change) {
-		if c.Revision > from.Revision {
+		if c.Revision > from.Revision && c.Revision != r.lost {
 			c.PutBack = r.log[c.Revision-2].putBack
 			each(c, func() cluster.Point { return r.point(int(c.Revision) - 1) })
 		}
 	})
 	return from, r.point(end), nil
+}
+
+func (r *rig) Lookup(_ context.Context, period int, wanted func([]byte) bool) (at cluster.Point, found []*mvccpb.KeyValue, _ error) {
+	if slices.Contains(r.damaged, period) {
+		return at, nil, nil
+	}
+	keys := map[string]*mvccpb.KeyValue{}
+	for i, l := range r.log[:r.starts[period]] {
+		if revision := int64(i + 2); l.value != nil && wanted([]byte(l.key)) {
+			keys[l.key] = &mvccpb.KeyValue{Key: []byte(l.key), Value: l.value, CreateRevision: cmp.Or(keys[l.key].GetCreateRevision(), revision), ModRevision: revision}
+		} else {
+			delete(keys, l.key)
+		}
+	}
+	return r.point(r.starts[period]), slices.Collect(maps.Values(keys)), nil
 }
 
 func (r *rig) States(_ context.Context, at []cluster.Point, each func(int, *keytable.Table) error) (err error) {

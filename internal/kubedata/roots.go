@@ -74,6 +74,7 @@ func (f *finder) namedRoots() (all []root, _ error) {
 		}
 		if isZero(f.at) && t.At == "" {
 			f.warnOfEarlierObject(r.deletion)
+			f.warnOfUnreadLog(r.deletion)
 		}
 		r.named = true
 		all = append(all, r)
@@ -187,7 +188,11 @@ func (f *finder) notFound(t Target) error {
 	if t.At != "" {
 		what += " at " + human.Escaped(t.At)
 	}
-	text := fmt.Sprintf("the log shows no deletion of %s below %s since %s", what, f.Prefix, f.found.From.Time.UTC().Format(time.RFC3339))
+	text := fmt.Sprintf("the log shows no deletion of %s below %s since %s", what, f.Prefix, f.unbrokenSince().Time.UTC().Format(time.RFC3339))
+	if !isZero(f.oldestSnapshot) && comparePoints(f.oldestSnapshot, f.unbrokenSince()) < 0 {
+		since := f.oldestSnapshot.Time.UTC().Format(time.RFC3339)
+		text += fmt.Sprintf("\nthe snapshots since %s show none either, but they miss an object that was created and deleted between two of them", since)
+	}
 	if len(names) == 1 && f.liveNow(names[0]).Opaque {
 		text += "\nit exists, but is encrypted, so quorate cannot see whether it is terminating; if it is, put it back with `quorate rewind " +
 			human.KeyFlag("--prefix", f.key(names[0])) + " --keep-new --at TIME`"

@@ -161,7 +161,7 @@ func TestSearch(t *testing.T) {
 				at              cluster.Point
 				object, written string
 				periods         int
-			}{{object: "cm/settings", periods: 25}, {object: "deplyoment/other"}, {object: "deploy/wbe", periods: 3}, {object: "deploy/web", written: "web", periods: 2}, {at, "cm/settings", "settings", 1}} {
+			}{{object: "cm/never", periods: 25}, {object: "deplyoment/other"}, {object: "deploy/wbe", periods: 3}, {object: "deploy/web", written: "web", periods: 2}, {at, "cm/settings", "settings", 1}} {
 				if r.undeleteAt(c.at, c.object, c.written, ""); r.read != c.periods {
 					r.t.Errorf("%s: read %d periods, want %d", c.object, r.read, c.periods)
 				}

@@ -20,8 +20,16 @@ type Reader struct {
 	Objects Objects
 	Codec   *Codec
 	Cluster string // quorate's name of it: another's segments are damage
+	Kept    *Kept  // optional
 
 	headers *sync.Map // by key; nil: each is read when it is asked for
+	held    *Segment
+}
+
+// Holding is a reader that does not read s again. s came from a reader of the same store.
+func (r Reader) Holding(s Segment) Reader {
+	r.held = &s
+	return r
 }
 
 // Remembering is a reader that reads each header once.
@@ -40,7 +48,13 @@ type headed struct {
 
 // Segment reads one segment. One that is not there is store.ErrNotFound.
 func (r Reader) Segment(ctx context.Context, epoch cluster.Epoch, chain int, number uint64) (s Segment, end cluster.LogEnd, err error) {
-	key := Key(epoch, chain, number)
+	key, at := Key(epoch, chain, number), position{id{epoch, chain}, number}
+	if r.held != nil && r.held.position() == at {
+		return *r.held, r.held.End(r.held.objectSum), nil
+	}
+	if kept, found := r.Kept.get(at); found {
+		return kept, kept.End(kept.objectSum), nil
+	}
 	err = r.read(ctx, key, func(object []byte) error {
 		if s, end, err = r.Codec.Decode(ctx, object); err != nil {
 			return err
@@ -50,6 +64,8 @@ func (r Reader) Segment(ctx context.Context, epoch cluster.Epoch, chain int, num
 	if err != nil {
 		return Segment{}, cluster.LogEnd{}, err
 	}
+	s.objectSum = end.SHA256
+	r.Kept.add(s)
 	return s, end, nil
 }
 

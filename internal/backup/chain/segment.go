@@ -31,6 +31,8 @@ type Segment struct {
 	Entries []*raftpb.Entry
 	// Signed and Encrypted say how the object is stored. Decode sets them; Encode ignores them.
 	Signed, Encrypted bool
+
+	objectSum string // the SHA-256 of the object; set by Reader.Segment
 }
 
 // Codec turns segments into objects and back. It is safe for concurrent use.

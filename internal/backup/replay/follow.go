@@ -64,21 +64,13 @@ type Origin struct {
 // Load reads a plan's snapshot, with temporary files in dir. For stored, see keytable.Load.
 // The caller closes the Follower.
 func Load(ctx context.Context, src Source, p Plan, dir string, say Progress, stored func(keytable.Change)) (*Follower, error) {
-	db, err := src.Last.open(p.Base.Key, func() (*os.File, error) {
-		return backup.Scratch(ctx, src.Store, p.Base, dir, func(done int64) { say("snapshot", done, p.Base.Size) })
-	})
+	db, err := src.scratch(ctx, p.Base, dir, say)
 	if err != nil {
 		return nil, err
 	}
-	table, err := keytable.Load(db, dir, stored, func(done int64) error {
-		say("keys", done, p.Base.Size)
-		return context.Cause(ctx)
-	})
-	if errors.Is(err, keytable.ErrUnreadable) {
-		err = fmt.Errorf("%w: %w", backup.ErrDamaged, err)
-	}
+	table, err := keytable.Load(db, dir, stored, keysProgress(ctx, p.Base, say))
 	if err != nil {
-		return nil, fmt.Errorf("reading %s: %w", p.Base.Key, err)
+		return nil, keysError(p.Base, err)
 	}
 	f := &Follower{Table: table, src: src, base: p.Base, say: say, dir: dir, changed: p.Base.At}
 	if err := f.openRest(ctx, p, dir); err != nil {
@@ -184,7 +176,7 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 		return nil
 	}
 	f.reading = p
-	for s, err := range f.src.Log.Walk(ctx, from, p.Last.Number) {
+	for s, err := range f.src.Log.Holding(f.segment).Walk(ctx, from, p.Last.Number) {
 		if err == nil {
 			err = p.otherCluster(s.Header)
 		}

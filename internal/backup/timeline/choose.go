@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 )
 
@@ -36,6 +37,12 @@ func New(a *archive.Archive, o Options) *Reader {
 func (r *Reader) KeepLastSnapshot() (release func()) {
 	r.source.Last = new(replay.LastSnapshot)
 	return r.source.Last.Close
+}
+
+// KeepLog spares the download, check and decryption of log that is read twice. The caller closes the result.
+func (r *Reader) KeepLog() *chain.Kept {
+	r.source.Log.Kept = chain.NewKept(r.Dir)
+	return r.source.Log.Kept
 }
 
 // choose plans the way to a point, and refuses where a restore would.
@@ -135,7 +142,21 @@ func (r *Reader) histories(ctx context.Context, first, last replay.Line, since s
 	if err != nil {
 		return nil, err
 	}
-	var lines []replay.Line
+	for _, line := range linesOf(snapshots, first, last) {
+		if line != first {
+			since = ""
+		}
+		stored, err := replay.StretchesOf(ctx, r.source, line, since)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, stored)
+	}
+	return all, nil
+}
+
+// linesOf returns the histories of the snapshots from first to last, the earliest first.
+func linesOf(snapshots []cluster.Backup, first, last replay.Line) (lines []replay.Line) {
 	for _, b := range slices.Backward(snapshots) {
 		if line := replay.LineOf(b); b.Epoch > 0 && !line.Before(first) && !last.Before(line) && !slices.Contains(lines, line) {
 			lines = append(lines, line)
@@ -147,17 +168,24 @@ func (r *Reader) histories(ctx context.Context, first, last replay.Line, since s
 		}
 	}
 	slices.SortFunc(lines, replay.Line.Compare)
-	for _, line := range lines {
-		if line != first {
-			since = ""
-		}
-		stored, err := replay.StretchesOf(ctx, r.source, line, since)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, stored)
+	return lines
+}
+
+// unbroken returns the one stretch that leads from the snapshot of start to end, if there is one.
+// That spares the plans for all later snapshots. Any failure is left to the caller's full listing.
+func (r *Reader) unbroken(ctx context.Context, start, end replay.Plan) (_ replay.Stretches, found bool) {
+	if line := replay.LineOf(start.Base); line != replay.LineOf(end.Base) || line.History.Salvaged() {
+		return replay.Stretches{}, false
 	}
-	return all, nil
+	p := end
+	if start.Base.Key != end.Base.Key {
+		c, err := r.archive.Choose(ctx, archive.Target{Cut: replay.Cut{Index: end.End()}, Snapshot: start.Base.Key}, archive.List)
+		if p = c.Plan; err != nil || end.Segments == 0 { // a snapshot may hold more than its manifest says
+			return replay.Stretches{}, false
+		}
+	}
+	found = p.Segments > 0 && p.Damage() == "" && p.End() >= end.End()
+	return replay.Stretches{Oldest: start.Base, Newest: end.Base, Plans: []replay.Plan{p}}, found
 }
 
 // explain words a restore's error for the flag that named the target.

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -30,6 +31,9 @@ func (r *Reader) Diff(ctx context.Context, in keytable.Range, from, to Target, e
 	if err := d.read(ctx, from, to); err != nil {
 		return d.Span, err
 	}
+	if d.backward {
+		d.From, d.To = d.To, d.From
+	}
 	if !d.matched {
 		r.warnNoKey(in, "at either point")
 	}
@@ -37,6 +41,9 @@ func (r *Reader) Diff(ctx context.Context, in keytable.Range, from, to Target, e
 		if err == nil && p.New != nil {
 			if p.New.Version == 0 {
 				p.New = nil
+			}
+			if d.backward {
+				p.Old, p.New = p.New, p.Old
 			}
 			err = each(p)
 		}
@@ -55,6 +62,8 @@ type diff struct {
 	before  *os.File // the keys at the first point
 	changes *os.File // those that differ at the second; a deleted one has Version 0
 	matched bool     // the range has a key at one of the points
+	// backward says that the second point is read first, because it is the earlier one.
+	backward bool
 }
 
 func (d *diff) read(ctx context.Context, from, to Target) error {
@@ -64,6 +73,15 @@ func (d *diff) read(ctx context.Context, from, to Target) error {
 	}
 	if err != nil {
 		return err
+	}
+	if isAfter(from.Cut, end) {
+		start, err := d.choose(ctx, from)
+		if d.backward = err == nil && start.Base.Key == end.Base.Key; d.backward {
+			if err := d.CheckNewest(ctx, from.Cut, start); err != nil {
+				return from.explain(err)
+			}
+			from, to, end = to, from, start
+		}
 	}
 	compared := false
 	err = d.withState(ctx, from, nil, func(ctx context.Context, f *replay.Follower) error {
@@ -84,6 +102,19 @@ func (d *diff) read(ctx context.Context, from, to Target) error {
 		err = d.withState(ctx, to, nil, d.compare)
 	}
 	return err
+}
+
+// isAfter reports that a cut is probably after the end of a plan. Only the speed depends on it.
+func isAfter(c replay.Cut, p replay.Plan) bool {
+	switch {
+	case c.Revision > 0:
+		return c.Revision > cmp.Or(p.Cut.Revision, p.Last.Revision, p.Base.Revision)
+	case c.Index > 0:
+		return c.Index > cmp.Or(p.Cut.Index, p.End())
+	case !c.Time.IsZero():
+		return c.Time.After(cmp.Or(p.Cut.Time, p.Reaches()))
+	}
+	return c.Name == "" && p.Cut != replay.Cut{}
 }
 
 func (d *diff) compare(ctx context.Context, f *replay.Follower) error {

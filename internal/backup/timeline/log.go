@@ -59,7 +59,7 @@ func (r *Reader) log(ctx context.Context, in keytable.Range, from *Target, to Ta
 		return Span{}, err
 	}
 	last, stop := replay.LineOf(end.Base), stopOf(end)
-	from, histories, err := r.historiesFrom(ctx, from, last) // before any keys take memory
+	from, histories, err := r.historiesFrom(ctx, from, end) // before any keys take memory
 	if err != nil {
 		return Span{}, err
 	}

@@ -31,12 +31,16 @@ func (r *Reader) notBeforeSnapshots(ctx context.Context, t Target) (Target, erro
 	return t, nil
 }
 
-// historiesFrom lists the histories from a start up to last. It returns a nil start if that is
+// historiesFrom lists the histories from a start up to the end of a plan. It returns a nil start if that is
 // before the oldest stored log.
-func (r *Reader) historiesFrom(ctx context.Context, from *Target, last replay.Line) (_ *Target, all []replay.Stretches, err error) {
+func (r *Reader) historiesFrom(ctx context.Context, from *Target, end replay.Plan) (_ *Target, all []replay.Stretches, err error) {
+	last := replay.LineOf(end.Base)
 	if from != nil {
 		start, err := r.choose(ctx, *from)
 		if err == nil {
+			if only, found := r.unbroken(ctx, start, end); found {
+				return from, []replay.Stretches{only}, nil
+			}
 			all, err = r.histories(ctx, replay.LineOf(start.Base), last, start.Base.Key)
 		}
 		if err == nil && len(all) > 0 && len(all[0].Plans) > 0 && !from.Time.Before(all[0].Plans[0].Base.At) {

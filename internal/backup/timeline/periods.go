@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
@@ -26,7 +28,8 @@ type Periods struct {
 }
 
 type period struct {
-	replay.Plan
+	Base    cluster.Backup
+	history *replay.Listing
 	// revision is the snapshot's, once it has been loaded. Its manifest gives only a lower bound.
 	revision int64
 	spoiled  bool // the period before it covers its log
@@ -60,43 +63,86 @@ func (ps *Periods) listMore(ctx context.Context) error {
 	if ps.listedAll = len(all) <= len(ps.snapshots); err != nil || ps.listedAll {
 		return err
 	}
+	ps.snapshots = all
 	oldest := all[len(all)-1]
-	histories, err := ps.histories(ctx, replay.LineOf(oldest), replay.LineOf(all[0]), oldest.Key)
-	for _, h := range slices.Backward(histories) {
-		for _, p := range slices.Backward(h.Plans) {
-			if n := len(ps.periods); n == 0 || cluster.CompareBackups(p.Base, ps.periods[n-1].Base) < 0 {
-				ps.periods = append(ps.periods, period{Plan: p})
-			}
+	for _, line := range slices.Backward(linesOf(all, replay.LineOf(oldest), replay.LineOf(all[0]))) {
+		since := ""
+		if line == replay.LineOf(oldest) {
+			since = oldest.Key
+		}
+		if err := ps.addHistory(ctx, line, since); err != nil {
+			return err
 		}
 	}
-	ps.snapshots = all
-	return err
+	return nil
 }
 
-// Read calls each for every change in a period that Start has found. It returns the states before
-// and after them, or zero Points if the period's snapshot is damaged. What each has learned may be
-// used only if Read succeeds.
-func (ps *Periods) Read(ctx context.Context, i int, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, err error) {
+// addHistory adds the periods of a history that are older than those so far, back to the snapshot with the key since.
+func (ps *Periods) addHistory(ctx context.Context, line replay.Line, since string) error {
+	if n := len(ps.periods); n > 0 && replay.LineOf(ps.periods[n-1].Base).Before(line) {
+		return nil
+	}
+	history, err := replay.ListHistory(ctx, ps.source, line, since)
+	if err != nil {
+		return err
+	}
+	for _, b := range history.Snapshots {
+		if n := len(ps.periods); n > 0 && cluster.CompareBackups(b, ps.periods[n-1].Base) >= 0 {
+			continue
+		}
+		hasLog, err := history.HasLogAfter(ctx, b)
+		if err != nil {
+			return err
+		}
+		if hasLog {
+			ps.periods = append(ps.periods, period{Base: b, history: &history})
+		}
+	}
+	return nil
+}
+
+// errFarEnough ends the reading of a period.
+var errFarEnough = errors.New("the log is read far enough")
+
+// Read calls each for every change in a period that Start has found. If until is set, it stops at the
+// first revision after that time. It returns the states before and after the changes, or zero Points
+// if the period's snapshot is damaged. What each has learned may be used only if Read succeeds.
+func (ps *Periods) Read(ctx context.Context, i int, until time.Time, each func(keytable.Change, func() cluster.Point)) (from, to cluster.Point, err error) {
 	err = backup.Sparing(ctx, ps.Dir, func(ctx context.Context) error {
 		stop, err := ps.end(ctx, i)
 		if err != nil {
 			return err
 		}
-		f, err := ps.load(ctx, i)
-		if f == nil {
+		p := &ps.periods[i]
+		plan, err := p.history.Stretch(ctx, p.Base, stop)
+		if err != nil || p.spoiled {
 			return err
 		}
+		f, err := replay.Load(ctx, ps.source, plan, ps.Dir, ps.Progress, nil)
+		if err != nil {
+			return ps.skipIfSpoiled(p, err)
+		}
 		defer f.Close()
-		from = f.Point()
+		from, p.revision = f.Point(), f.Revision()
 		f.OnChange = func(c keytable.Change) {
 			c.PutBack = f.IsPutBack()
 			each(c, func() cluster.Point {
 				return cluster.Point{Epoch: from.Epoch, History: from.History, Revision: c.Revision, Time: f.Origin().To}
 			})
 		}
-		if err = f.Follow(ctx, ps.periods[i].Plan, replay.Cut{Revision: stop}, nil); chain.IsBad(err) || errors.Is(err, replay.ErrUnreplayable) {
+		err = f.Follow(ctx, plan, replay.Cut{Revision: stop}, func() error {
+			if !until.IsZero() && f.Point().Time.After(until) {
+				return errFarEnough
+			}
+			return nil
+		})
+		switch {
+		case errors.Is(err, errFarEnough):
+			to = f.Point()
+			return ps.check(ctx, f)
+		case chain.IsBad(err), errors.Is(err, replay.ErrUnreplayable):
 			ps.warn(err.Error())
-		} else if err != nil {
+		case err != nil:
 			return err
 		}
 		to = ps.skipGap(i, f.Point(), stop)
@@ -105,17 +151,29 @@ func (ps *Periods) Read(ctx context.Context, i int, each func(keytable.Change, f
 	return from, to, err
 }
 
-// load returns the keys at the start of a period, or nil if its snapshot is damaged.
-func (ps *Periods) load(ctx context.Context, i int) (*replay.Follower, error) {
+// Lookup returns the state at which a period begins, and its wanted keys. It reads no log.
+// It returns the zero Point if the period's snapshot is damaged.
+func (ps *Periods) Lookup(ctx context.Context, i int, wanted func(key []byte) bool) (at cluster.Point, found []*mvccpb.KeyValue, _ error) {
 	p := &ps.periods[i]
-	f, err := replay.Load(ctx, ps.source, p.Plan, ps.Dir, ps.Progress, nil)
+	if p.spoiled {
+		return at, nil, nil
+	}
+	revision, found, err := replay.Lookup(ctx, ps.source, p.Base, ps.Dir, ps.Progress, wanted)
+	if err != nil {
+		return at, nil, ps.skipIfSpoiled(p, err)
+	}
+	at = pointOf(p.Base)
+	at.Revision, p.revision = revision, revision
+	return at, found, nil
+}
+
+// skipIfSpoiled returns the error of reading a period's snapshot, unless that snapshot is at fault.
+func (ps *Periods) skipIfSpoiled(p *period, err error) error {
 	if p.spoiled = replay.Spoiled(err); p.spoiled {
 		ps.warn(fmt.Sprintf("skipping a snapshot: %v", err))
-		return nil, nil
-	} else if err == nil {
-		p.revision = f.Revision()
+		return nil
 	}
-	return f, err
+	return err
 }
 
 // end returns the revision at which the next period of the same history begins, or 0.
@@ -123,10 +181,8 @@ func (ps *Periods) end(ctx context.Context, i int) (int64, error) {
 	for next := i - 1; next >= 0 && replay.LineOf(ps.periods[next].Base) == replay.LineOf(ps.periods[i].Base); next-- {
 		p := &ps.periods[next]
 		if p.revision == 0 && !p.spoiled {
-			if f, err := ps.load(ctx, next); err != nil {
+			if _, _, err := ps.Lookup(ctx, next, func([]byte) bool { return false }); err != nil {
 				return 0, err
-			} else if f != nil {
-				_ = f.Close() // only temporary files
 			}
 		}
 		if !p.spoiled {

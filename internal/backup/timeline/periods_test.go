@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
@@ -36,7 +37,7 @@ func TestPeriods(t *testing.T) {
 				}
 				var revisions []int64
 				for _, i := range order {
-					_, _, err := periods.Read(t.Context(), i, func(c keytable.Change, at func() cluster.Point) {
+					_, _, err := periods.Read(t.Context(), i, time.Time{}, func(c keytable.Change, at func() cluster.Point) {
 						revisions = append(revisions, at().Revision)
 						if was := c.Previous(); c.Revision > 2 && string(was.GetValue()) != fmt.Sprint(c.Revision-3) {
 							t.Errorf("revision %d replaces %v", c.Revision, was)

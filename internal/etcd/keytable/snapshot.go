@@ -92,23 +92,33 @@ func (s *snapshot) compacted() (revision int64, err error) {
 	return revision, err
 }
 
-// each reads all records, oldest first. progress is told the bytes so far.
+// each decodes all records, oldest first. progress is told the bytes so far.
 func (s *snapshot) each(progress func(done int64) error, record func(r row, value []byte, deleted bool)) error {
+	return s.records(progress, func(at, data []byte) error {
+		var kv mvccpb.KeyValue
+		if err := proto.Unmarshal(data, &kv); err != nil {
+			return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
+		}
+		revision, deleted := mvcc.BytesToRev(at), mvcc.IsTombstone(at)
+		record(row{key: string(kv.Key), created: kv.CreateRevision, modified: revision.Main, version: kv.Version,
+			lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, kv.Value, deleted)
+		if s.newest = append(s.newest[:0], at...); !deleted && len(kv.Key) > 0 {
+			s.newestPut = append(s.newestPut[:0], at...)
+		}
+		return nil
+	})
+}
+
+// records is each without the decoding. The bytes are valid only during the call of record.
+func (s *snapshot) records(progress func(done int64) error, record func(at, data []byte) error) error {
 	var done int64
 	for next := []byte{}; next != nil; {
 		err := s.view(func(_ *bbolt.Tx, keys *bbolt.Bucket) error {
 			c := keys.Cursor()
 			at, data := c.Seek(next)
 			for ; at != nil && s.read < remapAfter; at, data = c.Next() {
-				var kv mvccpb.KeyValue
-				if err := proto.Unmarshal(data, &kv); err != nil {
-					return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
-				}
-				revision, deleted := mvcc.BytesToRev(at), mvcc.IsTombstone(at)
-				record(row{key: string(kv.Key), created: kv.CreateRevision, modified: revision.Main, version: kv.Version,
-					lease: kv.Lease, size: int64(len(kv.Value)), place: revision.Sub}, kv.Value, deleted)
-				if s.newest = append(s.newest[:0], at...); !deleted && len(kv.Key) > 0 {
-					s.newestPut = append(s.newestPut[:0], at...)
+				if err := record(at, data); err != nil {
+					return err
 				}
 				s.read, done = s.read+len(at)+len(data), done+int64(len(at)+len(data))
 			}

@@ -1,0 +1,60 @@
+package keytable
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/storage/mvcc"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+)
+
+// Lookup returns the revision of an etcd database file, and its wanted keys in order. It is faster
+// than Load, because it decodes no other key. It closes the file. An error of progress ends it.
+func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64) error) (revision int64, found []*mvccpb.KeyValue, err error) {
+	s, current := &snapshot{file: db}, map[string]*mvccpb.KeyValue{}
+	defer func() { err = errors.Join(err, s.close()) }()
+	if revision, err = s.compacted(); err != nil {
+		return 0, nil, err
+	}
+	err = s.records(progress, func(at, data []byte) error {
+		revision = max(revision, mvcc.BytesToRev(at).Main)
+		if key := keyOf(data); len(key) == 0 || !wanted(key) {
+			return nil
+		}
+		kv := new(mvccpb.KeyValue)
+		if err := proto.Unmarshal(data, kv); err != nil {
+			return fmt.Errorf("%w: decoding a key: %w", ErrUnreadable, err)
+		}
+		if current[string(kv.Key)] = kv; mvcc.IsTombstone(at) {
+			delete(current, string(kv.Key))
+		}
+		return nil
+	})
+	for _, key := range slices.Sorted(maps.Keys(current)) {
+		found = append(found, current[key])
+	}
+	return max(1, revision), found, err
+}
+
+// keyOf returns the key in an encoded KeyValue, or nil. The record of a revision bump has none.
+func keyOf(data []byte) []byte {
+	const keyField = 1
+	for len(data) > 0 {
+		number, kind, tagWidth := protowire.ConsumeTag(data)
+		if number == keyField && kind == protowire.BytesType {
+			key, _ := protowire.ConsumeBytes(data[tagWidth:])
+			return key
+		}
+		_, _, width := protowire.ConsumeField(data)
+		if width < 0 {
+			return nil
+		}
+		data = data[width:]
+	}
+	return nil
+}
