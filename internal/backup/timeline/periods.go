@@ -86,6 +86,11 @@ func (ps *Periods) addHistory(ctx context.Context, line replay.Line, since strin
 	if err != nil {
 		return err
 	}
+	for i, p := range ps.periods {
+		if replay.LineOf(p.Base) == line { // the longer listing replaces the shorter one in memory
+			ps.periods[i].history = &history
+		}
+	}
 	for _, b := range history.Snapshots {
 		if n := len(ps.periods); n > 0 && cluster.CompareBackups(b, ps.periods[n-1].Base) >= 0 {
 			continue
