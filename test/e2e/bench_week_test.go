@@ -43,6 +43,7 @@ type cost struct {
 // BenchmarkWeek reads the slowest points of a week of encrypted and signed backups.
 // QUORATE_BENCH_WEEK names a directory that keeps the week between runs. With QUORATE_BENCH_WHOLE=1 every hour is busy.
 func BenchmarkWeek(b *testing.B) {
+	b.Setenv("GOGC", "") // the commands inherit it
 	w := newWeek(b)
 	const half, worst = 30 * time.Minute, time.Hour - time.Second
 
