@@ -146,8 +146,8 @@ func TestRulesInAFullStore(t *testing.T) {
 			if got, err := r.read(r.Store); err == nil {
 				t.Errorf("a record that keeps too little still counts: %+v", got)
 			}
-			if most := 10 + int(lasts/freeEvery); r.first.writes > most || r.storeUpkeep.refused.Load() || len(r.FailingJobs()) > 0 {
-				t.Errorf("%d writes in %s; refused: %t; failing: %v", r.first.writes, lasts, r.storeUpkeep.refused.Load(), r.FailingJobs())
+			if most := 10 + int(lasts/freeEvery); r.first.writes > most || r.storeUpkeep.refused.Load() != nil || len(r.FailingJobs()) > 0 {
+				t.Errorf("%d writes in %s; refused: %t; failing: %v", r.first.writes, lasts, r.storeUpkeep.refused.Load() != nil, r.FailingJobs())
 			}
 			r.shows("")
 			r.says(r.Copy, 30)
