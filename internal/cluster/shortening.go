@@ -36,6 +36,12 @@ func (s Shortening) ID() string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
+// OnlyThins reports that only snapshots were deleted, and no time was lost.
+func (s Shortening) OnlyThins() bool { return s.Lost == 0 }
+
+// AwaitsJournal reports that times were lost, and the journal does not say so yet.
+func (s Shortening) AwaitsJournal() bool { return !s.Journalled && !s.OnlyThins() }
+
 // String rounds the times outwards.
 func (s Shortening) String() string {
 	return fmt.Sprintf("the times from %s to %s can no longer be restored from %s; they were deleted to free %.1f MiB, because %s",
@@ -43,6 +49,7 @@ func (s Shortening) String() string {
 }
 
 // MergeShortenings returns the newest shortenings that still count, or await their journal entry, oldest first.
+// A thinning counts only while it is the last that its store has had.
 func MergeShortenings(now time.Time, lists ...[]Shortening) []Shortening {
 	var all []Shortening
 	for _, s := range slices.Concat(lists...) {
@@ -53,7 +60,14 @@ func MergeShortenings(now time.Time, lists ...[]Shortening) []Shortening {
 			all[i].Journalled = true
 		}
 	}
-	all = slices.DeleteFunc(all, func(s Shortening) bool { return s.Journalled && now.Sub(s.At).Abs() >= ShorteningCounts })
+	all = slices.DeleteFunc(all, func(s Shortening) bool { return !s.AwaitsJournal() && now.Sub(s.At).Abs() >= ShorteningCounts })
 	slices.SortFunc(all, func(a, b Shortening) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Store, b.Store)) })
-	return all[max(0, len(all)-shorteningsKept):]
+	var kept []Shortening
+	for i, s := range all {
+		isOfSameStore := func(later Shortening) bool { return later.Store == s.Store }
+		if !s.OnlyThins() || !slices.ContainsFunc(all[i+1:], isOfSameStore) {
+			kept = append(kept, s)
+		}
+	}
+	return kept[max(0, len(kept)-shorteningsKept):]
 }

@@ -42,6 +42,7 @@ type DiskWatch struct {
 	since              time.Time
 	free, inodes, room peaks // room is the free space plus the store's size
 	size               int64
+	isSurveyed         bool
 	fullSince, fullAt  time.Time
 
 	last    int64 // the latest measurement of Free
@@ -50,8 +51,13 @@ type DiskWatch struct {
 	freedAt time.Time
 }
 
-// Surveyed takes the store's size.
-func (w *DiskWatch) Surveyed(size int64) { w.size = size }
+// Surveyed takes the store's size. The first one counts for the earlier measurements too, because it is no growth.
+func (w *DiskWatch) Surveyed(size int64) {
+	if !w.isSurveyed {
+		w.room.raise(size)
+	}
+	w.size, w.isSurveyed = size, true
+}
 
 // Freeing takes the size of a deletion that is about to begin.
 func (w *DiskWatch) Freeing(now time.Time, bytes int64) {

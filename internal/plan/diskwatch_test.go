@@ -54,6 +54,7 @@ func diskWatchRows() map[string]rowOf[[]diskEvent] {
 		"for over an hour":            {of(free(500, 1), free(100, 61)), "1h1m0s: free 100, most 100, own 100"},
 		"they go":                     {of(free(100, 1), free(500, 1)), "1m0s: free 500, most 500, own 500"},
 		"the store grows":             {of(size(50), free(500, 1), size(350), free(100, 1)), "1m0s: free 100, most 500, own 200"},
+		"it is first surveyed late":   {of(free(500, 1), size(350), free(100, 1)), "1m0s: free 100, most 500, own 500"},
 		"the disk hangs":              {of(free(500, 20), measured(StoreRoom{}, 1), free(100, 1)), "0s: free 100, most 100, own 100"},
 
 		"a deletion shows":          {of(size(300), free(100, 1), frees(200), free(290, 1)), "1m0s: free 290, most 300, own 300"},

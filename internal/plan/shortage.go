@@ -49,7 +49,7 @@ type StoreSpace struct {
 	Restore            int64 // the free space that a recovery or a rewind needs beyond etcd's reserve
 	Kept               int64 // the last result of SizeToKeep
 
-	FreedAt     time.Time            // when this leader last made room in the store
+	FreedAt     time.Time            // when this leader last pruned the store while it refused writes
 	SnapshotAt  time.Time            // of the store's newest snapshot
 	Shortenings []cluster.Shortening // of this store, by any leader
 	// Steps are those of WindowSteps that free something. They are known at UpkeepPruned.

@@ -14,11 +14,17 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// refusalFades is how long the log counts as refused while no shipper says so. Shipping may be changing hands.
-const refusalFades = time.Minute
+const (
+	// refusalFades is how long the log counts as refused while no shipper says so. Shipping may be changing hands.
+	refusalFades = time.Minute
+	// briefBreak is how long a former leader still watches the space. A slow or nearly full disk causes
+	// elections, and a shortage must be able to last through them.
+	briefBreak = 2 * time.Minute
+)
 
 // spaceTerm is what one leader has seen of a store's space. See plan.StoreSpace.
 type spaceTerm struct {
+	ledAt      time.Time // when this node last led
 	disk       plan.DiskWatch
 	log, packs plan.Refusals
 	logMark    string
@@ -28,6 +34,16 @@ type spaceTerm struct {
 	look       backoff // between the runs during a shortage
 	hasStopped bool
 	keptWhy    string // the planner's last reason for keeping the window
+}
+
+// followSpace is for a node that does not lead.
+func (bs *Backups) followSpace(ctx context.Context, u *upkeep) {
+	if time.Since(u.term.space.ledAt) < briefBreak {
+		bs.spaceFacts(ctx, u, bs.Latest())
+		return
+	}
+	u.term.space = spaceTerm{}
+	u.refused.Store(nil)
 }
 
 // spaceFacts measures the store. It leaves out what only a survey tells.

@@ -158,6 +158,7 @@ func (c *crowded) restart() {
 	c.Publish(&node.Snapshot{})
 	c.keepUp(c.t.Context(), c.storeUpkeep)
 	c.Work.Wait()
+	c.storeUpkeep.term = upkeepTerm{}
 	c.shortenings = shortenings{}
 	c.shortenings.recall(c.Node)
 }
@@ -211,6 +212,32 @@ func TestWindowThinsSnapshotsFirst(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Elections neither hide a lasting shortage, nor make a leader forget that it has thinned the snapshots.
+func TestShortageLastsThroughElections(t *testing.T) {
+	for _, row := range []struct {
+		away time.Duration
+		want string
+	}{{20 * time.Second, oneDayLess}, {briefBreak + time.Minute, wholeWindow}} {
+		for _, isBucket := range []bool{false, true} {
+			withCrowded(t, isBucket, func(t *testing.T, c *crowded) {
+				for range 4 {
+					c.lacksFor(c.day/2, 4*time.Minute)
+					c.Publish(&node.Snapshot{})
+					c.pass(row.away)
+				}
+				c.holds(c.Store, row.want)
+			})
+		}
+	}
+	withCrowdedOf(t, 1<<10, true, func(t *testing.T, c *crowded) {
+		c.late = 25 * time.Minute
+		c.lacksFor(12<<10, 11*time.Minute)
+		c.restart()
+		c.lacksFor(12<<10, time.Hour)
+		c.holds(c.Store, wholeWindow)
+	})
 }
 
 // Only the part of a shortage that lasts is freed.

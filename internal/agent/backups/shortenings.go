@@ -74,7 +74,7 @@ func (s *shortenings) add(more ...cluster.Shortening) {
 
 // journal writes the missing journal entries in the background. A store that refuses gets them later.
 func (s *shortenings) journal(ctx context.Context, write func(context.Context, cluster.Shortening) error) {
-	missing := slices.DeleteFunc(s.all(), func(made cluster.Shortening) bool { return made.Journalled })
+	missing := slices.DeleteFunc(s.all(), func(made cluster.Shortening) bool { return !made.AwaitsJournal() })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if write == nil || len(missing) == 0 || time.Since(s.triedAt) < journalAgain {

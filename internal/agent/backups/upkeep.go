@@ -97,12 +97,13 @@ func (bs *Backups) keepUp(ctx context.Context, u *upkeep) {
 	t := &u.term
 	bs.shortenings.hear(bs.Latest().Observation.Reports)
 	if !bs.Latest().Report.Keeper {
-		*t = upkeepTerm{}
-		u.refused.Store(nil)
+		*t = upkeepTerm{space: t.space}
+		bs.followSpace(ctx, u)
 		u.settled.Store(false)
 		u.shortened.Store(nil)
 		return
 	}
+	t.space.ledAt = time.Now()
 	bs.recordRules(ctx, u)
 	defer bs.shortenings.journal(ctx, bs.Shortened)
 	facts, cause := bs.upkeepFacts(ctx, u, plan.UpkeepIdle)
@@ -126,6 +127,7 @@ func (bs *Backups) keepUp(ctx context.Context, u *upkeep) {
 		t.retry.extend()
 	}
 	t.ran, t.due = time.Now(), time.Now().Add(upkeepEvery)
+	t.space.ledAt = t.ran
 	t.space.look.extend()
 }
 

@@ -67,15 +67,15 @@ func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
 		return err
 	}
 	u.term.unsaved = true
-	u.term.space.freedAt, u.term.space.look, u.term.space.keptWhy = time.Now(), backoff{}, ""
-	if step.Lost == 0 {
-		bs.Log.Info("thinned the snapshots of the backup window; every second can still be restored",
-			"store", u.st.String(), "bytes", step.Bytes, "reason", decision.Reason)
-		return err
-	}
+	u.term.space.look, u.term.space.keptWhy = backoff{}, ""
 	made := cluster.Shortening{Store: u.st.String(), Epoch: plan.OwnCharter(bs.Latest().Observation).Epoch, At: time.Now().UTC(),
 		From: step.From, To: step.To, Lost: step.Lost, Bytes: step.Bytes, Reason: decision.Reason}
-	bs.Log.Warn("shortened the backup window: " + made.String())
+	if made.OnlyThins() {
+		bs.Log.Info("thinned the snapshots of the backup window; every second can still be restored",
+			"store", made.Store, "bytes", made.Bytes, "reason", made.Reason)
+	} else {
+		bs.Log.Warn("shortened the backup window: " + made.String())
+	}
 	bs.shortenings.add(made)
 	return err
 }
