@@ -33,7 +33,11 @@ func storeTrouble(reports []cluster.Report, keeper cluster.Report) string {
 	if since.IsZero() { // the store is not to blame
 		return fmt.Sprintf("the Raft log is not being backed up: %s (reported by %s)", by.Log.Unable, by.Name)
 	}
-	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(since), by.Log.Unable, by.Name)
+	state := "unavailable"
+	if by.Log.UnableKind.FullStore != "" {
+		state = "full"
+	}
+	return fmt.Sprintf("the store has been %s since %s, so backups are not being written: %s (reported by %s)", state, clock(since), by.Log.Unable, by.Name)
 }
 
 func keeperOnStore(k cluster.Report) string {

@@ -27,6 +27,7 @@ func TestStoreTrouble(t *testing.T) {
 		"the keeper":                         {changes(at("a", looks)), "the store has been unavailable since 2026-11-21T11:59:15Z, so backups are not being written: not a directory (reported by a)"},
 		"the keeper, and nobody else can":    {changes(at("a", looks), at("b", fails)), "the store has been unavailable since 2026-11-21T11:59:15Z, so backups are not being written: writing: not a directory (reported by b)"},
 		"another stored something since":     {changes(at("b", ships("writing: x", earlier, began))), "the store has been unavailable since 2026-11-21T11:59:15Z, so backups are not being written: writing: x (reported by b)"},
+		"it is full":                         {changes(at("b", fails), at("b", func(r *cluster.Report) { r.Log.UnableKind.FullStore = "s3://b" })), "the store has been full since 2026-11-21T11:59:15Z, so backups are not being written: writing: not a directory (reported by b)"},
 		"another can ship":                   {changes(at("b", fails), at("c", ships("", time.Time{}, began))), ""},
 		"who does not ship any more":         {changes(at("b", fails), at("b", func(r *cluster.Report) { r.Log.Shipping = false })), ""},
 		"its log lacks an entry":             {changes(at("b", fails), at("b", func(r *cluster.Report) { r.Log.Hole = true })), ""},

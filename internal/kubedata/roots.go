@@ -203,5 +203,5 @@ func (f *finder) notFound(t Target) error {
 			text += "\n  " + f.ref(n).String()
 		}
 	}
-	return errors.New(text + "\n`quorate undelete` lists deletions, and with --at TIME earlier ones")
+	return errors.New(text + "\n`quorate undelete` lists the latest deletions, and `quorate undelete --at \"7d ago\"` those of the week")
 }

@@ -44,7 +44,7 @@ var actions = map[control.Code][]Action{
 	control.CodeStoreRolledBack: {
 		say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},
 	control.CodeStoreFailing: {
-		doctor("Restore access to the store. etcd keeps serving, but new writes may exist only on the members' disks. Check the store from the node that reports it:"),
+		doctor("Restore access to the store, or add space if it is full. etcd keeps serving, but new writes may exist only on the members' disks. Check the store from the node that reports it:"),
 		snapshotNow("When it works again, take a snapshot:")},
 	control.CodeStoreUnconditional: {
 		say("Upgrade or replace the store with one whose create-if-absent is atomic. Then restart the agents one at a time. Automatic recovery is off until then.")},

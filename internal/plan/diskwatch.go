@@ -8,8 +8,8 @@ import (
 const (
 	// ShortageLasts is how long a shortage must last before the window gives way.
 	ShortageLasts = 10 * time.Minute
-	// othersRemembered covers two surveys of a store whose log grows.
-	othersRemembered = time.Hour
+	// surveysRemembered covers two surveys of a store whose log grows.
+	surveysRemembered = time.Hour
 	// fullFor tells a full file system from one that a snapshot fills just before it fails.
 	fullFor = time.Minute
 	// unseenCounts is how long freed space counts although the file system does not show it, as when
@@ -31,19 +31,28 @@ type StoreDisk struct {
 	// Watched is how long it has been measured. MostFree and LeastLacksInodes are of the last ShortageLasts.
 	Watched                    time.Duration
 	MostFree, LeastLacksInodes int64
-	// Size is the store's, at its last survey. OwnFree is what would be free if only the store had grown lately.
-	Size, OwnFree int64
+	// Size is the store's, at its last survey. Surveys are the recent ones, oldest first.
+	Size    int64
+	Surveys []DiskSurvey
 	// FullAt is when the file system last had no space for backups, after fullFor without.
 	FullAt time.Time
 }
 
+// DiskSurvey is the free space and the store's size at one time.
+type DiskSurvey struct {
+	At         time.Time
+	Free, Size int64
+}
+
 // DiskWatch turns measurements into a StoreDisk. The zero value has seen nothing.
 type DiskWatch struct {
-	since              time.Time
-	free, inodes, room peaks // room is the free space plus the store's size
-	size               int64
-	isSurveyed         bool
-	fullSince, fullAt  time.Time
+	since             time.Time
+	free, inodes      peaks
+	fullSince, fullAt time.Time
+
+	size        int64
+	surveys     []DiskSurvey
+	isSurveyNew bool // it awaits its measurement
 
 	last    int64 // the latest measurement of Free
 	unseen  int64 // freed, and not yet shown
@@ -51,13 +60,8 @@ type DiskWatch struct {
 	freedAt time.Time
 }
 
-// Surveyed takes the store's size. The first one counts for the earlier measurements too, because it is no growth.
-func (w *DiskWatch) Surveyed(size int64) {
-	if !w.isSurveyed {
-		w.room.raise(size)
-	}
-	w.size, w.isSurveyed = size, true
-}
+// Surveyed takes the store's size.
+func (w *DiskWatch) Surveyed(size int64) { w.size, w.isSurveyNew = size, true }
 
 // Freeing takes the size of a deletion that is about to begin.
 func (w *DiskWatch) Freeing(now time.Time, bytes int64) {
@@ -90,11 +94,16 @@ func (w *DiskWatch) Measured(now time.Time, room StoreRoom, snapshot int64) Stor
 		w.unseen = 0
 	}
 	room.Free += w.unseen
-	w.free = w.free.with(now, room.Free, ShortageLasts)
-	w.inodes = w.inodes.with(now, -room.LacksInodes, ShortageLasts)
-	w.room = w.room.with(now, room.Free+w.size, othersRemembered)
+	w.free = w.free.with(now, room.Free)
+	w.inodes = w.inodes.with(now, -room.LacksInodes)
+	if w.isSurveyNew {
+		w.surveys, w.isSurveyNew = append(w.surveys, DiskSurvey{now, room.Free, w.size}), false
+	}
+	for len(w.surveys) > 0 && now.Sub(w.surveys[0].At) > surveysRemembered {
+		w.surveys = w.surveys[1:]
+	}
 	return StoreDisk{StoreRoom: room, Watched: now.Sub(w.since), MostFree: w.free[0].value, LeastLacksInodes: -w.inodes[0].value,
-		Size: w.size, OwnFree: w.room[0].value - w.size, FullAt: w.fullAt}
+		Size: w.size, Surveys: w.surveys, FullAt: w.fullAt}
 }
 
 func (w *DiskWatch) noteFull(now time.Time, isFull bool) {
@@ -108,7 +117,7 @@ func (w *DiskWatch) noteFull(now time.Time, isFull bool) {
 	}
 }
 
-// peaks are the recent samples that no later one has reached, so the first is the highest.
+// peaks are the samples of the last ShortageLasts that no later one has reached, so the first is the highest.
 type peaks []peak
 
 type peak struct {
@@ -122,7 +131,7 @@ func (p peaks) raise(by int64) {
 	}
 }
 
-func (p peaks) with(now time.Time, value int64, span time.Duration) peaks {
-	p = slices.DeleteFunc(p, func(old peak) bool { return old.value <= value || now.Sub(old.at) > span })
+func (p peaks) with(now time.Time, value int64) peaks {
+	p = slices.DeleteFunc(p, func(old peak) bool { return old.value <= value || now.Sub(old.at) > ShortageLasts })
 	return append(p, peak{now, value})
 }

@@ -34,7 +34,7 @@ func weekOfSteps(f *UpkeepFacts) {
 func diskWith(free int64) upkeepChange {
 	return func(f *UpkeepFacts) {
 		free := free * megabyte
-		f.Space.Disk = StoreDisk{StoreRoom: StoreRoom{Total: 2000 * megabyte, Free: free}, Watched: time.Hour, MostFree: free, OwnFree: free, Size: 100 * megabyte}
+		f.Space.Disk = StoreDisk{StoreRoom: StoreRoom{Total: 2000 * megabyte, Free: free}, Watched: time.Hour, MostFree: free, Size: 100 * megabyte}
 		f.Space.Kept = f.Space.Disk.Size
 	}
 }
@@ -68,7 +68,11 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 	hasLasted := func(f *UpkeepFacts) { f.Run.ShortageHasLasted = true }
 	noTest := func(f *UpkeepFacts) { f.Space.TestRefused = true }
 	had := func(free int64) upkeepChange { return func(f *UpkeepFacts) { f.Space.Disk.MostFree = free * megabyte } }
-	others := func(f *UpkeepFacts) { f.Space.Disk.OwnFree = f.Space.Disk.MostFree }
+	surveyed := func(free, size int64) upkeepChange {
+		return func(f *UpkeepFacts) {
+			f.Space.Disk.Surveys = append(f.Space.Disk.Surveys, DiskSurvey{Free: free * megabyte, Size: size * megabyte})
+		}
+	}
 	inodes := func(now, least int64) upkeepChange {
 		return func(f *UpkeepFacts) { f.Space.Disk.LacksInodes, f.Space.Disk.LeastLacksInodes = now, least }
 	}
@@ -119,10 +123,12 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 		"the window then keeps its size":     {with(diskWith(150), etcdsDisk, grownBy(15)), "20: " + diskIsEtcds},
 		"it may grow up to the fifth":        {with(diskWith(295), etcdsDisk, grownBy(50)), "10: " + diskIsEtcds},
 		"a restore needs more than a fifth":  {with(diskWith(395), etcdsDisk, grownBy(50), func(f *UpkeepFacts) { f.Space.Restore = 400 * megabyte }), "10: " + diskIsEtcds},
-		"its own growth does not wait":       {with(diskWith(295), etcdsDisk, grownBy(50), had(345), lately), "10: " + diskIsEtcds},
-		"that of others does":                {with(diskWith(295), etcdsDisk, grownBy(5), had(345), others), young},
+		"its own growth does not wait":       {with(diskWith(295), etcdsDisk, grownBy(50), had(345), surveyed(345, 100), surveyed(295, 150), lately), "10: " + diskIsEtcds},
+		"nor beside files that came lately":  {with(diskWith(295), etcdsDisk, grownBy(15), had(900), surveyed(900, 100), surveyed(310, 100)), "10: " + diskIsEtcds},
+		"it answers only for its part":       {with(diskWith(70), etcdsDisk, grownBy(15), had(310), surveyed(310, 100)), "10: " + diskIsEtcds},
+		"that of others does":                {with(diskWith(295), etcdsDisk, grownBy(5), had(345), surveyed(345, 100), surveyed(295, 105)), young},
 		"a new leader has seen neither":      {with(diskWith(295), etcdsDisk, grownBy(5), lately), young},
-		"own growth waits on another's disk": {with(diskWith(125), grownBy(50), had(175)), young},
+		"own growth waits on another's disk": {with(diskWith(125), grownBy(50), had(175), surveyed(175, 100)), young},
 
 		"a full bucket is thinned at once":   {with(full), "20: " + storeIsFull},
 		"and then loses the smallest step":   {with(noSnapshots, thinned), "25: " + storeIsFull},

@@ -137,11 +137,20 @@ func (d StoreDisk) lastingLack(line int64) (lack int64) {
 	if d.Watched >= ShortageLasts {
 		lack = line - d.MostFree
 	}
-	hasJustCrossed := d.MostFree >= line
-	if d.Reserved > 0 && hasJustCrossed {
-		lack = line - d.OwnFree
+	if d.Reserved > 0 {
+		lack = max(lack, d.ownLack(line))
 	}
 	return lack
+}
+
+// ownLack returns what would be lacking if only the store had grown since it was last surveyed above the line.
+func (d StoreDisk) ownLack(line int64) int64 {
+	for _, s := range slices.Backward(d.Surveys) {
+		if s.Free >= line {
+			return line - max(d.Free, s.Free-(d.Size-s.Size))
+		}
+	}
+	return 0
 }
 
 // keepsRefusing needs a recent refusal. One does not count if a full file system explains it, because that is

@@ -23,7 +23,7 @@ func (d *directory) sparing(ctx context.Context, key string, w io.Writer) io.Wri
 	}
 	return reserve.Rule(func(dir string, need int64) error {
 		if err := reserve.RuleOf(ctx)(dir, need); err != nil {
-			return fmt.Errorf("%w; move the store to another disk, add space, or lower the --backup-keep settings", err)
+			return fmt.Errorf("%w; move the store to another disk, or add space", err)
 		}
 		return nil
 	}).Writer(w, d.root)

@@ -127,6 +127,6 @@ func (u *upkeep) stoppedNotice() error {
 	if t.log.Any() {
 		what = "backups"
 	}
-	return fmt.Errorf("%s to %s have stopped, because it is full; the backup window is kept for now, because %s; add space, or lower --backup-window",
+	return fmt.Errorf("%s to %s have stopped, because it is full; the backup window is kept for now, because %s; add space to it",
 		what, u.st, t.keptWhy)
 }
