@@ -40,7 +40,11 @@ func (s StoreSpace) stepFor(needs []spaceNeed) (step int, why string) {
 	step = -1
 	for _, need := range needs {
 		meets := func(w WindowStep) bool { return w.Bytes >= need.bytes && w.Objects >= need.inodes }
-		if i := slices.IndexFunc(s.Steps, meets); i > step && s.whole().Bytes >= need.bytesNow {
+		i := slices.IndexFunc(s.Steps, meets)
+		if need.onlyKeepsSize && i >= 0 && s.Steps[i].Lost > 0 && s.Steps[i].Bytes > need.bytes {
+			i--
+		}
+		if i > step && s.whole().Bytes >= need.bytesNow {
 			step, why = i, need.why
 		}
 	}
@@ -48,18 +52,25 @@ func (s StoreSpace) stepFor(needs []spaceNeed) (step int, why string) {
 }
 
 // mayLose limits the loss while writes fail, because nothing then shows that a deletion helps. If the
-// snapshots are so far apart that no step is small enough, the smallest is taken once a day.
+// snapshots are too far apart for that limit, the time between two of them goes once a day.
 func (f UpkeepFacts) mayLose(i int) bool {
 	s, step := f.Space, f.Space.Steps[i]
 	writesFail := s.HasStopped() || s.Packs.Any() || s.Disk.Free < 0
 	if !writesFail || step.Lost == 0 {
 		return true
 	}
-	lost := s.lostToday(f.Now)
-	isSmallest := i == 0 || s.Steps[i-1].Lost == 0
-	isWithinLimit := lost+step.Lost <= min(f.Policy.Window, lost+step.Of)/windowParts
-	return isWithinLimit || isSmallest && lost == 0
+	today := s.lostToday(f.Now)
+	limit := dailyLimit(f.Policy.Window, today+step.Of)
+	besides := today // what goes besides the last stretch of this step
+	if i > 0 {
+		besides += s.Steps[i-1].Lost
+	}
+	isOneStretch := besides <= limit/24 // a few minutes before it, as in a new cluster, must not stop backups for a day
+	return today+step.Lost <= limit || isOneStretch
 }
+
+// dailyLimit is a seventh of the window, or of the time that it holds if that is less.
+func dailyLimit(window, held time.Duration) time.Duration { return min(window, held) / windowParts }
 
 // lostToday adds up the last day's shortenings since the store last took a snapshot.
 func (s StoreSpace) lostToday(now time.Time) (lost time.Duration) {

@@ -24,7 +24,7 @@ func mutantChecks() (all []mutantCheck) {
 		wrong(sizeToKeepRows(), askSizeToKeep), wrong(diskWatchRows(), askDiskWatch), wrong(windowStepsRows(), askWindowSteps),
 		func() bool { return len(wrongFenceReads()) > 0 }, func() bool { return len(wrongEdges()) > 0 })
 	for _, check := range []func(failer){checkRefusals, checkPackable, checkPackingWaits, checkWindowOfAFewHoursHasSteps, checkWindowBoundsAReplay,
-		checkUnreadManifestKeepsItsLog, checkWindowStaysSmall, checkSnapshotSpacing, checkWindowAndWrongClocks, checkWindowProperties} {
+		checkUnreadManifestKeepsItsLog, checkWindowStaysSmall, checkThinningLeavesAPlaceToCut, checkSnapshotSpacing, checkWindowAndWrongClocks, checkWindowProperties} {
 		all = append(all, func() bool { check(panicker{}); return false })
 	}
 	for sample := range slices.Chunk(sampled(), 100) {

@@ -61,6 +61,8 @@ type spaceNeed struct {
 	why           string
 	bytes, inodes int64 // what is lacking permanently
 	bytesNow      int64 // what it would take to end the shortage now
+	// onlyKeepsSize says that the shortage stays anyway, so it is not worth more history than bytes.
+	onlyKeepsSize bool
 }
 
 // spaceLine is an amount that should be free beyond etcd's reserve.
@@ -112,10 +114,13 @@ func (s StoreSpace) lastingNeeds(now time.Time) (needs []spaceNeed) {
 	for _, l := range s.lines() {
 		need := spaceNeed{why: l.why, bytes: d.lastingLack(l.free), bytesNow: l.free - d.Free}
 		if l.why == diskIsEtcds { // the store answers only for its own growth there
-			need.bytes = min(need.bytes, d.Size-s.Kept)
+			grown := d.Size - s.Kept
+			need.onlyKeepsSize = grown < need.bytes
+			need.bytes = min(need.bytes, grown)
 			need.bytesNow = need.bytes
 		}
-		if need.bytes > 0 {
+		cannotGrow := need.onlyKeepsSize && d.Free < 0
+		if need.bytes > 0 && !cannotGrow {
 			needs = append(needs, need)
 		}
 	}

@@ -12,6 +12,8 @@ type WindowStep struct {
 	// Spacing and Floor are the values for Inventory.
 	Spacing time.Duration
 	Floor   cluster.Backup
+	// Spared is the key of the snapshot up to which a day's limit lets the window go. Thinning leaves it as a place to cut.
+	Spared string
 	// From and To bound the times that could no longer be restored. Lost is their total, and 0 if the
 	// step only thins snapshots. Of is the total that the window holds now.
 	From, To time.Time
@@ -23,27 +25,43 @@ type WindowStep struct {
 // Apply returns the inventory for which Expire names the step's deletions.
 func (s WindowStep) Apply(in Inventory) Inventory {
 	in.Spacing, in.Floor = s.Spacing, s.Floor
+	in.Starts = append(slices.Clip(in.Starts), s.Spared)
 	return in
 }
 
 // WindowSteps returns the steps, smallest first. They thin the snapshots, and then cut off the oldest end.
 func WindowSteps(in Inventory, policy Retention) (steps []WindowStep) {
+	within := inWindow(in, policy.Window)
+	before := restorableAfter(within, in.Chains, Expire(in, policy))
+	spared := dailyCut(within, before, policy.Window)
 	for _, spacing := range spacings[1:] {
-		steps = append(steps, WindowStep{Spacing: spacing})
+		steps = append(steps, WindowStep{Spacing: spacing, Spared: spared})
 	}
-	thinnest := WindowStep{Spacing: noSpacing}
+	thinnest := WindowStep{Spacing: noSpacing, Spared: spared}
 	steps = append(steps, thinnest)
-	within, thinned := inWindow(in, policy.Window), Expire(thinnest.Apply(in), policy)
+	thinned := Expire(thinnest.Apply(in), policy)
 	for _, b := range within {
 		if !thinned.deletes(b) {
-			steps = append(steps, WindowStep{Spacing: noSpacing, Floor: b})
+			steps = append(steps, WindowStep{Spacing: noSpacing, Floor: b, Spared: spared})
 		}
 	}
-	before := restorableAfter(within, in.Chains, Expire(in, policy))
 	for i := range steps {
 		steps[i].countLoss(within, before, restorableAfter(within, in.Chains, Expire(steps[i].Apply(in), policy)))
 	}
 	return steps
+}
+
+// dailyCut returns the key of the last snapshot before which at most dailyLimit can be restored.
+func dailyCut(within []cluster.Backup, restorable []bool, window time.Duration) (key string) {
+	nothing := make([]bool, len(within))
+	for i, b := range within {
+		var upTo WindowStep
+		upTo.countLoss(within, restorable, slices.Concat(nothing[:i], restorable[i:]))
+		if upTo.Lost <= dailyLimit(window, upTo.Of) {
+			key = b.Key
+		}
+	}
+	return key
 }
 
 func (e Expiry) deletes(b cluster.Backup) bool {

@@ -52,6 +52,24 @@ func checkSnapshotSpacing(t failer) {
 	}
 }
 
+func TestThinningLeavesAPlaceToCut(t *testing.T) { checkThinningLeavesAPlaceToCut(t) }
+
+// The window's first day is only a part of one. A full store must still be able to give up its daily limit.
+func checkThinningLeavesAPlaceToCut(t failer) {
+	a := newAgeing()
+	a.runSized(7*aDay+9*time.Hour, 10)
+	a.Inventory = WindowSteps(a.Inventory, weekOfLog)[len(spacings)-1].Apply(a.Inventory)
+	a.prune(weekOfLog)
+	a.Spacing, a.Starts = 0, nil
+	var lost []float64
+	for _, s := range WindowSteps(a.Inventory, weekOfLog) {
+		lost = append(lost, s.Lost.Hours())
+	}
+	if got := fmt.Sprint(slices.Compact(lost)[:4]); got != "[0 3 24 27]" {
+		t.Errorf("the first steps lose %s hours", got)
+	}
+}
+
 func TestWindowSteps(t *testing.T) { checkAs(t, windowStepsRows(), askWindowSteps) }
 
 // askWindowSteps prints each different step: the snapshots that go, and the hours before noon that are lost.

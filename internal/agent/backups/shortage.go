@@ -27,7 +27,7 @@ type spaceTerm struct {
 	ledAt      time.Time // when this node last led
 	disk       plan.DiskWatch
 	log, packs plan.Refusals
-	logMark    string
+	logEnd     cluster.LogEnd // the farthest that was reported
 	freedAt    time.Time
 	kept       int64
 
@@ -49,7 +49,7 @@ func (bs *Backups) followSpace(ctx context.Context, u *upkeep) {
 // spaceFacts measures the store. It leaves out what only a survey tells.
 func (bs *Backups) spaceFacts(ctx context.Context, u *upkeep, now *node.Snapshot) plan.StoreSpace {
 	t, etcd := &u.term.space, now.Observation.Etcd.Value()
-	t.noteLog(isReportedFull(now, u.st), bs.loggedMark(now), bs.Copy != nil)
+	t.noteLog(isReportedFull(now, u.st), bs.logEnd(now), bs.Copy != nil)
 	s := plan.StoreSpace{
 		Log:         t.log,
 		Packs:       t.packs,
@@ -84,15 +84,18 @@ func (bs *Backups) spaceFacts(ctx context.Context, u *upkeep, now *node.Snapshot
 }
 
 // noteLog follows the shipper's refusals. With two stores, the log's end also moves while one of them refuses.
-func (t *spaceTerm) noteLog(isRefused bool, mark string, hasTwoStores bool) {
-	wasStored := mark != t.logMark && !(hasTwoStores && isRefused)
+func (t *spaceTerm) noteLog(isRefused bool, end cluster.LogEnd, hasTwoStores bool) {
+	hasGrown := t.logEnd.Before(end)
+	if hasGrown {
+		t.logEnd = end
+	}
+	wasStored := hasGrown && !(hasTwoStores && isRefused)
 	if wasStored || time.Since(t.log.Last) >= refusalFades {
 		t.log = plan.Refusals{}
 	}
 	if isRefused {
 		t.log = t.log.Add(time.Now())
 	}
-	t.logMark = mark
 }
 
 // isReportedFull goes by the node that ships, which keeps trying. Another's failure may be old.

@@ -353,14 +353,15 @@ func TestWindowKeepsItsSizeOnEtcdsDisk(t *testing.T) {
 				return reserve.Room{Total: row.total, Reserved: 1, Free: row.total/6 - c.lack(0)}, true
 			}
 			c.lacksFor(0, time.Hour)
-			c.keeps(allHours)
-			named := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: c.taken[0].At, Name: "second"}
-			_, err := backup.Take(t.Context(), withNoise{2, 4 << 10}, c.Store, named)
-			c.ok(err)
-			for range 3 { // and each new leader keeps the same size
-				c.lacksFor(0, time.Hour)
-				c.restart()
+			for i := range 3 { // together they take a little more than a day
+				c.keeps(allHours)
+				named := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: c.taken[0].At, Name: fmt.Sprint("named", i)}
+				_, err := backup.Take(t.Context(), withNoise{atRevision(2 + i), int(c.day * 2 / 5)}, c.Store, named)
+				c.ok(err)
+				c.lacksFor(0, 20*time.Minute)
 			}
+			c.restart()
+			c.lacksFor(0, time.Hour)
 			c.keeps(time.Duration(row.hours))
 		})
 	}

@@ -36,9 +36,6 @@ func (r *upkeepRun) shorten(ctx context.Context) error {
 	facts.Space.Steps = steps
 	if t.kept == 0 { // this leader has not surveyed the store before
 		facts.Space.Kept = facts.Space.Disk.Size
-		if record := r.bs.shortening(ctx, r.u); facts.Now.Before(record.Until) {
-			facts.Space.Kept = max(facts.Space.Kept, record.Size)
-		}
 	}
 	t.kept = facts.Space.SizeToKeep()
 	facts.Space.Kept = t.kept
@@ -59,7 +56,6 @@ func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
 	d := r.current.Shortened(ctx, step)
 	before, logGone := u.shortened.Load(), r.deleted.Load()
 	record := bs.shortening(ctx, u).After(step, d, r.policy.Window)
-	record.Size = u.term.space.kept
 	u.shortened.Store(&record) // first, so that nothing is copied back
 	err := r.delete(ctx, plan.UpkeepShortening, d)
 	if err != nil && r.deleted.Load() == logGone && !r.mayHaveDeleted(ctx, d, err) {

@@ -74,8 +74,6 @@ type Shortening struct {
 	Until time.Time `json:"until"`           // when the window has its full length again
 	// Thinned is the key of the newest snapshot that went.
 	Thinned string `json:"thinned,omitempty"`
-	// Size is the last result of plan.StoreSpace.SizeToKeep. Without it, each new leader would keep a step less.
-	Size int64 `json:"size,omitempty"`
 }
 
 // After returns the record after a further step.
