@@ -105,7 +105,7 @@ func TestWholeWindow(t *testing.T) {
 			r.put(web)
 			r.del(web)
 			r.hours(20)
-			r.undelete("cm/settings", "", "since 2000-01-05T21:00:00Z", "the snapshots since 2000-01-01T00:00:00Z show none either", "created and deleted between two", "--at TIME")
+			r.undelete("cm/settings", "", "since 2000-01-05T21:00:00Z", "the snapshots since 2000-01-01T00:00:00Z show none either", "created and deleted between two", `--at "7d ago"`)
 			r.undelete("deploy/web", "web")
 		},
 		"such an object after an older deletion": func(r *rig) {
