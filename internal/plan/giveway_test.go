@@ -30,16 +30,16 @@ func weekOfSteps(f *UpkeepFacts) {
 	}
 }
 
-// diskWith has had that many MiB free for long. It should have 130, and backups need 33.
+// diskWith has had that many MiB free for long. Backups need 130, and the store stops growing at 324.
 func diskWith(free int64) upkeepChange {
 	return func(f *UpkeepFacts) {
 		free := free * megabyte
 		f.Space.Disk = StoreDisk{StoreRoom: StoreRoom{Total: 2000 * megabyte, Free: free}, Watched: time.Hour, MostFree: free, Size: 100 * megabyte}
-		f.Space.Kept = f.Space.Disk.Size
+		f.Space.Kept, f.Space.Snapshot = f.Space.Disk.Size, 98*megabyte
 	}
 }
 
-// etcdsDisk should have 301 MiB free beyond the reserve.
+// etcdsDisk should have 398 MiB free beyond the reserve.
 func etcdsDisk(f *UpkeepFacts) { f.Space.Disk.Reserved = 100 * megabyte }
 
 func grownBy(n int64) upkeepChange { return func(f *UpkeepFacts) { f.Space.Disk.Size += n * megabyte } }
@@ -66,6 +66,7 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 	lately := func(f *UpkeepFacts) { f.Space.Disk.Watched = ShortageLasts - time.Second }
 	lookLater := func(f *UpkeepFacts) { f.Run.Look = noon.Add(time.Second) }
 	hasLasted := func(f *UpkeepFacts) { f.Run.ShortageHasLasted = true }
+	small := func(f *UpkeepFacts) { f.Space.Snapshot = megabyte }
 	noTest := func(f *UpkeepFacts) { f.Space.TestRefused = true }
 	had := func(free int64) upkeepChange { return func(f *UpkeepFacts) { f.Space.Disk.MostFree = free * megabyte } }
 	surveyed := func(free, size int64) upkeepChange {
@@ -98,26 +99,29 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 		"packing yields to a shortening":   {with(packing, hasLasted), "wait: the store is short of space"},
 		"a tight disk may still be packed": {with(packing, diskWith(100)), "pack: the old log may be packed"},
 
-		"a bucket with space":            {with(), enough},
-		"a disk with space":              {with(diskWith(130)), enough},
-		"thinning comes first":           {with(diskWith(125)), "10: " + diskIsTight},
-		"and then the oldest days":       {with(diskWith(70)), "60: " + diskIsTight},
-		"a disk shows what was freed":    {with(diskWith(125), lost(time.Hour, time.Minute)), "10: " + diskIsTight},
-		"a new leader watches first":     {with(diskWith(125), lately), young},
-		"other files came a minute ago":  {with(diskWith(125), had(500)), young},
-		"only what lasts is freed":       {with(diskWith(70), had(125)), "10: " + diskIsTight},
-		"the window is too small":        {with(diskWith(40)), useless},
-		"it has just become so":          {with(diskWith(40), had(125)), useless},
-		"it can keep backups going":      {with(diskWith(20)), "20: " + diskIsTight},
-		"it holds nothing":               {with(diskWith(125), func(f *UpkeepFacts) { f.Space.Steps = nil }), useless},
-		"inodes":                         {with(diskWith(500), inodes(15, 15)), "20: " + fewInodes},
-		"too many inodes":                {with(diskWith(500), inodes(900, 900)), useless},
-		"inodes since a minute":          {with(diskWith(500), inodes(15, 0)), young},
-		"inodes under a new leader":      {with(diskWith(500), inodes(15, 15), lately), young},
-		"a restore test needs the space": {with(diskWith(250), etcdsDisk, noTest), "10: " + testIsTight},
-		"it runs on another disk":        {with(diskWith(250), noTest), enough},
-		"the highest line that it can":   {with(diskWith(20), etcdsDisk, noTest), "20: " + diskIsTight},
-		"two lines that it can":          {with(diskWith(70), etcdsDisk, grownBy(5)), "60: " + diskIsTight},
+		"a bucket with space":               {with(), enough},
+		"a disk with space":                 {with(diskWith(324)), enough},
+		"other files have taken the margin": {with(diskWith(300)), young},
+		"the store does not grow into it":   {with(diskWith(300), grownBy(50)), "25: " + diskIsTight},
+		"thinning comes first":              {with(diskWith(125)), "10: " + diskIsTight},
+		"and then the oldest days":          {with(diskWith(70)), "60: " + diskIsTight},
+		"a disk shows what was freed":       {with(diskWith(125), lost(time.Hour, time.Minute)), "10: " + diskIsTight},
+		"a new leader watches first":        {with(diskWith(125), lately), young},
+		"other files came a minute ago":     {with(diskWith(125), had(500)), young},
+		"only what lasts is freed":          {with(diskWith(70), had(125)), "10: " + diskIsTight},
+		"the window is too small":           {with(diskWith(15)), useless},
+		"it can just make backups resume":   {with(diskWith(40)), "60: " + diskIsTight},
+		"it has just become so":             {with(diskWith(15), had(125)), useless},
+		"it can keep backups going":         {with(diskWith(115)), "20: " + diskIsTight},
+		"it holds nothing":                  {with(diskWith(125), func(f *UpkeepFacts) { f.Space.Steps = nil }), useless},
+		"inodes":                            {with(diskWith(500), inodes(15, 15)), "20: " + fewInodes},
+		"too many inodes":                   {with(diskWith(500), inodes(900, 900)), useless},
+		"inodes since a minute":             {with(diskWith(500), inodes(15, 0)), young},
+		"inodes under a new leader":         {with(diskWith(500), inodes(15, 15), lately), young},
+		"a restore test needs the space":    {with(diskWith(250), etcdsDisk, noTest), "10: " + testIsTight},
+		"it runs on another disk":           {with(diskWith(250), noTest), young},
+		"the highest line that it can":      {with(diskWith(115), etcdsDisk, noTest), "20: " + diskIsTight},
+		"two lines that it can":             {with(diskWith(70), etcdsDisk, grownBy(5)), "60: " + diskIsTight},
 
 		"others have taken the last fifth":    {with(diskWith(250), etcdsDisk), young},
 		"the window then keeps its size":      {with(diskWith(150), etcdsDisk, grownBy(15)), "20: " + diskIsEtcds},
@@ -125,16 +129,16 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 		"or exactly that":                     {with(diskWith(150), etcdsDisk, grownBy(30)), "30: " + diskIsEtcds},
 		"it has gained more than it holds":    {with(diskWith(150), etcdsDisk, grownBy(90)), useless},
 		"it cannot grow on a full disk":       {with(diskWith(-100), etcdsDisk, grownBy(15)), useless},
-		"its own growth fills the disk":       {with(diskWith(-1), etcdsDisk, grownBy(400), lately, surveyed(399, 100), func(f *UpkeepFacts) { f.Space.Steps = []WindowStep{{Bytes: 200 * megabyte}, {Bytes: 350 * megabyte}} }), "350: " + diskIsEtcds},
-		"it leaves the fifth if it can":       {with(diskWith(272), etcdsDisk, grownBy(50)), "30: " + diskIsEtcds},
-		"it may grow up to the fifth":         {with(diskWith(295), etcdsDisk, grownBy(50)), "10: " + diskIsEtcds},
-		"a restore needs more than a fifth":   {with(diskWith(395), etcdsDisk, grownBy(50), func(f *UpkeepFacts) { f.Space.Restore = 400 * megabyte }), "10: " + diskIsEtcds},
-		"its own growth does not wait":        {with(diskWith(295), etcdsDisk, grownBy(50), had(345), surveyed(345, 100), surveyed(295, 150), lately), "10: " + diskIsEtcds},
-		"nor beside files that came lately":   {with(diskWith(295), etcdsDisk, grownBy(15), had(900), surveyed(900, 100), surveyed(310, 100)), "10: " + diskIsEtcds},
-		"it answers only for its part":        {with(diskWith(70), etcdsDisk, grownBy(15), had(310), surveyed(310, 100)), "10: " + diskIsEtcds},
-		"that of others does":                 {with(diskWith(295), etcdsDisk, grownBy(5), had(345), surveyed(345, 100), surveyed(295, 105)), young},
-		"a new leader has seen neither":       {with(diskWith(295), etcdsDisk, grownBy(5), lately), young},
-		"own growth waits on another's disk":  {with(diskWith(125), grownBy(50), had(175), surveyed(175, 100)), young},
+		"its own growth fills the disk":       {with(diskWith(-1), etcdsDisk, grownBy(400), lately, surveyed(398, 100), func(f *UpkeepFacts) { f.Space.Steps = []WindowStep{{Bytes: 200 * megabyte}, {Bytes: 450 * megabyte}} }), "450: " + diskIsEtcds},
+		"it leaves the fifth if it can":       {with(diskWith(369), etcdsDisk, grownBy(50)), "30: " + diskIsEtcds},
+		"it may grow up to the fifth":         {with(diskWith(392), etcdsDisk, grownBy(50)), "10: " + diskIsEtcds},
+		"a restore needs more than a fifth":   {with(diskWith(492), etcdsDisk, grownBy(50), func(f *UpkeepFacts) { f.Space.Restore = 400 * megabyte }), "10: " + diskIsEtcds},
+		"its own growth does not wait":        {with(diskWith(392), etcdsDisk, grownBy(50), had(442), surveyed(442, 100), surveyed(392, 150), lately), "10: " + diskIsEtcds},
+		"nor beside files that came lately":   {with(diskWith(392), etcdsDisk, grownBy(15), had(900), surveyed(900, 100), surveyed(407, 100)), "10: " + diskIsEtcds},
+		"it answers only for its part":        {with(diskWith(70), etcdsDisk, grownBy(15), had(407), surveyed(407, 100)), "10: " + diskIsEtcds},
+		"that of others does":                 {with(diskWith(392), etcdsDisk, grownBy(5), had(442), surveyed(442, 100), surveyed(392, 105)), young},
+		"a new leader has seen neither":       {with(diskWith(392), etcdsDisk, grownBy(5), lately), young},
+		"own growth waits on another's disk":  {with(diskWith(300), grownBy(50), had(350), surveyed(350, 100)), young},
 
 		"a full bucket is thinned at once":           {with(full), "20: " + storeIsFull},
 		"and then loses the smallest step":           {with(noSnapshots, thinned), "25: " + storeIsFull},
@@ -151,12 +155,12 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 		"thinning is not":                            {with(full, lost(2*aDay, time.Hour)), "20: " + storeIsFull},
 		"the next day":                               {with(full, thinned, lost(aDay, aDay)), "25: " + storeIsFull},
 		"a snapshot has succeeded since":             {with(full, thinned, lost(aDay, time.Hour), func(f *UpkeepFacts) { f.Space.SnapshotAt = noon.Add(-time.Minute) }), "25: " + storeIsFull},
-		"a full disk loses a seventh":                {with(diskWith(-10)), "30: " + diskIsTight},
-		"a seventh of what the window holds":         {with(diskWith(-10), holds(4*aDay)), "25: " + diskIsTight},
-		"no step is that small":                      {with(diskWith(-10), holds(2*aDay)), "25: " + diskIsTight},
-		"a new cluster's first minutes do not count": {with(diskWith(-10), holds(2*aDay), func(f *UpkeepFacts) { f.Space.Steps[1].Lost = 10 * time.Minute }), "25: " + diskIsTight},
+		"a full disk loses a seventh":                {with(diskWith(-10), small), "30: " + diskIsTight},
+		"a seventh of what the window holds":         {with(diskWith(-10), small, holds(4*aDay)), "25: " + diskIsTight},
+		"no step is that small":                      {with(diskWith(-10), small, holds(2*aDay)), "25: " + diskIsTight},
+		"a new cluster's first minutes do not count": {with(diskWith(-10), small, holds(2*aDay), func(f *UpkeepFacts) { f.Space.Steps[1].Lost = 10 * time.Minute }), "25: " + diskIsTight},
 		"nor if they have just gone":                 {with(full, thinned, holds(2*aDay), lost(10*time.Minute, time.Hour)), "25: " + storeIsFull},
-		"nor after thinning":                         {with(diskWith(-10), holds(2*aDay), thinned), "25: " + diskIsTight},
+		"nor after thinning":                         {with(diskWith(-10), small, holds(2*aDay), thinned), "25: " + diskIsTight},
 	}
 }
 
@@ -175,7 +179,7 @@ func askSizeToKeep(f UpkeepFacts) string { return fmt.Sprint(f.Space.SizeToKeep(
 func sizeToKeepRows() map[string]rowOf[UpkeepFacts] {
 	tiny := func(f *UpkeepFacts) { f.Space.Disk.Size, f.Space.Kept = 2*megabyte, megabyte }
 	return map[string]rowOf[UpkeepFacts]{
-		"above the last fifth":             {upkeepOf(weekOfSteps, diskWith(301), etcdsDisk, grownBy(5)), "105"},
+		"above the last fifth":             {upkeepOf(weekOfSteps, diskWith(398), etcdsDisk, grownBy(5)), "105"},
 		"within it":                        {upkeepOf(weekOfSteps, diskWith(300), etcdsDisk, grownBy(5)), "100"},
 		"the window cannot make up for it": {upkeepOf(weekOfSteps, diskWith(300), etcdsDisk, grownBy(90)), "190"},
 		"there is no window yet":           {upkeepOf(diskWith(300), etcdsDisk, grownBy(5)), "105"},

@@ -10,6 +10,8 @@ import (
 const (
 	// testSpace is what a restore test needs beyond the database's size, with some log.
 	testSpace = 256 << 20
+	// leastLog is the space with which log shipping resumes.
+	leastLog = 2 << 20
 	// countedLate is how long a bucket may take to count deleted objects. MinIO's scanner may skip a
 	// folder for 16 rounds of a minute or more.
 	countedLate = 30 * time.Minute
@@ -69,6 +71,8 @@ type spaceNeed struct {
 type spaceLine struct {
 	why  string
 	free int64
+	// onlyStopsGrowth says that backups work below it, so the store gives up no more than it has grown.
+	onlyStopsGrowth bool
 }
 
 func (r StoreRoom) margin() int64 { return min(r.Total/10, 128<<20) }
@@ -82,19 +86,22 @@ func (s StoreSpace) lines() []spaceLine {
 	if d.Total == 0 {
 		return nil
 	}
-	all := []spaceLine{{diskIsTight, d.spaceForBackups(s.Snapshot)}, {diskIsTight, 2*s.Snapshot + d.margin()}}
-	if d.Reserved == 0 {
-		return all
+	all := []spaceLine{{why: diskIsTight, free: s.Snapshot + leastLog}, {why: diskIsTight, free: d.spaceForBackups(s.Snapshot)}}
+	if d.Reserved > 0 && s.TestRefused {
+		all = append(all, spaceLine{why: testIsTight, free: s.Database + testSpace})
 	}
-	if s.TestRefused {
-		all = append(all, spaceLine{testIsTight, s.Database + testSpace})
-	}
-	return append(all, spaceLine{diskIsEtcds, s.etcdsLine()})
+	return append(all, s.growthLine())
 }
 
-// etcdsLine is where the window stops growing on etcd's file system. kubelet begins to evict within the last fifth.
-func (s StoreSpace) etcdsLine() int64 {
-	return max(s.Disk.Total/5-s.Disk.Reserved, s.Restore) + s.Snapshot
+// growthLine is where the store stops growing. It leaves space for two snapshots, a pack and some log. On etcd's
+// file system it also leaves space for a restore, and the last fifth, within which kubelet begins to evict.
+func (s StoreSpace) growthLine() spaceLine {
+	d := s.Disk
+	line := spaceLine{why: diskIsTight, free: 2*s.Snapshot + d.margin(), onlyStopsGrowth: true}
+	if d.Reserved > 0 {
+		line.why, line.free = diskIsEtcds, max(line.free, max(d.Total/5-d.Reserved, s.Restore)+s.Snapshot)
+	}
+	return line
 }
 
 // IsShort reports a shortage, however young.
@@ -113,7 +120,7 @@ func (s StoreSpace) lastingNeeds(now time.Time) (needs []spaceNeed) {
 	d := s.Disk
 	for _, l := range s.lines() {
 		need := spaceNeed{why: l.why, bytes: d.lastingLack(l.free), bytesNow: l.free - d.Free}
-		if l.why == diskIsEtcds { // the store answers only for its own growth there
+		if l.onlyStopsGrowth {
 			grown := d.Size - s.Kept
 			need.onlyKeepsSize = grown < need.bytes
 			need.bytes = min(need.bytes, grown)
@@ -190,13 +197,13 @@ func (s StoreSpace) whole() (last WindowStep) {
 	return last
 }
 
-// SizeToKeep returns the size beyond which the store must not grow on etcd's file system. That is its size when
-// it reached etcdsLine, or when it last grew by more than the window could make up for. A store may always take
+// SizeToKeep returns the size beyond which the store must not grow. That is its size when
+// it reached growthLine, or when it last grew by more than the window could make up for. A store may always take
 // a hundredth of the file system, because deleting less protects nothing. It needs Steps.
 func (s StoreSpace) SizeToKeep() int64 {
 	d := s.Disk
 	isOutgrown := d.Size-s.Kept > s.whole().Bytes
-	if d.Free >= s.etcdsLine() || isOutgrown {
+	if d.Free >= s.growthLine().free || isOutgrown {
 		return max(d.Size, d.Total/100)
 	}
 	return max(s.Kept, d.Total/100)

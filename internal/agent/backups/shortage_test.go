@@ -32,7 +32,7 @@ type crowded struct {
 	isBucket bool
 	late     time.Duration // by which the store counts a deletion
 	lacks    int64         // bytes, if nothing had been deleted
-	line     int64         // the free space of a disk that lacks nothing
+	line     int64         // the free space that backups need
 	reserved int64
 	day      int64 // the size of a day's log and snapshot
 
@@ -68,7 +68,7 @@ func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*te
 		chains, err := chain.List(t.Context(), r.Store, 0)
 		r.ok(err)
 		snapshot := r.taken[40].StoredSize
-		c.day, c.line = snapshot+chains[0].Size()*24/int64(chains[0].Len()), 2*snapshot+diskSize/10
+		c.day, c.line = snapshot+chains[0].Size()*24/int64(chains[0].Len()), snapshot+diskSize/40
 		c.measure()
 		if !isBucket {
 			r.storeUpkeep.room = func(context.Context) (reserve.Room, bool) {
