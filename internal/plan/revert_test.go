@@ -91,6 +91,7 @@ func revertRows() map[string]row {
 		"its snapshot was just tried":                 {see(keeping(abc...), diverged, ledger(func(l *Ledger) { l.BackupTried = noon })), well},
 
 		"the store answers, and lists its log": {ended(data(1), listingFor(9*time.Second)), asking},
+		"the store does not answer":            {ended(data(1), listingFor(3*time.Second), func(o *Observation) { o.Process.ListingLog = false }), start},
 		"that listing does not end":            {ended(data(1), listingFor(10*time.Second)), start},
 
 		"two are behind, and the store is down":        {old(twoReverted, storeDown), yields},
