@@ -48,7 +48,8 @@ func (t timings) estimate(p replay.Plan) time.Duration {
 		entries := p.Last.Index - min(p.Base.Index, p.Last.Index)
 		fixed := time.Duration(p.Segments)*perSegment + time.Duration(entries)*perEntry
 		snapshot += float64(p.Base.Size) / openSpeed * slowness
-		applying = (fixed.Seconds() + float64(p.Bytes)/applySpeed) * slowness
+		// Applying hashes little and writes much, so a faster processor shortens only about half of it.
+		applying = (fixed.Seconds() + float64(p.Bytes)/applySpeed) * max(slowness, (1+slowness)/2)
 	}
 	// One core applies the log, while all of them read it.
 	log := max(applying, t.reading.Seconds()+applying/float64(t.cores))

@@ -21,6 +21,7 @@ func TestEstimate(t *testing.T) {
 		"a snapshot alone":          {database, timings{work: referenceWork, cores: 2}, 3300 * time.Millisecond},
 		"on a machine 3 x as fast":  {database, timings{work: referenceWork / 3, cores: 2}, 1100 * time.Millisecond},
 		"small, encrypted segments": {halfHour, timings{reading: 3500 * time.Millisecond, work: referenceWork, cores: 2}, 6 * time.Second},
+		"with SHA instructions":     {halfHour, timings{reading: 800 * time.Millisecond, work: referenceWork / 3, cores: 2}, 2400 * time.Millisecond},
 		"from a slow store":         {halfHour, timings{reading: time.Minute, work: referenceWork, cores: 2}, time.Minute},
 		"large segments":            {puts, timings{reading: 400 * time.Millisecond, work: referenceWork, cores: 2}, 4500 * time.Millisecond},
 	} {
