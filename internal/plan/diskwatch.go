@@ -38,10 +38,10 @@ type StoreDisk struct {
 	FullAt time.Time
 }
 
-// DiskSurvey is the free space and the store's size at one time.
+// DiskSurvey is the free space, etcd's reserve and the store's size at one time.
 type DiskSurvey struct {
-	At         time.Time
-	Free, Size int64
+	At                   time.Time
+	Free, Reserved, Size int64
 }
 
 // DiskWatch turns measurements into a StoreDisk. The zero value has seen nothing.
@@ -61,7 +61,10 @@ type DiskWatch struct {
 }
 
 // Surveyed takes the store's size.
-func (w *DiskWatch) Surveyed(size int64) { w.size, w.isSurveyNew = size, true }
+func (w *DiskWatch) Surveyed(size int64) {
+	w.shownAt -= size - w.size // the store's growth would hide a deletion
+	w.size, w.isSurveyNew = size, true
+}
 
 // Freeing takes the size of a deletion that is about to begin.
 func (w *DiskWatch) Freeing(now time.Time, bytes int64) {
@@ -97,7 +100,7 @@ func (w *DiskWatch) Measured(now time.Time, room StoreRoom, snapshot int64) Stor
 	w.free = w.free.with(now, room.Free)
 	w.inodes = w.inodes.with(now, -room.LacksInodes)
 	if w.isSurveyNew {
-		w.surveys, w.isSurveyNew = append(w.surveys, DiskSurvey{now, room.Free, w.size}), false
+		w.surveys, w.isSurveyNew = append(w.surveys, DiskSurvey{now, room.Free, room.Reserved, w.size}), false
 	}
 	for len(w.surveys) > 0 && now.Sub(w.surveys[0].At) > surveysRemembered {
 		w.surveys = w.surveys[1:]

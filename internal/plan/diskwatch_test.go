@@ -58,13 +58,15 @@ func diskWatchRows() map[string]rowOf[[]diskEvent] {
 		"the store grows":             {of(size(50), free(500, 1), size(350), free(100, 2)), "2m0s: free 100, most 500, 500 beside 50, 100 beside 350"},
 		"the disk hangs":              {of(free(500, 20), measured(StoreRoom{}, 1), free(100, 1)), "0s: free 100, most 100"},
 
-		"a deletion shows":          {of(size(300), free(100, 1), frees(200), free(290, 1)), "1m0s: free 290, most 300, 100 beside 300"},
-		"it does not":               {of(size(300), free(100, 1), frees(200), free(100, 60)), "1h0m0s: free 300, most 300, 100 beside 300"},
-		"not even after a day":      {of(size(300), free(100, 1), frees(200), free(100, 26*60)), "26h0m0s: free 100, most 100"},
-		"it fails":                  {of(size(300), free(100, 1), frees(200), fails(200), free(100, 1)), "1m0s: free 100, most 100, 100 beside 300"},
-		"a snapshot fills the disk": {of(free(0, 1), free(500, 1), free(0, 1), free(500, 1)), "3m0s: free 500, most 500"},
-		"it takes seconds":          {of(free(0, 1), func(w *watchedDisk) { w.last = w.Measured(w.now.Add(30*time.Second), w.last.StoreRoom, 0) }), "30s: free 0, most 0"},
-		"other files do":            {of(free(24, 2), free(500, 3)), "4m0s: free 500, most 500, full 3m0s ago"},
-		"inodes":                    {of(inodes(5), inodes(9)), "1m0s: free 500, most 500, lacks 5 inodes, full 0s ago"},
+		"a deletion shows":                       {of(size(300), free(100, 1), frees(200), free(290, 1)), "1m0s: free 290, most 300, 100 beside 300"},
+		"the store has grown again":              {of(size(300), free(100, 1), frees(200), size(250), free(150, 1)), "1m0s: free 150, most 300, 100 beside 300, 150 beside 250"},
+		"it has, and none of the deletion shows": {of(size(300), free(100, 1), frees(200), size(150), free(50, 1)), "1m0s: free 250, most 300, 100 beside 300, 250 beside 150"},
+		"it does not":                            {of(size(300), free(100, 1), frees(200), free(100, 60)), "1h0m0s: free 300, most 300, 100 beside 300"},
+		"not even after a day":                   {of(size(300), free(100, 1), frees(200), free(100, 26*60)), "26h0m0s: free 100, most 100"},
+		"it fails":                               {of(size(300), free(100, 1), frees(200), fails(200), free(100, 1)), "1m0s: free 100, most 100, 100 beside 300"},
+		"a snapshot fills the disk":              {of(free(0, 1), free(500, 1), free(0, 1), free(500, 1)), "3m0s: free 500, most 500"},
+		"it takes seconds":                       {of(free(0, 1), func(w *watchedDisk) { w.last = w.Measured(w.now.Add(30*time.Second), w.last.StoreRoom, 0) }), "30s: free 0, most 0"},
+		"other files do":                         {of(free(24, 2), free(500, 3)), "4m0s: free 500, most 500, full 3m0s ago"},
+		"inodes":                                 {of(inodes(5), inodes(9)), "1m0s: free 500, most 500, lacks 5 inodes, full 0s ago"},
 	}
 }

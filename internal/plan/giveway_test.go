@@ -71,8 +71,11 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 	had := func(free int64) upkeepChange { return func(f *UpkeepFacts) { f.Space.Disk.MostFree = free * megabyte } }
 	surveyed := func(free, size int64) upkeepChange {
 		return func(f *UpkeepFacts) {
-			f.Space.Disk.Surveys = append(f.Space.Disk.Surveys, DiskSurvey{Free: free * megabyte, Size: size * megabyte})
+			f.Space.Disk.Surveys = append(f.Space.Disk.Surveys, DiskSurvey{Free: free * megabyte, Reserved: f.Space.Disk.Reserved, Size: size * megabyte})
 		}
+	}
+	reserveWas := func(n int64) upkeepChange {
+		return func(f *UpkeepFacts) { f.Space.Disk.Surveys[0].Reserved = n * megabyte }
 	}
 	inodes := func(now, least int64) upkeepChange {
 		return func(f *UpkeepFacts) { f.Space.Disk.LacksInodes, f.Space.Disk.LeastLacksInodes = now, least }
@@ -136,6 +139,7 @@ func giveWayRows() map[string]rowOf[UpkeepFacts] {
 		"its own growth does not wait":        {with(diskWith(392), etcdsDisk, grownBy(50), had(442), surveyed(442, 100), surveyed(392, 150), lately), "10: " + diskIsEtcds},
 		"nor beside files that came lately":   {with(diskWith(392), etcdsDisk, grownBy(15), had(900), surveyed(900, 100), surveyed(407, 100)), "10: " + diskIsEtcds},
 		"it answers only for its part":        {with(diskWith(70), etcdsDisk, grownBy(15), had(407), surveyed(407, 100)), "10: " + diskIsEtcds},
+		"etcd's reserve was larger then":      {with(diskWith(392), etcdsDisk, grownBy(50), lately, surveyed(382, 100), reserveWas(160)), "10: " + diskIsEtcds},
 		"that of others does":                 {with(diskWith(392), etcdsDisk, grownBy(5), had(442), surveyed(442, 100), surveyed(392, 105)), young},
 		"a new leader has seen neither":       {with(diskWith(392), etcdsDisk, grownBy(5), lately), young},
 		"own growth waits on another's disk":  {with(diskWith(300), grownBy(50), had(350), surveyed(350, 100)), young},

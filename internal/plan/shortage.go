@@ -158,8 +158,9 @@ func (d StoreDisk) lastingLack(line int64) (lack int64) {
 // ownLack returns what would be lacking if only the store had grown since it was last surveyed above the line.
 func (d StoreDisk) ownLack(line int64) int64 {
 	for _, s := range slices.Backward(d.Surveys) {
-		if s.Free >= line {
-			return line - max(d.Free, s.Free-(d.Size-s.Size))
+		free := s.Free + s.Reserved - d.Reserved // the reserve changes with etcd's database and WAL
+		if free >= line {
+			return line - max(d.Free, free-(d.Size-s.Size))
 		}
 	}
 	return 0

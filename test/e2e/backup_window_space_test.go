@@ -21,7 +21,7 @@ import (
 // oldest end without waiting, and says so. Other files that then fill the disk for a while cost nothing more.
 func TestWindowOnEtcdsDisk(t *testing.T) {
 	t.Parallel()
-	const fifth, room = 4 << 30 / 5, 50 << 20
+	const fifth, room = 4 << 30 / 5, 20 << 20
 	r := newRig(t, "--size", "1", "--backup-window", "7d", "--backup-keep", "1", "--backup-keep-hourly", "0", "--backup-keep-daily", "0", "--backup-keep-weekly", "0")
 	a := r.machine("a", 11)
 	r.list("a")
@@ -40,14 +40,13 @@ func TestWindowOnEtcdsDisk(t *testing.T) {
 		defer f.Close()
 		must(t, unix.Fallocate(int(f.Fd()), 0, 0, free()-bytes))
 	}
-	must(t, os.WriteFile(filepath.Join(a.dataDir(), "wal"), make([]byte, 64<<20), 0o600))
-	leave("others", fifth+room+128<<20) // etcd begins with two WAL files
 	a.start()
 	r.voters(60*time.Second, "a")
 	etcd := r.client("a")
 
 	var revisions []int64
-	for round := range 20 {
+	writeRound := func() {
+		round := len(revisions)
 		for range 5 {
 			noise := make([]byte, 1<<20)
 			rand.Read(noise)
@@ -59,9 +58,16 @@ func TestWindowOnEtcdsDisk(t *testing.T) {
 		_, err = etcd.Defragment(t.Context(), a.url(2379))
 		must(t, err)
 		r.backup(a)
-		if round == 7 { // etcd now takes a third WAL file
-			must(t, os.Remove(filepath.Join(a.dataDir(), "wal")))
-		}
+	}
+	// etcd allocates a WAL file every 61 MiB. That is not the store's growth, so none may fall into the second part.
+	for range 14 {
+		writeRound()
+	}
+	leave("others", fifth+room)
+	r.backup(a)
+	time.Sleep(6 * time.Second) // the agent surveys the store within two seconds of a snapshot
+	for range 8 {
+		writeRound()
 	}
 	r.eventually(2*time.Minute, "a fifth is free", func() error {
 		if n := free(); n < fifth {
@@ -82,5 +88,5 @@ func TestWindowOnEtcdsDisk(t *testing.T) {
 	})
 	must(t, os.Remove(filepath.Join(a.dataDir(), "more")))
 	r.storeSays("refused", "data", "get", "k")
-	r.storeSays("round 15", "data", "get", "k", "--at", fmt.Sprint(revisions[15]))
+	r.storeSays("round 17", "data", "get", "k", "--at", fmt.Sprint(revisions[17]))
 }
