@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func playReverts(t *testing.T, random *rand.Rand) {
 			r.put(client, fmt.Sprint("k", random.IntN(40)), fmt.Sprint(round, "/", i))
 			present = look(client)
 			if had[present] = true; random.IntN(20) == 0 {
-				r.backup(a)
+				r.backupOnceEpochIsKnown(a)
 			}
 		}
 		r.eventually(20*time.Second, "the present state is stored", func() error {
@@ -77,6 +78,22 @@ func playReverts(t *testing.T, random *rand.Rand) {
 			t.Errorf("%s restores a state that never existed: %s", cut, state)
 		}
 	}
+}
+
+// backupOnceEpochIsKnown takes a snapshot as early as possible after the store has come back.
+// The agent refuses until it has read the ledger again.
+func (r *rig) backupOnceEpochIsKnown(h *host) {
+	r.t.Helper()
+	r.eventually(10*time.Second, "a snapshot", func() error {
+		_, errOut, code := r.quorate("backup", "create", h.agentFlag())
+		if code == 0 {
+			return nil
+		}
+		if !strings.Contains(errOut, "not known to belong to the cluster's current epoch") {
+			r.t.Fatalf("backup create: exit code %d: %s", code, errOut)
+		}
+		return errors.New(errOut)
+	})
 }
 
 // restoredState serves a restore from a plain etcd and reads it. A restore is refused for a moment
