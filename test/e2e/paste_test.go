@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 )
 
@@ -52,6 +53,9 @@ func TestEveryCodePastes(t *testing.T) {
 		s, err := a.status()
 		must(t, err)
 		s.State, s.Code = control.Degraded, control.Code(code[1])
+		if s.Code == control.CodeDataLost { // an agent reports it only with a loss, which the command names
+			s.Losses = []cluster.Loss{{Node: "a", Path: "history=1/0", InStore: true, Cause: cluster.CauseDataLost, At: time.Now()}}
+		}
 		shown.Store(&s)
 		p.sees(s.Code, "Next step")
 		for _, m := range printedCommand.FindAllStringSubmatch(p.status, -1) {
