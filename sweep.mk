@@ -24,7 +24,7 @@ sweep-deps:
 
 SWEEP = $(STAGE_TESTS) -shuffle=on
 
-planted: ## ten faults in the agent, each of which a test of the gate must catch
+planted: ## eleven faults in the agent, each of which a test of the gate must catch
 	$(TIMED) $(STAGE_TESTS) -v
 
 sweep-schedules:

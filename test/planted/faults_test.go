@@ -49,6 +49,10 @@ var faults = []fault{{
 	file: "internal/agent/fence/veto.go", after: "if !objects", code: " || PLANTED",
 	scene: "TestRules/second group beside an idle cluster", finding: "rule 3",
 }, {
+	name: "a failed veto is not tried again",
+	file: "internal/agent/fence/veto.go", after: "won, err := f.append(ctx, veto)", code: "; if PLANTED && err != nil { <-ctx.Done() }",
+	scene: "TestVetoIsRetried", finding: "rule 3",
+}, {
 	name: "checkPermit is skipped",
 	file: "internal/agent/permit.go", after: "if p == nil", code: " || PLANTED",
 	scene: "TestLastChecks/the log has grown", finding: "to hold write-",
