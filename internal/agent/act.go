@@ -36,7 +36,10 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 		if err := errors.Join(a.allows(s), a.timely(o, s), a.inForce(o)); err != nil {
 			return stepFailed(s, err)
 		}
-		if err := a.do(ctx, s); err != nil {
+		switch err := a.do(ctx, s); {
+		case errors.Is(err, state.ErrListChanged): // usual after an election, and no failure: the next round has the list
+			return nil
+		case err != nil:
 			return stepFailed(s, err)
 		}
 		a.metrics.step(s)
@@ -167,7 +170,7 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: s.At})
 	case plan.WriteCheckpoint: // the old list or the new
 		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Site: s.Site, Volumes: s.Volumes,
-			BackupOnly: s.BackupOnly, Adoption: s.Adoption, Term: s.Term, Index: s.Index, By: a.node.Name, At: s.At})
+			BackupOnly: s.BackupOnly, Adoption: s.Adoption, Term: s.Term, Index: s.Index, By: a.node.Name, At: s.At}, s.Replaces)
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves

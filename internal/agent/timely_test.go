@@ -46,7 +46,7 @@ func (b slowBook) MarkReady(context.Context, cluster.ReadyMark) error {
 	return nil
 }
 
-func (b slowBook) WriteCheckpoint(context.Context, cluster.Checkpoint) error { return nil }
+func (b slowBook) WriteCheckpoint(_ context.Context, _, _ cluster.Checkpoint) error { return nil }
 
 func (b slowBook) LapseVerdict(context.Context, cluster.Verdict, cluster.Verdict) error { return nil }
 

@@ -113,6 +113,9 @@ type Charter struct {
 	Former []string `json:"former,omitempty"`
 	// Volumes stands for Checkpoint.Volumes until the epoch has a member list.
 	Volumes map[string]Volume `json:"volumes,omitempty"`
+	// Vetoers stands for Checkpoint.Vetoers when the first member list is written. 0.4.0 and earlier
+	// record none, and drop it from a record that they pass on.
+	Vetoers []string `json:"vetoers,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`
 	// Previous is the nonce of the record that this one follows. Empty: not recorded.

@@ -30,7 +30,7 @@ var (
 	ErrHeld = errors.New("lock is held")
 	// ErrStale says that a lock is not the newest any more.
 	ErrStale = errors.New("lock is stale")
-	// ErrOutdated says that an operator's word is not the newest any more.
+	// ErrOutdated says that an operator's word, or a member list, is not the newest any more.
 	ErrOutdated = errors.New("outdated")
 )
 

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -85,18 +86,39 @@ var ErrFenced = errors.New("the leader's agent of a later term has written it")
 // election gets ErrFenced. The look and the write are two requests: what comes
 // between them the age of the keeper's facts must bound.
 func (l *Ledger) WriteCheckpoint(ctx context.Context, c cluster.Checkpoint) error {
-	var stored cluster.Checkpoint
+	_, err := l.writeCheckpointIf(ctx, c, func(cluster.Checkpoint) bool { return true })
+	return err
+}
+
+// UpdateCheckpoint is WriteCheckpoint for a list that was derived from known. If the stored list says
+// something else, it returns that list and ErrOutdated. A missing or damaged list is replaced.
+func (l *Ledger) UpdateCheckpoint(ctx context.Context, c, known cluster.Checkpoint) (stored cluster.Checkpoint, _ error) {
+	return l.writeCheckpointIf(ctx, c, func(stored cluster.Checkpoint) bool { return stored.Epoch != c.Epoch || saySame(stored, known) })
+}
+
+func (l *Ledger) writeCheckpointIf(ctx context.Context, c cluster.Checkpoint, mayReplace func(cluster.Checkpoint) bool) (stored cluster.Checkpoint, _ error) {
 	err := checkEpoch(c.Epoch)
 	if err == nil {
 		stored, err = l.fenced(ctx, c)
+	}
+	if err == nil && !mayReplace(stored) {
+		err = ErrOutdated
 	}
 	if err == nil {
 		err = l.ReplaceCheckpoint(ctx, c.Following(stored))
 	}
 	if err != nil {
-		return fmt.Errorf("writing the member list of epoch %d: %w", c.Epoch, err)
+		return stored, fmt.Errorf("writing the member list of epoch %d: %w", c.Epoch, err)
 	}
-	return nil
+	return stored, nil
+}
+
+// saySame compares two lists as they are stored, apart from what each write sets anew.
+func saySame(a, b cluster.Checkpoint) bool {
+	a.Term, a.Index, a.By, a.At, a.Replaced = b.Term, b.Index, b.By, b.At, b.Replaced
+	x, errX := encode(a)
+	y, errY := encode(b)
+	return errX == nil && errY == nil && bytes.Equal(x, y)
 }
 
 // ReplaceCheckpoint is WriteCheckpoint for a leader that has just read the list, and judged its term itself.

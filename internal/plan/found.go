@@ -184,7 +184,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o, founders),
 		Takeovers: o.Copy.Takeovers, EtcdVersions: etcdToRecord(o, founders, seed),
 	}
-	c.Volumes = volumes(o, c.InitialMembers())
+	c.Volumes, c.Vetoers = volumes(o, c.InitialMembers()), initialVetoers(o, c.InitialMembers())
 	last := o.Ledger.Charter.Value()
 	if o.Settings.HasLedger() { // without one, the nodes may hold different records of one epoch
 		c.Previous = last.Place().Nonce

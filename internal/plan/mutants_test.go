@@ -222,7 +222,7 @@ func specification() []table {
 	}
 	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), revertedTables(), strangerTables(), backupOnlyTables(), movedDiskTables(), restoreSpaceTables(), epochEtcdTables(), identityTables(), sightTables(), signerTables(), conversionTables())
 	out = append(out, table{sizeRows(), askSize}, table{recordedSizeRows(), askRecordedSize})
-	out = append(out, table{fatalRows(), askSeed}, table{gateRows(), askCode}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
+	out = append(out, table{fatalRows(), askSeed}, table{gateRows(), askCode}, table{vetoerRows(), askVetoers}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{formerRows(), askFormer}, table{reportRows(), askReport}, table{continuesRows(), askContinues},
 		table{recoveryObstacleRows(), askRecoveryObstacle}, table{stopWaitRows(), StopWaitsFor}, table{unreachingRows(), askUnreaching},
 		table{spareDutyRows(), askSpareDuty}, table{hintRows(), askDetail}, table{ledgerApartRows(), askCode}, table{enableAuthRows(), askStepNames})

@@ -75,7 +75,7 @@ func (o Observation) withData(step Step) Step {
 		return s
 	case WriteCheckpoint:
 		s.Epoch, s.Term, s.Index, s.At, s.Site, s.Volumes = o.epoch(), e.Term, e.Index, o.Now, siteToStore(o), volumes(o, s.Members)
-		s.BackupOnly, s.Adoption = backupOnlyAmong(o, s.Members), adoptionToStore(o)
+		s.BackupOnly, s.Adoption, s.Replaces = backupOnlyAmong(o, s.Members), adoptionToStore(o), o.Ledger.Checkpoint.Value()
 		return s
 	case PlanRemoval:
 		s.At = o.Now

@@ -108,6 +108,8 @@ type (
 		Term       uint64                    `json:"-"`
 		At         time.Time                 `json:"-"`
 		Index      uint64                    `json:"-"`
+		// Replaces is the stored list as the decision knew it. What is said of unresponsive agents comes from it.
+		Replaces cluster.Checkpoint `json:"-"`
 	}
 	// LapseVerdict takes an operator's word back, unless another has been given since.
 	LapseVerdict struct{ Verdict cluster.Verdict }

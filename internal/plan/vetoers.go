@@ -29,7 +29,34 @@ func wouldHaveVetoed(o Observation, labels []string) bool {
 
 // vetoers returns the members whose agents answer claims, for the stored member list.
 func vetoers(o Observation, members []cluster.Member) []string {
-	return withAgents(o, members, o.Ledger.Checkpoint.Value().Vetoers, func(r *cluster.Report) bool { return r.Vetoes })
+	var known []string
+	for _, m := range members {
+		if isStoredVetoer(o, m) {
+			known = append(known, m.Label())
+		}
+	}
+	return withAgents(o, members, known, func(r *cluster.Report) bool { return r.Vetoes })
+}
+
+// isStoredVetoer reports that the ledger says that the member's agent answers claims. A joining node
+// is stored under its peer URL until it has a name. The bootstrap record stands in for the first list.
+func isStoredVetoer(o Observation, m cluster.Member) bool {
+	list := o.Ledger.Checkpoint.Value()
+	if o.Ledger.Checkpoint.Absent() {
+		list.Vetoers = o.Ledger.Charter.Value().Vetoers
+	}
+	return slices.Contains(list.Vetoers, m.Label()) || slices.ContainsFunc(list.Members, func(stored cluster.Member) bool {
+		return lastMember{Member: stored}.is(m) && slices.Contains(list.Vetoers, stored.Label())
+	})
+}
+
+// initialVetoers returns the initial members whose agents answer claims, for the bootstrap record.
+// It leaves out those with --backup-only: a vetoer that no list marks so counts as run by quorate.
+func initialVetoers(o Observation, members []cluster.Member) []string {
+	if !o.Settings.HasLedger() {
+		return nil
+	}
+	return withAgents(o, members, nil, func(r *cluster.Report) bool { return r.Vetoes && !r.BackupOnly })
 }
 
 // withAgents returns the members whose agents have a property. An unresponsive agent keeps its stored entry.

@@ -17,7 +17,7 @@ func TestCounts(t *testing.T) {
 		got, pinned int
 	}{
 		{"decision codes", len(plan.Codes()), 352},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 820},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 821},
 		{"methods of Agent", countAgentMethods(t), 117},
 		{"excuses in test/agents", countExcuses(t), 38},
 	} {

@@ -35,7 +35,9 @@ type Book interface {
 	// MarkStarted fails if the mark there is another disk's.
 	MarkStarted(context.Context, cluster.StartedMark) error
 	MarkReady(context.Context, cluster.ReadyMark) error
-	WriteCheckpoint(context.Context, cluster.Checkpoint) error
+	// WriteCheckpoint stores a member list that was derived from known. If the store holds another
+	// one, it writes nothing and returns ErrListChanged, and Facts then has that list.
+	WriteCheckpoint(_ context.Context, list, known cluster.Checkpoint) error
 	// Journal is durable when it returns nil.
 	Journal(context.Context, ledger.Entry) error
 	// RecentJournal returns the newest n entries as stored, oldest first. With an error it may return some.

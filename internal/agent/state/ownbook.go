@@ -212,7 +212,7 @@ func (b *Local) MarkReady(_ context.Context, m cluster.ReadyMark) error {
 	return put(b, readyFile, m, func(l *plan.Ledger) *cluster.Fact[cluster.ReadyMark] { return &l.Ready })
 }
 
-func (b *Local) WriteCheckpoint(_ context.Context, c cluster.Checkpoint) error {
+func (b *Local) WriteCheckpoint(_ context.Context, c, _ cluster.Checkpoint) error {
 	return put(b, membersFile, c, func(l *plan.Ledger) *cluster.Fact[cluster.Checkpoint] { return &l.Checkpoint })
 }
 

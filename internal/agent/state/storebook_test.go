@@ -214,7 +214,7 @@ func TestLateList(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.WriteCheckpoint(ctx, list(2, "a", "c")); err != nil {
+		if err := b.WriteCheckpoint(ctx, list(2, "a", "c"), list(1, "a", "b")); err != nil {
 			t.Fatal(err)
 		}
 		if err := st.Put(ctx, object, old); err != nil { // it had looked before, and was held up

@@ -50,6 +50,7 @@ func (b *Remote) RereadVerdict() {
 }
 
 func (b *Remote) RewriteCharter(ctx context.Context, c cluster.Charter) error {
+	c.Vetoers = nil // that was at the epoch's start; the lost member list may have said otherwise
 	winner, err := b.ledger.RewriteCharter(ctx, c)
 	if err == nil {
 		b.setCharter(winner)
@@ -69,12 +70,19 @@ func (b *Remote) MarkReady(ctx context.Context, m cluster.ReadyMark) error {
 	return err
 }
 
-func (b *Remote) WriteCheckpoint(ctx context.Context, c cluster.Checkpoint) error {
+// ErrListChanged means that the stored member list is not the one that a decision has used. A
+// follower does not read the list, so that of a new leader may be as old as the epoch.
+var ErrListChanged = errors.New("the stored member list has changed since it was read")
+
+func (b *Remote) WriteCheckpoint(ctx context.Context, c, known cluster.Checkpoint) error {
 	b.listing.Lock()
 	defer b.listing.Unlock()
-	err := b.ledger.WriteCheckpoint(ctx, c)
+	stored, err := b.ledger.UpdateCheckpoint(ctx, c, known)
 	f := cluster.Known(c)
-	if err != nil {
+	switch {
+	case errors.Is(err, ledger.ErrOutdated):
+		f, err = cluster.Known(stored), ErrListChanged
+	case err != nil:
 		f = cluster.Unknown[cluster.Checkpoint]() // it may have been written
 	}
 	b.updateOf(c.Epoch, func(l *plan.Ledger) { l.Checkpoint, b.listDue = f, time.Now().Add(listSoon) })

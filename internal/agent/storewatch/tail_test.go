@@ -15,7 +15,7 @@ import (
 func TestStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := inEpoch(t, 1)
-		if err := r.book.WriteCheckpoint(t.Context(), cluster.Checkpoint{Epoch: 1}); err != nil { // WatchesLog needs it read
+		if err := r.book.WriteCheckpoint(t.Context(), cluster.Checkpoint{Epoch: 1}, cluster.Checkpoint{}); err != nil { // WatchesLog needs it read
 			t.Fatal(err)
 		}
 		watch := func(what string, o plan.Observation, seconds ...time.Duration) {
