@@ -36,6 +36,7 @@ const (
 	CodeSnapshotsFailing   Code = "snapshots_failing"    // snapshots fail, or an agent may not take them
 	CodeBackupKeysChanged  Code = "backup_keys_changed"  // the newest snapshot does not fit the current backup keys
 	CodeCopyBehind         Code = "copy_behind"          // the second store fails, or lacks recent backups
+	CodeEtcdUnsupported    Code = "etcd_unsupported"     // a member's etcd is too old, so its backups may not restore
 	CodeBackupDamaged      Code = "backup_damaged"       // a restore test found damage in the store
 	CodeRestoreTestFailing Code = "restore_test_failing" // restore tests do not complete
 	CodeEtcdAlarm          Code = "etcd_alarm"           // a member reports an alarm or an error

@@ -64,6 +64,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)
 	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
 	s.Degrade(CodeBackupKeysChanged, s.KeysChanged)
+	s.Degrade(CodeEtcdUnsupported, s.UnsupportedEtcd())
 	degradeIf := func(finding string, code Code, format string, args ...any) {
 		if finding != "" {
 			s.Degrade(code, fmt.Sprintf(format, args...))

@@ -14,6 +14,9 @@ type Caveats struct {
 }
 
 func (c Caveats) checks() (all []Check) {
+	if err := c.Etcd.TooOld(); err != nil {
+		all = append(all, Check{"etcd support", NoGo, "too old", err.Error()})
+	}
 	switch {
 	case c.V2Unread != nil:
 		all = append(all, Check{"v2 keys", Warn, "not checked", "no backup has v2 keys, and etcd's files were not read: " + c.V2Unread.Error()})

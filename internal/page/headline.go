@@ -54,6 +54,8 @@ func BackupHeadline(s control.Status) *Headline {
 
 func restoreAndLoss(s control.Status) (restore, loss string, isKnown bool) {
 	switch {
+	case s.UnsupportedEtcd() != "":
+		return "a restore may fail", "", false
 	case s.Restorable == nil && (s.Backup != nil || s.BackupsUnread):
 		return "what can be restored is not checked yet", "", false
 	case s.Restorable == nil || len(s.Restorable.Ranges) == 0:
@@ -102,6 +104,7 @@ func whyStopped(s control.Status) string {
 
 func whyAtRisk(s control.Status) string {
 	for _, finding := range [][2]string{
+		{s.UnsupportedEtcd(), s.UnsupportedEtcd()},
 		{s.Damaged, "a restore test found damage"},
 		{s.Lacks, "the store has lost backups"},
 		{s.Store, "the first store cannot be used"},

@@ -35,6 +35,10 @@ func TestBackupHeadline(t *testing.T) {
 		"backups AT RISK: the v2 keys are in no backup; " + can + "no v3 write now": func(s *control.Status) {
 			s.Nodes = []control.Node{{Notices: []string{etcd.ErrV2Keys.Error()}, NoticeKinds: []cluster.FaultKind{cluster.FaultV2Keys}}}
 		},
+		"backups AT RISK: on a, etcd 3.3.15 is not supported; quorate supports etcd 3.4 to 3.7; a restore may fail": func(s *control.Status) {
+			s.Nodes = []control.Node{{Name: "a", Etcd: "3.3.15"}}
+			s.Degrade(control.CodeVotersUnhealthy, "b is down")
+		},
 		"backups STOPPED: why; what can be restored is not checked yet": func(s *control.Status) {
 			s.Restorable, s.BackupsUnread = nil, true
 			s.Degrade(control.CodeNotBackedUp, "why")

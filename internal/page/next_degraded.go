@@ -54,6 +54,8 @@ var actions = map[control.Code][]Action{
 		doctor("New writes exist only on the members' disks. Check the store from the leader's machine:"), snapshotNow("Then take a snapshot:")},
 	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause that status names, then take a snapshot:")},
 	control.CodeCopyBehind:       {doctor("Fix the cause that status names. The second store then catches up by itself. Check both stores from the leader's machine:")},
+	control.CodeEtcdUnsupported: {
+		say("Upgrade etcd, one minor version at a time. Until then, keep snapshots of your own with that version's etcdctl: quorate's backups may not restore.")},
 	control.CodeBackupDamaged: {
 		{Text: "Find out what is damaged:", Command: "quorate backup verify --all", Local: true}, snapshotNow("The code clears when a newer snapshot passes its restore test. To take one now:")},
 	control.CodeRestoreTestFailing: {verify("Fix the cause that status names, then repeat the restore test:")},

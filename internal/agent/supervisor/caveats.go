@@ -20,6 +20,7 @@ func (sv *Supervisor) WatchCaveats(ctx context.Context) {
 			clock.Pause(ctx, v2StartPace)
 			continue
 		}
+		sv.WarnOnce("upgrade etcd: its backups may not restore", runs.TooOld())
 		if warning := sv.passwordWarning(runs); warning != nil && runs != logged {
 			logged = runs
 			sv.Log.Warn(warning.Error())
