@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -27,20 +28,35 @@ func (etcdctlCmd) needs() need { return needNothing }
 // they would reach the commands that `lock` and `watch` start.
 func runEtcdctl(args []string, errOut io.Writer) int {
 	flags, args := leadingConfig(args)
-	given := etcdctlSettings(args, os.Environ())
 	g := gathered{inputs: inputs{needs: needAgent | needEtcd, flags: flags}}
-	defaults, err := g.etcdctlDefaults(context.Background(), given, errOut)
+	defaults, variables, err := g.prepareEtcdctl(context.Background(), args, os.Environ(), errOut)
 	if err != nil {
 		fmt.Fprintln(errOut, "quorate:", err)
 		return 2
 	}
 	unset(g.added, "")
-	for name := range etcdctlSettings(defaults, nil) { // etcdctl refuses a flag beside its variable, even an empty one
-		_ = os.Unsetenv("ETCDCTL_" + strings.ToUpper(name))
-	}
+	variables.export()
 	os.Args = slices.Concat([]string{"etcdctl"}, defaults, args)
 	ctlv3.MustStart()
 	return 0
+}
+
+// prepareEtcdctl returns the flags to put before args, and the variables. No variable names one of the flags.
+func (g *gathered) prepareEtcdctl(ctx context.Context, args, environ []string, warnings io.Writer) ([]string, etcdctlVariables, error) {
+	line := parseEtcdctlLine(args)
+	variables, err := readEtcdctlVariables(environ).fitTo(line, warnings)
+	if err != nil {
+		return nil, nil, err
+	}
+	given := etcdctlSettings(line, variables)
+	if file := g.flags["config"]; file.typed && file.value != "" && given.has(clusterSettings...) && !given.typed(clusterSettings...) {
+		fmt.Fprintf(warnings, "warning: ETCDCTL_ variables choose the endpoints, and %s does not\n", file.value)
+	}
+	defaults, err := g.etcdctlDefaults(ctx, given, warnings)
+	if given.has("discovery-srv") && !given.has("endpoints") { // without a usable record, etcdctl would use 127.0.0.1:2379
+		defaults = append(defaults, "--endpoints=")
+	}
+	return defaults, variables, err
 }
 
 // leadingConfig takes --config, which etcdctl does not have, from the start of args or from its variable.
@@ -54,33 +70,6 @@ func leadingConfig(args []string) (flags givenFlags, rest []string) {
 		return givenFlags{"config": {value: path}}, args
 	}
 	return nil, args
-}
-
-// etcdctlSettings returns the flags that args or ETCDCTL_ variables set. The values of a repeated
-// flag are joined by commas. That of a switch means nothing.
-func etcdctlSettings(args, environ []string) givenFlags {
-	given := givenFlags{}
-	for _, variable := range environ {
-		name, value, _ := strings.Cut(variable, "=")
-		if name, ok := strings.CutPrefix(name, "ETCDCTL_"); ok && value != "" {
-			given[strings.ToLower(strings.ReplaceAll(name, "_", "-"))] = givenFlag{value: value}
-		}
-	}
-	for i, arg := range args {
-		name, value, hasValue := strings.Cut(arg, "=")
-		if !hasValue && i+1 < len(args) {
-			value = args[i+1]
-		}
-		switch {
-		case arg == "--":
-			return given
-		case strings.HasPrefix(arg, "--"):
-			given[name[2:]] = givenFlag{value: strings.TrimPrefix(given[name[2:]].value+","+value, ",")}
-		case strings.HasPrefix(arg, "-d"):
-			given["discovery-srv"] = givenFlag{}
-		}
-	}
-	return given
 }
 
 // etcdctlDefaults chooses the cluster as other commands do, and returns the flags that lead to it.
@@ -113,11 +102,26 @@ func (g *gathered) etcdctlDefaults(ctx context.Context, given givenFlags, warnin
 			return nil, nil
 		}
 	}
-	flags := slices.Concat(etcdctlTLS(g.node, given), etcdctlLogin(g.node, given, warnings))
+	flags := slices.Concat(etcdctlTLS(g.node, given), etcdctlLogin(g.node, withoutDefaults(ctx, g.node, given), warnings))
 	if !given.has("endpoints", "discovery-srv") {
 		flags = append(flags, "--endpoints="+g.node.OwnEtcd(ctx))
 	}
 	return flags, nil
+}
+
+// withoutDefaults leaves out an endpoint and a CA that are the node's own, as those in a profile often are.
+func withoutDefaults(ctx context.Context, node config.Config, given givenFlags) givenFlags {
+	given = maps.Clone(given)
+	if node.EtcdUser != "" && given.has("endpoints") {
+		own, endpoint := node.OwnEtcd(ctx), given["endpoints"].value
+		if endpoint == own || !strings.Contains(endpoint, "://") && strings.HasSuffix(own, "://"+endpoint) {
+			delete(given, "endpoints")
+		}
+	}
+	if ca := node.Files().CA; ca != "" && given["cacert"].value == ca {
+		delete(given, "cacert")
+	}
+	return given
 }
 
 // etcdAnswers reports that a node's settings lead to a running etcd.

@@ -40,18 +40,31 @@ func TestEtcdctlDefaults(t *testing.T) {
 		{secure + user, "--cert c --key k get k", "--cacert=/ca " + own},
 		{secure + user, "--endpoints b:2379 get k", files + login},
 		{secure + user, "ETCDCTL_ENDPOINTS=https://b:2379 get k", files + login},
+		{secure + user, "ETCDCTL_USERNAME=ann get k", files + own},
+		{secure + user, "ETCDCTL_CERT_FILE=c ETCDCTL_KEY_FILE=k get k", "--cacert=/ca " + own},
+		{secure + user, "get k --user -dan", files + own},
+		// A variable that repeats the default changes nothing.
+		{secure + user, "ETCDCTL_DEBUG=false get k", files + login + own},
+		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_INSECURE_SKIP_TLS_VERIFY=false get k", files + login},
+		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CACERT=/ca get k", "--cert=/c --key=/k " + login},
+		{plain + user, "ETCDCTL_ENDPOINTS=http://127.0.0.77:2379 get k", login},
+		{plain + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379 get k", login},
 		// The password must not reach a server that the node's CA does not vouch for.
 		{secure + user, "--endpoints http://b:2379 --endpoints c:2379 get k", files},
 		{secure + user, "--endpoints b:2379 --insecure-skip-tls-verify get k", files},
 		{secure + user, "--endpoints b:2379 --cacert other get k", "--cert=/c --key=/k"},
-		{secure + user, "-d example.org get k", files},
+		{secure + user, "-d example.org get k", files + "--endpoints="},
+		{secure + user, "ETCDCTL_DISCOVERY_SRV=example.org get k", files + "--endpoints="},
+		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_INSECURE_SKIP_TLS_VERIFY=1 get k", files},
+		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CA_FILE=other get k", "--cert=/c --key=/k"},
+		{plain + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379,b:2379 get k", ""},
 		{plain + user, "--endpoints b:2379 get k", ""},
 	} {
 		useSystemFile(t, c.node)
 		args := strings.Fields(c.line)
 		environ := slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "ETCDCTL_") })
 		g, warnings := gathered{inputs: inputs{needs: needAgent | needEtcd}}, new(strings.Builder)
-		got, err := g.etcdctlDefaults(t.Context(), etcdctlSettings(args[len(environ):], environ), warnings)
+		got, _, err := g.prepareEtcdctl(t.Context(), args[len(environ):], environ, warnings)
 		if err != nil || warnings.Len() > 0 || !slices.Equal(got, strings.Fields(c.want)) {
 			t.Errorf("%s, with\n%sgot %q, %v %s\nwant %s", c.line, c.node, got, err, warnings, c.want)
 		}

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,54 @@ func TestEtcdctlPage(t *testing.T) {
 	} {
 		if out, _ := shell(script); !strings.Contains(out, want) {
 			t.Errorf("%s: want %q in\n%s", script, want, out)
+		}
+	}
+}
+
+// TestEtcdctlWithAProfile writes through two clusters' nodes, with the variables that shell profiles set.
+func TestEtcdctlWithAProfile(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	ca := filepath.Join(r.dir, "ca")
+	if _, errOut, code := r.quorate("tls", "init", ca); code != 0 {
+		t.Fatal(errOut)
+	}
+	plain, secure := r.machine("a", 11), r.machine("b", 12)
+	variables := []string{"PLAIN=http://" + plain.addr + ":2379", "SECURE=https://" + secure.addr + ":2379",
+		"CA=" + filepath.Join(ca, "ca.crt"), "PEM=" + filepath.Join(secure.dataDir(), "tls", "node.pem")}
+	shell := func(node, script string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "sh", "-ec", `quorate() { "$0" "$@"; }; `+script, program)
+		cmd.Dir, cmd.Env = r.dir, slices.Concat(os.Environ(), variables, []string{"QUORATE_CONFIG=" + filepath.Join(r.dir, node+".yaml")})
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	for node, m := range map[string]*host{"plain": plain, "secure": secure} {
+		file, settings := filepath.Join(r.dir, node+".yaml"), []string{"cluster: " + node, "name: " + node, "size: 1", "peers: " + node + "=" + m.addr, "data-dir: " + m.dataDir()}
+		if m == secure {
+			settings = append(settings, "tls-dir: "+ca)
+		}
+		must(t, os.WriteFile(file, []byte(strings.Join(settings, "\n")), 0o600))
+		m.run([]string{"--config", file})
+		r.eventually(time.Minute, node+" takes a write", func() error { _, err := shell(node, "quorate etcdctl put cluster "+node); return err })
+	}
+
+	const get = " quorate etcdctl get cluster --print-value-only"
+	for _, c := range []struct{ node, script, want string }{
+		{"plain", "ETCDCTL_API=3 ETCDCTL_ENDPOINTS= ETCDCTL_CACERT= ETCDCTL_USER= ETCDCTL_DISCOVERY_SRV=" + get, "plain"},
+		{"secure", "ETCDCTL_API=3 ETCDCTL_ENDPOINTS= ETCDCTL_CACERT= ETCDCTL_CERT= ETCDCTL_KEY= ETCDCTL_PASSWORD=" + get, "secure"},
+		{"plain", "ETCDCTL_API=2" + get, "warning: ignoring ETCDCTL_API=2: this etcdctl has only the v3 API\nplain"},
+		{"plain", "ETCDCTL_CACERT=$CA ETCDCTL_CERT=$PEM ETCDCTL_KEY=$PEM ETCDCTL_INSECURE_TRANSPORT=false" + get, "plain"},
+		{"secure", "ETCDCTL_ENDPOINTS=$SECURE ETCDCTL_CACERT=$CA ETCDCTL_CERT=$PEM ETCDCTL_KEY=$PEM" + get, "secure"},
+		{"secure", "ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true ETCDCTL_INSECURE_DISCOVERY=false" + get, "secure"},
+		{"secure", "ETCDCTL_ENDPOINTS=$PLAIN" + get, "plain"},
+		{"secure", "ETCDCTL_PEERS=$PLAIN" + get, "using the endpoints in ETCDCTL_PEERS\nplain"},
+		{"plain", "ETCDCTL_ENDPOINT=$SECURE ETCDCTL_CA_FILE=$CA ETCDCTL_CERT_FILE=$PEM ETCDCTL_KEY_FILE=$PEM" + get, "using the endpoints in ETCDCTL_ENDPOINT\nsecure"},
+		{"secure", "ETCDCTL_ENDPOINTS=$PLAIN ETCDCTL_CACERT=/none ETCDCTL_WRITE_OUT=json" + get + " --endpoints $SECURE --cacert $CA -w simple", "secure"},
+		{"secure", "ETCDCTL_DISCOVERY_SRV=etcd.invalid" + get + " --endpoints $PLAIN", "plain"},
+		{"secure", `ETCDCTL_ENDPOINTS=$PLAIN quorate etcdctl lock l -- "$0" etcdctl get cluster --print-value-only`, "plain"},
+	} {
+		if out, err := shell(c.node, c.script); err != nil || out != c.want+"\n" {
+			t.Errorf("on %s, %s: %v: got\n%swant\n%s", c.node, c.script, err, out, c.want)
 		}
 	}
 }

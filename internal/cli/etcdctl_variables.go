@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file makes a shell profile's ETCDCTL_ variables fit the built-in etcdctl. That exits if a flag
+// has a variable beside it, ignores the names of the v2 etcdctl, and lets some variables outrank a flag.
+
+const etcdctlPrefix = "ETCDCTL_"
+
+// etcdctlVariables are the values of ETCDCTL_ variables, by the name of the flag: ETCDCTL_CA_FILE is ca-file.
+type etcdctlVariables map[string]string
+
+func etcdctlVariable(flag string) string {
+	return etcdctlPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// readEtcdctlVariables leaves out the empty ones, which mean nothing.
+func readEtcdctlVariables(environ []string) etcdctlVariables {
+	v := etcdctlVariables{}
+	for _, variable := range environ {
+		name, value, _ := strings.Cut(variable, "=")
+		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, etcdctlPrefix), "_", "-"))
+		if name == etcdctlVariable(flag) && value != "" {
+			v[flag] = value
+		}
+	}
+	return v
+}
+
+// export makes these the only ETCDCTL_ variables of this process.
+func (v etcdctlVariables) export() {
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, etcdctlPrefix) {
+			_ = os.Unsetenv(name)
+		}
+	}
+	for flag, value := range v {
+		_ = os.Setenv(etcdctlVariable(flag), value)
+	}
+}
+
+// v2Names are the settings that the v2 etcdctl calls otherwise. Of two for one setting, the first counts.
+var v2Names = []struct{ v2, v3 string }{
+	{"endpoint", "endpoints"}, {"peers", "endpoints"},
+	{"ca-file", "cacert"}, {"cert-file", "cert"}, {"key-file", "key"}, {"username", "user"},
+}
+
+// clusterSettings choose the cluster.
+var clusterSettings = []string{"endpoints", "discovery-srv"}
+
+// fitTo returns the variables with which etcdctl runs this line. The line outranks a variable, and a
+// v3 name outranks a v2 name.
+func (v etcdctlVariables) fitTo(line etcdctlLine, notes io.Writer) (etcdctlVariables, error) {
+	fit := maps.Clone(v)
+	for name := range v {
+		if !v.isOutranked(name, line.flags) {
+			continue
+		}
+		if line.startsCommands() && slices.Contains(clusterSettings, name) {
+			return nil, fmt.Errorf("a flag and %s both choose the cluster, and the command that `%s` starts might use another one than you mean; give only one of them",
+				etcdctlVariable(name), line.words[0])
+		}
+		delete(fit, name)
+	}
+	for _, n := range v2Names {
+		isChosen := fit[n.v3] != "" || n.v3 == "endpoints" && fit["discovery-srv"] != ""
+		if v[n.v2] != "" && !isChosen && !v.isOutranked(n.v3, line.flags) {
+			fit[n.v3] = v[n.v2]
+			if n.v3 == "endpoints" { // etcd's own etcdctl would use another
+				fmt.Fprintf(notes, "using the endpoints in %s\n", etcdctlVariable(n.v2))
+			}
+		}
+	}
+	if v["api"] == "2" {
+		fmt.Fprintln(notes, "warning: ignoring ETCDCTL_API=2: this etcdctl has only the v3 API")
+	}
+	if !line.startsCommands() { // etcdctl warns of them, but an older one that it starts may need them
+		delete(fit, "api")
+		for _, n := range v2Names {
+			delete(fit, n.v2)
+		}
+	}
+	if _, err := csv.NewReader(strings.NewReader(fit["endpoints"])).Read(); err != nil && fit["endpoints"] != "" { // etcdctl would use 127.0.0.1:2379
+		return nil, fmt.Errorf("ETCDCTL_ENDPOINTS: %q is not a list of endpoints: %w", fit["endpoints"], err)
+	}
+	return fit, nil
+}
+
+// isOutranked reports that the command line sets the same thing as the variable, by any flag.
+func (v etcdctlVariables) isOutranked(name string, typed givenFlags) bool {
+	switch name {
+	case "endpoints", "discovery-srv":
+		return typed.has(clusterSettings...)
+	case "user", "auth-jwt-token":
+		return typed.has("user", "auth-jwt-token")
+	case "password":
+		user, owner := typed["user"].value, cmp.Or(v["user"], v["username"])
+		isAnothers := typed.has("user") && owner != "" && owner != user
+		return typed.has("password") || strings.Contains(user, ":") || isAnothers
+	}
+	return typed.has(name)
+}
+
+// etcdctlSettings returns what the line and the variables set. A switch that a variable turns off is not set.
+func etcdctlSettings(line etcdctlLine, variables etcdctlVariables) givenFlags {
+	given := maps.Clone(line.flags)
+	for name, value := range variables {
+		if on, _ := strconv.ParseBool(value); on || name != "debug" && name != "insecure-skip-tls-verify" {
+			given[name] = givenFlag{value: value}
+		}
+	}
+	return given
+}
