@@ -100,7 +100,7 @@ func (a *Agent) timely(o plan.Observation, s plan.Step) error {
 			return nil
 		}
 	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TakeTurn, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
-		observed = observed.Add(-o.MembersAge)
+		observed = observed.Add(-plan.MembersAge(o))
 	case plan.TransferLeadership, plan.ForceElection, plan.StopEtcd:
 	default:
 		return nil
@@ -220,6 +220,7 @@ func (a *Agent) changeMembership(ctx context.Context, own *etcd.Client, s plan.S
 	if own == nil {
 		return errNoEtcd
 	}
+	defer a.etcd.AskAgain()
 	switch s := s.(type) {
 	case plan.AddLearner: // an entry without an invitation: its joiner disowns it
 		return a.members.AddLearner(ctx, own, s)
@@ -247,7 +248,7 @@ func (a *Agent) noteTransfer(d plan.Decision, err error) {
 	switch {
 	case d.Code == plan.LeaderMisplaced, d.Code == plan.LeaderAdopted:
 		a.care.NotePlacement()
-	case d.Code != plan.LeaderSlow && d.Code != plan.LeaderBadLink:
+	case !plan.Unburdens(d.Code):
 	case errors.Is(err, handover.ErrBusy):
 		a.handover.Hurry()
 	default:

@@ -62,7 +62,10 @@ type Agent struct {
 
 	orders orders
 
-	said narrator // of the loop alone
+	// Of the loop alone.
+	said     narrator
+	queue    plan.Queue
+	setbacks plan.Setbacks
 }
 
 // orders is what an operator can change while the agent runs.

@@ -88,7 +88,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 		remote := state.NewRemote(n, parts.Ledger, a.metrics.storeFails)
 		a.book, watched.Ledger, fenced.Reader = remote, remote, remote
 		fenced.Store = ledger.Open(parts.Ledger, n.Cluster)
-		fenced.StoreAnswered = func(err error) { remote.NoteResult("claims", err) }
+		fenced.StoreAnswered = func(err error) { remote.NoteResult(state.ClaimsReader, err) }
 		lost.Store = fenced.Store
 	} else {
 		a.book = state.NewLocal(n, reports)

@@ -122,11 +122,14 @@ func (a *Agent) withEpoch(o plan.Observation) plan.Observation {
 func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observation {
 	o.Machines, o.View = a.cloud.Observe(o.Now, o.Self, o.View, o.Reports)
 	o.Care = a.care.Observe(o)
-	m := a.members.Observe(o, a.etcd.Quota())
-	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
+	o.Care.Own.Ledger = a.book.Access()
 	o.Process = a.etcd.ObserveRoll(o)
 	o.Process.Stale = a.etcd.ObservePorts(o)
+	m := a.members.Observe(o, a.etcd.Quota())
+	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
+	a.queue, a.setbacks = a.queue.After(o), a.setbacks.After(o)
+	o.Process.Stale, o.Setbacks = a.queue.Announce(o.Process.Stale), a.setbacks
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
 	o.Process.Unreached = a.gossip.Unreached(o)

@@ -37,11 +37,19 @@ type Care struct {
 	// StoreSince since when, by its clock. Empty: it does, or is not asked.
 	Store      string    `json:"store,omitempty"`
 	StoreSince time.Time `json:"store_since,omitzero"`
+	// Ledger is any node's. 0.4.0 and earlier send none.
+	Ledger LedgerAccess `json:"ledger,omitzero"`
 
 	Catching CatchUp `json:"catching,omitzero"`
 	// AtCompaction is the hash that its etcd has made of its keys at its newest compaction.
 	AtCompaction CompactHash `json:"at_compaction,omitzero"`
 	Resting      string      `json:"resting,omitempty"` // what of its care waits, and for what
+}
+
+// LedgerAccess says whether one node can use the ledger. The zero value says nothing.
+type LedgerAccess struct {
+	FailsFor  time.Duration `json:"fails_for,omitempty"`  // its reads or its writes
+	TestedAgo time.Duration `json:"tested_ago,omitempty"` // since a test write passed; 0 while it fails
 }
 
 // Placement is an attempt to transfer leadership to a preferred zone or region.

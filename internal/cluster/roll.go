@@ -14,6 +14,8 @@ type Stale struct {
 	Roll uint64 `json:"roll,omitempty"`
 	// Renewed says that the certificate has changed with the CA, so that the running etcd rejects it.
 	Renewed bool `json:"renewed,omitempty"`
+	// Yields says that the other voters may restart first. This one announces its restart again before it does.
+	Yields bool `json:"yields,omitempty"`
 }
 
 // StaleReason is plan.StaleCA, plan.StaleDefrag, plan.StaleTLS, or "roll N" for the roll of that number.

@@ -196,6 +196,8 @@ type Node struct {
 	PeerRejects string `json:"peer_rejects,omitempty"`
 	// StoreError is why its agent cannot read the ledger, while its etcd has no quorum.
 	StoreError string `json:"store_error,omitempty"`
+	// StoreFails says that its agent has been unable to read or write the ledger for half a minute.
+	StoreFails bool `json:"store_fails,omitempty"`
 	// Damage is why etcd cannot use its data.
 	Damage string `json:"damage,omitempty"`
 	// CloneOf is the peer URL of the member whose disk this node has a copy of.

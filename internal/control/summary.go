@@ -220,6 +220,7 @@ func fill(n *Node, r cluster.Report) {
 	n.Notices, n.NoticeKinds = r.Notices, r.NoticeKinds
 	n.Unavailable, n.PeerRejects, n.StoreError, n.FailingJobs = r.Unavailable, r.PeerRejects, r.StoreError, r.FailingJobs
 	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
+	n.StoreFails = r.Care.Ledger.FailsFor >= storeFailsAfter
 	n.DiskFull = r.Care.Room > 0 && r.Care.Room < walFileSize
 	for _, e := range r.Etcd.Errors {
 		if e != noLeader { // health says so already

@@ -48,7 +48,7 @@ func (s *Status) judge(led bool) {
 	if code == CodeTooFewVoters { // another machine would not help
 		s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
 	}
-	s.Degrade(code, shortage)
+	s.Degrade(code, s.withHoldup(code, shortage))
 	for _, n := range s.Nodes {
 		if n.Stopping && (n.Role == "voter" || n.Role == "leader") {
 			s.Degrade(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping")
@@ -59,6 +59,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)
+	s.Degrade(CodeStoreFailing, s.rollLacksStore())
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
 	s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)

@@ -44,13 +44,28 @@ func (l *Ledger) Probe(ctx context.Context) error {
 	return nil
 }
 
+type writeChecker interface{ CheckWrites(context.Context) error }
+
 // CheckWrites says why the store would refuse a write now. It is nil for a store that cannot tell without writing.
 func (l *Ledger) CheckWrites(ctx context.Context) error {
-	if s, ok := l.store.(interface{ CheckWrites(context.Context) error }); ok {
+	if s, ok := l.store.(writeChecker); ok {
 		if err := s.CheckWrites(ctx); err != nil {
 			return fmt.Errorf("the ledger cannot be written: %w", err)
 		}
 	}
+	return nil
+}
+
+// TestWrite creates a small object and deletes it, unless the store can tell without that.
+func (l *Ledger) TestWrite(ctx context.Context) error {
+	if _, tells := l.store.(writeChecker); tells {
+		return l.CheckWrites(ctx)
+	}
+	key := probeKey()
+	if err := l.store.Create(ctx, key, probeContent(key, 0)); !answered(err) {
+		return fmt.Errorf("the ledger cannot be written: %w", err)
+	}
+	_ = l.store.Delete(ctx, key) // nothing reads it
 	return nil
 }
 

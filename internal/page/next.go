@@ -62,7 +62,9 @@ func Next(s control.Status) *NextStep {
 	case s.Code == control.CodeDataLost:
 		next.Actions = append(afterDataLoss(s), nodeActions(s)...)
 	case s.Code == control.CodeTooFewVoters:
-		next.Actions = slices.Concat(lastingFaults(s), actions[s.Code], nodeActions(s))
+		next.Actions = append(tooFewVoters(s), nodeActions(s)...)
+	case s.Code == control.CodeQuorumSlow && slowMinority(s) != nil:
+		next.Actions = append(slowMinority(s), nodeActions(s)...)
 	case actions[s.Code] != nil:
 		next.Actions = append(slices.Clone(actions[s.Code]), nodeActions(s)...)
 	default: // a later release's code
@@ -89,8 +91,11 @@ func absentAgents(s control.Status) (all []Action) {
 }
 
 func unhealthyVoters(s control.Status) []Action {
-	all := append(absentAgents(s), lastingFaults(s)...)
-	if s.Roll != nil && s.Roll.Open() { // it restarts no agent, and waits for an unresponsive one
+	all := append(absentAgents(s), holdups(s)...)
+	if s.Roll != nil && s.Roll.Open() && all != nil {
+		return append(all, Action{Text: "The rolling " + string(s.Roll.Kind) + " waits until then. See how far it is:", Command: "quorate roll --watch"})
+	}
+	if s.Roll != nil && s.Roll.Open() {
 		return append(all, Action{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"})
 	}
 	if who := labels(s, func(n control.Node) bool {
@@ -112,6 +117,10 @@ func nodeActions(s control.Status) (all []Action) {
 	var seen []plan.Code
 	for _, n := range s.Nodes {
 		text := runbook().Nodes[string(n.Code)]
+		awaitsLearner := n.Code == "learner_catching_up" || n.Code == "other_learner_joining"
+		if awaitsLearner && holdups(s) != nil { // waiting does not help
+			continue
+		}
 		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {
 			continue
 		}

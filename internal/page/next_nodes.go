@@ -58,7 +58,7 @@ func patient(s control.Status) control.Node {
 			control.CodeCannotStart:       n.CannotStart,
 			control.CodeDiscoveryFailing:  n.DiscoveryError != "",
 			control.CodeDependencyMissing: n.Unavailable != "",
-			control.CodeStoreFailing:      strings.HasSuffix(s.Store, "(reported by "+n.Name+")"),
+			control.CodeStoreFailing:      strings.HasSuffix(cmp.Or(s.Store, s.Reason), "(reported by "+n.Name+")"),
 		}[s.Code]
 	}
 	for _, matches := range []func(control.Node) bool{concerned, func(n control.Node) bool { return n.Role == "leader" }} {

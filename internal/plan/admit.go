@@ -123,11 +123,11 @@ func backUpWanted(o Observation, h house) (Decision, bool) {
 // clock that has jumped: it must not put the next backup off for years.
 func within(age, span time.Duration) bool { return age < span && age > -span }
 
-// BackupBy is who takes a backup: a healthy follower that stays, else the leader, else a
-// follower that goes. Whoever has failed at the last ones comes after all others, and whose
-// keys are known to differ from the majority's takes none: nobody wants them back.
+// BackupBy is who takes a backup: a healthy follower that stays, a prompt one first; else the
+// leader, else a follower that goes. Whoever has failed at the last ones comes after all others,
+// and whose keys are known to differ from the majority's takes none: nobody wants them back.
 func BackupBy(o Observation) string {
-	var stay, lead, goes []string
+	var stay, late, lead, goes []string
 	h := survey(o)
 	for _, s := range h.without(o.integrity(h).odd).voters {
 		r, _ := o.reportOf(s.Member) // none: nobody says that it is healthy
@@ -137,11 +137,13 @@ func BackupBy(o Observation) string {
 		case !s.healthy || !r.Etcd.Healthy:
 		case s.departing():
 			goes = append(goes, r.Name)
+		case o.isLate(s.Member):
+			late = append(late, r.Name)
 		default:
 			stay = append(stay, r.Name)
 		}
 	}
-	able := slices.Concat(stay, lead, goes)
+	able := slices.Concat(stay, late, lead, goes)
 	if len(able) == 0 {
 		return o.Self.Name
 	}

@@ -18,6 +18,9 @@ func keep(o Observation) Decision {
 	if d, ok := tendMachines(o, torn != "" || lock.Unknown() || lock.Value().Held(o.Now)); ok {
 		return d
 	}
+	if d, ok := leaveStoreless(o, h); ok && torn == "" && !lock.Value().Held(o.Now) {
+		return d
+	}
 	if d, ok := backUpToCopy(o, h); ok && torn == "" {
 		return d
 	}
@@ -88,7 +91,7 @@ func frees(o Observation, h house, otherwise Decision) Decision {
 }
 
 // allRules are the keeper's while no roll is open, the most urgent first.
-var allRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, endDowngrade, tendMoved, tendLearner, handOver, unburden, removeLost, shrink, admit, removeDamaged, condemn, compare, backUp, place}
+var allRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, endDowngrade, tendMoved, tendLearner, handOver, unburden, unblockRestarts, removeLost, shrink, admit, removeDamaged, condemn, compare, backUp, place}
 
 // declare writes what the ledger must know of a cluster that lives.
 func declare(o Observation, h house) (Decision, bool) {
@@ -195,9 +198,11 @@ func tendLearner(o Observation, h house) (Decision, bool) {
 			return do(VerbKeep, "learner_above_size", []any{l.Label()}), true
 		case l.caughtUp(o) && o.Settings.HasLedger() && o.Ledger.Checkpoint.Unknown():
 			return do(VerbKeep, "promote_member_list_unread", []any{l.Label()}), true
+		case l.blocks(o, h) && l.makesWay(o, h):
+			return evict("learner_slow")
 		case l.caughtUp(o) && len(l.lateAfterPromotion(o, h)) > 0:
 			return awaitPromptQuorum("promoting", l, l.lateAfterPromotion(o, h)), true
-		case l.caughtUp(o):
+		case l.caughtUp(o) && !l.isUnmeasured(o, h):
 			return do(VerbKeep, "promote_learner", nil, PromoteLearner{l.ID, l.Label()}), true
 		}
 	}
@@ -222,6 +227,8 @@ func removeLost(o Observation, h house) (Decision, bool) {
 			return "voter_leaving"
 		case s.leavesSoon:
 			return s.departs(o, h)
+		case s.displaced && len(h.voters) > o.wanted():
+			return "voter_blocks_restarts"
 		case s.departing() && len(h.voters) > o.wanted():
 			return "voter_replaced"
 		case s.gone && s.healthy && alone:
@@ -275,6 +282,7 @@ func fittest(o Observation, h house, among []standing) (standing, bool) {
 func (s standing) fitter(o Observation, h house, than standing) bool {
 	for _, bad := range []func(standing) bool{
 		func(x standing) bool { return x.hampered(o) }, func(x standing) bool { return o.isLate(x.Member) },
+		func(x standing) bool { return x.isStoreless(o) },
 		func(x standing) bool { return x.isToRestart(o) }, func(x standing) bool { return x.uneasy },
 	} {
 		if bad(s) != bad(than) {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -11,6 +12,15 @@ import (
 //
 // Steps that repair a fault do not ask here: removing a dead, corrupt or terminating member, freeing
 // space under NOSPACE, and restarting an etcd that accepts no new connections.
+//
+// queue.go and blocking.go end these waits for a member that stays slow.
+
+const (
+	// SlowFsync is etcd's election timeout. A disk that takes as long is slow, even if all do.
+	SlowFsync = time.Second
+	// measureLimit is how long a promotion waits for a test fsync. One that hangs is reported sooner.
+	measureLimit = 6 * time.Second
+)
 
 // isLate reports that requests could time out if the quorum needed this member.
 func (o Observation) isLate(m cluster.Member) bool {
@@ -22,16 +32,25 @@ func (o Observation) isLate(m cluster.Member) bool {
 }
 
 // slowNeeded returns the slow ones among these voters, if the rest are fewer than quorum.
-func slowNeeded(voters []cluster.Member, quorum int, isSlow func(cluster.Member) bool) (names []string) {
+func slowNeeded(voters []cluster.Member, quorum int, isSlow func(cluster.Member) bool) (slow []cluster.Member) {
 	for _, m := range voters {
 		if isSlow(m) {
-			names = append(names, m.Label())
+			slow = append(slow, m)
 		}
 	}
-	if len(voters)-len(names) >= quorum {
+	if len(voters)-len(slow) >= quorum {
 		return nil
 	}
-	return names
+	return slow
+}
+
+// joinLabels lists the members for a sentence.
+func joinLabels(members []cluster.Member) string {
+	var labels []string
+	for _, m := range members {
+		labels = append(labels, m.Label())
+	}
+	return join2(labels)
 }
 
 func withoutMember(members []cluster.Member, id cluster.MemberID) []cluster.Member {
@@ -40,7 +59,7 @@ func withoutMember(members []cluster.Member, id cluster.MemberID) []cluster.Memb
 
 // lateDuringStop returns the late voters that the quorum would need while this one is stopped. A voter
 // whose link to the leader is down is late too: it may get heartbeats, but no entries.
-func (o Observation) lateDuringStop(id cluster.MemberID) []string {
+func (o Observation) lateDuringStop(id cluster.MemberID) []cluster.Member {
 	voters, p := cluster.Voters(o.electorate()), measure(o)
 	return slowNeeded(withoutMember(voters, id), cluster.Quorum(len(voters)), func(m cluster.Member) bool {
 		return o.isLate(m) || between(p.of(m.ID), p.of(o.Etcd.Value().Leader)).down
@@ -49,7 +68,7 @@ func (o Observation) lateDuringStop(id cluster.MemberID) []string {
 
 // worseDuringStop is lateDuringStop for a step that is not worth any slowdown. It also counts the
 // voters whose disks or links are clearly worse than this one's.
-func (o Observation) worseDuringStop(id cluster.MemberID) []string {
+func (o Observation) worseDuringStop(id cluster.MemberID) []cluster.Member {
 	voters, p := cluster.Voters(o.electorate()), measure(o)
 	return slowNeeded(withoutMember(voters, id), cluster.Quorum(len(voters)), func(m cluster.Member) bool {
 		return o.isLate(m) || p.handicap(p.of(m.ID), p.of(id)).kind != ""
@@ -58,7 +77,7 @@ func (o Observation) worseDuringStop(id cluster.MemberID) []string {
 
 // lateAfterRemoval returns the late voters that the quorum would need without this one. A voter that
 // is down or late itself adds nothing to a prompt quorum, so it can always go.
-func (s standing) lateAfterRemoval(o Observation, h house) []string {
+func (s standing) lateAfterRemoval(o Observation, h house) []cluster.Member {
 	if !s.healthy || o.isLate(s.Member) {
 		return nil
 	}
@@ -66,12 +85,42 @@ func (s standing) lateAfterRemoval(o Observation, h house) []string {
 }
 
 // lateAfterPromotion returns the late members that the quorum would need with this learner's vote,
-// unless it needs some already.
-func (s standing) lateAfterPromotion(o Observation, h house) []string {
+// unless it needs some already. A learner may catch up before its agent can call its disk slow, so
+// one slow fsync counts.
+func (s standing) lateAfterPromotion(o Observation, h house) []cluster.Member {
+	r, _ := o.reportOf(s.Member)
+	if o.isLate(s.Member) || r.Care.Fsync >= SlowFsync {
+		return s.neededIfLate(o, h)
+	}
+	return nil
+}
+
+// neededIfLate is lateAfterPromotion for a learner that is late.
+func (s standing) neededIfLate(o Observation, h house) []cluster.Member {
 	if len(slowNeeded(h.healthyVoters(), cluster.Quorum(len(h.voters)), o.isLate)) > 0 {
 		return nil
 	}
-	return slowNeeded(append(h.healthyVoters(), s.Member), cluster.Quorum(len(h.voters)+1), o.isLate)
+	return slowNeeded(append(h.healthyVoters(), s.Member), cluster.Quorum(len(h.voters)+1), func(m cluster.Member) bool {
+		return m.ID == s.ID || o.isLate(m)
+	})
+}
+
+// isUnmeasured reports that the quorum would need this learner, and that its first test fsync is still
+// under way. A voter whose fsyncs outlast the election timeout would cost the leader its quorum.
+func (s standing) isUnmeasured(o Observation, h house) bool {
+	r, responds := o.reportOf(s.Member)
+	awaited := responds && r.Care.Fsync == 0 && s.probe.Blocking < measureLimit
+	return awaited && len(s.neededIfLate(o, h)) > 0
+}
+
+// MembersAge is the age of the member list that a step relies on. A slow follower's own list is
+// always old, but a prompt leader's agent confirms it with each report.
+func MembersAge(o Observation) time.Duration {
+	k, _, _ := o.keeper()
+	if !o.leads() && !k.Etcd.Slow && sameMembers(k.Members, o.Members.Value()) {
+		return 0
+	}
+	return o.MembersAge
 }
 
 func (h house) healthyVoters() (members []cluster.Member) {
@@ -84,6 +133,6 @@ func (h house) healthyVoters() (members []cluster.Member) {
 }
 
 // awaitPromptQuorum is the decision of a membership change that waits for these late members.
-func awaitPromptQuorum(change string, s standing, late []string) Decision {
-	return do(VerbKeep, "change_voter_slow", []any{change, " ", s.Label(), " waits for ", join2(late)})
+func awaitPromptQuorum(change string, s standing, late []cluster.Member) Decision {
+	return do(VerbKeep, "change_voter_slow", []any{change, " ", s.Label(), " waits for ", joinLabels(late)})
 }

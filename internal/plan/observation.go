@@ -68,6 +68,7 @@ type Observation struct {
 	Local       []cluster.Member            `json:"local,omitempty"`
 	Probes      map[cluster.MemberID]Probe  `json:"probes,omitempty"`
 	Invitations map[cluster.MemberID]string `json:"invitations,omitempty"`
+	Setbacks    Setbacks                    `json:"setbacks,omitempty"`
 	Drain       Drain                       `json:"drain,omitzero"`      // the keeper's
 	Publishing  Publishing                  `json:"publishing,omitzero"` // the keeper's, of DNS records
 	Machines    Machines                    `json:"machines,omitzero"`
@@ -264,6 +265,8 @@ type Probe struct {
 	// who could tell has found none; Ailed is what was the matter at that sign (Listen).
 	Silent time.Duration   `json:"silent,omitempty"`
 	Ailed  cluster.Ailment `json:"ailed,omitzero"`
+	// Blocking is for how long, without a break, a change has waited for this member.
+	Blocking time.Duration `json:"blocking,omitempty"`
 }
 
 // epoch is that of the charter in force, 0 when there is none or none is known.

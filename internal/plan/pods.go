@@ -56,7 +56,7 @@ func StopWaitsFor(o Observation) string {
 	case others-len(down) < cluster.Quorum(others+1) && o.Etcd.Value().Healthy:
 		return join2(down) + ", without which its stop would end the quorum"
 	case len(o.lateDuringStop(o.Disk.MemberID)) > 0:
-		return join2(o.lateDuringStop(o.Disk.MemberID)) + " to respond promptly, because the quorum would need that"
+		return joinLabels(o.lateDuringStop(o.Disk.MemberID)) + " to respond promptly, because the quorum would need that"
 	case settled == 0 && len(down) < others:
 		return "clients to find the new address of another member"
 	}

@@ -76,11 +76,13 @@ func notOurs(reports []cluster.Report) (problems []string) {
 // has come, and which roll it knows of.
 const leastRoom = 4 << 20
 
+func isFull(r cluster.Report) bool { return r.Care.Room > 0 && r.Care.Room < leastRoom }
+
 // fullDisks are those for whose nodes a roll would wait.
 func fullDisks(reports []cluster.Report) (problems []string) {
 	for _, r := range reports {
-		if free := r.Care.Room; free > 0 && free < leastRoom {
-			problems = append(problems, fmt.Sprintf("%s's disk is full: %d kB are free, and the roll would wait for it", r.Name, free/1000))
+		if isFull(r) {
+			problems = append(problems, fmt.Sprintf("%s's disk is full: %d kB are free, and the roll would wait for it", r.Name, r.Care.Room/1000))
 		}
 	}
 	return problems

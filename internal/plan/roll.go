@@ -14,7 +14,7 @@ import (
 // defragmentation takes no vote from anybody. Old revisions are forgotten as ever: a
 // roll may wait for a person for days, and the database grows meanwhile; for the same
 // reason the members' keys are compared and the lead leaves a slow disk.
-var rollRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, tendMoved, tendLearner, handOver, unburden, removeLost, admitIntoRoom, removeDamaged, compare, backUpWanted, tendRoll}
+var rollRules = []func(Observation, house) (Decision, bool){drain, corrupt, startHistory, relieve, compaction, tendMoved, tendLearner, handOver, unburden, unblockRestarts, removeLost, admitIntoRoom, removeDamaged, compare, backUpWanted, tendRoll}
 
 // tendRoll is the keeper's part in a roll: it opens hops and says how a roll has
 // ended. The restarts are each node's own (takeTurn).
@@ -191,24 +191,6 @@ func (o Observation) downgrading() cluster.Version {
 	return to
 }
 
-// RollOrder are the voters' names in the order of their turns.
-func RollOrder(o Observation) []string {
-	var names []string
-	leader := ""
-	for _, s := range survey(o).voters {
-		if s.ID == o.Etcd.Value().MemberID {
-			leader = s.Label()
-			continue
-		}
-		names = append(names, s.Label())
-	}
-	slices.Sort(names)
-	if leader != "" {
-		names = append(names, leader)
-	}
-	return names
-}
-
 // GoesDown says that some member runs a newer minor than to.
 func GoesDown(members []VersionFacts, to cluster.Version) bool {
 	return slices.ContainsFunc(members, func(m VersionFacts) bool { return minor(to).Less(minor(m.Runs)) })
@@ -233,11 +215,11 @@ func endDowngrade(o Observation, _ house) (Decision, bool) {
 	return do(VerbRoll, "downgrade_cancel", []any{"to ", fmt.Sprint(to)}, CancelDowngrade{}), true
 }
 
-// admitIntoRoom lets a newcomer in where there is room, or in place of a dead voter,
-// for which the roll would wait for ever: ahead of nobody who departs.
+// admitIntoRoom lets a newcomer in where there is room, or in place of a dead or
+// displaced voter, for which the roll would wait for ever: ahead of nobody else who departs.
 func admitIntoRoom(o Observation, h house) (Decision, bool) {
-	_, anyDead := h.find(func(s standing) bool { return s.unfit })
-	if !anyDead && o.size() > 0 && len(h.voters) >= o.size() {
+	_, anyBlocks := h.find(func(s standing) bool { return s.unfit || s.displaced })
+	if !anyBlocks && o.size() > 0 && len(h.voters) >= o.size() {
 		return Decision{}, false
 	}
 	return admit(o, h)

@@ -371,7 +371,7 @@ func wayBackBreaks(o Observation) string {
 func rolling() space {
 	mate := func(n string) axis {
 		return axis{n, []opt{
-			asIs, silent(n), staleAt(n, 0), staleAt(n, time.Hour), newCAAt(n, time.Hour), rolled(n, 4), failedAt(n, 4), follows(n, n, 5),
+			asIs, silent(n), staleAt(n, 0), staleAt(n, time.Hour), and(staleAt(n, time.Hour), yielding(n)), newCAAt(n, time.Hour), rolled(n, 4), failedAt(n, 4), follows(n, n, 5),
 			says(n, func(r *cluster.Report) { r.Roll = nil }), says(n, func(r *cluster.Report) { r.Roll.Number = 5 }), says(n, func(r *cluster.Report) { r.Roll.Nonce = "x" }),
 			says(n, func(r *cluster.Report) { r.Etcd.Healthy = false }), says(n, func(r *cluster.Report) { r.Restarting = true }),
 		}}
@@ -383,7 +383,7 @@ func rolling() space {
 	}
 	return space{name: "rolling", base: func() Observation { return ring("b") }, axes: []axis{
 		{"leader", []opt{led("a"), led("b"), led("c")}},
-		{"self", []opt{asIs, stale(0), func(o *Observation) { o.Process.Stale = cluster.Stale{} }, failedAt("a", 4), rolled("a", 4), only(v36),
+		{"self", []opt{asIs, stale(0), yielding("a"), func(o *Observation) { o.Process.Stale = cluster.Stale{} }, failedAt("a", 4), rolled("a", 4), only(v36),
 			func(o *Observation) {
 				o.Process.Rolled = Rolled{Number: 4, At: o.Now.Add(-time.Hour), Runs: v37, Before: v36}
 			}}},

@@ -331,6 +331,9 @@ func keeping(members ...cluster.Member) opt {
 				holds(m.Name, 1, 5, 100)(o)
 				says(m.Name, func(r *cluster.Report) { r.Etcd.Healthy, r.Care.Hears = true, []string{"a"} })(o)
 			}
+			if m.Learner && m.Started() {
+				lastFsync(m.Name, time.Millisecond)(o)
+			}
 		}
 	}
 }

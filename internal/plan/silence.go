@@ -37,6 +37,9 @@ func Listen(o Observation, passed time.Duration) map[cluster.MemberID]Probe {
 		if f.Kind != ailsUncertain && f.Kind != ailsUnheard {
 			p.Ailed = f
 		}
+		if p.Blocking += passed; !s.blocks(o, h) {
+			p.Blocking = 0
+		}
 		out[s.ID] = p
 	}
 	return out

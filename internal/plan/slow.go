@@ -150,8 +150,10 @@ func (s standing) hampered(o Observation) bool {
 	return kind == ailsSlow || kind == ailsBadLink
 }
 
-// leadsPoorly reports that the voter is hampered, or late for any other reason.
-func (s standing) leadsPoorly(o Observation) bool { return s.hampered(o) || o.isLate(s.Member) }
+// leadsPoorly reports that the voter is hampered, late for any other reason, or cannot use the ledger.
+func (s standing) leadsPoorly(o Observation) bool {
+	return s.hampered(o) || o.isLate(s.Member) || s.isStoreless(o)
+}
 
 // comesBack says that the voter's etcd restarts, or that it is next: it may just have handed
 // over for that. Where ours is to restart too, or a late voter holds it up, it may be long until its turn.

@@ -19,10 +19,13 @@ type standing struct {
 	disowned   bool         // the machine at its address says that it never will hold its data
 	leaving    bool         // `quorate leave`
 	unfit      bool         // without a sign of life for --dead-after: for the join strategies alone
+	displaced  bool         // it blocks restarts, and a better machine takes its place
 }
 
 // departing says that the member serves, and its machine does not stay.
-func (s standing) departing() bool { return s.healthy && (s.gone || s.leavesSoon || s.leaving) }
+func (s standing) departing() bool {
+	return s.healthy && (s.gone || s.leavesSoon || s.leaving || s.displaced)
+}
 
 // house is the keeper's view of the whole membership.
 type house struct {
@@ -51,6 +54,7 @@ func survey(o Observation) house {
 	for i := range h.voters {
 		s := &h.voters[i]
 		s.gone = s.gone && len(s.stillListedBy(o)) == 0
+		s.displaced = s.isDisplaced(o, h)
 	}
 	return h
 }
@@ -163,8 +167,8 @@ func (s standing) caughtUp(o Observation) bool {
 	return s.Started() && s.healthy && s.probe.State.Applied > 0 && s.probe.State.Applied+lead/10+10 >= lead
 }
 
-// joiners are the empty machines that ask for an entry, the one whose zone has
-// the fewest voters first, then the oldest.
+// joiners are the empty machines that ask for an entry. Those with a setback come last, the latest
+// one at the end, and a slow one after the others. Then the zone with the fewest voters decides, and then the age.
 func joiners(o Observation, h house) []cluster.Report {
 	var out []cluster.Report
 	for _, r := range o.Reports {
@@ -189,6 +193,12 @@ func joiners(o Observation, h house) []cluster.Report {
 		return n
 	}
 	slices.SortStableFunc(out, func(a, b cluster.Report) int {
+		if c := o.Setbacks.last(a).Compare(o.Setbacks.last(b)); c != 0 {
+			return c
+		}
+		if a.IsSlow() != b.IsSlow() {
+			return map[bool]int{true: 1, false: -1}[a.IsSlow()]
+		}
 		if d := inZone(a.Zone) - inZone(b.Zone); d != 0 {
 			return d
 		}

@@ -25,7 +25,7 @@ func (o Observation) staleText() string {
 // takeTurn restarts our etcd, if it is stale, in a round in which d has nothing
 // else to do. The voters take turns, the leader last and not before it has handed
 // over; each waits until every other voter answers, is healthy and follows one
-// leader.
+// leader. One that waits for a slow voter lets it go first; see Queue.
 //
 // Two never restart at once. Say X and Y both decide to, X no later than Y. What
 // an agent hears was sent at most 5 s ago (2 s on its way, 3 s kept), and the
@@ -87,8 +87,8 @@ func takeTurn(o Observation, d Decision) Decision {
 			return o.later(why, m.Label())
 		}
 	}
-	if late := o.lateDuringStop(o.Etcd.Value().MemberID); len(late) > 0 {
-		return o.later("restart_voter_slow", join2(late))
+	if late := o.lateDuringStop(o.Etcd.Value().MemberID); len(late) > 0 || s.Yields {
+		return o.later("restart_voter_slow", joinLabels(late))
 	}
 	if !o.leads() {
 		return do(VerbTurn, "restart_now", []any{o.staleText()}, o.turn()...)
@@ -163,7 +163,7 @@ func holdsUp(o Observation, m cluster.Member) Code {
 		return "restart_voter_data_unready"
 	case r.Reconnecting:
 		return "restart_clients_reconnecting"
-	case r.Stale.Why == "":
+	case r.Stale.Why == "" || r.Stale.Yields:
 		return ""
 	case r.At.Sub(r.Stale.Since) < turnAfter:
 		return "restart_announcing"

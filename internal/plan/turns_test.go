@@ -102,6 +102,9 @@ func restartBreaks(o Observation, d Decision) string {
 	if me.Leader == me.MemberID || o.Now.Sub(o.Process.Stale.Since) < 10*time.Second || len(members) == 0 {
 		return "a leader is stopped, or before all know of its CA"
 	}
+	if o.Process.Stale.Yields {
+		return "a voter is stopped that has let the others go first"
+	}
 	if len(members) == 2 && o.Settings.Size > 2 && me.DowngradeTo.Zero() && o.Process.Stale.Why != StaleCA {
 		return "one of two voters is stopped, and three are wanted"
 	}
@@ -119,7 +122,7 @@ func restartBreaks(o Observation, d Decision) string {
 			return "a voter is stopped for a roll that another does not know"
 		case o.Process.Stale.Roll != 0 && o.Reports[i].RollFailed != nil && o.Reports[i].RollFailed.Number == roll.Number:
 			return "a voter is stopped for a roll that has failed at another"
-		case o.Reports[i].Stale.Why != "" && m.ID != me.Leader && m.Name < o.Self.Name:
+		case o.Reports[i].Stale.Why != "" && !o.Reports[i].Stale.Yields && m.ID != me.Leader && m.Name < o.Self.Name:
 			return "a voter is stopped out of its turn"
 		}
 	}

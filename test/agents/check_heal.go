@@ -115,7 +115,7 @@ func (w *world) calm() {
 			clear(m.links)
 			m.setKey(true)
 			m.g.pruned = m.g.store == nil
-			m.g.idle, m.slowness, m.discovery = false, slowness{}, works
+			m.g.idle, m.slowness, m.discovery, m.isFull = false, slowness{}, works, false
 		}
 		for _, b := range w.production.stores() {
 			if b.down {

@@ -161,7 +161,7 @@ func (w *world) intactQuorum(l *life) []*server {
 
 // isUp reports that etcd runs on the machine's disk, or that the service which should start it does.
 func (m *machine) isUp() bool {
-	if !m.on || m.frozen || !m.seesItsEtcd() || m.etcd != nil && m.etcd.paused {
+	if !m.on || m.frozen || m.isFull || !m.seesItsEtcd() || m.etcd != nil && m.etcd.paused {
 		return false
 	}
 	return m.run.lives() || m.etcd != nil && !m.etcd.stopping

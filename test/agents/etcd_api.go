@@ -130,7 +130,8 @@ func (s *server) linearize(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.await(ctx, func() bool { return s.db.applied >= s.reads[id] })
+	due := time.Now().Add(max(s.readTime, s.m.readTime))
+	return s.await(ctx, func() bool { return s.db.applied >= s.reads[id] && !time.Now().Before(due) })
 }
 
 // write returns the revision after the request.

@@ -57,6 +57,10 @@ func (w *world) launch(m *machine, flags map[string]string) *server {
 		if s.exit != "" {
 			return
 		}
+		if m.isFull {
+			s.end("exit status 1", errDiskFull)
+			return
+		}
 		if err := s.boot(flags); err != nil {
 			s.end("exit status 1", err.Error())
 			return

@@ -61,6 +61,7 @@ type server struct {
 
 	loading, syncing bool // it waits for its disk
 	loadsFor         time.Duration
+	readTime         time.Duration // as the machine's, but it ends with this process
 	missedTick       bool
 	loggedIn         map[*grpc.ClientConn]bool
 

@@ -31,6 +31,7 @@ type config struct {
 	manual        bool          // --no-auto-recover
 	keep          int           // --backup-keep; 0: 10
 	window        time.Duration // --backup-window; 0: none
+	backupEvery   time.Duration // --backup-interval; 0: an hour
 }
 
 func (c config) stores() []*bucket {

@@ -26,6 +26,7 @@ type machine struct {
 
 	sick          sickness
 	on, destroyed bool
+	isFull        bool // etcd exits for lack of space; the agent's small files still fit
 	frozen        bool
 	thawed        chan struct{}
 	realm         int

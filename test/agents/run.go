@@ -173,7 +173,7 @@ func (r *run) options() agent.Options {
 		Retention: plan.Retention{Last: cmp.Or(r.keep, 10), Hourly: 24, Daily: 7, Weekly: 4, Window: r.window},
 		Etcd:      etcd.Config{Name: m.name, DataDir: filepath.Join(m.dataDir(), "etcd"), AdvertiseHost: m.host, ClientPort: clientPort, PeerPort: peerPort},
 		Settings: plan.Settings{Cluster: clusterName, BackupOnly: r.backupOnly, Size: r.size, Join: cluster.JoinReplace, HasStore: r.store != nil, AutoRecover: !r.manual,
-			FoundingWait: r.foundingWait, DeadAfter: deadAfter, LearnerPatience: time.Minute, BackupEvery: time.Hour, ShipEvery: 500 * time.Millisecond,
+			FoundingWait: r.foundingWait, DeadAfter: deadAfter, LearnerPatience: time.Minute, BackupEvery: cmp.Or(r.backupEvery, time.Hour), ShipEvery: 500 * time.Millisecond,
 			SurgeWait: 5 * time.Minute, CrashLimit: 5, Care: plan.CareSettings{HashEvery: time.Hour, DefragBelow: 0.5}}}
 }
 

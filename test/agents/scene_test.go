@@ -12,7 +12,7 @@ import (
 )
 
 // scene is one story. It begins with a healthy cluster, whose machines it gets with the leader
-// first. Afterwards every fault ends, and the cluster must become whole. The six rules hold throughout.
+// first. Afterwards every fault ends, and the cluster must become whole. Rules 1 to 6 hold throughout.
 type scene struct {
 	name string
 	setup

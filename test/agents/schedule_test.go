@@ -16,6 +16,8 @@ import (
 var (
 	firstSeed = flag.Uint64("agents.seed", 1, "the seed of the first random schedule")
 	schedules = flag.Int("agents.schedules", 20, "how many random schedules to play")
+
+	alwaysLasting = flag.Bool("agents.lasting", false, "play the second phase in every schedule, not only in those with an even seed")
 )
 
 // TestSchedules plays random schedules, and logs what they came to.
@@ -27,11 +29,15 @@ func TestSchedules(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			var s storm
+			var endured bool
 			w := playIn(t, randomSetup(seed), func(w *world) {
 				s.world = w
-				s.play(seed)
+				if s.play(seed); seed%2 == 0 || *alwaysLasting {
+					w.finish()
+					endured = s.endure(seed)
+				}
 			})
-			if sum.add(w); w.failure != nil {
+			if sum.add(w, endured); w.failure != nil {
 				t.Errorf("seed %d: %s (faults: %s)\n%s\nto play it again: go test -tags integration ./test/agents -run TestSchedules -agents.seed %[1]d -agents.schedules 1 -count 10",
 					seed, w.failure, strings.Join(s.played, ", "), w.trace)
 			}
@@ -47,7 +53,7 @@ type summary struct {
 	counts map[string]int
 }
 
-func (s *summary) add(w *world) {
+func (s *summary) add(w *world, endured bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch s.played++; {
@@ -57,6 +63,9 @@ func (s *summary) add(w *world) {
 		s.counts["passed, with a voter missing"]++
 	default:
 		s.counts["passed"]++
+	}
+	if endured {
+		s.counts["had a second phase"]++
 	}
 	for l := range w.excused {
 		s.counts["excused: "+l.name]++

@@ -10,10 +10,11 @@ import (
 	"google.golang.org/grpc"
 )
 
-// slowness is how long a machine's etcd waits for its disk. With the zero value it never waits.
+// slowness is how long a machine's etcd waits. With the zero value it never waits.
 type slowness struct {
 	syncTime time.Duration // of each fsync of the WAL
 	loadTime time.Duration // of each start on existing data
+	readTime time.Duration // that each linearizable read takes longer, as on a starved CPU
 }
 
 // slowDisks makes each fsync of the machines' etcds take that long. A request under load waits for

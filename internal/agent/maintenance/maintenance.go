@@ -115,7 +115,7 @@ func (mt *Maintenance) hearCare(now time.Time, reports []cluster.Report) {
 func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 	c := o.Care
 	c.Own.Fsyncs, c.Own.Fsync = mt.pulse.now()
-	c.Own.Slow, c.Own.Links = c.Own.Fsyncs.Low >= fsyncSlow, mt.links.all()
+	c.Own.Slow, c.Own.Links = c.Own.Fsyncs.Low >= plan.SlowFsync, mt.links.all()
 	if o.Process.Running && (o.Etcd.Value().Learner || !o.Etcd.Value().Healthy) {
 		c.Own.Catching = etcd.CatchingUp(mt.Etcd.DataDir)
 	}

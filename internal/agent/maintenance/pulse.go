@@ -29,8 +29,6 @@ const (
 	pulseLeast  = 3
 	// fsyncHung is how long the measurement in progress may take before it alone is the summary.
 	fsyncHung = 3 * time.Second
-	// fsyncSlow is etcd's election timeout. Status names such a disk even if all are as slow.
-	fsyncSlow = time.Second
 )
 
 // beat is one measurement.

@@ -216,7 +216,7 @@ func (ms *Members) listen(o plan.Observation) map[cluster.MemberID]plan.Probe {
 	probes := plan.Listen(o, passed)
 	for id, p := range probes {
 		if known := ms.probes[id]; known != nil {
-			known.Silent, known.Ailed = p.Silent, p.Ailed
+			known.Silent, known.Ailed, known.Blocking = p.Silent, p.Ailed, p.Blocking
 		}
 	}
 	return probes

@@ -57,6 +57,8 @@ type Book interface {
 	// Trouble says how the store fails and since when.
 	Trouble() (why string, since time.Time)
 	LedgerTrouble() string
+	// Access says whether this node can use the ledger.
+	Access() cluster.LedgerAccess
 }
 
 // errAnotherWord means that a newer recovery authorization stands.

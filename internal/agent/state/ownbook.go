@@ -261,3 +261,6 @@ func (b *Local) WriteRoll(_ context.Context, r cluster.Roll) error {
 
 // LedgerTrouble is empty, because there is no store.
 func (*Local) LedgerTrouble() string { return "" }
+
+// Access knows of no failure, because there is no store.
+func (*Local) Access() cluster.LedgerAccess { return cluster.LedgerAccess{} }

@@ -46,7 +46,7 @@ type Remote struct {
 	probed  bool
 	lockAt  time.Time
 	rollAt  time.Time
-	triedAt time.Time          // when writes were last checked
+	test    writeTest
 	wholeAt time.Time          // when the keeper last read all charters
 	listDue time.Time          // when the keeper reads its list again; zero: it is none
 	failing map[string]failing // by reader; only those whose last request failed
@@ -113,6 +113,7 @@ func (b *Remote) updateOf(e cluster.Epoch, change func(*plan.Ledger)) {
 func (b *Remote) Hear(r cluster.Report) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.hearAccess(r)
 	own := b.cached.Charter.Value()
 	ours := plan.SharesHistory(r, own)
 	if l := r.Lock; ours && l != nil && l.Number > b.cached.Lock.Value().Number {
@@ -166,7 +167,7 @@ func (b *Remote) Run(ctx context.Context) {
 		}
 		pause := pace
 		// Status shows a failure, so keep it current. ConfigMaps are free to read, and easy to delete.
-		if r := b.Latest().Report; r.Keeper && (b.isFailing() || r.LedgerApart) {
+		if r := b.Latest().Report; r.Keeper && (b.isFailing() || r.LedgerApart) || b.awaitsTest() {
 			pause = min(pace, retryPace)
 		}
 		timer := time.NewTimer(pause)

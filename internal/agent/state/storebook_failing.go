@@ -1,9 +1,6 @@
 package state
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // failing is how the store has answered one reader lately. The zero value is well.
 type failing struct {
@@ -17,24 +14,6 @@ type failing struct {
 const ledgerReader = "ledger"
 
 func (b *Remote) fail(err error) { b.NoteResult(ledgerReader, err) }
-
-const (
-	// ledgerWriter names the check of writes among them: a read that succeeds must not end its failure.
-	ledgerWriter = "ledger writes"
-	writesEvery  = 15 * time.Second
-)
-
-// checkWrites has the leader's agent learn that writes would fail before a repair needs one.
-func (b *Remote) checkWrites(ctx context.Context, leads bool) {
-	switch {
-	case !leads || b.ReadOnly:
-		b.triedAt = time.Time{}
-		b.NoteResult(ledgerWriter, nil)
-	case time.Since(b.triedAt) >= writesEvery:
-		b.triedAt = time.Now()
-		b.NoteResult(ledgerWriter, b.ledger.CheckWrites(ctx))
-	}
-}
 
 // NoteResult records how the store answered one of its readers. A success ends only that reader's
 // failure. The failure that has lasted longest is logged, once until it changes or ends.

@@ -63,7 +63,7 @@ func (b *Remote) Grant(cluster.Charter) error {
 }
 
 func (b *Remote) MarkReady(ctx context.Context, m cluster.ReadyMark) error {
-	err := b.ledger.MarkReady(ctx, m)
+	err := b.wrote(b.ledger.MarkReady(ctx, m))
 	if err == nil {
 		b.updateOf(m.Epoch, func(l *plan.Ledger) { l.Ready = cluster.Known(m) })
 	}
@@ -82,14 +82,16 @@ func (b *Remote) WriteCheckpoint(ctx context.Context, c, known cluster.Checkpoin
 	switch {
 	case errors.Is(err, ledger.ErrOutdated):
 		f, err = cluster.Known(stored), ErrListChanged
-	case err != nil:
+	case b.wrote(err) != nil:
 		f = cluster.Unknown[cluster.Checkpoint]() // it may have been written
 	}
 	b.updateOf(c.Epoch, func(l *plan.Ledger) { l.Checkpoint, b.listDue = f, time.Now().Add(listSoon) })
 	return err
 }
 
-func (b *Remote) Journal(ctx context.Context, e ledger.Entry) error { return b.ledger.Journal(ctx, e) }
+func (b *Remote) Journal(ctx context.Context, e ledger.Entry) error {
+	return b.wrote(b.ledger.Journal(ctx, e))
+}
 
 func (b *Remote) NewestLock(ctx context.Context) cluster.Lock {
 	known := b.Facts().Lock.Value()
@@ -170,7 +172,7 @@ func (b *Remote) WriteRoll(ctx context.Context, r cluster.Roll) error {
 		}
 	}
 	if err != nil {
-		return err
+		return b.wrote(err)
 	}
 	if stands.Nonce != r.Nonce {
 		b.Log.Info("another node wrote the roll's entry first", "roll", stands.Ordinal(), "entry", stands.Number, "by", stands.By)

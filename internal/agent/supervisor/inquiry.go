@@ -76,6 +76,16 @@ func (sv *Supervisor) askOwn(ctx context.Context) reply {
 	return r
 }
 
+// AskAgain drops the inquiry that is under way. Its member list may lack a change that this agent
+// has just made, and the next round would then repeat or undo that change.
+func (sv *Supervisor) AskAgain() {
+	if q := sv.inquiry; q != nil {
+		sv.quorum.note(q.reply(), time.Now())
+		q.cancel()
+		sv.inquiry = nil
+	}
+}
+
 func (sv *Supervisor) inquire(ctx context.Context) *inquiry {
 	if sv.own == nil {
 		sv.own = sv.Dial(sv.ClientURL())
