@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/handover"
@@ -99,8 +100,10 @@ func (a *Agent) timely(o plan.Observation, s plan.Step) error {
 		if s.Charter.Epoch <= 1 { // that the ledger is empty, the store says itself
 			return nil
 		}
-	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.TakeTurn, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
-		observed = observed.Add(-plan.MembersAge(o))
+	case plan.AddLearner, plan.PromoteLearner, plan.DrainMember, plan.RemoveMember, plan.UpdateMember, plan.EnableDowngrade, plan.WriteCheckpoint, plan.LapseVerdict, plan.CondemnMachine:
+		observed = observed.Add(-o.MembersAge)
+	case plan.TakeTurn:
+		observed = observed.Add(-s.MembersAge)
 	case plan.TransferLeadership, plan.ForceElection, plan.StopEtcd:
 	default:
 		return nil
@@ -242,13 +245,16 @@ func (a *Agent) changeMembership(ctx context.Context, own *etcd.Client, s plan.S
 	panic(fmt.Sprintf("agent: no way to do %T", s))
 }
 
+// poorLeader are the reasons for a transfer that happens at most once a minute.
+var poorLeader = []plan.Code{plan.LeaderSlow, plan.LeaderBadLink, plan.LeaderLate, plan.LeaderStoreless}
+
 // noteTransfer remembers an attempt at a leadership transfer that must stay rare. A postponed
 // placement counts too: its next attempt then comes too late for handover to force it.
 func (a *Agent) noteTransfer(d plan.Decision, err error) {
 	switch {
 	case d.Code == plan.LeaderMisplaced, d.Code == plan.LeaderAdopted:
 		a.care.NotePlacement()
-	case !plan.Unburdens(d.Code):
+	case !slices.Contains(poorLeader, d.Code):
 	case errors.Is(err, handover.ErrBusy):
 		a.handover.Hurry()
 	default:

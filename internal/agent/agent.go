@@ -62,10 +62,7 @@ type Agent struct {
 
 	orders orders
 
-	// Of the loop alone.
-	said     narrator
-	queue    plan.Queue
-	setbacks plan.Setbacks
+	said narrator // of the loop alone
 }
 
 // orders is what an operator can change while the agent runs.

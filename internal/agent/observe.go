@@ -128,8 +128,7 @@ func (a *Agent) withUpkeep(ctx context.Context, o plan.Observation) plan.Observa
 	m := a.members.Observe(o, a.etcd.Quota())
 	o.Probes, o.Invitations, o.Drain, o.Care.CancelTried = m.Probes, m.Invitations, m.Drain, m.CancelTried
 	o.Care, o.Process.Stale = a.care.ObserveSpace(o)
-	a.queue, a.setbacks = a.queue.After(o), a.setbacks.After(o)
-	o.Process.Stale, o.Setbacks = a.queue.Announce(o.Process.Stale), a.setbacks
+	o.Process.Stale, o.Setbacks = a.members.ObserveOrder(o)
 	o.Care = a.care.ObservePlacement(o)
 	o.Disk = a.backups.ObserveHistory(ctx, o)
 	o.Process.Unreached = a.gossip.Unreached(o)

@@ -98,7 +98,7 @@ func (slowBook) Trouble() (string, time.Time) { return "", time.Time{} }
 // A slow etcd confirms its member list late. A membership change counts that time, and a stop does not.
 func TestOldMemberListChangesNoMembership(t *testing.T) {
 	a, o := withBook(slowBook{}), plan.Observation{Now: time.Now(), MembersAge: plan.ActFresh + time.Second}
-	for _, s := range []plan.Step{plan.RemoveMember{}, plan.PromoteLearner{}, plan.TakeTurn{}, plan.WriteCheckpoint{}} {
+	for _, s := range []plan.Step{plan.RemoveMember{}, plan.PromoteLearner{}, plan.TakeTurn{MembersAge: o.MembersAge}, plan.WriteCheckpoint{}} {
 		if err := a.timely(o, s); !errors.Is(err, node.ErrStale) {
 			t.Errorf("%T: got %v, want it refused as out of date", s, err)
 		}

@@ -196,7 +196,7 @@ func measuredRows() map[string]row {
 
 func askMembersAge(o Observation) string {
 	o.MembersAge = time.Minute
-	return MembersAge(o).String()
+	return confirmedAge(o).String()
 }
 
 func membersAgeRows() map[string]row {
@@ -263,18 +263,19 @@ func storelessRows() map[string]row {
 		return says("c", func(r *cluster.Report) { r.Lock = &cluster.Lock{Number: 1, Holder: "op", Expires: t} })
 	}
 	return map[string]row{
-		"the store refuses only the leader": {refused(), moves},
-		"which has never read it":           {refused(storeDown), moves},
-		"not for long":                      {refused(ledgerFails("a", storelessFor-1)), stays},
-		"it refuses everyone":               {refused(tested(0)), stays},
-		"the outage has just ended":         {refused(tested(retriedSince - 1)), stays},
-		"the test is from before":           {refused(tested(storelessFor + 1)), stays},
-		"leadership has just moved":         {refused(unburdened(time.Second)), stays},
-		"the other voter is late":           {refused(answersLate("c")), stays},
-		"during a pause":                    {refused(paused), "maintenance_paused"},
-		"that only the other has read":      {refused(pauseUntil(noon.Add(time.Hour))), stays},
-		"after a pause":                     {refused(pauseUntil(noon.Add(-time.Hour))), moves},
-		"a successor has the store":         {house3(leaving, leaves("a"), ledgerFails("b", time.Minute)), "leader_departing: TransferLeadership{c}"},
-		"and so has a preferred leader":     {farLeader(ledgerFails("b", time.Minute), ledgerFails("c", time.Minute)), stays},
+		"the store refuses only the leader":    {refused(), moves},
+		"which has never read it":              {refused(storeDown), moves},
+		"not for long":                         {refused(ledgerFails("a", storelessFor-1)), stays},
+		"it refuses everyone":                  {refused(tested(0)), stays},
+		"the outage has just ended":            {refused(tested(retriedSince - 1)), stays},
+		"the test is from before":              {refused(tested(storelessFor + 1)), stays},
+		"leadership has just moved":            {refused(unburdened(time.Second)), stays},
+		"the other voter is late":              {refused(answersLate("c")), stays},
+		"during a pause":                       {refused(paused), "maintenance_paused"},
+		"that only the other has read":         {refused(pauseUntil(noon.Add(time.Hour))), stays},
+		"while no majority agrees on the keys": {refused(hashes(time.Second, "abc", "abc")), "hashes_no_majority"},
+		"after a pause":                        {refused(pauseUntil(noon.Add(-time.Hour))), moves},
+		"a successor has the store":            {house3(leaving, leaves("a"), ledgerFails("b", time.Minute)), "leader_departing: TransferLeadership{c}"},
+		"and so has a preferred leader":        {farLeader(ledgerFails("b", time.Minute), ledgerFails("c", time.Minute)), stays},
 	}
 }

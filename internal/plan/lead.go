@@ -28,11 +28,6 @@ const (
 	LeaderBadLink Code = "leader_bad_link"
 )
 
-// Unburdens reports that a transfer for this reason leaves a poor leader. Those happen at most once a minute.
-func Unburdens(reason Code) bool {
-	return slices.Contains([]Code{LeaderSlow, LeaderBadLink, LeaderLate, LeaderStoreless}, reason)
-}
-
 // ForceElection makes the local etcd start an election at once, which deposes the leader of that
 // term. It is Raft's last step of a leadership transfer, and as safe as any election.
 type ForceElection struct {

@@ -113,9 +113,9 @@ func (s standing) isUnmeasured(o Observation, h house) bool {
 	return awaited && len(s.neededIfLate(o, h)) > 0
 }
 
-// MembersAge is the age of the member list that a step relies on. A slow follower's own list is
+// confirmedAge is the age of the member list that a restart relies on. A slow follower's own list is
 // always old, but a prompt leader's agent confirms it with each report.
-func MembersAge(o Observation) time.Duration {
+func confirmedAge(o Observation) time.Duration {
 	k, _, _ := o.keeper()
 	if !o.leads() && !k.Etcd.Slow && sameMembers(k.Members, o.Members.Value()) {
 		return 0

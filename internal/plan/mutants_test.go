@@ -383,7 +383,7 @@ var equivalent = map[string]string{
 	"holdsUp: o.Process.Stale.Roll > 0 (2) is true":                      "no roll has the number 0",
 	"consent: grant.Known() is true":                                     "the nonce of no grant is empty, and no proposal's is",
 	"isFounder: ok is true":                                              "the zero founder's URL is empty, and ours is not",
-	"keep: ok (5) is true":                                               "a rule that has nothing to say says the zero decision",
+	"keep: ok (6) is true":                                               "a rule that has nothing to say says the zero decision",
 	"mayStartAsFounder: o.Disk.State != cluster.DiskEmpty is false":      "every caller has an empty disk; it stays because a founding must never depend on that",
 	"nextSeed: b.Known() (4) is true":                                    "only founders of a backup's charter say SeedFailed",
 	"turnSick: found is true":                                            "without a keeper its cluster id is 0",

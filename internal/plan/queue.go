@@ -43,7 +43,7 @@ func (q Queue) Announce(s cluster.Stale) cluster.Stale {
 
 // yieldsRestart reports that our restart waits for a late voter that has a restart to do itself.
 func yieldsRestart(o Observation) bool {
-	if o.Process.Stale.Why == "" || o.renews() {
+	if o.renews() {
 		return false
 	}
 	return slices.ContainsFunc(o.lateDuringStop(o.Etcd.Value().MemberID), func(m cluster.Member) bool {

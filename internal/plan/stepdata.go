@@ -64,7 +64,7 @@ func (o Observation) withData(step Step) Step {
 		}
 		return s
 	case TakeTurn:
-		s.Runs, s.Size = versionOf(e), e.DBSize
+		s.Runs, s.Size, s.MembersAge = versionOf(e), e.DBSize, confirmedAge(o)
 		return s
 	case SetDataAside:
 		s.At, s.Damage, s.Disk = o.Now, o.Disk.Damage, o.diskToCheck()

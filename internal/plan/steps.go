@@ -73,6 +73,8 @@ type (
 		Roll uint64
 		Runs cluster.Version `json:"-"` // zero: etcd does not tell
 		Size int64           `json:"-"` // of the database
+		// MembersAge is that of the member list on which the restart was decided.
+		MembersAge time.Duration `json:"-"`
 	}
 	// StopEtcd stops the process and waits.
 	StopEtcd struct{}

@@ -16,8 +16,8 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 352},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 821},
+		{"decision codes", len(plan.Codes()), 356},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 827},
 		{"methods of Agent", countAgentMethods(t), 117},
 		{"excuses in test/agents", countExcuses(t), 38},
 	} {

@@ -61,7 +61,7 @@ func (w *World) observe(m *machine) plan.Observation {
 // listen adds what this round has heard to what is known of the members' lives.
 func (w *World) listen(m *machine, o *plan.Observation) {
 	a := m.agent
-	o.Care.Own.Paused = m.etcd != nil && m.etcd.stopped
+	o.Care.Own.Paused, o.Care.Own.Fsync = m.etcd != nil && m.etcd.stopped, time.Millisecond
 	for _, r := range o.Reports {
 		o.Care.Own.Hears = append(o.Care.Own.Hears, r.Name)
 	}

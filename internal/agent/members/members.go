@@ -29,6 +29,8 @@ type Members struct {
 	drain       draining
 	log         stillLog
 	cancelTried time.Time // when a downgrade was last taken back, tried or done
+	queue       plan.Queue
+	setbacks    plan.Setbacks
 }
 
 // New returns a Members that has probed nobody yet.
@@ -52,6 +54,13 @@ func (ms *Members) Observe(o plan.Observation, quota int64) Facts {
 	defer ms.mu.Unlock()
 	o.Probes, o.Invitations = ms.probeResults(o.Now, quota), maps.Clone(ms.invited)
 	return Facts{Probes: ms.listen(o), Invitations: o.Invitations, Drain: o.Drain, CancelTried: ms.cancelTried}
+}
+
+// ObserveOrder returns this node's planned restart with its place in the queue, and the setbacks that
+// order the joining nodes. Every agent keeps those, so that they outlast a change of leader.
+func (ms *Members) ObserveOrder(o plan.Observation) (cluster.Stale, plan.Setbacks) {
+	ms.queue, ms.setbacks = ms.queue.After(o), ms.setbacks.After(o)
+	return ms.queue.Announce(o.Process.Stale), ms.setbacks
 }
 
 // Probe is the keeper's own look at one member's etcd. Guarded by Members.mu.
