@@ -1,0 +1,47 @@
+package page
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
+)
+
+func TestHoldups(t *testing.T) {
+	leader := control.Node{Name: "a", Role: "leader", Health: "healthy", Code: "learner_catching_up"}
+	voter := func(name string, isSlow bool) control.Node {
+		return control.Node{Name: name, Role: "voter", Health: "healthy", Slow: isSlow}
+	}
+	learner := func(fsync time.Duration) control.Node {
+		return control.Node{Name: "b", Role: "learner", Health: "healthy", Fsync: fsync}
+	}
+	storeless, down := leader, control.Node{Name: "c", Role: "voter", Health: "silent"}
+	storeless.StoreFails = true
+	for name, row := range map[string]struct {
+		code        control.Code
+		nodes       []control.Node
+		rolls       bool
+		says, omits string
+	}{
+		"a learner that catches up":  {control.CodeTooFewVoters, []control.Node{leader, learner(time.Millisecond)}, false, "wait for it", "slow"},
+		"a slow learner":             {control.CodeTooFewVoters, []control.Node{leader, learner(2 * time.Second)}, false, "b is slow", "wait"},
+		"a store that fails":         {control.CodeTooFewVoters, []control.Node{storeless, voter("b", false)}, false, "Restore access to the store", "wait"},
+		"a roll beside a dead voter": {control.CodeVotersUnhealthy, []control.Node{leader, voter("b", false), down}, true, "waits until then", "are restarting"},
+		"one slow voter":             {control.CodeQuorumSlow, []control.Node{leader, voter("b", false), voter("c", true)}, false, "Only etcd on c is slow", "reduce the load"},
+		"two slow voters":            {control.CodeQuorumSlow, []control.Node{leader, voter("b", true), voter("c", true)}, false, "reduce the load", "Only etcd"},
+	} {
+		s := control.Status{State: control.Degraded, Code: row.code, Nodes: row.nodes, Voters: len(row.nodes)}
+		if row.rolls {
+			s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollRestart, State: cluster.RollOpen}
+		}
+		var text string
+		for _, a := range Next(s).Actions {
+			text += a.Text + "\n"
+		}
+		if !strings.Contains(text, row.says) || strings.Contains(text, row.omits) {
+			t.Errorf("%s: the next step must say %q, and not %q:\n%s", name, row.says, row.omits, text)
+		}
+	}
+}
