@@ -141,7 +141,12 @@ func Barred(ctx context.Context, c config.Config) []error {
 	w := &Wiring{Config: c.Filled(ctx)}
 	files, peer := etcdFiles(w.Config)
 	w.Parts.Secure = schemes(w.Config)
-	w.Parts.Dial = func(endpoint string) *etcd.Client { return etcd.Dial(endpoint, files, etcd.Credentials{}) }
-	w.Parts.AtPeer = func(ctx context.Context, u string) (etcd.PeerPort, error) { return etcd.ProbePeerPort(ctx, u, peer) }
+	here := w.Here()
+	w.Parts.Dial = func(endpoint string) *etcd.Client {
+		return etcd.Dial(endpoint, files, etcd.Credentials{}, etcd.From(here))
+	}
+	w.Parts.AtPeer = func(ctx context.Context, u string) (etcd.PeerPort, error) {
+		return etcd.ProbePeerPortFrom(ctx, here, u, peer)
+	}
 	return w.refusals(ctx)
 }

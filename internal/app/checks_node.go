@@ -165,7 +165,7 @@ func (s *start) loginFails(ctx context.Context) error {
 	defer cancel()
 	view, _ := s.Parts.Source.View(ctx) // lookAtPeers reports a failure
 	for _, p := range append([]cluster.Peer{{Host: s.Config.Host, ClientPort: s.Config.ClientPort}}, view.Peers...) {
-		if len(doctor.Shut(ctx, p.Host, p.ClientPort)) > 0 {
+		if len(doctor.Shut(ctx, s.Here(), p.Host, p.ClientPort)) > 0 {
 			continue
 		}
 		c := s.Parts.Dial(p.ClientURL(s.Parts.Secure.Client))

@@ -76,7 +76,7 @@ func (s *start) cutOff(ctx context.Context) error {
 	if members == nil && hasTLS { // a running etcd holds the database
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		plain, _ := etcd.ProbePeerPort(ctx, self, etcd.TLSFiles{})
+		plain, _ := etcd.ProbePeerPortFrom(ctx, s.Here(), self, etcd.TLSFiles{})
 		members = plain.Members
 	}
 	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Listens(self) })

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
+	"github.com/quorate/quorate/internal/sys/local"
 	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
@@ -229,10 +230,19 @@ func loginOf(c config.Config) func() (backup.Login, error) {
 	}
 }
 
+// Here is this machine, with the ports of the agent and its etcd.
+func (w *Wiring) Here() local.Host {
+	here := etcdConfig(w.Config).Local()
+	if w.Config.BackupOnly && w.Config.Translated() {
+		here.Ports, here.Translated = nil, true // only the agent's own port; see etcdConfig
+	}
+	here.Ports = append(here.Ports, w.Config.AgentPort)
+	return here
+}
+
 // httpClient speaks to other agents; no call lasts longer than a backup may.
 func (w *Wiring) httpClient() *http.Client {
-	here := etcdConfig(w.Config).Local()
-	here.Ports = append(here.Ports, w.Config.AgentPort)
+	here := w.Here()
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
 		return tlsfiles.OrPlain(files.HTTPClientFrom(here, 0))
 	} else if !files.Empty() {
@@ -265,7 +275,9 @@ func etcdFiles(c config.Config) (client, peer etcd.TLSFiles) {
 
 func etcdConfig(c config.Config) etcd.Config {
 	client, peer := etcdFiles(c)
-	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, Scratch: c.DataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host,
+	// With --backup-only the agent has found an endpoint that answers. Another etcd may listen at --listen-host.
+	translated := c.Translated() && !c.BackupOnly
+	return etcd.Config{Name: c.Name, DataDir: c.EtcdDataDir, Scratch: c.DataDir, ListenHost: c.ListenHost, AdvertiseHost: c.Host, Translated: translated,
 		ClientPort: c.ClientPort, PeerPort: c.PeerPort, Client: client, Peer: peer, Convert: c.TLSConvert,
 		ClientCertAuth: c.Files().ClientCertAuth, Extra: c.EtcdFlags, Ignored: c.AdoptIgnore, Environ: os.Environ()}
 }

@@ -42,7 +42,7 @@ func (c *explainCmd) prints(ctx context.Context, w *app.Wiring) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(w.Config.Host, fmt.Sprint(w.Config.AgentPort)))
+	conn, err := w.Here().Dial(ctx, new(net.Dialer), "tcp", net.JoinHostPort(w.Config.Host, fmt.Sprint(w.Config.AgentPort)))
 	if err == nil {
 		conn.Close()
 	}

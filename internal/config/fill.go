@@ -199,6 +199,9 @@ func listen(host string, translated bool) string {
 	return host
 }
 
+// Translated reports that --host is an IP address that no interface has, and that a router leads to --listen-host.
+func (c Config) Translated() bool { return c.ListenHost != c.Host && !isHere(c.Host) }
+
 // isHere says that we can listen at an address: an interface has it.
 func isHere(host string) bool {
 	ip := net.ParseIP(host)

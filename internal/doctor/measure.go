@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/local"
 	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 	"github.com/quorate/quorate/internal/sys/volume"
@@ -56,10 +57,10 @@ func measureDisk(c config.Config) Disk {
 }
 
 // Shut are the ports of a host that take no connection.
-func Shut(ctx context.Context, host string, ports ...int) (closed []int) {
+func Shut(ctx context.Context, from local.Host, host string, ports ...int) (closed []int) {
 	for _, port := range ports {
 		limited, cancel := context.WithTimeout(ctx, Limit/5)
-		conn, err := new(net.Dialer).DialContext(limited, "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		conn, err := from.Dial(limited, new(net.Dialer), "tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 		cancel()
 		if err != nil {
 			closed = append(closed, port)

@@ -15,14 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/sys/local"
 )
 
-// Local is the member's machine, with those of etcd's ports that it can reach without DNS. A peer port
-// with TLS is not one: etcd checks the caller's address against the names in its certificate.
+// Local is the member's machine, with etcd's ports.
 func (c Config) Local() local.Host {
-	h := local.Host{Name: c.AdvertiseHost, Listen: c.ListenHost, Ports: []int{c.ClientPort}}
-	if !c.Peer.Enabled() {
-		h.Ports = append(h.Ports, c.PeerPort)
-	}
-	return h
+	return local.Host{Name: c.AdvertiseHost, Listen: c.ListenHost, Ports: []int{c.ClientPort, c.PeerPort}, Translated: c.Translated}
 }
 
 // From is the option of Dial for a client that runs on h.
@@ -68,11 +63,24 @@ func Handshake(ctx context.Context, h local.Host, addr string, files TLSFiles) e
 	if err != nil {
 		return err
 	}
+	conn, err := dialTLS(ctx, h, addr, cfg)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+func dialTLS(ctx context.Context, h local.Host, addr string, cfg *tls.Config) (net.Conn, error) {
 	raw, err := h.Dial(ctx, new(net.Dialer), "tcp", addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer raw.Close()
+	cfg = cfg.Clone()
 	cfg.ServerName, _, _ = net.SplitHostPort(addr)
-	return tls.Client(raw, cfg).HandshakeContext(ctx)
+	conn := tls.Client(raw, cfg)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		raw.Close()
+		return nil, err
+	}
+	return conn, nil
 }

@@ -32,6 +32,7 @@ type Config struct {
 	DataDir       string // absolute: a later agent finds a stray etcd by it
 	ListenHost    string // address to bind; empty is AdvertiseHost
 	AdvertiseHost string // address or name by which others reach this machine
+	Translated    bool   // AdvertiseHost is an IP address that no interface has
 	ClientPort    int
 	PeerPort      int
 	Client        TLSFiles // etcd's server certificate for clients

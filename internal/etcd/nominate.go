@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 // Nomination tells a follower to start an election now, in the name of the leader of a term.
@@ -41,7 +42,7 @@ func nominate(ctx context.Context, base string, files TLSFiles, n Nomination) er
 	if err != nil {
 		return err
 	}
-	web, err := peerClient(files)
+	web, err := peerClient(local.Host{}, files)
 	if err != nil {
 		return err
 	}

@@ -7,11 +7,14 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 // Pinger times round trips to one peer port, over a connection that it keeps. It is not safe
 // for concurrent use.
 type Pinger struct {
+	from          local.Host
 	url           string
 	files         TLSFiles
 	size, segment int          // segment is the connection's largest; 0: unknown
@@ -23,14 +26,14 @@ type Pinger struct {
 //
 // etcd has no echo request. But its HTTP router redirects a path that is not clean, and repeats
 // the query in the redirect. That takes no lock in etcd, and is the same in every version.
-func NewPinger(peerURL string, files TLSFiles, size int) *Pinger {
-	return &Pinger{url: strings.TrimRight(peerURL, "/") + "/./version?quorate-probe", files: files, size: size}
+func NewPinger(from local.Host, peerURL string, files TLSFiles, size int) *Pinger {
+	return &Pinger{from: from, url: strings.TrimRight(peerURL, "/") + "/./version?quorate-probe", files: files, size: size}
 }
 
 // Ping makes one round trip. Any HTTP response counts.
 func (p *Pinger) Ping(ctx context.Context) error {
 	if p.web == nil {
-		web, err := peerClient(p.files)
+		web, err := peerClient(p.from, p.files)
 		if err != nil {
 			return fmt.Errorf("probing a peer port: %w", err)
 		}

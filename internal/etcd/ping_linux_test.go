@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 // Loopback's packets carry just under 64 KiB.
@@ -12,7 +14,7 @@ func TestLaterProbesFillOnePacket(t *testing.T) {
 	sizes := make(chan int, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { sizes <- len(r.URL.RawQuery) }))
 	defer server.Close()
-	p := NewPinger(server.URL, TLSFiles{}, size)
+	p := NewPinger(local.Host{}, server.URL, TLSFiles{}, size)
 	for range 2 {
 		for _, least := range []int{size, 65_000} {
 			if err := p.Ping(t.Context()); err != nil {

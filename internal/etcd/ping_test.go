@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+
+	"github.com/quorate/quorate/internal/sys/local"
 )
 
 // TestPinger uses the router of etcd's peer port. The e2e tests of a small MTU use etcd itself.
@@ -22,7 +24,7 @@ func TestPinger(t *testing.T) {
 		}
 	}
 	server.Start()
-	p := NewPinger(server.URL, TLSFiles{}, 9000)
+	p := NewPinger(local.Host{}, server.URL, TLSFiles{}, 9000)
 	defer p.Close()
 	for range 3 {
 		if err := p.Ping(t.Context()); err != nil {

@@ -31,7 +31,8 @@ func ProbePeerPort(ctx context.Context, peerURL string, files TLSFiles) (PeerPor
 	return ProbePeerPortFrom(ctx, local.Host{}, peerURL, files)
 }
 
-// ProbePeerPortFrom is ProbePeerPort for a caller that runs on h.
+// ProbePeerPortFrom is ProbePeerPort for a caller that runs on h. With TLS, it reaches h's own port
+// without DNS or a router only if the certificate names h.Address.
 func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files TLSFiles) (PeerPort, error) {
 	found, err := probe(ctx, h, strings.TrimRight(peerURL, "/"), files)
 	if err != nil {
@@ -40,32 +41,43 @@ func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files 
 	return found, nil
 }
 
-func peerClient(files TLSFiles) (*http.Client, error) {
-	transport := &http.Transport{DisableKeepAlives: true}
-	if files.Enabled() {
-		cfg, err := files.clientConfig()
-		if err != nil {
-			return nil, err
-		}
-		transport.TLSClientConfig = cfg
-	}
+// peerClient is for a caller that runs on h.
+func peerClient(h local.Host, files TLSFiles) (*http.Client, error) {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: h.Dialer(new(net.Dialer))}
 	web := &http.Client{
 		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("unexpected redirect") },
 	}
-	if files.OrPlain && files.Enabled() {
-		transport.DialContext, transport.DialTLSContext = new(net.Dialer).DialContext, (&tls.Dialer{Config: transport.TLSClientConfig}).DialContext
-		web = tlsfiles.OrPlain(web)
+	if !files.Enabled() {
+		return web, nil
 	}
-	return web, nil
+	cfg, err := files.clientConfig()
+	if err != nil {
+		return nil, err
+	}
+	if !namesLocalAddress(cfg, h) {
+		h = local.Host{}
+	}
+	transport.TLSClientConfig = cfg
+	if !files.OrPlain {
+		transport.DialContext = h.Dialer(new(net.Dialer))
+		return web, nil
+	}
+	transport.DialTLSContext = func(ctx context.Context, _, addr string) (net.Conn, error) { return dialTLS(ctx, h, addr, cfg) }
+	return tlsfiles.OrPlain(web), nil
+}
+
+// namesLocalAddress reports that h's own peer port would accept a connection that never leaves the machine.
+// etcd checks the caller's address against the names in its certificate.
+func namesLocalAddress(cfg *tls.Config, h local.Host) bool {
+	return len(cfg.Certificates) > 0 && cfg.Certificates[0].Leaf.VerifyHostname(h.Address().String()) == nil
 }
 
 func probe(ctx context.Context, h local.Host, base string, files TLSFiles) (PeerPort, error) {
-	web, err := peerClient(files)
+	web, err := peerClient(h, files)
 	if err != nil {
 		return PeerPort{}, err
 	}
-	web.Transport.(*http.Transport).DialContext = h.Dialer(new(net.Dialer))
 	var list []struct {
 		ID         uint64   `json:"id"`
 		PeerURLs   []string `json:"peerURLs"`

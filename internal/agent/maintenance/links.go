@@ -138,7 +138,7 @@ func (mt *Maintenance) pinger(url string, size int) Pinger {
 	if mt.NewPinger != nil {
 		return mt.NewPinger(url, size)
 	}
-	return etcd.NewPinger(url, mt.Etcd.Peer, size)
+	return etcd.NewPinger(mt.Etcd.Local(), url, mt.Etcd.Peer, size)
 }
 
 // PingPeer makes one round trip to a peer port, on a new connection.

@@ -256,6 +256,9 @@ func (mt *Maintenance) hashRound(ctx context.Context, voters []cluster.Member, l
 // hashOf asks one member, and waits a little until it has come to the revision.
 func (mt *Maintenance) hashOf(ctx context.Context, m cluster.Member, rev int64) (etcd.Hash, error) {
 	endpoint := m.Endpoint(mt.PeerURL())
+	if mt.BackupOnly && m.Listens(mt.PeerURL()) { // it may not answer here at the URL that it advertises
+		endpoint = mt.ClientURL()
+	}
 	if endpoint == "" {
 		return etcd.Hash{}, errors.New("the member has not published a client URL that this node can use")
 	}

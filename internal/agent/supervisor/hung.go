@@ -26,8 +26,7 @@ func (sv *Supervisor) peerPortResponds(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook/3) // the round has already waited for the client port
 	defer cancel()
 	here, addr := sv.Etcd.Local(), cluster.Address(sv.PeerURL())
-	here.Ports = []int{sv.Etcd.PeerPort}
-	if sv.Etcd.Peer.Enabled() && here.Owns(addr) { // a request would need DNS, in the agent and in etcd
+	if sv.Etcd.Peer.Enabled() && here.Owns(addr) { // a request may need DNS or the router; see etcd.ProbePeerPortFrom
 		return etcd.Handshake(ctx, here, addr, sv.Etcd.Peer) == nil
 	}
 	_, err := sv.AtPeer(ctx, sv.PeerURL())

@@ -142,8 +142,8 @@ func (sv *Supervisor) observeAgreed(ctx context.Context, f *Facts) {
 	if sv.Ledger.Facts().Roll.Value().Open() || time.Since(sv.roll.agreedAt) > agreedEvery {
 		ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
 		defer cancel()
-		if p, err := sv.AtPeer(ctx, sv.PeerURL()); err == nil { // else we keep what we had
-			sv.roll.agreed, sv.roll.agreedAt = p.Agreed, time.Now()
+		if agreed, ok := sv.askAgreed(ctx); ok { // else we keep what we had
+			sv.roll.agreed, sv.roll.agreedAt = agreed, time.Now()
 		} else if ctx.Err() != nil { // as in a DNS outage, which must not delay every round
 			sv.roll.agreedAt = time.Now()
 		}
@@ -151,4 +151,18 @@ func (sv *Supervisor) observeAgreed(ctx context.Context, f *Facts) {
 	e := f.Etcd.Value()
 	e.ClusterVersion = sv.roll.agreed
 	f.Etcd = cluster.Known(e)
+}
+
+// askAgreed asks the peer port. Behind NAT that may not accept this node's certificate from a local
+// address, so there the client port comes first.
+func (sv *Supervisor) askAgreed(ctx context.Context) (_ cluster.Version, ok bool) {
+	var version struct {
+		Agreed string `json:"etcdcluster"`
+	}
+	if sv.Etcd.Translated && sv.Etcd.Peer.Enabled() && sv.askBuiltIn(ctx, "/version", &version) {
+		agreed, _ := cluster.ParseVersion(version.Agreed) // "not_decided"
+		return agreed, true
+	}
+	p, err := sv.AtPeer(ctx, sv.PeerURL())
+	return p.Agreed, err == nil
 }
