@@ -212,6 +212,8 @@ func (bs *Backups) backupHere(ctx context.Context, name string) (cluster.Backup,
 	switch {
 	case !o.Etcd.Value().Healthy:
 		return cluster.Backup{}, fmt.Errorf("%w: the local etcd is not healthy", control.ErrRefused)
+	case plan.BackupCharter(o).Unknown() && o.Ledger.Foreign == "":
+		return cluster.Backup{}, fmt.Errorf("%w: the store has not been read yet, so the cluster's current epoch is unknown; try again once the store responds", control.ErrRefused)
 	case epoch == 0:
 		return cluster.Backup{}, fmt.Errorf("%w: the local data is not known to belong to the cluster's current epoch", control.ErrRefused)
 	}
