@@ -52,6 +52,7 @@ func (ms *Members) Observe(o plan.Observation, quota int64) Facts {
 	o.Drain = ms.drainIn(o.Etcd.Value().Term)
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
+	ms.excuseUnreached(o)
 	o.Probes, o.Invitations = ms.probeResults(o.Now, quota), maps.Clone(ms.invited)
 	return Facts{Probes: ms.listen(o), Invitations: o.Invitations, Drain: o.Drain, CancelTried: ms.cancelTried}
 }
