@@ -58,6 +58,9 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	f.Unheld, f.Unconfigured = own.Unheld, cfg.Unconfigured()
 	f.Ports = w.lookAtPorts(own)
 	f.Peers = w.lookAtPeers(ctx)
+	if own.Name != "" {
+		f.Blocked = w.lookAtBlockedPort(ctx)
+	}
 	w.lookAtQuota(&f, own)
 	w.beforeStart(ctx, own).addTo(ctx, &f)
 	f.Certs, f.Refused, f.Open = doctor.LookAtCerts(cfg), cfg.Refused(), cfg.Exposure()
@@ -126,15 +129,34 @@ func (w *Wiring) ownReport(ctx context.Context) cluster.Report {
 	return r
 }
 
-// lookAtCopy asks this node's agent, if one runs, how far the second store is behind.
-func (w *Wiring) lookAtCopy(ctx context.Context) doctor.Copy {
+// ownStatus is that of this node's agent; the zero status when none runs.
+func (w *Wiring) ownStatus(ctx context.Context) control.Status {
 	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
 	defer cancel()
 	s, err := control.NewClient(w.agentAt(w.Config.Host, w.Config.AgentPort), w.Parts.HTTP).Status(ctx)
-	if err != nil || s.Stores == nil || s.Cluster != w.Config.Cluster {
+	if err != nil || s.Cluster != w.Config.Cluster {
+		return control.Status{}
+	}
+	return s
+}
+
+// lookAtCopy asks this node's agent, if one runs, how far the second store is behind.
+func (w *Wiring) lookAtCopy(ctx context.Context) doctor.Copy {
+	s := w.ownStatus(ctx)
+	if s.Stores == nil {
 		return doctor.Copy{}
 	}
 	return doctor.Copy{Lag: s.Stores.CopyLag, Late: s.CopyBehind}
+}
+
+// lookAtBlockedPort returns doctor.Facts.Blocked. Only other machines can test the way in.
+func (w *Wiring) lookAtBlockedPort(ctx context.Context) string {
+	for _, b := range w.ownStatus(ctx).BlockedPorts {
+		if b.Node == w.Config.Name {
+			return b.String()
+		}
+	}
+	return ""
 }
 
 func (w *Wiring) agentAt(host string, port int) string {

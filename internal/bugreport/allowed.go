@@ -31,7 +31,7 @@ func listed(texts, flagLists, privates string) fields {
 
 // ownFields are those of quorate's JSON documents and of the agent's log. Here "key" names an object in the store.
 var ownFields = listed(`
-	acknowledged_by after agent agent_url agreed ailment ails alarms all args aside at auth away backup backup_failed
+	acknowledged_by address after agent agent_url agreed ailment ails alarms all args aside at auth away backup backup_failed
 	backup_fails backups_stopped before bootstrap_hint broken busy by ca_gap certificate chain changed changes checked choice client
 	client_url client_urls clone_of cluster cluster_id cluster_version code command compared compression copy copy_behind
 	critical damage damaged decision detail digest discovered discovery_error disk_id disowns distrusted diverged dns_error doing

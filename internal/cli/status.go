@@ -141,6 +141,12 @@ func printFacts(out io.Writer, s control.Status) {
 	}
 	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.EtcdChanged, s.SlowRequests}
 	notes = append(notes, s.DescribeFailingJobs()...)
+	for _, b := range s.BlockedPorts {
+		isAilment := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return strings.Contains(n.Ails, b.String()) })
+		if !isAilment {
+			notes = append(notes, b.String())
+		}
+	}
 	for _, l := range s.Losses {
 		notes = append(notes, control.DescribeLoss(l))
 	}

@@ -103,6 +103,8 @@ type Status struct {
 	StoreUnfit string `json:"store_unfit,omitempty"`
 	// Conversion is nil unless a node has --tls-convert.
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
+	// BlockedPorts are the peer ports of running voters to which others cannot connect.
+	BlockedPorts []BlockedPort `json:"blocked_ports,omitempty"`
 	// Distrusted are the nodes from whose agents TLS keeps the one that tells this, and why.
 	Distrusted []string `json:"distrusted,omitempty"`
 	// Log is how far the raft log is stored, if it is shipped: what came after

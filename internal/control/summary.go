@@ -72,6 +72,8 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 			}
 		}
 	}
+	s.BlockedPorts = blockedPorts(members, reports, now)
+	s.explainBadLinks()
 	s.Lacks, s.Store = leader.Lacks, storeTrouble(reports, leader)
 	s.noteBackups(reports, leader)
 	s.noteStores(reports, leader)

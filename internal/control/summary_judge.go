@@ -82,6 +82,9 @@ func (s *Status) judge(led bool) {
 		degradeIf(n.CloneOf, CodeDiskClone, "%s at %s has a clone of the disk of the member at %s", n.Name, n.Host, n.CloneOf)
 		degradeIf(n.Ails, CodeVoterImpaired, "%s", n.DescribeAilment())
 	}
+	for _, b := range s.BlockedPorts { // no voter is worse than another, as with two
+		s.Degrade(CodeVoterImpaired, b.String())
+	}
 	for _, n := range s.Nodes {
 		if n.CannotStart {
 			s.Degrade(CodeCannotStart, "the agent of "+n.Name+" is not ready to start etcd when the old one stops")

@@ -65,6 +65,9 @@ func Judge(f Facts) []Check {
 	for _, p := range f.Ports {
 		out = append(out, port(p))
 	}
+	if f.Blocked != "" {
+		add("peer port", NoGo, "unreachable for other members", f.Blocked+"; check the firewall")
+	}
 	for _, p := range f.Peers {
 		out = append(out, peer(p)...)
 	}

@@ -18,6 +18,8 @@ type Facts struct {
 	Unkept bool   // nothing keeps the clock right, as the kernel says
 	Unheld string // why requests may fail when the lead is handed over; "": none will, or no agent runs
 	Config error  // what is wrong with the configuration
+	// Blocked says which voters cannot connect to this node's peer port, as its agent has heard; "": none.
+	Blocked string
 	// Unconfigured names the settings that this node would lose with its disk.
 	Unconfigured error
 	// Caveats are what the backups lack or expose.

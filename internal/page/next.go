@@ -70,6 +70,7 @@ func Next(s control.Status) *NextStep {
 	default: // a later release's code
 		next.Actions = []Action{{Text: "Fix the cause that status names. The agent's own status page has the next step for its release."}}
 	}
+	next.addBlockedPorts(s)
 	for i := range next.Actions {
 		a := &next.Actions[i]
 		if a.Risky = risky.MatchString(a.Command); a.Command == doctorCommand {

@@ -53,7 +53,7 @@ func patient(s control.Status) control.Node {
 	concerned := func(n control.Node) bool {
 		return map[control.Code]bool{
 			control.CodeQuorumSlow:        n.Slow,
-			control.CodeVoterImpaired:     n.Ails != "",
+			control.CodeVoterImpaired:     n.Ails != "" || hasBlockedPort(s, n),
 			control.CodeFlagsRefused:      n.FlagsRefused != "",
 			control.CodeCannotStart:       n.CannotStart,
 			control.CodeDiscoveryFailing:  n.DiscoveryError != "",

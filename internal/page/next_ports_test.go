@@ -1,0 +1,29 @@
+package page
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+func TestNextOpensTheBlockedPort(t *testing.T) {
+	impaired := func(ailment string, backupOnly bool) control.Status {
+		return control.Status{State: control.Degraded, Code: control.CodeVoterImpaired, BackupOnly: backupOnly, Nodes: []control.Node{{Name: "c", Ailment: ailment}}}
+	}
+	for name, row := range map[string]struct {
+		status  control.Status
+		actions int
+	}{
+		"it is the only fault": {impaired(plan.BadLink, false), 2},
+		"with --backup-only":   {impaired(plan.BadLink, true), 1},
+		"beside a slow disk":   {impaired(plan.SlowDisk, false), 2},
+		"without quorum":       {control.Status{State: control.NoQuorum, Code: control.CodeNoLeader}, 2},
+	} {
+		row.status.BlockedPorts = []control.BlockedPort{{Node: "c", Address: "10.0.0.3:12380", From: []string{"a", "b"}}}
+		if got := Next(row.status).Actions; len(got) != row.actions || !strings.Contains(got[0].Text, "from a, b to port 12380 on c") {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
