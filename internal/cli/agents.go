@@ -20,7 +20,7 @@ func agentsOf(ctx context.Context, t config.Target) ([]*control.Client, error) {
 	if err != nil {
 		return nil, input.Bad(err)
 	}
-	h := t.Files().HTTPClient(0)
+	h := t.HTTPClient()
 	var out []*control.Client
 	for _, b := range bases {
 		out = append(out, control.NewClient(b, h).WithKeyToken(t.KeyToken(b)))

@@ -52,7 +52,7 @@ func keeperSees(ctx context.Context, t config.Target) (plan.Observation, error) 
 		}
 		ctx, cancel := context.WithTimeout(ctx, t.Timeout/2) // the other half was the first agent's
 		defer cancel()
-		e, err = control.NewClient(k.Agent, t.Files().HTTPClient(0)).Explain(ctx)
+		e, err = control.NewClient(k.Agent, t.HTTPClient()).Explain(ctx)
 		switch {
 		case err != nil:
 			return plan.Observation{}, notYet{fmt.Sprintf("the leader's agent, %s, does not answer: %v", k.Name, err)}

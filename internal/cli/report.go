@@ -138,9 +138,9 @@ func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to st
 
 // dial drops --server-name for an agent whose certificate lacks that name: it may be meant for the first agent only.
 func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
-	files := c.Files()
-	agent := control.NewClient(base, files.HTTPClient(0))
-	if files.ServerName == "" {
+	t := c.Self()
+	agent := control.NewClient(base, t.HTTPClient())
+	if t.ServerName == "" {
 		return agent
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
@@ -148,8 +148,8 @@ func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
 	if _, err := agent.Report(ctx); err == nil || tlsfiles.Failure(err) == "" {
 		return agent
 	}
-	files.ServerName = ""
-	return control.NewClient(base, files.HTTPClient(0))
+	t.ServerName = ""
+	return control.NewClient(base, t.HTTPClient())
 }
 
 // storedJournal prefers the cluster's name that the agents gave.

@@ -5,9 +5,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/quorate/quorate/internal/config/record"
+	syslocal "github.com/quorate/quorate/internal/sys/local"
 )
 
 // Load reads a node's configuration file and the environment, for a command that operates
@@ -81,6 +86,20 @@ func (t Target) agentsOfNode(ctx context.Context) ([]string, error) {
 		return all, err
 	}
 	return append([]string{own}, slices.DeleteFunc(all, func(u string) bool { return u == own })...), nil
+}
+
+// HTTPClient connects to agents. Behind NAT, it reaches the one that runs on this machine where that listens.
+func (t Target) HTTPClient() *http.Client {
+	node := cmp.Or(t.node, new(Config))
+	agent := record.Read(cmp.Or(node.DataDir, LocalDataDir()))
+	own := Config{}
+	own.Host = cmp.Or(agent.Setting("host"), node.Host)
+	listen, err := netip.ParseAddrPort(agent.Listen)
+	own.ListenHost = listen.Addr().String()
+	if err != nil || !agent.SharesNetwork() || !own.Translated() {
+		return t.Files().HTTPClient(0)
+	}
+	return t.Files().HTTPClientFrom(syslocal.Host{Name: own.Host, Listen: own.ListenHost, Ports: []int{int(listen.Port())}, Translated: true}, 0)
 }
 
 // OwnEtcd returns the client URL at which a command on this node reaches the node's etcd.

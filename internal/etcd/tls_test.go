@@ -10,6 +10,8 @@ import (
 	"errors"
 	"math/big"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
@@ -169,5 +171,29 @@ func TestUsersBehindCertificates(t *testing.T) {
 	defer stranger.Close()
 	if _, err := stranger.KeyCount(limit(t), 0); !errors.Is(err, ErrDenied) {
 		t.Errorf("without a user: %v", err)
+	}
+}
+
+// The member's address is 127.0.0.68, where nothing listens.
+func TestPeerPortBehindNAT(t *testing.T) {
+	files := newAuthority(t).issue(t.TempDir(), "127.0.0.68")
+	cfg, err := files.clientConfig()
+	must(t, err)
+	for listen, isNamed := range map[string]bool{"127.0.0.1": true, "127.0.0.67": false} {
+		server := httptest.NewUnstartedServer(http.NotFoundHandler())
+		server.Listener.Close()
+		server.Listener, err = net.Listen("tcp", listen+":0")
+		must(t, err)
+		server.TLS = cfg
+		server.StartTLS()
+		defer server.Close()
+		c := Config{AdvertiseHost: "127.0.0.68", ListenHost: listen, Translated: true, PeerPort: server.Listener.Addr().(*net.TCPAddr).Port}
+		for _, files.OrPlain = range []bool{false, true} {
+			p := NewPinger(c.Local(), hostURL("https", c.AdvertiseHost, c.PeerPort), files, 0)
+			if err := p.Ping(limit(t)); (err == nil) != isNamed {
+				t.Errorf("listening on %s, converting %v: %v", listen, files.OrPlain, err)
+			}
+			p.Close()
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 
 	"github.com/quorate/quorate/internal/sys/durable"
@@ -71,6 +72,13 @@ func (a Agent) Exists() bool { return a.DataDir != "" }
 
 // Running reports that the process which wrote the record runs.
 func (a Agent) Running() bool { return a.pid != 0 }
+
+// SharesNetwork reports that the agent runs in this process's network namespace, so that its loopback is ours.
+func (a Agent) SharesNetwork() bool {
+	ours, err := os.Readlink("/proc/self/ns/net")
+	theirs, _ := os.Readlink("/proc/" + strconv.Itoa(a.pid) + "/ns/net")
+	return a.Running() && err == nil && ours == theirs
+}
 
 // Read returns the record in a data directory. One that is damaged or unreadable counts as none.
 func Read(dataDir string) (a Agent) {
