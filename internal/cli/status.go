@@ -139,7 +139,7 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.Store, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.EtcdChanged, s.SlowRequests}
+	notes := []string{s.Store, s.StoreChange, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.EtcdChanged, s.SlowRequests}
 	notes = append(notes, s.DescribeFailingJobs()...)
 	for _, b := range s.BlockedPorts {
 		isAilment := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return strings.Contains(n.Ails, b.String()) })

@@ -178,6 +178,8 @@ type Report struct {
 
 	Backup *Backup     `json:"backup,omitempty"` // the newest good backup it knows
 	Copy   *CopyReport `json:"copy,omitempty"`   // nil: it has no second store
+	// StoreUse is zero without a store. 0.4.0 and earlier send none.
+	StoreUse StoreUse `json:"store_use,omitzero"`
 	// BackupsUnread says that this node does not know whether the store holds a backup.
 	BackupsUnread bool       `json:"backups_unread,omitempty"`
 	Stored        Stored     `json:"stored,omitzero"`  // the farthest that it knows was in the store once

@@ -69,6 +69,8 @@ type Status struct {
 	Untested string `json:"untested,omitempty"`
 	// Lacks is what the store once held and lacks now, in the keeper's words.
 	Lacks string `json:"lacks,omitempty"`
+	// StoreChange says that the agents use different stores, or a new one that needs a snapshot.
+	StoreChange string `json:"store_change,omitempty"`
 	// Damaged is whose proof has found what is stored damaged, until a newer backup was restored.
 	Damaged string `json:"damaged,omitempty"`
 	// Store is that the store does not answer, since when, and who says so.

@@ -27,6 +27,7 @@ const (
 	CodeTooFewVoters       Code = "too_few_voters"       // there are fewer voters than the cluster size
 	CodeQuorumSlow         Code = "quorum_slow"          // the cluster has quorum, but members answer late
 	CodeHistoryDiverged    Code = "history_diverged"     // the Raft log differs from the stored one
+	CodeStoreChanged       Code = "store_changed"        // the agents use different stores, or a new one that needs a snapshot
 	CodeStoreRolledBack    Code = "store_rolled_back"    // the store lacks data that it once held
 	CodeDependencyMissing  Code = "dependency_missing"   // a node runs without a key, a password, credentials or its health port
 	CodeStoreFailing       Code = "store_failing"        // the store does not respond, or the log cannot be uploaded

@@ -75,6 +75,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	s.BlockedPorts = blockedPorts(members, reports, now)
 	s.explainBadLinks()
 	s.Lacks, s.Store = leader.Lacks, storeTrouble(reports, leader)
+	s.noteStoreChange(reports, leader)
 	s.noteBackups(reports, leader)
 	s.noteStores(reports, leader)
 	s.EtcdChanged = etcdChange(reports, s.Epoch)

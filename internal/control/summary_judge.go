@@ -56,6 +56,7 @@ func (s *Status) judge(led bool) {
 	}
 	s.Degrade(CodeQuorumSlow, s.slowness())
 	s.Degrade(CodeHistoryDiverged, s.Diverged)
+	s.Degrade(CodeStoreChanged, s.StoreChange)
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)

@@ -3,7 +3,9 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -50,6 +52,27 @@ func keeperOnStore(k cluster.Report) string {
 		return fmt.Sprintf("requests to the ledger have failed since %s, so member replacement and recovery can stop: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
 	}
 	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
+}
+
+// noteStoreChange takes what a change of store explains out of Lacks.
+func (s *Status) noteStoreChange(reports []cluster.Report, leader cluster.Report) {
+	if leader.StoreUse.Changed {
+		s.StoreChange, s.Lacks = s.Lacks, ""
+	}
+	users := map[string][]string{}
+	for _, r := range reports {
+		if r.StoreUse.OtherStore(reports) != "" {
+			users[r.StoreUse.Name] = append(users[r.StoreUse.Name], r.Name)
+		}
+	}
+	var uses []string
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		slices.Sort(users[name])
+		uses = append(uses, name+" on "+strings.Join(users[name], ", "))
+	}
+	if uses != nil {
+		s.StoreChange = "the agents use different stores: " + strings.Join(uses, "; ")
+	}
 }
 
 // ForbidsOverwrites begins a node's notice about such a store. 0.4.0 looks for it, so it never changes.

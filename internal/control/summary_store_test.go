@@ -49,3 +49,29 @@ func TestStoreTrouble(t *testing.T) {
 		t.Errorf("%q, %q", s.Reason, s.Store)
 	}
 }
+
+func TestStoreChange(t *testing.T) {
+	uses := func(node, name string, others ...string) func(map[string]*cluster.Report) {
+		return at(node, func(r *cluster.Report) { r.StoreUse = cluster.StoreUse{Name: name, Others: others} })
+	}
+	lacks := func(changed bool) func(map[string]*cluster.Report) {
+		return at("a", func(r *cluster.Report) { r.Lacks, r.StoreUse.Changed = "why", changed })
+	}
+	for name, row := range map[string]struct {
+		changes []func(map[string]*cluster.Report)
+		code    Code
+		reason  string
+	}{
+		"two stores":        {changes(uses("a", "old"), uses("b", "new", "old"), uses("c", "old")), CodeStoreChanged, "the agents use different stores: new on b; old on a, c"},
+		"two spellings":     {changes(uses("a", "one"), uses("b", "uno"), uses("c", "one")), "", ""},
+		"older agents":      {changes(uses("b", "new", "old")), "", ""},
+		"all have moved":    {changes(uses("a", "new", "old"), uses("b", "new", "old"), uses("c", "new")), "", ""},
+		"before a snapshot": {changes(lacks(true)), CodeStoreChanged, "why"},
+		"a loss":            {changes(lacks(false)), CodeStoreRolledBack, "why"},
+	} {
+		reports, members := abc(row.changes...)
+		if s := Summarize("c", 3, reports, members, moment); s.Code != row.code || s.Reason != row.reason || (s.Lacks != "") != (row.code == CodeStoreRolledBack) {
+			t.Errorf("%s: %s: %s; it lacks %q", name, s.Code, s.Reason, s.Lacks)
+		}
+	}
+}

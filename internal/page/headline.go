@@ -73,7 +73,7 @@ func restoreAndLoss(s control.Status) (restore, loss string, isKnown bool) {
 	// The shipper's count holds only if the range reaches the end of the stored log.
 	isCutShort := s.Log != nil && s.LogSince.IsZero() && newest.LastRevision < s.Log.Revision
 	switch {
-	case s.Unshipped == nil, isCutShort, newest.Epoch != s.Epoch, s.Lacks != "", s.Damaged != "":
+	case s.Unshipped == nil, isCutShort, newest.Epoch != s.Epoch, s.Lacks != "", s.StoreChange != "", s.Damaged != "":
 		return restore, "would lose any later writes (not checked)", false
 	case *s.Unshipped == 0 && hasV2Keys(s):
 		return restore, "would lose no v3 write now", true
@@ -106,6 +106,7 @@ func whyAtRisk(s control.Status) string {
 	for _, finding := range [][2]string{
 		{s.UnsupportedEtcd(), s.UnsupportedEtcd()},
 		{s.Damaged, "a restore test found damage"},
+		{s.StoreChange, "the change of store is not complete"},
 		{s.Lacks, "the store has lost backups"},
 		{s.Store, "the first store cannot be used"},
 		{s.BackupFails, "snapshots fail"},

@@ -30,6 +30,7 @@ func ScreenReports(reports []cluster.Report, own cluster.Charter) []cluster.Repo
 		r := &reports[i]
 		if !SharesHistory(*r, own) {
 			r.Backup, r.Log, r.Care.Hashes, r.Lacks, r.Diverged = nil, nil, nil, "", ""
+			r.StoreUse = cluster.StoreUse{}
 			r.Losses = slices.DeleteFunc(slices.Clone(r.Losses), func(l cluster.Loss) bool { return l.InStore })
 		}
 	}

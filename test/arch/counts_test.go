@@ -17,7 +17,7 @@ func TestCounts(t *testing.T) {
 		got, pinned int
 	}{
 		{"decision codes", len(plan.Codes()), 356},
-		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 827},
+		{"fields that plan.Observation reaches", countFields(reflect.TypeFor[plan.Observation](), map[reflect.Type]bool{}), 832},
 		{"methods of Agent", countAgentMethods(t), 117},
 		{"excuses in test/agents", countExcuses(t), 38},
 	} {

@@ -62,6 +62,10 @@ type Contents interface {
 	// Lacks says what this leader has found missing from the store, until ForgetLack.
 	Lacks() string
 	ForgetLack()
+	// LacksByChange reports that the cause of Lacks is a change of store.
+	LacksByChange() bool
+	// FormerStore is the name of the store that the agents are leaving, or "".
+	FormerStore() string
 }
 
 // Backups is what this node knows of the backups, and its work on them.
@@ -87,6 +91,7 @@ type Backups struct {
 	histories   histories
 	dates       dates
 	vanished    vanished
+	places      places
 	naming      node.Turn
 	trial       atomic.Pointer[keyTrial]
 	purges      atomic.Int64 // how often unencrypted snapshots have gone; the catalog lacks the unsigned ones
@@ -116,6 +121,9 @@ func New(n *node.Node, p Parts) *Backups {
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)
 	bs.storeUpkeep, bs.copyUpkeep = newUpkeep(p.Store, ""), newUpkeep(p.Copy, " in the second store")
+	if p.Store != nil {
+		bs.places.own = p.Store.String()
+	}
 	bs.shortenings.recall(n)
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
@@ -143,7 +151,7 @@ func (bs *Backups) Run(ctx context.Context) {
 		bs.Go(ctx, bs.ship)
 	}
 	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchSecondStore, bs.watchKeys,
-		bs.readProtection, bs.watchOverwrites, bs.watchUnencrypted)
+		bs.readProtection, bs.watchOverwrites, bs.watchUnencrypted, bs.watchPlaces)
 }
 
 // SetRetention says which backups to keep.
@@ -200,6 +208,8 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	}
 	r.Shortenings = bs.shortenings.all()
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
+	r.StoreUse = bs.places.use(r.Backup)
+	r.StoreUse.Changed = r.Lacks != "" && bs.Contents.LacksByChange()
 	if r.Recipients = bs.recipients(); r.Keeper {
 		r.KeysChanged, _ = bs.keysChanged(o)
 		r.KeysReach = bs.keysReach(o)
@@ -231,12 +241,14 @@ func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
 			bs.newest = b
 		}
 	}
+	bs.hearPlaces(o.Reports)
 	return bs.newest
 }
 
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {
 	bs.mu.Lock()
+	bs.places.add(b.Key, bs.storeOf(b.By))
 	bs.newest, bs.failures = &b, 0
 	known := slices.ContainsFunc(bs.listed, func(c cluster.Backup) bool { return c.Key == b.Key })
 	if !known {

@@ -37,6 +37,7 @@ func (bs *Backups) SetCatalog(ctx context.Context, all []cluster.Backup) {
 	if len(all) > 0 {
 		bs.newest = &all[0]
 	}
+	bs.placeListed(all)
 }
 
 // relist renews the catalog and returns it. It reads only the manifests that it does not know.
@@ -50,6 +51,7 @@ func (bs *Backups) relist(ctx context.Context) ([]cluster.Backup, []backup.Probl
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.listed = slices.Concat(less(bs.listed, slices.Concat(known, all)), all) // with those noted meanwhile
+	bs.placeListed(all)
 	return all, problems, nil
 }
 
@@ -81,6 +83,9 @@ func (bs *Backups) noteVanished(ctx context.Context, all []cluster.Backup) {
 		expired = append(expired, plan.Dispensable(slices.Concat(all, known), r, time.Now())...)
 	}
 	for _, b := range less(known, slices.Concat(all, expired)) {
+		if bs.places.isElsewhere(b.Key) {
+			continue
+		}
 		if b.Encryption == "" && bs.Seal.Encrypts() { // status advises to delete these
 			continue
 		}

@@ -13,6 +13,7 @@ func (bs *Backups) Newest() *cluster.Backup {
 func (bs *Backups) HearTaken(b cluster.Backup) {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
+	bs.places.add(b.Key, bs.storeOf(b.By))
 	if bs.newest == nil || cluster.CompareBackups(b, *bs.newest) > 0 {
 		bs.newest = &b
 	}

@@ -171,7 +171,7 @@ func (bs *Backups) taker() string {
 
 // lastChoices are the nodes that take a snapshot only if no other can, the worst last.
 func (bs *Backups) lastChoices(o plan.Observation) []string {
-	unfit := bs.unfitTakers(o)
+	unfit := append(bs.unfitTakers(o), bs.inOtherStores(o.Reports)...)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	return slices.Concat(slices.DeleteFunc(unfit, func(name string) bool { return slices.Contains(bs.failed, name) }), bs.failed)

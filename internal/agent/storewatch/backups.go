@@ -46,6 +46,7 @@ func (w *Watcher) readBackups(ctx context.Context) time.Duration {
 			f.compared = false
 		}
 	}
+	w.followChange(&s)
 	w.Recovery.DiscardUnneeded(s.Observation)
 	switch {
 	case time.Now().Before(w.job.retryAt):

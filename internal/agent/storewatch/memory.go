@@ -31,8 +31,10 @@ type memory struct {
 	lacks   string         // what the store lacks of it, as this node has found as the keeper
 	owed    cluster.Stored // a full snapshot that reaches as far makes up for it
 
+	byChange bool // the cause of lacks is a change of store
+
 	store  string // this agent's
-	former string // the last agent's, until the leader has compared this one; "": not known
+	change change
 }
 
 // storedState is the content of storedFile.
@@ -59,17 +61,11 @@ func (m *memory) recall(n *node.Node) {
 		n.Log.Warn("could not read the local record of how far the store reached", "error", err)
 	}
 	m.known, m.written, m.owner = saved.Stored, saved.Stored, saved.StoreOwner
-	m.former = saved.Store
+	if saved.Store != m.store {
+		m.change.former = saved.Store
+	}
 	n.GaugeFunc("store_rolled_back", "1 after the leader's agent found stored data missing from the store, until a new full snapshot replaces it.",
-		func() float64 { return node.OneIf(m.lacking() != "") })
-}
-
-// takeFormer returns the last agent's store, once.
-func (m *memory) takeFormer() (former string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	former, m.former = m.former, ""
-	return former
+		func() float64 { return node.OneIf(m.lacking() != "" && !m.lacksByChange()) })
 }
 
 func (m *memory) farthest() cluster.Stored {
@@ -110,7 +106,7 @@ func (m *memory) hold(s cluster.Stored) {
 func (m *memory) lack(why string, was cluster.Stored) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.lacks, m.owed = why, was
+	m.lacks, m.owed, m.byChange = why, was, false
 }
 
 // hear takes in what others know. It makes up for no lack: they may know what is
@@ -195,14 +191,11 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		}
 		now = now.Farther(end.Stored())
 	}
-	former := w.memory.takeFormer()
 	if now.Covers(before) {
 		return nil
 	}
-	if former != "" && former != w.memory.store && len(all) == 0 {
-		w.memory.lack("the store has changed, and has no snapshot yet; the earlier backups are in "+former, before)
-		w.Log.Info("the store has changed; taking a new full snapshot", "earlier_backups", former)
-		w.Backups.RestartLog("the store has changed")
+	if former := w.FormerStore(); former != "" && len(all) == 0 {
+		w.refill(former, before)
 		return nil
 	}
 	why := fmt.Sprintf("the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)
@@ -212,6 +205,10 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 
 // lack tells that the store lacks what was stored in it, and has it made up for.
 func (w *Watcher) lack(why string, was cluster.Stored) {
+	if c := w.memory.changing(); c.wasSplit { // another agent may have stored it in the other store
+		w.refill(c.former, was)
+		return
+	}
 	w.memory.lack(why, was)
 	w.Log.Error("the store has lost backups or log segments; taking a new full snapshot", "why", why)
 	w.Backups.RestartLog("the store lacks what was stored in it")

@@ -1,0 +1,178 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+)
+
+// This file finds out which store a snapshot is in. Agents hear of snapshots from each other, and
+// while an owner changes --store, those may be in a store that this agent does not use.
+
+const (
+	placeEvery = time.Second // between two looks for a snapshot that is only known under other names
+	// placeMisses is how many of them must fail before the stores count as different. Later ones are placeAgain apart.
+	placeMisses = 2
+	placeAgain  = time.Minute
+	placeRetry  = 10 * time.Second // after an error of the store
+)
+
+// places holds the names of the stores in which snapshots have been found.
+type places struct {
+	own string // the name of this agent's store; never changed
+
+	mu     sync.Mutex
+	names  map[string][]string // by a manifest's key, sorted; a slice is replaced, never changed
+	others []string            // cluster.StoreUse.Others; likewise
+}
+
+func sortedUnion(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// add notes that a snapshot has been found under these names. Stores that share a snapshot count as one.
+func (p *places) add(key string, names ...string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	names = slices.DeleteFunc(sortedUnion(p.names[key], names), func(name string) bool { return name == "" })
+	if p.names == nil {
+		p.names = map[string][]string{}
+	}
+	if p.names[key] = names; slices.Contains(names, p.own) {
+		p.others = slices.DeleteFunc(slices.Clone(p.others), func(name string) bool { return slices.Contains(names, name) })
+	}
+}
+
+func (p *places) of(key string) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.names[key]
+}
+
+// isElsewhere reports that a snapshot has been found, but never in this agent's store.
+func (p *places) isElsewhere(key string) bool {
+	names := p.of(key)
+	return len(names) > 0 && !slices.Contains(names, p.own)
+}
+
+func (p *places) noteOthers(names []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.others = sortedUnion(p.others, names)
+}
+
+func (p *places) use(newest *cluster.Backup) cluster.StoreUse {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	u := cluster.StoreUse{Name: p.own, Others: p.others}
+	if newest != nil {
+		u.BackupIn = p.names[newest.Key]
+	}
+	return u
+}
+
+// keepOnly forgets all other snapshots.
+func (p *places) keepOnly(known []cluster.Backup) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.names, func(key string, _ []string) bool {
+		return !slices.ContainsFunc(known, func(b cluster.Backup) bool { return b.Key == key })
+	})
+}
+
+// hearPlaces takes in where the others have found the newest snapshot. If none tells, one from before
+// this agent's change of store is taken to be in the former store. Called with mu held.
+func (bs *Backups) hearPlaces(reports []cluster.Report) {
+	b := bs.newest
+	if b == nil {
+		return
+	}
+	for _, r := range reports {
+		if r.Backup != nil && r.Backup.Key == b.Key {
+			bs.places.add(b.Key, r.StoreUse.BackupIn...)
+		}
+	}
+	if len(bs.places.of(b.Key)) == 0 && b.At.Before(bs.Since) && bs.Contents != nil {
+		bs.places.add(b.Key, bs.Contents.FormerStore())
+	}
+}
+
+// placeListed notes that this agent's store has listed these snapshots. Called with mu held.
+func (bs *Backups) placeListed(all []cluster.Backup) {
+	for _, b := range all {
+		bs.places.add(b.Key, bs.places.own)
+	}
+}
+
+// forgetPlaces keeps those of the catalog and of the newest snapshot.
+func (bs *Backups) forgetPlaces() {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	if bs.newest != nil {
+		bs.places.keepOnly(append(slices.Clone(bs.listed), *bs.newest))
+	}
+}
+
+// storeOf returns the name of a node's store, or "" if it does not tell.
+func (bs *Backups) storeOf(node string) string {
+	for _, r := range bs.Latest().Observation.Reports {
+		if r.Name == node && node != bs.Name {
+			return r.StoreUse.Name
+		}
+	}
+	return bs.places.own
+}
+
+// inOtherStores names the nodes whose snapshots would not reach this agent's store.
+func (bs *Backups) inOtherStores(reports []cluster.Report) (names []string) {
+	own := bs.places.use(nil)
+	for _, r := range reports {
+		if own.Differs(r.StoreUse) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// watchPlaces looks for the newest snapshot in this agent's store, if it is only known under other
+// names. While all agents name their store alike, it makes no request.
+func (bs *Backups) watchPlaces(ctx context.Context) {
+	var key string
+	var misses int
+	var missedAt time.Time
+	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, placeEvery) {
+		b := bs.Newest()
+		if b != nil && b.Key != key {
+			key, misses = b.Key, 0
+			bs.forgetPlaces()
+		}
+		isKnownMissing := misses >= placeMisses && time.Since(missedAt) < placeAgain
+		if !bs.places.isElsewhere(key) || isKnownMissing {
+			continue
+		}
+		switch _, err := bs.Store.Size(ctx, key); {
+		case err == nil:
+			bs.places.add(key, bs.places.own)
+		case errors.Is(err, store.ErrNotFound):
+			misses, missedAt = misses+1, time.Now()
+			if misses >= placeMisses && bs.places.isElsewhere(key) {
+				bs.places.noteOthers(bs.withoutCopy(bs.places.of(key)))
+				bs.Wake()
+			}
+		default: // the ledger's reader reports a failing store
+			clock.Pause(ctx, placeRetry)
+		}
+	}
+}
+
+// withoutCopy leaves out the second store. An agent uses that as its store after a takeover, which status reports as such.
+func (bs *Backups) withoutCopy(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return bs.Copy != nil && name == bs.Copy.String() })
+}
