@@ -4,7 +4,10 @@ import "github.com/quorate/quorate/internal/control"
 
 func say(text string) Action { return Action{Text: text} }
 
-const doctorCommand = "quorate doctor"
+const (
+	doctorCommand = "quorate doctor"
+	addMachine    = "Start an agent on another machine, with the same settings. It joins by itself."
+)
 
 func doctor(text string) Action { return Action{Text: text, Command: doctorCommand, Local: true} }
 
@@ -35,7 +38,7 @@ var actions = map[control.Code][]Action{
 		snapshotNow("To take it now:"), doctor("If the code stays after that, the leader's keys do not belong together. Check them:")},
 	control.CodeAgentStarting: {watch("This agent has just started. Ask again in a few seconds:")},
 	control.CodeNoLeaderAgent: {say("Start the agent on the leader's machine. etcd keeps serving, but no member is added or replaced until then.")},
-	control.CodeTooFewVoters:  {say("Start an agent on another machine, with the same settings. It joins by itself. If one is already joining, wait for it.")},
+	control.CodeTooFewVoters:  {say(addMachine + " If one is already joining, wait for it.")},
 	control.CodeQuorumSlow: {
 		doctor("The cluster is serving, so it needs no recovery or restart. Give it faster disks, or reduce the load. Measure a slow machine's disk and network:")},
 	control.CodeHistoryDiverged: {

@@ -18,10 +18,13 @@ func holdups(s control.Status) (all []Action) {
 	return append(all, lastingFaults(s)...)
 }
 
-// tooFewVoters advises waiting only if nothing is known to hold a joining node up.
+// tooFewVoters advises waiting only if a node may be joining, and nothing is known to hold it up.
 func tooFewVoters(s control.Status) []Action {
 	if all := holdups(s); all != nil {
 		return all
+	}
+	if !slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return !votes(n) }) {
+		return []Action{say(addMachine)}
 	}
 	return slices.Clone(actions[control.CodeTooFewVoters])
 }

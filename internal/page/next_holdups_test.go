@@ -26,6 +26,7 @@ func TestHoldups(t *testing.T) {
 		says, omits string
 	}{
 		"a learner that catches up":  {control.CodeTooFewVoters, []control.Node{leader, learner(time.Millisecond)}, false, "wait for it", "slow"},
+		"nobody joins":               {control.CodeTooFewVoters, []control.Node{voter("b", false)}, false, "Start an agent", "wait"},
 		"a slow learner":             {control.CodeTooFewVoters, []control.Node{leader, learner(2 * time.Second)}, false, "b is slow", "wait"},
 		"a store that fails":         {control.CodeTooFewVoters, []control.Node{storeless, voter("b", false)}, false, "Restore access to the store", "wait"},
 		"a roll beside a dead voter": {control.CodeVotersUnhealthy, []control.Node{leader, voter("b", false), down}, true, "waits until then", "are restarting"},
