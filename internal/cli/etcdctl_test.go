@@ -40,8 +40,8 @@ func TestEtcdctlDefaults(t *testing.T) {
 		{secure + user, "--cert c --key k get k", "--cacert=/ca " + own},
 		{secure + user, "--endpoints b:2379 get k", files + login},
 		{secure + user, "ETCDCTL_ENDPOINTS=https://b:2379 get k", files + login},
-		{secure + user, "ETCDCTL_USERNAME=ann get k", files + own},
-		{secure + user, "ETCDCTL_CERT_FILE=c ETCDCTL_KEY_FILE=k get k", "--cacert=/ca " + own},
+		{secure + user, "ETCDCTL_USERNAME=ann get k", files + login + own},
+		{secure + user, "ETCDCTL_CERT_FILE=c ETCDCTL_KEY_FILE=k get k", files + login + own},
 		{secure + user, "get k --user -dan", files + own},
 		// A variable that repeats the default changes nothing.
 		{secure + user, "ETCDCTL_DEBUG=false get k", files + login + own},
@@ -56,7 +56,7 @@ func TestEtcdctlDefaults(t *testing.T) {
 		{secure + user, "-d example.org get k", files + "--endpoints="},
 		{secure + user, "ETCDCTL_DISCOVERY_SRV=example.org get k", files + "--endpoints="},
 		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_INSECURE_SKIP_TLS_VERIFY=1 get k", files},
-		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CA_FILE=other get k", "--cert=/c --key=/k"},
+		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CACERT=other get k", "--cert=/c --key=/k"},
 		{plain + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379,b:2379 get k", ""},
 		{plain + user, "--endpoints b:2379 get k", ""},
 	} {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/csv"
 	"fmt"
 	"io"
@@ -13,7 +12,7 @@ import (
 )
 
 // This file makes a shell profile's ETCDCTL_ variables fit the built-in etcdctl. That exits if a flag
-// has a variable beside it, ignores the names of the v2 etcdctl, and lets some variables outrank a flag.
+// has a variable beside it, warns of the v2 etcdctl's, and lets some variables outrank a flag.
 
 const etcdctlPrefix = "ETCDCTL_"
 
@@ -49,17 +48,16 @@ func (v etcdctlVariables) export() {
 	}
 }
 
-// v2Names are the settings that the v2 etcdctl calls otherwise. Of two for one setting, the first counts.
-var v2Names = []struct{ v2, v3 string }{
-	{"endpoint", "endpoints"}, {"peers", "endpoints"},
-	{"ca-file", "cacert"}, {"cert-file", "cert"}, {"key-file", "key"}, {"username", "user"},
-}
+// Only the v2 etcdctl reads these. They stay without effect, because an old profile may name ports that are long closed.
+var (
+	v2Endpoints = []string{"endpoint", "peers"}
+	v2Settings  = append([]string{"api", "ca-file", "cert-file", "key-file", "username"}, v2Endpoints...)
+)
 
 // clusterSettings choose the cluster.
 var clusterSettings = []string{"endpoints", "discovery-srv"}
 
-// fitTo returns the variables with which etcdctl runs this line. The line outranks a variable, and a
-// v3 name outranks a v2 name.
+// fitTo returns the variables with which etcdctl runs this line. The line outranks a variable.
 func (v etcdctlVariables) fitTo(line etcdctlLine, notes io.Writer) (etcdctlVariables, error) {
 	fit := maps.Clone(v)
 	for name := range v {
@@ -72,22 +70,18 @@ func (v etcdctlVariables) fitTo(line etcdctlLine, notes io.Writer) (etcdctlVaria
 		}
 		delete(fit, name)
 	}
-	for _, n := range v2Names {
-		isChosen := fit[n.v3] != "" || n.v3 == "endpoints" && fit["discovery-srv"] != ""
-		if v[n.v2] != "" && !isChosen && !v.isOutranked(n.v3, line.flags) {
-			fit[n.v3] = v[n.v2]
-			if n.v3 == "endpoints" { // etcd's own etcdctl would use another
-				fmt.Fprintf(notes, "using the endpoints in %s\n", etcdctlVariable(n.v2))
-			}
+	isChosen := line.flags.has(clusterSettings...) || fit["endpoints"] != "" || fit["discovery-srv"] != ""
+	for _, name := range v2Endpoints {
+		if v[name] != "" && !isChosen {
+			fmt.Fprintf(notes, "warning: ignoring %s, which only the v2 etcdctl reads; to use it, set ETCDCTL_ENDPOINTS\n", etcdctlVariable(name))
 		}
 	}
 	if v["api"] == "2" {
 		fmt.Fprintln(notes, "warning: ignoring ETCDCTL_API=2: this etcdctl has only the v3 API")
 	}
 	if !line.startsCommands() { // etcdctl warns of them, but an older one that it starts may need them
-		delete(fit, "api")
-		for _, n := range v2Names {
-			delete(fit, n.v2)
+		for _, name := range v2Settings {
+			delete(fit, name)
 		}
 	}
 	if _, err := csv.NewReader(strings.NewReader(fit["endpoints"])).Read(); err != nil && fit["endpoints"] != "" { // etcdctl would use 127.0.0.1:2379
@@ -104,7 +98,7 @@ func (v etcdctlVariables) isOutranked(name string, typed givenFlags) bool {
 	case "user", "auth-jwt-token":
 		return typed.has("user", "auth-jwt-token")
 	case "password":
-		user, owner := typed["user"].value, cmp.Or(v["user"], v["username"])
+		user, owner := typed["user"].value, v["user"]
 		isAnothers := typed.has("user") && owner != "" && owner != user
 		return typed.has("password") || strings.Contains(user, ":") || isAnothers
 	}

@@ -13,7 +13,7 @@ func TestEtcdctlVariables(t *testing.T) {
 	for _, c := range []struct{ variables, line, want, says string }{
 		{"API=3 ENDPOINTS= USER= TYPO=x", "get k", "typo:x", ""},
 		{"API=2", "get k", "", "only the v3 API"},
-		{"ENDPOINT=a PEERS=b CA_FILE=ca CERT_FILE=c KEY_FILE=k USERNAME=u", "get k", "cacert:ca cert:c endpoints:a key:k user:u", "in ETCDCTL_ENDPOINT\n"},
+		{"ENDPOINT=a PEERS=b CA_FILE=ca CERT_FILE=c KEY_FILE=k USERNAME=u", "get k", "", "ignoring ETCDCTL_ENDPOINT,"},
 		{"ENDPOINT=a ENDPOINTS=b CA_FILE=old CACERT=new", "get k", "cacert:new endpoints:b", ""},
 		{"ENDPOINT=a DISCOVERY_SRV=s", "get k", "discovery-srv:s", ""},
 		{`ENDPOINTS=a"b`, "get k", "", "not a list of endpoints"},
@@ -23,7 +23,6 @@ func TestEtcdctlVariables(t *testing.T) {
 		{"ENDPOINTS=a", "-ds get k", "", ""},
 		{"WRITE_OUT=json DEBUG=1 CA_FILE=ca", "get k -w table --debug=false --cacert=x", "", ""},
 		{"USER=root PASSWORD=p AUTH_JWT_TOKEN=t", "get k --user ann", "", ""},
-		{"USERNAME=root PASSWORD=p", "get k --user ann", "", ""},
 		{"USER=root PASSWORD=p", "get k --user root", "password:p", ""},
 		{"PASSWORD=p", "get k --user ann", "password:p", ""},
 		{"PASSWORD=p", "get k --user ann:q", "", ""},
@@ -31,7 +30,7 @@ func TestEtcdctlVariables(t *testing.T) {
 		{"ENDPOINTS=a", "get k --password -dx", "endpoints:a", ""},
 
 		// A command that etcdctl starts must find the cluster that the variables name.
-		{"API=3 PEERS=a", "lock l script", "api:3 endpoints:a peers:a", "in ETCDCTL_PEERS\n"},
+		{"API=3 PEERS=a", "lock l script", "api:3 peers:a", "ignoring ETCDCTL_PEERS,"},
 		{"ENDPOINTS=a", "--endpoints b lock l script", "", refusal},
 		{"DISCOVERY_SRV=s", "watch k --endpoints b -- script", "", refusal},
 		{"ENDPOINTS=a", "watch -i --endpoints b", "", refusal},

@@ -77,6 +77,7 @@ func TestEtcdctlWithAProfile(t *testing.T) {
 		r.eventually(time.Minute, node+" takes a write", func() error { _, err := shell(node, "quorate etcdctl put cluster "+node); return err })
 	}
 
+	const v2Only = ", which only the v2 etcdctl reads; to use it, set ETCDCTL_ENDPOINTS\n"
 	const get = " quorate etcdctl get cluster --print-value-only"
 	for _, c := range []struct{ node, script, want string }{
 		{"plain", "ETCDCTL_API=3 ETCDCTL_ENDPOINTS= ETCDCTL_CACERT= ETCDCTL_USER= ETCDCTL_DISCOVERY_SRV=" + get, "plain"},
@@ -86,8 +87,8 @@ func TestEtcdctlWithAProfile(t *testing.T) {
 		{"secure", "ETCDCTL_ENDPOINTS=$SECURE ETCDCTL_CACERT=$CA ETCDCTL_CERT=$PEM ETCDCTL_KEY=$PEM" + get, "secure"},
 		{"secure", "ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true ETCDCTL_INSECURE_DISCOVERY=false" + get, "secure"},
 		{"secure", "ETCDCTL_ENDPOINTS=$PLAIN" + get, "plain"},
-		{"secure", "ETCDCTL_PEERS=$PLAIN" + get, "using the endpoints in ETCDCTL_PEERS\nplain"},
-		{"plain", "ETCDCTL_ENDPOINT=$SECURE ETCDCTL_CA_FILE=$CA ETCDCTL_CERT_FILE=$PEM ETCDCTL_KEY_FILE=$PEM" + get, "using the endpoints in ETCDCTL_ENDPOINT\nsecure"},
+		{"secure", "ETCDCTL_PEERS=$PLAIN" + get, "warning: ignoring ETCDCTL_PEERS" + v2Only + "secure"},
+		{"plain", "ETCDCTL_ENDPOINT=$SECURE ETCDCTL_CA_FILE=$CA ETCDCTL_CERT_FILE=$PEM ETCDCTL_KEY_FILE=$PEM" + get, "warning: ignoring ETCDCTL_ENDPOINT" + v2Only + "plain"},
 		{"secure", "ETCDCTL_ENDPOINTS=$PLAIN ETCDCTL_CACERT=/none ETCDCTL_WRITE_OUT=json" + get + " --endpoints $SECURE --cacert $CA -w simple", "secure"},
 		{"secure", "ETCDCTL_DISCOVERY_SRV=etcd.invalid" + get + " --endpoints $PLAIN", "plain"},
 		{"secure", `ETCDCTL_ENDPOINTS=$PLAIN quorate etcdctl lock l -- "$0" etcdctl get cluster --print-value-only`, "plain"},
