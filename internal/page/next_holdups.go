@@ -10,6 +10,8 @@ import (
 func holdups(s control.Status) (all []Action) {
 	if slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Role == "leader" && n.StoreFails }) {
 		all = append(all, doctor("Restore access to the store: no member is added or replaced until then. Check the store from the leader's machine:"))
+	} else if who := labels(s, func(n control.Node) bool { return !votes(n) && n.StoreFails }); who != "" {
+		all = append(all, say("Restore access to the store on "+who+": a node cannot join without it."))
 	}
 	if who := labels(s, control.Node.IsSlowLearner); who != "" {
 		all = append(all, say(who+" is slow, so it does not become a voter while the quorum would need it. "+

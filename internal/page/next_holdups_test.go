@@ -25,13 +25,14 @@ func TestHoldups(t *testing.T) {
 		rolls       bool
 		says, omits string
 	}{
-		"a learner that catches up":  {control.CodeTooFewVoters, []control.Node{leader, learner(time.Millisecond)}, false, "wait for it", "slow"},
-		"nobody joins":               {control.CodeTooFewVoters, []control.Node{voter("b", false)}, false, "Start an agent", "wait"},
-		"a slow learner":             {control.CodeTooFewVoters, []control.Node{leader, learner(2 * time.Second)}, false, "b is slow", "wait"},
-		"a store that fails":         {control.CodeTooFewVoters, []control.Node{storeless, voter("b", false)}, false, "Restore access to the store", "wait"},
-		"a roll beside a dead voter": {control.CodeVotersUnhealthy, []control.Node{leader, voter("b", false), down}, true, "waits until then", "are restarting"},
-		"one slow voter":             {control.CodeQuorumSlow, []control.Node{leader, voter("b", false), voter("c", true)}, false, "Only etcd on c is slow", "reduce the load"},
-		"two slow voters":            {control.CodeQuorumSlow, []control.Node{leader, voter("b", true), voter("c", true)}, false, "reduce the load", "Only etcd"},
+		"a learner that catches up":    {control.CodeTooFewVoters, []control.Node{leader, learner(time.Millisecond)}, false, "wait for it", "slow"},
+		"nobody joins":                 {control.CodeTooFewVoters, []control.Node{voter("b", false)}, false, "Start an agent", "wait"},
+		"a new node without the store": {control.CodeTooFewVoters, []control.Node{leader, {Name: "b", Role: "spare", StoreFails: true}}, false, "the store on b", "wait"},
+		"a slow learner":               {control.CodeTooFewVoters, []control.Node{leader, learner(2 * time.Second)}, false, "b is slow", "wait"},
+		"a store that fails":           {control.CodeTooFewVoters, []control.Node{storeless, voter("b", false)}, false, "Restore access to the store", "wait"},
+		"a roll beside a dead voter":   {control.CodeVotersUnhealthy, []control.Node{leader, voter("b", false), down}, true, "waits until then", "are restarting"},
+		"one slow voter":               {control.CodeQuorumSlow, []control.Node{leader, voter("b", false), voter("c", true)}, false, "Only etcd on c is slow", "reduce the load"},
+		"two slow voters":              {control.CodeQuorumSlow, []control.Node{leader, voter("b", true), voter("c", true)}, false, "reduce the load", "Only etcd"},
 	} {
 		s := control.Status{State: control.Degraded, Code: row.code, Nodes: row.nodes, Voters: len(row.nodes)}
 		if row.rolls {
