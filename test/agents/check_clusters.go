@@ -144,6 +144,8 @@ func (w *world) checkBeginning(b *beginning) {
 			continue
 		}
 		switch through := m.couldObject(stores...); {
+		case m.g.role == duplicate && m.store == nil: // nothing reaches it, so nothing stops it
+			excuse = copyWithoutStore
 		case through == nil && b.cause == nil:
 			w.fail(quorumStopped, "%s begins epoch %d while %s has quorum, and nobody has given that quorum up", b.by.label, b.Epoch, m.label)
 		case through == nil, b.cause == rewound, b.cause == overridden:

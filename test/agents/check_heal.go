@@ -250,7 +250,7 @@ func (w *world) restartStuckLeader() bool {
 }
 
 // followStatus runs the first command that an agent's status names and accepts. It reports whether there was one.
-// If the refusal of that command asks to end a pause, it does so.
+// If the refusal of that command asks to end a pause or to add --empty, it does so.
 func (w *world) followStatus() bool {
 	for _, m := range w.all() {
 		s, _ := m.status()
@@ -267,6 +267,9 @@ func (w *world) followStatus() bool {
 			err := w.follow(m, named[1], strings.Fields(named[2]))
 			if err != nil && strings.Contains(err.Error(), "`quorate resume --force`") && w.resume(m) == nil {
 				err = w.follow(m, named[1], strings.Fields(named[2]))
+			}
+			if err != nil && strings.Contains(err.Error(), "`quorate recover --empty`") {
+				err = w.follow(m, named[1], append(strings.Fields(named[2]), "--empty"))
 			}
 			if err == nil {
 				return true

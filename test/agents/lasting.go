@@ -43,6 +43,7 @@ func (s *storm) endure(seed uint64) bool {
 	if !isHealthy {
 		return false
 	}
+	s.powerOff(without(s.all(), s.machinesOf(t.group)...)...) // a standby group would lend its machines
 	voters := d.shuffled(t.voters())
 	switch minority := (len(voters) - 1) / 2; {
 	case minority == 0 || d.percent(25):
