@@ -39,7 +39,7 @@ func (a *Agent) Pause(ctx context.Context, q control.PauseRequest) (control.Paus
 	if err == nil && before.Held(now) && before.Number+1 == l.Number {
 		answer.Replaces = &before
 	}
-	return answer, err
+	return answer, orElsewhere(err, a.node.Latest().Observation)
 }
 
 // Resume releases the maintenance lock.
@@ -48,7 +48,7 @@ func (a *Agent) Resume(ctx context.Context, q control.ResumeRequest) (cluster.Lo
 	l, err := a.book.Unlock(ctx, q)
 	a.node.Spread()
 	a.node.Wake()
-	return l, err
+	return l, orElsewhere(err, a.node.Latest().Observation)
 }
 
 // Leave makes this node ask to be removed for good, or with Undo to come back.

@@ -35,11 +35,12 @@ func (s Status) withHoldup(code Code, reason string) string {
 	return reason
 }
 
-// rollLacksStore names a member that a rolling restart waits for because the store fails it, or returns "".
-func (s Status) rollLacksStore() string {
+// memberLacksStore names a member that cannot use the store, or returns "". It takes no backups and
+// cannot veto a recovery, and a rolling restart may wait for it.
+func (s Status) memberLacksStore() string {
 	for _, n := range s.Nodes {
-		if n.StoreFails && n.Turn == TurnWaits {
-			return "requests to the store fail, which can hold up the rolling " + string(s.Roll.Kind) + " (reported by " + n.Name + ")"
+		if n.StoreFails && n.MemberID != 0 {
+			return "a member's requests to the store fail (reported by " + n.Name + ")"
 		}
 	}
 	return ""

@@ -60,7 +60,7 @@ func (s *Status) judge(led bool) {
 	s.Degrade(CodeStoreRolledBack, s.Lacks)
 	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
 	s.Degrade(CodeStoreFailing, s.Store)
-	s.Degrade(CodeStoreFailing, s.rollLacksStore())
+	s.Degrade(CodeStoreFailing, s.memberLacksStore())
 	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
 	s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
 	s.Degrade(CodeShippingStopped, s.ShippingStopped)

@@ -19,6 +19,9 @@ func storeTrouble(reports []cluster.Report, keeper cluster.Report) string {
 	for _, r := range reports {
 		switch l := r.Log; {
 		case l == nil || !l.Shipping || l.Hole:
+		case l.Unable == "" && shipsBeside(r, keeper):
+			return fmt.Sprintf("requests of the leader's agent to the store have failed since %s, so snapshots and member replacement can stop; %s still uploads the log: %s (reported by %s)",
+				clock(keeper.Care.StoreSince), r.Name, keeper.Care.Store, keeper.Name)
 		case l.Unable == "":
 			return keeperOnStore(keeper)
 		case by.Log == nil:
@@ -40,6 +43,13 @@ func storeTrouble(reports []cluster.Report, keeper cluster.Report) string {
 		state = "full"
 	}
 	return fmt.Sprintf("the store has been %s since %s, so backups are not being written: %s (reported by %s)", state, clock(since), by.Log.Unable, by.Name)
+}
+
+// shipsBeside reports that a follower has stored log well after the store began to fail the leader's agent.
+func shipsBeside(shipper, keeper cluster.Report) bool {
+	const wellAfter = 10 * time.Second
+	onlyStoreFails := keeper.Care.Store != "" && keeper.Copy == nil // a second store takes the log in an outage too
+	return onlyStoreFails && shipper.Name != keeper.Name && shipper.Log.End.At.After(keeper.Care.StoreSince.Add(wellAfter))
 }
 
 func keeperOnStore(k cluster.Report) string {

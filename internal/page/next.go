@@ -64,7 +64,9 @@ func Next(s control.Status) *NextStep {
 	case s.Code == control.CodeTooFewVoters:
 		next.Actions = append(tooFewVoters(s), nodeActions(s)...)
 	case s.Code == control.CodeQuorumSlow && slowMinority(s) != nil:
-		next.Actions = append(slowMinority(s), nodeActions(s)...)
+		next.Actions = slices.Concat(slowMinority(s), heldRoll(s), nodeActions(s))
+	case s.Code == control.CodeVoterImpaired:
+		next.Actions = slices.Concat(actions[s.Code], heldRoll(s), nodeActions(s))
 	case actions[s.Code] != nil:
 		next.Actions = append(slices.Clone(actions[s.Code]), nodeActions(s)...)
 	default: // a later release's code
@@ -120,6 +122,9 @@ func nodeActions(s control.Status) (all []Action) {
 		text := runbook().Nodes[string(n.Code)]
 		awaitsLearner := n.Code == "learner_catching_up" || n.Code == "other_learner_joining"
 		if awaitsLearner && holdups(s) != nil { // waiting does not help
+			continue
+		}
+		if (n.Code == "standby_spare" || n.Code == "restart_voter_slow") && heldRoll(s) != nil { // that step covers them
 			continue
 		}
 		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {

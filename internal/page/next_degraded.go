@@ -45,7 +45,7 @@ var actions = map[control.Code][]Action{
 		say("The leader's agent takes the next snapshot by itself, unless maintenance is paused. Find out whether disks were reverted, and whether writes were lost."),
 		snapshotNow("During a pause, take the snapshot yourself:")},
 	control.CodeStoreChanged: {
-		say("Give every agent the same --store, and restart them one at a time. Keep the earlier store: its backups are not copied."),
+		say("If the agents differ, give each the same --store, and restart them one at a time. Keep the earlier store: its backups are not copied."),
 		snapshotNow("The leader's agent then takes a snapshot by itself, unless maintenance is paused. To take it now:")},
 	control.CodeStoreRolledBack: {
 		say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},

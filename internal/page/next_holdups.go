@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
 )
 
 // holdups are the steps for what keeps a cluster from getting its voters.
@@ -40,4 +41,15 @@ func slowMinority(s control.Status) []Action {
 	}
 	return []Action{doctor("Only etcd on " + labels(s, isSlow) + " is slow, and the other voters are a quorum. " +
 		"Check that machine's CPU, memory and disk. If it is fine, restart its quorate service. Measure its disk and network:")}
+}
+
+// heldRoll is the step for a rolling restart that waits for a slow voter, or nil.
+func heldRoll(s control.Status) []Action {
+	who := labels(s, func(n control.Node) bool { return votes(n) && (n.Slow || n.Fsync >= plan.SlowFsync) })
+	waits := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "restart_voter_slow" })
+	if who == "" || !waits || s.Code != control.CodeVoterImpaired && slowMinority(s) == nil {
+		return nil
+	}
+	return []Action{say("Planned restarts wait while the quorum would need " + who + ". If a restart does not cure it, a node that stands by replaces it " +
+		"after --dead-after, unless that node has --join add. To replace it now, run `quorate leave` on its machine.")}
 }

@@ -32,9 +32,10 @@ func TestHoldups(t *testing.T) {
 		"a store that fails":           {control.CodeTooFewVoters, []control.Node{storeless, voter("b", false)}, false, "Restore access to the store", "wait"},
 		"a roll beside a dead voter":   {control.CodeVotersUnhealthy, []control.Node{leader, voter("b", false), down}, true, "waits until then", "are restarting"},
 		"one slow voter":               {control.CodeQuorumSlow, []control.Node{leader, voter("b", false), voter("c", true)}, false, "Only etcd on c is slow", "reduce the load"},
+		"a restart waits for it":       {control.CodeQuorumSlow, []control.Node{{Name: "a", Role: "leader", Code: "restart_voter_slow"}, voter("b", false), voter("c", true), {Name: "d", Role: "spare", Code: "standby_spare"}}, true, "quorate leave", "raise"},
 		"two slow voters":              {control.CodeQuorumSlow, []control.Node{leader, voter("b", true), voter("c", true)}, false, "reduce the load", "Only etcd"},
 	} {
-		s := control.Status{State: control.Degraded, Code: row.code, Nodes: row.nodes, Voters: len(row.nodes)}
+		s := control.Status{State: control.Degraded, Code: row.code, Nodes: row.nodes, Voters: 3}
 		if row.rolls {
 			s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollRestart, State: cluster.RollOpen}
 		}

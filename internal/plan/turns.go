@@ -82,13 +82,13 @@ func takeTurn(o Observation, d Decision) Decision {
 	case o.Now.Sub(s.Since) < turnAfter:
 		return o.later("restart_announcing", o.Self.Name)
 	}
+	if late := o.lateDuringStop(o.Etcd.Value().MemberID); len(late) > 0 || s.Yields {
+		return o.later("restart_voter_slow", joinLabels(late))
+	}
 	for _, m := range members {
 		if why := holdsUp(o, m); why != "" {
 			return o.later(why, m.Label())
 		}
-	}
-	if late := o.lateDuringStop(o.Etcd.Value().MemberID); len(late) > 0 || s.Yields {
-		return o.later("restart_voter_slow", joinLabels(late))
 	}
 	if !o.leads() {
 		return do(VerbTurn, "restart_now", []any{o.staleText()}, o.turn()...)

@@ -4,6 +4,7 @@ package agents
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,7 +90,7 @@ func TestRollBesideLastingFaults(t *testing.T) {
 		t.expect(t.rolls, "a rolling restart")
 	}
 	lastByName := func(voters []*machine) *machine {
-		return slices.MaxFunc(voters[1:], func(a, b *machine) int { return slices.Compare([]byte(a.name), []byte(b.name)) })
+		return slices.MaxFunc(voters[1:], func(a, b *machine) int { return strings.Compare(a.name, b.name) })
 	}
 	runScenes(t, []scene{
 		lasting("a slow follower restarts first", setup{}, func(t *trial, d dice, voters []*machine) {
@@ -140,6 +141,20 @@ func TestStoreRefusesLeader(t *testing.T) {
 			stays(t, voters[0], time.Minute)
 			t.cutStores(works, voters[0])
 			stays(t, voters[0], time.Minute)
+		}),
+		lasting("during a pause", setup{}, func(t *trial, _ dice, voters []*machine) {
+			t.insists(func() error { return t.pause(voters[0]) })
+			t.cutStores(fails, voters[0])
+			stays(t, voters[0], 150*time.Second)
+			t.isRefused("run the command with --agent=", func() error { return t.resume(voters[0]) })
+			t.insists(func() error { return t.resume(voters[1]) })
+		}),
+		lasting("a follower is named, until it is repaired", setup{}, func(t *trial, _ dice, voters []*machine) {
+			t.cutStores(fails, voters[1])
+			s := t.showsCode(voters[0], control.CodeStoreFailing)
+			t.expect(strings.Contains(s.Reason, voters[1].name), "its name in %q", s.Reason)
+			t.cure(voters[1])
+			t.await(30*time.Second, "a healthy status", t.isAtRest)
 		}),
 		lasting("and every other machine", setup{}, func(t *trial, _ dice, voters []*machine) {
 			t.cutStores(readOnly, voters...)

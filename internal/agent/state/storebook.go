@@ -167,7 +167,7 @@ func (b *Remote) Run(ctx context.Context) {
 		}
 		pause := pace
 		// Status shows a failure, so keep it current. ConfigMaps are free to read, and easy to delete.
-		if r := b.Latest().Report; r.Keeper && (b.isFailing() || r.LedgerApart) || b.awaitsTest() {
+		if r := b.Latest().Report; b.isFailing() || b.awaitsTest() || r.Keeper && r.LedgerApart {
 			pause = min(pace, retryPace)
 		}
 		timer := time.NewTimer(pause)
