@@ -10,13 +10,14 @@ DAY ?= $(shell echo $$(($$(date +%s) / 86400)))
 
 LONG_SIM       := $(call parts,long-sim,$(SIM_PARTS))
 LONG_ENUMERATE := $(call parts,long-enumerate,$(ENUMERATE_PARTS))
+LONG_AGENTS    := $(call parts,long-agents,2)
 LONG_SUBSETS   := $(call parts,long-subsets,4)
 LONG_CLUSTERS  := $(call parts,long-clusters,$(CLUSTER_PARTS))
 LONG_SCENARIOS := long-apps long-rolls long-external long-proxy long-bootstrap long-failover long-restores
 LONG_TARGETS   := long-race-unit long-race-clusters long-unit long-services test-kubernetes test-hosts long-kubeadm long-loss long-fencing $(LONG_SCENARIOS) $(LONG_CLUSTERS) \
-	$(CONFORMANCE) long-agents long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
+	$(CONFORMANCE) $(LONG_AGENTS) long-mutants long-sim-scenes $(LONG_SIM) $(LONG_SUBSETS) $(if $(QUORATE_RELEASE),$(LONG_ENUMERATE),long-enumerate-tenth)
 
-.PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters
+.PHONY: long long-list long-deps test-race long-enumerate long-sim long-subsets long-clusters long-agents
 .PHONY: $(sort $(LONG_TARGETS) $(LONG_ENUMERATE) long-enumerate-tenth)
 
 long: long-deps ## every long target in turn, also after a failure; takes hours. QUORATE_RELEASE=1 adds the whole enumeration
@@ -63,7 +64,10 @@ long-enumerate-tenth:
 	@echo '$@: DAY=$(DAY)'
 	GOGC=400 $(LONG) -run '^TestEnumerate$$' ./internal/plan -enumerate.tenth=$(DAY)
 
-long-agents: agents
+long-agents: $(LONG_AGENTS)
+
+$(LONG_AGENTS): long-agents-%:
+	$(MAKE) --no-print-directory agents SCHEDULES=300 SEED=$$(($(SEED) + ($* - 1) * 300))
 
 long-sim-scenes:
 	GOGC=400 $(LONG) -skip '^Test(Sim|Subsets)$$' ./test/sim
