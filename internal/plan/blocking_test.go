@@ -186,11 +186,12 @@ func measuredRows() map[string]row {
 	}
 	return map[string]row{
 		"the second voter's disk is measured first": {growing(blockedFor("b", measureLimit-1)), "learner_catching_up"},
+		"an earlier release did not wait":           {growing(), promotes},
 		"unless that fails":                         {growing(blockedFor("b", measureLimit)), promotes},
-		"or it has no agent":                        {growing(silent("b")), promotes},
+		"or it has no agent":                        {growing(silent("b"), blockedFor("b", time.Second)), promotes},
 		"one slow fsync":                            {growing(lastFsync("b", SlowFsync)), "change_voter_slow"},
 		"a fast one":                                {growing(lastFsync("b", SlowFsync-1)), promotes},
-		"the third voter's need not be":             {see(keeping(voter("a"), voter("c"), learner("b")), lastFsync("b", 0)), promotes},
+		"the third voter's need not be":             {see(keeping(voter("a"), voter("c"), learner("b")), lastFsync("b", 0), blockedFor("b", time.Second)), promotes},
 	}
 }
 

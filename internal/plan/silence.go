@@ -37,7 +37,7 @@ func Listen(o Observation, passed time.Duration) map[cluster.MemberID]Probe {
 		if f.Kind != ailsUncertain && f.Kind != ailsUnheard {
 			p.Ailed = f
 		}
-		if p.Blocking += passed; !s.blocks(o, h) {
+		if p.Blocking += max(passed, time.Nanosecond); !s.blocks(o, h) {
 			p.Blocking = 0
 		}
 		out[s.ID] = p
