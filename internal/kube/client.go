@@ -2,7 +2,8 @@
 // objects, keeps a ledger in ConfigMaps, and resolves the names of a StatefulSet's pods.
 //
 // It uses only client-go's REST layer, with small structs for the few fields that quorate
-// needs: the generated API types would add tens of megabytes.
+// needs. That keeps client-go's generated clients out of the binary. Kubernetes' API types
+// are linked, because package kubedata decodes them.
 package kube
 
 import (
