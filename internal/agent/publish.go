@@ -146,7 +146,7 @@ func (a *Agent) Status() control.Status {
 	if st := a.backups.Store; st != nil {
 		status.StoreURL, status.IdentityFile, status.KMS = st.PublicURL(), a.node.IdentityFile, a.node.KMS
 	}
-	if n := a.node; status.Code == control.CodeLoginRejected && n.PasswordFile != "" {
+	if n := a.node; status.Has(control.CodeLoginRejected) && n.PasswordFile != "" {
 		status.Login = &control.Login{Node: n.Name, DataDir: n.DataDir, User: n.EtcdUser, PasswordFile: n.PasswordFile}
 	}
 	return a.gossip.Dated(gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation))

@@ -139,8 +139,15 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.Store, s.StoreChange, s.CopyBehind, s.StoreUnfit, s.Diverged, s.ShippingStopped, s.BackupFails, s.KeysChanged, s.KeysReach, s.Untested, s.Unpruned, s.Loss, s.EtcdChanged, s.SlowRequests}
-	notes = append(notes, s.DescribeFailingJobs()...)
+	notes := []string{s.KeysReach, s.Loss, s.EtcdChanged, s.SlowRequests}
+	if !s.Has(control.CodeCopyBehind) {
+		notes = append(notes, s.CopyBehind)
+	}
+	for _, f := range s.AllFindings() {
+		if f.Reason != s.Reason {
+			notes = append(notes, "also ["+string(f.Code)+"]: "+f.Reason)
+		}
+	}
 	for _, b := range s.BlockedPorts {
 		isAilment := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return strings.Contains(n.Ails, b.String()) })
 		if !isAilment {

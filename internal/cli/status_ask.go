@@ -65,7 +65,8 @@ func (c *statusCmd) askOnce(ctx context.Context, agents []*control.Client) (cont
 	}
 	for i, t := range all {
 		if t.err == nil && foreign(t.status, best) {
-			best.Degrade(control.CodePeerOtherCluster, fmt.Sprintf("the agent at %s belongs to another cluster, %s", agents[i].Base(), t.status.Cluster))
+			reason := fmt.Sprintf("the agent at %s belongs to another cluster, %s", agents[i].Base(), t.status.Cluster)
+			best.Degrade(control.CodePeerOtherCluster, reason, reason)
 		}
 	}
 	return best, nil

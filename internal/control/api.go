@@ -14,10 +14,12 @@ import (
 
 // Status is what one agent knows of the whole cluster (GET /v1/status).
 type Status struct {
-	Cluster   string        `json:"cluster"`
-	State     State         `json:"state"`
-	Reason    string        `json:"reason"`         // why it is not healthy, for people
-	Code      Code          `json:"code,omitempty"` // the same, for programs
+	Cluster string `json:"cluster"`
+	State   State  `json:"state"`
+	Reason  string `json:"reason"`         // why it is not healthy, for people
+	Code    Code   `json:"code,omitempty"` // the same, for programs
+	// Findings are all that is wrong, the most urgent first. The first gives Code and Reason. Read them with AllFindings.
+	Findings  []Finding     `json:"findings"`
 	Epoch     cluster.Epoch `json:"epoch"`
 	Size      int           `json:"size"`
 	Voters    int           `json:"voters"`
@@ -114,6 +116,8 @@ type Status struct {
 	Log   *cluster.LogEnd `json:"log,omitempty"`
 	Nodes []Node          `json:"nodes"`
 	At    time.Time       `json:"at"`
+
+	parts map[Code]sighting // of the sentences above; see note
 }
 
 // State is a cluster's health in one word; the exit code of `quorate status`.

@@ -74,12 +74,14 @@ const NoSnapshotYet = "the first snapshot is not stored yet"
 func (s *Status) judgeBackupOnly(reports []cluster.Report) {
 	switch i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Blocked != "" }); {
 	case i == 0 || i > 0 && s.State != NoQuorum:
-		s.Code, s.Reason = CodeNotBackedUp, "on "+reports[i].Name+", "+reports[i].Blocked
-		if s.Proven || s.State == Healthy || reports[i].Etcd.Healthy {
-			s.State = Degraded
+		r, state := reports[i], s.State
+		if s.Proven || s.State == Healthy || r.Etcd.Healthy {
+			state = Degraded
 		}
+		s.overrule(state, seen(CodeNotBackedUp, "on "+r.Name+", "+r.Blocked, r.Blocked).on(r.Name))
 	case s.Code == CodeNotBootstrapped, s.Code == CodeNoLeader:
-		s.Code, s.Reason = CodeNoLeader, s.unsure("no member with an agent reports a leader")
+		s.overrule(NoQuorum, seen(CodeNoLeader, s.unsure("no member with an agent reports a leader")))
+	case s.State == NoQuorum:
 	case s.Backup == nil || s.Backup.Epoch < s.Epoch:
 		s.Degrade(CodeNotBackedUp, NoSnapshotYet)
 	}

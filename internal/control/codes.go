@@ -3,7 +3,7 @@ package control
 // Code identifies why a cluster is not healthy. Codes never change and are never removed.
 type Code string
 
-// The codes, the most urgent first. A status has the first that applies.
+// The codes, the most urgent first. A status has a finding for each that applies.
 const (
 	// Without quorum.
 	CodeNotBootstrapped Code = "not_bootstrapped" // no cluster exists yet
@@ -57,16 +57,7 @@ const (
 	CodeJobFailing         Code = "job_failing"          // a background job keeps failing
 )
 
-// Degrade gives a healthy status its reason. One that has a reason keeps it, unless that is
-// only a failing job. An empty reason changes nothing.
-func (s *Status) Degrade(code Code, reason string) {
-	if s.HealthyButForJobs() && reason != "" {
-		s.State, s.Code, s.Reason = Degraded, code, reason
-	}
-}
-
-// NeedsOnlyRenewal reports that the cluster is degraded only by certificates that have to be
-// renewed. An agent from before there were codes says so in a fixed sentence.
-func (s Status) NeedsOnlyRenewal() bool {
-	return s.Code == CodeCertificateRenewal || s.Code == "" && s.Reason == "certificates have to be renewed"
+// IsOutage reports that the code says why there is no quorum.
+func (c Code) IsOutage() bool {
+	return c == CodeNotBootstrapped || c == CodeFatalEntry || c == CodeNoLeader || c == CodeQuorumLost
 }

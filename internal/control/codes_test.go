@@ -40,3 +40,25 @@ func TestNeedsOnlyRenewal(t *testing.T) {
 		}
 	}
 }
+
+// TestOnlyChecksEveryFinding: a deployment must not go on past a fault that a renewal or a job hides.
+func TestOnlyChecksEveryFinding(t *testing.T) {
+	for _, row := range []struct {
+		codes                 []Code
+		onlyRenewal, onlyJobs bool
+	}{
+		{nil, false, true},
+		{[]Code{CodeJobFailing}, false, true},
+		{[]Code{CodeCertificateRenewal, CodeJobFailing}, true, false},
+		{[]Code{CodeCertificateRenewal, CodeFlagsRefused}, false, false},
+		{[]Code{CodeJobFailing, CodeTLSRejected}, false, false},
+	} {
+		s := Status{State: Healthy}
+		for _, code := range row.codes {
+			s.Degrade(code, "why")
+		}
+		if s.NeedsOnlyRenewal() != row.onlyRenewal || s.HealthyButForJobs() != row.onlyJobs {
+			t.Errorf("%v: only renewal %t, only jobs %t", row.codes, s.NeedsOnlyRenewal(), s.HealthyButForJobs())
+		}
+	}
+}

@@ -30,6 +30,7 @@ func deriveKinds(arrived any) {
 				a.Nodes[i].NoticeKinds = olderNoticeKinds(n.Notices)
 			}
 		}
+		a.Findings = a.AllFindings()
 	case *cluster.Report:
 		if a.NoticeKinds == nil {
 			a.NoticeKinds = olderNoticeKinds(a.Notices)

@@ -74,7 +74,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	}
 	s.BlockedPorts = blockedPorts(members, reports, now)
 	s.explainBadLinks()
-	s.Lacks, s.Store = leader.Lacks, storeTrouble(reports, leader)
+	s.Lacks, s.Store = leader.Lacks, s.note(storeTrouble(reports, leader))
 	s.noteStoreChange(reports, leader)
 	s.noteBackups(reports, leader)
 	s.noteStores(reports, leader)
@@ -86,15 +86,15 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	if s.Proven {
 		s.Tolerance = max(s.Tolerance, 0) // who is not heard of makes up a quorum with the others
 	}
-	if s.judge(found); s.State != NoQuorum { // then every request is slow, and no client is the cause
-		s.SlowRequests = slowRequests(name, reports)
+	s.conclude(s.judge(found))
+	if s.State != NoQuorum {
+		s.Fatal = cluster.FatalEntry{}
+		s.SlowRequests = slowRequests(name, reports) // without quorum every request is slow, and no client is the cause
+		s.Degrade(authTrouble(reports, s.Epoch))
 	}
-	if s.Degrade(authTrouble(reports, s.Epoch)); s.BackupOnly {
+	if s.BackupOnly {
 		s.judgeSource(checked, reports)
 		s.judgeBackupOnly(reports)
-	}
-	if jobs := s.DescribeFailingJobs(); len(jobs) > 0 {
-		s.Degrade(CodeJobFailing, jobs[0])
 	}
 	return s
 }

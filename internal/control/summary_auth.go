@@ -23,18 +23,14 @@ func authTrouble(reports []cluster.Report, epoch cluster.Epoch) (Code, string) {
 	return "", ""
 }
 
-// rejectedLogins names the agents that etcd does not let in, or returns "".
-func (s Status) rejectedLogins() string {
-	var names []string
-	for _, n := range s.Nodes {
-		if n.Health == "denied" {
-			names = append(names, n.Name)
-		}
-	}
+// rejectedLogins names the agents that etcd does not let in.
+func (s Status) rejectedLogins() []sighting {
+	names := s.names(func(n Node) bool { return n.Health == "denied" })
 	if names == nil {
-		return ""
+		return nil
 	}
-	return "etcd rejects the agent's login on " + strings.Join(names, ", ") + "; it still serves clients, but nothing is backed up or repaired from there"
+	reason := "etcd rejects the agent's login on " + strings.Join(names, ", ") + "; it still serves clients, but nothing is backed up or repaired from there"
+	return []sighting{seen(CodeLoginRejected, reason).on(names...)}
 }
 
 // Login is what `quorate set-password` needs on the node of the agent that tells a status.

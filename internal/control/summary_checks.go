@@ -85,9 +85,11 @@ func (s *Status) judgeSource(all checks, reports []cluster.Report) {
 	s.BackupsStopped = noSource
 	switch {
 	case s.Proven:
-		s.State, s.Code, s.Reason = Degraded, CodeNotBackedUp, "the cluster has quorum, but "+noSource
+		s.Findings = slices.DeleteFunc(s.Findings, func(f Finding) bool { return f.Code == CodeNoLeaderAgent }) // it only repeats this
+		s.overrule(Degraded, seen(CodeNotBackedUp, "the cluster has quorum, but "+noSource))
 	case all.mayHaveQuorum(*s, reports):
-		s.State, s.Code, s.Reason, s.Tolerance = Degraded, CodeNotBackedUp, "quorum is not checked: "+noSource+", and this agent cannot see enough of the others", 0
+		s.Tolerance = 0
+		s.overrule(Degraded, seen(CodeNotBackedUp, "quorum is not checked: "+noSource+", and this agent cannot see enough of the others"))
 	}
 	mayLackWrites := s.Unshipped == nil && s.State != NoQuorum || s.Unshipped != nil && *s.Unshipped > 0
 	if mayLackWrites && reports[0].Log != nil && s.ShippingStopped == "" {

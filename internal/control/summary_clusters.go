@@ -43,7 +43,7 @@ func OneCluster(reports []cluster.Report) (kept []cluster.Report, several string
 // BesideCluster puts OneCluster's description before any other reason.
 func (s Status) BesideCluster(several string) Status {
 	if several != "" {
-		s.State, s.Code, s.Reason = Degraded, CodeTwoClusters, several
+		s.overrule(Degraded, seen(CodeTwoClusters, several, several))
 	}
 	return s
 }

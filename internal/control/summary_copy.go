@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -53,9 +52,11 @@ func (s *Status) noteStores(reports []cluster.Report, leader cluster.Report) {
 	if behind := s.Stores.NotFollowing; len(behind) > 0 {
 		s.CopyBehind = fmt.Sprintf("the agents disagree about which store is the copy: %s cannot read the takeover in %s yet", strings.Join(behind, ", "), newest.Store)
 	} else if late != "" {
-		s.CopyBehind = "the second store is not current: " + late
+		s.CopyBehind = s.note(seen(CodeCopyBehind, "the second store is not current: "+late, late))
 	}
-	s.Store = cmp.Or(s.Store, storeBehind(reports))
+	if s.Store == "" {
+		s.Store = s.note(storeBehind(reports))
+	}
 	if leader.Name == "" && newest.Holds > 0 {
 		s.Store = fmt.Sprintf("the store does not answer or is empty, and the second store holds epoch %d; if the quorum and the store are lost, run `quorate recover --from-copy`", newest.Holds)
 	}
@@ -64,12 +65,12 @@ func (s *Status) noteStores(reports []cluster.Report, leader cluster.Report) {
 // storeLate is how long the shipper must fail to write to the store before status says so.
 const storeLate = 10 * time.Second
 
-// storeBehind says that the log only reaches the copy, or returns "".
-func storeBehind(reports []cluster.Report) string {
+// storeBehind says that the log only reaches the copy.
+func storeBehind(reports []cluster.Report) sighting {
 	for _, r := range reports {
 		if l := r.Log; l != nil && l.Store.Failing != "" && l.Store.Behind >= storeLate {
-			return fmt.Sprintf("the Raft log cannot be written to the store, so it goes to the second store: %s (reported by %s)", l.Store.Failing, r.Name)
+			return storeFault(r, l.Store.Failing, "the Raft log cannot be written to the store, so it goes to the second store")
 		}
 	}
-	return ""
+	return sighting{}
 }

@@ -16,32 +16,27 @@ func (n Node) IsSlowLearner() bool {
 	return n.Role == "learner" && (n.Slow || n.Fsync >= plan.SlowFsync)
 }
 
-// withHoldup adds to the reason of a cluster that lacks voters why it does not get them.
-func (s Status) withHoldup(code Code, reason string) string {
-	if code != CodeTooFewVoters && code != CodeVotersUnhealthy {
-		return reason
-	}
+// holdups say why a cluster that lacks voters does not get them.
+func (s Status) holdups() (all []string) {
 	for _, n := range s.Nodes {
-		if n.IsSlowLearner() {
-			reason += "; the learner " + n.Name + " is slow"
-		}
-		if n.IsSlowLearner() && n.Fsync >= plan.SlowFsync {
-			reason += ": an fsync takes " + n.Fsync.Round(time.Millisecond).String()
-		}
-		if n.Role == "leader" && n.StoreFails {
-			reason += "; no member is added or replaced while the store fails"
+		switch {
+		case n.IsSlowLearner() && n.Fsync >= plan.SlowFsync:
+			all = append(all, "the learner "+n.Name+" is slow: an fsync takes "+n.Fsync.Round(time.Millisecond).String())
+		case n.IsSlowLearner():
+			all = append(all, "the learner "+n.Name+" is slow")
+		case n.Role == "leader" && n.StoreFails:
+			all = append(all, "no member is added or replaced while the store fails")
 		}
 	}
-	return reason
+	return all
 }
 
-// memberLacksStore names a member that cannot use the store, or returns "". It takes no backups and
-// cannot veto a recovery, and a rolling restart may wait for it.
-func (s Status) memberLacksStore() string {
-	for _, n := range s.Nodes {
-		if n.StoreFails && n.MemberID != 0 {
-			return "a member's requests to the store fail (reported by " + n.Name + ")"
-		}
+// membersLackStore names the members that cannot use the store. They take no backups and
+// cannot veto a recovery, and a rolling restart may wait for them.
+func (s Status) membersLackStore() sighting {
+	names := s.names(func(n Node) bool { return n.StoreFails && n.MemberID != 0 })
+	if names == nil || s.Store != "" { // that says more
+		return sighting{}
 	}
-	return ""
+	return seen(CodeStoreFailing, "a member's requests to the store fail (reported by "+names[0]+")").on(names...)
 }

@@ -35,6 +35,9 @@ func (s Status) DescribeFailingJobs() (sentences []string) {
 	return sentences
 }
 
-// HealthyButForJobs reports that nothing is wrong, except perhaps background jobs. A deployment
-// waits for no more: it may bring the setting that repairs them.
-func (s Status) HealthyButForJobs() bool { return s.State == Healthy || s.Code == CodeJobFailing }
+func (s Status) failingJobs() (all []sighting) {
+	for _, sentence := range s.DescribeFailingJobs() {
+		all = append(all, seen(CodeJobFailing, sentence, sentence))
+	}
+	return all
+}

@@ -1,7 +1,6 @@
 package control
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,114 +9,168 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// judge sets the state, and its reason. Without a proof of a quorum it goes by
-// what the agents say; led says that one of them is the keeper.
-func (s *Status) judge(led bool) {
-	if code, why := lost(*s, led); code != "" {
-		s.State, s.Code, s.Reason = NoQuorum, code, s.unsure(why+s.loading())
-		if s.Fatal.Index > 0 {
-			s.Code, s.Reason = CodeFatalEntry, fmt.Sprintf("%s; to continue from just before it, run `%s`", s.Fatal, s.Fatal.Remedy)
-		}
-		return
+// judge returns the state and all findings, the most urgent first. Without a proof of a quorum
+// it goes by what the agents say. led says that the leader's agent is one of them.
+func (s Status) judge(led bool) (State, []Finding) {
+	if outage := s.outage(led); outage.code != "" {
+		return NoQuorum, merge(append([]sighting{outage}, s.faults(nil)...)...)
 	}
-	s.State, s.Fatal = Healthy, cluster.FatalEntry{}
+	return Healthy, merge(s.faults(s.voterFaults(led))...)
+}
+
+// faults lists everything but an outage, the most urgent first. ofVoters is nil without quorum,
+// where the outage says more about the voters.
+func (s Status) faults(ofVoters []sighting) []sighting {
+	isDenied := func(n Node) bool { return n.Health == "denied" }
+	return slices.Concat(
+		s.lossFaults(),
+		s.servingFaults(),
+		// A missing dependency comes before the faults that it causes: a rejected login, and a failing store or backup.
+		s.missingDependencies(isDenied),
+		s.rejectedLogins(),
+		ofVoters,
+		[]sighting{s.noted(CodeHistoryDiverged, s.Diverged), s.noted(CodeStoreChanged, s.StoreChange), s.noted(CodeStoreRolledBack, s.Lacks)},
+		s.missingDependencies(func(Node) bool { return true }),
+		s.backupFaults(),
+		s.memberFaults(),
+		s.upkeepFaults(),
+	)
+}
+
+// noted returns the fault that a field describes. Summarize has kept its parts, and an earlier agent sends only the sentence.
+func (s Status) noted(code Code, field string) sighting {
+	if g, found := s.parts[code]; found && g.reason == field {
+		return g
+	}
+	return seen(code, field, field)
+}
+
+// note keeps the parts of a fault for noted, and returns the sentence for its field.
+func (s *Status) note(g sighting) string {
+	if s.parts == nil {
+		s.parts = map[Code]sighting{}
+	}
+	s.parts[g.code] = g
+	return g.reason
+}
+
+// onNode returns the fault of a node, if it has that detail.
+func onNode(n Node, code Code, detail, reason string) sighting {
+	if detail == "" {
+		return sighting{}
+	}
+	return seen(code, reason, detail).on(n.Name)
+}
+
+func (s Status) lossFaults() (all []sighting) {
 	if l, lost := cluster.LostData(s.Losses); lost {
-		s.Degrade(CodeDataLost, DescribeLoss(l))
+		all = append(all, seen(CodeDataLost, DescribeLoss(l)))
 	}
 	for _, l := range s.Losses {
 		if !l.ByOwner {
-			s.Degrade(CodeWritesLost, DescribeLoss(l))
+			all = append(all, seen(CodeWritesLost, DescribeLoss(l)))
 		}
 	}
+	return all
+}
+
+// servingFaults are those of members that may vote, and still fail their clients.
+func (s Status) servingFaults() (all []sighting) {
 	for _, n := range s.Nodes {
-		if n.Stall != "" {
-			s.Degrade(CodeNodeStalled, n.Name+" is stalled")
-		}
-		if n.RefusesClients != "" {
-			s.Degrade(CodeClientsRefused, n.Name+": "+n.RefusesClients)
-		}
+		all = append(all,
+			onNode(n, CodeNodeStalled, n.Stall, n.Name+" is stalled"),
+			onNode(n, CodeClientsRefused, n.RefusesClients, n.Name+": "+n.RefusesClients))
 	}
 	for _, n := range s.Nodes {
 		if n.Health == stuck {
-			s.Degrade(CodeWritesStuck, "writes through "+n.Name+" do not commit")
+			all = append(all, seen(CodeWritesStuck, "writes through "+n.Name+" do not commit").on(n.Name))
 		}
 	}
-	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(n Node) bool { return n.Health == "denied" }))
-	s.Degrade(CodeLoginRejected, s.rejectedLogins())
-	code, shortage := short(*s, led)
-	if code == CodeTooFewVoters { // another machine would not help
-		s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
-	}
-	s.Degrade(code, s.withHoldup(code, shortage))
+	return all
+}
+
+func (s Status) missingDependencies(matches func(Node) bool) (all []sighting) {
 	for _, n := range s.Nodes {
-		if n.Stopping && (n.Role == "voter" || n.Role == "leader") {
-			s.Degrade(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping")
+		if matches(n) {
+			all = append(all, onNode(n, CodeDependencyMissing, n.Unavailable, n.Name+" runs without a dependency, and keeps trying it: "+n.Unavailable))
 		}
 	}
-	s.Degrade(CodeQuorumSlow, s.slowness())
-	s.Degrade(CodeHistoryDiverged, s.Diverged)
-	s.Degrade(CodeStoreChanged, s.StoreChange)
-	s.Degrade(CodeStoreRolledBack, s.Lacks)
-	s.Degrade(CodeDependencyMissing, s.lacksDependency(func(Node) bool { return true }))
-	s.Degrade(CodeStoreFailing, s.Store)
-	s.Degrade(CodeStoreFailing, s.memberLacksStore())
-	s.Degrade(CodeStoreUnconditional, s.StoreUnfit)
-	s.Degrade(CodeStoreImmutable, s.Notice(cluster.FaultNoOverwrites))
-	s.Degrade(CodeShippingStopped, s.ShippingStopped)
-	s.Degrade(CodeSnapshotsFailing, s.BackupFails)
-	s.Degrade(CodeBackupKeysChanged, s.KeysChanged)
-	s.Degrade(CodeEtcdUnsupported, s.UnsupportedEtcd())
-	degradeIf := func(finding string, code Code, format string, args ...any) {
-		if finding != "" {
-			s.Degrade(code, fmt.Sprintf(format, args...))
-		}
+	return all
+}
+
+func (s Status) backupFaults() []sighting {
+	all := slices.Concat(
+		[]sighting{s.noted(CodeStoreFailing, s.Store), s.membersLackStore()},
+		[]sighting{s.noted(CodeStoreUnconditional, s.StoreUnfit), s.forbiddenOverwrites()},
+		[]sighting{s.noted(CodeShippingStopped, s.ShippingStopped), s.noted(CodeSnapshotsFailing, s.BackupFails), s.noted(CodeBackupKeysChanged, s.KeysChanged)},
+		s.unsupportedEtcds())
+	if s.Damaged != "" {
+		const format = "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`"
+		all = append(all, seen(CodeBackupDamaged, fmt.Sprintf(format, s.Damaged)).on(s.Damaged))
 	}
-	degradeIf(s.Damaged, CodeBackupDamaged, "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`", s.Damaged)
-	s.Degrade(CodeRestoreTestFailing, s.Untested)
+	all = append(all, s.noted(CodeRestoreTestFailing, s.Untested))
 	if s.Stores != nil && !s.Stores.unattended { // which is normal while agents are restarted one at a time
-		s.Degrade(CodeCopyBehind, s.CopyBehind)
+		all = append(all, s.noted(CodeCopyBehind, s.CopyBehind))
 	}
+	return all
+}
+
+func (s Status) forbiddenOverwrites() sighting {
+	notice := s.Notice(cluster.FaultNoOverwrites)
+	return seen(CodeStoreImmutable, notice, strings.TrimPrefix(notice, ForbidsOverwrites))
+}
+
+// memberFaults are those of etcd, its disk and its links.
+func (s Status) memberFaults() (all []sighting) {
 	for _, n := range s.Nodes {
 		alarms := strings.Join(n.Alarms, ", ")
-		degradeIf(alarms, CodeEtcdAlarm, "%s: %s", n.Name, alarms)
-		degradeIf(n.CloneOf, CodeDiskClone, "%s at %s has a clone of the disk of the member at %s", n.Name, n.Host, n.CloneOf)
-		degradeIf(n.Ails, CodeVoterImpaired, "%s", n.DescribeAilment())
+		all = append(all, onNode(n, CodeEtcdAlarm, alarms, n.Name+": "+alarms))
+		if n.CloneOf != "" {
+			reason := fmt.Sprintf("%s at %s has a clone of the disk of the member at %s", n.Name, n.Host, n.CloneOf)
+			all = append(all, seen(CodeDiskClone, reason, "the original is the member at "+n.CloneOf).on(s.Label(n)))
+		}
+		kind := n.AilmentKind()
+		addsNothing := n.isUnhealthyVoter() && kind != plan.SlowDisk && kind != plan.BadLink // an earlier finding names it
+		if n.Ails != "" && !addsNothing {
+			all = append(all, impaired(n.Name, n.DescribeAilment()))
+		}
 	}
 	for _, b := range s.BlockedPorts { // no voter is worse than another, as with two
-		s.Degrade(CodeVoterImpaired, b.String())
+		isAilment := slices.ContainsFunc(s.Nodes, func(n Node) bool { return strings.Contains(n.Ails, b.String()) })
+		if !isAilment {
+			all = append(all, impaired(b.Node, b.String()))
+		}
 	}
+	return all
+}
+
+func impaired(name, how string) sighting { return seen(CodeVoterImpaired, how, how).on(name) }
+
+// upkeepFaults do no harm yet, but will if they stay.
+func (s Status) upkeepFaults() (all []sighting) {
 	for _, n := range s.Nodes {
 		if n.CannotStart {
-			s.Degrade(CodeCannotStart, "the agent of "+n.Name+" is not ready to start etcd when the old one stops")
+			all = append(all, seen(CodeCannotStart, "the agent of "+n.Name+" is not ready to start etcd when the old one stops", n.Notices...).on(n.Name))
 		}
 	}
 	for _, n := range s.Nodes {
-		degradeIf(n.DiscoveryError, CodeDiscoveryFailing, "peer discovery fails on %s, so it cannot see machines come or go: %s", n.Name, n.DiscoveryError)
-		degradeIf(n.DNSError, CodeDNSFailing, "%s cannot update the DNS records, so they may be out of date: %s", n.Name, n.DNSError)
+		all = append(all,
+			onNode(n, CodeDiscoveryFailing, n.DiscoveryError, "peer discovery fails on "+n.Name+", so it cannot see machines come or go: "+n.DiscoveryError),
+			onNode(n, CodeDNSFailing, n.DNSError, n.Name+" cannot update the DNS records, so they may be out of date: "+n.DNSError))
 	}
 	for _, n := range s.Nodes {
 		if n.DiskFull {
-			s.Degrade(CodeDiskFull, "the disk of "+n.Name+" has less than 64 MB free, so etcd will exit when it needs another WAL file")
+			all = append(all, seen(CodeDiskFull, "the disk of "+n.Name+" has less than 64 MB free, so etcd will exit when it needs another WAL file").on(n.Name))
 		}
 	}
-	s.Degrade(CodeLogUnpruned, s.Unpruned)
+	all = append(all, s.noted(CodeLogUnpruned, s.Unpruned))
 	for _, n := range s.Nodes {
-		degradeIf(n.Unrenewed, CodeCertificateRenewal, "certificates need renewal")
+		all = append(all, onNode(n, CodeCertificateRenewal, n.Unrenewed, "certificates need renewal"))
 	}
 	for _, n := range s.Nodes {
-		degradeIf(n.FlagsRefused, CodeFlagsRefused, "etcd on %s does not run with the configured flags", n.Name)
+		all = append(all, onNode(n, CodeFlagsRefused, n.FlagsRefused, "etcd on "+n.Name+" does not run with the configured flags"))
 	}
-}
-
-// lacksDependency names the first matching node that runs without a dependency, or returns "". That comes
-// before the faults that it causes: a rejected login, and a failing store or backup.
-func (s Status) lacksDependency(matches func(Node) bool) string {
-	for _, n := range s.Nodes {
-		if n.Unavailable != "" && matches(n) {
-			return n.Name + " runs without a dependency, and keeps trying it: " + n.Unavailable
-		}
-	}
-	return ""
+	return append(all, s.failingJobs()...)
 }
 
 // DescribeAilment is Ails as a sentence.
@@ -126,68 +179,4 @@ func (n Node) DescribeAilment() string {
 		return n.Name + " has a " + n.Ails
 	}
 	return n.Name + " is " + n.Ails
-}
-
-// lost is why there is no quorum, as far as is known; empty: there is one.
-func lost(s Status, led bool) (Code, string) {
-	switch {
-	case s.Voters == 0 && s.Epoch == 0 && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Epoch > 0 }):
-		if slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Code == "ledger_unread" }) {
-			return CodeNotBootstrapped, "no node has data, and not all have read the store, so it is unknown whether the cluster exists"
-		}
-		return CodeNotBootstrapped, "the cluster has not been bootstrapped yet"
-	case s.Proven:
-	case !led:
-		return CodeNoLeader, "no leader responds"
-	case s.Tolerance < 0:
-		return CodeQuorumLost, fmt.Sprintf("%d of %d voters are healthy", s.Healthy, s.Voters)
-	}
-	return "", ""
-}
-
-// unsure adds to what a teller says that has just started that it may not know.
-func (s Status) unsure(why string) string {
-	if s.Starting {
-		return why + ", but this agent has just started and may not have heard from the others"
-	}
-	return why
-}
-
-// short is what the cluster lacks of its voters, or of their agents.
-func short(s Status, led bool) (code Code, reason string) {
-	var why []string
-	add := func(c Code, text string) { code, why = cmp.Or(code, c), append(why, text) }
-	well := s.Healthy + s.Vouched + s.Unchecked
-	counted := 2*well > s.Voters // else a quorum is proven, and who else is in it is not known
-	mute := s.mute(!led || !counted)
-	if counted && well < s.Voters && !(s.Starting && len(mute) > 0) {
-		add(CodeVotersUnhealthy, fmt.Sprintf("%d of %d voters are healthy", well-s.Unchecked, s.Voters))
-	}
-	switch n := len(mute); {
-	case n > 0 && s.Starting:
-		add(CodeAgentStarting, "this agent has just started and has not yet heard from "+strings.Join(mute, ", "))
-	case n == 1:
-		add(CodeAgentsUnresponsive, "the agent of "+mute[0]+" does not respond")
-	case n > 1:
-		add(CodeAgentsUnresponsive, "the agents of "+strings.Join(mute, ", ")+" do not respond")
-	case !counted:
-		add(CodeVotersUnhealthy, fmt.Sprintf("the cluster has quorum, but only %d of %d voters report that they are healthy", s.Healthy, s.Voters))
-	case !led:
-		add(CodeNoLeaderAgent, "the leader's agent does not respond")
-	}
-	if len(why) == 0 && s.Size > 0 && s.Voters < s.Size {
-		add(CodeTooFewVoters, fmt.Sprintf("only %d of the %d configured voters exist", s.Voters, s.Size))
-	}
-	return code, strings.Join(why, "; ")
-}
-
-// mute are the voters whose agents do not answer while their etcds are well; with
-// unknown also those of which nothing is known, while there is a quorum.
-func (s Status) mute(unknown bool) (names []string) {
-	for _, n := range s.Nodes {
-		if n.Health == unheard && n.Role != "learner" && (n.Vouched || unknown && s.Proven) {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }

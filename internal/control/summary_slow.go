@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// slowness names the members that answer late, or returns "". If the leader's agent has found
+// slowness names the members that answer late. If the leader's agent has found
 // the voter that is to blame, that is the better reason.
-func (s Status) slowness() string {
+func (s Status) slowness() sighting {
 	var names []string
 	var fsync time.Duration
 	for _, n := range s.Nodes {
@@ -19,25 +19,21 @@ func (s Status) slowness() string {
 		}
 	}
 	if len(names) == 0 || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Ailment == plan.SlowDisk }) {
-		return ""
+		return sighting{}
 	}
-	why := "the cluster has quorum, but etcd is slow on " + strings.Join(names, ", ")
+	var details []string
 	if fsync > 0 {
-		why += "; an fsync takes up to " + max(fsync.Round(time.Millisecond), time.Millisecond).String()
+		details = append(details, "an fsync takes up to "+max(fsync.Round(time.Millisecond), time.Millisecond).String())
 	}
-	return why
+	reason := withClauses("the cluster has quorum, but etcd is slow on "+strings.Join(names, ", "), details)
+	return seen(CodeQuorumSlow, reason, details...).on(names...)
 }
 
-// loading is a clause that names the members whose etcd has not finished starting, or "".
-func (s Status) loading() string {
-	var names []string
-	for _, n := range s.Nodes {
-		if n.Loading {
-			names = append(names, n.Name)
-		}
+// loading names the members whose etcd has not finished starting, in one clause or none.
+func (s Status) loading() []string {
+	names := s.names(func(n Node) bool { return n.Loading })
+	if names == nil {
+		return nil
 	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "; etcd is slow to start on " + strings.Join(names, ", ") + ", and may still be loading its database"
+	return []string{"etcd is slow to start on " + strings.Join(names, ", ") + ", and may still be loading its database"}
 }

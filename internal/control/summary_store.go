@@ -11,38 +11,44 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// storeTrouble is that the store does not answer, and since when; empty: nobody
-// says so. Who ships the raft log notices first, while there is something to ship;
-// the keeper looks now and then. One that cannot ship is no trouble while another can.
-func storeTrouble(reports []cluster.Report, keeper cluster.Report) string {
+// storeTrouble says that the store does not answer, and since when. The agent that ships the Raft log
+// notices first, while there is something to ship. The leader's agent looks now and then. An agent that
+// cannot ship does not count while another can.
+func storeTrouble(reports []cluster.Report, leader cluster.Report) sighting {
 	var by cluster.Report
 	for _, r := range reports {
 		switch l := r.Log; {
 		case l == nil || !l.Shipping || l.Hole:
-		case l.Unable == "" && shipsBeside(r, keeper):
-			return fmt.Sprintf("requests of the leader's agent to the store have failed since %s, so snapshots and member replacement can stop; %s still uploads the log: %s (reported by %s)",
-				clock(keeper.Care.StoreSince), r.Name, keeper.Care.Store, keeper.Name)
+		case l.Unable == "" && shipsBeside(r, leader):
+			return storeFault(leader, leader.Care.Store, "requests of the leader's agent to the store have failed since %s, so snapshots and member replacement can stop; %s still uploads the log",
+				clock(leader.Care.StoreSince), r.Name)
 		case l.Unable == "":
-			return keeperOnStore(keeper)
+			return leaderOnStore(leader)
 		case by.Log == nil:
 			by = r
 		}
 	}
 	if by.Log == nil {
-		return keeperOnStore(keeper)
+		return leaderOnStore(leader)
 	}
 	since := by.Log.Failing
 	if stored := by.Log.End.At; stored.After(since) && by.Log.End.Number > 0 && !since.IsZero() {
 		since = stored
 	}
 	if since.IsZero() { // the store is not to blame
-		return fmt.Sprintf("the Raft log is not being backed up: %s (reported by %s)", by.Log.Unable, by.Name)
+		return storeFault(by, by.Log.Unable, "the Raft log is not being backed up")
 	}
 	state := "unavailable"
 	if by.Log.UnableKind.FullStore != "" {
 		state = "full"
 	}
-	return fmt.Sprintf("the store has been %s since %s, so backups are not being written: %s (reported by %s)", state, clock(since), by.Log.Unable, by.Name)
+	return storeFault(by, by.Log.Unable, "the store has been %s since %s, so backups are not being written", state, clock(since))
+}
+
+// storeFault ends its reason with the node that reports it. Commands of 0.4.0 look for that.
+func storeFault(by cluster.Report, cause, format string, args ...any) sighting {
+	reason := fmt.Sprintf(format, args...) + ": " + cause + " (reported by " + by.Name + ")"
+	return seen(CodeStoreFailing, reason, cause).on(by.Name)
 }
 
 // shipsBeside reports that a follower has stored log well after the store began to fail the leader's agent.
@@ -52,16 +58,17 @@ func shipsBeside(shipper, keeper cluster.Report) bool {
 	return onlyStoreFails && shipper.Name != keeper.Name && shipper.Log.End.At.After(keeper.Care.StoreSince.Add(wellAfter))
 }
 
-func keeperOnStore(k cluster.Report) string {
+func leaderOnStore(leader cluster.Report) sighting {
+	cause, since := leader.Care.Store, clock(leader.Care.StoreSince)
 	switch {
-	case k.Care.Store == "":
-		return ""
-	case k.Copy != nil && k.Copy.Late == "":
-		return fmt.Sprintf("the store has been unavailable since %s, so backups go to the second store and members are not replaced: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
-	case k.LedgerApart:
-		return fmt.Sprintf("requests to the ledger have failed since %s, so member replacement and recovery can stop: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
+	case cause == "":
+		return sighting{}
+	case leader.Copy != nil && leader.Copy.Late == "":
+		return storeFault(leader, cause, "the store has been unavailable since %s, so backups go to the second store and members are not replaced", since)
+	case leader.LedgerApart:
+		return storeFault(leader, cause, "requests to the ledger have failed since %s, so member replacement and recovery can stop", since)
 	}
-	return fmt.Sprintf("the store has been unavailable since %s, so backups are not being written: %s (reported by %s)", clock(k.Care.StoreSince), k.Care.Store, k.Name)
+	return storeFault(leader, cause, "the store has been unavailable since %s, so backups are not being written", since)
 }
 
 // noteStoreChange takes what a change of store explains out of Lacks.
@@ -81,7 +88,7 @@ func (s *Status) noteStoreChange(reports []cluster.Report, leader cluster.Report
 		uses = append(uses, name+" on "+strings.Join(users[name], ", "))
 	}
 	if uses != nil {
-		s.StoreChange = "the agents use different stores: " + strings.Join(uses, "; ")
+		s.StoreChange = s.note(seen(CodeStoreChanged, "the agents use different stores: "+strings.Join(uses, "; "), uses...))
 	}
 }
 
@@ -108,20 +115,24 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 	s.BackupsUnread = s.Backup == nil && len(reports) > 0 && !slices.ContainsFunc(reports, func(r cluster.Report) bool { return !r.BackupsUnread })
 	s.KeysChanged, s.KeysReach = leader.KeysChanged, leader.KeysReach
 	if leader.Diverged != "" {
-		s.Diverged = "the cluster's history has diverged from the stored one: " + leader.Diverged + "; new writes are not backed up until the next full snapshot"
+		reason := "the cluster's history has diverged from the stored one: " + leader.Diverged + "; new writes are not backed up until the next full snapshot"
+		s.Diverged = s.note(seen(CodeHistoryDiverged, reason, leader.Diverged))
 	}
 	for _, r := range reports {
 		if r.Log != nil && r.Log.Stopped != "" && s.ShippingStopped == "" {
-			s.ShippingStopped = "log shipping has stopped: " + r.Log.Stopped
+			s.ShippingStopped = s.note(seen(CodeShippingStopped, "log shipping has stopped: "+r.Log.Stopped, r.Log.Stopped))
 		}
 		if r.BackupFails != "" && s.BackupFails == "" {
-			s.BackupFails = fmt.Sprintf("snapshots fail on %s: %s", r.Name, r.BackupFails)
+			reason := fmt.Sprintf("snapshots fail on %s: %s", r.Name, r.BackupFails)
+			s.BackupFails = s.note(seen(CodeSnapshotsFailing, reason, r.BackupFails).on(r.Name))
 		}
 		if r.Untested != "" && s.Untested == "" {
-			s.Untested = fmt.Sprintf("restore tests fail on %s, so the backups may not be restorable: %s", r.Name, r.Untested)
+			reason := fmt.Sprintf("restore tests fail on %s, so the backups may not be restorable: %s", r.Name, r.Untested)
+			s.Untested = s.note(seen(CodeRestoreTestFailing, reason, r.Untested).on(r.Name))
 		}
 		if r.StoreUnfit != "" && s.StoreUnfit == "" {
-			s.StoreUnfit = fmt.Sprintf("automatic recovery is off: %s (reported by %s; restart that agent once the store is fixed)", r.StoreUnfit, r.Name)
+			reason := fmt.Sprintf("automatic recovery is off: %s (reported by %s; restart that agent once the store is fixed)", r.StoreUnfit, r.Name)
+			s.StoreUnfit = s.note(seen(CodeStoreUnconditional, reason, r.StoreUnfit).on(r.Name))
 		}
 		s.Losses = cluster.MergeLosses(s.Losses, r.Losses)
 		if r.Charter != nil && r.Charter.Epoch == s.Epoch {

@@ -67,11 +67,11 @@ func TestConversionStatus(t *testing.T) {
 // TestStoppingVoterDegrades: a script that restarts members in turn must not go on.
 func TestStoppingVoterDegrades(t *testing.T) {
 	s := Status{Voters: 2, Healthy: 2, Epoch: 1, Proven: true, Nodes: []Node{{Name: "a", Role: "leader"}, {Name: "b", Role: "voter"}}}
-	if s.judge(true); s.State != Healthy {
+	if s.conclude(s.judge(true)); s.State != Healthy {
 		t.Fatalf("%s: %s", s.State, s.Reason)
 	}
 	fill(&s.Nodes[1], cluster.Report{Name: "b", Restarting: true})
-	if s.judge(true); s.State != Degraded || s.Reason != "etcd on b is stopping" {
+	if s.conclude(s.judge(true)); s.State != Degraded || s.Reason != "etcd on b is stopping" {
 		t.Errorf("%s: %s", s.State, s.Reason)
 	}
 }

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -46,7 +47,7 @@ func BackupHeadline(s control.Status) *Headline {
 		h.Verdict, h.Tone, h.Cause = "backups STOPPED", "bad", stop
 	case risk != "":
 		h.Verdict, h.Tone, h.Cause = "backups AT RISK", "warn", risk
-	case !isKnown || s.Code == control.CodeNotBackedUp:
+	case !isKnown || s.Has(control.CodeNotBackedUp):
 		h.Verdict, h.Tone = "backups pending", "warn"
 	}
 	return h
@@ -54,7 +55,7 @@ func BackupHeadline(s control.Status) *Headline {
 
 func restoreAndLoss(s control.Status) (restore, loss string, isKnown bool) {
 	switch {
-	case s.UnsupportedEtcd() != "":
+	case s.Has(control.CodeEtcdUnsupported):
 		return "a restore may fail", "", false
 	case s.Restorable == nil && (s.Backup != nil || s.BackupsUnread):
 		return "what can be restored is not checked yet", "", false
@@ -72,8 +73,9 @@ func restoreAndLoss(s control.Status) (restore, loss string, isKnown bool) {
 	}
 	// The shipper's count holds only if the range reaches the end of the stored log.
 	isCutShort := s.Log != nil && s.LogSince.IsZero() && newest.LastRevision < s.Log.Revision
+	storeIsInDoubt := s.Has(control.CodeStoreRolledBack) || s.Has(control.CodeStoreChanged) || s.Has(control.CodeBackupDamaged)
 	switch {
-	case s.Unshipped == nil, isCutShort, newest.Epoch != s.Epoch, s.Lacks != "", s.StoreChange != "", s.Damaged != "":
+	case s.Unshipped == nil, isCutShort, newest.Epoch != s.Epoch, storeIsInDoubt:
 		return restore, "would lose any later writes (not checked)", false
 	case *s.Unshipped == 0 && hasV2Keys(s):
 		return restore, "would lose no v3 write now", true
@@ -83,57 +85,63 @@ func restoreAndLoss(s control.Status) (restore, loss string, isKnown bool) {
 	return restore, "would lose the last " + (*s.Unshipped + time.Second - 1).Truncate(time.Second).String() + " now", true
 }
 
-// whyStopped and whyAtRisk read the findings, because a member's fault can hide their status codes.
 func whyStopped(s control.Status) string {
+	hasCurrentCopy := s.Stores != nil && s.CopyBehind == ""
+	unable, isUnable := s.Find(control.CodeNotBackedUp)
 	switch {
 	case s.BackupsStopped != "":
 		return s.BackupsStopped
-	case s.Code == control.CodeNotBackedUp && s.Reason != control.NoSnapshotYet && s.Restorable == nil: // no other agent stands in
-		return s.Reason
+	case isUnable && unable.Reason != control.NoSnapshotYet && s.Restorable == nil: // no other agent stands in
+		return unable.Reason
 	case s.State == control.NoQuorum:
 		return "the cluster has no quorum"
-	case s.Store != "" && (s.Stores == nil || s.CopyBehind != ""):
+	case s.Store != "" && !hasCurrentCopy: // the finding may be about one member only
 		return "the store cannot be used"
-	case s.Diverged != "":
+	case s.Has(control.CodeHistoryDiverged):
 		return "etcd's history differs from the stored one"
-	case s.ShippingStopped != "":
+	case s.Has(control.CodeShippingStopped):
 		return "new writes do not reach the store"
 	}
 	return ""
 }
 
+// whyAtRisk names the most urgent finding that concerns the backups.
 func whyAtRisk(s control.Status) string {
-	for _, finding := range [][2]string{
-		{s.UnsupportedEtcd(), s.UnsupportedEtcd()},
-		{s.Damaged, "a restore test found damage"},
-		{s.StoreChange, "the change of store is not complete"},
-		{s.Lacks, "the store has lost backups"},
-		{s.Store, "the first store cannot be used"},
-		{s.BackupFails, "snapshots fail"},
-		{s.KeysChanged, "the backup keys have changed"},
-		{s.Untested, "restore tests fail"},
-		{s.CopyBehind, "the second store is behind"},
-		{s.Unpruned, "the stored log is not pruned"},
-		{s.StoreUnfit, "the store's conditional writes are unsafe"},
-	} {
-		if finding[0] != "" {
-			return finding[1]
+	awaitsFirstSnapshot := false
+	for _, f := range s.AllFindings() {
+		switch {
+		case f.Code == control.CodeNotBackedUp && f.Reason == control.NoSnapshotYet:
+			awaitsFirstSnapshot = true
+		case !slices.Contains(onlyOfMembers, f.Code):
+			return cmp.Or(risks[f.Code], f.Reason)
 		}
 	}
 	switch {
-	case s.Code == control.CodeNotBackedUp && s.Reason == control.NoSnapshotYet:
-	case slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Unavailable != "" }):
-		return "an agent lacks a store, a key or a password"
-	case len(s.DescribeFailingJobs()) > 0:
-		return "a background job keeps failing"
-	case s.State != control.Healthy && !slices.Contains(onlyOfMembers, s.Code):
-		return s.Reason
+	case s.CopyBehind != "": // that is no finding while the leader's agent knows of no second store
+		return risks[control.CodeCopyBehind]
+	case awaitsFirstSnapshot:
 	case hasV2Keys(s):
 		return "the v2 keys are in no backup"
 	case s.Lock != nil:
 		return "snapshots are paused"
 	}
 	return ""
+}
+
+// risks are the findings in a few words.
+var risks = map[control.Code]string{
+	control.CodeBackupDamaged:      "a restore test found damage",
+	control.CodeStoreChanged:       "the change of store is not complete",
+	control.CodeStoreRolledBack:    "the store has lost backups",
+	control.CodeStoreFailing:       "requests to the store fail",
+	control.CodeSnapshotsFailing:   "snapshots fail",
+	control.CodeBackupKeysChanged:  "the backup keys have changed",
+	control.CodeRestoreTestFailing: "restore tests fail",
+	control.CodeCopyBehind:         "the second store is behind",
+	control.CodeLogUnpruned:        "the stored log is not pruned",
+	control.CodeStoreUnconditional: "the store's conditional writes are unsafe",
+	control.CodeDependencyMissing:  "an agent lacks a store, a key or a password",
+	control.CodeJobFailing:         "a background job keeps failing",
 }
 
 func hasV2Keys(s control.Status) bool { return s.Notice(cluster.FaultV2Keys) != "" }

@@ -144,6 +144,7 @@ func (p *Page) state() state {
 	defer p.mu.Unlock()
 	f := p.observe()
 	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Step: Next(f.Status), Details: p.details(f)}
+	s.Status.Findings = f.Status.AllFindings()
 	s.Headline = BackupHeadline(f.Status)
 	s.AgentCommand, s.StoreCommand = AgentCommand.String(), StoreCommand.String()
 	for _, n := range f.Status.Nodes {

@@ -51,10 +51,10 @@ func (gs *Gossip) listedOthers(now time.Time) (others []string) {
 func BesideOthers(s control.Status, o plan.Observation) control.Status {
 	s.Distrusted = o.Distrusted
 	if len(o.Others) > 0 {
-		s.Degrade(control.CodePeerOtherCluster, "peer discovery lists a machine of another cluster: "+o.Others[0])
+		s.Degrade(control.CodePeerOtherCluster, "peer discovery lists a machine of another cluster: "+o.Others[0], o.Others...)
 	}
 	if len(o.Distrusted) > 0 {
-		s.Degrade(control.CodeTLSRejected, "this agent's TLS connections to other agents fail")
+		s.Degrade(control.CodeTLSRejected, control.TLSFails, o.Distrusted...)
 	}
 	return s
 }

@@ -117,7 +117,7 @@ function health({status: s, since}) {
       s.backup_only ? el("h2", `Cluster: ${s.state}`) : el("h1", capital(s.state)),
       tone !== "good" && since && el("p.since", capital(since)),
       el("p", [tolerance, canLose("zone", s.zones), canLose("region", s.regions)].filter(Boolean).join(" ")),
-      s.reason && el("p.muted", prose(s.reason), " ", s.code && el("code", s.code)),
+      s.findings?.map(f => el("p.muted", prose(f.reason), " ", f.code && el("code", f.code))),
       s.stores && el("p.muted", `Store ${s.stores.store}, copy ${s.stores.copy}.`,
         s.stores.copy_lag !== undefined && ` The copy is ${Math.round(s.stores.copy_lag / 1e9)} s behind.`),
       s.copy_behind && s.copy_behind !== s.reason && note("warn", s.copy_behind),

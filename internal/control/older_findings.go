@@ -1,0 +1,37 @@
+package control
+
+import "slices"
+
+// olderRenewal is the reason that stands for CodeCertificateRenewal in a release without codes.
+const olderRenewal = "certificates have to be renewed"
+
+// olderFindings derives the findings from the other fields. The agent's own code and reason come first.
+func (s Status) olderFindings() []Finding {
+	var ofVoters []sighting
+	if s.State == Degraded && s.Voters > 0 {
+		ofVoters = s.voterFaults(s.Code != CodeNoLeaderAgent)
+	}
+	faults := s.faults(ofVoters)
+	if s.State != Healthy && len(s.Distrusted) > 0 {
+		faults = append(faults, seen(CodeTLSRejected, TLSFails, s.Distrusted...))
+	}
+	all := merge(faults...)
+	if s.State == Healthy { // it did not count a second store that the leader's agent does not know
+		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code == CodeCopyBehind })
+	}
+	code := s.Code
+	if code == "" && s.Reason == olderRenewal {
+		code = CodeCertificateRenewal
+	}
+	first := Finding{Code: code, Details: appendNew(nil, s.Reason)}
+	isFirst := func(f Finding) bool { return f.Code == code || code == "" && f.Reason == s.Reason }
+	if i := slices.IndexFunc(all, isFirst); i >= 0 {
+		first = all[i]
+		all = slices.Delete(all, i, i+1)
+	}
+	first.Reason = s.Reason
+	return slices.Insert(all, 0, first)
+}
+
+// TLSFails is the reason of CodeTLSRejected.
+const TLSFails = "this agent's TLS connections to other agents fail"
