@@ -3,11 +3,12 @@ package losses
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // This file finds out what the last good backup holds after etcd has lost its data, so that status can say it.
@@ -22,25 +23,41 @@ const (
 	firstPause, longestPause = 5 * time.Second, time.Hour
 )
 
-// RunLastStates has the leader's agent complete the open losses of etcd's data, until ctx ends. A failure
-// is only logged, because status names the backup without its figures too.
+// RunLastStates has the leader's agent complete the open losses of etcd's data, until ctx ends.
 func (ls *Losses) RunLastStates(ctx context.Context) {
-	for pause := firstPause; ls.ReadLast != nil && ctx.Err() == nil; clock.Pause(ctx, time.Second) {
-		for _, loss := range cluster.OpenLosses(ls.All()) {
-			if loss.Cause != cluster.CauseDataLost || !loss.Last.At.IsZero() || !ls.Latest().Report.Keeper {
-				continue
-			}
-			var err error
-			if loss.Last, err = ls.readLast(ctx, loss, 0); err == nil {
-				err = ls.merge([]cluster.Loss{loss})
-			}
-			if err != nil && ctx.Err() == nil {
-				ls.Log.Warn("could not count the keys of the last good backup", "at", loss.Path, "error", err)
-				clock.Sleep(ctx, pause)
-				pause = min(2*pause, longestPause)
-			}
+	if ls.ReadLast == nil {
+		return
+	}
+	ls.RunJobs(ctx, node.Job{
+		Name:    "counting the keys of the last good backup",
+		While:   node.IsLeader,
+		Pause:   time.Second,
+		New:     node.Reuse(lastStateTask{ls}),
+		Retry:   node.Retry{First: firstPause, Longest: longestPause},
+		LogOnly: true, // status names the backup without the counts too
+	})
+}
+
+// lastStateTask reads the last state for each open loss that lacks it.
+type lastStateTask struct{ losses *Losses }
+
+func (t lastStateTask) Run(ctx context.Context, _ *node.Snapshot) error {
+	ls := t.losses
+	var failures []error
+	for _, loss := range cluster.OpenLosses(ls.All()) {
+		lacksState := loss.Cause == cluster.CauseDataLost && loss.Last.At.IsZero()
+		if !lacksState || !node.IsLeader(ls.Latest()) { // leadership may have moved during the last read
+			continue
+		}
+		var err error
+		if loss.Last, err = ls.readLast(ctx, loss, 0); err == nil {
+			err = ls.merge([]cluster.Loss{loss})
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("reading %s: %w", loss.Path, err))
 		}
 	}
+	return errors.Join(failures...)
 }
 
 // readLast has no time limit if limit is 0.

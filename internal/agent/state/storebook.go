@@ -145,8 +145,9 @@ func (b *Remote) newWord(r cluster.Report) bool {
 func (b *Remote) Run(ctx context.Context) {
 	var storing sync.WaitGroup
 	defer storing.Wait()
-	storing.Go(func() { b.keepPosition(ctx) })
-	storing.Go(func() { b.keepAdoption(ctx) })
+	if !b.ReadOnly {
+		storing.Go(func() { b.RunJobs(ctx, positionJob(b), adoptionJob(b)) })
+	}
 	began, epoch := time.Now(), cluster.Epoch(0)
 	for ctx.Err() == nil {
 		b.pass(ctx)

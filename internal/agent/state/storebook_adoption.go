@@ -4,29 +4,35 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // refusedPause follows a write that the store has refused, as under a retention policy.
 const refusedPause = 10 * time.Minute
 
-// keepAdoption stores a cluster.Adoption that has changed although the members have not, as after an
+// adoptionTask stores a cluster.Adoption that has changed although the members have not, as after an
 // upgrade. It runs beside the agent's loop, so a store that forbids overwrites stops no backup.
-func (b *Remote) keepAdoption(ctx context.Context) {
-	for ; !b.ReadOnly && ctx.Err() == nil; clock.Pause(ctx, time.Second) {
-		if _, due := plan.AdoptionDue(b.Latest().Observation); !due {
-			continue
-		}
-		err := b.storeAdoption(ctx)
-		if b.WarnOnce("could not store etcd's settings for replacement members", err); store.IsRefusal(err) {
-			clock.Sleep(ctx, refusedPause)
-		} else if err != nil {
-			clock.Sleep(ctx, retryPace)
-		}
+type adoptionTask struct{ book *Remote }
+
+func adoptionJob(b *Remote) node.Job {
+	return node.Job{
+		Name: "storing etcd's settings for replacement members",
+		While: func(s *node.Snapshot) bool {
+			_, due := plan.AdoptionDue(s.Observation)
+			return due
+		},
+		Pause:        time.Second,
+		New:          node.Reuse(adoptionTask{b}),
+		Retry:        node.RetryEvery(retryPace),
+		RetryRefused: node.RetryEvery(refusedPause),
+		LogOnly:      b.BackupOnly, // that agent replaces no member, so its store may forbid overwrites
 	}
+}
+
+func (t adoptionTask) Run(ctx context.Context, _ *node.Snapshot) error {
+	return t.book.storeAdoption(ctx)
 }
 
 // storeAdoption leaves the rest of the member list as it is.

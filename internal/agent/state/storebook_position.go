@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // sighting is when this agent first read a member list of a later term than its leader's.
@@ -15,33 +15,45 @@ type sighting struct {
 	at   time.Time
 }
 
-// keepPosition stores the leader's Raft position with the member list, once in each term. It runs beside
+// storedHistory is the history that the store is known to hold.
+type storedHistory struct {
+	number   cluster.History
+	diverged bool
+}
+
+// positionTask stores the leader's Raft position with the member list, once in each term. It runs beside
 // the agent's loop, so a full or hanging store blocks no repair, and a pause does not hide an election.
 //
 // It also reads the list again when a history diverges, and when the next one begins. A clone may have stored
 // its own position, and that would make these disks look reverted at their next start.
-func (b *Remote) keepPosition(ctx context.Context) {
-	type history struct {
-		number   cluster.History
-		diverged bool
+type positionTask struct {
+	book    *Remote
+	later   sighting
+	checked storedHistory
+}
+
+func positionJob(b *Remote) node.Job {
+	return node.Job{
+		Name:  "storing the Raft position",
+		While: func(s *node.Snapshot) bool { return s.Observation.IsKeeper() },
+		Pause: 500 * time.Millisecond,
+		New:   node.Reuse(&positionTask{book: b}),
+		Retry: node.RetryEvery(retryPace),
 	}
-	const job = "storing the Raft position"
-	var later sighting
-	var checked history
-	for ; !b.ReadOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
-		o := b.Latest().Observation
-		now := history{o.Stored.History, o.Ledger.Diverged}
-		if isNew := now != checked && o.IsKeeper() && o.Ledger.Checkpoint.Known(); !isNew && !plan.PositionOutdated(o) {
-			b.JobResult(job, nil)
-			continue
-		}
-		err := b.storePosition(ctx, &later)
-		if b.JobResult(job, err); err != nil {
-			clock.Sleep(ctx, retryPace)
-			continue
-		}
-		checked = now
+}
+
+func (t *positionTask) Run(ctx context.Context, s *node.Snapshot) error {
+	o := s.Observation
+	now := storedHistory{o.Stored.History, o.Ledger.Diverged}
+	isNewHistory := now != t.checked && o.Ledger.Checkpoint.Known()
+	if !isNewHistory && !plan.PositionOutdated(o) {
+		return nil
 	}
+	if err := t.book.storePosition(ctx, &t.later); err != nil {
+		return err
+	}
+	t.checked = now
+	return nil
 }
 
 // storePosition leaves the members as they are. A list of a later term usually means that this leader

@@ -6,33 +6,43 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
-// watchLeft has the leader's agent report the writes that a recovery has left behind in the second
-// store, once that answers. It is the former store after a takeover, and a copy may be ahead too.
-func (w *Watch) watchLeft(ctx context.Context) {
-	var checked string // the nonce of an epoch
-	for ; ctx.Err() == nil; clock.Sleep(ctx, busyPace) {
-		s := w.Latest()
-		c, at := plan.OwnCharter(s.Observation), s.Observation.Copy
-		if !s.Report.Keeper || c.Nonce == checked || c.Takeovers != at.Takeovers || w.CopyDown() != nil {
-			continue
-		}
-		var err error
-		for e := max(2, at.TakenAt+1); e <= c.Epoch && err == nil; e++ {
-			err = w.checkLeft(ctx, c, e, e == at.TakenAt+1)
-		}
-		if w.JobResult("checking the second store for lost writes", err); err == nil {
-			checked = c.Nonce
+// leftTask reports the writes that a recovery has left behind in the second store, once that answers.
+// It is the former store after a takeover, and a copy may be ahead too.
+type leftTask struct {
+	watch   *Watch
+	checked string // the nonce of an epoch
+}
+
+func leftJob(w *Watch) node.Job {
+	return node.Job{
+		Name:  "checking the second store for lost writes",
+		While: node.IsLeader,
+		Pause: busyPace,
+		New:   node.Reuse(&leftTask{watch: w}),
+	}
+}
+
+func (t *leftTask) Run(ctx context.Context, s *node.Snapshot) error {
+	current, second := plan.OwnCharter(s.Observation), s.Observation.Copy
+	if current.Nonce == t.checked || current.Takeovers != second.Takeovers || t.watch.CopyDown() != nil {
+		return node.ErrNotDue
+	}
+	for e := max(2, second.TakenAt+1); e <= current.Epoch; e++ {
+		if err := t.watch.checkLeft(ctx, current, e, e == second.TakenAt+1); err != nil {
+			return err
 		}
 	}
+	t.checked = current.Nonce
+	return nil
 }
 
 // checkLeft reports what epoch e was restored without, unless an operator has acknowledged that.

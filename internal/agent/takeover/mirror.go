@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -58,42 +57,56 @@ func (w *Watch) mirrorLost() bool {
 	return w.mirrored.lost
 }
 
-// keepMirror has the leader's agent write each change of the ledger to the copy.
-func (w *Watch) keepMirror(ctx context.Context) {
-	var written string
-	var at time.Time
-	for ; ctx.Err() == nil; clock.Pause(ctx, mirrorLook) {
-		s := w.Latest()
-		o, c := s.Observation, plan.OwnCharter(s.Observation)
-		if !s.Report.Keeper || c.Epoch == 0 || o.Disk.Stamp != nil && o.Disk.Stamp.Charter.Nonce != c.Nonce {
-			written = ""
-			w.noteMirror(true, nil)
-			continue
-		}
-		list := memberList(o)
-		now := fmt.Sprint(c.Nonce, o.Copy.Takeovers, list.Members, list.Vetoers, list.Site, list.Volumes, list.Adoption, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number)
-		if now == written && time.Since(at) < mirrorAgain && !w.mirrorLost() {
-			continue
-		}
-		err := w.CopyDown()
-		if errors.Is(err, errUnread) {
-			w.noteMirror(false, nil)
-			continue
-		}
-		if n := o.Copy.Takeovers; err == nil && n > 0 {
-			err = w.second.WriteYielded(ctx, w.record(n, c, o.Copy.TakenAt, "recorded afterwards"))
-		}
-		if err == nil {
-			err = w.mirror(ctx, o)
-		}
-		w.WarnOnce("could not copy the ledger to the second store; retrying", err)
-		if w.noteMirror(err == nil, err); err != nil {
-			clock.Sleep(ctx, mirrorRetry)
-			continue
-		}
-		written, at = now, time.Now()
-		node.Signal(w.kicks[1])
+// mirrorTask writes each change of the ledger to the copy.
+type mirrorTask struct {
+	watch   *Watch
+	written string // identifies the ledger that was last written
+	at      time.Time
+}
+
+func mirrorJob(w *Watch) node.Job {
+	return node.Job{
+		Name:      "copying the ledger to the second store",
+		While:     leadsCurrentEpoch,
+		Pause:     mirrorLook,
+		New:       func() node.Task { return &mirrorTask{watch: w} },
+		Otherwise: func(context.Context, *node.Snapshot) { w.noteMirror(true, nil) },
+		Retry:     node.RetryEvery(mirrorRetry),
+		LogOnly:   true, // status shows LedgerLag, which has the error
 	}
+}
+
+func leadsCurrentEpoch(s *node.Snapshot) bool {
+	current, disk := plan.OwnCharter(s.Observation), s.Observation.Disk
+	hasOtherData := disk.Stamp != nil && disk.Stamp.Charter.Nonce != current.Nonce
+	return s.Report.Keeper && current.Epoch != 0 && !hasOtherData
+}
+
+func (t *mirrorTask) Run(ctx context.Context, s *node.Snapshot) error {
+	w, o := t.watch, s.Observation
+	c, list := plan.OwnCharter(o), memberList(o)
+	now := fmt.Sprint(c.Nonce, o.Copy.Takeovers, list.Members, list.Vetoers, list.Site, list.Volumes, list.Adoption, o.Ledger.Lock.Value().Number, o.Ledger.Roll.Value().Number)
+	if now == t.written && time.Since(t.at) < mirrorAgain && !w.mirrorLost() {
+		return node.ErrNotDue
+	}
+	err := w.CopyDown()
+	if errors.Is(err, errUnread) {
+		w.noteMirror(false, nil)
+		return node.ErrNotDue
+	}
+	if n := o.Copy.Takeovers; err == nil && n > 0 {
+		err = w.second.WriteYielded(ctx, w.record(n, c, o.Copy.TakenAt, "recorded afterwards"))
+	}
+	if err == nil {
+		err = w.mirror(ctx, o)
+	}
+	w.noteMirror(err == nil, err)
+	if err != nil {
+		return err
+	}
+	t.written, t.at = now, time.Now()
+	node.Signal(w.kicks[1])
+	return nil
 }
 
 // memberList returns the stored member list or, while that is unread, etcd's own.

@@ -197,7 +197,7 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 	w.Work.Go(func() { w.poll(ctx, w.kicks[0], w.readStore) })
 	if !w.ReadOnly {
-		w.Go(ctx, w.keepMirror, w.watchLeft)
+		w.Work.Go(func() { w.RunJobs(ctx, mirrorJob(w), leftJob(w)) })
 	}
 	w.poll(ctx, w.kicks[1], w.readCopy)
 }
