@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 )
 
@@ -13,37 +14,27 @@ const (
 	rereadJob = "checking the older snapshots and log"
 )
 
-// retry repeats such a job after a failure, with doubling pauses, because the next test is hours away.
-type retry struct {
-	pause time.Duration // 0: the job has not failed
-	at    time.Time
+// retryWithin is for such a job, because the next test is hours away.
+func retryWithin(interval time.Duration) node.Retry {
+	return node.Retry{First: interval / 128, Longest: interval}
 }
-
-func (r *retry) note(err error, interval time.Duration) {
-	if r.pause = min(max(2*r.pause, interval/128), interval); err == nil {
-		r.pause = 0
-	}
-	r.at = time.Now().Add(r.pause)
-}
-
-func (r *retry) due() bool { return r.pause > 0 && !time.Now().Before(r.at) }
 
 // markProven tells `quorate backup prune` which backup to keep.
 func (bs *Backups) markProven(ctx context.Context, key string) {
 	err := backup.NoteProven(ctx, bs.Store, key)
 	bs.JobResult(markJob, err)
-	bs.proofs.markAgain.note(err, min(bs.ProveEvery, 5*time.Minute))
+	bs.proofs.markAgain.Note(err, retryWithin(min(bs.ProveEvery, 5*time.Minute)))
 }
 
 func (bs *Backups) retryAfterTest(ctx context.Context) {
 	o := bs.Latest().Observation
-	if !o.Etcd.Value().Healthy || o.Ledger.Lock.Value().Held(time.Now()) || bs.storeLags() {
+	if !o.Etcd.Value().Healthy || o.Ledger.Lock.Value().Held(time.Now()) || bs.stores.storeLags() {
 		return
 	}
-	if bs.proofs.markAgain.due() {
+	if bs.proofs.markAgain.IsDue() {
 		bs.markProven(ctx, bs.proofs.provenKey())
 	}
-	if bs.proofs.rereadAgain.due() {
+	if bs.proofs.rereadAgain.IsDue() {
 		bs.reread(ctx)
 	}
 }

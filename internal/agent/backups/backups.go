@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/mirror"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -72,43 +70,33 @@ type Contents interface {
 type Backups struct {
 	*node.Node
 	Parts
-	turn     chan struct{} // of room one: who takes a backup here holds it
-	look     time.Duration // lookEvery, but in tests; never changed
-	shipping *shipping     // nil: the raft log is not shipped
-	pair     *mirror.Pair  // nil: there is no second store
-	results  *prometheus.CounterVec
-
-	storeUpkeep, copyUpkeep *upkeep // never nil
+	turn    chan struct{} // of room one: who takes a backup here holds it
+	look    time.Duration // lookEvery, but in tests; never changed
+	results *prometheus.CounterVec
 
 	caughtUp time.Time // of the loop alone; see unshippedByRevision
 
-	// Each of these synchronizes itself.
-	copying     lagging
-	proofs      proofs
-	reach       logReach
-	gaps        logGaps
-	shortenings shortenings
-	histories   histories
-	dates       dates
-	vanished    vanished
-	places      places
-	naming      node.Turn
-	trial       atomic.Pointer[keyTrial]
-	purges      atomic.Int64 // how often unencrypted snapshots have gone; the catalog lacks the unsigned ones
+	// Each of these synchronizes itself. No pointer is nil, even without a store.
+	stores                  *stores
+	catalog                 *catalog
+	reach                   *logReach
+	gaps                    *logGaps
+	copier                  *copier
+	storeUpkeep, copyUpkeep *upkeep
+	proofs                  proofs
+	shortenings             shortenings
+	histories               histories
+	dates                   dates
+	naming                  node.Turn
+	trial                   atomic.Pointer[keyTrial]
 
-	mu        sync.Mutex // guards what follows
-	retention plan.Retention
-	// formerRules are those since the last listing, by which another leader may have pruned.
-	formerRules []plan.Retention
-	tried       time.Time
-	triedIn     cluster.Epoch    // an attempt in an earlier epoch does not delay the first snapshot of this one
-	failed      []string         // who could not take the last ones, the latest last; never changed, only replaced
-	asked       bool             // one of the schedule's is under way
-	listed      []cluster.Backup // the keeper's: what the store holds, newest first
-	newest      *cluster.Backup
-	owner       node.StoreOwner // of newest
-	failures    int             // of the snapshots that this leader has ordered, in a row
-	failure     error
+	mu       sync.Mutex // guards what follows
+	tried    time.Time
+	triedIn  cluster.Epoch // an attempt in an earlier epoch does not delay the first snapshot of this one
+	failed   []string      // who could not take the last ones, the latest last; never changed, only replaced
+	asked    bool          // one of the schedule's is under way
+	failures int           // of the snapshots that this leader has ordered, in a row
+	failure  error
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
@@ -120,14 +108,14 @@ func New(n *node.Node, p Parts) *Backups {
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)
-	bs.storeUpkeep, bs.copyUpkeep = newUpkeep(p.Store, ""), newUpkeep(p.Copy, " in the second store")
-	if p.Store != nil {
-		bs.places.own = p.Store.String()
+	if p.Losses == nil {
+		bs.Losses = func() []cluster.Loss { return nil }
 	}
+	bs.connect()
 	bs.shortenings.recall(n)
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
-	if bs.pair = bs.newPair(); bs.pair != nil {
+	if p.Copy != nil {
 		n.GaugeFunc("backup_copy_lag_seconds", "Age of the oldest write, snapshot or ledger record missing from the second store; 0 if none is missing. Leader only.",
 			func() float64 { lag, _ := bs.CopyLag(); return lag.Behind.Seconds() })
 	}
@@ -141,31 +129,15 @@ func (bs *Backups) Open() (err error) {
 		bs.Log.Warn("could not delete the files of an interrupted restore test", "error", err)
 	}
 	bs.recallProtection()
-	bs.shipping, err = bs.newShipping()
+	bs.stores.shipping, err = bs.newShipping()
 	return err
 }
 
-// Run starts the background work, which ends with ctx.
-func (bs *Backups) Run(ctx context.Context) {
-	if bs.shipping != nil {
-		bs.Go(ctx, bs.ship)
-	}
-	bs.Go(ctx, bs.watchCopy, bs.watchEnd, bs.watchChains, bs.watchRanges, bs.watchHistory, bs.readFirstTips, bs.watchProofs, bs.watchStore, bs.watchSecondStore, bs.watchKeys,
-		bs.readProtection, bs.watchOverwrites, bs.watchUnencrypted, bs.watchPlaces)
-}
-
 // SetRetention says which backups to keep.
-func (bs *Backups) SetRetention(r plan.Retention) {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	if (bs.listed != nil || bs.newest != nil) && !slices.Contains(bs.formerRules, bs.retention) {
-		bs.formerRules = append(bs.formerRules, bs.retention)
-	}
-	if bs.retention.Window > 0 && r.Window <= 0 {
-		bs.Log.Warn("the backup window is now off, so the older log will be deleted after the next snapshot; to keep it, set --backup-window beside --backup-keep")
-	}
-	bs.retention = r
-}
+func (bs *Backups) SetRetention(r plan.Retention) { bs.catalog.setRetention(r) }
+
+// OwnRetention returns this node's retention rules.
+func (bs *Backups) OwnRetention() plan.Retention { return bs.catalog.ownRetention() }
 
 // Facts say whether a backup is needed, and how the last attempts went. See plan.Ledger.
 type Facts struct {
@@ -183,7 +155,7 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 	}
 	f := Facts{Tried: bs.tried}
 	bs.mu.Unlock()
-	if b := bs.newestBackup(o); b != nil {
+	if b := bs.catalog.newestBackup(o); b != nil {
 		f.Newest = bs.OnOwnClock(o, *b)
 	}
 	bs.hearProtection(o, f.Newest)
@@ -199,7 +171,7 @@ func (bs *Backups) Observe(o plan.Observation) Facts {
 func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	e := o.Etcd.Value()
 	follows := e.Leader != 0 && e.Leader != e.MemberID && !r.Keeper
-	r.Backup = bs.newestBackup(o)
+	r.Backup = bs.catalog.newestBackup(o)
 	r.BackupsUnread = bs.Store != nil && r.Backup == nil && !o.Ledger.Backup.Absent()
 	r.Untested, r.BackupFails = bs.proofs.whyFailing(), bs.whyFailing(!follows)
 	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
@@ -208,14 +180,14 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	}
 	r.Shortenings = bs.shortenings.all()
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
-	r.StoreUse = bs.places.use(r.Backup)
+	r.StoreUse = bs.catalog.places.use(r.Backup)
 	r.StoreUse.Changed = r.Lacks != "" && bs.Contents.LacksByChange()
 	if r.Recipients = bs.recipients(); r.Keeper {
 		r.KeysChanged, _ = bs.keysChanged(o)
 		r.KeysReach = bs.keysReach(o)
 		r.Unpruned = bs.unpruned()
 	}
-	if bs.reportRanges(o, r); bs.BackupOnly {
+	if bs.reach.report(o, r); bs.BackupOnly {
 		bs.reportUnshipped(o, r)
 	}
 }
@@ -227,36 +199,23 @@ func (bs *Backups) lacks() string {
 	return bs.Contents.Lacks()
 }
 
-// newestBackup is the newest good one that this node has heard of. Without a bootstrap record it
-// takes no other node's word, which may be of another cluster.
-func (bs *Backups) newestBackup(o plan.Observation) *cluster.Backup {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	own := plan.OwnCharter(o)
-	if bs.owner.Becomes(own) {
-		bs.newest = nil
-	}
-	for _, r := range o.Reports {
-		if b := r.Backup; b != nil && own.Epoch > 0 && (bs.newest == nil || cluster.CompareBackups(*b, *bs.newest) > 0) {
-			bs.newest = b
-		}
-	}
-	bs.hearPlaces(o.Reports)
-	return bs.newest
-}
+// Newest is the newest backup that this node knows of now, which may be newer than the last round's.
+func (bs *Backups) Newest() *cluster.Backup { return bs.catalog.newestKnown() }
 
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {
 	bs.mu.Lock()
-	bs.places.add(b.Key, bs.storeOf(b.By))
-	bs.newest, bs.failures = &b, 0
-	known := slices.ContainsFunc(bs.listed, func(c cluster.Backup) bool { return c.Key == b.Key })
-	if !known {
-		bs.listed = append([]cluster.Backup{b}, bs.listed...)
-	}
+	bs.failures = 0
 	bs.mu.Unlock()
+	bs.catalog.add(b)
 	bs.Contents.NoteBackup(b)
 }
+
+// HearTaken records a backup that another agent has taken at this one's request.
+func (bs *Backups) HearTaken(b cluster.Backup) { bs.catalog.hearTaken(b) }
+
+// SetCatalog notes what the store holds, newest first.
+func (bs *Backups) SetCatalog(ctx context.Context, all []cluster.Backup) { bs.catalog.set(ctx, all) }
 
 // List lists what the store holds.
 func (bs *Backups) List(ctx context.Context) ([]cluster.Backup, error) {
@@ -264,7 +223,7 @@ func (bs *Backups) List(ctx context.Context) ([]cluster.Backup, error) {
 		return nil, fmt.Errorf("%w: this cluster has no store: set --store", control.ErrRefused)
 	}
 	st := bs.Store
-	if bs.storeFails() {
+	if bs.stores.storeFails() {
 		st = bs.Copy
 	}
 	all, problems, err := backup.List(ctx, backup.Sealed(st, bs.Seal))

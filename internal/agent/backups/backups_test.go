@@ -266,12 +266,12 @@ func TestNewestBackup(t *testing.T) {
 	first, ahead, last := cluster.Backup{Epoch: 1, Index: 5, At: now}, cluster.Backup{Epoch: 1, Index: 7, At: now.Add(time.Hour)}, cluster.Backup{Epoch: 1, Index: 9, At: now.Add(time.Minute)}
 	again, next := cluster.Backup{Epoch: 1, Index: 9, At: now.Add(2 * time.Minute)}, cluster.Backup{Epoch: 2, Index: 1, At: now}
 	a := bare(t, node.Config{}, Parts{})
-	if got := a.newestBackup(plan.Observation{Reports: []cluster.Report{{Backup: &next}}}); got != nil {
+	if got := a.catalog.newestBackup(plan.Observation{Reports: []cluster.Report{{Backup: &next}}}); got != nil {
 		t.Errorf("without a bootstrap record it has taken over %+v", *got)
 	}
 	ledger := plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 2})}
 	for _, heard := range []struct{ told, want cluster.Backup }{{first, first}, {ahead, ahead}, {last, last}, {ahead, last}, {again, again}, {last, again}, {next, next}, {again, next}} {
-		if got := a.newestBackup(plan.Observation{Ledger: ledger, Reports: []cluster.Report{{Backup: &heard.told}}}); *got != heard.want {
+		if got := a.catalog.newestBackup(plan.Observation{Ledger: ledger, Reports: []cluster.Report{{Backup: &heard.told}}}); *got != heard.want {
 			t.Errorf("told of %+v: newest %+v, want %+v", heard.told, *got, heard.want)
 		}
 	}

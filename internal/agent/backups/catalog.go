@@ -2,124 +2,176 @@ package backups
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
-	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/store"
 )
 
-// vanishedFor is how long status shows that snapshots have vanished. A new snapshot does not end
-// that, because it does not bring back the earlier states.
-const vanishedFor = 24 * time.Hour
+// catalog is what this node knows of the snapshots in the first store, and the rules that keep them.
+// The jobs share it. It is safe for concurrent use.
+type catalog struct {
+	*node.Node
+	*Parts
+	stores *stores
 
-const vanishedSubject = "vanished backups"
+	places   places
+	vanished vanished
 
-// vanished are the snapshots that were deleted although retention keeps them.
-type vanished struct {
-	mu   sync.Mutex
-	keys []string
-	at   time.Time // when the last one was found missing
+	mu        sync.Mutex // guards what follows
+	retention plan.Retention
+	// formerRules are those since the last listing, by which another leader may have pruned.
+	formerRules []plan.Retention
+	listed      []cluster.Backup // on the leader: what the store holds, newest first
+	settled     bool             // listed is of this leadership, so no other leader has pruned since
+	newest      *cluster.Backup
+	owner       node.StoreOwner // of newest
+	purges      int             // how often unencrypted snapshots have gone; listed lacks the unsigned ones
 }
 
-// SetCatalog notes what the store holds, newest first.
-func (bs *Backups) SetCatalog(ctx context.Context, all []cluster.Backup) {
-	bs.storeUpkeep.settled.Store(false)
-	bs.noteVanished(ctx, all)
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	bs.listed = all
-	if len(all) > 0 {
-		bs.newest = &all[0]
+func (c *catalog) setRetention(r plan.Retention) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	knowsSnapshots := c.listed != nil || c.newest != nil
+	if knowsSnapshots && !slices.Contains(c.formerRules, c.retention) {
+		c.formerRules = append(c.formerRules, c.retention)
 	}
-	bs.placeListed(all)
+	if c.retention.Window > 0 && r.Window <= 0 {
+		c.Log.Warn("the backup window is now off, so the older log will be deleted after the next snapshot; to keep it, set --backup-window beside --backup-keep")
+	}
+	c.retention = r
 }
 
-// relist renews the catalog and returns it. It reads only the manifests that it does not know.
-func (bs *Backups) relist(ctx context.Context) ([]cluster.Backup, []backup.Problem, error) {
-	known, _ := bs.catalog()
-	all, problems, err := backup.List(ctx, bs.Sealed(), known...)
+func (c *catalog) ownRetention() plan.Retention {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.retention
+}
+
+// agreedRetention returns the rules to delete by.
+func (c *catalog) agreedRetention() plan.Retention {
+	return plan.AgreedRetention(c.Latest().Observation, c.ownRetention())
+}
+
+// snapshots returns what the store holds, and this node's rules for it.
+func (c *catalog) snapshots() ([]cluster.Backup, plan.Retention) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.listed), c.retention
+}
+
+// newestKnown returns nil if no snapshot is known.
+func (c *catalog) newestKnown() *cluster.Backup {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.newest
+}
+
+// newestBackup is the newest good one that this node has heard of. Without a bootstrap record it
+// takes no other node's word, which may be of another cluster.
+func (c *catalog) newestBackup(o plan.Observation) *cluster.Backup {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	own := plan.OwnCharter(o)
+	if c.owner.Becomes(own) {
+		c.newest = nil
+	}
+	for _, r := range o.Reports {
+		if b := r.Backup; b != nil && own.Epoch > 0 && (c.newest == nil || cluster.CompareBackups(*b, *c.newest) > 0) {
+			c.newest = b
+		}
+	}
+	c.hearPlaces(o.Reports)
+	return c.newest
+}
+
+// add records a snapshot that this agent has just ordered.
+func (c *catalog) add(b cluster.Backup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.places.add(b.Key, c.storeOf(b.By))
+	c.newest = &b
+	if !slices.ContainsFunc(c.listed, func(known cluster.Backup) bool { return known.Key == b.Key }) {
+		c.listed = append([]cluster.Backup{b}, c.listed...)
+	}
+}
+
+func (c *catalog) hearTaken(b cluster.Backup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.places.add(b.Key, c.storeOf(b.By))
+	if c.newest == nil || cluster.CompareBackups(b, *c.newest) > 0 {
+		c.newest = &b
+	}
+}
+
+// hearTip takes a store's newest snapshot for the newest of all, unless one of that history or a later one is known.
+func (c *catalog) hearTip(b cluster.Backup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.newest == nil || b.History > c.newest.History {
+		c.newest = &b
+	}
+}
+
+// set replaces the list with another component's listing, newest first.
+func (c *catalog) set(ctx context.Context, all []cluster.Backup) {
+	c.setSettled(false)
+	c.noteVanished(ctx, all)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listed = all
+	if len(all) > 0 {
+		c.newest = &all[0]
+	}
+	c.placeListed(all)
+}
+
+func (c *catalog) setSettled(settled bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settled = settled
+}
+
+// relist renews the list and returns it. It reads only the manifests that it does not know.
+func (c *catalog) relist(ctx context.Context) ([]cluster.Backup, []backup.Problem, error) {
+	known, _ := c.snapshots()
+	all, problems, err := backup.List(ctx, c.Sealed(), known...)
 	if err != nil {
 		return nil, nil, err
 	}
-	bs.noteVanished(ctx, all)
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	bs.listed = slices.Concat(less(bs.listed, slices.Concat(known, all)), all) // with those noted meanwhile
-	bs.placeListed(all)
+	c.noteVanished(ctx, all)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listed = slices.Concat(less(c.listed, slices.Concat(known, all)), all) // with those noted meanwhile
+	c.placeListed(all)
 	return all, problems, nil
 }
 
-// forget takes deleted snapshots out of the catalog. After a failure, only a listing tells which are gone.
-func (bs *Backups) forget(ctx context.Context, gone []cluster.Backup, failure error) {
-	bs.mu.Lock()
-	bs.listed = less(bs.listed, gone)
-	bs.mu.Unlock()
+// forget takes deleted snapshots out of the list. After a failure, only a listing tells which are gone.
+func (c *catalog) forget(ctx context.Context, gone []cluster.Backup, failure error) {
+	c.mu.Lock()
+	c.listed = less(c.listed, gone)
+	c.mu.Unlock()
 	if failure != nil && len(gone) > 0 {
-		_, _, _ = bs.relist(ctx) // the retry lists again
+		_, _, _ = c.relist(ctx) // the retry lists again
 	}
 }
 
-// noteVanished compares a listing of the store with the snapshots that were known before it.
-func (bs *Backups) noteVanished(ctx context.Context, all []cluster.Backup) {
-	known, retention := bs.catalog()
-	bs.mu.Lock()
-	if bs.newest != nil {
-		known = append(less(known, []cluster.Backup{*bs.newest}), *bs.newest)
-	}
-	rules := append(bs.formerRules, retention)
-	bs.formerRules = nil
-	bs.mu.Unlock()
-	var expired []cluster.Backup // another leader may have pruned these
-	for _, r := range rules {
-		if !bs.storeUpkeep.settled.Load() { // its window may have given way, or it had none
-			r.Window = 0
-		}
-		expired = append(expired, plan.Dispensable(slices.Concat(all, known), r, time.Now())...)
-	}
-	for _, b := range less(known, slices.Concat(all, expired)) {
-		if bs.places.isElsewhere(b.Key) {
-			continue
-		}
-		if b.Encryption == "" && bs.Seal.Encrypts() { // status advises to delete these
-			continue
-		}
-		if b.Name != "" && !isAbsent(ctx, bs.Store, backup.ReleaseKey(b.Key)) {
-			continue
-		}
-		// A listing may be out of date, and a snapshot may have gone to the second store alone.
-		if isAbsent(ctx, bs.Store, b.Key) && (bs.Copy == nil || bs.copyDown() == nil && isAbsent(ctx, bs.Copy, b.Key)) {
-			bs.vanished.add(b.Key)
-		}
-	}
-	bs.Notice(vanishedSubject, bs.vanished.notice())
+// notePurge renews the list after someone has deleted unencrypted backups.
+func (c *catalog) notePurge(ctx context.Context) error {
+	c.mu.Lock()
+	c.purges++
+	c.mu.Unlock()
+	_, _, err := c.relist(ctx)
+	return err
 }
 
-func isAbsent(ctx context.Context, st *store.Store, key string) bool {
-	_, err := st.Size(ctx, key)
-	return errors.Is(err, store.ErrNotFound)
-}
-
-func (v *vanished) add(key string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !slices.Contains(v.keys, key) {
-		v.keys, v.at = append(v.keys, key), time.Now()
-	}
-}
-
-func (v *vanished) notice() error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if time.Since(v.at) >= vanishedFor {
-		v.keys = nil
-		return nil
-	}
-	return fmt.Errorf("backups have vanished from the store: %d that retention keeps, up to %s (found at %s); unless you deleted them, check the store's lifecycle rules and who may delete there",
-		len(v.keys), slices.MaxFunc(v.keys, backup.CompareKeys), v.at.UTC().Format(time.RFC3339))
+func (c *catalog) purgeCount() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.purges
 }

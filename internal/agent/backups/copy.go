@@ -5,20 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
-	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
 const (
@@ -35,49 +29,46 @@ const (
 	lookForLoss = 15 * time.Second
 )
 
-// lagging is the state of the leader's comparisons of the two stores.
-type lagging struct {
-	mu       sync.Mutex
-	since    time.Time // when a snapshot that the copy lacks became known; zero: none
-	failures int       // in a row
-	failure  error
+// pullJob names the part of a comparison that copies in the other direction.
+const pullJob = "copying backups back from the second store"
 
-	logAt atomic.Pointer[time.Time] // when the last successful comparison of the logs began
-	// hasAllChains says that this leader's last comparison of the logs has ended, and succeeded.
-	hasAllChains atomic.Bool
+// copier brings the second store up to the first. It outlasts a leadership.
+type copier struct {
+	*node.Node
+	*Parts
+	stores  *stores
+	catalog *catalog
+	proofs  *proofs
+	upkeep  *upkeep // of the second store
 
-	late     backup.Late // of watchCopy alone, as what follows
-	unpulled bool        // the last Pull failed
-	wasFull  bool        // the last comparison failed for lack of space
+	lagging lagging
+
+	// Only the job's goroutine uses these.
+	late     backup.Late
+	unpulled bool // the last pull failed
+	wasFull  bool // the last comparison failed for lack of space
 }
 
-func (l *lagging) begin() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.since.IsZero() {
-		l.since = time.Now()
+// copyJob does not stop with its condition, because a long copy must outlast a brief loss of leadership.
+func copyJob(c *copier) node.Job {
+	return node.Job{
+		Name:      "copying backups to the second store",
+		While:     func(s *node.Snapshot) bool { return s.Report.Keeper && c.Store.Down() == nil },
+		Pause:     copyLook,
+		New:       func() node.Task { return &copyTask{copier: c} },
+		Otherwise: c.withdraw,
+		Retry:     node.Retry{First: copyRetry, Longest: copyGap},
+		LogOnly:   true, // status shows CopyLag, which has the error
 	}
 }
 
-// end notes the result of a comparison. nil also stands for nothing to compare.
-func (l *lagging) end(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.failures, l.failure = l.failures+1, err; err == nil {
-		l.since, l.failures = time.Time{}, 0
+// withdraw ends what the last comparison has said about the copy.
+func (c *copier) withdraw(_ context.Context, s *node.Snapshot) {
+	c.stores.copyHasAllChains.Store(false)
+	c.lagging.end(nil)
+	if !s.Report.Keeper { // a pull may have failed after leadership moved
+		c.JobResult(pullJob, nil)
 	}
-}
-
-func (l *lagging) lag() (lag cluster.Lag, failures int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.since.IsZero() {
-		lag.Behind = time.Since(l.since)
-	}
-	if l.failure != nil {
-		lag.Failing = l.failure.Error()
-	}
-	return lag, l.failures
 }
 
 // compared is what the store held when the copy was last brought up to it.
@@ -88,114 +79,113 @@ type compared struct {
 	seenAt   time.Time // when the snapshot was last found in the copy
 }
 
-// watchCopy has the leader's agent copy each new snapshot. The shipper feeds the log, so the logs
-// are compared only after a change of leader or chain, after an outage, and while the shipper does not
-// reach one of the stores.
-func (bs *Backups) watchCopy(ctx context.Context) {
-	if bs.Copy == nil || bs.Store == nil {
-		return
+// copyTask copies each new snapshot. The shipper feeds the log, so the logs are compared only after a
+// change of leader or chain, after an outage, and while the shipper does not reach one of the stores.
+type copyTask struct {
+	copier *copier
+	last   compared
+}
+
+func (t *copyTask) Run(ctx context.Context, s *node.Snapshot) error {
+	c := t.copier
+	if t.copyHasLost(ctx) {
+		c.Log.Warn("the second store has lost backups; copying them again", "copy", c.Copy.String(), "key", t.last.snapshot)
+		c.stores.restartLog("the second store has lost backups") // a log with a lost beginning looks pruned
+		t.last = compared{}
 	}
-	var last compared
-	pause := copyRetry
-	bs.copying.late = backup.Late{}
-	for clock.Sleep(ctx, copyLook); ctx.Err() == nil; clock.Sleep(ctx, copyLook) {
-		s := bs.Latest()
-		if !s.Report.Keeper || bs.Store.Down() != nil {
-			last = compared{}
-			bs.copying.hasAllChains.Store(false)
-			bs.copying.end(nil)
-			continue
-		}
-		if bs.copyHasLost(ctx, &last) {
-			bs.Log.Warn("the second store has lost backups; copying them again", "copy", bs.Copy.String(), "key", last.snapshot)
-			bs.RestartLog("the second store has lost backups") // a log with a lost beginning looks pruned
-			last = compared{}
-		}
-		end := bs.logEnd(s)
-		now := compared{chain: fmt.Sprint(end.Epoch, end.Chain), logAt: time.Now()}
-		if b := bs.newestBackup(s.Observation); b != nil {
-			now.snapshot = b.Key
-		}
-		first, second := bs.logLags()
-		age := time.Since(last.logAt)
-		withLog := now.chain != last.chain || age >= wholeEvery || bs.copying.unpulled && age >= freeEvery || age >= copyGap && (bs.unfed() || max(first.Behind, second.Behind) >= logLate+bs.ShipDelay)
-		if _, failures := bs.copying.lag(); !withLog && now.snapshot == last.snapshot && failures == 0 {
-			continue
-		}
-		if now.snapshot != last.snapshot {
-			bs.copying.begin()
-		}
-		if bs.copyUnready() != nil {
-			continue
-		}
-		err := bs.copyOnce(ctx, withLog)
-		bs.WarnOnce("could not copy backups to the second store; retrying", err, "copy", bs.Copy.String())
-		if withLog && backup.OnlyDamage(err) { // another listing would not help
-			bs.copying.logAt.Store(&now.logAt)
-			last.chain, last.logAt = now.chain, time.Now()
-		}
-		if bs.copying.end(err); err != nil {
-			clock.Sleep(ctx, pause)
-			pause = min(2*pause, copyGap)
-			continue
-		}
-		last.snapshot, last.seenAt, pause = now.snapshot, time.Now(), copyRetry
+	end := c.stores.logEnd(s)
+	now := compared{chain: fmt.Sprint(end.Epoch, end.Chain), logAt: time.Now()}
+	if b := c.catalog.newestBackup(s.Observation); b != nil {
+		now.snapshot = b.Key
 	}
+	withLog, newSnapshot := t.logIsDue(now.chain), now.snapshot != t.last.snapshot
+	_, failures := c.lagging.lag()
+	if !withLog && !newSnapshot && failures == 0 {
+		return node.ErrNotDue
+	}
+	if newSnapshot {
+		c.lagging.begin()
+	}
+	if c.stores.copyUnready() != nil {
+		return node.ErrNotDue
+	}
+	err := c.copyOnce(ctx, withLog)
+	if withLog && backup.OnlyDamage(err) { // another listing would not help
+		c.lagging.noteLogsCompared(now.logAt)
+		t.last.chain, t.last.logAt = now.chain, time.Now()
+	}
+	c.lagging.end(err)
+	if err == nil {
+		t.last.snapshot, t.last.seenAt = now.snapshot, time.Now()
+	}
+	return err
+}
+
+// logIsDue reports that the logs are to be compared. chain identifies the current one.
+func (t *copyTask) logIsDue(chain string) bool {
+	c, age := t.copier, time.Since(t.last.logAt)
+	first, second := c.stores.logLags()
+	newChain := chain != t.last.chain
+	pullAgain := c.unpulled && age >= freeEvery
+	lags := c.stores.unfed() || max(first.Behind, second.Behind) >= logLate+c.ShipDelay
+	catchUp := lags && age >= copyGap
+	return newChain || age >= wholeEvery || pullAgain || catchUp
 }
 
 // copyHasLost reports that the newest snapshot that was copied is no longer there. It seldom asks.
-func (bs *Backups) copyHasLost(ctx context.Context, last *compared) bool {
-	if last.snapshot == "" || time.Since(last.seenAt) < lookForLoss || bs.copyDown() != nil {
+func (t *copyTask) copyHasLost(ctx context.Context) bool {
+	c, last := t.copier, &t.last
+	if last.snapshot == "" || time.Since(last.seenAt) < lookForLoss || c.stores.copyDown() != nil {
 		return false
 	}
 	last.seenAt = time.Now()
-	if _, err := bs.Copy.Size(ctx, last.snapshot); !errors.Is(err, store.ErrNotFound) {
+	if _, err := c.Copy.Size(ctx, last.snapshot); !errors.Is(err, store.ErrNotFound) {
 		return false
 	}
-	_, err := bs.Store.Size(ctx, last.snapshot)
+	_, err := c.Store.Size(ctx, last.snapshot)
 	return err == nil
 }
 
 // copyOnce compares and copies, and then has the copy pruned. It does so too if something
 // could not be copied: there may have been no room for it.
-func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
+func (c *copier) copyOnce(ctx context.Context, withLog bool) error {
 	ctx, cancel := context.WithTimeout(ctx, copyLimit)
 	defer cancel()
 	copyAll := backup.CopySnapshots
 	if withLog {
 		copyAll = backup.Copy
-		bs.copying.hasAllChains.Store(false)
+		c.stores.copyHasAllChains.Store(false)
 	}
 	var unpulled error
-	if epoch := backupEpoch(bs.Latest().Observation); epoch > 0 {
+	if epoch := backupEpoch(c.Latest().Observation); epoch > 0 {
 		// A snapshot can go to the copy at any time, and a new chain in the store may begin on it.
-		_, unpulled = backup.PullSnapshots(ctx, bs.Copy, bs.Sealed(), epoch)
+		_, unpulled = backup.PullSnapshots(ctx, c.Copy, c.Sealed(), epoch)
 		if withLog {
-			_, err := bs.Pull(ctx, cluster.LogEnd{Epoch: epoch})
-			bs.WarnOnce("the store lacks backups that the second store holds", err)
-			if errors.Is(err, backup.ErrDiffers) || bs.copyDown() != nil { // a new chain follows, or status shows it
+			_, err := c.stores.pull(ctx, cluster.LogEnd{Epoch: epoch})
+			c.WarnOnce("the store lacks backups that the second store holds", err)
+			if errors.Is(err, backup.ErrDiffers) || c.stores.copyDown() != nil { // a new chain follows, or status shows it
 				err = nil
 			}
-			bs.copying.unpulled = err != nil
-			bs.JobResult("copying backups back from the second store", err)
+			c.unpulled = err != nil
+			c.JobResult(pullJob, err)
 		}
 	}
-	u := bs.copyUpkeep
-	if u.freed.Swap(false) && bs.copying.wasFull {
-		clear(bs.copying.late)
+	u := c.upkeep
+	if u.freed.Swap(false) && c.wasFull {
+		clear(c.late)
 	}
 	began := time.Now()
-	n, err := copyAll(ctx, bs.Store, bs.copyTarget(ctx), bs.copying.late)
+	n, err := copyAll(ctx, c.Store, c.target(ctx), c.late)
 	if withLog {
-		bs.copying.hasAllChains.Store(err == nil)
+		c.stores.copyHasAllChains.Store(err == nil)
 	}
-	bs.copying.wasFull = bs.Copy.IsFull(err)
-	isRepeated := bs.copying.wasFull && !bs.copying.late.FailedSince(began) // the store was not asked again
+	c.wasFull = c.Copy.IsFull(err)
+	isRepeated := c.wasFull && !c.late.FailedSince(began) // the store was not asked again
 	if !isRepeated && !u.freed.Load() {
 		u.noteWrite(err)
 	}
 	if n > 0 {
-		bs.Log.Info("backups copied", "copy", bs.Copy.String(), "objects", n)
+		c.Log.Info("backups copied", "copy", c.Copy.String(), "objects", n)
 	}
 	if ctx.Err() != nil {
 		return err
@@ -204,63 +194,31 @@ func (bs *Backups) copyOnce(ctx context.Context, withLog bool) error {
 	return errors.Join(unpulled, err)
 }
 
-// MendLog puts back, out of the copy, what the store has lost of the log behind a backup.
-func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool {
-	if bs.Copy == nil || bs.copyDown() != nil {
-		return false
-	}
-	copied := src.Log
-	copied.Objects = bs.Copy
-	n, err := replay.Mend(reserve.ForRecovery(ctx), src, copied, b)
-	if err != nil {
-		bs.Log.Warn("could not search the second store for the missing log segments", "copy", bs.Copy.String(), "error", err)
-	}
-	if n > 0 {
-		bs.WarnOnce("could not reset the record of where the stored log starts", chain.ForgetStarts(ctx, bs.Store))
-		bs.Log.Warn("repaired the stored log from the second store", "copy", bs.Copy.String(), "segments", n, "why", why)
-	}
-	return n > 0
+// declining is a second store that does not take back what it has given up for space.
+type declining struct {
+	store.Lenient
+	retention.Shortening
+	snapshots []cluster.Backup
 }
 
-// extinct is what retention deletes from the copy. It omits the snapshots and whole chains that the
-// first store still has, because they would be copied again.
-func (bs *Backups) extinct(ctx context.Context, s *retention.Survey) retention.Deletion {
-	have, _ := bs.catalog()
-	for _, b := range have {
-		if b.Name == "" { // a named one stays anyway, and must not hold the log
-			s.Pinned = append(s.Pinned, b.Key)
-		}
+// Declines is for backup.Copy.
+func (d declining) Declines(key string) bool {
+	return d.Dropped(key) || slices.ContainsFunc(d.snapshots, func(b cluster.Backup) bool { return key == b.Key || key == b.Object })
+}
+
+// target declines only snapshots that nothing but the window keeps.
+func (c *copier) target(ctx context.Context) declining {
+	to, policy := declining{Lenient: store.Lenient{Store: c.Copy}}, c.catalog.agreedRetention()
+	if policy.Window > 0 {
+		have, _ := c.catalog.snapshots()
+		to.Shortening = c.upkeep.shortening(ctx)
+		thinned := slices.DeleteFunc(plan.Dispensable(have, policy, time.Now()), func(b cluster.Backup) bool {
+			return backup.CompareKeys(b.Key, to.Thinned) > 0 || slices.Contains(c.proofs.provenAnywhere(c.Latest()), b.Key)
+		})
+		policy.Window = 0
+		to.snapshots = slices.DeleteFunc(plan.Expire(retention.NewSurvey(nil, policy, have, nil, c.proofs.tested(c.Latest(), c.ProveEvery), c.Losses()).Inventory, policy).Snapshots,
+			func(b cluster.Backup) bool { return backup.CompareKeys(b.Key, to.Floor) >= 0 })
+		to.snapshots = append(to.snapshots, thinned...)
 	}
-	d := s.Decide(ctx)
-	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool {
-		if !l.Whole {
-			return false
-		}
-		held, err := chain.Holds(ctx, bs.Store, l.Key(l.Last()))
-		return held || err != nil
-	})
-	return d
-}
-
-// catalog is what the first store holds, and which of it is to stay.
-func (bs *Backups) catalog() ([]cluster.Backup, plan.Retention) {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	return slices.Clone(bs.listed), bs.retention
-}
-
-// loggedMark changes whenever a segment of the log is new in the store.
-func (bs *Backups) loggedMark(s *node.Snapshot) string {
-	end := bs.logEnd(s)
-	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
-}
-
-// logEnd is the farthest end of the stored log that any agent reports.
-func (bs *Backups) logEnd(s *node.Snapshot) (end cluster.LogEnd) {
-	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
-		if r.Log != nil && end.Before(r.Log.End) {
-			end = r.Log.End
-		}
-	}
-	return end
+	return to
 }

@@ -59,19 +59,19 @@ func copying(t *testing.T) (a *Backups, take func(revision int64) cluster.Backup
 func TestCopyKeepsTheProven(t *testing.T) {
 	a, take := copying(t)
 	proven, _, newest := take(1), take(2), take(3)
-	if err := a.copyOnce(t.Context(), true); err != nil {
+	if err := a.copier.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	if err := backup.Prune(t.Context(), a.Store, []cluster.Backup{proven}); err != nil {
 		t.Fatal(err)
 	}
 	a.proofs.restored(proven.Key)
-	a.retention = plan.Retention{Last: 1}
-	if err := a.copyOnce(t.Context(), true); err != nil {
+	a.SetRetention(plan.Retention{Last: 1})
+	if err := a.copier.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	a.leads()
-	a.keepUp(t.Context(), a.copyUpkeep)
+	a.newUpkeepRunners().ofCopy.Poll(t.Context())
 	left, _, err := backup.List(t.Context(), a.Copy)
 	if err != nil || len(left) != 2 || left[0].Key != newest.Key || left[1].Key != proven.Key {
 		t.Errorf("the copy holds %v, %v", left, err)
@@ -84,7 +84,7 @@ func TestSnapshotReturnsFromTheCopy(t *testing.T) {
 	take(1)
 	a.Publish(&node.Snapshot{Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 1})}}})
 	b, err := backup.Take(t.Context(), atRevision(2), a.Copy, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
-	if err := errors.Join(err, a.copyOnce(t.Context(), false)); err != nil {
+	if err := errors.Join(err, a.copier.copyOnce(t.Context(), false)); err != nil {
 		t.Fatal(err)
 	}
 	if err := backup.Verify(t.Context(), a.Store, b); err != nil {
@@ -98,19 +98,19 @@ func TestCopyPrunesWhateverFails(t *testing.T) {
 	a, take := copying(t)
 	take(1)
 	newest := take(2)
-	if err := a.copyOnce(t.Context(), true); err != nil {
+	if err := a.copier.copyOnce(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	damaged := take(3)
 	if err := a.Store.Put(t.Context(), damaged.Object, []byte("rotten")); err != nil {
 		t.Fatal(err)
 	}
-	a.retention = plan.Retention{Last: 1}
-	if err := a.copyOnce(t.Context(), true); !errors.Is(err, backup.ErrDamaged) {
+	a.SetRetention(plan.Retention{Last: 1})
+	if err := a.copier.copyOnce(t.Context(), true); !errors.Is(err, backup.ErrDamaged) {
 		t.Error(err)
 	}
 	a.leads()
-	a.keepUp(t.Context(), a.copyUpkeep)
+	a.newUpkeepRunners().ofCopy.Poll(t.Context())
 	left, _, err := backup.List(t.Context(), a.Copy)
 	if err != nil || len(left) != 1 || left[0].Key != newest.Key {
 		t.Errorf("the copy holds %v, %v", left, err)

@@ -66,7 +66,7 @@ func TestFullStoreIsPruned(t *testing.T) {
 				bs.Publish(s)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				bs.watchStore(ctx)
+				bs.RunJobs(ctx, upkeepJob(bs.storeUpkeep))
 				if n := bs.Notices(); len(n) > 0 {
 					t.Errorf("notices: %q", n)
 				}

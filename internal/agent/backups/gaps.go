@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -19,6 +20,8 @@ const (
 
 // logGaps are the gaps in the stored log that this agent has found.
 type logGaps struct {
+	*node.Node
+	*Parts
 	shipped    atomic.Pointer[foundGap] // the last that this node's shipper has left
 	journalled sync.Map                 // by ID
 }
@@ -35,31 +38,31 @@ func (g *logGaps) ofShipper() []cluster.LogGap {
 	return nil
 }
 
-// noteGap is ship.Parts.Gap. A listing finds the same gap only once the next chain has a segment.
-func (bs *Backups) noteGap(ctx context.Context, end cluster.LogEnd) {
+// noteShipped is ship.Parts.Gap. A listing finds the same gap only once the next chain has a segment.
+func (g *logGaps) noteShipped(ctx context.Context, end cluster.LogEnd) {
 	if end.At.IsZero() { // the chain had not begun
 		return
 	}
 	gap := cluster.GapAfter(end, "etcd no longer had those entries")
-	bs.gaps.shipped.Store(&foundGap{gap, time.Now()})
-	bs.journalGaps(ctx, gap)
+	g.shipped.Store(&foundGap{gap, time.Now()})
+	g.journal(ctx, gap)
 }
 
-// journalGaps logs and journals the gaps that are new to this agent. It works in the background.
-func (bs *Backups) journalGaps(ctx context.Context, gaps ...cluster.LogGap) {
+// journal logs and journals the gaps that are new to this agent. It works in the background.
+func (g *logGaps) journal(ctx context.Context, gaps ...cluster.LogGap) {
 	for _, gap := range gaps {
-		if _, known := bs.gaps.journalled.LoadOrStore(gap.ID(), true); known {
+		if _, known := g.journalled.LoadOrStore(gap.ID(), true); known {
 			continue
 		}
-		bs.Log.Warn(gap.String())
-		bs.Work.Go(func() {
-			for try := 0; bs.Gap != nil && try < gapJournalTries; try++ {
-				err := bs.Gap(ctx, gap)
-				if bs.WarnOnce("could not write to the journal", err); err == nil || clock.Sleep(ctx, gapJournalPause) != nil {
+		g.Log.Warn(gap.String())
+		g.Work.Go(func() {
+			for try := 0; g.Gap != nil && try < gapJournalTries; try++ {
+				err := g.Gap(ctx, gap)
+				if g.WarnOnce("could not write to the journal", err); err == nil || clock.Sleep(ctx, gapJournalPause) != nil {
 					return
 				}
 			}
-			bs.gaps.journalled.Delete(gap.ID())
+			g.journalled.Delete(gap.ID())
 		})
 	}
 }

@@ -15,16 +15,14 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // histories is what the agent knows about the stored history.
 type histories struct {
-	diverged      atomic.Pointer[divergence] // found by this node as the leader
-	logsListing   atomic.Int32               // stores in which hearTip is reading the log
-	tipsTried     atomic.Int32               // stores for which readFirstTips has made its first attempt, or needs none
-	copyUnchecked atomic.Bool                // see checkCopy
-	hadQuorum     atomic.Bool                // our etcd has, since the agent started
+	diverged    atomic.Pointer[divergence] // found by this node as the leader
+	logsListing atomic.Int32               // stores in which hearTip is reading the log
+	tipsTried   atomic.Int32               // stores for which readFirstTips has made its first attempt, or needs none
+	hadQuorum   atomic.Bool                // our etcd has, since the agent started
 
 	fork forkCheck // of the loop alone
 }
@@ -42,7 +40,7 @@ func (d *divergence) appliesTo(epoch cluster.Epoch, e cluster.EtcdState) bool {
 }
 
 func (bs *Backups) readTip(ctx context.Context, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
-	from, ctx, done := bs.better(ctx)
+	from, ctx, done := bs.stores.better(ctx)
 	defer done()
 	return bs.tipOf(ctx, from, epoch, hint)
 }
@@ -74,17 +72,10 @@ func (bs *Backups) compareLog(ctx context.Context, member cluster.EtcdState, end
 // added entries that both have.
 func (bs *Backups) compare(ctx context.Context, epoch cluster.Epoch, tip history.Tip, member cluster.EtcdState) (history.Result, error) {
 	r, err := tip.Compare(ctx, bs.asMember(member))
-	if err == nil && cluster.IsAbandoned(bs.knownLosses(), epoch, tip.History) {
+	if err == nil && cluster.IsAbandoned(bs.Losses(), epoch, tip.History) {
 		r.Diverged = cmp.Or(r.Diverged, fmt.Sprintf("a member found earlier that its Raft log differs from history %d", tip.History))
 	}
 	return r, err
-}
-
-func (bs *Backups) knownLosses() []cluster.Loss {
-	if bs.Losses == nil {
-		return nil
-	}
-	return bs.Losses()
 }
 
 // placeInHistory returns the history that a snapshot of our member belongs to. Only the leader
@@ -130,7 +121,7 @@ func (bs *Backups) abandon(ctx context.Context, o plan.Observation, e cluster.Ep
 	loss := cluster.AbandonedHistory(e, h, time.Now())
 	if loss.EpochNonce = plan.OwnCharter(o).Place().Nonce; bs.BackupOnly {
 		switch {
-		case cluster.IsAbandoned(bs.knownLosses(), e, h):
+		case cluster.IsAbandoned(bs.Losses(), e, h):
 			return nil
 		case !bs.Observer.MayAbandon(h):
 			return errMayBeInUse
@@ -159,40 +150,12 @@ func shipperDiverged(s *node.Snapshot, epoch cluster.Epoch, h cluster.History) s
 	return ""
 }
 
-// watchHistory has the leader compare its log with the store once in each of its terms, and
-// again while a shipper reports a difference or the stored history is abandoned.
-func (bs *Backups) watchHistory(ctx context.Context) {
-	type term struct {
-		pid    int
-		number uint64
+// checkHistory compares the leader's log with the store, and reports what the store holds beyond it.
+func (bs *Backups) checkHistory(ctx context.Context, s *node.Snapshot, epoch cluster.Epoch) error {
+	if _, _, err := bs.placeInHistory(ctx, s, epoch); err != nil {
+		return err
 	}
-	const job = "comparing the Raft log with the store"
-	var checked term
-	var applied uint64
-	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
-		s := bs.Latest()
-		epoch, now := backupEpoch(s.Observation), term{s.Report.Etcd.PID, s.Report.Etcd.Term}
-		stored := s.Observation.Stored
-		doubted := shipperDiverged(s, epoch, stored.History) != "" || stored.Epoch == epoch && cluster.IsAbandoned(bs.knownLosses(), epoch, stored.History)
-		if e := s.Report.Etcd; bs.BackupOnly { // its etcd has no known PID, and an empty one may have the same term
-			if b := s.Report.Backup; !e.Healthy || e.Applied < applied || b != nil && b.Epoch == epoch && e.Revision < b.Revision {
-				checked = term{}
-			}
-			applied = e.Applied
-		}
-		if !s.Report.Keeper || epoch == 0 || now == checked && !doubted {
-			bs.JobResult(job, nil)
-			continue
-		}
-		_, _, err := bs.placeInHistory(ctx, s, epoch)
-		if err == nil {
-			err = bs.findCauses(ctx, epoch)
-		}
-		if bs.JobResult(job, err); err == nil {
-			checked = now
-		}
-		clock.Sleep(ctx, 2*time.Second)
-	}
+	return bs.findCauses(ctx, epoch)
 }
 
 // divergedNow returns the divergence that still needs its snapshot, if this node leads.
@@ -215,7 +178,7 @@ type forkCheck struct {
 // ObserveHistory returns o.Disk, marked with whether its data is of the current history. A member
 // that was away while the others were reverted holds the abandoned one, and Raft cannot tell.
 func (bs *Backups) ObserveHistory(ctx context.Context, o plan.Observation) cluster.Disk {
-	d, b := o.Disk, bs.newestBackup(o)
+	d, b := o.Disk, bs.catalog.newestBackup(o)
 	if b == nil || b.Fork.Entries.Digest == "" || d.State != cluster.DiskData || b.Epoch != d.Epoch() || b.ClusterID != d.ClusterID {
 		return d
 	}
@@ -250,7 +213,7 @@ func (bs *Backups) NewestWitness(s *node.Snapshot) (w plan.Witness) {
 	if w.Log.Number > 0 {
 		w.Key, w.Stored = chain.Key(w.Log.Epoch, w.Log.Chain, w.Log.Number), w.Log.Stored()
 	}
-	if b := bs.newestBackup(s.Observation); b != nil && b.Epoch == epoch {
+	if b := bs.catalog.newestBackup(s.Observation); b != nil && b.Epoch == epoch {
 		if full := (cluster.Stored{Epoch: b.Epoch, History: b.History, Index: b.Index, Term: b.Term}); w.Outlived(full) {
 			w.Key, w.Stored = b.Key, full
 		}

@@ -133,12 +133,12 @@ func (bs *Backups) isForOthers(b *cluster.Backup) bool {
 // renewTrial has the leader's agent try its keys if anything has changed.
 func (bs *Backups) renewTrial(ctx context.Context) error {
 	s := bs.Latest()
-	known, _ := bs.catalog()
+	known, _ := bs.catalog.snapshots()
 	if !s.Report.Keeper || len(known) == 0 {
 		return nil
 	}
 	last := bs.lastTrial()
-	next := &keyTrial{files: bs.Seal.Digest(), catalog: fmt.Sprint(known[0].Key, len(known), bs.purges.Load(), s.Report.Etcd.Term, bs.mixedKeys(s.Observation)), opens: map[string]bool{}}
+	next := &keyTrial{files: bs.Seal.Digest(), catalog: fmt.Sprint(known[0].Key, len(known), bs.catalog.purgeCount(), s.Report.Etcd.Term, bs.mixedKeys(s.Observation)), opens: map[string]bool{}}
 	if next.files != last.files {
 		last, known = new(keyTrial), nil // so that the signatures are checked again too
 	} else if next.catalog == last.catalog {

@@ -23,54 +23,75 @@ const (
 	overwriteSoon = 15 * time.Second
 )
 
-// overwrites is the state of the test since this node became leader.
-type overwrites struct {
+// overwriteTask is the state of the test since another member last led.
+type overwriteTask struct {
+	node *node.Node
+	st   *store.Store
+
 	at        time.Time
 	occasion  string
 	passed    bool
 	forbidden bool
 }
 
-func (bs *Backups) watchOverwrites(ctx context.Context) {
-	for last := (overwrites{}); bs.Store != nil && !bs.BackupOnly && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
-		s := bs.Latest()
-		if e := s.Report.Etcd; e.Leader != 0 && e.Leader != e.MemberID {
-			last = overwrites{}
-			bs.Notice(node.Overwrites, nil)
-		}
-		if !s.Report.Keeper || !s.Observation.Ledger.Charter.Known() {
-			continue
-		}
-		occasion := s.Report.LastError
-		if b := s.Report.Backup; b != nil {
-			occasion += b.Key
-		}
-		if age := time.Since(last.at); age < overwriteSoon || age < overwriteEvery && last.passed && occasion == last.occasion {
-			continue
-		}
-		err := bs.tryOverwrite(ctx, last)
-		switch last.at, last.occasion, last.passed = time.Now(), occasion, err == nil; {
-		case err == nil:
-			last.forbidden = false
-			bs.Notice(node.Overwrites, nil)
-		case errors.Is(err, store.ErrNoOverwrite): // others report a failing store
-			last.forbidden = true
-			bs.Notice(node.Overwrites, fmt.Errorf("%s%w", control.ForbidsOverwrites, err))
-		}
+func overwriteJob(n *node.Node, st *store.Store) node.Job {
+	return node.Job{
+		Name:      "testing that the store allows overwrites",
+		While:     noOtherLeads,
+		Pause:     500 * time.Millisecond,
+		New:       func() node.Task { return &overwriteTask{node: n, st: st} },
+		Otherwise: func(context.Context, *node.Snapshot) { n.Notice(node.Overwrites, nil) },
+		LogOnly:   true, // a refusal has its own notice, and others report a failing store
 	}
 }
 
-// tryOverwrite takes one request while the result stays the same.
-func (bs *Backups) tryOverwrite(ctx context.Context, last overwrites) error {
-	if !last.passed { // the object may be absent, or older than the retention period
+// noOtherLeads also holds without a leader, so the notice stands until another agent repeats the test.
+func noOtherLeads(s *node.Snapshot) bool {
+	e := s.Report.Etcd
+	return e.Leader == 0 || e.Leader == e.MemberID
+}
+
+func (t *overwriteTask) Run(ctx context.Context, s *node.Snapshot) error {
+	if !s.Report.Keeper || !s.Observation.Ledger.Charter.Known() {
+		return node.ErrNotDue
+	}
+	occasion := s.Report.LastError
+	if b := s.Report.Backup; b != nil {
+		occasion += b.Key
+	}
+	pause := overwriteSoon
+	if t.passed && occasion == t.occasion {
+		pause = overwriteEvery
+	}
+	if time.Since(t.at) < pause {
+		return node.ErrNotDue
+	}
+	err := t.try(ctx)
+	t.at, t.occasion, t.passed = time.Now(), occasion, err == nil
+	switch {
+	case err == nil:
+		t.forbidden = false
+		t.node.Notice(node.Overwrites, nil)
+	case errors.Is(err, store.ErrNoOverwrite):
+		t.forbidden = true
+		t.node.Notice(node.Overwrites, fmt.Errorf("%s%w", control.ForbidsOverwrites, err))
+	default:
+		return err
+	}
+	return nil
+}
+
+// try takes one request while the result stays the same.
+func (t *overwriteTask) try(ctx context.Context) error {
+	if !t.passed { // the object may be absent, or older than the retention period
 		// A known refusal is not examined again, because that leaves an object that cannot be deleted.
-		if err := bs.Store.Put(ctx, overwriteKey, []byte(bs.Name)); err != nil && (last.forbidden || !store.IsRefusal(err)) {
+		if err := t.st.Put(ctx, overwriteKey, []byte(t.node.Name)); err != nil && (t.forbidden || !store.IsRefusal(err)) {
 			return err
 		}
 	}
-	err := bs.Store.ProbeOverwrite(ctx, overwriteKey)
+	err := t.st.ProbeOverwrite(ctx, overwriteKey)
 	if err != nil && !store.IsRefusal(err) && clock.Sleep(ctx, 2*time.Second) == nil { // some stores take one write to a key each second
-		return bs.Store.ProbeOverwrite(ctx, overwriteKey)
+		return t.st.ProbeOverwrite(ctx, overwriteKey)
 	}
 	return err
 }

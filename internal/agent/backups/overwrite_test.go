@@ -48,7 +48,7 @@ func TestStoreForbidsOverwrites(t *testing.T) {
 		r := cluster.Report{Name: "a", Keeper: true, Members: []cluster.Member{{ID: 1, Name: "a"}},
 			Etcd: cluster.EtcdState{Running: true, Healthy: true, MemberID: 1, Leader: 1}}
 		bs.Publish(&node.Snapshot{Report: r, Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 1})}}})
-		go bs.watchOverwrites(t.Context())
+		go bs.RunJobs(t.Context(), overwriteJob(bs.Node, st))
 		for _, phase := range []struct {
 			name         string
 			onNew, onOld error

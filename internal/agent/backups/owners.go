@@ -116,7 +116,7 @@ func (bs *Backups) isInWAL(ctx context.Context, f cluster.Fingerprint, e cluster
 
 // findCauses reports again, as lost data, those open losses of 0.3.0 that were.
 func (bs *Backups) findCauses(ctx context.Context, epoch cluster.Epoch) error {
-	for _, l := range cluster.OpenLosses(bs.knownLosses()) {
+	for _, l := range cluster.OpenLosses(bs.Losses()) {
 		if !l.ByOwner || l.Cause != "" {
 			continue
 		}

@@ -89,50 +89,50 @@ func (p *places) keepOnly(known []cluster.Backup) {
 
 // hearPlaces takes in where the others have found the newest snapshot. If none tells, one from before
 // this agent's change of store is taken to be in the former store. Called with mu held.
-func (bs *Backups) hearPlaces(reports []cluster.Report) {
-	b := bs.newest
+func (c *catalog) hearPlaces(reports []cluster.Report) {
+	b := c.newest
 	if b == nil {
 		return
 	}
 	for _, r := range reports {
 		if r.Backup != nil && r.Backup.Key == b.Key {
-			bs.places.add(b.Key, r.StoreUse.BackupIn...)
+			c.places.add(b.Key, r.StoreUse.BackupIn...)
 		}
 	}
-	if len(bs.places.of(b.Key)) == 0 && b.At.Before(bs.Since) && bs.Contents != nil {
-		bs.places.add(b.Key, bs.Contents.FormerStore())
+	if len(c.places.of(b.Key)) == 0 && b.At.Before(c.Since) && c.Contents != nil {
+		c.places.add(b.Key, c.Contents.FormerStore())
 	}
 }
 
 // placeListed notes that this agent's store has listed these snapshots. Called with mu held.
-func (bs *Backups) placeListed(all []cluster.Backup) {
+func (c *catalog) placeListed(all []cluster.Backup) {
 	for _, b := range all {
-		bs.places.add(b.Key, bs.places.own)
+		c.places.add(b.Key, c.places.own)
 	}
 }
 
 // forgetPlaces keeps those of the catalog and of the newest snapshot.
-func (bs *Backups) forgetPlaces() {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	if bs.newest != nil {
-		bs.places.keepOnly(append(slices.Clone(bs.listed), *bs.newest))
+func (c *catalog) forgetPlaces() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.newest != nil {
+		c.places.keepOnly(append(slices.Clone(c.listed), *c.newest))
 	}
 }
 
 // storeOf returns the name of a node's store, or "" if it does not tell.
-func (bs *Backups) storeOf(node string) string {
-	for _, r := range bs.Latest().Observation.Reports {
-		if r.Name == node && node != bs.Name {
+func (c *catalog) storeOf(node string) string {
+	for _, r := range c.Latest().Observation.Reports {
+		if r.Name == node && node != c.Name {
 			return r.StoreUse.Name
 		}
 	}
-	return bs.places.own
+	return c.places.own
 }
 
 // inOtherStores names the nodes whose snapshots would not reach this agent's store.
-func (bs *Backups) inOtherStores(reports []cluster.Report) (names []string) {
-	own := bs.places.use(nil)
+func (c *catalog) inOtherStores(reports []cluster.Report) (names []string) {
+	own := c.places.use(nil)
 	for _, r := range reports {
 		if own.Differs(r.StoreUse) {
 			names = append(names, r.Name)
@@ -143,28 +143,28 @@ func (bs *Backups) inOtherStores(reports []cluster.Report) (names []string) {
 
 // watchPlaces looks for the newest snapshot in this agent's store, if it is only known under other
 // names. While all agents name their store alike, it makes no request.
-func (bs *Backups) watchPlaces(ctx context.Context) {
+func (c *catalog) watchPlaces(ctx context.Context) {
 	var key string
 	var misses int
 	var missedAt time.Time
-	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, placeEvery) {
-		b := bs.Newest()
+	for ; c.Store != nil && ctx.Err() == nil; clock.Pause(ctx, placeEvery) {
+		b := c.newestKnown()
 		if b != nil && b.Key != key {
 			key, misses = b.Key, 0
-			bs.forgetPlaces()
+			c.forgetPlaces()
 		}
 		isKnownMissing := misses >= placeMisses && time.Since(missedAt) < placeAgain
-		if !bs.places.isElsewhere(key) || isKnownMissing {
+		if !c.places.isElsewhere(key) || isKnownMissing {
 			continue
 		}
-		switch _, err := bs.Store.Size(ctx, key); {
+		switch _, err := c.Store.Size(ctx, key); {
 		case err == nil:
-			bs.places.add(key, bs.places.own)
+			c.places.add(key, c.places.own)
 		case errors.Is(err, store.ErrNotFound):
 			misses, missedAt = misses+1, time.Now()
-			if misses >= placeMisses && bs.places.isElsewhere(key) {
-				bs.places.noteOthers(bs.withoutCopy(bs.places.of(key)))
-				bs.Wake()
+			if misses >= placeMisses && c.places.isElsewhere(key) {
+				c.places.noteOthers(c.withoutCopy(c.places.of(key)))
+				c.Wake()
 			}
 		default: // the ledger's reader reports a failing store
 			clock.Pause(ctx, placeRetry)
@@ -173,6 +173,6 @@ func (bs *Backups) watchPlaces(ctx context.Context) {
 }
 
 // withoutCopy leaves out the second store. An agent uses that as its store after a takeover, which status reports as such.
-func (bs *Backups) withoutCopy(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return bs.Copy != nil && name == bs.Copy.String() })
+func (c *catalog) withoutCopy(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.Copy != nil && name == c.Copy.String() })
 }

@@ -59,7 +59,7 @@ func TestWhereASnapshotIs(t *testing.T) {
 			bs.SetRetention(plan.Retention{Last: 3})
 			o := plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 1})}, Reports: []cluster.Report{{Name: "b", Backup: &b, StoreUse: row.b}}}
 			bs.Observe(o)
-			go bs.watchPlaces(t.Context())
+			go bs.catalog.watchPlaces(t.Context())
 			time.Sleep(5 * time.Second) // of the bubble's clock
 			bs.SetCatalog(t.Context(), nil)
 			var r cluster.Report

@@ -66,7 +66,7 @@ type proofs struct {
 	failures int
 	failure  error
 
-	markAgain, rereadAgain retry // of watchProofs alone
+	markAgain, rereadAgain node.Backoff // of watchProofs alone
 
 	results, rereads   *prometheus.CounterVec
 	revision, duration prometheus.Gauge
@@ -222,8 +222,8 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 		bs.noteProven()
 		o := bs.Latest().Observation
 		p := bs.proofs.schedule(tried)
-		p.Every, p.Began, p.Newest = bs.ProveEvery, bs.Since, bs.newestBackup(o)
-		if due, _ := plan.ProvesBackup(o, p); due && !bs.storeLags() { // what it lacks for now would count as damage
+		p.Every, p.Began, p.Newest = bs.ProveEvery, bs.Since, bs.catalog.newestBackup(o)
+		if due, _ := plan.ProvesBackup(o, p); due && !bs.stores.storeLags() { // what it lacks for now would count as damage
 			tried = p.Newest.Epoch
 			bs.proofs.begin(time.Now())
 			bs.proveNow(ctx)
@@ -259,7 +259,7 @@ func (bs *Backups) proveNow(ctx context.Context) {
 		bs.Log.Warn("the restore test did not complete", "error", err)
 	case errors.Is(err, backup.ErrDamaged):
 		newest := ""
-		if b := bs.newestBackup(bs.Latest().Observation); b != nil {
+		if b := bs.catalog.newestBackup(bs.Latest().Observation); b != nil {
 			newest = b.Key
 		}
 		bs.proofs.spoil(newest)
@@ -297,7 +297,7 @@ func overdue(ctx context.Context, err error) error {
 
 // writesBehind is how many revisions the newest backup is behind one.
 func (bs *Backups) writesBehind(revision int64) int64 {
-	if b := bs.newestBackup(bs.Latest().Observation); b != nil {
+	if b := bs.catalog.newestBackup(bs.Latest().Observation); b != nil {
 		return revision - b.Revision
 	}
 	return revision
@@ -345,8 +345,8 @@ func (bs *Backups) prove(ctx context.Context, c *etcd.Client) (proof backup.Proo
 func (bs *Backups) startAnew(ctx context.Context, why error) {
 	bs.Log.Error("restore test failed: the stored backups are damaged; taking a new full snapshot", "error", why)
 	b, err := bs.Backup(ctx, control.BackupRequest{})
-	if bs.shipping != nil { // the old chain goes on until then: it may reach farther than what is damaged
-		bs.shipping.Restart("a proof has failed: "+why.Error(), b.Index)
+	if bs.stores.shipping != nil { // the old chain goes on until then: it may reach farther than what is damaged
+		bs.stores.shipping.Restart("a proof has failed: "+why.Error(), b.Index)
 	}
 	if err != nil {
 		bs.Log.Warn("backup failed", "error", err)
@@ -375,7 +375,7 @@ func (bs *Backups) reread(ctx context.Context) {
 		return
 	}
 	bs.JobResult(rereadJob, err)
-	bs.proofs.rereadAgain.note(err, bs.ProveEvery)
+	bs.proofs.rereadAgain.Note(err, retryWithin(bs.ProveEvery))
 	switch {
 	case err != nil:
 		bs.proofs.rereads.WithLabelValues("failed").Inc()

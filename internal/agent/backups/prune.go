@@ -4,12 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -23,7 +23,6 @@ const (
 // pruned is when a store was last rid of what is not wanted there any more, and what
 // was stored then.
 type pruned struct {
-	mu   sync.Mutex
 	at   time.Time
 	mark string
 
@@ -32,8 +31,6 @@ type pruned struct {
 
 // due says that it is to be done now, and notes that it is.
 func (l *pruned) due(mark string, now time.Time) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	if mark == l.mark || now.Sub(l.at) < logPruneGap {
 		return false
 	}
@@ -43,22 +40,15 @@ func (l *pruned) due(mark string, now time.Time) bool {
 
 // makeDue ends the pauses of due and sweep.
 func (l *pruned) makeDue() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.at, l.mark, l.swept = time.Time{}, "", time.Time{}
 }
 
 // sweep deletes, now and then, the objects that no manifest speaks of.
 func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) error {
-	l.mu.Lock()
-	due := time.Since(l.swept) >= sweepGap
-	if due {
-		l.swept = time.Now()
-	}
-	l.mu.Unlock()
-	if !due {
+	if time.Since(l.swept) < sweepGap {
 		return nil
 	}
+	l.swept = time.Now()
 	gone, err := backup.Sweep(ctx, st)
 	if len(gone) > 0 {
 		log.Info("deleted the remains of unfinished backups", "objects", gone)
@@ -67,60 +57,50 @@ func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) e
 }
 
 // survey lists a store anew: a snapshot that has vanished must not take the place of one that is still there.
-func (bs *Backups) survey(ctx context.Context, u *upkeep, policy plan.Retention) (*retention.Survey, error) {
-	stored, err := archive.New(u.st, bs.Cluster, bs.Seal, nil)
+func (u *upkeep) survey(ctx context.Context, policy plan.Retention) (*retention.Survey, error) {
+	stored, err := archive.New(u.st, u.Cluster, u.Seal, nil)
 	if err != nil {
 		return nil, err
 	}
 	var all []cluster.Backup
 	var problems []backup.Problem
-	if have, _ := bs.catalog(); u == bs.copyUpkeep {
+	if have, _ := u.catalog.snapshots(); u.isSecond() {
 		all, problems, err = backup.List(ctx, stored.Sealed, have...)
 	} else {
-		all, problems, err = bs.relist(ctx)
+		all, problems, err = u.catalog.relist(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	u.settled.Store(true)
-	return bs.surveyOf(ctx, retention.NewSurvey(stored, policy, all, problems, bs.tested(), bs.knownLosses()), &u.pruned)
+	if !u.isSecond() {
+		u.catalog.setSettled(true)
+	}
+	return u.surveyOf(ctx, retention.NewSurvey(stored, policy, all, problems, u.proofs.tested(u.Latest(), u.ProveEvery), u.Losses()), &u.pruned)
 }
 
 // surveyOf completes a survey. Without a window it adds the log only now and then, and only if that has grown.
-func (bs *Backups) surveyOf(ctx context.Context, s *retention.Survey, last *pruned) (*retention.Survey, error) {
-	if s.Policy.Window > 0 || bs.Deltas && last.due(bs.loggedMark(bs.Latest()), time.Now()) {
+func (u *upkeep) surveyOf(ctx context.Context, s *retention.Survey, last *pruned) (*retention.Survey, error) {
+	if s.Policy.Window > 0 || u.Deltas && last.due(u.stores.loggedMark(u.Latest()), time.Now()) {
 		return s, s.ListLog(ctx)
 	}
 	return s, nil
 }
 
-// OwnRetention returns this node's retention rules.
-func (bs *Backups) OwnRetention() plan.Retention {
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	return bs.retention
-}
-
-// agreedRetention returns the rules to delete by.
-func (bs *Backups) agreedRetention() plan.Retention {
-	return plan.AgreedRetention(bs.Latest().Observation, bs.OwnRetention())
-}
-
 // tested returns the restore-tested snapshots. Without restore tests they keep no log, because the
 // last one would keep all of it.
-func (bs *Backups) tested() retention.Tested {
-	if bs.ProveEvery <= 0 {
-		return retention.Tested{WithoutLog: bs.proven(bs.Latest())}
+func (p *proofs) tested(s *node.Snapshot, interval time.Duration) retention.Tested {
+	if interval <= 0 {
+		return retention.Tested{WithoutLog: p.provenAnywhere(s)}
 	}
-	return retention.Tested{WithLog: bs.proven(bs.Latest())}
+	return retention.Tested{WithLog: p.provenAnywhere(s)}
 }
 
-// proven are the backups that some node has restored and found good: they stay.
-func (bs *Backups) proven(s *node.Snapshot) (keys []string) {
+// provenAnywhere returns the keys that any node has restore-tested. Retention keeps them.
+func (p *proofs) provenAnywhere(s *node.Snapshot) (keys []string) {
 	for _, r := range s.Observation.Reports {
 		keys = append(keys, r.Proven)
 	}
-	return append(keys, bs.proofs.provenKey())
+	return append(keys, p.provenKey())
 }
 
 // unpruned is plan.Unpruned for this leader's report. It logs a new reason once.
@@ -129,12 +109,32 @@ func (bs *Backups) unpruned() string {
 		return ""
 	}
 	s := bs.Latest()
-	catalog, retention := bs.catalog()
-	why := plan.Unpruned(catalog, retention, bs.ProveEvery, bs.proven(s)...)
+	catalog, retention := bs.catalog.snapshots()
+	why := plan.Unpruned(catalog, retention, bs.ProveEvery, bs.proofs.provenAnywhere(s)...)
 	if why != "" && why != s.Report.Unpruned {
 		bs.Log.Warn(why)
 	}
 	return why
+}
+
+// extinct is what retention deletes from the copy. It omits the snapshots and whole chains that the
+// first store still has, because they would be copied again.
+func (u *upkeep) extinct(ctx context.Context, s *retention.Survey) retention.Deletion {
+	have, _ := u.catalog.snapshots()
+	for _, b := range have {
+		if b.Name == "" { // a named one stays anyway, and must not hold the log
+			s.Pinned = append(s.Pinned, b.Key)
+		}
+	}
+	d := s.Decide(ctx)
+	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool {
+		if !l.Whole {
+			return false
+		}
+		held, err := chain.Holds(ctx, u.Store, l.Key(l.Last()))
+		return held || err != nil
+	})
+	return d
 }
 
 // less is all without those that are gone.

@@ -79,7 +79,7 @@ func TestPruneLog(t *testing.T) {
 	var last pruned
 	left := func() string {
 		t.Helper()
-		found, err := a.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil, a.tested(), nil), &last)
+		found, err := a.storeUpkeep.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil, a.proofs.tested(a.Latest(), a.ProveEvery), nil), &last)
 		if err == nil {
 			err = found.Delete(t.Context(), retention.Deletion{Log: found.Decide(t.Context()).Log}, func(int) {})
 		}
@@ -128,7 +128,7 @@ func TestProvenIsRemembered(t *testing.T) {
 	}
 	var next proofs
 	next.recall(file)
-	if keys := a.proven(&node.Snapshot{}); !slices.Contains(keys, "backups/2") || next.provenKey() != "backups/2" {
+	if keys := a.proofs.provenAnywhere(&node.Snapshot{}); !slices.Contains(keys, "backups/2") || next.provenKey() != "backups/2" {
 		t.Errorf("b is down, and known are %v; after a restart %q", keys, next.provenKey())
 	}
 }

@@ -1,7 +1,6 @@
 package backups
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -9,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -25,12 +24,16 @@ const (
 	leaderSettles = 2 * time.Second
 	// withdrawLimit is how long a deletion waits for the ranges that will remain.
 	withdrawLimit = 10 * time.Second
-
-	rangesJob = "finding what can be restored"
 )
 
 // logReach is what can be restored, as the leader's agent last listed it.
 type logReach struct {
+	*node.Node
+	*Parts
+	stores  *stores
+	catalog *catalog
+	gaps    *logGaps
+
 	stale atomic.Bool // something has been deleted since
 
 	mu      sync.Mutex // guards what follows
@@ -51,59 +54,15 @@ type storeState struct {
 }
 
 // storeNow returns the state of the store and the end of its log, according to the reports.
-func (bs *Backups) storeNow() (s storeState, end cluster.LogEnd) {
-	if r := bs.LogReport(); r != nil {
-		end = r.End
+func (r *logReach) storeNow() (s storeState, end cluster.LogEnd) {
+	if log := r.stores.logReport(); log != nil {
+		end = log.End
 	}
-	s = storeState{epoch: bs.Latest().Observation.Ledger.Charter.Value().Epoch, chain: end.Chain, lacks: bs.lacks() != "", lags: bs.storeLags()}
-	if b := bs.Newest(); b != nil {
+	s = storeState{epoch: r.Latest().Observation.Ledger.Charter.Value().Epoch, chain: end.Chain, lacks: r.Contents.Lacks() != "", lags: r.stores.storeLags()}
+	if b := r.catalog.newestKnown(); b != nil {
 		s.snapshot, s.continued = b.Key, end.Number > 0 && end.Index > b.Index && end.Index >= b.Entries.Last
 	}
 	return s, end
-}
-
-// watchRanges keeps the ranges current while this node leads.
-func (bs *Backups) watchRanges(ctx context.Context) {
-	notLeading, retry := time.Now(), time.Duration(0)
-	var notBefore, retryAt time.Time
-	for ; bs.Store != nil && ctx.Err() == nil; clock.Pause(ctx, 500*time.Millisecond) {
-		s := bs.Latest()
-		if !s.Report.Keeper && !listsForLeader(s.Observation) {
-			notLeading, notBefore, retry = time.Now(), time.Time{}, 0
-			bs.reach.forget()
-			continue
-		}
-		began := time.Now()
-		due := bs.reach.due(bs.storeNow()) || retry > 0 && began.After(retryAt)
-		if !due || began.Before(notBefore) || s.Report.Keeper && !bs.settled(began.Sub(notLeading)) {
-			continue
-		}
-		found, err := bs.findRanges(ctx)
-		bs.JobResult(rangesJob, err)
-		bs.journalGaps(ctx, found.Gaps...)
-		notBefore = time.Now().Add(min(rangesRest*time.Since(began), 10*rangesRetry))
-		if cmp.Or(err, found.Unread) == nil {
-			retry = 0
-			continue
-		}
-		retry = min(max(2*retry, rangesRetry), rangesEvery)
-		if retryAt = time.Now().Add(retry); err != nil {
-			notBefore = time.Now().Add(rangesRetry)
-		}
-	}
-}
-
-// listsForLeader reports that an agent with --backup-only finds the ranges although its etcd does not serve.
-// That is when the owner needs them, and no other agent reports them.
-func listsForLeader(o plan.Observation) bool {
-	return o.Settings.BackupOnly && o.Disk.Stamp != nil && !o.Etcd.Value().Healthy &&
-		!slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return r.Keeper })
-}
-
-// settled reports that a listing would delay neither a new leader's checks of the store nor its first segment.
-func (bs *Backups) settled(led time.Duration) bool {
-	waiting, _ := bs.Unshipped()
-	return bs.Contents.Compared() && (led >= rangesRetry || led >= leaderSettles && waiting < leaderSettles)
 }
 
 func (r *logReach) due(now storeState, end cluster.LogEnd) bool {
@@ -122,16 +81,16 @@ func (r *logReach) forget() {
 	r.version++
 }
 
-// findRanges lists the store. It keeps the result, unless a deletion has begun meanwhile.
-func (bs *Backups) findRanges(ctx context.Context) (archive.Ranges, error) {
-	r, began := &bs.reach, time.Now()
-	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
+// find lists the store. It keeps the result, unless a deletion has begun meanwhile.
+func (r *logReach) find(ctx context.Context) (archive.Ranges, error) {
+	began := time.Now()
+	st, err := archive.New(r.Store, r.Cluster, r.Seal, nil)
 	if err != nil {
 		return archive.Ranges{}, err
 	}
 	r.stale.Store(false)
-	state, end := bs.storeNow()
-	known, _ := bs.catalog()
+	state, end := r.storeNow()
+	known, _ := r.catalog.snapshots()
 	r.mu.Lock()
 	version, doomed := r.version, slices.Collect(maps.Values(r.doomed))
 	r.mu.Unlock()
@@ -145,14 +104,13 @@ func (bs *Backups) findRanges(ctx context.Context) (archive.Ranges, error) {
 		return archive.Ranges{}, err
 	}
 	r.ranges, r.at, r.of = found.Expecting(end), began, state
-	bs.Wake()
+	r.Wake()
 	return found, nil
 }
 
 // withdraw stops status from promising what is about to be deleted from the store. goes is true of a
 // snapshot if it, or the log right after it, will be deleted. Call done when the deletion has ended, or failed.
-func (bs *Backups) withdraw(ctx context.Context, goes func(cluster.Backup) bool) (done func()) {
-	r := &bs.reach
+func (r *logReach) withdraw(ctx context.Context, goes func(cluster.Backup) bool) (done func()) {
 	r.mu.Lock()
 	r.version++
 	version := r.version
@@ -164,7 +122,7 @@ func (bs *Backups) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 	r.mu.Unlock()
 	if shortens {
 		limited, cancel := context.WithTimeout(ctx, withdrawLimit)
-		_, _ = bs.findRanges(limited) // watchRanges tries again, and reports a failure
+		_, _ = r.find(limited) // the job tries again, and reports a failure
 		cancel()
 	}
 	r.mu.Lock()
@@ -173,8 +131,8 @@ func (bs *Backups) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 	if r.ranges = rest; unknown {
 		r.ranges, r.at = archive.Ranges{}, time.Time{}
 	}
-	bs.Wake()
-	bs.Spread()
+	r.Wake()
+	r.Spread()
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -185,14 +143,13 @@ func (bs *Backups) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 	}
 }
 
-// reportRanges adds the gaps that this node knows, and on the leader the ranges.
-func (bs *Backups) reportRanges(o plan.Observation, report *cluster.Report) {
-	report.Gaps = bs.gaps.ofShipper()
+// report adds the gaps that this node knows, and on the leader the ranges.
+func (r *logReach) report(o plan.Observation, report *cluster.Report) {
+	report.Gaps = r.gaps.ofShipper()
 	if !report.Keeper && !listsForLeader(o) {
 		return
 	}
-	now, end := bs.storeNow()
-	r := &bs.reach
+	now, end := r.storeNow()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.at.IsZero() || now.epoch != r.of.epoch || now.lacks && !r.of.lacks {

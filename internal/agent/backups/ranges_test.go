@@ -30,7 +30,7 @@ func leadsFixture(t *testing.T, dir string) *Backups {
 // promised is the oldest revision in the report, or 0.
 func (bs *Backups) promised() int64 {
 	r := bs.Latest().Report
-	if bs.reportRanges(bs.Latest().Observation, &r); r.Restorable == nil {
+	if bs.reach.report(bs.Latest().Observation, &r); r.Restorable == nil {
 		return 0
 	}
 	return r.Restorable.Ranges[0].FirstRevision
@@ -40,7 +40,7 @@ func TestRangesAreListedRarely(t *testing.T) {
 	dir, _ := storefixture.Write(t, "3.6.0", true, nil)
 	synctest.Test(t, func(t *testing.T) {
 		bs := leadsFixture(t, dir)
-		go bs.watchRanges(t.Context())
+		go bs.RunJobs(t.Context(), rangesJob(bs.reach))
 		step := func(story string, d time.Duration, lists, shows bool) {
 			before := bs.Store.Requests()
 			time.Sleep(d)
@@ -66,13 +66,13 @@ func TestNothingIsPromisedWhileItIsDeleted(t *testing.T) {
 	dir, _ := storefixture.Write(t, "3.6.0", true, nil)
 	bs := leadsFixture(t, dir)
 	list := func() int64 {
-		if _, err := bs.findRanges(t.Context()); err != nil {
+		if _, err := bs.reach.find(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		return bs.promised()
 	}
 	whole, older := list(), func(b cluster.Backup) bool { return b.Revision < 34 }
-	done := bs.withdraw(t.Context(), older)
+	done := bs.reach.withdraw(t.Context(), older)
 	if before, during := bs.promised(), list(); whole >= 20 || before < 34 || during != before {
 		t.Errorf("promised revision %d, then %d before the deletion and %d during it", whole, before, during)
 	}
@@ -81,7 +81,7 @@ func TestNothingIsPromisedWhileItIsDeleted(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if bs.withdraw(ended, older); bs.promised() != 0 {
+	if bs.reach.withdraw(ended, older); bs.promised() != 0 {
 		t.Errorf("promised revision %d without a listing", bs.promised())
 	}
 }
@@ -97,15 +97,15 @@ func TestShipperReportsItsGap(t *testing.T) {
 		}})
 		end := cluster.LogEnd{Epoch: 1, Chain: 1, Number: 7, At: time.Now()}
 		listed := cluster.GapAfter(end, "a listing shows it")
-		bs.noteGap(t.Context(), end)
-		bs.journalGaps(t.Context(), listed)
+		bs.gaps.noteShipped(t.Context(), end)
+		bs.gaps.journal(t.Context(), listed)
 		time.Sleep(time.Hour)
 		var r cluster.Report
-		if bs.reportRanges(bs.Latest().Observation, &r); tries.Load() != 2 || len(r.Gaps) != 1 || len(cluster.NewestGaps(r.Gaps, []cluster.LogGap{listed})) != 1 {
+		if bs.reach.report(bs.Latest().Observation, &r); tries.Load() != 2 || len(r.Gaps) != 1 || len(cluster.NewestGaps(r.Gaps, []cluster.LogGap{listed})) != 1 {
 			t.Errorf("%d attempts to journal %v", tries.Load(), r.Gaps)
 		}
 		time.Sleep(gapShownFor)
-		if bs.reportRanges(bs.Latest().Observation, &r); len(r.Gaps) > 0 {
+		if bs.reach.report(bs.Latest().Observation, &r); len(r.Gaps) > 0 {
 			t.Errorf("a day later: %v", r.Gaps)
 		}
 	})

@@ -58,6 +58,7 @@ func withRecording(t *testing.T, test func(*testing.T, recording)) {
 		second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
 		r.ok(errors.Join(err1, err2))
 		r.Backups = bare(t, node.Config{Cluster: "rig"}, Parts{Vault: node.Vault{Store: first}, Copy: second})
+		r.upkeepRunners = r.newUpkeepRunners()
 		r.leads()
 		r.snapshot(1)
 		r.keeps(7, storeLook)

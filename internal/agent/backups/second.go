@@ -5,10 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/mirror"
+	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -25,40 +29,52 @@ type Second interface {
 	LedgerLag() cluster.Lag
 }
 
-func (bs *Backups) copyDown() error {
-	if bs.Second == nil {
-		return nil
-	}
-	return bs.Second.CopyDown()
+// stores is how far the log reaches in each store, and which of them can be used. It is safe for concurrent use.
+type stores struct {
+	*node.Node
+	*Parts
+	shipping *shipping    // nil: the Raft log is not shipped; set by Backups.Open
+	pair     *mirror.Pair // nil: there is no second store
+
+	copyUnchecked atomic.Bool // see checkCopy
+	// copyHasAllChains says that this leader's last comparison of the logs has ended, and succeeded.
+	copyHasAllChains atomic.Bool
 }
 
-func (bs *Backups) copyUnready() error {
-	if bs.Second == nil {
+func (ss *stores) copyDown() error {
+	if ss.Second == nil {
 		return nil
 	}
-	if err := bs.Second.CopyUnready(); err != nil || !bs.histories.copyUnchecked.Load() {
+	return ss.Second.CopyDown()
+}
+
+func (ss *stores) copyUnready() error {
+	if ss.Second == nil {
+		return nil
+	}
+	if err := ss.Second.CopyUnready(); err != nil || !ss.copyUnchecked.Load() {
 		return err
 	}
 	return errCopyUnchecked
 }
 
 // newPair returns nil if there is no second store.
-func (bs *Backups) newPair() *mirror.Pair {
-	if bs.Copy == nil {
+func (ss *stores) newPair() *mirror.Pair {
+	if ss.Copy == nil {
 		return nil
 	}
 	return mirror.New(
-		mirror.Side{Store: bs.Store, Down: bs.Store.Down, Reported: func() cluster.Lag { first, _ := bs.reportedLags(); return first }},
-		mirror.Side{Store: store.Lenient{Store: bs.Copy}, Down: bs.copyUnready, Reported: func() cluster.Lag { _, second := bs.reportedLags(); return second }},
-		func(why string) { bs.RestartLog(why) })
+		mirror.Side{Store: ss.Store, Down: ss.Store.Down, Reported: func() cluster.Lag { first, _ := ss.reportedLags(); return first }},
+		mirror.Side{Store: store.Lenient{Store: ss.Copy}, Down: ss.copyUnready, Reported: func() cluster.Lag { _, second := ss.reportedLags(); return second }},
+		ss.restartLog)
 }
 
 // inFlight is how long a segment may be on its way to the other store without counting as lag.
 const inFlight = time.Second
 
 // reportedLags returns how far each store is behind, according to other nodes that ship.
-func (bs *Backups) reportedLags() (first, second cluster.Lag) {
-	for _, r := range bs.Latest().Observation.Reports {
+func (ss *stores) reportedLags() (first, second cluster.Lag) {
+	for _, r := range ss.Latest().Observation.Reports {
 		if r.Log != nil && r.Log.Shipping {
 			first, second = worse(first, r.Log.Store), worse(second, r.Log.Copy)
 		}
@@ -68,14 +84,14 @@ func (bs *Backups) reportedLags() (first, second cluster.Lag) {
 
 // unfed reports that the node that ships the log does not feed the copy. It runs an earlier release,
 // or has not been given the copy yet.
-func (bs *Backups) unfed() bool {
-	return slices.ContainsFunc(bs.Latest().Observation.Reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.Shipping && r.Copy == nil })
+func (ss *stores) unfed() bool {
+	return slices.ContainsFunc(ss.Latest().Observation.Reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.Shipping && r.Copy == nil })
 }
 
 // logLags is reportedLags with this node's own.
-func (bs *Backups) logLags() (first, second cluster.Lag) {
-	first, second = bs.reportedLags()
-	if own := bs.LogReport(); own != nil {
+func (ss *stores) logLags() (first, second cluster.Lag) {
+	first, second = ss.reportedLags()
+	if own := ss.logReport(); own != nil {
 		first, second = worse(first, own.Store), worse(second, own.Copy)
 	}
 	return first, second
@@ -86,11 +102,11 @@ func worse(a, b cluster.Lag) cluster.Lag {
 }
 
 // reportLags adds the stores' lags to this node's report, if it ships.
-func (bs *Backups) reportLags(r *cluster.LogReport) {
-	if bs.pair == nil || !r.Shipping {
+func (ss *stores) reportLags(r *cluster.LogReport) {
+	if ss.pair == nil || !r.Shipping {
 		return
 	}
-	r.Store, r.Copy = bs.pair.Lags()
+	r.Store, r.Copy = ss.pair.Lags()
 	for _, lag := range []*cluster.Lag{&r.Store, &r.Copy} {
 		if lag.Behind < inFlight {
 			lag.Behind = 0
@@ -99,103 +115,98 @@ func (bs *Backups) reportLags(r *cluster.LogReport) {
 }
 
 // followShipper tells the feeders where the log ends, while this node ships.
-func (bs *Backups) followShipper(ctx context.Context) {
+func (ss *stores) followShipper(ctx context.Context) {
 	for ; ctx.Err() == nil; clock.Pause(ctx, 250*time.Millisecond) {
 		var end cluster.LogEnd
-		if r := bs.shipping.Report(); r.Shipping {
+		if r := ss.shipping.Report(); r.Shipping {
 			end = r.End
 		}
-		bs.pair.Follow(end)
+		ss.pair.Follow(end)
 	}
 }
 
 // better returns the store that holds the newest backups and answers, and the context for requests to it.
-func (bs *Backups) better(ctx context.Context) (*store.Store, context.Context, context.CancelFunc) {
-	if bs.pair == nil {
-		return bs.Store, ctx, func() {}
+func (ss *stores) better(ctx context.Context) (*store.Store, context.Context, context.CancelFunc) {
+	if ss.pair == nil {
+		return ss.Store, ctx, func() {}
 	}
-	ctx, done, isCopy := bs.pair.Use(ctx)
+	ctx, done, isCopy := ss.pair.Use(ctx)
 	if isCopy {
-		return bs.Copy, ctx, done
+		return ss.Copy, ctx, done
 	}
-	return bs.Store, ctx, done
+	return ss.Store, ctx, done
 }
 
 // storeLags reports that the cluster's store is down, or lacks log that the copy has.
-func (bs *Backups) storeLags() bool { return bs.pair != nil && bs.pair.UsesCopy() }
+func (ss *stores) storeLags() bool { return ss.pair != nil && ss.pair.UsesCopy() }
 
 // storeFails reports that snapshots must go to the copy.
-func (bs *Backups) storeFails() bool {
-	if !bs.storeLags() {
+func (ss *stores) storeFails() bool {
+	if !ss.storeLags() {
 		return false
 	}
-	first, _ := bs.logLags()
-	return bs.Store.Down() != nil || first.Failing != ""
+	first, _ := ss.logLags()
+	return ss.Store.Down() != nil || first.Failing != ""
 }
 
 // Pull brings into the store what only the copy has of the epoch, and returns how many objects
 // that were; see backup.Pull. Without a copy it does nothing.
 func (bs *Backups) Pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
-	if bs.Copy == nil {
+	return bs.stores.pull(ctx, tail)
+}
+
+func (ss *stores) pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
+	if ss.Copy == nil {
 		return 0, nil
 	}
-	if err := bs.copyDown(); err != nil {
+	if err := ss.copyDown(); err != nil {
 		return 0, err
 	}
-	ctx, done := store.UntilDown(ctx, func() bool { return bs.copyDown() != nil })
+	ctx, done := store.UntilDown(ctx, func() bool { return ss.copyDown() != nil })
 	defer done()
-	if !bs.Latest().Observation.Etcd.Value().HasQuorum() {
+	if !ss.Latest().Observation.Etcd.Value().HasQuorum() {
 		ctx = reserve.ForRecovery(ctx)
 	}
-	n, err := backup.Pull(ctx, bs.Copy, bs.Sealed(), tail)
+	n, err := backup.Pull(ctx, ss.Copy, ss.Sealed(), tail)
 	if n > 0 {
-		bs.Log.Info("copied backups from the second store, which was ahead", "copy", bs.Copy.String(), "objects", n)
+		ss.Log.Info("copied backups from the second store, which was ahead", "copy", ss.Copy.String(), "objects", n)
 	}
 	if err != nil {
-		return n, fmt.Errorf("copying the newest backups from the second store: %w", cmp.Or(bs.copyDown(), err))
+		return n, fmt.Errorf("copying the newest backups from the second store: %w", cmp.Or(ss.copyDown(), err))
 	}
 	return n, nil
 }
 
-// The copy counts as late when it lacks a write or a ledger record for logLate, or a snapshot,
-// which may be large, for snapshotLate.
-const (
-	logLate      = 10 * time.Second
-	snapshotLate = 15 * time.Minute
-)
+// loggedMark changes whenever a segment of the log is new in the store.
+func (ss *stores) loggedMark(s *node.Snapshot) string {
+	end := ss.logEnd(s)
+	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
+}
 
-// CopyLag returns how far the copy is behind, and why it counts as late, or "". Only the leader's
-// agent knows all of it.
-func (bs *Backups) CopyLag() (lag cluster.Lag, late string) {
-	if !bs.Latest().Report.Keeper {
-		return lag, ""
-	}
-	_, log := bs.logLags()
-	snapshots, failures := bs.copying.lag()
-	var records cluster.Lag
-	if bs.Second != nil {
-		records = bs.Second.LedgerLag()
-	}
-	lag = worse(worse(log, records), snapshots)
-	if at := bs.copying.logAt.Load(); at != nil && bs.unfed() {
-		lag.Behind = max(lag.Behind, time.Since(*at))
-	}
-	behind := func(what string, l cluster.Lag) string {
-		text := fmt.Sprintf("it lacks %s from %s ago", what, l.Behind.Round(time.Second))
-		if l.Failing != "" {
-			text += ": " + l.Failing
+// logEnd is the farthest end of the stored log that any agent reports.
+func (ss *stores) logEnd(s *node.Snapshot) (end cluster.LogEnd) {
+	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
+		if r.Log != nil && end.Before(r.Log.End) {
+			end = r.Log.End
 		}
-		return text
 	}
-	switch down := bs.Latest().Observation.Copy.Failing; {
-	case down != "":
-		lag.Failing, late = down, down
-	case log.Behind >= logLate+bs.ShipDelay:
-		late = behind("writes", log)
-	case records.Behind >= logLate:
-		late = behind("ledger records", records)
-	case snapshots.Behind >= snapshotLate, failures > 1:
-		late = behind("backups", snapshots)
+	return end
+}
+
+// MendLog puts back, out of the copy, what the store has lost of the log behind a backup.
+func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool {
+	if bs.Copy == nil || bs.stores.copyDown() != nil {
+		return false
 	}
-	return lag, late
+	copied := src.Log
+	copied.Objects = bs.Copy
+	n, err := replay.Mend(reserve.ForRecovery(ctx), src, copied, b)
+	if err != nil {
+		bs.Log.Warn("could not search the second store for the missing log segments", "copy", bs.Copy.String(), "error", err)
+	}
+	if n > 0 {
+		bs.WarnOnce("could not reset the record of where the stored log starts", chain.ForgetStarts(ctx, bs.Store))
+		bs.Log.Warn("repaired the stored log from the second store", "copy", bs.Copy.String(), "segments", n, "why", why)
+	}
+	return n > 0
 }

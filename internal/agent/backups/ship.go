@@ -7,13 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/ship"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // unshippedFile says since when what the store lacks of the log waits.
@@ -30,15 +28,15 @@ const flushLimit = time.Second
 
 // ship ships until ctx ends.
 func (bs *Backups) ship(ctx context.Context) {
-	defer bs.shipping.member.close()
-	if bs.pair != nil {
-		bs.Go(ctx, bs.pair.Run, bs.followShipper)
+	defer bs.stores.shipping.member.close()
+	if bs.stores.pair != nil {
+		bs.Go(ctx, bs.stores.pair.Run, bs.stores.followShipper)
 	}
-	_ = bs.shipping.Run(ctx) // it ends with ctx alone
-	if bs.pair != nil {
+	_ = bs.stores.shipping.Run(ctx) // it ends with ctx alone
+	if bs.stores.pair != nil {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushLimit)
 		defer cancel()
-		bs.pair.Flush(last)
+		bs.stores.pair.Flush(last)
 	}
 }
 
@@ -54,12 +52,12 @@ func (bs *Backups) newShipping() (*shipping, error) {
 	member := &statusOf{dial: bs.Dial, url: bs.ClientURL()}
 	quiet := &quietStatus{walDir: bs.WALDir(), status: member.ask}
 	var st ship.Store = bs.Store
-	if bs.pair != nil {
-		st = bs.pair
+	if bs.stores.pair != nil {
+		st = bs.stores.pair
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: codec,
-		Status: bs.ofObservedData(quiet.ask), Gap: bs.noteGap, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: bs.ofObservedData(quiet.ask), Gap: bs.gaps.noteShipped, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of the oldest write that this agent knows is not in the store; 0 if there is none.",
 		func() float64 { return bs.unshippedSeconds(s.Unshipped(time.Now())) })
 	return &shipping{s, member}, nil
@@ -124,15 +122,17 @@ func (s *statusOf) close() {
 
 // Reconnect drops the shipper's connection, after a new etcd has been started.
 func (bs *Backups) Reconnect() {
-	if bs.shipping != nil {
-		bs.shipping.member.close()
+	if bs.stores.shipping != nil {
+		bs.stores.shipping.member.close()
 	}
 }
 
 // RestartLog starts a new chain of segments, on a snapshot that holds what etcd has applied so far.
-func (bs *Backups) RestartLog(why string) {
-	if bs.shipping != nil {
-		bs.shipping.Restart(why, bs.Latest().Observation.Etcd.Value().Applied)
+func (bs *Backups) RestartLog(why string) { bs.stores.restartLog(why) }
+
+func (ss *stores) restartLog(why string) {
+	if ss.shipping != nil {
+		ss.shipping.Restart(why, ss.Latest().Observation.Etcd.Value().Applied)
 	}
 }
 
@@ -141,11 +141,9 @@ func (bs *Backups) RestartLog(why string) {
 // sees for itself.
 func (bs *Backups) shipScene() ship.Scene {
 	o := bs.Latest().Observation
-	reports, losses := bs.Reports(), bs.knownLosses()
+	reports, losses := bs.Reports(), bs.Losses()
 	epoch, elsewhere := shipEpoch(o), o.Disk.State == cluster.DiskElsewhere
-	bs.mu.Lock()
-	defer bs.mu.Unlock()
-	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Reports: reports, Backup: bs.newest, Losses: losses,
+	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Reports: reports, Backup: bs.Newest(), Losses: losses,
 		Diverged: o.Ledger.Diverged || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Diverged != "" })}
 }
 
@@ -165,20 +163,24 @@ func shipEpoch(o plan.Observation) cluster.Epoch {
 
 // Unshipped is the metric quorate_backup_unshipped_seconds; false where the raft log
 // is not shipped.
-func (bs *Backups) Unshipped() (time.Duration, bool) {
-	if bs.shipping == nil {
+func (bs *Backups) Unshipped() (time.Duration, bool) { return bs.stores.unshipped() }
+
+func (ss *stores) unshipped() (time.Duration, bool) {
+	if ss.shipping == nil {
 		return 0, false
 	}
-	return bs.shipping.Unshipped(time.Now()), true
+	return ss.shipping.Unshipped(time.Now()), true
 }
 
 // LogReport is what the others are to know of our shipping.
-func (bs *Backups) LogReport() *cluster.LogReport {
-	if bs.shipping == nil {
+func (bs *Backups) LogReport() *cluster.LogReport { return bs.stores.logReport() }
+
+func (ss *stores) logReport() *cluster.LogReport {
+	if ss.shipping == nil {
 		return nil
 	}
-	r := bs.shipping.Report()
-	bs.reportLags(&r)
+	r := ss.shipping.Report()
+	ss.reportLags(&r)
 	return &r
 }
 
@@ -197,31 +199,4 @@ func (bs *Backups) canRefill(o plan.Observation) bool {
 	}
 	once, epoch := bs.Contents.Farthest(), o.Ledger.Charter.Value().Epoch
 	return once.Epoch < epoch || once.Epoch == epoch && once.Index <= o.Etcd.Value().Applied
-}
-
-// notedEvery is how often a signed note says how far the log in the store goes, while
-// it grows: what somebody deletes from its end then shows, even when no disk is left
-// that knows better.
-const notedEvery = 10 * time.Second
-
-// notedAgain is when the same is noted again: a former keeper's note may have come after.
-const notedAgain = 10 * time.Minute
-
-// watchEnd leaves these notes, while this node is the keeper.
-func (bs *Backups) watchEnd(ctx context.Context) {
-	if bs.shipping == nil || !bs.Seal.Signs() {
-		return
-	}
-	var noted cluster.LogEnd
-	var at time.Time
-	for clock.Sleep(ctx, notedEvery); ctx.Err() == nil; clock.Sleep(ctx, notedEvery) {
-		end := bs.LogReport().End
-		if !bs.Latest().Report.Keeper || end.Number == 0 || bs.storeLags() || end.Same(noted) && time.Since(at) < notedAgain {
-			continue
-		}
-		err := backup.NoteLog(ctx, bs.Sealed(), bs.Cluster, end)
-		if bs.JobResult("storing the signed record of the log's end", err); err == nil {
-			noted, at = end, time.Now()
-		}
-	}
 }

@@ -35,7 +35,7 @@ func TestLackWantsSnapshot(t *testing.T) {
 	} {
 		for _, shipper := range []*shipping{nil, {Shipper: ship.New(ship.Parts{})}} {
 			bs := bare(t, node.Config{Name: "a"}, Parts{})
-			bs.Contents, bs.shipping = lackingStore{bs.Contents, row.once}, shipper
+			bs.Contents, bs.stores.shipping = lackingStore{bs.Contents, row.once}, shipper
 			if got := bs.fullWanted(o); got != row.want {
 				t.Errorf("%s, with a shipper %v: a snapshot is wanted: %v", name, shipper != nil, got)
 			}

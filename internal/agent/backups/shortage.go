@@ -31,38 +31,38 @@ type spaceTerm struct {
 	freedAt    time.Time
 	kept       int64
 
-	look       backoff // between the runs during a shortage
+	look       node.Backoff // between the runs during a shortage
 	hasStopped bool
 	keptWhy    string // the planner's last reason for keeping the window
 }
 
 // followSpace is for a node that does not lead.
-func (bs *Backups) followSpace(ctx context.Context, u *upkeep) {
-	if time.Since(u.term.space.ledAt) < briefBreak {
-		bs.spaceFacts(ctx, u, bs.Latest())
+func (u *upkeep) followSpace(ctx context.Context) {
+	if time.Since(u.space.ledAt) < briefBreak {
+		u.spaceFacts(ctx, u.Latest())
 		return
 	}
-	u.term.space = spaceTerm{}
+	u.space = spaceTerm{}
 	u.refused.Store(nil)
 }
 
 // spaceFacts measures the store. It leaves out what only a survey tells.
-func (bs *Backups) spaceFacts(ctx context.Context, u *upkeep, now *node.Snapshot) plan.StoreSpace {
-	t, etcd := &u.term.space, now.Observation.Etcd.Value()
-	t.noteLog(isReportedFull(now, u.st), bs.logEnd(now), bs.Copy != nil)
+func (u *upkeep) spaceFacts(ctx context.Context, now *node.Snapshot) plan.StoreSpace {
+	t, etcd := &u.space, now.Observation.Etcd.Value()
+	t.noteLog(isReportedFull(now, u.st), u.stores.logEnd(now), u.Copy != nil)
 	s := plan.StoreSpace{
 		Log:         t.log,
 		Packs:       t.packs,
-		TestRefused: bs.proofs.isRefusedForReserve(),
+		TestRefused: u.proofs.isRefusedForReserve(),
 		Database:    etcd.DBSize,
 		Kept:        t.kept,
 		FreedAt:     t.freedAt,
-		Shortenings: slices.DeleteFunc(bs.shortenings.all(), func(s cluster.Shortening) bool { return s.Store != u.st.String() }),
+		Shortenings: slices.DeleteFunc(u.shortenings.all(), func(s cluster.Shortening) bool { return s.Store != u.st.String() }),
 	}
 	if refused := u.refused.Load(); refused != nil {
 		s.Snapshots = *refused
 	}
-	if newest := bs.Newest(); newest != nil {
+	if newest := u.catalog.newestKnown(); newest != nil {
 		s.Snapshot = newest.StoredSize
 	}
 	var measured plan.StoreRoom
@@ -78,7 +78,7 @@ func (bs *Backups) spaceFacts(ctx context.Context, u *upkeep, now *node.Snapshot
 
 	t.hasStopped = s.HasStopped()
 	if !s.IsShort() {
-		t.look, t.keptWhy = backoff{}, ""
+		t.look, t.keptWhy = node.Backoff{}, ""
 	}
 	return s
 }
@@ -122,7 +122,7 @@ func (u *upkeep) noteWrite(err error) {
 
 // stoppedNotice says why the window does not make room in a full store.
 func (u *upkeep) stoppedNotice() error {
-	t := &u.term.space
+	t := &u.space
 	if !t.hasStopped || t.keptWhy == "" {
 		return nil
 	}

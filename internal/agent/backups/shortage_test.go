@@ -29,6 +29,7 @@ const (
 // crowded is tenDays after its first pruning, in a store whose space is scarce.
 type crowded struct {
 	tenDays
+	task     *upkeepTask // the newest of the first store
 	isBucket bool
 	late     time.Duration // by which the store counts a deletion
 	lacks    int64         // bytes, if nothing had been deleted
@@ -54,6 +55,7 @@ func withCrowded(t *testing.T, isBucket bool, test func(*testing.T, *crowded)) {
 func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*testing.T, *crowded)) {
 	withTenDaysOf(t, snapshotBytes, func(t *testing.T, r tenDays) {
 		c := &crowded{tenDays: r, isBucket: isBucket}
+		c.forgetUpkeep()
 		r.Note(r.taken[40])
 		r.Shortened = func(_ context.Context, s cluster.Shortening) error {
 			c.mu.Lock()
@@ -78,6 +80,17 @@ func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*te
 		test(t, c)
 		r.Work.Wait()
 	})
+}
+
+// forgetUpkeep gives the first store a new runner, and forgets what was seen of its space.
+func (c *crowded) forgetUpkeep() {
+	job := upkeepJob(c.storeUpkeep)
+	newTask := job.New
+	job.New = func() node.Task {
+		c.task = newTask().(*upkeepTask)
+		return c.task
+	}
+	c.ofStore, c.task, c.storeUpkeep.space = c.NewRunner(job), &upkeepTask{}, spaceTerm{}
 }
 
 // measure notes the size of the backups.
@@ -113,8 +126,8 @@ func (c *crowded) tick() {
 		shipper.Log.End.Number, shipper.Log.Failing, shipper.Log.UnableKind.FullStore = 1, time.Now(), c.Store.String()
 	}
 	c.leads(shipper)
-	ran := c.storeUpkeep.term.ran
-	if c.keepUp(c.t.Context(), c.storeUpkeep); c.storeUpkeep.term.ran != ran {
+	ran := c.task.ran
+	if c.ofStore.Poll(c.t.Context()); c.task.ran != ran {
 		c.measure()
 	}
 	time.Sleep(10 * time.Second)
@@ -156,9 +169,9 @@ func (c *crowded) says(want string) {
 // restart has the agent forget all but its files.
 func (c *crowded) restart() {
 	c.Publish(&node.Snapshot{})
-	c.keepUp(c.t.Context(), c.storeUpkeep)
+	c.ofStore.Poll(c.t.Context())
 	c.Work.Wait()
-	c.storeUpkeep.term = upkeepTerm{}
+	c.forgetUpkeep()
 	c.shortenings = shortenings{}
 	c.shortenings.recall(c.Node)
 }
@@ -201,7 +214,7 @@ func TestWindowStaysIfItsSpaceWouldNotHelp(t *testing.T) {
 func TestWindowThinsSnapshotsFirst(t *testing.T) {
 	for _, isBucket := range []bool{false, true} {
 		withCrowdedOf(t, 1<<10, isBucket, func(t *testing.T, c *crowded) {
-			if all, _ := c.catalog(); len(all) != 31 {
+			if all, _ := c.catalog.snapshots(); len(all) != 31 {
 				t.Errorf("%d snapshots, want the named one and all of the window", len(all))
 			}
 			c.late = 16 * time.Minute
@@ -321,7 +334,7 @@ func TestFullCopyIsNotRefilled(t *testing.T) {
 		}
 		r.pass(time.Minute)
 		r.copyUpkeep.shortened.Store(nil) // as on a new leader
-		r.ok(r.copyOnce(t.Context(), true))
+		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.pass(time.Minute)
 		r.holds(r.Copy, oneDayLess)
 		r.holds(r.Store, wholeWindow)
@@ -337,7 +350,7 @@ func TestThinnedCopyIsNotRefilled(t *testing.T) {
 		}
 		r.pass(time.Minute)
 		r.copyUpkeep.shortened.Store(nil)
-		r.ok(r.copyOnce(t.Context(), true))
+		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.holds(r.Copy, wholeWindow)
 	})
 }
@@ -348,7 +361,7 @@ func TestWindowKeepsItsSizeOnEtcdsDisk(t *testing.T) {
 		total, hours int64
 	}{"a large store": {4 << 20, allHours - 24}, "one of less than a hundredth": {diskSize, allHours}} {
 		withCrowded(t, false, func(t *testing.T, c *crowded) {
-			c.storeUpkeep.term = upkeepTerm{}
+			c.forgetUpkeep()
 			c.storeUpkeep.room = func(context.Context) (reserve.Room, bool) {
 				return reserve.Room{Total: row.total, Reserved: 1, Free: row.total/6 - c.lack(0)}, true
 			}

@@ -118,6 +118,13 @@ func (bs *Backups) noteFailure(ctx context.Context, err error) {
 	bs.failures, bs.failure = bs.failures+1, err
 }
 
+// snapshotsFail reports that the last snapshot that this leader has ordered has failed.
+func (bs *Backups) snapshotsFail() bool {
+	bs.mu.Lock()
+	defer bs.mu.Unlock()
+	return bs.failures > 0
+}
+
 // whyFailing returns the last error once two snapshots in a row have failed, or one has met
 // etcd's reserve. leads is false once another node orders them.
 func (bs *Backups) whyFailing(leads bool) string {
@@ -171,7 +178,7 @@ func (bs *Backups) taker() string {
 
 // lastChoices are the nodes that take a snapshot only if no other can, the worst last.
 func (bs *Backups) lastChoices(o plan.Observation) []string {
-	unfit := append(bs.unfitTakers(o), bs.inOtherStores(o.Reports)...)
+	unfit := append(bs.unfitTakers(o), bs.catalog.inOtherStores(o.Reports)...)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	return slices.Concat(slices.DeleteFunc(unfit, func(name string) bool { return slices.Contains(bs.failed, name) }), bs.failed)
@@ -242,7 +249,7 @@ func backupEpoch(o plan.Observation) cluster.Epoch {
 
 func (bs *Backups) takeHere(ctx context.Context, meta backup.Meta) (cluster.Backup, error) {
 	take, st := bs.Take, bs.Sealed()
-	if bs.storeFails() {
+	if bs.stores.storeFails() {
 		bs.Log.Warn("the store fails, so this snapshot goes to the second store", "copy", bs.Copy.String())
 		take, st = bs.TakeToCopy, backup.Sealed(store.Lenient{Store: bs.Copy}, bs.Seal)
 	}

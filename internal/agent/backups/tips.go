@@ -31,7 +31,7 @@ func (bs *Backups) readFirstTips(ctx context.Context) {
 	if bs.Copy == nil {
 		bs.histories.tipsTried.Add(1)
 	} else {
-		bs.histories.copyUnchecked.Store(true)
+		bs.stores.copyUnchecked.Store(true)
 		bs.Go(ctx, func(ctx context.Context) { bs.checkCopy(ctx, o) })
 	}
 	bs.readFirstTip(ctx, bs.Store, o)
@@ -131,11 +131,7 @@ func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observ
 		bs.Contents.HearStored(cluster.Stored{Epoch: h.Epoch, History: tip.History, Index: h.Last, Term: h.LastTerm, Logged: true})
 	}
 	if b := tip.Snapshot; b.Key != "" && isOurs {
-		bs.mu.Lock()
-		defer bs.mu.Unlock()
-		if bs.newest == nil || b.History > bs.newest.History {
-			bs.newest = &b
-		}
+		bs.catalog.hearTip(b)
 	}
 	return nil
 }
@@ -146,7 +142,7 @@ var errCopyUnchecked = errors.New("the second store has not been compared with t
 // the cluster has left behind. So it may if this disk is behind, because other members may have
 // started without it. They are reported before this node adds to the copy.
 func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
-	defer bs.histories.copyUnchecked.Store(false)
+	defer bs.stores.copyUnchecked.Store(false)
 	inTime := bs.readFirstTip(ctx, bs.Copy, first)
 	if far := bs.Contents.Farthest(); inTime && (far.Epoch != first.Disk.Epoch() || far.Index <= first.Disk.Index) {
 		return
@@ -156,7 +152,7 @@ func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
 		switch {
 		case o.Disk.Epoch() != first.Disk.Epoch():
 			return
-		case !o.Etcd.Value().Healthy || bs.copyDown() != nil:
+		case !o.Etcd.Value().Healthy || bs.stores.copyDown() != nil:
 		case bs.compareCopy(ctx, o, inTime) == nil:
 			return
 		default:

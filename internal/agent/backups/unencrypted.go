@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/plaintext"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // unencryptedLook is how often the store is asked whether they have been deleted.
@@ -23,43 +22,51 @@ type unencrypted struct {
 	at     time.Time
 }
 
-// watchUnencrypted has the leader's agent show the backups from before it had a recipient.
-func (bs *Backups) watchUnencrypted(ctx context.Context) {
-	if bs.Store == nil || !bs.Seal.Encrypts() {
-		return
+// unencryptedTask shows the backups from before the agents had a recipient.
+type unencryptedTask struct {
+	stores  *stores
+	catalog *catalog
+	reach   *logReach
+
+	first, second unencrypted
+}
+
+func unencryptedJob(ss *stores, c *catalog, r *logReach) node.Job {
+	return node.Job{
+		Name:      "checking that all backups are encrypted",
+		While:     func(s *node.Snapshot) bool { return s.Report.Keeper && c.newestKnown() != nil },
+		Pause:     keysLook,
+		New:       func() node.Task { return &unencryptedTask{stores: ss, catalog: c, reach: r} },
+		Otherwise: func(context.Context, *node.Snapshot) { ss.Notice(node.Unencrypted, nil) },
+		Retry:     node.RetryEvery(keysRetry),
 	}
-	var first, second unencrypted
-	for ; ctx.Err() == nil; clock.Pause(ctx, keysLook) {
-		newest := bs.Newest()
-		if !bs.Latest().Report.Keeper || newest == nil {
-			first, second = unencrypted{}, unencrypted{}
-			bs.Notice(node.Unencrypted, nil)
-			continue
-		}
-		had, flags := first.Found, ""
-		err := first.renew(ctx, bs.Store, newest.Key)
-		purged := len(first.Snapshots) < len(had.Snapshots) || len(first.Log) < len(had.Log)
-		if purged {
-			bs.purges.Add(1)
-			_, _, err = bs.relist(ctx)
-			bs.reach.stale.Store(true)
-		}
-		if bs.Copy != nil && bs.copyDown() == nil {
-			if purged { // they may have been copied since the last search
-				second.newest = ""
-			}
-			err = errors.Join(err, second.renew(ctx, bs.Copy, newest.Key))
-			flags = " --second-store=" + human.ShellWord(bs.Copy.PublicURL())
-		}
-		var notice error
-		if text := plaintext.Describe(first.Found, second.Found, flags); text != "" {
-			notice = errors.New(text)
-		}
-		bs.Notice(node.Unencrypted, notice)
-		if bs.JobResult("checking that all backups are encrypted", err); err != nil {
-			clock.Sleep(ctx, keysRetry)
-		}
+}
+
+func (t *unencryptedTask) Run(ctx context.Context, _ *node.Snapshot) error {
+	ss, newest := t.stores, t.catalog.newestKnown()
+	if newest == nil { // forgotten since the condition was checked
+		return node.ErrNotDue
 	}
+	had, flags := t.first.Found, ""
+	err := t.first.renew(ctx, ss.Store, newest.Key)
+	purged := len(t.first.Snapshots) < len(had.Snapshots) || len(t.first.Log) < len(had.Log)
+	if purged {
+		err = t.catalog.notePurge(ctx)
+		t.reach.stale.Store(true)
+	}
+	if ss.Copy != nil && ss.copyDown() == nil {
+		if purged { // they may have been copied since the last search
+			t.second.newest = ""
+		}
+		err = errors.Join(err, t.second.renew(ctx, ss.Copy, newest.Key))
+		flags = " --second-store=" + human.ShellWord(ss.Copy.PublicURL())
+	}
+	var notice error
+	if text := plaintext.Describe(t.first.Found, t.second.Found, flags); text != "" {
+		notice = errors.New(text)
+	}
+	ss.Notice(node.Unencrypted, notice)
+	return err
 }
 
 // renew searches after each new snapshot, and when something that it has found is gone.

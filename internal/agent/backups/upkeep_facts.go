@@ -7,32 +7,32 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// upkeepFacts gathers the facts for plan.DecideUpkeep, and what a run would have to remember of them.
-// It updates u.term, so only one goroutine may call it at a time.
-func (bs *Backups) upkeepFacts(ctx context.Context, u *upkeep, stage plan.UpkeepStage) (plan.UpkeepFacts, upkeepCause) {
-	s, t := bs.Latest(), &u.term
+// facts gathers the facts for plan.DecideUpkeep, and what a run would have to remember of them.
+// It updates the task and u.space, so only one goroutine may call it at a time.
+func (t *upkeepTask) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFacts, upkeepCause) {
+	u, s := t.u, t.u.Latest()
 	o := s.Observation
 	f := plan.UpkeepFacts{
 		Now:    time.Now(),
-		Second: u == bs.copyUpkeep,
-		Policy: plan.AgreedRetention(o, bs.OwnRetention()),
+		Second: u.isSecond(),
+		Policy: plan.AgreedRetention(o, u.catalog.ownRetention()),
 		Leader: plan.UpkeepLeader{
 			Leads:          s.Report.Keeper,
 			Torn:           s.Report.Care.Torn != "",
 			Lock:           o.Ledger.Lock,
-			Compared:       bs.Contents.Compared(),
-			Lacks:          bs.lacks() != "",
+			Compared:       u.Contents.Compared(),
+			Lacks:          u.Contents.Lacks() != "",
 			AwaitsSnapshot: s.Report.Backup != nil && s.Report.Backup.Epoch < backupEpoch(o),
 			PackingWaits:   plan.PackingWaits(o, lasted(&t.agentsWait, plan.PackingWaits(o, 0) != "")),
 		},
-		Stores: bs.storesFacts(u),
+		Stores: t.storesFacts(),
 	}
 	if f.Policy.Window > 0 {
-		f.Space = bs.spaceFacts(ctx, u, s)
+		f.Space = u.spaceFacts(ctx, s)
 	} else {
-		t.space = spaceTerm{}
+		u.space = spaceTerm{}
 	}
-	cause := upkeepCause{policy: f.Policy, tested: bs.proofs.provenKey(), logMark: bs.loggedMark(s), mayPack: f.PackingHindrance() == "",
+	cause := upkeepCause{policy: f.Policy, tested: u.proofs.provenKey(), logMark: u.stores.loggedMark(s), mayPack: f.PackingHindrance() == "",
 		lasted: f.Space.HasLasted(f.Now)}
 	t.after.lasted = t.after.lasted && cause.lasted
 	if t.due.IsZero() {
@@ -44,8 +44,8 @@ func (bs *Backups) upkeepFacts(ctx context.Context, u *upkeep, stage plan.Upkeep
 		Policy:            t.after.policy,
 		Ended:             t.ran,
 		Due:               t.due,
-		Retry:             t.retry.until,
-		Look:              t.space.look.until,
+		Retry:             t.retry.Until(),
+		Look:              u.space.look.Until(),
 		NewSnapshot:       u.wanted.Load(),
 		NewTest:           cause.tested != t.after.tested,
 		NewLog:            cause.logMark != t.after.logMark,
@@ -58,21 +58,22 @@ func (bs *Backups) upkeepFacts(ctx context.Context, u *upkeep, stage plan.Upkeep
 	return f, cause
 }
 
-func (bs *Backups) storesFacts(u *upkeep) plan.UpkeepStores {
+func (t *upkeepTask) storesFacts() plan.UpkeepStores {
+	u := t.u
 	s := plan.UpkeepStores{
-		FirstDown:     bs.Store.Down() != nil,
-		FirstFails:    bs.writesFail(),
-		SecondAhead:   bs.storeLags(),
-		SecondUnready: bs.Copy != nil && bs.copyUnready() != nil,
+		FirstDown:     u.Store.Down() != nil,
+		FirstFails:    u.writesFail(),
+		SecondAhead:   u.stores.storeLags(),
+		SecondUnready: u.Copy != nil && u.stores.copyUnready() != nil,
 	}
-	first, second := bs.logLags()
-	late := logLate + bs.ShipDelay
+	first, second := u.stores.logLags()
+	late := logLate + u.ShipDelay
 	s.OwnLags = s.SecondAhead || first.Behind >= late
-	s.OtherLags = s.SecondUnready || bs.Copy != nil && second.Behind >= late
-	if u == bs.copyUpkeep {
+	s.OtherLags = s.SecondUnready || u.Copy != nil && second.Behind >= late
+	if u.isSecond() {
 		s.OwnLags, s.OtherLags = s.OtherLags, s.OwnLags
 	}
-	s.LagLasted = max(lasted(&u.term.storesWait, s.OtherLags), first.Behind, second.Behind)
+	s.LagLasted = max(lasted(&t.storesWait, s.OtherLags), first.Behind, second.Behind)
 	return s
 }
 

@@ -21,56 +21,61 @@ const progressEvery = time.Minute
 
 // upkeepRun carries out the decisions of plan.DecideUpkeep in one store.
 type upkeepRun struct {
-	bs     *Backups
-	u      *upkeep
-	policy plan.Retention
+	u       *upkeep
+	task    *upkeepTask
+	policy  plan.Retention
+	leading context.Context // ends with leadership, and ends the work of a stage
 
 	current         *retention.Survey // nil: there is none, or something has been deleted since
 	deleted, packed atomic.Int64      // objects of the log
 }
 
-// all runs every stage. It returns context.Canceled if the planner has ended one early.
-func (r *upkeepRun) all(ctx context.Context) error {
-	bs, u := r.bs, r.u
+// all runs every stage. A result is context.Canceled if the planner or the runner has ended that stage early.
+func (r *upkeepRun) all(ctx context.Context) (unpruned, unpacked error) {
+	u := r.u
 	surveyed, unpruned := r.prune(ctx)
 	if surveyed && r.policy.Window > 0 {
 		unpruned = errors.Join(unpruned, r.shorten(ctx))
-		bs.syncShortening(ctx, u)
+		r.task.syncShortening(ctx)
 	}
-	if bs.JobResult("deleting old backups"+u.suffix, unpruned); unpruned != nil {
+	if unpruned != nil {
 		u.pruned.makeDue()
+	} else {
+		u.JobResult(pruneJob+u.suffix, nil) // now, because packing may take hours
 	}
-	unpacked := r.pack(ctx)
-	bs.JobResult("packing the old log"+u.suffix, unpacked)
+	unpacked = r.pack(ctx)
+	u.JobResult(packJob+u.suffix, unpacked)
 	if n := r.deleted.Load(); n > 0 {
-		bs.Log.Info("deleted old log segments", "store", u.st.String(), "count", n)
+		u.Log.Info("deleted old log segments", "store", u.st.String(), "count", n)
 	}
 	if n := r.packed.Load(); n > 0 {
-		bs.Log.Info("packed old log segments", "store", u.st.String(), "count", n)
+		u.Log.Info("packed old log segments", "store", u.st.String(), "count", n)
 	}
-	if r.deleted.Load()+r.packed.Load() > 0 && ctx.Err() == nil && (u == bs.storeUpkeep || bs.copying.hasAllChains.Load()) { // the record would hide older ones
-		bs.WarnOnce("could not record where the stored log starts"+u.suffix, chain.NoteStarts(ctx, u.st))
+	hasChanged := r.deleted.Load()+r.packed.Load() > 0
+	hasAllChains := !u.isSecond() || u.stores.copyHasAllChains.Load() // else the record would hide older ones
+	if hasChanged && hasAllChains && ctx.Err() == nil {
+		u.WarnOnce("could not record where the stored log starts"+u.suffix, chain.NoteStarts(ctx, u.st))
 	}
-	return errors.Join(unpruned, unpacked)
+	return unpruned, unpacked
 }
 
 func (r *upkeepRun) ask(ctx context.Context, stage plan.UpkeepStage) plan.Upkeep {
-	facts, _ := r.bs.upkeepFacts(ctx, r.u, stage)
+	facts, _ := r.task.facts(ctx, stage)
 	return plan.DecideUpkeep(facts)
 }
 
-// during runs work for as long as the planner does not say to wait, and logs its progress.
-// The planner is asked on another goroutine, so work must not touch u.term.
+// during runs work while this node leads and the planner does not say to wait. It logs the progress.
+// The planner is asked on another goroutine, so work must touch neither the task nor u.space.
 func (r *upkeepRun) during(ctx context.Context, stage plan.UpkeepStage, work func(context.Context) error) error {
 	allowed := func() bool { return r.ask(ctx, stage).Action != plan.UpkeepWait }
-	if ctx.Err() != nil || !allowed() {
+	if r.leading.Err() != nil || !allowed() {
 		return context.Canceled
 	}
 	doing, done := "still deleting old log segments", &r.deleted
 	if stage == plan.UpkeepPacking {
 		doing, done = "still packing old log segments", &r.packed
 	}
-	working, cancel := context.WithCancel(ctx)
+	working, cancel := context.WithCancel(r.leading)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel()
@@ -79,7 +84,7 @@ func (r *upkeepRun) during(ctx context.Context, stage plan.UpkeepStage, work fun
 		for said := time.Now(); clock.Sleep(working, time.Second) == nil && allowed(); {
 			if time.Since(said) >= progressEvery {
 				said = time.Now()
-				r.bs.Log.Info(doing+r.u.suffix, "count", done.Load())
+				r.u.Log.Info(doing+r.u.suffix, "count", done.Load())
 			}
 		}
 	})
@@ -94,7 +99,7 @@ func (r *upkeepRun) survey(ctx context.Context) error {
 	if r.current != nil {
 		return nil
 	}
-	s, err := r.bs.survey(ctx, r.u, r.policy)
+	s, err := r.u.survey(ctx, r.policy)
 	if err == nil {
 		r.current = s
 	}
@@ -106,12 +111,12 @@ func (r *upkeepRun) expired(ctx context.Context) (retention.Deletion, error) {
 	if err := r.survey(ctx); err != nil {
 		return retention.Deletion{}, err
 	}
-	if r.u == r.bs.storeUpkeep {
+	if !r.u.isSecond() {
 		return r.current.Decide(ctx), nil
 	}
 	pinning := *r.current // extinct adds pins, which must not hold when the copy is full
 	pinning.Pinned = slices.Clone(pinning.Pinned)
-	return r.bs.extinct(ctx, &pinning), nil
+	return r.u.extinct(ctx, &pinning), nil
 }
 
 // prune deletes what has expired. ended is false if it could not list the store, or was stopped.
@@ -123,14 +128,14 @@ func (r *upkeepRun) prune(ctx context.Context) (ended bool, err error) {
 	}); err != nil {
 		return false, err
 	}
-	space := &r.u.term.space
+	space := &r.u.space
 	space.disk.Surveyed(r.current.Size())
 	err = r.delete(ctx, plan.UpkeepPruning, d)
 	if err == nil && space.hasStopped && !d.IsEmpty() {
 		space.freedAt = time.Now()
 	}
 	unswept := r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) error {
-		return r.u.pruned.sweep(ctx, backup.Sealed(r.u.st, r.bs.Seal), r.bs.Log)
+		return r.u.pruned.sweep(ctx, backup.Sealed(r.u.st, r.u.Seal), r.u.Log)
 	})
 	err = errors.Join(err, d.Unread, unswept)
 	return !errors.Is(err, context.Canceled), err
@@ -141,7 +146,7 @@ func (r *upkeepRun) delete(ctx context.Context, stage plan.UpkeepStage, d retent
 	if d.IsEmpty() {
 		return nil
 	}
-	s, disk := r.current, &r.u.term.space.disk
+	s, disk := r.current, &r.u.space.disk
 	r.current = nil
 	disk.Freeing(time.Now(), d.Bytes())
 	err := r.during(ctx, stage, func(ctx context.Context) error { return r.deleteFrom(ctx, s, d) })
@@ -153,38 +158,38 @@ func (r *upkeepRun) delete(ctx context.Context, stage plan.UpkeepStage, d retent
 
 // deleteFrom keeps the catalog and status true.
 func (r *upkeepRun) deleteFrom(ctx context.Context, s *retention.Survey, d retention.Deletion) error {
-	bs, u := r.bs, r.u
-	if u == bs.storeUpkeep {
-		defer bs.reach.stale.Store(true)
-		defer bs.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
+	u := r.u
+	if !u.isSecond() {
+		defer u.reach.stale.Store(true)
+		defer u.reach.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
 	}
 	err := s.Delete(ctx, d, func(objects int) { r.deleted.Add(int64(objects)) })
-	if u == bs.storeUpkeep {
-		bs.forget(ctx, d.Snapshots, err)
-		bs.copyUpkeep.wanted.Store(true)
+	if !u.isSecond() {
+		u.catalog.forget(ctx, d.Snapshots, err)
+		u.second.wanted.Store(true)
 	}
 	if err != nil {
 		return err
 	}
 	u.freed.Store(true)
 	if len(d.Snapshots) > 0 {
-		bs.Log.Info("deleted old backups", "store", u.st.String(), "count", len(d.Snapshots))
+		u.Log.Info("deleted old backups", "store", u.st.String(), "count", len(d.Snapshots))
 	}
 	return nil
 }
 
 func (r *upkeepRun) pack(ctx context.Context) error {
 	if r.ask(ctx, plan.UpkeepPacking).Action != plan.UpkeepPack {
-		r.u.term.space.packs = plan.Refusals{}
+		r.u.space.packs = plan.Refusals{}
 		return nil
 	}
 	err := r.during(ctx, plan.UpkeepPacking, func(ctx context.Context) error {
 		if err := r.survey(ctx); err != nil {
 			return err
 		}
-		return r.current.Pack(ctx, r.bs.DataDir, func(segments int) { r.packed.Add(int64(segments)) })
+		return r.current.Pack(ctx, r.u.DataDir, func(segments int) { r.packed.Add(int64(segments)) })
 	})
-	if space := &r.u.term.space; r.u.st.IsFull(err) {
+	if space := &r.u.space; r.u.st.IsFull(err) {
 		space.packs = space.packs.Add(time.Now())
 	} else {
 		space.packs = plan.Refusals{}

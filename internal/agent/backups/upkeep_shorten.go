@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -13,8 +14,8 @@ import (
 
 // shorten shows the planner how the window could give way, and takes the step that it chooses.
 func (r *upkeepRun) shorten(ctx context.Context) error {
-	t := &r.u.term.space
-	facts, _ := r.bs.upkeepFacts(ctx, r.u, plan.UpkeepPruned)
+	t := &r.u.space
+	facts, _ := r.task.facts(ctx, plan.UpkeepPruned)
 	isShort := facts.Space.IsShort()
 	var steps []plan.WindowStep
 	if isShort {
@@ -28,7 +29,7 @@ func (r *upkeepRun) shorten(ctx context.Context) error {
 			return err
 		}
 		t.disk.Surveyed(r.current.Size())
-		facts, _ = r.bs.upkeepFacts(ctx, r.u, plan.UpkeepPruned)
+		facts, _ = r.task.facts(ctx, plan.UpkeepPruned)
 		if all := r.current.Snapshots; len(all) > 0 {
 			facts.Space.SnapshotAt = slices.MaxFunc(all, cluster.CompareBackups).At
 		}
@@ -52,27 +53,27 @@ func (r *upkeepRun) shorten(ctx context.Context) error {
 
 // take carries out a step, and records it if anything was deleted.
 func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
-	bs, u, step := r.bs, r.u, decision.Step
+	u, step := r.u, decision.Step
 	d := r.current.Shortened(ctx, step)
 	before, logGone := u.shortened.Load(), r.deleted.Load()
-	record := bs.shortening(ctx, u).After(step, d, r.policy.Window)
+	record := u.shortening(ctx).After(step, d, r.policy.Window)
 	u.shortened.Store(&record) // first, so that nothing is copied back
 	err := r.delete(ctx, plan.UpkeepShortening, d)
 	if err != nil && r.deleted.Load() == logGone && !r.mayHaveDeleted(ctx, d, err) {
 		u.shortened.Store(before)
 		return err
 	}
-	u.term.unsaved = true
-	u.term.space.look, u.term.space.keptWhy = backoff{}, ""
-	made := cluster.Shortening{Store: u.st.String(), Epoch: plan.OwnCharter(bs.Latest().Observation).Epoch, At: time.Now().UTC(),
+	r.task.unsaved = true
+	u.space.look, u.space.keptWhy = node.Backoff{}, ""
+	made := cluster.Shortening{Store: u.st.String(), Epoch: plan.OwnCharter(u.Latest().Observation).Epoch, At: time.Now().UTC(),
 		From: step.From, To: step.To, Lost: step.Lost, Bytes: step.Bytes, Reason: decision.Reason}
 	if made.OnlyThins() {
-		bs.Log.Info("thinned the snapshots of the backup window; every second can still be restored",
+		u.Log.Info("thinned the snapshots of the backup window; every second can still be restored",
 			"store", made.Store, "bytes", made.Bytes, "reason", made.Reason)
 	} else {
-		bs.Log.Warn("shortened the backup window: " + made.String())
+		u.Log.Warn("shortened the backup window: " + made.String())
 	}
-	bs.shortenings.add(made)
+	u.shortenings.add(made)
 	return err
 }
 

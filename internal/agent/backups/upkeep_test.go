@@ -50,6 +50,14 @@ type tenDays struct {
 	t      *testing.T
 	bucket *guardedBucket
 	taken  []cluster.Backup
+	*upkeepRunners
+}
+
+// upkeepRunners run the upkeep of each store, one poll at a time.
+type upkeepRunners struct{ ofStore, ofCopy *node.Runner }
+
+func (bs *Backups) newUpkeepRunners() *upkeepRunners {
+	return &upkeepRunners{bs.NewRunner(upkeepJob(bs.storeUpkeep)), bs.NewRunner(upkeepJob(bs.copyUpkeep))}
 }
 
 // leads publishes that this node is the leader and the only member, and hears those agents.
@@ -102,9 +110,10 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 			}
 		}
 		r.Backups = bare(t, node.Config{Cluster: "rig", DataDir: t.TempDir()}, Parts{Vault: node.Vault{Store: first}, Copy: second, Deltas: true, ProveEvery: 6 * time.Hour})
+		r.upkeepRunners = r.newUpkeepRunners()
 		r.SetRetention(plan.Retention{Last: 2, Window: 7 * oneDay})
 		r.leads(cluster.Report{Name: "old"}) // so nothing is packed
-		r.ok(r.copyOnce(t.Context(), true))
+		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.storeUpkeep.wanted.Store(true)
 		test(t, r)
 	})
@@ -120,8 +129,8 @@ func (r tenDays) ok(err error) {
 // pass runs both jobs for a time.
 func (r tenDays) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(storeLook) {
-		r.keepUp(r.t.Context(), r.storeUpkeep)
-		r.keepUp(r.t.Context(), r.copyUpkeep)
+		r.ofStore.Poll(r.t.Context())
+		r.ofCopy.Poll(r.t.Context())
 	}
 }
 
