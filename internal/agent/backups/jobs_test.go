@@ -71,6 +71,9 @@ func TestFormerLeaderShowsNoFailureOfAStage(t *testing.T) {
 // The next leader must not copy back what this one has deleted for space.
 func TestShorteningIsRecordedAfterLeadershipEnds(t *testing.T) {
 	withCrowded(t, false, func(t *testing.T, c *crowded) {
+		job := upkeepJob(c.storeUpkeep)
+		job.Pause = 100 * time.Millisecond // so that the runner stops the deletion before the planner does
+		c.ofStore = c.NewRunner(job)
 		deposed := false
 		c.bucket.beforeDelete = func(string) error {
 			deposed = true

@@ -43,6 +43,14 @@ func (b *guardedBucket) Delete(ctx context.Context, key string) error {
 	return b.Bucket.Delete(ctx, key)
 }
 
+// Write fails after ctx has ended, as a real store's does.
+func (b *guardedBucket) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return b.Bucket.Write(ctx, key, data, onlyIfAbsent)
+}
+
 // tenDays is a leader whose store has ten days of hourly segments, and a snapshot every six hours.
 // Revisions and indexes count the hours. The first snapshot is named.
 type tenDays struct {
