@@ -34,15 +34,15 @@ var ownFields = listed(`
 	acknowledged_by address after agent agent_url agreed ailment ails alarms all args aside at auth away backup backup_failed
 	backup_fails backup_in backups_stopped before bootstrap_hint broken busy by ca_gap certificate chain changed changes checked choice client
 	client_url client_urls clone_of cluster cluster_id cluster_version code command compared compression copy copy_behind
-	critical damage damaged decision detail digest discovered discovery_error disk_id disowns distrusted diverged dns_error doing
-	doomed downgrade_to drains elder encryption epoch_nonce error errors etcd_changed etcd_version etcd_versions exit failed failing files flags_refused follower
+	critical damage damaged decision detail details digest discovered discovery_error disk_id disowns distrusted diverged dns_error doing
+	doomed downgrade_to drains effect elder encryption epoch_nonce error errors etcd_changed etcd_version etcd_versions exit failed failing files flags_refused follower
 	foreign format former from full_store give_up gone group hashes health hears hint history holder hop host id identity inner
 	invitations join key kind lacks last_error last_etcd last_exit late leader leader_zones level line lineage log loss
 	lost machine member member_id mount msg name named no_key node nodes nonce not_following notice_kinds notices object of offers
 	ordered_by other_data others over owner_nonce part path peer_id peer_url peer_urls previous proven quarantined quorate_version reason
 	refuses_clients refusing region remedy request resting result role runs scheme sha256 shipping_stopped signer silent site
 	slow_requests spent stage stall state step steps stopped storage store store_change store_unfit store_url stored_sha256 strangers
-	survivor terminated to told_over torn trust turn twin unable unavailable uncounted undo uneasy unfit unhashed unheld unpruned unpulled unrenewed
+	summary survivor terminated to told_over torn trust turn twin unable unavailable uncounted undo uneasy unfit unhashed unheld unpruned unpulled unrenewed
 	untested untried v2 verb version vetoers via view_hash waited_for waiting_for why Why Version zone`,
 	`adopted_flags etcd_flags flags started_with`,
 	`prefix token`)

@@ -18,7 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/page"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -76,26 +75,26 @@ func writeJSON(out io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// printStatus prints the facts and then the next step. p completes every command in them.
+// printStatus prints the facts and then the findings. p completes every command in them.
 func printStatus(out io.Writer, s control.Status, p paste) {
+	findings := page.Explain(s)
 	var facts strings.Builder
-	printFacts(&facts, s)
+	printFacts(&facts, s, findings)
 	fmt.Fprint(out, p.inText(facts.String()))
-	printNextStep(out, s, p)
+	printFindings(out, s, findings, p)
 }
 
-func printFacts(out io.Writer, s control.Status) {
-	var said string
+// printFacts prints everything but the findings, and repeats nothing that they say.
+func printFacts(out io.Writer, s control.Status, findings page.Findings) {
 	if h := page.BackupHeadline(s); h != nil {
-		said = h.Cause
 		fmt.Fprintln(out, h)
 	}
 	fmt.Fprintf(out, "cluster %s  %s", s.Cluster, s.State)
 	if s.Code != "" {
 		fmt.Fprintf(out, " [%s]", s.Code)
 	}
-	if s.Reason != "" && s.Reason != said {
-		fmt.Fprintf(out, ": %s", s.Reason)
+	if len(findings) > 0 {
+		fmt.Fprintf(out, ": %s below the table", counted(len(findings), "finding"))
 	}
 	fmt.Fprintf(out, "\nepoch %d  voters %d/%d healthy", s.Epoch, s.Healthy, s.Voters)
 	if s.Vouched > 0 {
@@ -139,31 +138,12 @@ func printFacts(out io.Writer, s control.Status) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := []string{s.KeysReach, s.Loss, s.EtcdChanged, s.SlowRequests}
-	if !s.Has(control.CodeCopyBehind) {
-		notes = append(notes, s.CopyBehind)
-	}
-	for _, f := range s.AllFindings() {
-		if f.Reason != s.Reason {
-			notes = append(notes, "also ["+string(f.Code)+"]: "+f.Reason)
-		}
-	}
-	for _, b := range s.BlockedPorts {
-		isAilment := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return strings.Contains(n.Ails, b.String()) })
-		if !isAilment {
-			notes = append(notes, b.String())
-		}
-	}
-	for _, l := range s.Losses {
-		notes = append(notes, control.DescribeLoss(l))
-	}
+	notes := findings.Warnings(s)
 	if s.Conversion != nil {
 		notes = append(notes, s.Conversion.Describe(s.At)...)
 	}
 	for _, note := range notes {
-		if note != "" && note != s.Reason && note != said {
-			fmt.Fprintln(out, note)
-		}
+		fmt.Fprintln(out, note)
 	}
 	if b := s.Backup; b != nil && b.Epoch == s.Epoch && b.History > 0 && !s.BackupOnly {
 		fmt.Fprintf(out, "history %d began at %s, when the cluster diverged from its backups (%s); `quorate restore --at history=%d/%d` restores the abandoned one\n",
@@ -175,23 +155,11 @@ func printFacts(out io.Writer, s control.Status) {
 	if r := s.Roll; r != nil {
 		printRoll(out, *r)
 	}
-	printWhy(out, "%s is stalled: %s", s.Nodes, func(n control.Node) string { return n.Stall })
-	for _, n := range s.Nodes {
-		if kind := n.AilmentKind(); (kind == "slow" || kind == plan.BadLink) && n.DescribeAilment() != s.Reason {
-			fmt.Fprintln(out, n.DescribeAilment())
-		}
-	}
+	untold := func(texts ...string) string { return strings.Join(findings.Untold(texts...), "; ") }
 	printWhy(out, "requests to %s may fail during a leadership transfer: %s", s.Nodes, func(n control.Node) string { return n.Unheld })
-	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return n.FlagsRefused })
 	printWhy(out, "etcd flags carried over on %s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.AdoptedFlags, " ") })
-	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return strings.Join(n.Notices, "; ") })
-	printWhy(out, "renew a certificate of %s: %s", s.Nodes, func(n control.Node) string { return n.Unrenewed })
-	printWhy(out, "etcd exited on %s: %s", s.Nodes, func(n control.Node) string { return n.LastExit })
-	printWhy(out, "peer discovery is failing on %s: %s", s.Nodes, func(n control.Node) string { return n.DiscoveryError })
-	printWhy(out, "DNS updates are failing on %s: %s", s.Nodes, func(n control.Node) string { return n.DNSError })
-	for _, d := range s.Distrusted {
-		fmt.Fprintln(out, "TLS prevents this agent from reaching", d)
-	}
+	printWhy(out, "%s: %s", s.Nodes, func(n control.Node) string { return untold(n.Notices...) })
+	printWhy(out, "etcd exited on %s: %s", s.Nodes, func(n control.Node) string { return untold(n.LastExit) })
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tHEALTH\tLAG\tDB\tETCD\tAGENT")
 	for _, n := range s.Nodes {

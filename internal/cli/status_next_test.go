@@ -36,7 +36,7 @@ func TestStatusGuides(t *testing.T) {
 	for _, variable := range []string{"", "QUORATE_AGENT"} {
 		t.Run(variable, func(t *testing.T) {
 			out := statusThrough(t, s, variable, "--timeout=1m")
-			for _, want := range []string{"\na (10.0.0.1)  voter  unresponsive  -  ", "\na (10.0.1.1)  spare", "`quorate resume " + flags + "`", "\nno quorum [no_leader]\nNext step:\n",
+			for _, want := range []string{"\na (10.0.0.1)  voter  unresponsive  -  ", "\na (10.0.1.1)  spare", "`quorate resume " + flags + "`", "\nFinding 1 of 1 [no_leader]\nWhat happened: ", "\nNext step:\n",
 				"\n      quorate recover --lost a --wait " + flags + "\n", "\nRunbook: quorate manual runbook#no-quorum\n"} {
 				if !strings.Contains(out, want) {
 					t.Errorf("lacks %q:\n%s", want, out)

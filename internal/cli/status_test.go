@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -66,7 +67,7 @@ func peersOf(t *testing.T, agents ...http.HandlerFunc) config.Target {
 // TestStatusOfForeignEtcd: the table tells of an etcd that quorate did not start.
 func TestStatusOfForeignEtcd(t *testing.T) {
 	var out strings.Builder
-	printFacts(&out, control.Status{Cluster: "dev", State: control.Healthy, Nodes: []control.Node{
+	printAll(&out, control.Status{Cluster: "dev", State: control.Healthy, Nodes: []control.Node{
 		{Name: "a", Role: "leader", Health: "healthy", Doing: "keep: all is well"},
 		{Name: "b", Role: "voter", Health: "healthy", Foreign: true, Doing: "serve: voter"}}})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
@@ -81,7 +82,7 @@ func TestStatusOfStore(t *testing.T) {
 	const store = "the store has not answered since 2026-11-21T11:59:15Z: not a directory, as a says"
 	for _, reason := range []string{store, "2 of 3 voters are healthy"} {
 		var out strings.Builder
-		printFacts(&out, control.Status{Cluster: "dev", State: control.Degraded, Reason: reason, Store: store, Voters: 3, Healthy: 1, Vouched: 1})
+		printAll(&out, control.Status{Cluster: "dev", State: control.Degraded, Reason: reason, Store: store, Voters: 3, Healthy: 1, Vouched: 1})
 		if strings.Count(out.String(), store) != 1 || !strings.Contains(out.String(), "voters 1/3 healthy, 1 more whose agents are unresponsive") {
 			t.Errorf("%s", out.String())
 		}
@@ -97,24 +98,26 @@ func TestStatusOfUnheld(t *testing.T) {
 	}
 	var out strings.Builder
 	s := control.Summarize("dev", 3, reports, nil, time.Now())
-	s.Distrusted = []string{"d: x509: unknown"}
-	printFacts(&out, s)
+	s.NoteDistrusted([]string{"d: x509: unknown"})
+	printAll(&out, s)
 	if want := "\nrequests to a, c may fail during a leadership transfer: no right\n"; strings.Count(out.String(), want) != 1 || strings.Count(out.String(), "no right") != 1 {
 		t.Errorf("want it once:\n%s", out.String())
 	}
-	if !strings.Contains(out.String(), "\nb: no flag\n") {
+	if !strings.Contains(out.String(), "etcd on b does not run with the flags that you configured.\n    no flag\n") {
 		t.Errorf("nothing of b's flags:\n%s", out.String())
 	}
-	if !strings.Contains(out.String(), "\nrenew a certificate of c: cert-file: x ends at y\nTLS prevents this agent from reaching d: x509: unknown\n") {
+	if !strings.Contains(out.String(), "on c expires soon, or cannot be used.\n    cert-file: x ends at y\n") || !strings.Contains(out.String(), " TLS prevents this agent from reaching d: x509: unknown\n") {
 		t.Errorf("nothing of certificates:\n%s", out.String())
 	}
 }
 
 func TestStatusOfPlaces(t *testing.T) {
 	var known, unknown strings.Builder
-	printFacts(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
-	printFacts(&unknown, control.Status{})
+	printAll(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
+	printAll(&unknown, control.Status{})
 	if !strings.Contains(known.String(), "\ncan lose any zone  cannot lose region r1 or r2\n") || strings.Contains(unknown.String(), "lose") {
 		t.Errorf("with places:\n%s\nwithout:\n%s", &known, &unknown)
 	}
 }
+
+func printAll(out io.Writer, s control.Status) { printStatus(out, s, paste{}) }

@@ -129,6 +129,9 @@ func AbandonedHistory(e Epoch, h History, now time.Time) Loss {
 	return Loss{InStore: true, Path: fmt.Sprint(historyPrefix, e, "/", h), Epoch: e, MissingIn: e, FirstRevision: 1, Uncertain: true, At: now.UTC()}
 }
 
+// IsAbandonedHistory reports that the writes are in the cluster's store, and that --at takes Path.
+func (l Loss) IsAbandonedHistory() bool { return l.InStore && strings.HasPrefix(l.Path, historyPrefix) }
+
 // IsAbandoned reports that the losses, acknowledged or not, name that history. Nothing may continue it.
 func IsAbandoned(losses []Loss, e Epoch, h History) bool {
 	return len(losses) > 0 && slices.ContainsFunc(losses, AbandonedHistory(e, h, time.Time{}).Same)
@@ -145,20 +148,26 @@ func (l Loss) Same(other Loss) bool {
 	return l.Node == other.Node && l.Path == other.Path && (!l.InStore || l.Epoch == other.Epoch)
 }
 
+// Writes says which writes are lost, such as "revisions 8 to 14".
+func (l Loss) Writes() string {
+	switch {
+	case l.FirstRevision == 0:
+		return "changes to leases or users"
+	case l.LastRevision == 0:
+		return fmt.Sprint("revisions from ", l.FirstRevision)
+	}
+	return fmt.Sprintf("revisions %d to %d", l.FirstRevision, l.LastRevision)
+}
+
 func (l Loss) String() string {
-	holds, what := "holds", fmt.Sprintf("revisions %d to %d", l.FirstRevision, l.LastRevision)
+	holds, what := "holds", l.Writes()
 	if l.Uncertain {
 		holds = "may hold"
-	}
-	if l.FirstRevision == 0 {
-		what = "changes to leases or users"
-	} else if l.LastRevision == 0 {
-		what = fmt.Sprint("revisions from ", l.FirstRevision)
 	}
 	if l.ByOwner {
 		return l.ownersEvent() + ". " + l.lastBackup()
 	}
-	if l.InStore && strings.HasPrefix(l.Path, historyPrefix) {
+	if l.IsAbandonedHistory() {
 		return fmt.Sprintf("the cluster continues from reverted disks, and the store %s writes that it lacks; `quorate rewind --at %s` returns to them", holds, l.Path)
 	}
 	if l.InStore {

@@ -10,10 +10,13 @@ type Finding struct {
 	Code Code `json:"code"`
 	// Reason is one line for a log. That of the first finding is the status's.
 	Reason string `json:"reason"`
+	// Summary says what happened, in one sentence. Details are the errors and measurements behind it, a line each.
+	Summary string   `json:"summary"`
+	Details []string `json:"details,omitempty"`
+	// Effect says what that means for the data and for clients.
+	Effect string `json:"effect"`
 	// Nodes are the nodes that it is about, or that report it.
 	Nodes []string `json:"nodes,omitempty"`
-	// Details are the errors and measurements behind it, a line each.
-	Details []string `json:"details,omitempty"`
 }
 
 // sighting is a fault as one node or one field shows it. The sightings of a code make one Finding.
@@ -22,6 +25,7 @@ type sighting struct {
 	reason  string // empty: there is no fault
 	nodes   []string
 	details []string
+	words   words // zero: those of its code
 }
 
 func seen(code Code, reason string, details ...string) sighting {
@@ -33,8 +37,13 @@ func (g sighting) on(nodes ...string) sighting {
 	return g
 }
 
+func (g sighting) saying(w words) sighting {
+	g.words = w
+	return g
+}
+
 // merge makes one finding of each code, in the order in which the codes first appear.
-func merge(sightings ...sighting) []Finding {
+func (s Status) merge(sightings ...sighting) []Finding {
 	var codes []Code
 	byCode := map[Code][]sighting{}
 	for _, g := range sightings {
@@ -48,7 +57,7 @@ func merge(sightings ...sighting) []Finding {
 	}
 	all := []Finding{}
 	for _, code := range codes {
-		all = append(all, findingOf(byCode[code]))
+		all = append(all, s.explain(findingOf(byCode[code]), byCode[code][0].words))
 	}
 	return all
 }
@@ -107,13 +116,14 @@ func (s *Status) Degrade(code Code, reason string, details ...string) {
 	if at > 0 && all[at-1].Code == CodeJobFailing {
 		at--
 	}
-	s.conclude(s.State, slices.Insert(all, at, merge(seen(code, reason, details...))...))
+	s.conclude(s.State, slices.Insert(all, at, s.merge(seen(code, reason, details...))...))
 }
 
 // overrule puts a finding first. It replaces the finding that there is no quorum, which it explains or disproves.
 func (s *Status) overrule(state State, g sighting) {
 	rest := slices.DeleteFunc(slices.Clone(s.AllFindings()), func(f Finding) bool { return f.Code == g.code || f.Code.IsOutage() })
-	s.conclude(state, append(merge(g), rest...))
+	s.State = state
+	s.conclude(state, append(s.merge(g), rest...))
 }
 
 // AllFindings returns Findings. It derives them for an agent of 0.4.0 or earlier, which sends none.

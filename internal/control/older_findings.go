@@ -12,10 +12,10 @@ func (s Status) olderFindings() []Finding {
 		ofVoters = s.voterFaults(s.Code != CodeNoLeaderAgent)
 	}
 	faults := s.faults(ofVoters)
-	if s.State != Healthy && len(s.Distrusted) > 0 {
-		faults = append(faults, seen(CodeTLSRejected, TLSFails, s.Distrusted...))
+	if s.State != Healthy {
+		faults = append(faults, distrust(s.Distrusted))
 	}
-	all := merge(faults...)
+	all := s.merge(faults...)
 	if s.State == Healthy { // it did not count a second store that the leader's agent does not know
 		return slices.DeleteFunc(all, func(f Finding) bool { return f.Code == CodeCopyBehind })
 	}
@@ -23,7 +23,7 @@ func (s Status) olderFindings() []Finding {
 	if code == "" && s.Reason == olderRenewal {
 		code = CodeCertificateRenewal
 	}
-	first := Finding{Code: code, Details: appendNew(nil, s.Reason)}
+	first := s.explain(Finding{Code: code, Reason: s.Reason, Details: appendNew(nil, s.Reason)}, words{})
 	isFirst := func(f Finding) bool { return f.Code == code || code == "" && f.Reason == s.Reason }
 	if i := slices.IndexFunc(all, isFirst); i >= 0 {
 		first = all[i]
@@ -32,6 +32,3 @@ func (s Status) olderFindings() []Finding {
 	first.Reason = s.Reason
 	return slices.Insert(all, 0, first)
 }
-
-// TLSFails is the reason of CodeTLSRejected.
-const TLSFails = "this agent's TLS connections to other agents fail"

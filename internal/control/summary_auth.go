@@ -40,3 +40,17 @@ type Login struct {
 	User         string `json:"user"`
 	PasswordFile string `json:"password_file"`
 }
+
+// NoteDistrusted sets Distrusted, and adds its finding.
+func (s *Status) NoteDistrusted(nodes []string) {
+	g := distrust(nodes)
+	s.Degrade(g.code, g.reason, g.details...)
+	s.Distrusted = nodes
+}
+
+func distrust(nodes []string) (g sighting) {
+	for _, nodeAndError := range nodes {
+		g = seen(CodeTLSRejected, "this agent's TLS connections to other agents fail", append(g.details, "TLS prevents this agent from reaching "+nodeAndError)...)
+	}
+	return g
+}

@@ -93,6 +93,6 @@ func (s *Status) judgeSource(all checks, reports []cluster.Report) {
 	}
 	mayLackWrites := s.Unshipped == nil && s.State != NoQuorum || s.Unshipped != nil && *s.Unshipped > 0
 	if mayLackWrites && reports[0].Log != nil && s.ShippingStopped == "" {
-		s.ShippingStopped = "log shipping has stopped: " + noSource
+		s.ShippingStopped = "log shipping has stopped: " + noSource // CodeNotBackedUp or the outage tells people
 	}
 }

@@ -58,7 +58,8 @@ func (s *Status) noteStores(reports []cluster.Report, leader cluster.Report) {
 		s.Store = s.note(storeBehind(reports))
 	}
 	if leader.Name == "" && newest.Holds > 0 {
-		s.Store = fmt.Sprintf("the store does not answer or is empty, and the second store holds epoch %d; if the quorum and the store are lost, run `quorate recover --from-copy`", newest.Holds)
+		reason := fmt.Sprintf("the store does not answer or is empty, and the second store holds epoch %d; if the quorum and the store are lost, run `quorate recover --from-copy`", newest.Holds)
+		s.Store = s.note(seen(CodeStoreFailing, reason).saying(onlyCopyLeft))
 	}
 }
 
@@ -69,7 +70,7 @@ const storeLate = 10 * time.Second
 func storeBehind(reports []cluster.Report) sighting {
 	for _, r := range reports {
 		if l := r.Log; l != nil && l.Store.Failing != "" && l.Store.Behind >= storeLate {
-			return storeFault(r, l.Store.Failing, "the Raft log cannot be written to the store, so it goes to the second store")
+			return storeFault(r, l.Store.Failing, "the Raft log cannot be written to the store, so it goes to the second store").saying(logGoesToCopy)
 		}
 	}
 	return sighting{}

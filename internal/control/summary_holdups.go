@@ -38,5 +38,5 @@ func (s Status) membersLackStore() sighting {
 	if names == nil || s.Store != "" { // that says more
 		return sighting{}
 	}
-	return seen(CodeStoreFailing, "a member's requests to the store fail (reported by "+names[0]+")").on(names...)
+	return seen(CodeStoreFailing, "a member's requests to the store fail (reported by "+names[0]+")").on(names...).saying(memberLacksStore)
 }

@@ -13,9 +13,11 @@ import (
 // it goes by what the agents say. led says that the leader's agent is one of them.
 func (s Status) judge(led bool) (State, []Finding) {
 	if outage := s.outage(led); outage.code != "" {
-		return NoQuorum, merge(append([]sighting{outage}, s.faults(nil)...)...)
+		s.State = NoQuorum
+		return s.State, s.merge(append([]sighting{outage}, s.faults(nil)...)...)
 	}
-	return Healthy, merge(s.faults(s.voterFaults(led))...)
+	s.State = Healthy
+	return s.State, s.merge(s.faults(s.voterFaults(led))...)
 }
 
 // faults lists everything but an outage, the most urgent first. ofVoters is nil without quorum,
@@ -62,18 +64,6 @@ func onNode(n Node, code Code, detail, reason string) sighting {
 	return seen(code, reason, detail).on(n.Name)
 }
 
-func (s Status) lossFaults() (all []sighting) {
-	if l, lost := cluster.LostData(s.Losses); lost {
-		all = append(all, seen(CodeDataLost, DescribeLoss(l)))
-	}
-	for _, l := range s.Losses {
-		if !l.ByOwner {
-			all = append(all, seen(CodeWritesLost, DescribeLoss(l)))
-		}
-	}
-	return all
-}
-
 // servingFaults are those of members that may vote, and still fail their clients.
 func (s Status) servingFaults() (all []sighting) {
 	for _, n := range s.Nodes {
@@ -99,11 +89,16 @@ func (s Status) missingDependencies(matches func(Node) bool) (all []sighting) {
 }
 
 func (s Status) backupFaults() []sighting {
-	all := slices.Concat(
-		[]sighting{s.noted(CodeStoreFailing, s.Store), s.membersLackStore()},
-		[]sighting{s.noted(CodeStoreUnconditional, s.StoreUnfit), s.forbiddenOverwrites()},
-		[]sighting{s.noted(CodeShippingStopped, s.ShippingStopped), s.noted(CodeSnapshotsFailing, s.BackupFails), s.noted(CodeBackupKeysChanged, s.KeysChanged)},
-		s.unsupportedEtcds())
+	all := []sighting{
+		s.noted(CodeStoreFailing, s.Store),
+		s.membersLackStore(),
+		s.noted(CodeStoreUnconditional, s.StoreUnfit),
+		s.forbiddenOverwrites(),
+		s.noted(CodeShippingStopped, s.ShippingStopped),
+		s.noted(CodeSnapshotsFailing, s.BackupFails),
+		s.noted(CodeBackupKeysChanged, s.KeysChanged),
+	}
+	all = append(all, s.unsupportedEtcds()...)
 	if s.Damaged != "" {
 		const format = "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`"
 		all = append(all, seen(CodeBackupDamaged, fmt.Sprintf(format, s.Damaged)).on(s.Damaged))
@@ -163,7 +158,7 @@ func (s Status) upkeepFaults() (all []sighting) {
 			all = append(all, seen(CodeDiskFull, "the disk of "+n.Name+" has less than 64 MB free, so etcd will exit when it needs another WAL file").on(n.Name))
 		}
 	}
-	all = append(all, s.noted(CodeLogUnpruned, s.Unpruned))
+	all = append(all, seen(CodeLogUnpruned, s.Unpruned, s.Unpruned))
 	for _, n := range s.Nodes {
 		all = append(all, onNode(n, CodeCertificateRenewal, n.Unrenewed, "certificates need renewal"))
 	}

@@ -21,7 +21,7 @@ func storeTrouble(reports []cluster.Report, leader cluster.Report) sighting {
 		case l == nil || !l.Shipping || l.Hole:
 		case l.Unable == "" && shipsBeside(r, leader):
 			return storeFault(leader, leader.Care.Store, "requests of the leader's agent to the store have failed since %s, so snapshots and member replacement can stop; %s still uploads the log",
-				clock(leader.Care.StoreSince), r.Name)
+				clock(leader.Care.StoreSince), r.Name).saying(leaderLacksStore.since(leader.Care.StoreSince))
 		case l.Unable == "":
 			return leaderOnStore(leader)
 		case by.Log == nil:
@@ -36,13 +36,13 @@ func storeTrouble(reports []cluster.Report, leader cluster.Report) sighting {
 		since = stored
 	}
 	if since.IsZero() { // the store is not to blame
-		return storeFault(by, by.Log.Unable, "the Raft log is not being backed up")
+		return storeFault(by, by.Log.Unable, "the Raft log is not being backed up").saying(logUnsent)
 	}
-	state := "unavailable"
+	state, plain := "unavailable", storeDown
 	if by.Log.UnableKind.FullStore != "" {
-		state = "full"
+		state, plain = "full", storeFull
 	}
-	return storeFault(by, by.Log.Unable, "the store has been %s since %s, so backups are not being written", state, clock(since))
+	return storeFault(by, by.Log.Unable, "the store has been %s since %s, so backups are not being written", state, clock(since)).saying(plain.since(since))
 }
 
 // storeFault ends its reason with the node that reports it. Commands of 0.4.0 look for that.
@@ -59,16 +59,19 @@ func shipsBeside(shipper, keeper cluster.Report) bool {
 }
 
 func leaderOnStore(leader cluster.Report) sighting {
-	cause, since := leader.Care.Store, clock(leader.Care.StoreSince)
+	fault := func(plain words, format string) sighting {
+		since := leader.Care.StoreSince
+		return storeFault(leader, leader.Care.Store, format, clock(since)).saying(plain.since(since))
+	}
 	switch {
-	case cause == "":
+	case leader.Care.Store == "":
 		return sighting{}
 	case leader.Copy != nil && leader.Copy.Late == "":
-		return storeFault(leader, cause, "the store has been unavailable since %s, so backups go to the second store and members are not replaced", since)
+		return fault(copyStandsIn, "the store has been unavailable since %s, so backups go to the second store and members are not replaced")
 	case leader.LedgerApart:
-		return storeFault(leader, cause, "requests to the ledger have failed since %s, so member replacement and recovery can stop", since)
+		return fault(ledgerDown, "requests to the ledger have failed since %s, so member replacement and recovery can stop")
 	}
-	return storeFault(leader, cause, "the store has been unavailable since %s, so backups are not being written", since)
+	return fault(storeDown, "the store has been unavailable since %s, so backups are not being written")
 }
 
 // noteStoreChange takes what a change of store explains out of Lacks.
@@ -88,7 +91,7 @@ func (s *Status) noteStoreChange(reports []cluster.Report, leader cluster.Report
 		uses = append(uses, name+" on "+strings.Join(users[name], ", "))
 	}
 	if uses != nil {
-		s.StoreChange = s.note(seen(CodeStoreChanged, "the agents use different stores: "+strings.Join(uses, "; "), uses...))
+		s.StoreChange = s.note(seen(CodeStoreChanged, "the agents use different stores: "+strings.Join(uses, "; "), uses...).saying(storesDiffer))
 	}
 }
 
@@ -146,12 +149,4 @@ func (s *Status) noteBackups(reports []cluster.Report, leader cluster.Report) {
 	if s.Log != nil && s.Backup != nil && s.Log.Epoch == s.Backup.Epoch && s.Log.History() < s.Backup.History {
 		s.Log = nil // it is the abandoned history's
 	}
-}
-
-// DescribeLoss is a loss with the next step.
-func DescribeLoss(l cluster.Loss) string {
-	if l.ByOwner {
-		return l.String() + ". Once etcd has the right data, run `quorate acknowledge`"
-	}
-	return l.WithNextStep() + "; salvage what you need, then run `quorate acknowledge`"
 }

@@ -1,9 +1,12 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // This file judges the voters: whether they are a quorum, and what they lack if they are.
@@ -15,9 +18,13 @@ func (s Status) outage(led bool) sighting {
 	case code == "":
 		return sighting{}
 	case s.Fatal.Index > 0:
-		return seen(CodeFatalEntry, fmt.Sprintf("%s; to continue from just before it, run `%s`", s.Fatal, s.Fatal.Remedy))
+		return seen(CodeFatalEntry, fmt.Sprintf("%s; to continue from just before it, run `%s`", s.Fatal, s.Fatal.Remedy), fatalDetail(s.Fatal))
 	}
 	return seen(code, s.unsure(withClauses(why, s.loading())), s.loading()...)
+}
+
+func fatalDetail(f cluster.FatalEntry) string {
+	return fmt.Sprintf("the request is %s, at Raft index %d", cmp.Or(f.Request, "unknown"), f.Index)
 }
 
 func lost(s Status, led bool) (Code, string) {
@@ -66,8 +73,7 @@ func (s Status) voterFaults(led bool) []sighting {
 	}
 	for _, n := range s.Nodes {
 		if n.Stopping && n.Votes() {
-			stopping := "etcd on " + n.Name + " is stopping"
-			all = append(all, seen(CodeVotersUnhealthy, stopping, stopping).on(s.Label(n)))
+			all = append(all, seen(CodeVotersUnhealthy, "etcd on "+n.Name+" is stopping").on(s.Label(n)).saying(stopping))
 		}
 	}
 	return append(all, s.slowness())

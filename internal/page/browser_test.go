@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/browser"
+	"github.com/quorate/quorate/internal/testutil/statustest"
 	"github.com/quorate/quorate/internal/top"
 )
 
@@ -79,19 +80,20 @@ func TestInBrowser(t *testing.T) {
 
 	b := browser.Start(t)
 	b.Open(server.URL)
-	b.Shows("#health", "Degraded", markup+" store_failing", markup+" paused maintenance")
+	b.Shows("#health", "Degraded", markup+" paused maintenance")
 	b.Shows("#health", "It can lose any zone. It cannot lose region "+markup)
-	b.Shows("#health", "Store s3://one, copy "+markup+". The copy is 42 s behind.", "the second store is not current")
-	b.Shows("#step", "quorate backup create", "Runbook: runbook#backups-are-failing")
+	b.Shows("#health", "Store s3://one, copy "+markup+". The copy is 42 s behind.")
+	b.Shows("#findings", "1. Requests to the backup store fail.", "store_failing", markup, "2. The second backup store", "the second store is not current")
+	b.Shows("#findings", "quorate backup create", "Runbook: runbook#backups-are-failing")
 	b.Shows("#roll", "Rolling upgrade to etcd 3.7.0", "Ordered by ops: "+markup, "1 of 3 done", "b: restarting")
 	b.Shows("#members", "Zone "+markup, "DB 1 GiB of 2 GiB", "lag 1,234")
 	const agent = " --agent=10.0.0.1:2378"
-	b.Shows("#step", "For b (restart_paused)", "with quorate resume --force"+agent+".", "quorate backup create"+agent, "quorate doctor --agent=10.0.0.9:2378")
+	b.Shows("#findings", "For b (restart_paused)", "quorate resume --force"+agent, "quorate backup create"+agent, "quorate doctor --agent=10.0.0.9:2378")
 	b.Shows("#members", "run quorate acknowledge"+agent+", not quorate leave")
-	b.Shows("#health", "see sudo quorate data log, then quorate backup list"+agent)
+	b.Shows("#health", "See sudo quorate data log, then quorate backup list"+agent)
 	b.Shows("#health", "Requests are slow on b; the heaviest client there is "+markup+"; see quorate top"+agent)
 	secure.Store(true)
-	b.Shows("#step", "with sudo quorate resume --force.", "sudo quorate backup create", "Run commands with sudo on a node")
+	b.Shows("#findings", "sudo quorate resume --force", "sudo quorate backup create", "Run commands with sudo on a node")
 	secure.Store(false)
 	b.Shows("#backups", "Cannot read the store: "+markup)
 	b.Shows("#details", "c1d", "4,711", "1,500", "etcd authentication\non", "512 MiB of 1 GiB")
@@ -115,7 +117,7 @@ func TestInBrowser(t *testing.T) {
 	if got := b.Eval(`[...document.querySelectorAll(".wide")].filter(e => e.scrollWidth > e.clientWidth).length`); got != "0" {
 		t.Errorf("%s tables are clipped", got)
 	}
-	b.Shows("#step .first", "Restore access to the store")
+	b.Shows("#findings .first", "Restore access to the store")
 	b.Shows("#charts .axis", "ms", "0")
 	b.Shoot("roll-narrow")
 	viewer.Store(true)
@@ -127,17 +129,55 @@ func TestInBrowser(t *testing.T) {
 	b.Shows("#stale", "Stale", "60 s ago")
 	age.Store(0)
 	b.Shows("#live", "live")
-	b.Eval(`document.querySelector("#step a").click()`)
+	b.Eval(`document.querySelector("#findings a").click()`)
 	b.Shows("h2:target", "Backups are failing")
 	b.Shoot("runbook")
 	b.Eval(`document.querySelector("nav a").click()`)
 	b.Shows("#health", "Degraded")
 	backupOnly.Store(true)
 	b.Shows("main > :first-child", "Backups STOPPED", markup)
-	b.Shows("#backups", "Backups have stopped")
 	if got := b.Eval(`document.title + "/" + document.querySelector(".pair + section").id`); got != "quorate: backups STOPPED/members" {
 		t.Errorf("with --backup-only, the title and the section after the backups are %s", got)
 	}
 	b.Shoot("backup-only")
+	b.StayedAt(server.URL)
+}
+
+// TestFindingsInBrowser shows each finding once, with its three parts, in both modes.
+func TestFindingsInBrowser(t *testing.T) {
+	var shown atomic.Pointer[control.Status]
+	show := func(changes ...func(*statustest.Cluster)) { shown.Store(new(statustest.Status(changes...))) }
+	show()
+	p := New(func() Facts { return Facts{Node: "n1", Agent: "http://10.0.0.1:2378", Status: *shown.Load()} }, nil)
+	server := httptest.NewServer(p)
+	defer server.Close()
+	b := browser.Start(t)
+	b.Open(server.URL)
+	b.Shows("#health", "Healthy")
+
+	show(func(c *statustest.Cluster) {
+		c.N3.Etcd.Healthy, c.N1.Damaged, c.N2.DNSError = false, true, "AccessDenied"
+		c.N1.Losses = []cluster.Loss{cluster.AbandonedHistory(2, 0, statustest.Now)}
+	})
+	b.Shows("#findings", "writes_lost", "voters_unhealthy", "backup_damaged", "dns_failing", "quorate rewind --at history=2/0 --agent=10.0.0.1:2378")
+	for _, f := range Explain(*shown.Load()) {
+		for _, part := range append([]string{f.Summary, f.Effect}, f.Details...) {
+			if n := strings.Count(b.Eval("document.body.innerText"), part); n != 1 {
+				t.Errorf("the page shows %q %d times", part, n)
+			}
+		}
+	}
+	b.Shoot("findings")
+
+	show(statustest.MajorityLost, func(c *statustest.Cluster) { c.N1.Damaged = true })
+	b.Shows("#findings", "1. No leader responds", "2. A restore test found damaged data")
+	b.Shows("#findings .risky", "quorate recover")
+	b.Screen(1200, "dark")
+	b.Shoot("findings-dark")
+	b.Screen(360, "dark")
+	if got := b.Eval("document.documentElement.scrollWidth"); got != "360" {
+		t.Errorf("on a screen of 360 pixels the page has %s", got)
+	}
+	b.Shoot("findings-narrow")
 	b.StayedAt(server.URL)
 }

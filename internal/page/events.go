@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
@@ -56,11 +57,17 @@ func changes(was *control.Status, now control.Status) (all []event) {
 	case now.State == control.Healthy:
 		say("good", "The cluster is healthy")
 	case now.State == control.Degraded:
-		say("warn", "The cluster is degraded: %s", now.Reason)
+		all = append(all, stateEvent(now, "warn", "The cluster is degraded"))
 	default:
-		say("bad", "No quorum: %s", now.Reason)
+		all = append(all, stateEvent(now, "bad", "No quorum"))
 	}
 	return all
+}
+
+// stateEvent names the code. The finding is folded away, because the page already shows it while it lasts.
+func stateEvent(s control.Status, tone, text string) event {
+	f := s.AllFindings()[0]
+	return event{At: s.At, Tone: tone, Text: text + ": " + string(s.Code), More: strings.Join(append([]string{f.Summary}, f.Details...), " ")}
 }
 
 // memberChanges follows members by ID: a wiped node returns under its name as a new member.

@@ -34,15 +34,16 @@ func BackupHeadline(s control.Status) *Headline {
 	if !s.BackupOnly {
 		return nil
 	}
-	if l, isLost := cluster.LostData(s.Losses); isLost { // the newest range is the empty cluster's, so it must not be offered
-		return &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: control.DescribeLoss(l)}
+	if s.Has(control.CodeDataLost) { // the newest range is the empty cluster's, so it must not be offered
+		return &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: "etcd no longer has its data, but the earlier backups are kept"}
 	}
 	h := &Headline{Verdict: "backups ok", Tone: "good"}
 	var isKnown bool
 	h.Restore, h.Loss, isKnown = restoreAndLoss(s)
+	isComparing := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "backup_only_comparing" })
 	switch stop, risk := whyStopped(s), whyAtRisk(s); {
-	case stop == s.Reason && s.Store == "" && slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Code == "backup_only_comparing" }):
-		h.Verdict, h.Tone, h.Cause = "backups pending", "warn", stop
+	case stop == risks[control.CodeNotBackedUp] && s.Store == "" && isComparing:
+		h.Verdict, h.Tone, h.Cause = "backups pending", "warn", "the agent is comparing the store with etcd"
 	case stop != "":
 		h.Verdict, h.Tone, h.Cause = "backups STOPPED", "bad", stop
 	case risk != "":
@@ -92,7 +93,7 @@ func whyStopped(s control.Status) string {
 	case s.BackupsStopped != "":
 		return s.BackupsStopped
 	case isUnable && unable.Reason != control.NoSnapshotYet && s.Restorable == nil: // no other agent stands in
-		return unable.Reason
+		return risks[control.CodeNotBackedUp]
 	case s.State == control.NoQuorum:
 		return "the cluster has no quorum"
 	case s.Store != "" && !hasCurrentCopy: // the finding may be about one member only
@@ -113,7 +114,7 @@ func whyAtRisk(s control.Status) string {
 		case f.Code == control.CodeNotBackedUp && f.Reason == control.NoSnapshotYet:
 			awaitsFirstSnapshot = true
 		case !slices.Contains(onlyOfMembers, f.Code):
-			return cmp.Or(risks[f.Code], f.Reason)
+			return cmp.Or(risks[f.Code], "see the finding "+string(f.Code)+" below")
 		}
 	}
 	switch {
@@ -128,8 +129,10 @@ func whyAtRisk(s control.Status) string {
 	return ""
 }
 
-// risks are the findings in a few words.
+// risks are the findings in a few words. The headline leaves the rest to the finding itself.
 var risks = map[control.Code]string{
+	control.CodeNotBackedUp:        "an agent cannot back up etcd",
+	control.CodeEtcdUnsupported:    "this version of etcd is not supported",
 	control.CodeBackupDamaged:      "a restore test found damage",
 	control.CodeStoreChanged:       "the change of store is not complete",
 	control.CodeStoreRolledBack:    "the store has lost backups",

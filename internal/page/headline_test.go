@@ -20,13 +20,13 @@ func TestBackupHeadline(t *testing.T) {
 		"backups ok: " + can + "the last 1s now":                     func(s *control.Status) { s.Unshipped = new(time.Millisecond) },
 		"backups pending: " + can + "any later writes (not checked)": func(s *control.Status) { s.Log = &cluster.LogEnd{Revision: 10} },
 		"backups pending: nothing can be restored yet":               func(s *control.Status) { s.Restorable = nil },
-		"backups pending: checking; nothing can be restored yet": func(s *control.Status) {
+		"backups pending: the agent is comparing the store with etcd; nothing can be restored yet": func(s *control.Status) {
 			s.Restorable, s.Nodes = nil, []control.Node{{Code: "backup_only_comparing"}}
 			s.Degrade(control.CodeNotBackedUp, "checking")
 		},
-		"backups STOPPED: why; " + can + "nothing now": func(s *control.Status) { s.BackupsStopped = "why" },
-		"backups AT RISK: why; " + can + "nothing now": func(s *control.Status) { s.Degrade("a_later_code", "why") },
-		"DATA LOST: " + control.DescribeLoss(lost):     func(s *control.Status) { s.Losses, s.State = []cluster.Loss{lost}, control.NoQuorum },
+		"backups STOPPED: why; " + can + "nothing now":                                func(s *control.Status) { s.BackupsStopped = "why" },
+		"backups AT RISK: see the finding a_later_code below; " + can + "nothing now": func(s *control.Status) { s.Degrade("a_later_code", "why") },
+		"DATA LOST: etcd no longer has its data, but the earlier backups are kept":    func(s *control.Status) { s.Losses, s.State = []cluster.Loss{lost}, control.NoQuorum },
 		"backups AT RISK: a restore test found damage; " + can + "any later writes (not checked)": func(s *control.Status) {
 			s.Damaged = "a"
 			s.Degrade(control.CodeVotersUnhealthy, "b is down")
@@ -35,11 +35,11 @@ func TestBackupHeadline(t *testing.T) {
 		"backups AT RISK: the v2 keys are in no backup; " + can + "no v3 write now": func(s *control.Status) {
 			s.Nodes = []control.Node{{Notices: []string{etcd.ErrV2Keys.Error()}, NoticeKinds: []cluster.FaultKind{cluster.FaultV2Keys}}}
 		},
-		"backups AT RISK: on a, etcd 3.3.15 is not supported; quorate supports etcd 3.4 to 3.7; a restore may fail": func(s *control.Status) {
+		"backups AT RISK: this version of etcd is not supported; a restore may fail": func(s *control.Status) {
 			s.Nodes = []control.Node{{Name: "a", Etcd: "3.3.15"}}
 			s.Degrade(control.CodeVotersUnhealthy, "b is down")
 		},
-		"backups STOPPED: why; what can be restored is not checked yet": func(s *control.Status) {
+		"backups STOPPED: an agent cannot back up etcd; what can be restored is not checked yet": func(s *control.Status) {
 			s.Restorable, s.BackupsUnread = nil, true
 			s.Degrade(control.CodeNotBackedUp, "why")
 		},
@@ -58,7 +58,7 @@ func TestBackupHeadline(t *testing.T) {
 
 func TestRestoreIsOfferedOnEvidence(t *testing.T) {
 	for unchecked, want := range []bool{true, true, false} {
-		next := Next(control.Status{BackupOnly: true, State: control.NoQuorum, Code: control.CodeNoLeader, Voters: 3, Unchecked: unchecked})
+		next := firstStep(control.Status{BackupOnly: true, State: control.NoQuorum, Code: control.CodeNoLeader, Voters: 3, Unchecked: unchecked})
 		if strings.Contains(fmt.Sprint(next.Actions), "restore --in-place") != want {
 			t.Errorf("%d of 3 voters are not checked: %v", unchecked, next.Actions)
 		}

@@ -5,16 +5,13 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// NextStep is what an operator should do about a cluster that is not healthy. The status page and
-// `quorate status` both show it.
+// NextStep is what an operator should do about one finding.
 type NextStep struct {
 	Actions []Action `json:"actions"` // in the order in which to try them
 	Section string   `json:"section"` // of the manual, such as docs/runbook.md#no-quorum
@@ -23,6 +20,8 @@ type NextStep struct {
 // Action is an instruction, and perhaps its command. Backticks in Text mark code.
 type Action struct {
 	Text string `json:"text"`
+	// Error is what Text refers to, as the agent has reported it. It is shown whole, on its own line.
+	Error string `json:"error,omitempty"`
 	// Command has none of the flags that say which cluster it is for.
 	Command string `json:"command,omitempty"`
 	// Local says that Command asks no agent. It takes a node's own settings.
@@ -31,83 +30,129 @@ type Action struct {
 	Agent string `json:"agent,omitempty"`
 	// Risky says that Command can lose data or lock clients out, so it must not stand out.
 	Risky bool `json:"risky,omitempty"`
+
+	restarts    bool // it restarts a member, which the quorum must be able to spare
+	awaitsAgent bool // it relies on something that the agents do not do during a pause
 }
 
 // Page is the section as `quorate manual` takes it, such as runbook#no-quorum.
 func (n NextStep) Page() string { return strings.Replace(path.Base(n.Section), ".md", "", 1) }
 
-// Next returns the next step, or nil for a healthy cluster. It needs nothing that agents of
-// earlier releases leave out of their status. It never advises an override or a deletion.
-func Next(s control.Status) *NextStep {
-	if s.State == control.Healthy {
-		return nil
-	}
-	next := &NextStep{Section: cmp.Or(runbook().Status[s.Code].Source, "docs/runbook.md")}
+// nextStep needs nothing that agents of earlier releases leave out of their status. It never advises
+// an override or a deletion. The most urgent finding also gets the steps for the agents' decisions.
+func nextStep(s control.Status, f control.Finding, isFirst bool) NextStep {
+	next := NextStep{Section: cmp.Or(runbook().Status[f.Code].Source, "docs/runbook.md")}
 	switch {
-	case s.BackupOnly && ownersNext(s) != nil:
-		next.Actions, next.Section = slices.Clone(ownersNext(s)), "docs/monitor/status.md#with-backup-only"
-	case s.Code == control.CodeNotBootstrapped && slices.ContainsFunc(s.Nodes, func(n control.Node) bool {
-		return n.Code == "ledger_unread" || n.Code == "data_owner_unknown" || n.Code == "backups_unchecked" && n.Error != ""
-	}):
-		next.Actions = append([]Action{{Text: "The store has not been read yet, so it is unknown whether this cluster exists. " +
-			"If this lasts, restore access to the store. Do not switch to an empty store: that would bootstrap an empty cluster."}}, nodeActions(s)...)
-	case s.Code == control.CodeNotBootstrapped:
-		next.Actions = append([]Action{{Text: "Start an agent on every machine, with the same --peers and --size. The cluster then bootstraps by itself."}}, nodeActions(s)...)
-	case s.State == control.NoQuorum:
+	case s.BackupOnly && ownersNext(s, f) != nil:
+		next.Actions, next.Section = slices.Clone(ownersNext(s, f)), "docs/monitor/status.md#with-backup-only"
+	case isFirst && s.State == control.NoQuorum && f.Code != control.CodeNotBootstrapped && f.Code != control.CodeNotBackedUp:
 		next.Actions = outage(s)
-	case s.Code == control.CodeVotersUnhealthy || s.Code == control.CodeAgentsUnresponsive:
-		next.Actions = append(unhealthyVoters(s), nodeActions(s)...)
-	case s.Code == control.CodeLoginRejected: // the nodes' own entries would repeat it
-		next.Actions = slices.Concat(actions[s.Code], setPassword(s), absentAgents(s))
-	case s.Code == control.CodeDataLost:
-		next.Actions = append(afterDataLoss(s), nodeActions(s)...)
-	case s.Code == control.CodeTooFewVoters:
-		next.Actions = append(tooFewVoters(s), nodeActions(s)...)
-	case s.Code == control.CodeQuorumSlow && slowMinority(s) != nil:
-		next.Actions = slices.Concat(slowMinority(s), heldRoll(s), nodeActions(s))
-	case s.Code == control.CodeVoterImpaired:
-		next.Actions = slices.Concat(actions[s.Code], heldRoll(s), nodeActions(s))
-	case actions[s.Code] != nil:
-		next.Actions = append(slices.Clone(actions[s.Code]), nodeActions(s)...)
-	default: // a later release's code
-		next.Actions = []Action{{Text: "Fix the cause that status names. The agent's own status page has the next step for its release."}}
+	case isFirst && f.Code != control.CodeLoginRejected: // there the nodes' own entries would repeat it
+		next.Actions = slices.Concat(actionsFor(s, f), nodeActions(s))
+	default:
+		next.Actions = slices.Clone(actionsFor(s, f))
 	}
-	next.addBlockedPorts(s)
+	next.addBlockedPorts(s, f.Code)
 	for i := range next.Actions {
 		a := &next.Actions[i]
-		if a.Risky = risky.MatchString(a.Command); a.Command == doctorCommand {
-			a.Agent = patient(s).Agent
+		a.Risky = a.Risky || risky.MatchString(a.Command)
+		if a.Command == doctorCommand && a.Agent == "" {
+			a.Agent = patient(s, f).Agent
 		}
 	}
 	return next
 }
 
-func absentAgents(s control.Status) (all []Action) {
+// actionsFor are the actions for any finding but an outage of a cluster that has existed.
+func actionsFor(s control.Status, f control.Finding) []Action {
+	switch f.Code {
+	case control.CodeNotBootstrapped:
+		return beforeBootstrap(s)
+	case control.CodeVotersUnhealthy:
+		return unhealthyVoters(s)
+	case control.CodeAgentsUnresponsive:
+		return unresponsiveAgents(s)
+	case control.CodeLoginRejected:
+		return slices.Concat(actions[f.Code], setPassword(s))
+	case control.CodeDataLost:
+		return afterDataLoss(s)
+	case control.CodeWritesLost:
+		return afterLostWrites(s)
+	case control.CodeTooFewVoters:
+		return tooFewVoters(s)
+	case control.CodeQuorumSlow:
+		if few := slowMinority(s); few != nil {
+			return slices.Concat(few, heldRoll(s))
+		}
+	case control.CodeVoterImpaired:
+		return slices.Concat(actions[f.Code], heldRoll(s))
+	case control.CodeEtcdAlarm:
+		return alarmActions(f)
+	case control.CodeNotBackedUp:
+		if f.Reason == control.NoSnapshotYet {
+			return []Action{watch("Wait: the agent takes the snapshot by itself. Follow it:")}
+		}
+	}
+	if known := actions[f.Code]; known != nil {
+		return known
+	}
+	return []Action{say("Fix the cause above. The agent's own status page has the next step for its release.")} // a later release's code
+}
+
+func beforeBootstrap(s control.Status) []Action {
+	awaitsStore := func(n control.Node) bool {
+		return n.Code == "ledger_unread" || n.Code == "data_owner_unknown" || n.Code == "backups_unchecked" && n.Error != ""
+	}
+	if slices.ContainsFunc(s.Nodes, awaitsStore) {
+		return []Action{say("The agents cannot tell yet whether this cluster exists. " +
+			"If that lasts more than a minute, restore access to the store. Do not switch to an empty store: that would bootstrap an empty cluster.")}
+	}
+	return []Action{say("Start an agent on every machine, with the same --peers and --size. The cluster then bootstraps by itself.")}
+}
+
+// unresponsiveAgents also covers the voters of which nothing is known, unless CodeVotersUnhealthy does.
+func unresponsiveAgents(s control.Status) (all []Action) {
 	if who := labels(s, func(n control.Node) bool { return n.Vouched }); who != "" {
-		all = append(all, Action{Text: "Start the agent on " + who + ", and check that the other nodes reach its port. Leave etcd running there: it is healthy."})
+		all = append(all, say("Start the quorate service on "+who+", and check that the other nodes reach its port (2378 by default). Leave etcd running there: it is healthy."))
 	}
-	if who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched }); who != "" {
-		all = append(all, Action{Text: "Bring back " + who + ": check the machine, its quorate service and the network. " +
-			"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery."})
+	if s.Has(control.CodeVotersUnhealthy) && all != nil {
+		return all
 	}
-	return all
+	return withRoll(s, slices.Concat(all, absentMembers(s), holdups(s)))
+}
+
+func absentMembers(s control.Status) []Action {
+	who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched })
+	if who == "" {
+		return nil
+	}
+	return []Action{say("Bring back " + who + ": check the machine, its quorate service and the network. " +
+		"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery.")}
 }
 
 func unhealthyVoters(s control.Status) []Action {
-	all := append(absentAgents(s), holdups(s)...)
-	if s.Roll != nil && s.Roll.Open() && all != nil {
+	all := slices.Concat(absentMembers(s), holdups(s))
+	mayRestart := func(n control.Node) bool {
+		isExplained := n.Unresponsive() || n.Stall != "" || n.Health == "denied" || lastingFault(n) != ""
+		return n.Votes() && n.Health != "healthy" && !isExplained
+	}
+	if who := labels(s, mayRestart); who != "" && !isRolling(s) {
+		all = append(all, say("Allow a few seconds for etcd on "+who+": the agent restarts it by itself. If this lasts, fix the error that status shows for it."))
+	}
+	return withRoll(s, all)
+}
+
+func isRolling(s control.Status) bool { return s.Roll != nil && s.Roll.Open() }
+
+// withRoll adds what a rolling restart does meanwhile. It never returns nothing.
+func withRoll(s control.Status, all []Action) []Action {
+	switch {
+	case isRolling(s) && all != nil:
 		return append(all, Action{Text: "The rolling " + string(s.Roll.Kind) + " waits until then. See how far it is:", Command: "quorate roll --watch"})
-	}
-	if s.Roll != nil && s.Roll.Open() {
-		return append(all, Action{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"})
-	}
-	if who := labels(s, func(n control.Node) bool {
-		return votes(n) && !n.Unresponsive() && n.Health != "healthy" && lastingFault(n) == ""
-	}); who != "" {
-		all = append(all, Action{Text: "Allow a few seconds for etcd on " + who + ": the agent restarts it by itself. If this lasts, fix the error that status shows for it."})
-	}
-	if all == nil {
-		all = []Action{watch("A member is restarting. Follow it:")}
+	case isRolling(s):
+		return []Action{{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"}}
+	case all == nil:
+		return []Action{watch("A member is restarting. Follow it:")}
 	}
 	return all
 }
@@ -127,6 +172,9 @@ func nodeActions(s control.Status) (all []Action) {
 		if (n.Code == "standby_spare" || n.Code == "restart_voter_slow") && heldRoll(s) != nil { // that step covers them
 			continue
 		}
+		if n.Code == "etcd_backoff" && lastingFault(n) != "" { // that step has the error itself
+			continue
+		}
 		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {
 			continue
 		}
@@ -135,14 +183,29 @@ func nodeActions(s control.Status) (all []Action) {
 			text = "look this code up in the runbook before you act, because some of the choices lose data"
 		}
 		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
-		all = append(all, Action{Text: "For " + who + " (`" + string(n.Code) + "`): " + strings.TrimSuffix(text, ".") + "."})
+		all = append(all, withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n))
 	}
 	return all
 }
 
-func watch(text string) Action { return Action{Text: text, Command: "quorate status --watch"} }
+// completeCommand matches the commands in the runbook's entries that need no further argument.
+var completeCommand = regexp.MustCompile("`(quorate (?:resume --force|acknowledge|top|doctor|leave --undo|backup verify --all|etcdctl alarm disarm))`")
 
-func votes(n control.Node) bool { return n.Role == "voter" || n.Role == "leader" }
+// withOwnLine moves the command out of a runbook's entry for that node.
+func withOwnLine(text string, n control.Node) Action {
+	m := completeCommand.FindStringSubmatch(text)
+	if m == nil {
+		return say(text)
+	}
+	a := Action{Text: strings.Replace(text, m[0], "the command below", 1), Command: m[1]}
+	a.Local = !AgentCommand.MatchString(a.Command)
+	if a.Command == doctorCommand || a.Command == "quorate leave --undo" {
+		a.Agent = n.Agent
+	}
+	return a
+}
+
+func watch(text string) Action { return Action{Text: text, Command: "quorate status --watch"} }
 
 // labels lists the matching nodes for a sentence: "a, b and c".
 func labels(s control.Status, match func(control.Node) bool) string {
@@ -152,40 +215,5 @@ func labels(s control.Status, match func(control.Node) bool) string {
 			all = append(all, s.Label(n))
 		}
 	}
-	if len(all) < 2 {
-		return strings.Join(all, "")
-	}
-	return strings.Join(all[:len(all)-1], ", ") + " and " + all[len(all)-1]
+	return control.ListNames(all)
 }
-
-// Since says since when the cluster is in its state, or returns "" if the agent does not tell.
-func Since(s control.Status) string {
-	switch {
-	case s.Since.IsZero():
-		return ""
-	case s.Since.Equal(s.AgentStarted):
-		return "since this agent started at " + moment(s.Since, s.At) + ", or longer"
-	}
-	return "since " + moment(s.Since, s.At)
-}
-
-// LastHeard says when an unresponsive member's agent was last heard. It returns "" for
-// any other node, and if the agent does not tell.
-func LastHeard(s control.Status, n control.Node) string {
-	switch h := n.LastHeard; {
-	case !n.Unresponsive() || s.AgentStarted.IsZero():
-		return ""
-	case h.At.IsZero():
-		return "not heard since this agent started, " + age(s.AgentStarted, s.At)
-	case h.Index == 0:
-		return "last heard " + age(h.At, s.At)
-	default:
-		return "last heard " + age(h.At, s.At) + ", at Raft index " + strconv.FormatUint(h.Index, 10)
-	}
-}
-
-func moment(at, now time.Time) string {
-	return at.UTC().Format(time.DateTime) + " UTC (" + age(at, now) + ")"
-}
-
-func age(at, now time.Time) string { return max(0, now.Sub(at)).Round(time.Second).String() + " ago" }

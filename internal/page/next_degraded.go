@@ -5,8 +5,10 @@ import "github.com/quorate/quorate/internal/control"
 func say(text string) Action { return Action{Text: text} }
 
 const (
-	doctorCommand = "quorate doctor"
-	addMachine    = "Start an agent on another machine, with the same settings. It joins by itself."
+	doctorCommand   = "quorate doctor"
+	resumeCommand   = "quorate resume --force"
+	snapshotCommand = "quorate backup create"
+	addMachine      = "Start an agent on another machine, with the same settings. It joins by itself."
 )
 
 func doctor(text string) Action { return Action{Text: text, Command: doctorCommand, Local: true} }
@@ -15,74 +17,90 @@ func verify(text string) Action {
 	return Action{Text: text, Command: "quorate backup verify --deep", Local: true}
 }
 
-func snapshotNow(text string) Action { return Action{Text: text, Command: "quorate backup create"} }
+func snapshotNow(text string) Action { return Action{Text: text, Command: snapshotCommand} }
+
+// restarting marks an action that restarts members.
+func restarting(text string) Action { return Action{Text: text, restarts: true} }
+
+// byAgent marks an action that relies on the leader's agent. withPause adds that a pause stops it.
+func byAgent(a Action) Action {
+	a.awaitsAgent = true
+	return a
+}
 
 // actions are the next steps for the codes of a degraded cluster that need no more than the code.
 var actions = map[control.Code][]Action{
 	control.CodeTwoClusters: {
-		say("Decide which cluster your clients should use, and stop the agents and etcd of the other. Keep its data. If it is a recovery drill, cut it off from this network.")},
-	control.CodeNotBackedUp: {watch("Fix the cause that status names, or wait for the first snapshot. etcd itself is not affected. Follow it:")},
-	control.CodeWritesLost: {
-		say("Look at the lost writes with the command that status names, and put back those that you need."),
-		{Text: "Only when you need none of them any more, acknowledge the loss:", Command: "quorate acknowledge"}},
-	control.CodeNodeStalled: {say("Repair or unfreeze the stalled node's disk, or replace the machine. The node returns by itself when its disk does.")},
+		say("If one of them is a recovery drill, stop it or cut it off from this network."),
+		say("Otherwise keep the cluster that your clients have been writing to. If both have been, keep the one with the higher epoch: a recovery has made it to replace the other."),
+		say("On the other cluster's machines, stop the quorate service and etcd. Keep their data.")},
+	control.CodeNotBackedUp: {watch("Fix the cause above. Backups then continue by themselves. Follow it:")},
+	control.CodeNodeStalled: {say("Repair or unfreeze that machine's disk, or replace the machine. The node returns by itself when its disk does.")},
 	control.CodeClientsRefused: {
-		say("Close idle connections to that member, or raise its limit of open files. If it has few connections, check its certificate and firewall.")},
+		say("If the error above is about TLS, correct that member's certificate. Otherwise check the firewall on its client port (2379 by default)."),
+		say("If neither is the cause, etcd has probably used up its limit of open files. Stop the client that holds the most connections, or raise that limit.")},
 	control.CodeWritesStuck: {
-		say("Check the network between the members: a link that drops large packets has this effect. Leadership moves to a better connected voter by itself, unless maintenance is paused."),
-		say("If disks were reverted, the members' logs may conflict. Restart the leader's etcd then. If no quorum forms, status shows the command that ends the deadlock a minute later.")},
+		byAgent(say("Check the network between the members, and its MTU: a link that drops large packets has this effect. If the leader's link is at fault, the agents choose another leader by themselves.")),
+		say("Only if someone has rolled a member's disk back to an older state, restart etcd on the leader. If no quorum forms then, status shows the next step a minute later.")},
 	control.CodeLoginRejected: {
-		say("Correct the agents' login: put the password of --etcd-user in each --etcd-password-file. The agents read that file again by themselves.")},
+		say("On those machines, put the password of --etcd-user in the file that --etcd-password-file names. The agents read that file again by themselves.")},
 	control.CodeBackupKeysChanged: {
-		say("Keep the earlier keys: a restore may need them until the next snapshot. The leader's agent takes one by itself, unless maintenance is paused."),
-		snapshotNow("To take it now:"), doctor("If the code stays after that, the leader's keys do not belong together. Check them:")},
-	control.CodeAgentStarting: {watch("This agent has just started. Ask again in a few seconds:")},
-	control.CodeNoLeaderAgent: {say("Start the agent on the leader's machine. etcd keeps serving, but no member is added or replaced until then.")},
+		snapshotNow("Keep the earlier key files. Take a snapshot with the new keys:"),
+		doctor("If this finding stays after that, the leader's public and private keys do not match. Check them:")},
+	control.CodeAgentStarting: {watch("Ask again in a few seconds:")},
+	control.CodeNoLeaderAgent: {say("Start the quorate service on the leader's machine.")},
 	control.CodeTooFewVoters:  {say(addMachine + " If one is already joining, wait for it.")},
 	control.CodeQuorumSlow: {
-		doctor("The cluster is serving, so it needs no recovery or restart. Give it faster disks, or reduce the load. Measure a slow machine's disk and network:")},
+		doctor("Give the members faster disks, or reduce the load. A recovery or a restart does not help. Measure a slow machine's disk and network:")},
 	control.CodeHistoryDiverged: {
-		say("The leader's agent takes the next snapshot by itself, unless maintenance is paused. Find out whether disks were reverted, and whether writes were lost."),
-		snapshotNow("During a pause, take the snapshot yourself:")},
+		snapshotNow("Take a snapshot, so that backups continue. The earlier backups are kept:"),
+		{Text: "Then run status again. It names the earlier backups, from which you can restore any writes that are missing:", Command: "quorate status"}},
 	control.CodeStoreChanged: {
-		say("If the agents differ, give each the same --store, and restart them one at a time. Keep the earlier store: its backups are not copied."),
-		snapshotNow("The leader's agent then takes a snapshot by itself, unless maintenance is paused. To take it now:")},
+		restarting("If the agents' --store settings differ, make them the same, and restart the changed agents one at a time."),
+		say("Keep the earlier store: its backups are not copied."),
+		snapshotNow("Take a snapshot in the new store:")},
 	control.CodeStoreRolledBack: {
 		say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},
 	control.CodeStoreFailing: {
-		doctor("Restore access to the store, or add space if it is full. etcd keeps serving, but new writes may exist only on the members' disks. Check the store from the node that reports it:"),
-		snapshotNow("When it works again, take a snapshot:")},
+		doctor("Restore access to the store, or give it more space or quota. Check it from the node that reports the error:"),
+		snapshotNow("If backups were interrupted, take a snapshot when it works again:")},
 	control.CodeStoreUnconditional: {
-		say("Upgrade or replace the store with one whose create-if-absent is atomic. Then restart the agents one at a time. Automatic recovery is off until then.")},
+		say("Upgrade the store's software, or move to a store whose create-if-absent is atomic."),
+		restarting("Then restart the agents one at a time, so that they test it again.")},
 	control.CodeStoreImmutable: {
-		doctor("Exempt the cluster's ledger from the bucket's retention policy, or use another store. No member is replaced until then. Check the store:")},
+		doctor("Exempt the cluster's ledger/ prefix from the bucket's retention policy, or use another store. Then check the store:")},
 	control.CodeShippingStopped: {
-		doctor("New writes exist only on the members' disks. Check the store from the leader's machine:"), snapshotNow("Then take a snapshot:")},
-	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause that status names, then take a snapshot:")},
-	control.CodeCopyBehind:       {doctor("Fix the cause that status names. The second store then catches up by itself. Check both stores from the leader's machine:")},
+		doctor("Check the store and the network from the leader's machine:"), snapshotNow("Once you have fixed the cause, take a snapshot:")},
+	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause above, then take a snapshot:")},
+	control.CodeCopyBehind:       {doctor("Fix the cause above. The second store then catches up by itself. Check both stores from the leader's machine:")},
 	control.CodeEtcdUnsupported: {
-		say("Upgrade etcd, one minor version at a time. Until then, keep snapshots of your own with that version's etcdctl: quorate's backups may not restore.")},
+		restarting("Upgrade etcd, one minor version at a time."), say("Until then, take snapshots of your own with that version's etcdctl.")},
 	control.CodeBackupDamaged: {
-		{Text: "Find out what is damaged:", Command: "quorate backup verify --all", Local: true}, snapshotNow("The code clears when a newer snapshot passes its restore test. To take one now:")},
-	control.CodeRestoreTestFailing: {verify("Fix the cause that status names, then repeat the restore test:")},
+		{Text: "Find out which backups are damaged:", Command: "quorate backup verify --all", Local: true},
+		snapshotNow("Take a new snapshot. This finding clears when that passes its restore test:")},
+	control.CodeRestoreTestFailing: {verify("Fix the cause above, then repeat the restore test:")},
 	control.CodeDiskFull:           {say("Free space on that disk, or enlarge it. Leave the files in etcd's member directory alone.")},
-	control.CodeEtcdAlarm: {
-		say("The leader's agent clears NOSPACE and CORRUPT alarms by itself, unless maintenance is paused. If the alarm stays, its decision says what it needs.")},
 	control.CodeDiskClone: {
-		say("Make sure that the original member is healthy. Then stop the agent on the clone, move its data directory to a safe place, and start it again: it joins as a new node.")},
-	control.CodeVoterImpaired: {doctor("Fix the disk or the network of the voter that status names. Measure both there:")},
+		say("Make sure that the original member is healthy."),
+		say("On the machine with the copy, stop the quorate service, move its data directory to a safe place, and start the service again. It then joins as a new node.")},
+	control.CodeVoterImpaired: {doctor("Repair that machine's disk or network. Measure both there:")},
 	control.CodeCannotStart: {
-		doctor("Leave the old etcd running, and fix the cause that status names. Repeat the checks there:")},
-	control.CodeDiscoveryFailing: {doctor("Fix the discovery provider, or the agent's access to it. Test it from that machine:")},
+		doctor("Leave that etcd running, and fix the cause above. Then repeat the checks there:")},
+	control.CodeDiscoveryFailing: {doctor("Fix the cause above, in the source that --peers names or in the agent's access to it. Then test it from that machine:")},
 	control.CodeDNSFailing: {
-		watch("Fix the access of the leader's agent to the DNS provider. It then updates the records by itself. Follow it:")},
-	control.CodeLogUnpruned:        {verify("The stored log is pruned only after a restore test passes. Find out why none does:")},
-	control.CodeCertificateRenewal: {say("Replace the certificate files that status names before they expire.")},
-	control.CodeDependencyMissing:  {doctor("Restore the file, the mount or the credentials that status names, or free the port. The agent needs a restart only for a changed setting. Check them on that machine:")},
-	control.CodeFlagsRefused:       {doctor("Correct or remove the etcd flag that status names, and restart the agent if the flag is on its command line. etcd keeps serving with its earlier flags. Try the corrected ones:")},
-	control.CodeAuthOff:            {say("The flag acts only at bootstrap. Create etcd's users and enable authentication with etcdctl, or remove the flag. The agents check once a minute.")},
-	control.CodeAuthPending:        {watch("The leader's agent enables authentication in a new cluster by itself. Keep clients away until then, and ask again in a few seconds:")},
-	control.CodePeerOtherCluster:   {say("Correct --peers so that it lists only this cluster's machines, or correct --cluster on the other machine. Leave its data alone.")},
-	control.CodeJobFailing:         {watch("Fix the cause that status names. etcd keeps serving, and the agent retries the job by itself. Follow it:")},
-	control.CodeTLSRejected:        {doctor("Give every node a certificate that names its address, from a CA that all nodes trust. Check the leader's files and connections:")},
+		watch("Fix that agent's access to the DNS provider. It then updates the records by itself. Follow it:")},
+	control.CodeLogUnpruned: {
+		verify("Run a restore test, and fix the error that it shows:"), say("To prune the log without restore tests, set --backup-verify-interval 0.")},
+	control.CodeCertificateRenewal: {say("Replace that certificate before it expires.")},
+	control.CodeDependencyMissing: {
+		doctor("Restore the file, the mount or the credentials named above, or free the port. The agent needs no restart, unless you change a setting. Then check that machine:")},
+	control.CodeFlagsRefused: {
+		restarting("Correct or remove the etcd flag named above. If it is on the agent's command line, restart that agent."), doctor("Test the corrected flags:")},
+	control.CodeAuthOff: {
+		say("Create etcd's users and enable authentication with etcdctl: --etcd-enable-auth does that only in a new cluster. The agents notice within a minute."),
+		say("If you do not want authentication, remove that flag instead.")},
+	control.CodeAuthPending:      {watch("Keep clients away for now. The leader's agent enables authentication in a new cluster by itself. Ask again in a few seconds:")},
+	control.CodePeerOtherCluster: {say("Remove that machine from --peers. If it should belong to this cluster, correct its --cluster setting instead. Leave its data alone.")},
+	control.CodeJobFailing:       {watch("Fix the cause above. The agent then retries the job by itself. Follow it:")},
+	control.CodeTLSRejected:      {doctor("Correct the certificates of the nodes named above: each must name its node's address, and come from a CA that all nodes trust. Then test the connections:")},
 }

@@ -40,8 +40,8 @@ func TestHoldups(t *testing.T) {
 			s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollRestart, State: cluster.RollOpen}
 		}
 		var text string
-		for _, a := range Next(s).Actions {
-			text += a.Text + "\n"
+		for _, a := range firstStep(s).Actions {
+			text += a.Text + "\n" + a.Command
 		}
 		if !strings.Contains(text, row.says) || strings.Contains(text, row.omits) {
 			t.Errorf("%s: the next step must say %q, and not %q:\n%s", name, row.says, row.omits, text)

@@ -41,30 +41,26 @@ func lastingFaults(s control.Status) (all []Action) {
 	for _, n := range s.Nodes {
 		fault := lastingFault(n)
 		who := labels(s, func(m control.Node) bool { return lastingFault(m) == fault })
-		if a := say("Fix what keeps etcd on " + who + " from serving: " + fault + "."); fault != "" && !slices.Contains(all, a) {
+		a := Action{Text: "Fix the error that keeps etcd on " + who + " from serving:", Error: fault}
+		if fault != "" && !slices.Contains(all, a) {
 			all = append(all, a)
 		}
 	}
 	return all
 }
 
-// patient is the responding node that the status code is about. For other codes it is the leader.
-func patient(s control.Status) control.Node {
-	concerned := func(n control.Node) bool {
-		return map[control.Code]bool{
-			control.CodeQuorumSlow:        n.Slow,
-			control.CodeVoterImpaired:     n.Ails != "" || hasBlockedPort(s, n),
-			control.CodeFlagsRefused:      n.FlagsRefused != "",
-			control.CodeCannotStart:       n.CannotStart,
-			control.CodeDiscoveryFailing:  n.DiscoveryError != "",
-			control.CodeDependencyMissing: n.Unavailable != "",
-			control.CodeStoreFailing:      strings.HasSuffix(cmp.Or(s.Store, s.Reason), "(reported by "+n.Name+")"),
-		}[s.Code]
+// patient is the first responding node that the finding is about, or else the leader.
+func patient(s control.Status, f control.Finding) control.Node {
+	isConcerned := func(n control.Node) bool {
+		reportsIt := strings.HasSuffix(f.Reason, "(reported by "+n.Name+")") // all that an earlier agent says
+		return n.Agent != "" && (slices.Contains(f.Nodes, n.Name) || reportsIt)
 	}
-	for _, matches := range []func(control.Node) bool{concerned, func(n control.Node) bool { return n.Role == "leader" }} {
-		if i := slices.IndexFunc(s.Nodes, matches); i >= 0 {
-			return s.Nodes[i]
-		}
+	isLeader := func(n control.Node) bool { return n.Role == "leader" }
+	if i := slices.IndexFunc(s.Nodes, isConcerned); i >= 0 {
+		return s.Nodes[i]
+	}
+	if i := slices.IndexFunc(s.Nodes, isLeader); i >= 0 {
+		return s.Nodes[i]
 	}
 	return control.Node{}
 }

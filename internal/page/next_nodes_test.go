@@ -19,7 +19,7 @@ func TestNextStepNamesTheCause(t *testing.T) {
 		"connection refused":       {{Health: "no leader", StoreError: "connection refused"}, silent},
 	} {
 		nodes[0].Name, nodes[0].Role, nodes[0].Epoch = "a", "voter", 1
-		got := fmt.Sprint(Next(control.Status{State: control.NoQuorum, Code: control.CodeNoLeader, Voters: len(nodes), Nodes: nodes}).Actions)
+		got := fmt.Sprint(firstStep(control.Status{State: control.NoQuorum, Code: control.CodeNoLeader, Voters: len(nodes), Nodes: nodes}).Actions)
 		if !strings.Contains(got, cause) || strings.Contains(got, "election") || strings.Contains(got, "under way") || strings.Contains(got, "quorate recover") {
 			t.Errorf("%s: %s", cause, got)
 		}
@@ -29,14 +29,14 @@ func TestNextStepNamesTheCause(t *testing.T) {
 func TestDoctorGoesToTheNodeAtFault(t *testing.T) {
 	s := control.Status{State: control.Degraded, Nodes: []control.Node{{Name: "a", Role: "leader", Agent: "http://a"}, {Name: "b", Agent: "http://b", DiscoveryError: "denied"}}}
 	for code, want := range map[control.Code]string{control.CodeDiscoveryFailing: "http://b", control.CodeCopyBehind: "http://a"} {
-		if s.Code = code; Next(s).Actions[0].Agent != want {
-			t.Errorf("%s: %+v", code, Next(s))
+		if s.Code = code; firstStep(s).Actions[0].Agent != want {
+			t.Errorf("%s: %+v", code, firstStep(s))
 		}
 	}
 }
 
 func TestRecoveryIsNeverTheSafeAction(t *testing.T) {
-	all := Next(control.Status{State: control.NoQuorum, Voters: 2, Nodes: []control.Node{{Name: "a", Role: "voter", Epoch: 1}, {Name: "b", Role: "voter", Health: "silent"}}}).Actions
+	all := firstStep(control.Status{State: control.NoQuorum, Voters: 2, Nodes: []control.Node{{Name: "a", Role: "voter", Epoch: 1}, {Name: "b", Role: "voter", Health: "silent"}}}).Actions
 	if len(all) != 2 || all[0].Risky || !all[1].Risky {
 		t.Errorf("%+v", all)
 	}

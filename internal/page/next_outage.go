@@ -50,11 +50,12 @@ func outage(s control.Status) []Action {
 	case deciding([]plan.Code{"survivor_awaited"}) && deciding(survivorRefuses):
 		return nodeActions(s)
 	case searchError(s) != "":
-		return append([]Action{watch("The recovery cannot read the backups: " + searchError(s) + ". Correct that, and it continues by itself. Follow it:")}, nodeActions(s)...)
+		return append([]Action{{Text: "Fix the error that keeps the recovery from reading the backups:", Error: searchError(s)},
+			watch("The recovery then continues by itself. Follow it:")}, nodeActions(s)...)
 	case deciding(recovering) || slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return decides(n, plan.VerbRecover) }):
 		return append([]Action{watch("A recovery is under way. Leave the agents running, and follow it:")}, nodeActions(s)...)
 	case s.Code == control.CodeFatalEntry:
-		return append([]Action{{Text: "Stop the client that sent the request, or it may send it again."}}, beforeEntry(s)...)
+		return append([]Action{{Text: "If you know which client was writing when etcd first crashed, stop it, or it may send the request again."}}, beforeEntry(s)...)
 	case deciding([]plan.Code{plan.CodeDeadlocked}):
 		return append(lastingFaults(s), deadlock(s)...)
 	case onlyStalledRespond(s):
@@ -112,12 +113,22 @@ func declareLost(s control.Status) []Action {
 	if s.Stores != nil && strings.Contains(s.Store, "--from-copy") {
 		command, loses = "quorate recover --from-copy", ", and the cluster's store is lost too"
 	} else if why := storeError(s); why != "" {
-		return []Action{say("A recovery without them needs the store, which fails: " + why + ". Restore access to it, and ask again. " +
-			"If the store is permanently lost too, see `quorate manual runbook#the-store-is-lost-with-a-majority`.")}
+		return []Action{{Text: "A recovery without them needs the store. Restore access to it, and ask again. It fails with:", Error: why},
+			{Text: "If the store is permanently lost too, read this:", Command: "quorate manual runbook#the-store-is-lost-with-a-majority"}}
 	}
-	return append(resume(s), Action{Command: command + " --wait",
+	return append(slices.Concat(doubtfulBackups(s), resume(s)), Action{Command: command + " --wait",
 		Text: "Only if " + neverReturn(lost) + loses + ", recover without them. Do not do this if they are only restarting or cut off: " +
 			"writes that only they hold are lost, and they could run on as a second cluster. The command shows what would be lost, and asks first:"})
+}
+
+// doubtfulBackups warns that a recovery may not get from the store what the operator expects.
+func doubtfulBackups(s control.Status) []Action {
+	for _, code := range []control.Code{control.CodeBackupDamaged, control.CodeRestoreTestFailing, control.CodeEtcdUnsupported} {
+		if s.Has(code) {
+			return []Action{say("Before you order a recovery, read the finding `" + string(code) + "` below: the backups may not restore.")}
+		}
+	}
+	return nil
 }
 
 // searchError is the error of an agent whose recovery waits for the backups, or "".
@@ -157,7 +168,7 @@ func lostMembers(s control.Status) (lost []string) {
 			return nil
 		case n.Unresponsive() || wiped:
 			lost = append(lost, n.Name)
-		case votes(n) && (n.Epoch > 0 || n.Health != "down" || n.Code == "disk_unread"):
+		case n.Votes() && (n.Epoch > 0 || n.Health != "down" || n.Code == "disk_unread"):
 			remaining++
 		}
 	}
@@ -183,5 +194,5 @@ func resume(s control.Status) []Action {
 	if s.Lock == nil {
 		return nil
 	}
-	return []Action{{Text: "No recovery starts while maintenance is paused. If one is needed, check with " + s.Lock.Holder + ", who paused it, and end the pause:", Command: "quorate resume --force"}}
+	return []Action{{Text: "No recovery starts while maintenance is paused. If one is needed, check with " + s.Lock.Holder + ", who paused it, and end the pause:", Command: resumeCommand}}
 }

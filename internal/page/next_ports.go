@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// addBlockedPorts adds the ports to open. They replace the other actions if nothing else is
+// addBlockedPorts adds the ports to open to the step for that code. They replace the other actions if nothing else is
 // wrong with the voters, and come first if they may be the cause.
-func (n *NextStep) addBlockedPorts(s control.Status) {
+func (n *NextStep) addBlockedPorts(s control.Status, code control.Code) {
 	var open []Action
 	for _, b := range s.BlockedPorts {
 		_, port, _ := net.SplitHostPort(b.Address)
@@ -21,18 +21,12 @@ func (n *NextStep) addBlockedPorts(s control.Status) {
 	hasOtherAilment := slices.ContainsFunc(s.Nodes, func(n control.Node) bool { return n.Ailment != "" && n.Ailment != plan.BadLink })
 	switch {
 	case open == nil:
-	case s.Code == control.CodeVoterImpaired && !hasOtherAilment:
+	case code == control.CodeVoterImpaired && !hasOtherAilment:
 		n.Actions, n.Section = open, "docs/runbook.md#a-blocked-peer-port"
 		if !s.BackupOnly {
 			n.Actions = append(n.Actions, doctor("Then check the connections again:"))
 		}
-	case s.State == control.NoQuorum, s.Code == control.CodeVotersUnhealthy, s.Code == control.CodeVoterImpaired, s.Code == control.CodeWritesStuck:
+	case code.IsOutage(), code == control.CodeVotersUnhealthy, code == control.CodeVoterImpaired, code == control.CodeWritesStuck:
 		n.Actions = append(open, n.Actions...)
-	default:
-		n.Actions = append(n.Actions, open...)
 	}
-}
-
-func hasBlockedPort(s control.Status, n control.Node) bool {
-	return slices.ContainsFunc(s.BlockedPorts, func(b control.BlockedPort) bool { return b.Node == n.Name })
 }

@@ -22,7 +22,7 @@ func TestNextOpensTheBlockedPort(t *testing.T) {
 		"without quorum":       {control.Status{State: control.NoQuorum, Code: control.CodeNoLeader}, 2},
 	} {
 		row.status.BlockedPorts = []control.BlockedPort{{Node: "c", Address: "10.0.0.3:12380", From: []string{"a", "b"}}}
-		if got := Next(row.status).Actions; len(got) != row.actions || !strings.Contains(got[0].Text, "from a, b to port 12380 on c") {
+		if got := firstStep(row.status).Actions; len(got) != row.actions || !strings.Contains(got[0].Text, "from a, b to port 12380 on c") {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

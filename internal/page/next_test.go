@@ -25,8 +25,8 @@ func outageOf(code plan.Code, doing string) control.Status {
 
 func told(s control.Status) (text, commands string) {
 	var all []string
-	for _, a := range Next(s).Actions {
-		if text += a.Text + "\n"; a.Command != "" {
+	for _, a := range firstStep(s).Actions {
+		if text += a.Text + a.Error + "\n"; a.Command != "" {
 			all = append(all, a.Command)
 		}
 	}
@@ -111,7 +111,7 @@ func TestNextStepIsSafe(t *testing.T) {
 			}
 			text, commands := told(s)
 			switch {
-			case text == "" || strings.Contains(text, "for its release") || !strings.HasPrefix(Next(s).Section, "docs/"):
+			case text == "" || strings.Contains(text, "for its release") || !strings.HasPrefix(firstStep(s).Section, "docs/"):
 				t.Fatalf("%s has no next step", s.Code)
 			case unsafe.MatchString(strings.ReplaceAll(text+commands, "quorate resume --force", "")), // it loses nothing
 				s.State == control.Degraded && strings.Contains(text+commands, "quorate recover"):
@@ -139,3 +139,6 @@ func TestSinceAndLastHeard(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// firstStep is the next step of the most urgent finding.
+func firstStep(s control.Status) NextStep { return Explain(s)[0].Next }

@@ -103,16 +103,17 @@ func (p *Page) observe() Facts {
 
 // state is the body of /page/state. Only the page's own script reads it, so it may change.
 type state struct {
-	Node    string         `json:"node"`
-	Agent   string         `json:"agent"`
-	Age     float64        `json:"age"` // seconds since the agent's last round
-	Status  control.Status `json:"status"`
-	Members []member       `json:"members"`
-	Since   string         `json:"since,omitempty"`
-	Step    *NextStep      `json:"step,omitempty"`
-	Details details        `json:"details"`
-	Store   *storeState    `json:"store,omitempty"`
-	Events  []event        `json:"events"` // newest first
+	Node     string         `json:"node"`
+	Agent    string         `json:"agent"`
+	Age      float64        `json:"age"` // seconds since the agent's last round
+	Status   control.Status `json:"status"`
+	Members  []member       `json:"members"`
+	Since    string         `json:"since,omitempty"`
+	Findings Findings       `json:"findings"`
+	Warnings []string       `json:"warnings,omitempty"`
+	Details  details        `json:"details"`
+	Store    *storeState    `json:"store,omitempty"`
+	Events   []event        `json:"events"` // newest first
 
 	Headline *Headline `json:"headline,omitempty"`
 
@@ -123,12 +124,13 @@ type state struct {
 type member struct {
 	control.Node
 	figures
-	Address  string `json:"address"`
-	Label    string `json:"label"`
-	Zone     string `json:"zone"`
-	Advice   string `json:"advice,omitempty"`
-	Heard    string `json:"heard,omitempty"`
-	KnowsLag bool   `json:"knows_lag"`
+	Address  string   `json:"address"`
+	Label    string   `json:"label"`
+	Zone     string   `json:"zone"`
+	Problems []string `json:"problems,omitempty"` // that no finding tells
+	Advice   string   `json:"advice,omitempty"`
+	Heard    string   `json:"heard,omitempty"`
+	KnowsLag bool     `json:"knows_lag"`
 }
 
 type storeState struct {
@@ -143,13 +145,12 @@ func (p *Page) state() state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.observe()
-	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Step: Next(f.Status), Details: p.details(f)}
-	s.Status.Findings = f.Status.AllFindings()
-	s.Headline = BackupHeadline(f.Status)
+	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Findings: Explain(f.Status), Details: p.details(f)}
+	s.Headline, s.Warnings = BackupHeadline(f.Status), s.Findings.Warnings(f.Status)
 	s.AgentCommand, s.StoreCommand = AgentCommand.String(), StoreCommand.String()
 	for _, n := range f.Status.Nodes {
 		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
-		m.Doing = Doing(n)
+		m.Doing, m.Problems = Doing(n), s.Findings.Untold(problems(n)...)
 		if r, ok := f.reportOf(n); ok {
 			m.figures = figuresOf(r)
 		}

@@ -103,18 +103,18 @@ func TestStoreReads(t *testing.T) {
 func TestMemberWithoutItsAgent(t *testing.T) {
 	f := healthy()
 	p := New(func() Facts { return f }, nil)
-	if s := view(t, p); s.Step != nil || s.Store != nil || s.Members[2].Quota != 2<<30 {
+	if s := view(t, p); len(s.Findings) != 0 || s.Store != nil || s.Members[2].Quota != 2<<30 {
 		t.Errorf("healthy: %+v", s)
 	}
 	f = healthy()
 	f.Status.State, f.Status.Code = control.Degraded, control.CodeVotersUnhealthy
 	f.Status.Nodes[1].Code, f.Status.Nodes[2].Agent, f.Reports = "etcd_backoff", "", f.Reports[:2]
 	s := view(t, p)
-	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !slices.ContainsFunc(s.Step.Actions, func(a Action) bool { return strings.HasPrefix(a.Text, "For b (`etcd_backoff`)") }) {
+	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !slices.ContainsFunc(s.Findings[0].Next.Actions, func(a Action) bool { return strings.HasPrefix(a.Text, "For b (`etcd_backoff`)") }) {
 		t.Errorf("members: %+v", s.Members)
 	}
-	if s.Step == nil || s.Step.Section != "docs/runbook.md#a-member-is-unhealthy" {
-		t.Errorf("step: %+v", s.Step)
+	if s.Findings[0].Next.Section != "docs/runbook.md#a-member-is-unhealthy" {
+		t.Errorf("findings: %+v", s.Findings)
 	}
 }
 
@@ -130,7 +130,7 @@ func TestEvents(t *testing.T) {
 	}{
 		{func(s *status) { s.Nodes[1].Lag = 9 }, ""},
 		{func(s *status) { s.Nodes[1].Restarts = 1 }, "etcd on b exited unexpectedly"},
-		{func(s *status) { s.Nodes[0].Health, s.State, s.Reason = "down", control.Degraded, "why" }, "a is unhealthy: down; The cluster is degraded: why"},
+		{func(s *status) { s.Nodes[0].Health, s.State, s.Code = "down", control.Degraded, "why" }, "a is unhealthy: down; The cluster is degraded: why"},
 		{func(s *status) { s.Nodes[1].Health, s.State = "silent", control.NoQuorum }, "The agent on b does not respond; No quorum: why"},
 		{func(s *status) { s.Nodes[0].Health, s.State, s.Leader, s.Epoch = "healthy", control.Healthy, "c", 2 }, "The cluster is in epoch 2; a is healthy; c is the leader; The cluster is healthy"},
 		{func(s *status) { s.Nodes[1].MemberID, s.Nodes[1].Role = 9, "learner" }, "b is no longer listed as a member; b joined as a learner"},

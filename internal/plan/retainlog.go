@@ -66,6 +66,5 @@ func Unpruned(kept []cluster.Backup, policy Retention, testEvery time.Duration, 
 	if all[i].Epoch != all[0].Epoch || all[i].History != all[0].History || all[0].At.Sub(all[i].At) <= 3*testEvery {
 		return ""
 	}
-	return "the stored log is not pruned, because no restore test has passed since the backup of " + all[i].At.UTC().Format(time.RFC3339) +
-		"; run `quorate backup verify --deep` to see why, or set --backup-verify-interval 0 to prune without restore tests"
+	return "the stored log is not pruned, because no restore test has passed since the backup of " + all[i].At.UTC().Format(time.RFC3339)
 }

@@ -106,7 +106,7 @@ type tested struct {
 func askUnpruned(c tested) string {
 	c.backup.Key = "tested"
 	why := Unpruned([]cluster.Backup{c.backup, {Key: "new", Epoch: 2, History: 1, At: noon}}, Retention{Last: c.keep}, c.every, "tested")
-	return fmt.Sprint(strings.Contains(why, "quorate backup verify --deep"))
+	return fmt.Sprint(strings.Contains(why, "no restore test has passed"))
 }
 
 func unprunedRows() map[string]rowOf[tested] {

@@ -221,11 +221,11 @@ var quotedCommand = regexp.MustCompile("`quorate (recover|resume|acknowledge)([^
 // asksForOrder matches the messages that leave their command to status's next step.
 var asksForOrder = regexp.MustCompile(`order (a|the) recovery`)
 
-// nextStep is the text that status prints below its table, with the commands quoted.
+// nextStep is that of the most urgent finding, with the commands quoted.
 func nextStep(s control.Status) (text string) {
-	if next := page.Next(s); next != nil {
-		for _, a := range next.Actions {
-			if text += a.Text; a.Command != "" {
+	if all := page.Explain(s); len(all) > 0 {
+		for _, a := range all[0].Next.Actions {
+			if text += a.Text + a.Error; a.Command != "" {
 				text += "`" + a.Command + "`"
 			}
 		}

@@ -59,8 +59,8 @@ func TestArchivedBackups(t *testing.T) {
 			w.archive(slices.DeleteFunc(w.backupObjects(), func(key string) bool { return !strings.HasSuffix(key, ".zst") }))
 			w.reinstall(ms...)
 			w.shows(ms[0], "the store's error", func(s control.Status) bool {
-				next := page.Next(s)
-				return next != nil && strings.Contains(next.Actions[0].Text, "archived") &&
+				all := page.Explain(s)
+				return len(all) > 0 && strings.Contains(all[0].Next.Actions[0].Error, "archived") &&
 					strings.Contains(ms[0].agent().Explain().Observation.StoreError, "archived")
 			})
 			w.archive(nil)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
 )
 
 const throttledFsync = 900 * time.Millisecond
@@ -51,9 +50,7 @@ func TestLoadingIsNoDeadlock(t *testing.T) {
 			if s.State != control.NoQuorum {
 				return true
 			}
-			for _, a := range page.Next(s).Actions {
-				w.expect(!strings.Contains(a.Command, "recover"), "no offer of %s", a.Command)
-			}
+			w.expect(!strings.Contains(nextStep(s), "`quorate recover"), "no offer of a recovery: %s", nextStep(s))
 			return false
 		})
 	}}.run(t)

@@ -18,7 +18,7 @@ func TestShippingStopIsReported(t *testing.T) {
 	r.enableAuth(r.client("a"))
 	root := r.asRoot("a")
 	r.put(root, "k", "v")
-	a.statusSays("(?s)degraded.*log shipping has stopped.*--etcd-user")
+	a.statusSays(`(?s)degraded.*\[shipping_stopped\]\n.*not reaching the backup store.*--etcd-user`)
 	a.wantMetric("quorate_backup_shipping_stopped", "1")
 	if n := strings.Count(a.log(), "log shipping has stopped"); n != 1 {
 		t.Errorf("the stop was logged %d times", n)

@@ -157,7 +157,7 @@ func (r *rig) wantNewEpoch(hosts []*host, names, keys []string) {
 	if got := <-client.Watch(ctx, "c/", clientv3.WithPrefix(), clientv3.WithRev(unseen)); got.CompactRevision == 0 {
 		r.t.Errorf("a watcher is not told to list again: %+v", got)
 	}
-	hosts[0].statusSays("writes_lost.*--at history=1/0")
+	hosts[0].statusSays("(?s)writes_lost.*--at history=1/0")
 	for _, n := range []int{10, 50} {
 		r.writeMany(client, "c/", n)
 		r.awaitShipped(client, keys...)
@@ -217,7 +217,7 @@ func TestMemberOfAbandonedHistory(t *testing.T) {
 	hosts[2].start()
 	r.voters(45*time.Second, names...)
 	r.wantABC(names, 10, 0, 50)
-	hosts[0].statusSays("quarantined data on c holds writes that epoch 2 lacks")
+	hosts[0].statusSays("(?s)writes_lost.*the old data directory \\S+ on c holds revisions")
 }
 
 // 0.2.0 continues the epoch on reverted disks, in history 1.
@@ -283,7 +283,7 @@ func cloned(t *testing.T, size, hit int) {
 	for i, clone := range clones {
 		clone.says(20*time.Second, "is a clone of another member's disk, so etcd is not started (the original is at "+hosts[i].url(2380)+". To join")
 	}
-	hosts[0].statusSays(`degraded \[disk_clone\]: .* has a clone`)
+	hosts[0].statusSays(`(?s)degraded \[disk_clone\].* is a copy of another member's disk`)
 	hosts[0].crash()
 	clones[0].neverStartedEtcd()
 	clones[0].killAgent()
@@ -321,7 +321,7 @@ func TestExitWithoutDamage(t *testing.T) {
 		script := filepath.Join(t.TempDir(), "etcd")
 		must(t, os.WriteFile(script, fmt.Appendf(nil, "#!/bin/sh\nexec '%s' etcd \"$@\" %s\n", program, flag), 0o700))
 		a.start("--etcd", script)
-		a.statusSays("etcd exited on a: exit status.*" + want + ".*" + regexp.QuoteMeta(filepath.Join(a.dataDir(), "etcd.log")))
+		a.statusSays("(etcd exited on a:|etcd on a from serving:)\\s+exit status.*" + want + ".*" + regexp.QuoteMeta(filepath.Join(a.dataDir(), "etcd.log")))
 		r.eventually(20*time.Second, "etcd is tried a third time", func() error {
 			if rep, err := a.report(); err != nil || rep.Etcd.Restarts < 3 {
 				return errors.Join(err, errors.New(rep.Reason))

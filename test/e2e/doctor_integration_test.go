@@ -87,7 +87,7 @@ func TestLoginWithoutRoot(t *testing.T) {
 	_, err := c.UserAdd(t.Context(), "agent", secret)
 	must(t, err)
 	r.enableAuth(c)
-	a.statusSays(`\[snapshots_failing\].*lacks the root role`)
+	a.statusSays(`(?s)\[snapshots_failing\].*lacks the root role`)
 	if fit, checks, _ := a.examine(); fit || !strings.Contains(checks["agent"].Say, "grant-role") {
 		t.Errorf("doctor: %v", checks["agent"])
 	}

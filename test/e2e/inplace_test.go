@@ -152,7 +152,7 @@ func TestInPlaceAfterDataLoss(t *testing.T) {
 	o.startEtcd(a)
 	a.showsStatus(control.CodeDataLost, `"keys": 2`, `"voters": 1`)
 	status, _ := a.command("status")
-	if !regexp.MustCompile(`DATA LOST: etcd started empty at 20\S+ The last backup before that, --at history=1/0, has 2 keys and is from 20`).MatchString(status) {
+	if !regexp.MustCompile(`(?s)^DATA LOST: .*etcd started empty at 20.* the last backup before that is named history=1/0, has 2 keys and is from 20`).MatchString(status) {
 		t.Errorf("status does not say what was lost:\n%s", status)
 	}
 	o.stopEtcd(a)

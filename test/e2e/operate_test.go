@@ -68,7 +68,7 @@ func TestOperate(t *testing.T) {
 		r.voters(30*time.Second, rest...)
 		left.says(20*time.Second, "this node has left the cluster")
 		out, _, code := r.quorate("status", "--peers", "a="+a.addr+",b="+b.addr)
-		if code != 1 || !strings.Contains(out, "degraded [too_few_voters]: only 2 of the 3 configured voters exist") {
+		if code != 1 || !strings.Contains(out, "degraded [too_few_voters]") || !strings.Contains(out, "only 2 of the 3 voters") {
 			t.Errorf("status with two of three: exit code %d\n%s", code, out)
 		}
 		r.does("leave", left.agentFlag(), "--undo")

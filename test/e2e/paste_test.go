@@ -52,8 +52,8 @@ func TestEveryCodePastes(t *testing.T) {
 	for _, code := range regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
 		s, err := a.status()
 		must(t, err)
-		s.State, s.Code = control.Degraded, control.Code(code[1])
-		if s.Code == control.CodeDataLost { // an agent reports it only with a loss, which the command names
+		s.State, s.Code, s.Findings = control.Degraded, control.Code(code[1]), nil // the command derives them
+		if s.Code == control.CodeDataLost {                                        // an agent reports it only with a loss, which the command names
 			s.Losses = []cluster.Loss{{Node: "a", Path: "history=1/0", InStore: true, Cause: cluster.CauseDataLost, At: time.Now()}}
 		}
 		shown.Store(&s)

@@ -59,7 +59,7 @@ func TestStatusEndsAnOutage(t *testing.T) {
 	c.crash()
 	shows(`(?s)enough members may return.*--tls-dir=` + regexp.QuoteMeta(ca))
 	reach[2] = operator
-	shows(`(?s)\nb +voter +unresponsive +- .*last heard \w+ ago, at Raft index \d+\nc .*\nno quorum \[no_leader\] since 20.*never come back.*quorate recover --lost b,c`)
+	shows(`(?s)\nb +voter +unresponsive +- .*last heard \w+ ago, at Raft index \d+\nc .*\nno quorum since 20.*\[no_leader\].*never come back.*quorate recover --lost b,c`)
 	paste := func(pattern string) string {
 		t.Helper()
 		line := regexp.MustCompile(pattern).FindString(out)

@@ -139,7 +139,7 @@ func (bs *Backups) whyFailing(leads bool) string {
 	if bs.failures < 2 {
 		return ""
 	}
-	return fmt.Sprintf("the last %d have failed: %v; correct that, and run `quorate backup create`", bs.failures, bs.failure)
+	return fmt.Sprintf("the last %d have failed: %v", bs.failures, bs.failure)
 }
 
 // backupAt asks that node. Where it has died since it reported, dies or falls

@@ -49,13 +49,10 @@ func (gs *Gossip) listedOthers(now time.Time) (others []string) {
 // BesideOthers adds to a status what is wrong with the peers source, and with whom TLS
 // keeps this agent from.
 func BesideOthers(s control.Status, o plan.Observation) control.Status {
-	s.Distrusted = o.Distrusted
 	if len(o.Others) > 0 {
 		s.Degrade(control.CodePeerOtherCluster, "peer discovery lists a machine of another cluster: "+o.Others[0], o.Others...)
 	}
-	if len(o.Distrusted) > 0 {
-		s.Degrade(control.CodeTLSRejected, control.TLSFails, o.Distrusted...)
-	}
+	s.NoteDistrusted(o.Distrusted)
 	return s
 }
 

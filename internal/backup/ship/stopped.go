@@ -25,11 +25,11 @@ func (s *Shipper) whyStopped() string {
 	case s.unable != "":
 		return s.unable
 	case !s.begun():
-		return "the log needs a new full snapshot to continue from; if none is in progress, run `quorate backup create`"
+		return "the log needs a new full snapshot to continue from"
 	case s.etcd.MemberID == 0:
 		return "" // this member is down and cannot tell what the others ship
 	}
-	return fmt.Sprintf("committed writes have not reached the store for over %s; check the store and the network", stoppedAfter+s.parts.Delay)
+	return fmt.Sprintf("committed writes have not reached the store for over %s", stoppedAfter+s.parts.Delay)
 }
 
 // logStop logs when shipping stops and when it resumes.

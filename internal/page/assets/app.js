@@ -38,6 +38,7 @@ const amount = n => n < 10 ? `${+n.toFixed(n < 0.1 ? 2 : 1)}` : count(Math.round
 const duration = ns => ns < 1e9 ? `${amount(ns / 1e6)} ms` : `${amount(ns / 1e9)} s`;
 const plural = (n, word) => `${count(n)} ${word}${n === 1 ? "" : "s"}`;
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+const sentence = text => text.startsWith("etcd") ? text : capital(text);
 
 // pasteable completes a command, so that it reaches this cluster. A local one takes a node's own settings.
 // Under TLS a command needs the operator's own certificate, which the page cannot name. On a node it finds everything.
@@ -104,7 +105,7 @@ function headline({headline: h}) {
   if (pair.nextElementSibling !== next) next.before(pair);
 }
 
-function health({status: s, since}) {
+function health({status: s, since, warnings}) {
   const tone = {healthy: "good", degraded: "warn"}[s.state] || "bad";
   const tolerance = tone === "bad" ? "As far as this agent can see, the cluster cannot serve requests."
     : s.backup_only && !s.quorum_proven ? "Quorum is not checked."
@@ -117,15 +118,11 @@ function health({status: s, since}) {
       s.backup_only ? el("h2", `Cluster: ${s.state}`) : el("h1", capital(s.state)),
       tone !== "good" && since && el("p.since", capital(since)),
       el("p", [tolerance, canLose("zone", s.zones), canLose("region", s.regions)].filter(Boolean).join(" ")),
-      s.findings?.map(f => el("p.muted", prose(f.reason), " ", f.code && el("code", f.code))),
       s.stores && el("p.muted", `Store ${s.stores.store}, copy ${s.stores.copy}.`,
         s.stores.copy_lag !== undefined && ` The copy is ${Math.round(s.stores.copy_lag / 1e9)} s behind.`),
-      s.copy_behind && s.copy_behind !== s.reason && note("warn", s.copy_behind),
       s.lock && note("warn", `${s.lock.holder} paused maintenance until ${clock(s.lock.expires)} UTC: ${s.lock.reason}`),
       s.tls_conversion && note("warn", `Converting to TLS, stage ${s.tls_conversion.stage}. Clients may still connect in plain text; quorate status lists them.`),
-      s.slow_requests && note("warn", capital(s.slow_requests)),
-      s.etcd_changed && note("warn", capital(s.etcd_changed)),
-      s.loss && note("warn", s.loss)),
+      warnings?.map(text => note("warn", sentence(text)))),
     el("dl.figures",
       tone === "bad" ? figure("Running voters", `${s.nodes.filter(runningVoter).length} of ${s.voters}`)
         : figure("Healthy voters", `${s.healthy_voters + s.vouched_voters} of ${s.voters}`),
@@ -137,15 +134,28 @@ function health({status: s, since}) {
 // commandLine wraps between words only, so that no flag is split.
 const commandLine = text => el("pre", text.split(" ").map((word, i) => [i > 0 && " ", el("span", word)]));
 
-// step highlights the first safe action, and plays down those that can lose data.
-function step({step: s, node}) {
-  const first = s?.actions.find(a => !a.risky);
-  const actions = s?.actions.map(a => el(a === first ? "div.action.first" : a.risky ? "div.action.risky" : "div.action",
-    el("p", prose(a.text)), a.command && commandLine(pasteable(a.command, a.local, a.agent))));
-  const onNode = actions?.some(a => a.textContent.includes("sudo quorate "));
-  show("step", s && [
-    el("h2", "Next step"), actions,
-    el("p.muted", onNode && `Run commands with sudo on a node, such as ${node}. `, "Runbook: ", Object.assign(el("a", s.section.replace(/.*\/|\.md/g, "")), {href: "page/" + s.section}))]);
+// nextStep highlights the first safe action of the most urgent finding, and plays down those that can lose data.
+function nextStep({actions}, isUrgent) {
+  const first = isUrgent && actions.find(a => !a.risky);
+  return actions.map(a => el(a === first ? "div.action.first" : a.risky ? "div.action.risky" : "div.action",
+    el("p", prose(a.text)), a.error && el("p.detail", prose(a.error)), a.command && commandLine(pasteable(a.command, a.local, a.agent))));
+}
+
+function finding(f, index, total) {
+  const section = f.next.section;
+  return el("article.finding",
+    el("div.title", el("h2", total > 1 && `${index + 1}. `, f.summary), f.code && el("code", f.code)),
+    f.details?.map(text => el("p.detail", prose(text))),
+    f.effect && [el("h3", "What it means"), el("p", f.effect)],
+    el("h3", "Next step"), nextStep(f.next, index === 0),
+    el("p.muted", "Runbook: ", Object.assign(el("a", section.replace(/.*\/|\.md/g, "")), {href: "page/" + section})));
+}
+
+function findings({findings: all, status, node}) {
+  const drawn = all.map((f, i) => finding(f, i, all.length));
+  const onNode = drawn.some(f => f.textContent.includes("sudo quorate "));
+  $("findings").className = status.state === "no quorum" ? "bad" : "warn";
+  show("findings", drawn, onNode && el("p.muted", `Run commands with sudo on a node, such as ${node}.`));
 }
 
 function roll({status: {roll: r}, members}) {
@@ -174,8 +184,6 @@ function member(m) {
   const heard = m.health !== "silent";
   const tone = ["idle", "not checked"].includes(m.health) ? "info" : m.health === "healthy" ? (m.ails || m.alarms ? "warn" : "good") : m.vouched || waiting(m) ? "warn" : "bad";
   const used = m.quota > 0 ? m.db_size / m.quota : 0;
-  const problems = [m.stall, m.notices?.join("; "), m.alarms, m.ails, m.damage, m.last_exit, m.last_error, m.flags_refused, m.discovery_error, m.dns_error, m.unrenewed,
-    m.failing_jobs?.map((j) => `${j.name} keeps failing: ${j.error}`).join("; ")];
   return el(`article.member.${tone}`,
     el("div.title", el("h4", m.label), el(m.role === "leader" ? "span.role.leader" : "span.role", m.role),
       el(`span.pill.${tone}`, !heard ? "unresponsive" : waiting(m) ? "running, no leader" : m.health)),
@@ -187,7 +195,7 @@ function member(m) {
       m.quota > 0 && bar(used > 0.9 ? "bad" : used > 0.75 ? "warn" : "good", used)],
     m.heard && el("p", capital(m.heard)),
     el("p.doing", prose(m.doing)),
-    problems.flat().filter(Boolean).map(text => note("bad", text)),
+    m.problems?.map(text => note("bad", text)),
     m.advice && note("info", el("strong", "Next: "), m.advice));
 }
 
@@ -239,9 +247,6 @@ function backups({store, status: s, details: d, headline: h}) {
   const all = store.snapshots || [], shown = all.slice(0, 5);
   show("backups", el("h2", "Backups", el("span.aside", store.read_at && `store read ${ago(store.read_at)}`)),
     trouble && note("warn", store.read_at ? "This list is stale. " : "", `Cannot read the store: ${trouble}`),
-    s.damaged && note("bad", `A restore test on ${s.damaged} found damage.`),
-    [s.shipping_stopped || s.backups_stopped && `Backups have stopped: ${s.backups_stopped}`, s.lacks, s.diverged, s.keys_changed].filter(Boolean).map(text => note("bad", text)),
-    s.keys_reach && note("warn", capital(s.keys_reach)),
     store.unreadable > 0 && note("bad", `Unreadable: ${plural(store.unreadable, "snapshot")}.`),
     !store.read_at ? !trouble && el("p.muted", "Reading the store…") : [
       restorable(store, all, h ? s : d),
@@ -309,7 +314,7 @@ async function poll() {
   if (failure) return;
   now = Date.parse(state.status.at);
   $("cluster").textContent = ownName();
-  for (const draw of [headline, health, step, roll, members, backups, events, details]) draw(state);
+  for (const draw of [headline, health, findings, roll, members, backups, events, details]) draw(state);
   document.querySelector("main").hidden = false;
 }
 

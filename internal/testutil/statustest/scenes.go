@@ -23,6 +23,7 @@ func Scenes() []Scene {
 
 const (
 	accessDenied = "writing prod/log/2/1/000042 in store s3://backups: HTTP 403: AccessDenied"
+	noSpace      = "memberID:2 alarm:NOSPACE"
 	timedOut     = "listing prod/backups/ in store s3://backups: context deadline exceeded"
 )
 
@@ -81,7 +82,7 @@ var ownersScenes = []Scene{
 			Last: cluster.LastState{Keys: 50, At: earlier.Add(-time.Minute)}}}
 	}},
 	{control.CodeVotersUnhealthy, "with --backup-only", func(c *Cluster) { backupOnly(c); c.N3.Etcd = cluster.EtcdState{} }},
-	{control.CodeEtcdAlarm, "with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Etcd.Errors = []string{"NOSPACE"} }},
+	{control.CodeEtcdAlarm, "with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Etcd.Errors = []string{noSpace} }},
 	{control.CodeEtcdUnsupported, "", func(c *Cluster) {
 		backupOnly(c)
 		c.each(func(r *cluster.Report) { r.Etcd.Version = "3.3.15" })
@@ -97,7 +98,7 @@ func quarantined(salvage cluster.Salvage) func(*Cluster) {
 var lossScenes = []Scene{
 	{control.CodeTwoClusters, "", func(c *Cluster) {
 		other, _ := node(9)
-		other.Etcd.ClusterID, other.Disk.Stamp.Epoch = 0xbad, 1
+		other.Etcd.ClusterID, other.Disk.Stamp.Epoch = 0x7a3e, 1
 		c.Others = append(c.Others, other)
 	}},
 	{control.CodeWritesLost, "after a recovery", quarantined(cluster.Salvaged(1, 1, true))},
@@ -114,6 +115,7 @@ var memberScenes = []Scene{
 	{control.CodeVotersUnhealthy, "etcd keeps exiting", func(c *Cluster) {
 		c.N3.Etcd, c.N3.Code, c.N3.LastExit = cluster.EtcdState{}, "etcd_backoff", "exit status 1: listen tcp 10.0.0.3:2380: bind: address already in use"
 	}},
+	{control.CodeVotersUnhealthy, "a planned stop", func(c *Cluster) { c.N3.Restarting = true }},
 	{control.CodeAgentStarting, "", func(c *Cluster) { c.N3, c.N1.Launched = nil, Now.Add(-time.Second) }},
 	{control.CodeAgentsUnresponsive, "", func(c *Cluster) { c.N3 = nil }},
 	{control.CodeNoLeaderAgent, "", func(c *Cluster) { c.N1.Keeper = false }},
@@ -122,8 +124,12 @@ var memberScenes = []Scene{
 	{control.CodeQuorumSlow, "", func(c *Cluster) {
 		c.each(func(r *cluster.Report) { r.Etcd.Slow, r.Care.Fsyncs.Median = true, 1500*time.Millisecond })
 	}},
-	{control.CodeEtcdAlarm, "no space", func(c *Cluster) { c.N2.Etcd.Errors = []string{"NOSPACE"} }},
-	{control.CodeEtcdAlarm, "corrupt", func(c *Cluster) { c.N2.Etcd.Errors = []string{"CORRUPT"} }},
+	{control.CodeEtcdAlarm, "no space", func(c *Cluster) { c.N2.Etcd.Errors = []string{noSpace} }},
+	{control.CodeEtcdAlarm, "no space during a pause", func(c *Cluster) {
+		c.N2.Etcd.Errors = []string{noSpace}
+		c.N1.Lock = &cluster.Lock{Number: 1, Holder: "ops@n1", Reason: "a new switch", Expires: Now.Add(time.Hour)}
+	}},
+	{control.CodeEtcdAlarm, "corrupt", func(c *Cluster) { c.N2.Etcd.Errors = []string{"memberID:2 alarm:CORRUPT"} }},
 	{control.CodeDiskClone, "", func(c *Cluster) {
 		clone, _ := node(9)
 		clone.Etcd, clone.Disk = cluster.EtcdState{}, cluster.Disk{CloneOf: c.N2.PeerURL}
@@ -211,8 +217,7 @@ var upkeepScenes = []Scene{
 	}},
 	{control.CodeTLSRejected, "", func(c *Cluster) {
 		c.Add = func(s *control.Status) {
-			s.Distrusted = []string{"n7: x509: certificate signed by unknown authority"}
-			s.Degrade(control.CodeTLSRejected, control.TLSFails, s.Distrusted...)
+			s.NoteDistrusted([]string{"n7: x509: certificate signed by unknown authority"})
 		}
 	}},
 	{control.CodeJobFailing, "", func(c *Cluster) {

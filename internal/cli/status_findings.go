@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/page"
+)
+
+// printFindings prints each finding in three parts: what happened, what that means, and the next step.
+func printFindings(out io.Writer, s control.Status, all page.Findings, p paste) {
+	if since := page.Since(s); since != "" && s.State != control.Healthy {
+		fmt.Fprintf(out, "\n%s %s\n", s.State, since)
+	}
+	for i, f := range all {
+		head := fmt.Sprintf("Finding %d of %d", i+1, len(all))
+		if f.Code != "" {
+			head += " [" + string(f.Code) + "]"
+		}
+		fmt.Fprintf(out, "\n%s\nWhat happened: %s\n", head, f.Summary)
+		for _, detail := range f.Details { // not wrapped, so that an error can be searched for
+			fmt.Fprintf(out, "    %s\n", p.inText(detail))
+		}
+		if f.Effect != "" {
+			fmt.Fprint(out, wrapped("What it means:", f.Effect))
+		}
+		printNextStep(out, f.Next, p)
+	}
+}
+
+func printNextStep(out io.Writer, next page.NextStep, p paste) {
+	fmt.Fprintln(out, "Next step:")
+	commands := false
+	for _, a := range next.Actions {
+		fmt.Fprint(out, wrapped("  -", p.inText(a.Text)))
+		if a.Error != "" {
+			fmt.Fprintf(out, "    %s\n", p.inText(a.Error))
+		}
+		switch {
+		case a.Command == "":
+		case a.Agent != "":
+			commands = true
+			fmt.Fprintf(out, "      %s\n", p.atAgent(a.Command, a.Agent))
+		case a.Local:
+			fmt.Fprintf(out, "      %s\n", p.onNode(a.Command))
+		default:
+			commands = true
+			fmt.Fprintf(out, "      %s\n", p.command(a.Command))
+		}
+	}
+	if commands && p.where != "" {
+		fmt.Fprintf(out, "  Run the commands %s.\n", p.where)
+	}
+	fmt.Fprintf(out, "Runbook: quorate manual %s\n", next.Page())
+}
+
+// wrapped wraps the text after its label at 100 columns, but never inside backticks: a command stays on one line.
+func wrapped(label, text string) string {
+	var b strings.Builder
+	line, inCode := label, false
+	for word := range strings.FieldsSeq(text) {
+		if len(line)+len(word) >= 100 && !inCode {
+			b.WriteString(line + "\n")
+			line = "   "
+		}
+		line += " " + word
+		inCode = inCode != (strings.Count(word, "`")%2 == 1)
+	}
+	return b.String() + line + "\n"
+}

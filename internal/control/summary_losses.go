@@ -1,0 +1,67 @@
+package control
+
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func (s Status) lossFaults() (all []sighting) {
+	if l, lost := cluster.LostData(s.Losses); lost {
+		all = append(all, seen(CodeDataLost, DescribeLoss(l), dataLossDetails(l)...))
+	}
+	for _, l := range s.Losses {
+		if !l.ByOwner {
+			all = append(all, seen(CodeWritesLost, DescribeLoss(l), lostWrites(l)))
+		}
+	}
+	return all
+}
+
+// DescribeLoss is a loss with the next step, in one line.
+func DescribeLoss(l cluster.Loss) string {
+	if l.ByOwner {
+		return l.String() + ". Once etcd has the right data, run `quorate acknowledge`"
+	}
+	return l.WithNextStep() + "; salvage what you need, then run `quorate acknowledge`"
+}
+
+func dataLossDetails(l cluster.Loss) []string {
+	when := "etcd started empty at " + Moment(l.EmptyAt)
+	if l.EmptyAt.IsZero() {
+		when = "etcd lost its data before " + Moment(l.At)
+	}
+	backup := "the last backup before that is named " + l.Path
+	switch {
+	case l.Last.At.IsZero():
+	case l.Last.Keys == 1:
+		backup += ", has 1 key and is from " + Moment(l.Last.At)
+	default:
+		backup += fmt.Sprintf(", has %d keys and is from %s", l.Last.Keys, Moment(l.Last.At))
+	}
+	return []string{when, backup}
+}
+
+// lostWrites says which writes are lost, and where they are kept.
+func lostWrites(l cluster.Loss) string {
+	switch {
+	case l.IsAbandonedHistory():
+		return "the members' disks were rolled back; the data from before that is kept as the backup " + l.Path
+	case l.InStore:
+		return "the second store, " + l.Path + ", holds " + l.Writes() + " until they are pruned"
+	}
+	holds := " holds "
+	if l.Uncertain {
+		holds = " may hold "
+	}
+	where := "the old data directory " + l.Path + " on " + l.Node + holds + l.Writes()
+	switch salvage := l.Salvage; {
+	case salvage.At != "":
+		return where + "; they are also kept as the backup " + salvage.At
+	case salvage.Failed != "":
+		return where + "; they cannot be uploaded: " + salvage.Failed
+	case !salvage.Since.IsZero():
+		return where + "; its agent is uploading them"
+	}
+	return where
+}
