@@ -29,7 +29,7 @@ var wordsByCode = map[Code]words{
 		"Clients see an empty or older database, and may be writing to it. The backups from before the loss are kept."},
 	CodeWritesLost: {"The cluster lacks some writes that it had before a recovery.",
 		"Clients no longer see those writes. A copy is kept, so you can put them back."},
-	CodeNodeStalled: {"The disk or the agent hangs on {nodes}.",
+	CodeNodeStalled: {"The agent on {nodes} is stuck, most likely because its disk hangs.",
 		"Requests that clients send there may hang. This loses no data. {tolerance}"},
 	CodeClientsRefused: {"etcd on {nodes} accepts no new connections.",
 		"Clients that are not connected yet must use another member. It still votes, and this loses no data."},
@@ -42,7 +42,7 @@ var wordsByCode = map[Code]words{
 	CodeAgentStarting: {"The agent that you asked has just started, and has not heard from {nodes} yet.",
 		"This status may be incomplete for a few seconds. The cluster has quorum."},
 	CodeAgentsUnresponsive: {"The quorate agent on {nodes} does not respond.",
-		"The cluster still has quorum, and this loses no data. But if etcd exits there, nothing may restart it."},
+		"The cluster still has quorum, and this loses no data. But if etcd exits there, it might stay down."},
 	CodeNoLeaderAgent: {"The cluster has a leader, but no agent reports from the leader's machine.",
 		"The cluster has quorum. But no member is added or replaced until that agent is back."},
 	CodeTooFewVoters: {"The cluster has only {voters} of the {size} voters that --size asks for.",
@@ -60,10 +60,10 @@ var wordsByCode = map[Code]words{
 		"That agent may be unable to take or restore backups. It keeps trying, and does not stop etcd for this."},
 	CodeStoreFailing: {"Requests to the backup store fail.",
 		"New writes may exist only on the members' disks, and a member that fails might not be replaced." + clientsUnaffected},
-	CodeStoreUnconditional: {"The backup store's conditional writes (create-if-absent) are not reliable.",
-		"Automatic recovery is off, because it is not safe on this store. If quorum is lost, you must recover by hand." + clientsUnaffected},
+	CodeStoreUnconditional: {"The backup store cannot be used as a lock, because its conditional writes are not reliable.",
+		"Backups still work. But automatic recovery needs that lock and is off, so after a loss of quorum you must recover by hand." + clientsUnaffected},
 	CodeStoreImmutable: {"The backup store forbids overwrites, so the agents cannot update the member list in it.",
-		"No member is added or replaced, even if one fails." + clientsUnaffected},
+		"Backups still work. But no member is added or replaced, even if one fails." + clientsUnaffected},
 	CodeShippingStopped: {"New writes are not reaching the backup store.", onlyOnDisks + clientsUnaffected},
 	CodeSnapshotsFailing: {"Snapshots fail on {nodes}.",
 		"The newest snapshot gets older, so a restore takes longer, and might lack recent writes." + clientsUnaffected},
@@ -84,23 +84,23 @@ var wordsByCode = map[Code]words{
 		"The agent does not start etcd on the copy, so that node stays out of the cluster. The data and clients are not affected."},
 	CodeVoterImpaired: {"etcd on {nodes} is slow, paused or hard to reach.",
 		"This loses no data. Requests may be slow, and much slower or impossible if another voter fails."},
-	CodeCannotStart: {"The agent on {nodes} is not ready to take over from the etcd that already runs there.",
-		"That etcd keeps serving. But if it stops now, the agent may be unable to start it again."},
+	CodeCannotStart: {"The agent on {nodes} could not start etcd, if the etcd that already runs there stopped.",
+		"That etcd was not started by quorate, and keeps serving. If you stop it now, that member may stay down."},
 	CodeDiscoveryFailing: {"The agent on {nodes} cannot list the cluster's machines (--peers).",
 		"It does not see machines come or go, so a member that fails might not be replaced." + clientsUnaffected},
 	CodeDNSFailing: {"The agent on {nodes} cannot update the cluster's DNS records.",
 		"If members change, clients that use those names may be sent to the wrong machines. The data is not affected."},
 	CodeDiskFull: {"etcd's disk on {nodes} has less than 64 MB free.",
 		"etcd there will exit as soon as it needs a new WAL file. This loses no data, but clients then need the other members."},
-	CodeLogUnpruned: {"The backup store keeps growing, because old log is deleted only after a restore test passes.",
-		"The store may fill up, and nothing shows that the recent backups can be restored." + clientsUnaffected},
+	CodeLogUnpruned: {"The backup store keeps growing, because no recent backup has passed a restore test.",
+		"Until one does, the agents keep every write since the last tested backup. The store may fill up, and nothing shows that the recent backups can be restored." + clientsUnaffected},
 	CodeCertificateRenewal: {"A TLS certificate on {nodes} expires soon, or cannot be used.",
 		"Once it has expired, clients and other members cannot connect there. The data is not affected."},
 	CodeFlagsRefused: {"etcd on {nodes} does not run with the flags that you configured.",
 		"It runs with its earlier flags, so your change has not taken effect. The data and clients are not affected."},
 	CodeAuthOff: {"etcd's authentication is off, although --etcd-enable-auth is set.",
 		"Any client that can connect can read and change every key."},
-	CodeAuthPending: {"No agent has seen yet that etcd's authentication is on, as --etcd-enable-auth asks.",
+	CodeAuthPending: {"etcd's authentication may still be off, although --etcd-enable-auth is set.",
 		"Until it is on, any client that can connect can read and change every key."},
 	CodePeerOtherCluster: {"--peers lists a machine that belongs to another cluster.",
 		"The agents ignore that machine, so it does not join. The data and clients of both clusters are not affected."},
@@ -133,16 +133,16 @@ var (
 	leaderLacksStore = words{"The leader's agent, on {nodes}, has been unable to use the backup store since {time}.",
 		"Another agent still backs up new writes, but snapshots and the replacement of members can stop." + clientsUnaffected}
 	memberLacksStore = words{"The agent on {nodes} cannot use the backup store.",
-		"That agent takes no backups, and a rolling restart may wait for it." + clientsUnaffected}
+		"Backups depend on the other agents until it can, and a rolling restart may wait for it." + clientsUnaffected}
 	ledgerDown = words{"The agents have been unable to use their record of the cluster (the ledger) since {time}.",
-		"Until they can, a member that fails might not be replaced, and a recovery might not start." + clientsUnaffected}
+		"The ledger is kept in Kubernetes ConfigMaps. Without it, a member that fails might not be replaced, and a recovery might not start." + clientsUnaffected}
 	copyStandsIn = words{"The first backup store has been unavailable since {time}.",
-		"Backups go to the second store meanwhile, but members are not replaced." + clientsUnaffected}
+		"Backups go to the second store meanwhile. But the first also holds the member list, so a member that fails is not replaced." + clientsUnaffected}
 	logGoesToCopy = words{"New writes cannot be saved in the first backup store.", "They go to the second store meanwhile." + clientsUnaffected}
 	onlyCopyLeft  = words{"The first backup store is unavailable or empty, but the second store has this cluster's backups.",
 		"A recovery needs the first store, unless you tell it to use the second."}
 
-	stopping = words{"The agent on {nodes} is about to stop its etcd, as planned.",
+	stopping = words{"The agent on {nodes} is stopping its etcd on purpose, as it does for a restart or a removal.",
 		"Clients can use the other members, and this loses no data. Do not stop another voter until this one is back."}
 
 	outOfQuota = words{"etcd's database has reached its size limit (alarm NOSPACE).",

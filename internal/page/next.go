@@ -86,6 +86,12 @@ func actionsFor(s control.Status, f control.Finding) []Action {
 		}
 	case control.CodeVoterImpaired:
 		return slices.Concat(actions[f.Code], heldRoll(s))
+	case control.CodeStoreChanged:
+		if len(f.Details) > 1 { // one for each store
+			return storesDiffer
+		}
+	case control.CodeStoreFailing:
+		return storeActions(s, f)
 	case control.CodeEtcdAlarm:
 		return alarmActions(f)
 	case control.CodeNotBackedUp:
@@ -152,7 +158,7 @@ func withRoll(s control.Status, all []Action) []Action {
 	case isRolling(s):
 		return []Action{{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"}}
 	case all == nil:
-		return []Action{watch("A member is restarting. Follow it:")}
+		return []Action{watch("A member is restarting or leaving. Follow it:")}
 	}
 	return all
 }

@@ -28,22 +28,40 @@ func byAgent(a Action) Action {
 	return a
 }
 
+// storeActions are the next step for CodeStoreFailing.
+func storeActions(s control.Status, f control.Finding) []Action {
+	isFromCurrentAgent := f.Nodes != nil
+	switch {
+	case s.Store == "" && f.Details == nil: // only some members fail, and their reports have no error
+		return []Action{doctor("Restore access to the store on that machine. To see the error, run its checks:")}
+	case isFromCurrentAgent && s.StoreURL == "": // there is no store, so it is the ledger that fails
+		return []Action{say("Restore the pods' access to the ConfigMaps in their namespace: check the Kubernetes API server, the pods' Role and the namespace's quota.")}
+	}
+	return actions[f.Code]
+}
+
+// storesDiffer is the next step while the agents use different stores.
+var storesDiffer = []Action{
+	restarting("If someone is moving the cluster to a new store, set --store to that one on every agent. If not, change the odd agent back. Restart the changed agents one at a time."),
+	say("Keep both stores: each may hold backups that the other lacks."),
+	snapshotNow("Once the agents agree, take a snapshot:")}
+
 // actions are the next steps for the codes of a degraded cluster that need no more than the code.
 var actions = map[control.Code][]Action{
 	control.CodeTwoClusters: {
 		say("If one of them is a recovery drill, stop it or cut it off from this network."),
-		say("Otherwise keep the cluster that your clients have been writing to. If both have been, keep the one with the higher epoch: a recovery has made it to replace the other."),
+		say("Otherwise keep the cluster that your clients have been writing to. If both have been, keep the one with the higher epoch: it was created later, by a recovery."),
 		say("On the other cluster's machines, stop the quorate service and etcd. Keep their data.")},
 	control.CodeNotBackedUp: {watch("Fix the cause above. Backups then continue by themselves. Follow it:")},
-	control.CodeNodeStalled: {say("Repair or unfreeze that machine's disk, or replace the machine. The node returns by itself when its disk does.")},
+	control.CodeNodeStalled: {say("Check that machine's disk and its kernel log. Repair the disk, or replace the machine. The node returns by itself when its disk does.")},
 	control.CodeClientsRefused: {
 		say("If the error above is about TLS, correct that member's certificate. Otherwise check the firewall on its client port (2379 by default)."),
 		say("If neither is the cause, etcd has probably used up its limit of open files. Stop the client that holds the most connections, or raise that limit.")},
 	control.CodeWritesStuck: {
 		byAgent(say("Check the network between the members, and its MTU: a link that drops large packets has this effect. If the leader's link is at fault, the agents choose another leader by themselves.")),
-		say("Only if someone has rolled a member's disk back to an older state, restart etcd on the leader. If no quorum forms then, status shows the next step a minute later.")},
+		say("If the network is fine, ask whether someone has restored a member's disk from a volume snapshot. If so, the members' logs may conflict: restart etcd on the leader, and run status again a minute later.")},
 	control.CodeLoginRejected: {
-		say("On those machines, put the password of --etcd-user in the file that --etcd-password-file names. The agents read that file again by themselves.")},
+		say("Put the right password in that agent's password file (--etcd-password-file). The agent reads the file again by itself.")},
 	control.CodeBackupKeysChanged: {
 		snapshotNow("Keep the earlier key files. Take a snapshot with the new keys:"),
 		doctor("If this finding stays after that, the leader's public and private keys do not match. Check them:")},
@@ -56,19 +74,17 @@ var actions = map[control.Code][]Action{
 		snapshotNow("Take a snapshot, so that backups continue. The earlier backups are kept:"),
 		{Text: "Then run status again. It names the earlier backups, from which you can restore any writes that are missing:", Command: "quorate status"}},
 	control.CodeStoreChanged: {
-		restarting("If the agents' --store settings differ, make them the same, and restart the changed agents one at a time."),
-		say("Keep the earlier store: its backups are not copied."),
-		snapshotNow("Take a snapshot in the new store:")},
+		say("Keep the earlier store: its backups are not copied to the new one."), snapshotNow("Take a snapshot in the new store:")},
 	control.CodeStoreRolledBack: {
 		say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},
 	control.CodeStoreFailing: {
-		doctor("Restore access to the store, or give it more space or quota. Check it from the node that reports the error:"),
-		snapshotNow("If backups were interrupted, take a snapshot when it works again:")},
+		doctor("Restore access to the store, or add space if it is full. Then check it:"),
+		snapshotNow("When it works again, take a snapshot:")},
 	control.CodeStoreUnconditional: {
 		say("Upgrade the store's software, or move to a store whose create-if-absent is atomic."),
 		restarting("Then restart the agents one at a time, so that they test it again.")},
 	control.CodeStoreImmutable: {
-		doctor("Exempt the cluster's ledger/ prefix from the bucket's retention policy, or use another store. Then check the store:")},
+		doctor("The member list is in the cluster's ledger/ folder in the bucket. Exempt that folder from the retention policy, or use another store. Then check the store:")},
 	control.CodeShippingStopped: {
 		doctor("Check the store and the network from the leader's machine:"), snapshotNow("Once you have fixed the cause, take a snapshot:")},
 	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause above, then take a snapshot:")},
@@ -95,7 +111,9 @@ var actions = map[control.Code][]Action{
 	control.CodeDependencyMissing: {
 		doctor("Restore the file, the mount or the credentials named above, or free the port. The agent needs no restart, unless you change a setting. Then check that machine:")},
 	control.CodeFlagsRefused: {
-		restarting("Correct or remove the etcd flag named above. If it is on the agent's command line, restart that agent."), doctor("Test the corrected flags:")},
+		restarting("Correct or remove the etcd flag named above, under etcd-flags in the agent's configuration file. If it is on the agent's command line instead, change it there and restart that agent."),
+		doctor("Check that etcd accepts the corrected flags:"),
+		{Text: "To apply them, restart the members one at a time:", Command: "quorate roll", restarts: true}},
 	control.CodeAuthOff: {
 		say("Create etcd's users and enable authentication with etcdctl: --etcd-enable-auth does that only in a new cluster. The agents notice within a minute."),
 		say("If you do not want authentication, remove that flag instead.")},

@@ -15,7 +15,7 @@ func afterLostWrites(s control.Status) []Action {
 	}
 	read := Action{Text: "Put back the keys that you need. This page of the manual shows how:", Command: "quorate manual lost-writes"}
 	if look == nil {
-		read.Text = "Read the lost keys from there, and put back those that you need. This page of the manual shows how:"
+		read.Text = "Read the lost keys from the copy named above, and put back those that you need. This page of the manual shows how:"
 	}
 	all := append(look, read)
 	for _, l := range s.Losses {

@@ -125,7 +125,7 @@ func declareLost(s control.Status) []Action {
 func doubtfulBackups(s control.Status) []Action {
 	for _, code := range []control.Code{control.CodeBackupDamaged, control.CodeRestoreTestFailing, control.CodeEtcdUnsupported} {
 		if s.Has(code) {
-			return []Action{say("Before you order a recovery, read the finding `" + string(code) + "` below: the backups may not restore.")}
+			return []Action{say("Before you order a recovery, read the finding `" + string(code) + "` below. A recovery may need the backups, and they may not restore.")}
 		}
 	}
 	return nil

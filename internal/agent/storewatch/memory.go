@@ -198,7 +198,7 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		w.refill(former, before)
 		return nil
 	}
-	why := fmt.Sprintf("the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)
+	why := fmt.Sprintf("the newest backup in the store reaches epoch %d, index %d, and once reached epoch %d, index %d: is it an old copy?", now.Epoch, now.Index, before.Epoch, before.Index)
 	w.lack(why, before)
 	return nil
 }

@@ -80,6 +80,9 @@ func Status(changes ...func(*Cluster)) control.Status {
 	c.each(func(r *cluster.Report) { all = append(all, *r) })
 	reports, several := control.OneCluster(slices.Concat(all, c.Others))
 	s := control.Summarize("prod", c.Size, reports, c.Members, Now).BesideCluster(several)
+	if !c.N1.LedgerApart {
+		s.StoreURL = "s3://backups"
+	}
 	if c.Add != nil {
 		c.Add(&s)
 	}

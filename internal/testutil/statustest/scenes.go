@@ -151,7 +151,7 @@ var storeScenes = []Scene{
 		c.N1.StoreUse.Changed, c.N1.Lacks = true, "the store has changed, and needs a new snapshot; the backups that it lacks are in s3://old"
 	}},
 	{control.CodeStoreRolledBack, "", func(c *Cluster) {
-		c.N1.Lacks = "the store reaches epoch 2, index 900, and once reached epoch 2, index 2202: is it an old copy?"
+		c.N1.Lacks = "the newest backup in the store reaches epoch 2, index 900, and once reached epoch 2, index 2202: is it an old copy?"
 	}},
 	{control.CodeDependencyMissing, "", func(c *Cluster) {
 		c.N2.Unavailable = "backup-identity-file: open /etc/quorate/identity.txt: no such file or directory"
