@@ -3,12 +3,10 @@ package page
 import (
 	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/plan"
 )
 
 // NextStep is what an operator should do about one finding.
@@ -114,101 +112,6 @@ func beforeBootstrap(s control.Status) []Action {
 			"If that lasts more than a minute, restore access to the store. Do not switch to an empty store: that would bootstrap an empty cluster.")}
 	}
 	return []Action{say("Start an agent on every machine, with the same --peers and --size. The cluster then bootstraps by itself.")}
-}
-
-// unresponsiveAgents also covers the voters of which nothing is known, unless CodeVotersUnhealthy does.
-func unresponsiveAgents(s control.Status) (all []Action) {
-	if who := labels(s, func(n control.Node) bool { return n.Vouched }); who != "" {
-		all = append(all, say("Start the quorate service on "+who+", and check that the other nodes reach its port (2378 by default). Leave etcd running there: it is healthy."))
-	}
-	if s.Has(control.CodeVotersUnhealthy) && all != nil {
-		return all
-	}
-	return withRoll(s, slices.Concat(all, absentMembers(s), holdups(s)))
-}
-
-func absentMembers(s control.Status) []Action {
-	who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched })
-	if who == "" {
-		return nil
-	}
-	return []Action{say("Bring back " + who + ": check the machine, its quorate service and the network. " +
-		"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery.")}
-}
-
-func unhealthyVoters(s control.Status) []Action {
-	all := slices.Concat(absentMembers(s), holdups(s))
-	mayRestart := func(n control.Node) bool {
-		isExplained := n.Unresponsive() || n.Stall != "" || n.Health == "denied" || lastingFault(n) != ""
-		return n.Votes() && n.Health != "healthy" && !isExplained
-	}
-	if who := labels(s, mayRestart); who != "" && !isRolling(s) {
-		all = append(all, say("Allow a few seconds for etcd on "+who+": the agent restarts it by itself. If this lasts, fix the error that status shows for it."))
-	}
-	return withRoll(s, all)
-}
-
-func isRolling(s control.Status) bool { return s.Roll != nil && s.Roll.Open() }
-
-// withRoll adds what a rolling restart does meanwhile. It never returns nothing.
-func withRoll(s control.Status, all []Action) []Action {
-	switch {
-	case isRolling(s) && all != nil:
-		return append(all, Action{Text: "The rolling " + string(s.Roll.Kind) + " waits until then. See how far it is:", Command: "quorate roll --watch"})
-	case isRolling(s):
-		return []Action{{Text: "The members are restarting one at a time. Follow the rolling " + string(s.Roll.Kind) + ":", Command: "quorate roll --watch"}}
-	case all == nil:
-		return []Action{watch("A member is restarting or leaving. Follow it:")}
-	}
-	return all
-}
-
-// givesUpData matches the runbook's entries that may lose writes. They need its explanation.
-var givesUpData = regexp.MustCompile(`(?i)quorate recover|--lost|--backup KEY|--empty|--give-up|--override|--force|declare|delete|empty (the|its|it)\b|member remove`)
-
-// nodeActions are the runbook's entries for the agents' decisions, each once.
-func nodeActions(s control.Status) (all []Action) {
-	var seen []plan.Code
-	for _, n := range s.Nodes {
-		text := runbook().Nodes[string(n.Code)]
-		awaitsLearner := n.Code == "learner_catching_up" || n.Code == "other_learner_joining"
-		if awaitsLearner && holdups(s) != nil { // waiting does not help
-			continue
-		}
-		if (n.Code == "standby_spare" || n.Code == "restart_voter_slow") && heldRoll(s) != nil { // that step covers them
-			continue
-		}
-		if n.Code == "etcd_backoff" && lastingFault(n) != "" { // that step has the error itself
-			continue
-		}
-		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {
-			continue
-		}
-		seen = append(seen, n.Code)
-		if givesUpData.MatchString(strings.ReplaceAll(text, "quorate resume --force", "")) {
-			text = "look this code up in the runbook before you act, because some of the choices lose data"
-		}
-		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
-		all = append(all, withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n))
-	}
-	return all
-}
-
-// completeCommand matches the commands in the runbook's entries that need no further argument.
-var completeCommand = regexp.MustCompile("`(quorate (?:resume --force|acknowledge|top|doctor|leave --undo|backup verify --all|etcdctl alarm disarm))`")
-
-// withOwnLine moves the command out of a runbook's entry for that node.
-func withOwnLine(text string, n control.Node) Action {
-	m := completeCommand.FindStringSubmatch(text)
-	if m == nil {
-		return say(text)
-	}
-	a := Action{Text: strings.Replace(text, m[0], "the command below", 1), Command: m[1]}
-	a.Local = !AgentCommand.MatchString(a.Command)
-	if a.Command == doctorCommand || a.Command == "quorate leave --undo" {
-		a.Agent = n.Agent
-	}
-	return a
 }
 
 func watch(text string) Action { return Action{Text: text, Command: "quorate status --watch"} }

@@ -65,7 +65,7 @@ func TestLostWritesBecomeAHistory(t *testing.T) {
 
 	at := r.salvaged(c, 2)
 	status, _, _ := r.quorate("status", c.agentFlag())
-	command := strings.Fields(strings.Split(status, "`")[1])
+	command := strings.Fields(printedCommand.FindString(status))
 	if out := r.does(append(command[1:], keys...)...); strings.Count(out, " lost/00") != 8 || !strings.Contains(out, "8 changes") {
 		t.Errorf("%v:\n%s", command, out)
 	}

@@ -1,0 +1,58 @@
+package page
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/plan"
+)
+
+// givesUpData matches the runbook's entries that may lose writes. They need its explanation.
+var givesUpData = regexp.MustCompile(`(?i)quorate recover|--lost|--backup KEY|--empty|--give-up|--override|--force|declare|delete|empty (the|its|it)\b|member remove`)
+
+// nodeActions are the runbook's entries for the agents' decisions, each once.
+func nodeActions(s control.Status) (all []Action) {
+	var seen []plan.Code
+	for _, n := range s.Nodes {
+		text := runbook().Nodes[string(n.Code)]
+		awaitsLearner := n.Code == "learner_catching_up" || n.Code == "other_learner_joining"
+		if awaitsLearner && holdups(s) != nil { // waiting does not help
+			continue
+		}
+		if (n.Code == "standby_spare" || n.Code == "restart_voter_slow") && heldRoll(s) != nil { // that step covers them
+			continue
+		}
+		if n.Code == "etcd_backoff" && lastingFault(n) != "" { // that step has the error itself
+			continue
+		}
+		if text == "" || slices.Contains(seen, n.Code) || slices.Contains(explained, n.Code) {
+			continue
+		}
+		seen = append(seen, n.Code)
+		if givesUpData.MatchString(strings.ReplaceAll(text, "quorate resume --force", "")) {
+			text = "look this code up in the runbook before you act, because some of the choices lose data"
+		}
+		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
+		all = append(all, withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n))
+	}
+	return all
+}
+
+// completeCommand matches the commands in the runbook's entries that need no further argument.
+var completeCommand = regexp.MustCompile("`(quorate (?:resume --force|acknowledge|top|doctor|leave --undo|backup verify --all|etcdctl alarm disarm))`")
+
+// withOwnLine moves the command out of a runbook's entry for that node.
+func withOwnLine(text string, n control.Node) Action {
+	m := completeCommand.FindStringSubmatch(text)
+	if m == nil {
+		return say(text)
+	}
+	a := Action{Text: strings.Replace(text, m[0], "the command below", 1), Command: m[1]}
+	a.Local = !AgentCommand.MatchString(a.Command)
+	if a.Command == doctorCommand || a.Command == "quorate leave --undo" {
+		a.Agent = n.Agent
+	}
+	return a
+}
