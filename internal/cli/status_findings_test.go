@@ -80,10 +80,10 @@ func TestEveryCodeBesideAVoterThatIsDown(t *testing.T) {
 
 // TestOneFaultIsOneFinding: a member that is down is not also impaired, and one that is stalled is not also unhealthy.
 func TestOneFaultIsOneFinding(t *testing.T) {
-	twoFaults := []string{"beside a damaged backup", "the only agent's member is down"}
+	haveSeveral := []string{"with its consequences", "beside a damaged backup", "the only agent's member is down"}
 	for _, c := range statustest.Scenes() {
 		s := statustest.Status(c.Change)
-		if len(s.Findings) != 1 && !slices.Contains(twoFaults, c.Name) {
+		if len(s.Findings) != 1 && !slices.Contains(haveSeveral, c.Name) {
 			t.Errorf("%s, %s: %v", c.Code, c.Name, codesOf(s.Findings))
 		}
 		if derived := codesOf(asOlderAgent(s).AllFindings()); !slices.Equal(derived, codesOf(s.Findings)) {

@@ -18,6 +18,9 @@ func (s Status) explain(f Finding, special words) Finding {
 	if w.summary == "" { // from a release without codes
 		w.summary, f.Details = f.Reason, nil
 	}
+	if s.State == NoQuorum {
+		w.effect = strings.TrimSuffix(w.effect, clientsUnaffected)
+	}
 	fill := strings.NewReplacer("{nodes}", cmp.Or(ListNames(f.Nodes), "some nodes"), "{tolerance}", s.describeTolerance(),
 		"{healthy}", strconv.Itoa(s.Healthy), "{voters}", strconv.Itoa(s.Voters), "{size}", strconv.Itoa(s.Size))
 	f.Summary, f.Effect = fill.Replace(w.summary), strings.TrimSpace(fill.Replace(w.effect))
@@ -35,6 +38,8 @@ func (s Status) specialWords(f Finding) words {
 		return noSourceLeft
 	case code == CodeNotBackedUp && f.Nodes == nil && s.BackupsStopped != "":
 		return noSourceUnchecked
+	case code == CodeDataLost && s.IsRestoredSinceLoss():
+		return dataRestored
 	case code == CodeWritesLost && !slices.ContainsFunc(s.Losses, func(l cluster.Loss) bool { return !l.ByOwner && !l.Uncertain }):
 		return writesMayBeLost
 	case code == CodeEtcdAlarm && f.Alarm() == AlarmCorrupt:

@@ -8,7 +8,7 @@ package control
 type words struct{ summary, effect string }
 
 const (
-	clientsUnaffected = " This does not affect clients."
+	clientsUnaffected = " This does not affect clients." // left out without quorum
 	onlyOnDisks       = "New writes exist only on the members' disks, and would be lost with them."
 	noService         = "Clients cannot read or write until a majority of the voters works again. Nothing on the members' disks is deleted."
 )
@@ -38,7 +38,7 @@ var wordsByCode = map[Code]words{
 	CodeLoginRejected: {"etcd rejects the user or the password of the agent on {nodes}.",
 		"That agent takes no backups and makes no repairs." + clientsUnaffected},
 	CodeVotersUnhealthy: {"etcd is down or unhealthy on {nodes}.",
-		"The cluster still has quorum, and clients can use the other members. This loses no data. {tolerance}"},
+		"The cluster still has quorum, but clients must use the other members. This loses no data. {tolerance}"},
 	CodeAgentStarting: {"The agent that you asked has just started, and has not heard from {nodes} yet.",
 		"This status may be incomplete for a few seconds. The cluster has quorum."},
 	CodeAgentsUnresponsive: {"The quorate agent on {nodes} does not respond.",
@@ -46,7 +46,7 @@ var wordsByCode = map[Code]words{
 	CodeNoLeaderAgent: {"The cluster has a leader, but no agent reports from the leader's machine.",
 		"The cluster has quorum. But no member is added or replaced until that agent is back."},
 	CodeTooFewVoters: {"The cluster has only {voters} of the {size} voters that --size asks for.",
-		"The cluster has quorum and serves clients. This loses no data. {tolerance}"},
+		"The cluster has quorum, and this loses no data. {tolerance}"},
 	CodeQuorumSlow: {"etcd answers slowly on {nodes}.",
 		"The cluster has quorum, and this loses no data. Clients wait longer, and some requests may time out."},
 
@@ -55,8 +55,8 @@ var wordsByCode = map[Code]words{
 	CodeStoreChanged: {"The backup store has been changed, and the new one has no snapshot yet.",
 		"The cluster cannot be restored from the new store until it has one." + clientsUnaffected},
 	CodeStoreRolledBack: {"Backups have disappeared from the store.",
-		"Until the next snapshot, a restore would give older data than you expect. This does not affect clients or the cluster's own data."},
-	CodeDependencyMissing: {"The agent on {nodes} runs without a file, a credential or a port that it needs.",
+		"Until the next snapshot, a restore would give older data than you expect. The data on the members' disks is not affected." + clientsUnaffected},
+	CodeDependencyMissing: {"The agent on {nodes} runs without a file, a mount, a credential or a port that it needs.",
 		"That agent may be unable to take or restore backups. It keeps trying, and does not stop etcd for this."},
 	CodeStoreFailing: {"Requests to the backup store fail.",
 		"New writes may exist only on the members' disks, and a member that fails might not be replaced." + clientsUnaffected},
@@ -81,7 +81,7 @@ var wordsByCode = map[Code]words{
 	CodeEtcdAlarm: {"etcd reports an alarm or an error on {nodes}.",
 		"etcd may refuse requests while this lasts."},
 	CodeDiskClone: {"The disk of {nodes} is a copy of another member's disk.",
-		"The agent does not start etcd on the copy, so that node stays out of the cluster. The data and clients are not affected."},
+		"The agent does not start etcd on the copy, so that node stays out of the cluster. The data is not affected." + clientsUnaffected},
 	CodeVoterImpaired: {"etcd on {nodes} is slow, paused or hard to reach.",
 		"This loses no data. Requests may be slow, and much slower or impossible if another voter fails."},
 	CodeCannotStart: {"The agent on {nodes} could not start etcd, if the etcd that already runs there stopped.",
@@ -97,13 +97,13 @@ var wordsByCode = map[Code]words{
 	CodeCertificateRenewal: {"A TLS certificate on {nodes} expires soon, or cannot be used.",
 		"Once it has expired, clients and other members cannot connect there. The data is not affected."},
 	CodeFlagsRefused: {"etcd on {nodes} does not run with the flags that you configured.",
-		"It runs with its earlier flags, so your change has not taken effect. The data and clients are not affected."},
+		"It runs with its earlier flags, so your change has not taken effect." + clientsUnaffected},
 	CodeAuthOff: {"etcd's authentication is off, although --etcd-enable-auth is set.",
 		"Any client that can connect can read and change every key."},
 	CodeAuthPending: {"etcd's authentication may still be off, although --etcd-enable-auth is set.",
 		"Until it is on, any client that can connect can read and change every key."},
 	CodePeerOtherCluster: {"--peers lists a machine that belongs to another cluster.",
-		"The agents ignore that machine, so it does not join. The data and clients of both clusters are not affected."},
+		"The agents ignore that machine, so it does not join. The data of both clusters is not affected." + clientsUnaffected},
 	CodeTLSRejected: {"The agent that you asked cannot make TLS connections to some of the other agents.",
 		"Those nodes may be unable to join, and this status may be incomplete. The data is not affected, but clients may meet the same error."},
 	CodeJobFailing: {"One of the agents' background jobs keeps failing.",
@@ -121,6 +121,8 @@ var (
 	noSourceUnchecked = words{noSourceLeft.summary,
 		"This agent cannot tell whether the other members are serving clients. If they are, their writes are not backed up."}
 
+	dataRestored = words{"etcd lost its data, and has been restored since.",
+		"Nobody has confirmed yet that it now has the right data. The backups from before the loss are kept until someone does."}
 	writesMayBeLost = words{"The cluster may lack some writes that it had before a recovery or a rollback of its disks.",
 		"If so, clients no longer see those writes. A copy is kept, so you can check and put them back."}
 
@@ -142,6 +144,8 @@ var (
 	onlyCopyLeft  = words{"The first backup store is unavailable or empty, but the second store has this cluster's backups.",
 		"A recovery needs the first store, unless you tell it to use the second."}
 
+	healthUnknown = words{"The agent that you asked cannot see whether etcd on {nodes} is running.",
+		"The cluster has quorum, and this loses no data. If etcd there is down, clients must use the other members."}
 	stopping = words{"The agent on {nodes} is stopping its etcd on purpose, as it does for a restart or a removal.",
 		"Clients can use the other members, and this loses no data. Do not stop another voter until this one is back."}
 

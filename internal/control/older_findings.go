@@ -12,6 +12,9 @@ func (s Status) olderFindings() []Finding {
 		ofVoters = s.voterFaults(s.Code != CodeNoLeaderAgent)
 	}
 	faults := s.faults(ofVoters)
+	if outage := s.outage(s.Code == CodeQuorumLost); s.State == NoQuorum && outage.code == s.Code {
+		faults = append(faults, outage)
+	}
 	if s.State != Healthy {
 		faults = append(faults, distrust(s.Distrusted))
 	}

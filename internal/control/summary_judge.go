@@ -100,14 +100,17 @@ func (s Status) backupFaults() []sighting {
 	}
 	all = append(all, s.unsupportedEtcds()...)
 	if s.Damaged != "" {
-		const format = "a restore test on %s found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`"
-		all = append(all, seen(CodeBackupDamaged, fmt.Sprintf(format, s.Damaged)).on(s.Damaged))
+		all = append(all, seen(CodeBackupDamaged, damageFoundBy(s.Damaged)).on(s.Damaged))
 	}
 	all = append(all, s.noted(CodeRestoreTestFailing, s.Untested))
 	if s.Stores != nil && !s.Stores.unattended { // which is normal while agents are restarted one at a time
 		all = append(all, s.noted(CodeCopyBehind, s.CopyBehind))
 	}
 	return all
+}
+
+func damageFoundBy(name string) string {
+	return "a restore test on " + name + " found damaged backup data, and no newer backup has passed one; run `quorate backup verify --all`"
 }
 
 func (s Status) forbiddenOverwrites() sighting {

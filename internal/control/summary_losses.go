@@ -18,6 +18,12 @@ func (s Status) lossFaults() (all []sighting) {
 	return all
 }
 
+// IsRestoredSinceLoss reports that etcd has lost its data, and that its owner has restored it since.
+func (s Status) IsRestoredSinceLoss() bool {
+	loss, isLost := cluster.LostData(s.Losses)
+	return isLost && cluster.RestoredSince(s.Losses, loss)
+}
+
 // DescribeLoss is a loss with the next step, in one line.
 func DescribeLoss(l cluster.Loss) string {
 	if l.ByOwner {

@@ -51,6 +51,20 @@ func (o *Onset) Date(s Status) Status {
 type Heard struct {
 	At    time.Time `json:"at"`
 	Index uint64    `json:"raft_index,omitempty"`
+	// Damaged says that its restore test had found damage by then.
+	Damaged bool `json:"damaged,omitempty"`
+}
+
+// NoteLastHeard adds the damage that a member reported before it became unresponsive, unless there is a
+// newer snapshot. Otherwise the finding would end with that member, just when a recovery needs the backups.
+func (s *Status) NoteLastHeard() {
+	for _, n := range s.Nodes {
+		hasNewerSnapshot := s.Backup != nil && s.Backup.At.After(n.LastHeard.At)
+		if n.LastHeard.Damaged && !hasNewerSnapshot && s.Damaged == "" {
+			s.Degrade(CodeBackupDamaged, damageFoundBy(n.Name))
+			s.Damaged = n.Name
+		}
+	}
 }
 
 // Unresponsive reports that the node is a member whose agent does not answer.

@@ -86,7 +86,12 @@ func (s Status) absences(led bool) (all []sighting) {
 	mute := s.mute(!led || !counted)
 	isLearningOfThem := s.Starting && len(mute) > 0
 	if counted && well < s.Voters && !isLearningOfThem {
-		all = append(all, s.unhealthyVoters(fmt.Sprintf("%d of %d voters are healthy", well-s.Unchecked, s.Voters)))
+		g := s.unhealthyVoters(fmt.Sprintf("%d of %d voters are healthy", well-s.Unchecked, s.Voters))
+		isKnownUnhealthy := func(name string) bool { return !slices.Contains(mute, name) }
+		if !slices.ContainsFunc(g.nodes, isKnownUnhealthy) { // no leader's agent watches them
+			g = g.saying(healthUnknown)
+		}
+		all = append(all, g)
 	}
 	switch names := strings.Join(mute, ", "); {
 	case isLearningOfThem:

@@ -27,7 +27,7 @@ func Explain(s control.Status) Findings {
 		if i > 0 {
 			next.Actions = withConditions(s, next.Actions)
 		}
-		all = append(all, Finding{f, next})
+		all = append(all, all.asConsequence(s, Finding{f, next}))
 	}
 	return all
 }

@@ -35,7 +35,11 @@ func BackupHeadline(s control.Status) *Headline {
 		return nil
 	}
 	if s.Has(control.CodeDataLost) { // the newest range is the empty cluster's, so it must not be offered
-		return &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: "etcd no longer has its data, but the earlier backups are kept"}
+		h := &Headline{Verdict: "DATA LOST", Tone: "bad", Cause: "etcd no longer has its data, but the earlier backups are kept"}
+		if s.IsRestoredSinceLoss() {
+			h.Cause = "etcd has been restored, but the loss is not acknowledged yet"
+		}
+		return h
 	}
 	h := &Headline{Verdict: "backups ok", Tone: "good"}
 	var isKnown bool

@@ -91,7 +91,7 @@ func actionsFor(s control.Status, f control.Finding) []Action {
 	case control.CodeStoreFailing:
 		return storeActions(s, f)
 	case control.CodeEtcdAlarm:
-		return alarmActions(f)
+		return alarmActions(s, f)
 	case control.CodeNotBackedUp:
 		if f.Reason == control.NoSnapshotYet {
 			return []Action{watch("Wait: the agent takes the snapshot by itself. Follow it:")}

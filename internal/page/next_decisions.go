@@ -21,7 +21,13 @@ func nodeActions(s control.Status) (all []Action) {
 		if awaitsLearner && holdups(s) != nil { // waiting does not help
 			continue
 		}
-		if (n.Code == "standby_spare" || n.Code == "restart_voter_slow") && heldRoll(s) != nil { // that step covers them
+		if n.Code == "restart_voter_slow" && heldRoll(s) != nil { // that step covers it
+			continue
+		}
+		if n.Code == "standby_spare" { // that is what a spare is for, and no part of any fault
+			continue
+		}
+		if isAboutAlarm(n) && s.Has(control.CodeEtcdAlarm) { // that finding has it
 			continue
 		}
 		if n.Code == "etcd_backoff" && lastingFault(n) != "" { // that step has the error itself
@@ -31,13 +37,23 @@ func nodeActions(s control.Status) (all []Action) {
 			continue
 		}
 		seen = append(seen, n.Code)
-		if givesUpData.MatchString(strings.ReplaceAll(text, "quorate resume --force", "")) {
-			text = "look this code up in the runbook before you act, because some of the choices lose data"
-		}
-		who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
-		all = append(all, withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n))
+		all = append(all, decisionAction(s, n))
 	}
 	return all
+}
+
+// decisionAction is the runbook's entry for a node's decision. It names all nodes that share that.
+func decisionAction(s control.Status, n control.Node) Action {
+	text := runbook().Nodes[string(n.Code)]
+	if givesUpData.MatchString(strings.ReplaceAll(text, resumeCommand, "")) {
+		text = "look this code up in the runbook before you act, because some of the choices lose data"
+	}
+	who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
+	a := withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n)
+	if a.Command == resumeCommand && s.Lock != nil {
+		a.Text += " First check with " + s.Lock.Holder + ", who paused maintenance and may be working on this."
+	}
+	return a
 }
 
 // completeCommand matches the commands in the runbook's entries that need no further argument.

@@ -86,9 +86,9 @@ var actions = map[control.Code][]Action{
 	control.CodeStoreImmutable: {
 		doctor("The member list is in the cluster's ledger/ folder in the bucket. Exempt that folder from the retention policy, or use another store. Then check the store:")},
 	control.CodeShippingStopped: {
-		doctor("Check the store and the network from the leader's machine:"), snapshotNow("Once you have fixed the cause, take a snapshot:")},
+		doctor("Check the store and the network:"), snapshotNow("Once you have fixed the cause, take a snapshot:")},
 	control.CodeSnapshotsFailing: {snapshotNow("Fix the cause above, then take a snapshot:")},
-	control.CodeCopyBehind:       {doctor("Fix the cause above. The second store then catches up by itself. Check both stores from the leader's machine:")},
+	control.CodeCopyBehind:       {doctor("Fix the cause above. The second store then catches up by itself. Check both stores:")},
 	control.CodeEtcdUnsupported: {
 		restarting("Upgrade etcd, one minor version at a time."), say("Until then, take snapshots of your own with that version's etcdctl.")},
 	control.CodeBackupDamaged: {

@@ -49,18 +49,18 @@ func lastingFaults(s control.Status) (all []Action) {
 	return all
 }
 
-// patient is the first responding node that the finding is about, or else the leader.
+// patient is the first responding node that the finding is about, or else the leader, or else any.
 func patient(s control.Status, f control.Finding) control.Node {
 	isConcerned := func(n control.Node) bool {
 		reportsIt := strings.HasSuffix(f.Reason, "(reported by "+n.Name+")") // all that an earlier agent says
 		return n.Agent != "" && (slices.Contains(f.Nodes, n.Name) || reportsIt)
 	}
-	isLeader := func(n control.Node) bool { return n.Role == "leader" }
-	if i := slices.IndexFunc(s.Nodes, isConcerned); i >= 0 {
-		return s.Nodes[i]
-	}
-	if i := slices.IndexFunc(s.Nodes, isLeader); i >= 0 {
-		return s.Nodes[i]
+	isLeader := func(n control.Node) bool { return n.Role == "leader" && n.Agent != "" }
+	responds := func(n control.Node) bool { return n.Agent != "" }
+	for _, matches := range []func(control.Node) bool{isConcerned, isLeader, responds} {
+		if i := slices.IndexFunc(s.Nodes, matches); i >= 0 {
+			return s.Nodes[i]
+		}
 	}
 	return control.Node{}
 }

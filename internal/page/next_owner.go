@@ -60,10 +60,10 @@ var ownersActions = map[control.Code][]Action{
 
 // afterDataLoss gives the command that brings back the last good backup.
 func afterDataLoss(s control.Status) []Action {
-	loss, _ := cluster.LostData(s.Losses)
-	if cluster.RestoredSince(s.Losses, loss) { // to restore again would drop the writes since then
-		return []Action{{Text: "etcd has been restored since the loss. Check that it has the right data, and then acknowledge the loss:", Command: "quorate acknowledge"}}
+	if s.IsRestoredSinceLoss() { // to restore again would drop the writes since then
+		return []Action{{Text: "Check that etcd has the right data, and then acknowledge the loss:", Command: "quorate acknowledge"}}
 	}
+	loss, _ := cluster.LostData(s.Losses)
 	at := " --at " + cmp.Or(loss.Path, "POINT")
 	back := Action{Text: "Restore the last good backup. Run this on one member: it says how to stop etcd, asks before it changes anything, " +
 		"and prints the command for the other members.", Command: "quorate restore --in-place" + at, Local: true}

@@ -2,6 +2,7 @@ package page
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/control"
 )
@@ -17,13 +18,19 @@ func unresponsiveAgents(s control.Status) (all []Action) {
 	return withRoll(s, slices.Concat(all, absentMembers(s), holdups(s)))
 }
 
-func absentMembers(s control.Status) []Action {
-	who := labels(s, func(n control.Node) bool { return n.Unresponsive() && !n.Vouched })
-	if who == "" {
-		return nil
+func absentMembers(s control.Status) (all []Action) {
+	isAbsent := func(n control.Node) bool { return n.Unresponsive() && !n.Vouched }
+	isDistrusted := func(n control.Node) bool {
+		return slices.ContainsFunc(s.Distrusted, func(nameAndError string) bool { return strings.HasPrefix(nameAndError, n.Name+": ") })
 	}
-	return []Action{say("Bring back " + who + ": check the machine, its quorate service and the network. " +
-		"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery.")}
+	if who := labels(s, func(n control.Node) bool { return isAbsent(n) && isDistrusted(n) }); who != "" {
+		all = append(all, say("The agent on "+who+" is running, but TLS connections to it fail. Follow the finding `tls_rejected` below."))
+	}
+	if who := labels(s, func(n control.Node) bool { return isAbsent(n) && !isDistrusted(n) }); who != "" {
+		all = append(all, say("Bring back "+who+": check the machine, its quorate service and the network. "+
+			"If a machine is permanently gone, replace it with a new one. The cluster has quorum, so it needs no recovery."))
+	}
+	return all
 }
 
 func unhealthyVoters(s control.Status) []Action {

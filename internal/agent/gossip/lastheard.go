@@ -20,13 +20,14 @@ func (gs *Gossip) Dated(s control.Status) control.Status {
 			s.Nodes[i].LastHeard = gs.last[cluster.Address(n.Host)]
 		}
 	}
+	s.NoteLastHeard()
 	return gs.onset.Date(s)
 }
 
 func (gs *Gossip) noteHeard(r cluster.Report) {
 	gs.lastMu.Lock()
 	defer gs.lastMu.Unlock()
-	gs.last[cluster.Address(r.PeerURL)] = control.Heard{At: time.Now(), Index: cmp.Or(r.Etcd.Index, r.Disk.Index)}
+	gs.last[cluster.Address(r.PeerURL)] = control.Heard{At: time.Now(), Index: cmp.Or(r.Etcd.Index, r.Disk.Index), Damaged: r.Damaged}
 }
 
 // forgetHeard drops the agents that are no longer asked. targets are peer URLs, by agent URL.

@@ -81,6 +81,10 @@ var ownersScenes = []Scene{
 		c.N1.Losses = []cluster.Loss{{InStore: true, Path: "history=2/0", Epoch: 2, ByOwner: true, Cause: cluster.CauseDataLost, At: Now, EmptyAt: earlier,
 			Last: cluster.LastState{Keys: 50, At: earlier.Add(-time.Minute)}}}
 	}},
+	{control.CodeDataLost, "restored since", func(c *Cluster) {
+		backupOnly(c)
+		c.N1.Losses = []cluster.Loss{{InStore: true, Path: "history=2/0", Epoch: 2, ByOwner: true, Cause: cluster.CauseDataLost, At: earlier, RestoredAt: Now}}
+	}},
 	{control.CodeVotersUnhealthy, "with --backup-only", func(c *Cluster) { backupOnly(c); c.N3.Etcd = cluster.EtcdState{} }},
 	{control.CodeEtcdAlarm, "with --backup-only", func(c *Cluster) { backupOnly(c); c.N2.Etcd.Errors = []string{noSpace} }},
 	{control.CodeEtcdUnsupported, "", func(c *Cluster) {
@@ -129,6 +133,7 @@ var memberScenes = []Scene{
 		c.N2.Etcd.Errors = []string{noSpace}
 		c.N1.Lock = &cluster.Lock{Number: 1, Holder: "ops@n1", Reason: "a new switch", Expires: Now.Add(time.Hour)}
 	}},
+	{control.CodeEtcdAlarm, "the keys fill the quota", func(c *Cluster) { c.N2.Etcd.Errors, c.N1.Code = []string{noSpace}, "nospace_full" }},
 	{control.CodeEtcdAlarm, "corrupt", func(c *Cluster) { c.N2.Etcd.Errors = []string{"memberID:2 alarm:CORRUPT"} }},
 	{control.CodeDiskClone, "", func(c *Cluster) {
 		clone, _ := node(9)
@@ -159,6 +164,10 @@ var storeScenes = []Scene{
 	}},
 	{control.CodeStoreFailing, "unavailable", func(c *Cluster) {
 		c.N1.Log = &cluster.LogReport{Shipping: true, Unable: accessDenied, Failing: earlier}
+	}},
+	{control.CodeStoreFailing, "with its consequences", func(c *Cluster) {
+		c.N1.Log = &cluster.LogReport{Shipping: true, Unable: accessDenied, Stopped: accessDenied, Failing: earlier}
+		c.N2.BackupFails = "the last 2 have failed: " + timedOut
 	}},
 	{control.CodeStoreFailing, "full", func(c *Cluster) {
 		c.N1.Log = &cluster.LogReport{Shipping: true, Unable: "no space left on device", Failing: earlier, UnableKind: cluster.FailureKind{FullStore: "file:///backups"}}
