@@ -116,6 +116,7 @@ func TestStepsBesideAVoterThatIsGone(t *testing.T) {
 		says, omits string
 	}{
 		"a spare":      {func(c *statustest.Cluster) { c.N2.Code = "standby_spare" }, 0, "Bring back n3", "--size"},
+		"a roll":       {func(c *statustest.Cluster) { c.N2.Code = "restart_voter_slow" }, 0, "Bring back n3", "slow"},
 		"a full quota": {func(c *statustest.Cluster) { c.N1.Code, c.N1.Etcd.Errors = "nospace_full", []string{"NOSPACE"} }, 1, "--quota-backend-bytes", "Wait:"},
 		"a pause": {func(c *statustest.Cluster) {
 			c.N1.Code, c.N1.Lock = "maintenance_paused", &cluster.Lock{Number: 1, Holder: "ops", Expires: statustest.Now.Add(time.Hour)}

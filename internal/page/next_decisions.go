@@ -21,7 +21,9 @@ func nodeActions(s control.Status) (all []Action) {
 		if awaitsLearner && holdups(s) != nil { // waiting does not help
 			continue
 		}
-		if n.Code == "restart_voter_slow" && heldRoll(s) != nil { // that step covers it
+		// A voter that has just gone counts as slow at first.
+		hasOwnStep := heldRoll(s) != nil || absentMembers(s) != nil
+		if n.Code == "restart_voter_slow" && hasOwnStep {
 			continue
 		}
 		if n.Code == "standby_spare" { // that is what a spare is for, and no part of any fault
