@@ -191,6 +191,7 @@ func measuredRows() map[string]row {
 		"or it has no agent":                        {growing(silent("b"), blockedFor("b", time.Second)), promotes},
 		"one slow fsync":                            {growing(lastFsync("b", SlowFsync)), "change_voter_slow"},
 		"a fast one":                                {growing(lastFsync("b", SlowFsync-1)), promotes},
+		"which ends the wait":                       {growing(lastFsync("b", SlowFsync-1), blockedFor("b", time.Second)), promotes},
 		"the third voter's need not be":             {see(keeping(voter("a"), voter("c"), learner("b")), lastFsync("b", 0), blockedFor("b", time.Second)), promotes},
 	}
 }
