@@ -50,15 +50,15 @@ func dataLossDetails(l cluster.Loss) []string {
 
 // lostWrites says which writes are lost, and where they are kept.
 func lostWrites(l cluster.Loss) string {
+	holds := " holds "
+	if l.Uncertain {
+		holds = " may hold "
+	}
 	switch {
 	case l.IsAbandonedHistory():
 		return "the members' disks were rolled back; the data from before that is kept as the backup " + l.Path
 	case l.InStore:
-		return "the second store, " + l.Path + ", holds " + l.Writes() + " until they are pruned"
-	}
-	holds := " holds "
-	if l.Uncertain {
-		holds = " may hold "
+		return "the second store, " + l.Path + "," + holds + l.Writes() + " until they are pruned"
 	}
 	where := "the old data directory " + l.Path + " on " + l.Node + holds + l.Writes()
 	switch salvage := l.Salvage; {
