@@ -40,7 +40,7 @@ func (s *start) filesUnusable(context.Context) error { return s.checkFiles() }
 func (s *start) dataUnusable(context.Context) error {
 	e, err := s.look()
 	if err == nil && e.Decision.Code == "disk_unread" && !e.Observation.Process.Running {
-		return inRunbook(e.Decision)
+		return inManual(e.Decision)
 	}
 	return err
 }
@@ -188,7 +188,7 @@ func (s *start) loginFails(ctx context.Context) error {
 // misconfigured finds a decision that lasts until the settings or the data directory change.
 func (s *start) misconfigured(context.Context) error {
 	if e := s.seen(); e.Decision.Code.Misconfigured() || s.neverDiscovered(e) {
-		return inRunbook(e.Decision)
+		return inManual(e.Decision)
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func (s *start) misconfigured(context.Context) error {
 // awaitsOperator finds the other decisions that only an operator can end.
 func (s *start) awaitsOperator(context.Context) error {
 	if d := s.seen().Decision; d.Verb == plan.VerbRefuse && !d.Code.Misconfigured() || d.Code == "node_left" {
-		return inRunbook(d)
+		return inManual(d)
 	}
 	return nil
 }
@@ -211,11 +211,11 @@ func (s *start) agentFails(ctx context.Context) error {
 	}
 	e, err := agent.Look(ctx, s.Options, s.Parts, lookLimit)
 	if d := e.Decision; err == nil && d.Verb == plan.VerbRefuse && d.Code != s.seen().Decision.Code {
-		return inRunbook(d)
+		return inManual(d)
 	}
 	return nil
 }
 
-func inRunbook(d plan.Decision) error {
-	return fmt.Errorf("%s; see %s in the runbook", d.Line(), d.Code)
+func inManual(d plan.Decision) error {
+	return fmt.Errorf("%s; see `quorate manual codes#%s`", d.Line(), d.Code)
 }

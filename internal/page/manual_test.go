@@ -28,8 +28,8 @@ func TestManual(t *testing.T) {
 		}
 		return served[to.Path]
 	}
-	for _, s := range runbook().Status {
-		follow("/", "page/"+s.Source)
+	for _, section := range runbook().Sections {
+		follow("/", "page/"+section)
 	}
 	links := regexp.MustCompile(`(?:href|src)="([^":]+)"`)
 	for _, name := range docs.Pages() {
@@ -37,8 +37,8 @@ func TestManual(t *testing.T) {
 			follow(manualPath+name, m[1])
 		}
 	}
-	if page := served[manualPath+"runbook.md"]; !strings.Contains(page, "<td><code>quorum_lost</code></td>") {
-		t.Errorf("the runbook has no table of codes:\n%s", page)
+	if page := served[manualPath+"runbook.md"]; !strings.Contains(page, "<td><code>etcdserver: no leader</code></td>") {
+		t.Errorf("the runbook has no table of messages:\n%s", page)
 	}
 	if page := served[manualPath+"start/install.md"]; !strings.Contains(page, "examples/compose/compose.yaml") {
 		t.Error("a link to a file outside the manual has lost its text")

@@ -39,7 +39,7 @@ func (n NextStep) Page() string { return strings.Replace(path.Base(n.Section), "
 // nextStep needs nothing that agents of earlier releases leave out of their status. It never advises
 // an override or a deletion. The most urgent finding also gets the steps for the agents' decisions.
 func nextStep(s control.Status, f control.Finding, isFirst bool) NextStep {
-	next := NextStep{Section: cmp.Or(runbook().Status[f.Code].Source, "docs/runbook.md")}
+	next := NextStep{Section: cmp.Or(runbook().Sections[f.Code], "docs/runbook.md")}
 	switch {
 	case s.BackupOnly && ownersNext(s, f) != nil:
 		next.Actions, next.Section = slices.Clone(ownersNext(s, f)), "docs/monitor/status.md#with-backup-only"

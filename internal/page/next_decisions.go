@@ -48,7 +48,7 @@ func nodeActions(s control.Status) (all []Action) {
 func decisionAction(s control.Status, n control.Node) Action {
 	text := runbook().Nodes[string(n.Code)]
 	if givesUpData.MatchString(strings.ReplaceAll(text, resumeCommand, "")) {
-		text = "look this code up in the runbook before you act, because some of the choices lose data"
+		text = "read `quorate manual codes#" + string(n.Code) + "` before you act, because some of the choices lose data"
 	}
 	who := labels(s, func(m control.Node) bool { return m.Code == n.Code })
 	a := withOwnLine("For "+who+" (`"+string(n.Code)+"`): "+strings.TrimSuffix(text, ".")+".", n)

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// Doing is a node's decision for people. It has the code if the runbook has a row for that.
+// Doing is a node's decision for people. It has the code if codes.yaml has advice for that.
 func Doing(n control.Node) string {
 	if n.Health == "denied" && n.Code == "etcd_not_ready" {
 		return "wait: etcd rejects this agent's login"

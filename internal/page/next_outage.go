@@ -114,7 +114,7 @@ func declareLost(s control.Status) []Action {
 		command, loses = "quorate recover --from-copy", ", and the cluster's store is lost too"
 	} else if why := storeError(s); why != "" {
 		return []Action{{Text: "A recovery without them needs the store. Restore access to it, and ask again. It fails with:", Error: why},
-			{Text: "If the store is permanently lost too, read this:", Command: "quorate manual runbook#the-store-is-lost-with-a-majority"}}
+			{Text: "If the store is permanently lost too, read this:", Command: "quorate manual rare-incidents#the-store-is-lost-with-a-majority"}}
 	}
 	return append(slices.Concat(doubtfulBackups(s), resume(s)), Action{Command: command + " --wait",
 		Text: "Only if " + neverReturn(lost) + loses + ", recover without them. Do not do this if they are only restarting or cut off: " +

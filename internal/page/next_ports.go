@@ -22,7 +22,7 @@ func (n *NextStep) addBlockedPorts(s control.Status, code control.Code) {
 	switch {
 	case open == nil:
 	case code == control.CodeVoterImpaired && !hasOtherAilment:
-		n.Actions, n.Section = open, "docs/runbook.md#a-blocked-peer-port"
+		n.Actions, n.Section = open, "docs/reference/rare-incidents.md#a-blocked-peer-port"
 		if !s.BackupOnly {
 			n.Actions = append(n.Actions, doctor("Then check the connections again:"))
 		}

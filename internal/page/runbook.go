@@ -2,33 +2,60 @@ package page
 
 import (
 	_ "embed"
-	"encoding/json"
+	"regexp"
 	"sync"
+
+	"go.yaml.in/yaml/v2"
 
 	"github.com/quorate/quorate/internal/control"
 )
 
-// runbookJSON is generated from docs/runbook.md by TestRunbook.
+// codesYAML explains every code. Its first lines describe its fields.
 //
-//go:embed runbook.json
-var runbookJSON []byte
+//go:embed codes.yaml
+var codesYAML []byte
 
-// step is the runbook's entry for a status code. Backticks in it mark code.
-type step struct {
-	Action   string `json:"action"`
-	Detail   string `json:"detail,omitempty"`   // the first paragraph of the section that Action names
-	Commands string `json:"commands,omitempty"` // those that the paragraph introduces
-	Source   string `json:"source"`             // the page and heading to read on in
+// codesPage is the manual's page that is made of codesYAML. Each code is an anchor there.
+const codesPage = "docs/reference/codes.md"
+
+// codeGroup is a part of codesPage. Its texts and those of its entries are Markdown.
+type codeGroup struct {
+	Title, Intro, See string
+	Status, Decisions []codeEntry
 }
 
-type advice struct {
-	Status map[control.Code]step `json:"status"`
-	Nodes  map[string]string     `json:"nodes"` // by decision code
-}
+type codeEntry struct{ Code, Meaning, Advice, Follow, Stop string }
 
-var runbook = sync.OnceValue(func() (a advice) {
-	if err := json.Unmarshal(runbookJSON, &a); err != nil {
+func codeGroups() (all []codeGroup) {
+	if err := yaml.UnmarshalStrict(codesYAML, &all); err != nil {
 		panic(err)
+	}
+	return all
+}
+
+// advice is what status takes from the codes' entries.
+type advice struct {
+	Sections map[control.Code]string // the page and heading to read on in
+	Nodes    map[string]string       // what to do, by decision code; backticks mark code
+}
+
+var link = regexp.MustCompile(`\[([^\]]+)\]\(([^)]+)\)`)
+
+var runbook = sync.OnceValue(func() advice {
+	a := advice{map[control.Code]string{}, map[string]string{}}
+	for _, g := range codeGroups() {
+		for _, e := range g.Status {
+			section := codesPage + "#" + e.Code
+			if m := link.FindStringSubmatch(e.Advice); m != nil {
+				section = "docs/" + m[2]
+			}
+			a.Sections[control.Code(e.Code)] = section
+		}
+		for _, e := range g.Decisions {
+			if e.Advice != "" {
+				a.Nodes[e.Code] = link.ReplaceAllString(e.Advice, "$1")
+			}
+		}
 	}
 	return a
 })

@@ -4,30 +4,33 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-const stopsPage = "docs/operate/when-etcd-is-stopped.md"
+const stopsPage = "docs/reference/codes.md"
 
-// listedStops are the codes on the page.
+// listedStops are the codes that have a `stop` in internal/page/codes.yaml, as the page lists them.
 var listedStops = sync.OnceValues(func() (codes []Code, err error) {
 	text, err := os.ReadFile("../../" + stopsPage)
-	for _, m := range regexp.MustCompile("`([a-z]+(?:_[a-z]+)+)`").FindAllSubmatch(text, -1) {
+	_, list, _ := strings.Cut(string(text), "\n## Codes that stop etcd\n")
+	list, _, _ = strings.Cut(list, "\n#")
+	for _, m := range regexp.MustCompile("`([a-z]+(?:_[a-z]+)+)`").FindAllStringSubmatch(list, -1) {
 		codes = append(codes, Code(m[1]))
 	}
 	return codes, err
 })
 
-// checkStopIsListed: a decision that stops etcd, or leaves data unserved, is in the manual's table.
+// checkStopIsListed: a decision that stops etcd, or leaves data unserved, is in the manual's list.
 // Every row of the specification and a sample of the enumeration pass through it.
 func checkStopIsListed(t *testing.T, o Observation) {
 	t.Helper()
 	d := Decide(o)
 	unserved := o.Disk.State == cluster.DiskData && !o.Process.Running && !hasStep[StartEtcd](d)
-	// One row covers the data that only a recovery can use.
+	// One case in the rare incidents covers the data that only a recovery can use.
 	recovers := o.Disk.Removed || removedSince(o, o.me()) || o.Process.Fatal.Index > 0 || o.Process.Crashes >= crashLoop || o.Disk.Index == 0 || o.toldWhatIsLost()
 	if !d.StopsEtcd() && (!unserved || recovers) {
 		return
@@ -35,7 +38,7 @@ func checkStopIsListed(t *testing.T, o Observation) {
 	if codes, err := listedStops(); err != nil {
 		t.Fatal(err)
 	} else if !slices.Contains(codes, d.Code) {
-		t.Errorf("%s lacks the code %s: %s", stopsPage, d.Code, d)
+		t.Errorf("%s does not say that %s stops etcd; give it a `stop` in internal/page/codes.yaml: %s", stopsPage, d.Code, d)
 	}
 }
 

@@ -1,145 +1,37 @@
 package docs
 
 import (
-	"flag"
-	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/docs"
 	"github.com/quorate/quorate/internal/plan"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/reference/decision-codes.md")
-
-// TestRunbookCodes: the runbook has a row for every status code, and names no code that does not exist.
-func TestRunbookCodes(t *testing.T) {
-	runbook := read(t, "docs/runbook.md")
-	status := find(`Code = "(\w+)"`, read(t, "internal/control/codes.go"))
-	if len(status) == 0 {
+// TestOutagePagesNameRealCodes: the pages for an outage name no code that does not exist, and each code has one heading.
+// Package page generates the reference, and checks the advice.
+func TestOutagePagesNameRealCodes(t *testing.T) {
+	const reference = "docs/reference/codes.md"
+	codes := find(`Code = "(\w+)"`, read(t, "internal/control/codes.go"))
+	if len(codes) == 0 {
 		t.Fatal("found no status codes")
 	}
-	_, table, _ := strings.Cut(runbook, "\n## Status codes\n")
-	table, _, _ = strings.Cut(table, "\n## ")
-	for _, code := range status {
-		if !strings.Contains(table, "\n| `"+code+"` |") {
-			t.Errorf("docs/runbook.md has no row for the status code %s", code)
-		}
+	for _, code := range plan.Codes() {
+		codes = append(codes, string(code))
 	}
-	for _, code := range find("`([a-z]+(?:_[a-z]+)+)`", runbook) {
-		if !slices.Contains(status, code) && !slices.Contains(plan.Codes(), plan.Code(code)) {
-			t.Errorf("docs/runbook.md names %s: there is no such code", code)
-		}
-	}
-}
-
-// noOperator lists the decision codes that the runbook leaves out, one a line.
-const noOperator = "test/docs/testdata/no-operator.txt"
-
-// runbookRows maps each code to the heading above its row. A decision that has the name of a
-// status code may share its row.
-func runbookRows(t *testing.T) map[string]string {
-	t.Helper()
-	rows, decisions := map[string]string{}, map[string]bool{}
-	var heading string
-	for block := range strings.SplitSeq(fenced.ReplaceAllString(read(t, "docs/runbook.md"), ""), "\n\n") {
-		if strings.HasPrefix(block, "#") {
-			heading = strings.TrimLeft(block, "# ")
-		}
-		isDecision := strings.HasPrefix(block, "| decision code |")
-		if !isDecision && !strings.HasPrefix(block, "| code |") {
-			continue
-		}
-		for _, code := range find("`(\\w+)`", strings.Join(find(`(?m)^\|([^|]+)`, block), "")) {
-			if decisions[code] {
-				t.Errorf("docs/runbook.md has two rows for %s, and status can print only one", code)
+	for _, page := range []string{reference, "docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md", "docs/design/reverted-disks.md"} {
+		for _, code := range find("`([a-z]+(?:_[a-z]+)+)`", read(t, page)) {
+			if !slices.Contains(codes, code) && code != "quorate_decisions_total" {
+				t.Errorf("%s names %s: there is no such code", page, code)
 			}
-			rows[code], decisions[code] = heading, isDecision
 		}
 	}
-	return rows
-}
-
-// TestDecisionsAreClassified: a decision has a row in the runbook, or is listed as needing no operator.
-func TestDecisionsAreClassified(t *testing.T) {
-	rows, listed := runbookRows(t), strings.Fields(read(t, noOperator))
-	for _, code := range plan.Codes() {
-		hasRow, isListed := rows[string(code)] != "", slices.Contains(listed, string(code))
-		if hasRow == isListed {
-			t.Errorf("%s needs either a row in docs/runbook.md or a line in %s", code, noOperator)
+	headings := map[string]int{}
+	for _, anchor := range anchors(read(t, reference)) {
+		headings[anchor]++
+	}
+	for _, code := range codes {
+		if headings[code] != 1 {
+			t.Errorf("%s has %d headings for %s", reference, headings[code], code)
 		}
-	}
-	for _, code := range listed {
-		if !slices.Contains(plan.Codes(), plan.Code(code)) {
-			t.Errorf("%s lists %s: there is no such code", noOperator, code)
-		}
-		if strings.Contains(plan.Code(code).Text(), "`") {
-			t.Errorf("%s names a command, so it needs a row in docs/runbook.md", code)
-		}
-	}
-}
-
-// TestRefusalsHaveRows: only an operator can end a refusal.
-func TestRefusalsHaveRows(t *testing.T) {
-	names, err := fs.Glob(os.DirFS(root), "internal/plan/*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var source strings.Builder
-	for _, name := range names {
-		if !strings.HasSuffix(name, "_test.go") {
-			source.WriteString(read(t, name))
-		}
-	}
-	const refusal = `(?:\brefuse\w*\(|\(VerbRefuse, )`
-	refused := find(refusal+`"(\w+)"`, source.String())
-	for _, constant := range find(refusal+`([cC]ode\w+)`, source.String()) {
-		refused = append(refused, find(constant+` +Code = "(\w+)"`, source.String())...)
-	}
-	if len(refused) < 40 {
-		t.Fatalf("found only the refusals %v", refused)
-	}
-	rows := runbookRows(t)
-	for _, code := range refused {
-		if rows[code] == "" {
-			t.Errorf("docs/runbook.md has no row for the refusal %s", code)
-		}
-	}
-}
-
-const generate = "go test ./test/docs -run TestDecisionCodes -update"
-
-// TestDecisionCodes: docs/reference/decision-codes.md lists the planner's codes with their current wording.
-func TestDecisionCodes(t *testing.T) {
-	const name = "docs/reference/decision-codes.md"
-	rows, items := runbookRows(t), map[string]string{} // by the runbook's heading
-	for _, code := range plan.Codes() {
-		if code != "drain_planned" && code != "drain_requested" { // only suffixes of another reason's text
-			items[rows[string(code)]] += fmt.Sprintf("- `%s`: %s\n", string(code), code.Text())
-		}
-	}
-	page := "<!-- Generated by: " + generate + " -->\n\n# Appendix: decision codes\n\n" +
-		"Each decision of an agent has a code. Codes never change; the wording can.\n" +
-		"They appear as `code` in the log, the journal, `quorate_decisions_total`, `quorate explain -o json` and each node of `quorate status -o json`.\n\n" +
-		"## Codes that need no operator\n\n" +
-		"These are normal work, waits for another agent, and the reasons that `quorate explain` gives for a rejected action.\n" +
-		"If a wait lasts, look at the code of the node that it waits for.\n\n" + items[""] +
-		"\n## Codes in the runbook\n"
-	for _, heading := range find(`(?m)^#+ (.+)`, read(t, "docs/runbook.md")) {
-		if items[heading] != "" {
-			page += fmt.Sprintf("\nSee [%s](../runbook.md#%s):\n\n%s", heading, docs.Anchor(heading), items[heading])
-		}
-	}
-	if *update {
-		if err := os.WriteFile(filepath.Join(root, name), []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if read(t, name) != page {
-		t.Errorf("%s is out of date; run: %s", name, generate)
 	}
 }

@@ -23,6 +23,6 @@ func TestSSHStartChecks(t *testing.T) {
 	// Data that appears after the check is refused by the agent.
 	a.sh(`printf '#!/bin/sh\nmkdir -p /var/lib/quorate/data/member/snap/db\nexec /usr/sbin/useradd.real "$@"\n' >/usr/sbin/useradd.new && ` +
 		"chmod +x /usr/sbin/useradd.new && mv /usr/sbin/useradd /usr/sbin/useradd.real && mv /usr/sbin/useradd.new /usr/sbin/useradd")
-	r.says(r.q(1, deploying()...), "\ngo\n", "quorate: a: refuse: not bootstrapping", "see unused_etcd_data in the runbook", "rolled back")
+	r.says(r.q(1, deploying()...), "\ngo\n", "quorate: a: refuse: not bootstrapping", "see `quorate manual codes#unused_etcd_data`", "rolled back")
 	r.says(r.q(1, deploying("--check")...), "no-go: a: refuse: not bootstrapping", "/var/lib/quorate/data/member")
 }

@@ -35,7 +35,7 @@ func (r refusals) lasting(s control.Status, nodes []*Node, now time.Time) error 
 		}
 		switch lasted := now.Sub(r[n.Name].since); {
 		case me.Code.Misconfigured() && lasted >= refusalPatience:
-			all = append(all, fmt.Errorf("%s: %s; see %s in the runbook", n.Name, me.Doing, me.Code))
+			all = append(all, fmt.Errorf("%s: %s; see `quorate manual codes#%s`", n.Name, me.Doing, me.Code))
 		case me.Code == "ledger_unread" && me.Error != "" && lasted >= storePatience:
 			all = append(all, fmt.Errorf("%s: its agent cannot read the store: %s", n.Name, me.Error))
 		}
