@@ -92,7 +92,7 @@ func TestReleasedStackDropsARange(t *testing.T) {
 			t.Errorf("the rules are %v", rules)
 		}
 	}
-	guide := awsGuide(t, "../compatibility.md", "An AWS stack of 0.1.0 or earlier")
+	guide := awsGuide(t, "../../CHANGELOG.md", "An AWS stack of 0.1.0 or earlier")
 	if out, err := guide.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

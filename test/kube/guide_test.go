@@ -15,7 +15,7 @@ import (
 const (
 	chartPage     = "deploy/kubernetes.md"
 	platformsPage = "deploy/kubernetes-platforms.md"
-	upgradePage   = "compatibility.md"
+	upgradePage   = "../CHANGELOG.md"
 	bitnamiPage   = "migrate/bitnami.md"
 )
 
