@@ -1,4 +1,4 @@
-# Backs up the etcd that kubeadm runs on the control plane nodes. See docs/deploy/backup-only.md.
+# Backs up the etcd that kubeadm runs on the control plane nodes. See docs/backup/on-kubeadm.md.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -63,7 +63,7 @@ func TestNewMachineStartsEmpty(t *testing.T) {
 		orders := s.loseOnlyMachine()
 		b := s.debianHost("b")
 		b.installPackage()
-		b.sh(documented(t, tutorialPage, "user.conf", "s3://my-bucket", s3Store))
+		b.enableBackupOnly()
 		b.until("(sudo quorate status || true) >status; cat status; grep -e '^backups STOPPED' -e 'DATA LOST' status")
 		t.Log(b.sh("cat status"))
 		t.Log(b.sh("exec <<<y\n" + documented(t, tutorialPage, "restore --in-place")))

@@ -14,6 +14,10 @@ import (
 const (
 	tutorialPage   = "start/beside-etcd.md"
 	backupOnlyPage = "deploy/backup-only.md"
+	systemdPage    = "backup/on-systemd.md"
+	k3sPage        = "backup/on-k3s.md"
+
+	setupStore = "s3://my-bucket?region=eu-central-1"
 )
 
 // TestTutorial follows the pages in their order beside Debian's etcd: the tutorial, the service and the adoption.
@@ -22,7 +26,12 @@ func TestTutorial(t *testing.T) {
 		a := s.holdingHosts("a")[0]
 		a.debianEtcd("")
 		a.until("systemctl is-active etcd")
-		first := a.followTutorial()
+		a.followTutorial()
+		a.installBackupOnly()
+		first := a.backsUp("as a service")
+		a.follow(k3sPage, "backup export", `--at "10m ago"`, "--store '"+s3Store+"'")
+		a.dropsFlagTooEarly()
+		a.adoptBackedUp()
 		a.sh(documented(t, handRunPage, "systemctl mask"))
 		a.runsKept("3.4")
 		a.backsUp("adopted")
@@ -38,8 +47,7 @@ func TestTutorial(t *testing.T) {
 var tutorialStep = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```)?")
 
 // followTutorial runs every block of the page. It waits where a reader is slower than the agent.
-// It returns the revision of a write that the service backed up before the adoption.
-func (h *host) followTutorial() (revision string) {
+func (h *host) followTutorial() {
 	page, err := os.ReadFile("../../docs/" + tutorialPage)
 	must(h.t, err)
 	for _, step := range tutorialStep.FindAllStringSubmatch(string(page), -1) {
@@ -56,22 +64,13 @@ func (h *host) followTutorial() (revision string) {
 			h.until(script + " | grep delete")
 		case has("stop etcd"):
 			h.until("sudo quorate data get shop/price --raw | grep -x 42")
-		case has("user.conf"):
+		case has("rm /usr/local/bin/quorate"):
 			h.backsUp("restored")
 			h.sh("sudo kill -INT $(cat agent.pid)")
 			h.until("! test -e /proc/$(cat agent.pid)")
-			h.installBackupOnly()
-			revision = h.backsUp("as a service")
-			h.sh(documented(h.t, backupOnlyPage, "backup export", "s3://my-bucket", "'"+s3Store+"'"))
-			continue
-		case has("adopt.conf"):
-			h.dropsFlagTooEarly()
-			h.adoptBackedUp()
-			continue
 		}
 		h.runStep(script, shown)
 	}
-	return revision
 }
 
 // follow runs the first block of a page that contains the text, as runStep does.
@@ -126,8 +125,15 @@ func (h *host) installPackage() {
 }
 
 func (h *host) startBackupOnly() {
-	h.sh(documented(h.t, tutorialPage, "user.conf", "s3://my-bucket", s3Store))
+	h.enableBackupOnly()
 	h.until("sudo quorate status")
+}
+
+// enableBackupOnly follows the page's steps for the service, except those for encryption.
+func (h *host) enableBackupOnly() {
+	h.follow(systemdPage, "user.conf")
+	h.follow(systemdPage, "backup-only: true", setupStore, s3Store)
+	h.follow(systemdPage, "enable --now quorate")
 }
 
 // backsUp writes a value, waits until the store has it, and returns its revision.
@@ -150,6 +156,6 @@ func (h *host) dropsFlagTooEarly() {
 
 // adoptBackedUp follows the pages up to the step that stops the old etcd.
 func (h *host) adoptBackedUp() {
-	h.sh(documented(h.t, tutorialPage, "adopt.conf"))
+	h.sh(documented(h.t, backupOnlyPage, "adopt.conf"))
 	h.until("sudo quorate status >status || { cat status; false; }; grep 'not started by quorate' status")
 }

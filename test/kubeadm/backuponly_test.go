@@ -5,8 +5,6 @@ package kubeadm
 import (
 	"net"
 	"net/http"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -16,11 +14,11 @@ import (
 
 const (
 	tutorialPage     = "start/beside-etcd.md"
-	besidePage       = "deploy/backup-only.md"
-	pageStore, store = "s3://my-bucket", "/var/lib/backups"
+	besidePage       = "backup/on-kubeadm.md"
+	pageStore, store = "s3://my-bucket?region=eu-central-1", "/var/lib/backups"
 
 	bucketAddress = "10.0.0.1:9000"
-	s3Store       = pageStore + "?region=eu-central-1&endpoint=http://" + bucketAddress
+	s3Store       = pageStore + "&endpoint=http://" + bucketAddress
 	accessKey     = "key-of-the-nodes"
 )
 
@@ -48,6 +46,13 @@ func TestBackupOnly(t *testing.T) {
 		n.until(inPod + " backup verify --deep --scratch /var/lib/quorate") // refused during the agent's own test
 
 		n.backsUp("marker")
+		n.statusSays("^backups ok: can restore .*; would lose nothing now")
+		n.sh(n.documented(besidePage, "openssl req"))
+		for port, metric := range map[string]string{"2378": "quorate_ready 1", "2379": "etcd_server_has_leader 1"} {
+			n.sh("curl -fsS --cacert /etc/kubernetes/pki/etcd/ca.crt --cert prometheus.crt --key prometheus.key https://10.0.0.1:" + port + "/metrics | grep -x '" + metric + "'")
+		}
+		t.Log(n.sh("set -a; . /etc/quorate/environment; " + n.documented(besidePage, "verify --deep", "bin/quorate", "quorate", pageStore, s3Store)))
+
 		n.sh(n.documented(besidePage, "mkdir -p /etc/kubernetes/stopped"))
 		n.crash("etcd")
 		n.until("! pidof etcd kube-apiserver")
@@ -59,6 +64,7 @@ func TestBackupOnly(t *testing.T) {
 		n.until(inPod + " status >status.log; grep history=1/0 status.log")
 		t.Log(n.sh("cat status.log"))
 		n.backsUp("later")
+		t.Log(n.sh(n.documented(besidePage, "quorate acknowledge")))
 	})
 }
 
@@ -77,19 +83,16 @@ func (n *node) putsBack(quorate string) {
 // applyDaemonSet prepares the nodes as the page says, and changes only the image. The bucket
 // accepts only the credentials in /etc/quorate/environment.
 func applyDaemonSet(nodes ...*node) {
-	const example = "examples/backup-only/daemonset.yaml"
 	first := nodes[0]
 	first.serveBucket()
-	first.sh("quorate backup keygen keys")
+	first.sh(first.documented(besidePage, "backup keygen", "bin/quorate", "quorate"))
 	for _, n := range nodes {
-		n.write(n.dir+"/environment", "AWS_ACCESS_KEY_ID="+accessKey+"\nAWS_SECRET_ACCESS_KEY=secret\nAWS_EC2_METADATA_DISABLED=true\n")
-		n.sh(`install -m600 environment /etc/quorate/; cp -r "$HOME/keys" /etc/quorate/`)
-		n.sh(`cp "$HERE/../../../packaging/config.yaml" /etc/quorate/; chmod 700 /var/lib/quorate; chown -R 2379:2379 /var/lib/quorate /etc/quorate/keys`) // as with the package
+		n.sh(`cp "$HERE/../../../packaging/config.yaml" /etc/quorate/; chmod 700 /var/lib/quorate; chown -R 2379:2379 /var/lib/quorate`) // as with the package
+		n.sh("mkdir login; cd login; cp -r ~/quorate-keys .\n" + n.documented(besidePage, "chown"))
+		n.sh(n.documented(besidePage, "YOUR_KEY_ID", "YOUR_KEY_ID", accessKey, "YOUR_SECRET", "secret\nAWS_EC2_METADATA_DISABLED=true"))
 	}
-	raw, err := os.ReadFile("../../" + example)
-	must(first.t, err)
-	first.write(first.dir+"/daemonset.yaml", regexp.MustCompile(`image: .*`).ReplaceAllString(string(raw), "image: localhost/quorate:test"))
-	first.sh(first.documented(besidePage, "create secret", pageStore, s3Store, example, "daemonset.yaml"))
+	first.t.Log(first.sh(first.documented(besidePage, "create secret", pageStore, s3Store)))
+	first.t.Log(first.sh(first.documented(besidePage, "kubectl apply", "registry.example.org/quorate:TAG", "localhost/quorate:test", "/usr/share/doc/quorate", `"$HERE"/../../..`)))
 }
 
 func (n *node) serveBucket() {

@@ -24,6 +24,7 @@ func TestRestoreThreeNodes(t *testing.T) {
 		a.sh("kubectl delete deployment web; kubectl create configmap too-late")
 		a.until("! " + podRuns)
 		a.until("quorate data get /registry/configmaps/default/too-late")
+		t.Log(a.sh(a.documented(besidePage, "data log")))
 		deleted, err := strconv.Atoi(a.sh("{ " + a.documented(besidePage, "data log") + `} | awk '$3 == "delete" {print $1}'`))
 		must(t, err)
 
