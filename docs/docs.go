@@ -4,43 +4,64 @@ package docs
 import (
 	"embed"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
-// Files are the files of this directory and of those below it.
+// Files are the manual's pages and images, and the list of its earlier addresses.
 //
-//go:embed *
+//go:embed *.md */*.md */*.png moved.txt
 var Files embed.FS
 
-// moved matches the file that stays behind when a page moves, because earlier releases print its path.
-var moved = regexp.MustCompile(`^Moved to \[(.+)\]`)
+// ContentsFile lists the pages in their order. It is not a page itself.
+const ContentsFile = "README.md"
 
-// Pages returns the names of the pages, such as runbook.md and reference/cli.md.
-func Pages() []string {
-	top, _ := fs.Glob(Files, "*.md") // fails only on a bad pattern
-	below, _ := fs.Glob(Files, "*/*.md")
-	return append(slices.DeleteFunc(top, func(name string) bool { return Find(name) != name }), below...)
+// Manual is the manual, parsed. It never changes, so it is safe for concurrent use.
+type Manual struct {
+	Contents []Entry
+
+	pages map[string][]Section // by name; the first section is the whole page
+	moved map[Address]Address  // from an earlier address to the next one
+	names []string             // of the pages: the present ones, then the earlier ones
 }
 
-// Find returns the full name of a page, or "" if there is none. The name may be an earlier one,
-// and may lack the folder or ".md".
-func Find(name string) string {
-	name = strings.TrimSuffix(name, ".md") + ".md"
-	if text, err := Files.ReadFile(name); err == nil {
-		if m := moved.FindSubmatch(text); m != nil {
-			return string(m[1])
+// Embedded returns the manual that is in Files.
+var Embedded = sync.OnceValue(func() *Manual { return Read(Files) })
+
+// stub matches the file that stays behind when a page moves, because earlier releases print its path.
+var stub = regexp.MustCompile(`^Moved to \[.+\]\((.+)\)`)
+
+// Read parses a manual that is laid out like Files. A file that cannot be read counts as empty.
+func Read(files fs.FS) *Manual {
+	read := func(name string) string {
+		text, _ := fs.ReadFile(files, name)
+		return string(text)
+	}
+	m := &Manual{Contents: parseContents(read(ContentsFile)), pages: map[string][]Section{}, moved: parseMoves(read("moved.txt"))}
+	top, _ := fs.Glob(files, "*.md") // fails only on a bad pattern
+	below, _ := fs.Glob(files, "*/*.md")
+	for _, name := range append(top, below...) {
+		text := read(name)
+		if link := stub.FindStringSubmatch(text); link != nil {
+			m.moved[Address{Page: name}] = parseAddress(path.Join(path.Dir(name), link[1]))
+		} else if name != ContentsFile {
+			m.pages[name] = parseSections(name, text)
 		}
-		return name
 	}
-	below, _ := fs.Glob(Files, "*/*.md")
-	if i := slices.IndexFunc(below, func(page string) bool { return path.Base(page) == name }); i >= 0 {
-		return below[i]
+	m.names = slices.Sorted(maps.Keys(m.pages))
+	for _, old := range m.Moved() {
+		m.names = append(m.names, old.Page)
 	}
-	return ""
+	m.names = slices.Compact(m.names)
+	return m
 }
+
+// Pages returns the names of the embedded pages, such as runbook.md and reference/cli.md, sorted.
+func Pages() []string { return slices.Sorted(maps.Keys(Embedded().pages)) }
 
 var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 

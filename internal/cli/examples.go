@@ -44,7 +44,7 @@ var examples = map[string][]string{
 	"doctor":         {"sudo quorate doctor    # with the installed service's settings", "quorate doctor --agent 10.0.0.1", "quorate doctor --name a --peers a=10.0.0.1,b=10.0.0.2,c=10.0.0.3"},
 	"journal list":   {"quorate journal --since 24h", "quorate journal list --store s3://my-bucket --cluster prod -n 5"},
 	"journal replay": {"quorate journal replay --store s3://my-bucket --cluster prod"},
-	"manual":         {"quorate manual runbook", "quorate manual runbook#no-quorum"},
+	"manual":         {"quorate manual runbook", "quorate manual runbook#no-quorum", "quorate manual no_leader", "quorate manual helm uninstall"},
 	"report":         {"quorate report", "quorate report --agent 10.0.0.1 --tls-dir ann /tmp"},
 	"ready":          {"quorate ready"},
 

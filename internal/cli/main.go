@@ -45,7 +45,7 @@ type cli struct {
 	Journal journalCmd `cmd:"" group:"Inspect" brief:"Show the decisions behind past irreversible steps" help:"Show or replay the decisions recorded before each irreversible step."`
 	Report  reportCmd  `cmd:"" group:"Inspect" brief:"Write an archive for a bug report" help:"Write one archive for a bug report: the status, observations, journal, versions, settings and recent logs of every reachable node, without credentials, keys or values. It needs no quorum. --store is used only if no agent can give the journal."`
 	Ready   readyCmd   `cmd:"" group:"Inspect" help:"Check that this node is a healthy voter, as a container's health check. Exit code: 0 ready, 1 not ready."`
-	Manual  manualCmd  `cmd:"" group:"Inspect" brief:"Print the runbook, or another page of the manual" help:"Print a page of the manual, which is built in."`
+	Manual  manualCmd  `cmd:"" group:"Inspect" brief:"Print or search the manual and its runbook" help:"Print a page of the manual, which is built in, or search it for words or a code."`
 
 	Roll    rollCmd    `cmd:"" group:"Operate" brief:"Restart the members, one at a time" help:"Restart every member's etcd, one at a time, without failing requests."`
 	Upgrade upgradeCmd `cmd:"" group:"Operate" brief:"Upgrade or downgrade etcd" help:"Upgrade or downgrade etcd, one minor version and one member at a time."`

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
-	"path"
 	"strings"
 
 	"github.com/quorate/quorate/docs"
@@ -12,61 +12,69 @@ import (
 
 // manualCmd prints the embedded manual.
 type manualCmd struct {
-	Page string `arg:"" optional:"" help:"A page, such as runbook, or a section as alerts name it: docs/runbook.md#no-quorum. Default: list the pages."`
+	Words []string `arg:"" optional:"" name:"word" help:"A page, such as runbook; a section as alerts name it, such as docs/runbook.md#no-quorum; a code; or words to search for. Default: list the pages."`
 }
 
 func (*manualCmd) needs() need { return needNothing }
 
 func (c *manualCmd) Run(out io.Writer) error {
-	if c.Page == "" {
-		return listPages(out)
-	}
-	name, anchor, _ := strings.Cut(c.Page, "#")
-	raw, err := docs.Files.ReadFile(docs.Find(strings.ToLower(path.Base(name)))) // the pages' own links are relative
+	text, err := lookUp(docs.Embedded(), strings.TrimSpace(strings.Join(c.Words, " ")))
 	if err != nil {
-		return input.Bad(fmt.Errorf("page: there is no page %q; `quorate manual` lists them", name))
-	}
-	text := string(raw)
-	if anchor != "" {
-		if text = section(text, docs.Anchor(anchor)); text == "" {
-			return input.Bad(fmt.Errorf("page: %s has no section %q", name, anchor))
-		}
+		return input.Bad(err)
 	}
 	_, err = io.WriteString(out, text)
 	return err
 }
 
-func listPages(out io.Writer) error {
-	for _, name := range docs.Pages() {
-		raw, _ := docs.Files.ReadFile(name) // embedded
-		_, title, _ := strings.Cut(string(raw), "# ")
-		title, _, _ = strings.Cut(title, "\n")
-		if _, err := fmt.Fprintf(out, "%-26s %s\n", strings.TrimSuffix(name, ".md"), title); err != nil {
-			return err
-		}
+// lookUp returns what `quorate manual` prints for a query.
+func lookUp(manual *docs.Manual, query string) (string, error) {
+	if query == "" {
+		return listPages(manual.Contents), nil
 	}
-	return nil
+	page, anchor, hasAnchor := strings.Cut(query, "#")
+	section, err := manual.Resolve(query)
+	switch {
+	case err == nil:
+		return section.Text, nil
+	case errors.Is(err, docs.ErrNoSection):
+		return "", fmt.Errorf("page: %s has no section %q", page, anchor)
+	case hasAnchor, strings.HasSuffix(page, ".md"), strings.HasPrefix(page, "../"): // meant as an address
+		return "", fmt.Errorf("page: there is no page %q; `quorate manual` lists them", page)
+	}
+	switch found := manual.Search(query); len(found) {
+	case 0:
+		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them", query)
+	case 1:
+		return found[0].Text, nil
+	default:
+		return listMatches(found), nil
+	}
 }
 
-// section returns a heading and the text below it, with its subsections.
-func section(page, anchor string) string {
+func listPages(contents []docs.Entry) string {
 	var b strings.Builder
-	level, inCode := 0, false
-	for line := range strings.Lines(page) {
-		if strings.HasPrefix(line, "```") {
-			inCode = !inCode
+	var last string
+	for _, e := range contents {
+		if heading := strings.TrimSuffix(e.Part+": "+e.Group, ": "); heading != last {
+			fmt.Fprintf(&b, "\n%s\n", heading)
+			last = heading
 		}
-		heading := strings.TrimLeft(line, "#")
-		switch marks := len(line) - len(heading); {
-		case inCode || marks == 0:
-		case marks <= level:
-			return b.String()
-		case level == 0 && docs.Anchor(heading) == anchor:
-			level = marks
-		}
-		if level > 0 {
-			b.WriteString(line)
-		}
+		fmt.Fprintf(&b, "  %-32s %s\n", strings.TrimSuffix(e.Page, ".md"), e.Title)
+	}
+	return strings.TrimPrefix(b.String(), "\n") + "\n`quorate manual PAGE` prints a page. `quorate manual WORD...` searches them all.\n"
+}
+
+// maxMatches keeps the best match on the screen.
+const maxMatches = 20
+
+// listMatches gives the command that prints each section.
+func listMatches(found []docs.Section) string {
+	var b strings.Builder
+	for _, s := range found[:min(len(found), maxMatches)] {
+		fmt.Fprintf(&b, "quorate manual %s\n", strings.Replace(s.Address.String(), ".md", "", 1))
+	}
+	if len(found) > maxMatches {
+		fmt.Fprintf(&b, "These are the best %d of %d. Add a word to find fewer.\n", maxMatches, len(found))
 	}
 	return b.String()
 }

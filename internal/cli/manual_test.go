@@ -2,35 +2,55 @@ package cli
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/docs"
+	"github.com/quorate/quorate/internal/testutil/released"
 )
 
 func TestManual(t *testing.T) {
-	for _, c := range []struct{ page, want, not string }{
-		{"", "runbook                    Runbook\n", "\npeers "},
+	for _, c := range []struct{ words, want, not string }{
+		{"", "\nIn an outage\n  runbook ", " peers "},
 		{"tls", "## Renew a certificate", "Moved"},
 		{"../configure/tls.md", "## Renew a certificate", "Moved"},
-		{"./docs/Runbook.md#No quorum", "quorate recover --lost b,c", "## Every disk is lost"},
+		{"./docs/Runbook.md#No quorum", "quorate recover --lost b,c", "# Runbook"},
 		{"concepts", "# Concepts", "# Runbook"},
-		{"runbook", "## Status codes", "# Concepts"},
+		{"runbook", "## No quorum", "# Concepts"},
 		{"reference/cli.md", "## quorate run", "# Runbook"},
-		{"docs/runbook.md#no-quorum", "quorate recover --lost b,c", "## Every disk is lost"},
-		{"runbook#every-disk-is-lost", "### The ledger is lost", "## No quorum"},
+		{"docs/runbook.md#no-quorum", "quorate recover --lost b,c", "# Runbook"},
+		{"runbook#every-disk-is-lost", "## Every disk is lost", "## No quorum"},
+		{"runbook#two-clusters", "# Two clusters\n", "<a id="},
+		{"NO_LEADER", "no_leader", "quorate manual"},
+		{"Encryption", "quorate manual backup/backups#encryption\n", "# "},
+		{"helm uninstall", "undelete", "# Runbook"},
+		{"lost quorum", "quorate manual backup/recover", "# Runbook"},
+		{"etcd", "These are the best 20 of ", "# "},
 	} {
-		if out, errOut, err := quorate("manual", c.page); err != nil || !strings.Contains(out, c.want) || strings.Contains(out, c.not) {
-			t.Errorf("%q: want %q and not %q in\n%s%s", c.page, c.want, c.not, out, errOut)
+		if out, errOut, err := manual(c.words); err != nil || !strings.Contains(out, c.want) || strings.Contains(out, c.not) {
+			t.Errorf("%q: want %q and not %q in\n%s%s", c.words, c.want, c.not, out, errOut)
 		}
 	}
-	for page, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`} {
-		if _, errOut, err := quorate("manual", page); exitCode(err) != 2 || !strings.Contains(errOut, want) {
-			t.Errorf("%q: %s", page, errOut)
+	for words, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`, "lost zebra": "no page"} {
+		if _, errOut, err := manual(words); exitCode(err) != 2 || !strings.Contains(errOut, want) {
+			t.Errorf("%q: %s", words, errOut)
 		}
 	}
-	if got := section("# A\n```sh\n# B\n```\ntext\n# C\n", "a"); got != "# A\n```sh\n# B\n```\ntext\n" {
-		t.Errorf("a comment in code ends the section: %q", got)
+}
+
+func manual(words string) (out, errOut string, err error) {
+	return quorate(append([]string{"manual"}, strings.Split(words, " ")...)...)
+}
+
+// TestManualCommandsWork: the examples find something, and a search's lines can be pasted.
+func TestManualCommandsWork(t *testing.T) {
+	found, _, err := manual("encryption")
+	must(t, err)
+	for _, command := range slices.Concat(examples["manual"], strings.Split(strings.TrimSpace(found), "\n")) {
+		if _, errOut, err := manual(strings.TrimPrefix(command, "quorate manual ")); err != nil {
+			t.Errorf("%s: %s", command, errOut)
+		}
 	}
 }
 
@@ -38,26 +58,29 @@ func TestManual(t *testing.T) {
 func TestEveryPageIsFound(t *testing.T) {
 	for _, page := range docs.Pages() {
 		want, _ := docs.Files.ReadFile(page)
-		if out, errOut, _ := quorate("manual", page); out != string(want) {
-			t.Errorf("%s: got %.40q: %s", page, out, errOut)
+		for _, name := range []string{page, strings.TrimSuffix(page[strings.Index(page, "/")+1:], ".md")} {
+			if out, err := lookUp(docs.Embedded(), name); out != string(want) {
+				t.Errorf("%s: got %.40q: %v", name, out, err)
+			}
 		}
 	}
 }
 
-// TestReleasedLinks: the paths that released binaries and alert rules print still lead to their sections.
-func TestReleasedLinks(t *testing.T) {
-	for _, link := range strings.Fields(`disks.md#cloned-disks disks.md#histories dns.md#commands install.md metrics.md peers.md
-		tls.md#certificate-requirements tls.md#renew-a-certificate runbook.md#a-member-is-unhealthy runbook.md#a-node-does-not-join
-		runbook.md#a-rolling-restart-is-stuck runbook.md#backups-are-failing runbook.md#bootstrap-is-stuck runbook.md#etcd-alarms
-		runbook.md#no-quorum runbook.md#status-codes runbook.md#etcd-is-slow backup/backups.md#if-backups-vanish backup/backups.md#restore-tests
-		backup/second-store.md#when-a-store-fails configure/object-stores.md#requirements configure/tls.md#renew-a-certificate
-		deploy/regions.md#peer-the-vpcs operate/disk-faults.md#cloned-disks operate/disk-faults.md#reverted-disks operate/maintenance.md#pause-maintenance`) {
-		file, _, _ := strings.Cut(link, "#")
-		if _, err := os.Stat("../../docs/" + file); err != nil {
-			t.Error(err)
-		}
-		if out, errOut, err := quorate("manual", "docs/"+link); err != nil || !strings.HasPrefix(out, "#") {
-			t.Errorf("%s: %s%s", link, out, errOut)
+// TestReleasedManual: each address of a released manual still leads to a section, and its file still
+// exists for readers on GitHub. When you move or rename a heading, add a line to docs/moved.txt.
+func TestReleasedManual(t *testing.T) {
+	var current []string
+	for _, page := range docs.Pages() {
+		for _, s := range docs.Embedded().Sections(page) {
+			current = append(current, s.Address.String())
 		}
 	}
+	for _, address := range released.List(t, "manual") {
+		file, _, _ := strings.Cut(address, "#")
+		_, missing := os.Stat("../../docs/" + file)
+		if _, err := lookUp(docs.Embedded(), "docs/"+address); err == nil && missing == nil {
+			current = append(current, address)
+		}
+	}
+	released.Check(t, "manual", current)
 }

@@ -41,7 +41,7 @@ var escape = strings.NewReplacer("<", "&lt;", "*", `\*`).Replace
 
 func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints a command's examples and all its flags.\n" +
+	b.WriteString("# Command reference\n\n`quorate COMMAND --help-all` prints the same examples and flags for one command.\n" +
 		"Unless a command says otherwise, it exits with 0 on success, 1 on failure and 2 on bad input.\n" +
 		"With `-o json`, standard output holds only JSON; prompts and progress go to standard error.\n" +
 		"A flag's variable, if it has one, follows it in parentheses.\n\n" + commandIndex(all))
@@ -62,9 +62,12 @@ func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 		if n.Parent.DefaultCmd == n {
 			fmt.Fprintf(&b, "`quorate %s` runs this command.\n", n.Parent.Path())
 		}
+		if lines := examplesOf(n); len(lines) > 0 {
+			fmt.Fprintf(&b, "\n```sh\n%s\n```\n", strings.Join(lines, "\n"))
+		}
 		if n.Name == "elastic-etcd" {
 			_, flags, _ := strings.Cut(elasticHelp, "Flags:\n")
-			fmt.Fprintf(&b, "Flags take one dash or two.\n\n```text\n%s```\n", flags)
+			fmt.Fprintf(&b, "\nFlags take one dash or two.\n\n```text\n%s```\n", flags)
 			continue
 		}
 		var links []string

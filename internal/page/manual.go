@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"io/fs"
+	"net/http"
 	"path"
 	"strings"
 
@@ -19,6 +20,26 @@ import (
 // manualPath is where the manual's files are served, under their own names.
 const manualPath = "/page/docs/"
 
+// serveManual answers with a file of the manual, or sends the browser on to a page that has moved.
+// It reports whether it has answered.
+func serveManual(w http.ResponseWriter, name string) bool {
+	if to, err := docs.Embedded().Resolve(name); err == nil && to.Page != name {
+		w.Header().Set("Location", upFrom(name)+to.Address.String()) // relative, like every link: a proxy may add a prefix
+		w.WriteHeader(http.StatusFound)
+		return true
+	}
+	body, kind, err := manualFile(name)
+	if err != nil {
+		return false
+	}
+	w.Header().Set("Content-Type", kind)
+	_, _ = w.Write(body) // a failed write means that the client has gone
+	return true
+}
+
+// upFrom returns the way from a file of the manual to manualPath.
+func upFrom(name string) string { return strings.Repeat("../", strings.Count(name, "/")) }
+
 // manualFile returns a page of the manual as HTML, or an image, with its content type.
 func manualFile(name string) (body []byte, kind string, err error) {
 	source, err := docs.Files.ReadFile(name)
@@ -32,9 +53,11 @@ func manualFile(name string) (body []byte, kind string, err error) {
 	}
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
 	tree := markdown.Parser().Parse(text.NewReader(source))
-	adapt(tree, source, path.Dir(name))
+	ids := addAnchors(tree, source)
+	unlinkOutside(tree, path.Dir(name))
 	var b bytes.Buffer
-	fmt.Fprintf(&b, manualHead, html.EscapeString(name), strings.Repeat("../", strings.Count(name, "/")+1))
+	fmt.Fprintf(&b, manualHead, html.EscapeString(name), upFrom(name)+"../")
+	b.WriteString(forwards(docs.Embedded(), name, ids))
 	if err := markdown.Renderer().Render(&b, source, tree); err != nil {
 		return nil, "", fmt.Errorf("rendering %s: %w", name, err)
 	}
@@ -49,20 +72,15 @@ const manualHead = `<!doctype html>
 <title>%[1]s · quorate</title>
 <link rel="icon" href="%[2]sicon.svg">
 <link rel="stylesheet" href="%[2]smanual.css">
-<nav><a href="%[2]s../">Cluster status</a></nav>
+<nav><a href="%[2]s../">Cluster status</a> · <a href="%[2]sdocs/README.md">Contents</a></nav>
 `
 
-// adapt gives the headings their anchors, and turns links to the repository's other files into text.
-func adapt(tree ast.Node, source []byte, dir string) {
+// unlinkOutside turns links to the repository's other files into text.
+func unlinkOutside(tree ast.Node, dir string) {
 	var outside []ast.Node
 	_ = ast.Walk(tree, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
-		switch n := n.(type) {
-		case *ast.Heading:
-			n.SetAttributeString("id", []byte(docs.Anchor(string(n.Lines().Value(source)))))
-		case *ast.Link:
-			if entering && strings.HasPrefix(path.Join(dir, string(n.Destination)), "..") {
-				outside = append(outside, n)
-			}
+		if link, ok := n.(*ast.Link); ok && entering && strings.HasPrefix(path.Join(dir, string(link.Destination)), "..") {
+			outside = append(outside, link)
 		}
 		return ast.WalkContinue, nil
 	})

@@ -204,12 +204,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write(body)
 		return
 	}
-	if name, ok := strings.CutPrefix(r.URL.Path, manualPath); ok {
-		if body, kind, err := manualFile(name); err == nil {
-			h.Set("Content-Type", kind)
-			_, _ = w.Write(body)
-			return
-		}
+	if name, ok := strings.CutPrefix(r.URL.Path, manualPath); ok && serveManual(w, name) {
+		return
 	}
 	h.Set("Content-Type", "application/json")
 	var answer any

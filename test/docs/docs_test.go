@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/docs"
 )
 
 const root = "../.."
@@ -54,30 +56,25 @@ func find(pattern, text string) (found []string) {
 	return found
 }
 
-var (
-	fenced      = regexp.MustCompile("(?s)```.*?```")
-	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
-)
+var fenced = regexp.MustCompile("(?s)```.*?```")
 
 // anchors returns the anchors that GitHub gives to a page's headings.
 func anchors(page string) (all []string) {
+	seen := docs.Anchors{}
 	for _, heading := range find(`(?m)^#+ (.+)`, fenced.ReplaceAllString(page, "")) {
-		all = append(all, strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(heading), ""), " ", "-"))
+		all = append(all, seen.Next(heading))
 	}
 	return all
 }
 
 // TestLinks: every relative link leads to a file, and to a heading if it names one.
-// Every page under docs is linked from another page.
 func TestLinks(t *testing.T) {
-	linked := map[string]bool{}
 	for _, page := range pages(t) {
 		for _, link := range find(`\]\(([^):]+)\)`, fenced.ReplaceAllString(read(t, page), "")) {
 			file, anchor, _ := strings.Cut(link, "#")
 			target := page
 			if file != "" {
 				target = filepath.Join(filepath.Dir(page), file)
-				linked[target] = true
 			}
 			if _, err := os.Stat(filepath.Join(root, target)); err != nil {
 				t.Errorf("%s links to %s: no such file", page, link)
@@ -86,12 +83,9 @@ func TestLinks(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range pages(t) {
-		if strings.HasPrefix(page, "docs/") && !linked[page] && !strings.HasPrefix(read(t, page), "Moved to ") {
-			t.Errorf("no page links to %s", page)
-		}
-	}
 }
+
+var exampleBlock = regexp.MustCompile("(?s)```sh.*?```")
 
 // commands maps each command to its flags, without dashes.
 type commands map[string][]string
@@ -113,6 +107,7 @@ func reference(t *testing.T) commands {
 	short := map[string][]string{}                                                                  // of the common flags
 	for _, section := range strings.Split(page, "\n## ")[1:] {
 		heading, text, _ := strings.Cut(section, "\n")
+		text = exampleBlock.ReplaceAllString(text, "")
 		if heading == "Common flags" {
 			for _, long := range flags(text) {
 				short[long] = find("`-([a-z]), --"+long, text)

@@ -1,5 +1,5 @@
 // Package released holds the names that released versions of quorate offer to other
-// programs: commands, flags, variables, routes, JSON fields, metrics and the chart's values.
+// programs: commands, flags, variables, routes, JSON fields, metrics, the chart's values and the manual's addresses.
 // Each list in lists/ has one name a line. Lines may be added, and never changed or removed.
 package released
 

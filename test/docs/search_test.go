@@ -1,0 +1,39 @@
+package docs
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSearch(t *testing.T) {
+	m := manualOf(map[string]string{
+		"README.md": "## One\n- [Undelete](undelete.md): undo kubectl delete\n- [Backups](backups.md): the schedule\n" +
+			"## Two\n- [Codes](reference/codes.md): every code\n",
+		"undelete.md":        "# Undelete\nA disk that is full.\n## Undo `helm uninstall`\n## Encrypted Secrets\n## Limits\nSee [this](backups.md#hidden).\n",
+		"backups.md":         "# Backups\nEvery node.\n## Test the encryption\nA full disk.\n## Encryption\n## Limits\nNot with no leader.\n",
+		"reference/codes.md": "# Codes\n## `no_leader`\n## `no_leader_yet`\n",
+	})
+	for _, c := range []struct{ what, query, want string }{
+		{"a code finds only itself", "No_Leader", "reference/codes.md#no_leader"},
+		{"a code's words", "no leader", "reference/codes.md#no_leader reference/codes.md#no_leader_yet"},
+		{"any order and case", "Uninstall HELM", "undelete.md#undo-helm-uninstall"},
+		{"the whole heading first", "encryption", "backups.md#encryption backups.md#test-the-encryption"},
+		{"a word's beginning", "encrypt", "backups.md#encryption undelete.md#encrypted-secrets backups.md#test-the-encryption"},
+		{"equals in the manual's order", "limit", "undelete.md#limits backups.md#limits"},
+		{"the page narrows it", "backup limits", "backups.md#limits"},
+		{"a title finds the page", "backup", "backups.md"},
+		{"so does its line in the contents", "kubectl", "undelete.md"},
+		{"the text, a phrase first", "full disk", "backups.md#test-the-encryption undelete.md"},
+		{"not a short word's beginning", "nod", ""},
+		{"not a link's target", "hidden", ""},
+		{"no word", "?", ""},
+	} {
+		var got []string
+		for _, s := range m.Search(c.query) {
+			got = append(got, s.Address.String())
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s: %q finds %v, want %s", c.what, c.query, got, c.want)
+		}
+	}
+}
