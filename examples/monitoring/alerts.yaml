@@ -1,5 +1,5 @@
 # Prometheus alert rules for quorate. Use one scrape job for each cluster, with a name that
-# starts with "quorate". docs/monitor/metrics.md shows the job.
+# starts with "quorate". docs/monitor/alerts.md shows the job.
 groups:
   - name: quorate
     rules:

@@ -10,7 +10,7 @@ import (
 
 // TestManualNamesBackupOnlyOrders checks the last column of the manual's table of orders.
 func TestManualNamesBackupOnlyOrders(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configure/security.md")
+	page, err := os.ReadFile("../../docs/reference/access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,6 +24,6 @@ func TestManualNamesBackupOnlyOrders(t *testing.T) {
 		}
 	}
 	if slices.Sort(named); !slices.Equal(named, slices.Sorted(slices.Values(backupOrders))) {
-		t.Errorf("security.md names %q, want %q", named, backupOrders)
+		t.Errorf("access.md names %q, want %q", named, backupOrders)
 	}
 }

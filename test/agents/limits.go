@@ -112,7 +112,7 @@ var (
 	stoppingOldEpoch = stated("an old epoch serves for its last 3 s", neverTwo, "acknowledges no write later than 3 s after it can reach the store or any agent of the later epoch")
 	toldByDrill      = stated("a drill's agent is not contradicted within 0.7 s", neverTwo, "Otherwise it stops etcd until it can read the store.")
 	drillAfterSwap   = stated("a drill shares the copy during a swap, and overrides the veto", "backup/restore.md", "A drill that shares the copy follows a `quorate swap-stores`")
-	leftBehind       = stated("an epoch began in the former store", "backup/second-store.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
+	leftBehind       = stated("an epoch began in the former store", "design/two-stores.md", "The copy has not heard of that recovery, so your takeover starts another epoch 2.")
 	revertedStops    = stated("a reverted member stops", diskFaults, "a reverted member is stopped")
 	abandonedStops   = stated("a member of an abandoned history stops", diskFaults, "stops its etcd, even if the quorum needs its vote")
 	mutualClones     = stated("the only voter meets its clone, which has served", diskFaults, "both may stop as clones of each other")
