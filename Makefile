@@ -186,5 +186,5 @@ $(TOOLS)/govulncheck:
 clean:
 	rm -rf bin .tools
 
-include store.mk aws.mk
+include store.mk aws.mk site.mk
 include sweep.mk dist.mk test/conformance/conformance.mk long.mk test/chaos/chaos.mk

@@ -4,7 +4,7 @@ SWEEP_PARTS := 1 2 3 4 5 6
 PART        ?= $(SWEEP_PARTS)
 
 sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos sweep-undelete
-sweep.2 := sweep-shuffled sweep-race sweep-dist sweep-conformance sweep-store
+sweep.2 := sweep-shuffled sweep-race sweep-dist sweep-conformance sweep-store sweep-site
 sweep.3 := sweep-deadlines sweep-fleet
 sweep.4 := sweep-clusters-1
 sweep.5 := sweep-clusters-2
@@ -51,6 +51,10 @@ sweep-race: test-deps
 # `make test-store` on real servers. Its runs mostly wait.
 sweep-store: test-deps
 	$(TIMED) $(SWEEP) -parallel 4
+
+# The build is strict: a broken link or anchor fails it.
+sweep-site: test-deps
+	$(TIMED) $(MAKE) --no-print-directory site
 
 sweep-account sweep-fleet sweep-undelete: test-deps
 	$(TIMED) $(SWEEP) -p 1 -parallel 2
