@@ -129,7 +129,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Two clusters accept different writes.
-          runbook: docs/runbook.md#two-clusters
+          runbook: docs/reference/rare-incidents.md#two-clusters
       - alert: QuorateDataLost
         expr: max by (job) (quorate_data_lost) > 0
         labels: {severity: critical}
@@ -204,4 +204,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The cluster has been degraded for 15 minutes. The label code says why, and quorate status gives the next step.
-          runbook: docs/runbook.md#status-codes
+          runbook: docs/reference/codes.md

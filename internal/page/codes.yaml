@@ -38,7 +38,7 @@
       advice: "[salvage them](backup/lost-writes.md), then run `quorate acknowledge`"
     - code: history_diverged
       meaning: the Raft log differs from the stored one
-      advice: wait for the new snapshot; see [reverted disks](operate/disk-faults.md#histories)
+      advice: wait for the new snapshot; see [Histories](operate/disk-faults.md#histories)
     - code: etcd_alarm
       meaning: a member reports an alarm or error
       advice: see [etcd alarms](runbook.md#etcd-alarms)
@@ -130,7 +130,7 @@
       advice: fix the cause that status names; `quorate backup verify --deep` repeats the test
     - code: copy_behind
       meaning: the second store fails, or lacks writes from 10 s ago or a snapshot from 15 minutes ago; or an agent has not followed a switch to it
-      advice: fix the cause that status names; it then catches up by itself
+      advice: fix the cause that status names; the second store then catches up by itself
     - code: log_unpruned
       meaning: the stored log grows because no restore test has passed for three intervals
       advice: run `quorate backup verify --deep`

@@ -70,7 +70,7 @@ const (
 	neverTwo   = "start/never-two-clusters.md"
 	concepts   = "start/concepts.md"
 	lostWrites = "backup/lost-writes.md"
-	diskFaults = "operate/disk-faults.md"
+	diskFaults = "design/reverted-disks.md"
 )
 
 // These let an epoch end beside a cluster that still runs.
@@ -126,5 +126,5 @@ var (
 	notQuarantined  = stated("data with lost writes is not quarantined yet", lostWrites, "Only quarantined data is uploaded")
 	nothingUploaded = stated("lost writes have no store to go to", lostWrites, "Without a store, nothing is uploaded.")
 	uploadedOnce    = stated("the store loses writes that an operator has given up", lostWrites, "If the store loses the history while the loss is unacknowledged")
-	discarded       = stated("an operator discards the write", "runbook.md", "accept the loss with `quorate recover --backup KEY`")
+	discarded       = stated("an operator discards the write", "reference/codes.md", "accept the loss with `quorate recover --backup KEY`")
 )

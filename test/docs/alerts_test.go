@@ -24,8 +24,8 @@ func TestAlerts(t *testing.T) {
 		if headings := anchors(read(t, page)); heading != "" && !slices.Contains(headings, heading) {
 			t.Errorf("%s links to %s, which is no heading", name, to[0])
 		}
-		if heading == "status-codes" && !strings.Contains(alert, "quorate_status{") {
-			t.Errorf("%s links to the table of all codes: want its own section", name)
+		if (heading == "status-codes" || to[0] == "docs/reference/codes.md") && !strings.Contains(alert, "quorate_status{") {
+			t.Errorf("%s links to the list of all codes: want its own section", name)
 		}
 		if !strings.Contains(tests, `alertname="`+name+`"`) {
 			t.Errorf("%s fires in no test", name)

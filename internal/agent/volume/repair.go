@@ -36,7 +36,7 @@ func Damage(dir string, paths []string) error {
 	var all []error
 	for _, path := range paths {
 		if isDamaged(path) {
-			all = append(all, fmt.Errorf("%s is empty or damaged; see `quorate manual when-etcd-is-stopped`", path))
+			all = append(all, fmt.Errorf("%s is empty or damaged; see `quorate manual rare-incidents#damaged-state-files`", path))
 		} else if _, err := os.Stat(keptPath(dir, path)); err == nil {
 			all = append(all, fmt.Errorf("%s was damaged, and the agent has replaced it; check the disk, then delete %s", path, keptPath(dir, path)))
 		}
