@@ -18,7 +18,7 @@ import (
 var theirFlags = []string{
 	"--auth-jwt-token", "--auto-compaction-", "--client-cert-auth", "--data-dir", "--discovery-srv", "--discovery-srv-name", "--endpoints",
 	"--experimental-compact-hash-check-enabled", "--initial-cluster", "--listen-metrics-urls", "--peer-client-cert-file", "--plaintext", "--version", "--compact-hash-check-time", "--consistency",
-	"--destination-cidr-block", "--logical-resource-id", "--peer-region", "--peer-vpc-id", "--route-table-id", "--stack-name", "--vpc-id", "--vpc-ids", "--vpc-peering-connection-ids", "--vpc-peering-connection-id", "--key-id", "--query", "--output",
+	"--destination-cidr-block", "--logical-resource-id", "--peer-region", "--peer-vpc-id", "--route-table-id", "--stack-name", "--vpc-id", "--vpc-ids", "--vpc-peering-connection-ids", "--vpc-peering-connection-id", "--key-id", "--instance-ids", "--type", "--value", "--query", "--output",
 	"--advertise-client-urls", "--initial-advertise-peer-urls", "--listen-client-urls", "--listen-client-http-urls", "--listen-peer-urls", "--initial-cluster-state", "--initial-cluster-token",
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-catchup-entries", "--snapshot-count",
 	"--preserve-env", "--set", "--force-conflicts", "--reuse-values", "--from-literal", "--from-env-file", "--profile", "--attach", "--no-block",

@@ -11,9 +11,8 @@ import (
 )
 
 const (
-	kubeadmPage  = "deploy/kubeadm.md"
-	upgradesPage = "operate/etcd-upgrades.md"
-	pageStore    = "s3://my-bucket?region=eu-central-1"
+	kubeadmPage = "deploy/kubeadm.md"
+	pageStore   = "s3://my-bucket?region=eu-central-1"
 )
 
 // startAgent follows a page from its configuration file to the start of the service.
@@ -36,19 +35,25 @@ func adoptDebian(all []*host, replacements ...string) {
 	}
 }
 
-// TestAdoptDebian: three members of Debian's package move to the deb and back under writes, from the page alone.
-func TestAdoptDebian(t *testing.T) {
-	scene(t, func(s *site) {
-		all := s.holdingHosts("a", "b", "c")
-		for _, h := range all {
-			h.debianEtcd(strings.ReplaceAll(`ETCD_LISTEN_CLIENT_URLS=http://HOST:2379,http://localhost:2379
+// debianCluster boots three members of Debian's etcd package.
+func (s *site) debianCluster() []*host {
+	all := s.holdingHosts("a", "b", "c")
+	for _, h := range all {
+		h.debianEtcd(strings.ReplaceAll(`ETCD_LISTEN_CLIENT_URLS=http://HOST:2379,http://localhost:2379
 ETCD_ADVERTISE_CLIENT_URLS=http://HOST:2379
 ETCD_LISTEN_PEER_URLS=http://HOST:2380
 ETCD_INITIAL_ADVERTISE_PEER_URLS=http://HOST:2380
 ETCD_INITIAL_CLUSTER=a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
 DAEMON_ARGS=--quota-backend-bytes=4294967296
 `, "HOST", h.addr))
-		}
+	}
+	return all
+}
+
+// TestAdoptDebian: three members of Debian's package move to the deb and back under writes, from the page alone.
+func TestAdoptDebian(t *testing.T) {
+	scene(t, func(s *site) {
+		all := s.debianCluster()
 		s.underWrites(all, func() {
 			adoptDebian(all)
 			for _, h := range all {
@@ -59,6 +64,34 @@ DAEMON_ARGS=--quota-backend-bytes=4294967296
 			}
 			goBack(all, etcdbin.Etcd(t, etcdbin.V34))
 			contains(t, all[0].sh("curl -fs localhost:2379/metrics | grep quota"), "etcd_server_quota_backend_bytes 4.294967296e+09")
+		})
+	})
+}
+
+// TestReplaceAPackagedMachine: a member of an adopted cluster dies, and a machine that never had etcd takes its place.
+func TestReplaceAPackagedMachine(t *testing.T) {
+	const page, newPeers = "deploy/dead-machine.md", "a=10.0.0.1,b=10.0.0.2,d=10.0.0.4"
+	scene(t, func(s *site) {
+		all := s.debianCluster()
+		adoptDebian(all, "etcd-data-dir:", "dead-after: 20s\netcd-data-dir:")
+		for _, h := range all {
+			h.sh(documented(t, handRunPage, "systemctl mask"))
+			h.runsKept("3.4")
+			healthy(all...)
+		}
+		all[2].powerOff()
+		rest, d := all[:2:2], s.holdingHosts("d")[0]
+		s.underWrites(rest, func() {
+			rest[0].sh(documented(t, page, ">node.tar") + "mv node.tar /srv/backups")
+			d.sh("ln -s /srv/backups/node.tar /dist/" + artifact(".deb") + " .\n" + documented(t, page, "apt install"))
+			d.write("/home/op/settings", documented(t, page, "peers: "+newPeers))
+			d.sh("sudo sed -i -e /^peers:/d -e /^etcd-data-dir:/d /etc/quorate/config.yaml; sudo tee -a /etc/quorate/config.yaml <settings")
+			d.sh(documented(t, page, "quorate doctor"))
+			healthy(append(rest, d)...)
+			for _, h := range rest {
+				h.sh("sudo sed -i s/" + peers + "/" + newPeers + "/ /etc/quorate/config.yaml\n" + documented(t, page, "systemctl restart"))
+				healthy(append(rest, d)...)
+			}
 		})
 	})
 }
@@ -77,9 +110,9 @@ func TestDebianToBuiltIn(t *testing.T) {
 
 		for _, v := range []string{etcdbin.V35, etcdbin.V36} {
 			s.run("install", "-D", etcdbin.Etcd(t, v), fmt.Sprintf("%s/share/%s/etcd", s.dir, v))
-			a.sh(documented(t, upgradesPage, "install -D", "etcd-v3.6.14-linux-amd64", "/srv/backups/"+v, "versions/3.6.14", "versions/"+v))
+			a.sh(documented(t, handRunPage, "install -D", "etcd-v3.6.14-linux-amd64", "/srv/backups/"+v, "versions/3.6.14", "versions/"+v))
 		}
-		upgrade := strings.TrimSpace(documented(t, upgradesPage, "sudo quorate upgrade"))
+		upgrade := strings.TrimSpace(documented(t, handRunPage, "sudo quorate upgrade"))
 		a.until(upgrade + " --plan")
 		a.sh(upgrade + " --yes")
 		a.want("sudo readlink /proc/"+etcdPID+"/exe", "/usr/bin/quorate")

@@ -30,7 +30,7 @@ func (h *host) configureAdopted() {
 	h.t.Log(status)
 	lines := advised(h.t, status, line)
 	contains(h.t, h.sh("sudo quorate doctor >verdict || { cat verdict; false; }; grep '^adopted settings *warn' verdict"), lines...)
-	h.want("echo '"+strings.Join(lines, "\n")+"' | sudo tee -a /etc/quorate/config.yaml", strings.TrimSpace(documented(h.t, "configure/agent.md", "localhost:2380")))
+	h.want("echo '"+strings.Join(lines, "\n")+"' | sudo tee -a /etc/quorate/config.yaml", strings.TrimSpace(documented(h.t, handRunPage, "localhost:2380")))
 	h.sh("sudo systemctl restart quorate")
 	h.until("sudo quorate status >status; sudo quorate doctor >verdict; ! grep '" + warning + "' status verdict")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/apt"
 )
 
-// TestProduction runs the commands of docs/production.md. Only the store's address differs.
+// TestProduction runs the commands of docs/production.md, and then replaces a dead host of that cluster. Only the store's address differs.
 func TestProduction(t *testing.T) {
 	etcdctl, err := os.ReadFile(apt.Need(t, "/usr/bin/etcdctl", "etcd-client"))
 	must(t, err)
@@ -18,8 +18,9 @@ func TestProduction(t *testing.T) {
 		all, w := s.hosts("a", "b", "c"), s.workstation()
 		w.write("/home/op/etcdctl", string(etcdctl))
 		w.sh("sudo install etcdctl /usr/local/bin/")
+		page := "production.md"
 		step := func(text string, replacements ...string) string {
-			out := w.sh("export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") + "\n" + documented(t, "production.md", text, replacements...))
+			out := w.sh("export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") + "\n" + documented(t, page, text, replacements...))
 			t.Logf("%s:\n%s", text, out)
 			return out
 		}
@@ -36,6 +37,14 @@ func TestProduction(t *testing.T) {
 		}
 		step("quorate restore", store...)
 		contains(t, step("get hello"), "hello\nworld")
+		healthy(all...)
+
+		page = "deploy/ssh.md"
+		all[2].powerOff()
+		all[2] = s.hosts("d")[0]
+		w.until("quorate ssh status --hosts " + peers + " | grep -F '" + strings.Split(documented(t, page, "degraded"), "\n")[1] + "'")
+		plan, _, _ := strings.Cut(documented(t, page, "turn 1"), "…")
+		contains(t, step("c=10.0.0.4", store...), plan, "cluster prod  healthy")
 		healthy(all...)
 	})
 }

@@ -9,18 +9,20 @@ import (
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
-// goBack follows "Going back" to a plain etcd. more names further code blocks that prepare each member.
+const goingBackPage = "migrate/going-back.md"
+
+// goBack follows that page to a plain etcd. more names further code blocks that prepare each member.
 func goBack(all []*host, etcd string, more ...string) {
 	t := all[0].t
 	for _, h := range all {
 		h.run("install", etcd, h.root+"/usr/local/bin/etcd")
 		for _, block := range append([]string{"systemctl unmask"}, more...) {
-			h.sh(documented(t, handRunPage, block))
+			h.sh(documented(t, goingBackPage, block))
 		}
 	}
-	all[0].sh(documented(t, handRunPage, "leaving quorate"))
+	all[0].sh(documented(t, goingBackPage, "leaving quorate"))
 	for _, h := range all {
-		h.sh(documented(t, handRunPage, "enable --now etcd", "sleep 1", "sleep 1; [ $SECONDS -lt 200 ] || { sudo journalctl -u etcd -n 20; exit 1; }"))
+		h.sh(documented(t, goingBackPage, "enable --now etcd", "sleep 1", "sleep 1; [ $SECONDS -lt 200 ] || { sudo journalctl -u etcd -n 20; exit 1; }"))
 		h.want("pidof quorate || systemctl is-active etcd", "active")
 	}
 }
@@ -41,7 +43,7 @@ func TestGoingBack(t *testing.T) {
 		t.Log(w.sh("cut -c-200 writes | sort | uniq -c"))
 
 		for _, h := range all {
-			h.sh("sudo rm -r /opt/quorate /var/lib/quorate/tls\n" + documented(t, handRunPage, "-days 365"))
+			h.sh("sudo rm -r /opt/quorate /var/lib/quorate/tls\n" + documented(t, goingBackPage, "-days 365"))
 			h.sh("for f in node peer; do sudo openssl x509 -checkend $((360 * 86400)) -in /etc/etcd-plain/$f.pem; done")
 			h.reboot()
 			w.until(ctl + "endpoint health")

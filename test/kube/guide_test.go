@@ -17,6 +17,8 @@ const (
 	platformsPage = "deploy/kubernetes-platforms.md"
 	upgradePage   = "../CHANGELOG.md"
 	bitnamiPage   = "migrate/bitnami.md"
+	referencePage = "reference/helm-chart.md"
+	valuesPage    = "reference/bitnami-values.md"
 )
 
 // reader follows the manual in a namespace of its own, where the release is called etcd.
@@ -76,15 +78,15 @@ func TestGuideOperations(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
 	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=old")
-	install, status, _ := strings.Cut(r.blocks(chartPage, "Install")[0], "\n")
-	r.follow("install", install+" --set auth.existingSecret=etcd-root")
-	r.sh(status)
+	install := r.blocks(chartPage, "Install")
+	r.follow("install", install[0]+" --set auth.existingSecret=etcd-root")
+	r.sh(install[1])
 
 	readySince := func() string {
 		return r.kubectl("get", "pod", "-o", `jsonpath={.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}`)
 	}
 	since, pods := readySince(), r.podUIDs()
-	inEtcd, inSecret, _ := strings.Cut(r.blocks(chartPage, "The root password")[0], "\n")
+	inEtcd, inSecret, _ := strings.Cut(r.blocks(referencePage, "The root password")[0], "\n")
 	r.sh(inEtcd)
 	r.says("denied", "status")
 	writes := r.write(r.client("root", "new"))
@@ -99,7 +101,7 @@ func TestGuideOperations(t *testing.T) {
 	if err := r.helm("persistence.size=16Gi"); err == nil || !strings.Contains(err.Error(), "grow-the-volumes") {
 		t.Errorf("a new size: %v", err)
 	}
-	r.follow("grow the volumes", r.blocks(chartPage, "Grow the volumes")[0])
+	r.follow("grow the volumes", strings.Join(r.blocks(chartPage, "Grow the volumes"), "\n"))
 	r.sh("helm upgrade etcd dist/quorate-*.tgz --reuse-values --set persistence.size=16384Mi,global.storageClass=ignored")
 	if sizes := r.kubectl("get", "pvc,statefulset", "-o", "jsonpath={..requests.storage}"); sizes != "16Gi 16Gi 16Gi 16Gi" || r.podUIDs() != pods {
 		t.Errorf("sizes %s; the pods were %s, and are %s", sizes, pods, r.podUIDs())
@@ -121,10 +123,11 @@ func TestGuideDeadNode(t *testing.T) {
 	r.install()
 	writes := r.write(r.client("", ""))
 	uid := r.kubectl("get", "pvc", "data-etcd-1", "-o", "jsonpath={.metadata.uid}")
+	steps := r.blocks(chartPage, "Replace a dead node") // the first shows the status
 	must(t, kubelet.Process.Signal(syscall.SIGSTOP))
 	resume := func() { must(t, kubelet.Process.Signal(syscall.SIGCONT)) }
 	defer resume()
-	r.sh("timeout 60 sh -ec '" + r.blocks(chartPage, "Failures")[0] + "'")
+	r.sh("timeout 60 sh -ec '" + strings.Join(steps[1:], "\n") + "'")
 	r.eventually("the pod has a new claim", func() error {
 		if now, err := r.try("get", "pvc", "data-etcd-1", "-o", "jsonpath={.metadata.uid}"); err != nil || now == uid {
 			return fmt.Errorf("claim %s: %v", now, err)
@@ -132,6 +135,7 @@ func TestGuideDeadNode(t *testing.T) {
 		return nil
 	})
 	r.step("the member is replaced", resume)
+	r.sh(steps[0])
 	writes.wantNoLoss()
 	r.wantEpoch(1)
 }
@@ -149,8 +153,7 @@ func TestGuideBitnami(t *testing.T) {
 
 	r.replace = append(r.replace, "s3://my-bucket?region=us-east-1", strings.TrimPrefix(r.bucket()[0], "store.url="), "default.etcd", r.namespace+".etcd",
 		"=...", "=test")
-	credentials, _, _ := strings.Cut(r.blocks(chartPage, "Add backups")[0], "\n")
-	r.sh(credentials + " --from-literal=AWS_EC2_METADATA_DISABLED=true")
+	r.sh(r.blocks(chartPage, "Add backups")[0] + " --from-literal=AWS_EC2_METADATA_DISABLED=true")
 	steps := r.blocks(bitnamiPage, "Steps")
 	r.sh("trap 'kill $!' ERR\n" + steps[0]) // port-forward would keep the output open
 	r.sh(steps[1])
@@ -173,7 +176,7 @@ func TestGuideApplications(t *testing.T) {
 	for application, quota := range map[string]string{"APISIX": "2147483648", "Milvus": "4294967296", "Mayastor": "8589934592"} {
 		t.Run(application, func(t *testing.T) {
 			r := newReader(t)
-			r.sh(r.blocks(bitnamiPage, application)[0] + " --set replicaCount=1,persistence.size=1Gi --wait")
+			r.sh(r.blocks(valuesPage, application)[0] + " --set replicaCount=1,persistence.size=1Gi --wait")
 			if application == "Mayastor" {
 				r.name = strings.TrimSuffix(r.kubectl("get", "pod", "-l", "app=etcd", "-o", "jsonpath={.items[0].metadata.name}"), "-0")
 				r.kubectl("get", "service", "mayastor-etcd")

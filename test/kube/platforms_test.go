@@ -169,13 +169,13 @@ func TestGuideClientUser(t *testing.T) {
 	r.awaitNoPods()
 	r.chart = current
 	r.install(values...)
-	r.follow("the common name", r.blocks(chartPage, "The client certificate's user")[0])
+	r.follow("the common name", r.blocks(referencePage, "The client certificate's user")[0])
 	r.write(r.client("", "")).wantNoLoss()
 	client := r.secret("etcd-client")
 	r.install()
 	r.wantSecret("etcd-client", client)
 
-	r.sh(r.blocks(chartPage, "Move to another etcd")[0] + "\ngrep -q load/ etcd.db")
+	r.sh(r.blocks(referencePage, "Move to another etcd")[0] + "\ngrep -q load/ etcd.db")
 }
 
 // TestLateDisk: the only pod starts before the disk of its local volume is mounted.

@@ -95,7 +95,7 @@ func TestAdoption(t *testing.T) {
 		n.makeExternal()
 		n.sh("kubeadm certs check-expiration >expiry.log; grep apiserver-kubelet-client expiry.log; ! grep etcd-server expiry.log")
 
-		n.sh(n.documented("operate/etcd-upgrades.md", "sudo quorate upgrade", "upgrade", "upgrade --yes"))
+		n.sh(n.documented("migrate/hand-run-etcd.md", "sudo quorate upgrade", "upgrade", "upgrade --yes"))
 		n.serves()
 		n.statusSays(expiring + "-etcd-client")
 		n.sh("! grep 'replacement machine' status.log")
