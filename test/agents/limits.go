@@ -76,7 +76,7 @@ const (
 // These let an epoch end beside a cluster that still runs.
 var (
 	rewound          = stated("an operator rewinds", "runbook.md", "rewind everything")
-	overridden       = stated("an operator overrides the veto", "runbook.md", "`--override-veto` ends that running cluster and loses its latest writes")
+	overridden       = stated("an operator overrides the veto", "backup/recover.md", "`--override-veto` ends that running cluster and loses its latest writes")
 	declaredLost     = stated("an operator gives up a quorum that reaches no common store", "backup/second-store.md", "A quorum that runs on behind a partition cannot be stopped from outside.")
 	calledGone       = stated("discovery gives up a quorum that reaches no store", neverTwo, "Two clusters can run if a quorum is cut off from the store, and is also wrongly declared gone.")
 	drillOnLiveStore = stated("a drill on the live store meets no veto", "backup/restore.md", "but only while they run and reach the store")

@@ -38,7 +38,7 @@ func TestBootstrapBesideData(t *testing.T) {
 	page, err := os.ReadFile("../../docs/backup/import-and-export.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "## Start from an old data directory")
-	_, command, _ := strings.Cut(section, "    quorate ")
+	_, command, _ := strings.Cut(section, "```sh\nquorate ")
 	command, _, _ = strings.Cut(command, "\n")
 	r.does(strings.Fields(strings.NewReplacer("/var/lib/quorate", c.dataDir(), "URL", r.store, "NAME", "test").Replace(command))...)
 	r.voters(60*time.Second, "a", "b", "c")

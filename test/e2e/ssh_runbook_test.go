@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// TestSSHRunbook follows docs/runbook.md until the machines are replaced: after the loss of a majority, then of every host.
+// TestSSHRunbook follows docs/backup/recover.md until the machines are replaced: after the loss of a majority, then of every host.
 func TestSSHRunbook(t *testing.T) {
 	t.Parallel()
-	command := strings.Fields(shellBlocks(t, "runbook.md", "Recover without the lost members"))[1:]
+	first, _, _ := strings.Cut(shellBlocks(t, "backup/recover.md", "A majority is lost"), "\n")
+	command := strings.Fields(first)[1:]
 	r := newSSHRig(t)
 	r.trio()
 	deploy := func() {
