@@ -183,7 +183,7 @@
       advice: start the named members, or [declare them lost](backup/recover.md#a-majority-is-lost)
     - code: recovery_disabled
       advice: start the missing members, or [declare them lost](backup/recover.md#a-majority-is-lost)
-      stop: This happens if every disk is reverted and `--no-auto-recover` is set. The disks may be old images of a cluster that still runs. Status prints the `quorate recover` command.
+      stop: It does so if every disk is reverted and `--no-auto-recover` is set. The disks may be old images of a cluster that still runs. Status prints the `quorate recover` command.
     - code: recovery_no_store
       advice: start the missing members, or [declare them lost](backup/recover.md#a-majority-is-lost)
     - code: disk_behind
@@ -217,13 +217,13 @@
       stop: A majority of the disks is [moved](operate/moving-data.md#all-members-at-once), copied or [reverted](operate/disk-faults.md#reverted-disks), and the original cluster may still run. etcd starts after `--founding-wait` (30 s).
     - code: recovery_vetoed
       advice: the cluster is alive elsewhere, so fix the network or `--peers`. A separate cluster needs its own `--store` or `--cluster`. If the cluster has since been lost, run the command that status shows
-      stop: This happens on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
+      stop: It does so on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
     - code: authorization_vetoed
       advice: a running member has cancelled your `quorate recover`; find that member before you try again
-      stop: This happens on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
+      stop: It does so on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
     - code: log_still_shipping
       advice: the cluster is alive elsewhere; fix the network, or use another store for a [drill](backup/restore.md#recovery-drills)
-      stop: This happens on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
+      stop: It does so on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
     - code: members_unlisted
       advice: the cluster ran on machines that this node's `--peers` lacks. Correct the list or, if the cluster is lost, run the command that status shows
     - code: quorum_without_agents
@@ -264,15 +264,15 @@
   decisions:
     - code: copy_unanswered
       advice: repair the second store, or go on without it with `quorate recover`; writes that only it holds become lost writes. If [the two stores' logs differ](backup/second-store.md#when-a-store-fails), add `--from-copy`
-      stop: This happens if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
     - code: copy_has_later_epoch
       advice: if a drill wrote that epoch, use another `--backup-copy`; if the first store has lost it, run [`quorate recover --from-copy`](backup/second-store.md#take-over)
       stop: The old data would be a second cluster.
     - code: ledger_is_copy
       advice: "`--store` names a second store, which may be out of date; correct it, or accept that with `quorate recover`"
-      stop: This happens if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
     - code: epoch_overtaken
-      advice: each store has started an epoch of its own; keep this node's data, and [choose which epoch goes on](backup/second-store.md#an-overtaken-epoch)
+      advice: each store has started an epoch of its own; keep this node's data, and [choose which epoch goes on](design/two-stores.md#an-overtaken-epoch)
       stop: The old data would be a second cluster.
 
 - title: Something else holds up a recovery
@@ -281,13 +281,13 @@
   decisions:
     - code: recovery_paused
       advice: end the pause with `quorate resume --force`
-      stop: This happens if every disk is reverted, because revisions would repeat.
+      stop: It does so if every disk is reverted, because revisions would repeat.
     - code: damaged_paused
       advice: end the pause with `quorate resume --force`
       stop: The [damaged data](operate/disk-faults.md#damaged-data) may hold the last writes. Repair the files, or follow status.
     - code: recovery_no_space
       advice: "[free space](reference/rare-incidents.md#a-recovery-lacks-free-space) on the named node; status shows how much"
-      stop: This happens if every disk is reverted, because revisions would repeat.
+      stop: It does so if every disk is reverted, because revisions would repeat.
     - code: restore_no_space
       advice: "[free space](reference/rare-incidents.md#a-recovery-lacks-free-space) on the named node; status shows how much"
       stop: The old data would be a second cluster.
@@ -453,7 +453,7 @@
       advice: start etcd with the tool that runs it
       stop: Something else runs this etcd. The agent [only backs it up](start/beside-etcd.md), or has not adopted it since.
     - code: change_voter_slow
-      advice: repair the [slow member](operate/slow-members.md#what-waits-for-a-slow-member), or remove it first by running `quorate leave` on the slow member's machine
+      advice: repair the [slow member](design/slow-member-rules.md#what-waits-for-a-slow-member), or remove it first by running `quorate leave` on the slow member's machine
     - code: removal_risks_quorum
       advice: bring another voter back first
     - code: shrink_risks_quorum
@@ -504,9 +504,9 @@
     - code: replace_risks_quorum
       advice: repair the unhealthy voters
     - code: no_joinable_version
-      advice: give the node the cluster's [etcd version](operate/etcd-upgrades.md#which-version-starts)
+      advice: give the node the cluster's [etcd version](design/etcd-versions.md#which-version-starts)
     - code: joiner_version_unfit
-      advice: give the node the cluster's [etcd version](operate/etcd-upgrades.md#which-version-starts)
+      advice: give the node the cluster's [etcd version](design/etcd-versions.md#which-version-starts)
     - code: join_needs_tls
       advice: give the node the members' [TLS settings](configure/tls.md)
     - code: leader_agent_unresponsive
@@ -571,7 +571,7 @@
     - code: restart_ca_step_missing
       advice: complete the step of the [CA replacement](configure/tls.md#replace-the-ca) that status names
     - code: restart_ca_awaited
-      advice: give the named members their [new CA and certificate](configure/tls.md#in-one-step), and check that their agents run
+      advice: give the named members their [new CA and certificate](reference/tls-details.md#in-one-step), and check that their agents run
     - code: restart_hashes_differ
       advice: the members' data differs; follow the leader's code under [etcd alarms](runbook.md#etcd-alarms)
     - code: restart_member_corrupt
@@ -793,7 +793,7 @@
     - code: all_disks_lost
     - code: authorization_expired
     - code: copy_unread
-      stop: This happens if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
+      stop: It does so if a majority of the disks is moved, copied or reverted, because the original cluster cannot be asked. Repair the store, or [start without it](operate/moving-data.md#while-the-store-is-down).
     - code: damaged_awaits_removal
       stop: "[Damaged data](operate/disk-faults.md#damaged-data) could serve wrong keys, so the member is replaced."
     - code: damaged_given_up
@@ -819,7 +819,7 @@
     - code: recover_before_entry
     - code: recover_from_backup
     - code: recover_from_reverted
-      stop: This happens if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
+      stop: It does so if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
     - code: recover_from_survivor
     - code: restore_from_disk
       stop: The old data would be a second cluster. The node joins the new epoch, and reports [lost writes](backup/lost-writes.md).
@@ -828,9 +828,9 @@
       stop: Reverted disks could elect a leader and overwrite those writes. etcd starts when that member leads.
     - code: rewind_prepared
     - code: rewrite_record
-      stop: This happens if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
+      stop: It does so if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
     - code: survivor_awaited
-      stop: This happens if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
+      stop: It does so if every disk is reverted, because revisions would repeat. A new epoch then starts from the disks.
 
 - title: Normal work without an agent
   intro: "`quorate explain` gives these when it prints the settings of an etcd that you run yourself."

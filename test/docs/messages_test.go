@@ -38,3 +38,19 @@ func TestRunbookMessages(t *testing.T) {
 		}
 	}
 }
+
+// TestSampleFindings: the findings that the pages for an outage show are worded as status prints them.
+func TestSampleFindings(t *testing.T) {
+	printed := strings.NewReplacer("n1", "a", "n2", "b", "n3", "c", "n9", "d").Replace(read(t, "internal/cli/testdata/findings.txt"))
+	for _, page := range []string{"docs/runbook.md", "docs/reference/rare-incidents.md", "docs/operate/disk-faults.md"} {
+		lines := find(`(?m)^ *((?:Finding \d|What happened:|What it means:|Runbook:) .*)`, read(t, page))
+		if len(lines) == 0 {
+			t.Errorf("%s shows no finding", page)
+		}
+		for _, line := range lines {
+			if !strings.Contains(printed, "\n"+line+"\n") {
+				t.Errorf("%s shows %q: status does not print that", page, line)
+			}
+		}
+	}
+}
