@@ -20,6 +20,7 @@ theme:
     - {media: '(prefers-color-scheme: light)', scheme: default}
     - {media: '(prefers-color-scheme: dark)', scheme: slate}
 markdown_extensions:
+  - pymdownx.escapeall # as on GitHub
   - pymdownx.superfences
   - sane_lists # keeps the number of a step that follows a code block
   - toc:
