@@ -70,7 +70,7 @@ const (
 	neverTwo   = "start/never-two-clusters.md"
 	vetoTiming = "design/claims-and-vetoes.md"
 	concepts   = "start/concepts.md"
-	membership = "design/membership-and-failover.md"
+	memberDocs = "design/membership-and-failover.md"
 	lostWrites = "backup/lost-writes.md"
 	diskFaults = "design/reverted-disks.md"
 )
@@ -106,7 +106,7 @@ var (
 	epochEnded      = stated("a quorum's epoch has ended", concepts, "| a machine of an earlier epoch returns | stops its etcd")
 	wrongStore      = stated("a member is given another cluster's store", vetoTiming, "Correct `--store`, and it continues.")
 	copiedFiles     = stated("copied files ask for the original", diskFaults, "They then ask through the store")
-	newEpochUnready = stated("a new epoch is not recorded as ready yet", membership, "A new epoch serves at once, but no member is ready until the store has recorded that it has quorum.")
+	newEpochUnready = stated("a new epoch is not recorded as ready yet", memberDocs, "A new epoch serves at once, but no member is ready until the store has recorded that it has quorum.")
 )
 
 var (
