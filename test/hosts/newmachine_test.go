@@ -15,8 +15,9 @@ func TestNewMachine(t *testing.T) {
 		orders := s.loseOnlyMachine()
 		b := s.debianHost("b")
 		b.installPackage()
-		b.follow(backupOnlyPage, "--to /var/lib/etcd/default", "s3://my-bucket", s3Store, "sudo systemctl stop", "set -a; . ./credentials; sudo systemctl stop")
-		b.follow(backupOnlyPage, "start --no-block etcd")
+		b.follow(replacePage, "systemctl stop etcd")
+		b.follow(replacePage, "--to /var/lib/etcd/default", "s3://my-bucket", s3Store, " --backup-key-dir quorate-keys", "", "sudo --preserve-env", "set -a; . ./credentials; sudo --preserve-env")
+		b.follow(replacePage, "start --no-block etcd")
 		b.until("systemctl is-active etcd")
 		b.startBackupOnly()
 		servesAndBacksUp([]*host{b}, orders, lastMarker)
@@ -24,6 +25,7 @@ func TestNewMachine(t *testing.T) {
 }
 
 const (
+	replacePage  = "backup/replace-a-machine.md"
 	ordersPrefix = "orders/"
 	lastMarker   = "on the old machine"
 )

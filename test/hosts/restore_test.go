@@ -11,6 +11,8 @@ import (
 	"testing"
 )
 
+const restorePage = "backup/restore.md"
+
 // TestRestoreThreeMembers: Debian's etcd 3.4 has mutual TLS, and its backups are encrypted. After a bad
 // delete, a follows the page, and b and c run the commands that a has printed. c's agent is stopped.
 // At last, all go back to the old data with the printed commands.
@@ -28,21 +30,23 @@ func TestRestoreThreeMembers(t *testing.T) {
 		all[2].sh("sudo systemctl stop quorate")
 
 		const restore = "restore --in-place --at 4711"
-		refusal := a.sh(strings.TrimSpace(documented(t, backupOnlyPage, restore, "4711", before)) + " --yes || echo exit code $?")
+		a.follow(restorePage, "--dry-run", "4711", before)
+		refusal := a.sh(strings.TrimSpace(documented(t, restorePage, restore, "4711", before)) + " --yes || echo exit code $?")
 		t.Log(refusal)
 		contains(t, refusal, "on every member", "sudo systemctl stop etcd", "exit code 2")
 		for _, h := range all {
-			h.follow(backupOnlyPage, "systemctl stop etcd")
+			h.follow(restorePage, "systemctl stop etcd")
 		}
-		printed := map[*host]string{a: a.follow(backupOnlyPage, restore, "4711", before)}
+		printed := map[*host]string{a: a.follow(restorePage, restore, "4711", before)}
 		for _, h := range all[1:] {
 			printed[h] = h.sh("exec <<<y\n" + commandsAfter(t, printed[a], "on "+h.name+":"))
 		}
 		for _, h := range all {
-			h.follow(backupOnlyPage, "start --no-block etcd")
+			h.follow(restorePage, "start --no-block etcd")
 		}
 		all[2].sh("sudo systemctl start quorate")
 		servesAndBacksUp(all, orders, "before the delete")
+		a.follow(restorePage, "quorate acknowledge")
 		s.underWrites(all, func() {}) // an application with its own certificate
 		a.until("sudo quorate backup verify >verified; grep -w encrypted verified")
 
@@ -67,7 +71,7 @@ func TestNewMachineStartsEmpty(t *testing.T) {
 		b.until("(sudo quorate status || true) >status; cat status; grep -e '^backups STOPPED' -e 'DATA LOST' status")
 		t.Log(b.sh("cat status"))
 		t.Log(b.sh("exec <<<y\n" + documented(t, tutorialPage, "restore --in-place")))
-		b.follow(backupOnlyPage, "start --no-block etcd")
+		b.follow(replacePage, "start --no-block etcd")
 		servesAndBacksUp([]*host{b}, orders, lastMarker)
 	})
 }
