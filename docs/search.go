@@ -48,7 +48,7 @@ type match int
 
 const (
 	noMatch          match = iota
-	isHeading              // the heading has no other words
+	isHeading              // the heading has no other words, or is the page's title
 	inHeading              // it has them all
 	inHeadingAndPage       // it has some, and the page's name has the rest; or the contents describe the page with them
 	phraseInText           // next to each other
@@ -58,7 +58,7 @@ const (
 func matchOf(asked words, e Entry, s Section) match {
 	heading, page, text := wordsOf(s.Heading), wordsOf(strings.TrimSuffix(e.Page, ".md")+" "+e.Title), wordsOf(s.own)
 	switch {
-	case heading.hasAll(asked) && len(heading) == len(asked):
+	case heading.hasAll(asked) && (len(heading) == len(asked) || s.level == 1):
 		return isHeading
 	case heading.hasAll(asked):
 		return inHeading

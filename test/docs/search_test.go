@@ -11,14 +11,14 @@ func TestSearch(t *testing.T) {
 			"## Two\n- [Codes](reference/codes.md): every code\n",
 		"undelete.md":        "# Undelete\nA disk that is full.\n## Undo `helm uninstall`\n## Encrypted Secrets\n## Limits\nSee [this](backups.md#hidden).\n",
 		"backups.md":         "# Backups\nEvery node.\n## Test the encryption\nA full disk.\n## Encryption\n## Limits\nNot with no leader.\n",
-		"reference/codes.md": "# Codes\n## `no_leader`\n## `no_leader_yet`\n",
+		"reference/codes.md": "# Codes and their encryption\n## `no_leader`\n## `no_leader_yet`\n",
 	})
 	for _, c := range []struct{ what, query, want string }{
 		{"a code finds only itself", "No_Leader", "reference/codes.md#no_leader"},
 		{"a code's words", "no leader", "reference/codes.md#no_leader reference/codes.md#no_leader_yet"},
 		{"any order and case", "Uninstall HELM", "undelete.md#undo-helm-uninstall"},
-		{"the whole heading first", "encryption", "backups.md#encryption backups.md#test-the-encryption"},
-		{"a word's beginning", "encrypt", "backups.md#encryption undelete.md#encrypted-secrets backups.md#test-the-encryption"},
+		{"a whole heading or a title first", "encryption", "backups.md#encryption reference/codes.md backups.md#test-the-encryption"},
+		{"a word's beginning", "encrypt", "backups.md#encryption reference/codes.md undelete.md#encrypted-secrets backups.md#test-the-encryption"},
 		{"equals in the manual's order", "limit", "undelete.md#limits backups.md#limits"},
 		{"the page narrows it", "backup limits", "backups.md#limits"},
 		{"a title finds the page", "backup", "backups.md"},
