@@ -15,7 +15,7 @@ func TestNewMachine(t *testing.T) {
 		orders := s.loseOnlyMachine()
 		b := s.debianHost("b")
 		b.installPackage()
-		b.follow(replacePage, "systemctl stop etcd")
+		b.follow(replacePage, "systemctl stop etcd\n")
 		b.follow(replacePage, "--to /var/lib/etcd/default", "s3://my-bucket", s3Store, " --backup-key-dir quorate-keys", "", "sudo --preserve-env", "set -a; . ./credentials; sudo --preserve-env")
 		b.follow(replacePage, "start --no-block etcd")
 		b.until("systemctl is-active etcd")
