@@ -127,6 +127,7 @@ func TestReplaceBackupOnlySingle(t *testing.T) {
 	r.does("backup", "keygen", keys)
 	o := r.own(etcdbin.V35, []*host{old})
 	old.backUp("--backup-key-dir", keys)
+	old.waitsForLine("backups ok", "status") // so that the write is in the log, not in the first snapshot
 	r.put(r.client("a"), "k", "before")
 	old.waitsForLine("before", "data", "get", "k")
 	o.loseMachine(old)
