@@ -131,16 +131,22 @@ func (b *Bucket) list(w http.ResponseWriter, q url.Values) {
 	var result struct {
 		XMLName               xml.Name `xml:"ListBucketResult"`
 		Contents              []entry
+		CommonPrefixes        []struct{ Prefix string }
 		IsTruncated           bool
 		NextContinuationToken string `xml:",omitempty"`
 	}
 	found, after := b.below(q.Get("prefix")), cmp.Or(q.Get("continuation-token"), q.Get("start-after"))
+	folders := groupByFolder(found, q.Get("prefix"), q.Get("delimiter"))
 	maps.DeleteFunc(found, func(key string, _ object) bool { return key <= after })
 	keys := slices.Sorted(maps.Keys(found))
 	if limit, _ := strconv.Atoi(q.Get("max-keys")); 0 < limit && limit < len(keys) {
 		keys, result.IsTruncated, result.NextContinuationToken = keys[:limit], true, keys[limit-1]
 	}
 	for _, key := range keys {
+		if folders[key] {
+			result.CommonPrefixes = append(result.CommonPrefixes, struct{ Prefix string }{key})
+			continue
+		}
 		result.Contents = append(result.Contents, entry{key, len(found[key].data), found[key].modified.UTC()})
 	}
 	_ = xml.NewEncoder(w).Encode(result) // the client may have gone
@@ -149,4 +155,19 @@ func (b *Bucket) list(w http.ResponseWriter, q url.Values) {
 func refuse(w http.ResponseWriter, status int, code string) {
 	w.WriteHeader(status)
 	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%[1]s</Message></Error>", code)
+}
+
+// groupByFolder replaces the objects below each folder of the prefix with one entry, and returns the folders.
+func groupByFolder(found map[string]object, prefix, delimiter string) map[string]bool {
+	folders := map[string]bool{}
+	for key := range found {
+		if name, _, isBelow := strings.Cut(strings.TrimPrefix(key, prefix), delimiter); isBelow && delimiter != "" {
+			folders[prefix+name+delimiter] = true
+			delete(found, key)
+		}
+	}
+	for folder := range folders {
+		found[folder] = object{}
+	}
+	return folders
 }
