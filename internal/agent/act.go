@@ -34,7 +34,11 @@ func (a *Agent) act(ctx context.Context, o plan.Observation, d plan.Decision) (e
 				return stepFailed(s, fmt.Errorf("writing the journal: %w", err))
 			}
 		}
-		if err := errors.Join(a.allows(s), a.timely(o, s), a.inForce(o)); err != nil {
+		superseded := a.inForce(o)
+		if superseded != nil && bootstraps(s) { // another node was first, which is usual and needs no pause
+			return nil
+		}
+		if err := errors.Join(a.allows(s), a.timely(o, s), superseded); err != nil {
 			return stepFailed(s, err)
 		}
 		switch err := a.do(ctx, s); {
@@ -63,6 +67,12 @@ func grows(o plan.Observation, s plan.Step) cluster.Epoch {
 		return o.Ledger.Charter.Value().Epoch
 	}
 	return 0
+}
+
+// bootstraps reports that a step offers the first epoch's bootstrap record.
+func bootstraps(s plan.Step) bool {
+	offered, ok := s.(plan.WriteCharter)
+	return ok && offered.Charter.Epoch == 1
 }
 
 // lostRace reports that a step offered a bootstrap record, and another node's was stored first.

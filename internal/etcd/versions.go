@@ -280,6 +280,15 @@ func markOf(path string) (fileMark, error) {
 	return m, nil
 }
 
+// checkFlags runs the binary only if the operator has given flags.
+func (o *Offers) checkFlags(ctx context.Context, b Binary) error {
+	if len(o.passThrough) == 0 {
+		return nil
+	}
+	_, err := b.Check(ctx, o.passThrough)
+	return err
+}
+
 // ask runs a binary, unless it is the file that has answered before.
 func (o *Offers) ask(ctx context.Context, b Binary) answer {
 	file, err := markOf(b.file())
@@ -293,7 +302,7 @@ func (o *Offers) ask(ctx context.Context, b Binary) answer {
 	a := answer{file: file}
 	if a.version, err = b.Check(ctx, nil); err != nil {
 		a.err, a.again = fmt.Errorf("etcd: %w", err), true
-	} else if _, err := b.Check(ctx, o.passThrough); err != nil {
+	} else if err := o.checkFlags(ctx, b); err != nil {
 		var wrong badFlag
 		a.err, a.again = input.Field("etcd-flags", err), !errors.As(err, &wrong)
 	}
