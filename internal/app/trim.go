@@ -26,6 +26,15 @@ func trim(ctx context.Context) {
 	}
 }
 
+// gcPercent is the agent's GOGC. A low value keeps it small beside etcd. With --backup-only, its
+// CPU time counts for more: 3 MB of memory save an eighth of that.
+func gcPercent(backupOnly bool) int {
+	if backupOnly {
+		return 100
+	}
+	return 40
+}
+
 // SaveMemory prepares a process that only reads a history. Nearly all of its heap is the key
 // table, which Go would otherwise allow to double.
 func SaveMemory() {

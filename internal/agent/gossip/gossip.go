@@ -131,10 +131,6 @@ type heardReport struct {
 func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 	targets := gs.targets(o)
 	gs.forgetHeard(targets)
-	every := time.Second
-	if !gs.Latest().Ready {
-		every = 200 * time.Millisecond
-	}
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	gs.Notice("clocks", gs.skewed(time.Now()))
@@ -154,7 +150,7 @@ func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 			gs.heard[agentURL] = c
 		}
 		c.peerURL = peerURL
-		if c.asking || time.Since(c.asked) < every {
+		if c.asking || time.Since(c.asked) < gs.callPause(c, time.Now()) {
 			continue
 		}
 		c.asking, c.asked = true, time.Now()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -41,10 +42,20 @@ func otherMembers(o plan.Observation) (all []cluster.Member) {
 	return all
 }
 
-// Results returns the newest check of each other member.
+// isReported is true if the member's own agent says that it serves under the same leader as the local
+// etcd. A check would add nothing to that.
+func isReported(o plan.Observation, id cluster.MemberID) bool {
+	own := o.Etcd.Value()
+	return own.Healthy && slices.ContainsFunc(o.Reports, func(r cluster.Report) bool {
+		sameLeader := r.Etcd.ClusterID == own.ClusterID && r.Etcd.Leader == own.Leader
+		return r.Etcd.MemberID == id && r.Etcd.Healthy && r.Stall == "" && sameLeader
+	})
+}
+
+// Results returns the newest check of each other member that its own agent does not report on.
 func (ch *Checker) Results(o plan.Observation) (all []cluster.MemberCheck) {
 	for _, m := range otherMembers(o) {
-		if c, watched := ch.results.Load(m.ID); watched {
+		if c, watched := ch.results.Load(m.ID); watched && !isReported(o, m.ID) {
 			all = append(all, c.(cluster.MemberCheck))
 		}
 	}
@@ -75,6 +86,10 @@ func (ch *Checker) watch(ctx context.Context, id cluster.MemberID, endpoint stri
 		m, listed := cluster.ByID(otherMembers(ch.Latest().Observation), id)
 		if !listed || m.Endpoint(ch.PeerURL()) != endpoint {
 			return
+		}
+		if c.Result != "" && isReported(ch.Latest().Observation, id) {
+			ch.results.Store(id, cluster.MemberCheck{Member: id})
+			continue
 		}
 		limit, was := node.ReportFresh, c.Result
 		if isLate { // its peer port answers, so it may only be slow

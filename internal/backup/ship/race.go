@@ -1,7 +1,6 @@
 package ship
 
 import (
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -37,8 +36,7 @@ func (s *Shipper) yields(nodes []node) bool {
 	if r.end.Before(s.end) {
 		r.end, r.since = s.end, s.at
 	}
-	another := slices.ContainsFunc(nodes, func(n node) bool { return n.ships && !n.unable })
-	if !another || s.overdue() < patience || s.at.Sub(r.since) >= r.allowed {
+	if !anyShips(nodes) || s.overdue() < patience || s.at.Sub(r.since) >= r.allowed {
 		*r = lostRace{}
 	}
 	return r.allowed > 0

@@ -146,10 +146,13 @@ func New(p Parts) *Shipper {
 func (s *Shipper) Run(ctx context.Context) error {
 	defer s.drop()
 	defer s.hashing.Wait()
-	for {
+	for skipped := false; ; {
 		due := time.After(clock.Aligned(pollEvery))
-		s.round(ctx)
-		s.keep(keptEvery)
+		// A member that stands by only measures how long writes wait, so every other poll is enough.
+		if skipped = !skipped && s.standsBy(); !skipped {
+			s.round(ctx)
+			s.keep(keptEvery)
+		}
 		select {
 		case <-ctx.Done():
 			s.last(context.WithoutCancel(ctx))

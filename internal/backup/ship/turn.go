@@ -57,6 +57,16 @@ func turn(self string, nodes []node, unshipped time.Duration) bool {
 	return unshipped >= patience+time.Duration(place-1)*morePatience
 }
 
+// standsBy is true while another member ships and keeps up. It ends a second before this member's turn can come.
+func (s *Shipper) standsBy() bool {
+	waitsItsTurn := !s.duty && s.unable == ""
+	return waitsItsTurn && s.overdue() < patience-time.Second && anyShips(nodesOf(s.epoch, s.parts.Look().Reports))
+}
+
+func anyShips(nodes []node) bool {
+	return slices.ContainsFunc(nodes, func(n node) bool { return n.ships && !n.unable })
+}
+
 // lost says that the chain cannot be continued by anybody who is here: every
 // log lacks the entry that comes next.
 func lost(nodes []node) bool {

@@ -66,6 +66,7 @@ type member struct {
 	done chan struct{}
 
 	leaderless bool
+	polls      int // of its etcd
 }
 
 // faulty is the store with faults: refuse does nothing and fails, lie does it
@@ -237,7 +238,7 @@ func id(name string) cluster.MemberID { return cluster.MemberID(name[0]) }
 func (m *member) status(context.Context) (cluster.EtcdState, error) {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	if m.down {
+	if m.polls++; m.down {
 		return cluster.EtcdState{}, errors.New("it does not answer")
 	}
 	return m.state(), nil
