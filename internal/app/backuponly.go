@@ -44,6 +44,7 @@ func backUpOnce(ctx context.Context, version string, c config.Config, errOut io.
 	if err != nil {
 		return err
 	}
+	defer useOneProcessor()()
 	slog.SetDefault(w.Parts.Log) // for the libraries
 	w.sayFound()
 	ln, err := w.listen()

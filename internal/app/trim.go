@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -33,6 +34,16 @@ func gcPercent(backupOnly bool) int {
 		return 100
 	}
 	return 40
+}
+
+// useOneProcessor is for an agent with --backup-only, which mostly waits. With more processors, Go wakes
+// a second thread for each small task. Snapshots and restore tests have processes of their own, and are not limited.
+func useOneProcessor() (undo func()) {
+	if os.Getenv("GOMAXPROCS") != "" {
+		return func() {}
+	}
+	runtime.GOMAXPROCS(1)
+	return runtime.SetDefaultGOMAXPROCS
 }
 
 // SaveMemory prepares a process that only reads a history. Nearly all of its heap is the key

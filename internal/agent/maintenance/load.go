@@ -15,7 +15,7 @@ const slownessEvery = 2 * time.Second
 
 // watchSlowness keeps what the built-in etcd says about slow requests. Another etcd says nothing.
 func (mt *Maintenance) watchSlowness(ctx context.Context) {
-	for ; ctx.Err() == nil; clock.Pause(ctx, slownessEvery) {
+	for ; ctx.Err() == nil && !mt.BackupOnly; clock.Pause(ctx, slownessEvery) {
 		var slow *cluster.SlowRequests
 		asking, cancel := context.WithTimeout(ctx, slownessEvery)
 		if !mt.Latest().Report.Etcd.Running || gate.Ask(asking, mt.DataDir, top.SlownessQuestion, &slow) != nil {

@@ -43,7 +43,10 @@ type terms struct {
 // half of the processors that we may use, at least one: a thread of etcd that wakes
 // up finds one free, and waits for nobody's turn to end. A control group's quota
 // counts: it is spent for etcd, too.
-func half() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+func half() int { return max(1, processors/2) }
+
+// processors is read at the start, because the agent may later limit itself.
+var processors = runtime.GOMAXPROCS(0)
 
 // sparing adds to an environment, nil for ours, that a Go program is to do with
 // half, unless it says how many already.
