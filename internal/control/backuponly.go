@@ -69,6 +69,12 @@ func BackupOnlyRefusal(path string) error {
 // NoSnapshotYet is the reason of CodeNotBackedUp that passes by itself.
 const NoSnapshotYet = "the first snapshot is not stored yet"
 
+// OnlyCompares reports that a finding is of an agent that compares a working store with its etcd. That ends by itself.
+func (s Status) OnlyCompares(f Finding) bool {
+	compares := func(n Node) bool { return n.Code == "backup_only_comparing" && slices.Contains(f.Nodes, n.Name) }
+	return f.Code == CodeNotBackedUp && s.Store == "" && slices.ContainsFunc(s.Nodes, compares)
+}
+
 // judgeBackupOnly corrects the verdict. What keeps an agent from its work comes first, because it
 // may also hide the members from that agent.
 func (s *Status) judgeBackupOnly(reports []cluster.Report) {

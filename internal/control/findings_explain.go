@@ -34,6 +34,10 @@ func (s Status) specialWords(f Finding) words {
 		return storeNotRead
 	case code == CodeNotBackedUp && f.Reason == NoSnapshotYet:
 		return noSnapshotYet
+	case s.OnlyCompares(f):
+		return comparing
+	case code == CodeNoLeaderAgent && s.BackupOnly:
+		return noSnapshotAgent
 	case code == CodeNotBackedUp && f.Nodes == nil && s.BackupsStopped != "" && s.Proven:
 		return noSourceLeft
 	case code == CodeNotBackedUp && f.Nodes == nil && s.BackupsStopped != "":

@@ -121,6 +121,10 @@ var (
 	noSourceUnchecked = words{noSourceLeft.summary,
 		"This agent cannot tell whether the other members are serving clients. If they are, their writes are not backed up."}
 
+	comparing = words{"The agent on {nodes} is checking whether the stored backups belong to this etcd.",
+		"It backs up nothing until it knows." + clientsUnaffected}
+	noSnapshotAgent = words{"No agent has taken charge of the snapshots yet.", "The cluster has quorum." + clientsUnaffected}
+
 	dataRestored = words{"etcd lost its data, and has been restored since.",
 		"Nobody has confirmed yet that it now has the right data. The backups from before the loss are kept until someone does."}
 	writesMayBeLost = words{"The cluster may lack some writes that it had before a recovery or a rollback of its disks.",

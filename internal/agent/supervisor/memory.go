@@ -8,6 +8,6 @@ func memoryHint(exit, lastError string) string {
 	if exit != "signal: killed" && !strings.Contains(lastError, "out of memory") && !strings.Contains(lastError, "cannot allocate memory") {
 		return ""
 	}
-	return "; the likely cause is lack of memory: check the kernel's log, and add memory. " +
+	return "; unless someone killed it, the likely cause is lack of memory: check the kernel's log, and add memory. " +
 		"etcd also holds thousands of recent writes in memory, so with large ones lower its --snapshot-count and --snapshot-catchup-entries"
 }

@@ -71,6 +71,15 @@ var ownersScenes = []Scene{
 		c.N1.Restorable = nil
 		c.N1.Blocked = "etcd's authentication rejects the agent; set --etcd-user and --etcd-password-file to a user with the root role"
 	}},
+	{control.CodeNotBackedUp, "a new machine compares the store", func(c *Cluster) {
+		backupOnly(c)
+		c.N1.Restorable, c.N1.Code = nil, "backup_only_comparing"
+		c.N1.Blocked = "checking whether the stored backups are those of this etcd (the store has another cluster ID)"
+	}},
+	{control.CodeNoLeaderAgent, "with backup-only", func(c *Cluster) {
+		backupOnly(c)
+		c.N1.Keeper = false
+	}},
 	{control.CodeNotBackedUp, "the only agent's member is down", func(c *Cluster) {
 		backupOnly(c)
 		c.N2, c.N3, c.N1.Keeper, c.N1.Etcd = nil, nil, false, cluster.EtcdState{}
