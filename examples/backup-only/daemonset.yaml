@@ -19,7 +19,7 @@ spec:
       enableServiceLinks: false
       containers:
         - name: quorate
-          image: registry.example.org/quorate:0.4.0
+          image: registry.example.org/quorate:0.5.0
           args:
             - run
             - --backup-only
