@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/doctor"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/deaf"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
@@ -141,9 +142,11 @@ func TestReleasedJSON(t *testing.T) {
 		"restore":               released.Filled[restore.Result](),
 		"restore-dry-run":       released.Filled[restorePlan](),
 		"restore-in-place":      released.Filled[inPlaceReport](),
+		"restored-etcd":         released.Filled[etcd.Restored](), // stored
 		"resume-request":        released.Filled[control.ResumeRequest](),
-		"rewind":                released.Filled[rewound](), // with the answers of both routes
-		"rewind-prefix":         released.Filled[putBack](), // likewise
+		"retention-rules":       released.Filled[retention.Rules](), // stored; no fixture has every field
+		"rewind":                released.Filled[rewound](),         // with the answers of both routes
+		"rewind-prefix":         released.Filled[putBack](),         // likewise
 		"rewind-prefix-query":   released.Filled[control.PrefixQuery](),
 		"rewind-prefix-request": released.Filled[control.PrefixRequest](),
 		"rewind-query":          released.Filled[control.RewindQuery](),
