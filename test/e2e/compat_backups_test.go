@@ -1,14 +1,21 @@
 package e2e
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/record"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // The checks of what a release stores about its backups: packs, names, the store's volume, and what followed --backup-only.
@@ -78,4 +85,69 @@ func (f fixture) remembersAdoption() {
 	if got := a.etcdFlags(); !slices.Contains(got, adoptedQuota) {
 		f.t.Errorf("etcd runs with %q, want %s", got, adoptedQuota)
 	}
+}
+
+// continuesAfterRestore: the record in the restored data lets an agent without state continue the backups.
+func (f fixture) continuesAfterRestore() {
+	a := f.machine("a", 11)
+	a.addr = fixtureHosts[f.kind]
+	found := f.machine("found", 12)
+	f.unpackDataDir(found)
+	settings, _ := config.ReadFound(found.dataDir())
+	wantFields(f.t, "found-etcd.json", f.packed("found-etcd.json"), settings)
+
+	f.unpack("restored-dir.zip", a.ownersDir())
+	const record = "a-owners/member/quorate-restored.json"
+	wantFields(f.t, record, f.read(record), etcd.ReadRestored(a.ownersDir()))
+	a.runEtcd(a.name, a.ownersDir())
+	a.wantState(f.states[0])
+	f.startBesideOwner(a, "--founding-wait", "5s")
+	f.put(f.client("a"), "after", "the restore")
+	f.eventually(time.Minute, "the write is in epoch 2", func() error {
+		now := f.keyState(f.client("a"))
+		now.History = "2/0"
+		return f.succeeds(f.onStore("data", "get", "after", "--at", now.at())...)
+	})
+}
+
+// recordedWindow is the --backup-window of the fixture "recovered".
+const recordedWindow = 30 * 24 * time.Hour
+
+// prunesByRecordedRules: a command without the agents' configuration finds their signed rules.
+func (f fixture) prunesByRecordedRules() {
+	rules := parsed[struct {
+		Rules struct {
+			Window time.Duration
+			From   []string
+		}
+	}](f.t, f.does(f.onStore("backup", "prune", "--dry-run", "-o", "json")...)).Rules
+	if rules.Window != recordedWindow || !slices.Equal(rules.From, []string{"agents"}) {
+		f.t.Errorf("the rules are %+v, want the agents' window of %s", rules, recordedWindow)
+	}
+}
+
+// updatedLogEnd returns the end in the update of ledger/log-end.json.
+func (f fixture) updatedLogEnd() (string, error) {
+	main, err := os.ReadFile(f.object("ledger/log-end.json"))
+	if err != nil {
+		return "", err
+	}
+	update, err := os.ReadFile(f.object(fmt.Sprintf("ledger/log-end/%02x.json", sha256.Sum256(main)[0])))
+	if err != nil {
+		return "", err
+	}
+	return string(parsed[struct{ End json.RawMessage }](f.t, string(update)).End), nil
+}
+
+// readsUpdatedLogEnd: the update is trusted, and counts instead of the main note.
+func (f fixture) readsUpdatedLogEnd() {
+	want, err := f.updatedLogEnd()
+	must(f.t, err)
+	st, err := store.Open(f.t.Context(), f.store, "test")
+	must(f.t, err)
+	defer st.Close()
+	keys := seal.New(seal.Keys{VerifyKeyFiles: []string{filepath.Join(f.dir, "test-keys", "verify.pem")}})
+	got, err := backup.NotedLog(f.t.Context(), backup.Sealed(st, keys), "test")
+	must(f.t, err)
+	wantFields(f.t, "the update of the log's end", want, got)
 }

@@ -38,7 +38,8 @@ var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0
 	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18",
 	"abandoned": "127.0.62.19", "volumes": "127.0.62.20",
 	"backup-only": "127.0.62.21", "reverted": "127.0.62.22", "rekeyed": "127.0.62.23", "mounted": "127.0.62.24", "named": "127.0.62.25",
-	"packed": "127.0.62.26", "store-volume": "127.0.62.27", "emptied": "127.0.62.28", "adopted-later": "127.0.62.29", "restored": "127.0.62.30"}
+	"packed": "127.0.62.26", "store-volume": "127.0.62.27", "emptied": "127.0.62.28", "adopted-later": "127.0.62.29", "restored": "127.0.62.30",
+	"recovered": "127.0.62.31", "in-place": "127.0.62.32"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -102,7 +103,7 @@ func openFixture(t *testing.T, root, name string) fixture {
 		f.states = parsed[[]keyState](t, f.read("states.json"))
 	}
 	switch f.kind {
-	case "sealed", "rewound", "abandoned", "rekeyed", "packed":
+	case "sealed", "rewound", "abandoned", "rekeyed", "packed", "recovered":
 		f.keys = flagsOfKeys(t, filepath.Join(f.dir, "test-keys"))
 		f.flags = append(f.flags, f.keys...)
 	case "storeless":

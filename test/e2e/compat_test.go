@@ -56,6 +56,9 @@ func checkFixtures(t *testing.T, root string) {
 			"export": fixture.exportsEachState, "data-dir": fixture.remembersLostData},
 		"94e4d89/adopted-later": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.remembersAdoption},
 		"94e4d89/restored":      {"ledger": readsLedgerIn("store", "*2/charter.json", "*2/checkpoint.json"), "data-dir": fixture.continuesBesideOwner},
+
+		"next/recovered": {"ledger": readsLedgerIn("store", "*2/charter.json"), "rules": fixture.prunesByRecordedRules, "log-end": fixture.readsUpdatedLogEnd},
+		"next/in-place":  {"data-dir": fixture.remembersLostData, "restored-dir": fixture.continuesAfterRestore},
 	} {
 		if root == fixtures && isUnreleased(name) {
 			continue

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 )
 
@@ -77,6 +78,9 @@ func (f *fixture) writeEmptied(to string) {
 	f.backup(a)
 	f.states = append(f.states, f.keyState(f.client("a")))
 	f.states[1].History = "1/1"
+	if f.kind != "emptied" { // 0.4.0 does not record it
+		f.awaitFile("a/losses.json", "last_state")
+	}
 	f.packDataDir(a, to)
 	stop()
 	f.pack(a.ownersDir(), filepath.Join(to, "owners-dir.zip"))
@@ -105,4 +109,38 @@ func (f *fixture) writeAdoptedLater(to string) {
 	f.awaitVetoer(1)
 	f.awaitFile("a/adoption.json", adoptedQuota)
 	f.packDataDir(a, to)
+}
+
+// writeInPlace goes on from writeEmptied: `restore --in-place` brings the first state back. No agent has seen the result.
+func (f *fixture) writeInPlace(to string) {
+	f.writeEmptied(to)
+	a := f.nodes["a"]
+	f.does(f.onStore("restore", "--in-place", "--yes", "--at", f.states[0].at(), "--to", a.ownersDir(),
+		"--name", "a", "--initial-cluster", "a="+a.url(2380))...)
+	f.pack(a.ownersDir(), filepath.Join(to, "restored-dir.zip"))
+}
+
+// writeRecovered recovers a signed store into epoch 2, whose bootstrap record names etcd's versions.
+// The store also has the retention rules, and an update of the log's end.
+func (f *fixture) writeRecovered(to string) {
+	f.does("backup", "keygen", filepath.Join(to, "test-keys"))
+	f.keys = flagsOfKeys(f.t, filepath.Join(to, "test-keys"))
+	f.flags = append(append(f.flags, f.keys...), "--backup-window", recordedWindow.String())
+	a := f.single(f.kind)
+	f.writeStates(a, 1)
+	f.awaitVetoer(1)
+	a.term()
+	h := f.recoversAlone(2)
+	f.awaitFile("store/test/ledger/0000000002/charter.json", "etcd_versions")
+	c := f.client(h.name)
+	f.eventually(2*time.Minute, "an update of the log's end in epoch 2", func() error {
+		f.put(c, "filler", "x")
+		time.Sleep(time.Second)
+		end, err := f.updatedLogEnd()
+		if err == nil && parsed[cluster.LogEnd](f.t, end).Epoch != 2 {
+			err = errors.New(end)
+		}
+		return err
+	})
+	h.term()
 }
