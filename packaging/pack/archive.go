@@ -22,7 +22,6 @@ func (r release) writeArchive(p platform, w io.Writer) error {
 	entries := []entry{
 		{name: "quorate", mode: 0o755, source: r.binary(p)},
 		{name: "LICENSE", mode: 0o644, source: "LICENSE"},
-		{name: "CHANGELOG.md", mode: 0o644, source: "CHANGELOG.md"},
 		{name: "config.yaml", mode: 0o644, source: "packaging/config.yaml"},
 		{name: "completions/", mode: 0o755},
 		{name: "completions/quorate.bash", mode: 0o644, source: r.staged("quorate.bash")},

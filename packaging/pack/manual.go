@@ -11,8 +11,9 @@ import (
 // relativeLink matches a Markdown link to a file of the repository.
 var relativeLink = regexp.MustCompile(`\]\(([^):#]+)[)#]`)
 
-// manual returns the paths of the manual's pages and of the files that they link to, in order.
+// manual returns the paths of the changelog, the manual's pages and the files that those link to, in order.
 func manual() (names []string, err error) {
+	names = []string{"CHANGELOG.md"}
 	err = fs.WalkDir(os.DirFS("."), "docs", func(page string, _ fs.DirEntry, err error) error {
 		if err != nil || path.Ext(page) != ".md" {
 			return err

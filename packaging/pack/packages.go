@@ -74,7 +74,6 @@ func (r release) describe(p platform, generated ...entry) (*nfpm.Info, error) {
 				r.file(r.staged("quorate.service"), "/usr/lib/systemd/system/quorate.service", files.TypeFile, 0o644),
 				r.file(r.staged("quorate.bash"), "/usr/share/bash-completion/completions/quorate", files.TypeFile, 0o644),
 				r.file(r.staged("quorate.fish"), "/usr/share/fish/vendor_completions.d/quorate.fish", files.TypeFile, 0o644),
-				r.file("CHANGELOG.md", "/usr/share/doc/quorate/CHANGELOG.md", files.TypeFile, 0o644),
 				r.file("", "/usr/share/quorate", files.TypeDir, 0o755),
 			},
 		},
