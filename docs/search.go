@@ -9,15 +9,20 @@ import (
 // codesPage has a heading for each code that status and explain print.
 const codesPage = "reference/codes.md"
 
+// messageIndex has tables with error messages in their first column.
+const messageIndex = "runbook.md#find-by-message"
+
 // Search returns the sections whose headings have the query's words or, if none has, those whose
-// text has them. The best come first, and equals are in the manual's order. A code finds only itself.
+// text has them. The best come first, and equals are in the manual's order. A code finds only itself,
+// and a pasted error finds the index of messages.
 func (m *Manual) Search(query string) []Section {
-	for _, s := range m.pages[codesPage] {
-		if strings.EqualFold(strings.Trim(s.Heading, "`"), query) && s.level > 1 {
-			return []Section{s}
-		}
+	if s, ok := m.findCode(query); ok {
+		return []Section{s}
 	}
-	asked := wordsOf(query)
+	if s, ok := m.findMessage(query); ok {
+		return []Section{s}
+	}
+	asked := wordsOf(query).withoutFillers()
 	if len(asked) == 0 {
 		return nil
 	}
@@ -34,6 +39,45 @@ func (m *Manual) Search(query string) []Section {
 		return headings
 	}
 	return slices.Concat(found[phraseInText], found[inText])
+}
+
+// findCode also takes a code in the brackets that status prints, or in quotes.
+func (m *Manual) findCode(query string) (Section, bool) {
+	const marks = "`[]()'\""
+	for _, s := range m.pages[codesPage] {
+		if s.level > 1 && strings.EqualFold(strings.Trim(s.Heading, marks), strings.Trim(query, marks)) {
+			return s, true
+		}
+	}
+	return Section{}, false
+}
+
+var (
+	firstCell = regexp.MustCompile(`(?m)^\|[^|]+`)
+	codeSpan  = regexp.MustCompile("`([^`]+)`")
+)
+
+// findMessage returns the index of messages, if the query contains one that it lists.
+func (m *Manual) findMessage(query string) (Section, bool) {
+	index, _ := m.Resolve(messageIndex) // without one, there are no messages
+	cells := strings.Join(firstCell.FindAllString(index.Text, -1), "")
+	for _, message := range codeSpan.FindAllStringSubmatch(cells, -1) {
+		if strings.Contains(strings.ToLower(query), strings.ToLower(message[1])) {
+			return index, true
+		}
+	}
+	return Section{}, false
+}
+
+// HeadingWords returns the words of all headings, in lower case and sorted.
+func (m *Manual) HeadingWords() (all []string) {
+	for _, sections := range m.pages {
+		for _, s := range sections {
+			all = append(all, word.FindAllString(strings.ToLower(s.Heading), -1)...)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 func (m *Manual) pageIfTitle(s Section) Section {
@@ -56,7 +100,8 @@ const (
 )
 
 func matchOf(asked words, e Entry, s Section) match {
-	heading, page, text := wordsOf(s.Heading), wordsOf(strings.TrimSuffix(e.Page, ".md")+" "+e.Title), wordsOf(s.own)
+	heading, text := wordsOf(s.Heading).withoutFillers(), wordsOf(s.own).withoutFillers()
+	page := wordsOf(strings.TrimSuffix(e.Page, ".md") + " " + e.Title)
 	switch {
 	case heading.hasAll(asked) && (len(heading) == len(asked) || s.level == 1):
 		return isHeading
@@ -72,33 +117,4 @@ func matchOf(asked words, e Entry, s Section) match {
 		return inText
 	}
 	return noMatch
-}
-
-// words are in lower case, and without the s of a plural.
-type words []string
-
-var (
-	word       = regexp.MustCompile(`[\pL\pN]+`)
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)|<a id=.*`)
-)
-
-func wordsOf(markdown string) words {
-	all := word.FindAllString(strings.ToLower(linkTarget.ReplaceAllString(markdown, " ")), -1)
-	for i, w := range all {
-		if len(w) > 3 {
-			all[i] = strings.TrimSuffix(w, "s")
-		}
-	}
-	return all
-}
-
-func (ws words) String() string { return " " + strings.Join(ws, " ") + " " }
-
-// has also takes a word's beginning, unless that is short: "encrypt" finds "encryption", but "no" not "node".
-func (ws words) has(asked string) bool {
-	return slices.ContainsFunc(ws, func(w string) bool { return w == asked || len(asked) > 3 && strings.HasPrefix(w, asked) })
-}
-
-func (ws words) hasAll(asked words) bool {
-	return !slices.ContainsFunc(asked, func(w string) bool { return !ws.has(w) })
 }

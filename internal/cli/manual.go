@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/quorate/quorate/docs"
+	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -37,19 +40,43 @@ func lookUp(manual *docs.Manual, query string) (string, error) {
 	case err == nil:
 		return section.Text, nil
 	case errors.Is(err, docs.ErrNoSection):
-		return "", fmt.Errorf("page: %s has no section %q", page, anchor)
+		return "", fmt.Errorf("page: %s has no section %q; `quorate manual %[1]s` prints the whole page", page, anchor)
 	case hasAnchor, strings.HasSuffix(page, ".md"), strings.HasPrefix(page, "../"): // meant as an address
 		return "", fmt.Errorf("page: there is no page %q; `quorate manual` lists them", page)
 	}
 	switch found := manual.Search(query); len(found) {
 	case 0:
-		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them", query)
+		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them%s", query, suggestSpelling(manual, query))
 	case 1:
-		return found[0].Text, nil
+		return fmt.Sprintf("From %s (%s):\n\n%s", pageTitle(manual, found[0]), typedAs(docs.Address{Page: found[0].Page}), found[0].Text), nil
 	default:
-		return listMatches(found), nil
+		return listMatches(manual, found), nil
 	}
 }
+
+// suggestSpelling returns a hint if the query finds something once its typos are corrected, else "".
+func suggestSpelling(manual *docs.Manual, query string) string {
+	known := manual.HeadingWords()
+	words := strings.FieldsFunc(strings.ToLower(query), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	for i, typed := range words {
+		nearest := slices.MinFunc(known, func(a, b string) int { return human.Distance(typed, a) - human.Distance(typed, b) })
+		if human.Distance(typed, nearest) <= min(len(typed)/3, 2) {
+			words[i] = nearest
+		}
+	}
+	corrected := strings.Join(words, " ")
+	if len(manual.Search(corrected)) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean `quorate manual %s`?", corrected)
+}
+
+func pageTitle(manual *docs.Manual, s docs.Section) string {
+	return manual.Sections(s.Page)[0].Heading
+}
+
+// typedAs returns an address in the short form that the command takes.
+func typedAs(a docs.Address) string { return strings.Replace(a.String(), ".md", "", 1) }
 
 func listPages(contents []docs.Entry) string {
 	var b strings.Builder
@@ -65,13 +92,17 @@ func listPages(contents []docs.Entry) string {
 }
 
 // maxMatches keeps the best match on the screen.
-const maxMatches = 20
+const maxMatches = 12
 
-// listMatches gives the command that prints each section.
-func listMatches(found []docs.Section) string {
+// listMatches gives each section's name, and the command that prints it.
+func listMatches(manual *docs.Manual, found []docs.Section) string {
 	var b strings.Builder
 	for _, s := range found[:min(len(found), maxMatches)] {
-		fmt.Fprintf(&b, "quorate manual %s\n", strings.Replace(s.Address.String(), ".md", "", 1))
+		name := pageTitle(manual, s)
+		if s.Anchor != "" {
+			name += ": " + s.Heading
+		}
+		fmt.Fprintf(&b, "%s\n    quorate manual %s\n", name, typedAs(s.Address))
 	}
 	if len(found) > maxMatches {
 		fmt.Fprintf(&b, "These are the best %d of %d. Add a word to find fewer.\n", maxMatches, len(found))

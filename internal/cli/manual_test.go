@@ -26,13 +26,24 @@ func TestManual(t *testing.T) {
 		{"Encryption", "quorate manual backup/backups#encryption\n", "# "},
 		{"helm uninstall", "undelete", "# Runbook"},
 		{"lost quorum", "quorate manual backup/recover", "# Runbook"},
-		{"etcd", "These are the best 20 of ", "# "},
+		{"etcd", "These are the best 12 of ", "# "},
+		{"[voters_unhealthy]", "From Codes (reference/codes):\n\n### `voters_unhealthy`", "no_leader"},
+		{"Error: context deadline exceeded", "## Find by message", "## No quorum"},
+		{"rpc error: code = Unavailable desc = etcdserver: request timed out", "## Find by message", "## No quorum"},
+		{"apply request took too long", "etcd is slow", "## No quorum"},
+		{"x509: certificate has expired or is not yet valid", "enew", "## No quorum"},
+		{"back up kubernetes", "Back up a kubeadm cluster\n    quorate manual backup/on-kubeadm\n", "# "},
+		{"replace member", "Replace a dead machine\n    quorate manual deploy/dead-machine\n", "# "},
+		{"how do I restore k8s?", "quorate manual backup/on-kubeadm#restore\n", "# "},
+		{"disaster recovery", "backup/recover", "# Runbook"},
+		{"rotate certificates", "configure/tls#renew-a-certificate", "# Runbook"},
 	} {
 		if out, errOut, err := manual(c.words); err != nil || !strings.Contains(out, c.want) || strings.Contains(out, c.not) {
 			t.Errorf("%q: want %q and not %q in\n%s%s", c.words, c.want, c.not, out, errOut)
 		}
 	}
-	for words, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`, "lost zebra": "no page"} {
+	for words, want := range map[string]string{"runbok": "`quorate manual` lists them", "../README": "no page", "runbook#none": `no section "none"`, "lost zebra": "no page",
+		"qourum": "did you mean `quorate manual quorum`?", "no_leadr": "did you mean `quorate manual no leader`?"} {
 		if _, errOut, err := manual(words); exitCode(err) != 2 || !strings.Contains(errOut, want) {
 			t.Errorf("%q: %s", words, errOut)
 		}
