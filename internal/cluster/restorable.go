@@ -17,6 +17,14 @@ type Restorable struct {
 	CheckedAt time.Time `json:"checked_at"`
 }
 
+// HasNoWriteIn reports that the range after a gap begins at the revision at which the gap began.
+// That happens when the members of an idle cluster are replaced.
+func (r *Restorable) HasNoWriteIn(g LogGap) bool {
+	return g.Revision > 0 && slices.ContainsFunc(r.Ranges, func(next Range) bool {
+		return next.Epoch == g.Epoch && next.From.After(g.From) && next.FirstRevision == g.Revision
+	})
+}
+
 // Range is a part of one history in which every time and every revision can be restored. Its bounds are included.
 type Range struct {
 	Epoch   Epoch     `json:"epoch"`

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -17,6 +18,9 @@ func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
 	s.Gaps = cluster.NewestGaps(leader.Gaps)
 	for _, r := range reports {
 		s.Gaps = cluster.NewestGaps(s.Gaps, r.Gaps)
+	}
+	if s.Restorable != nil {
+		s.Gaps = slices.DeleteFunc(s.Gaps, s.Restorable.HasNoWriteIn)
 	}
 	for i, g := range s.Gaps {
 		s.Gaps[i].Detail = g.String()

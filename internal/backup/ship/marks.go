@@ -145,6 +145,11 @@ func (m *marks) unshipped(now time.Time) time.Duration {
 	return 0
 }
 
+// seenWaiting is a lower bound where unshipped is an upper one: it counts from the poll that first saw the entry.
+func (m *marks) seenWaiting(now time.Time) time.Duration {
+	return now.Sub(m.seen(m.safeIndex()+1, now))
+}
+
 // seen is when an index was first seen applied.
 func (m *marks) seen(index uint64, now time.Time) time.Time {
 	m.mu.Lock()

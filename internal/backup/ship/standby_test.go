@@ -55,3 +55,27 @@ func TestStandByTakesOverInTime(t *testing.T) {
 		})
 	}
 }
+
+// A member that was down cannot tell when the newest writes were made. It reports a stop only once it has seen them wait.
+func TestReturningMemberReportsOnlyARealStop(t *testing.T) {
+	for _, upload := range []time.Duration{time.Second, 25 * time.Second} {
+		inWorld(t, 3, func(w *world) {
+			w.put(1, 10)
+			w.full()
+			w.pass(5 * time.Second)
+			back := w.nodes[2]
+			back.down = true
+			w.pass(time.Minute)
+			w.store.slow = upload
+			w.put(1, 10)
+			back.down = false
+			for waited := pollEvery; waited <= 10*time.Second; waited += pollEvery {
+				w.pass(pollEvery)
+				says, isStopped := back.Report().Stopped, upload > stoppedAfter && waited >= stoppedAfter
+				if says != "" && !isStopped || says == "" && isStopped && waited > stoppedAfter+time.Second {
+					w.t.Fatalf("uploads of %s: after %s it says %q", upload, waited, says)
+				}
+			}
+		})
+	}
+}

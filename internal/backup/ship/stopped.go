@@ -28,6 +28,8 @@ func (s *Shipper) whyStopped() string {
 		return "the log needs a new full snapshot to continue from"
 	case s.etcd.MemberID == 0:
 		return "" // this member is down and cannot tell what the others ship
+	case s.marks.seenWaiting(s.at)-s.parts.Delay < stoppedAfter:
+		return "" // it has been down, so the writes may be much younger than overdue says
 	}
 	return fmt.Sprintf("committed writes have not reached the store for over %s", stoppedAfter+s.parts.Delay)
 }
