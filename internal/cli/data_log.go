@@ -215,7 +215,7 @@ func (p *logPrinter) print(c loggedChange, deleted int) error {
 	}
 	var notes []string
 	if c.Rewind {
-		notes = append(notes, "put back by quorate rewind")
+		notes = append(notes, "put back by quorate rewind or undelete")
 	}
 	if c.User != "" {
 		notes = append(notes, "user "+human.Escaped(c.User))

@@ -57,5 +57,5 @@ func tlsRemedy(err error) string {
 	case tlsfiles.Failure(err) == tlsfiles.Plain:
 		return "The agent does not use TLS: leave out --tls-dir and the certificate flags."
 	}
-	return "The agent uses TLS. Pass --tls-dir with the agent's own directory or one from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config."
+	return "The agent uses TLS. Pass --tls-dir with the agent's own directory or one from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config. On a node, sudo is usually enough."
 }

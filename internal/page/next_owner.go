@@ -30,7 +30,7 @@ func ownersNext(s control.Status, f control.Finding) []Action {
 	mayHaveQuorum := 2*s.Unchecked > s.Voters || slices.ContainsFunc(s.Nodes, control.Node.Unresponsive) // earlier releases check none
 	switch {
 	case s.OnlyCompares(f):
-		return []Action{watch("Wait: this usually takes half a minute. If it lasts, run `quorate doctor` on that machine. Follow it:")}
+		return []Action{watch("Wait: this usually takes half a minute. Follow it:"), doctor("If it lasts, check that machine's access to the store:")}
 	case isStopped && s.Unchecked > 0 && !s.Proven:
 		return []Action{restart, check}
 	case isStopped:

@@ -59,7 +59,7 @@ func TestRewindPrefix(t *testing.T) {
 	}
 	r.eventually(time.Minute, "data log marks the rewind, and no other write", func() error {
 		log, errOut, _ := r.quorate(append([]string{"data", "log", "a/new"}, r.storeFlags(nil)...)...)
-		if !regexp.MustCompile(`put .* a/new\n.* delete .* a/new  \(put back by quorate rewind\)`).MatchString(log) {
+		if !regexp.MustCompile(`put .* a/new\n.* delete .* a/new  \(put back by quorate rewind or undelete\)`).MatchString(log) {
 			return errors.New(log + errOut)
 		}
 		return nil
