@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 )
 
-// What a restore takes on the Xeon of docs/reference/benchmarks.md, besides reading the log.
+// What a restore takes on two 2 GHz Xeon cores without SHA instructions, besides reading the log.
 const (
 	unpackSpeed = 120 << 20 // bytes of a database a second
 	openSpeed   = 300 << 20 // likewise, to begin a replay on it

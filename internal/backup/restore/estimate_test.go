@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// The real times are those of docs/reference/benchmarks.md.
+// The real times were measured on the machine of estimate.go's constants.
 func TestEstimate(t *testing.T) {
 	database := replay.Plan{Base: cluster.Backup{Size: 344e6}}
 	halfHour := replay.Plan{Base: cluster.Backup{Size: 27 << 20}, Last: cluster.LogEnd{Index: 36_000}, Segments: 3600, Bytes: 24e6}
