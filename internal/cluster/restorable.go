@@ -17,12 +17,16 @@ type Restorable struct {
 	CheckedAt time.Time `json:"checked_at"`
 }
 
-// HasNoWriteIn reports that the range after a gap begins at the revision at which the gap began.
+// HasNoWriteIn reports that the newest range of the gap's history has the revision before the gap, and goes on after it.
 // That happens when the members of an idle cluster are replaced.
 func (r *Restorable) HasNoWriteIn(g LogGap) bool {
-	return g.Revision > 0 && slices.ContainsFunc(r.Ranges, func(next Range) bool {
-		return next.Epoch == g.Epoch && next.From.After(g.From) && next.FirstRevision == g.Revision
-	})
+	history := LogEnd{Chain: g.Chain}.History()
+	for _, newest := range slices.Backward(r.Ranges) {
+		if newest.Epoch == g.Epoch && newest.History == history {
+			return 0 < newest.FirstRevision && newest.FirstRevision <= g.Revision && newest.To.After(g.From)
+		}
+	}
+	return false
 }
 
 // Range is a part of one history in which every time and every revision can be restored. Its bounds are included.
