@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -117,6 +118,19 @@ func (r *rig) ships(limit time.Duration, hosts ...*host) {
 			}
 		}
 		return errors.New("by nobody")
+	})
+}
+
+// beginChain writes until the first epoch has a segment. Before that, a new shipper may
+// start the chain from a newer snapshot, and the earlier writes are then in no segment.
+func (r *rig) beginChain(c *clientv3.Client) {
+	r.t.Helper()
+	r.eventually(40*time.Second, "the first segment is stored", func() error {
+		r.put(c, "first", "1")
+		if r.shipped(1).chains == 0 {
+			return errors.New("the store has none")
+		}
+		return nil
 	})
 }
 

@@ -205,6 +205,7 @@ func TestShippingSurvives(t *testing.T) {
 	startAll(a, b, c)
 	r.voters(40*time.Second, "a", "b", "c")
 	r.ships(40*time.Second, hosts...)
+	r.beginChain(r.client("a"))
 	j := r.traffic(loadWriters/4, "a", "b", "c")
 	seed := tier.Pick(1, uint64(time.Now().UnixNano()))
 	t.Logf("seed %d", seed)
