@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -66,7 +67,7 @@ func (w *Watcher) look(ctx context.Context, s *node.Snapshot) {
 // several objects it is the one that a full snapshot must reach farthest to make up for.
 func (w *Watcher) missing(ctx context.Context, witness, newest plan.Witness) (plan.Witness, error) {
 	gone, err := w.hasGone(ctx, witness.Key)
-	if err != nil {
+	if err != nil && !w.isOnlyUnreadable(ctx, witness, newest) {
 		return plan.Witness{}, err
 	}
 	segment, err := w.missingSegment(ctx, witness, newest)
@@ -74,6 +75,20 @@ func (w *Watcher) missing(ctx context.Context, witness, newest plan.Witness) (pl
 		return witness, err
 	}
 	return segment, err
+}
+
+// isOnlyUnreadable reports that a witness which cannot be read is still listed, and that a newer
+// one can be read. The store then works and has lost nothing: the object is archived, for example.
+func (w *Watcher) isOnlyUnreadable(ctx context.Context, witness, newest plan.Witness) bool {
+	if witness.Key == newest.Key {
+		return false
+	}
+	listed, err := w.Store.List(ctx, witness.Key)
+	if err != nil || !slices.ContainsFunc(listed, func(o store.Object) bool { return o.Key == witness.Key }) {
+		return false
+	}
+	_, err = w.hasGone(ctx, newest.Key)
+	return err == nil
 }
 
 // missingSegment returns a segment after witness up to newest that the store lacks, if there is one.
