@@ -57,8 +57,9 @@ func checkFixtures(t *testing.T, root string) {
 		"94e4d89/adopted-later": {"ledger": readsLedgerIn("store", "*1/checkpoint.json"), "recover": fixture.inheritsAdoptedFlags, "data-dir": fixture.remembersAdoption},
 		"94e4d89/restored":      {"ledger": readsLedgerIn("store", "*2/charter.json", "*2/checkpoint.json"), "data-dir": fixture.continuesBesideOwner},
 
-		"next/recovered": {"ledger": readsLedgerIn("store", "*2/charter.json"), "rules": fixture.prunesByRecordedRules, "log-end": fixture.readsUpdatedLogEnd},
-		"next/in-place":  {"data-dir": fixture.remembersLostData, "restored-dir": fixture.continuesAfterRestore},
+		"5d07c52/recovered": {"ledger": readsLedgerIn("store", "*2/charter.json"), "rules": fixture.prunesByRecordedRules, "log-end": fixture.readsUpdatedLogEnd},
+		"5d07c52/in-place":  {"data-dir": fixture.remembersLostData, "restored-dir": fixture.continuesAfterRestore},
+		"5d07c52/replaced":  {"ledger": readsLedgerIn("store", "*1/checkpoint.json")},
 	} {
 		if root == fixtures && isUnreleased(name) {
 			continue

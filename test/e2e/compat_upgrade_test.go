@@ -33,6 +33,7 @@ var laterRoutes = map[string][]string{
 	"beaeed2": slices.Concat(routesOf030, routesOf040),
 	"3756414": routesOf040,
 	"94e4d89": nil,
+	"5d07c52": nil,
 }
 
 var routesOf040 = []string{"POST /v1/backup/release", "POST /v1/undelete", "POST /v1/undelete/preview"}

@@ -144,3 +144,26 @@ func (f *fixture) writeRecovered(to string) {
 	})
 	h.term()
 }
+
+// writeReplaced backs up two members. The first then starts alone and empty, as after `kubeadm init`,
+// so the member list keeps the earlier one.
+func (f *fixture) writeReplaced(string) {
+	a, b := f.machine("a", 11), f.machine("b", 12)
+	stopA := f.serveAsOwner(a, a.ownersDir())
+	c := f.client("a")
+	f.put(c, "lost", "with the directories")
+	_, err := c.MemberAdd(f.t.Context(), []string{b.url(2380)})
+	must(f.t, err)
+	stopB := f.serveAsOwner(b, b.ownersDir(), "--name=b", "--initial-cluster-state=existing", "--initial-cluster=a="+a.url(2380)+",b="+b.url(2380))
+	f.put(c, "joined", "b")
+	f.startBesideOwner(a)
+	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", b.url(2379))
+	f.writeStateOf(a, "1/0")
+	stopA()
+	stopB()
+	must(f.t, os.RemoveAll(a.ownersDir()))
+	stopA = f.serveAsOwner(a, a.ownersDir())
+	f.awaitFile("store/test/ledger/0000000001/checkpoint.json", `"replaced"`)
+	a.term()
+	stopA()
+}

@@ -38,7 +38,7 @@ func TestWriteFixtures(t *testing.T) {
 		"3756414/mounted": (*fixture).writeVolumes, "3756414/named": (*fixture).writeNamed,
 		"94e4d89/packed": (*fixture).writePacked, "94e4d89/store-volume": (*fixture).writeStoreVolume,
 		"94e4d89/emptied": (*fixture).writeEmptied, "94e4d89/adopted-later": (*fixture).writeAdoptedLater, "94e4d89/restored": (*fixture).writeBackupOnly,
-		"next/recovered": (*fixture).writeRecovered, "next/in-place": (*fixture).writeInPlace,
+		"5d07c52/recovered": (*fixture).writeRecovered, "5d07c52/in-place": (*fixture).writeInPlace, "5d07c52/replaced": (*fixture).writeReplaced,
 	} {
 		if _, err := os.Stat(filepath.Join(root, name)); err == nil || root == fixtures && isUnreleased(name) {
 			continue

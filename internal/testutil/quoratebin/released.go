@@ -19,6 +19,7 @@ var commits = []string{
 	"beaeed2c1b594fc01c61ffefa1b30818d25027cb",
 	"3756414a338e639cee1408e14c62b28aa6325764",
 	"94e4d8909798bcd6ddffaf58784cfd7d83bc77b0",
+	"5d07c522ba31dd25dd2c909128143543a63059f8",
 }
 
 // Releases returns the names of the releases, oldest first. A name is a short commit hash.
