@@ -222,7 +222,8 @@ func TestEveryCommandDeclaresItsNeeds(t *testing.T) {
 			t.Errorf("%s: a command embeds nodeFile if, and only if, it needs an agent, a store, etcd, DNS or the CAs", n.Path())
 		}
 		for flag, need := range map[string]need{"agent": needAgent, "store": needStore, "endpoints": needEtcd, "dns": needDNS} {
-			has := hasFlag(n, flag)
+			onlyPrinted := flag == "endpoints" && n.Path() == "tls issue"
+			has := hasFlag(n, flag) && !onlyPrinted
 			if operates && has != needs.has(need) {
 				t.Errorf("%s has --%s: %t, but declares that need: %t", n.Path(), flag, has, needs.has(need))
 			}

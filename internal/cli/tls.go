@@ -5,7 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/config/human"
@@ -13,10 +17,10 @@ import (
 	"github.com/quorate/quorate/internal/sys/pki"
 )
 
-// tlsCmd manages the CAs of `quorate run --tls-dir`.
+// tlsCmd manages the CAs of `quorate run --keys`.
 type tlsCmd struct {
-	Init  tlsInit  `cmd:"" help:"Create a cluster's certificate authorities (CAs), for quorate run --tls-dir."`
-	Issue tlsIssue `cmd:"" help:"Issue a certificate for an application, a monitor or an operator."`
+	Init  tlsInit  `cmd:"" help:"Create only the certificate authorities (CAs), for --tls-dir. quorate keygen creates them with the backup keys."`
+	Issue tlsIssue `cmd:"" help:"Issue a certificate for an application, a monitor or an operator, and print an etcdctl command that uses it."`
 }
 
 type tlsInit struct {
@@ -44,18 +48,19 @@ type tlsIssue struct {
 	nodeFile
 	report
 	Name   string        `arg:"" help:"Who holds the certificate. The journal records it, and etcd takes it as the user name if authentication is enabled."`
-	TLSDir string        `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"Directory made by quorate tls init."`
+	TLSDir string        `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"In place of --keys: a directory made by quorate tls init."`
 	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reaches etcd only; viewer also reads status and metrics; operator also changes the cluster."`
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
 	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and a new password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
 
-	NoCommonName bool `help:"With --role client: leave out the common name, for a client that logs in with a password. With authentication enabled, etcd's HTTP/JSON API refuses any other certificate."`
+	Endpoints    []string `placeholder:"HOST:PORT,…" help:"Client endpoints for the printed etcdctl command. Default: those of the node's settings or of the dev cluster, if it trusts the certificate."`
+	NoCommonName bool     `help:"With --role client: leave out the common name, for a client that logs in with a password. With authentication enabled, etcd's HTTP/JSON API refuses any other certificate."`
 }
 
 func (*tlsIssue) needs() need { return needCA }
 
-func (c *tlsIssue) Run(to streams) error {
+func (c *tlsIssue) Run(ctx context.Context, k *kong.Context, to streams) error {
 	var problems []error
 	if err := human.CheckText(c.Name); err != nil {
 		problems = append(problems, input.Field("name", err))
@@ -66,13 +71,16 @@ func (c *tlsIssue) Run(to streams) error {
 		problems = append(problems, fmt.Errorf("valid: %s: want 1m or more", c.Valid))
 	}
 	if c.TLSDir == "" {
-		problems = append(problems, errors.New("tls-dir: not given: want a directory made by `quorate tls init`"))
+		problems = append(problems, errors.New("keys: not given: want the cluster's directory from `quorate keygen`, or --tls-dir with one from `quorate tls init`"))
 	}
 	if c.Out == "" {
 		problems = append(problems, errors.New("out: empty: want a directory"))
 	}
 	if c.NoCommonName && pki.Role(c.Role) != pki.Client {
 		problems = append(problems, errors.New("no-common-name: needs --role client: the agent identifies viewers and operators by their common names"))
+	}
+	if len(c.Endpoints) > 0 {
+		problems = append(problems, c.endpointProblems()...)
 	}
 	if err := errors.Join(problems...); err != nil {
 		return input.Bad(err)
@@ -94,7 +102,34 @@ func (c *tlsIssue) Run(to streams) error {
 		fmt.Fprintf(c.text(to), "wrote %s for a browser; its new password is in %s\n", packed, password)
 		result["pkcs12_file"], result["pkcs12_password_file"] = packed, password
 	}
+	if len(c.Endpoints) == 0 {
+		c.Endpoints = endpointsFor(ctx, files, flagsOf(k))
+	}
+	lead := "Try it with:"
+	if len(c.Endpoints) == 0 {
+		lead, c.Endpoints = "Try it with a member's address in place of HOST; --endpoints fills that in:", []string{"HOST:2379"}
+	}
+	fmt.Fprintf(c.text(to), "%s\n  %s\n", lead, c.etcdctlCommand())
 	return c.result(to, result)
+}
+
+func (c *tlsIssue) endpointProblems() []error {
+	if strings.Contains(strings.Join(c.Endpoints, ","), "http://") {
+		return []error{errors.New("endpoints: want HOST:PORT or https://: a certificate needs TLS")}
+	}
+	return reach{Endpoints: c.Endpoints}.problems()
+}
+
+// etcdctlCommand works in any directory, and while any one of the endpoints serves.
+func (c *tlsIssue) etcdctlCommand() string {
+	out, _ := filepath.Abs(c.Out) // the files have just been written there
+	files := pki.Issued(out)
+	command := paste{sudo: underSudo()}.prefix() + "quorate etcdctl" + flagText("endpoints", strings.Join(c.Endpoints, ",")) +
+		flagText("cacert", files.CA) + flagText("cert", files.Cert) + flagText("key", files.Key)
+	if c.NoCommonName {
+		command += flagText("user", c.Name)
+	}
+	return command + " member list"
 }
 
 func (c *tlsIssue) issue() error {
