@@ -164,9 +164,6 @@ func (w *Wiring) sayFound() {
 		facts = append(facts, "cert_file", c.CertFile, "key_file", c.KeyFile, "trusted_ca_file", c.TrustedCAFile)
 	}
 	w.Parts.Log.Info("found etcd; the agent only backs it up", append(facts, "agent_url", w.agentAt(c.Host, c.AgentPort))...)
-	if open := c.Exposure(); open != "" {
-		w.Parts.Log.Warn(open)
-	}
 	if found.Server.ClientCertAuth = false; found.Server.Refused(c.Host) != nil {
 		w.Parts.Log.Warn("other agents and commands will reject this agent's certificate", "error", found.Server.Refused(c.Host))
 	}

@@ -63,7 +63,7 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 	}
 	w.lookAtQuota(&f, own)
 	w.beforeStart(ctx, own).addTo(ctx, &f)
-	f.Certs, f.Refused, f.Open = doctor.LookAtCerts(cfg), cfg.Refused(), cfg.Exposure()
+	f.Certs, f.Refused = doctor.LookAtCerts(cfg), cfg.Refused()
 	return f
 }
 

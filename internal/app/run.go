@@ -75,9 +75,6 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	if !w.resumes {
 		w.Warn(w.Config.Warnings())
 	}
-	if open := w.Config.Exposure(); open != "" {
-		w.Parts.Log.Warn(open)
-	}
 	ln, err := w.listen()
 	if err != nil {
 		return err

@@ -73,7 +73,7 @@ var etcdPackages = words(`etcdserver/api etcdserver/membership etcdserver/snap p
 // textSettings are the agent's settings whose text is kept. The names of secret files are no secret.
 var textSettings = words(`
 	adopt-ignore backup-copy backup-identity-file backup-key-dir backup-kms backup-sign-key-file backup-verify-key-file cert-file
-	cloudwatch cluster data-dir dns etcd etcd-data-dir etcd-password-file firewall host join key-file leader-zones
+	cloudwatch cluster data-dir dns etcd etcd-data-dir etcd-password-file firewall host join key-file keys leader-zones
 	listen-host log-format log-level name operators peer-cert-file peer-key-file peer-trusted-ca-file peers queue size
 	store tls-dir tls-names trusted-ca-file zone`)
 

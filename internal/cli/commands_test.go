@@ -70,7 +70,7 @@ func commands(t *testing.T) (all []*kong.Node) {
 }
 
 func TestEveryCommandHasConfigAndJSON(t *testing.T) {
-	noCluster := []string{"aws", "dev", "ssh status", "ssh destroy", "discovery", "backup keygen", "tls init", "etcd", "etcdctl", "elastic-etcd", "completion", "help", "manual", "version"}
+	noCluster := []string{"aws", "dev", "ssh status", "ssh destroy", "discovery", "keygen", "backup keygen", "tls init", "etcd", "etcdctl", "elastic-etcd", "completion", "help", "manual", "version"}
 	noReport := []string{"run", "proxy", "aws deploy", "aws delete", "ssh destroy", "cloud-init", "dev up", "dev kill", "dev lose", "dev wipe", "dev add", "dev down", "etcd", "etcdctl", "elastic-etcd", "completion", "help", "manual"}
 	for _, n := range commands(t) {
 		has := func(name, value string) bool {
@@ -319,6 +319,14 @@ func TestNeedsLinux(t *testing.T) {
 		must(t, err)
 		if err := needsLinux(k, "darwin"); (err != nil) != needs || needsLinux(k, "linux") != nil {
 			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestEveryCommandThatNeedsKeysTakesThem(t *testing.T) {
+	for _, n := range commands(t) {
+		if (hasFlag(n, "tls-dir") || hasFlag(n, "backup-key-dir")) && !hasFlag(n, "keys") {
+			t.Errorf("%s has no --keys", n.Path())
 		}
 	}
 }

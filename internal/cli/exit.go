@@ -51,11 +51,11 @@ func hint(err error) string {
 func tlsRemedy(err error) string {
 	switch {
 	case errors.Is(err, control.ErrDenied):
-		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or on a node pass the agent's own --tls-dir."
+		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or pass the cluster's --keys."
 	case !strings.Contains(err.Error(), "agent http") || tlsfiles.Failure(err) == "":
 		return ""
 	case tlsfiles.Failure(err) == tlsfiles.Plain:
-		return "The agent does not use TLS: leave out --tls-dir and the certificate flags."
+		return "The agent does not use TLS: leave out --keys, --tls-dir and the certificate flags. --backup-key-dir gives only the backup keys."
 	}
-	return "The agent uses TLS. Pass --tls-dir with the agent's own directory or one from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config. On a node, sudo is usually enough."
+	return "The agent uses TLS. Pass the cluster's --keys; or --tls-dir with a directory from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config. On a node, sudo is usually enough."
 }

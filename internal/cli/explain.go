@@ -54,7 +54,7 @@ func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 		return input.Bad(errors.Join(append(problems, app.ProblemsOf(ctx, c.Config)...)...))
 	}
 	if c.TLSDir != "" && c.Output != "text" && c.Output != "json" {
-		return input.Bad(errors.New("tls-dir: only a running agent renews these certificates; to run etcd yourself, give certificate files"))
+		return input.Bad(errors.New("keys, tls-dir: only a running agent renews their certificates; to run etcd yourself, give certificate files"))
 	}
 	if c.BackupOnly && (c.printFlags != (printFlags{}) || c.Output != "text" && c.Output != "json") {
 		return input.Bad(errors.New("backup-only: does not start etcd or change its members; use -o text or -o json alone"))

@@ -17,7 +17,7 @@ import (
 
 // describesNoNode reports that explain has no settings to decide with, so it can only mean a running agent.
 func (c *explainCmd) describesNoNode(given givenFlags) bool {
-	asking := []string{"output", "look", "config", "agent-port", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
+	asking := []string{"output", "look", "config", "agent-port", "keys", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
 	for name := range given {
 		if given.typed(name) && !slices.Contains(asking, name) {
 			return false

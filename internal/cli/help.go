@@ -77,18 +77,18 @@ func printOverview(out io.Writer, root *kong.Node) error {
 
 // usualSettings are the agent's settings that most people need, each with a shorter help.
 var usualSettings = map[string]string{
-	"config":         "YAML file of settings, with flag names as keys.",
-	"name":           "This node's name, as in --peers.",
-	"host":           "This node's address. Default: from --peers.",
-	"data-dir":       "Directory for this node's data.",
-	"cluster":        "The cluster's name.",
-	"peers":          "The nodes: a=10.0.0.1,b=10.0.0.2, a YAML file, or a provider such as aws-asg://GROUP.",
-	"store":          "Where backups go: s3://bucket/prefix, gs://bucket, azblob://container or a shared directory. Default: no backups.",
-	"size":           "Number of voters.",
-	"etcd":           "The etcd to run: built-in, or a binary's path.",
-	"backup-only":    "Only back up an etcd that something else runs.",
-	"backup-key-dir": "Directory from quorate backup keygen. Its keys encrypt and sign backups.",
-	"tls-dir":        "Directory from quorate tls init. All ports then use mutual TLS. Default: no TLS.",
+	"config":      "YAML file of settings, with flag names as keys.",
+	"name":        "This node's name, as in --peers.",
+	"host":        "This node's address. Default: from --peers.",
+	"data-dir":    "Directory for this node's data.",
+	"cluster":     "The cluster's name.",
+	"peers":       "The nodes: a=10.0.0.1,b=10.0.0.2, a YAML file, or a provider such as aws-asg://GROUP.",
+	"store":       "Where backups go: s3://bucket/prefix, gs://bucket, azblob://container, a shared directory, or none.",
+	"size":        "Number of voters.",
+	"etcd":        "The etcd to run: built-in, or a binary's path.",
+	"backup-only": "Only back up an etcd that something else runs.",
+	"keys":        "Directory from quorate keygen, for mutual TLS and encrypted backups.",
+	"insecure":    "Allow a new cluster without --keys.",
 }
 
 // usualStackFlags are the parameters of an AWS stack that most people need.

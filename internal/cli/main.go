@@ -33,10 +33,11 @@ import (
 type cli struct {
 	HelpAll helpAllFlag `help:"Show the help with every command or flag."`
 
-	Dev   devCmd   `cmd:"" group:"Run" brief:"Run a cluster on this machine, to try it and break it" help:"Run a cluster on this machine, to try quorate and break it."`
-	Run   runCmd   `cmd:"" group:"Run" brief:"Run the agent and its etcd on this node" help:"Run the agent, which starts and supervises this node's etcd."`
-	TLS   tlsCmd   `cmd:"" name:"tls" group:"Run" brief:"Create certificate authorities, and issue certificates" help:"Create the cluster's certificate authorities, and issue certificates."`
-	Proxy proxyCmd `cmd:"" group:"Run" set:"config_default=none" brief:"Serve the whole cluster on one local address" help:"Serve the whole cluster on one local address, for clients that take only one."`
+	Dev    devCmd    `cmd:"" group:"Run" brief:"Run a cluster on this machine, to try it and break it" help:"Run a cluster on this machine, to try quorate and break it."`
+	Run    runCmd    `cmd:"" group:"Run" brief:"Run the agent and its etcd on this node" help:"Run the agent, which starts and supervises this node's etcd."`
+	Keygen keygenCmd `cmd:"" group:"Run" brief:"Create the keys that protect a cluster and its backups" help:"Create a directory of keys for --keys: the cluster's certificate authorities, and the keys that encrypt and sign its backups."`
+	TLS    tlsCmd    `cmd:"" name:"tls" group:"Run" brief:"Issue certificates for applications and people" help:"Create the cluster's certificate authorities, and issue certificates."`
+	Proxy  proxyCmd  `cmd:"" group:"Run" set:"config_default=none" help:"Serve the whole cluster on one local address, for clients that take only one."`
 
 	Status  statusCmd  `cmd:"" group:"Inspect" brief:"Show the cluster's health" help:"Show the cluster's health. Exit code: 0 healthy, 1 degraded, 2 no quorum or no answer, 3 TLS keeps this command out."`
 	Top     topCmd     `cmd:"" group:"Inspect" brief:"Show which clients and keys load etcd" help:"Show the clients and key prefixes that load etcd most, open watches and leases, and the slowest requests. It refreshes on a terminal, and prints once to a pipe."`
@@ -176,6 +177,12 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		k, err := parse(ctx, build, args)
 		if err != nil || ended {
 			return k, err
+		}
+		if expanded, changed := expandKeys(k, args); changed {
+			args = expanded
+			if k, err = parse(ctx, build, args); err != nil {
+				return k, err
+			}
 		}
 		if flags := doctorFlags(ctx, k, errOut); len(flags) > 0 {
 			args = slices.Insert(slices.Clone(args), 1, flags...)

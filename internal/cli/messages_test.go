@@ -31,7 +31,7 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 		code int
 		text string
 	}{
-		"status --agent " + secure.Listener.Addr().String():        {3, "The agent uses TLS. Pass --tls-dir"},
+		"status --agent " + secure.Listener.Addr().String():        {3, "The agent uses TLS. Pass the cluster's --keys"},
 		"status --agent " + secure.URL:                             {3, "--trusted-ca-file"},
 		"status --agent https://" + relay.Listener.Addr().String(): {3, "does not use TLS"},
 		"status --agent 127.0.0.1:1":                               {2, "no agent answers"},

@@ -66,6 +66,7 @@ func flagsOf(k *kong.Context) givenFlags {
 // has a `key` tag, or the name and variable of a key.
 type nodeFile struct {
 	ConfigFile string `name:"config" env:"QUORATE_CONFIG" placeholder:"FILE" help:"A node's configuration file, from which this command takes the cluster's addresses, store and keys. Default: ${config_default=the installed service's, such as /etc/quorate/config.yaml, if the command would otherwise find no cluster}."`
+	KeysDir    string `name:"keys" key:"-" env:"QUORATE_KEYS" placeholder:"DIR" help:"Directory from quorate keygen, for TLS and the backup keys. On a node, the default is the agent's."`
 	// inherited are the flags that were set from the file.
 	inherited map[string]bool
 	// windowInFile says that an inherited backup-window is not just the default.

@@ -21,7 +21,7 @@ import (
 var reachingFlags = []string{"config", "agent", "peers", "agent-port", "timeout", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "server-name"}
 
 // credentialFlags are those of them that give a certificate.
-var credentialFlags = []string{"config", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
+var credentialFlags = []string{"config", "keys", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
 
 // clusterFlags returns those of the reachingFlags that were typed, quoted for a shell, to append to a printed command.
 func clusterFlags(k *kong.Context) (text string) {
@@ -70,7 +70,9 @@ func pasteFor(k *kong.Context, f nodeFile, s control.Status) paste {
 	}
 	if !findsStore && s.StoreURL != "" {
 		p.store = flagText("store", s.StoreURL) + flagText("cluster", s.Cluster)
-		if s.IdentityFile != "" {
+		if f.KeysDir != "" {
+			p.store += flagText("keys", f.KeysDir)
+		} else if s.IdentityFile != "" {
 			p.store += flagText("backup-identity-file", cmp.Or(os.Getenv("QUORATE_BACKUP_IDENTITY_FILE"), s.IdentityFile))
 		}
 		if s.KMS != "" {

@@ -50,7 +50,7 @@ func commandReference(all []*kong.Node, settings []*kong.Flag) string {
 		fmt.Fprintf(&b, "- `--%s`\n", strings.Join(s.names, "`, `--"))
 	}
 	shared := sharedFlags(all)
-	common := slices.Concat(commandFlags(all, "leave", "config", "output", "yes"), commandFlags(all, "rewind", "quoted"), commandFlags(all, "dev down", "dir"))
+	common := slices.Concat(commandFlags(all, "leave", "config", "keys", "output", "yes"), commandFlags(all, "rewind", "quoted"), commandFlags(all, "dev down", "dir"))
 	b.WriteString("\n## Common flags\n\nEach command names those that it takes.\n" + flagList(nil, common))
 	run := commandNamed(all, "run")
 	b.WriteString("\n## Agent flags\n\nThese are all the [agent's settings](configuration.md#settings), and:\n" + flagList(run.Positional, commandFlags(all, "run", "config")))
@@ -130,7 +130,7 @@ type flagSet struct {
 
 func sharedFlags(all []*kong.Node) []flagSet {
 	of := func(path string, but ...string) []*kong.Flag {
-		return flagsNotIn(commandNamed(all, path).Flags, commandFlags(all, path, append(but, "config", "output", "yes")...))
+		return flagsNotIn(commandNamed(all, path).Flags, commandFlags(all, path, append(but, "config", "keys", "output", "yes")...))
 	}
 	return []flagSet{
 		{"Connection", of("ready")},

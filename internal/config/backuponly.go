@@ -88,6 +88,9 @@ func (c Config) WithFound(f Found) Config {
 	default:
 		c.ListenHost = either(c.ListenHost, c.Host)
 	}
+	if c.fromKeys(tlsDirKey) && (cluster.IsTLS(f.PeerURL) || !f.Client.Empty()) {
+		c.TLSDir = "" // an adopted etcd keeps its owner's certificates
+	}
 	if c.PeerFiles().Empty() && cluster.IsTLS(f.PeerURL) {
 		c.PeerTLS = PeerTLS{f.Peer.Cert, f.Peer.Key, f.Peer.CA, f.Peer.ClientCertAuth}
 	}

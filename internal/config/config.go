@@ -41,6 +41,7 @@ type Config struct {
 	Machine    `group:"This node"`
 	Membership `group:"The cluster"`
 	Naming     `group:"The cluster"`
+	Safety     `group:"The cluster"`
 	Process    `group:"etcd"`
 	Backups    `group:"Backups"`
 	Sealing    `group:"Backups"`
@@ -98,7 +99,7 @@ type Machine struct {
 type Membership struct {
 	Cluster string `env:"QUORATE_CLUSTER" default:"quorate" placeholder:"NAME" help:"The cluster's name, which separates clusters that share a store: 1 to 63 letters, digits, dots, dashes or underscores (default ${default})."`
 	Peers   string `env:"QUORATE_PEERS" placeholder:"SOURCE" help:"The nodes that should be in the cluster. A list (a=10.0.0.1,b=10.0.0.2, bare hosts, or a=http://10.0.0.1:2380), the path of a YAML file that is read continually, or a discovery provider: aws-asg://GROUP, aws-tag://KEY=VALUE, kubernetes:// (the StatefulSet of this pod), dns+srv://DOMAIN, etcd://HOST:2379/TOKEN, https://HOST/TOKEN, exec:///program. Required, except with --backup-only."`
-	Store   string `env:"QUORATE_STORE" placeholder:"URL" help:"Object store for backups and the ledger (the record of bootstraps and recoveries): s3://bucket/prefix, gs://bucket, azblob://container, or a directory that all nodes share. Default: none; then there are no backups, and a bootstrap needs every node, except with kubernetes://, which keeps the ledger in ConfigMaps."`
+	Store   string `env:"QUORATE_STORE" placeholder:"URL" help:"Object store for backups and the ledger (the record of bootstraps and recoveries): s3://bucket/prefix, gs://bucket, azblob://container, or a directory that all nodes share. A new cluster needs one, or the value none. With none there are no backups, and a bootstrap needs every node, except with kubernetes://, which keeps the ledger in ConfigMaps."`
 
 	Size Size                 `type:"setting" env:"QUORATE_SIZE" default:"3" placeholder:"N" help:"Number of voters, preferably odd. auto takes it from --peers, such as an Auto Scaling group's desired capacity; 0 is no upper limit (default ${default}). Without it, an adopted cluster keeps its number of voters. May change while running."`
 	Join cluster.JoinStrategy `env:"QUORATE_JOIN" default:"replace" placeholder:"STRATEGY" help:"How this node joins: prepared (an operator has added its member), add (only while the cluster is not full), replace (if full, remove one dead member first) or prune (remove all dead members first) (default ${default}). May change while running."`
@@ -146,8 +147,8 @@ type Backups struct {
 // ServerTLS is for etcd's client port and the agent's port, and for quorate's
 // own connections to them. Changed files count without a restart.
 type ServerTLS struct {
-	TLSDir    string `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"Directory made by quorate tls init. The node issues and renews its own certificates from it, and all three ports use mutual TLS. It replaces the certificate, key and CA flags."`
-	TLSNames  Words  `name:"tls-names" env:"QUORATE_TLS_NAMES" placeholder:"NAMES" help:"With --tls-dir: more DNS names or IP addresses for this node's certificates, such as a load balancer's, separated by commas."`
+	TLSDir    string `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"Directory of the CAs, from quorate keygen or quorate tls init. The node issues and renews its own certificates from it, and all three ports use mutual TLS. It replaces the certificate, key and CA flags. With none, a cluster that had TLS may start without it. Default: --keys."`
+	TLSNames  Words  `name:"tls-names" env:"QUORATE_TLS_NAMES" placeholder:"NAMES" help:"With --keys or --tls-dir: more DNS names or IP addresses for this node's certificates, such as a load balancer's, separated by commas."`
 	Operators Words  `env:"QUORATE_OPERATORS" placeholder:"NAMES" help:"With your own CA: the common names of the certificates that may change the cluster, separated by commas. Other certificates may only read, unless they name a node's host. Default: no restriction."`
 
 	TLSConvert bool `name:"tls-convert" type:"setting" env:"QUORATE_TLS_CONVERT" help:"Convert a running plain-text cluster to TLS, one member at a time. Until you remove it, the client port and the agent's port also serve anyone who connects without TLS."`

@@ -39,8 +39,7 @@ func (c Config) ValidateElsewhere() []error {
 	})
 }
 
-// Given are the settings of c that are not the defaults, by their keys. An empty backup
-// key is among them, because leaving it out would turn encryption or signing off.
+// Given are the settings of c that are not the defaults, by their keys.
 func (c Config) Given() (map[string]any, error) {
 	c = c.clone()
 	c.takeArgs()
@@ -55,8 +54,9 @@ func (c Config) Given() (map[string]any, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
-		if value := flag.Target.Interface(); !empty && !reflect.DeepEqual(value, usual) || name == "size" && c.SizeGiven() || c.given.has(name) || c.isBlank(name) {
-			out[name] = value
+		unusual := !empty && !reflect.DeepEqual(flag.Target.Interface(), usual) && !c.fromKeys(name)
+		if unusual || name == "size" && c.SizeGiven() || c.given.has(name) || c.declined.has(name) {
+			out[name] = c.asSaid(name, flag.Target.Interface())
 		}
 	}
 	return out, nil
@@ -76,7 +76,7 @@ func (c Config) Chosen() (map[string]bool, error) {
 	for name, flag := range all {
 		_, filed := c.inFile[name]
 		value := reflect.Indirect(flag.Target)
-		if empty := (value.Kind() == reflect.String || value.Kind() == reflect.Slice) && value.Len() == 0; empty {
+		if empty := (value.Kind() == reflect.String || value.Kind() == reflect.Slice) && value.Len() == 0; empty && !c.declined.has(name) {
 			out[name] = false
 			continue
 		}

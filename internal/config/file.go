@@ -45,6 +45,7 @@ func (c *Config) BeforeResolve(ctx *kong.Context, s *slips) error {
 
 // AfterApply is kong's call when every value is set.
 func (c *Config) AfterApply() error {
+	c.expand()
 	c.pathsToURLs(filepath.IsAbs) // the settings may be for another machine: Filled resolves relative paths
 	known, err := keys(c)
 	if err != nil {

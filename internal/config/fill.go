@@ -72,7 +72,7 @@ func (c *Config) absolute() {
 	}
 	paths := []*string{
 		&c.File, &c.DataDir, &c.EtcdDataDir, &c.EtcdPasswordFile,
-		&c.TLSDir, &c.CertFile, &c.KeyFile, &c.TrustedCAFile,
+		&c.KeysDir, &c.TLSDir, &c.CertFile, &c.KeyFile, &c.TrustedCAFile,
 		&c.PeerCertFile, &c.PeerKeyFile, &c.PeerTrustedCAFile,
 	}
 	if !c.BuiltIn() && !etcd.IsURL(c.Etcd) {

@@ -17,6 +17,9 @@ import (
 
 const keyDirKey = "backup-key-dir"
 
+// settingOf is the setting whose value none leaves a file of the directory unused.
+var settingOf = map[string]string{"identity.txt": identityKey, "recipient.txt": recipientKey, "sign.pem": signKey, "verify.pem": signKey}
+
 // KeyFilesIn returns the names of those files of `quorate backup keygen` that a directory holds.
 func KeyFilesIn(dir string) (names []string, err error) {
 	entries, err := smallfile.Await("list "+dir, func() ([]os.DirEntry, error) { return os.ReadDir(dir) })
@@ -25,16 +28,15 @@ func KeyFilesIn(dir string) (names []string, err error) {
 	} else if advice := access.SecretAdvice(err, dir); advice != "" {
 		return nil, fmt.Errorf("%w%s", publish.WithoutPath("reading it", err), advice)
 	} else if err != nil { // people put a key where its path should be
-		return nil, fmt.Errorf("%w: want a directory from `quorate backup keygen`", publish.WithoutPath("reading it", err))
+		return nil, fmt.Errorf("%w: want a directory from `quorate keygen`", publish.WithoutPath("reading it", err))
 	}
-	wanted := []string{"identity.txt", "recipient.txt", "sign.pem", "verify.pem"}
 	for _, e := range entries {
-		if slices.Contains(wanted, e.Name()) {
+		if slices.Contains(seal.Files, e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s holds none of %s", dir, strings.Join(wanted, ", "))
+		return nil, fmt.Errorf("%s holds none of %s", dir, strings.Join(seal.Files, ", "))
 	}
 	return names, nil
 }
@@ -42,12 +44,13 @@ func KeyFilesIn(dir string) (names []string, err error) {
 // withKeyDir takes the keys that have no setting of their own from BackupKeyDir. It does so only
 // once, so a file that disappears later is a missing key, and turns nothing off.
 func (s Sealing) withKeyDir() Sealing {
-	if s.BackupKeyDir == "" || s.keyDirRead {
+	if s = s.withoutNone(); s.BackupKeyDir == "" || s.keyDirRead {
 		return s
 	}
 	names, err := KeyFilesIn(s.BackupKeyDir)
 	for _, name := range names {
 		switch path := filepath.Join(s.BackupKeyDir, name); {
+		case s.declined.has(settingOf[name]):
 		case name == "identity.txt":
 			s.BackupIdentityFile = either(s.BackupIdentityFile, path)
 		case name == "sign.pem":
@@ -85,7 +88,9 @@ func (s Sealing) withAgentsKeyDir() Sealing {
 		return s
 	}
 	given := s.BackupIdentityFile
-	if s = s.withKeyDir(); s.keyDirErr == nil && s.BackupIdentityFile != given && len(s.BackupRecipient) == 0 {
+	s = s.withKeyDir()
+	noRecipient := len(s.BackupRecipient) == 0 && !s.declined.has(recipientKey)
+	if s.keyDirErr == nil && s.BackupIdentityFile != given && noRecipient {
 		s.keyDirErr = fmt.Errorf("%s has identity.txt, but no recipient.txt to encrypt backups for", s.BackupKeyDir)
 	}
 	if s.keyDirErr != nil {

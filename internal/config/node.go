@@ -34,6 +34,9 @@ func (c Config) Values() (map[string]any, error) {
 	for name, flag := range known {
 		values[name] = flag.Target.Interface()
 	}
+	for _, key := range settingOf { // or the command would take that key from the directory
+		values[key] = c.asSaid(key, values[key])
+	}
 	values["backup-window"] = c.Window()
 	if c.TLSDir != "" {
 		values["cert-file"], values["key-file"], values["trusted-ca-file"] = files.Cert, files.Key, files.CA

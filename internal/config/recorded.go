@@ -25,9 +25,10 @@ func (c Config) Record() record.Record {
 	known, _ := keys(&c) // it fails only if the flags' own declarations are wrong
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		flag := known[name]
-		values, isList := flag.Target.Interface().(Words)
+		value := c.asSaid(name, flag.Target.Interface())
+		values, isList := value.(Words)
 		if !isList {
-			values = Words{fmt.Sprint(flag.Target.Interface())}
+			values = Words{fmt.Sprint(value)}
 		}
 		discovered := !c.BackupOnly && (name == "name" || name == "host")
 		if !c.isGiven(name) && !discovered || len(values) == 0 || values[0] == "" || !isRecordable(name, values[0]) {

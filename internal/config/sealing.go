@@ -13,17 +13,19 @@ import (
 // Sealing is which keys seal and open what is stored of the cluster. Secrets
 // are in files alone, which are read at each use.
 type Sealing struct {
-	BackupKeyDir        string `json:"-" env:"QUORATE_BACKUP_KEY_DIR" placeholder:"DIR" help:"Directory from quorate backup keygen, whose keys encrypt, decrypt, sign and verify backups. It may hold only some of the files; a restore needs identity.txt and verify.pem. The flag for a single key overrides its file."`
-	BackupRecipient     Words  `env:"QUORATE_BACKUP_RECIPIENT" placeholder:"AGE1…" help:"Encrypt backups for this age recipient; repeat it for several. A restore needs the matching identity, so keep a copy away from these machines. Default: no encryption."`
-	BackupIdentityFile  string `env:"QUORATE_BACKUP_IDENTITY_FILE" placeholder:"FILE" help:"File of age identities that decrypt backups, from age-keygen or quorate backup keygen. Without it a node can take backups, but cannot verify or restore them."`
+	BackupKeyDir        string `json:"-" env:"QUORATE_BACKUP_KEY_DIR" placeholder:"DIR" help:"Directory from quorate keygen or quorate backup keygen, whose keys encrypt, decrypt, sign and verify backups. It may hold only some of the files; a restore needs identity.txt and verify.pem. The flag for a single key overrides its file. Default: --keys."`
+	BackupRecipient     Words  `env:"QUORATE_BACKUP_RECIPIENT" placeholder:"AGE1…" help:"Encrypt backups for this age recipient; repeat it for several. A restore needs the matching identity, so keep a copy away from these machines. The value none turns encryption off."`
+	BackupIdentityFile  string `env:"QUORATE_BACKUP_IDENTITY_FILE" placeholder:"FILE" help:"File of age identities that decrypt backups, from age-keygen or quorate backup keygen. Without it a node can take backups, but cannot verify or restore them. To take it from a node that had it, use the value none."`
 	BackupKMS           string `name:"backup-kms" env:"QUORATE_BACKUP_KMS" placeholder:"URL" help:"Key service that decrypts --backup-identity-file: awskms://alias/NAME?region=…, gcpkms://projects/… or azurekeyvault://…. Default: the file is not encrypted."`
-	BackupSignKeyFile   string `env:"QUORATE_BACKUP_SIGN_KEY_FILE" placeholder:"FILE" help:"PEM ed25519 private key that signs backups. With it or --backup-verify-key-file, quorate refuses backups without a trusted signature, and a store that has lost its newest signed backup. Default: no signatures."`
+	BackupSignKeyFile   string `env:"QUORATE_BACKUP_SIGN_KEY_FILE" placeholder:"FILE" help:"PEM ed25519 private key that signs backups. With it or --backup-verify-key-file, quorate refuses backups without a trusted signature, and a store that has lost its newest signed backup. The value none turns signatures off."`
 	BackupVerifyKeyFile Words  `env:"QUORATE_BACKUP_VERIFY_KEY_FILE" paths:"" placeholder:"FILE" help:"PEM ed25519 public key to trust as well; repeat it when rotating keys."`
 	BackupAllowUnsigned bool   `type:"setting" env:"QUORATE_BACKUP_ALLOW_UNSIGNED" aliases:"allow-unsigned" help:"Accept unsigned backups, such as those from before signing was on, and a store that has lost its newest backups. A wrong signature is still refused."`
 
 	// keyDirRead says that the other fields include BackupKeyDir's keys, as they do in a child process's job.
 	keyDirRead bool
 	keyDirErr  error
+	// declined has a Config's other keys too.
+	declined declined
 }
 
 // Keys are the keys as package seal takes them.
@@ -40,7 +42,10 @@ func (s Sealing) Keys() seal.Keys {
 // Sealer seals and opens with these keys; nil when there are none.
 func (s Sealing) Sealer() *seal.Sealer { return seal.New(s.Keys()) }
 
-func (s Sealing) check(p *problems, noIdentity error) {
+// errKeyNotGiven is the problem of a backup key that another setting needs. A member with data starts without it.
+var errKeyNotGiven = input.Unavailable(input.ErrNotGiven)
+
+func (s Sealing) check(p *problems) {
 	s = s.withKeyDir()
 	*p = append(*p, s.Sealer().Check()...)
 	if s.BackupKMS == "" {
@@ -48,7 +53,7 @@ func (s Sealing) check(p *problems, noIdentity error) {
 	}
 	p.add("backup-kms", kms.Validate(s.BackupKMS))
 	if s.BackupIdentityFile == "" {
-		p.say("backup-identity-file", "%w, and backup-kms is", noIdentity)
+		p.say("backup-identity-file", "%w, and backup-kms is", errKeyNotGiven)
 	}
 }
 
@@ -64,9 +69,9 @@ func (s *Sealing) paths() []*string {
 // checkSealing is what only a node that takes backups can have wrong.
 func (c Config) checkSealing(p *problems) {
 	c.Sealing = c.withAgentsKeyDir()
-	c.Sealing.check(p, c.notGiven(identityKey))
+	c.Sealing.check(p)
 	if len(c.BackupVerifyKeyFile) > 0 && c.BackupSignKeyFile == "" && !c.BackupAllowUnsigned {
-		p.say("backup-sign-key-file", "%w, and backup-verify-key-file is: this node would refuse its own backups", c.notGiven(signKey))
+		p.say("backup-sign-key-file", "%w, and backup-verify-key-file is: this node would refuse its own backups", errKeyNotGiven)
 	}
 	if c.BackupCopy == "" {
 		return
@@ -85,7 +90,7 @@ func (s Sealing) warnings() (all []string) {
 	switch {
 	case len(s.BackupRecipient) > 0 && s.BackupIdentityFile == "":
 		all = append(all, "backup-identity-file: not given, and backup-recipient is: this node cannot verify or restore backups, so it cannot recover from a total loss by itself")
-	case len(s.BackupRecipient) == 0 && s.BackupIdentityFile != "":
+	case len(s.BackupRecipient) == 0 && s.BackupIdentityFile != "" && !s.declined.has(recipientKey):
 		all = append(all, "backup-recipient: not given, and backup-identity-file is: backups are not encrypted")
 	}
 	return all
@@ -124,7 +129,7 @@ type Stored struct {
 // Validate says everything that is wrong, each problem beginning with its key.
 func (s Stored) Validate() []error {
 	p := problems(s.Place.Validate())
-	s.Sealing.check(&p, input.ErrNotGiven)
+	s.Sealing.check(&p)
 	return p
 }
 

@@ -2,8 +2,6 @@ package config
 
 import (
 	"cmp"
-	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -66,14 +64,14 @@ func (c Config) checkTLS(p *problems) {
 	switch {
 	case len(c.Operators) == 0:
 	case c.TLSDir != "":
-		p.say("operators", "cannot be combined with tls-dir: give each operator a certificate with `quorate tls issue --role operator`")
+		p.say("operators", "cannot be combined with the CAs of keys or tls-dir: give each operator a certificate with `quorate tls issue --role operator`")
 	case !c.AgentFiles().ClientCertAuth:
 		p.say("operators", "needs client-cert-auth: operators are identified by their certificates")
 	}
 	switch {
 	case !c.TLSConvert:
 	case c.AgentFiles().Empty():
-		p.say("tls-convert", "needs tls-dir, or certificate files")
+		p.say("tls-convert", "needs keys, or certificate files")
 	case slices.ContainsFunc(c.EtcdFlags, func(f string) bool { return strings.Contains(f, "listen-client-http-urls") }):
 		p.say("tls-convert", "cannot be combined with etcd's --listen-client-http-urls: etcd would not serve plain gRPC clients")
 	}
@@ -83,9 +81,9 @@ func (c Config) checkTLS(p *problems) {
 	}
 	switch {
 	case c.TLSDir == "" && len(c.TLSNames) > 0:
-		p.say("tls-names", "needs tls-dir")
+		p.say("tls-names", "needs keys or tls-dir")
 	case c.TLSDir == "":
-	case c.CertFile+c.KeyFile+c.TrustedCAFile+c.PeerCertFile+c.PeerKeyFile+c.PeerTrustedCAFile != "":
+	case c.hasCertFiles():
 		p.say("tls-dir", "cannot be combined with certificate, key or trusted CA files")
 	default:
 		p.add("tls-dir", c.RenewalFailure(pki.Check(c.TLSDir)))
@@ -99,32 +97,4 @@ func (c Config) RenewalFailure(err error) error {
 		return err
 	}
 	return input.Unavailable(err)
-}
-
-// Exposure says who can command the agent from other machines without being an operator; "": nobody.
-func (c Config) Exposure() string {
-	who, remedy := "", ""
-	switch {
-	case net.ParseIP(c.ListenHost).IsLoopback():
-		return ""
-	case c.BackupOnly && !c.AgentFiles().ClientCertAuth:
-		return fmt.Sprintf("the agent's commands are open on %s: anyone who can connect can order or pause snapshots, and acknowledge lost writes (see `quorate manual security`); restrict that port to the members",
-			net.JoinHostPort(c.ListenHost, fmt.Sprint(c.AgentPort)))
-	case c.BackupOnly:
-		return ""
-	case c.TLSConvert:
-		who, remedy = "anyone who can connect", "remove --tls-convert once the cluster and its clients use TLS"
-	case !c.AgentFiles().ClientCertAuth:
-		who, remedy = "anyone who can connect", "use --tls-dir, or --client-cert-auth with --operators"
-	case len(c.Operators) > 0:
-		return ""
-	case c.TLSDir == "":
-		who, remedy = "anyone with a certificate from the trusted CA", "name the operators with --operators"
-	case pki.Shared(c.TLSDir):
-		who, remedy = "anyone with a certificate that has no role", "give the peer port a CA of its own"
-	default:
-		return ""
-	}
-	return fmt.Sprintf("the agent's commands are open on %s: %s can remove members or rewind the cluster; %s",
-		net.JoinHostPort(c.ListenHost, fmt.Sprint(c.AgentPort)), who, remedy)
 }

@@ -74,6 +74,9 @@ func (c Config) Validate() []error {
 	if c.LogFormat != "text" && c.LogFormat != "json" {
 		p.say("log-format", "%q: want text or json", c.LogFormat)
 	}
+	for i, err := range p {
+		p[i] = c.blameKeys(err)
+	}
 	return append(p[:len(c.unread)], slices.DeleteFunc(p[len(c.unread):], c.mayBeGiven)...)
 }
 

@@ -76,9 +76,6 @@ func Judge(f Facts) []Check {
 	if f.Unheld != "" {
 		add("hand-overs", Warn, "requests may fail", f.Unheld)
 	}
-	if f.Open != "" {
-		add("agent's commands", Warn, "open", f.Open)
-	}
 	out = append(out, stored(f.Store)...)
 	if f.Node.Backups != nil {
 		add("backups", NoGo, "not readable", f.Node.Backups.Error())

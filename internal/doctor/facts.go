@@ -26,8 +26,6 @@ type Facts struct {
 	Caveats Caveats
 	// Refused are the certificates that this node shows and others refuse, and why.
 	Refused []error
-	// Open is who can command the agent without being an operator; "": nobody.
-	Open string
 	// Heartbeat and Election are the heartbeat interval and election timeout that etcd would start with.
 	Heartbeat, Election time.Duration
 }

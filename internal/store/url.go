@@ -13,7 +13,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // location is a parsed store URL.
@@ -67,6 +71,24 @@ func Same(a, b string) bool {
 	y, errY := parse(b)
 	return a == b || errX == nil && errY == nil && reflect.DeepEqual(x, y)
 }
+
+// IsShared reports that other machines may be able to read a store: it is a bucket, or a
+// directory that is not known to be on a local file system.
+func IsShared(rawURL string) bool {
+	at, err := parse(rawURL)
+	return err == nil && at.isShared()
+}
+
+func (at location) isShared() bool {
+	if at.scheme != "file" {
+		return at.scheme != "mem"
+	}
+	local, _ := smallfile.AwaitFor(mountPatience, "statfs "+at.dir, func() (bool, error) { return volume.IsLocal(at.dir), nil })
+	return !local
+}
+
+// mountPatience is how long a file system may take to name its type. Only a network share hangs.
+const mountPatience = 5 * time.Second
 
 // IsPath says that raw is a directory's path without file://. A bare word could be a
 // bucket too, so it counts only if that directory exists.

@@ -71,7 +71,7 @@ func (s *Sealer) Decrypt(ctx context.Context, r io.Reader) (io.Reader, error) {
 	case !Encrypted(start):
 		return in, nil
 	case s == nil || s.keys.IdentityFile == "":
-		return nil, fmt.Errorf("%w: set backup-key-dir or backup-identity-file", ErrNoIdentity)
+		return nil, fmt.Errorf("%w: set --keys or --backup-identity-file", ErrNoIdentity)
 	}
 	identities, err := s.identities(ctx)
 	if err != nil {

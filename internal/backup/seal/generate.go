@@ -16,6 +16,9 @@ import (
 	"filippo.io/age"
 )
 
+// Files are the files that Generate writes.
+var Files = []string{"identity.txt", "recipient.txt", "sign.pem", "verify.pem"}
+
 // Generate writes a new pair of each kind into a directory, none over a file
 // that is there: identity.txt and sign.pem (0600), recipient.txt and verify.pem.
 func Generate(dir string) error {

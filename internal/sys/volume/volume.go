@@ -40,3 +40,9 @@ func Writable(dir string) error {
 	}
 	return unix.Access(dir, unix.W_OK|unix.X_OK)
 }
+
+// IsLocal reports that dir, or the closest ancestor that exists, is known to be on a local file system.
+func IsLocal(dir string) bool {
+	var fs unix.Statfs_t
+	return unix.Statfs(Nearest(dir), &fs) == nil && isLocal(&fs)
+}
