@@ -33,7 +33,11 @@ func TestChaos(t *testing.T) {
 					t.Logf("schedule: %s\nreplay with: make chaos SEED=%d SEEDS=1", s, seed)
 				}
 			})
-			onRig(t, s.size, func(r *rig) {
+			access := (*rig).protected
+			if s.open {
+				access = (*rig).open
+			}
+			onRigWith(t, s.size, access, func(r *rig) {
 				if !skew.Supported {
 					t.Log("clocks cannot be shifted on this architecture: clock faults have no effect")
 				}
@@ -115,6 +119,7 @@ func TestSchedules(t *testing.T) {
 		"roll":                 func(x round) bool { return x.roll },
 		"idle discovery fault": func(x round) bool { return x.idle && x.tempts },
 		"clock ahead":          func(x round) bool { return x.clock > 0 },
+		"clock off by a day":   func(x round) bool { return x.clock.Abs() > 24*time.Hour },
 		"clock behind":         func(x round) bool { return x.clock < 0 },
 	}
 	for _, f := range slices.Concat(discoveryFaults, otherFaults) {

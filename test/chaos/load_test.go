@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/credentials"
 
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -28,10 +28,11 @@ const (
 
 // load is one client for each machine. Each sends a request at a time, and watches all writes.
 type load struct {
-	history *history
-	writes  atomic.Int64 // numbers them
-	paused  atomic.Bool
-	busy    sync.RWMutex // read-locked during each request of the load
+	history     *history
+	credentials credentials.TransportCredentials
+	writes      atomic.Int64 // numbers them
+	paused      atomic.Bool
+	busy        sync.RWMutex // read-locked during each request of the load
 }
 
 // pause returns when no request is in flight. Pauses nest. Watches continue.
@@ -53,7 +54,7 @@ type client struct {
 
 func (l *load) connect(node, address string) (*client, error) {
 	retry := backoff.Config{BaseDelay: 200 * time.Millisecond, Multiplier: 1, MaxDelay: 200 * time.Millisecond}
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
+	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(l.credentials), grpc.WithNoProxy(),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: retry, MinConnectTimeout: requestTimeout}))
 	if err != nil {
 		return nil, err

@@ -60,6 +60,7 @@ func boot(machines ...*machine) {
 			"--size", fmt.Sprint(m.size), "--data-dir", m.dataDir(), "--peers", "file://"+m.path(".peers.yaml"),
 			"--store", "s3://bucket?region=us-east-1&endpoint=http://"+storeAddress,
 			"--founding-wait", foundingWait.String(), "--compaction-keep", "0")
+		m.agent.Args = append(m.agent.Args, m.r.agentFlags...)
 		m.agent.Env = append(m.r.environment(), m.clock.Env()...)
 		m.agent.Stdout, m.agent.Stderr = log, log
 		m.agent.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // the same share of the CPU as its etcd

@@ -5,7 +5,6 @@ package chaos
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -15,11 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/control"
 )
 
-// direct ignores proxy variables.
-var direct = &http.Client{Transport: &http.Transport{}, Timeout: 2 * time.Second}
-
 func (m *machine) status() (control.Status, error) {
-	return control.NewClient("http://"+m.IP+":2378", direct).Status(context.Background())
+	return control.NewClient(m.r.scheme+"://"+m.IP+":2378", m.r.web).Status(context.Background())
 }
 
 // decided returns nil if the status of one of the machines shows one of these decision codes for it.
@@ -69,7 +65,7 @@ func (m *machine) command(args ...string) (wait func() (string, error)) {
 func (m *machine) launch(args ...string) (running context.Context, wait func() (string, error)) {
 	m.r.note("quorate %s on %s", strings.Join(args, " "), m)
 	ctx, cancel := context.WithTimeout(m.r.t.Context(), patience)
-	cmd := exec.CommandContext(ctx, os.Getenv(programVariable), append(args, "--agent", m.IP+":2378")...)
+	cmd := exec.CommandContext(ctx, os.Getenv(programVariable), slices.Concat(args, m.r.commandFlags, []string{"--agent", m.IP + ":2378"})...)
 	var out strings.Builder
 	cmd.Env, cmd.Stdout, cmd.Stderr = m.r.environment(), &out, &out
 	must(m.r.t, cmd.Start())

@@ -33,6 +33,7 @@ type rig struct {
 	store   *faultys3.Bucket
 	load    *load
 	history *history
+	access
 
 	all        []*machine // every machine there has been
 	members    []*machine // the machines that should form the cluster
@@ -41,14 +42,17 @@ type rig struct {
 	events     []string
 }
 
-// onRig runs test on a healthy cluster of that size, in parallel with other rigs.
+// onRig runs test on a healthy cluster of that size with --keys, in parallel with other rigs.
 // Afterwards it checks everything that the clients saw.
-func onRig(t *testing.T, size int, test func(*rig)) {
+func onRig(t *testing.T, size int, test func(*rig)) { onRigWith(t, size, (*rig).protected, test) }
+
+func onRigWith(t *testing.T, size int, access func(*rig) access, test func(*rig)) {
 	t.Parallel()
 	apt.Need(t, "/sbin/ip", "iproute2")
 	netns.Isolate(t, func(n *netns.Network, dir string) {
 		r := &rig{t: t, dir: dir, net: n, store: &faultys3.Bucket{}, history: newHistory(), excuses: newExcuses()}
-		r.load = &load{history: r.history}
+		r.access = access(r)
+		r.load = &load{history: r.history, credentials: r.credentials}
 		listener, err := net.Listen("tcp", storeAddress)
 		must(t, err)
 		go http.Serve(listener, r.store) // ends with the process

@@ -18,6 +18,7 @@ const budget = 45 * time.Second
 // schedule is a function of the seed alone. The timing of the processes is not.
 type schedule struct {
 	size   int
+	open   bool // --insecure in place of --keys
 	rounds []round
 }
 
@@ -43,14 +44,18 @@ var (
 	clockOffsets = []time.Duration{2 * time.Second, 90 * time.Second, 26 * time.Hour}
 )
 
+// tlsClockOffset is the largest offset with --keys. A certificate is valid from an hour before it
+// is issued, so members whose clocks differ by more cannot connect.
+const tlsClockOffset = 25 * time.Minute
+
 func pick[T any](random *rand.Rand, from []T) T { return from[random.IntN(len(from))] }
 
 // newSchedule draws a discovery fault, other faults up to the budget, and a total loss.
-// Every third seed has five members, and every fourth has a rolling restart.
+// Every third seed has five members, every fourth has a rolling restart, and every fifth has no keys.
 // One of the other faults is taken in turn, so that consecutive seeds cover them all.
 func newSchedule(seed int) schedule {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
-	s := schedule{size: 3}
+	s := schedule{size: 3, open: seed%5 == 0}
 	if seed%3 == 0 {
 		s.size = 5
 	}
@@ -66,6 +71,11 @@ func newSchedule(seed int) schedule {
 	}
 	random.Shuffle(len(s.rounds), func(i, j int) { s.rounds[i], s.rounds[j] = s.rounds[j], s.rounds[i] })
 	s.rounds = append(s.rounds, newRound(random, s.size, totalLoss))
+	for i, x := range s.rounds {
+		if !s.open {
+			s.rounds[i].clock = max(-tlsClockOffset, min(x.clock, tlsClockOffset))
+		}
+	}
 	return s
 }
 
@@ -119,7 +129,7 @@ func (x round) String() string {
 }
 
 func (s schedule) String() string {
-	lines := []string{fmt.Sprint(s.size, " members")}
+	lines := []string{fmt.Sprintf("%d members, --insecure=%t", s.size, s.open)}
 	for i, x := range s.rounds {
 		lines = append(lines, fmt.Sprintf("%d. %s", i+1, x))
 	}
