@@ -47,12 +47,20 @@ func (j job) history() (h history, err error) {
 	return h, err
 }
 
-func (j job) storeFlags() []string { return []string{"--store", j.At.url(), "--cluster", clusterName} }
+// keyDir has the backup keys. The agent listens on loopback, so it needs no TLS.
+func (j job) keyDir() string { return filepath.Join(j.Dir, "keys") }
+
+func (j job) storeFlags() []string {
+	return []string{"--store", j.At.url(), "--cluster", clusterName, "--backup-key-dir", j.keyDir()}
+}
 
 // backUp bootstraps a cluster of one real agent, which uploads two snapshots and a log.
 func backUp(ctx context.Context, j job) (outcome, error) {
 	if runtime.GOOS != "linux" {
 		return outcome{verdict.NotRun, "the agent needs Linux"}, nil
+	}
+	if err := j.quorate(ctx, new(any), "keygen", j.keyDir()); err != nil {
+		return outcome{}, err
 	}
 	ports, err := freePorts(3)
 	if err != nil {

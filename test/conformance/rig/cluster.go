@@ -27,9 +27,9 @@ import (
 // patience only detects a hang.
 const patience = 3 * time.Minute
 
-// Options are how a cluster differs from quorate's defaults.
+// Options describe a cluster.
 type Options struct {
-	TLS       bool
+	TLS       bool   // --keys; otherwise --insecure
 	Etcd      string // the version of an external etcd; "": the built-in one
 	EtcdFlags []string
 }
@@ -83,8 +83,8 @@ func (c *Cluster) RequireGates() {
 func (c *Cluster) path(name string) string { return filepath.Join(c.Dir, name) }
 
 func (c *Cluster) makeCertificates() {
-	require.NoError(c.T, c.quorate("tls", "init", c.path("ca")))
-	require.NoError(c.T, c.quorate("tls", "issue", "--tls-dir", c.path("ca"), "--role", "operator", "--out", c.path("operator"), "operator"))
+	require.NoError(c.T, c.quorate("keygen", c.path("keys")))
+	require.NoError(c.T, c.quorate("tls", "issue", "--keys", c.path("keys"), "--role", "operator", "--out", c.path("operator"), "operator"))
 	var err error
 	c.tls, err = transport.TLSInfo{TrustedCAFile: c.path("operator/ca.crt"), CertFile: c.path("operator/tls.crt"), KeyFile: c.path("operator/tls.key")}.ClientConfig()
 	require.NoError(c.T, err)

@@ -61,7 +61,9 @@ func (m *Machine) Boot() {
 	args := []string{"run", "--cluster", "conformance", "--name", m.Name, "--host", m.IP, "--size", "3", "--data-dir", m.DataDir,
 		"--peers", "file://" + c.path("peers.yaml"), "--store", "file://" + c.path("store")}
 	if c.TLS {
-		args = append(args, "--tls-dir", c.path("ca"))
+		args = append(args, "--keys", c.path("keys"))
+	} else {
+		args = append(args, "--insecure")
 	}
 	if c.Etcd != "" {
 		args = append(args, "--etcd", etcdbin.Etcd(c.T, c.Etcd))
