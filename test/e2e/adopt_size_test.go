@@ -13,7 +13,7 @@ import (
 func TestAdoptKeepsItsSize(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	r.store = ""
+	r.store = noStore
 	a, b, c := r.trio()
 	d, e := r.machine("d", 14), r.machine("e", 15)
 	r.list("a", "b", "c", "d")

@@ -31,7 +31,7 @@ func (r *rig) asRoot(names ...string) *clientv3.Client {
 	for _, n := range names {
 		eps = append(eps, r.nodes[n].url(2379))
 	}
-	c, err := clientv3.New(clientv3.Config{Endpoints: eps, Username: "root", Password: secret, DialTimeout: patience * 5 * time.Second, Logger: zap.NewNop()})
+	c, err := clientv3.New(clientv3.Config{Endpoints: eps, TLS: r.secure, Username: "root", Password: secret, DialTimeout: patience * 5 * time.Second, Logger: zap.NewNop()})
 	must(r.t, err)
 	r.t.Cleanup(func() { c.Close() })
 	return c

@@ -37,8 +37,9 @@ type agedMember struct {
 }
 
 // newAgedMember returns it stopped. Restore tests are off, because they also walk the old log.
+// It has no keys, because agedstore writes plain objects.
 func newAgedMember(b *testing.B, p agedstore.Past) *agedMember {
-	r := newRig(b, "--size=1", "--founding-wait=4s", "--backup-verify-interval=0", "--backup-window="+(max(p.Age, agedWeek)+agedstore.Day).String())
+	r := newRig(b, "--insecure", "--size=1", "--founding-wait=4s", "--backup-verify-interval=0", "--backup-window="+(max(p.Age, agedWeek)+agedstore.Day).String())
 	p.Writes = agedWrites
 	m := &agedMember{host: r.machine("a", 11), b: b, past: p, bucket: agedstore.New()}
 	s3 := httptest.NewServer(m.bucket.S3(agedLatency))

@@ -22,7 +22,8 @@ func BenchmarkRegions(b *testing.B) {
 		return
 	}
 	for b.Loop() {
-		w := newWAN(b, 3, 2)
+		w := newWANWithoutKeys(b, 3, 2)
+		w.flags = append(w.flags, "--insecure") // as the etcd that it is compared with
 		ours, near := w.names(), w.names(1)
 		w.forms()
 		theirs := w.plainBeside(ours)

@@ -42,7 +42,7 @@ func benchTransaction(b *testing.B, mb int64, store string) {
 	a, flags := r.machine("a", 11), []string{"--backup-verify-interval=0"}
 	switch store {
 	case "slow":
-		r.store = slowBucket(b, 40e6)
+		r.store, flags = slowBucket(b, 40e6), append(flags, "--insecure") // "encrypted" measures the keys
 		r.env = append(r.env, "AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=mock", "AWS_SECRET_ACCESS_KEY=mock")
 	case "encrypted":
 		keys := filepath.Join(r.dir, "keys")

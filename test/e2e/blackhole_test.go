@@ -72,7 +72,7 @@ func TestBlackHoles(t *testing.T) {
 // restart on data.
 func TestHungStore(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := newProtectedRig(t)
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

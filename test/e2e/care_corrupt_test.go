@@ -93,7 +93,7 @@ func (r *rig) fill(c *clientv3.Client, n int) {
 // comparing, that member is replaced, and its data kept.
 func TestCorruptMinority(t *testing.T) {
 	t.Parallel()
-	r, _, _, c := formed(t, "--hash-check-interval", "3s")
+	r, _, _, c := formedProtected(t, "--hash-check-interval", "3s")
 	r.fill(r.client("a", "b", "c"), 20)
 	ids := r.members(r.client("a"))
 	c.damage("value-of-0007", "value-of-9999")

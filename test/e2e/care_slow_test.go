@@ -276,7 +276,7 @@ func (h *host) route(act string, other *host) {
 // leadership would move there.
 func TestPartitionedMember(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := newProtectedRig(t)
 	r.trio()
 	d := r.machine("d", 14)
 	own := network[strings.LastIndexByte(network, '.')+1:] // no other process's

@@ -111,7 +111,7 @@ func (h *host) counted(port int, prefixes ...string) (n int) {
 	h.r.t.Helper()
 	var text []byte
 	h.r.eventually(30*time.Second, "metrics of "+h.name, func() error {
-		resp, err := http.Get(h.url(port) + "/metrics")
+		resp, err := h.get(port, "/metrics")
 		if err == nil {
 			defer resp.Body.Close()
 			text, err = io.ReadAll(resp.Body)

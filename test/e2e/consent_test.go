@@ -17,7 +17,7 @@ func TestConsent(t *testing.T) {
 	for _, kind := range []string{"static", "file"} {
 		t.Run(kind, func(t *testing.T) {
 			r := newRig(t, "--founding-wait", "500ms")
-			r.store = ""
+			r.store = noStore
 			a, b, c := r.trio()
 			if kind == "static" {
 				r.peers = fmt.Sprintf("a=%s,b=%s,c=%s", a.addr, b.addr, c.addr)

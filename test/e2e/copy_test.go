@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +15,7 @@ import (
 // metric is one line of an agent's metrics, or empty.
 func (h *host) metric(name string) string {
 	h.r.t.Helper()
-	resp, err := http.Get(h.url(2378) + "/metrics")
+	resp, err := h.get(2378, "/metrics")
 	if err != nil {
 		return ""
 	}

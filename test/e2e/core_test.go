@@ -19,7 +19,7 @@ import (
 // TestForm is the main job: three machines, one cluster.
 func TestForm(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := newProtectedRig(t)
 	a, b, c := r.trio()
 	for _, h := range []*host{a, b, c} {
 		h.start()
@@ -40,7 +40,7 @@ func TestForm(t *testing.T) {
 // leaving the file.
 func TestReplace(t *testing.T) {
 	t.Parallel()
-	r, a, _, c := formed(t)
+	r, a, _, c := formedProtected(t)
 	d := r.machine("d", 14)
 	client := r.client("a", "b", "d")
 	watch := r.watchMembers(client)
@@ -73,7 +73,7 @@ func TestReplace(t *testing.T) {
 // with the command that ordered it and the keeper's agent killed on the way.
 func TestRoll(t *testing.T) {
 	t.Parallel()
-	r, a, b, c := formed(t)
+	r, a, b, c := formedProtected(t)
 	names := []string{"a", "b", "c"}
 	client := r.client(names...)
 	r.put(client, "k", "v")
@@ -125,6 +125,7 @@ func TestRoll(t *testing.T) {
 func TestTotalLoss(t *testing.T) {
 	t.Parallel()
 	r := withAuth(t)
+	r.protect()
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")
@@ -181,7 +182,7 @@ func TestTotalLoss(t *testing.T) {
 		t.Errorf("nobody said that %s is damaged", damaged.Key)
 	}
 	r.wantRestored(r.asRoot("a", "b", "c"), lease.ID, last.Header.Revision)
-	if _, err := r.client("a").Get(ctx, "kept"); !errors.Is(err, rpctypes.ErrUserEmpty) {
+	if _, err := r.client("a").Get(ctx, "kept"); !errors.Is(err, rpctypes.ErrPermissionDenied) { // its certificate names no user
 		t.Errorf("authentication is off: %v", err)
 	}
 }

@@ -338,7 +338,7 @@ func TestExitWithoutDamage(t *testing.T) {
 // TestKindsOfDamage spoils one follower after another in different ways.
 func TestKindsOfDamage(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, "--etcd-flags=--snapshot-count=10")
+	r := newProtectedRig(t, "--etcd-flags=--snapshot-count=10")
 	_, names := r.backedUp(3)
 	file := func(h *host, name string) string { return filepath.Join(h.dataDir(), "etcd", "member", name) }
 	for _, c := range []struct {

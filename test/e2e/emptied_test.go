@@ -21,7 +21,7 @@ func TestEmptiedUnderTheAgent(t *testing.T) {
 			t.Parallel()
 			r := newRig(t)
 			if !store {
-				r.store = ""
+				r.store = noStore
 			}
 			a, b, c := r.trio()
 			startAll(a, b, c)

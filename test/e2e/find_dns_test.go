@@ -36,7 +36,7 @@ func TestFoundBySRV(t *testing.T) {
 	t.Parallel()
 	server := named.Start(t, "example.org")
 	r := newRig(t)
-	r.store, r.peers = "", "dns+srv://example.org?host=address&size=3&every=1s&server="+server.Addr
+	r.store, r.peers = noStore, "dns+srv://example.org?host=address&size=3&every=1s&server="+server.Addr
 	a, b, c := r.machine("a", 11), r.machine("b", 12), r.machine("c", 13)
 	all := []*host{a, b, c}
 	for _, h := range all {

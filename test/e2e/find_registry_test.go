@@ -75,7 +75,7 @@ func TestDiscoveryRegistry(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(out, "etcd://"+addr+"/") {
 		t.Fatalf("discovery new: %d %q %q", code, out, stderr)
 	}
-	r.store, r.peers = "", strings.TrimSpace(out)+"?every=1s"
+	r.store, r.peers = noStore, strings.TrimSpace(out)+"?every=1s"
 	shows := func(want ...string) {
 		t.Helper()
 		r.eventually(30*time.Second, fmt.Sprintf("registrations %v", want), func() error {
@@ -153,7 +153,7 @@ func TestDiscoveryURL(t *testing.T) {
 	t.Parallel()
 	token, _ := etcd34.Discovery(t, 3)
 	r := newRig(t, "--size", "0")
-	r.store, r.peers = "", token+"?every=1s"
+	r.store, r.peers = noStore, token+"?every=1s"
 	shows := func(want ...string) {
 		t.Helper()
 		r.eventually(60*time.Second, fmt.Sprintf("registrations %v", want), func() error {

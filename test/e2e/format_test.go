@@ -52,7 +52,7 @@ func TestFormatOfState(t *testing.T) {
 	for _, withStore := range []bool{true, false} {
 		r := newRig(t, "--size", "1")
 		if !withStore {
-			r.store = ""
+			r.store = noStore
 		}
 		a := r.machine("a", 11)
 		r.list("a")

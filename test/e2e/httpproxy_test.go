@@ -42,7 +42,7 @@ func TestBehindHTTPProxy(t *testing.T) {
 	}))
 	defer proxy.Close()
 
-	r := newRig(t)
+	r := newProtectedRig(t)
 	r.net = "192.0.2"
 	r.env = []string{"HTTP_PROXY=" + proxy.URL, "https_proxy=" + proxy.URL, "HTTPS_PROXY=", "NO_PROXY=", "no_proxy=",
 		"AWS_ACCESS_KEY_ID=", "AWS_SECRET_ACCESS_KEY=", "AWS_EC2_METADATA_DISABLED=false", "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull}

@@ -110,7 +110,7 @@ func (r *rig) powerCut(hosts ...*host) {
 func TestMajorityLostUnderLoad(t *testing.T) { // not parallel: it wants the processors
 	// etcd commits to its database file by time, by number of writes and at each Raft snapshot.
 	// A commit just before the power cut would leave nothing that only the WAL holds.
-	r := newRig(t, "--", "--backend-batch-interval=10m", "--backend-batch-limit=1000000", "--snapshot-count=1000000")
+	r := newProtectedRig(t, "--", "--backend-batch-interval=10m", "--backend-batch-limit=1000000", "--snapshot-count=1000000")
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

@@ -113,7 +113,7 @@ exec '%s' etcd "$@"
 func TestAgentKilled(t *testing.T) {
 	t.Parallel()
 	began := time.Now()
-	r, _, _, _ := formed(t)
+	r, _, _, _ := formedProtected(t)
 	h := r.leader("a", "b", "c")
 	pid := h.etcdPID()
 	c := r.client(h.name)
@@ -190,7 +190,7 @@ func TestTerm(t *testing.T) {
 // TestLeave: what has left stays away until it is called back.
 func TestLeave(t *testing.T) {
 	t.Parallel()
-	r, _, _, _ := formed(t)
+	r, _, _, _ := formedProtected(t)
 	c := r.leader("a", "b", "c") // the hardest: it must hand over first
 	rest := r.others(c, "a", "b", "c")
 	before := r.members(r.client(rest...))[c.name].ID

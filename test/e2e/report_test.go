@@ -210,7 +210,7 @@ func TestReport(t *testing.T) {
 func TestReportWithoutStore(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "--size=1")
-	r.store = ""
+	r.store = noStore
 	a := r.machine("a", 11)
 	r.list("a")
 	a.start()

@@ -37,10 +37,13 @@ type rig struct {
 	flags []string // of every node
 	env   []string // of every agent and command, beside this process's own
 	nodes map[string]*host
-	store string // URL; empty: none
+	store string // --store; empty: not given
 	peers string // --peers; empty: the file
 	// secure is how clients of etcd connect; nil: plain text.
 	secure *tls.Config
+	// keysDir is --keys, and web a client of the agents with it. useKeys sets them.
+	keysDir string
+	web     *http.Client
 	// program runs agents and commands; empty: the binary under test.
 	program string
 }
@@ -131,6 +134,9 @@ func must(t testing.TB, err error) {
 
 func (h *host) dataDir() string { return filepath.Join(h.r.dir, h.name) }
 func (h *host) url(port int) string {
+	if h.r.keysDir != "" {
+		return fmt.Sprintf("https://%s:%d", h.addr, port)
+	}
 	return fmt.Sprintf("http://%s:%d", h.addr, port)
 }
 
@@ -257,13 +263,13 @@ func (h *host) wipe() {
 func (h *host) report() (cluster.Report, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	return control.NewClient(h.url(2378), http.DefaultClient).Report(ctx)
+	return control.NewClient(h.url(2378), h.r.httpClient()).Report(ctx)
 }
 
 func (h *host) status() (control.Status, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	return control.NewClient(h.url(2378), http.DefaultClient).Status(ctx)
+	return control.NewClient(h.url(2378), h.r.httpClient()).Status(ctx)
 }
 
 // ready is the agent's own word: a voter in a healthy cluster.
@@ -396,6 +402,15 @@ func (r *rig) quorate(args ...string) (stdout, stderr string, code int) {
 	return r.quorateBy(nil, args...)
 }
 
+// commandEnv is the environment of an operator's command.
+func (r *rig) commandEnv() []string {
+	env := append(os.Environ(), r.env...)
+	if r.keysDir != "" {
+		env = append(env, "QUORATE_KEYS="+r.keysDir)
+	}
+	return env
+}
+
 // quorateBy is quorate on the host that way leads to.
 func (r *rig) quorateBy(way []string, args ...string) (stdout, stderr string, code int) {
 	r.t.Helper()
@@ -404,7 +419,7 @@ func (r *rig) quorateBy(way []string, args ...string) (stdout, stderr string, co
 	defer cancel()
 	command := slices.Concat(way, []string{cmp.Or(r.program, program)}, args)
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), r.env...), &out, &errOut
+	cmd.Env, cmd.Stdout, cmd.Stderr = r.commandEnv(), &out, &errOut
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {

@@ -24,6 +24,7 @@ func (h *host) roll(args ...string) *rollRun {
 	h.r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute)
 	p := &rollRun{cmd: exec.CommandContext(ctx, program, append(args, "--yes", h.agentFlag())...), lines: make(chan string, 1000)}
+	p.cmd.Env = h.r.commandEnv()
 	out, err := p.cmd.StdoutPipe()
 	must(h.r.t, err)
 	p.cmd.Stderr = p.cmd.Stdout

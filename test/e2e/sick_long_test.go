@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,17 +19,13 @@ import (
 
 func TestSmallMTUVariants(t *testing.T) {
 	t.Parallel()
-	t.Run("five members", func(t *testing.T) { wire(newRig(t), 5).leavesSmallMTU(t) })
-	t.Run("external etcd", func(t *testing.T) { wire(newRig(t, "--etcd", etcdbin.Etcd(t, etcdbin.V35)), 3).leavesSmallMTU(t) })
-	t.Run("TLS", func(t *testing.T) {
-		r := newRig(t)
-		ca := filepath.Join(r.dir, "ca")
-		r.does("tls", "init", ca)
-		r.useTLS(ca, r.issued(ca, "operator", "ann"))
-		wire(r, 3).leavesSmallMTU(t)
+	t.Run("five members", func(t *testing.T) { wire(newProtectedRig(t), 5).leavesSmallMTU(t) })
+	t.Run("external etcd", func(t *testing.T) {
+		wire(newProtectedRig(t, "--etcd", etcdbin.Etcd(t, etcdbin.V35)), 3).leavesSmallMTU(t)
 	})
+	t.Run("plain text", func(t *testing.T) { wire(newRig(t, "--insecure"), 3).leavesSmallMTU(t) })
 	t.Run("paused", func(t *testing.T) {
-		w := wire(newRig(t), 3)
+		w := wire(newProtectedRig(t), 3)
 		w.does("pause", "--for", "1h", "--reason", "test", "--agent", w.nodes["b"].addr)
 		w.statusSays("c", "paused until")
 		w.shrinkMTU("a")
@@ -55,12 +50,12 @@ func TestBadLinks(t *testing.T) {
 	t.Parallel()
 	const some = " numgen random mod 100 < 15"
 	t.Run("loss to the leader", func(t *testing.T) {
-		w := wire(newRig(t), 3)
+		w := wire(newProtectedRig(t), 3)
 		w.nodes["a"].drop(some)
 		w.statusSays(w.ledByOneOf("b", "c"), "a has a bad link", "lost or late")
 	})
 	t.Run("large packets from the leader", func(t *testing.T) {
-		w := wire(newRig(t), 3)
+		w := wire(newProtectedRig(t), 3)
 		for _, name := range []string{"b", "c"} {
 			w.nodes[name].drop("ip saddr " + w.nodes["a"].addr + " meta length > 1450")
 		}
@@ -69,13 +64,13 @@ func TestBadLinks(t *testing.T) {
 		w.eventually(time.Minute, "a write", func() error { return w.putLarge("b") })
 	})
 	t.Run("leader cut from one follower", func(t *testing.T) {
-		w := wire(newRig(t), 3)
+		w := wire(newProtectedRig(t), 3)
 		w.nodes["b"].drop("ip saddr " + w.nodes["a"].addr)
 		w.statusSays(w.ledByOneOf("c"), "b has a bad link: packets between it and a are dropped")
 		w.eventually(time.Minute, "a write through b", func() error { return w.putLarge("b") })
 	})
 	t.Run("loss to a follower", func(t *testing.T) {
-		w := wire(newRig(t), 3)
+		w := wire(newProtectedRig(t), 3)
 		w.nodes["c"].drop(some)
 		w.statusSays("a", "c has a bad link", "lost or late")
 		if w.nodes["a"].hasDecided("leader_bad_link") {

@@ -11,7 +11,7 @@ import (
 // TestLeaderDropsLargePackets: heartbeats pass, so Raft keeps a leader that can commit nothing.
 func TestLeaderDropsLargePackets(t *testing.T) {
 	t.Parallel()
-	w := wire(newRig(t), 3)
+	w := wire(newProtectedRig(t), 3)
 	counted := regexp.MustCompile(`(?m)^quorate_unplanned_elections_total \d+`)
 	before := counted.FindString(w.nodes["b"].metrics())
 	w.leavesSmallMTU(t)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -138,7 +137,7 @@ func (h *host) metrics() string {
 	h.r.t.Helper()
 	text := ""
 	h.r.eventually(10*time.Second, "metrics of "+h.name, func() error {
-		resp, err := http.Get(h.url(2378) + "/metrics")
+		resp, err := h.get(2378, "/metrics")
 		if err != nil {
 			return err
 		}

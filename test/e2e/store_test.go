@@ -139,7 +139,7 @@ func readBody(q *http.Request) []byte {
 func TestUnconditionalStore(t *testing.T) {
 	t.Parallel()
 	env := moto.Env(carelessS3(t))
-	r := newRig(t, "--founding-wait", "500ms")
+	r := newProtectedRig(t, "--founding-wait", "500ms")
 	r.env = env
 	r.store = "s3://careless?use_path_style=true"
 	a, b, c := r.trio()
@@ -164,7 +164,7 @@ func TestS3(t *testing.T) {
 	t.Parallel()
 	endpoint := moto.Serve(t)
 	moto.Bucket(t, endpoint, "ledgers")
-	r := newRig(t)
+	r := newProtectedRig(t)
 	r.env = moto.Env(endpoint)
 	r.store = "s3://ledgers?prefix=of/ours&use_path_style=true"
 	a, b, c := r.trio()

@@ -29,7 +29,7 @@ func (r *rig) upgrade(at *host, limit time.Duration, args ...string) (text strin
 	defer cancel()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, append([]string{"upgrade", "--agent", at.addr + ":2378"}, args...)...)
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Env, cmd.Stdout, cmd.Stderr = r.commandEnv(), &out, &out
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {

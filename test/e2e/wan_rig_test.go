@@ -52,10 +52,17 @@ type wan struct {
 }
 
 // newWAN makes one region for each number, with that many hosts, named a, b, c and so on.
-// They are in the peers file and make up --size. No agent runs yet.
+// They are in the peers file, make up --size and get --keys. No agent runs yet.
 //
 // The test must begin with ranInOwnProcess, and may have one wan at a time.
 func newWAN(t testing.TB, hosts ...int) *wan {
+	t.Helper()
+	w := newWANWithoutKeys(t, hosts...)
+	w.protect()
+	return w
+}
+
+func newWANWithoutKeys(t testing.TB, hosts ...int) *wan {
 	t.Helper()
 	if all, err := net.Interfaces(); err != nil || slices.ContainsFunc(all, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }) {
 		t.Fatalf("a wan needs a network namespace of its own; this one has %v (%v)", all, err)
@@ -217,7 +224,7 @@ func (w *wan) heal() { w.links.change(func() { clear(w.links.cut) }) }
 func (w *wan) clientConfig(region int, names ...string) clientv3.Config {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(wanAddr(region, wanClient))}}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) { return dialer.DialContext(ctx, "tcp", addr) }
-	c := clientv3.Config{Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)}}
+	c := clientv3.Config{TLS: w.secure, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{grpc.WithContextDialer(dial)}}
 	for _, n := range names {
 		c.Endpoints = append(c.Endpoints, w.nodes[n].url(2379))
 	}
