@@ -76,6 +76,8 @@ type Config struct {
 	unrecalled error
 	// certsIn replaces the usual directory of the certificates issued from TLSDir.
 	certsIn string
+	// elsewhere says that TLSDir is on another machine.
+	elsewhere bool
 	// found is the etcd that --backup-only backs up, or last did; nil: none.
 	found *Found
 	// asked is what the peers source has said already; nil: it was not asked.

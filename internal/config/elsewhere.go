@@ -25,7 +25,7 @@ var local = []string{"data-dir", "etcd-data-dir", "etcd"}
 // ValidateElsewhere is Validate for an agent that will run on another machine:
 // without what depends on this one. Half of a pair is half of it there, too.
 func (c Config) ValidateElsewhere() []error {
-	c.Sealing = c.withKeyDirElsewhere()
+	c.Sealing, c.elsewhere = c.withKeyDirElsewhere(), true
 	p := problems(c.Validate())
 	for key, relative := range map[string]bool{"store": store.IsPath(c.Store), "backup-copy": store.IsPath(c.BackupCopy), "peers": peers.IsPath(c.Peers)} {
 		if relative { // AfterApply has turned absolute paths into URLs

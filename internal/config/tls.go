@@ -85,7 +85,7 @@ func (c Config) checkTLS(p *problems) {
 	case c.TLSDir == "":
 	case c.hasCertFiles():
 		p.say("tls-dir", "cannot be combined with certificate, key or trusted CA files")
-	default:
+	case !c.elsewhere:
 		p.add("tls-dir", c.RenewalFailure(pki.Check(c.TLSDir)))
 	}
 }
