@@ -645,15 +645,16 @@ Resources:
                     RestartSec=100ms
                     TimeoutStopSec=3min
                     KillMode=process
-                    # Waits 2 s before a restart. On a stop, ends the etcd of an agent that has crashed.
+                    # Waits 2 to 15 s before a restart. On a stop, ends the etcd of an agent that has crashed.
                     ExecStopPost=-+/bin/sh -c 'cd /sys/fs/cgroup; [ -d systemd ] && cd systemd; \
                       cd .$$(systemctl show -p ControlGroup --value %n); \
                       left() { { read p && read p; } <cgroup.procs; }; \
-                      for i in 1 2 3 4 5 6 7 8; do case $$(systemctl list-jobs %n) in \
-                      *" restart "*) exit;; \
+                      n=8 t=.25; [ "$$EXIT_STATUS" = 2 ] && ! left && [ $$(systemctl show -p NRestarts --value %n) -ge 3 ] && n=15 t=1; \
+                      for i in $$(seq $$n); do case $$(systemctl list-jobs %n) in \
+                      *"start "*) exit;; \
                       *" stop "*) trap "" TERM; left && systemctl kill %n; \
                       while left; do sleep .2; i=$$((i+1)); [ $$i = 600 ] && systemctl kill -s KILL %n; done; exit 0;; \
-                      esac; sleep .25; done; \
+                      esac; sleep $$t; done; \
                       left || exit 0; \
                       (sleep 1; case $$(systemctl is-active %n) in inactive|failed) systemctl kill %n; esac) &'
                     LimitNOFILE=65536
