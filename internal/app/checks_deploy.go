@@ -35,11 +35,22 @@ func CheckDeployment(ctx context.Context, version string, c config.Config, user,
 	if own.Stall != "" { // the checks would hang too
 		return []hosts.Fault{{Check: "disk", Effect: hosts.Awaits, Text: own.Stall}}, nil
 	}
-	faults := []hosts.Fault{}
-	for _, f := range w.beforeStart(ctx, own).check(ctx, everyCheck) {
+	s, faults := w.beforeStart(ctx, own), []hosts.Fault{}
+	for _, f := range s.check(ctx, everyCheck) {
 		faults = append(faults, faultOf(f))
 	}
+	if err := w.Config.RefuseNew(); err != nil && s.seesNoCluster() {
+		faults = append(faults, hosts.Fault{Check: "new cluster", Effect: hosts.RefusesNew, Text: err.Error()})
+	}
 	return faults, nil
+}
+
+// seesNoCluster reports that neither this host's disk, nor a member, nor the store knows of a cluster.
+// The other hosts' agents do not run yet, so only the deployment can ask their disks.
+func (s *start) seesNoCluster() bool {
+	o := s.seen().Observation
+	noLedger := s.Config.Store == "" || o.Ledger.Charter.Absent()
+	return noLedger && !s.Config.HasData() && !o.Members.Known()
 }
 
 // asInstalled allows for the installation, which makes the data directory and gives it to the service's user.

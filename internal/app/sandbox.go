@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/config"
@@ -63,7 +62,7 @@ func CheckSandbox(u unit.Installed, c config.Config) []doctor.Check {
 			need(p, unit.Writable)
 		}
 	}
-	for _, p := range slices.Insert(bundle.Readable(c, strings.NewReplacer()), 0, bundle.KeyedPath{Key: "tls-dir", Path: c.TLSDir}) {
+	for _, p := range append(bundle.KeyDirs(c), bundle.Readable(c, strings.NewReplacer())...) {
 		need(p, unit.ReadOnly)
 	}
 	for _, path := range u.Required() {

@@ -25,7 +25,7 @@ type sshDeployCmd struct {
 	Files       []string      `group:"Hosts" name:"file" sep:"none" placeholder:"NAME=FILE" help:"Upload a file, such as a certificate or key, readable only by quorate; other flags refer to it as {files}/NAME. In FILE and in every flag, {name} and {host} are the host's name and address. May be repeated."`
 	Env         []string      `group:"Hosts" placeholder:"VARIABLE" help:"Pass these environment variables, such as AWS_SECRET_ACCESS_KEY, to the agents. Their values appear on no command line."`
 	Gone        []string      `group:"Hosts" placeholder:"NAME" help:"Members whose hosts are permanently gone. The cluster removes them without contacting them."`
-	Drop        []string      `group:"Hosts" placeholder:"KEY" help:"Settings or variables to remove from the hosts, such as store. Omitting a deployed one without --drop is an error."`
+	Drop        []string      `group:"Hosts" placeholder:"KEY" help:"Settings or variables to remove from the hosts, such as log-level. Omitting a deployed one without --drop is an error."`
 	Within      time.Duration `group:"Hosts" default:"5m" placeholder:"TIME" help:"How long to wait for a healthy cluster after each step (default ${default})."`
 	DNSResolver string        `group:"Hosts" name:"dns-resolver" placeholder:"HOST:PORT" help:"With --dns: the resolver that must return the cluster's records, or none to skip it. Default: the first host's resolver."`
 	MaxFsync    time.Duration `group:"Hosts" default:"500ms" placeholder:"TIME" help:"Refuse a host whose 99th percentile fsync takes longer (default ${default}); etcd recommends 10ms."`
@@ -135,6 +135,11 @@ func (c *sshDeployCmd) apply(ctx context.Context, d *bundle.Deployment, out io.W
 	if err := f.Parted(ctx); err != nil {
 		return err
 	}
+	if c.TLSConvert {
+		if err := f.Converted(ctx); err != nil {
+			return err
+		}
+	}
 	if c.DNS != "" {
 		if err := f.WaitDNS(ctx, bundle.Placeholders(d.Hosts[0]).Replace(c.DNS), c.DNSResolver); err != nil {
 			return err
@@ -146,10 +151,13 @@ func (c *sshDeployCmd) apply(ctx context.Context, d *bundle.Deployment, out io.W
 	return nil
 }
 
-// noGo is the verdict as an exit code; its reasons have been printed.
+// noGo is the verdict as an exit code. printCheck has printed its reasons, except a refusal.
 func noGo(v hosts.Verdict) error {
-	if v.Go() {
+	switch {
+	case v.Go():
 		return nil
+	case v.Refused:
+		return input.Bad(errors.New(v.NoGo[0]))
 	}
 	return exitWith(1)
 }
@@ -165,8 +173,10 @@ func printCheck(out io.Writer, all []hosts.Looked, v hosts.Verdict) {
 	for _, line := range v.Warnings {
 		fmt.Fprintln(out, "warning:", line)
 	}
-	for _, line := range v.NoGo {
-		fmt.Fprintln(out, "no-go:", line)
+	if !v.Refused {
+		for _, line := range v.NoGo {
+			fmt.Fprintln(out, "no-go:", line)
+		}
 	}
 	if v.Go() {
 		fmt.Fprintln(out, "go")

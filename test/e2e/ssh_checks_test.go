@@ -15,6 +15,10 @@ func TestSSHStartChecks(t *testing.T) {
 	deploying := func(more ...string) []string {
 		return r.deploying([]string{"a"}, append([]string{"--accept-new", "--size", "1"}, more...)...)
 	}
+	storeless := r.ssh("deploy", []string{"a"}, "--accept-new", "--size", "1", "--max-fsync", "10s")
+	r.says(r.q(2, storeless...), "store: not given, so this cluster would have no backups")
+	a.pristine()
+
 	a.sh("mkdir -m 0755 /srv/roots")
 	r.says(r.q(1, deploying("--store", "file:///srv/roots", "--etcd-flags=--auto-compaction-retention=banana")...),
 		"no-go: a: store: file:///srv/roots", "no-go: a: etcd does not start with these flags", "nothing was changed on any host")

@@ -25,7 +25,6 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/dns/publish"
-	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -112,24 +111,9 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 		r.Peers = hosts.PeersFile(d.Hosts)
 	}
 	problems := c.ValidateElsewhere()
-	if c.TLSDir != "" { // a local directory, which was just checked: each host gets a copy
-		if pki.Check(c.TLSDir) == nil {
-			for _, name := range pki.CAFiles {
-				items = append(slices.Clip(items), name+"="+filepath.Join(c.TLSDir, name))
-			}
-		}
-		c.TLSDir = deploy.FilesDir
-	}
-	if c.BackupKeyDir != "" { // local too
-		names, err := config.KeyFilesIn(c.BackupKeyDir)
-		if err != nil {
-			problems = append(problems, fmt.Errorf("backup-key-dir: %w", err))
-		}
-		for _, name := range names {
-			items = append(slices.Clip(items), name+"="+filepath.Join(c.BackupKeyDir, name))
-		}
-		c.BackupKeyDir = deploy.FilesDir
-	}
+	keys, err := keyUploads(c)
+	problems = append(problems, err)
+	c = withUploadedKeys(c)
 	text, err := c.YAML()
 	problems = append(problems, err)
 	r.Config = []byte(fill.Replace(string(text)))
@@ -138,7 +122,7 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 		r.TLS = append(r.TLS, fill.Replace(word))
 	}
 	problems = append(problems, d.Unseen(fill)...)
-	r.Files, err = uploads(items, fill)
+	r.Files, err = uploads(slices.Concat(items, keys), fill)
 	return r, append(problems, err)
 }
 
@@ -289,6 +273,10 @@ func (d *Deployment) DropFits() []error {
 	var err error
 	if d.settings, err = d.Spec.Chosen(); err != nil {
 		return []error{err}
+	}
+	if d.Spec.KeysDir != "" { // the hosts get the settings that it stands for
+		d.settings["tls-dir"] = d.settings["tls-dir"] || d.Spec.TLSDir != ""
+		d.settings["backup-key-dir"] = true
 	}
 	var problems []error
 	for _, key := range d.Spec.Drop {

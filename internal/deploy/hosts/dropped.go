@@ -5,8 +5,11 @@ import (
 	"strings"
 )
 
-// notDropped are settings that are each host's own, or judged by themselves.
-var notDropped = []string{"name", "host", "zone", "cluster", "data-dir"}
+// notDropped are settings that are each host's own, are judged by themselves, or only waive a check.
+var notDropped = []string{"name", "host", "zone", "cluster", "data-dir", "insecure"}
+
+// keyDirs are the settings that --keys stands for.
+var keyDirs = []string{"tls-dir", "backup-key-dir"}
 
 // dropped are settings and variables that are in force and that this deployment
 // does not give: who forgets --store ends no backups. Hosts alike are told of once.
@@ -53,11 +56,22 @@ func (w Wanted) lost(f Facts) string {
 	if len(has) == 0 {
 		return ""
 	}
-	all, them := slices.Concat(settings, variables), "them"
-	if len(all) == 1 {
-		them = "it"
+	return strings.Join(has, ", the ") + ", but this deployment does not: " + remedy(slices.Concat(settings, variables))
+}
+
+// remedy never offers --drop for keys: that would delete them from the hosts.
+func remedy(lost []string) string {
+	others := without(lost, keyDirs)
+	drop := " with --drop " + strings.Join(others, ",")
+	switch {
+	case len(others) == 0:
+		return "give the cluster's --keys again"
+	case len(others) < len(lost):
+		return "give the cluster's --keys again; give the rest too, or remove it" + drop
+	case len(others) == 1:
+		return "give it again, or remove it" + drop
 	}
-	return strings.Join(has, ", the ") + ", but this deployment does not: give " + them + " again, or remove " + them + " with --drop " + strings.Join(all, ",")
+	return "give them again, or remove them" + drop
 }
 
 // and joins names as people do.

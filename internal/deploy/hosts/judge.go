@@ -62,6 +62,8 @@ type Wanted struct {
 // Verdict is go or no-go, each reason with its host.
 type Verdict struct {
 	NoGo, Warnings []string
+	// Refused says that the settings may not start a new cluster. NoGo then has only that reason.
+	Refused bool
 }
 
 // Go says that nothing speaks against it.
@@ -69,6 +71,9 @@ func (v Verdict) Go() bool { return len(v.NoGo) == 0 }
 
 // Judge says everything that speaks against deploying on these hosts.
 func Judge(w Wanted, all []Looked) Verdict {
+	if text := refusal(all); text != "" {
+		return Verdict{NoGo: []string{text}, Refused: true}
+	}
 	j := judge{wanted: w}
 	for _, l := range all {
 		j.host(l)

@@ -11,7 +11,7 @@ func good(name string) Looked {
 	port := Port{Key: "peer-port", Number: 2380}
 	return Looked{Host: Host{Name: name, Address: "10.0.0.1"}, Probed: true,
 		Facts: Facts{Kernel: "Linux", Arch: "x86_64", Root: true, Systemd: true, FreeProgram: 1 << 30, Clock: Clock{Known: true, Doubt: time.Millisecond}},
-		Measured: Measured{Checks: true, Fsync: Latency{N: 300, P50: time.Millisecond, P99: 2 * time.Millisecond}, Free: 100 << 30, Here: true,
+		Measured: Measured{Fsync: Latency{N: 300, P50: time.Millisecond, P99: 2 * time.Millisecond}, Free: 100 << 30, Here: true,
 			Calls: []Call{{To: "a", Port: port}, {To: "b", Port: port}, {To: "c", Port: port}}}}
 }
 
@@ -35,7 +35,7 @@ func has(settings, variables string) func(*Looked) {
 
 func TestJudge(t *testing.T) {
 	wanted := Wanted{Cluster: "prod", DataDir: "/data/q", Arch: "x86_64", Variables: []string{"HOME"}, Drop: []string{"dns", "OLD"},
-		Settings: map[string]bool{"name": false, "data-dir": false, "peers": false, "size": true, "store": false, "backup-recipient": false, "dns": false},
+		Settings: map[string]bool{"tls-dir": false, "backup-key-dir": false, "insecure": false, "name": false, "data-dir": false, "peers": false, "size": true, "store": false, "backup-recipient": false, "dns": false},
 		Limits:   Limits{Clock: time.Second, Fsync: 100 * time.Millisecond, Free: 1 << 30, Program: 150 << 20}}
 	call := func(i int, c Call) func(*Looked) {
 		return func(l *Looked) { c.Port = l.Measured.Calls[i].Port; l.Measured.Calls[i] = c }
@@ -84,6 +84,9 @@ func TestJudge(t *testing.T) {
 		"of all alike": {a: []func(*Looked){has("store", "TOKEN")}, b: []func(*Looked){has("store", "TOKEN")}, c: []func(*Looked){has("size", "TOKEN")},
 			nogo: "a, b: their configuration has store, the environment has TOKEN, but this deployment does not: give them again, or remove them with --drop store,TOKEN\n" +
 				"c: its environment has TOKEN, but this deployment does not: give it again, or remove it with --drop TOKEN"},
+		"keys that would go": {a: []func(*Looked){has("backup-key-dir insecure tls-dir", "")}, b: []func(*Looked){has("store tls-dir", "")},
+			nogo: "a: its configuration has backup-key-dir and tls-dir, but this deployment does not: give the cluster's --keys again\n" +
+				"b: its configuration has store and tls-dir, but this deployment does not: give the cluster's --keys again; give the rest too, or remove it with --drop store"},
 		"peers that --hosts made": {a: []func(*Looked){has("peers", ""), func(l *Looked) { l.Facts.Release.Peers = "p" }}},
 		"another's settings":      {a: []func(*Looked){has("store", ""), func(l *Looked) { l.Facts.Release.Cluster = "test" }}, nogo: "a: it belongs to cluster test, not prod"},
 		"one clock ahead":         {a: []func(*Looked){off(5 * time.Second)}, nogo: "a: its clock is 5s ahead of the others', and 1s is the limit: is NTP running?"},

@@ -37,8 +37,6 @@ type Measured struct {
 	Taken  []Taken  `json:"taken"`
 	Calls  []Call   `json:"calls"`
 	Errors []string `json:"errors"` // what could not be measured
-	// Checks says that the binary has `ssh check`. Releases up to 0.1.0 do not.
-	Checks bool `json:"checks"`
 }
 
 // Latency is how long writing to the disk took, in nanoseconds.

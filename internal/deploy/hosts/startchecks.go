@@ -17,6 +17,8 @@ const (
 	Stops   Effect = "stops"   // it does not start
 	Impairs Effect = "impairs" // it may serve, but something that it needs fails
 	Awaits  Effect = "awaits"  // the settings are not the cause, and the remedy may need running agents
+	// RefusesNew is from a host that sees no cluster, with settings that may not start one.
+	RefusesNew Effect = "refuses_new"
 )
 
 // CheckPorts is the name of the check for ports in use.
@@ -24,7 +26,7 @@ const CheckPorts = "ports"
 
 // Checkable reports that the start-up checks can run on the host, and would not only repeat what the probe has found.
 func (l Looked) Checkable() bool {
-	return l.Probed && l.Measured.Checks && l.Measured.Here && (l.Facts.Active || len(l.Measured.Taken) == 0)
+	return l.Probed && l.Measured.Here && (l.Facts.Active || len(l.Measured.Taken) == 0)
 }
 
 // keepsSettings reports that the host's service runs with the configuration and variables that it is to get.
@@ -33,16 +35,28 @@ func (l Looked) keepsSettings() bool {
 	return l.Facts.Active && !is.None() && is.Config == l.Want.Config && is.Environment == l.Want.Environment
 }
 
+// refusal says why the hosts may not start a new cluster. It is empty if any of them may know an existing one.
+func refusal(all []Looked) (text string) {
+	for _, l := range all {
+		i := slices.IndexFunc(l.Faults, func(f Fault) bool { return f.Effect == RefusesNew })
+		if i < 0 {
+			return ""
+		}
+		text = l.Faults[i].Text
+	}
+	return text
+}
+
 // started judges the start-up checks. A fault that this deployment does not cause is only a
 // warning: a dead host must be replaceable while, for example, the second store is down.
 func (j *judge) started(all []Looked) {
 	settled := slices.ContainsFunc(all, Looked.keepsSettings)
 	for _, l := range all {
-		if l.Probed && !l.Measured.Checks {
-			j.warn(l.Host.Name, "this binary is too old to make the start-up checks")
-		}
 		untouched := l.keepsSettings() && l.Facts.Release.Binary == l.Want.Binary && l.Facts.Release.Files == l.Want.Files
 		for _, f := range l.Faults {
+			if f.Effect == RefusesNew { // another host knows the cluster
+				continue
+			}
 			// With new TLS settings, the check cannot tell that the host's own agent holds its port.
 			if f.Effect == Awaits || untouched || f.Effect == Impairs && settled || f.Check == CheckPorts && l.Facts.Active {
 				j.warn(l.Host.Name, "%s", f.Text)

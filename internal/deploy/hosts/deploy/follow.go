@@ -137,6 +137,20 @@ func (f *Fleet) Parted(ctx context.Context) error {
 	return stopped(ctx, err)
 }
 
+// Converted waits until a conversion to TLS has moved every member's peer port.
+func (f *Fleet) Converted(ctx context.Context) error {
+	err := f.until(ctx, "converting to TLS", func(ctx context.Context) (bool, string, error) {
+		s, err := best(ctx, f.Nodes)
+		if err != nil || s.Conversion == nil {
+			return false, "no agent reports the conversion", nil
+		}
+		c := s.Conversion
+		missing := fmt.Sprintf("%d of %d members use TLS with their peers: %s", c.Converted, c.Members, c.WaitingFor)
+		return c.Stage == control.ConversionClients && s.Healthy == s.Voters, strings.TrimSuffix(missing, ": "), nil
+	})
+	return stopped(ctx, err)
+}
+
 // wanted is how many of the hosts are to vote; a size of 0 is no limit.
 // Without --size the agents know it, because an adopted cluster keeps its own.
 func (f *Fleet) wanted(s control.Status) int {

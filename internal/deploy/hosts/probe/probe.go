@@ -47,7 +47,7 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err := lines.Decode(&task); err != nil {
 		return fmt.Errorf("reading the task: %w", err)
 	}
-	m := hosts.Measured{Checks: true}
+	var m hosts.Measured
 	disk(task, &m)
 	l := listen(task, &m)
 	defer l.close()

@@ -1,0 +1,65 @@
+package bundle
+
+import (
+	"path/filepath"
+
+	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
+	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+)
+
+// keyUploads returns the local keys that a host needs, as NAME=FILE. A host that issues no
+// certificates gets no CA, even if the directory has one.
+func keyUploads(c config.Config) (items []string, err error) {
+	add := func(dir string, names []string) {
+		for _, name := range names {
+			items = append(items, name+"="+filepath.Join(dir, name))
+		}
+	}
+	if c.TLSDir != "" {
+		if err := pki.Check(c.TLSDir); err != nil {
+			return nil, input.Field(settingOf(c, KeyedPath{"tls-dir", c.TLSDir}), err)
+		}
+		add(c.TLSDir, pki.CAFiles)
+	}
+	if c.BackupKeyDir != "" {
+		names, err := config.KeyFilesIn(c.BackupKeyDir)
+		if err != nil {
+			return nil, input.Field(settingOf(c, KeyedPath{"backup-key-dir", c.BackupKeyDir}), err)
+		}
+		add(c.BackupKeyDir, names)
+	}
+	return items, nil
+}
+
+// withUploadedKeys replaces the local directories with the host's. It spells --keys out, so that
+// a deployment that leaves out either kind of key is noticed, however the last one gave it.
+func withUploadedKeys(c config.Config) config.Config {
+	c.KeysDir = ""
+	if c.TLSDir != "" {
+		c.TLSDir = deploy.FilesDir
+	}
+	if c.BackupKeyDir != "" {
+		c.BackupKeyDir = deploy.FilesDir
+	}
+	return c
+}
+
+// KeyDirs are the directories of keys, each under the setting that gave it.
+func KeyDirs(c config.Config) (all []KeyedPath) {
+	for _, dir := range []KeyedPath{{"keys", c.KeysDir}, {"tls-dir", c.TLSDir}, {"backup-key-dir", c.BackupKeyDir}} {
+		if dir.Path != "" && settingOf(c, dir) == dir.Key {
+			all = append(all, dir)
+		}
+	}
+	return all
+}
+
+// settingOf is the setting in which the owner gave a directory.
+func settingOf(c config.Config, dir KeyedPath) string {
+	if dir.Path == c.KeysDir {
+		return "keys"
+	}
+	return dir.Key
+}
