@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -12,11 +13,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/bundle"
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/unit"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // cloudInitCmd prints user data, the same for every machine of a cluster.
@@ -32,6 +36,9 @@ func (*cloudInitCmd) needs() need { return needNothing }
 
 //go:embed cloudinit.sh
 var cloudInitScript string
+
+//go:embed cloudinit_keys.sh
+var awaitKeysScript string
 
 // Where things are on a machine that cloud-init has set up.
 const (
@@ -59,7 +66,36 @@ func (c *cloudInitCmd) problems(context.Context) []error {
 	d := bundle.Deployment{Spec: bundle.Spec{Config: c.Config}}
 	all = append(all, d.OwnPath()...)
 	all = append(all, d.Unseen(strings.NewReplacer())...) // nothing is filled in, or uploaded
-	return append(all, c.ofAll()...)
+	return slices.Concat(all, c.keyProblems(), c.ofAll())
+}
+
+// keyProblems treats all user data as a new cluster's, because nothing here can tell that it is not.
+func (c *cloudInitCmd) keyProblems() (all []error) {
+	for _, dir := range bundle.KeyDirs(c.Config) {
+		if !filepath.IsAbs(dir.Path) { // it is not repeated: people put a key where its path should be
+			all = append(all, fmt.Errorf("%s: want an absolute path on the machines, such as /etc/quorate/keys, which the image or a boot step fills; user data never holds a key", dir.Key))
+		} else if err := bundle.CheckUnitPath(dir.Key, dir.Path); err != nil {
+			all = append(all, err)
+		}
+	}
+	if store.HasEndpointLogin(c.Store) || store.HasEndpointLogin(c.BackupCopy) {
+		all = append(all, errors.New("store: an endpoint has a login, and every process on a machine can read its user data; set AWS_ENDPOINT_URL in /etc/quorate/environment instead"))
+	}
+	if err := c.RefuseNewElsewhere(); err != nil {
+		all = append(all, err)
+	}
+	return all
+}
+
+// awaitedKeys are the files that the service needs in --keys.
+func (c *cloudInitCmd) awaitedKeys() (names []string) {
+	if c.TLSDir == c.KeysDir {
+		names = append(names, pki.CAFiles...)
+	}
+	if c.BackupKeyDir == c.KeysDir {
+		names = append(names, seal.Files...)
+	}
+	return names
 }
 
 // ofAll are the problems of all machines alike: each finds its own name and
@@ -100,16 +136,20 @@ func (c *cloudInitCmd) userData() (string, error) {
 	conf := fmt.Sprintf("PROGRAM='%s'\nURL='%s'\nSHA256='%s'\nDATA_DIR='%s'\n", program, shellSafe(c.URL), c.SHA256, filepath.Clean(c.DataDir))
 	service := unit.Service{DataDir: filepath.Clean(c.DataDir), EtcdDir: c.EtcdDataDir, Environment: []string{"EnvironmentFile=-/etc/quorate/environment"},
 		Command: program + " run --config=" + cloudConfigPath, Confinement: d.Confinement()}
-	return unit.CloudConfig{
-		WriteFiles: []unit.File{
-			{Path: "/etc/quorate/setup.conf", Permissions: "0644", Content: conf},
-			{Path: cloudConfigPath, Permissions: "0644", Content: string(settings)},
-			{Path: cloudLib + "setup", Permissions: "0755", Content: cloudInitScript},
-			{Path: cloudLib + "fetch", Permissions: "0755", Content: stack.FetchScript()},
-			{Path: "/etc/systemd/system/quorate.service", Permissions: "0644", Content: service.Text()},
-		},
-		RunCmd: [][]string{{cloudLib + "setup"}},
-	}.UserData()
+	files := []unit.File{
+		{Path: "/etc/quorate/setup.conf", Permissions: "0644", Content: conf},
+		{Path: cloudConfigPath, Permissions: "0644", Content: string(settings)},
+		{Path: cloudLib + "setup", Permissions: "0755", Content: cloudInitScript},
+		{Path: cloudLib + "fetch", Permissions: "0755", Content: stack.FetchScript()},
+	}
+	if c.KeysDir != "" {
+		etcdDir := cmp.Or(c.EtcdDataDir, filepath.Join(c.DataDir, "etcd"))
+		command := []string{cloudLib + "await-keys", filepath.Clean(etcdDir), filepath.Clean(c.KeysDir)}
+		service.Before = strings.Join(append(command, c.awaitedKeys()...), " ")
+		files = append(files, unit.File{Path: command[0], Permissions: "0755", Content: awaitKeysScript})
+	}
+	files = append(files, unit.File{Path: "/etc/systemd/system/quorate.service", Permissions: "0644", Content: service.Text()})
+	return unit.CloudConfig{WriteFiles: files, RunCmd: [][]string{{cloudLib + "setup"}}}.UserData()
 }
 
 // shellSafe is a URL between single quotes.

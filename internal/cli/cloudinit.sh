@@ -19,4 +19,5 @@ elif [ ! -x "$PROGRAM" ]; then
   exit 1
 fi
 systemctl daemon-reload
-systemctl enable --now quorate.service
+systemctl enable quorate.service
+systemctl start --no-block quorate.service # a later boot step may bring its keys

@@ -149,7 +149,7 @@ func TestSystemFile(t *testing.T) {
 	check("journal --config=", "store: not given", "prod")
 	check("explain --data-dir "+dir, `"loud"`, "unknown")
 	check("explain --peers a=127.0.0.1 --size=-1 --data-dir "+dir, "size: -1", "loud")
-	check("cloud-init --peers a=127.0.0.1", "#cloud-config", "prod")
+	check("cloud-init --peers a=127.0.0.1 --keys /etc/quorate/keys --store none", "#cloud-config", "prod")
 	useSystemFile(t, settings+"trusted-ca-file: /no/such\n")
 	check("status --agent 127.0.0.1:"+local, "cluster local", "/no/such")
 	useSystemFile(t, "# only comments, as the packages install it\n")
@@ -276,7 +276,7 @@ func TestHelpAndCompletion(t *testing.T) {
 		"__complete help backup pr": "prune\n", "__complete status -o j": "json\n", "__complete dev --base": "--base-port\n", "__complete completion f": "fish\n",
 		"proxy --help": "none ($QUORATE_CONFIG)", "status --help": "/etc/quorate/config.yaml",
 		"completion zsh": "#compdef quorate\n", "journal --keep_it": "unknown flag --keep-it",
-		"cloud-init --peers=a=h --data_dir=/srv/a_b": "data-dir: /srv/a_b",
+		"cloud-init --peers=a=h --keys=/etc/quorate/keys --store=none --data_dir=/srv/a_b": "data-dir: /srv/a_b",
 	} {
 		if out, errOut, _ := quorate(strings.Fields(line)...); !strings.Contains(out+errOut, want) {
 			t.Errorf("%s: want %q in\n%s%s", line, want, out, errOut)

@@ -83,7 +83,7 @@ var examples = map[string][]string{
 	"aws deploy":     {"quorate aws deploy --stack etcd --binary bin/quorate-arm64" + more + "--client-cidrs 10.0.0.0/8 --email ops@example.org"},
 	"aws status":     {"quorate aws status --stack etcd"},
 	"aws delete":     {"quorate aws delete --stack etcd"},
-	"cloud-init":     {`quorate cloud-init --url https://example.org/quorate --sha256 "$SHA256"` + more + "--peers aws-tag://etcd=prod --store s3://my-bucket >user-data"},
+	"cloud-init":     {`quorate cloud-init --url https://example.org/quorate --sha256 "$SHA256"` + more + "--peers aws-tag://etcd=prod --store s3://my-bucket" + more + "--keys /etc/quorate/keys >user-data"},
 	"dns plan":       {"quorate dns plan --dns 'route53://example.org?prefix=prod'"},
 	"dns sync":       {"quorate dns sync --dns 'route53://example.org?prefix=prod'"},
 	"dns wait":       {"quorate dns wait --dns 'route53://example.org?prefix=prod'"},

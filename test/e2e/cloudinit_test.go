@@ -41,9 +41,9 @@ func TestCloudInit(t *testing.T) {
 	t.Parallel()
 	sum := strings.Repeat("0a", 32)
 	for name, args := range map[string][]string{
-		"in the image": {"--peers", "dns+srv://example.org", "--store", "s3://b?prefix=p&region=r"},
+		"in the image": {"--peers", "dns+srv://example.org", "--store", "s3://b?prefix=p&region=r", "--keys", "/etc/quorate/keys"},
 		"fetched": {"--url", "https://example.org/quorate?a=it's", "--sha256", sum, "--peers", "a=10.0.0.1,b=10.0.0.2", "--size", "2", "--data-dir", "/data/etcd-keeper",
-			"--store", "file:///srv/store", "--", "--quota-backend-bytes=8589934592"},
+			"--store", "file:///srv/store", "--keys", "/run/secrets/keys", "--", "--quota-backend-bytes=8589934592"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text, files := cloudFiles(t, args...)
@@ -53,14 +53,15 @@ func TestCloudInit(t *testing.T) {
 			if out, err := exec.Command(apt.Need(t, "/usr/bin/cloud-init", "cloud-init"), "schema", "--config-file", data).CombinedOutput(); err != nil || !strings.Contains(string(out), "Valid") {
 				t.Errorf("%v: %s", err, out)
 			}
-			for _, script := range []string{"setup", "fetch"} {
+			for _, script := range []string{"setup", "fetch", "await-keys"} {
 				file := filepath.Join(dir, script+".sh")
 				must(t, os.WriteFile(file, []byte(files["/usr/local/lib/quorate/"+script]), 0o600))
 				if out, err := exec.Command(apt.Need(t, "/usr/bin/shellcheck", "shellcheck"), "--exclude=SC1091,SC2154", file).CombinedOutput(); err != nil {
 					t.Errorf("%s: %s", script, out)
 				}
 			}
-			systemdtest.Verify(t, files["/etc/systemd/system/quorate.service"], "/usr/local/bin/quorate")
+			service := strings.Replace(files["/etc/systemd/system/quorate.service"], "/usr/local/lib/quorate/await-keys", "/bin/true", 1) // it is not on this machine
+			systemdtest.Verify(t, service, "/usr/local/bin/quorate")
 			want := "1"
 			if name == "fetched" {
 				want = "it%27s|" + sum + "|/data/etcd-keeper|1"

@@ -21,6 +21,8 @@ type Service struct {
 	DataDir, EtcdDir string
 	// Environment are lines Environment=… and EnvironmentFile=…, whole.
 	Environment []string
+	// Before is a command that runs as root, and must succeed before each start; empty is none.
+	Before string
 	// Command is the whole command line.
 	Command string
 	// Confinement are the lines that confine it: Hardening's, or a container's.
@@ -31,12 +33,15 @@ type Service struct {
 // crashes; afterAgent ends it if the service is then stopped. OOMPolicy=continue leaves
 // both running when the kernel kills a restore test for memory.
 func (s Service) Text() string {
-	var note, environment string
+	var note, settings string
 	if s.Note != "" {
 		note = "# " + s.Note + "\n"
 	}
 	for _, line := range s.Environment {
-		environment += line + "\n"
+		settings += line + "\n"
+	}
+	if s.Before != "" {
+		settings += "ExecStartPre=+" + s.Before + "\n"
 	}
 	mounts := s.DataDir
 	if s.EtcdDir != "" {
@@ -61,7 +66,7 @@ OOMPolicy=continue
 %s
 [Install]
 WantedBy=multi-user.target
-`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), mounts, environment, s.Command, afterAgent(), s.Confinement)
+`, note, strings.Join(append([]string{"network-online.target"}, s.After...), " "), mounts, settings, s.Command, afterAgent(), s.Confinement)
 }
 
 // Hardening takes from the agent and etcd what they can do without. Only the
