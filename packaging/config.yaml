@@ -1,6 +1,6 @@
 # quorate's configuration. Each key is a flag of `quorate run` without the leading
-# dashes; `quorate run --help-all` lists them all. Set `peers` to run etcd, or
-# `backup-only` and `store` to back up an etcd that something else runs.
+# dashes; `quorate run --help-all` lists them all. Set `store` and `keys`. Then set
+# `peers` to run etcd, or `backup-only` to back up an etcd that something else runs.
 #
 # Every user can read this file. Put credentials in /etc/quorate/environment.
 
@@ -20,9 +20,10 @@
 # The number of voting members. Default: 3, but an adopted cluster keeps its number.
 #size: 3
 
-# The object store for the ledger and backups. Without one there are no backups.
+# The object store for the ledger and backups. With `none` there are no backups.
 #store: s3://my-bucket?region=eu-central-1
 
-# Mutual TLS on every port: a copy of the directory that `quorate tls init` writes,
-# readable by the user quorate. For your own CA, see `quorate manual tls`.
-#tls-dir: /etc/quorate/tls
+# Mutual TLS on every port, and encrypted, signed backups. Run `quorate keygen keys`
+# on your own machine, keep that directory, and copy it here for the user quorate.
+# For your own CA, see `quorate manual tls`.
+#keys: /etc/quorate/keys

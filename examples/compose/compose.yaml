@@ -12,8 +12,10 @@ x-node: &node
   environment:
     QUORATE_PEERS: a=a,b=b,c=c
     QUORATE_STORE: file:///var/backups/quorate
+    # No TLS: every container on this network and every local user controls the cluster.
+    QUORATE_INSECURE: "true"
 
-# Each node takes its name from its host name. There is no TLS, so ports are published on loopback only.
+# Each node takes its name from its host name. Keep the published ports on loopback.
 services:
   a:
     <<: *node

@@ -22,10 +22,18 @@ func (h *host) startAgent(page, config string) {
 	h.sh("sudo install -m600 credentials /etc/quorate/environment\n" + documented(h.t, page, "quorate doctor"))
 }
 
+// bucketWithKeys installs the keys, and returns the settings for encrypted backups of a plain etcd.
+func (h *host) bucketWithKeys() string {
+	h.getKeys("keys")
+	h.sh("sudo install -o quorate -m600 -D -t /etc/quorate/keys keys/*")
+	return "store: " + s3Store + "\nbackup-key-dir: /etc/quorate/keys\n"
+}
+
 // adoptDebian follows the page up to the step that stops the old service.
 func adoptDebian(all []*host, replacements ...string) {
 	for _, h := range all {
 		h.until("systemctl is-active etcd")
+		h.getKeys("keys")
 		h.sh("ln -s /dist/" + artifact(".deb") + " .\n" + documented(h.t, handRunPage, "adopt.conf"))
 		h.startAgent(handRunPage, documented(h.t, handRunPage, "etcd-data-dir:", append(replacements, pageStore, s3Store)...))
 	}
@@ -130,7 +138,7 @@ func TestAdoptAsRoot(t *testing.T) {
 		a.sh("sudo systemd-run --unit pod /opt/etcd --name a --data-dir /var/lib/etcd --listen-peer-urls http://localhost:2380")
 		a.until("curl -fs localhost:2379/health")
 		a.sh("sudo rm /opt/etcd; sudo apt install /dist/" + artifact(".deb") + "\n" + documented(t, kubeadmPage, "adopt.conf"))
-		a.startAgent(kubeadmPage, "peers: a=localhost\nsize: 1\netcd-data-dir: /var/lib/etcd\nstore: "+s3Store+"\n")
+		a.startAgent(kubeadmPage, "peers: a=localhost\nsize: 1\netcd-data-dir: /var/lib/etcd\n"+a.bucketWithKeys())
 		a.until("sudo quorate status | grep 'a replacement machine needs etcd " + etcdbin.V36 + "'")
 		a.sh("sudo systemctl stop pod")
 		a.runsKept(etcdbin.V36)
@@ -150,7 +158,7 @@ func TestAdoptUnderCIS(t *testing.T) {
 		a.sh("sudo systemd-run --unit pod /opt/etcd --name a --data-dir /var/lib/etcd --listen-peer-urls http://localhost:2380")
 		a.until(`curl -fs localhost:2379/v3/kv/put -d '{"key": "b2xk", "value": "eWVz"}'`)
 		a.sh("sudo useradd --system etcd; sudo chown -R etcd: /var/lib/etcd; sudo chmod 700 /var/lib/etcd; sudo apt install /dist/" + artifact(".deb"))
-		const config = "peers: a=localhost\netcd-data-dir: /var/lib/etcd\nstore: " + s3Store + "\n"
+		config := "peers: a=localhost\netcd-data-dir: /var/lib/etcd\n" + a.bucketWithKeys()
 		a.write("/etc/quorate/config.yaml", config)
 		a.write("/etc/quorate/environment", credentials)
 		for _, c := range []struct{ old, new, flags, want string }{

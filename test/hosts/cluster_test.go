@@ -24,6 +24,7 @@ const (
 // installDeb follows docs/start/install.md. Its editor adds settings to the configuration, and before runs ahead of the start.
 func (h *host) installDeb(settings, before string) {
 	h.t.Helper()
+	h.getKeys("keys")
 	h.write("/home/op/settings", settings)
 	h.write("/home/op/credentials", credentials)
 	h.write("/usr/local/bin/edit", "#!/bin/sh\nfor file; do :; done; cat /home/op/settings >>\"$file\"\n") // the last argument

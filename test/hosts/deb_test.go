@@ -3,26 +3,32 @@
 package hosts
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/systemdtest"
 )
 
 // TestDeb is the short scene: three hosts install the package, their leader reboots, and all upgrade.
+// Then all are lost, and new ones are installed in the same way.
 func TestDeb(t *testing.T) {
 	scene(t, func(s *site) {
 		all := s.hosts("a", "b", "c")
-		for _, h := range all {
-			h.installDeb("peers: "+peers+"\nstore: "+s3Store+"\n", "")
+		install := func() {
+			for _, h := range all {
+				h.installDeb("peers: "+peers+"\nstore: "+s3Store+"\n"+keysSetting, "")
+			}
 		}
+		install()
 		healthy(all...)
+		s.tls = s.clientTLS(s.keys())
 		a := all[0]
 		systemdtest.Verify(t, a.sh("cat /usr/lib/systemd/system/quorate.service"), "/usr/bin/quorate")
 		a.want("cd /usr/share; grep -L quorate bash-completion/completions/quorate zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish", "")
 		a.want("ps -o user= -p "+agentPID, "quorate")
 		a.commandsWork("sudo quorate")
 		contains(t, a.sh("! quorate backup verify"), "run this with sudo")
-		contains(t, a.sh("sudo journalctl -u quorate -p warning -o cat"), "commands are open")
+		a.sh("grep -x '#" + strings.TrimSpace(keysSetting) + "' /etc/quorate/config.yaml")
 		a.want("sudo journalctl -u quorate -p warning -o cat | grep -c level=INFO || true", "0")
 
 		newer := s.newerDeb()
@@ -34,9 +40,18 @@ func TestDeb(t *testing.T) {
 				h.sh("sudo apt install " + newer)
 				h.want(untouched, before)
 				h.sh("sudo systemctl restart quorate")
-				h.until("quorate ready; quorate status")
+				h.until("sudo quorate ready; sudo quorate status")
 				h.want("sudo readlink /proc/"+agentPID+"/exe /proc/"+etcdPID+"/exe", "/usr/bin/quorate\n/usr/bin/quorate")
 			}
+		})
+
+		s.isProtected(all, func() []*host {
+			for _, h := range all {
+				h.renew()
+			}
+			boot(all...)
+			install()
+			return all
 		})
 	})
 }

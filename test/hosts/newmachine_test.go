@@ -9,14 +9,15 @@ import (
 )
 
 // TestNewMachine: the only machine of an etcd with Debian's defaults is lost. One with another
-// name and address takes its place, and has only the store.
+// name and address takes its place, and has only the store and the keys.
 func TestNewMachine(t *testing.T) {
 	scene(t, func(s *site) {
 		orders := s.loseOnlyMachine()
 		b := s.debianHost("b")
 		b.installPackage()
+		b.getKeys("quorate-keys")
 		b.follow(replacePage, "systemctl stop etcd\n")
-		b.follow(replacePage, "--to /var/lib/etcd/default", "s3://my-bucket", s3Store, " --backup-key-dir quorate-keys", "", "sudo --preserve-env", "set -a; . ./credentials; sudo --preserve-env")
+		b.follow(replacePage, "--to /var/lib/etcd/default", "s3://my-bucket", s3Store, "sudo --preserve-env", "set -a; . ./credentials; sudo --preserve-env")
 		b.follow(replacePage, "start --no-block etcd")
 		b.until("systemctl is-active etcd")
 		b.startBackupOnly()

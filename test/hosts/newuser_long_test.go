@@ -85,8 +85,10 @@ func TestKeysBeforeThePackage(t *testing.T) {
 	scene(t, func(s *site) {
 		a := s.hosts("a")[0]
 		a.sh("dpkg-deb --fsys-tarfile /dist/" + artifact(".deb") + " | tar x --strip-components 3 ./usr/bin/quorate")
-		a.sh("sudo sh -c 'umask 077; ./quorate backup keygen /etc/quorate/keys; ./quorate tls init /etc/quorate/tls'")
-		a.installDeb(alone+"backup-key-dir: /etc/quorate/keys\ntls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", "")
+		a.sh("sudo sh -c 'umask 077; ./quorate keygen /etc/quorate/keys'")
+		a.installPackage()
+		a.write("/etc/quorate/config.yaml", onlyA+keysSetting+"store: "+s3Store+"\n")
+		a.sh("sudo systemctl enable --now quorate")
 		a.encrypts("quorate", "keys before the package")
 	})
 }

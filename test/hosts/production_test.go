@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/apt"
 )
 
-// TestProduction runs the commands of docs/production.md, and then replaces a dead host of that cluster. Only the store's address differs.
+// TestProduction runs the commands of docs/production.md, and then replaces one host of that cluster, and all.
+// Only the store's address differs.
 func TestProduction(t *testing.T) {
 	etcdctl, err := os.ReadFile(apt.Need(t, "/usr/bin/etcdctl", "etcd-client"))
 	must(t, err)
@@ -20,12 +21,12 @@ func TestProduction(t *testing.T) {
 		w.sh("sudo install etcdctl /usr/local/bin/")
 		page := "production.md"
 		step := func(text string, replacements ...string) string {
-			out := w.sh("export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") + "\n" + documented(t, page, text, replacements...))
+			out := w.sh(exportCredentials + documented(t, page, text, replacements...))
 			t.Logf("%s:\n%s", text, out)
 			return out
 		}
 		store := []string{"s3://my-bucket", "'" + s3Store + "'"}
-		step("tls init")
+		step("keygen")
 		step("ssh deploy", store...)
 		healthy(all...)
 		contains(t, step("put hello"), "cluster prod  healthy", "voters 3/3 healthy")
@@ -46,5 +47,12 @@ func TestProduction(t *testing.T) {
 		plan, _, _ := strings.Cut(documented(t, page, "turn 1"), "…")
 		contains(t, step("c=10.0.0.4", store...), plan, "cluster prod  healthy")
 		healthy(all...)
+
+		s.tls = s.clientTLS(w.root + "/home/op/keys")
+		s.isProtected(all, func() []*host {
+			others := s.hosts("e", "f", "g")
+			step("c=10.0.0.4", append(store, "a=10.0.0.1,b=10.0.0.2,c=10.0.0.4", "a=10.0.0.5,b=10.0.0.6,c=10.0.0.7")...)
+			return others
+		})
 	})
 }

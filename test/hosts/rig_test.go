@@ -36,6 +36,7 @@ type site struct {
 	sockets string // a short path
 	cgroup  string
 	tls     *tls.Config // of etcd's clients; nil: none
+	bucket  faultys3.Bucket
 }
 
 // scene runs test in its own network, PID and mount namespaces.
@@ -55,7 +56,7 @@ func scene(t *testing.T, test func(*site)) {
 		s.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", s.dir+"/key")
 		must(t, os.Mkdir(s.dir+"/share", 0o700))
 		must(t, os.Chmod(s.dir+"/share", 0o777|os.ModeSticky))
-		s.serve(9000, bucket(), nil)
+		s.serve(9000, forService(&s.bucket), nil)
 		test(s)
 	})
 }
@@ -67,9 +68,8 @@ func (s *site) run(command ...string) string {
 	return out
 }
 
-// bucket is an S3 that accepts only the service's key.
-func bucket() http.HandlerFunc {
-	var b faultys3.Bucket
+// forService makes an S3 accept only the service's key.
+func forService(b http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !strings.Contains(r.Header.Get("Authorization"), "Credential="+accessKey+"/") {
 			http.Error(w, "<Error><Code>InvalidAccessKeyId</Code></Error>", http.StatusForbidden)
@@ -111,19 +111,32 @@ type host struct {
 // newHost makes the disk of the host with a one-letter name, from layers over the base.
 func (s *site) newHost(name string, layers ...string) *host {
 	h := &host{site: s, name: name, addr: fmt.Sprint("10.0.0.", name[0]-'a'+1), root: filepath.Join(s.dir, name)}
-	for _, suffix := range []string{"", ".upper", ".work"} {
-		must(s.t, os.Mkdir(h.root+suffix, 0o755))
-	}
-	must(s.t, unix.Mount("overlay", h.root, "overlay", 0,
-		fmt.Sprintf("lowerdir=%s,upperdir=%s.upper,workdir=%[2]s.work", strings.Join(append(layers, base), ":"), h.root)))
+	h.format(layers)
 	s.t.Cleanup(h.discard)
-	h.write("/etc/hostname", name+"\n")
-	h.write("/etc/hosts", "127.0.0.1 localhost\n"+h.addr+" "+name+"\n")
+	return h
+}
+
+// renew gives a host that is off a new disk, as for another machine with its name and address.
+func (h *host) renew() {
+	must(h.t, unix.Unmount(h.root, unix.MNT_DETACH))
+	h.format(nil)
+	h.unplug()
+}
+
+func (h *host) format(layers []string) {
+	disk, err := os.MkdirTemp(h.dir, h.name+"-disk-")
+	must(h.t, err)
+	for _, dir := range []string{h.root, disk + "/upper", disk + "/work"} {
+		must(h.t, os.MkdirAll(dir, 0o755))
+	}
+	must(h.t, unix.Mount("overlay", h.root, "overlay", 0,
+		fmt.Sprintf("lowerdir=%s,upperdir=%s/upper,workdir=%[2]s/work", strings.Join(append(layers, base), ":"), disk)))
+	h.write("/etc/hostname", h.name+"\n")
+	h.write("/etc/hosts", "127.0.0.1 localhost\n"+h.addr+" "+h.name+"\n")
 	h.write("/etc/cloud/cloud-init.disabled", "")
 	for _, home := range []string{"/root", "/home/op"} {
-		h.write(home+"/.ssh/authorized_keys", s.run("cat", s.dir+"/key.pub"))
+		h.write(home+"/.ssh/authorized_keys", h.run("cat", h.dir+"/key.pub"))
 	}
-	return h
 }
 
 func (h *host) write(path, text string) {
@@ -186,9 +199,14 @@ func (h *host) reboot() {
 		}
 	})
 	h.removeCgroup(h.cgroup + "/" + h.name)
+	h.unplug()
+	boot(h)
+}
+
+// unplug clears what a host that is off has left in the way of its next boot.
+func (h *host) unplug() {
 	_, _ = run("ssh", "-F", "none", "-S", h.sockets+"/"+h.name, "-O", "exit", h.addr) // it may have noticed by itself
 	_, _ = run("ip", "link", "delete", "vb-"+h.name)                                  // the kernel removes it only later
-	boot(h)
 }
 
 // powerOff ends the host's processes at once.

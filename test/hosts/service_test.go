@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	alone      = "peers: a=10.0.0.1\nsize: 1\n"
+	onlyA      = "peers: a=10.0.0.1\nsize: 1\n"
+	alone      = onlyA + keysSetting + "store: none\n"
 	shareStore = "store: file:///srv/backups\n"
 	leftOver   = "ps -o pid=,args= -u quorate || true"
 )
@@ -20,6 +21,27 @@ const (
 // allowShare applies the override of docs/start/install.md, as `systemctl edit` would.
 func (h *host) allowShare() {
 	h.write("/etc/systemd/system/quorate.service.d/override.conf", documented(h.t, "start/install.md", "ReadWritePaths"))
+}
+
+// TestDebRefusal: the package makes no keys. The service says what a new cluster lacks, tries again
+// only slowly, and starts once it has the settings.
+func TestDebRefusal(t *testing.T) {
+	scene(t, func(s *site) {
+		a := s.hosts("a")[0]
+		a.installDeb(onlyA, "")
+		a.want("sudo apt reinstall ./quorate_*.deb >/dev/null 2>&1; sudo find /etc/quorate /var/lib/quorate -name '*.key' ! -path '/etc/quorate/keys/*'", "")
+		const status = "(sudo systemctl status --full quorate || true) | tee shown | "
+		a.until(status + "grep 'store: not given' || { cat shown; false; }")
+		a.sh("echo 'store: " + s3Store + "' | sudo tee -a /etc/quorate/config.yaml")
+		a.until("test $(systemctl show -p NRestarts --value quorate) -ge 5")
+		a.until(status + "grep 'keys: not given' || { cat shown; false; }")
+		contains(t, a.sh("cat shown"), "quorate keygen keys", "--insecure", "status=2")
+		a.sh(`sudo journalctl -u quorate -o short-unix | awk '/Started/ { gap = $1 - last; last = $1 } END { print gap; exit gap < 14 }'`)
+		a.want("ss -Hltn | grep -cE ':23(79|80) ' || true", "0")
+
+		a.sh("echo '" + keysSetting + "' | sudo tee -a /etc/quorate/config.yaml; sudo timeout 10 systemctl start quorate")
+		healthy(a)
+	})
 }
 
 // TestStopAfterACrash: etcd outlives its agent's crash, but not a stop of the service.
@@ -75,7 +97,7 @@ func TestRemoveAndPurge(t *testing.T) {
 
 		a.sh("sudo kill -9 " + agentPID + "; sudo apt purge -y quorate")
 		a.until("test -z \"$(" + leftOver + ")\"")
-		a.want("sudo find /etc /usr/bin /usr/lib/systemd -name 'quorate*' ! -path /etc/quorate; ls /etc/quorate", "environment")
+		a.want("sudo find /etc /usr/bin /usr/lib/systemd -name 'quorate*' ! -path /etc/quorate; ls /etc/quorate", "environment\nkeys")
 		a.sh("sudo test -s /var/lib/quorate/etcd/member/snap/db")
 
 		// The example configuration asks for peers. Another service of the same name is not the package's to stop.
@@ -108,7 +130,7 @@ func TestSharedDirectory(t *testing.T) {
 		all[1].sh("sudo useradd --system prometheus")
 		for _, h := range all {
 			h.allowShare()
-			h.installDeb("peers: "+peers+"\n"+shareStore, "sudo quorate doctor")
+			h.installDeb("peers: "+peers+"\n"+shareStore+keysSetting, "sudo quorate doctor")
 			h.want("id -u quorate; id -g quorate", "2379\n2379")
 		}
 		healthy(all...)
@@ -123,11 +145,11 @@ func TestDoctorAndTLS(t *testing.T) {
 	scene(t, func(s *site) {
 		a := s.hosts("a")[0]
 		a.sh("sudo useradd --uid 2379 other")
-		a.installDeb(alone+"tls-dir: /etc/quorate/tls\nstore: "+s3Store+"\n", `sudo quorate tls init /etc/quorate/tls; sudo quorate doctor
-			sudo chown -R root: /etc/quorate/tls # as after a copy from another node
+		a.installDeb(onlyA+keysSetting+"store: "+s3Store+"\n", `sudo quorate doctor
+			sudo chown -R root: /etc/quorate/keys # as after a copy from another node
 			if sudo quorate doctor >verdict; then cat verdict; exit 1; fi
-			sudo chown -R quorate /etc/quorate/tls; sudo quorate doctor`)
-		contains(t, a.sh("cat verdict"), "/etc/quorate/tls/ca.crt: permission denied", "`sudo chown -R quorate /etc/quorate/tls`", "no-go")
+			sudo chown -R quorate /etc/quorate/keys; sudo quorate doctor`)
+		contains(t, a.sh("cat verdict"), "/etc/quorate/keys/ca.crt: permission denied", "`sudo chown -R quorate /etc/quorate/keys`", "no-go")
 		healthy(a)
 		a.commandsWork("sudo quorate")
 		a.sh("sudo systemctl stop quorate; sudo quorate backup verify")

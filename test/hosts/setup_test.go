@@ -56,7 +56,7 @@ func followSetup(page string, w, a *host) {
 		switch has := func(text string) bool { return strings.Contains(script, text) }; {
 		case has("make build"):
 			on, script = w, "ln -s /dist dist; printf 'User op\\nStrictHostKeyChecking no\\n' >.ssh/config"
-		case has("backup keygen"), has("scp"):
+		case has("keygen"), has("scp"):
 			on = w
 		case has("quorate status"):
 			a.until("sudo quorate status | tee status; grep '^backups ok.*nothing now' status")

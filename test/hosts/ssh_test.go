@@ -3,8 +3,11 @@
 package hosts
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
 
 // unpack is a script that leaves the release's binary in ./bin.
@@ -20,10 +23,21 @@ func (s *site) workstation() *host {
 	return w
 }
 
-// deployment returns the first example of docs/deploy/ssh.md, with more flags for deploy.
+var exportCredentials = "export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") + "\n"
+
+// deployment returns the first example of docs/deploy/ssh.md, with more flags for deploy. It makes the keys only once.
 func deployment(t *testing.T, flags string) string {
-	return "export AWS_REGION=eu-central-1 " + strings.ReplaceAll(credentials, "\n", " ") +
-		"\n" + documented(t, "deploy/ssh.md", "ssh deploy", "s3://my-bucket?prefix=etcd", s3Store, "--accept-new", "--accept-new "+flags)
+	return exportCredentials + documented(t, "deploy/ssh.md", "ssh deploy",
+		"quorate keygen", "[ -e keys ] || quorate keygen", "s3://my-bucket?prefix=etcd", s3Store, "--accept-new", "--accept-new "+flags)
+}
+
+// deploy runs `quorate ssh deploy` with the store's credentials, and wants an exit code.
+func (h *host) deploy(code int, flags string) string {
+	h.t.Helper()
+	out := h.sh(exportCredentials + "quorate ssh deploy --accept-new --env AWS_REGION,AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY " + flags + " && echo exit code 0 || echo exit code $?")
+	h.t.Logf("ssh deploy %s:\n%s", flags, out)
+	contains(h.t, out, fmt.Sprint("exit code ", code))
+	return out
 }
 
 // TestSSH: a cluster is deployed, survives its leader's reboot, gets a new binary, rejects a broken one and is destroyed.
@@ -32,6 +46,7 @@ func TestSSH(t *testing.T) {
 		all, w := s.hosts("a", "b", "c"), s.workstation()
 		a := all[0]
 		contains(t, w.sh(deployment(t, "")), "voters 3/3 healthy")
+		s.tls = s.clientTLS(w.root + "/home/op/keys")
 		a.want("id -u quorate; id -g quorate", "2379\n2379")
 		a.commandsWork("sudo quorate")
 		a.commandsWork("sudo /opt/quorate/current/ask")
@@ -67,13 +82,97 @@ sudo chmod 0755 /usr/local/bin/unconfined-etcd`)
 	})
 }
 
-// TestSSHWithTLS: commands on a host need no flags under TLS either.
-func TestSSHWithTLS(t *testing.T) {
+const withBucket = " --store '" + s3Store + "'"
+
+// TestSSHKeepsProtection: an unprotected new cluster leaves nothing on the host. Once it has keys, only the value none takes any away.
+func TestSSHKeepsProtection(t *testing.T) {
+	scene(t, func(s *site) {
+		a, w := s.hosts("a")[0], s.workstation()
+		w.sh("quorate keygen keys")
+		const one = "--hosts a=10.0.0.1 --size 1 "
+		for flags, refusal := range map[string]string{
+			withBucket:                               "keys: not given, so anyone could control this cluster and read its backups",
+			"--tls-dir keys" + withBucket:            "keys: not given, so anyone who can read the store",
+			"--backup-key-dir keys" + withBucket:     "keys: not given, so anyone could control this cluster",
+			"--store none":                           "quorate keygen keys",
+			"--keys keys":                            "store: not given",
+			"--insecure":                             "--store none",
+			"--keys keys --tls-convert" + withBucket: "needs no conversion",
+		} {
+			contains(t, w.deploy(2, one+flags), refusal)
+			a.want("ls -d /opt/quorate /var/lib/quorate 2>/dev/null; id -u quorate 2>/dev/null; true", "")
+		}
+		if stored := s.bucket.Keys(""); len(stored) > 0 {
+			t.Errorf("the refusals have left %q", stored)
+		}
+
+		w.deploy(0, one+"--tls-dir keys --backup-key-dir keys"+withBucket)
+		a.until("sudo quorate backup create")
+		contains(t, w.deploy(0, one+"--keys keys"+withBucket), "nothing to do")
+		const installed = "readlink /opt/quorate/current; sudo ls /opt/quorate/current/files; echo " + agentPID
+		before := a.sh(installed)
+		for flags, refusal := range map[string]string{
+			withBucket:                           "give the cluster's --keys again",
+			"--insecure" + withBucket:            "give the cluster's --keys again",
+			"--tls-dir keys" + withBucket:        "has backup-key-dir, but",
+			"--backup-key-dir keys" + withBucket: "has tls-dir, but",
+			"--keys keys":                        "has store, but",
+			"--tls-dir keys --drop backup-key-dir" + withBucket: "no-go: a: ",
+			"--backup-key-dir keys --drop tls-dir" + withBucket: "no-go: a: ",
+		} {
+			contains(t, w.deploy(1, one+flags), refusal, "nothing was changed on any host")
+			a.want(installed, before)
+		}
+
+		w.deploy(0, one+"--keys keys --backup-recipient none"+withBucket)
+		s.tls = s.clientTLS(w.root + "/home/op/keys")
+		s.storeSecrets([]*host{a})
+		if s.shownInBucket() == nil {
+			t.Error("backups are still encrypted")
+		}
+	})
+}
+
+// TestSSHOpenCluster: the command that made an open cluster with 0.5.0 upgrades it, and replaces one
+// host and then all. The steps of the page then protect it.
+func TestSSHOpenCluster(t *testing.T) {
+	released, err := quoratebin.Released("5d07c52")
+	must(t, err)
 	scene(t, func(s *site) {
 		all, w := s.hosts("a", "b", "c"), s.workstation()
-		w.sh("quorate tls init ca\n" + strings.Split(deployment(t, "--tls-dir ca"), "quorate ssh status")[0])
-		healthy(all...)
-		all[1].commandsWork("sudo quorate")
-		all[1].commandsWork("sudo /opt/quorate/current/ask")
+		s.run("install", released, w.root+"/usr/local/bin/quorate")
+		w.deploy(0, "--hosts "+peers+withBucket)
+		w.sh("sudo install bin/quorate /usr/local/bin/")
+		s.underWrites(all, func() { contains(t, w.deploy(0, "--hosts "+peers+withBucket), "restart (changed binary") })
+
+		all[2].powerOff()
+		all[2] = s.hosts("d")[0]
+		contains(t, w.deploy(0, "--hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.4"+withBucket), "voters 3/3 healthy")
+
+		// The checks of isProtected find what is open.
+		s.storeSecrets(all)
+		if open := s.openPorts(all); len(open) != 9 {
+			t.Errorf("want three open ports on each host, got %q", open)
+		}
+		contains(t, strings.Join(s.shownInBucket(), "\n"), "/backups/", "/log/")
+
+		const unchanged = "--hosts a=10.0.0.5,b=10.0.0.6,c=10.0.0.7" + withBucket
+		all = s.outlivesMachines(all, func() []*host {
+			others := s.hosts("e", "f", "g")
+			w.deploy(0, unchanged)
+			return others
+		})
+
+		w.sh("quorate keygen keys")
+		s.underWrites(all, func() { contains(t, w.deploy(0, unchanged+" --keys keys --tls-convert"), "stage clients") })
+		s.tls = s.clientTLS(w.root + "/home/op/keys")
+		s.underWrites(all, func() { w.deploy(0, unchanged+" --keys keys --drop tls-convert") })
+		if open := s.openPorts(all); open != nil {
+			t.Errorf("still open: %q", open)
+		}
+		all[0].until("sudo quorate backup prune --unencrypted --yes")
+		if shown := s.shownInBucket(); shown != nil {
+			t.Errorf("still unencrypted: %q", shown)
+		}
 	})
 }

@@ -129,10 +129,14 @@ func (h *host) startBackupOnly() {
 	h.until("sudo quorate status")
 }
 
-// enableBackupOnly follows the page's steps for the service, except those for encryption.
+// enableBackupOnly follows the page's steps for the service.
 func (h *host) enableBackupOnly() {
 	h.follow(systemdPage, "user.conf")
 	h.follow(systemdPage, "backup-only: true", setupStore, s3Store)
+	if _, err := h.try("test -e /etc/quorate/keys"); err != nil { // else the test has made keys on the member
+		h.getKeys("quorate-keys")
+		h.follow(systemdPage, "mv -T quorate-keys")
+	}
 	h.follow(systemdPage, "enable --now quorate")
 }
 

@@ -32,8 +32,8 @@ func goBack(all []*host, etcd string, more ...string) {
 func TestGoingBack(t *testing.T) {
 	scene(t, func(s *site) {
 		all, w := s.hosts("a", "b", "c"), s.workstation()
-		w.sh("quorate tls init ca; quorate tls issue --tls-dir ca --role client --out app app")
-		w.sh(deployment(t, "--tls-dir ca --etcd-flags=--quota-backend-bytes=3000000000"))
+		w.sh(deployment(t, "--etcd-flags=--quota-backend-bytes=3000000000"))
+		w.sh("quorate tls issue --keys keys --role client --out app app")
 		healthy(all...)
 		const ctl = "quorate etcdctl --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 --cacert app/ca.crt --cert app/tls.crt --key app/tls.key "
 		members := w.sh(ctl + "member list")
@@ -65,6 +65,6 @@ func TestGoingBack(t *testing.T) {
 		onEach("tee ca.crt peer-ca.crt </srv/backups/own.crt; rm ca.key peer-ca.key; systemctl restart etcd")
 
 		w.want(ctl+"member list", members)
-		w.want("test -s acked; "+ctl+"get k --prefix --keys-only >keys; grep -vxFf keys acked || true", "")
+		w.want("test -s acked; "+ctl+"get k --prefix --keys-only >found; grep -vxFf found acked || true", "")
 	})
 }
