@@ -183,7 +183,7 @@ func (a *Agent) do(ctx context.Context, s plan.Step) error {
 		return a.book.MarkReady(ctx, cluster.ReadyMark{Epoch: s.Epoch, By: a.node.Name, At: s.At})
 	case plan.WriteCheckpoint: // the old list or the new
 		return a.book.WriteCheckpoint(ctx, cluster.Checkpoint{Epoch: s.Epoch, Members: s.Members, Vetoers: s.Vetoers, Site: s.Site, Volumes: s.Volumes,
-			BackupOnly: s.BackupOnly, Adoption: s.Adoption, Term: s.Term, Index: s.Index, By: a.node.Name, At: s.At}, s.Replaces)
+			BackupOnly: s.BackupOnly, MutualTLS: s.MutualTLS, Adoption: s.Adoption, Term: s.Term, Index: s.Index, By: a.node.Name, At: s.At}, s.Replaces)
 	case plan.LapseVerdict: // the word, or none
 		return state.Lapse(ctx, a.node, a.book, s.Verdict)
 	case plan.TransferLeadership: // gates that open by themselves

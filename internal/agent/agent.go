@@ -34,6 +34,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // Agent is one node. Make it with New and give it to Run, once.
@@ -127,6 +128,9 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 			a.node.Log.Info("etcd has other data now; the agent starts again on it")
 			return ErrRestart
 		}
+		if err := a.refusal(ctx); err != nil {
+			return err
+		}
 		pace, wake := a.pace(), a.node.Woken()
 		switch {
 		case progress:
@@ -151,6 +155,18 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 		}
 		timer.Stop()
 	}
+}
+
+// refusal is the error for a decision with which the agent exits, or nil.
+func (a *Agent) refusal(ctx context.Context) error {
+	s := a.node.Latest()
+	if !plan.Code(s.Report.Code).EndsAgent() {
+		return nil
+	}
+	if !s.Observation.Settings.HasLedger() { // the peers learn only from this agent's report that the cluster is new
+		clock.Sleep(ctx, plan.ReportFresh)
+	}
+	return input.Bad(errors.New(plan.ExitReason(s.Observation, plan.Code(s.Report.Code))))
 }
 
 // round is observe → decide → act. It says whether all steps were taken, so

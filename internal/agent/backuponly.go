@@ -9,7 +9,9 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/maintenance"
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/supervisor"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
@@ -95,3 +97,8 @@ func (a *Agent) AllowsOrder(path string) error {
 
 // KeyToken implements control.Limited.
 func (a *Agent) KeyToken() string { return a.node.KeyToken }
+
+// CheckBackupKeys says which backup keys a node lacks for its stores. It writes nothing.
+func CheckBackupKeys(ctx context.Context, opt Options, p Parts) error {
+	return backups.CheckKeys(ctx, opt.DataDir, node.Vault{Store: p.Store, Seal: p.Seal}, p.Copy)
+}

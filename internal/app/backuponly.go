@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
@@ -43,6 +44,9 @@ func backUpOnce(ctx context.Context, version string, c config.Config, errOut io.
 	w, err := wire(ctx, version, c.WithFound(found), false, errOut, recent)
 	if err != nil {
 		return err
+	}
+	if err := w.newBucketRefusal(ctx); err != nil {
+		return input.Bad(err)
 	}
 	defer useOneProcessor()()
 	slog.SetDefault(w.Parts.Log) // for the libraries
@@ -77,6 +81,17 @@ func backUpOnce(ctx context.Context, version string, c config.Config, errOut io.
 		return agent.ErrRestart
 	}
 	return err
+}
+
+// newBucketRefusal ends an agent that could store nothing. If the store does not answer now, status says so later.
+func (w *Wiring) newBucketRefusal(ctx context.Context) error {
+	refusal := w.Config.RefuseNew()
+	ctx, cancel := context.WithTimeout(ctx, doctor.Limit)
+	defer cancel()
+	if refusal == nil || !errors.Is(agent.CheckBackupKeys(ctx, w.Options, w.Parts), seal.ErrNewBucket) {
+		return nil
+	}
+	return refusal
 }
 
 // findEtcd looks once. c has only the operator's settings.
@@ -253,7 +268,7 @@ func MeasureBackupOnly(ctx context.Context, version string, c config.Config) (f 
 	}
 	e, err := s.look()
 	r, found := plan.Report(e.Observation, e.Decision), w.Config.Found()
-	f.Caveats = w.lookAtCaveats(e.Observation, "")
+	f.Caveats, f.Node.Backups = w.lookAtCaveats(e.Observation, ""), w.newBucketRefusal(ctx)
 	f.Etcd = fmt.Sprintf("%s at %s, in %s", w.Config.Name, found.Endpoint, w.Config.EtcdDataDir)
 	switch {
 	case err != nil:

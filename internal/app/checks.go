@@ -47,6 +47,7 @@ const (
 // validated the configuration before. `quorate run` makes those that exit, and waits out the others.
 // `quorate doctor` and `quorate ssh deploy` make all. An adopted member's agent shows its own in status.
 var startChecks = []startCheck{
+	{"TLS settings", exits, false, (*start).lowersTLS},
 	{"peer TLS", exits, true, (*start).cutOff},
 	{"TLS conversion", exits, true, (*start).cannotConvert},
 	{checkPorts, exits, false, (*start).portsTaken},

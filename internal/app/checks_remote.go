@@ -69,14 +69,7 @@ func (s *start) backupsUnreadable(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 6*doctor.Limit)
 	defer cancel()
-	if keys := s.Parts.Seal; keys.AwaitsNewest() {
-		p, _, err := backup.NewestProtection(ctx, s.Parts.Store)
-		if err != nil {
-			return err
-		}
-		keys.SawNewest(p)
-	}
-	if err := errors.Join(s.Parts.Seal.MissingKeys()...); err != nil {
+	if err := agent.CheckBackupKeys(ctx, s.Options, s.Parts); err != nil {
 		return err
 	}
 	key, _, err := backup.Last(ctx, s.Parts.Store)

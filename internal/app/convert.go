@@ -60,8 +60,10 @@ func (s *start) cannotConvert(ctx context.Context) error {
 		"start without the TLS settings, and upgrade the cluster to 3.5.8 or later first", runs)
 }
 
+func (s *start) lowersTLS(context.Context) error { return s.Config.LowersTLS() }
+
 // cutOff refuses TLS settings under which this member could not talk to the others. A member
-// that is alone may change them freely.
+// that is alone may change them, if its owner has asked for that.
 func (s *start) cutOff(ctx context.Context) error {
 	c := s.Config
 	self := cluster.Peer{Host: c.Host, PeerPort: c.PeerPort}.PeerURL("http")
@@ -80,13 +82,17 @@ func (s *start) cutOff(ctx context.Context) error {
 		members = plain.Members
 	}
 	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Listens(self) })
+	keptFromBackupOnly := c.Found().Agent != "" && c.TLSDir != "" && c.TLSDir == c.KeysDir // there, --keys left etcd alone
+	asked := hasTLS && !keptFromBackupOnly || c.DeclinesTLS()
 	switch {
-	case i < 0 || len(members) == 1 || members[i].UsesTLS() == hasTLS:
+	case i < 0 || len(members) == 1 && asked || members[i].UsesTLS() == hasTLS:
+		return nil
+	case !hasTLS && c.LowersTLS() != nil: // that check has said it
 		return nil
 	case hasTLS:
 		return fmt.Errorf("tls-convert: this member's peer URL is %s, so with TLS alone the other members could not reach it; "+
-			"add --tls-convert, and keep it on every node until `quorate status` shows the stage clients", members[i].PeerURLs[0])
+			"add --tls-convert, and keep it on every node until `quorate status` shows the stage clients; or add --tls-dir none to use --keys only for backups", members[i].PeerURLs[0])
 	}
 	return fmt.Errorf("peer-cert-file: this member's peer URL is %s, but the node has no peer certificate; "+
-		"set --tls-dir or --peer-cert-file again: a cluster cannot go back to plain text", members[i].PeerURLs[0])
+		"set --keys, --tls-dir or --peer-cert-file again: a cluster cannot go back to plain text", members[i].PeerURLs[0])
 }

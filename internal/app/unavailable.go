@@ -50,7 +50,7 @@ func (w *Wiring) openStore(ctx context.Context, key, url string) (*store.Store, 
 func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 	for was := false; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		a.Notice("earlier names", agent.EarlierNames(w.Config.DataDir))
-		err := w.unavailable(ctx)
+		err := errors.Join(w.unavailable(ctx), w.storeOmitted(a))
 		if ctx.Err() != nil {
 			return
 		}
@@ -59,6 +59,14 @@ func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 		}
 		was = err != nil
 	}
+}
+
+// storeOmitted names a store that this member has had, and that its settings now leave out.
+func (w *Wiring) storeOmitted(a *agent.Agent) error {
+	if w.Config.Store != "" || w.Config.Storeless() || a.Report().Stored.Epoch == 0 {
+		return nil
+	}
+	return errors.New("store: not given, but this member has had one, so it takes no backups; restart the agent with that --store, or with --store none")
 }
 
 // unavailable tries everything that fatal lets pass. Discovery and etcd's downloads report their own failures.

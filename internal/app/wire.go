@@ -291,7 +291,25 @@ func settings(c config.Config) plan.Settings {
 	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(pods), EnableAuth: c.EtcdEnableAuth,
 		ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
-		BackupOnly: c.BackupOnly, OwnersSize: c.Found().Voters, DefaultSize: !c.SizeGiven(), SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces()}
+		BackupOnly: c.BackupOnly, OwnersSize: c.Found().Voters, DefaultSize: !c.SizeGiven(), SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces(),
+		Protection: protection(c)}
+}
+
+func protection(c config.Config) plan.Protection {
+	if c.BackupOnly { // it starts no etcd
+		return plan.Protection{}
+	}
+	p := plan.Protection{
+		Open:      cluster.Unprotected{Ports: c.OpenPorts(), NoStore: c.Store == "" && !c.Storeless()},
+		MutualTLS: c.MutualTLS() && !c.TLSConvert,
+	}
+	if err := c.RefuseNew(); err != nil {
+		p.Refusal = err.Error()
+	}
+	if !c.DeclinesTLS() {
+		p.OmitsClientTLS, p.OmitsPeerTLS, p.OmitsMutualTLS = c.Files().Empty(), c.PeerFiles().Empty(), !c.MutualTLS()
+	}
+	return p
 }
 
 func retention(c config.Config) plan.Retention {

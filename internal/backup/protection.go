@@ -21,11 +21,17 @@ func NewestProtection(ctx context.Context, st *store.Store) (p seal.Protection, 
 		return p, false, err
 	}
 	if b, err := Read(ctx, st, key); !errors.Is(err, ErrDamaged) {
-		return ProtectionOf(b), err == nil, err
+		return protectionIn(st, b, err)
 	}
 	all, _, err := List(ctx, st)
 	if err != nil || len(all) == 0 {
 		return p, false, err
 	}
-	return ProtectionOf(all[0]), true, nil
+	return protectionIn(st, all[0], nil)
+}
+
+func protectionIn(st *store.Store, b cluster.Backup, err error) (seal.Protection, bool, error) {
+	p := ProtectionOf(b)
+	p.Exposed = err == nil && !p.Encrypted && st.IsShared()
+	return p, err == nil, err
 }

@@ -31,6 +31,7 @@ type backupImport struct {
 	SkipHashCheck bool   `help:"Accept a database without a valid hash, such as member/snap/db of a stopped etcd. Its pages are checked instead."`
 	MaxSize       string `default:"16GiB" placeholder:"SIZE" help:"Refuse input that unpacks to more than this (default ${default})."`
 	Scratch       string `placeholder:"DIR" help:"Directory for the unpacked copy. Default: the system's temporary directory."`
+	Insecure      bool   `env:"QUORATE_INSECURE" help:"Allow an unencrypted snapshot in a bucket or on a network share."`
 	DryRun        bool   `help:"Check the file and report its contents; change nothing."`
 	Output        string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -32,6 +33,9 @@ func (c *backupImport) importSnapshot(ctx context.Context, file *os.File, to str
 	defer st.Close()
 	if err := st.Unused(ctx, ""); err != nil {
 		return err
+	}
+	if st.Store.IsShared() && !c.Sealer().Encrypts() && !c.Insecure {
+		return input.Bad(config.NoKeys(config.ReadBackups))
 	}
 	contents, err := c.checkSnapshot(ctx, file, to)
 	if err != nil {

@@ -237,6 +237,8 @@ type Checkpoint struct {
 	At      time.Time `json:"at"`
 	// BackupOnly are the members whose agents run with --backup-only.
 	BackupOnly []string `json:"backup_only,omitempty"`
+	// MutualTLS says that the leader's ports require a certificate. 0.5.0 drops it.
+	MutualTLS bool `json:"mutual_tls,omitempty"`
 	// Copied marks the list in a second store. It may be out of date, and so may the backups beside it.
 	Copied bool `json:"copied,omitempty"`
 	// Site is the View.Site in which the members run.

@@ -85,6 +85,8 @@ type Report struct {
 	Owners   OwnersSettings `json:"owners,omitzero"`
 	// Auth is what it knows of etcd's authentication.
 	Auth Auth `json:"auth,omitempty"`
+	// Unprotected is zero from 0.5.0.
+	Unprotected Unprotected `json:"unprotected,omitzero"`
 	// Conversion is nil without --tls-convert.
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// Notices are faults in this node's files and settings, each with its remedy.

@@ -107,10 +107,11 @@ func (c Config) Sealer() *seal.Sealer {
 	c.Sealing = c.withAgentsKeyDir()
 	k := c.Keys()
 	omitted := func(key string, empty bool) bool { return empty && !c.declined.has(key) && !c.declined.has(keyDirKey) }
-	k.Blank = seal.Blank{
+	k.Omitted = seal.Omitted{
 		Recipient: omitted(recipientKey, len(k.Recipients) == 0),
 		Identity:  omitted(identityKey, k.IdentityFile == ""),
 		SignKey:   omitted(signKey, k.SignKeyFile == ""),
 	}
+	k.Guarded = !c.Insecure
 	return seal.New(k)
 }

@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -30,7 +33,7 @@ func (c Config) refuseNew(isShared func(url string) bool) error {
 	var problems []error
 	ports := c.OpenPorts() && !c.Insecure
 	backups := len(c.BackupRecipient) == 0 && !c.Insecure && (isShared(c.Store) || isShared(c.BackupCopy))
-	if ports && (c.hasCertFiles() || c.TLSConvert || c.declined.has(tlsDirKey)) {
+	if ports && (c.hasCertFiles() || c.TLSDir != "" || c.DeclinesTLS()) {
 		problems, ports = append(problems, c.notMutual()), false
 	}
 	if backups && c.declined.has(recipientKey) {
@@ -60,7 +63,7 @@ const (
 
 // NoKeys is the refusal for a missing --keys.
 func NoKeys(effect string) error {
-	return opened("keys", "not given", effect, "Run `quorate keygen keys` on your own machine, keep that directory, and give each node a copy as --keys")
+	return opened("keys", "not given", effect, seal.NewKeys)
 }
 
 func opened(key, cause, effect, remedy string) error {
@@ -72,6 +75,8 @@ func (c Config) notMutual() error {
 	switch {
 	case c.TLSConvert:
 		return opened("tls-convert", "also serves callers without TLS", controlCluster, "A new cluster needs no conversion: remove that setting")
+	case c.bypassesTLS():
+		return opened("etcd-flags", "--listen-client-http-urls serves other machines without TLS", controlCluster, "Use https there")
 	case !c.hasCertFiles():
 		return opened(tlsDirKey, "is none", controlCluster, "Remove that setting, and use --keys")
 	}
@@ -83,10 +88,12 @@ func (c Config) notMutual() error {
 // With --backup-only, etcd's ports are its owner's.
 func (c Config) OpenPorts() bool {
 	listen := either(c.ListenHost, c.Host)
-	if c.BackupOnly || net.ParseIP(listen).IsLoopback() {
-		return false
-	}
-	return c.TLSConvert || len(c.lacksForMutualTLS()) > 0
+	exposed := !net.ParseIP(listen).IsLoopback() && (c.TLSConvert || !c.MutualTLS())
+	return !c.BackupOnly && (exposed || c.bypassesTLS())
+}
+
+func (c Config) bypassesTLS() bool {
+	return etcd.ServesOthersPlainly(slices.Concat(c.EtcdFlags, c.Args), os.Environ())
 }
 
 // lacksForMutualTLS returns the settings that are missing for mutual TLS on all three ports.

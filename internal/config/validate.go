@@ -300,7 +300,7 @@ func (c Config) Warnings() []string {
 		all = append(all, "store: the user and password in ?endpoint= do not sign requests, and other users of this machine may see them; use AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	switch {
-	case c.Store != "":
+	case c.Store != "", c.Storeless():
 	case peers.IsKubernetes(c.Peers):
 		all = append(all, "store: none: there are no backups to recover from")
 	default:

@@ -105,6 +105,8 @@ type Status struct {
 	Gaps       []cluster.LogGap    `json:"log_gaps,omitempty"`
 	// StoreUnfit is why no epoch begins automatically on this store.
 	StoreUnfit string `json:"store_unfit,omitempty"`
+	// Unprotected says in one line what is open, and how to protect it.
+	Unprotected string `json:"unprotected,omitempty"`
 	// Conversion is nil unless a node has --tls-convert.
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
 	// BlockedPorts are the peer ports of running voters to which others cannot connect.

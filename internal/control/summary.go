@@ -16,7 +16,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	reports = withoutStaleHealth(reports)
 	s.Lock, s.Backup, s.Epoch = newest(reports, now)
 	s.BackupOnly = slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.BackupOnly })
-	s.Roll = newestRoll(reports)
+	s.Roll, s.Unprotected = newestRoll(reports), unprotected(reports)
 	if s.Backup != nil {
 		s.BackupAge = now.Sub(s.Backup.At)
 	}

@@ -75,6 +75,13 @@ func Free(extra []string) []string {
 	return flagArgs(slices.DeleteFunc(settings, func(s Setting) bool { return instead(s.Flag) != "" }))
 }
 
+// ServesOthersPlainly reports that the operator's flags open the HTTP API to other machines, without TLS.
+func ServesOthersPlainly(extra, environ []string) bool {
+	return slices.ContainsFunc(listenURLs(valueOf("listen-client-http-urls", extra, environ)), func(l listenURL) bool {
+		return l.scheme == "http" && !l.ip().IsLoopback()
+	})
+}
+
 // Quota is how large etcd lets its database grow, in bytes, when it is started
 // with the operator's flags and environment; 0: without a limit.
 func Quota(extra, environ []string) int64 {

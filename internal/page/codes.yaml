@@ -384,6 +384,10 @@
       advice: check that the agent can read `grant.json` in its data directory
     - code: volume_unread
       advice: a pod that was scaled away may have the cluster's data; raise `replicas`, or delete its PVC to give that data up
+    - code: bootstrap_unprotected
+      advice: the agent exits with 2; add `--keys` and `--store`, as [Security](configure/security.md) describes
+    - code: tls_omitted
+      advice: the agent exits with 2; give it the cluster's `--keys`, or its [certificate settings](configure/tls.md#use-your-own-ca)
     - code: size_unknown
       advice: set `--size` to a number
     - code: ledger_unread

@@ -92,7 +92,7 @@ func (all Findings) Untold(texts ...string) (untold []string) {
 
 // Warnings are the sentences about the whole cluster that do not degrade it.
 func (all Findings) Warnings(s control.Status) []string {
-	texts := []string{s.CopyBehind, s.KeysReach, s.Loss, s.EtcdChanged, s.SlowRequests}
+	texts := []string{s.Unprotected, s.CopyBehind, s.KeysReach, s.Loss, s.EtcdChanged, s.SlowRequests}
 	for _, l := range s.Losses {
 		if l.ByOwner {
 			texts = append(texts, control.DescribeLoss(l))

@@ -13,7 +13,7 @@ func Decide(o Observation) Decision {
 	if o.Settings.BackupOnly {
 		return WithStepData(o, decideBackups(o))
 	}
-	d := withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardEpoch(o, decide(o))))))
+	d := withHint(o, holdOwn(o, askAboutImpaired(o, rollBack(o, guardBootstrap(o, guardEpoch(o, decide(o)))))))
 	return WithStepData(o, besideBackupOnly(o, d))
 }
 
@@ -51,6 +51,10 @@ func decide(o Observation) Decision {
 		return resume(o)
 	case o.Self.Leaving:
 		return wait("node_left")
+	case dropsTLS(o) && o.Ledger.Checkpoint.Unknown(): // the members may have changed since the bootstrap
+		return wait("ledger_unread")
+	case dropsTLS(o):
+		return refuse(codeTLSOmitted)
 	case o.Ledger.Unfit != "" && !o.Ledger.Charter.Known():
 		return refuse("store_unconditional", o.Ledger.Unfit)
 	case o.Ledger.Charter.Unknown():

@@ -32,7 +32,7 @@ func found(o Observation) Decision {
 	if !ok {
 		return d
 	}
-	if len(o.Untried) > 0 && o.Now.Sub(o.Self.Since) < o.Settings.peersWait() {
+	if peersUntried(o) {
 		return wait("peers_unchecked", join2(o.Untried))
 	}
 	switch b := o.Ledger.Backup; {
@@ -46,6 +46,11 @@ func found(o Observation) Decision {
 	}
 	c := newCharter(o, 1, founders, cluster.Seed{Kind: cluster.SeedEmpty}, "first bootstrap")
 	return do(VerbFound, "bootstrap_new", nil, WriteCharter{Charter: c})
+}
+
+// peersUntried reports that an etcd may yet turn up at a peer's address.
+func peersUntried(o Observation) bool {
+	return len(o.Untried) > 0 && o.Now.Sub(o.Self.Since) < o.Settings.peersWait()
 }
 
 // CodeOtherData is the reason for not bootstrapping an empty cluster beside an earlier etcd's data.

@@ -115,6 +115,8 @@ type Settings struct {
 	// EnableAuth has a new cluster enable etcd's authentication before it is ready.
 	EnableAuth bool `json:"enable_auth,omitempty"`
 
+	Protection Protection `json:"protection,omitzero"`
+
 	HasCloud   bool          `json:"has_cloud,omitempty"`   // machines can be held, let go, given up
 	SurgeWait  time.Duration `json:"surge_wait,omitempty"`  // how long a departing voter stays for its replacement
 	CrashLimit int           `json:"crash_limit,omitempty"` // ends of etcd in a row that say its disk is bad; 0: none do

@@ -18,6 +18,9 @@ var reasons = map[Code]struct{ text, released string }{
 	// Backups.
 	"history_diverged": {"the cluster's history differs from the stored one: taking a full snapshot", ""},
 	"backup_due":       {"taking a scheduled full backup", "a backup is due"},
+	// Protection.
+	codeUnprotected: {"a new cluster does not start with these settings", ""},
+	codeTLSOmitted:  {"this cluster's members have TLS that this node's settings leave out: give it their --keys or certificate settings, or say --tls-dir none to do without", ""},
 	// Bootstrap without a store.
 	"size_unknown":          {"cannot bootstrap without a cluster size: set --size, or use a discovery provider that reports it", "founding needs a size: give --size, or a peers source that knows it"},
 	"consent_too_few_peers": {"waiting to bootstrap until discovery lists as many peers as the cluster size", "the view is smaller than the size"},

@@ -27,7 +27,7 @@ func Report(o Observation, d Decision) cluster.Report {
 	if r.Fatal.Index > 0 {
 		r.Fatal.Remedy = fatalRemedy(o, r.Fatal)
 	}
-	r.ViewHash = ViewHash(o.View.Value())
+	r.ViewHash, r.Unprotected = ViewHash(o.View.Value()), o.Settings.Protection.Open
 	r.Adoption, r.Owners = o.Adoption, o.seenHere()
 	r.Limits, r.SizedByPlatform, r.Discovered = o.Limits, o.sizedByPlatform(), discovered(o)
 	self, _ := o.peer()

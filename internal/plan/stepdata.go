@@ -76,6 +76,7 @@ func (o Observation) withData(step Step) Step {
 	case WriteCheckpoint:
 		s.Epoch, s.Term, s.Index, s.At, s.Site, s.Volumes = o.epoch(), e.Term, e.Index, o.Now, siteToStore(o), volumes(o, s.Members)
 		s.BackupOnly, s.Adoption, s.Replaces = backupOnlyAmong(o, s.Members), adoptionToStore(o), o.Ledger.Checkpoint.Value()
+		s.MutualTLS = o.Settings.Protection.MutualTLS
 		return s
 	case PlanRemoval:
 		s.At = o.Now

@@ -105,6 +105,7 @@ type (
 		Site       string                    `json:"-"`
 		BackupOnly []string                  `json:"-"`
 		Adoption   cluster.Adoption          `json:"-"`
+		MutualTLS  bool                      `json:"-"`
 		Volumes    map[string]cluster.Volume `json:"-"`
 		Epoch      cluster.Epoch             `json:"-"`
 		Term       uint64                    `json:"-"`

@@ -21,7 +21,8 @@ func checkpointOutdated(o Observation) bool {
 // isStored reports that the stored list has these members, and what is known of them now.
 func isStored(o Observation, members []cluster.Member) bool {
 	stored := o.Ledger.Checkpoint.Value()
-	return !stored.Copied && sameMembers(stored.Members, members) && maps.Equal(stored.Volumes, volumes(o, members)) &&
+	sameTLS := !o.Settings.HasLedger() || stored.MutualTLS == o.Settings.Protection.MutualTLS
+	return sameTLS && !stored.Copied && sameMembers(stored.Members, members) && maps.Equal(stored.Volumes, volumes(o, members)) &&
 		slices.Equal(stored.BackupOnly, backupOnlyAmong(o, members)) &&
 		(!o.Settings.HasLedger() || slices.Equal(stored.Vetoers, vetoers(o, members)) && stored.Site == siteToStore(o))
 }

@@ -247,7 +247,7 @@ func (d *directory) makeMissing(dir string) error {
 }
 
 func (d *directory) mkdir(dir string) error {
-	err := os.Mkdir(dir, 0o750)
+	err := os.Mkdir(dir, 0o700)
 	if err == nil {
 		inherit(dir, true)
 		d.noteMade(dir)

@@ -11,15 +11,16 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
-// inherit makes a new file or directory usable by everyone who may write to the directory that
-// it is in. That is its owner, if root has made the file. If the directory's group may write to it,
-// it is that group too, whatever the umask. A file system that allows neither keeps its own rules.
+// inherit gives a new file or directory to the owner of the directory that it is in, if root has made it.
+// On a local disk it is that owner's alone, like etcd's own files. A network share's machines may have
+// different user IDs, so there a group that may write to the directory gets the same rights, whatever the umask.
 func inherit(path string, isDir bool) {
 	_ = durable.SameOwner(path)
 	parent, err := os.Stat(filepath.Dir(path))
-	if err != nil || parent.Mode()&0o020 == 0 {
+	if err != nil || parent.Mode()&0o020 == 0 || isLocal(filepath.Dir(path)) {
 		return
 	}
 	own, err := os.Stat(path)
@@ -32,6 +33,9 @@ func inherit(path string, isDir bool) {
 		_ = os.Chmod(path, 0o770)
 	}
 }
+
+// isLocal is a variable because tests cannot mount a share.
+var isLocal = volume.IsLocal
 
 func groupOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Gid) }
 
@@ -54,7 +58,7 @@ func (s *Store) CheckAccess(ctx context.Context) error {
 	if denied == nil {
 		return nil
 	}
-	return fmt.Errorf("%w; run `%s`, or if several users share the store, give it their group and run `chmod -R g+rwX %s`", denied, denied.Remedy(top), top)
+	return fmt.Errorf("%w; run `%s`, or if machines with different user IDs mount it, give it their group and run `chmod -R g+rwX %s`", denied, denied.Remedy(top), top)
 }
 
 // RemoveNewDirectories removes the empty directories that this Store has made in a directory store.

@@ -1,13 +1,40 @@
 package store
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
 )
 
-func TestDirectoryInheritsItsGroupsRights(t *testing.T) {
+func TestLocalDirectoryIsPrivate(t *testing.T) {
+	for _, root := range []fs.FileMode{0o700, 0o755, 0o775, 0o777 | fs.ModeSetgid} {
+		dir := t.TempDir()
+		if err := os.Chmod(dir, root); err != nil {
+			t.Fatal(err)
+		}
+		s, err := Open(t.Context(), "file://"+dir, "c")
+		if err == nil {
+			err = errors.Join(s.Create(t.Context(), "a/b", nil), s.Put(t.Context(), "a/c", nil))
+		}
+		if err != nil || s.IsShared() {
+			t.Fatal("want a local store: ", err)
+		}
+		for _, name := range []string{"c", "c/a", "c/a/b", "c/a/c"} {
+			if info, err := os.Stat(filepath.Join(dir, name)); err != nil || info.Mode().Perm()&0o077 != 0 {
+				t.Errorf("below %s: %s: %v, %v", root, name, info.Mode(), err)
+			}
+		}
+	}
+}
+
+func TestShareInheritsItsGroupsRights(t *testing.T) {
+	defer func(real func(string) bool) { isLocal = real }(isLocal)
+	isLocal = func(string) bool { return false }
+	if !IsShared(t.TempDir()) {
+		t.Error("a network share is not shared")
+	}
 	for root, want := range map[fs.FileMode][2]fs.FileMode{
 		0o700:                 {0, 0o600},
 		0o755:                 {0, 0o600},

@@ -17,7 +17,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/sys/smallfile"
-	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // location is a parsed store URL.
@@ -79,16 +78,19 @@ func IsShared(rawURL string) bool {
 	return err == nil && at.isShared()
 }
 
+// IsShared is the function of that name for this store.
+func (s *Store) IsShared() bool { return s.at.isShared() }
+
 func (at location) isShared() bool {
 	if at.scheme != "file" {
 		return at.scheme != "mem"
 	}
-	local, _ := smallfile.AwaitFor(mountPatience, "statfs "+at.dir, func() (bool, error) { return volume.IsLocal(at.dir), nil })
+	local, _ := smallfile.AwaitFor(mountPatience, "statfs "+at.dir, func() (bool, error) { return isLocal(at.dir), nil })
 	return !local
 }
 
 // mountPatience is how long a file system may take to name its type. Only a network share hangs.
-const mountPatience = 5 * time.Second
+const mountPatience = 2 * time.Second
 
 // IsPath says that raw is a directory's path without file://. A bare word could be a
 // bucket too, so it counts only if that directory exists.

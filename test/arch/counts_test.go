@@ -14,7 +14,7 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 356},
+		{"decision codes", len(plan.Codes()), 358},
 		{"excuses in test/agents", countExcuses(t), 38},
 	} {
 		if c.got != c.pinned {

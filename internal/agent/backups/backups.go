@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -75,6 +76,9 @@ type Backups struct {
 	results *prometheus.CounterVec
 
 	caughtUp time.Time // of the loop alone; see unshippedByRevision
+
+	protection seal.Protection // as last saved; of Open, and then of readProtection
+	shared     atomic.Bool     // backups go to a bucket or a network share
 
 	// Each of these synchronizes itself. No pointer is nil, even without a store.
 	stores                  *stores
@@ -182,6 +186,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
 	r.StoreUse = bs.catalog.places.use(r.Backup)
 	r.StoreUse.Changed = r.Lacks != "" && bs.Contents.LacksByChange()
+	r.Unprotected.Backups = bs.storesPlainly()
 	if r.Recipients = bs.recipients(); r.Keeper {
 		r.KeysChanged, _ = bs.keysChanged(o)
 		r.KeysReach = bs.keysReach(o)

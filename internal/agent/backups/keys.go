@@ -157,7 +157,7 @@ func (bs *Backups) renewTrial(ctx context.Context) error {
 // tryKeys fills in next. It reads neither the known manifests nor the snapshots of the last trial again.
 func (bs *Backups) tryKeys(ctx context.Context, known []cluster.Backup, last, next *keyTrial) (err error) {
 	all, problems := known, []backup.Problem(nil)
-	if bs.Seal != nil { // the catalog lacks the untrusted ones
+	if bs.Seal.Verifies() { // the catalog lacks the untrusted ones
 		if all, problems, err = backup.List(ctx, bs.Sealed(), known...); err != nil {
 			return err
 		}

@@ -14,12 +14,12 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-func TestEmptyRecipient(t *testing.T) {
+func TestOmittedRecipient(t *testing.T) {
 	st, err := store.Open(t.Context(), "file://"+t.TempDir(), "test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, empty := t.TempDir(), seal.Keys{Blank: seal.Blank{Recipient: true}}
+	dir, omitted := t.TempDir(), seal.Keys{Omitted: seal.Omitted{Recipient: true}, Guarded: true}
 	take := func(context.Context, string, backup.Meta) (cluster.Backup, error) {
 		return cluster.Backup{}, nil
 	}
@@ -30,14 +30,14 @@ func TestEmptyRecipient(t *testing.T) {
 		newest  cluster.Backup
 		refuses bool
 	}{
-		{name: "there never were keys", keys: empty, other: noRecipients},
-		{name: "another member encrypts", keys: empty, other: "1234", refuses: true},
-		{name: "the newest snapshot is encrypted", keys: empty, newest: cluster.Backup{Key: "k", Encryption: "age"}, refuses: true},
+		{name: "there never were keys", keys: omitted, other: noRecipients},
+		{name: "another member has just got keys, and stored nothing yet", keys: omitted, other: "1234"},
+		{name: "the newest snapshot is encrypted", keys: omitted, newest: cluster.Backup{Key: "k", Encryption: "age"}, refuses: true},
 		{name: "with a recipient", keys: seal.Keys{Recipients: []string{"age1"}}},
-		{name: "empty, and the store is lost", keys: empty, refuses: true},
-		{name: "after one more restart", keys: empty, refuses: true},
-		{name: "turned off"},
-		{name: "empty after that", keys: empty},
+		{name: "omitted, and the store is lost", keys: omitted, refuses: true},
+		{name: "after one more restart, with --insecure", keys: seal.Keys{Omitted: omitted.Omitted}, refuses: true},
+		{name: "turned off", keys: seal.Keys{Guarded: true}},
+		{name: "omitted after that", keys: omitted},
 	} {
 		bs := New(node.New(node.Config{DataDir: dir}), Parts{Vault: node.Vault{Store: st, Seal: seal.New(start.keys)}, Take: take})
 		bs.recallProtection()

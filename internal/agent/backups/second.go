@@ -36,7 +36,8 @@ type stores struct {
 	shipping *shipping    // nil: the Raft log is not shipped; set by Backups.Open
 	pair     *mirror.Pair // nil: there is no second store
 
-	copyUnchecked atomic.Bool // see checkCopy
+	copyUnchecked atomic.Bool           // see checkCopy
+	copyRefused   atomic.Pointer[error] // see copyRefusal
 	// copyHasAllChains says that this leader's last comparison of the logs has ended, and succeeded.
 	copyHasAllChains atomic.Bool
 }
@@ -52,7 +53,10 @@ func (ss *stores) copyUnready() error {
 	if ss.Second == nil {
 		return nil
 	}
-	if err := ss.Second.CopyUnready(); err != nil || !ss.copyUnchecked.Load() {
+	if refusal := ss.copyRefused.Load(); refusal != nil && *refusal != nil {
+		return *refusal
+	}
+	if err := cmp.Or(ss.Second.CopyUnready(), ss.Seal.Exposure()); err != nil || !ss.copyUnchecked.Load() {
 		return err
 	}
 	return errCopyUnchecked
@@ -159,7 +163,7 @@ func (ss *stores) pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 	if ss.Copy == nil {
 		return 0, nil
 	}
-	if err := ss.copyDown(); err != nil {
+	if err := cmp.Or(ss.copyDown(), ss.Seal.Exposure()); err != nil {
 		return 0, err
 	}
 	ctx, done := store.UntilDown(ctx, func() bool { return ss.copyDown() != nil })

@@ -46,15 +46,17 @@ type Keys struct {
 	AllowUnsigned bool
 	// Unwrap, if set, decrypts the identity file's bytes: a key service.
 	Unwrap func(context.Context, []byte) ([]byte, error)
-	// Blank are the settings that were given, but empty.
-	Blank Blank
+	// Omitted is set only for an agent.
+	Omitted Omitted
+	// Guarded keeps unencrypted backups out of a bucket that has none yet.
+	Guarded bool
 	// Unread is why it is unknown which keys there are. Nothing is sealed then.
 	Unread error
 }
 
 // Empty says that no key is named.
 func (k Keys) Empty() bool {
-	return len(k.Recipients)+len(k.VerifyKeyFiles) == 0 && k.IdentityFile == "" && k.SignKeyFile == "" && k.Blank == Blank{} && k.Unread == nil
+	return len(k.Recipients)+len(k.VerifyKeyFiles) == 0 && k.IdentityFile == "" && k.SignKeyFile == "" && k.Omitted == Omitted{} && !k.Guarded && k.Unread == nil
 }
 
 // Sealer seals and opens with the keys that its files hold at that moment. It
