@@ -37,7 +37,7 @@ func useCADir(k *kong.Context) (remove func(), err error) {
 			return remove, input.Bad(fmt.Errorf("tls-dir: issuing a temporary certificate: %w; set TMPDIR to a writable directory", err))
 		}
 		remove = func() { _ = os.RemoveAll(issued) }
-		if err := pki.Issue(flag.Target.String(), issued, name, role, lifeOf(k)); err != nil {
+		if err := issueFor(k, flag.Target.String(), issued, name, role); err != nil {
 			return remove, input.Bad(fmt.Errorf("tls-dir: issuing a temporary certificate: %w; run this as a user that can read the CA's key, or use a directory written by `quorate tls issue`", err))
 		}
 		caDirs.Store(flag, flag.Target.String())
@@ -72,10 +72,10 @@ func asksLocalAgentPlainly(k *kong.Context) bool {
 	return !found || !flags.allowDevCluster()
 }
 
-// lifeOf outlasts the command.
-func lifeOf(k *kong.Context) time.Duration {
-	if k.Selected().Name == "proxy" {
-		return 365 * 24 * time.Hour
+// issueFor issues a certificate that outlasts the command. One that serves may run for months.
+func issueFor(k *kong.Context, dir, out, name string, role pki.Role) error {
+	if k.Selected().Name == "proxy" || onCommandLine(k, "web") {
+		return pki.Issue(dir, out, name, role, 365*24*time.Hour)
 	}
-	return 7 * 24 * time.Hour
+	return pki.IssueTemporary(dir, out, name, role)
 }

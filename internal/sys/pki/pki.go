@@ -197,6 +197,13 @@ func IssueForPassword(dir, out, name string, life time.Duration) error {
 	return issue(dir, out, subject, life)
 }
 
+// IssueTemporary is Issue for a command's own certificate, which outlasts the command and is never renewed.
+func IssueTemporary(dir, out, name string, role Role) error {
+	subject := role.subject(name)
+	subject.OrganizationalUnit = append(subject.OrganizationalUnit, temporaryUnit)
+	return issue(dir, out, subject, 7*24*time.Hour)
+}
+
 func issue(dir, out string, subject pkix.Name, life time.Duration) error {
 	a, err := load(dir, mainCA)
 	if err != nil {

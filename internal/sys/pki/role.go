@@ -33,6 +33,15 @@ func (r Role) subject(name string) pkix.Name {
 	return pkix.Name{CommonName: name, OrganizationalUnit: []string{rolePrefix + string(r)}}
 }
 
+// temporaryUnit is a second OU, of the certificates from IssueTemporary.
+const temporaryUnit = "quorate command"
+
+// IsSelfIssued reports that an agent or a command has issued c for itself, so that no person renews it.
+func IsSelfIssued(c *x509.Certificate) bool {
+	units := c.Subject.OrganizationalUnit
+	return slices.Contains(units, rolePrefix+string(Member)) || slices.Contains(units, temporaryUnit)
+}
+
 // Policy gives verified certificates their roles. The zero value trusts any certificate without a role fully.
 type Policy struct {
 	Dir       string   // the CA directory, if the node issues its own certificates
