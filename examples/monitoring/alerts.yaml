@@ -155,6 +155,13 @@ groups:
         annotations:
           summary: A certificate or its CA expires within three days.
           runbook: docs/configure/tls.md#renew-a-certificate
+      # The range keeps the alert firing for a client that connects only briefly.
+      - alert: QuorateClientCertificateExpiring
+        expr: min by (job, client, address) (min_over_time(quorate_client_certificate_remaining_seconds[10m])) < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of the client {{ $labels.client }} at {{ $labels.address }} expires within two weeks.
+          runbook: docs/runbook.md#a-client-certificate-expires
       - alert: QuorateResourceLow
         expr: quorate_resource_low > 0
         for: 5m

@@ -282,6 +282,22 @@ tests:
         eval_time: 70m
         exp_samples:
           - {labels: '{alertname="QuorateCertificateExpiring",job="quorate",instance="a"}', value: 1}
+  - name: one client renews its certificate, one connects once, and one has a month left
+    interval: 1m
+    input_series:
+      - {series: 'quorate_client_certificate_remaining_seconds{job="quorate",instance="a",client="app",address="10.0.0.9"}', values: 1100000x30 31000000x60}
+      - {series: 'quorate_client_certificate_remaining_seconds{job="quorate",instance="b",client="app",address="10.0.0.9"}', values: 1100000x30 stale}
+      - {series: 'quorate_client_certificate_remaining_seconds{job="quorate",instance="b",client="cron",address="10.0.0.8"}', values: _x20 86400 stale}
+      - {series: 'quorate_client_certificate_remaining_seconds{job="quorate",instance="c",client="web",address="10.0.0.7"}', values: 2600000x90}
+    promql_expr_test:
+      - expr: count by (alertname, job, client) (ALERTS{alertstate="firing"})
+        eval_time: 28m
+        exp_samples:
+          - {labels: '{alertname="QuorateClientCertificateExpiring",job="quorate",client="app"}', value: 1}
+          - {labels: '{alertname="QuorateClientCertificateExpiring",job="quorate",client="cron"}', value: 1}
+      - expr: ALERTS
+        eval_time: 42m
+        exp_samples: []
   - name: open files run out
     interval: 1m
     input_series:

@@ -55,11 +55,11 @@ func TestReleasedValues(t *testing.T) {
 }
 
 // TestReleasedLabelsHaveValues: a label is not released without its values. Codes have their own
-// lists, and the operator names the members.
+// lists, and the operator names the members and the clients.
 func TestReleasedLabelsHaveValues(t *testing.T) {
 	values := released.List(t, "values")
 	for _, name := range released.List(t, "metrics") {
-		if !strings.HasSuffix(name, "}") || strings.HasSuffix(name, "{code}") || strings.HasSuffix(name, "{member}") {
+		if _, label, _ := strings.Cut(name, "{"); slices.Contains([]string{"", "code}", "member}", "client}", "address}"}, label) {
 			continue
 		}
 		if !slices.ContainsFunc(values, func(line string) bool { return strings.HasPrefix(line, name+" ") }) {

@@ -104,7 +104,7 @@ func TestDashboard(t *testing.T) {
 		t.Fatal("the dashboard has no panels")
 	}
 	// A new, healthy cluster without TLS has no values for these. Package docs checks their names.
-	absent := regexp.MustCompile(`quorate_(certificate_remaining_seconds|last_verified_restore_age_seconds|voter_ails|learner_lag_entries|roll_state)`)
+	absent := regexp.MustCompile(`quorate_((client_)?certificate_remaining_seconds|last_verified_restore_age_seconds|voter_ails|learner_lag_entries|roll_state)`)
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			answers(target.Expr, absent.MatchString(target.Expr))

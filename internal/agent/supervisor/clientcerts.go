@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -18,15 +20,24 @@ const (
 	clientCertsShown = 5
 )
 
+func clientCertGauge(n *node.Node) *prometheus.GaugeVec {
+	return n.Gauges("client_certificate_remaining_seconds", "Time until the first certificate among the clients of this node's etcd expires, and up to four more that expire within two weeks. Only with the built-in etcd.", "client", "address")
+}
+
 // watchClientCerts warns of connected clients whose certificates expire soon. Only the built-in
 // etcd can tell. The cluster's state is not affected: a client must not be able to degrade it.
 func (sv *Supervisor) watchClientCerts(ctx context.Context) {
 	for ; sv.Etcd.Client.Enabled() && ctx.Err() == nil; clock.Sleep(ctx, clientCertsEvery) {
-		var clients []cluster.ExpiringClient
+		var clients, earliest []cluster.ExpiringClient
 		if e := sv.Latest().Report.Etcd; e.Healthy && !e.Foreign {
 			sv.askBuiltIn(ctx, cluster.ExpiringClientsPath, &clients)
+			sv.askBuiltIn(ctx, cluster.EarliestClientsPath, &earliest)
 		}
 		sv.Notice("client certificates", renewClients(clients, time.Now()))
+		sv.clientCerts.Reset()
+		for _, c := range earliest[:min(len(earliest), clientCertsShown)] {
+			sv.clientCerts.WithLabelValues(c.Name, c.Host).Set(time.Until(c.Expires).Seconds())
+		}
 	}
 }
 

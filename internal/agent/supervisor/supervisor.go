@@ -48,7 +48,8 @@ type Supervisor struct {
 	v2    v2Look // has a lock of its own
 	pems  pemCopies
 
-	refusal atomic.Pointer[string]
+	refusal     atomic.Pointer[string]
+	clientCerts *prometheus.GaugeVec
 
 	adopted adopted
 	convert conversion
@@ -83,7 +84,7 @@ func New(n *node.Node, p Parts) *Supervisor {
 	if p.Launcher == nil {
 		p.Launcher = system{n.Etcd.Local()}
 	}
-	sv := &Supervisor{Node: n, Parts: p, ran: LastRun(n.Etcd.DataDir),
+	sv := &Supervisor{Node: n, Parts: p, ran: LastRun(n.Etcd.DataDir), clientCerts: clientCertGauge(n),
 		disks: etcd.NewDiskReader(n.DataDir, n.Etcd.DataDir), v2: v2Look{reader: etcd.NewV2Reader(n.Etcd.DataDir)}}
 	sv.recallRolled()
 	sv.recallFlags()

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"crypto/x509"
 	"encoding/json"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/split"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 )
 
 // listExpiringClients tells the agent whose certificates need renewing.
-func (g *gated) listExpiringClients(w http.ResponseWriter, _ *http.Request) {
+func (g *gated) listExpiringClients(w http.ResponseWriter, r *http.Request) {
 	<-g.up
 	var members []string
 	for _, m := range g.etcd.Server.Cluster().Members() {
@@ -36,31 +37,49 @@ func (g *gated) listExpiringClients(w http.ResponseWriter, _ *http.Request) {
 	for _, p := range g.ports.ports {
 		clients = append(clients, p.Clients()...)
 	}
+	list := expiring
+	if r.URL.Query().Has("earliest") {
+		list = earliest
+	}
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(expiring(clients, members, time.Now()))
+	_ = json.NewEncoder(w).Encode(list(clients, members, time.Now()))
 }
 
-// expiring lists each name and host once, the earliest expiry first. A connection keeps the
+// expiring lists the connected clients whose certificates expire soon.
+func expiring(clients []split.Client, memberHosts []string, now time.Time) []cluster.ExpiringClient {
+	all := byExpiry(slices.DeleteFunc(clients, func(c split.Client) bool { return !c.Closed.IsZero() }), memberHosts)
+	return all[:countSoon(all, now)]
+}
+
+// earliest is the answer at cluster.EarliestClientsPath.
+func earliest(clients []split.Client, memberHosts []string, now time.Time) []cluster.ExpiringClient {
+	all := byExpiry(clients, memberHosts)
+	return all[:max(countSoon(all, now), min(1, len(all)))]
+}
+
+func countSoon(sorted []cluster.ExpiringClient, now time.Time) int {
+	return sort.Search(len(sorted), func(i int) bool { return sorted[i].Expires.Sub(now) >= expiryNotice })
+}
+
+// byExpiry lists each name and host once, the earliest expiry first. A connection keeps the
 // certificate with which it was opened, so the latest expiry of a client's connections counts.
 // The members' own certificates are left out: each agent watches its files.
-func expiring(clients []split.Client, memberHosts []string, now time.Time) []cluster.ExpiringClient {
+func byExpiry(clients []split.Client, memberHosts []string) []cluster.ExpiringClient {
 	latest := map[cluster.ExpiringClient]time.Time{}
 	for _, c := range clients {
 		leaf := c.Cert
-		if leaf.NotAfter.Sub(leaf.NotBefore) < shortLived || servesAny(leaf, memberHosts) {
+		if leaf.NotAfter.Sub(leaf.NotBefore) < shortLived || pki.IsSelfIssued(leaf) || servesAny(leaf, memberHosts) {
 			continue
 		}
-		host, _, _ := net.SplitHostPort(c.From.String())
-		who := cluster.ExpiringClient{Name: cmp.Or(leaf.Subject.CommonName, leaf.Subject.String()), Host: host}
+		who := cluster.ExpiringClient{Name: cmp.Or(leaf.Subject.CommonName, leaf.Subject.String()), Host: c.Host}
 		if leaf.NotAfter.After(latest[who]) {
 			latest[who] = leaf.NotAfter
 		}
 	}
 	all := []cluster.ExpiringClient{}
 	for who, expires := range latest {
-		if who.Expires = expires; expires.Sub(now) < expiryNotice {
-			all = append(all, who)
-		}
+		who.Expires = expires
+		all = append(all, who)
 	}
 	slices.SortFunc(all, func(a, b cluster.ExpiringClient) int {
 		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Host, b.Host))

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -34,12 +33,12 @@ type Port struct {
 	grpc, http *queue
 	ctx        context.Context
 	cancel     context.CancelFunc
-	clients    sync.Map // a Client for each *listedConn
+	clients    *clients
 }
 
 // New returns a Port that accepts nothing before Serve.
 func New(l net.Listener) *Port {
-	p := &Port{tcp: l, grpc: newQueue(l.Addr()), http: newQueue(l.Addr())}
+	p := &Port{tcp: l, grpc: newQueue(l.Addr()), http: newQueue(l.Addr()), clients: newClients()}
 	p.GRPC, p.HTTP = p.grpc, p.http
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
@@ -66,7 +65,7 @@ func (p *Port) Serve(config *tls.Config, rejected func(*tls.Conn, error)) {
 		conn, err := p.tcp.Accept()
 		switch {
 		case err == nil:
-			go p.route(tls.Server(&listedConn{conn, &p.clients}, config), rejected)
+			go p.route(tls.Server(&listedConn{conn, p.clients}, config), rejected)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -85,7 +84,7 @@ func (p *Port) route(conn *tls.Conn, rejected func(*tls.Conn, error)) {
 		return
 	}
 	if certs := conn.ConnectionState().PeerCertificates; len(certs) > 0 {
-		p.clients.Store(conn.NetConn(), Client{conn.RemoteAddr(), certs[0]})
+		p.clients.add(conn.NetConn(), certs[0])
 	}
 	if general || conn.ConnectionState().NegotiatedProtocol != http2.NextProtoTLS {
 		if !p.http.pass(conn) {
