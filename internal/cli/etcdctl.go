@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ import (
 
 // etcdctlCmd is only for the help: Main starts etcdctl before any parsing.
 type etcdctlCmd struct {
-	Arguments []string `arg:"" optional:"" help:"etcdctl's own command and flags. A leading --config FILE names the node's configuration file."`
+	Arguments []string `arg:"" optional:"" help:"etcdctl's own command and flags. Before the command, --config FILE names the node's configuration file, and --keys DIR gives a certificate from the cluster's keys."`
 }
 
 func (etcdctlCmd) needs() need { return needNothing }
@@ -27,7 +28,7 @@ func (etcdctlCmd) needs() need { return needNothing }
 // The node's settings become flags in os.Args, which other processes cannot see. As variables
 // they would reach the commands that `lock` and `watch` start.
 func runEtcdctl(args []string, errOut io.Writer) int {
-	flags, args := leadingConfig(args)
+	flags, args := ownFlags(args)
 	g := gathered{inputs: inputs{needs: needAgent | needEtcd, flags: flags}}
 	defaults, variables, err := g.prepareEtcdctl(context.Background(), args, os.Environ(), errOut)
 	if err != nil {
@@ -36,6 +37,9 @@ func runEtcdctl(args []string, errOut io.Writer) int {
 	}
 	unset(g.added, "")
 	variables.export()
+	if dir, ok := keysIn(defaults); ok {
+		return runEtcdctlWithKeys(dir, slices.Concat(defaults[1:], args), errOut)
+	}
 	os.Args = slices.Concat([]string{"etcdctl"}, defaults, args)
 	ctlv3.MustStart()
 	return 0
@@ -53,31 +57,54 @@ func (g *gathered) prepareEtcdctl(ctx context.Context, args, environ []string, w
 		fmt.Fprintf(warnings, "warning: ETCDCTL_ variables choose the endpoints, and %s does not\n", file.value)
 	}
 	defaults, err := g.etcdctlDefaults(ctx, given, warnings)
-	if given.has("discovery-srv") && !given.has("endpoints") { // without a usable record, etcdctl would use 127.0.0.1:2379
-		defaults = append(defaults, "--endpoints=")
+	if _, runsAgain := keysIn(defaults); given.has("discovery-srv") && !given.has("endpoints") && !runsAgain {
+		defaults = append(defaults, "--endpoints=") // without a usable record, etcdctl would use 127.0.0.1:2379
 	}
 	return defaults, variables, err
 }
 
-// leadingConfig takes --config, which etcdctl does not have, from the start of args or from its variable.
-func leadingConfig(args []string) (flags givenFlags, rest []string) {
-	switch path, set := os.LookupEnv("QUORATE_CONFIG"); {
-	case len(args) > 1 && args[0] == "--config":
-		return givenFlags{"config": {value: args[1], typed: true}}, args[2:]
-	case len(args) > 0 && strings.HasPrefix(args[0], "--config="):
-		return givenFlags{"config": {value: strings.TrimPrefix(args[0], "--config="), typed: true}}, args[1:]
-	case set:
-		return givenFlags{"config": {value: path}}, args
+// keysIn returns the directory of --keys, which is the first of the defaults if it is among them.
+func keysIn(defaults []string) (dir string, ok bool) {
+	if len(defaults) == 0 {
+		return "", false
 	}
-	return nil, args
+	return strings.CutPrefix(defaults[0], "--keys=")
+}
+
+// ownFlags takes --config and --keys, which etcdctl does not have, from their variables and from
+// before etcdctl's command. After it, --keys is a flag of `lease timetolive`.
+func ownFlags(args []string) (flags givenFlags, rest []string) {
+	flags = givenFlags{}
+	if path, set := os.LookupEnv("QUORATE_CONFIG"); set {
+		flags["config"] = givenFlag{value: path}
+	}
+	flags["keys"] = givenFlag{value: os.Getenv("QUORATE_KEYS")}
+	for len(args) > 0 && strings.HasPrefix(args[0], "-") && args[0] != "--" {
+		name, value, hasValue := strings.Cut(args[0], "=")
+		name = cmp.Or(etcdctlShortFlags[name], strings.TrimPrefix(name, "--"))
+		isOwn, length := name == "config" || name == "keys", 1
+		if takesValue := isOwn || slices.Contains(etcdctlValueFlags, name); takesValue && !hasValue && len(args) > 1 {
+			value, length = args[1], 2
+		}
+		if isOwn {
+			flags[name] = givenFlag{value: value, typed: true}
+		} else {
+			rest = append(rest, args[:length]...)
+		}
+		args = args[length:]
+	}
+	return flags, append(rest, args...)
 }
 
 // etcdctlDefaults chooses the cluster as other commands do, and returns the flags that lead to it.
 func (g *gathered) etcdctlDefaults(ctx context.Context, given givenFlags, warnings io.Writer) ([]string, error) {
 	bypassProxyForMetadata()
-	g.findNode()
-	if given.has("endpoints", "discovery-srv") {
-		g.dev, g.recorded = devAbsent, false
+	keys, isChosen := g.flags["keys"], given.has(clusterSettings...)
+	if keys.typed && keys.value != "" && isChosen {
+		return []string{"--keys=" + keys.value}, nil
+	}
+	if g.findNode(); isChosen {
+		g.dev = devAbsent
 	}
 	chosen := g.resolve(ctx, nil, warnings)
 	fmt.Fprint(warnings, g.devNotice(chosen, "--endpoints"))
@@ -92,7 +119,8 @@ func (g *gathered) etcdctlDefaults(ctx context.Context, given givenFlags, warnin
 		node := config.Config{ServerTLS: config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA}}
 		return append(etcdctlTLS(node, given), "--endpoints="+g.local.Endpoints()), nil
 	case fromNamedFile, fromSystemFile:
-		if g.own.Exists() && g.base.OwnEtcd(ctx) != g.node.OwnEtcd(ctx) && etcdAnswers(ctx, g.base) { // the record must not redirect the command
+		isRedirected := !isChosen && g.own.Exists() && g.base.OwnEtcd(ctx) != g.node.OwnEtcd(ctx) // by the record
+		if isRedirected && etcdAnswers(ctx, g.base) {
 			g.node = g.base
 		}
 	default: // in a container, the agent's settings are often variables
@@ -102,17 +130,46 @@ func (g *gathered) etcdctlDefaults(ctx context.Context, given givenFlags, warnin
 			return nil, nil
 		}
 	}
-	flags := slices.Concat(etcdctlTLS(g.node, given), etcdctlLogin(g.node, withoutDefaults(ctx, g.node, given), warnings))
-	if !given.has("endpoints", "discovery-srv") {
+	if keys.typed && keys.value != "" {
+		return []string{"--keys=" + keys.value, "--endpoints=" + strings.Replace(g.node.OwnEtcd(ctx), "http:", "https:", 1)}, nil
+	}
+	flags := etcdctlCredentials(ctx, g.node, keys.value, given, warnings)
+	if !isChosen {
 		flags = append(flags, "--endpoints="+g.node.OwnEtcd(ctx))
 	}
 	return flags, nil
 }
 
+// etcdctlCredentials returns the node's certificate and login only for members of its cluster.
+// keys is QUORATE_KEYS, which may be the agent's own variable, and so counts only in their absence.
+func etcdctlCredentials(ctx context.Context, node config.Config, keys string, given givenFlags, warnings io.Writer) []string {
+	files, changed := node.Files(), withoutDefaults(ctx, node, given)
+	mayUseKeys := keys != "" && node.TLSDir != "" && !given.has("cert", "cacert")
+	if _, notANode := os.Stat(files.Cert); mayUseKeys && notANode != nil {
+		return []string{"--keys=" + keys}
+	}
+	to := server{kind: serverMember}
+	if needsNothing := given.has("cacert") && given.has("cert"); changed.has(clusterSettings...) && files.CA != "" && !needsNothing {
+		to = serverBehind(ctx, node, changed)
+	}
+	switch {
+	case to.kind == serverMember:
+		return slices.Concat(etcdctlTLS(node, given), etcdctlLogin(node, changed, warnings))
+	case to.kind == serverSameCA && mayUseKeys:
+		return []string{"--keys=" + keys}
+	case to.why != nil && !given.has("cert"):
+		fmt.Fprintf(warnings, "warning: not using this node's certificate: %v; for another cluster, pass --keys, or --cacert, --cert and --key\n", to.why)
+	}
+	if to.kind == serverSameCA && !given.has("cacert") {
+		return []string{"--cacert=" + files.CA}
+	}
+	return nil
+}
+
 // withoutDefaults leaves out an endpoint and a CA that are the node's own, as those in a profile often are.
 func withoutDefaults(ctx context.Context, node config.Config, given givenFlags) givenFlags {
 	given = maps.Clone(given)
-	if node.EtcdUser != "" && given.has("endpoints") {
+	if hasSecrets := node.EtcdUser != "" || node.Files().CA != ""; hasSecrets && given.has("endpoints") {
 		own, endpoint := node.OwnEtcd(ctx), given["endpoints"].value
 		if endpoint == own || !strings.Contains(endpoint, "://") && strings.HasSuffix(own, "://"+endpoint) {
 			delete(given, "endpoints")
@@ -147,7 +204,7 @@ func etcdctlTLS(node config.Config, given givenFlags) (flags []string) {
 }
 
 // etcdctlLogin returns the agent's etcd user, unless the user has chosen an identity. The password
-// goes only to this node, or to a server whose certificate is checked against this node's CA.
+// goes only to this node, or over TLS that etcdctl checks against this node's CA.
 func etcdctlLogin(node config.Config, given givenFlags, warnings io.Writer) []string {
 	endpoints := strings.ToLower(given["endpoints"].value)
 	verified := node.Files().CA != "" && !given.has("cacert", "insecure-skip-tls-verify") &&

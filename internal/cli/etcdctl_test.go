@@ -38,25 +38,15 @@ func TestEtcdctlDefaults(t *testing.T) {
 		{secure + user, "get k --password=new", files + "--user=root " + own},
 		{secure + user, "get k --debug", files + "--user=root " + own},
 		{secure + user, "--cert c --key k get k", "--cacert=/ca " + own},
-		{secure + user, "--endpoints b:2379 get k", files + login},
-		{secure + user, "ETCDCTL_ENDPOINTS=https://b:2379 get k", files + login},
 		{secure + user, "ETCDCTL_USERNAME=ann get k", files + login + own},
 		{secure + user, "ETCDCTL_CERT_FILE=c ETCDCTL_KEY_FILE=k get k", files + login + own},
 		{secure + user, "get k --user -dan", files + own},
 		// A variable that repeats the default changes nothing.
 		{secure + user, "ETCDCTL_DEBUG=false get k", files + login + own},
-		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_INSECURE_SKIP_TLS_VERIFY=false get k", files + login},
-		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CACERT=/ca get k", "--cert=/c --key=/k " + login},
 		{plain + user, "ETCDCTL_ENDPOINTS=http://127.0.0.77:2379 get k", login},
 		{plain + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379 get k", login},
-		// The password must not reach a server that the node's CA does not vouch for.
-		{secure + user, "--endpoints http://b:2379 --endpoints c:2379 get k", files},
-		{secure + user, "--endpoints b:2379 --insecure-skip-tls-verify get k", files},
-		{secure + user, "--endpoints b:2379 --cacert other get k", "--cert=/c --key=/k"},
-		{secure + user, "-d example.org get k", files + "--endpoints="},
-		{secure + user, "ETCDCTL_DISCOVERY_SRV=example.org get k", files + "--endpoints="},
-		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_INSECURE_SKIP_TLS_VERIFY=1 get k", files},
-		{secure + user, "ETCDCTL_ENDPOINTS=b:2379 ETCDCTL_CACERT=other get k", "--cert=/c --key=/k"},
+		{secure + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379 ETCDCTL_CACERT=/ca get k", "--cert=/c --key=/k " + login},
+		// Without TLS, the password goes to no other node. TestEtcdctlLendsOnlyToMembers has the cases with TLS.
 		{plain + user, "ETCDCTL_ENDPOINTS=127.0.0.77:2379,b:2379 get k", ""},
 		{plain + user, "--endpoints b:2379 get k", ""},
 	} {
@@ -83,6 +73,7 @@ func TestEtcdctlIsEtcdsOwn(t *testing.T) {
 		{"version", "etcdctl version: " + etcdversion.Version, 0},
 		{"--help", "Example: sudo quorate etcdctl", 0},
 		{"shred", `unknown command "shred" for "etcdctl"`, 1},
+		{"--keys /none version", "/none/ca.crt: no such file", 2},
 		{"del", "del command needs one argument", 128},
 		{"--config " + typo + " version", "did you mean cluster?", 2},
 	} {

@@ -55,7 +55,7 @@ func TestEtcdctlVariables(t *testing.T) {
 
 func TestEtcdctlSaysThatAVariableOutranksTheFile(t *testing.T) {
 	file := writeFile(t, filepath.Join(t.TempDir(), "node.yaml"), "host: 127.0.0.77\n")
-	flags, args := leadingConfig([]string{"--config", file, "get", "k"})
+	flags, args := ownFlags([]string{"--config", file, "get", "k"})
 	g, said := gathered{inputs: inputs{needs: needAgent | needEtcd, flags: flags}}, new(strings.Builder)
 	defaults, variables, err := g.prepareEtcdctl(t.Context(), args, []string{"ETCDCTL_ENDPOINTS=b:2379"}, said)
 	setsEndpoints := slices.ContainsFunc(defaults, func(flag string) bool { return strings.HasPrefix(flag, "--endpoints") })

@@ -17,11 +17,11 @@ func TestEtcdctlPage(t *testing.T) {
 	r := newRig(t)
 	a := r.machine("a", 11)
 	ca, password, file := filepath.Join(r.dir, "ca"), filepath.Join(r.dir, "password"), filepath.Join(r.dir, "config.yaml")
-	if _, errOut, code := r.quorate("tls", "init", ca); code != 0 {
+	if _, errOut, code := r.quorate("keygen", ca); code != 0 {
 		t.Fatal(errOut)
 	}
 	must(t, os.WriteFile(password, []byte(secret+"\n"), 0o600))
-	must(t, os.WriteFile(file, []byte(strings.Join([]string{"name: a", "size: 1", "peers: a=" + a.addr, "data-dir: " + a.dataDir(), "tls-dir: " + ca,
+	must(t, os.WriteFile(file, []byte(strings.Join([]string{"name: a", "size: 1", "peers: a=" + a.addr, "data-dir: " + a.dataDir(), "keys: " + ca, "store: " + r.store,
 		"etcd-user: root", "etcd-password-file: " + password, "etcd-enable-auth: true"}, "\n")), 0o600))
 	a.run([]string{"--config", file, cheapPasswords})
 	shell := func(script string) (string, error) {
@@ -68,7 +68,7 @@ func TestEtcdctlWithAProfile(t *testing.T) {
 		return string(out), err
 	}
 	for node, m := range map[string]*host{"plain": plain, "secure": secure} {
-		file, settings := filepath.Join(r.dir, node+".yaml"), []string{"cluster: " + node, "name: " + node, "size: 1", "peers: " + node + "=" + m.addr, "data-dir: " + m.dataDir()}
+		file, settings := filepath.Join(r.dir, node+".yaml"), []string{"cluster: " + node, "name: " + node, "size: 1", "peers: " + node + "=" + m.addr, "data-dir: " + m.dataDir(), "store: none"}
 		if m == secure {
 			settings = append(settings, "tls-dir: "+ca)
 		}
