@@ -79,7 +79,7 @@ func devAgent(s dev.State) (address string) {
 func printPage(out io.Writer, label string, s dev.State) {
 	fmt.Fprintf(out, "%s %s://%s/\n", label, s.Scheme(), devAgent(s))
 	if s.TLS {
-		fmt.Fprintln(out, "The browser needs a client certificate; see `quorate manual status#under-tls`.")
+		fmt.Fprintln(out, pasteForDev(s).inText("That address needs a client certificate; `quorate status --web` serves the page without one."))
 	}
 }
 

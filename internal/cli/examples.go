@@ -33,11 +33,11 @@ var examples = map[string][]string{
 	},
 	"keygen":    {"quorate keygen keys"},
 	"tls init":  {"quorate tls init /etc/quorate/tls"},
-	"tls issue": {"quorate tls issue --keys keys --role client --out app app", "quorate tls issue --role viewer --pkcs12 --out ann ann    # for a browser"},
+	"tls issue": {"quorate tls issue --keys keys --role client --out app app", "sudo quorate tls issue --role viewer --out prometheus prometheus"},
 	"proxy":     {"quorate proxy --endpoints 10.0.0.1:2379,10.0.0.2:2379 --tls-dir app"},
 
 	"top":    {"quorate top", "quorate top --agent 10.0.0.1 --tls-dir ann -o json"},
-	"status": {"quorate status", "quorate status --agent 10.0.0.1 --keys keys --watch"},
+	"status": {"quorate status", "quorate status --agent 10.0.0.1 --keys keys --web"},
 	"explain": {
 		"quorate explain --agent 10.0.0.1    # what that running agent does",
 		"quorate explain --name a --peers a=10.0.0.1,b=10.0.0.2,c=10.0.0.3",
@@ -90,7 +90,7 @@ var examples = map[string][]string{
 
 	"discovery new": {"quorate discovery new --size 3 --endpoints registry.example.org:2379"},
 	"etcd":          {"quorate etcd --data-dir restored"},
-	"etcdctl":       {"sudo quorate etcdctl endpoint status --cluster -w table", "quorate etcdctl get shop/ --prefix"},
+	"etcdctl":       {"sudo quorate etcdctl endpoint status --cluster -w table", "quorate etcdctl --keys keys --endpoints 10.0.0.1:2379 get hello"},
 	"elastic-etcd":  {"quorate elastic-etcd --name a --discovery https://example.org/TOKEN"},
 	"completion":    {"source <(quorate completion bash)"},
 	"help":          {"quorate help backup list"},

@@ -28,11 +28,15 @@ type statusCmd struct {
 	nodeFile
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 	Watch  bool   `short:"w" help:"Refresh every second until interrupted."`
+	Web    bool   `help:"Serve the status page to your browser on this machine until interrupted. The browser needs no certificate."`
 }
 
 func (*statusCmd) needs() need { return needAgent }
 
 func (c *statusCmd) Run(ctx context.Context, k *kong.Context, out io.Writer) error {
+	if c.Web {
+		return c.serveWeb(ctx, out)
+	}
 	return c.show(ctx, out, func(s control.Status) paste { return pasteFor(k, c.nodeFile, s) })
 }
 

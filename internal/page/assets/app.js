@@ -173,8 +173,10 @@ function roll({status: {roll: r}, members}) {
 }
 
 // pageLink is the node's address, as a link to its own status page if that is another one.
+// A browser that sees this page without TLS, through `quorate status --web`, has no certificate for it.
 function pageLink({address, agent_url: url}) {
-  return /^https?:\/\//.test(url) && url !== state.agent ? Object.assign(el("a", address), {href: url + "/", title: "This node's status page"}) : address;
+  const opens = location.protocol === "https:" ? /^https?:\/\// : /^http:\/\//;
+  return opens.test(url) && url !== state.agent ? Object.assign(el("a", address), {href: url + "/", title: "This node's status page"}) : address;
 }
 
 // waiting is a member that runs on its data, and lacks only the others.
