@@ -47,8 +47,9 @@ resources:
 
 tls:
   # Mutual TLS on every port except the health port. It cannot change after the first install.
+  # false needs config.insecure.
   enabled: true
-  # A Secret with the files of `quorate tls init`. Default: the chart creates NAME-ca once,
+  # A Secret with the files of `quorate keygen`. Default: the chart creates NAME-ca once,
   # and NAME-client with a certificate for clients.
   existingSecret: ""
   # These two keep the CA's key out of the pods. Set at most one of the three, at the first install.
@@ -69,8 +70,10 @@ auth:
 
 store:
   # s3://BUCKET/PREFIX, gs://BUCKET or azblob://CONTAINER, for backups and the ledger.
-  # Default: no backups, and the ledger is kept in ConfigMaps.
+  # A new release needs it. With none, there are no backups, and the ledger is kept in ConfigMaps.
   url: ""
+  # A Secret with the files of `quorate keygen`, which encrypt and sign the backups. A store needs it.
+  keysSecret: ""
   # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID.
   existingSecret: ""
 
@@ -78,6 +81,7 @@ store:
 etcdFlags: []
 
 # Other settings of `quorate run`, such as {backup-interval: 30m}.
+# {insecure: true} allows a new release without TLS, or a store without keys.
 config: {}
 
 service:

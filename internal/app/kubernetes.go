@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/ledger"
@@ -52,7 +53,7 @@ func noLedgerIn(ctx context.Context, records *kube.Records) error {
 	case err != nil:
 		return err
 	}
-	return fmt.Errorf("the store is empty, but the %s record epoch %d of this cluster: remove the store until the cluster has recovered, "+
+	return fmt.Errorf("the store is empty, but the %s record epoch %d of this cluster: set the store to none until the cluster has recovered, "+
 		"or allow a new, empty cluster with `kubectl delete configmap -n %s -l %s=%s`", records, c.Epoch, records.Namespace, kube.LedgerLabel, records.Set)
 }
 
@@ -67,10 +68,13 @@ func (s *start) ledgerUnreadable(ctx context.Context) error {
 	return nil
 }
 
-// bootstrapHint is for a pod whose discovery provider cannot read the StatefulSet.
-func bootstrapHint(readsStatefulSet bool) string {
-	if readsStatefulSet || !pid1.InPod() {
-		return ""
+// bootstrapHint says in Kubernetes' terms what may keep a pod from bootstrapping.
+func bootstrapHint(c config.Config, readsStatefulSet bool) string {
+	switch {
+	case readsStatefulSet && c.RefuseNew() != nil:
+		return "with the Helm chart, set store.url and store.keysSecret, or store.url=none. To do without TLS or keys, set config.insecure=true. Then delete the pods"
+	case !readsStatefulSet && pid1.InPod():
+		return "in Kubernetes, the StatefulSet needs podManagementPolicy: Parallel, and its Service publishNotReadyAddresses: true"
 	}
-	return "in Kubernetes, the StatefulSet needs podManagementPolicy: Parallel, and its Service publishNotReadyAddresses: true"
+	return ""
 }

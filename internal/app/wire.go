@@ -288,7 +288,7 @@ func settings(c config.Config) plan.Settings {
 		shipEvery = c.BackupDeltaInterval
 	}
 	pods := peers.IsKubernetes(c.Peers) && !c.BackupOnly
-	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(pods), EnableAuth: c.EtcdEnableAuth,
+	return plan.Settings{Pods: pods, LedgerApart: pods && c.Store == "", BootstrapHint: bootstrapHint(c, pods), EnableAuth: c.EtcdEnableAuth,
 		ShipEvery: shipEvery, Cluster: c.Cluster, Size: c.Size.Voters(), AutoSize: c.Size == config.Auto, Join: c.Join, HasStore: c.Store != "", AutoRecover: c.AutoRecover,
 		FoundingWait: c.FoundingWait, DeadAfter: c.DeadAfter, LearnerPatience: c.LearnerWait, BackupEvery: c.BackupInterval,
 		BackupOnly: c.BackupOnly, OwnersSize: c.Found().Voters, DefaultSize: !c.SizeGiven(), SurgeWait: c.SurgeWait, CrashLimit: c.CrashLimit, Care: careSettings(c), LeaderZones: c.LeaderPlaces(),

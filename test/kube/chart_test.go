@@ -16,7 +16,7 @@ func TestChart(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
 	r.kubectl("create", "secret", "generic", "root", "--from-literal=password=s3cr3t pass")
-	r.install("auth.existingSecret=root", "rbac.readNodes=true")
+	r.install(storeless, "auth.existingSecret=root", "rbac.readNodes=true")
 	r.says(zone, "explain", "-o", "json")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

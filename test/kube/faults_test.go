@@ -10,19 +10,25 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
-// bucket serves S3 on the node, and returns the values that use it.
-func (r *release) bucket() []string {
+// bucketURL serves the release's bucket on the node.
+func (r *release) bucketURL() string {
 	ln, err := net.Listen("tcp", nodeIP+":0")
 	must(r.t, err)
-	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: &faultys3.Bucket{}}}
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: r.objects}}
 	server.Start()
 	r.t.Cleanup(server.Close)
+	return "s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL
+}
+
+// bucket returns the values for a bucket with keys, and creates their Secrets.
+func (r *release) bucket() []string {
+	keys := r.t.TempDir() + "/keys"
+	must(r.t, runAll("./quorate keygen "+keys))
+	r.kubectl("create", "secret", "generic", "keys", "--from-file="+keys)
 	r.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=test", "--from-literal=AWS_SECRET_ACCESS_KEY=test")
-	return []string{"store.url=s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL, "store.existingSecret=s3"}
+	return []string{"store.url=" + r.bucketURL(), "store.existingSecret=s3", "store.keysSecret=keys"}
 }
 
 // losesSome loses one claim, then two, and wants every write back.
@@ -42,7 +48,7 @@ func (r *release) losesSome() *load {
 func TestLostClaims(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.install()
+	r.install(storeless)
 	r.kubectl("delete", "configmap", "-l", "quorate-ledger=q")
 	r.eventually("the ledger is written again", func() error { _, err := r.try("get", "configmap", "q-ledger-members"); return err })
 	writes := r.losesSome()
@@ -61,7 +67,7 @@ func TestLostClaims(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, r.helm("store.url="))
+	must(t, r.helm(storeless))
 	r.deletePods(nil, "--all")
 
 	r.step("recover --empty", func() { r.says("recorded for epoch 2", "recover", "--empty", "--yes") })
@@ -86,7 +92,7 @@ func TestLostClaimsWithBucket(t *testing.T) {
 func TestBucketAddedLater(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.install()
+	r.install(storeless)
 	r.step("two claims are lost", func() { r.lose("q-1", "q-2") })
 	c := r.client("", "")
 	writes := r.write(c)
@@ -108,7 +114,7 @@ func TestBucketAddedLater(t *testing.T) {
 // TestAPIServerOutage runs alone. etcd serves throughout, and nobody is removed.
 func TestAPIServerOutage(t *testing.T) {
 	r := newRelease(t)
-	r.install()
+	r.install(storeless)
 	writes := r.write(r.client("", ""))
 	must(t, apiServer.Process.Kill())
 	_ = apiServer.Wait()

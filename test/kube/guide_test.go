@@ -15,7 +15,6 @@ import (
 const (
 	chartPage     = "deploy/kubernetes.md"
 	platformsPage = "deploy/kubernetes-platforms.md"
-	upgradePage   = "../CHANGELOG.md"
 	bitnamiPage   = "migrate/bitnami.md"
 	referencePage = "reference/helm-chart.md"
 	valuesPage    = "reference/bitnami-values.md"
@@ -32,7 +31,10 @@ type reader struct {
 func newReader(t *testing.T) *reader {
 	r := &reader{release: newRelease(t), home: t.TempDir()}
 	r.name = "etcd"
-	r.replace = []string{"image.repository=registry.example.org/quorate", "image.pullPolicy=Never,resources.requests.cpu=1m"}
+	bucket := r.bucketURL()
+	r.replace = []string{"image.repository=registry.example.org/quorate", "image.pullPolicy=Never,resources.requests.cpu=1m",
+		"s3://my-bucket?region=us-east-1", bucket, "s3://my-bucket", "'" + bucket + "'", "=...", "=test",
+		"generic etcd-s3", "generic etcd-s3 --from-literal=AWS_EC2_METADATA_DISABLED=true"}
 	must(t, os.Symlink(dist, r.home+"/dist"))
 	r.sh("cp " + dir + "/kubeconfig kubeconfig; kubectl config set-context --current --namespace " + r.namespace)
 	return r
@@ -69,6 +71,12 @@ func (r *reader) follow(what, commands string) {
 	r.step(what, func() { r.sh(commands) })
 }
 
+// createSecrets takes the steps of the install that come before Helm.
+func (r *reader) createSecrets() {
+	r.t.Helper()
+	r.sh(strings.Join(r.blocks(chartPage, "Install")[:2], "\n"))
+}
+
 func (r *release) podUIDs() string {
 	return r.kubectl("get", "pod", "-o", "jsonpath={.items[*].metadata.uid}")
 }
@@ -78,9 +86,8 @@ func TestGuideOperations(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
 	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=old")
-	install := r.blocks(chartPage, "Install")
-	r.follow("install", install[0]+" --set auth.existingSecret=etcd-root")
-	r.sh(install[1])
+	r.createSecrets()
+	r.follow("install", r.blocks(chartPage, "Install")[2]+" --set auth.existingSecret=etcd-root")
 
 	readySince := func() string {
 		return r.kubectl("get", "pod", "-o", `jsonpath={.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}`)
@@ -112,7 +119,7 @@ func TestGuideOperations(t *testing.T) {
 	r.sh("helm uninstall etcd")
 	r.awaitNoPods()
 	r.sh(r.blocks(chartPage, "Uninstall")[0])
-	if left := r.kubectl("get", "pvc,secret,configmap", "-o", "name"); left != "secret/etcd-root\nconfigmap/kube-root-ca.crt\n" {
+	if left := r.kubectl("get", "pvc,secret,configmap", "-o", "name"); left != "secret/etcd-keys\nsecret/etcd-root\nsecret/etcd-s3\nconfigmap/kube-root-ca.crt\n" {
 		t.Errorf("after the clean-up: %s", left)
 	}
 }
@@ -120,7 +127,7 @@ func TestGuideOperations(t *testing.T) {
 // TestGuideDeadNode runs alone. While the kubelet is paused, it confirms no deletion, as on a dead node.
 func TestGuideDeadNode(t *testing.T) {
 	r := newReader(t)
-	r.install()
+	r.install(r.bucket()...)
 	writes := r.write(r.client("", ""))
 	uid := r.kubectl("get", "pvc", "data-etcd-1", "-o", "jsonpath={.metadata.uid}")
 	steps := r.blocks(chartPage, "Replace a dead node") // the first shows the status
@@ -147,16 +154,15 @@ func TestGuideBitnami(t *testing.T) {
 	old := *r.release
 	old.name, old.size = "old-etcd", 1
 	r.kubectl("create", "secret", "generic", "old-root", "--from-literal=password=new")
-	old.install("replicaCount=1", "tls.enabled=false", "auth.existingSecret=old-root")
+	old.install(storeless, "replicaCount=1", "tls.enabled=false", "config.insecure=true", "auth.existingSecret=old-root")
 	_, err := old.quorate("etcdctl", "put", "moved", "yes")
 	must(t, err)
 
-	r.replace = append(r.replace, "s3://my-bucket?region=us-east-1", strings.TrimPrefix(r.bucket()[0], "store.url="), "default.etcd", r.namespace+".etcd",
-		"=...", "=test")
-	r.sh(r.blocks(chartPage, "Add backups")[0] + " --from-literal=AWS_EC2_METADATA_DISABLED=true")
+	r.replace = append(r.replace, "default.etcd", r.namespace+".etcd")
 	steps := r.blocks(bitnamiPage, "Steps")
 	r.sh("trap 'kill $!' ERR\n" + steps[0]) // port-forward would keep the output open
 	r.sh(steps[1])
+	r.sh(r.blocks(chartPage, "Install")[1])
 
 	volume := r.kubectl("get", "pvc", "data-old-etcd-0", "-o", "jsonpath={.spec.volumeName}")
 	r.kubectl("patch", "pv", volume, "-p", `{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}`)
@@ -176,6 +182,7 @@ func TestGuideApplications(t *testing.T) {
 	for application, quota := range map[string]string{"APISIX": "2147483648", "Milvus": "4294967296", "Mayastor": "8589934592"} {
 		t.Run(application, func(t *testing.T) {
 			r := newReader(t)
+			r.createSecrets()
 			r.sh(r.blocks(valuesPage, application)[0] + " --set replicaCount=1,persistence.size=1Gi --wait")
 			if application == "Mayastor" {
 				r.name = strings.TrimSuffix(r.kubectl("get", "pod", "-l", "app=etcd", "-o", "jsonpath={.items[0].metadata.name}"), "-0")

@@ -15,12 +15,16 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/kubebin"
+	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
 
 const (
 	version = "1.2.3"
 	// workVariable is set once the test binary is confined. It names a directory with dist/ and node/.
 	workVariable = "QUORATE_TEST_KUBE"
+	// releasedVariable names the binary of lastRelease, which is 0.5.0.
+	releasedVariable = "QUORATE_TEST_RELEASED"
+	lastRelease      = "5d07c52"
 )
 
 var (
@@ -58,6 +62,10 @@ func confine() (int, error) {
 	if err != nil {
 		return 1, fmt.Errorf("%w: run `make test-deps` to install Kubernetes", err)
 	}
+	released, err := quoratebin.Released(lastRelease)
+	if err != nil {
+		return 1, err
+	}
 	work, err := os.MkdirTemp("", "kube")
 	if err != nil {
 		return 1, err
@@ -75,7 +83,7 @@ func confine() (int, error) {
 	runtime.LockOSThread() // Pdeathsig follows the thread
 	cmd := exec.Command("unshare", append([]string{"--net", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child",
 		"--propagation=private", "--mount-proc", "testdata/confine.sh", node}, args...)...)
-	cmd.Env = []string{workVariable + "=" + work, "TOOLS=" + tools, "HOME=" + node, "TMPDIR=" + node + "/tmp", "KUBECONFIG=" + node + "/kubeconfig",
+	cmd.Env = []string{workVariable + "=" + work, releasedVariable + "=" + released, "TOOLS=" + tools, "HOME=" + node, "TMPDIR=" + node + "/tmp", "KUBECONFIG=" + node + "/kubeconfig",
 		"PATH=" + tools + "/conda/bin:" + tools + "/deb/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin", "AWS_EC2_METADATA_DISABLED=true"}
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

@@ -14,7 +14,7 @@ import (
 func TestRollingUpdates(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.install()
+	r.install(r.bucket()...)
 	writes := r.write(r.client("", ""))
 	r.install("etcdFlags={--quota-backend-bytes=4294967296}")
 	r.restart()
@@ -28,7 +28,7 @@ func TestRollingUpdates(t *testing.T) {
 // writes the StatefulSet's status. The test pauses the controller and deletes the pod in its place.
 func TestUpdateBeforeStatus(t *testing.T) {
 	r := newRelease(t)
-	r.install()
+	r.install(storeless)
 	r.step("two pods get new addresses", func() { r.deletePods([]string{"q-0", "q-1"}) })
 	must(t, controllerManager.Process.Signal(syscall.SIGSTOP))
 	defer func() { must(t, controllerManager.Process.Signal(syscall.SIGCONT)) }()
@@ -52,7 +52,7 @@ func (r *release) evict(pod string) error {
 func TestEvictionAndScaling(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.install("tls.enabled=false")
+	r.install(storeless, "tls.enabled=false", "config.insecure=true")
 	writes := r.write(r.client("", ""))
 	r.step("eviction", func() {
 		r.eventually("the budget allows one", func() error { return r.evict("q-1") })
@@ -83,19 +83,19 @@ func TestReinstall(t *testing.T) {
 		must(t, err)
 		r.awaitNoPods()
 	}
-	r.install()
+	r.install(storeless)
 	writes := r.write(r.client("", ""))
 	uninstall()
-	if err := r.helm("tls.enabled=false"); err == nil || !strings.Contains(err.Error(), "cannot change") {
+	if err := r.helm(storeless, "tls.enabled=false"); err == nil || !strings.Contains(err.Error(), "cannot change") {
 		t.Fatalf("installing without TLS on the same volumes: %v", err)
 	}
-	r.install()
+	r.install(storeless)
 	writes.wantNoLoss()
 	r.wantEpoch(1)
 
 	uninstall()
 	r.kubectl("delete", "pvc", "--all")
-	must(t, r.helm())
+	must(t, r.helm(storeless))
 	r.says("quorate recover --empty", "status")
 }
 
@@ -103,7 +103,7 @@ func TestReinstall(t *testing.T) {
 func TestWrongStatefulSet(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	out, err := run("helm", "template", "q", dist+"/quorate-"+version+".tgz", "--namespace", r.namespace, "--set=fullnameOverride=q")
+	out, err := run("helm", "template", "q", dist+"/quorate-"+version+".tgz", "--namespace", r.namespace, "--set=fullnameOverride=q,"+storeless)
 	must(t, err)
 	out = strings.NewReplacer("Parallel", "OrderedReady", "publishNotReadyAddresses: true", "").Replace(out)
 	file := t.TempDir() + "/wrong.yaml"

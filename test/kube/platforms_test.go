@@ -11,13 +11,6 @@ import (
 	"testing"
 )
 
-// releasedChart unpacks the chart of 0.1.0, for this build's image.
-func (r *reader) releasedChart() string {
-	r.sh("git -c safe.directory='*' -C " + repository + " archive e291b4ba77ece75593635ff80de95826893338c8 charts | tar -x\n" +
-		"sed -i 's/^appVersion: .*/appVersion: " + version + "/' charts/quorate/Chart.yaml")
-	return r.home + "/charts/quorate"
-}
-
 func (r *release) wantSecret(name string, want map[string][]byte) {
 	r.t.Helper()
 	got := r.secret(name)
@@ -28,31 +21,11 @@ func (r *release) wantSecret(name string, want map[string][]byte) {
 	}
 }
 
-// TestUpgradeOfChart: --reuse-values gives this chart none of its new defaults.
-func TestUpgradeOfChart(t *testing.T) {
-	t.Parallel()
-	r := newReader(t)
-	current := r.chart
-	r.chart, r.size = r.releasedChart(), 1
-	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
-	r.install("replicaCount=1", "auth.existingSecret=etcd-root", "global.storageClass=ignored")
-	cas, client := r.secret("etcd-ca"), r.secret("etcd-client")
-	writes := r.write(r.client("root", "new"))
-	writes.stop()
-	r.chart = current
-	r.install("commonLabels.team=a")
-	r.wantSecret("etcd-client", client)
-	r.follow("a new client certificate", r.blocks(upgradePage, "The Helm chart of 0.1.0")[1])
-	r.wantGatewayLogin("new")
-	r.wantSecret("etcd-ca", cas)
-	writes.wantNoLoss()
-	r.wantEpoch(1)
-}
-
 // TestGuideTemplate: three pods race to fill the Secrets, and later syncs leave them alone.
 func TestGuideTemplate(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
+	r.createSecrets()
 	sync := r.blocks(platformsPage, "Argo CD and `helm template`")[0]
 	r.follow("the first sync", sync)
 	cas, client, pods := r.secret("etcd-ca"), r.secret("etcd-client"), r.podUIDs()
@@ -67,20 +40,6 @@ func TestGuideTemplate(t *testing.T) {
 	r.wantSecret("etcd-client", client)
 	writes.wantNoFailure()
 	writes.wantNoLoss()
-}
-
-// TestGuideTemplateOfRelease: the second sync of 0.1.0 has broken the client certificate. This chart repairs it.
-func TestGuideTemplateOfRelease(t *testing.T) {
-	t.Parallel()
-	r := newReader(t)
-	r.size = 1
-	sync := strings.Replace(r.blocks(platformsPage, "Argo CD and `helm template`")[0], "--set ", "--set replicaCount=1,", 1)
-	released := strings.Replace(sync, "dist/quorate-*.tgz", r.releasedChart(), 1)
-	r.follow("0.1.0", released+"\n! "+released)
-	cas := r.secret("etcd-ca")
-	r.follow("this chart", r.blocks(upgradePage, "The Helm chart of 0.1.0")[0]+"\n"+sync)
-	r.wantSecret("etcd-ca", cas)
-	r.write(r.client("", "")).wantNoLoss()
 }
 
 const certificateCRD = `apiVersion: apiextensions.k8s.io/v1
@@ -133,6 +92,7 @@ func TestGuideCertManager(t *testing.T) {
 	must(t, os.WriteFile(r.home+"/crd.yaml", []byte(certificateCRD), 0o600))
 	r.sh("kubectl apply -f crd.yaml; kubectl wait --for condition=Established -f crd.yaml")
 	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
+	r.createSecrets()
 	r.sh(r.blocks(platformsPage, "cert-manager")[0] +
 		" --set auth.existingSecret=etcd-root,podSecurityContext.runAsUser=1000650000,podSecurityContext.runAsGroup=0,podSecurityContext.fsGroup=1000650000")
 	r.step("the certificates are issued", r.issueCertificates)
@@ -149,26 +109,21 @@ func TestGuideCertManager(t *testing.T) {
 	writes.wantNoLoss()
 	other := *r.release
 	other.name = "other"
-	if err := other.helm("tls.existingSecret=etcd-member"); err == nil || !strings.Contains(err.Error(), "use tls.certificateSecret") {
+	if err := other.helm(storeless, "tls.existingSecret=etcd-member"); err == nil || !strings.Contains(err.Error(), "use tls.certificateSecret") {
 		t.Errorf("a certificate in place of the CAs: %v", err)
 	}
 }
 
-// TestGuideClientUser: applications are the etcd user of 0.1.0's certificate, and the release is installed anew.
+// TestGuideClientUser: applications are the etcd user that the certificate names.
 func TestGuideClientUser(t *testing.T) {
 	t.Parallel()
 	r := newReader(t)
-	current, values := r.chart, []string{"replicaCount=1", "auth.existingSecret=etcd-root"}
-	r.chart, r.size = r.releasedChart(), 1
+	r.size = 1
 	r.kubectl("create", "secret", "generic", "etcd-root", "--from-literal=password=new")
-	r.install(values...)
+	r.install(storeless, "replicaCount=1", "auth.existingSecret=etcd-root")
 	r.says("true", "etcdctl", "auth", "status")
 	r.says("created", "etcdctl", "user", "add", "client", "--no-password")
 	r.says("granted", "etcdctl", "user", "grant-role", "client", "root")
-	r.sh("helm uninstall etcd")
-	r.awaitNoPods()
-	r.chart = current
-	r.install(values...)
 	r.follow("the common name", r.blocks(referencePage, "The client certificate's user")[0])
 	r.write(r.client("", "")).wantNoLoss()
 	client := r.secret("etcd-client")
@@ -195,7 +150,7 @@ spec:
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
 END`)
 	defer r.sh("umount --lazy volume disk")
-	r.install("replicaCount=1", "persistence.storageClass=late")
+	r.install(storeless, "replicaCount=1", "persistence.storageClass=late")
 	r.says("OK", "etcdctl", "put", "key", "kept")
 	r.stop()
 	r.sh("umount volume; kubectl scale statefulset etcd --replicas 1")

@@ -30,7 +30,7 @@ func TestGuideQuarantine(t *testing.T) {
 	if len(before) != 1 {
 		t.Fatalf("the rewind has left %q, want one copy", before)
 	}
-	r.sh(dir + "/rm-image.sh")
+	r.sh(dir + "/image.sh rm:1 /usr/bin/rm")
 	r.replace = append(r.replace, "busybox", "localhost/rm:1", "epoch-1-20260131T120000Z", filepath.Base(before[0]))
 	r.follow("delete the copy", r.blocks("operate/disk-faults.md", "Delete quarantined data")[1])
 	r.eventually("the copy is deleted", func() error {

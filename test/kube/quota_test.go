@@ -13,7 +13,7 @@ import (
 func TestConfigMapQuota(t *testing.T) {
 	t.Parallel()
 	r := newRelease(t)
-	r.install()
+	r.install(storeless)
 	names := func(selector string) []string {
 		return strings.Fields(r.kubectl("get", "configmap", "-o", "name", "-l", selector))
 	}

@@ -14,10 +14,14 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/testutil/faultys3"
 )
 
 // patience only detects a hang. A rolling update takes up to three minutes.
 const patience = 5 * time.Minute
+
+// storeless is the value for a release without backups.
+const storeless = "store.url=none"
 
 var showLogs = flag.Bool("logs", false, "print the agents' logs also if a test passes")
 
@@ -29,6 +33,7 @@ type release struct {
 	name      string // of the release and the StatefulSet
 	chart     string
 	size      int
+	objects   *faultys3.Bucket // what bucketURL serves
 }
 
 func must(t *testing.T, err error) {
@@ -40,7 +45,7 @@ func must(t *testing.T, err error) {
 
 func newRelease(t *testing.T) *release {
 	r := &release{t: t, namespace: strings.ToLower(strings.NewReplacer("/", "-", "_", "-", "Test", "").Replace(t.Name())), size: 3,
-		name: "q", chart: dist + "/quorate-" + version + ".tgz"}
+		objects: &faultys3.Bucket{}, name: "q", chart: dist + "/quorate-" + version + ".tgz"}
 	r.kubectl("create", "namespace", r.namespace)
 	r.kubectl("label", "namespace", r.namespace, "pod-security.kubernetes.io/enforce=restricted")
 	t.Cleanup(func() {

@@ -53,6 +53,7 @@ annotations:
 {{- $name := include "quorate.fullname" . }}
 {{- $c := dict "cluster" (include "quorate.clusterName" .) "peers" (printf "kubernetes://%s/%s" .Release.Namespace $name) "size" "auto" "health-port" 2381 }}
 {{- with .Values.store.url }}{{ $_ := set $c "store" . }}{{ end }}
+{{- if .Values.store.keysSecret }}{{ $_ := set $c "backup-key-dir" "/etc/quorate/keys" }}{{ end }}
 {{- with .Values.etcdFlags }}{{ $_ := set $c "etcd-flags" . }}{{ end }}
 {{- if eq (include "quorate.tlsSource" .) "certificate" }}
   {{- range list "" "peer-" }}
@@ -79,6 +80,7 @@ annotations:
     {{- $revisions := ternary "; to keep a number of revisions, put --auto-compaction-mode=revision and --auto-compaction-retention in etcdFlags" "" (eq $key "compaction-keep") }}
     {{- fail (printf "config.%s: %v has no unit: want a time such as 30m%s" $key $value $revisions) }}
   {{- end }}
+  {{- if eq $key "keys" }}{{ fail "config.keys: put that directory in a Secret, and name it in store.keysSecret" }}{{ end }}
   {{- if or (hasKey $c $key) (has $key (list "name" "host" "data-dir" "etcd-data-dir" "client-port" "peer-port" "agent-port" "store" "tls-dir")) }}
     {{- fail (printf "config.%s: the chart sets this itself; remove it" $key) }}
   {{- end }}

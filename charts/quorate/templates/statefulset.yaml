@@ -3,7 +3,8 @@
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $context := dict "root" . "installed" $installed }}
 {{- $podSecurity := include "quorate.podSecurityContext" $context | fromYaml }}
-{{- include "quorate.checkVolumes" $context -}}
+{{- include "quorate.checkVolumes" $context }}
+{{- include "quorate.checkProtection" $context -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -116,6 +117,9 @@ spec:
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/quorate/tls, readOnly: true}
             {{- end }}
+            {{- if .Values.store.keysSecret }}
+            - {name: backup-keys, mountPath: /etc/quorate/keys, readOnly: true}
+            {{- end }}
             {{- if .Values.auth.existingSecret }}
             - {name: auth, mountPath: /etc/quorate/auth, readOnly: true}
             {{- end }}
@@ -132,6 +136,9 @@ spec:
         - {name: tls, emptyDir: {medium: Memory}}
         {{- else if .Values.tls.enabled }}
         - {name: tls, secret: {secretName: {{ include "quorate.tlsSecret" . | quote }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with .Values.store.keysSecret }}
+        - {name: backup-keys, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.auth.existingSecret }}
         - name: auth

@@ -10,7 +10,7 @@
 {{- if eq $source "existing" }}
   {{- $files := (lookup "v1" "Secret" .Release.Namespace $secret).data | default dict }}
   {{- if and (hasKey $files "tls.crt") (not (hasKey $files "ca.key")) }}
-    {{- fail (printf "tls.existingSecret: %s holds a certificate, and not the CAs of `quorate tls init`: use tls.certificateSecret" $secret) }}
+    {{- fail (printf "tls.existingSecret: %s holds a certificate, and not the CAs of `quorate keygen`: use tls.certificateSecret" $secret) }}
   {{- end }}
 {{- else if eq $source "pods" }}
 # The first pod fills these two. A later apply leaves their data alone, because it names none.
