@@ -23,6 +23,7 @@ spec:
           args:
             - run
             - --backup-only
+            - --keys=/etc/quorate/keys # from `quorate keygen`; keep a copy outside the cluster
             - --etcd-data-dir=/var/lib/etcd
             - --cert-file=/etc/kubernetes/pki/etcd/server.crt
             - --key-file=/etc/kubernetes/pki/etcd/server.key

@@ -85,7 +85,7 @@ func (n *node) putsBack(quorate string) {
 func applyDaemonSet(nodes ...*node) {
 	first := nodes[0]
 	first.serveBucket()
-	first.sh(first.documented(besidePage, "backup keygen", "bin/quorate", "quorate"))
+	first.sh(first.documented(besidePage, "quorate keygen", "bin/quorate", "quorate"))
 	for _, n := range nodes {
 		n.sh(`cp "$HERE/../../../packaging/config.yaml" /etc/quorate/; chmod 700 /var/lib/quorate; chown -R 2379:2379 /var/lib/quorate`) // as with the package
 		n.sh("mkdir login; cd login; cp -r ~/quorate-keys .\n" + n.documented(besidePage, "chown"))

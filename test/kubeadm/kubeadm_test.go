@@ -50,9 +50,9 @@ func (n *node) makeExternal() {
 // TestNewCluster: kubeadm takes three quorate nodes as its external etcd. The API server's first certificate lasts ten days.
 func TestNewCluster(t *testing.T) {
 	onNode(t, func(n *node) {
-		n.sh("quorate tls init ca; cp -r ca /etc/quorate/tls")
+		n.sh("quorate keygen keys; cp -r keys /etc/quorate/")
 		for i, name := range []string{"a", "b", "c"} {
-			n.write("/etc/quorate/"+name+".yaml", fmt.Sprintf("name: %s\nlisten-host: 10.0.0.%d\ndata-dir: /var/lib/%[1]s\npeers: %[3]s\ntls-dir: /etc/quorate/tls\nstore: /var/lib/backups\n", name, i+1, peers))
+			n.write("/etc/quorate/"+name+".yaml", fmt.Sprintf("name: %s\nlisten-host: 10.0.0.%d\ndata-dir: /var/lib/%[1]s\npeers: %[3]s\nkeys: /etc/quorate/keys\nstore: /var/lib/backups\n", name, i+1, peers))
 			n.sh(fmt.Sprintf("quorate run --config /etc/quorate/%s.yaml &>agent-%[1]s.log &", name))
 		}
 		n.sh("ln -s a.yaml /etc/quorate/config.yaml")
@@ -79,7 +79,7 @@ func TestAdoption(t *testing.T) {
 		n.sh(n.documented(page, "kubeadm init"))
 		n.until("kubectl create configmap marker")
 
-		n.sh(n.documented(page, "adopt.conf"))
+		n.sh(n.documented(page, "adopt.conf") + "quorate keygen /etc/quorate/keys")
 		n.write("/etc/quorate/config.yaml", n.documented(page, "etcd-data-dir:", peers, "a=10.0.0.1", "s3://my-bucket?region=eu-central-1", "/var/lib/backups"))
 		t.Log(n.sh(n.documented(page, "quorate doctor")))
 		n.statusSays("a replacement machine needs etcd " + etcdbin.V36)

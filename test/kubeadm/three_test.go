@@ -95,12 +95,12 @@ func createConfigMap(client *http.Client, host string) error {
 // TestThreeNodes: a stacked control plane is adopted and restarted, has a node replaced, and goes back to static pods.
 func TestThreeNodes(t *testing.T) {
 	onNode(t, func(a *node) {
-		a.sh("mkdir store")
+		a.sh("mkdir store; quorate keygen keys")
 		nodes := threeNodes(a)
 		start := a.documented(page, "adopt.conf") + a.documented(page, "quorate doctor")
 		for name, n := range nodes {
 			n.write(n.dir+"/config.yaml", a.documented(page, "etcd-data-dir:", "name: a", "name: "+name, "s3://my-bucket?region=eu-central-1", a.dir+"/store"))
-			n.sh("cp config.yaml /etc/quorate/; chown 999:999 /var/lib/etcd\n" + start)
+			n.sh("cp -r config.yaml " + a.dir + "/keys /etc/quorate/; chown 999:999 /var/lib/etcd\n" + start)
 		}
 		a.statusSays("voters 3/3 healthy")
 		for _, name := range []string{"a", "b", "c"} { // a would see the others' new processes
