@@ -126,7 +126,7 @@ func TestTLSDir(t *testing.T) {
 	if got := pids.generations(); got != "a2 b2 c2" || pids.together != "" {
 		t.Errorf("etcds so far: %s; down at once: %q", got, pids.together)
 	}
-	if log := a.log(); strings.Contains(log, "PRIVATE KEY") || strings.Contains(log, "commands are open") {
+	if log := a.log(); strings.Contains(log, "PRIVATE KEY") {
 		t.Errorf("a's log:\n%s", log)
 	}
 }

@@ -16,9 +16,9 @@ import (
 
 const sharedGroup = 3000
 
-// asUsers gives each host's agent a user of its own, from 990 on, with the umask of the packaged
-// service. The store is a directory that their common group may write to.
-func (r *rig) asUsers(hosts ...*host) {
+// asService runs the hosts' agents as user 990, with the umask of the packaged service.
+// The store is root's directory, which one of that user's groups may write to.
+func (r *rig) asService(hosts ...*host) {
 	r.t.Helper()
 	for dir := r.dir; dir != filepath.Dir(filepath.Dir(r.dir)); dir = filepath.Dir(dir) {
 		must(r.t, os.Chmod(dir, 0o755))
@@ -27,19 +27,19 @@ func (r *rig) asUsers(hosts ...*host) {
 	replaceFile(r.t.(*testing.T), r.program, program)
 	store := filepath.Join(r.dir, "store")
 	must(r.t, errors.Join(os.Chmod(r.program, 0o755), os.Chmod(r.peersFile(), 0o644), os.Mkdir(store, 0), os.Chown(store, 0, sharedGroup), os.Chmod(store, 0o770)))
-	for i, h := range hosts {
-		must(r.t, errors.Join(os.Mkdir(h.dataDir(), 0o700), os.Chown(h.dataDir(), 990+i, 990+i)))
-		h.way = []string{"sh", "-c", `umask 077; exec "$@"`, "-", "setpriv", "--pdeathsig", "keep", fmt.Sprint("--reuid=", 990+i), fmt.Sprint("--regid=", 990+i), fmt.Sprint("--groups=", sharedGroup)}
+	for _, h := range hosts {
+		must(r.t, errors.Join(os.Mkdir(h.dataDir(), 0o700), os.Chown(h.dataDir(), 990, 990)))
+		h.way = []string{"sh", "-c", `umask 077; exec "$@"`, "-", "setpriv", "--pdeathsig", "keep", "--reuid=990", "--regid=990", fmt.Sprint("--groups=", sharedGroup)}
 	}
 }
 
-// TestSeveralUsers: agents of different users share a directory store. Root's doctor checks as
-// such a user, and both it and the agent name a file that root has left.
-func TestSeveralUsers(t *testing.T) {
+// TestServiceUser: the files of a local store are the agents' user's alone. Root's doctor checks as
+// that user, and both it and the agent name a file that root has left.
+func TestServiceUser(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	a, b, c := r.trio()
-	r.asUsers(a, b, c)
+	r.asService(a, b, c)
 	asService := fmt.Sprint("--user=990:", sharedGroup)
 	if _, checks, _ := a.examine(); checks["store rights"].Verdict != doctor.NoGo || !strings.Contains(checks["files"].Measured, "who owns") {
 		t.Errorf("as the directory's owner, without the group: %v", checks)
@@ -55,6 +55,12 @@ func TestSeveralUsers(t *testing.T) {
 	r.voters(60*time.Second, "a", "b", "c")
 	r.put(r.client("a"), "k", "v")
 	r.awaitShipped(r.client("a"))
+	must(t, filepath.Walk(r.object(""), func(path string, info os.FileInfo, err error) error {
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%s has the mode %s", path, info.Mode())
+		}
+		return nil // a temporary file may have gone
+	}))
 	if _, checks, _ := b.examine(); checks["store rights"].Verdict != doctor.Go || !strings.Contains(checks["files"].Measured, "who runs this node's etcd") {
 		t.Errorf("beside the agent: %v", checks)
 	}
