@@ -33,7 +33,7 @@ func TestExplainAsksOnce(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			cmd := exec.CommandContext(ctx, program, append([]string{"explain", "--cluster", "x", "--name", "a", "--host", "127.0.0.1", "--size", "1", "--founding-wait", "0s", "--look", "4s",
-				"--data-dir", filepath.Join(t.TempDir(), "d"), "--peers", "exec://" + script + "?timeout=2s&every=0s"}, row.args...)...)
+				"--store", noStore, "--data-dir", filepath.Join(t.TempDir(), "d"), "--peers", "exec://" + script + "?timeout=2s&every=0s"}, row.args...)...)
 			out, err := cmd.CombinedOutput()
 			said, readErr := os.ReadFile(script + ".asked")
 			if n := strings.Count(string(said), "asked"); err != nil || readErr != nil || !row.asked(n) || !strings.Contains(string(out), row.want) {

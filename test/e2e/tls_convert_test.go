@@ -132,9 +132,7 @@ func TestConvertToTLS(t *testing.T) {
 	c.topShows("a plain client", func(v top.View) bool { return loadOf(v, relayed).Requests == 1 }, "--tls-dir", viewer)
 
 	b.wipe()
-	b.start() // without TLS
-	b.says(time.Minute, "join_needs_tls")
-	b.term()
+	b.refusesToRun("tls_omitted")
 	b.start(convert...)
 	b.converted()
 	if log := b.log(); strings.Contains(log[strings.LastIndex(log, "join_start"):], "restart_now") {
