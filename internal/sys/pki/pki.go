@@ -50,9 +50,11 @@ func Init(dir string) error {
 		return err
 	}
 	for _, name := range []string{mainCA, peerCA} {
-		// The suffix tells a CA from its successor, in a bundle and in error messages.
-		cert, key, err := authority{}.sign(&x509.Certificate{Subject: pkix.Name{CommonName: "quorate " + name + " " + rand.Text()[:8]},
-			IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}, time.Now(), caLife)
+		key, err := NewKey()
+		if err != nil {
+			return err
+		}
+		cert, err := SelfSign(name, key)
 		if err != nil {
 			return err
 		}
@@ -64,6 +66,13 @@ func Init(dir string) error {
 		}
 	}
 	return nil
+}
+
+// SelfSign makes the certificate of a new CA, "ca" or "peer-ca", for a key from NewKey.
+func SelfSign(name string, key []byte) ([]byte, error) {
+	// The suffix tells a CA from its successor, in a bundle and in error messages.
+	return authority{}.certify(&x509.Certificate{Subject: pkix.Name{CommonName: "quorate " + name + " " + rand.Text()[:8]},
+		IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign}, key, time.Now(), caLife)
 }
 
 // Check says why dir cannot issue a node's certificates.
@@ -145,22 +154,44 @@ func load(dir, name string) (authority, error) {
 	return a, nil
 }
 
-// sign makes a key and its certificate, both in PEM.
-func (a authority) sign(c *x509.Certificate, now time.Time, life time.Duration) (cert, key []byte, err error) {
+// NewKey makes a private key, in PEM.
+func NewKey() ([]byte, error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), err
+}
+
+// sign makes a key and its certificate, both in PEM.
+func (a authority) sign(c *x509.Certificate, now time.Time, life time.Duration) (cert, key []byte, err error) {
+	if key, err = NewKey(); err == nil {
+		cert, err = a.certify(c, key, now, life)
+	}
+	return cert, key, err
+}
+
+// certify makes the certificate of a key from NewKey.
+func (a authority) certify(c *x509.Certificate, key []byte, now time.Time, life time.Duration) ([]byte, error) {
+	var parsed any
+	if block, _ := pem.Decode(key); block != nil {
+		parsed, _ = x509.ParsePKCS8PrivateKey(block.Bytes)
+	}
+	private, ok := parsed.(*ecdsa.PrivateKey)
+	if !ok {
+		return nil, errors.New("want an ECDSA key in PKCS #8 PEM")
 	}
 	if a.cert == nil {
 		a.cert, a.key = c, private
 	}
 	c.NotBefore, c.NotAfter, c.BasicConstraintsValid = now.Add(-skew), now.Add(life), true
 	c.KeyUsage |= x509.KeyUsageDigitalSignature
-	if cert, err = x509.CreateCertificate(rand.Reader, c, a.cert, &private.PublicKey, a.key); err != nil {
-		return nil, nil, fmt.Errorf("signing the certificate of %s: %w", c.Subject.CommonName, err)
+	cert, err := x509.CreateCertificate(rand.Reader, c, a.cert, &private.PublicKey, a.key)
+	if err != nil {
+		return nil, fmt.Errorf("signing the certificate of %s: %w", c.Subject.CommonName, err)
 	}
-	key, err = x509.MarshalPKCS8PrivateKey(private)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), err
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), nil
 }
 
 // Issued names the files that Issue writes to out.
