@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -52,30 +53,64 @@ type keyFile struct {
 	text []byte
 }
 
+// Pair is a secret file of a key directory, and the public file that follows from it.
+type Pair struct {
+	Secret, Public string
+	New            func() (secret []byte, err error)
+	Derive         func(secret []byte) (public []byte, err error)
+}
+
+// Pairs are the keys that encrypt and sign backups.
+var Pairs = []Pair{{"identity.txt", "recipient.txt", newIdentity, recipientOf}, {"sign.pem", "verify.pem", newSignKey, verifyKeyOf}}
+
 // newKeys makes both pairs in memory: nothing is written of half a set.
-func newKeys() ([]keyFile, error) {
+func newKeys() (files []keyFile, err error) {
+	for _, p := range Pairs {
+		secret, err := p.New()
+		if err != nil {
+			return nil, err
+		}
+		public, err := p.Derive(secret)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, keyFile{p.Secret, 0o600, secret}, keyFile{p.Public, 0o644, public})
+	}
+	return files, nil
+}
+
+func newIdentity() ([]byte, error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return nil, err
 	}
-	public, private, err := ed25519.GenerateKey(rand.Reader)
+	return []byte(identity.String() + "\n"), nil
+}
+
+func recipientOf(secret []byte) ([]byte, error) {
+	identity, err := age.ParseX25519Identity(string(bytes.TrimSpace(secret)))
+	if err != nil { // which may quote the secret
+		return nil, errors.New("want one X25519 age identity")
+	}
+	return []byte(identity.Recipient().String() + "\n"), nil
+}
+
+func newSignKey() ([]byte, error) {
+	_, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	secret, err := x509.MarshalPKCS8PrivateKey(private)
+	der, err := x509.MarshalPKCS8PrivateKey(private)
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
+}
+
+func verifyKeyOf(secret []byte) ([]byte, error) {
+	private, err := parseSignKey("sign.pem", secret)
 	if err != nil {
 		return nil, err
 	}
-	open, err := x509.MarshalPKIXPublicKey(public)
-	if err != nil {
-		return nil, err
-	}
-	return []keyFile{
-		{"identity.txt", 0o600, []byte(identity.String() + "\n")},
-		{"sign.pem", 0o600, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})},
-		{"recipient.txt", 0o644, []byte(identity.Recipient().String() + "\n")},
-		{"verify.pem", 0o644, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: open})},
-	}, nil
+	der, err := x509.MarshalPKIXPublicKey(private.Public())
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), err
 }
 
 // write creates the file; one that is there stays as it is.
