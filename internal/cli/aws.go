@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os"
 
 	"github.com/alecthomas/kong"
 
@@ -31,9 +33,15 @@ func (f *stackFlags) AfterApply(k *kong.Context) error {
 	return nil
 }
 
-// checked are the parameters, or all that is wrong with them.
+// checked are the parameters, or all that is wrong with them. It assumes keys, because the stack may have them.
 func (f stackFlags) checked(ctx context.Context) (stack.Params, error) {
-	if err := errors.Join(f.Validate()...); err != nil {
+	withKeys := f.Params
+	withKeys.Keys = cmp.Or(f.Keys, "/keys")
+	problems := withKeys.Validate()
+	if info, err := os.Stat(f.Keys); len(problems) == 0 && err == nil && info.IsDir() {
+		problems = append(problems, input.Field("keys", stack.ErrKeysPath))
+	}
+	if err := errors.Join(problems...); err != nil {
 		return f.Params, input.Bad(err)
 	}
 	if len(f.BuiltInFlags()) == 0 {

@@ -20,7 +20,7 @@ func needsOf(p stack.Params, i int, stacks []deploy.Deployed) deploy.Needs {
 	if p.VPC == "" {
 		n.Zones = p.Zones
 	}
-	launch, _ := stacks[i].Resources["Launch"].Properties["LaunchTemplateData"].(map[string]any)
+	launch, _ := stacks[i].Resources[stack.LaunchResource].Properties["LaunchTemplateData"].(map[string]any)
 	n.WasType, _ = launch["InstanceType"].(string)
 	return n
 }

@@ -44,6 +44,10 @@ func (c awsDeleteCmd) Run(ctx context.Context, to streams) error {
 		}
 	}
 	for _, d := range ends {
+		had, _ := protectionOf(d.Had) // a stack that was never created has no keys to name
+		for _, path := range had.KeyPaths() {
+			fmt.Fprintf(to.out, "%s: the keys below %s in Parameter Store are kept; see `quorate manual aws#delete` before you delete them\n", d.Region, path)
+		}
 		for _, b := range d.Buckets {
 			if b != c.DestroyBucket {
 				fmt.Fprintf(to.out, "%s: bucket %s and its backups are kept; delete them with\n  quorate aws delete --stack %s --regions %s --destroy-bucket %s\n", d.Region, b, c.Stack, d.Region, b)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/term"
 
@@ -34,15 +35,32 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	if c.DryRun {
-		printSurvival(to.err, p)
-		return printTemplates(to.out, p)
+		return dryRun(ctx, to, p)
 	}
 	if !c.Yes && !answers() {
 		return unasked()
 	}
-	parts, err := partsOf(ctx, to.out, p)
+	found, err := findStacks(ctx, p.Stack, p.Regions)
 	if err != nil {
 		return err
+	}
+	if p, err = p.Protected(found.protection); err != nil {
+		return input.Bad(err)
+	}
+	parts, err := partsOf(ctx, to.out, p, found)
+	if err != nil {
+		return err
+	}
+	set, err := found.findKeys(ctx, p)
+	if err != nil {
+		return err
+	}
+	// supply puts in place what a new machine downloads.
+	supply := func() error {
+		if err := completeKeys(ctx, to.out, set); err != nil {
+			return err
+		}
+		return binary.send(ctx, to.out, p, parts)
 	}
 	warnings, err := checkAccount(ctx, parts)
 	if err != nil {
@@ -62,11 +80,11 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 		if err := failures(prepared); err != nil {
 			return err
 		}
-		return binary.send(ctx, to.out, p, parts) // in case it was deleted
+		return supply() // in case something was deleted
 	case !c.Yes && !agreed(ctx, to.out, fmt.Sprintf("Execute in %d region(s)?", begins)):
 		return errors.Join(failures(prepared), discard(ctx, prepared), input.Bad(errors.New("not confirmed: nothing was changed")))
 	}
-	if err := binary.send(ctx, to.out, p, parts); err != nil {
+	if err := supply(); err != nil {
 		return errors.Join(err, discard(ctx, prepared))
 	}
 	execute := deploy.ExecuteAll
@@ -79,8 +97,26 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	} else if err != nil {
 		return err
 	}
+	printProtection(to.out, p)
 	fmt.Fprintf(to.out, "stack %s is up to date; `quorate aws status --stack %s --regions %s` shows it\n", p.Stack, p.Stack, strings.Join(names(parts), ","))
 	return nil
+}
+
+// dryRunLimit bounds a dry run's look at the stacks, which it can do without.
+const dryRunLimit = 10 * time.Second
+
+func dryRun(ctx context.Context, to streams, p stack.Params) error {
+	ctx, cancel := context.WithTimeout(ctx, dryRunLimit)
+	defer cancel()
+	found, err := findStacks(ctx, p.Stack, p.Regions)
+	if err != nil {
+		fmt.Fprintf(to.err, "warning: this is the template of a new stack; an existing one would keep its TLS and keys: %v\n", err)
+	}
+	if p, err = p.Protected(found.protection); err != nil {
+		return input.Bad(err)
+	}
+	printSurvival(to.err, p)
+	return printTemplates(to.out, p)
 }
 
 func printSurvival(out io.Writer, p stack.Params) {

@@ -19,15 +19,8 @@ import (
 
 // partsOf is a part for each region. The later regions are lent the first one's bucket,
 // unless one is given, and all get the name of the second one's.
-func partsOf(ctx context.Context, out io.Writer, p stack.Params) ([]deploy.Part, error) {
-	regions, err := deployed{Regions: p.Regions}.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	stacks, errs := inEach(regions, func(r *deploy.Region) (deploy.Deployed, error) { return r.Deployed(ctx, p.Stack) })
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
+func partsOf(ctx context.Context, out io.Writer, p stack.Params, found foundStacks) ([]deploy.Part, error) {
+	regions, stacks := found.regions, found.stacks
 	var given map[string]string
 	if len(regions) > 1 {
 		second, err := surveyStacks(ctx, p, regions, stacks)

@@ -30,6 +30,9 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
+	if err := p.RefuseNew(); err != nil {
+		return input.Bad(err)
+	}
 	if len(p.Regions) > 0 && c.Region == "" {
 		return input.Bad(fmt.Errorf("region: not given: want one of %s", strings.Join(p.Regions, ", ")))
 	}

@@ -13,7 +13,7 @@ import (
 
 func templateFor(cidrs string, more ...string) (out, errOut string, err error) {
 	return quorate(append([]string{"aws", "template", "--stack", "etcd", "--binary-url", "https://example.org/q", "--binary-sha256", strings.Repeat("0", 64),
-		"--key-pair", "k", "--client-cidrs", cidrs, "--agent-cidrs", cidrs, "--ssh-cidrs", cidrs}, more...)...)
+		"--keys", "/quorate/etcd", "--key-pair", "k", "--client-cidrs", cidrs, "--agent-cidrs", cidrs, "--ssh-cidrs", cidrs}, more...)...)
 }
 
 // ruleIDs maps what each rule with a range opens to its logical ID.

@@ -56,7 +56,7 @@ func windowCommand(t *testing.T, line string) (string, error) {
 
 func TestStackSetsRetentionOnlyIfAsked(t *testing.T) {
 	for flags, want := range map[string][2]bool{"": {}, "--backup-keep 10": {true, false}, "--backup-window 30d": {false, true}} {
-		out, err := windowCommand(t, "aws template --stack etcd --binary-url https://example.org/quorate --binary-sha256 "+strings.Repeat("a", 64)+" "+flags)
+		out, err := windowCommand(t, "aws template --stack etcd --keys /quorate/etcd --binary-url https://example.org/quorate --binary-sha256 "+strings.Repeat("a", 64)+" "+flags)
 		if got := [2]bool{strings.Contains(out, "backup-keep:"), strings.Contains(out, `backup-window: "720h`)}; got != want || err != nil {
 			t.Errorf("%q: sets --backup-keep and --backup-window: %v, %v", flags, got, err)
 		}

@@ -78,7 +78,7 @@ var examples = map[string][]string{
 	"ssh deploy":     {"quorate ssh deploy --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3" + more + "--cluster prod --store s3://my-bucket --keys keys"},
 	"ssh status":     {"quorate ssh status --hosts a=10.0.0.1,b=10.0.0.2,c=10.0.0.3"},
 	"ssh destroy":    {"quorate ssh destroy --hosts c=10.0.0.3"},
-	"aws template":   {"quorate aws template --stack etcd --binary-url s3://my-bucket/quorate" + more + `--binary-sha256 "$SHA256" >stack.yaml`},
+	"aws template":   {"quorate aws template --stack etcd --binary-url s3://my-bucket/quorate" + more + `--binary-sha256 "$SHA256" --keys /quorate/etcd >stack.yaml`},
 	"aws iam-policy": {"quorate aws iam-policy --features store --bucket my-bucket --prefix prod"},
 	"aws deploy":     {"quorate aws deploy --stack etcd --binary bin/quorate-arm64" + more + "--client-cidrs 10.0.0.0/8 --email ops@example.org"},
 	"aws status":     {"quorate aws status --stack etcd"},

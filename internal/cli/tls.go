@@ -49,6 +49,7 @@ type tlsIssue struct {
 	report
 	Name   string        `arg:"" help:"Who holds the certificate. The journal records it, and etcd takes it as the user name if authentication is enabled."`
 	TLSDir string        `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"In place of --keys: a directory made by quorate tls init."`
+	Stack  string        `placeholder:"NAME" help:"In place of --keys: an AWS stack in the region of your AWS configuration. Its CA is read from Parameter Store."`
 	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reaches etcd only; viewer also reads status and metrics; operator also changes the cluster."`
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
@@ -70,8 +71,8 @@ func (c *tlsIssue) Run(ctx context.Context, k *kong.Context, to streams) error {
 	if c.Valid < time.Minute {
 		problems = append(problems, fmt.Errorf("valid: %s: want 1m or more", c.Valid))
 	}
-	if c.TLSDir == "" {
-		problems = append(problems, errors.New("keys: not given: want the cluster's directory from `quorate keygen`, or --tls-dir with one from `quorate tls init`"))
+	if c.TLSDir == "" && c.Stack == "" {
+		problems = append(problems, errors.New("keys: not given: want the cluster's directory from `quorate keygen`, --tls-dir with one from `quorate tls init`, or --stack"))
 	}
 	if c.Out == "" {
 		problems = append(problems, errors.New("out: empty: want a directory"))
@@ -84,6 +85,13 @@ func (c *tlsIssue) Run(ctx context.Context, k *kong.Context, to streams) error {
 	}
 	if err := errors.Join(problems...); err != nil {
 		return input.Bad(err)
+	}
+	if c.Stack != "" {
+		remove, err := c.useStack(ctx, flagsOf(k))
+		defer remove()
+		if err != nil {
+			return err
+		}
 	}
 	if err := c.issue(); err != nil {
 		return input.Bad(err)

@@ -34,7 +34,7 @@ func TestDeployChecksTheQuota(t *testing.T) {
 	a.answer(quotaIs(5), "GetServiceQuota")
 	a.takeAsked()
 	checkedDeploy(t, 0, "--dry-run")
-	if asked := a.takeAsked(); len(asked) > 0 {
+	if asked := a.takeAsked(); !slices.Equal(asked, []string{"DescribeStacks"}) {
 		t.Errorf("a dry run asked %q", asked)
 	}
 	wantAll(t, checkedDeploy(t, 2, network...), "us-east-1: the machines cannot all start", "(L-1216C47A) is 5", "--desired-value 8", "nothing was created")
@@ -157,12 +157,13 @@ func TestDeployWithSlowAnswers(t *testing.T) {
 		"could not check the free plan, the vCPU quota (freetier:GetAccountPlanState, servicequotas:GetServiceQuota: no answer in 10s)")
 }
 
-// An EC2 client that reaches an interface keeps all of its calls in the program, which grows by a quarter.
+// An EC2 or SSM client that reaches an interface keeps all of its calls in the program, which grows by a quarter.
 func TestDeployLinksOnlyItsEC2Calls(t *testing.T) {
 	content, err := os.ReadFile(program)
 	must(t, err)
-	for call, want := range map[string]bool{"DescribeInstanceTypeOfferings": true, "CreateTransitGateway": false} {
-		if linked := bytes.Contains(content, []byte("service/ec2.(*Client)."+call)); linked != want {
+	for call, want := range map[string]bool{"ec2.(*Client).DescribeInstanceTypeOfferings": true, "ec2.(*Client).CreateTransitGateway": false,
+		"ssm.(*Client).PutParameter": true, "ssm.(*Client).CreatePatchBaseline": false} {
+		if linked := bytes.Contains(content, []byte("service/"+call)); linked != want {
 			t.Errorf("%s is linked: %v, want %v", call, linked, want)
 		}
 	}

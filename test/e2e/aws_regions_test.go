@@ -60,7 +60,7 @@ func TestReleasedStacksUpdateInPlace(t *testing.T) {
 		} {
 			var old, now stack.Template
 			must(t, json.Unmarshal(releasedAWS(t, release, c[0]...), &old))
-			out, _ := runAWS(t, 0, c[1]...)
+			out, _ := runAWS(t, 0, slices.Concat(c[1], []string{"--insecure"})...)
 			must(t, json.Unmarshal([]byte(out), &now))
 			for _, size := range []string{"MinSize", "MaxSize", "DesiredCapacity", "InstanceMaintenancePolicy", "DefaultInstanceWarmup"} {
 				old.Resources[stack.GroupResource].Properties[size] = now.Resources[stack.GroupResource].Properties[size]
@@ -123,7 +123,7 @@ func wantLayout(t *testing.T, sizes ...int) (store, second string) {
 func TestDeployKeepsTheCopy(t *testing.T) {
 	frontedMoto(t, unlinted)
 	moto.Bucket(t, os.Getenv("AWS_ENDPOINT_URL"), "left-behind")
-	template, _ := runAWS(t, 0, inRegions(2, "template", "-o", "json", "--region", awsRegions[0])...)
+	template, _ := runAWS(t, 0, inRegions(2, "template", "--insecure", "-o", "json", "--region", awsRegions[0])...)
 	cfg, err := config.LoadDefaultConfig(t.Context(), config.WithRegion(awsRegions[0]))
 	must(t, err)
 	first, err := deploy.In(cfg).Prepare(t.Context(), deploy.Input{Stack: "alpha", Template: template, Parameters: map[string]string{stack.CopyParameter: "left-behind"}})

@@ -56,11 +56,12 @@ func agentConfig(t *testing.T, template string) string {
 func TestStackStartsTheAgent(t *testing.T) {
 	awstest.Serve(t, awstest.Instance{ID: "i-0123456789abcdef0", Region: "eu-central-1", Zone: "eu-central-1a", PrivateIPv4: "10.73.0.10", PublicIPv4: "203.0.113.10"}).Point(t)
 	for name, flags := range map[string][]string{
-		"plain": nil,
-		"full": {"--tls", "/etcd/prod", "--hosted-zone-id", "Z123", "--hosted-zone", "example.org.", "--dns-prefix", "prod", "--dns-ttl", "30s", "--dns-style", "stups",
+		"open": {"--insecure"},
+		"keys": {"--keys", "/quorate/alpha", "--backup-allow-unsigned"},
+		"full": {"--keys", "/quorate/alpha", "--tls", "/etcd/prod", "--hosted-zone-id", "Z123", "--hosted-zone", "example.org.", "--dns-prefix", "prod", "--dns-ttl", "30s", "--dns-style", "stups",
 			"--etcd-flags=--quota-backend-bytes=8589934592", "--backup-interval", "0"},
-		"pair":          {"--regions", "eu-central-1,eu-west-1", "--region", "eu-west-1", "--tls", "/etcd/prod"},
-		"three regions": {"--regions", "eu-central-1,eu-west-1,eu-north-1", "--size", "5", "--region", "eu-north-1", "--tls", "/etcd/prod"},
+		"pair":          {"--regions", "eu-central-1,eu-west-1", "--region", "eu-west-1", "--keys", "/quorate/alpha"},
+		"three regions": {"--regions", "eu-central-1,eu-west-1,eu-north-1", "--size", "5", "--region", "eu-north-1", "--keys", "/quorate/alpha"},
 	} {
 		out, _ := runAWS(t, 0, slices.Concat([]string{"template", "-o", "json"}, awsFlags, flags)...)
 		file := filepath.Join(t.TempDir(), "config.yaml")
@@ -73,7 +74,7 @@ func TestStackStartsTheAgent(t *testing.T) {
 		for _, problem := range c.Filled(t.Context()).Validate() {
 			key, _, _ := strings.Cut(problem.Error(), ":")
 			switch key {
-			case "data-dir", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file": // a machine's files
+			case "data-dir", "backup-key-dir", "tls-dir", "cert-file", "key-file", "trusted-ca-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file": // a machine's files
 			default:
 				t.Errorf("%s: %v", name, problem)
 			}
@@ -83,8 +84,8 @@ func TestStackStartsTheAgent(t *testing.T) {
 
 func TestTemplateCommand(t *testing.T) {
 	t.Parallel()
-	yamlOut, _ := runAWS(t, 0, slices.Concat([]string{"template"}, awsFlags)...)
-	jsonOut, _ := runAWS(t, 0, slices.Concat([]string{"template", "-o", "json"}, awsFlags)...)
+	yamlOut, _ := runAWS(t, 0, slices.Concat([]string{"template", "--keys", "/quorate/alpha"}, awsFlags)...)
+	jsonOut, _ := runAWS(t, 0, slices.Concat([]string{"template", "--keys", "/quorate/alpha", "-o", "json"}, awsFlags)...)
 	for form, out := range map[string]string{"yaml": yamlOut, "json": jsonOut} {
 		var parsed struct {
 			Resources map[string]any `yaml:"Resources"`
@@ -94,7 +95,7 @@ func TestTemplateCommand(t *testing.T) {
 			t.Errorf("%s: no group in %d resources", form, len(parsed.Resources))
 		}
 	}
-	pair := slices.Concat([]string{"template"}, awsFlags, []string{"--regions", "eu-central-1,eu-west-1", "--tls", "/etcd/prod"})
+	pair := slices.Concat([]string{"template"}, awsFlags, []string{"--regions", "eu-central-1,eu-west-1", "--keys", "/quorate/alpha"})
 	_, errOut := runAWS(t, 2, pair...)
 	wantAll(t, errOut, "region: not given: want one of eu-central-1, eu-west-1")
 	_, errOut = runAWS(t, 2, append(pair, "--region", "us-east-1")...)
@@ -102,7 +103,18 @@ func TestTemplateCommand(t *testing.T) {
 	second, _ := runAWS(t, 0, append(pair, "--region", "eu-west-1")...)
 	wantAll(t, second, "Bucket created by the first region's stack")
 
-	typo := slices.Concat([]string{"template", "--etcd-flags=--quota-backend-byte=1"}, awsFlags)
+	for says, flags := range map[string][]string{
+		"keys: not given":        nil,
+		"read its backups":       {"--tls", "/etcd/prod"},
+		"tls: off":               {"--keys", "/quorate/alpha", "--tls", "off"},
+		"not a directory":        {"--keys", "keys"},
+		"a Parameter Store path": {"--keys", t.TempDir()},
+	} {
+		_, errOut = runAWS(t, 2, slices.Concat([]string{"template"}, awsFlags, flags)...)
+		wantAll(t, errOut, says)
+	}
+
+	typo := slices.Concat([]string{"template", "--insecure", "--etcd-flags=--quota-backend-byte=1"}, awsFlags)
 	_, errOut = runAWS(t, 2, typo...)
 	wantAll(t, errOut, "etcd-flags: ", "unknown flag --quota-backend-byte")
 	runAWS(t, 0, append(typo, "--etcd-version", "3.5.21", "--etcd-sha256", zeroes)...) // only the machines know that version's flags
@@ -143,6 +155,7 @@ func TestIAMPolicyCommand(t *testing.T) {
 func runAWS(t *testing.T, wantCode int, args ...string) (out, errOut string) {
 	t.Helper()
 	cmd := exec.Command(program, append([]string{"aws"}, args...)...)
+	cmd.Env = append(os.Environ(), "QUORATE_INSECURE=false")
 	var o, e strings.Builder
 	cmd.Stdout, cmd.Stderr = &o, &e
 	err := cmd.Run()

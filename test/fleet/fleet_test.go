@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -178,20 +179,29 @@ func (f *fleet) settle(c *cloud, found map[string]types.Instance) {
 func (f *fleet) machine(region string, i types.Instance) *machine {
 	id, addr := *i.InstanceId, aws.ToString(i.PrivateIpAddress)
 	m := &machine{t: f.whole, id: id, region: region, addr: addr, zone: aws.ToString(i.Placement.AvailabilityZone),
-		dir: filepath.Join(f.dir, id), log: filepath.Join(f.dir, id+".log")}
+		dir: filepath.Join(f.dir, id), etc: filepath.Join(f.dir, id+".etc"), setup: f.stacks[region].setup, cloud: f.clouds[region], log: filepath.Join(f.dir, id+".log")}
 	m.imds = awstest.Serve(f.whole, awstest.Instance{ID: id, Type: string(i.InstanceType), Region: region, Zone: m.zone, AccountID: "123456789012",
 		ImageID: aws.ToString(i.ImageId), PrivateIPv4: addr, Launched: aws.ToTime(i.LaunchTime), Role: "fleet",
 		AccessKeyID: id, SecretAccessKey: "secret", Session: "session"})
 	m.program, m.args = cmp.Or(f.stacks[region].program, program), m.own(f.stacks[region].args)
 	m.env = append([]string{"PATH=" + os.Getenv("PATH"), "GORACE=" + os.Getenv("GORACE"), "HOME=" + f.dir, "AWS_CONFIG_FILE=" + os.DevNull, "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull,
 		"AWS_ENDPOINT_URL=" + f.proxy.URL, "AWS_REGION=" + region}, m.imds.Environ()...)
+	m.env = append(m.env, strings.Fields(f.stacks[region].environment)...)
+	m.client = http.DefaultClient
+	if m.hasTLS() {
+		m.client = m.operator().HTTPClient(0)
+	}
 	return m
 }
 
 // own are the stack's flags with this machine's disk and address: on EC2 every
 // machine has the same.
 func (m *machine) own(args []string) []string {
-	return with(args, "data-dir", m.dir, "listen-host", m.addr)
+	args = with(args, "data-dir", m.dir, "listen-host", m.addr)
+	for i, a := range args {
+		args[i] = strings.Replace(a, "=/etc/quorate/", "="+m.etc+"/", 1)
+	}
+	return args
 }
 
 // running are the machines now, oldest name first.
@@ -294,7 +304,11 @@ func (f *fleet) quorate(args ...string) string {
 	f.t.Helper()
 	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 	defer cancel()
-	args = append(args, "--agent", f.leader().addr+":2378", "--timeout", "30s") // the emulated store is slow
+	leader := f.leader()
+	args = append(args, "--agent", leader.addr+":2378", "--timeout", "30s") // the emulated store is slow
+	if leader.hasTLS() {
+		args = append(args, "--tls-dir", filepath.Dir(leader.operator().Cert))
+	}
 	out, err := exec.CommandContext(ctx, program, args...).CombinedOutput()
 	if err != nil {
 		f.t.Fatalf("quorate %s: %v: %s", strings.Join(args, " "), err, out)

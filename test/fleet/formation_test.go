@@ -42,6 +42,17 @@ func (f *formation) stateIs() string {
 	return f.state
 }
 
+// forget makes room for another stack, once this one is deleted.
+func (a *account) forget() {
+	a.fleet.mu.Lock()
+	delete(a.stacks, home)
+	a.fleet.mu.Unlock()
+	f := &a.formation
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.state, f.events, f.alarms = "", nil, nil
+}
+
 // enter changes the state, with an event.
 func (f *formation) enter(state string) {
 	f.mu.Lock()
@@ -54,6 +65,7 @@ func (f *formation) enter(state string) {
 
 var (
 	stackStatus = regexp.MustCompile(`<StackStatus>[^<]*`)
+	outputs     = regexp.MustCompile(`(?s)<Outputs>.*</Outputs>|<Outputs/>`)
 	stackID     = regexp.MustCompile(`<StackId>([^<]*)`)
 	binaryURL   = regexp.MustCompile(`BINARY_URL='s3://([^']*)'`)
 )
@@ -95,6 +107,9 @@ func (a *account) serveFormation(w http.ResponseWriter, r *http.Request, form ur
 	default:
 		reply := a.forward(r, form)
 		body := f.withAlarms(reply.Body.String())
+		if all := a.running(); action == "DescribeStacks" && len(all) > 0 { // moto has no outputs after a change set, and its load balancer carries nothing
+			body = strings.Replace(outputs.ReplaceAllString(body, ""), "<StackStatus>", "<Outputs><member><OutputKey>Endpoint</OutputKey><OutputValue>"+all[0].url(2379)+"</OutputValue></member></Outputs><StackStatus>", 1)
+		}
 		if state != "" {
 			body = stackStatus.ReplaceAllString(body, "<StackStatus>"+state)
 		}

@@ -172,7 +172,7 @@ func (f *fleet) quoratectl(on *machine, input string, args ...string) string {
 func (f *fleet) tryQuoratectl(on *machine, input string, args ...string) (string, error) {
 	f.t.Helper()
 	made, config := f.stacks[on.region], filepath.Join(f.t.TempDir(), "config.yaml")
-	here := strings.NewReplacer("/usr/local/bin/quorate", program, "/etc/quorate/config.yaml", config, "/var/lib/quorate", on.dir, "127.0.0.1", on.addr, "0.0.0.0", on.addr)
+	here := strings.NewReplacer("/usr/local/bin/quorate", program, "/etc/quorate/config.yaml", config, "/etc/quorate", on.etc, "/var/lib/quorate", on.dir, "127.0.0.1", on.addr, "0.0.0.0", on.addr)
 	must(f.t, os.WriteFile(config, []byte(here.Replace(made.config)), 0o600))
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
 	defer cancel()

@@ -34,10 +34,15 @@ type machine struct {
 
 	t    testing.TB
 	dir  string // its disk
+	etc  string // its /etc/quorate
 	log  string
 	args []string
 	env  []string
 	imds *awstest.IMDS
+
+	setup  string // setup.conf
+	cloud  *cloud
+	client *http.Client // an operator's
 
 	mu    sync.Mutex
 	agent *exec.Cmd
@@ -51,6 +56,10 @@ func (m *machine) boot() {
 	m.gone, m.ended = make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(m.ended)
+		if err := m.fetchKeys(); err != nil {
+			m.t.Errorf("the first boot of %s: %v", m.id, err)
+			return
+		}
 		for m.runAgent() {
 			select {
 			case <-m.gone:
@@ -110,7 +119,7 @@ func (m *machine) terminate() {
 		}
 		time.Sleep(5 * time.Millisecond) // until the kernel has ended them
 	}
-	if err := os.RemoveAll(m.dir); err != nil {
+	if err := errors.Join(os.RemoveAll(m.dir), os.RemoveAll(m.etc)); err != nil {
 		m.t.Errorf("deleting the disk of %s: %v", m.id, err)
 	}
 }
@@ -193,9 +202,14 @@ func (m *machine) etcds() (pids []int) {
 	return pids
 }
 
-func (m *machine) url(port int) string { return fmt.Sprintf("http://%s:%d", m.addr, port) }
+func (m *machine) url(port int) string {
+	if m.hasTLS() && port != stack.HealthPort {
+		return fmt.Sprintf("https://%s:%d", m.addr, port)
+	}
+	return fmt.Sprintf("http://%s:%d", m.addr, port)
+}
 
-func (m *machine) api() *control.Client { return control.NewClient(m.url(2378), http.DefaultClient) }
+func (m *machine) api() *control.Client { return control.NewClient(m.url(2378), m.client) }
 
 func (m *machine) report() (cluster.Report, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)

@@ -30,8 +30,8 @@ var recorded = map[string]int{}
 // TestFirewallPrivilege has it change rules. The others' calls are not quorate's,
 // but of the AWS command line at a machine's first boot, which these machines
 // do not have:
-//   - TLS: certify.sh of internal/deploy/stack/boot runs `aws ssm get-parameter`;
-//     TestCertify there runs that script with the real program against moto;
+//   - TLS and Sealing: certify.sh and keys.sh of internal/deploy/stack/boot run `aws ssm get-parameter`;
+//     TestCertify and TestKeysOfBackups there run them with the real program against moto;
 //   - Install: fetch.sh runs `aws s3 cp`, whose HeadObject and GetObject both need
 //     s3:GetObject; TestFetch there runs that script, from https:// alone;
 //   - Session: the SSM agent of Amazon Linux makes these calls;

@@ -156,7 +156,7 @@ func (s *session) wantResults(want string) {
 
 var bucketName = regexp.MustCompile(`<Name>([^<]*)</Name>`)
 
-// leftovers lists the buckets, stacks and instances that moto still has.
+// leftovers lists the buckets, stacks, parameters and instances that moto still has.
 func (a *account) leftovers() (left []string) {
 	c, ctx := a.region(home), a.t.Context()
 	status, listing := a.s3(http.MethodGet, "", "")
@@ -170,6 +170,9 @@ func (a *account) leftovers() (left []string) {
 	must(a.t, err)
 	for _, s := range stacks.Stacks {
 		left = append(left, "stack "+*s.StackName)
+	}
+	if keys := c.keysBelow("/quorate"); len(keys) > 0 {
+		left = append(left, fmt.Sprintf("%d parameters", len(keys)))
 	}
 	instances, err := c.instances(ctx)
 	must(a.t, err)

@@ -33,7 +33,7 @@ func TestAccountPasses(t *testing.T) {
 		a.downUntil.Store(time.Now().Add(40 * time.Second).UnixNano()) // longer than deploy tries by itself
 		s.ends(true)
 		s.wantResults("passed, passed, passed, passed, passed, passed, passed")
-		s.wantOutput("1 replaced; epoch 1 has all 30 keys", "3 replaced; epoch 2 has all 60 keys", "3 replaced; epoch 2 has all 90 keys", "7 alarms are OK", "Result: passed.")
+		s.wantOutput("1 replaced; epoch 1 has all 30 keys", "3 replaced; epoch 2 has all 60 keys", "3 replaced; epoch 2 has all 90 keys", "8 alarms are OK", "Result: passed.")
 		a.wantLeft()
 		if len(a.everyone) != 3+1+3+3 {
 			t.Errorf("%d machines have run, want 10", len(a.everyone))
@@ -162,7 +162,7 @@ func TestAccountNeverHealthy(t *testing.T) {
 
 		a.commands.deny()
 		a.followsAdvice(s.output())
-		a.wantLeft("bucket " + binaries)
+		a.wantLeft("bucket "+binaries, "8 parameters") // the advice has an AWS CLI command for each
 	})
 }
 
@@ -205,7 +205,7 @@ func TestAccountGivenUp(t *testing.T) {
 		s.wantResults("interrupted, not run, not run, not run, not run, not run, interrupted")
 		a.formation.enter("UPDATE_COMPLETE")
 		a.followsAdvice(s.output())
-		a.wantLeft("bucket " + binaries)
+		a.wantLeft("bucket "+binaries, "8 parameters")
 	})
 }
 

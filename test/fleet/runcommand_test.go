@@ -109,7 +109,7 @@ func (a *account) runScript(m *machine, script string) invocation {
 	}
 	config := filepath.Join(dir, "config.yaml")
 	if err == nil {
-		here := strings.NewReplacer("/var/lib/quorate", m.dir, "0.0.0.0", m.addr)
+		here := strings.NewReplacer("/etc/quorate", m.etc, "/var/lib/quorate", m.dir, "0.0.0.0", m.addr)
 		err = os.WriteFile(config, []byte(here.Replace(a.formation.made.config)), 0o600)
 	}
 	if err != nil {

@@ -29,6 +29,7 @@ type made struct {
 	args                 []string // of the agent, as the machines' user data has them
 	launchesFirst        bool     // the group's maintenance policy, which moto does not keep
 	control, config      string   // quoratectl and its configuration file, likewise
+	setup, environment   string   // setup.conf and the agent's variables, likewise
 	blocked              string   // the description of BlockedAlarm
 	program              string   // that new machines run; empty for the one that the tests have built
 }
@@ -46,6 +47,9 @@ const copyBucket = "fleet-copy"
 func (c *cloud) deploy(p stack.Params, region, zoneID string, given map[string]string) made {
 	c.t.Helper()
 	p.HostedZone, p.HostedZoneID = zone, anyZone
+	p, err := p.Protected(nil)
+	must(c.t, err)
+	c.makeKeys(p)
 	template, err := p.Template(region)
 	must(c.t, err)
 	fitToMoto(template, p.Stack)
@@ -104,6 +108,7 @@ func (c *cloud) complete(name string, template stack.Template) made {
 		case id == "Launch":
 			files := c.files(physical)
 			m.args, m.control, m.config = c.agentArgs(files["config.yaml"]), files["quoratectl"], files["config.yaml"]
+			m.setup, m.environment = files["setup.conf"], files["environment"]
 		}
 	}
 	c.hooks(m.group, template)

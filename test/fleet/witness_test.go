@@ -210,7 +210,7 @@ func (f *fleet) epochsAre(want ...uint64) {
 // write begins to write, to whom a load balancer would.
 func (f *fleet) write() *writer {
 	f.t.Helper()
-	w := newWriter(f.whole, f.serving())
+	w := newWriter(f.whole, f.serving(), f.leader().clientTLS())
 	w.flows(f.t)
 	f.seen.Lock()
 	f.writer = w

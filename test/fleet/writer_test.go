@@ -4,6 +4,7 @@ package fleet
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"sync"
@@ -41,9 +42,9 @@ type gap struct {
 // patience is how long a client waits for one write before it tries again.
 const patience = time.Second
 
-func newWriter(t testing.TB, endpoints []string) *writer {
+func newWriter(t testing.TB, endpoints []string, secured *tls.Config) *writer {
 	t.Helper()
-	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 2 * time.Second, Logger: zap.NewNop(),
+	cli, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: secured, DialTimeout: 2 * time.Second, Logger: zap.NewNop(),
 		DialKeepAliveTime: 2 * time.Second, DialKeepAliveTimeout: time.Second})
 	must(t, err)
 	ctx, stop := context.WithCancel(context.Background())

@@ -26,7 +26,8 @@ func (a *account) started(all []*host, ids []string) {
 // TestAWS: three machines boot from a stack's user data, and their leader reboots.
 func TestAWS(t *testing.T) {
 	awsScene(t, func(a *account) {
-		all, ids := a.launch(3, a.program)
+		a.run("bash", "-ec", `cd "$0"; ./quorate keygen keys; aws() { `+a.cli+`/aws --endpoint-url=`+a.URL+` "$@"; }; `+documented(t, "deploy/aws.md", "put-parameter"), a.dir)
+		all, ids := a.launch(3, a.program, "--keys", "/quorate/etcd")
 		a.started(all, ids)
 		h := all[0]
 		// Debian has no dnf, which must not stop the setup.
@@ -49,7 +50,7 @@ func TestAWSWithTLS(t *testing.T) {
 		for _, name := range []string{"ca.crt", "ca.key", "peer-ca.crt", "peer-ca.key"} {
 			a.aws("ssm", "put-parameter", "--type", "SecureString", "--name", "/etcd/ca/"+name, "--value", "file://"+a.dir+"/ca/"+name)
 		}
-		all, ids := a.launch(1, a.program, "--tls", "/etcd/ca")
+		all, ids := a.launch(1, a.program, "--tls", "/etcd/ca", "--insecure")
 		a.started(all, ids)
 		h := all[0]
 		h.commandsWork("sudo quorate")
@@ -68,7 +69,7 @@ func TestAWSWithTLS(t *testing.T) {
 // fails checks that a machine's setup gives the stack this reason, saves its log and gives the machine up.
 func (a *account) fails(reason, binary string, flags ...string) {
 	a.t.Helper()
-	all, ids := a.launch(1, binary, flags...)
+	all, ids := a.launch(1, binary, append(flags, "--insecure")...)
 	contains(a.t, all[0].sh("! sudo cloud-init status --wait"), "status: error")
 	var signals string
 	for _, c := range a.Calls() {

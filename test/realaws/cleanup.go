@@ -11,7 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/ssm"
 
+	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/deploy/stack"
+	"github.com/quorate/quorate/internal/deploy/stack/keys"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -28,7 +32,7 @@ type deletion struct {
 	forced  bool // it has terminated machines that held up the stack's deletion
 }
 
-// deleteEverything deletes the stack, its bucket and the binaries, and sees that each is gone.
+// deleteEverything deletes the stack, its bucket, its keys and the binaries, and sees that each is gone.
 func (t *trial) deleteEverything(ctx context.Context) (string, error) {
 	t.say("Ctrl-C does not stop the deletion. To give up and delete the rest yourself, press Ctrl-\\.")
 	if err := clock.Sleep(ctx, t.every); err != nil { // an interrupted deploy may have a request under way
@@ -40,6 +44,7 @@ func (t *trial) deleteEverything(ctx context.Context) (string, error) {
 		return "", err // a stack that still runs needs its bucket and its binary
 	}
 	if err := errors.Join(t.await(ctx, limit, "the stack's bucket to be deleted", d.deleteBucket),
+		t.await(ctx, limit, "the keys to be deleted", t.deleteKeys),
 		t.await(ctx, limit, "the binaries to be deleted", t.deleteBinaries)); err != nil {
 		return "", err
 	}
@@ -50,7 +55,7 @@ func (t *trial) deleteEverything(ctx context.Context) (string, error) {
 	case d.stackID == "":
 		return "no stack was created, and no binary remains", nil
 	}
-	return "the stack, its machines, its bucket and the binaries are gone", nil
+	return "the stack, its machines, its bucket, its keys and the binaries are gone", nil
 }
 
 // deleteStack is one attempt. CloudFormation refuses a deletion during an update.
@@ -132,6 +137,20 @@ func (d *deletion) deleteBucket(ctx context.Context) error {
 	return d.runAWS(ctx, d.patience, "delete", "--destroy-bucket", d.bucket)
 }
 
+// keyNames are the parameters that `aws deploy` creates for the test's stack.
+func (t *trial) keyNames() (names []string) {
+	path := stack.Params{Stack: t.stack}.DefaultKeys()
+	for _, pair := range slices.Concat(keys.CAs, seal.Pairs) {
+		names = append(names, path+"/"+pair.Secret, path+"/"+pair.Public)
+	}
+	return names
+}
+
+func (t *trial) deleteKeys(ctx context.Context) error {
+	_, err := t.ssm.DeleteParameters(ctx, &ssm.DeleteParametersInput{Names: t.keyNames()})
+	return err
+}
+
 // deleteBinaries deletes only the test's two objects. The bucket goes too if it is new, and S3 finds it empty.
 func (t *trial) deleteBinaries(ctx context.Context) error {
 	if exists, err := t.region.HasBucket(ctx, t.binaries); err != nil || !exists {
@@ -168,6 +187,6 @@ func (t *trial) howToDelete() string {
 	if t.bucket != "" {
 		command, does = command+" --destroy-bucket "+t.bucket, "deletes the stack and its bucket"
 	}
-	return fmt.Sprintf("The first command %s. The others delete the binaries.\n  %s\n  aws s3 rm s3://%s/%s\n  aws s3 rm s3://%s/%s",
-		does, command, t.binaries, t.first.key, t.binaries, t.second.key)
+	return fmt.Sprintf("The first command %s. The others delete the binaries and the keys.\n  %s\n  aws s3 rm s3://%s/%s\n  aws s3 rm s3://%s/%s\n  aws ssm delete-parameters --region %s --names %s",
+		does, command, t.binaries, t.first.key, t.binaries, t.second.key, t.region.Name, strings.Join(t.keyNames(), " "))
 }

@@ -20,6 +20,7 @@ func TestGolden(t *testing.T) {
 		region string
 	}{
 		{"plain.yaml", plain(), ""},
+		{"keys.yaml", with("keys", "clients"), ""},
 		{"one.yaml", with("one", "x86", "ami", "no backups"), ""},
 		{"container.yaml", with("image", "given VPC", "clients", "bucket"), ""},
 		{"full.yaml", with("seven", "x86", "ssh", "clients", "binary in S3", "etcd in S3", "etcd flags", "TLS", "sealed", "KMS", "DNS", "email"), ""},

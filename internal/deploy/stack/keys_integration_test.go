@@ -52,6 +52,17 @@ func TestKeysOfBackups(t *testing.T) {
 	if said, err := run(t, env, "bash", "boot/keys.sh"); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}
+	// With --keys, they are the files of `quorate keygen`.
+	if err := os.WriteFile(conf, []byte(machineFiles(t, templates(t, [][]string{{"keys"}})[0])[setupConfPath]+"BACKUP_KEYS=/etcd/prod/backup AWS_REGION=us-east-1 AWS_DEFAULT_REGION=us-east-1\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"identity.txt", "recipient.txt", "sign.pem", "verify.pem"} {
+		want[name] = "the text of " + name
+		put(name, want[name])
+	}
+	if said, err := run(t, env, "bash", "boot/keys.sh"); err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
 	for name, text := range want {
 		path := filepath.Join(out, name)
 		got, err := os.ReadFile(path)

@@ -11,9 +11,12 @@ func TestSealedStack(t *testing.T) {
 	for _, n := range single(t) {
 		file := machineFiles(t, n)[configPath]
 		for _, setting := range []string{"backup-recipient:\n  - \"" + someRecipient, `backup-identity-file: "/etc/quorate/backup/identity"`, `backup-sign-key-file: "/etc/quorate/backup/sign.key"`} {
-			if strings.Contains(file, setting) != n.params.sealed() {
+			if strings.Contains(file, setting) != (n.params.BackupKeys != "") {
 				t.Errorf("%s: %s in\n%s", n.name, setting, file)
 			}
+		}
+		if strings.Contains(file, `backup-key-dir: "/etc/quorate/backup"`) != (n.params.Keys != "" && n.params.BackupKeys == "") {
+			t.Errorf("%s: backup-key-dir in\n%s", n.name, file)
 		}
 		alarm, there := n.template.Resources["UnshippedAlarm"]
 		if there != (n.params.BackupInterval > 0 && n.params.position(n.region) < 2) || there && alarm.Properties["MetricName"] != "UnshippedSeconds" {

@@ -20,8 +20,8 @@ func (b *builder) launch() error {
 	}
 	disk := object{"VolumeType": "gp3", "VolumeSize": b.VolumeSize, "Encrypted": true, "DeleteOnTermination": true}
 	root := object{"VolumeType": "gp3", "VolumeSize": 8, "Encrypted": true} // it holds the TLS and backup keys
-	if b.KMSKey != "" {
-		disk["KmsKeyId"], root["KmsKeyId"] = b.keyIn(b.region), b.keyIn(b.region)
+	if b.ownKMSKey() {
+		disk["KmsKeyId"], root["KmsKeyId"] = b.KMSKeyIn(b.region), b.KMSKeyIn(b.region)
 	}
 	disks := []any{object{"DeviceName": "/dev/sdf", "Ebs": disk}}
 	if b.AMI == "" { // another image's root device and size are unknown, and a wrong guess fails the launch
@@ -40,7 +40,7 @@ func (b *builder) launch() error {
 	if b.KeyPair != "" {
 		machine["KeyName"] = b.KeyPair
 	}
-	b.add("Launch", "AWS::EC2::LaunchTemplate", object{"LaunchTemplateData": machine})
+	b.add(LaunchResource, "AWS::EC2::LaunchTemplate", object{"LaunchTemplateData": machine})
 	return nil
 }
 
@@ -69,7 +69,7 @@ func (b *builder) group() {
 		DependsOn: slices.Concat([]string{"MembersRule", "MembersEgress", "HealthRule", "BalancerRule", "QueueRules", "Listener"}, b.routes(), slices.Sorted(maps.Keys(b.openings()))),
 		Properties: object{
 			"MinSize": text(size), "MaxSize": text(size + 1), "DesiredCapacity": text(size),
-			"LaunchTemplate":        object{"LaunchTemplateId": ref("Launch"), "Version": attribute("Launch", "LatestVersionNumber")},
+			"LaunchTemplate":        object{"LaunchTemplateId": ref(LaunchResource), "Version": attribute(LaunchResource, "LatestVersionNumber")},
 			"VPCZoneIdentifier":     b.subnets(),
 			"TargetGroupARNs":       []any{ref("Targets")},
 			"DefaultInstanceWarmup": warmupTime,

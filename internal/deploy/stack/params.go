@@ -34,7 +34,7 @@ type Network struct {
 	VPC         string   `name:"vpc" placeholder:"ID" help:"Use this VPC instead of a new one; needs --subnets."`
 	Subnets     []string `placeholder:"IDS" help:"Subnets of --vpc for the machines and the load balancer, at most one in each zone, separated by commas. They must reach the AWS APIs through an internet gateway with public addresses, a NAT gateway or VPC endpoints."`
 	ClientCIDRs []string `name:"client-cidrs" placeholder:"CIDRS" help:"Address ranges that may reach etcd's client port, directly or through the load balancer. Default: none."`
-	AgentCIDRs  []string `name:"agent-cidrs" placeholder:"CIDRS" help:"Address ranges that may reach port 2378: metrics, the status page and the agent API. Without --tls, they control the cluster. Default: none."`
+	AgentCIDRs  []string `name:"agent-cidrs" placeholder:"CIDRS" help:"Address ranges that may reach port 2378: metrics, the status page and the agent API. Without TLS, they control the cluster. Default: none."`
 	SSHCIDRs    []string `name:"ssh-cidrs" placeholder:"CIDRS" help:"Address ranges that may reach port 22. Default: none."`
 }
 
@@ -59,15 +59,18 @@ type Retention struct {
 	BackupKeep       int            `default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default})."`
 	BackupKeepHourly int            `default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours (default ${default})."`
 	BackupKeepDaily  int            `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`
-	BackupRecipient  []string       `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: only the bucket's encryption."`
-	BackupKeys       string         `placeholder:"/PATH" help:"Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
+	BackupRecipient  []string       `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: the recipient in --keys."`
+	BackupKeys       string         `placeholder:"/PATH" help:"Backup keys of your own, in place of those in --keys: a Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
+	AllowUnsigned    bool           `name:"backup-allow-unsigned" help:"Let the machines restore unsigned backups from --bucket, such as an open stack's or an imported one. Deploy again without it once a signed backup exists."`
 	KeepDeleted      int            `default:"30" placeholder:"DAYS" help:"Days that the bucket keeps deleted and overwritten objects (default ${default})."`
 }
 
 // Security is encryption, in flight and at rest.
 type Security struct {
-	TLS    string `name:"tls" default:"off" placeholder:"off|/PATH" help:"Parameter Store path with the files of quorate tls init: PATH/ca.crt, PATH/ca.key and, optionally, PATH/peer-ca.crt and PATH/peer-ca.key. Each machine issues and renews its own certificates; clients need one from the same CA (default ${default})."`
-	KMSKey string `name:"kms-key" placeholder:"ARN" help:"KMS key for the data volumes, the bucket, --tls and --backup-keys. The Auto Scaling service role must be granted its use. Default: AWS's own keys."`
+	Keys     string `placeholder:"/PATH" help:"Parameter Store path, not a directory, with one SecureString for each file of quorate keygen. It gives mutual TLS, and encrypted and signed backups. Default with deploy: what the stack has, or /quorate/STACK for a new one, where deploy creates the keys."`
+	Insecure bool   `env:"QUORATE_INSECURE" help:"Let a new stack do without TLS and backup keys. It takes nothing from a stack that has them."`
+	TLS      string `name:"tls" placeholder:"off|/PATH" help:"CAs of your own, in place of those in --keys: a Parameter Store path with PATH/ca.crt, PATH/ca.key and, optionally, PATH/peer-ca.crt and PATH/peer-ca.key. With off, --keys protects only the backups."`
+	KMSKey   string `name:"kms-key" placeholder:"ARN" help:"KMS key for the data volumes, the bucket and the parameters. The Auto Scaling service role must be granted its use. Default with deploy: what the stack has. Otherwise, and with none: AWS's own keys."`
 }
 
 // Names are the DNS records that quorate publishes and keeps.
@@ -88,7 +91,7 @@ type Alarms struct {
 type Spread struct {
 	Regions    []string      `placeholder:"A,B" help:"Two to five regions for one cluster, with a stack of the same name in each. The first has the store, and the second its copy; keep the order in later updates. Default: one stack in the region of your AWS configuration."`
 	CopyBucket string        `placeholder:"NAME" help:"Existing bucket in the second region for the copy of the store. Default: a new bucket."`
-	Address    string        `default:"public" placeholder:"KIND" help:"How machines of different regions reach each other: public addresses (needs --tls), or private where you have peered the VPCs (default ${default})."`
+	Address    string        `default:"public" placeholder:"KIND" help:"How machines of different regions reach each other: public addresses (needs TLS), or private where you have peered the VPCs (default ${default})."`
 	Heartbeat  time.Duration `default:"300ms" placeholder:"TIME" help:"etcd's heartbeat interval with --regions: about the longest round trip between them (default ${default})."`
 	Election   time.Duration `default:"3s" placeholder:"TIME" help:"etcd's election timeout with --regions: at least five heartbeats (default ${default})."`
 }
@@ -105,8 +108,6 @@ func (p Params) arch() string {
 func (p Params) MachinesIn(region string) (n int, arch string) { return p.sizeIn(region), p.arch() }
 
 func (p Params) newVPC() bool  { return p.VPC == "" }
-func (p Params) tls() bool     { return p.TLS != "" && p.TLS != "off" }
-func (p Params) sealed() bool  { return p.BackupKeys != "" }
 func (p Params) ownEtcd() bool { return p.EtcdVersion != "" || p.EtcdURL != "" }
 
 // Default are the parameters with every default, for those that do not come
@@ -117,7 +118,6 @@ func Default() Params {
 		Machines:  Machines{InstanceType: "t4g.medium", VolumeSize: 20},
 		Network:   Network{VPCCIDR: "10.73.0.0/16", Zones: 3},
 		Retention: Retention{BackupInterval: time.Hour, BackupKeep: 10, BackupKeepHourly: 24, BackupKeepDaily: 7, KeepDeleted: 30},
-		Security:  Security{TLS: "off"},
 		Names:     Names{DNSTTL: time.Minute, DNSStyle: "etcd"},
 		Spread:    Spread{Address: "public", Heartbeat: 300 * time.Millisecond, Election: 3 * time.Second},
 	}

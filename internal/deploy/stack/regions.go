@@ -71,7 +71,7 @@ func (p Params) checkRegions(bad *problems) {
 	case "private":
 	case "public":
 		if !p.tls() {
-			bad.say("tls", "off: traffic between the regions would cross the internet unencrypted; give the SSM path of a certificate authority, or use address=private")
+			bad.say("tls", "off: traffic between the regions would cross the internet unencrypted; use address=private, or a new stack with keys")
 		}
 	default:
 		bad.say("address", "%q: want public or private", p.Address)
@@ -80,7 +80,7 @@ func (p Params) checkRegions(bad *problems) {
 	if !soundTiming(p.Heartbeat, p.Election) {
 		bad.say("election", "%s: want at least five heartbeats of %s, and at most 50s", p.Election, p.Heartbeat)
 	}
-	if p.KMSKey != "" && !strings.Contains(p.KMSKey, ":key/mrk-") {
+	if p.ownKMSKey() && !strings.Contains(p.KMSKey, ":key/mrk-") {
 		bad.say("kms-key", "this key exists in one region only: want a multi-region key (mrk-…) with a replica in each region")
 	}
 }

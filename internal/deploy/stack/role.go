@@ -8,7 +8,7 @@ func (b *builder) features() []Feature {
 	for _, optional := range []struct {
 		wanted  bool
 		feature Feature
-	}{{b.HostedZoneID != "", DNS}, {b.multiRegion(), Firewall}, {b.tls(), TLS}, {b.sealed(), Sealing}, {len(b.downloads()) > 0, Install}, {b.KMSKey != "", KMS}} {
+	}{{b.HostedZoneID != "", DNS}, {b.multiRegion(), Firewall}, {b.tls(), TLS}, {b.sealed(), Sealing}, {len(b.downloads()) > 0, Install}, {b.ownKMSKey(), KMS}} {
 		if optional.wanted {
 			out = append(out, optional.feature)
 		}
@@ -38,7 +38,7 @@ func (b *builder) scope() Scope {
 		regions = []string{"${AWS::Region}"}
 	}
 	return Scope{Partition: "${AWS::Partition}", Regions: regions, Account: "${AWS::AccountId}", Stack: "${AWS::StackName}", Group: "${AWS::StackName}-" + GroupResource + "-*",
-		Bucket: b.bucketName(), Copy: b.copyName(), Prefix: b.Stack, Queues: []string{"${Queue.Arn}"}, Zone: b.HostedZoneID, TLSPath: b.TLS, KeysPath: b.BackupKeys, Downloads: b.downloads(), Keys: b.keys()}
+		Bucket: b.bucketName(), Copy: b.copyName(), Prefix: b.Stack, Queues: []string{"${Queue.Arn}"}, Zone: b.HostedZoneID, TLSPath: b.CAPath(), KeysPath: b.backupKeysPath(), Downloads: b.downloads(), Keys: b.keys()}
 }
 
 // role is what the machines may do: Policy's statements, no managed policy.
@@ -83,12 +83,15 @@ func filled(text string) any {
 	return text
 }
 
-// keyIn is the KMS key's ARN in a region: the key of several regions is a multi-region one,
+// KMSKeyIn is the KMS key's ARN in a region, or empty. The key of several regions is a multi-region one,
 // with the same id in each.
-func (b *builder) keyIn(region string) string {
-	parts := strings.Split(b.KMSKey, ":")
+func (p Params) KMSKeyIn(region string) string {
+	if !p.ownKMSKey() {
+		return ""
+	}
+	parts := strings.Split(p.KMSKey, ":")
 	if region == "" || len(parts) < 4 {
-		return b.KMSKey
+		return p.KMSKey
 	}
 	parts[3] = region
 	return strings.Join(parts, ":")
@@ -97,7 +100,7 @@ func (b *builder) keyIn(region string) string {
 func (b *builder) keys() []string {
 	var out []string
 	for _, region := range b.inRegions() {
-		out = append(out, b.keyIn(region))
+		out = append(out, b.KMSKeyIn(region))
 	}
 	return out
 }

@@ -89,7 +89,7 @@ func TestAgentAndCommandsShareTheirFiles(t *testing.T) {
 		files := machineFiles(t, n)
 		service := files["/etc/systemd/system/quorate.service"]
 		if !strings.Contains(service, " run --config=/etc/quorate/config.yaml\n") || !strings.Contains(service, "\nEnvironmentFile=/etc/quorate/environment\n") ||
-			files["/etc/quorate/environment"] != "AWS_REGION=eu-central-1\n" {
+			strings.TrimSuffix(files["/etc/quorate/environment"], waiver) != "AWS_REGION=eu-central-1\n" {
 			t.Errorf("%s: the variables %q, and the service\n%s", n.name, files["/etc/quorate/environment"], service)
 		}
 		path := filepath.Join(t.TempDir(), "config.yaml")

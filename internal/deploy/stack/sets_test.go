@@ -70,6 +70,8 @@ var options = []option{
 	{"bucket", func(p *Params) { p.Bucket = "ours-already" }},
 	{"no backups", func(p *Params) { p.BackupInterval = 0 }},
 	{"daily", func(p *Params) { p.BackupInterval = 24 * time.Hour }},
+	{"keys", func(p *Params) { p.Keys = "/quorate/etcd" }},
+	{"insecure", func(p *Params) { p.Insecure = true }},
 	{"TLS", func(p *Params) { p.TLS = "/etcd/prod" }},
 	{"sealed", func(p *Params) { p.BackupRecipient, p.BackupKeys = []string{someRecipient}, "/etcd/prod/backup" }},
 	{"KMS", func(p *Params) { p.KMSKey = someKey }},
@@ -97,7 +99,7 @@ type named struct {
 func single(t *testing.T) []named {
 	sets := [][]string{nil, {"seven", "x86", "ssh", "clients", "binary in S3", "etcd in S3", "etcd flags", "TLS", "sealed", "KMS", "DNS", "email"},
 		{"pair", "clients", "ssh", "binary in S3", "etcd version", "KMS", "DNS", "email"},
-		{"three regions", "seven", "sealed", "KMS"}}
+		{"three regions", "seven", "sealed", "KMS"}, {"three regions", "seven", "keys", "KMS", "DNS", "binary in S3", "etcd in S3"}}
 	for _, o := range options {
 		sets = append(sets, []string{o.name})
 	}

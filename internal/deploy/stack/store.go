@@ -58,11 +58,11 @@ func (b *builder) protectedBucket(id string) {
 }
 
 func (b *builder) bucketEncryption() object {
-	if b.KMSKey == "" {
+	if !b.ownKMSKey() {
 		return object{"ServerSideEncryptionByDefault": object{"SSEAlgorithm": "AES256"}}
 	}
 	return object{"BucketKeyEnabled": true,
-		"ServerSideEncryptionByDefault": object{"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": b.keyIn(b.region)}}
+		"ServerSideEncryptionByDefault": object{"SSEAlgorithm": "aws:kms", "KMSMasterKeyID": b.KMSKeyIn(b.region)}}
 }
 
 // bucketName is the bucket's name inside Fn::Sub.

@@ -19,6 +19,7 @@ const (
 
 	configPath      = "/etc/quorate/config.yaml"
 	environmentPath = "/etc/quorate/environment"
+	setupConfPath   = "/etc/quorate/setup.conf"
 )
 
 // config is the configuration file of the agent and of the operator's commands.
@@ -68,9 +69,14 @@ func (b *builder) config() string {
 		set("tls-dir", tlsDir)
 		set("tls-names", strings.Join(b.tlsNames(), ","))
 	}
-	if b.sealed() {
+	if b.sealedByKeys() {
+		set("backup-key-dir", keysDir)
+	} else if b.sealed() {
 		set("backup-identity-file", keysDir+"/identity")
 		set("backup-sign-key-file", keysDir+"/sign.key")
+	}
+	if b.AllowUnsigned {
+		out.WriteString("backup-allow-unsigned: true\n")
 	}
 	if b.ownEtcd() {
 		set("etcd", etcdPath)
@@ -78,6 +84,18 @@ func (b *builder) config() string {
 	list("backup-recipient", b.BackupRecipient)
 	list("etcd-flags", b.etcdArgs())
 	return out.String()
+}
+
+// waiver is a variable and not a key of the file, because the machines may run a release that rejects that key.
+const waiver = "QUORATE_INSECURE=true\n"
+
+// environment is the agent's variables.
+func (b *builder) environment() string {
+	const region = "AWS_REGION=@{AWS::Region}\n"
+	if b.Insecure && !b.protected() {
+		return region + waiver
+	}
+	return region
 }
 
 // tlsNames are the names by which clients reach any machine.

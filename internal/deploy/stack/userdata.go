@@ -36,7 +36,7 @@ func FetchScript() string { return fetchScript }
 func (b *builder) userData() (string, error) {
 	const lib = "/usr/local/lib/quorate/"
 	files := []writtenFile{
-		{Path: "/etc/quorate/setup.conf", Permissions: "0644", Content: b.setupConf()},
+		{Path: setupConfPath, Permissions: "0644", Content: b.setupConf()},
 		{Path: lib + "setup", Permissions: "0755", Content: shortened(setupScript)},
 		{Path: lib + "volume", Permissions: "0755", Content: shortened(volumeScript)},
 		{Path: lib + "fetch", Permissions: "0755", Content: shortened(fetchScript)},
@@ -44,7 +44,7 @@ func (b *builder) userData() (string, error) {
 		{Path: controlPath, Permissions: "0755", Content: b.controlScript()},
 		{Path: commandPath, Permissions: "0755", Content: b.command()},
 		{Path: configPath, Permissions: "0644", Content: b.config()},
-		{Path: environmentPath, Permissions: "0600", Content: "AWS_REGION=@{AWS::Region}\n"},
+		{Path: environmentPath, Permissions: "0600", Content: b.environment()},
 	}
 	if b.Image != "" {
 		files = append(files, writtenFile{Path: binPath, Permissions: "0755", Content: b.wrapper()})
@@ -89,19 +89,22 @@ const FailedBoots = "failed-boots"
 // setupConf is what the scripts are told: shell assignments whose values
 // Validate has kept free of what a shell would read.
 func (b *builder) setupConf() string {
-	etcdURL, tlsPath := "", ""
+	etcdURL := ""
 	if b.ownEtcd() {
 		etcdURL = b.etcdURL()
 	}
-	if b.tls() {
-		tlsPath = b.TLS
-	}
 	var out strings.Builder
 	for _, v := range [][2]string{{"STACK", "@{AWS::StackName}"}, {"GROUP", GroupResource}, {"IMAGE", b.Image}, {"BINARY_URL", b.BinaryURL}, {"BINARY_SHA256", b.BinarySHA256},
-		{"ETCD_URL", etcdURL}, {"ETCD_SHA256", b.EtcdSHA256}, {"TLS_PATH", tlsPath},
-		{"BACKUP_KEYS", b.BackupKeys}, {"HEALTH_URL", fmt.Sprintf("http://127.0.0.1:%d/readyz", HealthPort)},
+		{"ETCD_URL", etcdURL}, {"ETCD_SHA256", b.EtcdSHA256}, {"TLS_PATH", b.CAPath()},
+		{"BACKUP_KEYS", b.backupKeysPath()}, {"HEALTH_URL", fmt.Sprintf("http://127.0.0.1:%d/readyz", HealthPort)},
 		{"LOG_URL", "s3://" + mark(b.bucketName()) + "/" + b.Stack + "/" + FailedBoots}, {"LOG_REGION", mark(b.bucketRegion())}} {
 		fmt.Fprintf(&out, "%s='%s'\n", v[0], v[1])
+	}
+	if b.Keys != "" { // for the next deployment
+		fmt.Fprintf(&out, "KEYS='%s'\n", b.Keys)
+	}
+	if b.sealedByKeys() {
+		out.WriteString("BACKUP_FILES='identity.txt recipient.txt sign.pem verify.pem'\n")
 	}
 	out.WriteString("export AWS_REGION='@{AWS::Region}' AWS_DEFAULT_REGION='@{AWS::Region}'\n")
 	return out.String()

@@ -249,11 +249,11 @@ func (p Params) checkBackups(bad *problems) {
 		}
 	}
 	switch {
-	case p.sealed() && len(p.BackupRecipient) == 0:
+	case p.BackupKeys != "" && len(p.BackupRecipient) == 0:
 		bad.say("backup-recipient", "required with backup-keys: want the age recipient to encrypt backups for")
-	case !p.sealed() && len(p.BackupRecipient) > 0:
+	case p.BackupKeys == "" && len(p.BackupRecipient) > 0:
 		bad.say("backup-keys", "required with backup-recipient: instances that cannot decrypt backups cannot recover after all members are lost")
-	case p.sealed():
+	case p.BackupKeys != "":
 		bad.match("backup-keys", p.BackupKeys, ssmPath, "the path of SSM parameters like /etcd/prod/backup")
 	}
 	if p.BackupInterval != 0 && (p.BackupInterval < time.Minute || p.BackupInterval > 24*time.Hour) {
@@ -274,10 +274,13 @@ func (p Params) checkBackups(bad *problems) {
 }
 
 func (p Params) checkSecurity(bad *problems) {
-	if p.tls() {
+	if p.Keys != "" && !ssmPath.MatchString(p.Keys) { // not quoted: people put a key where its path should be
+		bad.say("keys", "%w", ErrKeysPath)
+	}
+	if p.TLS != "" && p.TLS != tlsOff {
 		bad.match("tls", p.TLS, ssmPath, "off, or the path of SSM parameters like /etcd/prod")
 	}
-	if p.KMSKey != "" {
+	if p.ownKMSKey() {
 		bad.match("kms-key", p.KMSKey, kmsForm, "a key's ARN, arn:aws:kms:REGION:ACCOUNT:key/ID")
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
-	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
 )
 
 // Deletion is what the end of a stack would take, and what it would leave.
@@ -20,6 +19,7 @@ type Deletion struct {
 	Goes    []string // "logical id (type) physical id", sorted
 	Stays   []string // likewise: retained by the template
 	Buckets []string // names of the buckets that stay
+	Had     Deployed
 	region  *Region
 }
 
@@ -35,14 +35,13 @@ func (r *Region) Deletion(ctx context.Context, name string) (*Deletion, error) {
 	if err != nil {
 		return nil, err
 	}
-	retained, err := r.retained(ctx, d.StackID, found.StackStatus)
-	if err != nil {
+	if d.Had, err = r.Deployed(ctx, name); err != nil {
 		return nil, err
 	}
 	for _, m := range made {
 		line := strings.TrimSpace(fmt.Sprintf("%s (%s) %s", m.Logical, m.Type, m.Physical))
 		switch {
-		case !retained[m.Logical]:
+		case !d.Had.Resources[m.Logical].retained():
 			d.Goes = append(d.Goes, line)
 		default:
 			d.Stays = append(d.Stays, line)
@@ -56,34 +55,8 @@ func (r *Region) Deletion(ctx context.Context, name string) (*Deletion, error) {
 	return d, nil
 }
 
-// retained are the logical ids that the stack's template keeps.
-func (r *Region) retained(ctx context.Context, stackID string, state types.StackStatus) (map[string]bool, error) {
-	if state == types.StackStatusReviewInProgress { // which has no template yet
-		return nil, nil
-	}
-	template, err := r.template(ctx, stackID)
-	if err != nil {
-		return nil, err
-	}
-	keep, err := policies(template)
-	if err != nil {
-		return nil, fmt.Errorf("reading the template of stack %s in %s: %w", stackID, r.Name, err)
-	}
-	return keep, nil
-}
-
-// policies reads which resources of a template outlive their stack.
-func policies(template string) (map[string]bool, error) {
-	resources, err := declared(template)
-	if err != nil {
-		return nil, err
-	}
-	keep := map[string]bool{}
-	for id, res := range resources {
-		keep[id] = strings.HasPrefix(res.DeletionPolicy, "Retain")
-	}
-	return keep, nil
-}
+// retained says that the resource outlives its stack.
+func (d Declared) retained() bool { return strings.HasPrefix(d.DeletionPolicy, "Retain") }
 
 // Execute begins the deletion and is the operation to follow.
 func (d *Deletion) Execute(ctx context.Context) (Operation, error) {

@@ -17,6 +17,7 @@ import (
 // Deployed is what a stack was last given. It is zero where there is no stack.
 type Deployed struct {
 	Parameters map[string]string
+	Outputs    map[string]string
 	Resources  map[string]Declared // by logical id
 }
 
@@ -39,7 +40,7 @@ func (r *Region) Deployed(ctx context.Context, name string) (Deployed, error) {
 	if err != nil {
 		return Deployed{}, err
 	}
-	d := Deployed{Parameters: map[string]string{}}
+	d := Deployed{Parameters: map[string]string{}, Outputs: outputsOf(found)}
 	for _, p := range found.Parameters {
 		d.Parameters[aws.ToString(p.ParameterKey)] = aws.ToString(p.ParameterValue)
 	}
@@ -47,6 +48,14 @@ func (r *Region) Deployed(ctx context.Context, name string) (Deployed, error) {
 		return Deployed{}, fmt.Errorf("reading the template of stack %s in %s: %w", name, r.Name, err)
 	}
 	return d, nil
+}
+
+func outputsOf(s types.Stack) map[string]string {
+	all := map[string]string{}
+	for _, o := range s.Outputs {
+		all[aws.ToString(o.OutputKey)] = aws.ToString(o.OutputValue)
+	}
+	return all
 }
 
 // template is the text that the stack was last given.

@@ -104,9 +104,9 @@ func TestPoliciesReadYAMLAndJSON(t *testing.T) {
 		"Resources:\n  A: {Type: X, DeletionPolicy: Retain}\n  B: {Type: Y, Properties: {V: !Ref A, W: !Sub '${A}', L: !GetAtt [A, Arn]}}\n  C: {Type: Z, DeletionPolicy: Delete}\n  D: {Type: Z, DeletionPolicy: RetainExceptOnCreate}",
 		`{"Resources": {"A": {"Type": "X", "DeletionPolicy": "Retain"}, "B": {"Type": "Y"}, "C": {"DeletionPolicy": "Delete"}, "D": {"DeletionPolicy": "RetainExceptOnCreate"}}}`,
 	} {
-		keep, err := policies(text)
-		if err != nil || !keep["A"] || keep["B"] || keep["C"] || !keep["D"] {
-			t.Errorf("%v, %v of %s", keep, err, text)
+		all, err := declared(text)
+		if err != nil || !all["A"].retained() || all["B"].retained() || all["C"].retained() || !all["D"].retained() {
+			t.Errorf("%v, %v of %s", all, err, text)
 		}
 	}
 }

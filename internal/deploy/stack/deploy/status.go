@@ -55,10 +55,7 @@ func (r *Region) Status(ctx context.Context, name string) (Status, error) {
 		return Status{}, err
 	}
 	s := Status{Stack: name, Region: r.Name, State: string(found.StackStatus), Reason: aws.ToString(found.StackStatusReason),
-		Outputs: map[string]string{}, Instances: []Instance{}, Alarms: []Alarm{}}
-	for _, o := range found.Outputs {
-		s.Outputs[aws.ToString(o.OutputKey)] = aws.ToString(o.OutputValue)
-	}
+		Outputs: outputsOf(found), Instances: []Instance{}, Alarms: []Alarm{}}
 	made, err := r.resources(ctx, aws.ToString(found.StackId))
 	if err != nil {
 		return s, err

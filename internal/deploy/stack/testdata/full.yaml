@@ -816,11 +816,11 @@ Resources:
                     mkdir -p "$dir"
                     new=$(mktemp -d "$dir/.new.XXXXXX")
                     trap 'rm -rf "$new"' EXIT
-                    parameter() { aws ssm get-parameter --with-decryption --name "$BACKUP_KEYS/$1" --query Parameter.Value --output text; }
-                    parameter identity >"$new/identity"
-                    parameter sign.key >"$new/sign.key"
+                    for name in ${!BACKUP_FILES:-identity sign.key}; do
+                    aws ssm get-parameter --with-decryption --name "$BACKUP_KEYS/$name" --query Parameter.Value --output text >"$new/$name"
+                    done
                     chown -R "$owner:" "$dir"
-                    mv -f "$new/identity" "$new/sign.key" "$dir/"
+                    mv -f "$new"/* "$dir/"
               runcmd:
                 - - /usr/local/lib/quorate/setup
   Listener:
