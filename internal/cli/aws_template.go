@@ -20,7 +20,7 @@ type awsTemplateCmd struct {
 	Output string `short:"o" enum:"yaml,json" default:"yaml" help:"Output format: yaml or json (default ${default})."`
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
 
-	PreviousTemplate string `placeholder:"FILE" help:"The template that the stack has now. Needed to update a stack that 0.1.0 or earlier created: its firewall rules keep their logical IDs."`
+	PreviousTemplate string `placeholder:"FILE" help:"The template that the stack has now, whose TLS and keys are kept. Needed to update a stack that 0.1.0 or earlier created: its firewall rules keep their logical IDs."`
 }
 
 func (awsTemplateCmd) needs() need { return needNothing }
@@ -29,9 +29,6 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	p, err := c.checked(ctx)
 	if err != nil {
 		return err
-	}
-	if err := p.RefuseNew(); err != nil {
-		return input.Bad(err)
 	}
 	if len(p.Regions) > 0 && c.Region == "" {
 		return input.Bad(fmt.Errorf("region: not given: want one of %s", strings.Join(p.Regions, ", ")))
@@ -42,6 +39,9 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	previous, err := c.previous()
 	if err != nil {
 		return input.Bad(fmt.Errorf("previous-template: %w", err))
+	}
+	if p, err = c.protected(p, previous); err != nil {
+		return input.Bad(err)
 	}
 	if c.PreviousTemplate == "" && len(p.ClientCIDRs)+len(p.AgentCIDRs)+len(p.SSHCIDRs) > 0 {
 		fmt.Fprintln(to.err, "note: to update a stack that quorate 0.1.0 or earlier created, add --previous-template FILE")
@@ -56,6 +56,18 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	}
 	_, err = to.out.Write(text)
 	return err
+}
+
+// protected keeps what the previous template has. Without one the stack counts as new, and nothing creates its keys.
+func (c awsTemplateCmd) protected(p stack.Params, previous deploy.Deployed) (stack.Params, error) {
+	if c.PreviousTemplate == "" {
+		return p, p.RefuseNew()
+	}
+	was, err := protectionOf(previous)
+	if err != nil {
+		return p, fmt.Errorf("previous-template: %w", err)
+	}
+	return p.Protected([]stack.Params{was})
 }
 
 func (c awsTemplateCmd) previous() (deploy.Deployed, error) {

@@ -63,6 +63,10 @@ func TestRulesKeepTheirIDs(t *testing.T) {
 			last = next
 		}
 	}
+	kept, errOut, _ := templateFor(a, "--keys=", "--previous-template", writeFile(t, filepath.Join(t.TempDir(), "previous"), first))
+	if !strings.Contains(kept, "TLS_PATH='/quorate/etcd'") || !strings.Contains(kept, "backup-key-dir:") {
+		t.Errorf("without --keys, the previous template's are lost: %s", errOut)
+	}
 	other := writeFile(t, filepath.Join(t.TempDir(), "other"), "Resources: {}")
 	if _, errOut, err := templateFor(a, "--previous-template", other); exitCode(err) != 2 || !strings.Contains(errOut, "not the template of a quorate stack") {
 		t.Errorf("another template: %s", errOut)

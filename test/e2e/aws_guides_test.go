@@ -36,7 +36,7 @@ func awsGuide(t *testing.T, page, heading string) *exec.Cmd {
 	const prelude = `unset AWS_PROFILE; export AWS_DEFAULT_REGION=$AWS_REGION; quorate() { "$0" "$@"; }; sleep() { command sleep 1; }; `
 	cmd := exec.CommandContext(t.Context(), "bash", "-ec", prelude+strings.ReplaceAll(block[1], "etcd", "alpha"), program)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "URL=https://example.org/quorate", "SHA256="+zeroes, "QUORATE_INSECURE=true")
+	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "URL=https://example.org/quorate", "SHA256="+zeroes, "QUORATE_INSECURE=false")
 	return cmd
 }
 

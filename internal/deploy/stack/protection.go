@@ -85,6 +85,9 @@ func (p Params) Protected(stacks []Params) (Params, error) {
 				"To protect only its backups, use --keys %s --tls off", p.Stack, p.DefaultKeys())
 		}
 	}
+	if addsRegion := len(stacks) < len(p.Regions); addsRegion && !p.sealed() {
+		p.Insecure = true // its plain backups go on in a new, empty bucket
+	}
 	return p, nil
 }
 

@@ -190,6 +190,14 @@ func TestOmittedFlagsKeepTheTemplate(t *testing.T) {
 	}
 }
 
+// Agents start plain backups in an empty bucket, such as the second region's, only with the waiver.
+func TestOpenStackGainsARegion(t *testing.T) {
+	p, err := with("private pair").Protected([]Params{readBack(t, plain())})
+	if err != nil || p.tls() || p.sealed() || !p.Insecure {
+		t.Errorf("%+v: %v", p.Security, err)
+	}
+}
+
 func TestUnknownUserDataIsNotAnOpenStack(t *testing.T) {
 	for _, launch := range []object{nil, {"LaunchTemplateData": object{"UserData": "IyEvYmluL3No"}}} {
 		if _, err := Protection(launch); err == nil || !strings.Contains(err.Error(), "unknown") {
