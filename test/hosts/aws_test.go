@@ -27,6 +27,7 @@ func (a *account) started(all []*host, ids []string) {
 func TestAWS(t *testing.T) {
 	awsScene(t, func(a *account) {
 		a.run("bash", "-ec", `cd "$0"; ./quorate keygen keys; aws() { `+a.cli+`/aws --endpoint-url=`+a.URL+` "$@"; }; `+documented(t, "deploy/aws.md", "put-parameter"), a.dir)
+		a.tls = a.clientTLS(a.dir + "/keys")
 		all, ids := a.launch(3, a.program, "--keys", "/quorate/etcd")
 		a.started(all, ids)
 		h := all[0]

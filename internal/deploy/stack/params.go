@@ -61,7 +61,7 @@ type Retention struct {
 	BackupKeepDaily  int            `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`
 	BackupRecipient  []string       `placeholder:"AGE1…" help:"Encrypt backups for these age recipients, separated by commas; needs --backup-keys. Default: the recipient in --keys."`
 	BackupKeys       string         `placeholder:"/PATH" help:"Backup keys of your own, in place of those in --keys: a Parameter Store path with two SecureStrings in each region: PATH/identity, the age identity that decrypts backups, and PATH/sign.key, the PEM ed25519 key that signs them. quorate backup keygen writes them as identity.txt and sign.pem. Machines read both at first boot, and refuse backups without that signature."`
-	AllowUnsigned    bool           `name:"backup-allow-unsigned" help:"Let the machines restore unsigned backups from --bucket, such as an open stack's or an imported one. Deploy again without it once a signed backup exists."`
+	AllowUnsigned    bool           `name:"backup-allow-unsigned" help:"Let the machines restore unsigned backups from --bucket, such as an open stack's. Deploy again without it once a signed backup exists."`
 	KeepDeleted      int            `default:"30" placeholder:"DAYS" help:"Days that the bucket keeps deleted and overwritten objects (default ${default})."`
 }
 

@@ -70,7 +70,7 @@ func TestSetupNamesItsFailure(t *testing.T) {
 		"download quorate: 404": func(b booting) {
 			b.write("/usr/local/lib/quorate/fetch", "#!/bin/sh\necho 'curl: (22) The requested URL returned error: 404' >&2; exit 22")
 		},
-		"read --tls: " + strings.Repeat("x", 52): func(b booting) {
+		"read the CAs: " + strings.Repeat("x", 50): func(b booting) {
 			b.write("/usr/local/lib/quorate/certify", "#!/bin/sh\necho "+strings.Repeat("x", 99)+"; echo; exit 1")
 		},
 	} {

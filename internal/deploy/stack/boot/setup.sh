@@ -31,7 +31,7 @@ failed() {
 # started fails if the agent or its etcd keeps exiting, for over a minute: a new role or firewall rule
 # can take a while to work. A machine that is only slow is left to the launch hook's time limit.
 started() {
-  local exits down=0
+  local exits most down=0
   for _ in $(seq 300); do
     if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
     exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
@@ -41,7 +41,10 @@ started() {
       echo "$exits"
       return 1
     fi
-    if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
+    # After exit code 2, the unit waits 15 s instead of 2 s.
+    most=30
+    if [ "$(systemctl show -P ExecMainStatus quorate.service)" = 2 ]; then most=7; fi
+    if [ "$(systemctl show -P NRestarts quorate.service)" -ge $most ]; then
       journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
       return 1
     fi
@@ -80,13 +83,13 @@ main() {
   fi
   systemctl daemon-reload
   if [ -n "$TLS_PATH" ]; then
-    step "read --tls"
+    step "read the CAs"
     "$here/certify"
     systemctl enable quorate-certify.service # for the next boots
     systemctl enable --now quorate-certify.timer
   fi
   if [ -n "$BACKUP_KEYS" ]; then
-    step "read --backup-keys"
+    step "read the backup keys"
     "$here/keys"
   fi
   step agent

@@ -510,7 +510,7 @@ Resources:
                     exit 1
                     }
                     started() {
-                    local exits down=0
+                    local exits most down=0
                     for _ in $(seq 300); do
                     if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
                     exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
@@ -519,7 +519,9 @@ Resources:
                     echo "$exits"
                     return 1
                     fi
-                    if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
+                    most=30
+                    if [ "$(systemctl show -P ExecMainStatus quorate.service)" = 2 ]; then most=7; fi
+                    if [ "$(systemctl show -P NRestarts quorate.service)" -ge $most ]; then
                     journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
                     return 1
                     fi
@@ -555,13 +557,13 @@ Resources:
                     fi
                     systemctl daemon-reload
                     if [ -n "$TLS_PATH" ]; then
-                    step "read --tls"
+                    step "read the CAs"
                     "$here/certify"
                     systemctl enable quorate-certify.service # for the next boots
                     systemctl enable --now quorate-certify.timer
                     fi
                     if [ -n "$BACKUP_KEYS" ]; then
-                    step "read --backup-keys"
+                    step "read the backup keys"
                     "$here/keys"
                     fi
                     step agent
@@ -642,15 +644,16 @@ Resources:
                     RestartSec=100ms
                     TimeoutStopSec=3min
                     KillMode=process
-                    # Waits 2 s before a restart. On a stop, ends the etcd of an agent that has crashed.
+                    # Waits 2 to 15 s before a restart. On a stop, ends the etcd of an agent that has crashed.
                     ExecStopPost=-+/bin/sh -c 'cd /sys/fs/cgroup; [ -d systemd ] && cd systemd; \
                       cd .$$(systemctl show -p ControlGroup --value %n); \
                       left() { { read p && read p; } <cgroup.procs; }; \
-                      for i in 1 2 3 4 5 6 7 8; do case $$(systemctl list-jobs %n) in \
-                      *" restart "*) exit;; \
+                      n=8 t=.25; [ "$$EXIT_STATUS" = 2 ] && ! left && [ $$(systemctl show -p NRestarts --value %n) -ge 3 ] && n=15 t=1; \
+                      for i in $$(seq $$n); do case $$(systemctl list-jobs %n) in \
+                      *"start "*) exit;; \
                       *" stop "*) trap "" TERM; left && systemctl kill %n; \
                       while left; do sleep .2; i=$$((i+1)); [ $$i = 600 ] && systemctl kill -s KILL %n; done; exit 0;; \
-                      esac; sleep .25; done; \
+                      esac; sleep $$t; done; \
                       left || exit 0; \
                       (sleep 1; case $$(systemctl is-active %n) in inactive|failed) systemctl kill %n; esac) &'
                     LimitNOFILE=65536

@@ -511,7 +511,7 @@ Resources:
                     exit 1
                     }
                     started() {
-                    local exits down=0
+                    local exits most down=0
                     for _ in $(seq 300); do
                     if curl -fs -m 2 -o /dev/null "$HEALTH_URL"; then return; fi
                     exits=$(journalctl -q -o cat -u quorate.service | sed -En 's/.*msg="etcd exited".* last_error="?(.*[^"])"? log=.*/\1/p')
@@ -520,7 +520,9 @@ Resources:
                     echo "$exits"
                     return 1
                     fi
-                    if [ "$(systemctl show -P NRestarts quorate.service)" -ge 30 ]; then
+                    most=30
+                    if [ "$(systemctl show -P ExecMainStatus quorate.service)" = 2 ]; then most=7; fi
+                    if [ "$(systemctl show -P NRestarts quorate.service)" -ge $most ]; then
                     journalctl -q -o cat -n 50 -u quorate.service -t quorate -t docker
                     return 1
                     fi
@@ -556,13 +558,13 @@ Resources:
                     fi
                     systemctl daemon-reload
                     if [ -n "$TLS_PATH" ]; then
-                    step "read --tls"
+                    step "read the CAs"
                     "$here/certify"
                     systemctl enable quorate-certify.service # for the next boots
                     systemctl enable --now quorate-certify.timer
                     fi
                     if [ -n "$BACKUP_KEYS" ]; then
-                    step "read --backup-keys"
+                    step "read the backup keys"
                     "$here/keys"
                     fi
                     step agent
