@@ -46,7 +46,7 @@ func unprotectedRows() map[string]row {
 		"a peer may run an etcd to adopt":     {see(unprotected, justStarted, untried("b")), "too_few_peers"},
 		"the backups are unread":              {see(unprotected, unknownBackup), "too_few_peers"},
 		"only the ledger is lost":             {see(unprotected, snapshot("k", 0)), "too_few_peers"},
-		"the second store may hold it":        {see(unprotected, copyHolds(charterOf(3, "x"))), "too_few_peers"},
+		"the second store may hold it":        {see(unprotected, withCopy, copyHolds(charterOf(3, "x"))), "too_few_peers"},
 		"a peer has data":                     {see(unprotected, holds("b", 1, 5, 9)), "peer_has_data"},
 		"an initial member of an open one":    {see(unprotected, charter(1, "a", "b", "c")), "start_initial_member: WriteStartedMark{1}, StartEtcd{new}"},
 		"no store, and every peer is empty":   {see(unprotected, noStore, agrees("b"), agrees("c")), refused},
