@@ -25,6 +25,8 @@ type JournalEntry struct {
 	// Order is set in the entry of an operator's order. Decision then describes the order, and
 	// Outcome is what the node decided at that moment.
 	Order *control.Order `json:"order,omitempty"`
+	// Sealed has Decision and Order in full, encrypted like the backups, if the order names etcd's keys.
+	Sealed []byte `json:"sealed,omitempty"`
 	// Loss is set in the same way when quarantined data holds writes that the current epoch lacks.
 	Loss *cluster.Loss `json:"loss,omitempty"`
 	// Salvaged is a loss whose upload has ended.

@@ -44,9 +44,13 @@ func (a *Agent) hosts() []string {
 // Ordered logs an operator's order, and journals it in the background.
 func (a *Agent) Ordered(order control.Order) { a.record(a.acceptOrder(order)) }
 
-// journalOrder is Ordered for an order that must be stored before it is carried out.
+// journalOrder is Ordered for an order that names keys, and must be stored before it is carried out.
 func (a *Agent) journalOrder(ctx context.Context, order control.Order) error {
 	epoch, entry := a.acceptOrder(order)
+	entry, err := sealOrder(entry, a.backups.Seal)
+	if err != nil {
+		return err
+	}
 	return a.book.Journal(ctx, ledger.Entry{Epoch: epoch, At: time.Now(), Nonce: node.Nonce(), What: entry})
 }
 

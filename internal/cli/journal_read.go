@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/ledger"
@@ -27,12 +28,14 @@ import (
 
 // recorded is which entries of the journal are meant, and where they are.
 type recorded struct {
-	config.Place
+	config.Stored
 	nodeFile
 	Peers string `env:"QUORATE_PEERS" group:"The store" placeholder:"SOURCE" help:"Without --store: the agents' kubernetes:// provider, whose ConfigMaps then hold the journal."`
 	File  string `placeholder:"FILE" help:"Read this file instead of the store: saved -o json output, or journal.jsonl from the data directory of a node without a store."`
 	Since string `placeholder:"DURATION|TIME" help:"Only entries from the last 36h or 7d, or since a time such as 2026-01-31T12:00:00Z."`
 	Last  int    `short:"n" placeholder:"N" help:"Only the newest N (default: all)."`
+
+	keys *seal.Sealer
 }
 
 func (*recorded) needs() need { return needStore }
@@ -83,6 +86,7 @@ func (r *recorded) each(ctx context.Context, id string, to io.Writer, take func(
 	if err != nil {
 		return err
 	}
+	r.keys = r.Sealer()
 	n := 0
 	counted := func(e journalled) error { n++; return take(e) }
 	meant := func(at time.Time, nonce string) bool { return !at.Before(since) && (id == "" || id == nonce) }
@@ -160,7 +164,7 @@ func (r *recorded) eachOfStore(ctx context.Context, meant func(time.Time, string
 			unread = errors.New("some entries could not be read; --since leaves out older ones")
 			continue
 		}
-		e, err := readEntry(data, n.Parse)
+		e, err := r.readEntry(ctx, data, n.Parse)
 		if errors.Is(err, format.ErrNewer) {
 			return fmt.Errorf("reading %s: %w", n.Key, err)
 		}
@@ -186,7 +190,7 @@ func (r *recorded) eachOfFile(ctx context.Context, meant func(time.Time, string)
 		if err != nil {
 			return input.Bad(fmt.Errorf("file: reading entry %d of %s: %w", n, r.File, err))
 		}
-		e, err := readEntry(data, parseLine)
+		e, err := r.readEntry(ctx, data, parseLine)
 		switch {
 		case errors.Is(err, format.ErrNewer):
 			return fmt.Errorf("reading entry %d of %s: %w", n, r.File, err)
@@ -217,11 +221,12 @@ func newest[T any](n int, all []T) []T {
 	return all[max(0, len(all)-n):]
 }
 
-func readEntry(data []byte, parse func([]byte) (ledger.Entry, error)) (journalled, error) {
+func (r *recorded) readEntry(ctx context.Context, data []byte, parse func([]byte) (ledger.Entry, error)) (journalled, error) {
 	e, err := parse(data)
 	if err != nil {
 		return journalled{}, err
 	}
+	e.What = agent.OpenJournalEntry(ctx, e.What.(json.RawMessage), r.keys)
 	said, err := agent.ParseJournalEntry(e.What.(json.RawMessage))
 	return journalled{e, said}, err
 }
