@@ -45,12 +45,12 @@ func TestOmittedKeys(t *testing.T) {
 	for key, beside := range map[string]string{recipientKey: "--size=3", identityKey: "--backup-kms=awskms://alias/a", signKey: "--backup-verify-key-file=" + filepath.Join(keys, "verify.pem")} {
 		for _, args := range [][]string{nil, {"--" + key, ""}, {"--" + key + "=", beside}, {"--insecure"}, {"--keys="},
 			{"--config", file(t, key+`: ""`)}, {"--config", file(t, key+":\n")}} {
-			if !slices.Contains(missing(args...), key) {
+			if got := missing(args...); !slices.Contains(got, key) && !slices.Contains(got, "keys") {
 				t.Errorf("%s: %q is no missing key", key, args)
 			}
 		}
-		for _, args := range [][]string{{"--" + key, None}, {"--config", file(t, key+": none")}, {"--backup-key-dir", None}, {"--keys", keys, "--" + key, None}} {
-			if slices.Contains(missing(args...), key) {
+		for _, args := range [][]string{{"--" + key, None, "--backup-identity-file", keys + "/identity.txt"}, {"--config", file(t, "keys: "+keys+"\n"+key+": none")}, {"--backup-key-dir", None}, {"--keys", keys, "--" + key, None}} {
+			if got := missing(args...); slices.Contains(got, key) || slices.Contains(got, "keys") {
 				t.Errorf("%s: %q is a missing key", key, args)
 			}
 		}

@@ -106,6 +106,7 @@ func TestNewClusterIsProtected(t *testing.T) {
 	e.putStored(client, secretKey, "overwritten")
 	e.does("rewind", "--prefix", secretKey, "--at", fmt.Sprint(first), "--yes", a.agentFlag())
 	e.storeSays(secretValue, "data", "get", secretKey)
+	e.storeSays("rewind --prefix "+secretKey, "journal")
 	a.showsUnprotected(0)
 	e.leaksNothing("in a new cluster", a, b, c)
 
@@ -129,8 +130,9 @@ func TestInsecureIsOpen(t *testing.T) {
 	e.list("a")
 	a.start("--size", "1", "--insecure")
 	e.voters(time.Minute, "a")
-	e.putStored(e.client("a"), secretKey, secretValue)
+	e.put(e.client("a"), secretKey, "in a snapshot")
 	e.backup(a)
+	e.putStored(e.client("a"), secretKey, secretValue)
 	a.showsUnprotected(1)
 	for _, want := range []string{"/backups/", "/log/", ":2378", ":2379", ":2380"} {
 		if found := strings.Join(append(e.readable(), e.open(a)...), " "); !strings.Contains(found, want) {
@@ -174,7 +176,7 @@ func TestOmissionLowersNothing(t *testing.T) {
 			case !slices.Contains(kept, "--tls-dir"):
 				a.exits("--tls-dir none")
 			case state == "disk lost":
-				a.showsStatus(control.CodeDependencyMissing, "--keys")
+				a.showsStatus(control.CodeNoLeader, "dependency_missing", "--keys")
 				e.leaksNothing(when, a)
 				a.term()
 			default:

@@ -39,6 +39,7 @@ type seen struct {
 }
 
 var (
+	errNoKeys      = input.Field("keys", input.Unavailable(errors.New("not given, but this cluster's backups are encrypted and signed, so this node stores and restores none; restart the agent with the cluster's --keys")))
 	errNoRecipient = omitted("backup-recipient", "are encrypted, so this node stores none", "to turn encryption off")
 	errNoSignKey   = omitted("backup-sign-key-file", "are signed, so this node stores and restores none", "to turn signatures off")
 	errNoIdentity  = omitted("backup-identity-file", "are encrypted, so this node cannot test or restore them", "to do without")
@@ -168,6 +169,9 @@ func (s *Sealer) MissingKeys() (problems []error) {
 		return []error{s.keys.Unread}
 	}
 	known, _ := s.missing()
+	if known.Recipient && known.SignKey && !s.Decrypts() {
+		return []error{errNoKeys}
+	}
 	if known.Recipient {
 		problems = append(problems, errNoRecipient)
 	} else if errors.Is(s.Exposure(), ErrNewBucket) {
