@@ -136,7 +136,7 @@ func sharedFlags(all []*kong.Node) []flagSet {
 		{"Connection", of("ready")},
 		{"Store", of("backup export", "at", "etcd")},
 		{"Endpoint", of("proxy", "listen", "user", "agent-port")},
-		{"Journal", of("journal list")},
+		{"Journal", flagsNotIn(of("journal list"), of("backup export"))},
 		{"Restart", flagsNotIn(of("roll"), of("ready"))},
 		{"SSH", of("ssh status")},
 		{"Stack", of("aws template", "region", "previous-template")},
