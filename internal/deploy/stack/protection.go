@@ -73,7 +73,7 @@ func (p Params) Protected(stacks []Params) (Params, error) {
 			return p, fmt.Errorf("keys: stack %s has its keys in %q, and machines with others could not join it; omit --keys", p.Stack, was.KeyPaths())
 		}
 		p.Keys, p.TLS, p.KMSKey = cmp.Or(p.Keys, was.Keys), cmp.Or(p.TLS, was.TLS), cmp.Or(p.KMSKey, was.KMSKey)
-		p.Insecure = p.Insecure || was.Insecure
+		p.Bucket, p.Insecure = cmp.Or(p.Bucket, was.Bucket), p.Insecure || was.Insecure
 		if p.BackupKeys == "" {
 			p.BackupKeys, p.BackupRecipient = was.BackupKeys, was.BackupRecipient
 		}
@@ -85,7 +85,8 @@ func (p Params) Protected(stacks []Params) (Params, error) {
 				"To protect only its backups, use --keys %s --tls off", p.Stack, p.DefaultKeys())
 		}
 	}
-	if addsRegion := len(stacks) < len(p.Regions); addsRegion && !p.sealed() {
+	addsRegion, changesBucket := len(stacks) < len(p.Regions), p.Bucket != stacks[0].Bucket
+	if (addsRegion || changesBucket) && !p.sealed() {
 		p.Insecure = true // its plain backups go on in a new, empty bucket
 	}
 	return p, nil

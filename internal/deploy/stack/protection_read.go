@@ -12,9 +12,13 @@ import (
 // LaunchResource is the logical id of the launch template.
 const LaunchResource = "Launch"
 
-var assignment = regexp.MustCompile(`(?m)^(\w+)='(.*)'$`)
+var (
+	assignment = regexp.MustCompile(`(?m)^(\w+)='(.*)'$`)
+	// givenBucket does not match the stack's own bucket, which is a reference.
+	givenBucket = regexp.MustCompile(`^s3://([^$/]+)/`)
+)
 
-// Protection reads the flags that protect a stack back from the properties of its LaunchResource.
+// Protection reads the flags that protect a stack and its backups back from the properties of its LaunchResource.
 // The other fields stay empty. What it cannot read is an error, and never an open stack.
 func Protection(launch map[string]any) (p Params, err error) {
 	machine := launch["LaunchTemplateData"]
@@ -36,6 +40,9 @@ func Protection(launch map[string]any) (p Params, err error) {
 	p.Keys, p.Insecure = conf["KEYS"], strings.Contains(files[environmentPath], waiver)
 	if p.TLS = conf["TLS_PATH"]; p.TLS == "" && p.Keys != "" {
 		p.TLS = tlsOff
+	}
+	if name := givenBucket.FindStringSubmatch(conf["LOG_URL"]); name != nil {
+		p.Bucket = name[1]
 	}
 	if disks, _ := field(machine, "BlockDeviceMappings").([]any); len(disks) > 0 {
 		p.KMSKey, _ = field(disks[0], "Ebs", "KmsKeyId").(string)

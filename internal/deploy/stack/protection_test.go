@@ -191,10 +191,19 @@ func TestOmittedFlagsKeepTheTemplate(t *testing.T) {
 }
 
 // Agents start plain backups in an empty bucket, such as the second region's, only with the waiver.
-func TestOpenStackGainsARegion(t *testing.T) {
-	p, err := with("private pair").Protected([]Params{readBack(t, plain())})
-	if err != nil || p.tls() || p.sealed() || !p.Insecure {
-		t.Errorf("%+v: %v", p.Security, err)
+func TestOpenStackGainsABucket(t *testing.T) {
+	for _, option := range []string{"private pair", "bucket"} {
+		p, err := with(option).Protected([]Params{readBack(t, plain())})
+		if err != nil || p.tls() || p.sealed() || !p.Insecure {
+			t.Errorf("%s: %+v: %v", option, p.Security, err)
+		}
+	}
+}
+
+func TestOmittedBucketIsKept(t *testing.T) {
+	p, err := plain().Protected([]Params{readBack(t, with("bucket"))})
+	if err != nil || p.Bucket != with("bucket").Bucket || p.Insecure {
+		t.Errorf("bucket %q, %+v: %v", p.Bucket, p.Security, err)
 	}
 }
 
