@@ -50,8 +50,8 @@ func (p parameters) Create(_ context.Context, name, value string) (string, error
 	return p[name], nil
 }
 
-// deployed takes the steps of `quorate aws deploy`.
-func deployed(t *testing.T, flags Params, stacks []Params, newest []seal.Protection, store parameters) (Params, error) {
+// deployWith takes the steps of `quorate aws deploy`.
+func deployWith(t *testing.T, flags Params, stacks []Params, newest []seal.Protection, store parameters) (Params, error) {
 	p, err := flags.Protected(stacks)
 	if err != nil {
 		return p, err
@@ -92,7 +92,7 @@ func flagSets() map[string]Params {
 // TestProtectionIsNeverLowered tries all flags on every kind of stack, bucket and Parameter Store.
 func TestProtectionIsNeverLowered(t *testing.T) {
 	whole := parameters{}
-	if _, err := deployed(t, plain(), nil, nil, whole); err != nil || len(whole) != 8 {
+	if _, err := deployWith(t, plain(), nil, nil, whole); err != nil || len(whole) != 8 {
 		t.Fatalf("a new stack has %d keys: %v", len(whole), err)
 	}
 	stores := map[string]parameters{"no keys": {}, "all keys": whole}
@@ -113,7 +113,7 @@ func TestProtectionIsNeverLowered(t *testing.T) {
 			for bucketName, newest := range buckets {
 				for storeName, before := range stores {
 					after := maps.Clone(before)
-					p, err := deployed(t, flags, stack, newest, after)
+					p, err := deployWith(t, flags, stack, newest, after)
 					problem := ""
 					if err == nil {
 						passed++
