@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -50,7 +51,7 @@ func (w *Wiring) openStore(ctx context.Context, key, url string) (*store.Store, 
 func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 	for was := false; ctx.Err() == nil; clock.Pause(ctx, filesEvery) {
 		a.Notice("earlier names", agent.EarlierNames(w.Config.DataDir))
-		err := errors.Join(w.unavailable(ctx), w.storeOmitted(a))
+		err := w.unavailable(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -62,8 +63,8 @@ func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 }
 
 // storeOmitted names a store that this member has had, and that its settings now leave out.
-func (w *Wiring) storeOmitted(a *agent.Agent) error {
-	if w.Config.Store != "" || w.Config.Storeless() || a.Report().Stored.Epoch == 0 {
+func (w *Wiring) storeOmitted() error {
+	if w.Config.Store != "" || w.Config.Storeless() || !storewatch.HadStore(w.Config.DataDir) {
 		return nil
 	}
 	return errors.New("store: not given, but this member has had one, so it takes no backups; restart the agent with that --store, or with --store none")
@@ -72,7 +73,7 @@ func (w *Wiring) storeOmitted(a *agent.Agent) error {
 // unavailable tries everything that fatal lets pass. Discovery and etcd's downloads report their own failures.
 func (w *Wiring) unavailable(ctx context.Context) error {
 	_, err := w.Config.Password()
-	problems := append(w.Parts.Seal.Check(), err, w.health.open())
+	problems := append(w.Parts.Seal.Check(), err, w.health.open(), w.storeOmitted())
 	if err := w.Config.CheckDataDir(); err != nil {
 		problems = append(problems, input.Field("data-dir", fmt.Errorf("%w; make it writable, so that the agent can save its state", err)))
 	}

@@ -172,7 +172,8 @@ func (d *devSupervisor) start(s State, n Node) (*devAgent, error) {
 	cmd := exec.Command(d.self, "run", "--cluster", Cluster, "--name", n.Name, "--host", "127.0.0.1",
 		"--data-dir", n.dataDir(d.dir), "--peers", s.PeersURL(), "--store", s.StoreURL()+"?create_dir=true",
 		"--size", strconv.Itoa(s.Size), "--client-port", strconv.Itoa(n.Client), "--peer-port", strconv.Itoa(n.Client+1),
-		"--agent-port", strconv.Itoa(n.Client-1), "--founding-wait", "5s", "--dead-after", "15s", "--backup-interval", "1m")
+		"--agent-port", strconv.Itoa(n.Client-1), "--founding-wait", "5s", "--dead-after", "15s", "--backup-interval", "1m",
+		"--insecure") // the private directory may be on a share, as in a virtual machine
 	if s.TLS {
 		cmd.Args = append(cmd.Args, "--tls-dir", s.CADir())
 	}

@@ -191,6 +191,7 @@ func TestOmissionLowersNothing(t *testing.T) {
 			e.wantValue(e.client("a"), secretKey, secretValue)
 		}
 	}
+	e.backup(a)
 
 	a.term()
 	e.store = ""

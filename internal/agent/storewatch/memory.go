@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -76,6 +78,12 @@ func (m *memory) farthest() cluster.Stored {
 
 // Farthest returns how far the store once reached.
 func (c *Contents) Farthest() cluster.Stored { return c.memory.farthest() }
+
+// HadStore reports that an agent with this data directory has seen backups in a store.
+func HadStore(dataDir string) bool {
+	_, err := os.Stat(filepath.Join(dataDir, storedFile))
+	return err == nil
+}
 
 // Lacks says what the leader has found missing from the store, or "".
 func (c *Contents) Lacks() string { return c.memory.lacking() }
