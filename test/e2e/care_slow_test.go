@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -212,7 +214,7 @@ func TestVerySlowDiskOfAFollower(t *testing.T) {
 func (r *rig) leads(h *host) {
 	r.t.Helper()
 	r.eventually(40*time.Second, h.name+" leads", func() error {
-		now := r.leader("a", "b", "c")
+		now := r.leader(slices.Collect(maps.Keys(r.nodes))...)
 		if now == h {
 			return nil
 		}
