@@ -124,9 +124,9 @@ func TestReplaceBackupOnlySingle(t *testing.T) {
 	t.Parallel()
 	r, page := newRig(t), replaceSection(t, "The only member")
 	old, d, keys := r.machine("a", 11), r.machine("d", 14), t.TempDir()+"/keys"
-	r.does("backup", "keygen", keys)
+	r.does("keygen", keys)
 	o := r.own(etcdbin.V35, []*host{old})
-	old.backUp("--backup-key-dir", keys)
+	old.backUp("--keys", keys)
 	old.waitsForLine("backups ok", "status") // so that the write is in the log, not in the first snapshot
 	r.put(r.client("a"), "k", "before")
 	old.waitsForLine("before", "data", "get", "k")
@@ -145,7 +145,7 @@ func TestReplaceBackupOnlySingle(t *testing.T) {
 	o.startEtcd(d)
 	r.wantValue(client, "k", "before")
 
-	d.backUp("--backup-key-dir", keys, "--founding-wait", "5s")
+	d.backUp("--keys", keys, "--founding-wait", "5s")
 	d.waitsForLine("would lose nothing now", "status")
 	page.run(d, "quorate status", "cluster quorate", "cluster test")
 	page.run(d, "acknowledge")

@@ -60,15 +60,11 @@ as() { who=$1; shift; quorate etcdctl --endpoints "$ADDRESS:2379" --cacert $who/
 		t.Helper()
 		r.eventually(time.Minute, script, func() error { _, err := shell(script); return err })
 	}
-	says(`mkdir bucket; umask 077; echo ` + secret + ` >password; quorate tls init ca; quorate backup keygen keys
-quorate tls issue --tls-dir ca --role operator --out ann ann
-quorate tls issue --tls-dir ca --role client --out app app`)
-	recipient, err := os.ReadFile(filepath.Join(r.dir, "keys/recipient.txt"))
-	must(t, err)
+	says(`mkdir bucket; umask 077; echo ` + secret + ` >password; quorate keygen keys
+quorate tls issue --keys keys --role operator --out ann ann
+quorate tls issue --keys keys --role client --out app app`)
 	must(t, os.WriteFile(file, []byte(strings.Join([]string{"cluster: prod", "name: a", "size: 1", "peers: a=" + a.addr, "data-dir: " + a.dataDir(),
-		"store: file://" + store, "tls-dir: " + r.dir + "/ca", "backup-recipient: " + strings.TrimSpace(string(recipient)),
-		"backup-identity-file: " + r.dir + "/keys/identity.txt", "backup-sign-key-file: " + r.dir + "/keys/sign.pem",
-		"etcd-user: root", "etcd-password-file: " + r.dir + "/password"}, "\n")), 0o600))
+		"store: file://" + store, "keys: " + r.dir + "/keys", "etcd-user: root", "etcd-password-file: " + r.dir + "/password"}, "\n")), 0o600))
 	a.run([]string{"--config", file, cheapPasswords})
 	eventually(`quorate backup create --agent "$ADDRESS" --tls-dir ann`)
 
