@@ -27,7 +27,7 @@ func TestDeb(t *testing.T) {
 		a.want("cd /usr/share; grep -L quorate bash-completion/completions/quorate zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish", "")
 		a.want("ps -o user= -p "+agentPID, "quorate")
 		a.commandsWork("sudo quorate")
-		contains(t, a.sh("! quorate backup verify"), "run this with sudo")
+		contains(t, a.sh("! quorate backup verify"), "use sudo")
 		a.sh("grep -x '#" + strings.TrimSpace(keysSetting) + "' /etc/quorate/config.yaml")
 		a.want("sudo journalctl -u quorate -p warning -o cat | grep -c level=INFO || true", "0")
 
@@ -53,6 +53,7 @@ func TestDeb(t *testing.T) {
 			install()
 			return all
 		})
+		contains(t, a.sh("! quorate backup verify --backup-key-dir none"), "run this with sudo") // for the store's credentials
 	})
 }
 

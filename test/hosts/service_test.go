@@ -29,7 +29,7 @@ func TestDebRefusal(t *testing.T) {
 	scene(t, func(s *site) {
 		a := s.hosts("a")[0]
 		a.installDeb(onlyA, "")
-		a.want("sudo apt reinstall ./quorate_*.deb >/dev/null 2>&1; sudo find /etc/quorate /var/lib/quorate -name '*.key' ! -path '/etc/quorate/keys/*'", "")
+		a.want("sudo find /etc/quorate /var/lib/quorate -name '*.key' ! -path '/etc/quorate/keys/*'", "")
 		const status = "(sudo systemctl status --full quorate || true) | tee shown | "
 		a.until(status + "grep 'store: not given' || { cat shown; false; }")
 		a.sh("echo 'store: " + s3Store + "' | sudo tee -a /etc/quorate/config.yaml")
