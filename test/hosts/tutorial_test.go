@@ -150,7 +150,7 @@ func (h *host) backsUp(value string) string {
 
 // dropsFlagTooEarly restarts the service without backup-only, while etcd's directory is still read-only.
 func (h *host) dropsFlagTooEarly() {
-	h.sh("sudo sed -i.before /^backup-only/d /etc/quorate/config.yaml; sudo systemctl restart quorate")
+	h.sh("sudo sed -i.before -e /^backup-only/d -e s/^keys:/backup-key-dir:/ /etc/quorate/config.yaml; sudo systemctl restart quorate")
 	h.until("! sudo quorate status -o json >status; cat status; jq -e '.code == \"cannot_start\"' status; grep 'only backs it up.*/var/lib/etcd.*ReadWritePaths' status")
 	h.t.Log(h.sh("! sudo quorate status"))
 	h.backsUp("not adopted")
