@@ -4,6 +4,7 @@ package kube
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -105,4 +106,20 @@ func TestOmittedValues(t *testing.T) {
 
 	must(t, r.helm(storeless, "store.keysSecret="))
 	r.wantRefusals(map[string]string{cas: "", bucket + cas: "store.keysSecret", bucket + keys + cas: ""})
+
+	// What `helm uninstall` keeps shows that the cluster is not new. Only one without a store has ConfigMaps.
+	_, err := run("helm", "uninstall", "--namespace", r.namespace, r.name)
+	must(t, err)
+	claim := t.TempDir() + "/claim.yaml"
+	must(t, os.WriteFile(claim, []byte(keptClaim), 0o600))
+	r.kubectl("create", "-f", claim)
+	r.wantRefusals(map[string]string{"": "store.url", bucket + "tls.enabled=false": ""})
+	r.kubectl("create", "configmap", "q-ledger-members")
+	r.wantRefusals(map[string]string{"": ""})
 }
+
+const keptClaim = `apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data-q-0}
+spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+`
