@@ -100,7 +100,7 @@ func TestSSHKeepsProtection(t *testing.T) {
 			"--keys keys --tls-convert" + withBucket: "needs no conversion",
 		} {
 			contains(t, w.deploy(2, one+flags), refusal)
-			a.want("ls -d /opt/quorate /var/lib/quorate 2>/dev/null; id -u quorate 2>/dev/null; true", "")
+			a.want("set +e; ls -d /opt/quorate /var/lib/quorate 2>/dev/null; id -u quorate 2>/dev/null; true", "")
 		}
 		if stored := s.bucket.Keys(""); len(stored) > 0 {
 			t.Errorf("the refusals have left %q", stored)
