@@ -25,7 +25,7 @@ func (h *host) startAgent(page, config string) {
 // bucketWithKeys installs the keys, and returns the settings for encrypted backups of a plain etcd.
 func (h *host) bucketWithKeys() string {
 	h.getKeys("keys")
-	h.sh("sudo install -o quorate -m600 -D -t /etc/quorate/keys keys/*")
+	h.sh("sudo install -m644 -D -t /etc/quorate/keys keys/*") // the tests try several users
 	return "store: " + s3Store + "\nbackup-key-dir: /etc/quorate/keys\n"
 }
 

@@ -70,7 +70,7 @@ func (h *host) followsCredentialsAdvice() {
 	sudo := advised(h.t, h.sh(exported+"! sudo quorate backup list"), "sudo --preserve-env=[^`]+")[0]
 	sudo = exported + strings.TrimSuffix(sudo, "…")
 	h.sh(sudo + "backup verify")
-	h.sh(sudo + "run --backup-only --data-dir /var/lib/trial --cluster trial" + store + " </dev/null &>agent.log & echo $! >agent.pid")
+	h.sh(sudo + "run --backup-only --keys /etc/quorate/keys --data-dir /var/lib/trial --cluster trial" + store + " </dev/null &>agent.log & echo $! >agent.pid")
 	h.until("cat agent.log; grep 'restore test passed' agent.log")
 	h.sh("sudo kill -INT $(cat agent.pid)")
 	h.until("! test -e /proc/$(cat agent.pid)")
