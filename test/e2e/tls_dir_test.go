@@ -87,7 +87,7 @@ func TestTLSDir(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{"status"}, {"status", "--tls-dir", app}} {
-		r.fails(3, "--tls-dir", append(args, a.agentFlag())...)
+		r.fails(3, "--keys", append(args, a.agentFlag())...)
 	}
 	r.does("backup", "list", a.agentFlag(), "--tls-dir", dir)
 	r.does("roll", "--plan", a.agentFlag(), "--tls-dir", dir)
