@@ -60,6 +60,7 @@ func refusalDetailRows() map[string]row {
 	return map[string]row{
 		"refused":          {see(unprotected), "keys: not given. Add them"},
 		"a silent peer":    {see(unprotected, noStore, agrees("b")), "c" + hint},
+		"a peer has data":  {see(unprotected, holds("b", 1, 5, 9)), "b"},
 		"too few are seen": {see(unprotected, noStore, peers("a")), "1 of 3" + hint},
 	}
 }
