@@ -30,6 +30,7 @@ func TestKeysAdded(t *testing.T) {
 			a.killAgent()
 			a.start(keys...)
 			p.sees("", "unencrypted backups remain")
+			r.awaitShipped(client, keys...) // an idle cluster has only the unsigned log
 			r.put(client, "after", "2")
 			r.awaitShipped(client, keys...)
 			newest := r.backup(a)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -109,6 +110,15 @@ func (r Reader) From(ctx context.Context, c Chain, index uint64) (cluster.LogEnd
 	return h.Claimed(), nil
 }
 
+// endedUnsigned reports that a chain is from before signing was turned on, and claims to hold nothing
+// after an index. A forger gains no more by that claim than by deleting the chain.
+func (r Reader) endedUnsigned(ctx context.Context, c Chain, index uint64) bool {
+	_, _, first := r.Header(ctx, c.Epoch, c.Number, c.First())
+	object, err := r.Objects.Read(ctx, c.Key(c.Last()))
+	last, _, damage := Peek(c.Key(c.Last()), object)
+	return errors.Is(first, seal.ErrUnsigned) && err == nil && damage == nil && last.Last <= index
+}
+
 // behind is the first segment that holds anything after an index. Earlier ones do not matter if they
 // are damaged, archived or signed by a former key. So a second search takes every unusable
 // segment for an earlier one, and its result counts if it holds the very next entry.
@@ -118,7 +128,7 @@ func (r Reader) behind(ctx context.Context, c Chain, index uint64) (Header, erro
 		return h, err
 	}
 	switch last, _, failed := r.Header(ctx, c.Epoch, c.Number, c.Last()); {
-	case failed == nil && last.Last <= index:
+	case failed == nil && last.Last <= index, errors.Is(failed, seal.ErrUnsigned) && r.endedUnsigned(ctx, c, index):
 		return Header{}, ErrNone
 	case failed != nil && !IsBad(failed): // the store fails
 		return Header{}, failed

@@ -56,7 +56,7 @@ func (c *Job) verifyAfter(ctx context.Context, st *archive.Archive, b cluster.Ba
 	l := chains[len(chains)-1]
 	before, err := st.Log.From(ctx, l, b.Index)
 	switch {
-	case errors.Is(err, chain.ErrNone), errors.Is(err, seal.ErrUnsigned) && endsBy(ctx, st, l, b.Index):
+	case errors.Is(err, chain.ErrNone):
 		return nil, nil
 	case errors.Is(err, chain.ErrGap) && before.Number < l.First(): // it may begin on a later snapshot
 	case archive.IsDamage(err):
@@ -69,13 +69,6 @@ func (c *Job) verifyAfter(ctx context.Context, st *archive.Archive, b cluster.Ba
 		return nil, err
 	}
 	return withVerdict(nil, v), nil
-}
-
-// endsBy reports that a chain claims to hold nothing after an index. It checks no signature.
-func endsBy(ctx context.Context, st *archive.Archive, l chain.Chain, index uint64) bool {
-	object, err := st.Log.Objects.Read(ctx, l.Key(l.Last()))
-	h, _, damage := chain.Peek(l.Key(l.Last()), object)
-	return err == nil && damage == nil && h.Last <= index
 }
 
 // withoutUnsigned leaves out the segments from before signing was turned on.
