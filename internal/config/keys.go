@@ -2,7 +2,9 @@ package config
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -82,6 +84,24 @@ func (c Config) asSaid(key string, value any) any {
 		return Words{None}
 	}
 	return None
+}
+
+// IncompleteKeys says which backup keys the directory of --keys lacks, although the owner has not
+// given or declined them.
+func (c Config) IncompleteKeys() error {
+	if !c.fromKeys(keyDirKey) {
+		return nil
+	}
+	names, err := KeyFilesIn(c.KeysDir)
+	given := map[string]bool{identityKey: c.BackupIdentityFile != "", recipientKey: len(c.BackupRecipient) > 0, signKey: c.BackupSignKeyFile != ""}
+	lacks := slices.DeleteFunc(slices.Clone(seal.Files), func(name string) bool {
+		return slices.Contains(names, name) || given[settingOf[name]] || c.declined.has(settingOf[name])
+	})
+	if err != nil || len(lacks) == 0 { // keyDirProblem has the error
+		return nil
+	}
+	return input.Field("keys", input.Unavailable(fmt.Errorf("%s lacks %s: copy the whole directory of `quorate keygen`. "+
+		"To use only some of its files, give --tls-dir and --backup-key-dir instead", c.KeysDir, strings.Join(lacks, ", "))))
 }
 
 // blameKeys names --keys in a problem with a setting that it has filled.

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -110,5 +112,20 @@ func TestKeysAreBlamed(t *testing.T) {
 	problems := must(t, good(t, "--keys", t.TempDir())...).Validate()
 	if len(problems) == 0 || slices.ContainsFunc(problems, func(err error) bool { return input.KeyOf(err) != "keys" }) {
 		t.Errorf("an empty directory: %v", problems)
+	}
+}
+
+// A directory that was copied in part starts no node, whichever file it lacks.
+func TestPartOfTheKeys(t *testing.T) {
+	for _, name := range slices.Concat(pki.CAFiles, []string{"identity.txt", "recipient.txt", "sign.pem", "sign.pem verify.pem"}) {
+		keys := keysDir(t)
+		for file := range strings.FieldsSeq(name) {
+			if err := os.Remove(filepath.Join(keys, file)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := errors.Join(must(t, good(t, "--keys", keys)...).Validate()...); err == nil || !strings.Contains(err.Error(), strings.Fields(name)[0]) {
+			t.Errorf("without %s: %v", name, err)
+		}
 	}
 }

@@ -70,6 +70,9 @@ func (s *Sealing) paths() []*string {
 func (c Config) checkSealing(p *problems) {
 	c.Sealing = c.withAgentsKeyDir()
 	c.Sealing.check(p)
+	if err := c.IncompleteKeys(); err != nil && !c.elsewhere {
+		*p = append(*p, err)
+	}
 	if len(c.BackupVerifyKeyFile) > 0 && c.BackupSignKeyFile == "" && !c.BackupAllowUnsigned {
 		p.say("backup-sign-key-file", "%w, and backup-verify-key-file is: this node would refuse its own backups", errKeyNotGiven)
 	}

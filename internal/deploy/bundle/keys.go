@@ -23,6 +23,9 @@ func keyUploads(c config.Config) (items []string, err error) {
 		}
 		add(c.TLSDir, pki.CAFiles)
 	}
+	if err := c.IncompleteKeys(); err != nil {
+		return nil, err
+	}
 	if c.BackupKeyDir != "" {
 		names, err := config.KeyFilesIn(c.BackupKeyDir)
 		if err != nil {
