@@ -10,7 +10,9 @@ import (
 // upgrades wait for a healthy cluster, and only the owner can give clients their certificates.
 func unprotected(reports []cluster.Report) string {
 	var open cluster.Unprotected
+	converts := false
 	for _, r := range reports {
+		converts = converts || r.Conversion != nil
 		open.Ports = open.Ports || r.Unprotected.Ports
 		open.Backups = open.Backups || r.Unprotected.Backups
 		open.NoStore = open.NoStore || r.Unprotected.NoStore
@@ -30,5 +32,9 @@ func unprotected(reports []cluster.Report) string {
 	if risks == nil {
 		return ""
 	}
-	return "unprotected: " + strings.Join(risks, ", and ") + "; add " + strings.Join(flags, " and ") + ", as `quorate manual security#protect-an-open-cluster` shows"
+	remedy := "add " + strings.Join(flags, " and ")
+	if converts {
+		remedy = "finish the conversion"
+	}
+	return "unprotected: " + strings.Join(risks, ", and ") + "; " + remedy + ", as `quorate manual security#protect-an-open-cluster` shows"
 }

@@ -251,7 +251,10 @@ func TestBackupOnlyIsProtected(t *testing.T) {
 
 	e.store = local
 	a.backUp("--keys", keys, "--backup-copy", bucket)
-	a.showsStatus(control.CodeDependencyMissing, "prune --unencrypted")
+	a.showsStatus(control.CodeDependencyMissing, "prune --unencrypted", "unencrypted backups remain")
+	if status, _ := a.command("status"); strings.Contains(status, "--second-store") {
+		t.Errorf("status advises a command that needs a snapshot in the empty second store:\n%s", status)
+	}
 	e.leaksNothing("while the local store has unencrypted backups", a)
 	e.env = append(e.env, "QUORATE_KEYS="+keys)
 	e.eventually(time.Minute, "they are deleted", func() error {
@@ -278,4 +281,31 @@ func TestBackupOnlyIsProtected(t *testing.T) {
 	runEtcd()
 	e.wantValue(e.client("a"), secretKey, secretValue)
 	e.wantValue(e.client("a"), "last", "write")
+}
+
+// TestOtherKeysStoreNothing: one member has made backup keys of its own, and then leads.
+func TestOtherKeysStoreNothing(t *testing.T) {
+	t.Parallel()
+	r := newProtectedRig(t)
+	a, b, c := r.trio()
+	r.forms()
+	r.putStored(r.client("a"), "before", "the mistake")
+	own := filepath.Join(r.dir, "own")
+	r.does("backup", "keygen", own)
+	c.term()
+	c.start("--backup-key-dir", own)
+	r.voters(time.Minute, abc...)
+	a.showsStatus(control.CodeDependencyMissing, "a copy of the keys that")
+	r.leads(c)
+	r.put(r.client("a"), "after", "the mistake")
+	r.quorate("backup", "create", c.agentFlag()) // another member may take it
+	r.storeSays("the mistake", "data", "get", "before")
+
+	c.term()
+	c.start()
+	r.voters(time.Minute, abc...)
+	b.awaitHealthy()
+	r.storeSays("the mistake", "data", "get", "after")
+	r.does(append([]string{"backup", "verify", "--all"}, r.storeFlags(nil)...)...)
+	r.fails(1, "signed by these keys", append([]string{"backup", "list", "--backup-key-dir", own}, r.storeFlags(nil)...)...)
 }

@@ -109,6 +109,21 @@ func (bs *Backups) hearProtection(o plan.Observation, newest cluster.Backup) {
 	if newest.Key != "" {
 		bs.Seal.SawNewest(backup.ProtectionOf(newest))
 	}
+	bs.Seal.SawOtherKeys(bs.userOfOtherKeys(o.Reports, newest))
+}
+
+// userOfOtherKeys names a member that still has the newest snapshot's keys, if this node has others
+// and does not trust them. During a replacement of the keys, it trusts both.
+func (bs *Backups) userOfOtherKeys(reports []cluster.Report, newest cluster.Backup) string {
+	if newest.Signer == "" || newest.Recipients == "" || newest.Recipients == bs.Seal.Recipients() {
+		return ""
+	}
+	for _, r := range reports {
+		if r.Disk.State == cluster.DiskData && r.Recipients == newest.Recipients && bs.Seal.Refuses(newest.Signer) {
+			return r.Name
+		}
+	}
+	return ""
 }
 
 // readProtection asks the stores until both may get backups.

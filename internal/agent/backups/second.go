@@ -49,14 +49,13 @@ func (ss *stores) copyDown() error {
 	return ss.Second.CopyDown()
 }
 
+func (ss *stores) copyRefusal() error { return *cmp.Or(ss.copyRefused.Load(), new(error)) }
+
 func (ss *stores) copyUnready() error {
 	if ss.Second == nil {
 		return nil
 	}
-	if refusal := ss.copyRefused.Load(); refusal != nil && *refusal != nil {
-		return *refusal
-	}
-	if err := cmp.Or(ss.Second.CopyUnready(), ss.Seal.Exposure()); err != nil || !ss.copyUnchecked.Load() {
+	if err := cmp.Or(ss.copyRefusal(), ss.Second.CopyUnready(), ss.Seal.Exposure()); err != nil || !ss.copyUnchecked.Load() {
 		return err
 	}
 	return errCopyUnchecked

@@ -76,6 +76,9 @@ func (s *Archive) Backups(ctx context.Context, to io.Writer) ([]cluster.Backup, 
 	for _, p := range problems {
 		fmt.Fprintf(to, "skipped: %s\n", p)
 	}
+	if err == nil && len(all) == 0 && slices.ContainsFunc(problems, func(p backup.Problem) bool { return errors.Is(p.Err, seal.ErrForged) }) {
+		return nil, fmt.Errorf("no backup is signed by these keys: %w", backup.ErrUntrusted)
+	}
 	if err == nil && len(all)+len(problems) == 0 {
 		fmt.Fprintf(to, "%s holds no backups of cluster %s\n", s.Store, s.Cluster)
 	}

@@ -1,6 +1,7 @@
 package seal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -36,6 +37,8 @@ type seen struct {
 	complete bool // the newest snapshot has been seen, or there is none
 	// bucketSeen says that SawBucket has been called, and newBucket is what it said.
 	bucketSeen, newBucket bool
+	// outsider is why this node's keys are not the cluster's; nil: they are, as far as is known.
+	outsider error
 }
 
 var (
@@ -51,7 +54,7 @@ var (
 )
 
 // NewKeys says how an owner gets keys.
-const NewKeys = "Run `quorate keygen keys` on your own machine, keep that directory, and give each node a copy as --keys"
+const NewKeys = "Run `quorate keygen keys` on your own machine, keep that directory, and give each node a copy as --keys (if some nodes have keys, copy theirs)"
 
 func omitted(key, effect, purpose string) error {
 	return input.Field(key, input.Unavailable(fmt.Errorf("not given, but this cluster's backups %s; restart the agent with the cluster's --keys, or with --%s none %s", effect, key, purpose)))
@@ -94,6 +97,19 @@ func (s *Sealer) seen() seen {
 	s.past.mu.Lock()
 	defer s.past.mu.Unlock()
 	return s.past.seen
+}
+
+// SawOtherKeys names a member that still uses the keys of the newest backup, which this sealer does
+// not trust. While there is one, this sealer seals nothing, or no single directory could restore. "" ends that.
+func (s *Sealer) SawOtherKeys(member string) {
+	if s == nil {
+		return
+	}
+	s.past.mu.Lock()
+	defer s.past.mu.Unlock()
+	if s.past.outsider = nil; member != "" {
+		s.past.outsider = fmt.Errorf("keys: not those of the newest backup, so this node stores none; restart the agent with a copy of the keys that %s has", member)
+	}
 }
 
 // MayExpose reports that unencrypted backups may go to a bucket that has none yet.
@@ -149,7 +165,7 @@ func (s *Sealer) Downgrade() error {
 	case open.Recipient, open.SignKey:
 		return errPastUnread
 	}
-	return s.Exposure()
+	return cmp.Or(s.seen().outsider, s.Exposure())
 }
 
 // unverifiable says why an omitted signing key leaves a signature, or its absence, unjudged.
@@ -176,6 +192,9 @@ func (s *Sealer) MissingKeys() (problems []error) {
 		problems = append(problems, errNoRecipient)
 	} else if errors.Is(s.Exposure(), ErrNewBucket) {
 		problems = append(problems, ErrNewBucket)
+	}
+	if outsider := s.seen().outsider; outsider != nil {
+		problems = append(problems, outsider)
 	}
 	if known.Identity {
 		problems = append(problems, errNoIdentity)

@@ -111,7 +111,7 @@ func (s *Sealer) Check() (problems []error) {
 	identities, err := s.checkIdentities()
 	say("backup-identity-file", err)
 	if len(recipients) > 0 && len(identities) > 0 && !opens(identities, recipients) {
-		say("backup-identity-file", fmt.Errorf("%s: cannot decrypt new backups: add its public key to backup-recipient", s.keys.IdentityFile))
+		say("backup-identity-file", fmt.Errorf("%s: cannot decrypt new backups: add its public key to backup-recipient, or restart the agent if recipient.txt has changed", s.keys.IdentityFile))
 	}
 	if s.Signs() {
 		_, err = s.signKey()
