@@ -73,6 +73,8 @@ func (r *Redactor) value(allowed fields, name string, v any) any {
 		switch {
 		case v == "" || isTime(v):
 			return v
+		case name == "sealed": // a journal entry's reader wants base64 here, or nothing
+			return nil
 		case allowed[name] == text:
 			return r.Text(v)
 		}

@@ -166,7 +166,7 @@ func TestReport(t *testing.T) {
 	files["printed"] = out
 	const older = `c: agent.log, etcd.log, journal.json, settings.json: its agent runs quorate \S+, which does not serve this`
 	files.has(t, map[string]string{"README.txt": older, "printed": older,
-		"journal.json":             `order: rewind --prefix \[omitted\]`,
+		"journal.json":             `order: rewind \(the rest needs`,
 		"nodes/a/agent.log":        `"msg":"put a prefix back"`,
 		"nodes/a/etcd.log":         `became follower.*"msg":"apply request took too long"[^\n]*"took":"\d`,
 		"nodes/b/etcd.log":         `became follower.*"msg":"apply request took too long"`,
