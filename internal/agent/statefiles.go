@@ -30,3 +30,6 @@ func statePaths(opt Options) []string {
 
 // DamagedState names the state files that are damaged or have been repaired, or returns nil.
 func DamagedState(opt Options) error { return volume.Damage(opt.DataDir, statePaths(opt)) }
+
+// HadStore reports that an agent with this data directory has seen backups in a store.
+func HadStore(dataDir string) bool { return storewatch.HadStore(dataDir) }

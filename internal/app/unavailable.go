@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -64,7 +63,7 @@ func (w *Wiring) watchDependencies(ctx context.Context, a *agent.Agent) {
 
 // storeOmitted names a store that this member has had, and that its settings now leave out.
 func (w *Wiring) storeOmitted() error {
-	if w.Config.Store != "" || w.Config.Storeless() || !storewatch.HadStore(w.Config.DataDir) {
+	if w.Config.Store != "" || w.Config.Storeless() || !agent.HadStore(w.Config.DataDir) {
 		return nil
 	}
 	return errors.New("store: not given, but this member has had one, so it takes no backups; restart the agent with that --store, or with --store none")
