@@ -132,7 +132,7 @@ func TestOpenClusterUpgraded(t *testing.T) {
 
 	m := r.machine("m", 21)
 	restore := append([]string{"restore", "--at", plain.Key, "--to", m.dataDir(), "--initial-cluster", "m=http://" + m.addr + ":2380"}, r.storeFlags(nil)...)
-	r.fails(2, "not signed", restore...)
+	r.fails(2, "add --backup-allow-unsigned", restore...)
 	r.does(append(restore, "--backup-allow-unsigned")...)
 	r.keysDir, r.secure = "", nil // the restored etcd has no TLS
 	m.runEtcd("m", m.dataDir())

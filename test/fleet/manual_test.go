@@ -3,11 +3,8 @@
 package fleet
 
 import (
-	"bytes"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -19,11 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
+	"github.com/quorate/quorate/internal/testutil/stranger"
 )
 
 const secretKey, secretValue = "/registry/secrets/of-the-fleet", "a-value-for-the-owner-alone"
@@ -157,18 +153,9 @@ func TestAccountFromNothing(t *testing.T) {
 // refusesStrangers asks each of the machine's ports without a certificate, with and without TLS.
 func (m *machine) refusesStrangers() {
 	m.t.Helper()
-	stranger := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	for _, port := range []int{2378, 2379, 2380, stack.HealthPort} {
-		for _, scheme := range []string{"http", "https"} {
-			for _, path := range []string{"/", "/v1/status", "/metrics", "/version", "/members"} {
-				url := fmt.Sprintf("%s://%s:%d%s", scheme, m.addr, port, path)
-				if resp, err := stranger.Get(url); err == nil {
-					resp.Body.Close()
-					if resp.StatusCode < 400 {
-						m.t.Errorf("%s answers a stranger with %s", url, resp.Status)
-					}
-				}
-			}
+		if served := stranger.Gets(fmt.Sprintf("%s:%d", m.addr, port)); served != nil {
+			m.t.Errorf("a stranger gets %q", served)
 		}
 	}
 }
@@ -182,15 +169,7 @@ func (a *account) readable(bucket string) (found []string) {
 	}
 	for _, name := range names {
 		_, content := a.s3(http.MethodGet, bucket+"/"+name[1], "")
-		shown := bytes.NewBufferString(content)
-		const magic = "\x28\xb5\x2f\xfd"
-		for _, frame := range strings.Split(content, magic)[1:] { // a header may come first
-			r, err := zstd.NewReader(strings.NewReader(magic + frame))
-			must(a.t, err)
-			_, _ = io.Copy(shown, r) // a signature may follow
-			r.Close()
-		}
-		if strings.Contains(shown.String(), secretKey) || strings.Contains(shown.String(), secretValue) {
+		if stranger.Reads([]byte(content), secretKey, secretValue) {
 			found = append(found, filepath.Base(name[1]))
 		}
 	}

@@ -39,7 +39,7 @@ func TestCloudInit(t *testing.T) {
 		url, certificate := s.serveFiles(w.root + "/home/op/bin")
 		w.sh(documented(t, "deploy/cloud-init.md", "quorate cloud-init",
 			"https://example.org", url, "dns+srv://example.org", peers, "s3://my-bucket", "'"+s3Store+"'"))
-		userData, keys := w.sh("cat user-data"), w.root + "/home/op/keys"
+		userData, keys := w.sh("cat user-data"), w.root+"/home/op/keys"
 		all := []*host{s.newHost("a"), s.newHost("b"), s.newHost("c")}
 		start := func(withKeys ...*host) {
 			for _, h := range all {

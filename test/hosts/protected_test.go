@@ -3,20 +3,15 @@
 package hosts
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
-	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/quorate/quorate/internal/testutil/stranger"
 )
 
 // keysSetting is the line of packaging/config.yaml that an operator uncomments.
@@ -117,75 +112,27 @@ func (s *site) outlivesMachines(all []*host, rebuild func() []*host) []*host {
 // certificate, or to a certificate of another cluster.
 func (s *site) openPorts(all []*host) (open []string) {
 	s.asOwner("[ -e other ] || quorate keygen other")
-	callers := []struct {
-		name, scheme string
-		certificates []tls.Certificate
-	}{{"plain text", "http", nil}, {"no certificate", "https", nil}, {"another CA", "https", s.clientTLS("other").Certificates}}
+	foreign := s.clientTLS("other").Certificates
 	for _, h := range all {
 		ports := strings.Fields(h.sh(`ss -Hltn | awk '$4 !~ /^(127\.|\[::1\])|:22$/ { sub(/.*:/, "", $4); print $4 }' | sort -u`))
 		contains(s.t, strings.Join(ports, " "), "2378 2379 2380")
 		for _, port := range ports {
-			for _, c := range callers {
-				if path := answers(c.scheme+"://"+h.addr+":"+port, c.certificates); path != "" {
-					open = append(open, fmt.Sprintf("%s:%s%s with %s", h.name, port, path, c.name))
-				}
-			}
+			open = slices.Concat(open, stranger.Gets(h.addr+":"+port), stranger.Gets(h.addr+":"+port, foreign...))
 		}
 	}
 	return open
 }
 
-// answers returns the first path that a server serves to such a caller.
-func answers(server string, certificates []tls.Certificate) string {
-	config := &tls.Config{InsecureSkipVerify: true} // a stranger has no CA to check
-	if certificates != nil {
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &certificates[0], nil }
-	}
-	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
-	for _, path := range []string{"/", "/metrics", "/v1/status", "/version", "/members"} {
-		if response, err := client.Get(server + path); err == nil {
-			response.Body.Close()
-			if response.StatusCode == http.StatusOK {
-				return path
-			}
-		}
-	}
-	return ""
-}
-
 // shownInBucket lists the objects in which a secret's key or value can be read.
 func (s *site) shownInBucket() (shown []string) {
-	var words []string
-	for _, secret := range secrets {
-		for _, word := range []string{secret.key, secret.value} {
-			words = append(words, word, base64.RawStdEncoding.EncodeToString([]byte(word)))
-		}
-	}
+	words := []string{secrets[0].key, secrets[0].value, secrets[1].key, secrets[1].value}
 	names := s.bucket.Keys("")
 	contains(s.t, strings.Join(names, "\n"), "/backups/", "/log/")
 	for _, name := range names {
 		object, _ := s.bucket.Get(name)
-		text := name + string(object) + s.decompressed(object)
-		if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) }) {
+		if stranger.Reads(append([]byte(name), object...), words...) {
 			shown = append(shown, name)
 		}
 	}
 	return shown
-}
-
-// decompressed is the content of every zstd frame in an object, wherever it starts.
-func (s *site) decompressed(object []byte) string {
-	const magic = "\x28\xb5\x2f\xfd"
-	var text strings.Builder
-	for {
-		start := bytes.Index(object, []byte(magic))
-		if start < 0 {
-			return text.String()
-		}
-		frames, err := zstd.NewReader(bytes.NewReader(object[start:]))
-		must(s.t, err)
-		_, _ = io.Copy(&text, frames) // other bytes may follow a frame
-		frames.Close()
-		object = object[start+len(magic):]
-	}
 }

@@ -3,16 +3,14 @@
 package kube
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/quorate/quorate/internal/testutil/stranger"
 )
 
 // TestGuideFromNothing follows the install. Neither the ports nor the bucket show the data, and
@@ -94,23 +92,9 @@ func (r *release) wantClosedPorts() {
 // objectsWith returns the bucket's objects that hold one of the texts, as they are or in a zstd frame.
 func (r *release) objectsWith(texts ...string) (keys []string) {
 	r.t.Helper()
-	magic := []byte{0x28, 0xb5, 0x2f, 0xfd}
-	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
-	must(r.t, err)
-	defer decoder.Close()
 	for _, key := range r.objects.Keys("") {
-		rest, _ := r.objects.Get(key)
-		readable := bytes.NewBuffer(bytes.Clone(rest))
-		for at := bytes.Index(rest, magic); at >= 0; at = bytes.Index(rest, magic) {
-			must(r.t, decoder.Reset(bytes.NewReader(rest[at:])))
-			_, _ = io.Copy(readable, decoder) // what follows a frame need not be one
-			rest = rest[at+1:]
-		}
-		for _, text := range texts {
-			if bytes.Contains(readable.Bytes(), []byte(text)) {
-				keys = append(keys, key)
-				break
-			}
+		if object, _ := r.objects.Get(key); stranger.Reads(object, texts...) {
+			keys = append(keys, key)
 		}
 	}
 	return keys
