@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -42,8 +41,6 @@ func hint(err error) string {
 	switch remedy := tlsRemedy(err); {
 	case remedy != "":
 		text += "\n" + remedy
-	case errors.Is(err, seal.ErrUnsigned):
-		text += "\nFor a backup from before the cluster had keys, add --backup-allow-unsigned."
 	case errors.Is(err, control.ErrRefused):
 		text += "\n(`quorate status` shows the cluster's state, and `quorate explain --agent HOST` a node's reasons)"
 	}

@@ -21,7 +21,7 @@ var theirFlags = []string{
 	"--destination-cidr-block", "--logical-resource-id", "--peer-region", "--peer-vpc-id", "--route-table-id", "--stack-name", "--vpc-id", "--vpc-ids", "--vpc-peering-connection-ids", "--vpc-peering-connection-id", "--key-id", "--instance-ids", "--type", "--value", "--query", "--output",
 	"--advertise-client-urls", "--initial-advertise-peer-urls", "--listen-client-urls", "--listen-client-http-urls", "--listen-peer-urls", "--initial-cluster-state", "--initial-cluster-token",
 	"--quota-backend-bytes", "--max-txn-ops", "--max-request-bytes", "--heartbeat-interval", "--election-timeout", "--auto-compaction-retention", "--auto-compaction-mode", "--enable-v2", "--snapshot-catchup-entries", "--snapshot-count",
-	"--preserve-env", "--set", "--force-conflicts", "--reuse-values", "--from-literal", "--from-env-file", "--profile", "--attach", "--no-block",
+	"--preserve-env", "--set", "--force-conflicts", "--reuse-values", "--from-literal", "--from-file", "--with-decryption", "--names", "--from-env-file", "--profile", "--attach", "--no-block",
 	"--ignore-failed-read", "--print-join-command", "--control-plane", "--node-name", "--apiserver-advertise-address",
 	"--cascade", "--peer-urls", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
 	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--no-password", "--command-timeout",

@@ -67,7 +67,7 @@ func TestFlagsOfAStart(t *testing.T) {
 
 	a.flags.run.Store(&wanted)
 	a.distrustFlags()
-	a = New(a.Node, a.Parts) // the agent has restarted, with the flags that did not work
+	a = New(node.New(a.Node.Config), a.Parts) // the agent has restarted, with the flags that did not work
 	a.flags.next.Store(&wanted)
 	want("another agent", plan.StartEtcd{}, worked, false)
 	a.flags.next.Store(&others)

@@ -22,7 +22,7 @@ var (
 	// ErrIdentityUnread comes with ErrNoIdentity if the identity file cannot be used for now.
 	ErrIdentityUnread = errors.New("backup-identity-file")
 	// ErrUnsigned says that a signature is demanded and there is none.
-	ErrUnsigned = errors.New("not signed")
+	ErrUnsigned = errors.New("not signed (if it is from before the cluster had keys, add --backup-allow-unsigned)")
 	// ErrForged says that there is a signature and that no trusted key made it
 	// for these bytes.
 	ErrForged = errors.New("the signature is not by a trusted key (after a change of keys, give the other verify.pem with --backup-verify-key-file)")
