@@ -48,7 +48,7 @@ func (c Config) refuseNew(isShared func(url string) bool) error {
 		problems = append(problems, NoKeys(ReadBackups))
 	}
 	if c.Store == "" && !c.Storeless() {
-		problems = append(problems, input.Field("store", errors.New("not given, so this cluster would have no backups.\n"+
+		problems = append(problems, input.Field("store", errors.New("not given, so this cluster would have no backups. "+
 			"Add --store s3://BUCKET, or another bucket or directory. Or add --store none")))
 	}
 	return errors.Join(problems...)

@@ -36,10 +36,12 @@ func checkUser(c net.Conn, users []uint64) error {
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 its replacement is a netlink client, for one look at each connection
 	sockets, err := proc.NetTCP()
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 likewise
 	mapped, _ := proc.NetTCP6() // the kernel may lack IPv6
 	is := func(end net.Addr, ip net.IP, port uint64) bool {
 		return end.String() == (&net.TCPAddr{IP: ip, Port: int(port)}).String()

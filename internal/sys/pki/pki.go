@@ -125,7 +125,7 @@ func load(dir, name string) (authority, error) {
 		err = keyErr
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w; want a directory made by `quorate keygen`, or for --tls-dir by `quorate tls init`", err)
+		err = fmt.Errorf("%w; want a directory made by `quorate keygen` or `quorate tls init`", err)
 	}
 	if err != nil {
 		return authority{}, err
