@@ -69,7 +69,7 @@ func TestScriptsAreSound(t *testing.T) {
 			etcdURL = n.params.etcdURL()
 		}
 		if n.params.tls() {
-			path = n.params.TLS
+			path = n.params.CAPath()
 		}
 		want := strings.Join([]string{n.params.Stack, GroupResource, n.params.BinaryURL, etcdURL, n.params.Image, path, "eu-central-1"}, "|") + "\n"
 		if err != nil || out != want {
