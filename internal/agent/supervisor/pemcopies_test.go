@@ -26,7 +26,7 @@ func TestPEMCopies(t *testing.T) {
 	}
 	write(cert, "\ufeffrenewed\n")
 	write(key, "\ufeffkey\n")
-	err := New(n, Parts{}).renewPEMCopies(true) // a later agent
+	err := New(node.New(n.Config), Parts{}).renewPEMCopies(true) // a later agent
 	if text, _ := os.ReadFile(started.Client.Cert); string(text) != "renewed\n" {
 		t.Errorf("etcd reads %q", text)
 	}
