@@ -12,7 +12,6 @@ import (
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
-	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -106,19 +105,6 @@ func (c Config) WithFound(f Found) Config {
 
 func (t *ServerTLS) setFiles(f tlsfiles.Files) {
 	t.CertFile, t.KeyFile, t.TrustedCAFile, t.ClientCertAuth = f.Cert, f.Key, f.CA, f.ClientCertAuth
-}
-
-// policyBesideEtcd keeps an etcd user with few rights from borrowing the agent's. If etcd's flags are
-// out of sight, it may reject certificates from its CA, so only the named ones may even read.
-func (c Config) policyBesideEtcd() pki.Policy {
-	p := pki.Policy{Operators: commaSeparated(c.Operators), NoViewers: c.Found().PID == 0}
-	if len(p.Operators) == 0 {
-		p.Operators = commaSeparated(Words{"root", c.EtcdUser})
-	}
-	if pair, err := tlsfiles.LoadPair(c.AgentFiles().Cert, c.AgentFiles().Key); err == nil && pair.Leaf.Subject.CommonName != "" {
-		p.Members = []string{pair.Leaf.Subject.CommonName}
-	}
-	return p
 }
 
 // NeedsKeyToken reports that the agent's port asks for no certificate, and that its callers may

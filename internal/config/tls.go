@@ -47,10 +47,19 @@ func (c Config) WithCertsIn(dir string) Config {
 
 // Policy gives callers of the agent their roles.
 func (c Config) Policy() pki.Policy {
-	if c.BackupOnly {
-		return c.policyBesideEtcd()
+	p := pki.Policy{Dir: c.TLSDir, Operators: commaSeparated(c.Operators)}
+	if !c.BackupOnly {
+		return p
 	}
-	return pki.Policy{Dir: c.TLSDir, Operators: commaSeparated(c.Operators)}
+	// If etcd's flags are out of sight, it may reject certificates from its CA, so only the named ones may even read.
+	p.NoViewers = c.Found().PID == 0
+	if len(p.Operators) == 0 {
+		p.Operators = commaSeparated(Words{"root", c.EtcdUser})
+	}
+	if pair, err := tlsfiles.LoadPair(c.AgentFiles().Cert, c.AgentFiles().Key); err == nil && pair.Leaf.Subject.CommonName != "" {
+		p.Members = []string{pair.Leaf.Subject.CommonName}
+	}
+	return p
 }
 
 func commaSeparated(words Words) []string {
