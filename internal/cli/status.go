@@ -128,6 +128,9 @@ func printFacts(out io.Writer, s control.Status, findings page.Findings) {
 		}
 	}
 	fmt.Fprintln(out)
+	if !s.Restored.At.IsZero() {
+		fmt.Fprintln(out, s.Restored)
+	}
 	printRanges(out, s)
 	if s.BackupOnly {
 		fmt.Fprintln(out, "backup only: someone else runs this cluster; `quorate journal` lists what quorate would have done")

@@ -88,6 +88,8 @@ type Status struct {
 	// Stores is nil without a second store. CopyBehind is why that one is not current.
 	Stores     *Stores `json:"stores,omitempty"`
 	CopyBehind string  `json:"copy_behind,omitempty"`
+	// Restored is set if this epoch began with a recovery from the store.
+	Restored Restored `json:"restored,omitzero"`
 	// Loss describes the writes lost by the restore that began this epoch.
 	Loss string `json:"loss,omitempty"`
 	// EtcdChanged says that this epoch began on another minor version than its data was from, while

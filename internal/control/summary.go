@@ -78,7 +78,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 	s.noteStoreChange(reports, leader)
 	s.noteBackups(reports, leader)
 	s.noteStores(reports, leader)
-	s.EtcdChanged = etcdChange(reports, s.Epoch)
+	s.EtcdChanged, s.Restored = etcdChange(reports, s.Epoch), restored(reports, s.Epoch)
 	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
 		s.Damaged = reports[i].Name
 	}

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 )
 
 // TestForm is the main job: three machines, one cluster.
@@ -147,12 +148,14 @@ func TestTotalLoss(t *testing.T) {
 	if damaged.Revision <= good.Revision {
 		t.Fatalf("revision %d after %d", damaged.Revision, good.Revision)
 	}
+	beforeLast := time.Now()
 	last, err := root.Put(ctx, "unsaved", "in no backup, and in the log")
 	must(t, err)
 	damage(t, r.object(damaged.Object))
 	r.awaitShipped(root)
 
 	wipeAll(a, b, c)
+	lost := time.Now()
 	startAll(a, b, c)
 	took := r.voters(60*time.Second, "a", "b", "c")
 	t.Logf("restored after %s", took.Round(time.Millisecond))
@@ -181,9 +184,26 @@ func TestTotalLoss(t *testing.T) {
 	if len(said) == 0 {
 		t.Errorf("nobody said that %s is damaged", damaged.Key)
 	}
+	b.wantRestoredAsOf(beforeLast, lost, last.Header.Revision)
 	r.wantRestored(r.asRoot("a", "b", "c"), lease.ID, last.Header.Revision)
 	if _, err := r.client("a").Get(ctx, "kept"); !errors.Is(err, rpctypes.ErrPermissionDenied) { // its certificate names no user
 		t.Errorf("authentication is off: %v", err)
+	}
+}
+
+// wantRestoredAsOf checks the moment that status names. The last write, of that revision, was made between from and to.
+func (h *host) wantRestoredAsOf(from, to time.Time, revision int64) {
+	t := h.r.t
+	t.Helper()
+	said := h.statusSays(`(?m)^restored from the store as of (\S+) \(revision (\d+) or later\)$`)
+	out, _, _ := h.r.quorate("status", h.agentFlag(), "-o", "json")
+	got := parsed[control.Status](t, out).Restored
+	t.Logf("%s; the last write made revision %d", said[0], revision)
+	if got.At.Before(from) || got.At.After(to) || said[1] != got.At.Format(time.RFC3339) {
+		t.Errorf("status says %s, and %s in JSON; want a time from %s to %s", said[1], got.At, from, to)
+	}
+	if got.Revision < revision-1 || got.Revision > revision || said[2] != fmt.Sprint(got.Revision) { // the log records a lower bound
+		t.Errorf("status says revision %s, and %d in JSON; want %d", said[2], got.Revision, revision)
 	}
 }
 
