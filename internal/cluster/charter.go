@@ -113,6 +113,8 @@ type Charter struct {
 	Former []string `json:"former,omitempty"`
 	// Volumes stands for Checkpoint.Volumes until the epoch has a member list.
 	Volumes map[string]Volume `json:"volumes,omitempty"`
+	// Site stands for Checkpoint.Site until then. 0.5.0 records none.
+	Site Site `json:"site,omitempty"`
 	// Vetoers stands for Checkpoint.Vetoers when the first member list is written. 0.4.0 and earlier
 	// record none, and drop it from a record that they pass on.
 	Vetoers []string `json:"vetoers,omitempty"`
@@ -242,7 +244,7 @@ type Checkpoint struct {
 	// Copied marks the list in a second store. It may be out of date, and so may the backups beside it.
 	Copied bool `json:"copied,omitempty"`
 	// Site is the View.Site in which the members run.
-	Site string `json:"site,omitempty"`
+	Site Site `json:"site,omitempty"`
 	// Volumes are the members' data directories. 0.2.0 lists only those with a mount of their own.
 	Volumes map[string]Volume `json:"volumes,omitempty"`
 	// Adoption is dropped when 0.3.0 or earlier writes the list. A later leader's agent stores it again.

@@ -121,8 +121,8 @@ type View struct {
 	// Terminated names last members that the provider says it has destroyed, and that are in
 	// neither list. Only a provider that never reuses a name may fill it.
 	Terminated []string `json:"terminated,omitempty"`
-	// Site identifies one namespace of one Kubernetes cluster. A restored namespace has another.
-	Site string `json:"site,omitempty"`
+	// Site is the group that the provider lists. Where it names none, the members' CA stands for it.
+	Site Site `json:"site,omitempty"`
 	// Authoritative says that a machine missing from both lists is gone. Only a
 	// source that can prove it (a group's API, a file) may say so.
 	Authoritative bool `json:"authoritative"`

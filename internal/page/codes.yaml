@@ -224,6 +224,8 @@
     - code: log_still_shipping
       advice: the cluster is alive elsewhere; fix the network, or use another store for a [drill](backup/restore.md#recovery-drills)
       stop: It does so on moved, copied or reverted disks while the original cluster runs. Give the copy its own `--store`, or stop the original and follow status.
+    - code: members_of_other_group
+      advice: give a separate cluster its own `--cluster` or, if every disk is lost, [name the old members](backup/recover.md#every-disk-is-lost)
     - code: members_unlisted
       advice: the cluster ran on machines that this node's `--peers` lacks. Correct the list or, if the cluster is lost, run the command that status shows
     - code: quorum_without_agents

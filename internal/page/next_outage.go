@@ -24,7 +24,7 @@ var (
 	manualOnly = []plan.Code{"recovery_disabled", "recovery_no_store"}
 	// The next step itself covers these, so it leaves out the runbook's entry.
 	explained = slices.Concat(runsElsewhere, recovering, manualOnly,
-		[]plan.Code{"quorum_may_return", "member_may_be_newer", "recovery_grace", "etcd_not_ready", "recovery_paused", plan.CodeDeadlocked})
+		[]plan.Code{"quorum_may_return", "member_may_be_newer", "recovery_grace", "etcd_not_ready", "recovery_paused", plan.CodeDeadlocked, plan.CodeOtherGroup})
 )
 
 // outage is the next step without quorum. The first case that applies wins, and those that
@@ -43,6 +43,9 @@ func outage(s control.Status) []Action {
 	case deciding(runsElsewhere):
 		return []Action{{Text: "The cluster may be running where this agent cannot see it. Ask another node's agent, and check the network and --peers. " +
 			"Do not recover while it runs: that would end it and lose its latest writes. Give a separate cluster its own --store or --cluster."}}
+	case deciding([]plan.Code{plan.CodeOtherGroup}):
+		return append([]Action{{Text: "The store already holds a cluster of this name, which ran on other machines. " +
+			"If these machines are for a separate cluster, restart their agents with another --cluster."}}, declareLost(s)...)
 	case deciding([]plan.Code{plan.CodeCopiesAwaitStore}):
 		return copiesAwaitStore(s)
 	case slices.ContainsFunc(s.Nodes, holdsUpRecovery):

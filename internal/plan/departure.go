@@ -52,7 +52,7 @@ func astray(o Observation) bool {
 		voters++
 		switch {
 		case m.disk == diskDamaged:
-		case m.holds() && (m.disk == diskBehind || m.holder.Disk.Copied || o.inAnotherSite()):
+		case m.holds() && (m.disk == diskBehind || m.holder.Disk.Copied || o.inAnotherNamespace()):
 			doubtful, self = doubtful+1, self || m.holder.PeerURL == o.Self.PeerURL
 		case m.disk == diskCurrent, slices.ContainsFunc(o.Strangers, m.Listens):
 			return false
@@ -76,12 +76,6 @@ func isDeparture(o Observation) bool {
 // counts as a copy, also when the store that showed it cannot be read or is emptied.
 func VetoedCopy(o Observation) bool {
 	return slices.ContainsFunc([]Fence{o.Fence, o.Copy.Claims}, func(f Fence) bool { return f.Departed && f.Veto.Epoch == o.Disk.Epoch() })
-}
-
-// inAnotherSite reports that the members last ran in another Kubernetes cluster or namespace.
-func (o Observation) inAnotherSite() bool {
-	here, theirs := o.View.Value().Site, o.Ledger.Checkpoint.Value().Site
-	return here != "" && theirs != "" && here != theirs
 }
 
 // MayNameHolders reports that an operator may declare members lost that respond with their data,

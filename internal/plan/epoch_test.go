@@ -73,7 +73,7 @@ func onEC2(terminated ...string) opt {
 }
 
 // sites sets the Kubernetes namespace of this node, and that of the members.
-func sites(here, theirs string) opt {
+func sites(here, theirs cluster.Site) opt {
 	return and(view(func(v *cluster.View) { v.Site = here }), storedList(func(c *cluster.Checkpoint) { c.Site = theirs }))
 }
 

@@ -187,7 +187,7 @@ func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed
 		Cluster: o.Settings.Cluster, Epoch: e, Founders: founders, Seed: seed,
 		Token: o.Settings.Cluster + "-" + itoa(e) + "-" + o.Nonce,
 		By:    o.Self.Name, At: o.Now, Reason: reason, Nonce: o.Nonce, Former: formerMembers(o, founders),
-		Takeovers: o.Copy.Takeovers, EtcdVersions: etcdToRecord(o, founders, seed),
+		Takeovers: o.Copy.Takeovers, EtcdVersions: etcdToRecord(o, founders, seed), Site: o.View.Value().Site,
 	}
 	c.Volumes, c.Vetoers = volumes(o, c.InitialMembers()), initialVetoers(o, c.InitialMembers())
 	last := o.Ledger.Charter.Value()

@@ -165,7 +165,18 @@ func isLost(o Observation, name string, listed bool, epoch cluster.Epoch) bool {
 		return false
 	}
 	p, in := o.View.Value().Peer(name)
-	return !in || p.State == cluster.Terminated
+	named := p.State == cluster.Terminated || slices.Contains(o.View.Value().Terminated, name)
+	return named || !in && isTheirGroup(o, epoch)
+}
+
+// isTheirGroup: the members ran at this node's site, or one of their disks is here.
+func isTheirGroup(o Observation, epoch cluster.Epoch) bool {
+	theirs := o.Ledger.Charter.Value().Site
+	if o.Ledger.Checkpoint.Known() {
+		theirs = o.Ledger.Checkpoint.Value().Site
+	}
+	return theirs != "" && theirs == o.View.Value().Site || holdsItsData(o, o.Self.Name, epoch) ||
+		slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return holdsItsData(o, r.Name, epoch) })
 }
 
 func startBreaks(o Observation, s StartEtcd, before []Step) string {

@@ -50,6 +50,8 @@ type lastMember struct {
 	holder  *cluster.Report // the node that responds with its log; nil: none
 	lostBy  lossSource
 	givenUp bool // an operator has declared it lost, or given up an entry that it cannot get past
+	// unlisted says that the provider omits its machine, and may never have listed it.
+	unlisted bool
 	// responds says that its machine has reported on its disk, whatever that holds.
 	responds bool
 	// vetoes says that its agent answers claims. Those of 0.0.1 and 0.0.2 do not.
@@ -98,6 +100,9 @@ func buildTable(o Observation) lastMembers {
 		m.givenUp = slices.Contains(o.Ledger.Verdict.Value().Lost, m.Label()) || m.holds() && o.endsAtFatal()
 		m.vetoes = slices.Contains(o.Ledger.Checkpoint.Value().Vetoers, m.Label())
 		m.lostBy, m.responds = lossOf(o, *m, answers)
+		if m.lostBy == byProviderOmission && !inMembersGroup(o, answers) {
+			m.lostBy, m.unlisted = byNobody, true
+		}
 		switch {
 		case m.holds() && m.holder.Disk.Removed:
 			m.vote = isRemoved

@@ -220,7 +220,7 @@ func specification() []table {
 		damageRows(), revertRows(), rewindRows(), placementRows(), listedJoinerRows(), renewalRows()} {
 		out = append(out, table{rows, askDecide})
 	}
-	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), revertedTables(), strangerTables(), backupOnlyTables(), movedDiskTables(), restoreSpaceTables(), epochEtcdTables(), identityTables(), sightTables(), signerTables(), conversionTables(), protectionTables())
+	out = slices.Concat(out, recordTables(), copyTables(), departureTables(), revertedTables(), strangerTables(), backupOnlyTables(), movedDiskTables(), restoreSpaceTables(), epochEtcdTables(), identityTables(), sightTables(), signerTables(), conversionTables(), protectionTables(), siteTables())
 	out = append(out, table{sizeRows(), askSize}, table{recordedSizeRows(), askRecordedSize})
 	out = append(out, table{fatalRows(), askSeed}, table{gateRows(), askCode}, table{vetoerRows(), askVetoers}, table{gateDetailRows(), askDetail}, table{wantedRows(), askWanted}, table{vetoRows(), askVeto},
 		table{fenceFactRows(), askFenceFacts}, table{formerRows(), askFormer}, table{reportRows(), askReport}, table{continuesRows(), askContinues},

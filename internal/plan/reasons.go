@@ -77,6 +77,7 @@ var reasons = map[Code]struct{ text, released string }{
 	"departure_pending":       {"the disks are reverted or copied: asking through the store whether the original cluster still runs, for up to --founding-wait", ""},
 	"departure_ledger_unread": {"the disks are moved, copied or reverted, so etcd stays stopped until the ledger can be read and written", ""},
 	"authorization_vetoed":    {"a veto has cancelled the operator's recovery authorization", ""},
+	"members_of_other_group":  {"not replacing the cluster that has this --store and --cluster: its members may belong to another group of machines, and may only be switched off", ""},
 	"members_unlisted":        {"not recovering automatically: the cluster has been seen running on machines that --peers does not list", ""},
 	"recovery_vetoed":         {"not replacing the cluster that uses this --store and --cluster, because it has vetoed that; check --peers and the network, or give a separate cluster its own --store or --cluster", ""},
 	"quorum_without_agents":   {"not recovering: enough etcds for a quorum answer without their agents, and cannot veto; start those agents, or stop their etcd", ""},

@@ -25,6 +25,8 @@ func recovery(o Observation) Decision {
 		return wait("quorum_exists")
 	case o.denied() != "":
 		return wait("etcd_auth_denied", o.denied())
+	case ofOtherGroup(o):
+		return refuse(CodeOtherGroup, "give a separate cluster its own --cluster; only if the members are permanently gone, run ", recoverCommand(toGiveUp(o)))
 	case lock.Unknown():
 		return wait("recovery_pause_unread")
 	case lock.Value().Held(o.Now):

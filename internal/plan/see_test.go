@@ -27,7 +27,7 @@ func see(opts ...opt) Observation {
 			FoundingWait: 30 * time.Second, DeadAfter: time.Minute, LearnerPatience: time.Minute, BackupEvery: 15 * time.Minute},
 		Self:  Self{Name: "a", PeerURL: at("a"), Scheme: "http", Since: noon.Add(-time.Hour)},
 		Disk:  cluster.Disk{State: cluster.DiskEmpty, ID: "disk-a"},
-		View:  cluster.Known(cluster.View{Peers: machines("a", "b", "c"), Authoritative: true}),
+		View:  cluster.Known(cluster.View{Peers: machines("a", "b", "c"), Authoritative: true, Site: ourSite}),
 		Fence: Fence{Newest: cluster.Known(claimOn("a", "b", "c", "d", "e", "f", "g", at("b"), at("d"))), Silence: time.Hour},
 		Ledger: Ledger{
 			Charter: cluster.Absent[cluster.Charter](), Mark: cluster.Absent[cluster.StartedMark](),
@@ -202,7 +202,7 @@ func diskOf(name string, e cluster.Epoch, term, index uint64) cluster.Disk {
 // Options: the ledger.
 
 func charterOf(e cluster.Epoch, names ...string) cluster.Charter {
-	c := cluster.Charter{Cluster: "test", Epoch: e, Token: "test-" + itoa(e) + "-t", Seed: cluster.Seed{Kind: cluster.SeedEmpty}, By: "b", Nonce: "e" + itoa(e)}
+	c := cluster.Charter{Cluster: "test", Epoch: e, Token: "test-" + itoa(e) + "-t", Seed: cluster.Seed{Kind: cluster.SeedEmpty}, By: "b", Nonce: "e" + itoa(e), Site: ourSite}
 	for _, n := range names {
 		c.Founders = append(c.Founders, cluster.Founder{Name: n, PeerURL: at(n)})
 	}
@@ -241,7 +241,7 @@ func ready(o *Observation) {
 
 func checkpoint(members ...cluster.Member) opt {
 	return ledger(func(l *Ledger) {
-		l.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: l.Charter.Value().Epoch, Members: members, Vetoers: labels(members)})
+		l.Checkpoint = cluster.Known(cluster.Checkpoint{Epoch: l.Charter.Value().Epoch, Members: members, Vetoers: labels(members), Site: ourSite})
 	})
 }
 

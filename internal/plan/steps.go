@@ -102,7 +102,7 @@ type (
 	WriteCheckpoint struct {
 		Members    []cluster.Member
 		Vetoers    []string                  `json:",omitempty"`
-		Site       string                    `json:"-"`
+		Site       cluster.Site              `json:"-"`
 		BackupOnly []string                  `json:"-"`
 		Adoption   cluster.Adoption          `json:"-"`
 		MutualTLS  bool                      `json:"-"`

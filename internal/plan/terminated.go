@@ -48,7 +48,7 @@ func destroyed(o Observation, m lastMember) bool {
 	case m.wiped() && o.Fence.Brief:
 		return true
 	}
-	return m.lostBy != byNobody && v.Site != "" && v.Site == o.Ledger.Checkpoint.Value().Site
+	return m.lostBy != byNobody && o.inMembersNamespace()
 }
 
 func listedTerminated(o Observation, m cluster.Member) bool {

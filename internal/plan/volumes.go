@@ -37,11 +37,6 @@ func storedVolumes(o Observation) map[string]cluster.Volume {
 	return o.Ledger.Checkpoint.Value().Volumes
 }
 
-// siteToStore returns the Kubernetes namespace's identity, for the stored member list.
-func siteToStore(o Observation) string {
-	return cmp.Or(o.View.Value().Site, o.Ledger.Checkpoint.Value().Site)
-}
-
 // OwnVolume returns where the cluster knows this node's data to be. The leader's agent may be heard
 // before the store.
 func OwnVolume(o Observation) cluster.Volume {

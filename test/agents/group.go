@@ -49,12 +49,13 @@ type group struct {
 	config
 	prefix     string // of its machines' names
 	role       role
-	realm      int  // groups in different realms never reach each other, and may use the same addresses
-	static     bool // its provider is a list of addresses, which cannot say that a machine is gone
-	onEC2      bool // its provider is the platform, which names the machines that it has destroyed
-	namespaced bool // its provider names the realm, as Kubernetes names a namespace
-	idle       bool // its clients do not write
-	pruned     bool // an operator has taken destroyed machines off the list, as a bootstrap without a store requires
+	realm      int    // groups in different realms never reach each other, and may use the same addresses
+	static     bool   // its provider is a list of addresses, which cannot say that a machine is gone
+	onEC2      bool   // its provider is the platform, which names the machines that it has destroyed
+	namespaced bool   // its provider names the realm, as Kubernetes names a namespace
+	ca         string // empty: production's
+	idle       bool   // its clients do not write
+	pruned     bool   // an operator has taken destroyed machines off the list, as a bootstrap without a store requires
 	listed     []*machine
 }
 
@@ -112,6 +113,19 @@ func (w *world) cutDiscovery(f linkFault, ms ...*machine) {
 	})
 }
 
+// noTLS is the ca of a group that has none.
+const noTLS = "none"
+
+func (m *machine) site() cluster.Site {
+	switch {
+	case m.g.namespaced:
+		return cluster.Site(fmt.Sprint("namespace ", m.realm))
+	case m.g.ca == noTLS:
+		return ""
+	}
+	return cluster.SiteOf("ca", m.g.ca)
+}
+
 // View implements agent.Source.
 func (r *run) View(ctx context.Context) (cluster.View, error) {
 	if err := r.send(request{to: toDiscovery}); err != nil {
@@ -126,10 +140,7 @@ func (r *run) View(ctx context.Context) (cluster.View, error) {
 	}
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	v := cluster.View{Authoritative: !m.g.static}
-	if m.g.namespaced {
-		v.Site = fmt.Sprint("namespace ", m.realm)
-	}
+	v := cluster.View{Authoritative: !m.g.static, Site: m.site()}
 	listed := slices.Clone(m.g.listed)
 	for other := range m.misled {
 		if other.g != m.g {

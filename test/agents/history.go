@@ -205,14 +205,15 @@ func (w *world) causeOf(b *beginning) *limit {
 	case b.by.knowsBetter:
 	case misled:
 		return calledGone
-	case b.by.g.role == drill:
+	case slices.ContainsFunc(w.lives, func(l *life) bool { return l.Epoch == b.Epoch-1 && passesFor(b.by, l) }):
 		return drillOnLiveStore
-	case slices.ContainsFunc(w.lives, func(l *life) bool {
-		return l.Epoch == b.Epoch-1 && w.ofProduction(l.beginning) && (l.by.g != b.by.g || l.realm != b.by.realm)
-	}):
-		return newMachines
 	}
 	return nil
+}
+
+// passesFor reports that a machine of another group has the CA of a cluster, or its names and addresses.
+func passesFor(m *machine, l *life) bool {
+	return (l.by.g != m.g || l.realm != m.realm) && (m.site().Is(l.by.site()) || m.g.prefix == l.by.g.prefix)
 }
 
 func (w *world) noteAck(x write) {

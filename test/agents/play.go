@@ -23,6 +23,7 @@ type setup struct {
 	onEC2                    bool
 	owned                    bool           // see owner.go
 	static, idle, namespaced bool           // see group
+	ca, othersCA             string         // see group.ca; the second is that of standbys and drills
 	foundingWait             time.Duration  // 0: 10 s, because waiting agents cost the most time
 	past                     agedstore.Past // zero: a new cluster; see aged.go
 }
@@ -71,8 +72,8 @@ func (w *world) begin(s setup) {
 	if s.noStore {
 		c.store = nil
 	}
-	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2, namespaced: s.namespaced}, c.size)
-	w.production, w.logins = g, s.logins
+	g, ms := w.found(group{config: c, prefix: "n", static: s.static, onEC2: s.onEC2, namespaced: s.namespaced, ca: s.ca}, c.size)
+	w.production, w.logins, w.othersCA = g, s.logins, s.othersCA
 	w.every(heartbeat, w.tick)
 	w.every(writeEvery, w.writeEverywhere)
 	if s.owned {

@@ -27,6 +27,19 @@ func TestEpochs(t *testing.T) {
 			w.destroy(ms...)
 			w.servesEpoch(w.bootStandby(3)[0], 2)
 		}},
+		{name: "a group with another CA waits through the night", setup: setup{othersCA: "staging"}, epochs: 1, play: nightOff},
+		{name: "so does one without TLS", setup: setup{ca: noTLS, othersCA: noTLS}, epochs: 1, play: nightOff},
+		{name: "so does one in another namespace", setup: setup{namespaced: true}, epochs: 1, play: nightOff},
+		{name: "a group with a new CA follows status after a total loss", setup: setup{othersCA: "new"}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
+			w.destroy(ms...)
+			fresh := w.bootStandby(3)
+			w.holdsBack(25*time.Second, "members_of_other_group", fresh...)
+			w.expect(w.followStatus(), "status to name a command")
+			w.servesEpoch(fresh[0], 2)
+		}},
+		{name: "without TLS, a list that says terminated is enough", setup: setup{ca: noTLS}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
+			w.servesEpoch(w.replace(ms...)[0], 2)
+		}},
 		{name: "only the platform shortens the wait", setup: setup{onEC2: true, foundingWait: 5 * time.Minute}, epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			fresh := w.replace(ms...)
 			w.await(6*time.Second, "the next epoch", func() bool { return w.epochs() == 2 })
@@ -175,4 +188,16 @@ func TestEpochs(t *testing.T) {
 			w.destroy(ms...)
 		}},
 	})
+}
+
+// nightOff starts a second group on the store while production is switched off.
+func nightOff(w *world, ms []*machine) {
+	last := w.writeThrough(ms[0])
+	w.powerOff(ms...)
+	second := w.bootStandby(3)
+	w.holdsBack(40*time.Second, "members_of_other_group", second...)
+	w.isolate(second...)
+	w.boot(ms...)
+	w.servesEpoch(ms[0], 1)
+	w.keeps(ms[0], last)
 }

@@ -61,6 +61,7 @@ func randomSetup(seed uint64) setup {
 	}
 	s.noStore, s.logins = d.percent(10), d.percent(50)
 	s.twoStores, s.signed = s.twoStores && !s.noStore, d.percent(50) && !s.noStore
+	s.ca, s.othersCA = pick(d, "", "", noTLS), pick(d, "", "other", "other", noTLS)
 	return s
 }
 

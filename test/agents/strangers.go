@@ -29,12 +29,12 @@ func (w *world) freePrefix(g group) string {
 
 // bootStandby adds machines with production's flags that wait for a takeover.
 func (w *world) bootStandby(machines int) []*machine {
-	return w.bootGroup(group{config: w.production.config, prefix: "s", role: standby}, machines)
+	return w.bootGroup(group{config: w.production.config, prefix: "s", role: standby, ca: w.othersCA}, machines)
 }
 
 // bootDrill adds one machine that is to restore the cluster from those stores.
 func (w *world) bootDrill(store, second *bucket) *machine {
-	return w.bootGroup(group{config: config{size: 1, store: store, second: second, foundingWait: w.production.foundingWait}, prefix: "d", role: drill}, 1)[0]
+	return w.bootGroup(group{config: config{size: 1, store: store, second: second, foundingWait: w.production.foundingWait}, prefix: "d", role: drill, ca: w.othersCA}, 1)[0]
 }
 
 // duplicateStore returns a new bucket with the contents of production's store.
@@ -61,7 +61,7 @@ func (w *world) bootUnrelated(rewound bool) *machine {
 func (w *world) bootDuplicates(from images, fileByFile bool) []*machine {
 	realm := locked(w, func() int { return len(w.groups) })
 	g, ms := w.found(group{config: w.production.config, prefix: w.production.prefix, role: duplicate, realm: realm, static: w.production.static,
-		namespaced: w.production.namespaced},
+		namespaced: w.production.namespaced, ca: w.production.ca},
 		locked(w, func() int { return len(w.production.listed) }))
 	for _, m := range ms {
 		if _, has := from[m.name]; !has {

@@ -29,6 +29,7 @@ type world struct {
 	// Without --store, store stays empty, and only marks an epoch as production's.
 	store, second *bucket
 	production    *group
+	othersCA      string
 	signed        bool // see keys.go
 	logins        bool // see server.login
 

@@ -140,7 +140,7 @@ func early(o plan.Observation, d plan.Decision) bool {
 
 // evidence names what has shortened a founding wait under this view.
 func evidence(v cluster.View) string {
-	if v.Site != "" {
+	if v.Site.IsNamespace() {
 		return "deleted volumes"
 	}
 	return "terminated instances"

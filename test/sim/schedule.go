@@ -122,7 +122,7 @@ func build(rng *rand.Rand, trace io.Writer, drawn profile) *World {
 	scale := rng.Float64()
 	w.faults = faultRates{storeRefuse: 0.05 * scale, storeReplyLost: 0.05 * scale, etcdRefuse: 0.05 * scale, etcdReplyLost: 0.1 * scale,
 		sourceFail: 0.05 * scale, reportLost: 0.1 * scale, crashInStep: 0.06 * scale, longPause: 0.01 * scale}
-	w.source.authoritative = p.authoritative
+	w.source.authoritative, w.source.site = p.authoritative, cluster.SiteOf("ca", "1")
 	for i := range p.machines {
 		w.newMachine(fmt.Sprintf("n%d", i+1), fmt.Sprintf("10.0.0.%d", i+1))
 	}

@@ -12,7 +12,7 @@ type source struct {
 	authoritative bool
 	keepsEnded    bool   // it lists terminated machines as such
 	namesEnded    bool   // it names them apart from its list, as the AWS provider does
-	site          string // it is Kubernetes
+	site          cluster.Site
 	down          bool
 	lag           time.Duration // how old the answers are
 	static        []cluster.Peer

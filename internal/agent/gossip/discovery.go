@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // Source tells who should be in the cluster. An error means unknown, never
@@ -71,6 +72,7 @@ func (gs *Gossip) Run(ctx context.Context) {
 	if s, ok := gs.Source.(interface{ Patience() time.Duration }); ok {
 		patience = max(patience, s.Patience())
 	}
+	ca := tlsfiles.CAIdentity(gs.Etcd.Peer.CA)
 	for ctx.Err() == nil {
 		call, cancel := context.WithTimeout(ctx, 2*patience)
 		late := time.AfterFunc(patience, func() { gs.setView(cluster.View{}, context.DeadlineExceeded) })
@@ -78,6 +80,9 @@ func (gs *Gossip) Run(ctx context.Context) {
 		v, err := gs.Source.View(call)
 		late.Stop()
 		cancel()
+		if v.Site == "" && ca() != "" {
+			v.Site = cluster.SiteOf("ca", ca())
+		}
 		gs.setView(v, err, asked...)
 		clock.Pause(ctx, time.Second)
 	}

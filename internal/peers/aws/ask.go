@@ -135,7 +135,7 @@ func (c clients) ownGroup(ctx context.Context, id string) (string, error) {
 }
 
 func (c clients) ownTag(ctx context.Context, id, key string) (string, error) {
-	all, err := c.instances(ctx, "instance-id", []string{id})
+	all, _, err := c.instances(ctx, "instance-id", []string{id})
 	if err != nil {
 		return "", err
 	}
@@ -170,21 +170,21 @@ func (c clients) inGroup(ctx context.Context, name string) (answer, error) {
 		a.vacant = fmt.Errorf("%s lists no instances although its desired capacity is %d; ignoring this answer", name, a.groups[0].desired)
 		return a, nil
 	}
-	instances, err := c.instances(ctx, "instance-id", ids)
-	a.machines = byID(instances)
+	instances, account, err := c.instances(ctx, "instance-id", ids)
+	a.machines, a.account = byID(instances), account
 	return a, err
 }
 
 // tagged are the instances with the tag, their groups and their places in them.
 func (c clients) tagged(ctx context.Context, key, value string) (answer, error) {
-	found, err := c.instances(ctx, "tag:"+key, []string{literal.Replace(value)})
+	found, account, err := c.instances(ctx, "tag:"+key, []string{literal.Replace(value)})
 	if err != nil {
 		return answer{}, err
 	}
 	if len(found) == 0 {
 		return answer{region: c.region, vacant: errors.New("no instance has the tag; ignoring this answer")}, nil
 	}
-	a := answer{region: c.region, machines: byID(found)}
+	a := answer{region: c.region, account: account, machines: byID(found)}
 	var ids, names []string
 	for _, i := range found {
 		if i.State == nil || i.State.Name != ec2types.InstanceStateNameTerminated {
@@ -273,23 +273,22 @@ func (c clients) places(ctx context.Context, ids []string) (map[string]membershi
 	return all, nil
 }
 
-// instances are those that the filter lets through, terminated ones too.
-func (c clients) instances(ctx context.Context, filter string, values []string) ([]ec2types.Instance, error) {
-	var all []ec2types.Instance
+// instances are those that the filter lets through, terminated ones too, and their account.
+func (c clients) instances(ctx context.Context, filter string, values []string) (all []ec2types.Instance, account string, _ error) {
 	for some := range slices.Chunk(values, idsACall) {
 		pages := ec2.NewDescribeInstancesPaginator(c.ec2, &ec2.DescribeInstancesInput{
 			Filters: []ec2types.Filter{{Name: &filter, Values: some}}, MaxResults: c.page})
 		for pages.HasMorePages() {
 			page, err := pages.NextPage(ctx)
 			if err != nil {
-				return nil, fmt.Errorf("describing instances: %w", err)
+				return nil, "", fmt.Errorf("describing instances: %w", err)
 			}
 			for _, r := range page.Reservations {
-				all = append(all, r.Instances...)
+				all, account = append(all, r.Instances...), aws.ToString(r.OwnerId)
 			}
 		}
 	}
-	return all, nil
+	return all, account, nil
 }
 
 func byID(all []ec2types.Instance) map[string]instance {

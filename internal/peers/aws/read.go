@@ -14,6 +14,7 @@ import (
 // answer is what one region says.
 type answer struct {
 	region   string
+	account  string // that owns the machines; empty: there are none
 	groups   []group
 	places   map[string]membership // by instance id
 	machines map[string]instance   // by instance id
@@ -94,6 +95,16 @@ func read(at place, answers []answer) (cluster.View, error) {
 		view.Size = size(desired, standby)
 	}
 	return view, nil
+}
+
+// site identifies the group. Another account or region may have a group or a tag of the same name.
+func site(key, value string, answers []answer) cluster.Site {
+	account, regions := "", []string{}
+	for _, a := range answers {
+		account, regions = cmp.Or(account, a.account), append(regions, a.region)
+	}
+	slices.Sort(regions)
+	return cluster.SiteOf("aws", account+"/"+strings.Join(regions, ",")+"/"+key+"="+value)
 }
 
 // size is the wanted number of voters. An instance in standby is off duty for

@@ -108,6 +108,7 @@ func (s *Source) look(ctx context.Context) (cluster.View, error) {
 	if err != nil {
 		return cluster.View{}, fmt.Errorf("asking AWS for %s: %w", s.at, err)
 	}
+	view.Site = site(s.at.key, s.at.value+s.own, answers)
 	for i, p := range view.Peers {
 		view.Peers[i] = s.ports.Fill(p)
 	}

@@ -124,7 +124,7 @@ func TestSite(t *testing.T) {
 		api, s := start(t)
 		api.Set(setPath, strings.Replace(set(2, ""), `"name": "q",`, `"name": "q", "uid": "of the set",`, 1))
 		api.Set(core+"configmaps/kube-root-ca.crt", root)
-		if v, err := s.View(t.Context()); err != nil || v.Site != want {
+		if v, err := s.View(t.Context()); err != nil || string(v.Site) != want {
 			t.Errorf("the site is %q, want %q: %v", v.Site, want, err)
 		}
 	}

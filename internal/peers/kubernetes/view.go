@@ -42,7 +42,7 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 		m.Outdated, m.Claim = outdated(set, pod), claimsOf(set, m.Name, p.claims)
 		machines[i] = m
 	}
-	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas, Site: p.site}
+	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas, Site: cluster.Site(p.site)}
 	for _, m := range machines {
 		v.Peers = append(v.Peers, m)
 	}
