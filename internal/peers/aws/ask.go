@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -160,6 +161,11 @@ func (c clients) inGroup(ctx context.Context, name string) (answer, error) {
 		return answer{}, fmt.Errorf("found %d Auto Scaling groups named %s, want exactly one", len(found), name)
 	}
 	a := answer{region: c.region, groups: []group{{name, int(aws.ToInt32(found[0].DesiredCapacity))}}, places: map[string]membership{}}
+	tags := map[string]string{}
+	for _, tag := range found[0].Tags {
+		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
+	}
+	a.resource = path.Join(tags["aws:cloudformation:stack-name"], tags["aws:cloudformation:logical-id"])
 	var ids []string
 	for _, i := range found[0].Instances {
 		id := aws.ToString(i.InstanceId)

@@ -15,6 +15,7 @@ import (
 type answer struct {
 	region   string
 	account  string // that owns the machines; empty: there are none
+	resource string // STACK/LOGICAL-ID of the one group that was asked for, if CloudFormation made it
 	groups   []group
 	places   map[string]membership // by instance id
 	machines map[string]instance   // by instance id
@@ -97,14 +98,20 @@ func read(at place, answers []answer) (cluster.View, error) {
 	return view, nil
 }
 
-// site identifies the group. Another account or region may have a group or a tag of the same name.
+// site identifies the group. CloudFormation gives a group a new name each time that its stack is
+// created, so its place in the stack stands for the name.
 func site(key, value string, answers []answer) cluster.Site {
-	account, regions := "", []string{}
+	account, resource, regions := "", "", []string{}
 	for _, a := range answers {
-		account, regions = cmp.Or(account, a.account), append(regions, a.region)
+		account, resource, regions = cmp.Or(account, a.account), cmp.Or(resource, a.resource), append(regions, a.region)
 	}
-	slices.Sort(regions)
-	return cluster.SiteOf("aws", account+"/"+strings.Join(regions, ",")+"/"+key+"="+value)
+	return Site(account, regions, key, cmp.Or(resource, value))
+}
+
+// Site identifies the instances with a tag or, without a key, those of a group.
+// Another account or region may have a group or a tag of the same name.
+func Site(account string, regions []string, key, value string) cluster.Site {
+	return cluster.SiteOf("aws", account+"/"+strings.Join(slices.Sorted(slices.Values(regions)), ",")+"/"+key+"="+value)
 }
 
 // size is the wanted number of voters. An instance in standby is off duty for
