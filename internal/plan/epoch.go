@@ -31,7 +31,7 @@ func guardEpoch(o Observation, d Decision) Decision {
 		held, isHeld = awaitSilence(o, o.Fence)
 	case len(d.Steps) == 0 && wouldRecover(o):
 		held, isHeld = contradicted(o) // say so at once, not after the founding wait
-	case d.Code == codeRecoveryDisabled:
+	case d.Code == codeRecoveryDisabled, d.Code == CodeOtherGroup:
 		held, isHeld = vetoed(o) // the cluster runs, so do not ask for a recovery
 	case d.Verb == VerbWait && !cmp.Or(o.Fence.Voids, o.Copy.Claims.Voids).IsZero():
 		held, isHeld = vetoed(o) // the operator must learn why nothing follows

@@ -68,6 +68,7 @@ func otherGroupRows() map[string]row {
 		"a node has the data":                {replacing(other, peers("a", "b", "c", "x"), holds("x", 1, 5, 99)), "survivor_awaited"},
 		"no provider can prove a loss":       {replacing(other, listOnly), "quorum_may_return"},
 		"the other cluster is paused":        {replacing(other, paused), refuses},
+		"it has answered with a veto":        {replacing(other, fence(func(f *Fence) { f.Veto = cluster.ClaimEntry{Kind: cluster.ClaimVeto, Quorum: true} })), "recovery_vetoed"},
 		"the agent has just started":         {replacing(other, justStarted), refuses},
 		"the member list is unread":          {replacing(other, unknownCheckpoint), "recovery_member_list_unread"},
 		"no member list, the same group":     {replacing(noList), restores},

@@ -54,6 +54,7 @@ func (r *rig) secondGroup(terminated []*machine) []*machine {
 // The decision codes of an agent that may not begin an epoch beside a live cluster.
 const (
 	vetoed        = "recovery_vetoed"
+	otherGroup    = "members_of_other_group"
 	stillShipping = "log_still_shipping"
 )
 

@@ -42,7 +42,11 @@ func (s *scene) intrude(terminated []*machine) {
 		time.Sleep(s.hold / 2)
 		s.leader().killEtcd()
 	}
-	s.refused(group, vetoed, stillShipping)
+	if s.scheme == "http" && terminated == nil { // no CA links the group to the members
+		s.refused(group, otherGroup, vetoed)
+	} else {
+		s.refused(group, vetoed, stillShipping)
+	}
 	terminate(group...)
 }
 

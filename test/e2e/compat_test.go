@@ -107,13 +107,13 @@ func (f fixture) restoresEachState() {
 	}
 }
 
-// recoversInto starts an empty machine on the store, as after a total loss. The release could not
-// answer claims, so the operator runs the command that the agent names.
+// recoversInto starts an empty machine on the store, as after a total loss. The release recorded
+// no group, so the operator runs the command that the agent names.
 func (f fixture) recoversInto(epoch cluster.Epoch) {
 	h := f.machine("new", 21)
 	f.list("new")
 	h.start()
-	h.says(time.Minute, "claim_unanswerable")
+	h.says(time.Minute, "members_of_other_group")
 	rep, err := h.report()
 	must(f.t, err)
 	command := strings.Fields(strings.Split(rep.Reason, "`")[1])

@@ -47,7 +47,7 @@ func TestTotalLossOtherMachines(t *testing.T) {
 	must(t, os.Rename(backups, away))
 	must(t, os.Symlink(backups, backups)) // every look at it is an error
 	d, e, f := r.machine("d", 21), r.machine("e", 22), r.machine("f", 23)
-	r.list("d", "e", "f")
+	r.listStates("a=terminated", "b=terminated", "c=terminated", "d", "e", "f")
 	startAll(d, e, f)
 	for _, h := range []*host{d, e, f} {
 		h.holds(30*time.Second, "backup_search", 10)

@@ -24,6 +24,23 @@ func groupIsASource(r rig) {
 		Break: func() { r.Inject("DescribeInstances", awsproxy.Throttled) }, Mend: func() { r.Heal() }})
 }
 
+// A group keeps its site when every machine is replaced, and shares it with no other.
+func siteOfAGroup(r rig) {
+	ids := r.Group(home, "g", 2)
+	r.Group(home, "g2", 1)
+	r.Group("us-west-2", "g", 1)
+	first := r.view(r.source("aws-asg://g")).Site
+	r.terminate(home, ids[0])
+	if now := r.view(r.source("aws-asg://g?region=" + home)).Site; now != first {
+		r.Errorf("site %q after a replacement, and %q before", now, first)
+	}
+	for _, other := range []string{"aws-asg://g2", "aws-asg://g?region=us-west-2"} {
+		if r.view(r.source(other)).Site == first {
+			r.Errorf("%s has the same site", other)
+		}
+	}
+}
+
 // Whatever is wrong with an answer, nobody is gone.
 func doubtIsUnknown(r rig) {
 	r.Group(home, "g", 3)

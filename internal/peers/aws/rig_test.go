@@ -33,6 +33,7 @@ func TestOnMoto(t *testing.T) {
 	endpoint := moto.Start(t)
 	for name, run := range map[string]func(rig){
 		"GroupIsASource":      groupIsASource,
+		"SiteOfAGroup":        siteOfAGroup,
 		"DoubtIsUnknown":      doubtIsUnknown,
 		"StatesOfAGroup":      statesOfAGroup,
 		"TerminatedByHand":    terminatedByHand,
@@ -127,10 +128,12 @@ func (r rig) machines(region string) map[string]ec2types.Instance {
 	return all
 }
 
+const motoSite = "aws:123456789012/"
+
 // want is the view of these instances, all running at their private address.
 func (r rig) want(region, group string, size int, ids []string) cluster.View {
 	r.Helper()
-	v := cluster.View{Authoritative: true, Size: size}
+	v := cluster.View{Authoritative: true, Size: size, Site: cluster.Site(motoSite + region + "/=" + group)}
 	machines := r.machines(region)
 	for _, id := range ids {
 		m := machines[id]

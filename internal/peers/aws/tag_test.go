@@ -14,7 +14,9 @@ func tagIsASource(r rig) {
 	ids := r.Group(home, "g", 3)
 	r.tag(home, "etcd:cluster", "main", ids...)
 	r.launch(home, "etcd:cluster", "other", 1)
-	peerstest.Run(r.T, peerstest.Leaf{Source: r.source("aws-tag://etcd:cluster=main"), Want: r.want(home, "g", 3, ids),
+	want := r.want(home, "g", 3, ids)
+	want.Site = motoSite + home + "/etcd:cluster=main"
+	peerstest.Run(r.T, peerstest.Leaf{Source: r.source("aws-tag://etcd:cluster=main"), Want: want,
 		Break: func() { r.Inject("DescribeAutoScalingInstances", awsproxy.Broken) }, Mend: func() { r.Heal() }})
 }
 
