@@ -20,7 +20,7 @@ import (
 // tlsCmd manages the CAs of `quorate run --keys`.
 type tlsCmd struct {
 	Init  tlsInit  `cmd:"" help:"Create only the certificate authorities (CAs), for --tls-dir. quorate keygen creates them with the backup keys."`
-	Issue tlsIssue `cmd:"" help:"Issue a certificate for an application, a monitor or an operator, and print an etcdctl command that uses it."`
+	Issue tlsIssue `cmd:"" help:"Issue a certificate for an application, a monitor or an operator, and print a command that uses it."`
 }
 
 type tlsInit struct {
@@ -50,12 +50,12 @@ type tlsIssue struct {
 	Name   string        `arg:"" help:"Who holds the certificate. The journal records it, and etcd takes it as the user name if authentication is enabled."`
 	TLSDir string        `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"In place of --keys: a directory made by quorate tls init."`
 	Stack  string        `placeholder:"NAME" help:"In place of --keys: an AWS stack in the region of your AWS configuration. Its CA is read from Parameter Store."`
-	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reaches etcd only; viewer also reads status and metrics; operator also changes the cluster."`
+	Role   string        `required:"" enum:"client,viewer,operator" placeholder:"ROLE" help:"client reads and writes etcd's keys; viewer reads status and metrics; operator does both, and changes the cluster."`
 	Out    string        `required:"" placeholder:"DIR" help:"Directory for ca.crt, tls.crt and tls.key. An earlier certificate there is replaced."`
 	Valid  time.Duration `default:"365d" placeholder:"TIME" help:"How long the certificate is valid; it cannot be revoked (default ${default})."`
 	PKCS12 bool          `name:"pkcs12" help:"Also write tls.p12, for a browser, and a new password in tls.p12.password. An existing tls.p12 is renewed without this flag."`
 
-	Endpoints    []string `placeholder:"HOST:PORT,…" help:"Client endpoints for the printed etcdctl command. Default: those of the node's settings or of the dev cluster, if it trusts the certificate."`
+	Endpoints    []string `placeholder:"HOST:PORT,…" help:"Client endpoints for the printed command. Default: those of the node's settings or of the dev cluster, if it trusts the certificate."`
 	NoCommonName bool     `help:"With --role client: leave out the common name, for a client that logs in with a password. With authentication enabled, etcd's HTTP/JSON API refuses any other certificate."`
 }
 
@@ -117,7 +117,7 @@ func (c *tlsIssue) Run(ctx context.Context, k *kong.Context, to streams) error {
 	if len(c.Endpoints) == 0 {
 		lead, c.Endpoints = "Try it with a member's address in place of HOST; --endpoints fills that in:", []string{"HOST:2379"}
 	}
-	fmt.Fprintf(c.text(to), "%s\n  %s\n", lead, c.etcdctlCommand())
+	fmt.Fprintf(c.text(to), "%s\n  %s\n", lead, c.trialCommand())
 	return c.result(to, result)
 }
 
@@ -128,11 +128,15 @@ func (c *tlsIssue) endpointProblems() []error {
 	return reach{Endpoints: c.Endpoints}.problems()
 }
 
-// etcdctlCommand works in any directory, and while any one of the endpoints serves.
-func (c *tlsIssue) etcdctlCommand() string {
+// trialCommand works in any directory. With etcdctl, any one of the endpoints is enough.
+func (c *tlsIssue) trialCommand() string {
 	out, _ := filepath.Abs(c.Out) // the files have just been written there
-	files := pki.Issued(out)
-	command := paste{sudo: underSudo()}.prefix() + "quorate etcdctl" + flagText("endpoints", strings.Join(c.Endpoints, ",")) +
+	files, prefix := pki.Issued(out), paste{sudo: underSudo()}.prefix()
+	if pki.Role(c.Role) == pki.Viewer { // every command of etcdctl needs a client
+		word, health := human.ShellWord, "https://"+hostPort(c.Endpoints[0])+"/health"
+		return fmt.Sprintf("%scurl -sS --cacert %s --cert %s --key %s %s", prefix, word(files.CA), word(files.Cert), word(files.Key), word(health))
+	}
+	command := prefix + "quorate etcdctl" + flagText("endpoints", strings.Join(c.Endpoints, ",")) +
 		flagText("cacert", files.CA) + flagText("cert", files.Cert) + flagText("key", files.Key)
 	if c.NoCommonName {
 		command += flagText("user", c.Name)

@@ -3,6 +3,9 @@ package cluster
 // LineagePath is where the built-in etcd serves its Lineage as JSON, on the client port.
 const LineagePath = "/quorate/lineage"
 
+// ProxyHeader marks the requests that `quorate proxy` passes on. The built-in etcd gives them no more than a client's role.
+const ProxyHeader = "quorate-proxy"
+
 // Lineage places an etcd cluster among the epochs of a quorate cluster. Each restore
 // gives etcd a new cluster ID and keeps the identity.
 type Lineage struct {

@@ -151,7 +151,7 @@ type Backups struct {
 type ServerTLS struct {
 	TLSDir    string `name:"tls-dir" env:"QUORATE_TLS_DIR" placeholder:"DIR" help:"Directory of the CAs, from quorate keygen or quorate tls init. The node issues and renews its own certificates from it, and all three ports use mutual TLS. It replaces the certificate, key and CA flags. With none, a cluster that had TLS may start without it. Default: --keys."`
 	TLSNames  Words  `name:"tls-names" env:"QUORATE_TLS_NAMES" placeholder:"NAMES" help:"With --keys or --tls-dir: more DNS names or IP addresses for this node's certificates, such as a load balancer's, separated by commas."`
-	Operators Words  `env:"QUORATE_OPERATORS" placeholder:"NAMES" help:"With your own CA: the common names of the certificates that may change the cluster, separated by commas. Other certificates may only read, unless they name a node's host. Default: no restriction."`
+	Operators Words  `env:"QUORATE_OPERATORS" placeholder:"NAMES" help:"With your own CA: the common names of the certificates that may change the cluster, separated by commas. The nodes' own certificates always may. Default: root, and --etcd-user."`
 
 	TLSConvert bool `name:"tls-convert" type:"setting" env:"QUORATE_TLS_CONVERT" help:"Convert a running plain-text cluster to TLS, one member at a time. Until you remove it, the client port and the agent's port also serve anyone who connects without TLS."`
 

@@ -45,14 +45,10 @@ func (c Config) WithCertsIn(dir string) Config {
 	return c
 }
 
-// Policy gives callers of the agent their roles.
+// Policy gives the callers of the agent and of the built-in etcd their roles.
 func (c Config) Policy() pki.Policy {
-	p := pki.Policy{Dir: c.TLSDir, Operators: commaSeparated(c.Operators)}
-	if !c.BackupOnly {
-		return p
-	}
-	// If etcd's flags are out of sight, it may reject certificates from its CA, so only the named ones may even read.
-	p.NoViewers = c.Found().PID == 0
+	// If the owner's etcd has its flags out of sight, it may reject certificates from its CA, so only the named ones may even read.
+	p := pki.Policy{Dir: c.TLSDir, Operators: commaSeparated(c.Operators), NoViewers: c.BackupOnly && c.Found().PID == 0}
 	if len(p.Operators) == 0 {
 		p.Operators = commaSeparated(Words{"root", c.EtcdUser})
 	}

@@ -18,6 +18,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // replayLimit is the largest HTTP request that is kept for a retry. A larger one, or one of
@@ -145,6 +147,7 @@ func (f *fleet) send(b backend, r *http.Request, k kind, body io.ReadCloser) (*h
 	out := r.Clone(ctx)
 	out.URL.Scheme, out.URL.Host, _ = strings.Cut(b.at, "://")
 	out.Host, out.Body = "", body
+	out.Header.Set(cluster.ProxyHeader, "1")
 	return f.web.RoundTrip(out)
 }
 

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/progress"
 )
 
@@ -81,6 +82,7 @@ func (f *fleet) serve(in grpc.ServerStream) error {
 	if md, ok := metadata.FromIncomingContext(ctx); ok {
 		ctx = metadata.NewOutgoingContext(ctx, md.Copy()) // the client's token, and whether it wants a leader
 	}
+	ctx = metadata.AppendToOutgoingContext(ctx, cluster.ProxyHeader, "1")
 	if k := kindOf(method); k != streams {
 		return f.unary(ctx, in, method, k)
 	}

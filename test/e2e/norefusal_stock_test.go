@@ -64,7 +64,7 @@ func TestNoRequestFailsOfAStockEtcdUnderTLS(t *testing.T) {
 	a, b, c := r.trio()
 	ca.issue("server", 10, a.addr, b.addr, c.addr)
 	ca.issue("admin", 20)
-	r.flags = append(r.flags, "--cert-file", ca.file("server"), "--key-file", ca.file("server-key"), "--trusted-ca-file", ca.file("ca"), "--client-cert-auth")
+	r.flags = append(r.flags, "--cert-file", ca.file("server"), "--key-file", ca.file("server-key"), "--trusted-ca-file", ca.file("ca"), "--client-cert-auth", "--operators", "admin")
 	admin := []string{"--cert-file", ca.file("admin"), "--key-file", ca.file("admin-key"), "--trusted-ca-file", ca.file("ca")}
 	startAll(a, b, c)
 	r.eventually(time.Minute, "a healthy cluster", func() error {

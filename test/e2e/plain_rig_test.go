@@ -25,6 +25,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcd/builtin"
 	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -110,7 +111,7 @@ func (p *plain) start(h string) {
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: p.way.sessions}
 	if p.way.holds {
-		cmd.Env = append(os.Environ(), gate.Env(p.dataDir(h)))
+		cmd.Env = append(os.Environ(), gate.Env(p.dataDir(h)), pki.Policy{Operators: []string{"root"}}.Env())
 	}
 	if p.way.unmetered {
 		cmd.Env = append(cmd.Environ(), builtin.UnmeteredVar+"=1")
@@ -165,7 +166,7 @@ func (p *plain) moveFrom(h string) error {
 	defer cancel()
 	var secure *tls.Config
 	if p.way.ca != nil {
-		secure = p.way.ca.client("client")
+		secure = p.way.ca.client("server") // it names a member
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: []string{p.clientURL(h)}, TLS: secure, Logger: zap.NewNop()})
 	if err != nil {

@@ -205,7 +205,7 @@ func (sv *Supervisor) Start(ctx context.Context, s plan.StartEtcd) error {
 	settings.Compared = true
 	settings.MetricsApart = !chosen.Binary.IsBuiltIn()
 	args := etcd.Args(chosen.Version, settings, start)
-	p, err := sv.Launcher.Launch(sv.DataDir, chosen.Binary, args, append(etcd.Env(sv.Environ, args), gate.Env(sv.DataDir)))
+	p, err := sv.Launcher.Launch(sv.DataDir, chosen.Binary, args, append(etcd.Env(sv.Environ, args), gate.Env(sv.DataDir), sv.Policy.Env()))
 	if err != nil {
 		return err
 	}

@@ -46,10 +46,11 @@ const handlerPath = "/quorate/handler"
 // tlsPorts serve etcd's https client addresses in its place; see internal/etcd/split/DESIGN.md.
 // The zero value has no ports, and does nothing.
 type tlsPorts struct {
-	ports []*split.Port
-	inner string            // the socket that etcd listens on instead
-	found chan *http.Server // etcd's server on that socket
-	plain either.Clients    // of the addresses that are served with and without TLS
+	ports     []*split.Port
+	inner     string            // the socket that etcd listens on instead
+	innerHTTP string            // the one with its HTTP API: the same, except with --listen-client-http-urls
+	found     chan *http.Server // etcd's server on that socket
+	plain     either.Clients    // of the addresses that are served with and without TLS
 
 	grpc      *grpc.Server
 	http      *http.Server
@@ -58,55 +59,34 @@ type tlsPorts struct {
 
 func isTLS(u url.URL) bool { return u.Scheme == "https" || u.Scheme == "unixs" }
 
-// canSplit reports that there are TLS addresses, and that all of them are ordinary.
-func canSplit(cfg *embed.Config) bool {
-	all := cfg.ListenClientUrls
-	return len(cfg.ListenClientHttpUrls) == 0 && !cfg.ClientTLSInfo.Empty() && slices.ContainsFunc(all, isTLS) &&
-		!slices.ContainsFunc(all, func(u url.URL) bool { return u.Scheme == "unixs" })
-}
-
 // hasTwin reports that u's address is served both with and without TLS.
 func hasTwin(all []url.URL, u url.URL) bool {
 	return u.Host != "" && slices.ContainsFunc(all, func(v url.URL) bool { return v.Host == u.Host && isTLS(v) != isTLS(u) })
 }
 
-// takeOver listens on cfg's https addresses, and replaces them by a socket below dir. After an
-// error cfg is unchanged.
+// takeOver listens on cfg's TLS client addresses, and replaces them by sockets below dir. After an
+// error cfg keeps its addresses.
 func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
-	if !canSplit(cfg) {
+	if cfg.ClientTLSInfo.Empty() || !slices.ContainsFunc(slices.Concat(cfg.ListenClientUrls, cfg.ListenClientHttpUrls), isTLS) {
 		return nil
 	}
 	inner, err := privateSocket(dir)
 	if err != nil {
 		return err
 	}
-	kept, converts := []url.URL{{Scheme: "unix", Path: inner}}, false
-	for _, u := range cfg.ListenClientUrls {
-		both := hasTwin(cfg.ListenClientUrls, u)
-		if !isTLS(u) {
-			if !both {
-				kept = append(kept, u)
-			}
-			continue
-		}
-		l, err := transport.NewListenerWithOpts(u.Host, u.Scheme, transport.WithSocketOpts(&cfg.SocketOpts), transport.WithSkipTLSInfoCheck(true))
-		if err != nil {
-			t.closePorts()
-			t.ports = nil
-			return err
-		}
-		if files, err := runtime.FDLimit(); err == nil && files > etcd.ReservedFiles {
-			l = transport.LimitListener(l, int(min(files-etcd.ReservedFiles, math.MaxInt32)))
-		}
-		if both {
-			l, converts = t.plain.Listen(l, t.sortClient), true
-		}
-		t.ports = append(t.ports, split.New(l))
+	kept, err := t.listen(cfg, cfg.ListenClientUrls, inner)
+	innerHTTP, keptHTTP := inner, cfg.ListenClientHttpUrls
+	if err == nil && len(keptHTTP) > 0 { // etcd then serves only gRPC on its other addresses
+		innerHTTP += "-http"
+		keptHTTP, err = t.listen(cfg, keptHTTP, innerHTTP)
 	}
-	if converts {
-		cfg.UserHandlers[cluster.PlainClientsPath] = http.HandlerFunc(t.listPlainClients)
+	if err != nil {
+		t.closePorts()
+		t.ports = nil
+		return err
 	}
-	t.inner, t.found, cfg.ListenClientUrls = inner, make(chan *http.Server, 1), kept
+	cfg.ListenClientUrls, cfg.ListenClientHttpUrls = kept, keptHTTP
+	t.inner, t.innerHTTP, t.found = inner, innerHTTP, make(chan *http.Server, 1)
 	cfg.UserHandlers[handlerPath] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case t.found <- r.Context().Value(http.ServerContextKey).(*http.Server):
@@ -115,6 +95,33 @@ func (t *tlsPorts) takeOver(cfg *embed.Config, dir string) error {
 		http.NotFound(w, r)
 	})
 	return nil
+}
+
+// listen opens the TLS addresses among urls. It returns those that are left to etcd, with the socket inner.
+func (t *tlsPorts) listen(cfg *embed.Config, urls []url.URL, inner string) ([]url.URL, error) {
+	kept := []url.URL{{Scheme: "unix", Path: inner}}
+	for _, u := range urls {
+		both := hasTwin(urls, u)
+		if !isTLS(u) {
+			if !both {
+				kept = append(kept, u)
+			}
+			continue
+		}
+		l, err := transport.NewListenerWithOpts(u.Host+u.Path, u.Scheme, transport.WithSocketOpts(&cfg.SocketOpts), transport.WithSkipTLSInfoCheck(true))
+		if err != nil {
+			return nil, err
+		}
+		if files, err := runtime.FDLimit(); err == nil && files > etcd.ReservedFiles {
+			l = transport.LimitListener(l, int(min(files-etcd.ReservedFiles, math.MaxInt32)))
+		}
+		if both {
+			l = t.plain.Listen(l, func(c net.Conn, isTLS bool) net.Conn { return sortClient(c, isTLS, inner) })
+			cfg.UserHandlers[cluster.PlainClientsPath] = http.HandlerFunc(t.listPlainClients)
+		}
+		t.ports = append(t.ports, split.New(l))
+	}
+	return kept, nil
 }
 
 // privateSocket returns a path in a directory that only this user can enter. Whoever connects
@@ -140,7 +147,7 @@ func privateSocket(dir string) (string, error) {
 }
 
 // start serves the ports from the moment at which etcd serves its own addresses.
-func (t *tlsPorts) start(ctx context.Context, e *embed.Etcd, failed chan<- error) error {
+func (t *tlsPorts) start(ctx context.Context, e *embed.Etcd, authorize func(*http.Request) error, failed chan<- error) error {
 	if t.ports == nil {
 		return nil
 	}
@@ -156,6 +163,8 @@ func (t *tlsPorts) start(ctx context.Context, e *embed.Etcd, failed chan<- error
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.ProtoMajor == 2 && r.Method != http.MethodOptions && strings.Contains(r.Header.Get("Content-Type"), "application/grpc") {
 				t.belowHTTP.ServeHTTP(w, r)
+			} else if err := authorize(r); err != nil {
+				http.Error(w, err.Error(), http.StatusForbidden)
 			} else {
 				meter.NoteCertificate(r)
 				etcds.ServeHTTP(w, r)
@@ -212,7 +221,7 @@ func (t *tlsPorts) etcdHandler(ctx context.Context, allowedHosts map[string]stru
 	}
 	request := &http.Request{URL: &url.URL{Scheme: "http", Host: "localhost", Path: handlerPath}, Host: net.JoinHostPort(host, "80"), Header: http.Header{}}
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", t.inner)
+		return new(net.Dialer).DialContext(ctx, "unix", t.innerHTTP)
 	}
 	reply, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request.WithContext(ctx))
 	if err != nil {

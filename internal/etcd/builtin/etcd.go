@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // Run is the built-in etcd. The one that an agent starts serves behind a
@@ -45,15 +46,16 @@ func Run(args []string) {
 
 // gated is an etcd that serves behind a gate.
 type gated struct {
-	etcd  *embed.Etcd
-	log   *zap.Logger
-	gate  gate.Gate
-	ports tlsPorts
-	up    chan struct{}   // closed once etcd is there
-	ctx   context.Context // ends with the signal that ends etcd
-	stops context.CancelFunc
-	mu    sync.Mutex
-	grpcs []*grpc.Server
+	etcd   *embed.Etcd
+	log    *zap.Logger
+	gate   gate.Gate
+	ports  tlsPorts
+	policy pki.Policy
+	up     chan struct{}   // closed once etcd is there
+	ctx    context.Context // ends with the signal that ends etcd
+	stops  context.CancelFunc
+	mu     sync.Mutex
+	grpcs  []*grpc.Server
 }
 
 // What etcd says before it reads its database, and before it serves other members.
@@ -68,7 +70,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	grpc.EnableTracing = false
 	peers := doorsOf(cfg.ListenPeerUrls)
 	cues := map[string]func(){reads: peers.close, serves: peers.open, unpublished: func() { time.Sleep(publishPause) }}
-	g := &gated{up: make(chan struct{})}
+	g := &gated{up: make(chan struct{}), policy: pki.PolicyFromEnv()}
 	holdAnnouncement(cfg, cues, g)
 	kept := newKeptLog(cfg, cues)
 	log := cfg.GetLogger().WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
@@ -81,15 +83,15 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	g.log.Info("Running: ", zap.Strings("args", args))
 	cfg.SetupGlobalLoggers()
 	tuneRuntime(g.ctx, cfg)
-	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, g.gate.Options()...)
-	cfg.GRPCAdditionalServerOptions = append(cfg.GRPCAdditionalServerOptions, tunedServer()...)
+	cfg.GRPCAdditionalServerOptions = slices.Concat(cfg.GRPCAdditionalServerOptions, g.roleOptions(), g.gate.Options(), tunedServer())
 	cfg.ServiceRegister = g.note
 	cfg.UserHandlers = map[string]http.Handler{
 		cluster.LineagePath:         http.HandlerFunc(g.serveLineage),
 		cluster.ExpiringClientsPath: http.HandlerFunc(g.listExpiringClients),
 	}
 	if err := g.ports.takeOver(cfg, filepath.Dir(socket)); err != nil { // etcd reports a port that is in use
-		g.log.Warn("could not open the TLS client port for gRPC's own server; leaving the port to etcd", zap.Error(err))
+		g.log.Warn("could not open the TLS client port for gRPC's own server; leaving the port to etcd, without the HTTP/JSON API", zap.Error(err))
+		cfg.EnableGRPCGateway = false // it would lend etcd's own certificate to every caller
 	}
 	startMeter := g.countRequests(cfg)
 	signals, failed := make(chan os.Signal, 1), make(chan error, 1)
@@ -105,7 +107,7 @@ func serveEtcd(cfg *embed.Config, socket string, args []string) int {
 	startMeter()
 	go kept.follow(g.ctx, &g.etcd.Server.Cfg.SnapshotCatchUpEntries, absence(g.etcd.Server), nextEntry(g.etcd.Server))
 	close(g.up)
-	if err := g.ports.start(g.ctx, g.etcd, failed); err != nil {
+	if err := g.ports.start(g.ctx, g.etcd, g.authorizeHTTP, failed); err != nil {
 		failed <- err
 	}
 	if err := g.gate.Serve(socket, g.etcd.Server); err != nil { // then it is as a stock etcd

@@ -39,5 +39,5 @@ func names(f zapcore.Field, address string) bool {
 	if err, ok := f.Interface.(error); ok {
 		return strings.Contains(err.Error(), address)
 	}
-	return strings.HasSuffix(f.String, address)
+	return strings.Contains(f.String, address)
 }

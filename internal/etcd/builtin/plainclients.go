@@ -10,12 +10,12 @@ import (
 )
 
 // sortClient passes on a TLS connection, and relays a plain one to etcd's inner socket.
-func (t *tlsPorts) sortClient(c net.Conn, isTLS bool) net.Conn {
+func sortClient(c net.Conn, isTLS bool, socket string) net.Conn {
 	if isTLS {
 		return c
 	}
 	defer c.Close()
-	inner, err := net.DialUnix("unix", meter.RelayAddr(c.RemoteAddr()), &net.UnixAddr{Name: t.inner, Net: "unix"})
+	inner, err := net.DialUnix("unix", meter.RelayAddr(c.RemoteAddr()), &net.UnixAddr{Name: socket, Net: "unix"})
 	if err != nil {
 		return nil
 	}

@@ -152,7 +152,10 @@ func TestRolesOfOtherCertificates(t *testing.T) {
 		name, host, unit string
 		want             Role
 	}{
-		{Policy{}, "app", "", "", Member},
+		{Policy{}, "app", "", "", Viewer},
+		{Policy{}, "node", "*.example", "", Member},
+		{Policy{Members: []string{"node"}}, "node", "", "", Member},
+		{Policy{NoViewers: true}, "app", "", "", Client},
 		{Policy{}, "app", "", "quorate:viewer", Viewer},
 		{named, "ann", "", "", Operator},
 		{named, "ann", "", "quorate:client", Client},

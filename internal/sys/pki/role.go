@@ -3,11 +3,13 @@ package pki
 import (
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/json"
+	"os"
 	"slices"
 	"strings"
 )
 
-// Role is what a certificate may do on the agent's port. Each role includes those before it.
+// Role is what a certificate may do. On the agent's port, each role includes those before it.
 type Role string
 
 // The roles. A member has an operator's rights because agents forward orders to the leader's agent.
@@ -42,9 +44,19 @@ func IsSelfIssued(c *x509.Certificate) bool {
 	return slices.Contains(units, rolePrefix+string(Member)) || slices.Contains(units, temporaryUnit)
 }
 
-// Policy gives verified certificates their roles. The zero value trusts any certificate without a role fully.
+// RoleIn returns the role that is written in a certificate.
+func RoleIn(c *x509.Certificate) (_ Role, written bool) {
+	for _, unit := range c.Subject.OrganizationalUnit {
+		if role, ok := strings.CutPrefix(unit, rolePrefix); ok {
+			return Role(role), true
+		}
+	}
+	return "", false
+}
+
+// Policy gives verified certificates their roles.
 type Policy struct {
-	Dir       string   // the CA directory, if the node issues its own certificates
+	Dir       string   // the CA directory, if the node issues its own certificates; the other fields are for the owner's CA
 	Operators []string // common names
 	// Members are the common names that agents use, if their certificates name no host.
 	Members []string
@@ -55,19 +67,13 @@ type Policy struct {
 // RoleOf returns the role of a verified chain. hosts are those of the cluster's nodes.
 func (p Policy) RoleOf(chain []*x509.Certificate, hosts func() []string) Role {
 	c := chain[0]
-	for _, unit := range c.Subject.OrganizationalUnit {
-		if role, ok := strings.CutPrefix(unit, rolePrefix); ok {
-			return Role(role)
-		}
-	}
-	if len(p.Operators) == 0 {
-		// A certificate that can act as an etcd peer controls the cluster anyway.
-		if p.Dir == "" || TrustedAsPeer(p.Dir, chain...) {
-			return Member
-		}
+	switch role, written := RoleIn(c); {
+	case written:
+		return role
+	case p.Dir != "" && TrustedAsPeer(p.Dir, chain...): // as an etcd peer, it controls the cluster anyway
+		return Member
+	case p.Dir != "":
 		return Client
-	}
-	switch {
 	case slices.ContainsFunc(hosts(), func(h string) bool { return c.VerifyHostname(h) == nil }), slices.Contains(p.Members, c.Subject.CommonName):
 		return Member
 	case slices.Contains(p.Operators, c.Subject.CommonName):
@@ -76,4 +82,18 @@ func (p Policy) RoleOf(chain []*x509.Certificate, hosts func() []string) Role {
 		return Client
 	}
 	return Viewer
+}
+
+const policyVar = "QUORATE_ROLES"
+
+// Env is the variable by which an agent hands its policy to the built-in etcd.
+func (p Policy) Env() string {
+	text, _ := json.Marshal(p) // strings always encode
+	return policyVar + "=" + string(text)
+}
+
+// PolicyFromEnv reverses Env. Without the variable, the policy names nobody.
+func PolicyFromEnv() (p Policy) {
+	_ = json.Unmarshal([]byte(os.Getenv(policyVar)), &p)
+	return p
 }
