@@ -65,7 +65,7 @@ var startChecks = []startCheck{
 	{checkBackups, impairs, false, (*start).backupsUnreadable},
 	{"ledger", impairs, false, (*start).ledgerUnreadable},
 	{"decision", staysDown, false, (*start).misconfigured},
-	{"operator", awaits, false, (*start).awaitsOperator},
+	{hosts.CheckOperator, awaits, false, (*start).awaitsOperator},
 	{"running agent", awaits, false, (*start).agentFails},
 }
 

@@ -14,43 +14,32 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 )
 
-// CheckDeployment makes every start-up check for `quorate ssh deploy`, before anything is installed.
+// CheckDeployment makes every start-up check and the survey for `quorate ssh deploy`, before anything is installed.
 // It changes this process to user. standIn is an empty directory of that user.
-func CheckDeployment(ctx context.Context, version string, c config.Config, user, standIn string) ([]hosts.Fault, error) {
+func CheckDeployment(ctx context.Context, version string, c config.Config, user, standIn string) ([]hosts.Fault, *hosts.Survey, error) {
 	c, user = asInstalled(c, user, standIn)
 	home := os.Getenv("HOME") // from --env
 	if _, err := BecomeService(user, c, true); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := os.Setenv("HOME", cmp.Or(home, c.DataDir)); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	c, remove, certErr := WithTemporaryCerts(ctx, c)
 	defer remove()
 	w, err := Wire(ctx, version, c, io.Discard)
 	if err = cmp.Or(err, certErr); err != nil {
-		return []hosts.Fault{faultOf(finding{startCheck{name: "configuration"}, err})}, nil
+		return []hosts.Fault{faultOf(finding{startCheck{name: "configuration"}, err})}, nil, nil
 	}
 	own := w.ownReport(ctx)
 	if own.Stall != "" { // the checks would hang too
-		return []hosts.Fault{{Check: "disk", Effect: hosts.Awaits, Text: own.Stall}}, nil
+		return []hosts.Fault{{Check: "disk", Effect: hosts.Awaits, Text: own.Stall}}, nil, nil
 	}
 	s, faults := w.beforeStart(ctx, own), []hosts.Fault{}
 	for _, f := range s.check(ctx, everyCheck) {
 		faults = append(faults, faultOf(f))
 	}
-	if err := w.Config.RefuseNew(); err != nil && s.seesNoCluster() {
-		faults = append(faults, hosts.Fault{Check: "new cluster", Effect: hosts.RefusesNew, Text: err.Error()})
-	}
-	return faults, nil
-}
-
-// seesNoCluster reports that neither this host's disk, nor a member, nor the store knows of a cluster.
-// The other hosts' agents do not run yet, so only the deployment can ask their disks.
-func (s *start) seesNoCluster() bool {
-	o := s.seen().Observation
-	noLedger := s.Config.Store == "" || o.Ledger.Charter.Absent()
-	return noLedger && !s.Config.HasData() && !o.Members.Known()
+	return faults, s.survey(ctx), nil
 }
 
 // asInstalled allows for the installation, which makes the data directory and gives it to the service's user.

@@ -12,14 +12,19 @@ type sshCheckCmd struct {
 	config.Config
 	User    string `required:"" placeholder:"USER" help:"The service's user, or UID:GID."`
 	StandIn string `required:"" placeholder:"DIR" help:"An empty directory that stands in for a data directory that is not installed yet."`
+	// 0.5.0 reads only the faults, and its binary takes no other flag.
+	Survey bool `env:"SSH_DEPLOY_SURVEY" help:"Also print what the disk and the store hold of the cluster."`
 }
 
 func (*sshCheckCmd) needs() need { return needSettings }
 
 func (c *sshCheckCmd) Run(ctx context.Context, to streams) error {
-	faults, err := app.CheckDeployment(ctx, version, c.Config, c.User, c.StandIn)
+	faults, survey, err := app.CheckDeployment(ctx, version, c.Config, c.User, c.StandIn)
 	if err != nil {
 		return err
 	}
-	return writeJSON(to.out, faults)
+	if err := writeJSON(to.out, faults); err != nil || !c.Survey {
+		return err
+	}
+	return writeJSON(to.out, survey)
 }

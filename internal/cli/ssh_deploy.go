@@ -20,12 +20,12 @@ import (
 // sshDeployCmd makes hosts what its flags say.
 type sshDeployCmd struct {
 	sshHosts
-	Check       bool          `group:"Hosts" help:"Only check the hosts and report go or no-go; install nothing."`
+	Check       bool          `group:"Hosts" help:"Only check the hosts and print the plan; install nothing."`
 	Binary      string        `group:"Hosts" placeholder:"FILE" help:"The quorate binary to deploy, built for Linux and the hosts' architecture. Default: this binary."`
 	Files       []string      `group:"Hosts" name:"file" sep:"none" placeholder:"NAME=FILE" help:"Upload a file, such as a certificate or key, readable only by quorate; other flags refer to it as {files}/NAME. In FILE and in every flag, {name} and {host} are the host's name and address. May be repeated."`
 	Env         []string      `group:"Hosts" placeholder:"VARIABLE" help:"Pass these environment variables, such as AWS_SECRET_ACCESS_KEY, to the agents. Their values appear on no command line."`
-	Gone        []string      `group:"Hosts" placeholder:"NAME" help:"Members whose hosts are permanently gone. The cluster removes them without contacting them."`
-	Drop        []string      `group:"Hosts" placeholder:"KEY" help:"Settings or variables to remove from the hosts, such as log-level. Omitting a deployed one without --drop is an error."`
+	Gone        []string      `group:"Hosts" placeholder:"NAME" help:"Members whose hosts are permanently gone. The cluster removes them without contacting them. If no host has its data, name all members to restore it from the store; new hosts may have their names."`
+	Drop        []string      `group:"Hosts" placeholder:"KEY" help:"Settings or variables to remove from the hosts, such as log-level. Omitting a deployed one without --drop is an error. Beside a new value, store, tls-dir and backup-key-dir allow another store, CA or backup keys."`
 	Within      time.Duration `group:"Hosts" default:"5m" placeholder:"TIME" help:"How long to wait for a healthy cluster after each step (default ${default})."`
 	DNSResolver string        `group:"Hosts" name:"dns-resolver" placeholder:"HOST:PORT" help:"With --dns: the resolver that must return the cluster's records, or none to skip it. Default: the first host's resolver."`
 	MaxFsync    time.Duration `group:"Hosts" default:"500ms" placeholder:"TIME" help:"Refuse a host whose 99th percentile fsync takes longer (default ${default}); etcd recommends 10ms."`
@@ -51,15 +51,18 @@ func (c *sshDeployCmd) ready(ctx context.Context) (*bundle.Deployment, []error) 
 	if c.Output == "json" && !c.Check {
 		problems = append(problems, errors.New("output: json needs --check; `quorate ssh status -o json` reports a deployed cluster"))
 	}
+	if c.BackupOnly {
+		problems = append(problems, errors.New("backup-only: `ssh deploy` installs only clusters that quorate runs; beside your own etcd, install the package: see `quorate manual on-systemd`"))
+	}
 	if c.Within <= 0 {
 		problems = append(problems, fmt.Errorf("within: %s: want a positive duration", c.Within))
 	}
 	if _, err := resolverOf(c.DNSResolver); err != nil {
 		problems = append(problems, fmt.Errorf("dns-resolver: %w", err))
 	}
-	problems = append(problems, hosts.CheckGone(c.Gone, d.Hosts)...)
+	problems = append(problems, hosts.CheckGone(c.Gone, nil)...) // a new host may have the name of one that is gone
 	problems = append(problems, d.DropFits()...)
-	problems = append(problems, c.sizeFits(len(d.Hosts)), d.ReadBinary())
+	problems = append(problems, c.sizeFits(hosts.Names(d.Hosts)), d.ReadBinary())
 	problems = append(problems, d.OwnPath()...)
 	problems = append(problems, d.Doomed()...)
 	problems = append(problems, d.Releases()...)
@@ -68,13 +71,14 @@ func (c *sshDeployCmd) ready(ctx context.Context) (*bundle.Deployment, []error) 
 
 // sizeFits says why these hosts alone could not become a cluster of --size. The
 // place of one that is gone for good may stay empty until another host takes it.
-func (c *sshDeployCmd) sizeFits(hosts int) error {
+func (c *sshDeployCmd) sizeFits(names []string) error {
+	hosts, places := len(names), slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, c.Gone))))
 	switch size := c.Size.Voters(); {
 	case c.Peers != "" || hosts == 0:
 		return nil
 	case size < 1:
 		return fmt.Errorf("size: %s: want a number, because --hosts does not set the size", c.Size)
-	case size > hosts+len(c.Gone):
+	case size > len(places):
 		return fmt.Errorf("size: %d, but --hosts lists %d; list more, pass --size %d, or name permanently lost members with --gone", size, hosts, hosts)
 	}
 	return nil
@@ -99,40 +103,53 @@ func (c *sshDeployCmd) Run(ctx context.Context, to streams) error {
 	if err := f.Look(ctx); err != nil {
 		return err
 	}
-	if f.AsWanted() && !c.Check {
-		if err := f.Parted(ctx); err != nil { // who was given up before may be a member still
-			return err
-		}
+	if f.AsWanted() && !c.Check && f.Serves(ctx) == nil {
 		fmt.Fprintf(to.out, "nothing to do: %d hosts are up to date; `quorate ssh status` shows the cluster\n", len(nodes))
 		return nil
 	}
 	defer d.Clean()
+	var plan hosts.Plan
 	verdict, err := f.Check(ctx)
+	if err == nil && verdict.Go() {
+		plan, err = f.Plan(ctx)
+	}
 	if err == nil {
 		printCheck(c.text(to), f.Looked(), verdict)
-		err = c.result(to, map[string]any{"go": verdict.Go(), "no_go": list(verdict.NoGo), "warnings": list(verdict.Warnings)})
+		printIntent(c.text(to), verdict, plan)
+		result := map[string]any{"go": verdict.Go(), "no_go": list(verdict.NoGo), "warnings": list(verdict.Warnings)}
+		if verdict.Go() {
+			result["plan"] = verdict.Intent
+		}
+		err = c.result(to, result)
 	}
 	if err != nil || !verdict.Go() || c.Check {
 		return errors.Join(err, f.Unstage(ctx), noGo(verdict))
 	}
-	return c.apply(ctx, d, to.out, f)
+	return c.apply(ctx, d, to.out, f, plan)
 }
 
-// apply goes from what is to what is wanted.
-func (c *sshDeployCmd) apply(ctx context.Context, d *bundle.Deployment, out io.Writer, f *deploy.Fleet) error {
-	plan, err := f.Plan(ctx)
-	if err != nil {
-		return errors.Join(err, f.Unstage(ctx))
+// printIntent prints what the deployment will do, if it may.
+func printIntent(out io.Writer, v hosts.Verdict, plan hosts.Plan) {
+	if !v.Go() {
+		return
+	}
+	fmt.Fprintln(out, "plan:", v.Intent.Summary)
+	for _, line := range v.Intent.Changes {
+		fmt.Fprintln(out, "  "+line)
 	}
 	for i, turn := range plan {
 		for _, a := range turn {
 			fmt.Fprintf(out, "turn %d  %s\n", i+1, a)
 		}
 	}
+}
+
+// apply goes from what is to what is wanted.
+func (c *sshDeployCmd) apply(ctx context.Context, d *bundle.Deployment, out io.Writer, f *deploy.Fleet, plan hosts.Plan) error {
 	if err := f.Apply(ctx, plan); err != nil {
 		return err
 	}
-	if err := f.Parted(ctx); err != nil {
+	if err := f.Confirm(ctx); err != nil {
 		return err
 	}
 	if c.TLSConvert {
@@ -204,7 +221,7 @@ func checkRow(l hosts.Looked) string {
 			cells[3] = clockOf(f.Clock)
 		}
 		if f.ReleaseID != "" {
-			cells[7] = f.ReleaseID
+			cells[7] = orDash(f.Version)
 		}
 		if f.ReleaseID != "" && !f.Active {
 			cells[7] += " (stopped)"

@@ -16,9 +16,9 @@ func TestSSHRunbook(t *testing.T) {
 	command := strings.Fields(first)[1:]
 	r := newSSHRig(t)
 	r.trio()
-	deploy := func() {
+	deploy := func(more ...string) {
 		t.Helper()
-		r.says(r.q(0, r.deploying(abc, "--accept-new")...), "voters 3/3 healthy")
+		r.says(r.q(0, r.deploying(abc, append(more, "--accept-new")...)...), "voters 3/3 healthy")
 	}
 	deploy()
 	r.put(r.client("a"), "kept", "1")
@@ -44,6 +44,6 @@ func TestSSHRunbook(t *testing.T) {
 	for i, name := range abc {
 		r.hosts[name] = r.boot(name+"3", 16+i, nil)
 	}
-	deploy()
+	deploy("--gone", "a,b,c")
 	r.wantValue(r.client("a3"), "kept", "1")
 }

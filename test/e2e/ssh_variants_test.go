@@ -76,7 +76,7 @@ func TestSSHGone(t *testing.T) {
 	ab := []string{"a", "b"}
 	r.says(r.q(1, r.ssh("destroy", ab, "--yes")...), "a, b: cannot leave: the remaining healthy voters would not be a quorum (not healthy: c)")
 	r.says(r.q(2, r.deploying(ab)...), "size: 3, but --hosts lists 2", "members with --gone")
-	r.says(r.q(2, r.deploying(ab, "--gone", "b")...), "gone: b: is also in --hosts")
+	r.says(r.q(2, r.deploying(ab, "--gone", "b")...), "size: 3, but --hosts lists 2")
 	r.says(r.q(1, r.deploying(ab, "--size", "2")...), "no-go: c: in the cluster but not in --hosts", "--gone c if it is permanently gone")
 	another, sum := r.another() // none could restart for it while c counts
 	out = r.q(0, r.deploying(ab, "--gone", "c", "--binary", another)...)

@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -26,6 +27,13 @@ func TestProduction(t *testing.T) {
 			return out
 		}
 		store := []string{"s3://my-bucket", "'" + s3Store + "'"}
+		names := func(hosts []*host) { // the DNS records
+			for i, h := range hosts {
+				name := "abc"[i:i+1] + ".etcd.example.com"
+				w.sh("sudo sed -i /" + name + "/d /etc/hosts; echo " + h.addr + " " + name + " | sudo tee -a /etc/hosts")
+			}
+		}
+		names(all)
 		step("keygen")
 		step("ssh deploy", store...)
 		healthy(all...)
@@ -43,16 +51,26 @@ func TestProduction(t *testing.T) {
 		page = "deploy/ssh.md"
 		all[2].powerOff()
 		all[2] = s.hosts("d")[0]
-		w.until("quorate ssh status --hosts " + peers + " | grep -F '" + strings.Split(documented(t, page, "degraded"), "\n")[1] + "'")
-		plan, _, _ := strings.Cut(documented(t, page, "turn 1"), "…")
+		plan, _, _ := strings.Cut(documented(t, page, "host c: "), "…")
 		contains(t, step("c=10.0.0.4", store...), plan, "cluster prod  healthy")
 		healthy(all...)
 
+		w.sh("quorate tls init ca2")
 		s.tls = s.clientTLS(w.root + "/home/op/keys")
 		s.isProtected(all, func() []*host {
 			others := s.hosts("e", "f", "g")
-			step("c=10.0.0.4", append(store, "a=10.0.0.1,b=10.0.0.2,c=10.0.0.4", "a=10.0.0.5,b=10.0.0.6,c=10.0.0.7")...)
+			const hosts = "a=10.0.0.5,b=10.0.0.6,c=10.0.0.7"
+			contains(t, w.deploy(1, "--keys keys --hosts "+hosts+withBucket), "cluster: not given", "the store holds prod")
+			contains(t, w.deploy(1, "--keys keys --cluster prod --hosts "+hosts+withBucket), "give another --cluster", "add --gone a,b,c")
+			contains(t, w.deploy(1, "--keys keys --tls-dir ca2 --cluster prod --gone a,b,c --hosts "+hosts+withBucket), "the CA is not the cluster's")
+			restore := append(store, "a=10.0.0.1,b=10.0.0.2,c=10.0.0.4", hosts+" --gone a,b,c")
+			contains(t, step("c=10.0.0.4", restore...), "plan: restore cluster prod from s3://", ", as of ")
+			contains(t, step("c=10.0.0.4", restore...), "nothing to do")
+			names(others)
 			return others
 		})
+		page = "production.md"
+		read := regexp.MustCompile(`(?s)etcdctl .* get hello`).FindString(documented(t, page, "put hello", "put hello world", "get hello"))
+		contains(t, w.sh(read), "hello\nworld") // with the application's old names and certificate
 	})
 }

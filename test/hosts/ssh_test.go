@@ -88,7 +88,7 @@ const withBucket = " --store '" + s3Store + "'"
 func TestSSHKeepsProtection(t *testing.T) {
 	scene(t, func(s *site) {
 		a, w := s.hosts("a")[0], s.workstation()
-		w.sh("quorate keygen keys")
+		w.sh("quorate keygen keys; quorate keygen other")
 		const one = "--hosts a=10.0.0.1 --size 1 "
 		for flags, refusal := range map[string]string{
 			withBucket:                               "keys: not given, so anyone could control this cluster and read its backups",
@@ -112,13 +112,17 @@ func TestSSHKeepsProtection(t *testing.T) {
 		const installed = "readlink /opt/quorate/current; sudo ls /opt/quorate/current/files; echo " + agentPID
 		before := a.sh(installed)
 		for flags, refusal := range map[string]string{
-			withBucket:                           "give the cluster's --keys again",
-			"--insecure" + withBucket:            "give the cluster's --keys again",
-			"--tls-dir keys" + withBucket:        "has backup-key-dir, but",
-			"--backup-key-dir keys" + withBucket: "has tls-dir, but",
-			"--keys keys":                        "has store, but",
-			"--tls-dir keys --drop backup-key-dir" + withBucket: "no-go: a: ",
-			"--backup-key-dir keys --drop tls-dir" + withBucket: "no-go: a: ",
+			withBucket:                                           "give the cluster's --keys again",
+			"--insecure" + withBucket:                            "give the cluster's --keys again",
+			"--tls-dir keys" + withBucket:                        "has backup-key-dir, but",
+			"--backup-key-dir keys" + withBucket:                 "has tls-dir, but",
+			"--keys keys":                                        "has store, but",
+			"--keys other" + withBucket:                          "the CA is not the cluster's",
+			"--keys keys --backup-key-dir other" + withBucket:    "the backup keys are not those on the hosts",
+			"--keys keys --cluster other" + withBucket:           "give --cluster quorate",
+			"--keys keys --store '" + s3Store + "&prefix=other'": "add --drop store",
+			"--tls-dir keys --drop backup-key-dir" + withBucket:  "no-go: a: ",
+			"--backup-key-dir keys --drop tls-dir" + withBucket:  "no-go: a: ",
 		} {
 			contains(t, w.deploy(1, one+flags), refusal, "nothing was changed on any host")
 			a.want(installed, before)
@@ -159,7 +163,8 @@ func TestSSHOpenCluster(t *testing.T) {
 		const unchanged = "--hosts a=10.0.0.5,b=10.0.0.6,c=10.0.0.7" + withBucket
 		all = s.outlivesMachines(all, func() []*host {
 			others := s.hosts("e", "f", "g")
-			w.deploy(0, unchanged)
+			contains(t, w.deploy(1, unchanged), "give another --cluster", "add --gone a,b,c")
+			contains(t, w.deploy(0, unchanged+" --gone a,b,c"), "plan: restore cluster quorate", "declared lost")
 			return others
 		})
 

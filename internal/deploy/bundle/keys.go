@@ -2,11 +2,13 @@ package bundle
 
 import (
 	"path/filepath"
+	"strings"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // keyUploads returns the local keys that a host needs, as NAME=FILE. A host that issues no
@@ -65,4 +67,16 @@ func settingOf(c config.Config, dir KeyedPath) string {
 		return "keys"
 	}
 	return dir.Key
+}
+
+// reread names the uploads that a running agent reads again, and among them the CAs of the client port and the peer port.
+func reread(c config.Config, fill *strings.Replacer) (names []string, cas [2]string) {
+	upload := func(path string) string { return strings.TrimPrefix(fill.Replace(path), deploy.FilesDir+"/") }
+	for i, f := range []tlsfiles.Files{c.Files(), c.PeerFiles()} {
+		names, cas[i] = append(names, upload(f.Cert), upload(f.Key), upload(f.CA)), upload(f.CA)
+	}
+	if c.TLSDir != "" {
+		names = append(names, pki.CAFiles...)
+	}
+	return append(names, upload(strings.TrimPrefix(c.Peers, "file://"))), cas
 }

@@ -106,6 +106,7 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 	r := deploy.Release{Cluster: c.Cluster, DataDir: c.DataDir, Binary: d.binary.Sum, Environment: environment, Unit: []byte(d.unit())}
 	c.File, c.Name, c.Host = "", h.Name, h.Address
 	c.Peers, c.DNS = fill.Replace(c.Peers), fill.Replace(c.DNS) // URLs are checked as the host will have them
+	c.TLSNames = strings.Fields(fill.Replace(strings.Join(c.TLSNames, " ")))
 	if c.Peers == "" {
 		c.Peers = "file://" + deploy.Current + "/peers.yaml"
 		r.Peers = hosts.PeersFile(d.Hosts)
@@ -123,6 +124,7 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 	}
 	problems = append(problems, d.Unseen(fill)...)
 	r.Files, err = uploads(slices.Concat(items, keys), fill)
+	r.Reread, r.CAs = reread(c, fill)
 	return r, append(problems, err)
 }
 

@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -40,12 +41,12 @@ func (w Wanted) lost(f Facts) string {
 	if f.Release.Cluster != w.Cluster {
 		return "" // that is what is wrong
 	}
-	settings := slices.DeleteFunc(slices.Clone(f.Settings), func(key string) bool {
+	settings := slices.DeleteFunc(slices.Sorted(maps.Keys(f.Settings)), func(key string) bool {
 		given, known := w.Settings[key]
 		ours := key == "peers" && f.Release.Peers != "" // --hosts has made it
 		return given || !known || ours || slices.Contains(notDropped, key) || slices.Contains(w.Drop, key)
 	})
-	variables := without(f.Variables, w.Variables, w.Drop)
+	variables := without(slices.Sorted(maps.Keys(f.Variables)), w.Variables, w.Drop)
 	var has []string
 	if len(settings) > 0 {
 		has = append(has, "configuration has "+and(settings))

@@ -28,10 +28,7 @@ type Facts struct {
 	Started    string // what the running process was started from, Manifest.Start; empty: none runs at this moment
 	Enabled    bool
 	Binaries   []string // SHA-256 of the binaries that are there
-	Peers      string   // the text of the peers file in force
-	Name       string   // the node's name, by the configuration in force
-	Settings   []string // the keys of the configuration in force, without their values
-	Variables  []string // the names of the variables in force
+	Inventory           // of the release in force
 	Backups    []string // directories that are its stores, wherever links lead
 	DataAt     string   // the data directory in force, likewise
 	// Withdrawal is how long a member that leaves may wait for its DNS records to be
@@ -67,20 +64,21 @@ func ParseFacts(text string) (Facts, error) {
 	if err != nil {
 		return Facts{}, fmt.Errorf("free space %q: want a number", v["free_kib"])
 	}
-	manifest, err := base64.StdEncoding.DecodeString(v["manifest"])
-	if err != nil {
-		return Facts{}, fmt.Errorf("manifest: %w", err)
+	for _, key := range []string{"manifest", "peers", "config", "verify", "cert", "peer_cert"} {
+		file, err := base64.StdEncoding.DecodeString(v[key])
+		if err != nil {
+			return Facts{}, fmt.Errorf("%s: %w", key, err)
+		}
+		v[key] = string(file)
 	}
-	peers, err := base64.StdEncoding.DecodeString(v["peers"])
-	if err != nil {
-		return Facts{}, fmt.Errorf("peers: %w", err)
-	}
+	is := Inventory{Version: v["version"], Settings: ParseSettings([]byte(v["config"])), Variables: sums(v["variables"]), Files: sums(v["files"]),
+		Peers: v["peers"], Verify: v["verify"], TLS: [2]string{v["cert"], v["peer_cert"]}}
 	yes := func(key string) bool { return v[key] == "yes" }
 	return Facts{Kernel: v["kernel"], Arch: v["arch"], Root: yes("root"), Systemd: yes("systemd"), FreeProgram: free << 10,
-		Release: ParseManifest(string(manifest)), ReleaseID: v["release"], Installed: yes("installed"),
+		Release: ParseManifest(v["manifest"]), ReleaseID: v["release"], Installed: yes("installed"),
 		Unit: v["unit"], UnitIsOurs: yes("unit_ours"), Linked: yes("linked"),
 		Active: slices.Contains([]string{"active", "activating", "reloading"}, v["active"]), Started: v["started"], Enabled: v["enabled"] == "enabled",
-		Binaries: strings.Fields(v["binaries"]), Peers: string(peers), Name: v["name"], Settings: strings.Fields(v["settings"]), Variables: strings.Fields(v["variables"]), EtcdDir: v["etcd_dir"],
+		Binaries: strings.Fields(v["binaries"]), Inventory: is, EtcdDir: is.Settings["etcd-data-dir"],
 		Backups: strings.Fields(v["backups"]), DataAt: v["data_at"], Withdrawal: withdrawal(v["dns_ttl"]),
 		User: yes("user"), DataDir: yes("data_dir"), Leaving: yes("leaving"), Left: v["left"], Others: strings.Fields(v["others"])}, nil
 }

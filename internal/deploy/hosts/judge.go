@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,14 +29,16 @@ type Looked struct {
 	Facts    Facts
 	Probed   bool
 	Measured Measured
-	Want     Manifest // the release that it is to run
-	Faults   []Fault  // of the start-up checks with that release
+	Want     Manifest  // the release that it is to run
+	Next     Inventory // of that release
+	Faults   []Fault   // of the start-up checks with it
+	Survey   *Survey
 }
 
 // Misnamed says that the host is another node than it is taken for; empty: it is
 // not. Whoever is taken for another leaves no cluster, and looks gone from it.
 func (l Looked) Misnamed() string {
-	if is := l.Facts.Name; is != "" && is != l.Host.Name {
+	if is := l.Facts.Settings["name"]; is != "" && is != l.Host.Name {
 		return fmt.Sprintf("%s is already deployed as node %s; use that name", l.Host.Address, is)
 	}
 	return ""
@@ -51,6 +54,7 @@ type Wanted struct {
 	// names in the peers files in force. Gone are those whose hosts are gone for good,
 	// by the user's word.
 	Members []Node
+	Quorum  bool // their agents report one
 	Listed  []string
 	Gone    []string
 	// Settings are all that there are, and whether this deployment gives them;
@@ -64,24 +68,31 @@ type Verdict struct {
 	NoGo, Warnings []string
 	// Refused says that the settings may not start a new cluster. NoGo then has only that reason.
 	Refused bool
+	Intent  Intent
 }
 
 // Go says that nothing speaks against it.
 func (v Verdict) Go() bool { return len(v.NoGo) == 0 }
 
-// Judge says everything that speaks against deploying on these hosts.
+// Judge says what the deployment will do, or everything that speaks against it.
 func Judge(w Wanted, all []Looked) Verdict {
-	if text := refusal(all); text != "" {
-		return Verdict{NoGo: []string{text}, Refused: true}
-	}
 	j := judge{wanted: w}
 	for _, l := range all {
 		j.host(l)
 	}
-	j.started(all)
 	j.dropped(all)
 	j.clocks(all)
 	j.forgotten(all)
+	if j.verdict.Go() { // else the facts are incomplete
+		var err error
+		if j.verdict.Intent, err = intend(w, all); err != nil { // the start-up checks would only show its effects
+			return Verdict{NoGo: []string{err.Error()}, Refused: errors.As(err, &errUnprotected{})}
+		}
+	}
+	j.started(all)
+	if j.verdict.Go() && j.verdict.Intent.Goal == "" {
+		j.no("store", "no host has the cluster's data, and none could read the store; with an older --binary, use that release's `ssh deploy`")
+	}
 	return j.verdict
 }
 
@@ -120,7 +131,7 @@ func (j *judge) host(l Looked) {
 		j.no(name, "it has a quorate.service that `quorate ssh deploy` did not create")
 	}
 	if c := f.Release.Cluster; c != "" && c != j.wanted.Cluster {
-		j.no(name, "it belongs to cluster %s, not %s", c, j.wanted.Cluster)
+		j.no(name, "it belongs to cluster %s, not %s; give --cluster %s, or other hosts", c, j.wanted.Cluster, c)
 	}
 	if d := f.Release.DataDir; d != "" && d != j.wanted.DataDir {
 		j.no(name, "its data is in %s, not in %s; a deployment cannot move the data directory", d, j.wanted.DataDir)

@@ -9,7 +9,7 @@ import (
 // good is a host that nothing speaks against, and looked makes it from changes.
 func good(name string) Looked {
 	port := Port{Key: "peer-port", Number: 2380}
-	return Looked{Host: Host{Name: name, Address: "10.0.0.1"}, Probed: true,
+	return Looked{Host: Host{Name: name, Address: "10.0.0.1"}, Probed: true, Survey: &Survey{Holds: true, Store: &Stored{}},
 		Facts: Facts{Kernel: "Linux", Arch: "x86_64", Root: true, Systemd: true, FreeProgram: 1 << 30, Clock: Clock{Known: true, Doubt: time.Millisecond}},
 		Measured: Measured{Fsync: Latency{N: 300, P50: time.Millisecond, P99: 2 * time.Millisecond}, Free: 100 << 30, Here: true,
 			Calls: []Call{{To: "a", Port: port}, {To: "b", Port: port}, {To: "c", Port: port}}}}
@@ -22,14 +22,14 @@ func off(d time.Duration) func(*Looked) {
 
 func runs(l *Looked) {
 	l.Facts.Release, l.Facts.ReleaseID, l.Facts.Active = Manifest{Cluster: "prod", DataDir: "/data/q", Binary: "1"}, "1", true
-	l.Facts.Unit, l.Facts.UnitIsOurs, l.Facts.Name = "u", true, l.Host.Name
+	l.Facts.Unit, l.Facts.UnitIsOurs, l.Facts.Settings = "u", true, map[string]string{"name": l.Host.Name}
 }
 
 // has is a host of ours whose configuration and environment have these.
 func has(settings, variables string) func(*Looked) {
 	return func(l *Looked) {
 		runs(l)
-		l.Facts.Settings, l.Facts.Variables = strings.Fields(settings), strings.Fields(variables)
+		l.Facts.Settings, l.Facts.Variables = sums(settings), sums(variables)
 	}
 }
 
@@ -70,8 +70,8 @@ func TestJudge(t *testing.T) {
 		"a firewall":        {a: []func(*Looked){call(1, Call{To: "b", Error: "no answer"})}, nogo: "a: it cannot reach b at 2380: no answer"},
 		"somebody else":     {a: []func(*Looked){call(1, Call{To: "b", Other: "c"})}, nogo: "a: it cannot reach b at 2380: host c answers there"},
 		"unmeasured":        {a: []func(*Looked){func(l *Looked) { l.Measured.Errors = []string{"writing to /data: no space"} }}, nogo: "a: writing to /data: no space"},
-		"another cluster's": {a: []func(*Looked){runs, func(l *Looked) { l.Facts.Release.Cluster = "test" }}, nogo: "a: it belongs to cluster test, not prod"},
-		"another node":      {a: []func(*Looked){runs, func(l *Looked) { l.Facts.Name = "c" }}, nogo: "a: 10.0.0.1 is already deployed as node c; use that name"},
+		"another cluster's": {a: []func(*Looked){runs, func(l *Looked) { l.Facts.Release.Cluster = "test" }}, nogo: "a: it belongs to cluster test, not prod; give --cluster test, or other hosts"},
+		"another node":      {a: []func(*Looked){runs, func(l *Looked) { l.Facts.Settings["name"] = "c" }}, nogo: "a: 10.0.0.1 is already deployed as node c; use that name"},
 		"data elsewhere":    {a: []func(*Looked){runs, func(l *Looked) { l.Facts.Release.DataDir = "/old" }}, nogo: "a: its data is in /old, not in /data/q; a deployment cannot move the data directory"},
 		"members forgotten": {members: "a d b e-", gone: []string{"x"},
 			nogo: "d, e: in the cluster but not in --hosts; list every member, remove it with `quorate ssh destroy`, or use --gone d,e if it is permanently gone"},
@@ -79,8 +79,8 @@ func TestJudge(t *testing.T) {
 		"a spare forgotten":            {members: "a b c", listed: "a b c d"},
 		"one gone for good":            {members: "a b c d-", gone: []string{"d"}},
 		"said to be gone":              {members: "a b c d", gone: []string{"d"}, nogo: "d: listed in --gone, but is a healthy member; remove it with `quorate ssh destroy`"},
-		"settings that would end": {a: []func(*Looked){has("name data-dir peers size store backup-recipient dns of-old", "HOME OLD")}, nogo: "a: its configuration has peers, store and backup-recipient, " +
-			"but this deployment does not: give them again, or remove them with --drop peers,store,backup-recipient"},
+		"settings that would end": {a: []func(*Looked){has("name data-dir peers size store backup-recipient dns of-old", "HOME OLD")}, nogo: "a: its configuration has backup-recipient, peers and store, " +
+			"but this deployment does not: give them again, or remove them with --drop backup-recipient,peers,store"},
 		"of all alike": {a: []func(*Looked){has("store", "TOKEN")}, b: []func(*Looked){has("store", "TOKEN")}, c: []func(*Looked){has("size", "TOKEN")},
 			nogo: "a, b: their configuration has store, the environment has TOKEN, but this deployment does not: give them again, or remove them with --drop store,TOKEN\n" +
 				"c: its environment has TOKEN, but this deployment does not: give it again, or remove it with --drop TOKEN"},
@@ -88,7 +88,7 @@ func TestJudge(t *testing.T) {
 			nogo: "a: its configuration has backup-key-dir and tls-dir, but this deployment does not: give the cluster's --keys again\n" +
 				"b: its configuration has store and tls-dir, but this deployment does not: give the cluster's --keys again; give the rest too, or remove it with --drop store"},
 		"peers that --hosts made": {a: []func(*Looked){has("peers", ""), func(l *Looked) { l.Facts.Release.Peers = "p" }}},
-		"another's settings":      {a: []func(*Looked){has("store", ""), func(l *Looked) { l.Facts.Release.Cluster = "test" }}, nogo: "a: it belongs to cluster test, not prod"},
+		"another's settings":      {a: []func(*Looked){has("store", ""), func(l *Looked) { l.Facts.Release.Cluster = "test" }}, nogo: "a: it belongs to cluster test, not prod; give --cluster test, or other hosts"},
 		"one clock ahead":         {a: []func(*Looked){off(5 * time.Second)}, nogo: "a: its clock is 5s ahead of the others', and 1s is the limit: is NTP running?"},
 		"one clock a little":      {a: []func(*Looked){off(-400 * time.Millisecond)}, warn: "a: its clock is 400ms behind the others'"},
 		"our own clock":           {a: []func(*Looked){off(time.Hour)}, b: []func(*Looked){off(time.Hour)}, c: []func(*Looked){off(time.Hour + time.Millisecond)}, warn: "here: this machine's clock is 1h0m0s behind the hosts'"},

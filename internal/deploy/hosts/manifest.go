@@ -19,11 +19,13 @@ type Manifest struct {
 	Unit        string
 	Files       string // of all uploaded files and their names
 	Peers       string
+	// StartupFiles is like Files, without those that the agent is known to read again while it runs.
+	StartupFiles string
 }
 
 func (m Manifest) parts() [][2]string {
 	return [][2]string{{"cluster", m.Cluster}, {"data_dir", m.DataDir}, {"binary", m.Binary}, {"config", m.Config}, {"environment", m.Environment},
-		{"unit", m.Unit}, {"files", m.Files}, {"peers", m.Peers}}
+		{"unit", m.Unit}, {"files", m.Files}, {"peers", m.Peers}, {"startup files", m.StartupFiles}}
 }
 
 // Text is the manifest's file: a line KEY=VALUE a part.
@@ -78,7 +80,7 @@ func ParseManifest(text string) Manifest {
 		}
 	}
 	return Manifest{Cluster: v["cluster"], DataDir: v["data_dir"], Binary: v["binary"], Config: v["config"], Environment: v["environment"],
-		Unit: v["unit"], Files: v["files"], Peers: v["peers"]}
+		Unit: v["unit"], Files: v["files"], Peers: v["peers"], StartupFiles: v["startup files"]}
 }
 
 // Sum is data's SHA-256 in hex; empty for nil, which is nothing at all.

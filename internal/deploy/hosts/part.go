@@ -111,11 +111,11 @@ func notGone(alive []string) string {
 	return strings.Join(alive, ", ") + ": listed in --gone, but is a healthy member; remove it with `quorate ssh destroy`"
 }
 
-// CheckGone says what is wrong with the names of hosts that are gone for good.
-func CheckGone(gone []string, all []Host) []error {
+// CheckGone says what is wrong with the names of hosts that are gone for good. None may be one of these hosts.
+func CheckGone(gone []string, present []Host) []error {
 	var problems []error
 	for _, name := range gone {
-		if slices.Contains(Names(all), name) {
+		if slices.Contains(Names(present), name) {
 			problems = append(problems, fmt.Errorf("gone: %s: is also in --hosts; list only members whose hosts are permanently gone", name))
 		} else if err := entry.CheckName(name); err != nil {
 			problems = append(problems, fmt.Errorf("gone: %w", err))

@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -20,12 +21,15 @@ func PeersFile(all []Host) []byte {
 }
 
 // Listed are the names in such a file.
-func Listed(file string) []string {
-	var out []string
+func Listed(file string) []string { return slices.Sorted(maps.Keys(addresses(file))) }
+
+// addresses are the hosts in such a file, by name.
+func addresses(file string) map[string]string {
+	out := map[string]string{}
 	for l := range strings.Lines(file) {
 		var name, address string
 		if n, _ := fmt.Sscanf(l, peerLine, &name, &address); n > 0 {
-			out = append(out, name)
+			out[name] = address
 		}
 	}
 	return out

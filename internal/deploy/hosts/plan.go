@@ -47,10 +47,12 @@ type Standing struct {
 	// Parts says that members are gone for good which its list of peers may still
 	// have: while they count none can be spared.
 	Parts bool
+	// NoQuorum says that the cluster has none that a restart could cost.
+	NoQuorum bool
 }
 
 // Decide plans the way from what stands to what is wanted. Where nothing runs,
-// all starts at once. Else members that are gone for good leave the lists of hosts
+// all starts at once, and so does all that restarts without a quorum. Else members that are gone for good leave the lists of hosts
 // that are to restart; a change that needs no restart is made everywhere at
 // once; what was stopped starts, and who takes a dead member's place, since the
 // others can be spared only beside it; those restart one by one, first whose service
@@ -62,6 +64,9 @@ func Decide(all []Standing) Plan {
 	runs := slices.ContainsFunc(all, func(s Standing) bool { return s.Facts.Active })
 	for _, s := range all {
 		a, due := s.action()
+		if a.Kind == Restart && s.NoQuorum {
+			a.Kind, a.Why = Start, a.Why+"; there is no quorum to protect"
+		}
 		if due && a.Kind == Restart && s.relists() {
 			lists = append(lists, Action{s.Name, Relist, "members are permanently gone"})
 		}
@@ -70,7 +75,7 @@ func Decide(all []Standing) Plan {
 		}
 		switch {
 		case !due:
-		case a.Kind == Start && runs && s.Facts.Release.None() && !s.Replaces:
+		case a.Kind == Start && runs && s.Facts.Release.None() && !s.Replaces && !s.NoQuorum:
 			fresh = append(fresh, a)
 		case a.Kind == Start:
 			stopped = append(stopped, a)
@@ -129,6 +134,7 @@ func (s Standing) action() (Action, bool) {
 // Node is a member's state, as the plan needs it.
 type Node struct {
 	Name    string
+	Address string
 	Votes   bool
 	Healthy bool
 	Slow    bool // it is healthy, but answers late

@@ -21,6 +21,7 @@ func stands(name string, changes ...func(*Standing)) Standing {
 func binary(s *Standing)   { s.Want.Binary = "b2" }
 func peersOf(s *Standing)  { s.Want.Peers = "p2" }
 func parts(s *Standing)    { s.Parts = true }
+func noQuorum(s *Standing) { s.NoQuorum = true }
 func leads(s *Standing)    { s.Leads = true }
 func replaces(s *Standing) { s.Facts, s.Replaces = Facts{}, true }
 func fresh(s *Standing)    { s.Facts = Facts{} }
@@ -39,12 +40,15 @@ func TestDecide(t *testing.T) {
 		all  []Standing
 		want string
 	}{
-		"all as wanted":            {[]Standing{stands("a"), stands("b")}, ""},
-		"nothing anywhere":         {[]Standing{stands("a", fresh), stands("b", fresh)}, "a: start (not installed yet), b: start (not installed yet)"},
-		"a new program":            {[]Standing{stands("a", binary), stands("b", binary)}, "a: restart (changed binary); b: restart (changed binary)"},
-		"the leader is last":       {[]Standing{stands("a", binary, leads), stands("b", binary)}, "b: restart (changed binary); a: restart (changed binary)"},
-		"peers are read again":     {[]Standing{stands("a", peersOf), stands("b", peersOf)}, "a: switch (changed peers), b: switch (changed peers)"},
-		"certificates too":         {[]Standing{stands("a", func(s *Standing) { s.Want.Files = "f2" })}, "a: switch (changed files)"},
+		"all as wanted":        {[]Standing{stands("a"), stands("b")}, ""},
+		"nothing anywhere":     {[]Standing{stands("a", fresh), stands("b", fresh)}, "a: start (not installed yet), b: start (not installed yet)"},
+		"a new program":        {[]Standing{stands("a", binary), stands("b", binary)}, "a: restart (changed binary); b: restart (changed binary)"},
+		"the leader is last":   {[]Standing{stands("a", binary, leads), stands("b", binary)}, "b: restart (changed binary); a: restart (changed binary)"},
+		"peers are read again": {[]Standing{stands("a", peersOf), stands("b", peersOf)}, "a: switch (changed peers), b: switch (changed peers)"},
+		"certificates too":     {[]Standing{stands("a", func(s *Standing) { s.Want.Files = "f2" })}, "a: switch (changed files)"},
+		"other files are not":  {[]Standing{stands("a", func(s *Standing) { s.Want.Files, s.Want.StartupFiles = "f2", "s2" })}, "a: restart (changed startup files)"},
+		"without a quorum, at once": {[]Standing{stands("a", binary, noQuorum), stands("b", binary, noQuorum), stands("c", fresh, noQuorum)},
+			"a: start (changed binary; there is no quorum to protect), b: start (changed binary; there is no quorum to protect), c: start (not installed yet)"},
 		"variables are not":        {[]Standing{stands("a", func(s *Standing) { s.Want.Environment = "e2" })}, "a: restart (changed environment)"},
 		"program and peers":        {[]Standing{stands("a", binary, peersOf)}, "a: restart (changed binary)"},
 		"a host more":              {[]Standing{stands("a", peersOf), stands("d", fresh)}, "a: switch (changed peers); d: start (not installed yet)"},
@@ -164,9 +168,9 @@ func TestManifest(t *testing.T) {
 	}
 	for i := range v1.parts() {
 		other := v1
-		fields := []*string{&other.Cluster, &other.DataDir, &other.Binary, &other.Config, &other.Environment, &other.Unit, &other.Files, &other.Peers}
+		fields := []*string{&other.Cluster, &other.DataDir, &other.Binary, &other.Config, &other.Environment, &other.Unit, &other.Files, &other.Peers, &other.StartupFiles}
 		*fields[i] += "x"
-		if reads := i >= 6; (other.Start() == v1.Start()) != reads { // files and peers are read again
+		if reads := i == 6 || i == 7; (other.Start() == v1.Start()) != reads { // files and peers are read again
 			t.Errorf("part %d: started from the same: %t", i, !reads)
 		}
 		if other.ID() == v1.ID() || len(v1.Differs(other)) != 1 {

@@ -17,12 +17,13 @@ const (
 	Stops   Effect = "stops"   // it does not start
 	Impairs Effect = "impairs" // it may serve, but something that it needs fails
 	Awaits  Effect = "awaits"  // the settings are not the cause, and the remedy may need running agents
-	// RefusesNew is from a host that sees no cluster, with settings that may not start one.
-	RefusesNew Effect = "refuses_new"
 )
 
-// CheckPorts is the name of the check for ports in use.
-const CheckPorts = "ports"
+// The names of the checks for ports in use, and for decisions that only an operator can end.
+const (
+	CheckPorts    = "ports"
+	CheckOperator = "operator"
+)
 
 // Checkable reports that the start-up checks can run on the host, and would not only repeat what the probe has found.
 func (l Looked) Checkable() bool {
@@ -35,18 +36,6 @@ func (l Looked) keepsSettings() bool {
 	return l.Facts.Active && !is.None() && is.Config == l.Want.Config && is.Environment == l.Want.Environment
 }
 
-// refusal says why the hosts may not start a new cluster. It is empty if any of them may know an existing one.
-func refusal(all []Looked) (text string) {
-	for _, l := range all {
-		i := slices.IndexFunc(l.Faults, func(f Fault) bool { return f.Effect == RefusesNew })
-		if i < 0 {
-			return ""
-		}
-		text = l.Faults[i].Text
-	}
-	return text
-}
-
 // started judges the start-up checks. A fault that this deployment does not cause is only a
 // warning: a dead host must be replaceable while, for example, the second store is down.
 func (j *judge) started(all []Looked) {
@@ -54,7 +43,7 @@ func (j *judge) started(all []Looked) {
 	for _, l := range all {
 		untouched := l.keepsSettings() && l.Facts.Release.Binary == l.Want.Binary && l.Facts.Release.Files == l.Want.Files
 		for _, f := range l.Faults {
-			if f.Effect == RefusesNew { // another host knows the cluster
+			if f.Check == CheckOperator && len(j.verdict.Intent.Lost) > 0 { // the deployment gives that order
 				continue
 			}
 			// With new TLS settings, the check cannot tell that the host's own agent holds its port.

@@ -1,9 +1,6 @@
 package hosts
 
-import (
-	"testing"
-	"time"
-)
+import "testing"
 
 func TestJudgeStartChecks(t *testing.T) {
 	want := Manifest{Cluster: "c", Binary: "1", Config: "1"}
@@ -27,27 +24,6 @@ func TestJudgeStartChecks(t *testing.T) {
 		var j judge
 		j.started(c.hosts)
 		if v := j.verdict; v.Go() != c.isGo || len(v.NoGo)+len(v.Warnings) != 1 {
-			t.Errorf("%s: %+v", name, v)
-		}
-	}
-}
-
-// TestJudgeNewCluster: a cluster is new only if every host says so. One that knows better, or cannot tell, ends the refusal.
-func TestJudgeNewCluster(t *testing.T) {
-	empty := func(name string) Looked {
-		l := good(name)
-		l.Faults = []Fault{{Effect: RefusesNew, Text: "store: not given"}}
-		return l
-	}
-	for name, c := range map[string]struct {
-		other         Looked
-		refused, isGo bool
-	}{
-		"no host has data":     {other: empty("b"), refused: true},
-		"another host has it":  {other: good("b"), isGo: true},
-		"a host did not reply": {other: Looked{Failed: "no answer"}},
-	} {
-		if v := Judge(Wanted{Arch: good("a").Facts.Arch, Limits: Limits{Fsync: time.Second}}, []Looked{empty("a"), c.other}); v.Refused != c.refused || v.Go() != c.isGo || len(v.Warnings) > 0 {
 			t.Errorf("%s: %+v", name, v)
 		}
 	}

@@ -23,7 +23,7 @@ func (f *Fleet) Plan(ctx context.Context) (hosts.Plan, error) {
 	parts := len(f.Gone) > 0 || slices.ContainsFunc(f.Nodes, replaces)
 	var all []hosts.Standing
 	for _, n := range f.Nodes {
-		all = append(all, hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == leader, Replaces: replaces(n), Parts: parts})
+		all = append(all, hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == leader, Replaces: replaces(n), Parts: parts, NoQuorum: f.intent.NoQuorum})
 	}
 	return hosts.Decide(all), stopped(ctx, ctx.Err())
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
 )
@@ -46,6 +47,9 @@ type Fleet struct {
 	// Say tells of progress: a host's name, or empty for all, and what happens.
 	// Safe for concurrent use.
 	Say func(host, line string)
+
+	intent        hosts.Intent // from Check
+	refusedOrders int
 }
 
 // Look finds out what all hosts are, at once. It changes nothing.
@@ -88,9 +92,11 @@ func (f *Fleet) Check(ctx context.Context) (hosts.Verdict, error) {
 	w.Arch = f.Binary.Arch
 	w.Listed = f.listed()
 	if s, err := best(ctx, f.runs()); err == nil { // else nobody tells, and the lists count
-		w.Members = nodesOf(s)
+		w.Members, w.Quorum = nodesOf(s), s.State != control.NoQuorum
 	}
-	return hosts.Judge(w, f.Looked()), stopped(ctx, ctx.Err())
+	v := hosts.Judge(w, f.Looked())
+	f.intent = v.Intent
+	return v, stopped(ctx, ctx.Err())
 }
 
 // Looked is what the check has found, one a host.

@@ -61,7 +61,10 @@ func (f *Fleet) follow(ctx context.Context, nodes []*Node, w wish) error {
 			return false, missing, err
 		}
 		s, _ := best(ctx, nodes) // no answer is no refusal
-		return false, missing, refused.lasting(s, nodes, time.Now())
+		if err := refused.lasting(s, nodes, time.Now()); err != nil {
+			return false, missing, err
+		}
+		return false, missing, f.declareLost(ctx, s)
 	})
 }
 
@@ -114,27 +117,6 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		}
 		return true, ""
 	}
-}
-
-// Parted waits until members whose hosts are gone for good are none any more: no
-// agent finds them in its list of peers, and so the cluster removes them.
-func (f *Fleet) Parted(ctx context.Context) error {
-	if len(f.Gone) == 0 || f.Nodes[0].Release.Peers == nil { // another source tells who is gone
-		return nil
-	}
-	err := f.until(ctx, "removing "+strings.Join(f.Gone, ", "), func(ctx context.Context) (bool, string, error) {
-		s, err := best(ctx, f.Nodes)
-		if err != nil {
-			return false, "no agent answers", nil
-		}
-		for _, name := range f.Gone {
-			if n, ok := nodeIn(s, name); ok && isMember(n) {
-				return false, strings.TrimSuffix(name+": listed in --gone, but still a member: "+s.Reason, ": "), nil
-			}
-		}
-		return true, "", nil
-	})
-	return stopped(ctx, err)
 }
 
 // Converted waits until a conversion to TLS has moved every member's peer port.

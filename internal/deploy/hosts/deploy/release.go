@@ -37,6 +37,10 @@ type Release struct {
 	Peers []byte
 	// Files are secrets and the like, by name: quorate's alone.
 	Files map[string][]byte
+	// Reread names the Files that the agent reads again while it runs. A change to any other restarts it.
+	Reread []string
+	// CAs names the Files that the client port and the peer port trust.
+	CAs [2]string
 	// Agent is the host's own, HOST:PORT; Source is where that finds its peers, as
 	// --peers takes it; TLS are the flags by which a client reaches any of them.
 	Agent, Source string
@@ -46,15 +50,30 @@ type Release struct {
 // Manifest is the release by its sums.
 func (r Release) Manifest() hosts.Manifest {
 	return hosts.Manifest{Cluster: r.Cluster, DataDir: r.DataDir, Binary: r.Binary, Config: hosts.Sum(slices.Concat(r.Config, r.ask())),
-		Environment: hosts.Sum(slices.Concat(r.Environment, []byte(startVariable))), Unit: hosts.Sum(r.Unit), Files: r.filesSum(), Peers: hosts.Sum(r.Peers)}
+		Environment: hosts.Sum(slices.Concat(r.Environment, []byte(startVariable))), Unit: hosts.Sum(r.Unit), Files: r.filesSum(nil), Peers: hosts.Sum(r.Peers), StartupFiles: r.filesSum(r.Reread)}
 }
 
-func (r Release) filesSum() string {
-	if len(r.Files) == 0 {
+// inventory lacks the version, which only a host can ask of the binary.
+func (r Release) inventory() hosts.Inventory {
+	i := hosts.Inventory{Settings: hosts.ParseSettings(r.Config), Variables: map[string]string{}, Files: map[string]string{},
+		Peers: string(r.Peers), Verify: string(r.Files["verify.pem"]), TLS: [2]string{string(r.Files[r.CAs[0]]), string(r.Files[r.CAs[1]])}}
+	for line := range strings.Lines(string(r.Environment)) {
+		name, _, _ := strings.Cut(line, "=")
+		i.Variables[name] = hosts.Sum([]byte(line))
+	}
+	for name, data := range r.Files {
+		i.Files[name] = hosts.Sum(data)
+	}
+	return i
+}
+
+func (r Release) filesSum(except []string) string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.Files)), func(name string) bool { return slices.Contains(except, name) })
+	if len(names) == 0 {
 		return ""
 	}
 	all := sha256.New()
-	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
+	for _, name := range names {
 		fmt.Fprintf(all, "%s %d\n", name, len(r.Files[name]))
 		all.Write(r.Files[name])
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 
@@ -21,9 +22,8 @@ func (f *Fleet) checkStarts(ctx context.Context, nodes []*Node) {
 	}
 	f.Say("", "making the start-up checks on the hosts")
 	check := func(ctx context.Context, n *Node) error {
-		var err error
-		n.looked.Want = n.Release.Manifest()
-		if n.looked.Faults, err = n.checkStart(ctx); err != nil {
+		n.looked.Want, n.looked.Next = n.Release.Manifest(), n.Release.inventory()
+		if err := n.checkStart(ctx); err != nil {
 			n.looked.Faults = []hosts.Fault{{Effect: hosts.Stops, Text: "making the start-up checks: " + err.Error()}}
 		}
 		return nil
@@ -37,15 +37,18 @@ func (f *Fleet) checkStarts(ctx context.Context, nodes []*Node) {
 	}
 }
 
-func (n *Node) checkStart(ctx context.Context) (faults []hosts.Fault, err error) {
+func (n *Node) checkStart(ctx context.Context) error {
 	all, order := n.Release.contents()
 	for _, name := range []string{"config.yaml", "environment"} {
 		all[name] = bytes.ReplaceAll(all[name], []byte(Current+"/"), []byte(checkDir+"/"))
 	}
 	out, err := n.script(ctx, "check", files(all, order), [2]string{"BINARY", n.Release.Binary}, [2]string{"DIR", checkDir})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	err = json.Unmarshal([]byte(strings.ReplaceAll(out, checkDir+"/", Current+"/")), &faults)
-	return faults, err
+	l, answer := &n.looked, json.NewDecoder(strings.NewReader(strings.ReplaceAll(out, checkDir+"/", Current+"/")))
+	if err := errors.Join(answer.Decode(&l.Next.Version), answer.Decode(&l.Faults)); err != nil || !answer.More() {
+		return err
+	}
+	return answer.Decode(&l.Survey)
 }

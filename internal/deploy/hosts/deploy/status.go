@@ -120,7 +120,7 @@ func nodesOf(s control.Status) []hosts.Node {
 	var out []hosts.Node
 	for _, n := range s.Nodes {
 		if isMember(n) {
-			out = append(out, hosts.Node{Name: n.Name, Votes: votes(n), Healthy: n.Health == "healthy" || n.Vouched, Slow: n.Slow || n.Fsync >= time.Second})
+			out = append(out, hosts.Node{Name: n.Name, Address: n.Address(), Votes: votes(n), Healthy: n.Health == "healthy" || n.Vouched, Slow: n.Slow || n.Fsync >= time.Second})
 		}
 	}
 	return out

@@ -36,8 +36,8 @@ func (f *Fleet) born(ctx context.Context, nodes []*Node) map[string]bool {
 		return out
 	}
 	s, err := best(ctx, f.Nodes)
-	if err != nil || s.Epoch == 0 {
-		return out // no agent that answers has a cluster
+	if err != nil || s.Epoch < max(1, f.intent.Epoch) {
+		return out // no agent that answers has the planned cluster
 	}
 	for _, n := range begun {
 		if me, ok := nodeIn(s, n.Name); ok && isMember(me) && (n.looked.Facts.Release.None() || me.Health == "healthy") {
@@ -81,7 +81,7 @@ func (f *Fleet) back(ctx context.Context, n *Node) error {
 	case !n.began:
 	case before.Active:
 		f.Say(n.Name, "rolling back to release "+before.ReleaseID)
-		if err = n.anew(ctx); err == nil {
+		if err = n.anew(ctx); err == nil && !f.intent.NoQuorum {
 			err = f.follow(ctx, []*Node{n}, f.backAgain(n, 0))
 		}
 	default:

@@ -1,4 +1,4 @@
-# check: makes the start-up checks of BINARY with a copy of the release in DIR, as
+# check: prints the version, the faults and the survey, as JSON. It makes the start-up checks of BINARY with a copy of the release in DIR, as
 # the service's user and with its variables. The function files stands before this script.
 set -eu
 umask 077
@@ -26,7 +26,8 @@ main() {
   if [ -e "$DIR/peers.yaml" ]; then chmod 0644 "$DIR/peers.yaml"; fi
   chmod 0755 "$DIR"
   cd /
+  "/opt/quorate/bin/$BINARY" version | sed -n 's/^quorate \(.*\)/"\1"/p'
   # shellcheck disable=SC2016
-  env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c 'set -a; . "$0/environment"; exec "$@"' "$DIR" \
+  env -i SSH_DEPLOY_SURVEY=true PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin sh -c 'set -a; . "$0/environment"; exec "$@"' "$DIR" \
     "/opt/quorate/bin/$BINARY" ssh check --config="$DIR/config.yaml" --user="$user" --stand-in="$DIR/data"
 }

@@ -19,11 +19,24 @@ others() {
   done
 }
 
-# settings and variables are names alone: what they hold may be secret.
-# An empty backup key is no setting that a deployment could drop.
-settings() { sed -n -e '/^backup-[a-z-]*: ""$/d' -e '/^backup-recipient: \[\]$/d' -e 's/^\([a-z][a-z0-9-]*\):.*/\1/p' "$base/current/config.yaml" 2>/dev/null | tr '\n' ' '; }
+setting() { sed -n "s/^$1: *//p" "$base/current/config.yaml" 2>/dev/null | tr -d "\"'"; }
+
+# variables and uploads are NAME:SHA256: what they hold is secret.
 variables() {
-  sed -n '/^QUORATE_SSH_START=/d; s/^\([A-Za-z_][A-Za-z0-9_]*\)=.*/\1/p' "$base/current/environment" 2>/dev/null | tr '\n' ' '
+  grep -v '^QUORATE_SSH_START=' "$base/current/environment" 2>/dev/null |
+    while IFS= read -r line; do printf '%s:%s ' "${line%%=*}" "$(printf '%s\n' "$line" | sha256sum | cut -d' ' -f1)"; done
+}
+uploads() {
+  for f in "$base"/current/files/*; do
+    if [ -f "$f" ]; then printf '%s:%s ' "${f##*/}" "$(sum "$f")"; fi
+  done
+}
+
+# certificate is the one that the setting $1 names, or else the node's own $2, without its key.
+certificate() {
+  file=$(setting "$1")
+  if [ ! -e "$base/current" ] || setting tls-dir | grep -q ^/; then file=$DATA_DIR/tls/$2; fi
+  sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$file" 2>/dev/null | base64 | tr -d '\n'
 }
 
 # started is what the service's process was started from, by its own
@@ -66,13 +79,16 @@ main() {
   say release "${release##*/}"
   say manifest "$(encoded "$base/current/manifest")"
   say peers "$(encoded "$base/current/peers.yaml")"
-  say settings "$(settings)"
+  say config "$(encoded "$base/current/config.yaml")"
   say variables "$(variables)"
-  say name "$(sed -n 's/^name: *//p' "$base/current/config.yaml" 2>/dev/null | tr -d "\"'")"
+  say files "$(uploads)"
+  say verify "$(encoded "$base/current/files/verify.pem")"
+  say cert "$(certificate cert-file node.pem)"
+  say peer_cert "$(certificate peer-cert-file peer.pem)"
+  say version "$("$base/current/quorate" version 2>/dev/null | sed -n 's/^quorate //p')"
   say backups "$(backups)"
   say data_at "$(readlink -f "$(sed -n 's/^data_dir=//p' "$base/current/manifest" 2>/dev/null)")"
   say dns_ttl "$(sed -n 's/^dns: .*[?&]ttl=\([0-9a-z]*\).*/\1/p' "$base/current/config.yaml" 2>/dev/null)"
-  say etcd_dir "$(sed -n 's/^etcd-data-dir: *//p' "$base/current/config.yaml" 2>/dev/null)"
   say unit "$(sum "$unit")"
   say unit_ours "$(yes_if grep -q '^# written by quorate ssh deploy' "$unit")"
   say linked "$(yes_if test "$(readlink /usr/local/bin/quorate 2>/dev/null)" = "$base/current/quorate")"
