@@ -43,7 +43,7 @@ type Cluster struct {
 	Members []*Machine
 	All     []*Machine // with those that were terminated, or have not started
 
-	tls *tls.Config
+	operator, client *tls.Config
 }
 
 // Run runs test on a healthy new cluster, in another process.
@@ -84,10 +84,14 @@ func (c *Cluster) path(name string) string { return filepath.Join(c.Dir, name) }
 
 func (c *Cluster) makeCertificates() {
 	require.NoError(c.T, c.quorate("keygen", c.path("keys")))
-	require.NoError(c.T, c.quorate("tls", "issue", "--keys", c.path("keys"), "--role", "operator", "--out", c.path("operator"), "operator"))
-	var err error
-	c.tls, err = transport.TLSInfo{TrustedCAFile: c.path("operator/ca.crt"), CertFile: c.path("operator/tls.crt"), KeyFile: c.path("operator/tls.key")}.ClientConfig()
+	c.operator, c.client = c.issue("operator"), c.issue("client")
+}
+
+func (c *Cluster) issue(role string) *tls.Config {
+	require.NoError(c.T, c.quorate("tls", "issue", "--keys", c.path("keys"), "--role", role, "--out", c.path(role), role))
+	config, err := transport.TLSInfo{TrustedCAFile: c.path(role + "/ca.crt"), CertFile: c.path(role + "/tls.crt"), KeyFile: c.path(role + "/tls.key")}.ClientConfig()
 	require.NoError(c.T, err)
+	return config
 }
 
 // writePeers tells discovery which of the machines that have run are still members.
@@ -155,9 +159,9 @@ func (c *Cluster) Leader() (leader *Machine) {
 	return leader
 }
 
-// ClientConfig is that of etcd's client for these URLs. It uses TLS only with https.
+// ClientConfig is that of etcd's client for these URLs. With https, it has a client's certificate.
 func (c *Cluster) ClientConfig(endpoints ...string) clientv3.Config {
-	return clientv3.Config{Endpoints: endpoints, TLS: c.tls, Logger: zap.NewNop(), DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 2 * time.Second}
+	return clientv3.Config{Endpoints: endpoints, TLS: c.client, Logger: zap.NewNop(), DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 2 * time.Second}
 }
 
 // Dial returns a client, which lasts as long as the isolated process.

@@ -32,7 +32,11 @@ type Machine struct {
 func (c *Cluster) NewMachine() *Machine {
 	name := fmt.Sprint("n", len(c.All)+1)
 	m := &Machine{Host: c.Net.Add(), Name: name, DataDir: c.path(name), c: c}
-	m.Client = c.Dial(m.Endpoint())
+	config := c.ClientConfig(m.Endpoint())
+	config.TLS = c.operator // faults move the leader and defragment
+	client, err := clientv3.New(config)
+	require.NoError(c.T, err)
+	m.Client = client
 	c.All = append(c.All, m)
 	return m
 }
@@ -99,7 +103,7 @@ func (m *Machine) healthy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	reply, err := (&http.Transport{TLSClientConfig: m.c.tls, DisableKeepAlives: true}).RoundTrip(request)
+	reply, err := (&http.Transport{TLSClientConfig: m.c.operator, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err
 	}
