@@ -138,10 +138,11 @@ func (p *patroni) works(c *clientv3.Client) time.Duration {
 	})
 }
 
-// TestPatroni: with etcd passwords, the primary stays up through a roll, a crash and a
+// TestPatroni: with a client's certificate and etcd passwords, the primary stays up through a roll, a crash and a
 // replacement, and there is a primary after a total loss. One node uses the proxy.
 func TestPatroni(t *testing.T) {
 	r := withAuth(t)
+	r.protect()
 	r.trio()
 	r.forms()
 	c := r.client(abc...)
@@ -150,12 +151,16 @@ func TestPatroni(t *testing.T) {
 	}
 	r.enableAuth(c)
 	c = r.asRoot("b", "c")
-	at := r.startProxy("--endpoints", r.nodes["a"].addr+":2379", "--user", "root", "--password-file", r.flags[len(r.flags)-1])
 	p := newPatroni(t, r)
+	app := filepath.Join(p.dir, "app")
+	r.does("tls", "issue", "--role", "client", "--no-common-name", "--out", app, "patroni")
+	must(t, exec.Command("chown", "-R", "postgres", app).Run())
+	at := r.startProxy("--endpoints", r.nodes["a"].addr+":2379", "--tls-dir", app, "--user", "root", "--password-file", r.flags[len(r.flags)-1])
 	p.start("proxied", `host: "`+at+`", use_proxies: true`)
 	const primary = "select inet_server_addr(), pg_postmaster_start_time()" // a demotion restarts the server
 	r.eventually(time.Minute, "PostgreSQL has a primary", func() error { _, err := p.sql("primary", primary); return err })
-	p.start("direct", `hosts: "`+strings.ReplaceAll(strings.Join(r.clientURLs(), ","), "http://", "")+`"`)
+	p.start("direct", fmt.Sprintf(`hosts: %q, protocol: https, cacert: %[2]s/ca.crt, cert: %[2]s/tls.crt, key: %[2]s/tls.key`,
+		strings.ReplaceAll(strings.Join(r.clientURLs(), ","), "https://", ""), app))
 	p.works(c)
 	first, err := p.sql("primary", primary)
 	must(t, err)
