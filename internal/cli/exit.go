@@ -51,7 +51,7 @@ func hint(err error) string {
 func tlsRemedy(err error) string {
 	switch {
 	case errors.Is(err, control.ErrDenied):
-		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or pass the cluster's --keys."
+		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or pass the cluster's --keys. With your own CA, add its common name to the agents' --operators."
 	case !strings.Contains(err.Error(), "agent http") || tlsfiles.Failure(err) == "":
 		return ""
 	case tlsfiles.Failure(err) == tlsfiles.Plain:

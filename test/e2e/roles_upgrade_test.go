@@ -58,7 +58,7 @@ func TestOwnCAUpgraded(t *testing.T) {
 	if _, err := app.MemberRemove(t.Context(), uint64(r.members(app)["c"].ID)); err == nil || !strings.Contains(err.Error(), "needs the role operator") {
 		t.Errorf("the application removes a member: %v", err)
 	}
-	r.fails(3, "needs the role operator", slices.Concat(pause, as("app"), []string{a.agentFlag()})...)
+	r.fails(1, "needs the role operator", slices.Concat(pause, as("app"), []string{a.agentFlag()})...)
 
 	c.crash()
 	c.wipe()
