@@ -25,7 +25,9 @@ func expandKeys(k *kong.Context, args []string) (_ []string, changed bool) {
 	default: // a variable gives way to the node's single keys
 		_ = os.Setenv("QUORATE_BACKUP_KEY_DIR", keys.value)
 	}
-	if hasFlag(k.Selected(), "tls-dir") && keysGiveTLS(given) {
+	_, issues := selected[*tlsIssue](k)
+	namesCA := issues && keys.typed && !given.has("tls-dir") // also beside an etcd that has another
+	if namesCA || hasFlag(k.Selected(), "tls-dir") && keysGiveTLS(given) {
 		added = append(added, "--tls-dir="+keys.value)
 	}
 	end := slices.Index(args, "--")
