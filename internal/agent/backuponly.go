@@ -40,7 +40,7 @@ func backupParts(opt Options, p Parts) Parts {
 
 // background returns the work that runs beside the loop.
 func (a *Agent) background() []func(context.Context) {
-	work := []func(context.Context){a.gossip.Run, a.book.Run, a.stored.Run, a.care.Run, a.backups.Run, a.fence.Run, a.stores.Run, a.volume.Stores.Run, a.losses.RunAnnouncements, a.losses.RunLastStates, a.watchStalls, a.etcd.WatchCaveats}
+	work := []func(context.Context){a.gossip.Run, a.book.Run, a.stored.Run, a.care.Run, a.backups.Run, a.fence.Run, a.stores.Run, a.volume.Stores.Run, a.losses.RunAnnouncements, a.losses.RunLastStates, a.watchStalls, a.etcd.WatchCaveats, a.keepSecret}
 	if a.node.BackupOnly {
 		return append(work, func(ctx context.Context) { a.members.Checker.Run(ctx, a.care.PingPeer) })
 	}
@@ -94,9 +94,6 @@ func (a *Agent) AllowsOrder(path string) error {
 	}
 	return nil
 }
-
-// KeyToken implements control.Limited.
-func (a *Agent) KeyToken() string { return a.node.KeyToken }
 
 // CheckBackupKeys says which backup keys a node lacks for its stores. It writes nothing.
 func CheckBackupKeys(ctx context.Context, opt Options, p Parts) error {

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/takeover"
 	"github.com/quorate/quorate/internal/agent/volume"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
@@ -73,6 +74,9 @@ func newAgent(opt Options, parts Parts) *Agent {
 		BackupOnly: opt.Settings.BackupOnly, Endpoint: opt.Endpoint, KeyToken: opt.KeyToken, UnusedWAL: parts.UnusedWAL, Policy: opt.Policy,
 		Log: parts.Log, HTTP: parts.HTTP, Connect: parts.Dial, AtPeer: parts.AtPeer, RecentLog: parts.RecentLog, Configured: parts.Configured,
 		Doctor: parts.Doctor, IdentityFile: opt.IdentityFile, KMS: opt.KMS, EtcdUser: opt.EtcdUser, PasswordFile: opt.PasswordFile})
+	if opt.NoClientCerts && !n.ReadOnly {
+		n.Secret = control.NewSecret(n.AgentURL(), n.BackupOnly)
+	}
 	a := &Agent{node: n, orders: orders{settings: opt.Settings}, said: narrator{log: n.Log, journalled: map[string]entered{}}}
 	a.metrics = newMetrics(n, parts.Store, a.current)
 	vault := node.Vault{Store: parts.Store, Seal: parts.Seal, Offers: parts.Offers}

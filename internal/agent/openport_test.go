@@ -8,20 +8,17 @@ import (
 	"testing"
 )
 
-// TestManualNamesBackupOnlyOrders checks the last column of the manual's table of orders.
+// TestManualNamesBackupOnlyOrders checks the manual's list of them.
 func TestManualNamesBackupOnlyOrders(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/access.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, section, _ := strings.Cut(string(page), "## With backup-only\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	var named []string
-	order := regexp.MustCompile("`POST (/[^`]+)`")
-	for row := range strings.Lines(string(page)) {
-		for _, m := range order.FindAllStringSubmatch(row, -1) {
-			if !strings.HasSuffix(row, "| no |\n") {
-				named = append(named, m[1])
-			}
-		}
+	for _, m := range regexp.MustCompile("`POST (/[^`]+)`").FindAllStringSubmatch(section, -1) {
+		named = append(named, m[1])
 	}
 	if slices.Sort(named); !slices.Equal(named, slices.Sorted(slices.Values(backupOrders))) {
 		t.Errorf("access.md names %q, want %q", named, backupOrders)

@@ -53,8 +53,10 @@ type Options struct {
 	Policy     pki.Policy    // the roles of the API's callers
 	// Endpoint is etcd's client URL, and SeparateWAL its --wal-dir. Only --backup-only sets them.
 	Endpoint, SeparateWAL string
-	// KeyToken, if set, must accompany `rewind --prefix`.
+	// KeyToken, if set, must accompany the orders of a caller without a certificate.
 	KeyToken string
+	// NoClientCerts says that the agent's port asks for no certificate.
+	NoClientCerts bool
 	// These settings are for the commands that status prints.
 	IdentityFile, KMS, EtcdUser, PasswordFile string
 

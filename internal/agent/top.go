@@ -47,7 +47,7 @@ func (a *Agent) loadOf(ctx context.Context, n control.Node) top.Local {
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentLoadLimit)
 	defer cancel()
-	switch load, err := control.NewClient(n.Agent, a.node.HTTP).LocalTop(ctx); {
+	switch load, err := a.node.Agent(n.Agent).LocalTop(ctx); {
 	case errors.Is(err, control.ErrNoRoute):
 		return top.Missing(top.EarlierRelease, "it runs quorate "+n.Quorate+", which does not count requests; upgrade it")
 	case err != nil:

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"net/url"
 	"slices"
 	"time"
@@ -15,7 +16,29 @@ import (
 	"github.com/quorate/quorate/internal/sys/pki"
 )
 
-var _ control.Warden = (*Agent)(nil)
+var (
+	_ control.Warden  = (*Agent)(nil)
+	_ control.Guarded = (*Agent)(nil)
+)
+
+// Secrets implements control.Guarded.
+func (a *Agent) Secrets() (string, *control.Secret) { return a.node.KeyToken, a.node.Secret }
+
+// keepSecret reads the agents' secret whenever it is needed. Only an agent that requires it creates it.
+func (a *Agent) keepSecret(ctx context.Context) {
+	a.node.Secret.Run(ctx, func(ctx context.Context) string {
+		if a.backups.Store == nil {
+			return ""
+		}
+		stored := ledger.Open(a.backups.Store, a.node.Cluster)
+		secret, err := stored.AgentSecret(ctx)
+		if errors.Is(err, ledger.ErrNone) && a.node.BackupOnly {
+			secret, err = stored.CreateAgentSecret(ctx)
+		}
+		a.node.WarnOnce("could not get the agents' secret from the store", err)
+		return secret
+	})
+}
 
 // RoleOf returns the role of a verified certificate.
 func (a *Agent) RoleOf(chain []*x509.Certificate) pki.Role {

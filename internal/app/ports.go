@@ -15,7 +15,10 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // listen opens the agent's port.
@@ -27,11 +30,23 @@ func (w *Wiring) listen() (net.Listener, error) {
 	if files := w.Config.AgentFiles(); w.Config.TLSConvert {
 		ln = control.SecurePort{Listener: w.eitherListener(ln, files), TLS: files.Server()}
 	} else if found := w.Config.Found(); w.Config.BackupOnly && !found.Server.Empty() {
-		ln = control.SecurePort{Listener: tls.NewListener(ln, found.ServerConfig()), TLS: found.ServerConfig()}
+		ln = portBesideEtcd(ln, found.TLS, w.Config.KeysDir)
 	} else if !files.Empty() {
 		ln = control.SecurePort{Listener: tlsListener(ln, files), TLS: files.Server()}
 	}
 	return ln, nil
+}
+
+// portBesideEtcd admits etcd's clients. Under mutual TLS it also admits the CA of --keys, which etcd
+// does not trust. That CA gives no orders, because the agent would carry them out with etcd's certificate.
+func portBesideEtcd(ln net.Listener, t locate.TLS, keysDir string) control.SecurePort {
+	own := t.ServerConfig()
+	if keysDir == "" || !t.Server.ClientCertAuth {
+		return control.SecurePort{Listener: tls.NewListener(ln, own), TLS: own}
+	}
+	t.Server.CA, t.CRL, t.AllowedHosts = pki.Issued(keysDir).CA, "", ""
+	viewers := t.ServerConfig()
+	return control.SecurePort{Listener: tls.NewListener(ln, tlsfiles.Either(own, viewers)), TLS: own, Viewers: viewers}
 }
 
 func (w *Wiring) address(port int) string {

@@ -107,6 +107,7 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 		Secure: schemes(w.Config)}
 	w.keepCurrent()
 	w.Parts.RecentLog, w.Parts.Configured, w.Parts.Doctor = recent, w.configured, ownDoctor()
+	w.Options.NoClientCerts = !w.Config.AgentFiles().ClientCertAuth
 	w.Options.IdentityFile, w.Options.KMS = w.Config.BackupIdentityFile, w.Config.BackupKMS
 	w.Options.EtcdUser, w.Options.PasswordFile = w.Config.EtcdUser, w.Config.EtcdPasswordFile
 	if len(w.Kept) > 0 {
@@ -122,9 +123,7 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 		found := w.Config.Found()
 		w.Options.Endpoint, w.Options.SeparateWAL = found.Endpoint, found.SeparateWAL
 		w.Parts.UnusedWAL = locate.IsUnused
-		if w.Config.NeedsKeyToken() {
-			w.Options.KeyToken = rand.Text()
-		}
+		w.Options.KeyToken = rand.Text()
 		w.Options.Settings.Machine, _ = os.Hostname() // without one, nothing is compared
 		w.Parts.Secure.Peer, _, _ = strings.Cut(found.PeerURL, "://")
 		return w, nil

@@ -139,7 +139,7 @@ func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to st
 // dial drops --server-name for an agent whose certificate lacks that name: it may be meant for the first agent only.
 func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
 	t := c.Self()
-	agent := control.NewClient(base, t.HTTPClient())
+	agent := control.NewClient(base, t.HTTPClient()).WithKeyToken(t.KeyToken(base))
 	if t.ServerName == "" {
 		return agent
 	}
@@ -149,7 +149,7 @@ func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
 		return agent
 	}
 	t.ServerName = ""
-	return control.NewClient(base, t.HTTPClient())
+	return control.NewClient(base, t.HTTPClient()).WithKeyToken(t.KeyToken(base))
 }
 
 // storedJournal prefers the cluster's name that the agents gave.

@@ -107,13 +107,6 @@ func (t *ServerTLS) setFiles(f tlsfiles.Files) {
 	t.CertFile, t.KeyFile, t.TrustedCAFile, t.ClientCertAuth = f.Cert, f.Key, f.CA, f.ClientCertAuth
 }
 
-// NeedsKeyToken reports that the agent's port asks for no certificate, and that its callers may
-// lack what etcd asks for: a login, or access to another address.
-func (c Config) NeedsKeyToken() bool {
-	host, _ := locate.HostPort(c.Found().Endpoint)
-	return !c.AgentFiles().ClientCertAuth && (c.EtcdUser != "" || host != c.ListenHost && !net.ParseIP(c.ListenHost).IsLoopback())
-}
-
 func (c Config) checkBackupOnly(p *problems) {
 	if !c.BackupOnly {
 		return
@@ -154,9 +147,22 @@ func withoutLinks(path string) string {
 // LocalDataDir is where a command expects the data directory of this machine's agent.
 func LocalDataDir() string { return cmp.Or(os.Getenv("QUORATE_DATA_DIR"), "/var/lib/quorate") }
 
+// agentDir is the data directory of the node's agent. Without a node, it is that of the agent which runs here.
+func (t Target) agentDir() string {
+	if t.node != nil && t.node.DataDir != "" {
+		return t.node.DataDir
+	}
+	if dir := os.Getenv("QUORATE_DATA_DIR"); dir != "" {
+		return dir
+	}
+	var c Config
+	c.DataDir, c.AgentPort = LocalDataDir(), cmp.Or(t.AgentPort, 2378)
+	return cmp.Or(c.LocalAgent().DataDir, c.DataDir)
+}
+
 // KeyToken returns the token for the agent at that URL, if it is this machine's and has one.
 func (t Target) KeyToken(agent string) string {
-	if f, _ := ReadFound(cmp.Or(cmp.Or(t.node, new(Config)).DataDir, LocalDataDir())); f.Agent == agent {
+	if f, _ := ReadFound(t.agentDir()); f.Agent == agent {
 		return f.KeyToken
 	}
 	return ""
@@ -165,7 +171,7 @@ func (t Target) KeyToken(agent string) string {
 // OwnAgent returns the target for the agent with --backup-only on this machine, whose address and
 // TLS files are in no configuration.
 func OwnAgent() (Config, bool) {
-	f, ok := ReadFound(LocalDataDir())
+	f, ok := ReadFound(Target{}.agentDir())
 	c := Config{}
 	c.Host, c.AgentPort = locate.HostPort(f.Agent)
 	if cluster.IsTLS(f.Agent) {

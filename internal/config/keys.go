@@ -12,7 +12,7 @@ import (
 
 // Safety is the directory of all keys, and the waiver for doing without it.
 type Safety struct {
-	KeysDir  string `name:"keys" env:"QUORATE_KEYS" placeholder:"DIR" help:"Directory from quorate keygen, for mutual TLS on all ports and for encrypted, signed backups. It stands for --tls-dir and --backup-key-dir, which override it. Beside certificate files or --backup-only, it is only used for backups. A new cluster needs it, unless it listens only on loopback and has no bucket or network share."`
+	KeysDir  string `name:"keys" env:"QUORATE_KEYS" placeholder:"DIR" help:"Directory from quorate keygen, for mutual TLS on all ports and for encrypted, signed backups. It stands for --tls-dir and --backup-key-dir, which override it. Beside certificate files or --backup-only, it leaves etcd's TLS alone. A new cluster needs it, unless it listens only on loopback and has no bucket or network share."`
 	Insecure bool   `type:"setting" env:"QUORATE_INSECURE" help:"Allow a new cluster without mutual TLS, and unencrypted backups in a new bucket. Anyone who reaches its ports controls such a cluster. It never lowers the protection that a cluster has."`
 }
 

@@ -91,18 +91,19 @@ func (t Target) agentsOfNode(ctx context.Context) ([]string, error) {
 	return append([]string{own}, slices.DeleteFunc(all, func(u string) bool { return u == own })...), nil
 }
 
-// HTTPClient connects to agents. Behind NAT, it reaches the one that runs on this machine where that listens.
+// HTTPClient connects to agents. It reaches the one that runs on this machine where that listens, because
+// NAT or a name could lead the key token elsewhere.
 func (t Target) HTTPClient() *http.Client {
 	node := cmp.Or(t.node, new(Config))
-	agent := record.Read(cmp.Or(node.DataDir, LocalDataDir()))
+	agent := record.Read(t.agentDir())
 	own := Config{}
 	own.Host = cmp.Or(agent.Setting("host"), node.Host)
 	listen, err := netip.ParseAddrPort(agent.Listen)
 	own.ListenHost = listen.Addr().String()
-	if err != nil || !agent.SharesNetwork() || !own.Translated() {
+	if err != nil || !agent.SharesNetwork() {
 		return t.Files().HTTPClient(0)
 	}
-	return t.Files().HTTPClientFrom(syslocal.Host{Name: own.Host, Listen: own.ListenHost, Ports: []int{int(listen.Port())}, Translated: true}, 0)
+	return t.Files().HTTPClientFrom(syslocal.Host{Name: own.Host, Listen: own.ListenHost, Ports: []int{int(listen.Port())}, Translated: own.Translated()}, 0)
 }
 
 // OwnEtcd returns the client URL at which a command on this node reaches the node's etcd.

@@ -1,8 +1,6 @@
 package control
 
 import (
-	"crypto/subtle"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -17,30 +15,12 @@ import (
 type Limited interface {
 	// AllowsOrder returns nil if the agent takes a POST to that path.
 	AllowsOrder(path string) error
-	// KeyToken returns what an order must carry to read or write keys, or "".
-	KeyToken() string
-}
-
-const keyTokenHeader = "Quorate-Key-Token"
-
-func touchesKeys(path string) bool {
-	return strings.HasPrefix(path, "/v1/rewind/prefix") || strings.HasPrefix(path, "/v1/undelete")
-}
-
-// WithKeyToken sets the token for `rewind --prefix` and `undelete`, and returns c.
-func (c *Client) WithKeyToken(token string) *Client {
-	c.keyToken = token
-	return c
 }
 
 func refusedOrder(w http.ResponseWriter, r *http.Request, n Agent) bool {
 	if limited, is := n.(Limited); is {
 		if err := limited.AllowsOrder(r.URL.Path); err != nil {
 			answer(w, nil, err)
-			return true
-		}
-		if want := limited.KeyToken(); want != "" && touchesKeys(r.URL.Path) && subtle.ConstantTimeCompare([]byte(want), []byte(r.Header.Get(keyTokenHeader))) != 1 {
-			fail(w, http.StatusForbidden, errors.New("permission denied: run this command as root on the agent's machine, without --agent; set QUORATE_DATA_DIR if the agent has --data-dir"))
 			return true
 		}
 	}

@@ -22,11 +22,24 @@ type Client struct {
 	base     string
 	http     *http.Client
 	keyToken string
+	secret   *Secret
 }
 
 // NewClient is a client of the agent at base, http(s)://host:port.
 func NewClient(base string, h *http.Client) *Client {
 	return &Client{base: strings.TrimSuffix(base, "/"), http: h}
+}
+
+// WithKeyToken sets the token of this machine's agent, and returns c. It must go to no other address.
+func (c *Client) WithKeyToken(token string) *Client {
+	c.keyToken = token
+	return c
+}
+
+// WithSecret makes c an agent's client, and returns it.
+func (c *Client) WithSecret(s *Secret) *Client {
+	c.secret = s
+	return c
 }
 
 // Base is the agent's URL.
@@ -157,8 +170,12 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, hea
 	}
 	req.Header = header
 	req.Header.Set(programHeader, "1")
-	if c.keyToken != "" && touchesKeys(path) {
+	if c.keyToken != "" {
 		req.Header.Set(keyTokenHeader, c.keyToken)
+	}
+	signed := c.secret.covers(req)
+	if signed {
+		c.secret.sign(req, c.base, body)
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
@@ -169,13 +186,18 @@ func (c *Client) send(ctx context.Context, method, path string, body []byte, hea
 	if err != nil {
 		return response{}, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
 	}
+	if signed {
+		if err := c.secret.check(req, resp); err != nil {
+			return response{}, fmt.Errorf("agent %s: %w", c.base, err)
+		}
+	}
 	return response{resp.StatusCode, resp.Header, raw}, nil
 }
 
 // passedOn matches the start of an error that an agent has from another.
 var passedOn = regexp.MustCompile(`^agent (https?://\S+): `)
 
-// ErrDenied marks a request that the role of the client's certificate does not allow: 403.
+// ErrDenied marks a request that the caller's role does not allow: 403.
 var ErrDenied = errors.New("permission denied")
 
 func remoteError(base string, code int, raw []byte) error {

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"crypto/subtle"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -67,6 +68,18 @@ type Warden interface {
 	Ordered(Order)
 }
 
+// Guarded is an Agent that tells callers without a certificate apart.
+type Guarded interface {
+	// Secrets returns the key token, which only the agent's user and root can read, and the secret of
+	// the cluster's agents. Without a token, those callers have all rights.
+	Secrets() (keyToken string, agents *Secret)
+}
+
+const keyTokenHeader = "Quorate-Key-Token"
+
+var errNoKeyToken = errors.New("permission denied: without a certificate, this agent serves other machines only its status and metrics; " +
+	"run the command on its machine, as root or as its user, without --agent; set QUORATE_DATA_DIR if the agent has --data-dir")
+
 // caller is who sent a request.
 type caller struct {
 	role       pki.Role
@@ -76,20 +89,27 @@ type caller struct {
 
 type callerKey struct{}
 
-// authorize serves a request if its caller's role allows the route. A request without a
-// certificate has all rights: it can only arrive on a port that requires none.
+// authorize serves a request if its caller's role allows the route.
 func authorize(mux *http.ServeMux, n Agent) http.Handler {
 	warden, _ := n.(Warden)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := caller{role: pki.Member, warden: warden}
+		c := caller{warden: warden}
 		c.from, _, _ = net.SplitHostPort(r.RemoteAddr)
-		if warden != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		certified := warden != nil && r.TLS != nil && len(r.TLS.PeerCertificates) > 0
+		if certified {
 			c.role, c.name = warden.RoleOf(r.TLS.PeerCertificates), r.TLS.PeerCertificates[0].Subject.CommonName
+		} else {
+			c.role = roleWithoutCertificate(w, r, n)
+		}
+		if r.Context().Value(viewersCAKey{}) != nil && c.role.Includes(pki.Viewer) {
+			c.role = pki.Viewer
 		}
 		_, route := mux.Handler(r)
 		switch need := rights[route]; {
 		case need == "":
 			fail(w, http.StatusForbidden, errors.New("no role may use this route"))
+		case !c.role.Includes(need) && !certified:
+			fail(w, http.StatusForbidden, errNoKeyToken)
 		case !c.role.Includes(need):
 			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s", c.name, c.role, need))
 		case r.Method == http.MethodPost && fromForeignPage(r, n):
@@ -99,6 +119,21 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 			mux.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
 		}
 	})
+}
+
+// roleWithoutCertificate is for a port that requires none.
+func roleWithoutCertificate(w http.ResponseWriter, r *http.Request, n Agent) pki.Role {
+	guarded, is := n.(Guarded)
+	if !is {
+		return pki.Member
+	}
+	switch token, agents := guarded.Secrets(); {
+	case agents.admits(w, r), token == "":
+		return pki.Member
+	case subtle.ConstantTimeCompare([]byte(token), []byte(r.Header.Get(keyTokenHeader))) == 1:
+		return pki.Operator
+	}
+	return pki.Viewer
 }
 
 // fromForeignPage detects DNS rebinding: a page whose own name now resolves to this agent passes

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -15,7 +16,12 @@ import (
 type SecurePort struct {
 	net.Listener
 	TLS *tls.Config
+	// Viewers, if set, admits further clients. They are viewers at most, whatever their certificates say.
+	Viewers *tls.Config
 }
+
+// viewersCAKey marks the context of a request that only SecurePort.Viewers admits.
+type viewersCAKey struct{}
 
 // WhileTrusted serves a request on a SecurePort only if its certificate would still pass a
 // handshake. A connection can outlive its certificate and its CA.
@@ -32,6 +38,9 @@ func WhileTrusted(ln net.Listener, next http.Handler) http.Handler {
 		var err error
 		if r.TLS != nil { // --tls-convert also serves plain text
 			err = tlsfiles.Recheck(port.TLS, *r.TLS)
+		}
+		if err != nil && port.Viewers != nil && tlsfiles.Recheck(port.Viewers, *r.TLS) == nil {
+			r, err = r.WithContext(context.WithValue(r.Context(), viewersCAKey{}, true)), nil
 		}
 		if err == nil {
 			next.ServeHTTP(w, r)

@@ -17,14 +17,17 @@ import (
 
 // The operator logs in to a machine, and sends its agent the requests that the commands send with --yes.
 
-const commandLimit = 3 * time.Minute
+const (
+	commandLimit = 3 * time.Minute
+	keyToken     = "of the machine"
+)
 
 // command runs one and adds it to the trace.
 func (w *world) command(m *machine, line string, send func(context.Context, *control.Client) error) error {
 	w.note(nil, "on %s: quorate %s", m.label, line)
 	ctx, cancel := context.WithTimeout(w.ctx, commandLimit)
 	defer cancel()
-	err := send(ctx, control.NewClient(m.agentURL(), &http.Client{Transport: m}))
+	err := send(ctx, control.NewClient(m.agentURL(), &http.Client{Transport: m}).WithKeyToken(keyToken))
 	w.note(nil, "on %s: quorate %s: %v", m.label, strings.Fields(line)[0], cmp.Or(err, errors.New("done")))
 	return err
 }

@@ -168,8 +168,11 @@ const deadAfter = 30 * time.Second
 // options are quorate's defaults, except that dead members are replaced sooner, and nothing is
 // compacted or restore-tested.
 func (r *run) options() agent.Options {
-	m := r.m
-	return agent.Options{Name: m.name, Host: m.host, AgentPort: agentPort, DataDir: m.dataDir(), Version: "test", Deltas: true,
+	m, token := r.m, ""
+	if r.backupOnly {
+		token = keyToken
+	}
+	return agent.Options{Name: m.name, Host: m.host, AgentPort: agentPort, DataDir: m.dataDir(), Version: "test", Deltas: true, KeyToken: token, NoClientCerts: true,
 		Retention: plan.Retention{Last: cmp.Or(r.keep, 10), Hourly: 24, Daily: 7, Weekly: 4, Window: r.window},
 		Etcd:      etcd.Config{Name: m.name, DataDir: filepath.Join(m.dataDir(), "etcd"), AdvertiseHost: m.host, ClientPort: clientPort, PeerPort: peerPort},
 		Settings: plan.Settings{Cluster: clusterName, BackupOnly: r.backupOnly, Size: r.size, Join: cluster.JoinReplace, HasStore: r.store != nil, AutoRecover: !r.manual,

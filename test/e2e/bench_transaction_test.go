@@ -54,6 +54,7 @@ func benchTransaction(b *testing.B, mb int64, store string) {
 	open := timedEtcd(b, a)
 	growTo(b, r.client("a"), a.url(2379), mb*1e6)
 	a.backUp(flags...)
+	b.Setenv("QUORATE_DATA_DIR", a.dataDir())
 	defer a.term()
 	r.eventually(2*time.Minute, "the first snapshot", func() error {
 		report, err := a.report()

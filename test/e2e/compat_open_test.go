@@ -178,13 +178,13 @@ func TestOpenBackupOnlyUpgraded(t *testing.T) {
 	a.program = ""
 	a.backUp()
 	r.putStored(client, "k", "after the upgrade")
-	r.backup(a)
+	a.obeys("backup", "create")
 	a.showsUnprotected(1)
 	a.term()
 
 	must(t, os.RemoveAll(a.dataDir()))
 	a.backUp()
 	r.putStored(client, "k", "by a new agent")
-	r.backup(a)
+	a.obeys("backup", "create")
 	a.showsUnprotected(1)
 }

@@ -75,7 +75,7 @@ func (f *fixture) writeEmptied(to string) {
 	a.showsStatus(control.CodeDataLost)
 	a.wantMetric("quorate_backup_history", "1")
 	f.put(f.client("a"), "written", "after the loss")
-	f.backup(a)
+	a.obeys("backup", "create")
 	f.states = append(f.states, f.keyState(f.client("a")))
 	f.states[1].History = "1/1"
 	if f.kind != "emptied" { // 0.4.0 does not record it

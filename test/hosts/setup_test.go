@@ -40,9 +40,11 @@ func TestOnK3s(t *testing.T) {
 				--peer-client-cert-auth --peer-cert-file peer-server-client.crt --peer-key-file peer-server-client.key --peer-trusted-ca-file peer-ca.crt'`)
 		followSetup(k3sPage, w, a)
 		a.encrypts("root", "from the page")
-		const curl = "sudo curl -sS --cacert " + dir + "/tls/etcd/server-ca.crt --cert prometheus.crt --key prometheus.key https://10.0.0.1:2378"
-		a.sh(curl + "/metrics | grep -x 'quorate_ready 1'")
-		a.want(curl+"/v1/backup -X POST -o /dev/null -w '%{http_code}'", "403")
+		w.sh("ssh 10.0.0.1 sudo cat " + dir + "/tls/etcd/server-ca.crt >etcd-ca.crt")
+		const curl = "curl -sS --cacert etcd-ca.crt --cert prometheus/tls.crt --key prometheus/tls.key https://10.0.0.1:"
+		w.sh(curl + "2378/metrics | grep -x 'quorate_ready 1'")
+		w.want(curl+"2378/v1/backup -X POST -o /dev/null -w '%{http_code}'", "403")
+		w.want(curl+"2379/metrics -o /dev/null -w '%{http_code}' 2>/dev/null || true", "000")
 	})
 }
 
@@ -56,7 +58,7 @@ func followSetup(page string, w, a *host) {
 		switch has := func(text string) bool { return strings.Contains(script, text) }; {
 		case has("make build"):
 			on, script = w, "ln -s /dist dist; printf 'User op\\nStrictHostKeyChecking no\\n' >.ssh/config"
-		case has("keygen"), has("scp"):
+		case has("keygen"), has("scp"), has("tls issue"):
 			on = w
 		case has("quorate status"):
 			a.until("sudo quorate status | tee status; grep '^backups ok.*nothing now' status")

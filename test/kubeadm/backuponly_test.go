@@ -47,10 +47,11 @@ func TestBackupOnly(t *testing.T) {
 
 		n.backsUp("marker")
 		n.statusSays("^backups ok: can restore .*; would lose")
-		n.sh(n.documented(besidePage, "openssl req"))
-		for port, metric := range map[string]string{"2378": "quorate_ready 1", "2379": "etcd_server_has_leader 1"} {
-			n.sh("curl -fsS --cacert /etc/kubernetes/pki/etcd/ca.crt --cert prometheus.crt --key prometheus.key https://10.0.0.1:" + port + "/metrics | grep -x '" + metric + "'")
-		}
+		n.sh(n.documented(besidePage, "tls issue", "bin/quorate", "quorate"))
+		const scrape = "curl -fsS --cacert /etc/kubernetes/pki/etcd/ca.crt --cert prometheus/tls.crt --key prometheus/tls.key https://10.0.0.1:"
+		n.sh(scrape + "2378/metrics | grep -x 'quorate_ready 1'")
+		n.sh("! " + scrape + "2379/metrics")
+		n.sh("curl -fsS http://127.0.0.1:2381/metrics | grep ^etcd_server_quota_backend_bytes")
 		t.Log(n.sh("set -a; . /etc/quorate/environment; " + n.documented(besidePage, "verify --deep", "bin/quorate", "quorate", pageStore, s3Store)))
 
 		n.sh(n.documented(besidePage, "mkdir -p /etc/kubernetes/stopped"))

@@ -27,7 +27,7 @@ const (
 // (errSilent) once it has fallen silent. replaced says that nobody needs to wait
 // for it: while it answers, it is let finish all the same.
 func (bs *Backups) backupFrom(ctx context.Context, r cluster.Report, q control.BackupRequest, replaced func() bool) (cluster.Backup, error) {
-	k := control.NewClient(r.Agent, bs.HTTP)
+	k := bs.Agent(r.Agent)
 	asking, end := context.WithCancelCause(ctx)
 	var watch sync.WaitGroup
 	watch.Go(func() { end(bs.awaitSilence(asking, k, replaced)) })

@@ -113,6 +113,7 @@ type contact struct {
 	tried     time.Time     // when it was last clear whether anybody answers there; zero: never yet
 	seen      time.Time     // when no agent but an etcd last answered there
 	skew      time.Duration // of its clock against ours, as of its last report; 0: too little to report
+	err       error         // of the last exchange
 	refused   bool          // its machine refused the last connection
 	other     string        // which other cluster's agent last answered there
 	otherAt   time.Time
@@ -134,6 +135,8 @@ func (gs *Gossip) Round(ctx context.Context, o plan.Observation) {
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	gs.Notice("clocks", gs.skewed(time.Now()))
+	gs.Notice(node.UnavailablePrefix+"secret", gs.failedWith(control.ErrProofRejected))
+	gs.Notice("unproven", gs.failedWith(control.ErrUnproven))
 	news := gs.TakeNews()
 	for agentURL, c := range gs.heard {
 		if news {
@@ -211,7 +214,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 	stranger := err != nil && ctx.Err() == nil && gs.etcdAnswers(ctx, peerURL)
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
-	c.asking, c.tried = false, time.Now()
+	c.asking, c.tried, c.err = false, time.Now(), err
 	if stranger {
 		c.seen = c.tried
 	}
@@ -260,17 +263,22 @@ func (gs *Gossip) Refusing() (urls []string) {
 	return urls
 }
 
-func (gs *Gossip) hearFrom(ctx context.Context, agentURL string, e *control.Exchanger) (cluster.Report, error) {
+func (gs *Gossip) hearFrom(ctx context.Context, agentURL string, e *control.Exchanger) (r cluster.Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, plan.ExchangeLimit)
 	defer cancel()
-	c := control.NewClient(agentURL, gs.HTTP)
+	c := gs.Agent(agentURL)
 	if gs.ReadOnly {
 		return c.Report(ctx)
 	}
 	if e == nil {
-		return c.Exchange(ctx, gs.Own())
+		r, err = c.Exchange(ctx, gs.Own())
+	} else {
+		r, err = e.Exchange(ctx, c, gs.Own())
 	}
-	return e.Exchange(ctx, c, gs.Own())
+	if errors.Is(err, control.ErrProofRejected) && !gs.BackupOnly { // it must know whose etcd someone else runs
+		return c.Report(ctx)
+	}
+	return r, err
 }
 
 // etcdAnswers has time of its own: a firewall that lets only etcd's ports through

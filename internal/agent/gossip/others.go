@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -81,4 +82,15 @@ func (gs *Gossip) distrusted() (all []string) {
 		}
 	}
 	return all
+}
+
+// failedWith returns the errors of that kind from the last exchanges with listed machines. Called with mu held.
+func (gs *Gossip) failedWith(kind error) error {
+	var all []error
+	for _, p := range gs.view.Value().Peers {
+		if c := gs.heard[p.AgentURL(gs.Secure.Agent)]; c != nil && errors.Is(c.err, kind) {
+			all = append(all, c.err)
+		}
+	}
+	return errors.Join(all...)
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/pki"
@@ -64,6 +65,7 @@ type Node struct {
 	Since    time.Time // the agent's start
 	Registry *prometheus.Registry
 	Work     sync.WaitGroup  // all background work; the agent waits for it before it exits
+	Secret   *control.Secret // nil under mutual TLS; set before the first round
 	Stopping <-chan struct{} // closed once this agent is to end; set before the first round
 
 	latest atomic.Pointer[Snapshot]
@@ -137,6 +139,11 @@ func (n *Node) asPeer() cluster.Peer {
 func (n *Node) PeerURL() string   { return n.asPeer().PeerURL(n.Secure.Peer) }
 func (n *Node) ClientURL() string { return cmp.Or(n.Endpoint, n.asPeer().ClientURL(n.Secure.Client)) }
 func (n *Node) AgentURL() string  { return n.asPeer().AgentURL(n.Secure.Agent) }
+
+// Agent is a client of another agent.
+func (n *Node) Agent(url string) *control.Client {
+	return control.NewClient(url, n.HTTP).WithSecret(n.Secret)
+}
 
 func (n *Node) Path(name string) string { return filepath.Join(n.DataDir, name) }
 

@@ -24,3 +24,23 @@ func Recheck(server *tls.Config, open tls.ConnectionState) error {
 	}
 	return err
 }
+
+// Either is the first server, which also admits the clients of the second. Both come from Files.Server.
+func Either(first, second *tls.Config) *tls.Config {
+	both := first.Clone()
+	both.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		now, err := first.GetConfigForClient(hello)
+		if err != nil {
+			return nil, err
+		}
+		now.ClientAuth, now.ClientCAs = tls.RequireAnyClientCert, nil
+		now.VerifyConnection = func(open tls.ConnectionState) error {
+			if err := Recheck(first, open); err != nil && Recheck(second, open) != nil {
+				return err
+			}
+			return nil
+		}
+		return now, nil
+	}
+	return both
+}
