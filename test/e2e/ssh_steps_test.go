@@ -119,9 +119,9 @@ func TestSSHRestores(t *testing.T) {
 		binary, store string
 		hasTLS        bool
 	}{
-		"without TLS":        {program, "file:///srv/store/open", false},
-		"0.5.0, with TLS":    {released, "file:///srv/store/tls", true},
-		"0.5.0, without TLS": {released, "file:///srv/store/open", false},
+		"without TLS":       {program, "file:///srv/store/open", false},
+		"0.5.0 with TLS":    {released, "file:///srv/store/tls", true},
+		"0.5.0 without TLS": {released, "file:///srv/store/open", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -166,11 +166,11 @@ func TestSSHVetoed(t *testing.T) {
 	d := newDeployed(t)
 	d.create("a")
 	d.turnAway()
-	out, err := d.deploy(d.right.with("agent-port", "2377", "peer-port", "2381"))
+	out, err := d.deploy(d.right.with("tls-dir", filepath.Join(d.dir, "other"), "drop", "tls-dir"))
 	if t.Log(out); err == nil {
 		t.Error("the deployment has succeeded")
 	}
-	d.says(out, "a: rolled back")
+	d.says(out, "the cluster still runs on other hosts", "a: rolled back")
 	d.hosts["a"].sh("test ! -e /opt/quorate/current")
 	d.wantValue(d.client(d.hosts["old"].name), "kept", "1")
 }

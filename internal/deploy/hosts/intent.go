@@ -32,9 +32,10 @@ type Intent struct {
 	Epoch    cluster.Epoch `json:"-"` // the least that they must be in
 	// Lost are the members to declare lost, if the agents cannot prove it. A declaration also accepts
 	// an incomplete restore, so there are none if that is to be feared.
-	Lost     []string `json:"-"`
-	NoQuorum bool     `json:"-"` // there is none to protect
-	NewKeys  bool     `json:"-"` // the store needs a snapshot with the new keys
+	Lost     []string      `json:"-"`
+	LostIn   cluster.Epoch `json:"-"` // their names may be those of new members in the next
+	NoQuorum bool          `json:"-"` // there is none to protect
+	NewKeys  bool          `json:"-"` // the store needs a snapshot with the new keys
 }
 
 // errUnprotected marks a refusal of the settings themselves.
@@ -77,7 +78,7 @@ func create(w Wanted, s Survey) (Intent, error) {
 		return Intent{}, fmt.Errorf("cluster: not given, so this would start a new, empty cluster %s%s. Give --cluster: that name to restore it, "+
 			"or a new name for a new cluster", w.Cluster, holds)
 	}
-	return Intent{Goal: Create, Summary: "start a new, empty cluster " + w.Cluster + holds, Lost: labels(st.Members)}, nil
+	return Intent{Goal: Create, Summary: "start a new, empty cluster " + w.Cluster + holds, Lost: labels(st.Members), LostIn: st.Epoch}, nil
 }
 
 // restore is for hosts without data, and a store that holds the cluster.
@@ -110,7 +111,7 @@ func restore(w Wanted, s Survey) (Intent, error) {
 	if st.Incomplete != "" {
 		in.Summary += ". That may need `quorate recover` on a host while this command waits: " + st.Incomplete
 	} else {
-		in.Lost = labels(st.Members)
+		in.Lost, in.LostIn = labels(st.Members), st.Epoch
 	}
 	return in, nil
 }

@@ -90,13 +90,15 @@ func (n *Node) clusterOf(ctx context.Context, want hosts.Intent) (string, error)
 // declareLost gives the operator's --gone to agents that cannot prove the loss: without TLS, or from a store
 // that 0.5.0 wrote. The order ends with the epoch, so a repeated command repeats nothing.
 func (f *Fleet) declareLost(ctx context.Context, s control.Status) error {
-	says := func(codes ...plan.Code) int {
-		return slices.IndexFunc(s.Nodes, func(n control.Node) bool { return slices.Contains(codes, n.Code) })
+	says := func(code plan.Code) int {
+		return slices.IndexFunc(s.Nodes, func(n control.Node) bool { return n.Code == code })
 	}
 	if i := says("recovery_vetoed"); i >= 0 && f.intent.Goal == hosts.Restore {
 		return fmt.Errorf("the cluster still runs on other hosts: %s", s.Nodes[i].Doing)
 	}
-	if len(f.intent.Lost) == 0 || says(plan.CodeOtherGroup, "quorum_may_return") < 0 {
+	ownProvider := f.Nodes[0].Release.Peers == nil // it may be unable to say that a machine is gone
+	waits := says(plan.CodeOtherGroup) >= 0 || ownProvider && says("quorum_may_return") >= 0
+	if !waits || len(f.intent.Lost) == 0 || s.Epoch != f.intent.LostIn {
 		return nil
 	}
 	lost := strings.Join(f.intent.Lost, ",")
