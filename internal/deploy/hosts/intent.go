@@ -165,11 +165,11 @@ func labels(members []cluster.Member) (all []string) {
 	for _, m := range members {
 		all = append(all, m.Label())
 	}
+	slices.Sort(all)
 	return all
 }
 
 // names leaves out a member that has never started, and so has none.
 func names(members []cluster.Member) []string {
-	started := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return !m.Started() })
-	return slices.Sorted(slices.Values(labels(started)))
+	return labels(slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return !m.Started() }))
 }
