@@ -7,6 +7,9 @@ fullnameOverride: ""
 # The cluster's name in the store. It cannot change later. Default: NAMESPACE.NAME.
 clusterName: ""
 
+# The code with which a refused upgrade says how to go on. It allows that one change.
+confirmChange: ""
+
 # The DNS domain of the Kubernetes cluster, for the certificates.
 clusterDomain: cluster.local
 

@@ -4,32 +4,10 @@ package kube
 
 import (
 	"fmt"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
 )
-
-// bucketURL serves the release's bucket on the node.
-func (r *release) bucketURL() string {
-	ln, err := net.Listen("tcp", nodeIP+":0")
-	must(r.t, err)
-	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: r.objects}}
-	server.Start()
-	r.t.Cleanup(server.Close)
-	return "s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL
-}
-
-// bucket returns the values for a bucket with keys, and creates their Secrets.
-func (r *release) bucket() []string {
-	keys := r.t.TempDir() + "/keys"
-	must(r.t, runAll("./quorate keygen "+keys))
-	r.kubectl("create", "secret", "generic", "keys", "--from-file="+keys)
-	r.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=test", "--from-literal=AWS_SECRET_ACCESS_KEY=test")
-	return []string{"store.url=" + r.bucketURL(), "store.existingSecret=s3", "store.keysSecret=keys"}
-}
 
 // losesSome loses one claim, then two, and wants every write back.
 func (r *release) losesSome() *load {

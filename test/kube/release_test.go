@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,6 +82,25 @@ func (r *release) helm(values ...string) error {
 	}
 	_, err := run(args...)
 	return err
+}
+
+// bucketURL serves the release's bucket on the node.
+func (r *release) bucketURL() string {
+	ln, err := net.Listen("tcp", nodeIP+":0")
+	must(r.t, err)
+	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: r.objects}}
+	server.Start()
+	r.t.Cleanup(server.Close)
+	return "s3://bucket?region=us-east-1&use_path_style=true&endpoint=" + server.URL
+}
+
+// bucket returns the values for a bucket with keys, and creates their Secrets.
+func (r *release) bucket() []string {
+	keys := r.t.TempDir() + "/keys"
+	must(r.t, runAll("./quorate keygen "+keys))
+	r.kubectl("create", "secret", "generic", "keys", "--from-file="+keys)
+	r.kubectl("create", "secret", "generic", "s3", "--from-literal=AWS_ACCESS_KEY_ID=test", "--from-literal=AWS_SECRET_ACCESS_KEY=test")
+	return []string{"store.url=" + r.bucketURL(), "store.existingSecret=s3", "store.keysSecret=keys"}
 }
 
 // step does something, and waits until the cluster is whole again.
@@ -181,6 +203,13 @@ func (r *release) says(text string, args ...string) {
 		}
 		return nil
 	})
+}
+
+// stores writes a key, and waits until the store has it.
+func (r *release) stores(key string) {
+	r.t.Helper()
+	r.says("OK", "etcdctl", "put", key, "value-of-"+key)
+	r.says("value-of-"+key, "data", "get", key)
 }
 
 func (r *release) restart() {

@@ -50,11 +50,29 @@ func TestGuideFromNothing(t *testing.T) {
 	r.write(writes.client).wantNoLoss()
 }
 
-// stores writes a key, and waits until the store has it.
-func (r *release) stores(key string) {
-	r.t.Helper()
-	r.says("OK", "etcdctl", "put", key, "value-of-"+key)
-	r.says("value-of-"+key, "data", "get", key)
+// TestSecondRelease: a release in another namespace has the store, the keys and the name of one that is
+// switched off. It takes that cluster's place only by the manual's command.
+func TestSecondRelease(t *testing.T) {
+	t.Parallel()
+	first := newReader(t)
+	first.createSecrets()
+	values := []string{"clusterName=prod", "store.url=" + first.bucketURL(), "store.existingSecret=etcd-s3", "store.keysSecret=etcd-keys"}
+	first.install(values...)
+	first.stores("first")
+	first.stop()
+	t.Run("elsewhere", func(t *testing.T) {
+		second := newReader(t)
+		second.sh("cp -r " + first.home + "/keys .\n" + second.blocks(chartPage, "Install")[1])
+		must(t, second.helm(values...))
+		second.says("members_of_other_group", "status")
+		first.scale(3)
+		first.wantEpoch(1)
+		first.stores("second")
+
+		first.stop()
+		second.follow("the first is gone", second.blocks(chartPage, "Restore")[0]+" --yes")
+		second.says("value-of-second", "etcdctl", "get", "second")
+	})
 }
 
 // wantClosedPorts asks every port of the first pod without a certificate, from the pods' network and from a pod.

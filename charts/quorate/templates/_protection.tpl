@@ -1,5 +1,5 @@
 {{/*
-Refuses a new release that is not protected, and an upgrade that omits what protects the release.
+Refuses a new release that is not protected, and an upgrade that quorate.checkChanges refuses.
 It refuses only on what it has looked up. `helm template` looks nothing up, and the pods refuse instead.
 It takes a dict of root and installed: the StatefulSet, or an empty map.
 */}}
@@ -20,20 +20,14 @@ It takes a dict of root and installed: the StatefulSet, or an empty map.
   {{- $hadStore := ne ($was.store | default "none") "none" }}
   {{- $hasStore := or (ne ($now.store | default "none") "none") (get $now "backup-copy") }}
   {{- $insecure := eq (toString $now.insecure) "true" }}
-  {{- $hadKeys := without (values (pick $was "backup-key-dir" "backup-recipient" "backup-sign-key-file")) "none" "" }}
-  {{- $namesKeys := compact (values (pick $now "backup-key-dir" "backup-recipient" "backup-sign-key-file")) }}
   {{- $encrypts := ne (get $now "backup-recipient" | default (get $now "backup-key-dir") | default "none" | toString) "none" }}
-  {{- $again := "Give it again, or upgrade with --reuse-values" }}
 
-  {{- if and (not $now.store) $hadStore }}
-    {{- fail (printf "store.url: not given, but this release has a store. %s. To stop the backups, set store.url=none" $again) }}
+  {{- if $root.Release.IsUpgrade }}
+    {{- include "quorate.checkChanges" (dict "root" $root "installed" $.installed "claims" .items "was" $was "now" $now "hasStore" $hasStore) }}
   {{- end }}
   {{- /* After `helm uninstall`, a cluster that had no store still has its ledger in ConfigMaps. */}}
   {{- if not (or $now.store $installed $ledger) }}
     {{- fail "store.url: not given, so this cluster would have no backups. Name a bucket, such as s3://my-bucket. Or set store.url=none" }}
-  {{- end }}
-  {{- if and $hasStore $hadKeys (not $namesKeys) }}
-    {{- fail (printf "store.keysSecret: not given, but this release has backup keys. %s. To turn them off, set config.backup-key-dir=none" $again) }}
   {{- end }}
   {{- $addsStore := and $hasStore (or $new (and $installed (not $hadStore))) }}
   {{- if and $addsStore (not $encrypts) (not $insecure) }}
@@ -41,12 +35,6 @@ It takes a dict of root and installed: the StatefulSet, or an empty map.
   {{- end }}
   {{- if and $new (not $root.Values.tls.enabled) (not $insecure) }}
     {{- fail "tls.enabled: is false, so any pod could control this cluster. Leave TLS on, or set config.insecure=true" }}
-  {{- end }}
-{{- end }}
-{{- range dig "spec" "template" "spec" "volumes" list .installed }}
-  {{- $secret := eq .name "tls" | ternary (.secret).secretName "" }}
-  {{- if and $secret (eq (include "quorate.tlsSource" $root) "helm") (ne $secret (include "quorate.tlsSecret" $root)) }}
-    {{- fail (printf "tls: this release takes its certificates from the Secret %s, and new CAs would lock out its members and clients. Give tls.existingSecret, tls.issuerRef or tls.certificateSecret again, or upgrade with --reuse-values" $secret) }}
   {{- end }}
 {{- end }}
 {{- end }}
