@@ -22,6 +22,7 @@ import (
 type awsDeployCmd struct {
 	stackFlags
 	binaryFlags
+	stack.Intent
 	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	DryRun bool `help:"Print the template and change nothing."`
 	InTurn bool `help:"Finish each of --regions before starting the next. Needed to add a region to a cluster."`
@@ -55,6 +56,12 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
+	cluster, unread := found.findCluster(ctx, p)
+	cluster.VerifyKey = set.File("verify.pem")
+	outcome, err := p.Outcome(cluster, c.Intent)
+	if err != nil {
+		return input.Bad(err)
+	}
 	// supply puts in place what a new machine downloads.
 	supply := func() error {
 		if err := completeKeys(ctx, to.out, set); err != nil {
@@ -75,6 +82,12 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	printSurvival(to.out, p)
 	printPeering(to.out, p, prepared)
 	fmt.Fprint(to.err, warnings) // below the long table, where the question is
+	if unread != nil {
+		fmt.Fprintf(to.err, "warning: the check for an earlier cluster is incomplete; see `quorate manual aws-rights`: %v\n", unread)
+	}
+	if begins > 0 {
+		fmt.Fprintln(to.out, outcome)
+	}
 	switch {
 	case begins == 0:
 		if err := failures(prepared); err != nil {
@@ -97,6 +110,7 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	} else if err != nil {
 		return err
 	}
+	printRestored(ctx, to.out, found.regions[0], p.Stack, cluster)
 	printProtection(to.out, p)
 	fmt.Fprintf(to.out, "stack %s is up to date; `quorate aws status --stack %s --regions %s` shows it\n", p.Stack, p.Stack, strings.Join(names(parts), ","))
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/deploy/stack/keys"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -76,7 +75,7 @@ func (f foundStacks) newestBackups(ctx context.Context, p stack.Params) (all []s
 		if bucket == "" {
 			continue
 		}
-		st, err := store.Open(ctx, "s3://"+bucket+"?region="+f.regions[i].Name, p.Stack)
+		st, err := openBucket(ctx, f.regions[i], bucket, p.Stack)
 		if err != nil {
 			return nil, err
 		}

@@ -80,11 +80,13 @@ func (a *awsAccount) takeAsked() (actions []string) {
 	return actions
 }
 
+var reading = regexp.MustCompile(`^(Describe|Get|List|GET$|HEAD$)`)
+
 // wantOnlyReads fails if a request since the last takeAsked could change something.
 func (a *awsAccount) wantOnlyReads(t *testing.T) {
 	t.Helper()
 	asked := a.takeAsked()
-	if len(asked) == 0 || slices.ContainsFunc(asked, func(s string) bool { return !strings.HasPrefix(s, "Describe") && !strings.HasPrefix(s, "Get") }) {
+	if len(asked) == 0 || slices.ContainsFunc(asked, func(s string) bool { return !reading.MatchString(s) }) {
 		t.Errorf("want only reads, got %q", asked)
 	}
 }

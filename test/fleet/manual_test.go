@@ -79,12 +79,16 @@ func (o owner) connects() (etcdctl string) {
 	return strings.TrimSuffix(line, "member list\n")
 }
 
-// deletes deletes the stack, and returns the bucket that it has kept.
+// deletes deletes the stack, and returns the bucket that it has kept. EC2 forgets the instances, as after an hour.
 func (o owner) deletes(says ...string) (bucket string) {
 	o.t.Helper()
 	o.allGo(true)
+	old := o.ids()
 	out := o.types(0, manual(o.t, "quorate aws delete"))
 	wantText(o.t, out, says...)
+	for _, id := range old {
+		o.proxy.Forget(id)
+	}
 	o.forget()
 	o.allGo(false)
 	return regexp.MustCompile(`--destroy-bucket (\S+)`).FindStringSubmatch(out)[1]
@@ -95,7 +99,7 @@ func TestAccountFromNothing(t *testing.T) {
 	withAccount(t, func(t *testing.T, a *account) {
 		o, deploy := a.owner(program), manual(t, "quorate aws deploy")
 		out := o.types(0, deploy)
-		wantText(t, out, "below /quorate/etcd", "aws#keep-a-copy-of-the-keys")
+		wantText(t, out, "this starts a new, empty cluster etcd", "below /quorate/etcd", "aws#keep-a-copy-of-the-keys")
 		keys := a.region(home).keysBelow("/quorate/etcd")
 		template, _ := a.formation.template.JSON()
 		for name, value := range keys {
@@ -106,6 +110,7 @@ func TestAccountFromNothing(t *testing.T) {
 		}
 		wantText(t, o.types(0, manual(t, "quorate aws status")), "CREATE_COMPLETE  healthy")
 		etcdctl := o.connects()
+		o.types(0, "cp -r app first")
 		o.types(0, etcdctl+"put "+secretKey+" "+secretValue)
 		a.quorate("backup", "create")
 		o.types(0, etcdctl+"put "+secretKey+"/later "+secretValue) // only in the log
@@ -133,7 +138,10 @@ func TestAccountFromNothing(t *testing.T) {
 		wantText(t, o.types(0, o.connects()+"get "+secretKey+"/later"), secretValue)
 
 		// The stack goes, and then its keys. No new ones take their place.
-		deploy += " --bucket " + o.deletes("the keys below /quorate/etcd in Parameter Store are kept")
+		bucket := o.deletes("the keys below /quorate/etcd in Parameter Store are kept")
+		wantText(t, o.types(2, deploy), "give --bucket "+bucket)
+		deploy += " --bucket " + bucket
+		wantText(t, o.types(2, strings.Replace(deploy, "--stack etcd", "--stack ectd", 1)), "To restore etcd, give that name as --stack")
 		o.types(0, manual(t, "delete-parameters"))
 		wantText(t, o.types(2, deploy), "lacks identity.txt", "aws#bring-your-own-keys")
 		wantText(t, o.types(2, deploy+" --insecure"), "the bucket's backups are encrypted")
@@ -141,8 +149,9 @@ func TestAccountFromNothing(t *testing.T) {
 			t.Fatalf("a refused deployment has made %d keys", len(made))
 		}
 		o.types(0, manual(t, "put-parameter"))
-		o.types(0, deploy)
-		wantText(t, o.types(0, o.connects()+"get "+secretKey+"/later"), secretValue)
+		wantText(t, o.types(0, deploy), "this restores cluster etcd from bucket "+bucket, "restored from the store as of ")
+		withFirstCertificate := regexp.MustCompile(`https://\S+:2379`).ReplaceAllString(etcdctl, a.leader().url(2379))
+		wantText(t, o.types(0, strings.ReplaceAll(withFirstCertificate, "app", "first")+"get "+secretKey+"/later"), secretValue)
 		if !maps.EqualFunc(keys, a.region(home).keysBelow("/quorate"), func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }) {
 			t.Error("the keys have changed")
 		}
@@ -193,7 +202,7 @@ func TestAccountOfLastRelease(t *testing.T) {
 		}
 		before, old := launch(), a.running()
 
-		wantText(t, o.types(0, deploy), "UPDATE_COMPLETE", "the stack has no TLS")
+		wantText(t, o.types(0, deploy), "this changes the running cluster etcd", "UPDATE_COMPLETE", "the stack has no TLS")
 		if after := launch(); after != before || len(a.region(home).keysBelow("/quorate")) > 0 {
 			t.Errorf("the update has made keys, or changed\n%s\nto\n%s", before, after)
 		}
@@ -212,6 +221,42 @@ func TestAccountOfLastRelease(t *testing.T) {
 		o.types(0, deploy+" --backup-allow-unsigned")
 		wantText(t, o.types(0, o.connects()+"get "+secretKey), secretValue)
 		a.leader().refusesStrangers()
+	})
+}
+
+// TestAccountDeletedByLastRelease: 0.5.0 did not record where the members ran, so deploy says what ends the agents' wait.
+func TestAccountDeletedByLastRelease(t *testing.T) {
+	withAccount(t, func(t *testing.T, a *account) {
+		released, err := quoratebin.Released("5d07c52")
+		must(t, err)
+		o, deploy := a.owner(program), manual(t, "quorate aws deploy")
+		a.owner(released).types(0, deploy)
+		o.types(0, "quorate etcdctl --endpoints "+a.leader().url(2379)+" put "+secretKey+" "+secretValue)
+		o.types(0, strings.Replace(deploy, "quorate", `timeout 600 "$0"`, 1)+" --insecure --bucket "+o.deletes()+" >said 2>&1 &")
+		says := func(pattern string) (found []string) {
+			eventually(t, 2*time.Minute, "deploy says "+pattern, func() error {
+				said, _ := os.ReadFile(filepath.Join(o.home, "said"))
+				if found = regexp.MustCompile(pattern).FindStringSubmatch(string(said)); found == nil {
+					return errors.New(string(said))
+				}
+				return nil
+			})
+			return found
+		}
+		command := strings.Fields(says("`sudo quorate (recover --lost [^`]+)`")[1])
+		eventually(t, 2*time.Minute, "the agents wait, and take the command", func() error {
+			all := a.running()
+			if len(all) < 3 {
+				return errors.New("the machines have not started")
+			}
+			if out, _ := a.tryQuoratectl(all[0], "", "status"); !strings.Contains(out, "members_of_other_group") {
+				return errors.New(out)
+			}
+			_, err := a.tryQuoratectl(all[0], "", append(command, "--yes")...)
+			return err
+		})
+		says("(?s)restored from the store as of .*is up to date")
+		wantText(t, o.types(0, "quorate etcdctl --endpoints "+a.leader().url(2379)+" get "+secretKey), secretValue)
 	})
 }
 

@@ -111,11 +111,21 @@ func parseSignKey(name string, text []byte) (ed25519.PrivateKey, error) {
 	return private, nil
 }
 
+// HasSigner reports that the text of a verify.pem has the key of that short name.
+func HasSigner(text []byte, signer string) bool {
+	keys, _ := parseVerifyKeys("", text)
+	return slices.ContainsFunc(keys, func(key ed25519.PublicKey) bool { return shortName(key) == signer })
+}
+
 func verifyKeys(name string) ([]ed25519.PublicKey, error) {
 	text, err := readKeys(name)
 	if err != nil {
 		return nil, err
 	}
+	return parseVerifyKeys(name, text)
+}
+
+func parseVerifyKeys(name string, text []byte) ([]ed25519.PublicKey, error) {
 	var all []ed25519.PublicKey
 	for block, rest := pem.Decode(smallfile.Tidy(text)); block != nil; block, rest = pem.Decode(rest) {
 		key, err := x509.ParsePKIXPublicKey(block.Bytes)

@@ -78,8 +78,10 @@ func (p Params) Protected(stacks []Params) (Params, error) {
 			p.BackupKeys, p.BackupRecipient = was.BackupKeys, was.BackupRecipient
 		}
 		switch {
-		case was.tls() && !p.tls():
-			return p, fmt.Errorf("tls: stack %s has TLS, and machines without it could not join; omit --tls", p.Stack)
+		case was.tls() && p.CAPath() != was.CAPath():
+			return p, fmt.Errorf("tls: stack %s has TLS with the CAs in %s, and machines without them could not join; omit --tls", p.Stack, was.CAPath())
+		case was.sealed() && p.backupKeysPath() != was.backupKeysPath():
+			return p, fmt.Errorf("backup-keys: stack %s has its backup keys in %s, and machines without them could not restore; omit --backup-keys", p.Stack, was.backupKeysPath())
 		case !was.tls() && p.tls():
 			return p, fmt.Errorf("tls: stack %s has no TLS, and machines with it could not join; see `quorate manual aws#protect-an-open-stack`. "+
 				"To protect only its backups, use --keys %s --tls off", p.Stack, p.DefaultKeys())

@@ -154,9 +154,9 @@ func lowered(flags, p Params, stacks []Params, newest []seal.Protection, before,
 		return "it accepts unsigned backups unasked"
 	case len(stacks) > 0 && p.tls() != was.tls():
 		return "new machines cannot join"
-	case was.tls() && flags.TLS == "" && p.CAPath() != was.CAPath():
+	case was.tls() && p.CAPath() != was.CAPath():
 		return "the CAs have changed"
-	case was.sealed() && flags.BackupKeys == "" && (p.backupKeysPath() != was.backupKeysPath() || !slices.Equal(p.BackupRecipient, was.BackupRecipient)):
+	case was.sealed() && (p.backupKeysPath() != was.backupKeysPath() || flags.BackupKeys == "" && !slices.Equal(p.BackupRecipient, was.BackupRecipient)):
 		return "the backup keys have changed"
 	case was.ownKMSKey() && p.KMSKey != was.KMSKey:
 		return "the KMS key is lost"

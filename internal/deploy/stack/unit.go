@@ -111,13 +111,16 @@ func (b *builder) tlsNames() []string {
 	return names
 }
 
+// NameTag is the tag in which CloudFormation gives a machine its stack's name.
+const NameTag = "aws:cloudformation:stack-name"
+
 // peers is the source: a single stack's own group, or all machines of the
 // stacks of this name in all regions.
 func (b *builder) peers() string {
 	if !b.multiRegion() {
 		return "aws-asg://?region=@{AWS::Region}"
 	}
-	return "aws-tag://aws:cloudformation:stack-name=" + b.Stack + "?regions=" + strings.Join(b.Regions, ",") + "&address=" + b.Address
+	return "aws-tag://" + NameTag + "=" + b.Stack + "?regions=" + strings.Join(b.Regions, ",") + "&address=" + b.Address
 }
 
 // records is the zone to publish in; its id, as IAM allows no other zone of

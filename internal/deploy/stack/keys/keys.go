@@ -78,6 +78,9 @@ func Find(ctx context.Context, places []Place, needs []Need) (*Set, error) {
 	return s, nil
 }
 
+// File returns a file that some place has, or "".
+func (s *Set) File(name string) string { return s.values[name] }
+
 // agree notes a file's value. The AWS CLI adds a newline to a copy.
 func (s *Set) agree(place Place, name, value string) error {
 	if other, found := s.values[name]; found && strings.TrimSpace(other) != strings.TrimSpace(value) {

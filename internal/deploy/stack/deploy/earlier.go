@@ -1,0 +1,43 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
+	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+)
+
+// mostDeleted bounds the requests in an account that makes the same stack for every test.
+const mostDeleted = 5
+
+// Deleted returns the IDs of the last stacks of this name, newest first. CloudFormation knows them for 90 days.
+func (r *Region) Deleted(ctx context.Context, name string) (ids []string, err error) {
+	ctx, cancel := limited(ctx)
+	defer cancel()
+	pages := cloudformation.NewListStacksPaginator(r.cfn, &cloudformation.ListStacksInput{StackStatusFilter: []types.StackStatus{types.StackStatusDeleteComplete}})
+	for pages.HasMorePages() && len(ids) < mostDeleted {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("listing the deleted stacks in %s: %w", r.Name, err)
+		}
+		for _, s := range page.StackSummaries {
+			if aws.ToString(s.StackName) == name {
+				ids = append(ids, aws.ToString(s.StackId))
+			}
+		}
+	}
+	return ids[:min(len(ids), mostDeleted)], nil
+}
+
+// Made returns the physical ID of a resource that the stack has or has left behind, or "".
+func (r *Region) Made(ctx context.Context, nameOrID, logical string) (string, error) {
+	all, err := r.resources(ctx, nameOrID)
+	for _, one := range all {
+		if one.Logical == logical {
+			return one.Physical, nil
+		}
+	}
+	return "", err
+}
