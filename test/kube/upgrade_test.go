@@ -35,7 +35,7 @@ func TestUpgradeOfChart(t *testing.T) {
 	r.install()
 	r.says(version, "version")
 	r.wantSecret("etcd-client", client)
-	r.wantRefusals(map[string]string{"auth.existingSecret=etcd-root": "", "store.url=s3://b": "store.keysSecret"})
+	r.wantRefusals(map[string]string{"auth.existingSecret=etcd-root": "", "auth.existingSecret=etcd-root,store.url=s3://b": "store.keysSecret", "": "auth.existingSecret"})
 	r.scale(3)
 	r.step("one claim is lost", func() { r.lose("etcd-2") })
 	r.step("two claims are lost", func() { r.lose("etcd-1", "etcd-2") })
