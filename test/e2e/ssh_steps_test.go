@@ -59,7 +59,8 @@ func TestSSHChanges(t *testing.T) {
 	debug, before := d.right.with("log-level", "debug"), d.state()
 	checked := d.succeeds(debug.with("check", "true"))
 	var result struct{ Plan struct{ Goal string } }
-	must(t, json.Unmarshal([]byte(d.succeeds(debug.with("check", "true", "output", "json"))), &result))
+	out := d.succeeds(debug.with("check", "true", "output", "json")) // the text for people comes first, on stderr
+	must(t, json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &result))
 	if d.state() != before || result.Plan.Goal != "change" {
 		t.Errorf("--check has changed a host, or its goal is %q", result.Plan.Goal)
 	}
@@ -173,4 +174,14 @@ func TestSSHVetoed(t *testing.T) {
 	d.says(out, "the cluster still runs on other hosts", "a: rolled back")
 	d.hosts["a"].sh("test ! -e /opt/quorate/current")
 	d.wantValue(d.client(d.hosts["old"].name), "kept", "1")
+}
+
+// TestSSHSpareWithoutStore: a spare has neither data nor a ledger to show which cluster it is in.
+func TestSSHSpareWithoutStore(t *testing.T) {
+	t.Parallel()
+	d := newDeployed(t)
+	d.replace("a", "b")
+	d.right = d.right.with("store", "none", "hosts", d.list("a"))
+	d.succeeds(d.right)
+	d.says(d.succeeds(d.right.with("hosts", d.list("a", "b"))), "plan: change the existing cluster prod", "spare")
 }

@@ -78,6 +78,11 @@ func (n *Node) clusterOf(ctx context.Context, want hosts.Intent) (string, error)
 	if stamp := e.Observation.Disk.Stamp; stamp != nil && stamp.Epoch >= c.Epoch {
 		c = stamp.Charter
 	}
+	for _, r := range e.Observation.Reports {
+		if c.Epoch == 0 && r.Keeper && r.Charter != nil { // a spare that has no store, or cannot read it
+			c = *r.Charter
+		}
+	}
 	switch {
 	case want.Identity != "" && c.Identity() != want.Identity:
 		return "", errors.New("not in the planned cluster")
