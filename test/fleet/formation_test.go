@@ -34,6 +34,7 @@ type formation struct {
 	events   []string
 	alarms   []string
 	stop     context.CancelFunc // of the running operation
+	deleted  sync.Map           // the buckets of deleted stacks, by their IDs
 }
 
 func (f *formation) stateIs() string {
@@ -50,6 +51,7 @@ func (a *account) forget() {
 	f := &a.formation
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.deleted.Store(f.id, f.made.bucket)
 	f.state, f.events, f.alarms = "", nil, nil
 }
 
@@ -73,7 +75,13 @@ var (
 func (a *account) serveFormation(w http.ResponseWriter, r *http.Request, form url.Values) {
 	f := &a.formation
 	action, state := form.Get("Action"), f.stateIs()
+	bucket, isDeleted := f.deleted.Load(form.Get("StackName"))
 	switch {
+	case isDeleted && action == "DescribeStacks": // moto would make the stack's resources again, to describe them
+		answerXML(w, action, "<Stacks><member><StackId>"+form.Get("StackName")+"</StackId><StackStatus>DELETE_COMPLETE</StackStatus></member></Stacks>")
+	case isDeleted && action == "ListStackResources":
+		answerXML(w, action, fmt.Sprintf("<StackResourceSummaries><member><LogicalResourceId>Bucket</LogicalResourceId><PhysicalResourceId>%s</PhysicalResourceId>"+
+			"<ResourceStatus>DELETE_SKIPPED</ResourceStatus></member></StackResourceSummaries>", bucket))
 	case action == "ValidateTemplate": // moto would run cfn-lint for seconds, as package stack's tests do
 		answerXML(w, action, "")
 	case action == "CreateChangeSet":
