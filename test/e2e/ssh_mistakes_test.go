@@ -34,7 +34,7 @@ func slips() []slip {
 		{"no name", "cluster", nil},
 		{"another name", "cluster", is("prdo")},
 		{"no store", "store", nil},
-		{"another store", "store", func(d *deployed) string { return d.right["store"] + "&prefix=other" }},
+		{"another store", "store", func(d *deployed) string { return d.bucket + "&prefix=other" }},
 		{"no keys", "keys", nil},
 		{"other keys", "keys", file("other")},
 		{"another CA", "tls-dir", file("other")},
@@ -91,6 +91,7 @@ func TestSSHMistakes(t *testing.T) {
 				d.refuses(d.right, "still runs on a")
 				d.wantValue(d.client(old.name), "kept", "1")
 				old.kill()
+				delete(d.hosts, "old")
 			}
 			d.succeeds(d.right)
 			before = d.state()
