@@ -81,6 +81,11 @@ func (s *start) readLedger(ctx context.Context, st *store.Store) (hosts.Stored, 
 		return out, err
 	}
 	out.Identity, out.Epoch, out.Members = c.Identity(), c.Epoch, c.InitialMembers()
+	if pause, err := book.Lock(ctx, 0); err == nil {
+		out.Left = pause.Reason == hosts.MoveReason && !pause.Released && c.At.Before(pause.Expires) // no epoch has begun here since
+	} else if !errors.Is(err, ledger.ErrNone) {
+		return out, err
+	}
 	if list, err := book.Checkpoint(ctx, c.Epoch); err == nil {
 		out.Members, out.Site, out.Served = list.Members, string(list.Site), true
 	} else if !errors.Is(err, ledger.ErrNone) {

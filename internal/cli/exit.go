@@ -57,5 +57,5 @@ func tlsRemedy(err error) string {
 	case tlsfiles.Failure(err) == tlsfiles.Plain:
 		return "The agent does not use TLS: leave out --keys, --tls-dir and the certificate flags. --backup-key-dir gives only the backup keys."
 	}
-	return "The agent uses TLS. Pass the cluster's --keys; or --tls-dir with a directory from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config. On a node, sudo is usually enough."
+	return "The agent uses TLS. Pass the cluster's --keys; or --tls-dir with a directory from `quorate tls issue`; or --cert-file, --key-file and --trusted-ca-file; or the agent's --config. With --backup-only, the CA file is etcd's. On a node, sudo is usually enough."
 }

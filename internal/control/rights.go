@@ -80,6 +80,9 @@ const keyTokenHeader = "Quorate-Key-Token"
 var errNoKeyToken = errors.New("permission denied: without a certificate, this agent serves other machines only its status and metrics; " +
 	"run the command on its machine, as root or as its user, without --agent; set QUORATE_DATA_DIR if the agent has --data-dir")
 
+var errOnlyViews = errors.New("permission denied: with --backup-only, a certificate from --keys only reads status and metrics; " +
+	"run the command on the agent's machine, as root or as its user, without --agent")
+
 // caller is who sent a request.
 type caller struct {
 	role       pki.Role
@@ -101,7 +104,8 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 		} else {
 			c.role = roleWithoutCertificate(w, r, n)
 		}
-		if r.Context().Value(viewersCAKey{}) != nil && c.role.Includes(pki.Viewer) {
+		onlyViews := r.Context().Value(viewersCAKey{}) != nil
+		if onlyViews && c.role.Includes(pki.Viewer) {
 			c.role = pki.Viewer
 		}
 		_, route := mux.Handler(r)
@@ -110,6 +114,8 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 			fail(w, http.StatusForbidden, errors.New("no role may use this route"))
 		case !c.role.Includes(need) && !certified:
 			fail(w, http.StatusForbidden, errNoKeyToken)
+		case !c.role.Includes(need) && onlyViews && c.role == pki.Viewer:
+			fail(w, http.StatusForbidden, errOnlyViews)
 		case !c.role.Includes(need):
 			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s", c.name, c.role, need))
 		case r.Method == http.MethodPost && fromForeignPage(r, n):

@@ -25,5 +25,5 @@ func (at location) withCredentialsAdvice(err error) error {
 		return err
 	}
 	return fmt.Errorf("%w; the store's credentials go in %s: for the packaged service and the commands on its store, put them in /etc/quorate/environment and restart the service; "+
-		"otherwise export them, and keep sudo from dropping them: `sudo --preserve-env=%s quorate …`", err, v.usual, v.kept)
+		"for `quorate ssh deploy`, export them, not empty, and name them in --env; otherwise export them, and keep sudo from dropping them: `sudo --preserve-env=%s quorate …`", err, v.usual, v.kept)
 }

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"errors"
 	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // slip is one input of the right command, left out or changed.
@@ -100,4 +102,25 @@ func TestSSHMistakes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestSSHReplacedHostReturns: a host that was taken for lost comes back as a spare, under the member's name.
+func TestSSHReplacedHostReturns(t *testing.T) {
+	t.Parallel()
+	d := newDeployed(t)
+	d.create("a")
+	earlier, old := maps.Clone(d.right), d.hosts["a"]
+	old.sh("systemctl stop quorate.service")
+	d.turnAway()
+	d.succeeds(d.right)
+	old.sh("systemctl start quorate.service")
+	d.eventually(time.Minute, "the old host is a spare", func() error {
+		if out, _ := old.try("/opt/quorate/current/ask status"); !strings.Contains(out, "standby_spare") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	d.refuses(earlier, "still runs on a ("+d.hosts["a"].addr+")")
+	d.says(d.does("ssh", "destroy", "--hosts", earlier["hosts"], "--ssh-config", d.config, "--data", "--yes"), "continues with a ("+d.hosts["a"].addr+")")
+	d.serves(d.right)
 }

@@ -68,16 +68,26 @@ func TestSSHChanges(t *testing.T) {
 	d.says(plan, "plan: change the existing cluster prod\n  log-level: added (debug)\nturn 1")
 	d.says(d.succeeds(debug), plan)
 
+	moved := debug.with("store", d.bucket+"&prefix=moved")
+	d.refuses(moved, "--drop store")
+	out = d.succeeds(moved.with("drop", "store"))
+	if d.says(out, "without its earlier backups"); strings.Contains(out, "paused") {
+		t.Errorf("the move has left a pause:\n%s", out)
+	}
+	earlier := d.right["store"]
+	d.right["store"] = moved["store"]
+	d.shell(`quorate data get kept --store "$STORE" --cluster prod --keys keys --raw | grep -x 1`)
+
 	d.q(0, d.ssh("destroy", []string{"b", "c"}, "--yes")...)
 	d.right = d.right.with("hosts", d.list("a"), "size", "1")
 	d.refuses(d.right, "--drop log-level")
 	d.says(d.succeeds(d.right.with("drop", "log-level")), "  host b: removed", "  log-level: removed", "voters 1/1 healthy")
 
-	moved := d.right.with("store", d.bucket+"&prefix=moved")
-	d.refuses(moved, "--drop store")
-	d.succeeds(moved.with("drop", "store"))
-	d.right = moved
-	d.shell(`quorate data get kept --store "$STORE" --cluster prod --keys keys --raw | grep -x 1`)
+	// The command from before the move would bring back an older state.
+	d.refuses(d.right.with("store", earlier), "--drop store")
+	d.loseAll(d.right)
+	d.refuses(d.right.with("store", earlier), "has moved from this store")
+	d.succeeds(d.right)
 }
 
 // TestSSHNewKeys follows the page's steps for the backup keys and the CA. Each new kind of key then works alone.

@@ -35,8 +35,12 @@ type Intent struct {
 	Lost     []string      `json:"-"`
 	LostIn   cluster.Epoch `json:"-"` // their names may be those of new members in the next
 	NoQuorum bool          `json:"-"` // there is none to protect
+	Moves    bool          `json:"-"` // to a store that lacks the cluster
 	NewKeys  bool          `json:"-"` // the store needs a snapshot with the new keys
 }
+
+// MoveReason is that of the pause which a cluster leaves behind in its earlier store. It is stored and compared.
+const MoveReason = "the cluster moves to another store"
 
 // errUnprotected marks a refusal of the settings themselves.
 type errUnprotected struct{ error }
@@ -91,13 +95,16 @@ func restore(w Wanted, s Survey) (Intent, error) {
 	case len(st.Running) > 0:
 		return Intent{}, fmt.Errorf("cluster %s still runs on %s. %s. To move it, list its hosts beside the new ones, "+
 			"and then remove them with `quorate ssh destroy`", w.Cluster, and(st.Running), separate)
+	case st.Left && !slices.Contains(w.Drop, "store"):
+		return Intent{}, fmt.Errorf("store: cluster %s has moved from this store to another, which has its later writes; give that --store. "+
+			"If that one is lost, add --drop store", w.Cluster)
 	case len(unnamed) > 0:
 		return Intent{}, fmt.Errorf("the store holds cluster %s, and none of these hosts has its data. %s. "+
 			"To restore it here, make sure that its machines are permanently off, and add --gone %s", w.Cluster, separate, strings.Join(names(st.Members), ","))
 	case !st.HasBackup:
 		return Intent{}, fmt.Errorf("the store has no backup of cluster %s, so nothing can be restored. To start an empty cluster, give another --cluster", w.Cluster)
 	case st.Unreadable != "" && !slices.Contains(w.Drop, backupKeys):
-		return Intent{}, unreadable(*st)
+		return Intent{}, fmt.Errorf("keys: they cannot restore the newest backup (%s); %s. %s", st.Unreadable, giveClusterKeys, separate)
 	case otherCA && !w.dropsCA():
 		return Intent{}, errOtherCA
 	}
@@ -131,6 +138,7 @@ func change(w Wanted, all []Looked, st Stored) (Intent, error) {
 		if err := cmp.Or(keepsStore(w, l, st), keepsCA(w, l), keepsBackupKeys(w, l, st)); err != nil {
 			return in, err
 		}
+		in.Moves = in.Moves || l.movesTo(st)
 		in.NewKeys = in.NewKeys || l.Next.hasStore() && l.changesBackupKeys()
 	}
 	for _, m := range w.Members {
@@ -138,6 +146,9 @@ func change(w Wanted, all []Looked, st Stored) (Intent, error) {
 		if m.Healthy && i >= 0 && !all[i].holds() && m.Address != all[i].Host.Address {
 			return in, fmt.Errorf("%s: still runs at %s; give that address, or remove it first with `quorate ssh destroy`", m.Name, m.Address)
 		}
+	}
+	if in.Moves {
+		in.Summary += ", and move it to " + st.URL + " without its earlier backups"
 	}
 	voters := names(cluster.Voters(st.Members))
 	if w.Quorum || len(voters) == 0 || len(both(voters, holders)) >= cluster.Quorum(len(voters)) {
@@ -151,11 +162,15 @@ func change(w Wanted, all []Looked, st Stored) (Intent, error) {
 	return in, nil
 }
 
-// keepsStore refuses a store that lacks the cluster, in place of the host's. Another URL of the same store passes.
+// movesTo reports a store that lacks the cluster or that it has left, in place of the host's. Another URL of the same store is none.
+func (l Looked) movesTo(st Stored) bool {
+	differs := l.Facts.hasStore() && l.Next.hasStore() && l.Facts.Settings["store"] != l.Next.Settings["store"]
+	hasCluster := l.Survey != nil && st.Epoch > 0 && st.Identity == l.Survey.Identity && !st.Left
+	return differs && !hasCluster
+}
+
 func keepsStore(w Wanted, l Looked, st Stored) error {
-	moves := l.Facts.hasStore() && l.Next.hasStore() && l.Facts.Settings["store"] != l.Next.Settings["store"]
-	hasCluster := l.Survey != nil && st.Epoch > 0 && st.Identity == l.Survey.Identity
-	if !moves || hasCluster || slices.Contains(w.Drop, "store") {
+	if !l.movesTo(st) || slices.Contains(w.Drop, "store") {
 		return nil
 	}
 	return fmt.Errorf("store: not the one in which the hosts keep cluster %s; give that --store. To move to this one, and leave the earlier backups behind, add --drop store", w.Cluster)

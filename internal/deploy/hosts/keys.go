@@ -60,17 +60,16 @@ func keepsBackupKeys(w Wanted, l Looked, st Stored) error {
 	case newSigner && len(without(strings.Fields(is.Verify), strings.Fields(next.Verify))) > 0:
 		return fmt.Errorf("keys: the backup keys are not those on the hosts; %s", giveBackupKeys)
 	case st.OtherKeys && l.changesBackupKeys():
-		return unreadable(st)
+		return fmt.Errorf("keys: they cannot restore the newest backup (%s); %s", st.Unreadable, giveBackupKeys)
 	}
 	return nil
 }
 
-const giveBackupKeys = "give the cluster's --keys, and its --backup-key-dir if it has one. To replace them, follow " +
-	"`quorate manual ssh#replace-the-backup-keys`. To give up the earlier backups, add --drop " + backupKeys
-
-func unreadable(st Stored) error {
-	return fmt.Errorf("keys: they cannot restore the newest backup (%s); %s", st.Unreadable, giveBackupKeys)
-}
+const (
+	giveClusterKeys = "give the cluster's --keys, and its --backup-key-dir if it has one"
+	giveBackupKeys  = giveClusterKeys + ". To replace them, follow `quorate manual ssh#replace-the-backup-keys`. " +
+		"To give up the earlier backups, add --drop " + backupKeys
+)
 
 // changesBackupKeys reports that the host may get other keys, or another store for them.
 func (l Looked) changesBackupKeys() bool {

@@ -30,6 +30,7 @@ type Stored struct {
 	Served   bool             `json:"served"` // that epoch has had a quorum
 	Members  []cluster.Member `json:"members"`
 	Site     string           `json:"site"`
+	Left     bool             `json:"left"` // its last pause has MoveReason, and was not ended in this store
 
 	HasBackup bool `json:"has_backup"`
 	// Unreadable is why the host's keys do not restore the newest backup. OtherKeys says that it was made

@@ -32,12 +32,13 @@ func (f *Fleet) Plan(ctx context.Context) (hosts.Plan, error) {
 // interrupts it, the hosts of that turn get back what they had before; earlier
 // turns stand, and later hosts are as they were. A cluster that has come into
 // being is never undone.
-func (f *Fleet) Apply(ctx context.Context, plan hosts.Plan) error {
+func (f *Fleet) Apply(ctx context.Context, plan hosts.Plan) (err error) {
 	due := f.of(slices.Concat(plan...))
-	err := stopped(ctx, f.place(ctx, due))
-	if err != nil {
+	if err := stopped(ctx, f.place(ctx, due)); err != nil {
 		return errors.Join(err, f.undo(ctx, due))
 	}
+	endMove := f.beginMove(ctx)
+	defer func() { err = errors.Join(err, endMove()) }()
 	for _, t := range plan {
 		if err := stopped(ctx, f.turn(ctx, t)); err != nil {
 			return errors.Join(err, f.undo(ctx, f.of(t)), f.displace(ctx, due))

@@ -48,6 +48,9 @@ func (f *Fleet) Serves(ctx context.Context) error {
 	}
 	for _, m := range nodesOf(s) {
 		given := slices.ContainsFunc(f.Nodes, func(n *Node) bool { return n.Name == m.Name })
+		if f.isReplaced(s, m) {
+			return fmt.Errorf("%s: the member of that name runs at %s", m.Name, m.Address)
+		}
 		if given && !m.Healthy {
 			return fmt.Errorf("%s: not healthy: %s", m.Name, s.Reason)
 		}

@@ -116,9 +116,9 @@ func (f *Fleet) parting(ctx context.Context) hosts.Parting {
 		}
 		return s, err
 	})
-	if p.Members = nodesOf(s); len(p.Members) == 0 {
+	if p.Members = f.members(s); len(p.Members) == 0 {
 		s, _ = bestOf(ctx, installed, (*Node).others) // who does not answer, tells of no member
-		p.Members = nodesOf(s)
+		p.Members = f.members(s)
 	}
 	for _, n := range f.Nodes {
 		p.Named = append(p.Named, n.Name)

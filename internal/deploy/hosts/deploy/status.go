@@ -126,6 +126,26 @@ func nodesOf(s control.Status) []hosts.Node {
 	return out
 }
 
+// members is nodesOf, but a member has another name if the host of its name is not that member,
+// as when a machine comes back after it was replaced.
+func (f *Fleet) members(s control.Status) []hosts.Node {
+	all := nodesOf(s)
+	for i, m := range all {
+		if f.isReplaced(s, m) {
+			all[i].Name += " (" + m.Address + ")"
+		}
+	}
+	return all
+}
+
+// isReplaced reports that the host of a healthy member's name runs beside that member.
+func (f *Fleet) isReplaced(s control.Status, m hosts.Node) bool {
+	return m.Healthy && slices.ContainsFunc(s.Nodes, func(spare control.Node) bool {
+		given := slices.ContainsFunc(f.Nodes, func(n *Node) bool { return n.Name == spare.Name && n.Address == spare.Address() })
+		return given && spare.Name == m.Name && spare.Address() != m.Address && !isMember(spare)
+	})
+}
+
 // illOf are the names of those that are not healthy.
 func illOf(nodes []hosts.Node) []string {
 	var out []string
