@@ -27,7 +27,7 @@ func exitCode(err error) int {
 	var u input.Error
 	var n noQuorum
 	switch {
-	case errors.As(err, &keptOut{}), errors.As(err, &n) && tlsRemedy(err) != "":
+	case errors.As(err, &keptOut{}), errors.As(err, &n) && isTurnedAway(err):
 		return 3
 	case errors.As(err, &u) || errors.As(err, &n):
 		return 2
@@ -47,11 +47,11 @@ func hint(err error) string {
 	return text
 }
 
-// tlsRemedy says what to do if an agent has turned a command away, or returns "".
+func isTurnedAway(err error) bool { return errors.Is(err, control.ErrDenied) || tlsRemedy(err) != "" }
+
+// tlsRemedy says what to do if TLS with an agent has failed, or returns "". A denial names its own remedy.
 func tlsRemedy(err error) string {
 	switch {
-	case errors.Is(err, control.ErrDenied):
-		return "Use a certificate with that role: `quorate tls issue --role ROLE`, or pass the cluster's --keys. With your own CA, add its common name to the agents' --operators."
 	case !strings.Contains(err.Error(), "agent http") || tlsfiles.Failure(err) == "":
 		return ""
 	case tlsfiles.Failure(err) == tlsfiles.Plain:

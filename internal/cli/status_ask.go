@@ -56,7 +56,7 @@ func (c *statusCmd) askOnce(ctx context.Context, agents []*control.Client) (cont
 	}
 	switch {
 	case best.Cluster != "":
-	case failed != nil && tlsRemedy(failed) != "":
+	case failed != nil && isTurnedAway(failed):
 		return best, failed
 	case c.Agent == "" && c.Peers == "":
 		return best, fmt.Errorf("no agent answers: %w; name another with --agent HOST:PORT", failed)

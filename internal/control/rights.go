@@ -117,7 +117,8 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 		case !c.role.Includes(need) && onlyViews && c.role == pki.Viewer:
 			fail(w, http.StatusForbidden, errOnlyViews)
 		case !c.role.Includes(need):
-			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s", c.name, c.role, need))
+			fail(w, http.StatusForbidden, fmt.Errorf("permission denied: certificate %q has the role %s, and this request needs the role %s; "+
+				"pass the cluster's --keys, or a certificate from `quorate tls issue --role ROLE`; with your own CA, add its common name to the agents' --operators", c.name, c.role, need))
 		case r.Method == http.MethodPost && fromForeignPage(r, n):
 			fail(w, http.StatusForbidden, fmt.Errorf("browser requests for the host %q are not allowed: it is not this node's", r.Host))
 		case r.Method == http.MethodPost && route != "/" && refusedOrder(w, r, n):

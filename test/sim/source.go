@@ -10,8 +10,8 @@ import (
 // source is the environment's list of machines.
 type source struct {
 	authoritative bool
-	keepsEnded    bool   // it lists terminated machines as such
-	namesEnded    bool   // it names them apart from its list, as the AWS provider does
+	keepsEnded    bool // it lists terminated machines as such
+	namesEnded    bool // it names them apart from its list, as the AWS provider does
 	site          cluster.Site
 	down          bool
 	lag           time.Duration // how old the answers are
