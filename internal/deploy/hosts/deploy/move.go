@@ -22,7 +22,9 @@ func (f *Fleet) beginMove(ctx context.Context) (end func() error) {
 		f.Say("", "could not record the move in the earlier store: "+err.Error())
 		return nothing
 	}
-	return func() error { return f.until(context.WithoutCancel(ctx), "ending the pause for the move", running[0].endMove) }
+	return func() error {
+		return f.until(context.WithoutCancel(ctx), "ending the pause for the move", running[0].endMove)
+	}
 }
 
 // endMove reports that the host's agent knows of no pause for a move. One that was restarted alone never has.
