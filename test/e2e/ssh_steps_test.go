@@ -181,7 +181,7 @@ func TestSSHVetoed(t *testing.T) {
 	if t.Log(out); err == nil {
 		t.Error("the deployment has succeeded")
 	}
-	d.says(out, "the cluster still runs on other hosts", "a: rolled back")
+	d.says(out, "veto: a answered through the store", "a: rolled back")
 	d.hosts["a"].sh("test ! -e /opt/quorate/current")
 	d.wantValue(d.client(d.hosts["old"].name), "kept", "1")
 }
