@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"testing"
 	"time"
@@ -99,20 +98,6 @@ func (r *rig) wantABC(names []string, a, b, c int) {
 			r.wantMany(client, prefix, n)
 		}
 	}
-}
-
-// statusSays waits for a match in the output of `quorate status`, and returns its submatches.
-func (h *host) statusSays(pattern string) (found []string) {
-	h.r.t.Helper()
-	h.r.eventually(20*time.Second, "status says "+pattern, func() error {
-		out, _, _ := h.r.quorate("status", h.agentFlag())
-		if found = regexp.MustCompile(pattern).FindStringSubmatch(out); found == nil {
-			time.Sleep(500 * time.Millisecond)
-			return errors.New(out)
-		}
-		return nil
-	})
-	return found
 }
 
 func (h *host) wantMetric(name, value string) {

@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -276,4 +278,18 @@ func flagsOfKeys(t testing.TB, dir string) []string {
 	must(t, err)
 	return []string{"--backup-recipient", strings.TrimSpace(string(recipient)), "--backup-identity-file", filepath.Join(dir, "identity.txt"),
 		"--backup-sign-key-file", filepath.Join(dir, "sign.pem")}
+}
+
+// statusSays waits for a match in the output of `quorate status`, and returns its submatches.
+func (h *host) statusSays(pattern string) (found []string) {
+	h.r.t.Helper()
+	h.r.eventually(20*time.Second, "status says "+pattern, func() error {
+		out, _, _ := h.r.quorate("status", h.agentFlag())
+		if found = regexp.MustCompile(pattern).FindStringSubmatch(out); found == nil {
+			time.Sleep(500 * time.Millisecond)
+			return errors.New(out)
+		}
+		return nil
+	})
+	return found
 }

@@ -70,7 +70,7 @@ func (m *machine) Facts() plan.Ledger {
 	m.bookMu.Lock()
 	defer m.bookMu.Unlock()
 	members := []cluster.Member{{ID: 1, Name: "a", PeerURLs: []string{"http://a:2380"}}}
-	return plan.Ledger{Charter: cluster.Known(m.charter), Checkpoint: cluster.Known(cluster.Checkpoint{Members: members, Vetoers: []string{"a"}})}
+	return plan.Ledger{Charter: cluster.Known(m.charter), Checkpoint: cluster.Known(cluster.Checkpoint{Members: members, Vetoers: []string{"a"}, Site: "ca:1"})}
 }
 
 func (m *machine) ReadSoon() {
@@ -91,7 +91,7 @@ func (m *machine) Stop(context.Context) error {
 func (m *machine) round() plan.Observation {
 	o := plan.Observation{Now: time.Now(), Self: plan.Self{Name: m.Name, Scheme: "http"}, Ledger: m.Facts(), Disk: cluster.Disk{State: cluster.DiskEmpty},
 		Settings: plan.Settings{Cluster: "test", HasStore: true, AutoRecover: true, FoundingWait: 30 * time.Second},
-		View:     cluster.Known(cluster.View{Authoritative: true})}
+		View:     cluster.Known(cluster.View{Authoritative: true, Site: "ca:1"})}
 	var proc Etcd
 	if m.member {
 		o.Disk = cluster.Disk{State: cluster.DiskData, MemberID: 1, Index: 9, Stamp: &cluster.Stamp{Cluster: "test", Epoch: 1, Charter: first}}
