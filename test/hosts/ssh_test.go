@@ -109,20 +109,21 @@ func TestSSHKeepsProtection(t *testing.T) {
 		w.deploy(0, one+"--tls-dir keys --backup-key-dir keys"+withBucket)
 		a.until("sudo quorate backup create")
 		contains(t, w.deploy(0, one+"--keys keys"+withBucket), "nothing to do")
+		otherStore := strings.Replace(s3Store, "prefix=etcd", "prefix=other", 1)
 		const installed = "readlink /opt/quorate/current; sudo ls /opt/quorate/current/files; echo " + agentPID
 		before := a.sh(installed)
 		for flags, refusal := range map[string]string{
-			withBucket:                                           "give the cluster's --keys again",
-			"--insecure" + withBucket:                            "give the cluster's --keys again",
-			"--tls-dir keys" + withBucket:                        "has backup-key-dir, but",
-			"--backup-key-dir keys" + withBucket:                 "has tls-dir, but",
-			"--keys keys":                                        "has store, but",
-			"--keys other" + withBucket:                          "the CA is not the cluster's",
-			"--keys keys --backup-key-dir other" + withBucket:    "the backup keys are not those on the hosts",
-			"--keys keys --cluster other" + withBucket:           "give --cluster quorate",
-			"--keys keys --store '" + s3Store + "&prefix=other'": "add --drop store",
-			"--tls-dir keys --drop backup-key-dir" + withBucket:  "no-go: a: ",
-			"--backup-key-dir keys --drop tls-dir" + withBucket:  "no-go: a: ",
+			withBucket:                                          "give the cluster's --keys again",
+			"--insecure" + withBucket:                           "give the cluster's --keys again",
+			"--tls-dir keys" + withBucket:                       "has backup-key-dir, but",
+			"--backup-key-dir keys" + withBucket:                "has tls-dir, but",
+			"--keys keys":                                       "has store, but",
+			"--keys other" + withBucket:                         "the CA is not the cluster's",
+			"--keys keys --backup-key-dir other" + withBucket:   "the backup keys are not those on the hosts",
+			"--keys keys --cluster other" + withBucket:          "give --cluster quorate",
+			"--keys keys --store '" + otherStore + "'":          "add --drop store",
+			"--tls-dir keys --drop backup-key-dir" + withBucket: "no-go: a: ",
+			"--backup-key-dir keys --drop tls-dir" + withBucket: "no-go: a: ",
 		} {
 			contains(t, w.deploy(1, one+flags), refusal, "nothing was changed on any host")
 			a.want(installed, before)
@@ -155,8 +156,9 @@ func TestSSHOpenCluster(t *testing.T) {
 
 		// The checks of isProtected find what is open.
 		s.storeSecrets(all)
-		if open := s.openPorts(all); len(open) != 9 {
-			t.Errorf("want three open ports on each host, got %q", open)
+		open := strings.Join(s.openPorts(all), " ")
+		for _, h := range all {
+			contains(t, open, h.addr+":2378/", h.addr+":2379/", h.addr+":2380/")
 		}
 		contains(t, strings.Join(s.shownInBucket(), "\n"), "/backups/", "/log/")
 
