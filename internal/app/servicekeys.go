@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/sys/access"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // serviceDirs are where a key can only be meant for this machine's service.

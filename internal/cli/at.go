@@ -11,7 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/backup/replay"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // point is the value of --at. Times are stored in RFC 3339, so that "10m ago" is one fixed

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/backup/timeline"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keyfile"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 type dataDiff struct {

@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/peers/kubernetes"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/app"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/docs"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 

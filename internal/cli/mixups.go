@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // mixedUp is a command with a flag that means something else in `quorate data`.

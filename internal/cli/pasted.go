@@ -11,10 +11,10 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
 	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // reachingFlags say which agent a command asks, and how.

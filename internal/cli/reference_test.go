@@ -10,7 +10,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/quorate/quorate/internal/config/yamlfile"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // restoreCommands writes the commands that a restore in place leaves to the operator.

@@ -7,9 +7,9 @@ import (
 	"io"
 
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd/putback"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 

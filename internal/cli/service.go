@@ -15,9 +15,9 @@ import (
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/envfile"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/config/record"
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 

@@ -9,8 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/kubedata"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // printDeletions prints lines that objectWords takes back, so they hold nothing that a shell would read.

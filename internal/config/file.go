@@ -11,11 +11,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/quorate/quorate/internal/config/human"
-	"github.com/quorate/quorate/internal/config/yamlfile"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // BeforeResolve is kong's call after flags and environment: it reads the file.

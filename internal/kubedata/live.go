@@ -11,9 +11,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/etcd/putback"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 const defaultPrefix = "/registry/"

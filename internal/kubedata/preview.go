@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // Ref names one object.

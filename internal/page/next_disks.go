@@ -4,9 +4,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // copiesAwaitStore is the next step for disks that look like copies while the store is failing.

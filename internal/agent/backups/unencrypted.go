@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/plaintext"
-	"github.com/quorate/quorate/internal/config/human"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // unencryptedLook is how often the store is asked whether they have been deleted.

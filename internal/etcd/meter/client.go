@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/top"
 )
 

@@ -15,7 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/human"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // Ports are a group's usual ports: those of a peer that has none of its own.

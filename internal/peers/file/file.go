@@ -30,8 +30,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/yamlfile"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // limit is far above any group's size, and below what hurts to read each second.

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/yamlfile"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // FromJSON reads a list with the peers file's keys, written as JSON. It is as

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config/human"
-	"github.com/quorate/quorate/internal/config/yamlfile"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // parse is strict: all of the entries, or an error with every problem.
