@@ -5,16 +5,15 @@ import (
 	"embed"
 	"io/fs"
 	"maps"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 )
 
-// Files are the manual's pages and images, and the list of its earlier addresses.
+// Files are the manual's pages and images.
 //
-//go:embed *.md */*.md */*.png moved.txt
+//go:embed *.md */*.md */*.png
 var Files embed.FS
 
 // ContentsFile lists the pages in their order. It is not a page itself.
@@ -25,15 +24,11 @@ type Manual struct {
 	Contents []Entry
 
 	pages map[string][]Section // by name; the first section is the whole page
-	moved map[Address]Address  // from an earlier address to the next one
-	names []string             // of the pages: the present ones, then the earlier ones
+	names []string             // of the pages, sorted
 }
 
 // Embedded returns the manual that is in Files.
 var Embedded = sync.OnceValue(func() *Manual { return Read(Files) })
-
-// stub matches the file that stays behind when a page moves, because earlier releases print its path.
-var stub = regexp.MustCompile(`^Moved to \[.+\]\((.+)\)`)
 
 // Read parses a manual that is laid out like Files. A file that cannot be read counts as empty.
 func Read(files fs.FS) *Manual {
@@ -41,22 +36,15 @@ func Read(files fs.FS) *Manual {
 		text, _ := fs.ReadFile(files, name)
 		return string(text)
 	}
-	m := &Manual{Contents: parseContents(read(ContentsFile)), pages: map[string][]Section{}, moved: parseMoves(read("moved.txt"))}
+	m := &Manual{Contents: parseContents(read(ContentsFile)), pages: map[string][]Section{}}
 	top, _ := fs.Glob(files, "*.md") // fails only on a bad pattern
 	below, _ := fs.Glob(files, "*/*.md")
 	for _, name := range append(top, below...) {
-		text := read(name)
-		if link := stub.FindStringSubmatch(text); link != nil {
-			m.moved[Address{Page: name}] = parseAddress(path.Join(path.Dir(name), link[1]))
-		} else if name != ContentsFile {
-			m.pages[name] = parseSections(name, text)
+		if name != ContentsFile {
+			m.pages[name] = parseSections(name, read(name))
 		}
 	}
 	m.names = slices.Sorted(maps.Keys(m.pages))
-	for _, old := range m.Moved() {
-		m.names = append(m.names, old.Page)
-	}
-	m.names = slices.Compact(m.names)
 	return m
 }
 

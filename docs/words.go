@@ -11,7 +11,7 @@ type words []string
 
 var (
 	word       = regexp.MustCompile(`[\pL\pN]+`)
-	linkTarget = regexp.MustCompile(`\]\([^)]*\)|<a id=.*`)
+	linkTarget = regexp.MustCompile(`\]\([^)]*\)`)
 )
 
 func wordsOf(markdown string) words {

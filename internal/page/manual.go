@@ -20,14 +20,8 @@ import (
 // manualPath is where the manual's files are served, under their own names.
 const manualPath = "/page/docs/"
 
-// serveManual answers with a file of the manual, or sends the browser on to a page that has moved.
-// It reports whether it has answered.
+// serveManual answers with a file of the manual. It reports whether there is one of that name.
 func serveManual(w http.ResponseWriter, name string) bool {
-	if to, err := docs.Embedded().Resolve(name); err == nil && to.Page != name {
-		w.Header().Set("Location", upFrom(name)+to.Address.String()) // relative, like every link: a proxy may add a prefix
-		w.WriteHeader(http.StatusFound)
-		return true
-	}
 	body, kind, err := manualFile(name)
 	if err != nil {
 		return false
@@ -36,9 +30,6 @@ func serveManual(w http.ResponseWriter, name string) bool {
 	_, _ = w.Write(body) // a failed write means that the client has gone
 	return true
 }
-
-// upFrom returns the way from a file of the manual to manualPath.
-func upFrom(name string) string { return strings.Repeat("../", strings.Count(name, "/")) }
 
 // manualFile returns a page of the manual as HTML, or an image, with its content type.
 func manualFile(name string) (body []byte, kind string, err error) {
@@ -53,11 +44,10 @@ func manualFile(name string) (body []byte, kind string, err error) {
 	}
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
 	tree := markdown.Parser().Parse(text.NewReader(source))
-	ids := addAnchors(tree, source)
+	addAnchors(tree, source)
 	unlinkOutside(tree, path.Dir(name))
 	var b bytes.Buffer
-	fmt.Fprintf(&b, manualHead, html.EscapeString(name), upFrom(name)+"../")
-	b.WriteString(forwards(docs.Embedded(), name, ids))
+	fmt.Fprintf(&b, manualHead, html.EscapeString(name), strings.Repeat("../", strings.Count(name, "/")+1))
 	if err := markdown.Renderer().Render(&b, source, tree); err != nil {
 		return nil, "", fmt.Errorf("rendering %s: %w", name, err)
 	}
@@ -74,6 +64,17 @@ const manualHead = `<!doctype html>
 <link rel="stylesheet" href="%[2]smanual.css">
 <nav><a href="%[2]s../">Cluster status</a> · <a href="%[2]sdocs/README.md">Contents</a></nav>
 `
+
+// addAnchors gives the headings their anchors.
+func addAnchors(tree ast.Node, source []byte) {
+	anchors := docs.Anchors{}
+	_ = ast.Walk(tree, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
+		if heading, ok := n.(*ast.Heading); ok && entering {
+			heading.SetAttributeString("id", []byte(anchors.Next(string(heading.Lines().Value(source)))))
+		}
+		return ast.WalkContinue, nil
+	})
+}
 
 // unlinkOutside turns links to the repository's other files into text.
 func unlinkOutside(tree ast.Node, dir string) {

@@ -27,13 +27,6 @@ def on_config(config: MkDocsConfig) -> None:
     config.nav = nav
 
 
-def on_files(files: Files, config: MkDocsConfig) -> None:
-    """Leave out the files that stay behind when a page moves."""
-    for file in files.documentation_pages():
-        if file.content_string.startswith("Moved to "):
-            files.remove(file)
-
-
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
     """Send links that leave docs/ to the repository, and indent lists by the four spaces that MkDocs needs."""
 

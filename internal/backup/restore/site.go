@@ -34,7 +34,7 @@ type Site struct {
 
 // ErrEmbedded refuses the data of k3s and RKE2, which keep their own state beside it.
 var ErrEmbedded = errors.New("this etcd is part of k3s or RKE2, which must restore it themselves; " +
-	"export a snapshot with `quorate backup export`, and follow `quorate manual backup-only#k3s-and-rke2`")
+	"export a snapshot with `quorate backup export`, and follow `quorate manual on-k3s#restore`")
 
 // completed adds what the data directory shows, and refuses a place that cannot be replaced.
 func (s Site) completed() (Site, error) {
