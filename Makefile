@@ -25,7 +25,7 @@ INTEGRATION := -tags $(BUILD_TAG),integration
 ALL_TAGS    := $(INTEGRATION),long
 
 .PHONY: build version dev compile test test-deps gate-deps test-integration test-integration-1 test-integration-2
-.PHONY: record lint lint-format lint-vet lint-staticcheck lint-workflows lint-arch lint-vulnerabilities vulnerabilities sim agents bench bench-recovery clean
+.PHONY: lint lint-format lint-vet lint-staticcheck lint-workflows lint-arch lint-vulnerabilities vulnerabilities sim agents bench bench-recovery clean
 
 build: ## one static binary, etcd built in
 	@$(ROOMY) packaging/compile.sh '$(GO)' ./internal/cli
@@ -119,10 +119,6 @@ test-clusters: gate-deps
 
 test-fleet: gate-deps
 	$(TIMED) $(STAGE_TESTS)
-
-# The flags, fields, codes and metrics of a release; see RELEASING.md.
-record: ## add the current names to the lists of released ones
-	QUORATE_RECORD=1 $(GO) test -count=1 -run TestReleased ./internal/... ./test/arch
 
 sim: ## 100,000 simulated schedules
 	$(GO) test ./test/sim -run TestSim -timeout 60m -v -sim.schedules=100000

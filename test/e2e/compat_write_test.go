@@ -17,7 +17,6 @@ import (
 	"github.com/goccy/go-yaml"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/quorate/quorate/internal/testutil/released"
 )
 
 // TestWriteFixtures has the released binaries write new fixtures, and checks them with the
@@ -25,7 +24,7 @@ import (
 // It is not parallel, because TestReleasedFixtures uses the same addresses.
 func TestWriteFixtures(t *testing.T) {
 	root := t.TempDir()
-	if released.Recording() {
+	if os.Getenv("QUORATE_RECORD") != "" {
 		root = fixtures
 	}
 	for name, write := range map[string]func(*fixture, string){

@@ -1,13 +1,10 @@
-// Package released holds the names that released versions of quorate offer to other
-// programs: commands, flags, variables, routes, JSON fields, metrics, the chart's values and the manual's addresses.
-// Each list in lists/ has one name a line. Lines may be added, and never changed or removed.
+// Package released holds the names on which other programs may rely: those that the manual of 0.5.0
+// shows, those that are stored, and those that an agent or a command of 0.5.0 reads.
+// Each list in lists/ has one name a line. To remove a line breaks a promise of docs/compatibility.md.
 package released
 
 import (
 	"embed"
-	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -16,35 +13,22 @@ import (
 //go:embed lists
 var lists embed.FS
 
-// Recording reports whether QUORATE_RECORD is set: tests then write lists and fixtures.
-func Recording() bool { return os.Getenv("QUORATE_RECORD") != "" }
-
 // List returns the lines of a list.
 func List(t testing.TB, list string) []string {
 	t.Helper()
 	raw, err := lists.ReadFile("lists/" + list + ".txt")
-	if err != nil || len(raw) == 0 && !Recording() {
+	if err != nil || len(raw) == 0 {
 		t.Fatalf("list %s is missing or empty: %v", list, err)
 	}
 	return strings.FieldsFunc(string(raw), func(r rune) bool { return r == '\n' })
 }
 
-// Check fails the test for each line of the list that is not in current. While
-// recording, it also adds the new names to the list.
+// Check fails the test for each line of the list that is not in current.
 func Check(t testing.TB, list string, current []string) {
 	t.Helper()
-	recorded := List(t, list)
-	for _, name := range recorded {
+	for _, name := range List(t, list) {
 		if !slices.Contains(current, name) {
 			t.Errorf("%q was released and is gone; programs that use it would break", name)
 		}
-	}
-	if !Recording() {
-		return
-	}
-	_, source, _, _ := runtime.Caller(0)
-	all := slices.Compact(slices.Sorted(slices.Values(append(recorded, current...))))
-	if err := os.WriteFile(filepath.Join(filepath.Dir(source), "lists", list+".txt"), []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
-		t.Fatal(err)
 	}
 }
