@@ -18,7 +18,7 @@ func TestManual(t *testing.T) {
 		{"runbook", "## No quorum", "# Concepts"},
 		{"reference/cli.md", "## quorate run", "# Runbook"},
 		{"docs/runbook.md#no-quorum", "quorate recover --lost b,c", "# Runbook"},
-		{"runbook#every-disk-is-lost", "## Every disk is lost", "## No quorum"},
+		{"runbook#find-by-message", "## Find by message", "## No quorum"},
 		{"rare-incidents#two-clusters", "# Two clusters\n", "# Runbook"},
 		{"NO_LEADER", "no_leader", "quorate manual"},
 		{"Encryption", "quorate manual backup/backups#encryption\n", "# "},

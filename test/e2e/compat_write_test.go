@@ -16,7 +16,6 @@ import (
 
 	"github.com/goccy/go-yaml"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
 )
 
 // TestWriteFixtures has the released binaries write new fixtures, and checks them with the
