@@ -47,14 +47,11 @@ func (a *Agent) loadOf(ctx context.Context, n control.Node) top.Local {
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentLoadLimit)
 	defer cancel()
-	switch load, err := a.node.Agent(n.Agent).LocalTop(ctx); {
-	case errors.Is(err, control.ErrNoRoute):
-		return top.Missing(top.EarlierRelease, "it runs quorate "+n.Quorate+", which does not count requests; upgrade it")
-	case err != nil:
+	load, err := a.node.Agent(n.Agent).LocalTop(ctx)
+	if err != nil {
 		return top.Missing(top.Unreachable, err.Error())
-	default:
-		return load
 	}
+	return load
 }
 
 // LocalTop is the recent load on this node's etcd.

@@ -169,22 +169,20 @@ func within[A any](ctx context.Context, limit time.Duration, ask func(context.Co
 	return a, err
 }
 
-// fetch asks for one part. An earlier release, or a viewer's certificate, still gives the parts that have other routes.
+// fetch asks for one part. A viewer's certificate still gives the parts that have other routes.
 func (c *Collector) fetch(ctx context.Context, agent *control.Client, report cluster.Report, part string) control.Diagnostic {
 	var r Redactor
 	d, err := within(ctx, c.Timeout+readLimit, func(ctx context.Context) (control.Diagnostic, error) { return agent.Diagnostic(ctx, part) })
-	if errors.Is(err, control.ErrNoRoute) || errors.Is(err, control.ErrDenied) {
-		switch {
-		case part == versionsPart:
+	if errors.Is(err, control.ErrDenied) {
+		switch part {
+		case versionsPart:
 			return control.Diagnostic{Content: string(encode(map[string]string{"quorate": report.Version, "etcd": report.Etcd.Version}))}
-		case part == statusPart:
+		case statusPart:
 			d.Content, err = redacted(within(ctx, c.Timeout, agent.Status))
-		case part == observationPart:
+		case observationPart:
 			d.Content, err = redacted(within(ctx, c.Timeout, agent.Explain))
-		case errors.Is(err, control.ErrDenied):
-			err = errors.New("the certificate lacks the role operator; get one with `quorate tls issue --role operator`")
 		default:
-			err = fmt.Errorf("its agent runs quorate %s, which does not serve this", report.Version)
+			err = errors.New("the certificate lacks the role operator; get one with `quorate tls issue --role operator`")
 		}
 	}
 	if err != nil {

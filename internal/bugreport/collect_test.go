@@ -25,7 +25,7 @@ func TestForwardedPort(t *testing.T) {
 		case "/v1/status":
 			_ = json.NewEncoder(w).Encode(control.Status{Nodes: []control.Node{{Name: "a", Agent: own.URL}}})
 		default:
-			http.NotFound(w, r)
+			http.Error(w, `{"message":"permission denied: a viewer"}`, http.StatusForbidden)
 		}
 	})
 	own = httptest.NewServer(serve)
@@ -38,7 +38,7 @@ func TestForwardedPort(t *testing.T) {
 	if fmt.Sprint(r.Nodes) != "[%2Fa%1B]" || r.files["nodes/%2Fa%1B/status.txt"] != "text" {
 		t.Errorf("nodes %q, files %q", r.Nodes, r.files)
 	}
-	if gaps := fmt.Sprint(r.Gaps); !strings.Contains(gaps, "agent.log, etcd.log, journal.json, settings.json: its agent runs quorate 0.1.0") {
+	if gaps := fmt.Sprint(r.Gaps); !strings.Contains(gaps, "agent.log, etcd.log, journal.json, settings.json: the certificate lacks the role operator") {
 		t.Errorf("gaps: %s", gaps)
 	}
 }

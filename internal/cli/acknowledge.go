@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -25,9 +24,7 @@ func (c *acknowledgeCmd) Run(ctx context.Context, to streams) error {
 	answer, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.AcknowledgeAnswer, error) {
 		return a.Acknowledge(ctx, control.AcknowledgeRequest{By: operator()})
 	})
-	if errors.Is(err, control.ErrNoRoute) {
-		return fmt.Errorf("%w; that agent runs an earlier release: ask an upgraded one with --agent", err)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	for _, l := range answer.Losses {

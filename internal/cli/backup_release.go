@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -45,13 +44,9 @@ func (c *backupRelease) Run(ctx context.Context, k *kong.Context, to streams) er
 }
 
 func (c *backupRelease) byAgent(ctx context.Context) (cluster.Backup, error) {
-	b, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
+	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
 		return a.ReleaseBackup(ctx, control.ReleaseRequest{Name: c.Name, By: operator()})
 	})
-	if errors.Is(err, control.ErrNoRoute) {
-		err = errors.New("the agent runs an earlier release of quorate, which has no named snapshots; upgrade it, or pass --store")
-	}
-	return b, err
 }
 
 func (c *backupRelease) inStore(ctx context.Context) (cluster.Backup, error) {

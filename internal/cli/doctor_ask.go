@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -59,9 +58,7 @@ func (c *doctorCmd) askAgent(ctx context.Context, to streams) error {
 	raw, err := withProgress(to.err, "the agent is checking its machine", func() (json.RawMessage, error) {
 		return onAgent(ctx, targetOf(settings, c.Agent, doctorLimit), func(ctx context.Context, a *control.Client) (json.RawMessage, error) { return a.Doctor(ctx) })
 	})
-	if errors.Is(err, control.ErrNoRoute) {
-		return errors.New("that agent runs an earlier release; run `quorate doctor` on its machine, with its settings")
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	var answer struct{ Checks []doctor.Check }

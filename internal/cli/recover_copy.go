@@ -64,9 +64,6 @@ func (c *recoverCmd) previewTakeover(ctx context.Context, out io.Writer) (contro
 				return a.PreviewTakeover(ctx)
 			})
 		})
-		if errors.Is(err, control.ErrNoRoute) {
-			err = fmt.Errorf("%w; that agent runs an earlier release: ask an upgraded one with --agent", err)
-		}
 		if err != nil {
 			return p, plan.Stakes{}, err
 		}

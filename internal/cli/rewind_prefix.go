@@ -65,9 +65,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	r.Preview, err = withProgress(to.err, "reading the keys as they were, and comparing them with the cluster", func() (control.PrefixPreview, error) {
 		return a.PreviewPrefix(ctx, q)
 	})
-	if errors.Is(err, control.ErrNoRoute) {
-		return fmt.Errorf("agent %s runs a release without rewind --prefix; upgrade it, or use another --agent", a.Base())
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	if q.OnlyMissing && !r.Preview.OnlyMissing {

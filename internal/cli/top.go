@@ -61,11 +61,7 @@ func hasLoad(v top.View) bool {
 }
 
 func (c *topCmd) ask(ctx context.Context) (top.View, error) {
-	v, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (top.View, error) { return a.Top(ctx) })
-	if errors.Is(err, control.ErrNoRoute) {
-		err = fmt.Errorf("%w\nThat agent runs an earlier release of quorate, which has no top. Upgrade it, or name another with --agent", err)
-	}
-	return v, err
+	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (top.View, error) { return a.Top(ctx) })
 }
 
 // refresh redraws the terminal until it is interrupted, or q is pressed. Only the first request's failure ends it.

@@ -90,8 +90,6 @@ func previewUndelete(ctx context.Context, a *control.Client, q control.UndeleteQ
 	})
 	hasNewFlags := q.All || q.Replace || q.Until != ""
 	switch {
-	case errors.Is(err, control.ErrNoRoute):
-		return p, fmt.Errorf("agent %s runs a release without undelete; upgrade it, or use another --agent", a.Base())
 	case p.Version < kubedata.Version && strings.Contains(fmt.Sprint(err, p.Refused), underWayIn040):
 		return p, fmt.Errorf("the deletion is still under way, and agent %s runs release 0.4.0, which cannot cancel it; upgrade it, or use another --agent\n"+
 			"Until then, do not stop a pod whose claim is being deleted. To keep a volume's data, run: %s", a.Base(), kubedata.RetainCommand())

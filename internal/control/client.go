@@ -218,7 +218,10 @@ func (e Error) from(base string, code int) error {
 	if m := passedOn.FindStringSubmatch(e.Message); m != nil { // only the agent that failed matters
 		base, e.Message = m[1], e.Message[len(m[0]):]
 	}
-	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved, http.StatusNotFound: ErrNoRoute} {
+	if code == http.StatusNotFound {
+		return fmt.Errorf("agent %s: %w (%s); it may run an earlier release: upgrade it, or use another --agent", base, ErrNoRoute, e.Message)
+	}
+	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved} {
 		if code == status {
 			return fmt.Errorf("agent %s: %w: %s", base, is, strings.TrimPrefix(e.Message, is.Error()+": "))
 		}

@@ -30,7 +30,7 @@ func serveDiagnostics(mux *http.ServeMux, n Agent) {
 	})
 }
 
-// Diagnostic returns one part of the node's bug report. An earlier release answers ErrNoRoute.
+// Diagnostic returns one part of the node's bug report.
 func (c *Client) Diagnostic(ctx context.Context, part string) (Diagnostic, error) {
 	return call[Diagnostic](ctx, c, http.MethodGet, "/v1/diagnostics?part="+url.QueryEscape(part), nil)
 }

@@ -28,7 +28,7 @@ func serveDoctor(mux *http.ServeMux, n Agent) {
 	})
 }
 
-// Doctor has the agent check its machine. An earlier release answers ErrNoRoute.
+// Doctor has the agent check its machine.
 func (c *Client) Doctor(ctx context.Context) (json.RawMessage, error) {
 	return call[json.RawMessage](ctx, c, http.MethodPost, "/v1/doctor", nil)
 }

@@ -49,12 +49,12 @@ func serveFence(mux *http.ServeMux, n Fencer) {
 	}))
 }
 
-// Claim asks whether the members object to a recovery. An earlier release answers ErrNoRoute.
+// Claim asks whether the members object to a recovery.
 func (c *Client) Claim(ctx context.Context, q ClaimRequest) (ClaimAnswer, error) {
 	return call[ClaimAnswer](ctx, c, http.MethodPost, "/v1/recover/claim", q)
 }
 
-// Acknowledge closes the reported losses. An earlier release answers ErrNoRoute.
+// Acknowledge closes the reported losses.
 func (c *Client) Acknowledge(ctx context.Context, q AcknowledgeRequest) (AcknowledgeAnswer, error) {
 	return call[AcknowledgeAnswer](ctx, c, http.MethodPost, "/v1/acknowledge", q)
 }

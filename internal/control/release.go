@@ -30,7 +30,7 @@ func serveRelease(mux *http.ServeMux, n Agent) {
 	})
 }
 
-// ReleaseBackup releases a named snapshot. An earlier release of the agent answers ErrNoRoute.
+// ReleaseBackup releases a named snapshot.
 func (c *Client) ReleaseBackup(ctx context.Context, q ReleaseRequest) (cluster.Backup, error) {
 	return call[cluster.Backup](ctx, c, http.MethodPost, "/v1/backup/release", q)
 }

@@ -66,8 +66,8 @@ var ErrRefused = errors.New("refused")
 // and nothing has been done: 421.
 var ErrMoved = errors.New("moved")
 
-// ErrNoRoute marks a request that the agent does not know, because it runs an earlier release: 404.
-var ErrNoRoute = errors.New("no such path")
+// ErrNoRoute marks a request that the agent does not know: 404.
+var ErrNoRoute = errors.New("unknown request")
 
 // maxBody bounds a request: a report of a large cluster is some tens of KiB.
 const maxBody = 1 << 20

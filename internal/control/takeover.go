@@ -65,7 +65,7 @@ func serveTakeover(mux *http.ServeMux, n Swapper) {
 	mux.HandleFunc("POST /v1/stores/swap", post(func(ctx context.Context, q SwapRequest) (SwapAnswer, error) { return n.SwapStores(ctx, q) }))
 }
 
-// PreviewTakeover asks what the copy holds. An earlier release answers ErrNoRoute.
+// PreviewTakeover asks what the copy holds.
 func (c *Client) PreviewTakeover(ctx context.Context) (TakeoverPreview, error) {
 	return call[TakeoverPreview](ctx, c, http.MethodPost, "/v1/takeover/preview", TakeoverQuery{})
 }
@@ -75,7 +75,7 @@ func (c *Client) TakeOver(ctx context.Context, q TakeoverRequest) (cluster.Verdi
 	return call[cluster.Verdict](ctx, c, http.MethodPost, "/v1/takeover", q)
 }
 
-// SwapStores exchanges the roles of a running cluster's stores. An earlier release answers ErrNoRoute.
+// SwapStores exchanges the roles of a running cluster's stores.
 func (c *Client) SwapStores(ctx context.Context, q SwapRequest) (SwapAnswer, error) {
 	return call[SwapAnswer](ctx, c, http.MethodPost, "/v1/stores/swap", q)
 }

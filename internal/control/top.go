@@ -44,12 +44,12 @@ func maySeeKeys(r *http.Request, n Agent) bool {
 	return c.role.Includes(pki.Operator) && (r.TLS != nil || r.Header.Get(programHeader) != "" || !namesForeignHost(r, n))
 }
 
-// Top is the recent load on all members. An earlier release answers ErrNoRoute.
+// Top is the recent load on all members.
 func (c *Client) Top(ctx context.Context) (top.View, error) {
 	return call[top.View](ctx, c, http.MethodGet, "/v1/top", nil)
 }
 
-// LocalTop is the recent load on the agent's own member. An earlier release answers ErrNoRoute.
+// LocalTop is the recent load on the agent's own member.
 func (c *Client) LocalTop(ctx context.Context) (top.Local, error) {
 	return call[top.Local](ctx, c, http.MethodGet, "/v1/top/local", nil)
 }
