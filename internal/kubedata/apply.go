@@ -206,12 +206,12 @@ func (w *writer) writeAll(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
-	return w.wake(ctx, p)
-}
-
-func (w *writer) noteWrite(c *candidate) {
-	w.queued[c.Name] = w.queued[c.Name] && !c.returns()
-	w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
+	for _, c := range p.where(func(c *candidate) bool { return c.Action == Wake }) {
+		if err := w.put(ctx, p, []*candidate{c}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // put writes objects in one transaction.
@@ -226,7 +226,8 @@ func (w *writer) put(ctx context.Context, p *Plan, objects []*candidate) error {
 	}
 	done, err := putback.Put(ctx, p.live.etcd, puts)
 	for _, c := range objects[:done] {
-		w.noteWrite(c)
+		w.queued[c.Name] = w.queued[c.Name] && !c.returns()
+		w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
 	}
 	return err
 }
@@ -243,7 +244,7 @@ func (p *Plan) putFor(ctx context.Context, c *candidate) (_ *mvccpb.KeyValue, er
 	}
 	value := p.value(c)
 	switch {
-	case c.Action == Rewrite:
+	case c.Action == Rewrite, c.Action == Wake:
 		value = now.Value
 	case c.Action == Protect:
 		value, err = p.protected(ctx, c.Name, now.Value)

@@ -1,7 +1,6 @@
 package kubedata
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -281,36 +280,29 @@ func TestIdleWorkloads(t *testing.T) {
 		r.mark("pods/shop/old")
 	}
 	play(t, map[string]func(*rig){
-		"one that never starts a Pod is created again once": func(r *rig) {
+		"one without Pods is named until a later run has started them": func(r *rig) {
 			podsDeleted(r, set)
-			r.undelete("ns/shop", "shop | delete set | set", "wake set", allBack)
+			created := r.keys[r.prefix+set].CreateRevision
+			r.undelete("ns/shop", "shop | pause", "wake set", "Missing:[daemonset/set")
+			time.Sleep(5 * time.Minute)
+			r.repeatFails = func() error { // the controller sees the write
+				r.put("pods/shop/new", "owner "+set)
+				return nil
+			}
+			r.undelete("ns/shop", "", "wake set", "Rewritten:1", allBack)
+			if r.keys[r.prefix+set].CreateRevision != created {
+				r.t.Error("the workload was created again")
+			}
 		},
 		"one that starts a Pod is left alone": func(r *rig) {
 			podsDeleted(r, set)
 			r.every(5*time.Second, func() { r.put("pods/shop/new", "owner "+set) })
 			r.undelete("ns/shop", "shop", "Rewritten:0", allBack)
 		},
-		"one that owns a claim is not deleted": func(r *rig) {
-			r.boundClaim("owner " + job)
-			podsDeleted(r, job)
-			r.undelete("ns/shop", "shop | pause", "Missing:[job/job")
-		},
 		"a Job that fails meanwhile is named": func(r *rig) {
 			podsDeleted(r, job)
 			r.every(time.Second, func() { r.put(job, `"status":{"conditions":[{"type":"Failed","status":"True"}]}`) })
 			r.undelete("ns/shop", "shop", "Missing:[job/job")
-		},
-		"the agent stops between the delete and the put": func(r *rig) {
-			podsDeleted(r, set)
-			r.beforeTxn = func() error {
-				if r.value(set) == "" {
-					return errors.New("stopped")
-				}
-				return nil
-			}
-			r.undelete("ns/shop", "shop | delete set", "stopped")
-			r.beforeTxn = nil
-			r.undelete("ns/shop", "set", allBack)
 		},
 	})
 }

@@ -268,13 +268,8 @@ func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, e
 }
 
 func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) {
-	if key := string(q.Success[0].GetRequestDeleteRange().GetKey()); key != "" {
-		holds := r.keys[key].GetModRevision() == q.Compare[0].GetModRevision()
-		if holds {
-			r.write(key, nil)
-			r.log[len(r.log)-1].putBack, r.transactions = true, append(r.transactions, "delete "+filepath.Base(key))
-		}
-		return &pb.TxnResponse{Succeeded: holds}, nil
+	if slices.ContainsFunc(q.Success, func(op *pb.RequestOp) bool { return op.GetRequestPut() == nil }) {
+		r.t.Fatalf("an undelete may only put keys: %v", q.Success)
 	}
 	first := q.Success[0].GetRequestPut()
 	isRepeat := len(q.Success) == 1 && bytes.Equal(first.Value, r.keys[string(first.Key)].GetValue())

@@ -29,12 +29,18 @@ func TestUndeleteMistakes(t *testing.T) {
 			"helm-readable": helmUninstall("configmap", ""), "helm-readable-kept": helmUninstall("configmap", "--keep-history"),
 		}
 		later := map[string]string{}
-		for _, ns := range slices.Sorted(maps.Keys(mistakes)) {
+		// These leave workloads without Pods. They come first, so that the others run during the controllers' wait.
+		idle := []string{"stopping", "emptied"}
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(mistakes)), func(ns string) bool { return slices.Contains(idle, ns) })
+		for _, ns := range slices.Concat(idle, others) {
 			n.step(ns, func(n *node) {
 				n.sh("kubectl create namespace " + ns)
 				n.use(ns)
 				later[ns] = mistakes[ns](n, ns)
 			})
+		}
+		for _, ns := range idle {
+			n.step(ns+" again", func(n *node) { n.until("quorate undelete --yes namespace/" + ns) })
 		}
 		time.Sleep(time.Minute) // for the controllers to do harm
 		for ns, script := range later {
@@ -90,6 +96,12 @@ func (n *node) undo(args string, texts ...string) {
 	}
 }
 
+// undoIdle is undo where the controllers may start no Pods yet. No other failure is allowed.
+func (n *node) undoIdle(args, text string) {
+	n.t.Helper()
+	n.undo(args+` 2>errors.log || { grep -q "may start none for five minutes" errors.log && ! grep "^    " errors.log | grep -v "five minutes"; }`, text)
+}
+
 func claimInUse(n *node, ns string) string {
 	n.installWithVolume(ns)
 	n.sh("kubectl delete pvc data --wait=false")
@@ -117,7 +129,7 @@ func stoppingPod(n *node, ns string) string {
 	n.until(othersRun)
 	n.sh("kubectl delete namespace --wait=false " + ns)
 	n.until("kubectl get pod db | grep Terminating")
-	n.undo("namespace/"+ns, "once it has stopped")
+	n.undoIdle("namespace/"+ns, "once it has stopped")
 	return volumeIsKept + "; " + othersRun
 }
 
@@ -138,7 +150,7 @@ END`)
 	const identities = "kubectl get roles,deployments,services,secrets -o jsonpath={.items[*].metadata.uid}"
 	before := n.sh(identities)
 	n.sh("kubectl delete namespace --wait=false " + ns + "; kubectl wait --for delete role/slow-1 --timeout 5m")
-	n.undo("namespace/"+ns, "Left alone, because they exist")
+	n.undoIdle("namespace/"+ns, "Left alone, because they exist")
 	return `test "$(` + identities + `)" = "` + before + `"; kubectl get namespace ` + ns + " -o jsonpath={.spec.finalizers} | grep kubernetes"
 }
 

@@ -2,7 +2,6 @@ package putback
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,22 +75,6 @@ func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64
 	}
 	err = a.apply(ctx, batch)
 	return a.Total(), err
-}
-
-// Recreate deletes a key that still has its ModRevision, and puts it again unless a client has been
-// faster. Watchers see both changes.
-func Recreate(ctx context.Context, etcd Etcd, kv *mvccpb.KeyValue) error {
-	ctx = context.WithoutCancel(ctx) // an interrupted command must not leave the key deleted
-	deleted, errDelete := send(ctx, etcd, []*write{{Key: kv.Key, ModRevision: kv.ModRevision}})
-	// The put follows in any case, because a delete may be applied although it seems to have failed.
-	created, errPut := send(ctx, etcd, []*write{{Key: kv.Key, Value: kv.Value, Version: 1}})
-	if err := cmp.Or(errPut, errDelete); err != nil {
-		return fmt.Errorf("creating %q again: %w", kv.Key, err)
-	}
-	if !deleted.Succeeded && !created.Succeeded {
-		return ErrChanged
-	}
-	return nil
 }
 
 func send(ctx context.Context, etcd Etcd, batch []*write) (*pb.TxnResponse, error) {

@@ -143,7 +143,7 @@ func TestPutBack(t *testing.T) {
 	for name, test := range map[string]func(*rig){
 		"modes": modes, "limits": limits, "conflicts": conflicts, "leases": leases, "interrupted": interrupted, "lost answers": lostAnswers, "long lists": longLists,
 		"objects change together": objectsChangeTogether, "objects after a lost answer": objectsAfterLostAnswer, "objects after a crash": objectsAfterCrash,
-		"rewrite beside a client": rewriteBesideAClient, "put again": putAgain, "recreated": recreated,
+		"rewrite beside a client": rewriteBesideAClient, "put again": putAgain,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &rig{t, shared.client, shared.etcd}

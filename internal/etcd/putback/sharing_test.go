@@ -156,18 +156,3 @@ func putAgain(r *rig) {
 		revisions[kv.ModRevision] = true
 	}
 }
-
-func recreated(r *rig) {
-	r.put("a", "old")
-	old := r.keys("a")[0]
-	r.put("a", "new")
-	if err := Recreate(r.t.Context(), r.etcd, old); !errors.Is(err, ErrChanged) {
-		r.t.Errorf("after a client's write: %v", err)
-	}
-	lost := errors.New("the answer was lost")
-	err := Recreate(r.t.Context(), faulty{r.etcd, func(*pb.TxnResponse, error) error { return lost }}, r.keys("a")[0])
-	if now := r.keys("a"); !errors.Is(err, lost) || len(now) != 1 || now[0].Version != 1 {
-		r.t.Errorf("etcd has %v: %v", now, err)
-	}
-	r.want("a", map[string]string{"a": "new"})
-}
