@@ -80,29 +80,13 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 	return errors.Join(err, c.result(to, r))
 }
 
-// underWayIn040 is how release 0.4.0 refuses a terminating object. Its advice, to wait, can cost a volume.
-const underWayIn040 = "the deletion is still under way: "
-
-// previewUndelete asks an agent, and prints its warnings. It fails if the agent has ignored a part of the query.
+// previewUndelete asks an agent, and prints its warnings.
 func previewUndelete(ctx context.Context, a *control.Client, q control.UndeleteQuery, errOut io.Writer) (control.UndeletePreview, error) {
 	p, err := withProgress(errOut, "searching the stored log for deletions", func() (control.UndeletePreview, error) {
 		return a.PreviewUndelete(ctx, q)
 	})
-	hasNewFlags := q.All || q.Replace || q.Until != ""
-	switch {
-	case p.Version < kubedata.Version && strings.Contains(fmt.Sprint(err, p.Refused), underWayIn040):
-		return p, fmt.Errorf("the deletion is still under way, and agent %s runs release 0.4.0, which cannot cancel it; upgrade it, or use another --agent\n"+
-			"Until then, do not stop a pod whose claim is being deleted. To keep a volume's data, run: %s", a.Base(), kubedata.RetainCommand())
-	case err != nil:
+	if err != nil {
 		return p, err
-	case p.Version >= kubedata.Version:
-	case hasNewFlags || len(q.Targets) > 0:
-		return p, fmt.Errorf("agent %s runs a release without --all, --until, --replace and pasted lines, so nothing was written; upgrade it, or use another --agent", a.Base())
-	case !q.IsListing():
-		for i, o := range p.Objects {
-			p.Objects[i].Missing = o.Action == kubedata.Blocked || o.Action == kubedata.Exists && o.Note != ""
-		}
-		p.Warnings = append(p.Warnings, fmt.Sprintf("agent %s runs release 0.4.0, whose writes Kubernetes' watchers can miss; upgrade it, and run the command again", a.Base()))
 	}
 	for _, warning := range p.Warnings {
 		fmt.Fprintln(errOut, "WARNING:", warning)
@@ -124,9 +108,6 @@ func writeObjects(ctx context.Context, a *control.Client, p control.UndeletePrev
 		return nil, fmt.Errorf("%w\nsome objects may have been written; %s", err, again)
 	} else if err != nil {
 		return nil, err
-	}
-	if p.Version < kubedata.Version {
-		done.Missing = p.Missing()
 	}
 	printUndeleteResult(to.out, p.Preview, done.Result)
 	if done.Failed != "" {

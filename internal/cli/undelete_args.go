@@ -154,14 +154,7 @@ func (c *undeleteCmd) query(k *kong.Context) (q kubedata.Query, err error) {
 		q.Kinds, q.Namespace, err = words.kinds()
 		return q, cmp.Or(err, q.Check())
 	}
-	targets, err := words.targets()
-	if slices.ContainsFunc(targets, func(t kubedata.Target) bool { return t.At != "" || t.Namespace != targets[0].Namespace }) {
-		q.Targets = targets
-	} else {
-		for _, t := range targets { // as an agent of 0.4.0 takes them too
-			q.Objects, q.Namespace = append(q.Objects, t.Object), t.Namespace
-		}
-	}
+	q.Targets, err = words.targets()
 	return q, cmp.Or(err, q.Check())
 }
 

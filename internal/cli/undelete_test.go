@@ -23,10 +23,17 @@ func undeleteQuery(t *testing.T, args ...string) string {
 	switch {
 	case err != nil:
 		return err.Error()
-	case q.Targets != nil:
-		return fmt.Sprint(q.Targets)
+	case q.Targets == nil:
+		return fmt.Sprint(q.Kinds, " in ", q.Namespace)
 	}
-	return fmt.Sprint(append(q.Objects, q.Kinds...), " in ", q.Namespace)
+	var objects []string
+	for _, t := range q.Targets {
+		if t.At != "" || t.Namespace != q.Targets[0].Namespace {
+			return fmt.Sprint(q.Targets)
+		}
+		objects = append(objects, t.Object)
+	}
+	return fmt.Sprint(objects, " in ", q.Targets[0].Namespace)
 }
 
 func TestUndeleteArguments(t *testing.T) {

@@ -235,9 +235,6 @@ func TestCancelOutlastsControllers(t *testing.T) {
 		},
 		"a garbage collector that never arrives": func(r *rig) {
 			r.outlivedOwner()
-			r.query.Version = 0
-			r.undelete("sts/db", "", "still under way")
-			r.query.Version = Version
 			r.undelete("sts/db", "data-db-0 | db", "Missing:[configmap/settings -n shop]")
 			r.undelete("sts/db", "", allBack)
 		},

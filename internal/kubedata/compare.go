@@ -32,9 +32,7 @@ func (p *Plan) compare(ctx context.Context) {
 	}
 	p.findQueued(ctx)
 	p.findSharedRevisions()
-	if p.found.Query.Version >= Version {
-		p.findIdleWorkloads(ctx)
-	}
+	p.findIdleWorkloads(ctx)
 }
 
 // isSame reports that the running cluster has the old object, and not a later one of its name.

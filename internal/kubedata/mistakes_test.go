@@ -50,7 +50,7 @@ func TestAll(t *testing.T) {
 		at = r.now()
 		time.Sleep(1500 * time.Millisecond)
 		r.del(web, replicas, "jobs/shop/done", "secrets/shop/hook", settings, other)
-		r.query, r.until = Query{Version: Version, All: true}, cluster.Point{Time: time.Now().Truncate(time.Second)}
+		r.query, r.until = Query{All: true}, cluster.Point{Time: time.Now().Truncate(time.Second)}
 		time.Sleep(time.Second)
 		r.del(after)
 		return at
@@ -114,10 +114,10 @@ func TestAll(t *testing.T) {
 			r.put(settings)
 			r.del(web)
 			r.deleteShop()
-			r.query = Query{Version: Version, All: true}
+			r.query = Query{All: true}
 			r.undeleteAt(at, "", "shop | settings | web widget", "without later changes", "leaves out secret/stuck")
 			r.holds(web, `"replicas":3`)
-			r.query = Query{Version: Version, Namespace: "shop", Replace: true}
+			r.query = Query{Namespace: "shop", Replace: true}
 			r.undelete("deploy/web", "web", "Replaced:1", allBack)
 			r.holds(web, `"replicas":0`)
 		},

@@ -85,19 +85,13 @@ func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.Read
 // refusal says why nothing is to be written, or returns "". A name that cannot come back does not
 // stop a cancellation, which may be all that keeps a volume.
 func (p *Plan) refusal() string {
-	if cancels := p.where(func(c *candidate) bool { return c.Action == Cancel || c.Action == Protect }); len(cancels) > 0 {
-		if p.found.Query.Version >= Version {
-			return ""
-		}
-		return fmt.Sprintf("the deletion is still under way: %s is terminating; to cancel that, run the command with quorate 0.5.0 or later", p.live.ref(cancels[0].Name))
+	if slices.ContainsFunc(p.candidates, func(c *candidate) bool { return c.Action == Cancel || c.Action == Protect }) {
+		return ""
 	}
 	for _, c := range p.candidates {
 		if c.Named && c.Action == Blocked {
 			return fmt.Sprintf("%s cannot come back: %s", p.live.ref(c.Name), c.Note)
 		}
-	}
-	if missing := p.Missing(); len(missing) > 0 && p.Writes() == 0 && p.found.Query.Version < Version { // that command would exit with 0
-		return fmt.Sprintf("%s cannot come back: %s", missing[0].Ref, missing[0].Note)
 	}
 	return ""
 }

@@ -10,15 +10,14 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// Version is sent in a query and in its preview. Release 0.4.0 sends none. Its agent ignores newer
-// fields, and its command does not show the objects whose deletion a preview would cancel.
+// Version is sent in a query and in its preview, and never read. Without it, an agent of 0.5.0
+// refuses to cancel a deletion, and a command of 0.5.0 refuses --all.
 const Version = 2
 
 // Query names the objects to bring back. Without any, and without All, it asks what was deleted.
 type Query struct {
-	Version int      `json:"version,omitempty"`
-	Objects []string `json:"objects,omitempty"` // each as KIND/NAME
-	// Targets are further objects, each with a namespace of its own.
+	Version   int      `json:"version,omitempty"`
+	Objects   []string `json:"objects,omitempty"` // each as KIND/NAME, in Namespace; only a command of 0.5.0 sends them
 	Targets   []Target `json:"targets,omitempty"`
 	Namespace string   `json:"namespace,omitempty"` // "": default, or without names all
 	At        string   `json:"at,omitempty"`        // as for `quorate restore --at`

@@ -58,7 +58,7 @@ type logged struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{t: t, prefix: defaultPrefix, empty: filepath.Join(t.TempDir(), "db"), keys: map[string]*mvccpb.KeyValue{}, starts: []int{0}, shared: map[string]bool{}}
-	r.query = Query{Version: Version, Namespace: "shop"}
+	r.query = Query{Namespace: "shop"}
 	db, err := bbolt.Open(r.empty, 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
 	r.must(err)
 	r.must(errors.Join(db.Update(func(tx *bbolt.Tx) error {

@@ -57,8 +57,6 @@ func TestWhatComesBack(t *testing.T) {
 			r.mark("namespaces/shop")
 			r.put(web, `"spec":{"replicas":0}`)
 			r.del("configmaps/shop-2/other")
-			r.query.Version = 0 // a command that would not show a cancellation
-			r.undelete("ns/shop", "", "still under way: namespace/shop is terminating")
 			r.hours(30)
 			r.deleteShop()
 			r.undelete("ns/shop", "shop default | admins | web web-1", "create admins: ClusterRole admin to Group ops", "left_out web-1-a", "not bring back 1 object", "Created:5")

@@ -30,7 +30,7 @@ func newUndoSpace(now, target int64, etcd string) undoSpace {
 // voterSpace is a voter's data volume before the rewind.
 type voterSpace struct {
 	name string
-	// free and total are 0 if they are unknown. Releases up to 0.4.0 report no total.
+	// free and total are 0 if they are unknown.
 	free, total int64
 	// stored is what a directory store on the same volume gains before the undo restores.
 	stored      int64
