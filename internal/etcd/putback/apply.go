@@ -43,10 +43,11 @@ func (p *Plan) Apply(ctx context.Context, etcd Etcd) (Result, error) {
 	a := applier{etcd: etcd, mostWrites: batchWrites, mostBytes: batchBytes}
 	var batch []*write
 	bytes := 0
-	for w, err := range keyfile.Read(p.writes) {
+	for record, err := range keyfile.Read(p.writes) {
 		if err != nil {
 			return a.Result, err
 		}
+		w := writeOf(record)
 		if len(batch) >= a.mostWrites || bytes+size(w) > a.mostBytes {
 			if err := a.apply(ctx, batch); err != nil {
 				return a.Result, err
@@ -71,7 +72,7 @@ func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64
 	a := applier{etcd: etcd, skipsNone: true}
 	var batch []*write
 	for _, kv := range keys {
-		batch = append(batch, &write{Key: kv.Key, Value: kv.Value, Version: 1, ModRevision: kv.ModRevision, CreateRevision: repeated})
+		batch = append(batch, &write{key: kv.Key, value: kv.Value, expected: kv.ModRevision, sharing: repeated})
 	}
 	err = a.apply(ctx, batch)
 	return a.Total(), err
@@ -82,7 +83,7 @@ func send(ctx context.Context, etcd Etcd, batch []*write) (*pb.TxnResponse, erro
 }
 
 // size counts the key twice, for the condition names it too.
-func size(w *write) int { return 2*len(w.Key) + len(w.Value) + 32 }
+func size(w *write) int { return 2*len(w.key) + len(w.value) + 32 }
 
 type applier struct {
 	Result
@@ -126,12 +127,12 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 		}
 		return nil
 	case a.skipsNone:
-		return fmt.Errorf("writing %q: %w", batch[0].Key, err)
+		return fmt.Errorf("writing %q: %w", batch[0].key, err)
 	case tooLarge:
-		a.TooLarge.add(batch[0].Key, 0)
+		a.TooLarge.add(batch[0].key, 0)
 		return nil
 	case leaseEnded:
-		a.LeaseEnded.add(batch[0].Key, 0)
+		a.LeaseEnded.add(batch[0].key, 0)
 		return nil
 	case err != nil:
 		return err
@@ -143,7 +144,7 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 // a retried transaction finds its own write.
 func (a *applier) changed(ctx context.Context, w *write) error {
 	found, err := retry(ctx, func(ctx context.Context) (*pb.RangeResponse, error) {
-		return a.etcd.Range(ctx, &pb.RangeRequest{Key: w.Key})
+		return a.etcd.Range(ctx, &pb.RangeRequest{Key: w.key})
 	})
 	if err != nil {
 		return err
@@ -152,14 +153,14 @@ func (a *applier) changed(ctx context.Context, w *write) error {
 	if len(found.Kvs) > 0 {
 		now = found.Kvs[0]
 	}
-	switch deletes := w.Version == 0; {
-	case deletes && now == nil, isRewrite(w): // any change has given the key a revision of its own
+	switch {
+	case w.deletes && now == nil, w.isRewrite(): // any change has given the key a revision of its own
 		a.Counts.add(w)
-	case !deletes && (keyfile.Pair{Old: now, New: w}).Same():
+	case !w.deletes && now != nil && now.Lease == w.lease && bytes.Equal(now.Value, w.value):
 		a.Counts.add(w)
 		a.noteShared(w, now.ModRevision)
 	default:
-		a.Conflicts.add(w.Key, 0)
+		a.Conflicts.add(w.key, 0)
 	}
 	return nil
 }
@@ -167,11 +168,11 @@ func (a *applier) changed(ctx context.Context, w *write) error {
 func transaction(batch []*write) *pb.TxnRequest {
 	txn := &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(markKey), CountOnly: true}}}}}
 	for _, w := range batch {
-		txn.Compare = append(txn.Compare, &pb.Compare{Key: w.Key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
-			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.ModRevision}})
-		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: w.Key, Value: w.Value, Lease: w.Lease}}}
-		if w.Version == 0 {
-			op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: w.Key}}
+		txn.Compare = append(txn.Compare, &pb.Compare{Key: w.key, Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.expected}})
+		op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: w.key, Value: w.value, Lease: w.lease}}}
+		if w.deletes {
+			op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: w.key}}
 		}
 		txn.Success = append(txn.Success, op)
 	}

@@ -62,6 +62,19 @@ type Counts struct {
 	Rewritten int64 `json:"rewritten,omitempty"`
 }
 
+func (c *Counts) add(w *write) {
+	switch {
+	case w.deletes:
+		c.Deleted++
+	case w.isRewrite():
+		c.Rewritten++
+	case w.expected == 0:
+		c.Created++
+	default:
+		c.Overwritten++
+	}
+}
+
 // Total is the number of writes.
 func (c Counts) Total() int64 { return c.Created + c.Overwritten + c.Deleted + c.Rewritten }
 
@@ -107,25 +120,8 @@ func (p Preview) Wanted() int64 {
 // Plan is a prepared set of writes. The caller closes it.
 type Plan struct {
 	Preview
-	writes    *os.File       // of write
+	writes    *os.File       // see write.record
 	revisions map[int64]bool // see sharesRevision
-}
-
-// write is one change, stored as a KeyValue. ModRevision is the live key's, or 0 if there is
-// none. A Version of 0 deletes the key. CreateRevision holds its sharing.
-type write = mvccpb.KeyValue
-
-func (c *Counts) add(w *write) {
-	switch {
-	case w.Version == 0:
-		c.Deleted++
-	case isRewrite(w):
-		c.Rewritten++
-	case w.ModRevision == 0:
-		c.Created++
-	default:
-		c.Overwritten++
-	}
 }
 
 // Growth estimates what a key and its value of that size add to the database. It allows for etcd's
@@ -140,13 +136,17 @@ func Prepare(ctx context.Context, etcd Etcd, q Request, wanted keyfile.Keys, dir
 		return nil, err
 	}
 	p, leases := &Plan{writes: file, revisions: map[int64]bool{}}, leaseCache{etcd, map[int64]bool{0: true}}
-	err = keyfile.Write(file, func(yield func(*write, error) bool) {
+	err = keyfile.Write(file, func(yield func(*mvccpb.KeyValue, error) bool) {
 		for pair, err := range keyfile.Join(Read(ctx, etcd, keytable.Prefix(q.Written())), renamed(wanted, q)) {
 			var w *write
 			if err == nil {
 				w, err = p.writeFor(ctx, pair, q, leases)
 			}
-			if (w != nil || err != nil) && !yield(w, err) {
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if w != nil && !yield(w.record(), nil) {
 				return
 			}
 		}
@@ -165,7 +165,7 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 	now, wanted := pair.Old, pair.New
 	switch {
 	case pair.Same() && p.sharesRevision(pair, q):
-		w = &write{Key: now.Key, Value: now.Value, Lease: now.Lease, Version: 1, ModRevision: now.ModRevision}
+		w = &write{key: now.Key, value: now.Value, lease: now.Lease, expected: now.ModRevision}
 	case pair.Same():
 		p.Unchanged++
 		return nil, nil
@@ -177,7 +177,7 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 		return nil, nil
 	case wanted == nil:
 		p.Deletes.add(now.Key, q.Names)
-		w = &write{Key: now.Key, ModRevision: now.ModRevision}
+		w = &write{key: now.Key, deletes: true, expected: now.ModRevision}
 	default:
 		if exists, err := leases.exists(ctx, wanted.Lease); err != nil || !exists {
 			p.LeaseEnded.add(wanted.Key, 0)
@@ -188,12 +188,12 @@ func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, lease
 		} else {
 			p.Creates.add(wanted.Key, q.Names)
 		}
-		w = &write{Key: wanted.Key, Value: wanted.Value, Lease: wanted.Lease, Version: 1, ModRevision: now.GetModRevision()}
+		w = &write{key: wanted.Key, value: wanted.Value, lease: wanted.Lease, expected: now.GetModRevision()}
 	}
-	w.CreateRevision = q.sharingOf(pair)
+	w.sharing = q.sharingOf(pair)
 	p.Counts.add(w)
-	growth := Growth(len(w.Key) + len(w.Value))
-	if w.CreateRevision == repeated {
+	growth := Growth(len(w.key) + len(w.value))
+	if w.sharing == repeated {
 		growth *= 2
 	}
 	p.Growth += growth

@@ -17,7 +17,7 @@ import (
 // A Kubernetes watch resumes after the last revision that it saw, and so can skip the rest of a
 // transaction. But an owner and its dependents must change together, or the garbage collector
 // deletes the dependents. So objects are put in one transaction, and then once more, each alone.
-type sharing = int64
+type sharing int
 
 const (
 	together sharing = iota
@@ -25,7 +25,7 @@ const (
 	alone            // a delete, which cannot be repeated, or a put of the value that the key has
 )
 
-func isRewrite(w *write) bool { return w.CreateRevision == alone && w.Version > 0 }
+func (w *write) isRewrite() bool { return w.sharing == alone && !w.deletes }
 
 func (q Request) sharingOf(pair keyfile.Pair) sharing {
 	switch needs := q.NeedsOwnRevision; {
@@ -52,7 +52,7 @@ func (p *Plan) sharesRevision(pair keyfile.Pair, q Request) bool {
 // apply writes a batch as its sharing asks. The deletes follow the puts, so that an owner goes
 // only when its dependents have their old owners again.
 func (a *applier) apply(ctx context.Context, batch []*write) error {
-	isAlone := func(w *write) bool { return w.CreateRevision == alone }
+	isAlone := func(w *write) bool { return w.sharing == alone }
 	err := a.commit(ctx, slices.DeleteFunc(slices.Clone(batch), isAlone))
 	for _, w := range batch {
 		if err == nil && isAlone(w) {
@@ -65,8 +65,8 @@ func (a *applier) apply(ctx context.Context, batch []*write) error {
 
 // noteShared remembers a put that may have shared its revision.
 func (a *applier) noteShared(w *write, revision int64) {
-	if w.CreateRevision == repeated {
-		a.shared = append(a.shared, &write{Key: w.Key, Value: w.Value, Lease: w.Lease, Version: 1, ModRevision: revision})
+	if w.sharing == repeated {
+		a.shared = append(a.shared, &write{key: w.key, value: w.value, lease: w.lease, expected: revision})
 	}
 }
 
@@ -75,7 +75,7 @@ func (a *applier) noteShared(w *write, revision int64) {
 func (a *applier) separate(ctx context.Context) error {
 	for _, w := range slices.Backward(a.shared) {
 		if _, err := send(ctx, a.etcd, []*write{w}); err != nil && !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-			return fmt.Errorf("giving %q a revision of its own: %w", w.Key, err)
+			return fmt.Errorf("giving %q a revision of its own: %w", w.key, err)
 		}
 	}
 	a.shared = nil
