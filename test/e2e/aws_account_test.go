@@ -27,7 +27,7 @@ type awsAccount struct {
 	asked   []string                    // actions; for S3, methods
 }
 
-// newAWSAccount is an account on the paid plan with a quota of 32, for vCPUs and VPCs alike.
+// newAWSAccount is an account with a quota of 32, for vCPUs and VPCs alike.
 func newAWSAccount(t *testing.T) *awsAccount {
 	t.Helper()
 	frontedMoto(t, unlinted)
@@ -35,7 +35,6 @@ func newAWSAccount(t *testing.T) *awsAccount {
 	must(t, err)
 	a := &awsAccount{moto: httputil.NewSingleHostReverseProxy(target), answers: map[string]http.HandlerFunc{}}
 	a.answer(quotaIs(32), "GetServiceQuota")
-	a.answer(planIs("PAID"), "GetAccountPlanState")
 	// moto leaves out an instance's CPU options. Those of these tests have two vCPUs.
 	a.answer(a.edited(`</instanceType>`, "$0<cpuOptions><coreCount>2</coreCount><threadsPerCore>1</threadsPerCore></cpuOptions>"), "DescribeInstances")
 	srv := httptest.NewServer(a)
@@ -110,17 +109,6 @@ func awsSays(status int, body string) http.HandlerFunc {
 
 func quotaIs(value int) http.HandlerFunc {
 	return awsSays(http.StatusOK, fmt.Sprintf(`{"Quota":{"Value":%d.0}}`, value))
-}
-
-// planIs answers only a request that is signed for the Free Tier API's one region.
-func planIs(plan string) http.HandlerFunc {
-	return func(w http.ResponseWriter, req *http.Request) {
-		if !strings.Contains(req.Header.Get("Authorization"), "/us-east-1/freetier/aws4_request") {
-			jsonError("InvalidSignatureException")(w, req)
-			return
-		}
-		fmt.Fprintf(w, `{"accountPlanType":%q,"accountPlanStatus":"ACTIVE"}`, plan)
-	}
 }
 
 func jsonError(code string) http.HandlerFunc {

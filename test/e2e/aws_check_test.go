@@ -94,12 +94,11 @@ func TestDeployChecksTheZones(t *testing.T) {
 }
 
 // The manual's trial must pass in the smallest account.
-func TestDeployChecksThePlan(t *testing.T) {
+func TestDeployOfTheTrial(t *testing.T) {
 	a := newAWSAccount(t)
 	t.Setenv("AWS_REGION", "eu-west-1")
-	a.answer(planIs("FREE"), "GetAccountPlanState")
 	a.answer(quotaIs(5), "GetServiceQuota")
-	wantAll(t, checkedDeploy(t, 2), "free plan", "--instance-type t4g.small", "--size 1")
+	wantAll(t, checkedDeploy(t, 2, "--instance-type", "t4g.small"), "--size 1")
 	a.wantOnlyReads(t)
 	wantWarnings(t, checkedDeploy(t, 0, "--size", "1", "--instance-type", "t4g.small"), 0)
 }
@@ -107,54 +106,52 @@ func TestDeployChecksThePlan(t *testing.T) {
 func TestDeployWithoutAnswers(t *testing.T) {
 	a := newAWSAccount(t)
 	network := defaultVPC(t)
-	jsonActions := []string{"GetServiceQuota", "GetAccountPlanState"}
 	// Each deployment is of a new stack, which a check could refuse.
 	warns := func(name string, parts ...string) {
 		t.Helper()
 		wantWarnings(t, checkedDeploy(t, 0, append(network, "--stack", name)...), 1, parts...)
 	}
-	a.answer(nil, jsonActions...)
-	warns("unimplemented", "could not check the free plan, the vCPU quota (")
+	a.answer(nil, "GetServiceQuota")
+	warns("unimplemented", "could not check the vCPU quota (")
 
 	a.answer(jsonError("NoSuchResourceException"), "GetServiceQuota")
 	a.answer(quotaIs(5), "GetAWSDefaultServiceQuota")
-	a.answer(jsonError("ResourceNotFoundException"), "GetAccountPlanState")
 	warns("default", "is 5 by default")
 
 	a.answer(jsonError("TooManyRequestsException"), "GetServiceQuota")
 	warns("throttled", "could not check the vCPU quota (servicequotas:GetServiceQuota: TooManyRequestsException)")
 
-	a.answer(jsonError("AccessDeniedException"), jsonActions...)
+	a.answer(jsonError("AccessDeniedException"), "GetServiceQuota")
 	a.answer(awsSays(http.StatusForbidden, "<Response><Errors><Error><Code>UnauthorizedOperation</Code></Error></Errors></Response>"), "DescribeInstanceTypeOfferings")
-	warns("denied", "the free plan, the vCPU quota, the zones (ec2:DescribeInstanceTypeOfferings, freetier:GetAccountPlanState, servicequotas:GetServiceQuota: access denied)")
+	warns("denied", "the vCPU quota, the zones (ec2:DescribeInstanceTypeOfferings, servicequotas:GetServiceQuota: access denied)")
 }
 
 func TestDeployWithSlowAnswers(t *testing.T) {
 	a := newAWSAccount(t)
 	network := defaultVPC(t)
 
-	// The quota comes only after the last of the other questions, so they must run together.
-	planAsked := make(chan struct{})
-	release := sync.OnceFunc(func() { close(planAsked) })
-	a.answer(func(w http.ResponseWriter, req *http.Request) { planIs("PAID")(w, req); release() }, "GetAccountPlanState")
+	// The quota comes only after a question that follows it, so they must run together.
+	instancesAsked := make(chan struct{})
+	release := sync.OnceFunc(func() { close(instancesAsked) })
+	a.answer(func(w http.ResponseWriter, req *http.Request) { a.moto.ServeHTTP(w, req); release() }, "DescribeInstances")
 	a.answer(func(w http.ResponseWriter, req *http.Request) {
 		select {
-		case <-planAsked:
+		case <-instancesAsked:
 			quotaIs(5)(w, req)
 		case <-req.Context().Done():
 		}
 	}, "GetServiceQuota")
 	wantAll(t, checkedDeploy(t, 2, network...), "(L-1216C47A) is 5")
 
-	// The plan never comes, and the quota only once the deployment has gone on.
+	// The instances never come, and the quota only once the deployment has gone on.
 	wentOn := make(chan struct{})
 	goOn := sync.OnceFunc(func() { close(wentOn) })
 	t.Cleanup(goOn)
 	a.answer(func(w http.ResponseWriter, req *http.Request) { goOn(); a.moto.ServeHTTP(w, req) }, "CreateChangeSet")
 	a.answer(func(w http.ResponseWriter, req *http.Request) { <-wentOn; quotaIs(5)(w, req) }, "GetServiceQuota")
-	a.answer(func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() }, "GetAccountPlanState")
+	a.answer(func(_ http.ResponseWriter, req *http.Request) { <-req.Context().Done() }, "DescribeInstances")
 	wantWarnings(t, checkedDeploy(t, 0, network...), 1,
-		"could not check the free plan, the vCPU quota (freetier:GetAccountPlanState, servicequotas:GetServiceQuota: no answer in 10s)")
+		"could not check the vCPU quota (ec2:DescribeInstances, servicequotas:GetServiceQuota: no answer in 10s)")
 }
 
 // An EC2 or SSM client that reaches an interface keeps all of its calls in the program, which grows by a quarter.

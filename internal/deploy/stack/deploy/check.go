@@ -40,8 +40,6 @@ type accountFacts struct {
 	machine   cluster.Fact[instanceType]        // absent: the region has no such type
 	zones     cluster.Fact[[]string]            // of the subnets, or all that Fn::GetAZs lists
 	offerings cluster.Fact[map[string][]string] // the zones that offer the type and each of commonTypes
-	freePlan  cluster.Fact[bool]                // asked only if the type is not eligible for it
-	freeTypes []instanceType
 	vcpuQuota cluster.Fact[quotaValue]
 	instances cluster.Fact[[]runningInstance]
 	vpcQuota  cluster.Fact[quotaValue]
@@ -50,11 +48,9 @@ type accountFacts struct {
 }
 
 type instanceType struct {
-	name      string
-	vcpus     int
-	memoryMiB int64
-	archs     []string
-	paidOnly  bool // AWS says that it is not eligible for the free tier
+	vcpus    int
+	archs    []string
+	paidOnly bool // AWS says that it is not eligible for the free tier
 }
 
 // failedQuestion is why a check could not be made.
@@ -79,7 +75,7 @@ var commonTypes = map[string][]string{
 // judge decides what the facts mean for a deployment. It does no I/O.
 func judge(n Needs, f accountFacts) []Finding {
 	var all []Finding
-	for _, check := range []func(Needs, accountFacts) (text string, sure bool){checkType, checkPlan, checkZoneCount, checkOfferings, checkVCPUs, checkVPCs, notChecked} {
+	for _, check := range []func(Needs, accountFacts) (text string, sure bool){checkType, checkZoneCount, checkOfferings, checkVCPUs, checkVPCs, notChecked} {
 		if text, sure := check(n, f); text != "" {
 			all = append(all, Finding{Region: f.region, Text: text, Refuses: sure && n.launches()})
 		}
@@ -95,23 +91,6 @@ func checkType(n Needs, f accountFacts) (string, bool) {
 		return fmt.Sprintf("%s is %s, but the image and the binary are %s; use %s", n.Type, strings.Join(archs, " or "), n.Arch, otherType(n, f)), true
 	}
 	return "", false
-}
-
-func checkPlan(n Needs, f accountFacts) (string, bool) {
-	if !f.freePlan.Value() || !f.machine.Value().paidOnly {
-		return "", false
-	}
-	var largest instanceType
-	for _, t := range f.freeTypes {
-		if slices.Contains(t.archs, n.Arch) && t.memoryMiB > largest.memoryMiB {
-			largest = t
-		}
-	}
-	use := "--instance-type " + largest.name
-	if largest.name == "" {
-		use = "an --instance-type from `aws ec2 describe-instance-types --filters Name=free-tier-eligible,Values=true --region " + f.region + "`"
-	}
-	return fmt.Sprintf("the account is on the free plan, which cannot launch %s; use %s, or upgrade the plan", n.Type, use), true
 }
 
 func checkZoneCount(n Needs, f accountFacts) (string, bool) {

@@ -43,7 +43,6 @@ type survey struct {
 // The checks, as a warning names those that were not made.
 const (
 	typeCheck = "the instance type"
-	planCheck = "the free plan"
 	zoneCheck = "the zones"
 	vcpuCheck = "the vCPU quota"
 	vpcCheck  = "the VPC quota"
@@ -53,14 +52,7 @@ func (r *Region) gather(ctx context.Context, n Needs) accountFacts {
 	s := &survey{region: r, ask: questionsIn(r.cfg)}
 	f := accountFacts{region: r.Name}
 	var all sync.WaitGroup
-	all.Go(func() {
-		if f.machine = s.instanceType(ctx, n.Type); f.machine.Value().paidOnly {
-			f.freePlan = s.freePlan(ctx)
-		}
-		if f.freePlan.Value() {
-			f.freeTypes = s.freeTypes(ctx)
-		}
-	})
+	all.Go(func() { f.machine = s.instanceType(ctx, n.Type) })
 	all.Go(func() { f.zones = s.zones(ctx, n.Subnets) })
 	all.Go(func() {
 		f.offerings = s.offerings(ctx, append([]string{n.Type}, without(commonTypes[n.Arch], []string{n.Type})...))

@@ -38,11 +38,6 @@ func questionsIn(cfg aws.Config) *questions {
 		appliedQuota: q.GetServiceQuota, defaultQuota: q.GetAWSDefaultServiceQuota}
 }
 
-// DescribeInstanceTypes is for the SDK's paginator.
-func (q *questions) DescribeInstanceTypes(ctx context.Context, in *ec2.DescribeInstanceTypesInput, o ...func(*ec2.Options)) (*ec2.DescribeInstanceTypesOutput, error) {
-	return q.types(ctx, in, o...)
-}
-
 // DescribeInstanceTypeOfferings is for the SDK's paginator.
 func (q *questions) DescribeInstanceTypeOfferings(ctx context.Context, in *ec2.DescribeInstanceTypeOfferingsInput, o ...func(*ec2.Options)) (*ec2.DescribeInstanceTypeOfferingsOutput, error) {
 	return q.offerings(ctx, in, o...)

@@ -23,19 +23,16 @@ func (s *survey) instanceType(ctx context.Context, name string) (unknown cluster
 	case codeOf(err) == "InvalidInstanceType":
 		return cluster.Absent[instanceType]()
 	case err != nil || len(out.InstanceTypes) == 0:
-		s.fail("ec2:DescribeInstanceTypes", err, typeCheck, planCheck, vcpuCheck)
+		s.fail("ec2:DescribeInstanceTypes", err, typeCheck, vcpuCheck)
 		return unknown
 	}
 	return cluster.Known(typeOf(out.InstanceTypes[0]))
 }
 
 func typeOf(info ec2types.InstanceTypeInfo) instanceType {
-	t := instanceType{name: string(info.InstanceType), paidOnly: info.FreeTierEligible != nil && !*info.FreeTierEligible}
+	t := instanceType{paidOnly: info.FreeTierEligible != nil && !*info.FreeTierEligible}
 	if info.VCpuInfo != nil {
 		t.vcpus = int(aws.ToInt32(info.VCpuInfo.DefaultVCpus))
-	}
-	if info.MemoryInfo != nil {
-		t.memoryMiB = aws.ToInt64(info.MemoryInfo.SizeInMiB)
 	}
 	if info.ProcessorInfo != nil {
 		for _, arch := range info.ProcessorInfo.SupportedArchitectures {
@@ -43,21 +40,6 @@ func typeOf(info ec2types.InstanceTypeInfo) instanceType {
 		}
 	}
 	return t
-}
-
-// freeTypes serve only as advice, so a failure gives fewer of them and no warning.
-func (s *survey) freeTypes(ctx context.Context) (all []instanceType) {
-	pages := ec2.NewDescribeInstanceTypesPaginator(s.ask, &ec2.DescribeInstanceTypesInput{Filters: filter("free-tier-eligible", "true")})
-	for pages.HasMorePages() {
-		page, err := pages.NextPage(ctx)
-		if err != nil {
-			break
-		}
-		for _, info := range page.InstanceTypes {
-			all = append(all, typeOf(info))
-		}
-	}
-	return all
 }
 
 // zones are those of the subnets. Without any, they are what Fn::GetAZs is documented to list:

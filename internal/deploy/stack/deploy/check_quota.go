@@ -121,7 +121,7 @@ func checkVCPUs(n Needs, f accountFacts) (string, bool) {
 func smallerStack(n Needs, f accountFacts, free int) string {
 	its, _ := vcpuQuotaOf(n.Type)
 	standard, _ := vcpuQuotaOf(oneVCPU)
-	mayBeFreePlan := f.freePlan.Value() || !f.machine.Value().paidOnly // for an eligible type, nobody has asked
+	mayBeFreePlan := !f.machine.Value().paidOnly // which cannot launch oneVCPU
 	switch {
 	case n.Arch == "arm64" && its == standard && n.Machines+1 <= free && !mayBeFreePlan && offeredInAll(n, f, oneVCPU):
 		return ", or use --instance-type " + oneVCPU + ", which has one vCPU"

@@ -25,10 +25,9 @@ func roomyAccount() scene {
 	zones := []string{"a", "b", "c", "d"}
 	return scene{Needs{Stack: "etcd", Type: "t4g.medium", Arch: "arm64", Machines: 3, Zones: 3}, accountFacts{
 		region:    "r",
-		machine:   cluster.Known(instanceType{name: "t4g.medium", vcpus: 2, archs: []string{"arm64"}, paidOnly: true}),
+		machine:   cluster.Known(instanceType{vcpus: 2, archs: []string{"arm64"}, paidOnly: true}),
 		zones:     cluster.Known(zones),
 		offerings: cluster.Known(map[string][]string{"t4g.medium": zones, "m6g.medium": zones, "m7g.medium": zones}),
-		freePlan:  cluster.Known(false),
 		vcpuQuota: cluster.Known(quotaValue{32, true}),
 		instances: cluster.Known([]runningInstance(nil)),
 		vpcQuota:  cluster.Known(quotaValue{5, true}),
@@ -60,12 +59,6 @@ func offered(typeName string, zones ...string) change {
 
 func inSubnets(zones ...string) change {
 	return func(s *scene) { s.Zones, s.zones = 0, cluster.Known(zones) }
-}
-
-func onFreePlan(s *scene) {
-	s.freePlan = cluster.Known(true)
-	s.freeTypes = []instanceType{{name: "t4g.micro", memoryMiB: 1024, archs: []string{"arm64"}},
-		{name: "t4g.small", memoryMiB: 2048, archs: []string{"arm64"}}, {name: "m7i-flex.large", memoryMiB: 8192, archs: []string{"x86_64"}}}
 }
 
 func noSuchType(s *scene) { s.machine = cluster.Absent[instanceType](); offered(s.Type)(s) }
@@ -117,13 +110,9 @@ func TestJudge(t *testing.T) {
 		{"too few zones", []change{twoZones}, []string{"refuse|only a, c|--zones 2"}},
 		{"too few zones for a stack that runs", []change{twoZones, existing("t4g.small", 2)}, []string{"warn|--zones 2"}},
 
-		{"free plan", []change{onFreePlan}, []string{"refuse|free plan|--instance-type t4g.small,"}},
-		{"free plan, and no types known", []change{onFreePlan, func(s *scene) { s.freeTypes = nil }}, []string{"refuse|free-tier-eligible"}},
-		{"free plan and default quota", []change{onFreePlan, vcpuLimit(5)}, []string{"refuse|t4g.small", "refuse|--size 1"}},
 		{"an eligible type is not advised back", []change{vcpuLimit(5), func(s *scene) {
-			s.freePlan, s.machine = cluster.Unknown[bool](), cluster.Known(instanceType{name: "t4g.small", vcpus: 2})
+			s.machine = cluster.Known(instanceType{vcpus: 2})
 		}}, []string{"refuse|--size 1"}},
-		{"free plan and a stack that runs", []change{onFreePlan, same}, []string{"warn|free plan"}},
 
 		{"no VPC left", []change{fiveVPCs}, []string{"refuse|L-F678F1CE|--service-code vpc|--desired-value 6`|--vpc"}},
 		{"more VPCs than the quota allows", []change{func(s *scene) { s.vpcs = cluster.Known(6) }}, []string{"warn|L-F678F1CE"}},

@@ -146,7 +146,7 @@ func sdkCalls(file *ast.File) (calls []string) {
 
 func TestRightsPageCoversTheCalls(t *testing.T) {
 	_, allows := pagePolicy(t)
-	calls := []string{planAction}
+	var calls []string
 	for _, file := range slices.Concat(productFiles(t, "*.go"), productFiles(t, "../../../cli/aws*.go")) {
 		calls = append(calls, sdkCalls(file)...)
 	}

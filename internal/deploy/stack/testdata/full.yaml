@@ -720,12 +720,12 @@ Resources:
                     size: "auto"
                     data-dir: "/var/lib/quorate"
                     listen-host: "0.0.0.0"
-                    health-port: 2377
+                    health-port: "2377"
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "1h0m0s"
-                    backup-keep-hourly: 24
-                    backup-keep-daily: 7
+                    backup-keep-hourly: "24"
+                    backup-keep-daily: "7"
                     dns: "route53://example.org?id=Z0123456789ABCDEFGHIJ&ttl=60&style=stups&prefix=prod"
                     tls-dir: "/etc/quorate/tls"
                     tls-names: "${Balancer.DNSName},prod.example.org,*.prod.example.org"

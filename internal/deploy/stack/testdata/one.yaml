@@ -583,12 +583,12 @@ Resources:
                     size: "auto"
                     data-dir: "/var/lib/quorate"
                     listen-host: "0.0.0.0"
-                    health-port: 2377
+                    health-port: "2377"
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "0s"
-                    backup-keep-hourly: 24
-                    backup-keep-daily: 7
+                    backup-keep-hourly: "24"
+                    backup-keep-daily: "7"
                 - path: /etc/quorate/environment
                   permissions: "0600"
                   content: |

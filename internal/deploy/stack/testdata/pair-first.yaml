@@ -714,15 +714,15 @@ Resources:
                     cluster: "etcd"
                     peers: "aws-tag://aws:cloudformation:stack-name=etcd?regions=eu-central-1,eu-west-1&address=public"
                     store: "s3://${Bucket}?region=eu-central-1"
-                    size: 3
+                    size: "3"
                     data-dir: "/var/lib/quorate"
                     listen-host: "0.0.0.0"
-                    health-port: 2377
+                    health-port: "2377"
                     queue: "${Queue}"
                     cloudwatch: "quorate"
                     backup-interval: "1h0m0s"
-                    backup-keep-hourly: 24
-                    backup-keep-daily: 7
+                    backup-keep-hourly: "24"
+                    backup-keep-daily: "7"
                     backup-copy: "s3://${CopyBucket}?region=eu-west-1"
                     firewall: "quorate:firewall=etcd"
                     tls-dir: "/etc/quorate/tls"
