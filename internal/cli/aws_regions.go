@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -35,7 +36,10 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params, found foundStac
 	}
 	var parts []deploy.Part
 	for i, name := range regionsOf(p) {
-		t, err := templateAfter(stacks[i], p, name)
+		t, err := p.Template(name)
+		for _, id := range slices.Sorted(maps.Keys(stacks[i].Resources)) {
+			err = cmp.Or(err, t.CheckRuleID(id, stacks[i].Resources[id].Properties))
+		}
 		if err != nil {
 			return nil, input.Bad(err)
 		}
@@ -50,15 +54,6 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params, found foundStac
 		parts = append(parts, part)
 	}
 	return parts, nil
-}
-
-// templateAfter is a region's template as an update of the stack that is there, if any.
-func templateAfter(d deploy.Deployed, p stack.Params, region string) (stack.Template, error) {
-	t, err := p.Template(region)
-	for id, r := range d.Resources {
-		t.KeepRuleID(id, r.Properties)
-	}
-	return t, err
 }
 
 // printPeering says what a new stack with private addresses will wait for.

@@ -9,9 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
-	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
-	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
 // awsTemplateCmd prints what deploy would deploy.
@@ -19,8 +17,6 @@ type awsTemplateCmd struct {
 	stackFlags
 	Output string `short:"o" enum:"yaml,json" default:"yaml" help:"Output format: yaml or json (default ${default})."`
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
-
-	PreviousTemplate string `placeholder:"FILE" help:"The template that the stack has now, whose TLS and keys are kept. Needed to update a stack that 0.1.0 or earlier created: its firewall rules keep their logical IDs."`
 }
 
 func (awsTemplateCmd) needs() need { return needNothing }
@@ -36,17 +32,10 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	if len(p.Regions) == 0 {
 		c.Region = "" // a single stack's template is the same in every region
 	}
-	previous, err := c.previous()
-	if err != nil {
-		return input.Bad(fmt.Errorf("previous-template: %w", err))
-	}
-	if p, err = c.protected(p, previous); err != nil {
+	if err := p.RefuseNew(); err != nil { // it reads no stack, so the flags must choose
 		return input.Bad(err)
 	}
-	if c.PreviousTemplate == "" && len(p.ClientCIDRs)+len(p.AgentCIDRs)+len(p.SSHCIDRs) > 0 {
-		fmt.Fprintln(to.err, "note: to update a stack that quorate 0.1.0 or earlier created, add --previous-template FILE")
-	}
-	t, err := templateAfter(previous, p, c.Region)
+	t, err := p.Template(c.Region)
 	if err != nil {
 		return input.Bad(err)
 	}
@@ -56,29 +45,6 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	}
 	_, err = to.out.Write(text)
 	return err
-}
-
-// protected keeps what the previous template has. Without one the stack counts as new, and nothing creates its keys.
-func (c awsTemplateCmd) protected(p stack.Params, previous deploy.Deployed) (stack.Params, error) {
-	if c.PreviousTemplate == "" {
-		return p, p.RefuseNew()
-	}
-	was, err := protectionOf(previous)
-	if err != nil {
-		return p, fmt.Errorf("previous-template: %w", err)
-	}
-	return p.Protected([]stack.Params{was})
-}
-
-func (c awsTemplateCmd) previous() (deploy.Deployed, error) {
-	if c.PreviousTemplate == "" {
-		return deploy.Deployed{}, nil
-	}
-	text, err := smallfile.ReadAny(c.PreviousTemplate)
-	if err != nil {
-		return deploy.Deployed{}, err
-	}
-	return deploy.ParseDeployed(text)
 }
 
 func rendered(t stack.Template, form string) ([]byte, error) {

@@ -3,12 +3,12 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
-	"regexp"
+	"io"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
+	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 )
 
 func templateFor(cidrs string, more ...string) (out, errOut string, err error) {
@@ -32,46 +32,51 @@ func ruleIDs(t *testing.T, template string) map[string]string {
 // TestRulesKeepTheirIDs: through any change of the lists, a rule that stays has its ID, and no ID passes to another rule.
 func TestRulesKeepTheirIDs(t *testing.T) {
 	const a, b, c, d = "10.1.0.0/16", "10.11.0.0/16", "2001:db8::/32", "10.1.0.0/24"
-	first, _, err := templateFor(a+","+b+","+c, "-o", "json")
+	last, _, err := templateFor(a+","+b+","+c, "-o", "json")
 	must(t, err)
-	numbered := strings.NewReplacer("Rule10x1x0x0m16", "Rule1", "Rule10x11x0x0m16", "Rule2", "Rule2001ydb8yym32", "Rule3").Replace(first)
-	if len(regexp.MustCompile(`Rule[123]"`).FindAllString(numbered, -1)) != 12 {
-		t.Fatalf("the rules are %v", ruleIDs(t, first))
-	}
-	for _, last := range []string{first, numbered} {
-		needsPrevious := last == numbered
-		for i, cidrs := range [][]string{{c, b, a}, {b, c}, {d, b, c}, {a, c}, {c}} {
-			flags := []string{"-o", "json"}
-			if needsPrevious {
-				asText, _ := json.Marshal(last)
-				forms := []string{last, `{"TemplateBody": ` + last + `}`, `{"TemplateBody": ` + string(asText) + `}`}
-				flags = append(flags, "--previous-template", writeFile(t, filepath.Join(t.TempDir(), "previous"), forms[i%len(forms)]))
-			}
-			next, errOut, err := templateFor(strings.Join(cidrs, ","), flags...)
-			must(t, err)
-			was, is := ruleIDs(t, last), ruleIDs(t, next)
-			if len(is) != 4*len(cidrs) || strings.Contains(errOut, "--previous-template") == needsPrevious {
-				t.Errorf("%q: the rules are %v: %s", cidrs, is, errOut)
-			}
-			for rule, id := range is {
-				for oldRule, oldID := range was {
-					if (rule == oldRule) != (id == oldID) {
-						t.Errorf("%q: %s was %s, and %s is %s", cidrs, oldID, oldRule, id, rule)
-					}
+	for _, cidrs := range [][]string{{c, b, a}, {b, c}, {d, b, c}, {a, c}, {c}} {
+		next, errOut, err := templateFor(strings.Join(cidrs, ","), "-o", "json")
+		must(t, err)
+		was, is := ruleIDs(t, last), ruleIDs(t, next)
+		if len(is) != 4*len(cidrs) {
+			t.Errorf("%q: the rules are %v: %s", cidrs, is, errOut)
+		}
+		for rule, id := range is {
+			for oldRule, oldID := range was {
+				if (rule == oldRule) != (id == oldID) {
+					t.Errorf("%q: %s was %s, and %s is %s", cidrs, oldID, oldRule, id, rule)
 				}
 			}
-			last = next
 		}
-	}
-	kept, errOut, _ := templateFor(a, "--keys=", "--previous-template", writeFile(t, filepath.Join(t.TempDir(), "previous"), first))
-	if !strings.Contains(kept, "TLS_PATH='/quorate/etcd'") || !strings.Contains(kept, "backup-key-dir:") {
-		t.Errorf("without --keys, the previous template's are lost: %s", errOut)
-	}
-	other := writeFile(t, filepath.Join(t.TempDir(), "other"), "Resources: {}")
-	if _, errOut, err := templateFor(a, "--previous-template", other); exitCode(err) != 2 || !strings.Contains(errOut, "not the template of a quorate stack") {
-		t.Errorf("another template: %s", errOut)
+		last = next
 	}
 	if _, errOut, err := templateFor(c + ",2001:DB8:0::/32"); exitCode(err) != 2 || !strings.Contains(errOut, "listed twice") {
 		t.Errorf("two spellings of a range: %s", errOut)
+	}
+}
+
+// A template reads no stack, so only a flag that says so gives one without protection.
+func TestTemplateNeedsAChoiceOfProtection(t *testing.T) {
+	for _, flags := range []string{"--keys=", "--tls=off", "--keys= --tls=/ca"} {
+		if out, errOut, err := templateFor("10.1.0.0/16", strings.Fields(flags)...); exitCode(err) != 2 || out != "" || !strings.Contains(errOut, "--insecure") {
+			t.Errorf("%s: %v: %s", flags, err, errOut)
+		}
+	}
+}
+
+// CloudFormation would create the renamed rule beside the old one, and then delete their one rule in EC2, or roll back.
+func TestDeployRenamesNoRule(t *testing.T) {
+	numbered := deploy.Deployed{Resources: map[string]deploy.Declared{
+		"ClientRule1": {Properties: map[string]any{"CidrIp": "10.2.0.0/16"}},
+		"ClientRule2": {Properties: map[string]any{"CidrIpv6": "2001:DB8:0::/32"}},
+	}}
+	for cidrs, refusedFor := range map[string]string{"10.2.0.0/16": "ClientRule1", "2001:db8::/32": "ClientRule2", "10.2.0.0/17,10.2.128.0/17": ""} {
+		p := stack.Default()
+		p.Stack, p.Keys, p.ClientCIDRs = "etcd", "/quorate/etcd", strings.Split(cidrs, ",")
+		p.BinaryURL, p.BinarySHA256 = "https://example.org/q", strings.Repeat("0", 64)
+		_, err := partsOf(t.Context(), io.Discard, p, foundStacks{regions: []*deploy.Region{{}}, stacks: []deploy.Deployed{numbered}})
+		if (err == nil) != (refusedFor == "") || !strings.Contains(fmt.Sprint(err), refusedFor) {
+			t.Errorf("%s: %v", cidrs, err)
+		}
 	}
 }

@@ -139,7 +139,7 @@ func sharedFlags(all []*kong.Node) []flagSet {
 		{"Journal", flagsNotIn(of("journal list"), of("backup export"))},
 		{"Restart", flagsNotIn(of("roll"), of("ready"))},
 		{"SSH", of("ssh status")},
-		{"Stack", of("aws template", "region", "previous-template")},
+		{"Stack", of("aws template", "region")},
 	}
 }
 

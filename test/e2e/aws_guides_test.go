@@ -5,10 +5,8 @@ package e2e
 import (
 	"bufio"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +16,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 
-	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/testutil/pyvenv"
 )
 
@@ -72,36 +69,4 @@ func TestPeeringGuide(t *testing.T) {
 			t.Errorf("%s routes %q to its peer, want %s", region, peered, other)
 		}
 	}
-}
-
-// TestReleasedStackDropsARange: the rules of the range that stays keep their numbered IDs, by
-// `aws deploy` and by the manual's commands for `aws template`.
-func TestReleasedStackDropsARange(t *testing.T) {
-	frontedMoto(t, unlinted)
-	releasedAWS(t, "e291b4b", slices.Concat([]string{"deploy", "--yes", "--client-cidrs", "10.1.0.0/16,10.2.0.0/16"}, awsFlags)...)
-	wantRules := func(d deploy.Deployed, err error) {
-		t.Helper()
-		must(t, err)
-		rules := map[string]any{}
-		for id, r := range d.Resources {
-			if strings.Contains(id, "ClientRule") {
-				rules[id] = r.Properties["CidrIp"]
-			}
-		}
-		if !maps.Equal(rules, map[string]any{"ClientRule2": "10.2.0.0/16", "BalancerClientRule2": "10.2.0.0/16"}) {
-			t.Errorf("the rules are %v", rules)
-		}
-	}
-	guide := awsGuide(t, "../../CHANGELOG.md", "An AWS stack of 0.1.0 or earlier")
-	if out, err := guide.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	text, err := os.ReadFile(filepath.Join(guide.Dir, "stack.yaml"))
-	must(t, err)
-	wantRules(deploy.ParseDeployed(text))
-
-	runAWS(t, 0, slices.Concat([]string{"deploy", "--yes", "--client-cidrs", "10.2.0.0/16"}, awsFlags)...)
-	cfg, err := config.LoadDefaultConfig(t.Context())
-	must(t, err)
-	wantRules(deploy.In(cfg).Deployed(t.Context(), "alpha"))
 }

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"net/http"
 	"os"
 	"os/exec"
@@ -93,8 +94,8 @@ func (d *deployments) want(state string, rows map[string]string) {
 // wantSameCluster checks that the machines would get the name, the bucket and the keys of the cluster.
 func (d *deployments) wantSameCluster(row string) {
 	d.Helper()
-	template, err := deploy.ParseDeployed([]byte(d.wanted))
-	must(d.T, err)
+	var template stack.Template
+	must(d.T, json.Unmarshal([]byte(d.wanted), &template))
 	p, err := stack.Protection(template.Resources[stack.LaunchResource].Properties)
 	if p.Bucket != "prod" || !slices.Equal(p.KeyPaths(), []string{"/prod"}) || !regexp.MustCompile(`cluster: \\"test\\"`).MatchString(d.wanted) {
 		d.Errorf("%s: the machines would get bucket %q and the keys in %q, or another name: %v", row, p.Bucket, p.KeyPaths(), err)

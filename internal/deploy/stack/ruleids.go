@@ -2,6 +2,7 @@ package stack
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"regexp"
 	"strings"
@@ -18,21 +19,16 @@ func ruleID(kind, cidr string) string {
 	return kind + strings.NewReplacer(".", "x", ":", "y", "/", "m").Replace(cidr)
 }
 
-// numberedRule matches the IDs that 0.1.0 and earlier gave to rules, by their place in the list.
+// numberedRule matches the IDs that 0.1.0 and earlier gave to rules. Updates up to 0.5.0 kept them.
 var numberedRule = regexp.MustCompile(`^((?:BalancerClient|Client|Agent|SSH)Rule)[0-9]+$`)
 
-// KeepRuleID gives a rule of t the numbered ID under which an existing stack has it. Call it
-// with each resource of that stack. It ignores other resources, and ranges that t no longer has.
-func (t Template) KeepRuleID(id string, properties map[string]any) {
+// CheckRuleID takes a resource of the existing stack, and refuses if t has its rule under another ID.
+func (t Template) CheckRuleID(id string, properties map[string]any) error {
 	kind := numberedRule.FindStringSubmatch(id)
-	if kind == nil {
-		return
+	cidr := fmt.Sprint(cmp.Or(properties["CidrIp"], properties["CidrIpv6"]))
+	if kind == nil || t.Resources[ruleID(kind[1], cidr)].Type == "" {
+		return nil
 	}
-	v4, _ := properties["CidrIp"].(string)
-	v6, _ := properties["CidrIpv6"].(string)
-	own := ruleID(kind[1], cmp.Or(v4, v6))
-	if rule, stays := t.Resources[own]; stays {
-		delete(t.Resources, own)
-		t.Resources[id] = rule
-	}
+	return fmt.Errorf("stack: its firewall rule for %s has the numbered ID %s, and CloudFormation cannot rename a rule. "+
+		"Deploy once with other ranges that cover the same addresses, and then with these again; see `quorate manual aws-stack#numbered-firewall-rules`", cidr, id)
 }

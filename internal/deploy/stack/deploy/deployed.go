@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -76,29 +75,6 @@ func declared(template string) (map[string]Declared, error) {
 	}
 	err := yaml.Unmarshal([]byte(template), &t)
 	return t.Resources, err
-}
-
-// ParseDeployed reads a stack's template from a file. It also takes the output of
-// `aws cloudformation get-template`, which holds the template as text or as an object.
-func ParseDeployed(text []byte) (d Deployed, err error) {
-	var output struct {
-		Body any `yaml:"TemplateBody"`
-	}
-	if err := yaml.Unmarshal(text, &output); err != nil {
-		return d, err
-	}
-	switch body := output.Body.(type) {
-	case string:
-		text = []byte(body)
-	case map[string]any:
-		if text, err = json.Marshal(body); err != nil {
-			return d, err
-		}
-	}
-	if d.Resources, err = declared(string(text)); err == nil && d.Resources["MachinesFirewall"].Properties == nil {
-		err = errors.New("not the template of a quorate stack")
-	}
-	return d, err
 }
 
 // HasBucket says whether the bucket exists. One in another region or account is an error.
