@@ -2,7 +2,6 @@ package stack
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -26,12 +25,7 @@ const (
 // Marks (see marked) stand for what only CloudFormation knows.
 func (b *builder) config() string {
 	var out strings.Builder
-	set := func(key string, value any) {
-		if _, err := strconv.Atoi(fmt.Sprint(value)); err != nil { // release 628f637 rejects a quoted number
-			value = strconv.Quote(fmt.Sprint(value))
-		}
-		fmt.Fprintf(&out, "%s: %v\n", key, value)
-	}
+	set := func(key string, value any) { fmt.Fprintf(&out, "%s: %q\n", key, fmt.Sprint(value)) }
 	list := func(key string, values []string) {
 		if len(values) > 0 {
 			fmt.Fprintf(&out, "%s:\n", key)
@@ -86,7 +80,7 @@ func (b *builder) config() string {
 	return out.String()
 }
 
-// waiver is a variable and not a key of the file, because the machines may run a release that rejects that key.
+// waiver is where Protection reads --insecure back from a deployed stack.
 const waiver = "QUORATE_INSECURE=true\n"
 
 // environment is the agent's variables.

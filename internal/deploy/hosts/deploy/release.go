@@ -97,7 +97,7 @@ if [ "${1:-}" = others ]; then
   export QUORATE_PEERS=%[2]s
   exec %[1]s/quorate "$@"%[3]s
 fi
-# ssh deploy runs these on any release, and 628f637 takes only flags.
+# These must reach the agent even if config.yaml was damaged by hand.
 case ${1:-} in status | leave | dns) exec %[1]s/quorate "$@"%[4]s ;; esac
 export QUORATE_CONFIG=%[1]s/config.yaml QUORATE_AGENT=%[5]s
 exec %[1]s/quorate "$@"
