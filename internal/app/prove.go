@@ -99,7 +99,7 @@ func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
 		return nil, err
 	}
 	defer st.Close()
-	job := verify.Job{Stored: j.Stored, Deep: !j.Earlier, Earlier: j.Earlier, Scratch: j.Scratch, Etcd: j.Etcd, Compact: j.Compact, Revision: j.Revision}
+	job := verify.Job{Deep: !j.Earlier, Earlier: j.Earlier, Scratch: j.Scratch, Etcd: j.Etcd, Compact: j.Compact, Revision: j.Revision}
 	all, err := job.Run(ctx, st, io.Discard)
 	if j.Earlier {
 		err = errors.Join(err, st.MarkDamage(ctx, verify.Damaged(all)))

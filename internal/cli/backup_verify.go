@@ -66,7 +66,7 @@ func (c *backupVerify) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	defer st.Close()
-	job := verify.Job{Stored: c.Stored, Keys: c.Keys, All: c.All, Deep: c.Deep, Earlier: c.Earlier, Scratch: c.Scratch, Etcd: c.Etcd, Compact: c.Compact, Revision: c.Revision}
+	job := verify.Job{Keys: c.Keys, All: c.All, Deep: c.Deep, Earlier: c.Earlier, Scratch: c.Scratch, Etcd: c.Etcd, Compact: c.Compact, Revision: c.Revision}
 	all, err := whileLong(to.err, job.Doing, func() ([]verify.Verdict, error) { return job.Run(ctx, st, to.err) })
 	if err == nil && len(all) == 0 && !c.Earlier {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))

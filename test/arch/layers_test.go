@@ -146,3 +146,15 @@ func TestComponentsReturnFacts(t *testing.T) {
 		})
 	}
 }
+
+// TestLowPackagesTakeValues: config stands above these packages, so they get values and not settings.
+func TestLowPackagesTakeValues(t *testing.T) {
+	for file, imports := range sources(t, false) {
+		for _, low := range []string{"sys", "etcd", "peers", "backup"} {
+			isConfig := func(imp string) bool { return strings.HasPrefix(imp+"/", module+"internal/config/") }
+			if strings.HasPrefix(file, "internal/"+low+"/") && slices.ContainsFunc(imports, isConfig) {
+				t.Errorf("%s imports config: pass it the values that it needs", file)
+			}
+		}
+	}
+}

@@ -25,6 +25,7 @@ import (
 // Archive is a cluster's snapshots and log. Set its fields before it is used.
 type Archive struct {
 	*store.Store
+	Keys    *seal.Sealer // nil: none
 	Sealed  backup.Store
 	Log     chain.Reader
 	Cluster string
@@ -40,7 +41,7 @@ func New(st *store.Store, name string, keys *seal.Sealer, etcds replay.Etcds) (*
 	if err != nil {
 		return nil, err
 	}
-	return &Archive{Store: st, Sealed: backup.Sealed(st, keys), Cluster: name, Etcds: etcds,
+	return &Archive{Store: st, Keys: keys, Sealed: backup.Sealed(st, keys), Cluster: name, Etcds: etcds,
 		Log: chain.Reader{Objects: chain.WithPacks(st), Codec: codec, Cluster: name}}, nil
 }
 

@@ -22,7 +22,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -30,7 +29,7 @@ import (
 
 // Job describes a restore. Its exported fields are the flags of `quorate restore`.
 type Job struct {
-	config.Stored
+	Stored                         archive.Settings
 	To, Name, InitialCluster, Etcd string
 	At, Token                      *string // nil: not given
 	Bump                           uint64

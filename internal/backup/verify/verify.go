@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/reserve"
@@ -22,7 +21,6 @@ import (
 
 // Job selects what to verify. Its fields are the flags of `quorate backup verify`.
 type Job struct {
-	config.Stored
 	Keys               []string
 	All, Deep, Earlier bool
 	Scratch, Etcd      string
@@ -111,7 +109,7 @@ func (c *Job) run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 // backup and the log behind it: a restore would refuse to take that for all, ErrUntrusted.
 // An agent, which names a revision, has its own eye on that.
 func (c *Job) lost(ctx context.Context, st *archive.Archive) error {
-	if len(c.Keys) > 0 || c.Earlier || c.Revision > 0 || !c.Sealer().Demands() {
+	if len(c.Keys) > 0 || c.Earlier || c.Revision > 0 || !st.Keys.Demands() {
 		return nil
 	}
 	choice, err := st.Choose(ctx, archive.Target{}, archive.List)

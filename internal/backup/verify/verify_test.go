@@ -36,14 +36,14 @@ func TestVerifyWhileABackupIsFinished(t *testing.T) {
 	t.Parallel()
 	keys := t.TempDir()
 	must(t, seal.Generate(keys))
-	c := Job{Stored: config.Stored{Sealing: config.Sealing{BackupSignKeyFile: filepath.Join(keys, "sign.pem")}}}
+	c := config.Stored{Sealing: config.Sealing{BackupSignKeyFile: filepath.Join(keys, "sign.pem")}}
 	dir, manifests := storefixture.Write(t, etcdversion.Version, false, c.Sealer())
 	c.Place = config.Place{Store: "file://" + dir, Cluster: "test"}
-	st, err := archive.Open(t.Context(), c.Stored)
+	st, err := archive.Open(t.Context(), c)
 	must(t, err)
 	defer st.Close()
 	st.Sealed = backup.Sealed(&finishing{Store: st.Store, newest: strings.TrimSuffix(manifests[2], ".json")}, c.Sealer())
-	if err := c.lost(t.Context(), st); err != nil {
+	if err := new(Job).lost(t.Context(), st); err != nil {
 		t.Error(err)
 	}
 }
