@@ -65,29 +65,17 @@ func emptyDatabase(name string) error {
 // consistent index of the new log. A bump raises the revision and marks all up
 // to there compacted. A crash leaves the directory unfit to start, and the
 // caller's rename undone. One that etcd could not read either is ErrDamaged.
-func graft(db string, into Target) (err error) {
-	defer func() {
-		if p := recover(); p != nil { // bbolt's way to say that a page is bad
-			err = fmt.Errorf("%w: bbolt panicked: %v", ErrDamaged, p)
-		}
-	}()
-	own := datadir.ToBackendFileName(into.DataDir)
-	planted, err := bbolt.Open(own, 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return err
-	}
-	defer planted.Close()
+func graft(db string, into Target) error {
 	if err := withEmptyFreelist(db); err != nil {
 		return err
 	}
-	b, err := bbolt.Open(db, 0o600, &bbolt.Options{NoFreelistSync: true, NoSync: into.Scratch})
-	if err != nil {
-		return err
-	}
-	err = planted.View(func(from *bbolt.Tx) error {
-		return b.Update(func(to *bbolt.Tx) error { return adopt(from, to, into.Bump) })
+	own := datadir.ToBackendFileName(into.DataDir)
+	err := viewDB(own, func(from *bbolt.Tx) error {
+		return inDB(db, &bbolt.Options{NoFreelistSync: true, NoSync: into.Scratch}, func(b *bbolt.DB) error {
+			return b.Update(func(to *bbolt.Tx) error { return adopt(from, to, into.Bump) })
+		})
 	})
-	if err := errors.Join(err, b.Close()); err != nil { // the commit has synced all of it that is to be durable
+	if err != nil { // the commit has synced all of it that is to be durable
 		return err
 	}
 	return os.Rename(db, own)

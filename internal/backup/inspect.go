@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
-	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -42,12 +41,6 @@ func inspectFile(f *os.File) (Contents, error) {
 }
 
 func inspect(db string, open func(string, int, os.FileMode) (*os.File, error)) (c Contents, err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: reading the database: %v", ErrDamaged, p)
-		}
-	}()
 	err = inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second, OpenFile: open}, func(b *bbolt.DB) error { return b.View(c.read) })
 	return c, err
 }
@@ -91,9 +84,7 @@ func CountKeys(db string) (int64, error) {
 		live.apply(revision, keyOf(record))
 		return nil
 	}
-	err := inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second}, func(b *bbolt.DB) error {
-		return b.View(func(tx *bbolt.Tx) error { return tx.Bucket(schema.Key.Name()).ForEach(add) })
-	})
+	err := viewDB(db, func(tx *bbolt.Tx) error { return tx.Bucket(schema.Key.Name()).ForEach(add) })
 	return live.count(), err
 }
 

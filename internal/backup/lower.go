@@ -12,52 +12,31 @@ import (
 // etcds of a cluster that goes down a minor apply the same log to a format that has been
 // lowered meanwhile, which is no entry of it. From 3.5 to 3.7 the formats differ in nothing
 // but what they say.
-func Lower(db, etcd string) (err error) {
+func Lower(db, etcd string) error {
 	to, err := semver.NewVersion(etcd)
 	if err != nil {
 		return fmt.Errorf("etcd %q: %w", etcd, err)
 	}
 	to.Patch, to.PreRelease, to.Metadata = 0, "", ""
-	defer func() { // of a damaged one
-		if p := recover(); p != nil {
-			err = fmt.Errorf("opening the database: %w: etcd panicked: %v", ErrDamaged, p)
-		}
-	}()
 	later := false
-	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error {
-		return b.View(func(tx *bbolt.Tx) error {
-			later = len(laterThan(tx, *to)) > 0
-			return nil
-		})
+	err = viewDB(db, func(tx *bbolt.Tx) error {
+		later = len(laterThan(tx, *to)) > 0
+		return nil
 	})
 	if err != nil || !later {
 		return err
 	}
-	if err := withEmptyFreelist(db); err != nil { // else all of it is read, and a bad page ends this process
-		return err
-	}
-	return inDB(db, &bbolt.Options{NoFreelistSync: true, NoSync: true}, func(b *bbolt.DB) error {
-		return b.Update(func(tx *bbolt.Tx) (err error) {
-			for _, at := range laterThan(tx, *to) {
-				bucket := tx.Bucket([]byte(at.bucket))
-				if at.since.Compare(*to) > 0 {
-					err = errors.Join(err, bucket.Delete([]byte(at.key)))
-				} else {
-					err = errors.Join(err, bucket.Put([]byte(at.key), []byte(to.String())))
-				}
+	return updateDB(db, func(tx *bbolt.Tx) (err error) {
+		for _, at := range laterThan(tx, *to) {
+			bucket := tx.Bucket([]byte(at.bucket))
+			if at.since.Compare(*to) > 0 {
+				err = errors.Join(err, bucket.Delete([]byte(at.key)))
+			} else {
+				err = errors.Join(err, bucket.Put([]byte(at.key), []byte(to.String())))
 			}
-			return err
-		})
+		}
+		return err
 	})
-}
-
-func inDB(name string, options *bbolt.Options, do func(*bbolt.DB) error) error {
-	b, err := bbolt.Open(name, 0o600, options)
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
-	}
-	defer b.Close()
-	return do(b)
 }
 
 // said is where a database tells a version, and the first etcd that knows the place.

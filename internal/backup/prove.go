@@ -132,7 +132,7 @@ func (t Trial) prove(ctx context.Context, st Store) (Proof, error) {
 	}
 	if err := replay(ctx, t.Etcd, data, filepath.Join(t.Scratch, "etcd.log")); err != nil {
 		if ctx.Err() == nil {
-			err = errors.Join(err, within(datadir.ToBackendFileName(data), readAll)) // whether that is why
+			err = errors.Join(err, viewDB(datadir.ToBackendFileName(data), readAll)) // whether that is why
 		}
 		return Proof{}, err
 	}
@@ -158,7 +158,7 @@ func emptied(scratch string, room int64) error {
 // what is restored if that does not go as far. The etcd that serves it may add some,
 // which no cluster has: leases run out there, too.
 func (t Trial) comparable(db string) (rev int64, err error) {
-	err = within(db, func(tx *bbolt.Tx) error {
+	err = viewDB(db, func(tx *bbolt.Tx) error {
 		if keys := tx.Bucket(schema.Key.Name()); keys != nil {
 			rev = newestOf(keys)
 		}
@@ -168,21 +168,6 @@ func (t Trial) comparable(db string) (rev int64, err error) {
 		rev = min(rev, t.Revision)
 	}
 	return rev, err
-}
-
-// within reads a closed database. One in which bbolt gives up is ErrDamaged.
-func within(db string, read func(*bbolt.Tx) error) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: bbolt panicked: %v", ErrDamaged, r)
-		}
-	}()
-	b, err := bbolt.Open(db, 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return err
-	}
-	defer b.Close()
-	return b.View(read)
 }
 
 // readAll sees every page that is in use. Where etcd opens a database, bbolt does so
@@ -196,11 +181,7 @@ func readAll(tx *bbolt.Tx) error {
 // hashOf opens a database as etcd does and hashes its keys. etcd panics on one
 // that it cannot read; here that is damage.
 func hashOf(ctx context.Context, db string, t Trial) (p Proof, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: etcd panicked: %v", ErrDamaged, r)
-		}
-	}()
+	defer damagedOnPanic(&err)
 	lg := zap.NewNop()
 	be := backend.NewDefaultBackend(lg, db)
 	defer be.Close()

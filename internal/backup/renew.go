@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"runtime/debug"
-	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/schema"
@@ -16,24 +14,18 @@ import (
 // Renew removes what belongs to the old cluster and would stop a new one: its alarms, which name
 // members that no longer exist, and its version, which an older etcd refuses. etcd records a version
 // again when it starts. From 3.4 to 3.7 the formats differ in nothing else.
-func Renew(db string) (err error) {
-	defer damagedOnPanic(&err)
-	if err := withEmptyFreelist(db); err != nil {
+func Renew(db string) error {
+	return updateDB(db, func(tx *bbolt.Tx) (err error) {
+		if tx.Bucket(schema.Alarm.Name()) != nil {
+			err = tx.DeleteBucket(schema.Alarm.Name()) // etcd creates it again
+		}
+		if b := tx.Bucket(schema.Cluster.Name()); b != nil {
+			err = errors.Join(err, b.Delete(schema.ClusterClusterVersionKeyName), b.Delete(schema.ClusterDowngradeKeyName))
+		}
+		if b := tx.Bucket(schema.Meta.Name()); b != nil {
+			err = errors.Join(err, b.Delete(schema.MetaStorageVersionName))
+		}
 		return err
-	}
-	return inDB(db, &bbolt.Options{NoFreelistSync: true, NoSync: true}, func(b *bbolt.DB) error {
-		return b.Update(func(tx *bbolt.Tx) (err error) {
-			if tx.Bucket(schema.Alarm.Name()) != nil {
-				err = tx.DeleteBucket(schema.Alarm.Name()) // etcd creates it again
-			}
-			if b := tx.Bucket(schema.Cluster.Name()); b != nil {
-				err = errors.Join(err, b.Delete(schema.ClusterClusterVersionKeyName), b.Delete(schema.ClusterDowngradeKeyName))
-			}
-			if b := tx.Bucket(schema.Meta.Name()); b != nil {
-				err = errors.Join(err, b.Delete(schema.MetaStorageVersionName))
-			}
-			return err
-		})
 	})
 }
 
@@ -47,8 +39,6 @@ type State struct {
 
 // StateOf reads a database that no etcd has open. The digest covers the compaction only if withHistory.
 func StateOf(db string, withHistory bool) (s State, err error) {
-	defer faultsPanic()()
-	defer damagedOnPanic(&err)
 	sum := sha256.New()
 	read := func(tx *bbolt.Tx) error {
 		meta, keys := tx.Bucket(schema.Meta.Name()), tx.Bucket(schema.Key.Name())
@@ -72,28 +62,16 @@ func StateOf(db string, withHistory bool) (s State, err error) {
 		}
 		return nil
 	}
-	err = inDB(db, &bbolt.Options{ReadOnly: true, Timeout: time.Second}, func(b *bbolt.DB) error { return b.View(read) })
+	err = viewDB(db, read)
 	s.Digest = fmt.Sprintf("%x", sum.Sum(nil))
 	return s, err
 }
 
-// damagedOnPanic is to be deferred. bbolt panics over a bad page.
-func damagedOnPanic(err *error) {
-	if p := recover(); p != nil {
-		*err = fmt.Errorf("%w: reading the database: %v", ErrDamaged, p)
-	}
-}
-
-// faultsPanic turns a read beyond the end of a mapped file into a panic, until its result is called.
-func faultsPanic() (restore func()) {
-	before := debug.SetPanicOnFault(true)
-	return func() { debug.SetPanicOnFault(before) }
-}
-
 // SizeOf returns the size of a closed database as etcd's quota counts it. The file may be longer.
 func SizeOf(db string) (size int64, err error) {
-	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error {
-		return b.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil })
+	err = viewDB(db, func(tx *bbolt.Tx) error {
+		size = tx.Size()
+		return nil
 	})
 	return size, err
 }

@@ -44,17 +44,7 @@ const (
 
 // IndexOf is the last raft entry that is in the database of a stopped member.
 func IndexOf(db string) (index uint64, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("opening the database: %w: etcd panicked: %v", ErrDamaged, p)
-		}
-	}()
-	b, err := bbolt.Open(db, 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return 0, fmt.Errorf("opening the database: %w", err)
-	}
-	defer b.Close()
-	err = b.View(func(tx *bbolt.Tx) error {
+	err = viewDB(db, func(tx *bbolt.Tx) (err error) {
 		index, err = consistentIndex(tx)
 		return err
 	})
@@ -64,10 +54,10 @@ func IndexOf(db string) (index uint64, err error) {
 // recordsEveryIndex is the first etcd that saves its consistent index for every entry.
 var recordsEveryIndex = cluster.Version{Major: 3, Minor: 5}
 
-// completeIndex gives the database of a snapshot by etcd 3.4 the index in its manifest. That
+// CompleteIndex gives the database of a snapshot by etcd 3.4 the index in its manifest. That
 // etcd saves the index only when it writes a key: an empty database has none, and after a lease
 // grant or an election it is behind what was applied.
-func completeIndex(db string, b cluster.Backup) error {
+func CompleteIndex(db string, b cluster.Backup) error {
 	if v, err := cluster.ParseVersion(b.Etcd); err != nil || !v.Less(recordsEveryIndex) {
 		return nil
 	}
@@ -158,19 +148,11 @@ func appendLog(dir string, entries []*raftpb.Entry) (last uint64, err error) {
 
 // setIndex says up to which entry a database is.
 func setIndex(db string, index, term uint64) error {
-	if err := withEmptyFreelist(db); err != nil {
-		return err
-	}
-	b, err := bbolt.Open(db, 0o600, &bbolt.Options{NoFreelistSync: true, NoSync: true})
-	if err != nil {
-		return err
-	}
-	err = b.Update(func(tx *bbolt.Tx) error {
+	return updateDB(db, func(tx *bbolt.Tx) error {
 		meta := tx.Bucket(schema.Meta.Name())
 		return errors.Join(meta.Put(schema.MetaConsistentIndexKeyName, binary.BigEndian.AppendUint64(nil, index)),
 			meta.Put(schema.MetaTermKeyName, binary.BigEndian.AppendUint64(nil, term)))
 	})
-	return errors.Join(err, b.Close())
 }
 
 // wordless are entries behind the last that write and leave nothing: an alarm of

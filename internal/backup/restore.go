@@ -81,7 +81,7 @@ func RestoreAll(ctx context.Context, st Store, b cluster.Backup, amend Amendment
 		return build(ctx, into, func(db string) error {
 			err := fetch(ctx, st, b, into[0], db)
 			if err == nil && amend.Do != nil {
-				err = completeIndex(db, b)
+				err = CompleteIndex(db, b)
 			}
 			if err == nil && amend.Do != nil {
 				err = reserve.Rule(roomToAmend).During(ctx, filepath.Dir(db), func(ctx context.Context) error { return amend.Do(ctx, db) })

@@ -43,7 +43,3 @@ func WithTempAdvice(err error) error {
 	}
 	return fmt.Errorf("%w; set TMPDIR to a directory on a disk with more free space", err)
 }
-
-// CompleteIndex gives a database the Raft index of its manifest, if its etcd version did not
-// record every entry.
-func CompleteIndex(db string, b cluster.Backup) error { return completeIndex(db, b) }

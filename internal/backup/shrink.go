@@ -25,20 +25,16 @@ const (
 // also drops all but the newest revision of each key: the caller must then mark the rest as compacted,
 // which Target.Bump does. It needs space for the result beside db. Without that it returns a
 // *SpaceError, and leaves db as it is. The result is not synced.
-func Shrink(ctx context.Context, db string, compact bool, progress func(done, total int64)) (err error) {
-	defer faultsPanic()()
-	defer damagedOnPanic(&err)
+func Shrink(ctx context.Context, db string, compact bool, progress func(done, total int64)) error {
 	smaller := db + ".shrunk"
 	defer os.Remove(smaller)
-	err = inDB(db, &bbolt.Options{ReadOnly: true}, func(b *bbolt.DB) error {
-		return b.View(func(from *bbolt.Tx) error {
-			revisions, size := keptRevisions(from.Bucket(schema.Key.Name()), compact)
-			if err := roomFor(filepath.Dir(db), min(2*size, from.Size())+amendSpare+walRoom); err != nil { // pages are partly empty
-				return err
-			}
-			return inDB(smaller, &bbolt.Options{NoFreelistSync: true, NoSync: true, NoGrowSync: true}, func(to *bbolt.DB) error {
-				return errors.Join(copyOtherBuckets(from, to), copyRevisions(ctx, from, to, revisions, func(done int64) { progress(done, size) }))
-			})
+	err := viewDB(db, func(from *bbolt.Tx) error {
+		revisions, size := keptRevisions(from.Bucket(schema.Key.Name()), compact)
+		if err := roomFor(filepath.Dir(db), min(2*size, from.Size())+amendSpare+walRoom); err != nil { // pages are partly empty
+			return err
+		}
+		return inDB(smaller, &bbolt.Options{NoFreelistSync: true, NoSync: true, NoGrowSync: true}, func(to *bbolt.DB) error {
+			return errors.Join(copyOtherBuckets(from, to), copyRevisions(ctx, from, to, revisions, func(done int64) { progress(done, size) }))
 		})
 	})
 	if err != nil {

@@ -160,18 +160,11 @@ func (s Survivor) replay(ctx context.Context, dataDir string) error {
 // holds checks that a stopped member's database has applied every entry up to
 // index: the one proof that no acknowledged write is left behind.
 func holds(db string, index uint64) error {
-	b, err := bbolt.Open(db, 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
+	applied, err := IndexOf(db)
+	if err == nil && applied < index {
+		err = fmt.Errorf("etcd applied the log up to entry %d of %d", applied, index)
 	}
-	defer b.Close()
-	return b.View(func(tx *bbolt.Tx) error {
-		applied, err := consistentIndex(tx)
-		if err == nil && applied < index {
-			err = fmt.Errorf("etcd applied the log up to entry %d of %d", applied, index)
-		}
-		return err
-	})
+	return err
 }
 
 func consistentIndex(tx *bbolt.Tx) (uint64, error) {
