@@ -95,17 +95,12 @@ func manifestOf(object string) string {
 // Last is the key of the newest manifest that the store lists, and its epoch, which the
 // key tells: one request, and nothing is read. Empty: there is none.
 func Last(ctx context.Context, st Store) (key string, epoch cluster.Epoch, err error) {
-	objects, err := st.List(ctx, prefix)
-	if err != nil {
-		return "", 0, fmt.Errorf("listing backups: %w", err)
+	keys, _, err := manifestsUnder(ctx, st, prefix)
+	if len(keys) == 0 {
+		return "", 0, err
 	}
-	for _, o := range objects {
-		if isManifest(o.Key) && CompareKeys(o.Key, key) > 0 {
-			key = o.Key
-		}
-	}
-	b, _ := Named(key)
-	return key, b.Epoch, nil
+	b, _ := Named(keys[0])
+	return keys[0], b.Epoch, nil
 }
 
 // Problem is a backup that cannot be used, and why.

@@ -36,7 +36,9 @@ const (
 // time limit but ctx, because a long log takes long. The process has ended
 // when replay returns.
 func replay(ctx context.Context, etcd []string, dataDir, logFile string) error {
-	return privately(ctx, etcd, aloneFlags(dataDir), logFile, func(p process, at string) error {
+	// The short election spares a second, for there is nobody to elect but itself.
+	flags := privateFlags(dataDir, "--force-new-cluster", "--heartbeat-interval=10", "--election-timeout=100")
+	return privately(ctx, etcd, flags, logFile, func(p process, at string) error {
 		client := overSocket(at, clientURL)
 		return p.until(ctx, "it was ready", func() bool { return serves(ctx, client) })
 	})
@@ -90,35 +92,26 @@ func privately(ctx context.Context, argv, flags []string, logFile string, done f
 // ErrCrashed says that a temporary etcd exited with an error, which does not blame the machine.
 var ErrCrashed = errors.New("etcd crashed")
 
-// aloneFlags are understood by every etcd since 3.5. The short election spares
-// a second, for there is nobody to elect but itself. A quota would raise an
-// alarm that outlives the seed, so there is none.
-func aloneFlags(dataDir string) []string {
-	return []string{
+// privateFlags are those of every private etcd, and are understood since 3.5. A quota would raise
+// an alarm that outlives the seed, so there is none.
+func privateFlags(dataDir string, more ...string) []string {
+	return append([]string{
 		"--name=seed",
 		"--data-dir=" + dataDir,
-		"--force-new-cluster",
 		"--listen-client-urls=" + clientURL,
 		"--advertise-client-urls=" + clientURL,
 		"--listen-peer-urls=" + peerURL,
 		"--initial-advertise-peer-urls=" + peerURL,
 		"--initial-cluster=seed=" + peerURL,
-		"--heartbeat-interval=10",
-		"--election-timeout=100",
 		"--quota-backend-bytes=-1",
 		"--log-level=warn",
-	}
+	}, more...)
 }
 
 // withoutEtcd drops etcd's own variables: one that doubles a flag is fatal, and
 // any other would be a setting that nobody meant for this process.
-func withoutEtcd(env []string) (kept []string) {
-	for _, e := range env {
-		if !strings.HasPrefix(e, "ETCD_") {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+func withoutEtcd(env []string) []string {
+	return slices.DeleteFunc(env, func(e string) bool { return strings.HasPrefix(e, "ETCD_") })
 }
 
 // process is a private etcd.

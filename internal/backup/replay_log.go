@@ -175,8 +175,10 @@ func wordless(last *raftpb.Entry) (tail []*raftpb.Entry, err error) {
 // that has no leader does not close its database when it is told to end, and so
 // what counts is what it has committed; a run goes on where the last one ended.
 func applied(ctx context.Context, etcd []string, dataDir, logFile string, last uint64) (err error) {
+	// The times are etcd's usual ones, for the least time of a lease hangs on them. Snapshots of its own would only cost time.
+	flags := privateFlags(dataDir, "--listen-metrics-urls="+metricsURL, "--snapshot-count=1000000000", "--unsafe-no-fsync")
 	for range replayRuns {
-		err := privately(ctx, etcd, silentFlags(dataDir), logFile, func(p process, at string) error {
+		err := privately(ctx, etcd, flags, logFile, func(p process, at string) error {
 			return p.untilCommitted(ctx, overSocket(at, metricsURL), last)
 		})
 		if err != nil {
@@ -207,26 +209,6 @@ func (p process) untilCommitted(ctx context.Context, client *http.Client, last u
 		_, commits, err := readProgress(ctx, client)
 		return err == nil && commits > before || looks > commitLooks
 	})
-}
-
-// silentFlags are understood by every etcd since 3.5. The times are etcd's usual
-// ones, for the least time of a lease hangs on them; snapshots of its own would
-// only cost time.
-func silentFlags(dataDir string) []string {
-	return []string{
-		"--name=seed",
-		"--data-dir=" + dataDir,
-		"--listen-client-urls=" + clientURL,
-		"--advertise-client-urls=" + clientURL,
-		"--listen-peer-urls=" + peerURL,
-		"--initial-advertise-peer-urls=" + peerURL,
-		"--initial-cluster=seed=" + peerURL,
-		"--listen-metrics-urls=" + metricsURL,
-		"--snapshot-count=1000000000",
-		"--unsafe-no-fsync",
-		"--quota-backend-bytes=-1",
-		"--log-level=warn",
-	}
 }
 
 // readProgress returns the index that etcd has applied, and how often it has committed its database.

@@ -101,8 +101,5 @@ func openChecked(ctx context.Context, st Store, b cluster.Backup) (io.ReadCloser
 		err = fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	passed := newTally()
-	return struct {
-		io.Reader
-		io.Closer
-	}{&checked{io.TeeReader(r, &passed), &passed, &b}, r}, err
+	return readCloser{&checked{io.TeeReader(r, &passed), &passed, &b}, r}, err
 }
