@@ -9,13 +9,13 @@ import (
 	"net"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
 // metadataLimit bounds a whole answer, its attempts included: the service is
@@ -39,7 +39,7 @@ func OpenMetadata() (*Metadata, error) {
 	m := &Metadata{endpoint: env.EC2IMDSEndpoint}
 	m.client = imds.New(imds.Options{
 		Endpoint: env.EC2IMDSEndpoint, EndpointMode: env.EC2IMDSEndpointMode, ClientEnableState: env.EC2IMDSClientEnableState,
-		EnableFallback: aws.FalseTernary, HTTPClient: tracing{metadataHTTP()}, DisableDefaultTimeout: true,
+		EnableFallback: aws.FalseTernary, HTTPClient: metadataHTTP(), DisableDefaultTimeout: true,
 		Retryer: retry.NewStandard(func(o *retry.StandardOptions) { o.MaxAttempts, o.MaxBackoff = 2, 100*time.Millisecond }),
 	})
 	if m.endpoint == "" {
@@ -73,7 +73,7 @@ func (m *Metadata) text(ctx context.Context, path string) (text string, found bo
 		text = strings.TrimSpace(string(raw))
 		return err
 	})
-	if errors.Is(err, errNotFound) {
+	if refusal, is := errors.AsType[*smithyhttp.ResponseError](err); is && refusal.HTTPStatusCode() == http.StatusNotFound {
 		return "", false, nil
 	}
 	return text, err == nil, err
@@ -113,68 +113,13 @@ func (m *Metadata) document(ctx context.Context, path string, into any) (bool, e
 	return true, nil
 }
 
-var errNotFound = errors.New("not found")
-
-// ask bounds a call, and says what its error usually means.
+// ask bounds a call, and adds the usual causes to its error.
 func (m *Metadata) ask(ctx context.Context, what string, call func(context.Context) error) error {
+	const causes = "is this an EC2 instance? Check whether its metadata service is disabled (http-endpoint). A container needs hop limit 2 (http-put-response-hop-limit)"
 	ctx, cancel := context.WithTimeout(ctx, metadataLimit)
 	defer cancel()
-	var last trace
-	err := call(context.WithValue(ctx, traceKey{}, &last))
-	if err == nil {
-		return nil
+	if err := call(ctx); err != nil {
+		return fmt.Errorf("asking the instance metadata service (IMDSv2) at %s for %s: %w; %s", m.endpoint, what, err, causes)
 	}
-	status, cause := last.outcome()
-	if status == http.StatusNotFound {
-		err = fmt.Errorf("%w: %w", errNotFound, err)
-	}
-	return fmt.Errorf("asking the instance metadata service (IMDSv2) at %s for %s: %s: %w", m.endpoint, what, hint(ctx, status, cause), err)
-}
-
-func hint(ctx context.Context, status int, cause error) string {
-	const hops = "from a container, the instance's metadata options need hop limit 2 (http-put-response-hop-limit)"
-	var late net.Error
-	switch {
-	case status == http.StatusUnauthorized:
-		return "it rejected the session token; " + hops
-	case status == http.StatusForbidden:
-		return "it is disabled for this instance (see http-endpoint in the metadata options)"
-	case errors.Is(ctx.Err(), context.Canceled):
-		return "the request was canceled"
-	case ctx.Err() != nil, errors.As(cause, &late) && late.Timeout():
-		return "no answer; " + hops + "; or the service is disabled"
-	}
-	return "is this an EC2 instance?"
-}
-
-// trace is the outcome of a call's last request. The SDK hides it: its error
-// about a token does not unwrap.
-type trace struct {
-	mu     sync.Mutex
-	status int
-	err    error
-}
-
-type traceKey struct{}
-
-func (t *trace) outcome() (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.status, t.err
-}
-
-// tracing notes outcomes in the trace of a request's context, where there is one.
-type tracing struct{ http *http.Client }
-
-func (c tracing) Do(r *http.Request) (*http.Response, error) {
-	resp, err := c.http.Do(r)
-	if t, ok := r.Context().Value(traceKey{}).(*trace); ok {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.status, t.err = 0, err
-		if resp != nil {
-			t.status = resp.StatusCode
-		}
-	}
-	return resp, err
+	return nil
 }

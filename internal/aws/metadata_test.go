@@ -80,7 +80,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		{"401", "hop limit 2", func() { server.Refuse(http.StatusUnauthorized) }},
 		{"403", "is disabled", func() { server.Refuse(http.StatusForbidden) }},
 		{"500", "is this an EC2 instance?", func() { server.Refuse(http.StatusInternalServerError) }},
-		{"404", "not found", func() { server.Refuse(http.StatusNotFound) }},
+		{"404", "404", func() { server.Refuse(http.StatusNotFound) }},
 		{"hangs", "hop limit 2", func() { server.Refuse(0); server.Hang(true) }},
 	} {
 		c.prepare()
@@ -120,7 +120,7 @@ func TestBlackHole(t *testing.T) {
 	unhelpful(t, "black hole", "hop limit 2", hole)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := open(t).Identity(ctx); err == nil || !strings.Contains(err.Error(), "was canceled") {
+	if _, err := open(t).Identity(ctx); err == nil || !strings.Contains(err.Error(), "canceled") {
 		t.Error(err)
 	}
 }
