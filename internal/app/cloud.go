@@ -46,8 +46,7 @@ func (w *Wiring) putFigures(ctx context.Context, a *agent.Agent) {
 	var writers sync.WaitGroup
 	for _, region := range metricsRegions(w.Config.Peers) {
 		writers.Go(func() {
-			writer := cloudwatch.New(region, w.Config.Cloudwatch, w.Config.Cluster, w.Parts.Log)
-			writer.Report = a.JobResult
+			writer := cloudwatch.New(region, w.Config.Cloudwatch, w.Config.Cluster, a.JobResult)
 			_ = writer.Run(ctx, func() (cloudwatch.Figures, bool) {
 				return figures(a)
 			})

@@ -5,15 +5,12 @@ package cloudwatch
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch/types"
-	"github.com/aws/smithy-go"
 
 	machine "github.com/quorate/quorate/internal/aws"
 )
@@ -37,28 +34,25 @@ type Figures struct {
 
 // Writer puts figures with the dimension Cluster. Use it once.
 type Writer struct {
-	Report func(job string, err error) // if set, learns the result of each put
-
 	region, namespace, cluster string
-	log                        *slog.Logger
+	report                     func(job string, err error)
 	every                      time.Duration
 }
 
 const callLimit = 20 * time.Second
 
-// New asks nothing yet. An empty region is this machine's own.
-func New(region, namespace, cluster string, log *slog.Logger) *Writer {
-	return &Writer{region: region, namespace: namespace, cluster: cluster, log: log, every: time.Minute}
+// New asks nothing yet. An empty region is this machine's own. report gets the result of each put.
+func New(region, namespace, cluster string, report func(job string, err error)) *Writer {
+	return &Writer{region: region, namespace: namespace, cluster: cluster, report: report, every: time.Minute}
 }
 
 // Run puts the figures each minute until ctx ends, when there are any: figures
 // says false on all nodes but the keeper, unless they are Blocked. A failure costs that minute's
-// figures; it is logged when it begins and when it ends.
+// figures.
 func (w *Writer) Run(ctx context.Context, figures func() (Figures, bool)) error {
 	tick := time.NewTicker(w.every)
 	defer tick.Stop()
 	var client *cloudwatch.Client
-	said := ""
 	for {
 		select {
 		case <-ctx.Done():
@@ -69,32 +63,8 @@ func (w *Writer) Run(ctx context.Context, figures func() (Figures, bool)) error 
 		if !any {
 			continue
 		}
-		err := w.put(ctx, &client, f)
-		if w.Report != nil {
-			w.Report("publishing metrics to CloudWatch in "+cmp.Or(w.region, "this region"), err)
-		}
-		switch kind := kindOf(err); {
-		case ctx.Err() != nil, kind == said:
-		case err != nil:
-			w.log.Warn("could not publish metrics to CloudWatch; alarms may fire on missing data", "region", w.region, "namespace", w.namespace, "error", err)
-			said = kind
-		default:
-			w.log.Info("publishing metrics to CloudWatch again", "region", w.region, "namespace", w.namespace)
-			said = kind
-		}
+		w.report("publishing metrics to CloudWatch in "+cmp.Or(w.region, "this region"), w.put(ctx, &client, f))
 	}
-}
-
-// kindOf is what is the same in the same failure: its text has request ids.
-func kindOf(err error) string {
-	var api smithy.APIError
-	switch {
-	case err == nil:
-		return ""
-	case errors.As(err, &api):
-		return api.ErrorCode()
-	}
-	return "no answer"
 }
 
 func (w *Writer) put(ctx context.Context, client **cloudwatch.Client, f Figures) error {

@@ -3,11 +3,10 @@
 package cloudwatch
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,24 +18,6 @@ import (
 	"github.com/quorate/quorate/internal/testutil/awsproxy"
 	"github.com/quorate/quorate/internal/testutil/moto"
 )
-
-// logbook is a log that can be read while it is written.
-type logbook struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *logbook) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(b)
-}
-
-func (l *logbook) count(s string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.buf.String(), s)
-}
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
@@ -75,9 +56,9 @@ func (k *keeper) askedTimes(n int) bool {
 }
 
 // running is a writer that writes all the time, until the test ends.
-func running(t *testing.T) (*awsproxy.Proxy, *keeper, *logbook) {
-	p, k, log := awsproxy.New(t, moto.Start(t)), &keeper{}, &logbook{}
-	w := New("us-east-1", "quorate", "c1", slog.New(slog.NewTextHandler(log, nil)))
+func running(t *testing.T) (*awsproxy.Proxy, *keeper, *atomic.Bool) {
+	p, k, fails := awsproxy.New(t, moto.Start(t)), &keeper{}, new(atomic.Bool)
+	w := New("us-east-1", "quorate", "c1", func(_ string, err error) { fails.Store(err != nil) })
 	w.every = 5 * time.Millisecond
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -88,7 +69,7 @@ func running(t *testing.T) (*awsproxy.Proxy, *keeper, *logbook) {
 			t.Errorf("Run: %v", err)
 		}
 	})
-	return p, k, log
+	return p, k, fails
 }
 
 func TestFigures(t *testing.T) {
@@ -113,7 +94,7 @@ func TestFigures(t *testing.T) {
 
 // What is not known is missing, and what is not the keeper is silent.
 func TestOnlyWhatIsKnown(t *testing.T) {
-	w := New("", "quorate", "c1", slog.New(slog.DiscardHandler))
+	w := New("", "quorate", "c1", nil)
 	var names []string
 	for _, d := range w.data(Figures{}, time.Now()) {
 		names = append(names, *d.MetricName)
@@ -136,14 +117,11 @@ func TestOnlyWhatIsKnown(t *testing.T) {
 	}
 }
 
-func TestAFailureIsLoggedOnce(t *testing.T) {
-	p, k, log := running(t)
+func TestAFailureIsReported(t *testing.T) {
+	p, k, fails := running(t)
 	k.set(Figures{}, true)
 	p.Inject("PutMetricData", awsproxy.Denied)
-	eventually(t, "attempts", func() bool { return p.Count("PutMetricData") > 5 })
-	if n := log.count("could not publish metrics"); n != 1 {
-		t.Errorf("logged %d times, want once", n)
-	}
+	eventually(t, "a failure", fails.Load)
 	p.Heal()
-	eventually(t, "that it says so", func() bool { return log.count("to CloudWatch again") == 1 })
+	eventually(t, "its end", func() bool { return !fails.Load() })
 }

@@ -3,7 +3,6 @@
 package firewall
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,6 @@ type side struct {
 	cfg    aws.Config
 	id     string
 	keeper *Keeper
-	log    *bytes.Buffer
 }
 
 // newSide makes a group of its own, tagged for the cluster.
@@ -50,7 +48,7 @@ func namedSide(t *testing.T, region, name, clusterName, self string) *side {
 	t.Helper()
 	cfg, err := config.LoadDefaultConfig(t.Context(), config.WithRegion(region))
 	must(t, err)
-	s := &side{t: t, cfg: cfg, client: ec2.NewFromConfig(cfg), log: &bytes.Buffer{}}
+	s := &side{t: t, cfg: cfg, client: ec2.NewFromConfig(cfg)}
 	out, err := s.client.CreateSecurityGroup(t.Context(), &ec2.CreateSecurityGroupInput{GroupName: aws.String(name), Description: aws.String("d"),
 		VpcId: s.vpc(), TagSpecifications: []types.TagSpecification{{ResourceType: types.ResourceTypeSecurityGroup,
 			Tags: []types.Tag{{Key: aws.String("quorate:firewall"), Value: aws.String(clusterName)}}}}})
@@ -63,7 +61,8 @@ func namedSide(t *testing.T, region, name, clusterName, self string) *side {
 		must(t, err)
 		s.id = *out.GroupId
 	}
-	s.keeper = &Keeper{Cluster: clusterName, Self: self, Group: Open(s.load, Which{Key: "quorate:firewall", Value: clusterName}), Log: slog.New(slog.NewTextHandler(s.log, nil))}
+	s.keeper = &Keeper{Cluster: clusterName, Self: self, Group: Open(s.load, Which{Key: "quorate:firewall", Value: clusterName}), Log: slog.New(slog.DiscardHandler),
+		Report: func(string, error) {}}
 	return s
 }
 
@@ -256,12 +255,5 @@ func run(t *testing.T) {
 		must(t, err)
 	case <-time.After(10 * time.Second):
 		t.Fatal("Run goes on")
-	}
-	a.keeper.say(fmt.Errorf("RequestID: 1, throttled"))
-	a.keeper.say(fmt.Errorf("RequestID: 2, throttled"))
-	a.keeper.say(nil)
-	a.keeper.say(nil)
-	if log := a.log.String(); strings.Count(log, "throttled") != 1 || strings.Count(log, "updates work again") != 1 {
-		t.Errorf("log:\n%s", log)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // The pace: a change of the view is acted on when it is seen, and what others
@@ -27,15 +26,14 @@ type Keeper struct {
 	Addresses Addresses
 	Group     *Group
 	Log       *slog.Logger
-	Report    func(job string, err error) // if set, learns the result of each round
+	Report    func(job string, err error) // gets the result of each round
 
-	rounds int    // since the machines changed
-	said   string // the last failure, logged once
+	rounds int // since the machines changed
 }
 
 // Run keeps the rules until ctx ends. view is what is known of the machines
 // now; false when nothing is, and then nothing happens. It is asked often, so
-// it should be cheap. Run hides its failures: the next round tries again.
+// it should be cheap. After a failure, the next round tries again.
 func (k *Keeper) Run(ctx context.Context, view func() (cluster.View, bool)) error {
 	tick := time.NewTicker(look)
 	defer tick.Stop()
@@ -50,7 +48,7 @@ func (k *Keeper) Run(ctx context.Context, view func() (cluster.View, bool)) erro
 			}
 			if !now.Before(due) {
 				last, due = wanted, now.Add(round)
-				k.say(k.Round(ctx, v))
+				k.Report("updating the security group rules", k.Round(ctx, v))
 			}
 		}
 		select {
@@ -65,26 +63,6 @@ func (k *Keeper) Run(ctx context.Context, view func() (cluster.View, bool)) erro
 func (k *Keeper) every(v cluster.View) []Rule {
 	me, _ := v.Peer(k.Self)
 	return Wanted(v, k.Cluster, me.Region, k.Addresses)
-}
-
-// say logs a failure when it is another than before, and its end.
-func (k *Keeper) say(err error) {
-	if k.Report != nil {
-		k.Report("updating the security group rules", err)
-	}
-	text := ""
-	if err != nil {
-		text = err.Error()
-	}
-	switch {
-	case failure.Same(text, k.said):
-		return
-	case err != nil:
-		k.Log.Warn("could not update the security group rules; members in other regions may be unable to connect", "error", err)
-	default:
-		k.Log.Info("security group updates work again")
-	}
-	k.said = text
 }
 
 // Round brings the group's rules in line with the view, if it is this node's
