@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -112,30 +113,23 @@ func printDeletion(out io.Writer, d *deploy.Deletion) {
 
 // deleteAll deletes the stacks at the same time and follows them to the end.
 func deleteAll(ctx context.Context, out io.Writer, ends []*deploy.Deletion, regions []*deploy.Region) error {
-	byName := map[string]*deploy.Region{}
 	var names []string
-	for _, r := range regions {
-		byName[r.Name] = r
-	}
 	for _, d := range ends {
 		names = append(names, d.Region)
 	}
 	board := boardOf(out, names...)
-	errs := make(chan error)
-	for _, d := range ends {
-		go func() {
-			op, err := d.Execute(ctx)
-			if err == nil {
-				err = byName[d.Region].Follow(ctx, op, func(p deploy.Progress) { board.Show(d.Region, p) })
-			}
-			errs <- err
-		}()
-	}
-	var all []error
-	for range ends {
-		all = append(all, <-errs)
-	}
-	return errors.Join(all...)
+	_, errs := inEach(regions, func(r *deploy.Region) (any, error) {
+		i := slices.Index(names, r.Name)
+		if i < 0 {
+			return nil, nil
+		}
+		op, err := ends[i].Execute(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return nil, r.Follow(ctx, op, func(p deploy.Progress) { board.Show(r.Name, p) })
+	})
+	return errors.Join(errs...)
 }
 
 func destroy(ctx context.Context, out io.Writer, r *deploy.Region, bucket string) error {

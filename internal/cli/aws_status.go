@@ -86,24 +86,17 @@ func followAll(ctx context.Context, out io.Writer, name string, regions []*deplo
 		names = append(names, r.Name)
 	}
 	board := boardOf(out, names...)
-	errs := make(chan error)
-	for _, r := range regions {
-		go func() {
-			op, busy, err := r.Running(ctx, name)
-			if busy && err == nil {
-				err = r.Follow(ctx, op, func(p deploy.Progress) { board.Show(r.Name, p) })
-			}
-			if errors.Is(err, deploy.ErrNoStack) {
-				err = nil // which the status says
-			}
-			errs <- err
-		}()
-	}
-	var all []error
-	for range regions {
-		all = append(all, <-errs)
-	}
-	return errors.Join(all...)
+	_, errs := inEach(regions, func(r *deploy.Region) (any, error) {
+		op, busy, err := r.Running(ctx, name)
+		if busy && err == nil {
+			err = r.Follow(ctx, op, func(p deploy.Progress) { board.Show(r.Name, p) })
+		}
+		if errors.Is(err, deploy.ErrNoStack) {
+			err = nil // which the status says
+		}
+		return nil, err
+	})
+	return errors.Join(errs...)
 }
 
 func printStacks(out io.Writer, form string, all []deploy.Status) error {

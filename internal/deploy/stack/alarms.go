@@ -8,7 +8,6 @@ const (
 	MetricBackupAge        = "BackupAge"        // seconds since the newest full snapshot
 	MetricBackupDamaged    = "BackupDamaged"    // 1: a proof has found damage, and no newer backup was restored since
 	MetricUnshipped        = "UnshippedSeconds" // age of the oldest committed entry that the store lacks
-	MetricKeys             = "Keys"             // number of keys
 	MetricFailureTolerance = "FailureTolerance" // members that may fail with a quorum left
 	MetricDBSizePercent    = "DBSizePercent"    // database size, of etcd's quota
 	MetricUnhealthyMembers = "UnhealthyMembers" // voters that do not answer

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -151,9 +152,7 @@ func toMachines(port int) object {
 
 func (b *builder) allow(id, group string, low, high int, source object, why string) {
 	p := object{"GroupId": attribute(group, "GroupId"), "IpProtocol": "tcp", "FromPort": low, "ToPort": high, "Description": why}
-	for k, v := range source {
-		p[k] = v
-	}
+	maps.Copy(p, source)
 	b.add(id, "AWS::EC2::SecurityGroupIngress", p)
 }
 

@@ -109,13 +109,7 @@ func (t Template) YAML() ([]byte, error) {
 
 // JSON is the template in less space than YAML: CloudFormation takes at most
 // 51,200 bytes.
-func (t Template) JSON() ([]byte, error) {
-	out, err := json.Marshal(t)
-	if err != nil {
-		return nil, fmt.Errorf("writing a template: %w", err)
-	}
-	return out, nil
-}
+func (t Template) JSON() ([]byte, error) { return json.Marshal(t) }
 
 // builder is a template in the making; each part adds its resources.
 type builder struct {

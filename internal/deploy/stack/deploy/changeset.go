@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -22,7 +23,6 @@ type Input struct {
 	Stack      string
 	Template   string // JSON or YAML
 	Parameters map[string]string
-	Tags       map[string]string
 }
 
 // ChangeSet is what would change. Nothing has, until Execute.
@@ -90,9 +90,6 @@ func (c *ChangeSet) create(ctx context.Context, in Input, kind types.ChangeSetTy
 		Capabilities: []types.Capability{types.CapabilityCapabilityIam, types.CapabilityCapabilityNamedIam}}
 	for _, k := range slices.Sorted(maps.Keys(in.Parameters)) {
 		req.Parameters = append(req.Parameters, types.Parameter{ParameterKey: aws.String(k), ParameterValue: aws.String(in.Parameters[k])})
-	}
-	for _, k := range slices.Sorted(maps.Keys(in.Tags)) {
-		req.Tags = append(req.Tags, types.Tag{Key: aws.String(k), Value: aws.String(in.Tags[k])})
 	}
 	out, err := c.region.cfn.CreateChangeSet(ctx, req)
 	var api smithy.APIError
@@ -200,11 +197,7 @@ func (c *ChangeSet) Table(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ACTION\tLOGICAL ID\tTYPE\tREPLACEMENT")
 	for _, ch := range changes {
-		replacement := ch.Replacement
-		if replacement == "" {
-			replacement = "-"
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", ch.Action, ch.Resource, ch.Type, replacement)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", ch.Action, ch.Resource, ch.Type, cmp.Or(ch.Replacement, "-"))
 	}
 	w.Flush()
 }

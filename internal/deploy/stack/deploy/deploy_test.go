@@ -66,7 +66,7 @@ func TestOnMoto(t *testing.T) {
 
 func createUpdateNothingDelete(t *testing.T, f *front) {
 	r := region(t, "eu-central-1")
-	in := Input{Stack: "alpha", Template: small(), Tags: map[string]string{"quorate:cluster": "alpha"}}
+	in := Input{Stack: "alpha", Template: small()}
 	c, err := r.Prepare(t.Context(), in)
 	must(t, err)
 	var table bytes.Buffer
@@ -81,11 +81,6 @@ func createUpdateNothingDelete(t *testing.T, f *front) {
 	must(t, r.Follow(t.Context(), op, func(p Progress) { last = p }))
 	if last.Last.Status != "CREATE_COMPLETE" || last.Total != 2 {
 		t.Errorf("last progress %+v", last)
-	}
-	found, err := r.look(t.Context(), "alpha")
-	must(t, err)
-	if len(found.Tags) != 1 || aws.ToString(found.Tags[0].Value) != "alpha" {
-		t.Errorf("tags %v", found.Tags)
 	}
 
 	in.Template = small("Second")

@@ -22,6 +22,7 @@ type Deployed struct {
 
 // Declared is a resource as a template describes it.
 type Declared struct {
+	Type           string         `yaml:"Type"`
 	DeletionPolicy string         `yaml:"DeletionPolicy"`
 	Properties     map[string]any `yaml:"Properties"`
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
-	"github.com/goccy/go-yaml"
 )
 
 // Part is one region's share of a deployment.
@@ -76,9 +76,7 @@ func (p Part) prepare(ctx context.Context) Prepared {
 func (p Part) with(value string) Input {
 	in := p.Input
 	in.Parameters = map[string]string{p.Loan.Parameter: value}
-	for k, v := range p.Input.Parameters {
-		in.Parameters[k] = v
-	}
+	maps.Copy(in.Parameters, p.Input.Parameters)
 	return in
 }
 
@@ -105,25 +103,11 @@ func (p Part) foreseen(ctx context.Context) (*ChangeSet, error) {
 		return nil, err
 	}
 	c := &ChangeSet{Region: p.Region.Name, Stack: p.Input.Stack, Creates: true, region: p.Region}
-	c.Changes, err = additions(p.Input.Template)
+	resources, err := declared(p.Input.Template)
+	for id, r := range resources {
+		c.Changes = append(c.Changes, Change{Action: "Add", Resource: id, Type: r.Type})
+	}
 	return c, err
-}
-
-// additions are all resources of a template.
-func additions(template string) ([]Change, error) {
-	var t struct {
-		Resources map[string]struct {
-			Type string `yaml:"Type"`
-		} `yaml:"Resources"`
-	}
-	if err := yaml.Unmarshal([]byte(template), &t); err != nil {
-		return nil, fmt.Errorf("reading the template: %w", err)
-	}
-	var all []Change
-	for id, r := range t.Resources {
-		all = append(all, Change{Action: "Add", Resource: id, Type: r.Type})
-	}
-	return all, nil
 }
 
 // look asks whether the lender's stack has made the resource.

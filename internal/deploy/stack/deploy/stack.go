@@ -21,12 +21,10 @@ func (r *Region) look(ctx context.Context, nameOrID string) (types.Stack, error)
 	defer cancel()
 	out, err := r.cfn.DescribeStacks(ctx, &cloudformation.DescribeStacksInput{StackName: aws.String(nameOrID)})
 	switch {
-	case isMissing(err):
+	case isMissing(err), err == nil && len(out.Stacks) == 0:
 		return types.Stack{}, fmt.Errorf("describing stack %s in %s: %w", nameOrID, r.Name, ErrNoStack)
 	case err != nil:
 		return types.Stack{}, fmt.Errorf("describing stack %s in %s: %w", nameOrID, r.Name, err)
-	case len(out.Stacks) == 0:
-		return types.Stack{}, fmt.Errorf("describing stack %s in %s: %w", nameOrID, r.Name, ErrNoStack)
 	}
 	return out.Stacks[0], nil
 }

@@ -158,7 +158,7 @@ func healthOf(s string) string {
 	return strings.ToUpper(s[:1]) + strings.ToLower(s[1:])
 }
 
-// readAlarms asks for a hundred alarms at a time, which is what the API takes.
+// readAlarms needs one request: the API takes a hundred names, and a stack has at most eight alarms.
 func (r *Region) readAlarms(ctx context.Context, s *Status, made []resource) error {
 	var names []string
 	for _, m := range made {
@@ -166,17 +166,9 @@ func (r *Region) readAlarms(ctx context.Context, s *Status, made []resource) err
 			names = append(names, m.Physical)
 		}
 	}
-	for len(names) > 0 {
-		some := names[:min(100, len(names))]
-		names = names[len(some):]
-		if err := r.readSomeAlarms(ctx, s, some); err != nil {
-			return err
-		}
+	if len(names) == 0 { // the API would list all alarms of the account
+		return nil
 	}
-	return nil
-}
-
-func (r *Region) readSomeAlarms(ctx context.Context, s *Status, names []string) error {
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	out, err := r.watches.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: names, MaxRecords: aws.Int32(100)})
@@ -184,9 +176,6 @@ func (r *Region) readSomeAlarms(ctx context.Context, s *Status, names []string) 
 		return fmt.Errorf("describing the alarms of stack %s in %s: %w", s.Stack, r.Name, err)
 	}
 	for _, a := range out.MetricAlarms {
-		s.Alarms = append(s.Alarms, Alarm{aws.ToString(a.AlarmName), string(a.StateValue), aws.ToString(a.StateReason)})
-	}
-	for _, a := range out.CompositeAlarms {
 		s.Alarms = append(s.Alarms, Alarm{aws.ToString(a.AlarmName), string(a.StateValue), aws.ToString(a.StateReason)})
 	}
 	return nil
