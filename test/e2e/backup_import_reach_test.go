@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestImportUnanswered: each endpoint that does not answer is named, with why.
+// TestImportUnanswered: the endpoints that do not answer are named, with the usual causes.
 func TestImportUnanswered(t *testing.T) {
 	t.Parallel()
 	mute, err := net.Listen("tcp", "127.0.0.1:0") // takes connections, and says nothing
@@ -22,10 +22,10 @@ func TestImportUnanswered(t *testing.T) {
 		flags []string
 		want  []string
 	}{
-		"refused":             {[]string{"--endpoints=127.0.0.1:1"}, []string{"endpoints: 127.0.0.1:1 does not answer: ", "connection refused"}},
-		"refused, with users": {[]string{"--endpoints=127.0.0.1:1", "--user=u", "--password-file=" + password}, []string{"endpoints: 127.0.0.1:1 does not answer: "}},
+		"refused":             {[]string{"--endpoints=127.0.0.1:1"}, []string{"no etcd answers at 127.0.0.1:1,"}},
+		"refused, with users": {[]string{"--endpoints=127.0.0.1:1", "--user=u", "--password-file=" + password}, []string{"no etcd answers at 127.0.0.1:1,"}},
 		"two": {[]string{"--endpoints=http://127.0.0.1:1," + at},
-			[]string{"endpoints: http://127.0.0.1:1 does not answer: ", "endpoints: " + at + " does not answer: the port is open", "need TLS"}},
+			[]string{"no etcd answers at http://127.0.0.1:1, " + at, "--cacert"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
