@@ -64,8 +64,6 @@ func (c *backupCreate) Run(ctx context.Context, to streams) error {
 	switch {
 	case err != nil:
 		return err
-	case b.Name != q.Keep:
-		return fmt.Errorf("keep: %s was stored without the name and is not kept, because an agent runs an earlier release of quorate; upgrade all agents, or save a file with `quorate backup export`", b.Key)
 	case c.Output == "json":
 		return writeJSON(out, b)
 	}

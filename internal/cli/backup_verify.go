@@ -21,15 +21,13 @@ import (
 type backupVerify struct {
 	config.Stored
 	nodeFile
-	Keys     []string `arg:"" optional:"" name:"key" help:"Keys of the backups to check, from backup list. Default: the newest trusted one."`
-	All      bool     `help:"Check every backup and all of the stored log."`
-	Deep     bool     `help:"Also restore each into --scratch, start an etcd on it and print its key hash (as etcdctl endpoint hashkv does)."`
-	Scratch  string   `placeholder:"DIR" help:"With --deep: working directory. Its subdirectory quorate-proof is deleted before and after. Default: the system's temporary directory."`
-	Etcd     string   `key:"etcd" default:"built-in" placeholder:"ETCD" help:"With --deep: the etcd binary or directory of versions to use, as for quorate run (default ${default})."`
-	Earlier  bool     `hidden:"" help:"What only a restore to an earlier moment needs: a sample of the log, and one of the older backups, a random one."`
-	Compact  int64    `hidden:"" help:"For --deep: hash what is left after a compaction at this revision."`
-	Revision int64    `hidden:"" help:"For --deep: hash the keys as of this revision, if they go as far."`
-	Output   string   `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
+	Keys    []string `arg:"" optional:"" name:"key" help:"Keys of the backups to check, from backup list. Default: the newest trusted one."`
+	All     bool     `help:"Check every backup and all of the stored log."`
+	Deep    bool     `help:"Also restore each into --scratch, start an etcd on it and print its key hash (as etcdctl endpoint hashkv does)."`
+	Scratch string   `placeholder:"DIR" help:"With --deep: working directory. Its subdirectory quorate-proof is deleted before and after. Default: the system's temporary directory."`
+	Etcd    string   `key:"etcd" default:"built-in" placeholder:"ETCD" help:"With --deep: the etcd binary or directory of versions to use, as for quorate run (default ${default})."`
+	Earlier bool     `hidden:"" help:"What only a restore to an earlier moment needs: a sample of the log, and one of the older backups, a random one."`
+	Output  string   `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 func (*backupVerify) needs() need { return needStore }
@@ -66,7 +64,7 @@ func (c *backupVerify) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	defer st.Close()
-	job := verify.Job{Keys: c.Keys, All: c.All, Deep: c.Deep, Earlier: c.Earlier, Scratch: c.Scratch, Etcd: c.Etcd, Compact: c.Compact, Revision: c.Revision}
+	job := verify.Job{Keys: c.Keys, All: c.All, Deep: c.Deep, Earlier: c.Earlier, Scratch: c.Scratch, Etcd: c.Etcd}
 	all, err := whileLong(to.err, job.Doing, func() ([]verify.Verdict, error) { return job.Run(ctx, st, to.err) })
 	if err == nil && len(all) == 0 && !c.Earlier {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))

@@ -61,10 +61,8 @@ func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error 
 	if err != nil {
 		return err
 	}
-	text := to.out
-	if c.Output == "json" {
-		text = to.err
-	}
+	output := report{c.Output}
+	text := output.text(to)
 	var r rewound
 	r.RewindPreview, err = withProgress(to.err, "testing the restore", func() (control.RewindPreview, error) {
 		return a.PreviewRewind(ctx, control.RewindQuery{At: string(c.At), AllowLockout: c.AllowLockout})
@@ -82,10 +80,7 @@ func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error 
 			return err
 		}
 	}
-	if c.Output == "json" {
-		return writeJSON(to.out, r)
-	}
-	return nil
+	return output.result(to, r)
 }
 
 func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.RewindPreview, to streams) (*control.RewindAnswer, error) {
@@ -148,9 +143,7 @@ func printPreview(out io.Writer, p control.RewindPreview) {
 		fmt.Fprintln(out, "The target is in an earlier epoch or history. Everything written in the current one is undone.")
 	}
 	fmt.Fprintln(out, "Leases, users and roles go back too. Writes stop for a few seconds, and every watch ends as compacted.")
-	for _, warning := range p.Warnings {
-		fmt.Fprintln(out, "WARNING:", warning)
-	}
+	printWarnings(out, p.Warnings)
 	if p.LockedOut != "" {
 		fmt.Fprintf(out, "The agents will be LOCKED OUT: at the target, %s.\n", p.LockedOut)
 	}

@@ -68,12 +68,7 @@ func (c *rewindCmd) runPrefix(ctx context.Context, to streams) error {
 	if err != nil {
 		return err
 	}
-	if q.OnlyMissing && !r.Preview.OnlyMissing {
-		return fmt.Errorf("agent %s runs a release without --only-missing, so nothing was written; upgrade it, or use another --agent", a.Base())
-	}
-	for _, warning := range r.Preview.Warnings {
-		fmt.Fprintln(to.err, "WARNING:", warning)
-	}
+	printWarnings(to.err, r.Preview.Warnings)
 	output := report{c.Output}
 	text := output.text(to)
 	c.printPrefixPreview(text, r.Preview)

@@ -73,7 +73,7 @@ type sshDestroyCmd struct {
 
 func (c *sshDestroyCmd) Run(ctx context.Context, to streams) error {
 	if !c.Yes && !answers() {
-		return unaskedRemoval()
+		return unasked()
 	}
 	all, problems := c.parse(ctx)
 	if err := errors.Join(append(problems, hosts.CheckGone(c.Gone, all)...)...); err != nil {
@@ -134,10 +134,6 @@ func printRuin(out io.Writer, r deploy.Ruin) {
 	case r.Cluster != "":
 		fmt.Fprintf(out, "cluster %s ENDS: no member remains\n", r.Cluster)
 	}
-}
-
-func unaskedRemoval() error {
-	return input.Bad(errors.New("cannot ask for confirmation: standard input is not a terminal. Nothing was done; pass --yes to proceed"))
 }
 
 func notConfirmed() error { return input.Bad(errors.New("not confirmed: nothing was done")) }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -51,9 +50,13 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 		return err
 	}
 	var r undeleted
-	if r.Preview, err = previewUndelete(ctx, a, control.UndeleteQuery{Query: q, DryRun: c.DryRun}, to.err); err != nil {
+	r.Preview, err = withProgress(to.err, "searching the stored log for deletions", func() (control.UndeletePreview, error) {
+		return a.PreviewUndelete(ctx, control.UndeleteQuery{Query: q, DryRun: c.DryRun})
+	})
+	if err != nil {
 		return err
 	}
+	printWarnings(to.err, r.Preview.Warnings)
 	p, text := r.Preview.Preview, c.text(to)
 	if q.IsListing() {
 		c.printDeletions(text, p)
@@ -78,20 +81,6 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 		}
 	}
 	return errors.Join(err, c.result(to, r))
-}
-
-// previewUndelete asks an agent, and prints its warnings.
-func previewUndelete(ctx context.Context, a *control.Client, q control.UndeleteQuery, errOut io.Writer) (control.UndeletePreview, error) {
-	p, err := withProgress(errOut, "searching the stored log for deletions", func() (control.UndeletePreview, error) {
-		return a.PreviewUndelete(ctx, q)
-	})
-	if err != nil {
-		return p, err
-	}
-	for _, warning := range p.Warnings {
-		fmt.Fprintln(errOut, "WARNING:", warning)
-	}
-	return p, nil
 }
 
 // writeObjects carries out a preview. It fails if the agent stops before the end.

@@ -29,7 +29,7 @@ type PrefixPreview struct {
 	ID     string        `json:"id,omitempty"` // of the plan that the agent keeps
 	Target cluster.Point `json:"target"`
 	putback.Preview
-	// OnlyMissing repeats the query's. An agent of an earlier release ignores that, and leaves this out.
+	// OnlyMissing repeats the query's. Without it, a command of 0.5.0 refuses --only-missing.
 	OnlyMissing bool     `json:"only_missing,omitempty"`
 	Warnings    []string `json:"warnings,omitempty"`
 	// NoSpace is why the writes do not fit in etcd's quota. The agent then keeps no plan.

@@ -76,5 +76,3 @@ func why(err error) string {
 	}
 	return err.Error()
 }
-
-func isErrno(err error, no syscall.Errno) bool { return errors.Is(err, no) }

@@ -18,12 +18,9 @@ const (
 	writeLimit = 5 * time.Second
 )
 
-// Fsync measures the disk below a directory, which must be there.
-func Fsync(dir string) (hosts.Latency, error) { return fsync(dir) }
-
-// fsync writes as etcd's log does, each write followed by fdatasync, into a
-// file that has no name for long.
-func fsync(dir string) (hosts.Latency, error) {
+// Fsync measures the disk below a directory, which must be there. It writes as etcd's log does,
+// each write followed by fdatasync, into a file that has no name for long.
+func Fsync(dir string) (hosts.Latency, error) {
 	f, err := os.CreateTemp(dir, ".quorate-probe-*")
 	if err != nil {
 		return hosts.Latency{}, err

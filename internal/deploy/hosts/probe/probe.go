@@ -7,6 +7,7 @@ package probe
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -92,7 +93,7 @@ func disk(task hosts.Task, m *hosts.Measured) {
 	if task.Busy {
 		return
 	}
-	latency, err := fsync(at)
+	latency, err := Fsync(at)
 	if err != nil {
 		m.Errors = append(m.Errors, fmt.Sprintf("writing to %s: %v", at, err))
 	}
@@ -115,9 +116,9 @@ func listen(task hosts.Task, m *hosts.Measured) *listener {
 	for _, p := range task.Ports {
 		ln, err := net.Listen("tcp", net.JoinHostPort(task.Listen, strconv.Itoa(p.Number)))
 		switch {
-		case isErrno(err, unix.EADDRNOTAVAIL):
+		case errors.Is(err, unix.EADDRNOTAVAIL):
 			m.Here = false
-		case isErrno(err, unix.EADDRINUSE):
+		case errors.Is(err, unix.EADDRINUSE):
 			m.Taken = append(m.Taken, hosts.Taken{Port: p, Holder: Holder(task.Listen, p.Number)})
 		case err != nil:
 			m.Errors = append(m.Errors, fmt.Sprintf("listening on port %d: %v", p.Number, err))
