@@ -24,7 +24,7 @@ import (
 
 func (at location) open(ctx context.Context, t *tally) (backend, error) {
 	if err := at.unusable(); err != nil {
-		return nil, withAdvice(err, at.full())
+		return nil, err
 	}
 	switch at.scheme {
 	case "file":

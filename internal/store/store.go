@@ -93,7 +93,7 @@ func Open(ctx context.Context, rawURL, cluster string) (*Store, error) {
 func openWith(rawURL, cluster string, open func(location, *tally) (backend, error)) (*Store, error) {
 	at, err := parse(rawURL)
 	if err != nil {
-		return nil, fmt.Errorf("opening store: %w", withAdvice(err, rawURL))
+		return nil, fmt.Errorf("opening store: %w", err)
 	}
 	if err := checkCluster(cluster); err != nil {
 		return nil, fmt.Errorf("opening store %s: %w", at, err)
@@ -101,7 +101,7 @@ func openWith(rawURL, cluster string, open func(location, *tally) (backend, erro
 	t := newTally()
 	back, err := open(at, t)
 	if err != nil {
-		return nil, at.withHostAdvice(at.withCredentialsAdvice(fmt.Errorf("opening store %s: %w", at, redact(err))))
+		return nil, at.withCredentialsAdvice(fmt.Errorf("opening store %s: %w", at, redact(err)))
 	}
 	base := cluster + "/"
 	if at.prefix != "" {
@@ -240,7 +240,7 @@ func (s *Store) wrap(verb, key string, err error) error {
 		return nil
 	}
 	answer := redact(cause(err))
-	err = s.at.withHostAdvice(s.at.withCredentialsAdvice(fmt.Errorf("%w (%s %s in store %s)", answer, verb, key, s)))
+	err = s.at.withCredentialsAdvice(fmt.Errorf("%w (%s %s in store %s)", answer, verb, key, s))
 	if s.meansFull(answer) {
 		return FullError{s.String(), err}
 	}

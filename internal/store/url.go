@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -52,10 +53,14 @@ var parameters = map[string]map[string]bool{
 
 // Validate says what is wrong with a store's URL, without looking at the
 // store: an unknown scheme, a missing bucket, an unknown parameter, a relative
-// directory. For another tool's form it names ours. Its error never quotes a secret.
+// directory. Its error never quotes a secret. An address that parses but cannot work
+// is only unavailable, so that it does not keep a member's etcd down.
 func Validate(rawURL string) error {
-	_, err := parseUsable(rawURL)
-	return err
+	at, err := parse(rawURL)
+	if err != nil {
+		return err
+	}
+	return input.Unavailable(at.unusable())
 }
 
 // HasEndpointLogin reports that the store's ?endpoint= has a user or a password.
@@ -125,14 +130,14 @@ func parse(raw string) (location, error) {
 	if err != nil {
 		// The reason may quote any part of it: of a password with a slash, the half
 		// before that is a port.
-		return location{}, errors.New("not a URL: want file:///dir, s3://bucket, gs://bucket or azblob://container")
+		return location{}, errors.New("not a URL: " + forms)
 	}
 	known, ok := parameters[u.Scheme]
 	switch {
 	case u.Scheme == "":
 		return location{}, errors.New("ambiguous: neither a URL nor an existing directory; write s3://NAME for a bucket, or ./NAME for a directory")
 	case !ok:
-		return location{}, fmt.Errorf("unknown scheme %q: want file:///dir, s3://bucket, gs://bucket or azblob://container", u.Scheme)
+		return location{}, fmt.Errorf("unknown scheme %q: %s", u.Scheme, forms)
 	case u.User != nil:
 		return location{}, fmt.Errorf("%s: credentials do not belong in the URL", u.Scheme)
 	case u.Fragment != "":
@@ -175,7 +180,7 @@ func (at location) place(u *url.URL) (location, error) {
 	}
 	switch {
 	case u.Opaque != "" || u.Host == "":
-		return location{}, fmt.Errorf("%s: missing bucket: want %s://name", at.scheme, at.scheme)
+		return location{}, fmt.Errorf("%s: missing bucket: %s", at.scheme, forms)
 	case u.Port() != "" && at.scheme == "s3":
 		return location{}, errors.New("s3: a bucket has no port; for a server of your own, write s3://BUCKET?endpoint=https://HOST:PORT")
 	case u.Port() != "":
@@ -193,6 +198,8 @@ func parseQuery(u *url.URL, known map[string]bool) (url.Values, error) {
 	for key, values := range q {
 		boolean, ok := known[key]
 		switch {
+		case !ok && strings.Contains(u.RawQuery, "@"): // the rest of a password with a question mark
+			return nil, fmt.Errorf("%s: unknown parameter; credentials do not belong in the URL", u.Scheme)
 		case !ok:
 			return nil, fmt.Errorf("%s: unknown parameter %q", u.Scheme, key)
 		case len(values) != 1:

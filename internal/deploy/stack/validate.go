@@ -224,9 +224,7 @@ func checkDownload(bad *problems, what, raw, sum string) {
 
 // checkBucket does not quote a URL, which may hold a secret.
 func checkBucket(bad *problems, key, bucket string) {
-	switch name := store.BucketIn(bucket); {
-	case name != "":
-		bad.say(key, "want only the bucket's name: write --%s %s", key, name)
+	switch {
 	case strings.ContainsAny(bucket, ":/"):
 		bad.say(key, "want only the bucket's name")
 	case store.IsDirectoryBucket(bucket):

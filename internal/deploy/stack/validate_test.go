@@ -135,9 +135,9 @@ func TestArchOf(t *testing.T) {
 
 func TestBucketGivenAsAnAddress(t *testing.T) {
 	for given, want := range map[string]string{
-		"s3://mine/":        "write --bucket mine",
-		"arn:aws:s3:::mine": "write --bucket mine",
-		"https://mine.s3.eu-west-1.amazonaws.com/?X-Amz-Signature=hunter2": "write --bucket mine",
+		"s3://mine/":        "want only the bucket's name",
+		"arn:aws:s3:::mine": "want only the bucket's name",
+		"https://mine.s3.eu-west-1.amazonaws.com/?X-Amz-Signature=hunter2": "want only the bucket's name",
 		"s3://AK:hunter2@mine": "want only the bucket's name",
 		"mine--use1-az4--x-s3": "use a general purpose bucket",
 	} {
