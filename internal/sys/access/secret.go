@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // ConfigDir holds the packaged service's configuration. Root owns it, and every user may enter it.
@@ -45,13 +47,13 @@ func (d *Denied) secretRemedy(uid int, keyDir string) string {
 	case d.Path == ConfigDir:
 		remedy = "run `sudo chmod 755 " + ConfigDir + "`"
 	case d.Owner == uid:
-		return "run `chmod u+rX " + quoted(d.Path) + "`"
+		return "run `chmod u+rX " + human.ShellWord(d.Path) + "`"
 	case inKeyDir:
-		remedy = fmt.Sprintf("run `sudo chown -R %s %s`", who, quoted(keyDir))
+		remedy = fmt.Sprintf("run `sudo chown -R %s %s`", who, human.ShellWord(keyDir))
 	case !d.Mode.IsDir():
-		remedy = fmt.Sprintf("run `sudo chown %s %s`", who, quoted(d.Path))
+		remedy = fmt.Sprintf("run `sudo chown %s %s`", who, human.ShellWord(d.Path))
 	case Within(d.Path, ConfigDir):
-		remedy = fmt.Sprintf("run `sudo chown -R %s %s`", who, quoted(d.Path))
+		remedy = fmt.Sprintf("run `sudo chown -R %s %s`", who, human.ShellWord(d.Path))
 	default: // the directory may hold other programs' secrets
 		remedy = "move the files to " + ConfigDir + ", or let that user enter the directory"
 	}
@@ -79,11 +81,4 @@ func Within(path, dir string) bool { return strings.HasPrefix(path+"/", dir+"/")
 func isHome(dir string, uid int) bool {
 	u, err := user.LookupId(strconv.Itoa(uid))
 	return err == nil && u.HomeDir == dir
-}
-
-func quoted(path string) string {
-	if !strings.ContainsAny(path, " \t\n'\"\\$`&|;<>()*?[]{}!") {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
