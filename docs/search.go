@@ -69,17 +69,6 @@ func (m *Manual) findMessage(query string) (Section, bool) {
 	return Section{}, false
 }
 
-// HeadingWords returns the words of all headings, in lower case and sorted.
-func (m *Manual) HeadingWords() (all []string) {
-	for _, sections := range m.pages {
-		for _, s := range sections {
-			all = append(all, word.FindAllString(strings.ToLower(s.Heading), -1)...)
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
 func (m *Manual) pageIfTitle(s Section) Section {
 	if s.level == 1 {
 		return m.pages[s.Page][0]

@@ -2,9 +2,12 @@ package docs
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	mdtext "github.com/yuin/goldmark/text"
 )
 
 // Section is a heading and what stands below it.
@@ -21,19 +24,15 @@ type Section struct {
 // It returns nil if there is no page of exactly that name.
 func (m *Manual) Sections(page string) []Section { return slices.Clone(m.pages[page]) }
 
-var headingLine = regexp.MustCompile(`^(#+) (.+)`)
-
 func parseSections(page, text string) []Section {
-	all := []Section{{Address: Address{Page: page}}}
-	anchors, inCode := Anchors{}, false
-	for line := range strings.Lines(text) {
-		if strings.HasPrefix(strings.TrimSpace(line), "```") {
-			inCode = !inCode
+	all := []Section{{Address: Address{Page: page}, own: text}}
+	anchors, source := Anchors{}, []byte(text)
+	for n := goldmark.DefaultParser().Parse(mdtext.NewReader(source)).FirstChild(); n != nil; n = n.NextSibling() {
+		if h, ok := n.(*ast.Heading); ok {
+			heading, rest := string(h.Lines().Value(source)), text[h.Pos():]
+			all[len(all)-1].own = strings.TrimSuffix(all[len(all)-1].own, rest)
+			all = append(all, Section{Address: Address{page, anchors.Next(heading)}, Heading: heading, level: h.Level, own: rest})
 		}
-		if m := headingLine.FindStringSubmatch(line); m != nil && !inCode {
-			all = append(all, Section{Address: Address{page, anchors.Next(m[2])}, Heading: m[2], level: len(m[1])})
-		}
-		all[len(all)-1].own += line
 	}
 	for i := range all {
 		all[i].Text = withSubsections(all[i:])

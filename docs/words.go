@@ -33,22 +33,10 @@ func (ws words) withoutFillers() words {
 	return slices.DeleteFunc(ws, func(w string) bool { return slices.Contains(fillers, w) })
 }
 
-// synonyms maps what people type to the manual's words for it.
-var synonyms = map[string]words{
-	"node":      wordsOf("machine member"),
-	"member":    wordsOf("machine"),
-	"host":      wordsOf("machine"),
-	"kubernete": wordsOf("kubeadm"),
-	"k8s":       wordsOf("kubernetes kubeadm"),
-	"rotate":    wordsOf("renew"),
-	"disaster":  wordsOf("lost"),
-	"recovery":  wordsOf("recover"),
-}
-
-// has also takes a synonym, or a word's beginning unless that is short: "encrypt" finds "encryption", but "no" not "node".
+// has also takes a word's beginning, unless that is short: "encrypt" finds "encryption", but "no" not "node".
 func (ws words) has(asked string) bool {
 	return slices.ContainsFunc(ws, func(w string) bool {
-		return w == asked || len(asked) > 3 && strings.HasPrefix(w, asked) || slices.Contains(synonyms[asked], w)
+		return w == asked || len(asked) > 3 && strings.HasPrefix(w, asked)
 	})
 }
 

@@ -4,12 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/quorate/quorate/docs"
-	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -46,29 +43,12 @@ func lookUp(manual *docs.Manual, query string) (string, error) {
 	}
 	switch found := manual.Search(query); len(found) {
 	case 0:
-		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them%s", query, suggestSpelling(manual, query))
+		return "", fmt.Errorf("page: no page is named %q or mentions it; `quorate manual` lists them", query)
 	case 1:
 		return fmt.Sprintf("From %s (%s):\n\n%s", pageTitle(manual, found[0]), typedAs(docs.Address{Page: found[0].Page}), found[0].Text), nil
 	default:
 		return listMatches(manual, found), nil
 	}
-}
-
-// suggestSpelling returns a hint if the query finds something once its typos are corrected, else "".
-func suggestSpelling(manual *docs.Manual, query string) string {
-	known := manual.HeadingWords()
-	words := strings.FieldsFunc(strings.ToLower(query), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	for i, typed := range words {
-		nearest := slices.MinFunc(known, func(a, b string) int { return human.Distance(typed, a) - human.Distance(typed, b) })
-		if human.Distance(typed, nearest) <= min(len(typed)/3, 2) {
-			words[i] = nearest
-		}
-	}
-	corrected := strings.Join(words, " ")
-	if len(manual.Search(corrected)) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("; did you mean `quorate manual %s`?", corrected)
 }
 
 func pageTitle(manual *docs.Manual, s docs.Section) string {
