@@ -240,7 +240,7 @@ func TestReferenceSharesFlags(t *testing.T) {
 func TestReferenceStatesTheLimits(t *testing.T) {
 	page, err := os.ReadFile("testdata/configuration.md")
 	must(t, err)
-	for _, limit := range []int{yamlfile.MaxBytes, yamlfile.MaxMarks, yamlfile.MaxDepth, yamlfile.MaxKeys, yamlfile.MaxKey, yamlfile.MaxExpanded} {
+	for _, limit := range []int{yamlfile.MaxBytes, yamlfile.MaxMarks, yamlfile.MaxDepth, yamlfile.MaxExpanded} {
 		if !strings.Contains(strings.ReplaceAll(string(page), ",", ""), fmt.Sprintf("| %d |", limit)) {
 			t.Errorf("the limit %d is not stated", limit)
 		}

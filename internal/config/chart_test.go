@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/testutil/released"
 )
@@ -38,8 +38,12 @@ func TestReleasedChartValues(t *testing.T) {
 	var defaults map[string]any
 	for file, into := range map[string]any{"values.schema.json": &schema, "values.yaml": &defaults} {
 		raw, err := os.ReadFile("../../charts/quorate/" + file)
+		var tree any
 		if err == nil {
-			raw, err = yaml.YAMLToJSON(raw)
+			err = yaml.Unmarshal(raw, &tree)
+		}
+		if err == nil {
+			raw, err = json.Marshal(tree)
 		}
 		if err == nil {
 			err = json.Unmarshal(raw, into)

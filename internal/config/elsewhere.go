@@ -3,19 +3,18 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
-	"github.com/goccy/go-yaml"
 
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // local are the keys whose problems are about the machine that looks, beside
@@ -91,14 +90,10 @@ func (c Config) YAML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var file yaml.MapSlice
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		file = append(file, yaml.MapItem{Key: name, Value: inFile(given[name])})
+	for name, value := range given {
+		given[name] = inFile(value)
 	}
-	if len(file) == 0 {
-		return []byte("{}\n"), nil
-	}
-	return yaml.MarshalWithOptions(file, yaml.IndentSequence(true))
+	return yamlfile.Marshal(given)
 }
 
 // inFile is a value as convert reads it: numbers, booleans and lists as they

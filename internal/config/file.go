@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/agnivade/levenshtein"
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/etcd"
@@ -184,14 +185,12 @@ func convert(v yamlfile.Value, flag *kong.Flag) (any, error) {
 }
 
 func words(list yamlfile.Value) ([]string, error) {
-	out := make([]string, len(list.Items))
-	for i, item := range list.Items {
+	for _, item := range list.Items {
 		if item.Kind != yamlfile.Scalar {
 			return nil, fmt.Errorf("expected a list of text, got %s in it; put it in quotes", item)
 		}
-		out[i] = item.Text
 	}
-	return out, nil
+	return list.Texts(), nil
 }
 
 // peerList turns a YAML list of peers, or a mapping of names to hosts, into the text of --peers.
@@ -224,7 +223,7 @@ func suggestion(key string, known map[string]*kong.Flag) string {
 	}
 	best, least := "", len(key)/3+2
 	for name := range known {
-		d := human.Distance(key, name)
+		d := levenshtein.ComputeDistance(key, name)
 		if d < least || (d == least && best != "" && name < best) {
 			best, least = name, d
 		}

@@ -122,3 +122,12 @@ func TestBindable(t *testing.T) {
 		t.Errorf("omitted %v", omitted)
 	}
 }
+
+func TestConfigFileOfBracketsIsRefused(t *testing.T) {
+	for _, depth := range []int{5000, 400_000} {
+		text := "name: " + strings.Repeat("[", depth) + strings.Repeat("]", depth)
+		if _, err := fileSettings([]byte(text)); err == nil || !strings.Contains(err.Error(), "more than") {
+			t.Errorf("%d brackets: %.200v", depth, err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -9,9 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
-
 	"github.com/quorate/quorate/internal/sys/smallfile"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // readFile replaces the settings by those of etcd's configuration file.
@@ -42,49 +42,42 @@ var sections = map[string]string{"client-transport-security": "", "peer-transpor
 
 // fileSettings turns etcd's configuration file into flags. Like etcd, it ignores unknown keys.
 func fileSettings(text []byte) ([]Setting, error) {
-	var file map[string]any
-	if yaml.UnmarshalWithOptions(smallfile.Tidy(text), &file, yaml.AllowDuplicateMapKey()) != nil {
-		return nil, errors.New("it is not a YAML map") // the parser's error quotes the file
+	file, err := yamlfile.Parse(text)
+	if err != nil {
+		return nil, err
+	} else if file.Kind != yamlfile.Map && file.Kind != yamlfile.Null {
+		return nil, errors.New("it is not a YAML map")
 	}
 	var all []Setting
-	add := func(name string, value any) {
+	add := func(name string, value yamlfile.Value) {
 		if text := flagValue(name, value); text != "" && isFlag(name) {
 			all = append(all, Setting{name, text})
 		}
 	}
-	for key, value := range file {
-		prefix, isSection := sections[key]
+	for _, p := range file.Pairs {
+		prefix, isSection := sections[p.Key]
 		if !isSection {
-			add(key, value)
+			add(p.Key, p.Value)
 			continue
 		}
-		section, _ := value.(map[string]any)
-		for key, value := range section {
-			if name, ok := nestedFlags[prefix+key]; ok {
-				add(name, value)
-			} else {
-				add(prefix+key, value)
-			}
+		for _, p := range p.Value.Pairs {
+			add(cmp.Or(nestedFlags[prefix+p.Key], prefix+p.Key), p.Value)
 		}
 	}
 	return lastOfEach(all), nil
 }
 
 // flagValue writes a value of the file as the flag wants it. The file has durations in nanoseconds.
-func flagValue(name string, value any) string {
-	switch v := value.(type) {
+func flagValue(name string, value yamlfile.Value) string {
+	text := value.Text
+	switch v := value.Typed.(type) {
 	case nil:
-		return ""
-	case []any:
-		parts := make([]string, len(v))
-		for i, part := range v {
-			parts[i] = fmt.Sprint(part)
-		}
-		return strings.Join(parts, ",")
+		return strings.Join(value.Texts(), ",")
 	case float64:
-		value = strconv.FormatFloat(v, 'f', -1, 64)
+		text = strconv.FormatFloat(v, 'f', -1, 64)
+	case int, bool:
+		text = fmt.Sprint(v)
 	}
-	text := fmt.Sprint(value)
 	f := newestFlags().Lookup(stableName(name))
 	if f == nil {
 		return text

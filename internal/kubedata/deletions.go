@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
-	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // deletion is the end of one object. An object with finalizers or a grace period is first marked
@@ -193,7 +193,7 @@ func (ds *deletions) nearest(object string) []Name {
 	kind, name, _ := strings.Cut(strings.ToLower(object), "/")
 	paths, distances := ds.resolve(kind), map[Name]int{}
 	for n := range ds.of {
-		distance := human.Distance(name, n.Name)
+		distance := levenshtein.ComputeDistance(name, n.Name)
 		if isNear := distance <= len(name)/3+1 || strings.Contains(n.Name, name) || strings.Contains(name, n.Name); slices.Contains(paths, n.Path) && isNear {
 			distances[n] = 2 * distance
 		} else if distance == 0 || len(paths) == 0 && isNear {

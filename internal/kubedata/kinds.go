@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -244,7 +245,7 @@ func (c Catalog) checkKind(typed string) error {
 	nearest, distance := "", min(len(typed)/5, 2)+1
 	for _, path := range slices.Sorted(maps.Keys(c.Kinds)) {
 		for _, name := range c.Kinds[path].Names {
-			if d := human.Distance(strings.ToLower(typed), name); d < distance {
+			if d := levenshtein.ComputeDistance(strings.ToLower(typed), name); d < distance {
 				nearest, distance = name, d
 			}
 		}

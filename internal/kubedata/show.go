@@ -8,7 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.yaml.in/yaml/v2"
+	"go.yaml.in/yaml/v3"
 )
 
 // Viewer decodes stored values for people. The zero Viewer hides the values of Secrets.
@@ -88,16 +88,19 @@ func openView(kv *mvccpb.KeyValue) View {
 // controls, Unicode's line breaks, and marks that change the direction of text.
 var terminalControls = regexp.MustCompile("[\u0080-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]")
 
-// withYAML uses kubectl's encoder. It skips kubectl's detour through JSON, which fails on some control characters.
+// withYAML has kubectl's layout. It skips kubectl's detour through JSON, which fails on some control characters.
 func (v View) withYAML() View {
 	if v.Object == nil {
 		return v
 	}
-	text, err := yaml.Marshal(v.Object)
-	if err != nil {
+	var text strings.Builder
+	encoder := yaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	if encoder.Encode(v.Object) != nil || encoder.Close() != nil {
 		return View{NotDecoded: "an object that YAML cannot represent", Hidden: v.Hidden}
 	}
-	v.YAML = terminalControls.ReplaceAllStringFunc(string(text), func(c string) string { return fmt.Sprintf(`\u%04X`, []rune(c)[0]) })
+	v.YAML = terminalControls.ReplaceAllStringFunc(text.String(), func(c string) string { return fmt.Sprintf(`\u%04X`, []rune(c)[0]) })
 	return v
 }
 

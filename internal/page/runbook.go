@@ -1,11 +1,12 @@
 package page
 
 import (
+	"bytes"
 	_ "embed"
 	"regexp"
 	"sync"
 
-	"go.yaml.in/yaml/v2"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/control"
 )
@@ -27,7 +28,9 @@ type codeGroup struct {
 type codeEntry struct{ Code, Meaning, Advice, Follow, Stop string }
 
 func codeGroups() (all []codeGroup) {
-	if err := yaml.UnmarshalStrict(codesYAML, &all); err != nil {
+	decoder := yaml.NewDecoder(bytes.NewReader(codesYAML))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&all); err != nil {
 		panic(err)
 	}
 	return all

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/stack"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/testutil/apt"

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // TestWriteFixtures has the released binaries write new fixtures, and checks them with the

@@ -16,9 +16,10 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	cftypes "github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // made is what moto made of a stack's template.
@@ -167,19 +168,19 @@ func (c *cloud) files(launch string) map[string]string {
 // agentArgs are the machines' configuration file as flags, which a test can change one by one.
 func (c *cloud) agentArgs(file string) (args []string) {
 	c.t.Helper()
-	var settings yaml.MapSlice
-	must(c.t, yaml.Unmarshal([]byte(file), &settings))
+	settings, err := yamlfile.Parse([]byte(file))
+	must(c.t, err)
 	var etcdFlags []string
-	for _, s := range settings {
-		values, isList := s.Value.([]any)
-		if !isList {
-			values = []any{s.Value}
+	for _, s := range settings.Pairs {
+		values := s.Value.Texts()
+		if s.Value.Kind != yamlfile.List {
+			values = []string{s.Value.Text}
 		}
 		for _, v := range values {
 			if s.Key == "etcd-flags" {
-				etcdFlags = append(etcdFlags, fmt.Sprint(v))
+				etcdFlags = append(etcdFlags, v)
 			} else {
-				args = append(args, fmt.Sprintf("--%s=%v", s.Key, v))
+				args = append(args, fmt.Sprintf("--%s=%s", s.Key, v))
 			}
 		}
 	}

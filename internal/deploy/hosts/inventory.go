@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // Inventory is a release in as much detail as a plan needs.
@@ -26,12 +26,13 @@ type Inventory struct {
 
 // ParseSettings reads a release's configuration. An empty value is no setting.
 func ParseSettings(config []byte) map[string]string {
-	var values map[string]any
-	_ = yaml.Unmarshal(config, &values) // a file that was damaged by hand is replaced
+	file, _ := yamlfile.Parse(config) // a file that was damaged by hand is replaced
 	settings := map[string]string{}
-	for key, value := range values {
-		if text := fmt.Sprint(value); value != nil && text != "" && text != "[]" {
-			settings[key] = text
+	for _, p := range file.Pairs {
+		if len(p.Value.Items) > 0 {
+			settings[p.Key] = fmt.Sprint(p.Value.Texts())
+		} else if p.Value.Text != "" {
+			settings[p.Key] = p.Value.Text
 		}
 	}
 	return settings

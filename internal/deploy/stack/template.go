@@ -1,13 +1,12 @@
 package stack
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/goccy/go-yaml"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // Template is a CloudFormation template, ready to be written as YAML or JSON.
@@ -95,17 +94,7 @@ func (p Params) Template(region string) (Template, error) {
 }
 
 // YAML is the template as people read it.
-func (t Template) YAML() ([]byte, error) {
-	var out bytes.Buffer
-	enc := yaml.NewEncoder(&out, yaml.Indent(2), yaml.IndentSequence(true), yaml.UseLiteralStyleIfMultiline(true))
-	if err := enc.Encode(t); err != nil {
-		return nil, fmt.Errorf("writing a template: %w", err)
-	}
-	if !bytes.HasSuffix(out.Bytes(), []byte("\n")) {
-		out.WriteByte('\n')
-	}
-	return out.Bytes(), nil
-}
+func (t Template) YAML() ([]byte, error) { return yamlfile.Marshal(t) }
 
 // JSON is the template in less space than YAML: CloudFormation takes at most
 // 51,200 bytes.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goccy/go-yaml"
+	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
 // CloudConfig is the part of cloud-init's format that is used.
@@ -22,7 +22,7 @@ type File struct {
 
 // UserData is the user data of a machine.
 func (c CloudConfig) UserData() (string, error) {
-	text, err := yaml.MarshalWithOptions(c, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
+	text, err := yamlfile.Marshal(c)
 	if err != nil {
 		return "", fmt.Errorf("writing user data: %w", err)
 	}

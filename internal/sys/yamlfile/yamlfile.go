@@ -3,19 +3,29 @@
 package yamlfile
 
 import (
+	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
-	"github.com/goccy/go-yaml/parser"
-	"github.com/goccy/go-yaml/token"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/internal/sys/smallfile"
+)
+
+// The limits of a file.
+const (
+	MaxBytes    = 1 << 20
+	MaxMarks    = 20_000  // line breaks and YAML punctuation, which bound the parser's memory
+	MaxDepth    = 16      // nested lists and mappings
+	MaxExpanded = 100_000 // values after alias expansion; long text counts once for every 32 bytes
 )
 
 // Kind is the shape of a Value.
@@ -29,13 +39,13 @@ const (
 	Map
 )
 
-// Value is a YAML value with its aliases and merge keys resolved. Values may share their parts.
+// Value is a YAML value with its aliases and merge keys resolved.
 type Value struct {
-	Kind   Kind
-	Text   string // of a Scalar, as typed, without its quotes
-	Number bool   // the Scalar is an unquoted whole number
-	Items  []Value
-	Pairs  []Pair // in the file's order; a repeated key is there twice
+	Kind  Kind
+	Text  string // of a Scalar, as typed, without its quotes
+	Typed any    // of a Scalar, as YAML's rules read it
+	Items []Value
+	Pairs []Pair // in the file's order; a repeated key is there twice
 }
 
 // Pair is one entry of a Map.
@@ -49,137 +59,142 @@ func (v Value) String() string {
 	return [...]string{"nothing", fmt.Sprintf("%.80q", v.Text), "a list", "a mapping"}[v.Kind]
 }
 
-var wholeNumber = regexp.MustCompile(`^[+-]?[0-9]+(\.0*)?$`)
+// Texts are the texts of a List's items.
+func (v Value) Texts() []string {
+	texts := make([]string, len(v.Items))
+	for i, item := range v.Items {
+		texts[i] = item.Text
+	}
+	return texts
+}
 
 // Int reads a whole number, quoted or not. An unquoted one follows YAML's rules: 010 is octal.
 func (v Value) Int() (int, error) {
-	text, base := strings.TrimSpace(v.Text), 0
-	if !v.Number && wholeNumber.MatchString(text) {
-		text, _, _ = strings.Cut(text, ".")
-		base = 10
+	if n, ok := v.Typed.(int); ok {
+		return n, nil
 	}
-	n, err := strconv.ParseInt(text, base, 0)
-	if f, floatErr := strconv.ParseFloat(text, 64); floatErr == nil && strings.Contains(text, ".") && f == float64(int32(f)) {
-		return int(f), nil // 3.0e+00
-	}
-	if err != nil || base == 0 && !v.Number {
+	f, err := strconv.ParseFloat(strings.TrimSpace(v.Text), 64)
+	if err != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 {
 		return 0, fmt.Errorf("expected a whole number, got %s", v)
 	}
-	return int(n), nil
+	return int(f), nil
 }
 
 // Parse reads one document. A file without content is Null.
 func Parse(data []byte) (v Value, err error) {
-	defer func() {
-		if r := recover(); r != nil { // the library panics on some malformed input
-			v, err = Value{}, fmt.Errorf("parsing YAML: %v", r)
-		}
-	}()
-	text := strings.ReplaceAll(strings.TrimPrefix(string(data), "\ufeff"), "\r\n", "\n")
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
-		return Value{}, errors.New("the file is in UTF-16; save it as UTF-8")
-	}
-	if err := checkSize(text); err != nil {
+	if err := checkBytes(data); err != nil {
 		return Value{}, err
 	}
-	tokens := lexer.Tokenize(text)
-	if err := checkShape(tokens); err != nil {
-		return Value{}, err
+	data = versionLine.ReplaceAll(smallfile.Tidy(data), nil)
+	if json.Valid(data) {
+		data = []byte(escapedSlashes.Replace(string(data)))
 	}
-	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
-	if err != nil {
-		return Value{}, errors.New(oddSpace(text) + yaml.FormatError(err, false, false))
-	}
-	docs := slices.DeleteFunc(file.Docs, func(d *ast.DocumentNode) bool { return d.Body == nil || d.Body.Type() == ast.DirectiveType })
-	switch len(docs) {
-	case 0:
-		return Value{}, nil
-	case 1:
-		v, err = (&reader{anchors: map[string]anchor{}}).value(docs[0].Body)
-		if hint := oddSpace(text); v.Kind == Scalar && hint != "" {
-			return Value{}, errors.New(hint + "the file has no keys")
+	for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {
+		var document yaml.Node
+		if err := documents.Decode(&document); err == io.EOF {
+			break
+		} else if err != nil {
+			return Value{}, errors.New(likelyCause(data) + strings.TrimPrefix(err.Error(), "yaml: "))
 		}
-		return v, err
+		switch root := document.Content[0]; {
+		case root.ShortTag() == "!!null":
+		case v.Kind != Null:
+			return Value{}, errors.New("more than one YAML document")
+		default:
+			if v, err = new(reader).value(root, 0); err != nil {
+				return Value{}, err
+			}
+		}
 	}
-	return Value{}, errDocuments
+	if cause := likelyCause(data); v.Kind == Scalar && cause != "" {
+		return Value{}, errors.New(cause + "the file has no keys")
+	}
+	return v, nil
 }
 
-// oddSpace returns the start of an error if a line has a space that YAML takes for text, as after copying from a web page.
-func oddSpace(text string) string {
-	for i, line := range strings.Split(text, "\n") {
-		code, _, _ := strings.Cut(line, "#")
-		for _, r := range code {
-			if r != ' ' && unicode.Is(unicode.Zs, r) {
-				return fmt.Sprintf("line %d has a non-breaking or other special space (%U); replace it with an ordinary space: ", i+1, r)
-			}
+// These remove what the parser refuses of YAML 1.2 and of JSON.
+var (
+	versionLine    = regexp.MustCompile(`(?m)^%YAML 1\.2$`)
+	escapedSlashes = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
+)
+
+func checkBytes(data []byte) error {
+	marks := bytes.Count(data, []byte("- ")) + bytes.Count(data, []byte("-\t")) - bytes.Count(data, []byte("\r\n"))
+	for _, mark := range []byte("\n\r[]{},:?&*!#'\"|><%@`") {
+		marks += bytes.Count(data, []byte{mark})
+	}
+	switch {
+	case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
+		return errors.New("the file is in UTF-16; save it as UTF-8")
+	case len(data) > MaxBytes:
+		return fmt.Errorf("the file has %d bytes; the limit is %d", len(data), MaxBytes)
+	case marks > MaxMarks:
+		return fmt.Errorf("the file has more than %d line breaks and punctuation marks", MaxMarks)
+	}
+	return nil
+}
+
+// causes are the mistakes that the parser's errors do not name.
+var causes = []struct {
+	find *regexp.Regexp
+	says string
+}{
+	{regexp.MustCompile(`(?m)^[^#\n]*[^\P{Zs} ]`), "has a non-breaking or other special space; replace it with an ordinary space"},
+	{regexp.MustCompile(`(?m)^[ -]*\t+[^\s"[\]{}]`), "is indented with a tab; use spaces"},
+	{regexp.MustCompile(`(?m)^[^#\n]*[[{][^"'#\n]*(\?|[[ ]::)`), "has a value with ? or :: in brackets; put it in quotes"},
+}
+
+// likelyCause returns the start of an error, or "".
+func likelyCause(data []byte) string {
+	for _, c := range causes {
+		if at := c.find.FindIndex(data); at != nil {
+			return fmt.Sprintf("line %d %s: ", 1+bytes.Count(data[:at[0]], []byte("\n")), c.says)
 		}
 	}
 	return ""
 }
 
 type reader struct {
-	anchors  map[string]anchor
 	expanded int // the size of what has been read, as MaxExpanded counts it
 }
 
-type anchor struct {
-	value Value
-	size  int
-}
-
-func (r *reader) value(node ast.Node) (v Value, err error) {
-	r.expanded += 1 + len(node.GetToken().Value)/32
-	switch n := node.(type) {
-	case *ast.NullNode:
-	case *ast.LiteralNode:
-		return r.value(n.Value)
-	case *ast.TagNode:
-		switch tag := n.Start.Value; {
-		case tag == "!!binary":
-			return v, at(n.Start, fmt.Errorf("the tag %q is not supported", tag))
-		case tag == "!!str" && n.Value.Type() == ast.NullType && n.Value.GetToken().Type == token.NullType:
-			return Value{Kind: Scalar, Text: n.Value.GetToken().Value}, nil
+// value reads a node that has depth lists and mappings around it.
+func (r *reader) value(n *yaml.Node, depth int) (v Value, err error) {
+	r.expanded += 1 + len(n.Value)/32
+	switch {
+	case r.expanded > MaxExpanded:
+		return v, fmt.Errorf("aliases expand to more than %d values", MaxExpanded)
+	case n.Kind == yaml.AliasNode:
+		return r.value(n.Alias, depth)
+	case n.Kind != yaml.ScalarNode && depth == MaxDepth:
+		return v, fmt.Errorf("line %d: lists and mappings are nested more than %d deep", n.Line, MaxDepth)
+	case n.Kind == yaml.MappingNode:
+		return r.mapping(n, depth+1)
+	case n.Kind == yaml.SequenceNode:
+		v = Value{Kind: List, Items: make([]Value, len(n.Content))}
+		for i := 0; i < len(n.Content) && err == nil; i++ {
+			v.Items[i], err = r.value(n.Content[i], depth+1)
 		}
-		return r.value(n.Value)
-	case *ast.AnchorNode:
-		before := r.expanded
-		v, err = r.value(n.Value)
-		r.anchors[n.Name.GetToken().Value] = anchor{v, r.expanded - before}
-	case *ast.AliasNode:
-		a, ok := r.anchors[n.Value.GetToken().Value]
-		if !ok {
-			return v, at(n.Start, fmt.Errorf("the alias %.40q has no anchor before it", n.Value.GetToken().Value))
-		}
-		if r.expanded += a.size; r.expanded > MaxExpanded {
-			return v, at(n.Start, fmt.Errorf("aliases expand to more than %d values", MaxExpanded))
-		}
-		return a.value, nil
-	case *ast.SequenceNode:
-		v = Value{Kind: List, Items: make([]Value, len(n.Values))}
-		for i := 0; i < len(n.Values) && err == nil; i++ {
-			v.Items[i], err = r.value(n.Values[i])
-		}
-	case *ast.MappingNode:
-		return r.mapping(n.Values)
-	case *ast.MappingValueNode:
-		return r.mapping([]*ast.MappingValueNode{n})
-	default:
-		v = Value{Kind: Scalar, Text: n.GetToken().Value, Number: n.Type() == ast.IntegerType}
+	case n.Tag == "!!binary":
+		return v, fmt.Errorf("line %d: the tag %q is not supported", n.Line, n.Tag)
+	case n.Tag != "!!null":
+		v = Value{Kind: Scalar, Text: n.Value}
+		_ = n.Decode(&v.Typed) // a tag that does not fit is ignored
 	}
 	return v, err
 }
 
 // mapping resolves merge keys: a mapping's own keys win, then the first merged one.
-func (r *reader) mapping(entries []*ast.MappingValueNode) (Value, error) {
+func (r *reader) mapping(n *yaml.Node, depth int) (Value, error) {
 	v, seen := Value{Kind: Map}, map[string]bool{}
 	var merged []Value
-	for _, e := range entries {
-		key, keyErr := r.value(e.Key)
-		value, err := r.value(e.Value)
+	for entry := range slices.Chunk(n.Content, 2) {
+		key, keyErr := r.value(entry[0], depth)
+		value, err := r.value(entry[1], depth)
 		switch {
 		case keyErr != nil || err != nil:
-			return Value{}, errors.Join(keyErr, err)
-		case !e.Key.IsMergeKey():
+			return Value{}, cmp.Or(keyErr, err)
+		case entry[0].Tag != "!!merge":
 			v.Pairs, seen[key.Text] = append(v.Pairs, Pair{key.Text, value}), true
 		case value.Kind == List:
 			merged = append(merged, value.Items...)
@@ -189,7 +204,7 @@ func (r *reader) mapping(entries []*ast.MappingValueNode) (Value, error) {
 	}
 	for _, m := range merged {
 		if m.Kind != Map {
-			return Value{}, at(entries[0].Start, fmt.Errorf("<< merges mappings, got %s", m))
+			return Value{}, fmt.Errorf("line %d: << merges mappings, got %s", n.Line, m)
 		}
 		for _, p := range m.Pairs {
 			if !seen[p.Key] {
@@ -198,4 +213,13 @@ func (r *reader) mapping(entries []*ast.MappingValueNode) (Value, error) {
 		}
 	}
 	return v, nil
+}
+
+// Marshal writes a value with sorted keys, and indents it by two spaces.
+func Marshal(value any) ([]byte, error) {
+	var out bytes.Buffer
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	err := errors.Join(encoder.Encode(value), encoder.Close())
+	return out.Bytes(), err
 }

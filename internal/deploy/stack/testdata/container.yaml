@@ -25,7 +25,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported."
+      AlarmDescription: 'etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -129,7 +129,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      AlarmDescription: 'etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:
@@ -199,7 +199,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet."
+      AlarmDescription: 'etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 1
       Dimensions:
@@ -552,7 +552,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/bin/docker run --name quorate --read-only --tmpfs /tmp --cap-drop ALL --security-opt no-new-privileges --ulimit nofile=65536 --rm --network host --user 2379:2379 --env-file /etc/quorate/environment --volume /var/lib/quorate:/var/lib/quorate --volume /etc/quorate:/etc/quorate:ro registry.example.org/quorate@sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855 run --config=/etc/quorate/config.yaml
@@ -577,7 +577,7 @@ Resources:
                     OOMPolicy=continue
                     ExecStartPre=-/usr/bin/docker rm --force quorate
                     ExecStop=/usr/bin/docker stop --time 150 quorate
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -720,7 +720,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -736,7 +736,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      AlarmDescription: 'etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -754,7 +754,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -786,7 +786,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -819,7 +819,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -832,7 +832,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -853,7 +853,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -870,14 +870,14 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
@@ -920,7 +920,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the cluster will lose quorum if one more member fails."
+      AlarmDescription: 'etcd cluster etcd: the cluster will lose quorum if one more member fails.'
       ComparisonOperator: LessThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -949,7 +949,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      AlarmDescription: 'etcd cluster etcd: a member is unhealthy, or the leader''s agent is not publishing metrics.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -971,7 +971,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed."
+      AlarmDescription: 'etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:

@@ -25,7 +25,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported."
+      AlarmDescription: 'etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -131,7 +131,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      AlarmDescription: 'etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:
@@ -195,7 +195,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               - Fn::GetAtt:
                   - Bucket
@@ -210,7 +210,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a machine's certificate expires soon or is unusable, and must be renewed."
+      AlarmDescription: 'etcd cluster etcd: a machine''s certificate expires soon or is unusable, and must be renewed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -256,7 +256,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet."
+      AlarmDescription: 'etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 1
       Dimensions:
@@ -639,7 +639,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
@@ -689,7 +689,7 @@ Resources:
                     SystemCallArchitectures=native
                     SystemCallFilter=@system-service
                     SystemCallFilter=pidfd_getfd
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -782,7 +782,7 @@ Resources:
                     After=network-online.target
                     Wants=network-online.target
                     Before=quorate.service
-                    
+
                     [Service]
                     Type=oneshot
                     Environment=AWS_REGION=${AWS::Region}
@@ -790,7 +790,7 @@ Resources:
                     TimeoutStartSec=1min
                     Restart=on-failure
                     RestartSec=1min
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /etc/systemd/system/quorate-certify.timer
@@ -798,12 +798,12 @@ Resources:
                   content: |
                     [Unit]
                     Description=weekly fetch of the certificate authorities for quorate
-                    
+
                     [Timer]
                     OnCalendar=weekly
                     RandomizedDelaySec=1d
                     Persistent=yes
-                    
+
                     [Install]
                     WantedBy=timers.target
                 - path: /usr/local/lib/quorate/keys
@@ -929,7 +929,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -945,7 +945,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      AlarmDescription: 'etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -963,7 +963,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -995,7 +995,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -1028,7 +1028,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -1041,7 +1041,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -1062,7 +1062,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -1076,7 +1076,7 @@ Resources:
                   - route53:GetChange
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindZone
               - Action:
                   - route53:ListResourceRecordSets
@@ -1119,7 +1119,7 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
@@ -1146,7 +1146,7 @@ Resources:
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
@@ -1270,7 +1270,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the cluster will lose quorum if one more member fails."
+      AlarmDescription: 'etcd cluster etcd: the cluster will lose quorum if one more member fails.'
       ComparisonOperator: LessThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1299,7 +1299,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      AlarmDescription: 'etcd cluster etcd: a member is unhealthy, or the leader''s agent is not publishing metrics.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1321,7 +1321,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed."
+      AlarmDescription: 'etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:

@@ -73,7 +73,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      AlarmDescription: 'etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:
@@ -135,7 +135,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               - Fn::GetAtt:
                   - Bucket
@@ -503,7 +503,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
@@ -552,7 +552,7 @@ Resources:
                     RemoveIPC=yes
                     SystemCallArchitectures=native
                     SystemCallFilter=@system-service
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -699,7 +699,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -715,7 +715,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      AlarmDescription: 'etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -733,7 +733,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -765,7 +765,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -798,7 +798,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -811,7 +811,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -832,7 +832,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -849,7 +849,7 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
@@ -864,7 +864,7 @@ Resources:
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
@@ -988,7 +988,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      AlarmDescription: 'etcd cluster etcd: a member is unhealthy, or the leader''s agent is not publishing metrics.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:

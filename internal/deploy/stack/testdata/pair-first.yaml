@@ -3,7 +3,7 @@ Description: An etcd cluster managed by quorate.
 Parameters:
   CopyBucket:
     Type: String
-    Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."
+    Description: 'Name of the bucket in the second region, the same for every region''s stack. Without a default, choose an unused name: the second stack creates it.'
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: Image of the machines.
@@ -28,7 +28,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported."
+      AlarmDescription: 'etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -134,7 +134,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      AlarmDescription: 'etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:
@@ -196,7 +196,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               - Fn::GetAtt:
                   - Bucket
@@ -211,7 +211,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a machine's certificate expires soon or is unusable, and must be renewed."
+      AlarmDescription: 'etcd cluster etcd: a machine''s certificate expires soon or is unusable, and must be renewed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -257,7 +257,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet."
+      AlarmDescription: 'etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 1
       Dimensions:
@@ -637,7 +637,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
@@ -686,7 +686,7 @@ Resources:
                     RemoveIPC=yes
                     SystemCallArchitectures=native
                     SystemCallFilter=@system-service
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -776,7 +776,7 @@ Resources:
                     After=network-online.target
                     Wants=network-online.target
                     Before=quorate.service
-                    
+
                     [Service]
                     Type=oneshot
                     Environment=AWS_REGION=${AWS::Region}
@@ -784,7 +784,7 @@ Resources:
                     TimeoutStartSec=1min
                     Restart=on-failure
                     RestartSec=1min
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /etc/systemd/system/quorate-certify.timer
@@ -792,12 +792,12 @@ Resources:
                   content: |
                     [Unit]
                     Description=weekly fetch of the certificate authorities for quorate
-                    
+
                     [Timer]
                     OnCalendar=weekly
                     RandomizedDelaySec=1d
                     Persistent=yes
-                    
+
                     [Install]
                     WantedBy=timers.target
               runcmd:
@@ -911,7 +911,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -927,7 +927,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      AlarmDescription: 'etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -945,7 +945,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -977,7 +977,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -1013,7 +1013,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -1027,7 +1027,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -1050,7 +1050,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -1063,7 +1063,7 @@ Resources:
                   - ec2:DescribeSecurityGroups
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindFirewall
               - Action:
                   - ec2:AuthorizeSecurityGroupIngress
@@ -1092,7 +1092,7 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
@@ -1107,7 +1107,7 @@ Resources:
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
@@ -1231,7 +1231,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the cluster will lose quorum if one more member fails."
+      AlarmDescription: 'etcd cluster etcd: the cluster will lose quorum if one more member fails.'
       ComparisonOperator: LessThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1260,7 +1260,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      AlarmDescription: 'etcd cluster etcd: a member is unhealthy, or the leader''s agent is not publishing metrics.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1282,7 +1282,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed."
+      AlarmDescription: 'etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:

@@ -13,7 +13,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported."
+      AlarmDescription: 'etcd cluster etcd: the newest full snapshot is older than three backup intervals, or its age is not reported.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -95,7 +95,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances."
+      AlarmDescription: 'etcd cluster etcd: there is no quorum, and impaired instances may hold the newest writes. Try to reboot them. To give up their disks instead, run `aws ssm start-session --target ID` for a working instance, then `sudo /usr/local/bin/quoratectl recover --lost IMPAIRED_ID,...`. It shows what would be lost before it asks. `sudo /usr/local/bin/quoratectl explain` names the impaired instances.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:
@@ -157,7 +157,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               - Fn::GetAtt:
                   - Bucket
@@ -172,7 +172,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet."
+      AlarmDescription: 'etcd cluster etcd: a stored backup is damaged, and no newer backup has passed a restore test yet.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 1
       Dimensions:
@@ -552,7 +552,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
@@ -601,7 +601,7 @@ Resources:
                     RemoveIPC=yes
                     SystemCallArchitectures=native
                     SystemCallFilter=@system-service
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -748,7 +748,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -764,7 +764,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %."
+      AlarmDescription: 'etcd cluster etcd: the database is above 80 % of its quota; etcd refuses writes at 100 %.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -782,7 +782,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -814,7 +814,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -847,7 +847,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -860,7 +860,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -881,7 +881,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -898,7 +898,7 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
@@ -913,7 +913,7 @@ Resources:
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
@@ -1030,7 +1030,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: the cluster will lose quorum if one more member fails."
+      AlarmDescription: 'etcd cluster etcd: the cluster will lose quorum if one more member fails.'
       ComparisonOperator: LessThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1059,7 +1059,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: a member is unhealthy, or the leader's agent is not publishing metrics."
+      AlarmDescription: 'etcd cluster etcd: a member is unhealthy, or the leader''s agent is not publishing metrics.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 5
       Dimensions:
@@ -1081,7 +1081,7 @@ Resources:
     Properties:
       AlarmActions:
         - Ref: Topic
-      AlarmDescription: "etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed."
+      AlarmDescription: 'etcd cluster etcd: writes older than a minute are not backed up, and would be lost if all disks failed.'
       ComparisonOperator: GreaterThanThreshold
       DatapointsToAlarm: 2
       Dimensions:

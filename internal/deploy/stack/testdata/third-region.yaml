@@ -6,7 +6,7 @@ Parameters:
     Description: Bucket created by the first region's stack (its Bucket output).
   CopyBucket:
     Type: String
-    Description: "Name of the bucket in the second region, the same for every region's stack. Without a default, choose an unused name: the second stack creates it."
+    Description: 'Name of the bucket in the second region, the same for every region''s stack. Without a default, choose an unused name: the second stack creates it.'
   Image:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Description: Image of the machines.
@@ -497,7 +497,7 @@ Resources:
                     Wants=network-online.target
                     RequiresMountsFor=/var/lib/quorate
                     StartLimitIntervalSec=0
-                    
+
                     [Service]
                     EnvironmentFile=/etc/quorate/environment
                     ExecStart=/usr/local/bin/quorate run --config=/etc/quorate/config.yaml
@@ -546,7 +546,7 @@ Resources:
                     RemoveIPC=yes
                     SystemCallArchitectures=native
                     SystemCallFilter=@system-service
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /usr/local/bin/quoratectl
@@ -636,7 +636,7 @@ Resources:
                     After=network-online.target
                     Wants=network-online.target
                     Before=quorate.service
-                    
+
                     [Service]
                     Type=oneshot
                     Environment=AWS_REGION=${AWS::Region}
@@ -644,7 +644,7 @@ Resources:
                     TimeoutStartSec=1min
                     Restart=on-failure
                     RestartSec=1min
-                    
+
                     [Install]
                     WantedBy=multi-user.target
                 - path: /etc/systemd/system/quorate-certify.timer
@@ -652,12 +652,12 @@ Resources:
                   content: |
                     [Unit]
                     Description=weekly fetch of the certificate authorities for quorate
-                    
+
                     [Timer]
                     OnCalendar=weekly
                     RandomizedDelaySec=1d
                     Persistent=yes
-                    
+
                     [Install]
                     WantedBy=timers.target
               runcmd:
@@ -771,7 +771,7 @@ Resources:
               Bool:
                 aws:SecureTransport: "false"
             Effect: Deny
-            Principal: "*"
+            Principal: '*'
             Resource:
               Fn::GetAtt:
                 - Queue
@@ -783,7 +783,7 @@ Resources:
   RebalanceRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Instance Rebalance Recommendation."
+      Description: 'Notifies quorate of: EC2 Instance Rebalance Recommendation.'
       EventPattern:
         detail-type:
           - EC2 Instance Rebalance Recommendation
@@ -815,7 +815,7 @@ Resources:
                   - ec2:DescribeInstances
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindMachines
               - Action:
                   - s3:GetObject
@@ -851,7 +851,7 @@ Resources:
                   - autoscaling:DescribeLifecycleHooks
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindHooks
               - Action:
                   - autoscaling:RecordLifecycleActionHeartbeat
@@ -866,7 +866,7 @@ Resources:
                   - elasticloadbalancing:DescribeTargetHealth
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: ReadTargetHealth
               - Action:
                   - cloudformation:SignalResource
@@ -891,7 +891,7 @@ Resources:
                     cloudwatch:namespace: quorate
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: PutFigures
               - Action:
                   - sqs:ReceiveMessage
@@ -904,7 +904,7 @@ Resources:
                   - ec2:DescribeSecurityGroups
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: FindFirewall
               - Action:
                   - ec2:AuthorizeSecurityGroupIngress
@@ -935,7 +935,7 @@ Resources:
                   - ssmmessages:OpenDataChannel
                 Effect: Allow
                 Resource:
-                  - "*"
+                  - '*'
                 Sid: AcceptSessions
             Version: "2012-10-17"
           PolicyName: quorate
@@ -950,7 +950,7 @@ Resources:
   SpotRule:
     Type: AWS::Events::Rule
     Properties:
-      Description: "Notifies quorate of: EC2 Spot Instance Interruption Warning."
+      Description: 'Notifies quorate of: EC2 Spot Instance Interruption Warning.'
       EventPattern:
         detail-type:
           - EC2 Spot Instance Interruption Warning
