@@ -9,8 +9,8 @@ import (
 func TestAdvice(t *testing.T) {
 	for line, want := range map[string]string{
 		"tls init " + t.TempDir():                                 "`quorate ssh deploy`, which copies it",
-		"data log --agent=127.0.0.1":                              "reads the store, and asks no agent: pass --store",
-		"rewind --at 1 --store=/none":                             "asks an agent, which has the store: pass --agent",
+		"data log --agent=127.0.0.1":                              "unknown flag --agent",
+		"rewind --at 1 --store=/none":                             "unknown flag --store",
 		"pause --help":                                            "rolling restarts",
 		"aws deploy --help-all":                                   "sign.pem",
 		"restore --to " + t.TempDir() + " --store " + t.TempDir(): `the store holds no snapshot of cluster "quorate"; check --store and --cluster`,

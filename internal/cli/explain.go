@@ -31,13 +31,6 @@ type explainCmd struct {
 
 func (*explainCmd) needs() need { return needSettings }
 
-func (c *explainCmd) problems(ctx context.Context) []error {
-	if c.Agent != "" {
-		return c.times()
-	}
-	return append(c.times(), app.ProblemsOf(ctx, c.Config)...)
-}
-
 // times says what is wrong with the limits of time.
 func (c *explainCmd) times() (problems []error) {
 	if c.Look <= 0 {

@@ -106,7 +106,7 @@ func TestExamples(t *testing.T) {
 				args, err = fromElastic(args, func(string) (string, bool) { return "", false })
 				must(t, err)
 			}
-			if k, err := parse(t.Context(), func() (*kong.Kong, error) { return newParser() }, args); err != nil || k.Selected().Path() != want {
+			if k, err := parse(func() (*kong.Kong, error) { return newParser() }, args); err != nil || k.Selected().Path() != want {
 				t.Errorf("%s: does not parse as %s: %v", example, want, err)
 			}
 		}

@@ -174,30 +174,30 @@ func dispatch(ctx context.Context, args []string, out, errOut io.Writer) error {
 		}
 	}
 	parsed, err := untilStopped(ctx, func() (*kong.Context, error) {
-		k, err := parse(ctx, build, args)
+		k, err := parse(build, args)
 		if err != nil || ended {
 			return k, err
 		}
 		if expanded, changed := expandKeys(k, args); changed {
 			args = expanded
-			if k, err = parse(ctx, build, args); err != nil {
+			if k, err = parse(build, args); err != nil {
 				return k, err
 			}
 		}
 		if flags := doctorFlags(ctx, k, errOut); len(flags) > 0 {
 			args = slices.Insert(slices.Clone(args), 1, flags...)
-			if k, err = parse(ctx, build, args); err != nil {
+			if k, err = parse(build, args); err != nil {
 				return k, err
 			}
 		}
 		if in := gather(k); in.needs == needSettings && choose(in) == fromSystemFile {
 			args = slices.Insert(slices.Clone(args), 1, "--config="+in.systemFile)
-			if k, err = parse(ctx, build, args); err != nil {
+			if k, err = parse(build, args); err != nil {
 				return k, err
 			}
 		}
 		if path := inspectedFile(k); len(useServiceEnvironment(path, errOut)) > 0 {
-			return parse(ctx, build, args)
+			return parse(build, args)
 		}
 		if command, ok := selected[operating](k); ok {
 			err = command.inherit(ctx, k, errOut)

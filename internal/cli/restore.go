@@ -45,14 +45,6 @@ func (c *restoreCmd) job() *restore.Job {
 	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify}
 }
 
-func (c *restoreCmd) problems(ctx context.Context) []error {
-	job := c.job()
-	if c.InPlace { // Replace checks the directory and the members
-		job.To, job.Name, job.DryRun = "", "", true
-	}
-	return job.Problems(ctx)
-}
-
 func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
 	site, inPlace, err := c.site(k)
 	if err != nil {

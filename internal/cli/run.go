@@ -16,10 +16,6 @@ type runCmd struct {
 
 func (*runCmd) needs() need { return needSettings }
 
-func (c *runCmd) problems(ctx context.Context) []error {
-	return append(app.ProblemsOf(ctx, c.Config), app.Barred(ctx, c.Config)...)
-}
-
 func (c *runCmd) Run(ctx context.Context, to streams, k *kong.Context) error {
 	keepOnlyAgent(k)
 	return app.Run(ctx, version, c.Config, to.err)

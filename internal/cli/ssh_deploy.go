@@ -34,11 +34,6 @@ type sshDeployCmd struct {
 	config.Config
 }
 
-func (c *sshDeployCmd) problems(ctx context.Context) []error {
-	_, all := c.ready(ctx)
-	return all
-}
-
 // ready is all that can be prepared here, and everything that is wrong.
 func (c *sshDeployCmd) ready(ctx context.Context) (*bundle.Deployment, []error) {
 	d := &bundle.Deployment{Spec: bundle.Spec{Config: c.Config, Binary: c.Binary, Files: c.Files, Env: c.Env, Gone: c.Gone, Drop: c.Drop, Within: c.Within, MaxFsync: c.MaxFsync, MaxClock: c.MaxClock}}

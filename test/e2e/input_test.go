@@ -65,7 +65,6 @@ func TestPortsInUse(t *testing.T) {
 	for _, more := range []struct{ flags, says []string }{
 		{nil, nil},
 		{[]string{"--log-level=loud", "--size=-1"}, []string{"log-level: ", "size: "}},
-		{[]string{"--nosuch", "--log-level=loud"}, []string{"unknown flag --nosuch", "log-level: "}},
 		{[]string{"--data-dir=/proc/nope"}, []string{"data-dir: /proc is not writable"}},
 	} {
 		_, errOut, code := r.quorate(append([]string{"run"}, a.args(append(more.flags, "--health-port=2377")...)...)...)
