@@ -185,7 +185,7 @@ func TestPruneRefusesARecordThatItCannotTrust(t *testing.T) {
 		}, "is damaged"},
 		"newer":     {"", "", func(s *damagedStore, _ retention.RulesPlace) { s.replace(first+".json", `"format":1`, `"format":99`) }, "upgrade quorate"},
 		"withdrawn": {"", "", func(s *damagedStore, _ retention.RulesPlace) { s.remove(first + ".valid") }, "out of date"},
-		"unsigned":  {ours, "--allow-unsigned", recordWith(""), "not signed"},
+		"unsigned":  {ours, "--backup-allow-unsigned", recordWith(""), "not signed"},
 		"forged":    {ours, "", recordWith(others), seal.ErrForged.Error()},
 		"an old one under a higher number": {ours, "", func(s *damagedStore, _ retention.RulesPlace) {
 			for _, suffix := range []string{".json", ".valid"} {

@@ -19,7 +19,7 @@ type Sealing struct {
 	BackupKMS           string `name:"backup-kms" env:"QUORATE_BACKUP_KMS" placeholder:"URL" help:"Key service that decrypts --backup-identity-file: awskms://alias/NAME?region=…, gcpkms://projects/… or azurekeyvault://…. Default: the file is not encrypted."`
 	BackupSignKeyFile   string `env:"QUORATE_BACKUP_SIGN_KEY_FILE" placeholder:"FILE" help:"PEM ed25519 private key that signs backups. With it or --backup-verify-key-file, quorate refuses backups without a trusted signature, and a store that has lost its newest signed backup. The value none turns signatures off."`
 	BackupVerifyKeyFile Words  `env:"QUORATE_BACKUP_VERIFY_KEY_FILE" paths:"" placeholder:"FILE" help:"PEM ed25519 public key to trust as well; repeat it when rotating keys."`
-	BackupAllowUnsigned bool   `type:"setting" env:"QUORATE_BACKUP_ALLOW_UNSIGNED" aliases:"allow-unsigned" help:"Accept unsigned backups, such as those from before signing was on, and a store that has lost its newest backups. A wrong signature is still refused."`
+	BackupAllowUnsigned bool   `type:"setting" env:"QUORATE_BACKUP_ALLOW_UNSIGNED" help:"Accept unsigned backups, such as those from before signing was on, and a store that has lost its newest backups. A wrong signature is still refused."`
 
 	// keyDirRead says that the other fields include BackupKeyDir's keys, as they do in a child process's job.
 	keyDirRead bool

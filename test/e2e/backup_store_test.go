@@ -77,10 +77,10 @@ func TestStoreCommands(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "to delete:\n  "+taken[0].Key) || strings.Contains(out, taken[1].Key) || strings.Contains(out, taken[2].Key) || !strings.Contains(errOut, taken[2].Key) {
 		t.Errorf("prune --dry-run: exit code %d\n%s%s", code, out, errOut)
 	}
-	if _, errOut, code := r.quorate(with(append([]string{"prune", "--allow-unsigned"}, few...)...)...); code != 2 || !strings.Contains(errOut, "not confirmed") {
+	if _, errOut, code := r.quorate(with(append([]string{"prune", "--backup-allow-unsigned"}, few...)...)...); code != 2 || !strings.Contains(errOut, "not confirmed") {
 		t.Errorf("prune unasked: exit code %d, %s", code, errOut)
 	}
-	r.does(with(append([]string{"prune", "--allow-unsigned", "--yes"}, few...)...)...)
+	r.does(with(append([]string{"prune", "--backup-allow-unsigned", "--yes"}, few...)...)...)
 	for i, b := range taken {
 		for _, key := range []string{b.Key, b.Object} {
 			if _, err := os.Stat(r.object(key)); (err == nil) != (i > 0) {
