@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
-	"github.com/quorate/quorate/internal/deploy/hosts/ssh"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // Machine runs programs on one host. Exec runs one to its end, with in as its
@@ -74,7 +74,7 @@ func (n *Node) script(ctx context.Context, name, before string, variables ...[2]
 	var text, out bytes.Buffer
 	text.WriteString("export LC_ALL=C PATH=\"$PATH:/usr/local/sbin:/usr/sbin:/sbin\"\n")
 	for _, v := range variables {
-		fmt.Fprintf(&text, "%s=%s\n", v[0], ssh.Quote(v[1]))
+		fmt.Fprintf(&text, "%s=%s\n", v[0], human.ShellWord(v[1]))
 	}
 	text.WriteString(before)
 	text.Write(body)
@@ -96,7 +96,7 @@ func files(all map[string][]byte, order []string) string {
 	var b strings.Builder
 	b.WriteString("files() {\n")
 	for _, name := range order {
-		fmt.Fprintf(&b, "base64 -d >\"$1\"/%s <<'EOF'\n%s\nEOF\n", ssh.Quote(name), base64.StdEncoding.EncodeToString(all[name]))
+		fmt.Fprintf(&b, "base64 -d >\"$1\"/%s <<'EOF'\n%s\nEOF\n", human.ShellWord(name), base64.StdEncoding.EncodeToString(all[name]))
 	}
 	b.WriteString("}\n")
 	return b.String()

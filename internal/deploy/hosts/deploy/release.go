@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
-	"github.com/quorate/quorate/internal/deploy/hosts/ssh"
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // Where things are on a host.
@@ -101,14 +101,14 @@ fi
 case ${1:-} in status | leave | dns) exec %[1]s/quorate "$@"%[4]s ;; esac
 export QUORATE_CONFIG=%[1]s/config.yaml QUORATE_AGENT=%[5]s
 exec %[1]s/quorate "$@"
-`, Current, ssh.Quote(r.Source), words("--agent-port="+port, r.TLS), words("--agent="+r.Agent, r.TLS), ssh.Quote(r.Agent))
+`, Current, human.ShellWord(r.Source), words("--agent-port="+port, r.TLS), words("--agent="+r.Agent, r.TLS), human.ShellWord(r.Agent))
 }
 
 // words are more words of a command in a script.
 func words(first string, rest []string) string {
 	var b strings.Builder
 	for _, word := range append([]string{first}, rest...) {
-		b.WriteString(" " + ssh.Quote(word))
+		b.WriteString(" " + human.ShellWord(word))
 	}
 	return b.String()
 }

@@ -3,6 +3,8 @@ package ssh
 import (
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // Options are what is said beside the user's own ssh_config, which holds where
@@ -73,9 +75,9 @@ func (o Options) proxy() string {
 		last = "ssh://" + last
 	}
 	for i, w := range words {
-		words[i] = strings.ReplaceAll(Quote(w), "%", "%%") // % is a mark of ProxyCommand's
+		words[i] = strings.ReplaceAll(human.ShellWord(w), "%", "%%") // % is a mark of ProxyCommand's
 	}
-	return strings.Join(words, " ") + " -W '[%h]:%p' -- " + strings.ReplaceAll(Quote(last), "%", "%%")
+	return strings.Join(words, " ") + " -W '[%h]:%p' -- " + strings.ReplaceAll(human.ShellWord(last), "%", "%%")
 }
 
 // through names the bastions in an error: the fault may be there.
@@ -86,20 +88,11 @@ func (o Options) through() string {
 	return " through " + o.Jump
 }
 
-// Quote makes a word that a POSIX shell reads back as it is.
-func Quote(word string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_@%+=:,./-"
-	if word != "" && strings.Trim(word, plain) == "" {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
-
 // line is words as a remote shell reads them.
 func line(words []string) string {
 	quoted := make([]string, len(words))
 	for i, w := range words {
-		quoted[i] = Quote(w)
+		quoted[i] = human.ShellWord(w)
 	}
 	return strings.Join(quoted, " ")
 }

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // TestQuote: any shell reads the words back.
