@@ -3,7 +3,6 @@ package restore
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/format"
@@ -120,7 +120,7 @@ func (s Site) prepare(staged string) error {
 	trees := []string{s.stagingDir()}
 	if s.WALDir != "" {
 		wal := datadir.ToWALDir(staged)
-		if err := copyDir(s.stagedWAL(), wal); err != nil {
+		if err := etcd.CopyDir(s.stagedWAL(), wal); err != nil {
 			return fmt.Errorf("writing the new WAL: %w", err)
 		}
 		if err := errors.Join(os.RemoveAll(wal), os.Symlink(s.WALLink, wal), durable.SyncDir(filepath.Dir(wal))); err != nil { // the agent needs the link
@@ -135,36 +135,6 @@ func (s Site) prepare(staged string) error {
 		}
 	}
 	return nil
-}
-
-func copyDir(to, from string) error {
-	entries, err := os.ReadDir(from)
-	if err == nil {
-		err = os.Mkdir(to, 0o700)
-	}
-	for _, e := range entries {
-		if err == nil {
-			err = copyFile(filepath.Join(to, e.Name()), filepath.Join(from, e.Name()))
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return durable.SyncDir(to)
-}
-
-func copyFile(to, from string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Sync(), out.Close())
 }
 
 // exchange is the renames that put a prepared directory in place.
