@@ -12,21 +12,19 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
+
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// The pause before a member is asked for its lineage again doubles between these. An etcd
-// without an agent never tells.
-const (
-	lineagePause    = time.Second
-	lineagePauseMax = time.Minute
-)
+// lineagePause comes before a member is asked for its lineage again. An etcd without an agent never tells.
+var lineagePause = backoff.ExponentialBackOff{InitialInterval: time.Second, MaxInterval: time.Minute, Multiplier: 2}
 
 // inquiry is when a backend may next be asked for the lineage of a cluster ID.
 type inquiry struct {
 	of    cluster.ClusterID
 	next  time.Time
-	pause time.Duration
+	pause backoff.ExponentialBackOff
 }
 
 // inquire asks, in the background, the members whose cluster has no known lineage.
@@ -41,7 +39,7 @@ func (f *fleet) inquire(ctx context.Context) {
 		if _, known := f.lineages[id]; known || id == 0 || b.last.err != nil || time.Now().Before(b.inquiry.next) {
 			continue
 		}
-		b.inquiry = inquiry{id, time.Now().Add(b.inquiry.pause), min(2*b.inquiry.pause, lineagePauseMax)}
+		b.inquiry.next = time.Now().Add(b.inquiry.pause.NextBackOff())
 		f.closing.Go(func() {
 			if l, err := f.lineageAt(ctx, b.at); err == nil && l.ClusterID == id {
 				f.mu.Lock()

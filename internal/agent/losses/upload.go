@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -56,7 +57,8 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 	defer hourly.Stop()
 	var retry <-chan time.Time
 	var unpruned error
-	for began, pause := time.Now(), firstRetry; ; {
+	pause := backoff.ExponentialBackOff{InitialInterval: firstRetry, MaxInterval: lastRetry, Multiplier: 2}
+	for began := time.Now(); ; {
 		var r round
 		select {
 		case <-ctx.Done():
@@ -64,7 +66,8 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 		case <-hourly.C:
 			r.everyByte = true
 		case <-ls.upload:
-			began, pause = time.Now(), firstRetry
+			began = time.Now()
+			pause.Reset()
 		case <-retry:
 		}
 		if r.everyByte || unpruned != nil {
@@ -82,7 +85,7 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 				retry = time.After(2 * firstRetry)
 			case err != nil && ctx.Err() == nil:
 				failure = fmt.Errorf("could not upload the lost writes in %s; retrying: %w", dir, err)
-				retry, pause = time.After(pause), min(2*pause, lastRetry)
+				retry = time.After(pause.NextBackOff())
 			}
 		}
 		ls.Notice("lost writes", failure)

@@ -13,6 +13,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"github.com/cenkalti/backoff/v5"
 
 	machine "github.com/quorate/quorate/internal/aws"
 	"github.com/quorate/quorate/internal/cluster"
@@ -64,7 +65,7 @@ func (q *Queue) ReportTo(report func(job string, err error)) { q.report = report
 // logged when they change, and waited out: the poll of the group goes on.
 func (q *Queue) Run(ctx context.Context, hear func(cluster.Notice)) error {
 	var client *sqs.Client
-	said, pause := "", q.minPause
+	failing, pause := false, backoff.ExponentialBackOff{InitialInterval: q.minPause, MaxInterval: q.maxPause, Multiplier: 2}
 	for ctx.Err() == nil {
 		err := q.round(ctx, &client, hear)
 		if q.report != nil {
@@ -73,17 +74,17 @@ func (q *Queue) Run(ctx context.Context, hear func(cluster.Notice)) error {
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
-			if said != "" {
+			if failing {
 				q.log.Info("receiving from the SQS queue again", "queue", q.url)
 			}
-			said, pause = "", q.minPause
+			failing = false
+			pause.Reset()
 		default:
-			if said == "" {
+			if !failing {
 				q.log.Warn("could not receive from the SQS queue; changes are still found by polling the Auto Scaling group", "queue", q.url, "error", err)
 			}
-			said = err.Error()
-			_ = clock.Sleep(ctx, pause)
-			pause = min(2*pause, q.maxPause)
+			failing = true
+			_ = clock.Sleep(ctx, pause.NextBackOff())
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -106,13 +107,13 @@ func (p *Pair) Run(ctx context.Context) {
 	var feeders sync.WaitGroup
 	for _, s := range p.sides {
 		feeders.Go(func() {
-			for pause := firstPause; ctx.Err() == nil; {
+			pause := backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: lastPause, Multiplier: 2}
+			for ctx.Err() == nil {
 				if p.catchUp(ctx, s) != nil {
-					clock.Sleep(ctx, pause)
-					pause = min(2*pause, lastPause)
+					clock.Sleep(ctx, pause.NextBackOff())
 					continue
 				}
-				pause = firstPause
+				pause.Reset()
 				select {
 				case <-ctx.Done():
 				case <-s.kick:
