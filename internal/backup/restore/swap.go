@@ -72,7 +72,7 @@ func (s Site) open() (release func(), err error) {
 	}
 	clear := func() (err error) {
 		if s.WALDir != "" {
-			err = os.RemoveAll(s.stagedWAL())
+			err = errors.Join(os.RemoveAll(s.stagedWAL()), os.RemoveAll(s.stagedWAL()+".tmp")) // see etcd.CopyDir
 		}
 		return errors.Join(err, os.RemoveAll(s.stagingDir()))
 	}
