@@ -30,7 +30,7 @@ func TestManual(t *testing.T) {
 		{"rpc error: code = Unavailable desc = etcdserver: request timed out", "## Find by message", "## No quorum"},
 		{"apply request took too long", "etcd is slow", "## No quorum"},
 		{"x509: certificate has expired or is not yet valid", "enew", "## No quorum"},
-		{"back up kubeadm", "Back up a kubeadm cluster\n    quorate manual backup/on-kubeadm\n", "# "},
+		{"back up kubeadm", "From Back up a kubeadm cluster (backup/on-kubeadm)", "# Runbook"},
 		{"replace machine", "Replace a dead machine\n    quorate manual deploy/dead-machine\n", "# "},
 		{"how do I restore kubeadm?", "quorate manual backup/on-kubeadm#restore\n", "# "},
 		{"renew certificates", "configure/tls#renew-a-certificate", "# Runbook"},

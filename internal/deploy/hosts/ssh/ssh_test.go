@@ -5,8 +5,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-
-	"github.com/quorate/quorate/internal/sys/human"
 )
 
 // TestQuote: any shell reads the words back.
