@@ -55,6 +55,7 @@ func TestLayers(t *testing.T) {
 			case !ours:
 			case to < from:
 				t.Errorf("%s imports %s, which is in a higher layer", file, pkg)
+			case strings.HasPrefix(pkg, path.Dir(file)+"/"): // a component may have packages below it
 			case to == layerComponent && from != layerAgent:
 				t.Errorf("%s imports the component %s: only internal/agent may", file, pkg)
 			}

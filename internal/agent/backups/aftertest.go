@@ -28,11 +28,11 @@ func (bs *Backups) markProven(ctx context.Context, key string) {
 
 func (bs *Backups) retryAfterTest(ctx context.Context) {
 	o := bs.Latest().Observation
-	if !o.Etcd.Value().Healthy || o.Ledger.Lock.Value().Held(time.Now()) || bs.stores.storeLags() {
+	if !o.Etcd.Value().Healthy || o.Ledger.Lock.Value().Held(time.Now()) || bs.stores.StoreLags() {
 		return
 	}
 	if bs.proofs.markAgain.IsDue() {
-		bs.markProven(ctx, bs.proofs.provenKey())
+		bs.markProven(ctx, bs.proofs.ProvenKey())
 	}
 	if bs.proofs.rereadAgain.IsDue() {
 		bs.reread(ctx)

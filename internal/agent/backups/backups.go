@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/internal/agent/backups/upkeep"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
@@ -86,9 +87,8 @@ type Backups struct {
 	reach                   *logReach
 	gaps                    *logGaps
 	copier                  *copier
-	storeUpkeep, copyUpkeep *upkeep
+	storeUpkeep, copyUpkeep *upkeep.Upkeep
 	proofs                  proofs
-	shortenings             shortenings
 	histories               histories
 	dates                   dates
 	naming                  node.Turn
@@ -104,7 +104,7 @@ type Backups struct {
 }
 
 // StateFiles are the JSON files that Backups keeps in the data directory.
-var StateFiles = []string{unshippedFile, protectionFile, shorteningsFile}
+var StateFiles = []string{unshippedFile, protectionFile, upkeep.StateFile}
 
 // New reads what earlier agents knew of restore tests. It writes nothing.
 func New(n *node.Node, p Parts) *Backups {
@@ -116,7 +116,6 @@ func New(n *node.Node, p Parts) *Backups {
 		bs.Losses = func() []cluster.Loss { return nil }
 	}
 	bs.connect()
-	bs.shortenings.recall(n)
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
 	if p.Copy != nil {
@@ -141,7 +140,7 @@ func (bs *Backups) Open() (err error) {
 func (bs *Backups) SetRetention(r plan.Retention) { bs.catalog.setRetention(r) }
 
 // OwnRetention returns this node's retention rules.
-func (bs *Backups) OwnRetention() plan.Retention { return bs.catalog.ownRetention() }
+func (bs *Backups) OwnRetention() plan.Retention { return bs.catalog.OwnRetention() }
 
 // Facts say whether a backup is needed, and how the last attempts went. See plan.Ledger.
 type Facts struct {
@@ -178,11 +177,11 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	r.Backup = bs.catalog.newestBackup(o)
 	r.BackupsUnread = bs.Store != nil && r.Backup == nil && !o.Ledger.Backup.Absent()
 	r.Untested, r.BackupFails = bs.proofs.whyFailing(), bs.whyFailing(!follows)
-	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.provenKey(), bs.proofs.isDamaged()
+	r.Log, r.Proven, r.Damaged = bs.LogReport(), bs.proofs.ProvenKey(), bs.proofs.isDamaged()
 	if follows {
 		bs.Contents.ForgetLack()
 	}
-	r.Shortenings = bs.shortenings.all()
+	r.Shortenings = bs.storeUpkeep.Shortenings()
 	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
 	r.StoreUse = bs.catalog.places.use(r.Backup)
 	r.StoreUse.Changed = r.Lacks != "" && bs.Contents.LacksByChange()
@@ -205,7 +204,7 @@ func (bs *Backups) lacks() string {
 }
 
 // Newest is the newest backup that this node knows of now, which may be newer than the last round's.
-func (bs *Backups) Newest() *cluster.Backup { return bs.catalog.newestKnown() }
+func (bs *Backups) Newest() *cluster.Backup { return bs.catalog.NewestKnown() }
 
 // Note records a backup that has just been taken.
 func (bs *Backups) Note(b cluster.Backup) {

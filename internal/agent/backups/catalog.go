@@ -9,14 +9,17 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // catalog is what this node knows of the snapshots in the first store, and the rules that keep them.
 // The jobs share it. It is safe for concurrent use.
 type catalog struct {
 	*node.Node
-	*Parts
-	stores *stores
+	node.Vault
+	Copy     *store.Store // nil: none
+	Contents Contents
+	stores   *stores
 
 	places   places
 	vanished vanished
@@ -45,26 +48,26 @@ func (c *catalog) setRetention(r plan.Retention) {
 	c.retention = r
 }
 
-func (c *catalog) ownRetention() plan.Retention {
+func (c *catalog) OwnRetention() plan.Retention {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.retention
 }
 
-// agreedRetention returns the rules to delete by.
-func (c *catalog) agreedRetention() plan.Retention {
-	return plan.AgreedRetention(c.Latest().Observation, c.ownRetention())
+// AgreedRetention returns the rules to delete by.
+func (c *catalog) AgreedRetention() plan.Retention {
+	return plan.AgreedRetention(c.Latest().Observation, c.OwnRetention())
 }
 
-// snapshots returns what the store holds, and this node's rules for it.
-func (c *catalog) snapshots() ([]cluster.Backup, plan.Retention) {
+// Snapshots returns what the store holds, and this node's rules for it.
+func (c *catalog) Snapshots() ([]cluster.Backup, plan.Retention) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.listed), c.retention
 }
 
-// newestKnown returns nil if no snapshot is known.
-func (c *catalog) newestKnown() *cluster.Backup {
+// NewestKnown returns nil if no snapshot is known.
+func (c *catalog) NewestKnown() *cluster.Backup {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.newest
@@ -119,7 +122,7 @@ func (c *catalog) hearTip(b cluster.Backup) {
 
 // set replaces the list with another component's listing, newest first.
 func (c *catalog) set(ctx context.Context, all []cluster.Backup) {
-	c.setSettled(false)
+	c.SetSettled(false)
 	c.noteVanished(ctx, all)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,15 +133,15 @@ func (c *catalog) set(ctx context.Context, all []cluster.Backup) {
 	c.placeListed(all)
 }
 
-func (c *catalog) setSettled(settled bool) {
+func (c *catalog) SetSettled(settled bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.settled = settled
 }
 
-// relist renews the list and returns it. It reads only the manifests that it does not know.
-func (c *catalog) relist(ctx context.Context) ([]cluster.Backup, []backup.Problem, error) {
-	known, _ := c.snapshots()
+// Relist renews the list and returns it. It reads only the manifests that it does not know.
+func (c *catalog) Relist(ctx context.Context) ([]cluster.Backup, []backup.Problem, error) {
+	known, _ := c.Snapshots()
 	all, problems, err := backup.List(ctx, c.Sealed(), known...)
 	if err != nil {
 		return nil, nil, err
@@ -151,13 +154,13 @@ func (c *catalog) relist(ctx context.Context) ([]cluster.Backup, []backup.Proble
 	return all, problems, nil
 }
 
-// forget takes deleted snapshots out of the list. After a failure, only a listing tells which are gone.
-func (c *catalog) forget(ctx context.Context, gone []cluster.Backup, failure error) {
+// Forget takes deleted snapshots out of the list. After a failure, only a listing tells which are gone.
+func (c *catalog) Forget(ctx context.Context, gone []cluster.Backup, failure error) {
 	c.mu.Lock()
 	c.listed = less(c.listed, gone)
 	c.mu.Unlock()
 	if failure != nil && len(gone) > 0 {
-		_, _, _ = c.relist(ctx) // the retry lists again
+		_, _, _ = c.Relist(ctx) // the retry lists again
 	}
 }
 
@@ -166,7 +169,7 @@ func (c *catalog) notePurge(ctx context.Context) error {
 	c.mu.Lock()
 	c.purges++
 	c.mu.Unlock()
-	_, _, err := c.relist(ctx)
+	_, _, err := c.Relist(ctx)
 	return err
 }
 
@@ -174,4 +177,11 @@ func (c *catalog) purgeCount() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.purges
+}
+
+// less is all without those that are gone.
+func less(all, gone []cluster.Backup) []cluster.Backup {
+	return slices.DeleteFunc(slices.Clone(all), func(b cluster.Backup) bool {
+		return slices.ContainsFunc(gone, func(g cluster.Backup) bool { return g.Key == b.Key })
+	})
 }

@@ -21,13 +21,13 @@ func TestRaisedRetention(t *testing.T) {
 		defer st.Close()
 		bs := bare(t, node.Config{Cluster: "test"}, Parts{Vault: node.Vault{Store: st}})
 		bs.SetRetention(plan.Retention{Last: kept})
-		all, _, err := bs.catalog.relist(t.Context())
+		all, _, err := bs.catalog.Relist(t.Context())
 		if err == nil {
 			err = backup.Prune(t.Context(), bs.Sealed(), all[1:])
 		}
 		bs.SetRetention(plan.Retention{Last: 10})
 		if err == nil {
-			_, _, err = bs.catalog.relist(t.Context())
+			_, _, err = bs.catalog.Relist(t.Context())
 		}
 		if got := bs.Notices(); err != nil || len(got) != notices {
 			t.Errorf("with %d kept before: notices %q, error %v", kept, got, err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/backups/upkeep"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/retention"
@@ -35,11 +36,14 @@ const pullJob = "copying backups back from the second store"
 // copier brings the second store up to the first. It outlasts a leadership.
 type copier struct {
 	*node.Node
-	*Parts
-	stores  *stores
-	catalog *catalog
-	proofs  *proofs
-	upkeep  *upkeep // of the second store
+	node.Vault
+	Copy      *store.Store
+	shipDelay time.Duration
+	losses    func() []cluster.Loss
+	stores    *stores
+	catalog   *catalog
+	proofs    *proofs
+	upkeep    *upkeep.Upkeep // of the second store
 
 	lagging lagging
 
@@ -93,7 +97,7 @@ func (t *copyTask) Run(ctx context.Context, s *node.Snapshot) error {
 		c.stores.restartLog("the second store has lost backups") // a log with a lost beginning looks pruned
 		t.last = compared{}
 	}
-	end := c.stores.logEnd(s)
+	end := upkeep.LogEnd(s)
 	now := compared{chain: fmt.Sprint(end.Epoch, end.Chain), logAt: time.Now()}
 	if b := c.catalog.newestBackup(s.Observation); b != nil {
 		now.snapshot = b.Key
@@ -106,7 +110,7 @@ func (t *copyTask) Run(ctx context.Context, s *node.Snapshot) error {
 	if newSnapshot {
 		c.lagging.begin()
 	}
-	if c.stores.copyUnready() != nil {
+	if c.stores.CopyUnready() != nil {
 		return node.ErrNotDue
 	}
 	err := c.copyOnce(ctx, withLog)
@@ -124,10 +128,10 @@ func (t *copyTask) Run(ctx context.Context, s *node.Snapshot) error {
 // logIsDue reports that the logs are to be compared. chain identifies the current one.
 func (t *copyTask) logIsDue(chain string) bool {
 	c, age := t.copier, time.Since(t.last.logAt)
-	first, second := c.stores.logLags()
+	first, second := c.stores.LogLags()
 	newChain := chain != t.last.chain
-	pullAgain := c.unpulled && age >= freeEvery
-	lags := c.stores.unfed() || max(first.Behind, second.Behind) >= logLate+c.ShipDelay
+	pullAgain := c.unpulled && age >= plan.PruneAgain
+	lags := c.stores.unfed() || max(first.Behind, second.Behind) >= logLate+c.shipDelay
 	catchUp := lags && age >= copyGap
 	return newChain || age >= wholeEvery || pullAgain || catchUp
 }
@@ -171,7 +175,7 @@ func (c *copier) copyOnce(ctx context.Context, withLog bool) error {
 		}
 	}
 	u := c.upkeep
-	if u.freed.Swap(false) && c.wasFull {
+	if u.Freed.Swap(false) && c.wasFull {
 		clear(c.late)
 	}
 	began := time.Now()
@@ -181,8 +185,8 @@ func (c *copier) copyOnce(ctx context.Context, withLog bool) error {
 	}
 	c.wasFull = c.Copy.IsFull(err)
 	isRepeated := c.wasFull && !c.late.FailedSince(began) // the store was not asked again
-	if !isRepeated && !u.freed.Load() {
-		u.noteWrite(err)
+	if !isRepeated && !u.Freed.Load() {
+		u.NoteWrite(err)
 	}
 	if n > 0 {
 		c.Log.Info("backups copied", "copy", c.Copy.String(), "objects", n)
@@ -190,7 +194,7 @@ func (c *copier) copyOnce(ctx context.Context, withLog bool) error {
 	if ctx.Err() != nil {
 		return err
 	}
-	u.wanted.Store(true)
+	u.Want()
 	return errors.Join(unpulled, err)
 }
 
@@ -208,15 +212,15 @@ func (d declining) Declines(key string) bool {
 
 // target declines only snapshots that nothing but the window keeps.
 func (c *copier) target(ctx context.Context) declining {
-	to, policy := declining{Lenient: store.Lenient{Store: c.Copy}}, c.catalog.agreedRetention()
+	to, policy := declining{Lenient: store.Lenient{Store: c.Copy}}, c.catalog.AgreedRetention()
 	if policy.Window > 0 {
-		have, _ := c.catalog.snapshots()
-		to.Shortening = c.upkeep.shortening(ctx)
+		have, _ := c.catalog.Snapshots()
+		to.Shortening = c.upkeep.Shortening(ctx)
 		thinned := slices.DeleteFunc(plan.Dispensable(have, policy, time.Now()), func(b cluster.Backup) bool {
 			return backup.CompareKeys(b.Key, to.Thinned) > 0 || slices.Contains(c.proofs.provenAnywhere(c.Latest()), b.Key)
 		})
 		policy.Window = 0
-		to.snapshots = slices.DeleteFunc(plan.Expire(retention.NewSurvey(nil, policy, have, nil, c.proofs.tested(c.Latest(), c.ProveEvery), c.Losses()).Inventory, policy).Snapshots,
+		to.snapshots = slices.DeleteFunc(plan.Expire(retention.NewSurvey(nil, policy, have, nil, c.proofs.Tested(c.Latest()), c.losses()).Inventory, policy).Snapshots,
 			func(b cluster.Backup) bool { return backup.CompareKeys(b.Key, to.Floor) >= 0 })
 		to.snapshots = append(to.snapshots, thinned...)
 	}

@@ -75,7 +75,7 @@ func (bs *Backups) CopyLag() (lag cluster.Lag, late string) {
 	if !bs.Latest().Report.Keeper {
 		return lag, ""
 	}
-	_, log := bs.stores.logLags()
+	_, log := bs.stores.LogLags()
 	snapshots, failures := bs.copier.lagging.lag()
 	var records cluster.Lag
 	if bs.Second != nil {

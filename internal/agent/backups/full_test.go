@@ -47,7 +47,7 @@ func TestFullStoreIsPruned(t *testing.T) {
 		}, []int{0, 1, 2}},
 		"the store was rolled back": {1, func(bs *Backups, s *node.Snapshot) {
 			snapshotFails(bs, s)
-			bs.Contents = lacking{bs.Contents, "index 99"}
+			bs.storeUpkeep.Contents = lacking{bs.Contents, "index 99"}
 		}, []int{0, 1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +66,7 @@ func TestFullStoreIsPruned(t *testing.T) {
 				bs.Publish(s)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
-				bs.RunJobs(ctx, upkeepJob(bs.storeUpkeep))
+				bs.RunJobs(ctx, bs.storeUpkeep.Job())
 				if n := bs.Notices(); len(n) > 0 {
 					t.Errorf("notices: %q", n)
 				}

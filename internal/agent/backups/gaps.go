@@ -21,9 +21,9 @@ const (
 // logGaps are the gaps in the stored log that this agent has found.
 type logGaps struct {
 	*node.Node
-	*Parts
-	shipped    atomic.Pointer[foundGap] // the last that this node's shipper has left
-	journalled sync.Map                 // by ID
+	write      func(context.Context, cluster.LogGap) error // Parts.Gap
+	shipped    atomic.Pointer[foundGap]                    // the last that this node's shipper has left
+	journalled sync.Map                                    // by ID
 }
 
 type foundGap struct {
@@ -56,8 +56,8 @@ func (g *logGaps) journal(ctx context.Context, gaps ...cluster.LogGap) {
 		}
 		g.Log.Warn(gap.String())
 		g.Work.Go(func() {
-			for try := 0; g.Gap != nil && try < gapJournalTries; try++ {
-				err := g.Gap(ctx, gap)
+			for try := 0; g.write != nil && try < gapJournalTries; try++ {
+				err := g.write(ctx, gap)
 				if g.WarnOnce("could not write to the journal", err); err == nil || clock.Sleep(ctx, gapJournalPause) != nil {
 					return
 				}

@@ -50,6 +50,6 @@ func (t *hintTask) Run(ctx context.Context, _ *node.Snapshot) error {
 }
 
 func (t *hintTask) copyIsCurrent() bool {
-	_, lag := t.stores.logLags()
-	return t.stores.copyUnready() == nil && lag == cluster.Lag{}
+	_, lag := t.stores.LogLags()
+	return t.stores.CopyUnready() == nil && lag == cluster.Lag{}
 }

@@ -7,7 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -73,5 +76,31 @@ func TestDivergenceIsKept(t *testing.T) {
 		if err != nil || (r.Diverged != "") != row.differs {
 			t.Errorf("%s: %+v, %v", name, r, err)
 		}
+	}
+}
+
+// segments stores so many of one entry each, the first with index 1.
+func segments(t *testing.T, st *store.Store, epoch cluster.Epoch, n uint64) {
+	t.Helper()
+	codec, err := chain.NewCodec(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	end := cluster.LogEnd{Epoch: epoch, Chain: 1}
+	for i := range n {
+		index, term := i+1, uint64(1)
+		s := chain.Segment{Header: chain.Header{Cluster: "rig", Epoch: epoch, Chain: 1, Number: i + 1, Previous: end.SHA256, Etcd: "3.7.3"},
+			Entries: []*raftpb.Entry{{Term: &term, Index: &index, Type: raftpb.EntryNormal.Enum(), Data: []byte("x")}}}
+		if i == 0 {
+			s.Base = "b"
+		}
+		object, next, err := codec.Encode(s)
+		if err == nil {
+			err = st.Create(t.Context(), s.Key(), object)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		end = next
 	}
 }

@@ -3,30 +3,32 @@ package backups
 import (
 	"context"
 
+	"github.com/quorate/quorate/internal/agent/backups/upkeep"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/store"
 )
 
 // connect builds the types that own the state, each from those that it needs.
 func (bs *Backups) connect() {
-	n, p := bs.Node, &bs.Parts
-	bs.stores = &stores{Node: n, Parts: p}
+	n := bs.Node
+	bs.proofs.every = bs.ProveEvery
+	bs.stores = &stores{Node: n, Vault: bs.Vault, Copy: bs.Copy, Second: bs.Second}
 	bs.stores.pair = bs.stores.newPair()
-	bs.catalog = &catalog{Node: n, Parts: p, stores: bs.stores}
-	if p.Store != nil {
-		bs.catalog.places.own = p.Store.String()
+	bs.catalog = &catalog{Node: n, Vault: bs.Vault, Copy: bs.Copy, Contents: bs.Contents, stores: bs.stores}
+	if bs.Store != nil {
+		bs.catalog.places.own = bs.Store.String()
 	}
-	bs.gaps = &logGaps{Node: n, Parts: p}
-	bs.reach = &logReach{Node: n, Parts: p, stores: bs.stores, catalog: bs.catalog, gaps: bs.gaps}
-	upkeepOf := func(st *store.Store, suffix string, second *upkeep) *upkeep {
-		return &upkeep{Node: n, Parts: p, stores: bs.stores, catalog: bs.catalog, reach: bs.reach,
-			proofs: &bs.proofs, shortenings: &bs.shortenings, snapshotsFail: bs.snapshotsFail,
-			st: st, suffix: suffix, room: st.Room, second: second}
-	}
-	bs.copyUpkeep = upkeepOf(p.Copy, " in the second store", nil)
-	bs.storeUpkeep = upkeepOf(p.Store, "", bs.copyUpkeep)
-	bs.copier = &copier{Node: n, Parts: p, stores: bs.stores, catalog: bs.catalog, proofs: &bs.proofs, upkeep: bs.copyUpkeep, late: backup.Late{}}
+	bs.gaps = &logGaps{Node: n, write: bs.Gap}
+	bs.reach = &logReach{Node: n, Vault: bs.Vault, Contents: bs.Contents, stores: bs.stores, catalog: bs.catalog, gaps: bs.gaps}
+	bs.storeUpkeep, bs.copyUpkeep = upkeep.New(n, bs.upkeepSources())
+	bs.copier = &copier{Node: n, Vault: bs.Vault, Copy: bs.Copy, shipDelay: bs.ShipDelay, losses: bs.Losses,
+		stores: bs.stores, catalog: bs.catalog, proofs: &bs.proofs, upkeep: bs.copyUpkeep, late: backup.Late{}}
+}
+
+func (bs *Backups) upkeepSources() upkeep.Sources {
+	return upkeep.Sources{Vault: bs.Vault, Copy: bs.Copy, Deltas: bs.Deltas, Late: logLate + bs.ShipDelay,
+		Catalog: bs.catalog, Stores: bs.stores, Tests: &bs.proofs, Contents: bs.Contents, Losses: bs.Losses,
+		Epoch: backupEpoch, SnapshotsFail: bs.snapshotsFail, Withdraw: bs.reach.withdraw, Shortened: bs.Shortened}
 }
 
 // Run starts the background work, which ends with ctx.
@@ -47,10 +49,10 @@ func (bs *Backups) jobs() []node.Job {
 	jobs := []node.Job{
 		historyJob(&historyTask{check: bs.checkHistory, losses: bs.Losses}),
 		rangesJob(bs.reach),
-		upkeepJob(bs.storeUpkeep),
+		bs.storeUpkeep.Job(),
 	}
 	if hasCopy {
-		jobs = append(jobs, copyJob(bs.copier), upkeepJob(bs.copyUpkeep))
+		jobs = append(jobs, copyJob(bs.copier), bs.copyUpkeep.Job())
 	}
 	if ships {
 		jobs = append(jobs, hintJob(bs.stores, bs.Store))

@@ -54,7 +54,7 @@ testing that the store allows overwrites: stops false, shows false`
 func TestFormerLeaderShowsNoFailureOfAStage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bs := withBothStores(t, seal.Keys{})
-		for name, job := range map[string]node.Job{pullJob: copyJob(bs.copier), packJob: upkeepJob(bs.storeUpkeep)} {
+		for name, job := range map[string]node.Job{pullJob: copyJob(bs.copier), "packing the old log": bs.storeUpkeep.Job()} {
 			for range 2 {
 				bs.JobResult(name, errors.New("denied"))
 				time.Sleep(node.JobGrace)
@@ -71,7 +71,7 @@ func TestFormerLeaderShowsNoFailureOfAStage(t *testing.T) {
 // The next leader must not copy back what this one has deleted for space.
 func TestShorteningIsRecordedAfterLeadershipEnds(t *testing.T) {
 	withCrowded(t, false, func(t *testing.T, c *crowded) {
-		job := upkeepJob(c.storeUpkeep)
+		job := c.storeUpkeep.Job()
 		job.Pause = 100 * time.Millisecond // so that the runner stops the deletion before the planner does
 		c.ofStore = c.NewRunner(job)
 		deposed := false

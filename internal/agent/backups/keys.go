@@ -26,7 +26,7 @@ const (
 	// mixedMark is an object that names a snapshot whose log may be encrypted for other recipients.
 	// It outlasts the agent that had them, so the change is noticed even if it is undone.
 	mixedMark = "keys-changed"
-	// noRecipients is what a node without encryption reports. Earlier releases report nothing.
+	// noRecipients is what a node without encryption reports.
 	noRecipients = "none"
 )
 
@@ -133,7 +133,7 @@ func (bs *Backups) isForOthers(b *cluster.Backup) bool {
 // renewTrial has the leader's agent try its keys if anything has changed.
 func (bs *Backups) renewTrial(ctx context.Context) error {
 	s := bs.Latest()
-	known, _ := bs.catalog.snapshots()
+	known, _ := bs.catalog.Snapshots()
 	if !s.Report.Keeper || len(known) == 0 {
 		return nil
 	}

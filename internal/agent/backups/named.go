@@ -50,7 +50,7 @@ func (bs *Backups) Release(ctx context.Context, name string) (cluster.Backup, er
 	}
 	b, err := backup.Release(ctx, bs.Sealed(), name)
 	unknown := errors.Is(err, backup.ErrNoSuchName)
-	if (err == nil || unknown) && bs.Copy != nil && bs.stores.copyUnready() == nil {
+	if (err == nil || unknown) && bs.Copy != nil && bs.stores.CopyUnready() == nil {
 		if copied, err := backup.Release(ctx, backup.Sealed(store.Lenient{Store: bs.Copy}, bs.Seal), name); err == nil && unknown {
 			return copied, nil
 		}

@@ -148,7 +148,7 @@ func (c *catalog) watchPlaces(ctx context.Context) {
 	var misses int
 	var missedAt time.Time
 	for ; c.Store != nil && ctx.Err() == nil; clock.Pause(ctx, placeEvery) {
-		b := c.newestKnown()
+		b := c.NewestKnown()
 		if b != nil && b.Key != key {
 			key, misses = b.Key, 0
 			c.forgetPlaces()

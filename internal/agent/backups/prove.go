@@ -52,6 +52,8 @@ var errDiffers = fmt.Errorf("%w: the restored keys differ from the cluster's", b
 
 // proofs is what is known of proofs on this node; it has a lock of its own.
 type proofs struct {
+	every time.Duration // Parts.ProveEvery
+
 	mu     sync.Mutex
 	last   time.Time // when one was begun
 	proven string    // the newest backup that was good, here or elsewhere
@@ -72,8 +74,8 @@ type proofs struct {
 	revision, duration prometheus.Gauge
 }
 
-// provenKey is the newest backup that somebody has restored and found good.
-func (p *proofs) provenKey() string {
+// ProvenKey is the newest backup that somebody has restored and found good.
+func (p *proofs) ProvenKey() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.proven
@@ -154,8 +156,8 @@ func (p *proofs) whyFailing() string {
 	return p.failure.Error()
 }
 
-// isRefusedForReserve reports that the cause in whyFailing is etcd's reserve.
-func (p *proofs) isRefusedForReserve() bool {
+// IsRefusedForReserve reports that the cause in whyFailing is etcd's reserve.
+func (p *proofs) IsRefusedForReserve() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failures >= 2 && reserve.Refused(p.failure)
@@ -177,7 +179,7 @@ func (p *proofs) isDamaged() bool {
 
 // note writes the newest to the file, unless it is there. It is for one goroutine.
 func (p *proofs) note(file string) error {
-	key := p.provenKey() // nobody waits for a slow disk
+	key := p.ProvenKey() // nobody waits for a slow disk
 	if key == p.noted {
 		return nil
 	}
@@ -223,7 +225,7 @@ func (bs *Backups) watchProofs(ctx context.Context) {
 		o := bs.Latest().Observation
 		p := bs.proofs.schedule(tried)
 		p.Every, p.Began, p.Newest = bs.ProveEvery, bs.Since, bs.catalog.newestBackup(o)
-		if due, _ := plan.ProvesBackup(o, p); due && !bs.stores.storeLags() { // what it lacks for now would count as damage
+		if due, _ := plan.ProvesBackup(o, p); due && !bs.stores.StoreLags() { // what it lacks for now would count as damage
 			tried = p.Newest.Epoch
 			bs.proofs.begin(time.Now())
 			bs.proveNow(ctx)

@@ -17,7 +17,7 @@ func TestWhatIsSkippedShowsAtOnce(t *testing.T) {
 		if why := a.proofs.whyFailing(); !strings.Contains(why, lack.Error()) || !strings.Contains(why, remedy) {
 			t.Errorf("restore test: %q", why)
 		}
-		if a.proofs.isRefusedForReserve() != (lack == full) {
+		if a.proofs.IsRefusedForReserve() != (lack == full) {
 			t.Errorf("%v: only the reserve counts as the reserve", lack)
 		}
 		if a.proofs.readable("key"); a.proofs.whyFailing() != "" {

@@ -29,10 +29,11 @@ const (
 // logReach is what can be restored, as the leader's agent last listed it.
 type logReach struct {
 	*node.Node
-	*Parts
-	stores  *stores
-	catalog *catalog
-	gaps    *logGaps
+	node.Vault
+	Contents Contents
+	stores   *stores
+	catalog  *catalog
+	gaps     *logGaps
 
 	stale atomic.Bool // something has been deleted since
 
@@ -58,8 +59,8 @@ func (r *logReach) storeNow() (s storeState, end cluster.LogEnd) {
 	if log := r.stores.logReport(); log != nil {
 		end = log.End
 	}
-	s = storeState{epoch: r.Latest().Observation.Ledger.Charter.Value().Epoch, chain: end.Chain, lacks: r.Contents.Lacks() != "", lags: r.stores.storeLags()}
-	if b := r.catalog.newestKnown(); b != nil {
+	s = storeState{epoch: r.Latest().Observation.Ledger.Charter.Value().Epoch, chain: end.Chain, lacks: r.Contents.Lacks() != "", lags: r.stores.StoreLags()}
+	if b := r.catalog.NewestKnown(); b != nil {
 		s.snapshot, s.continued = b.Key, end.Number > 0 && end.Index > b.Index && end.Index >= b.Entries.Last
 	}
 	return s, end
@@ -90,7 +91,7 @@ func (r *logReach) find(ctx context.Context) (archive.Ranges, error) {
 	}
 	r.stale.Store(false)
 	state, end := r.storeNow()
-	known, _ := r.catalog.snapshots()
+	known, _ := r.catalog.Snapshots()
 	r.mu.Lock()
 	version, doomed := r.version, slices.Collect(maps.Values(r.doomed))
 	r.mu.Unlock()
@@ -137,9 +138,7 @@ func (r *logReach) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.doomed, version)
-		if shortens { // the deletion may have failed
-			r.stale.Store(true)
-		}
+		r.stale.Store(true)
 	}
 }
 

@@ -147,13 +147,13 @@ func TestRulesInAFullStore(t *testing.T) {
 			if got, err := r.read(r.Store); err == nil {
 				t.Errorf("a record that keeps too little still counts: %+v", got)
 			}
-			if most := 10 + int(lasts/freeEvery); r.first.writes > most || r.storeUpkeep.refused.Load() != nil || len(r.FailingJobs()) > 0 {
-				t.Errorf("%d writes in %s; refused: %t; failing: %v", r.first.writes, lasts, r.storeUpkeep.refused.Load() != nil, r.FailingJobs())
+			if most := 10 + int(lasts/plan.PruneAgain); r.first.writes > most || len(r.storeUpkeep.Shortenings()) > 0 || len(r.FailingJobs()) > 0 {
+				t.Errorf("%d writes in %s; shortened: %v; failing: %v", r.first.writes, lasts, r.storeUpkeep.Shortenings(), r.FailingJobs())
 			}
 			r.shows("")
 			r.says(r.Copy, 30)
 			r.first.full = false
-			r.pass(min(2*lasts, freeEvery+time.Minute))
+			r.pass(min(2*lasts, plan.PruneAgain+time.Minute))
 			r.says(r.Store, 30)
 		})
 	}

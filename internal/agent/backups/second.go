@@ -32,7 +32,9 @@ type Second interface {
 // stores is how far the log reaches in each store, and which of them can be used. It is safe for concurrent use.
 type stores struct {
 	*node.Node
-	*Parts
+	node.Vault
+	Copy     *store.Store // nil: none
+	Second   Second
 	shipping *shipping    // nil: the Raft log is not shipped; set by Backups.Open
 	pair     *mirror.Pair // nil: there is no second store
 
@@ -41,6 +43,9 @@ type stores struct {
 	// copyHasAllChains says that this leader's last comparison of the logs has ended, and succeeded.
 	copyHasAllChains atomic.Bool
 }
+
+// CopyHasAllChains is for upkeep.
+func (ss *stores) CopyHasAllChains() bool { return ss.copyHasAllChains.Load() }
 
 func (ss *stores) copyDown() error {
 	if ss.Second == nil {
@@ -51,7 +56,7 @@ func (ss *stores) copyDown() error {
 
 func (ss *stores) copyRefusal() error { return *cmp.Or(ss.copyRefused.Load(), new(error)) }
 
-func (ss *stores) copyUnready() error {
+func (ss *stores) CopyUnready() error {
 	if ss.Second == nil {
 		return nil
 	}
@@ -68,7 +73,7 @@ func (ss *stores) newPair() *mirror.Pair {
 	}
 	return mirror.New(
 		mirror.Side{Store: ss.Store, Down: ss.Store.Down, Reported: func() cluster.Lag { first, _ := ss.reportedLags(); return first }},
-		mirror.Side{Store: store.Lenient{Store: ss.Copy}, Down: ss.copyUnready, Reported: func() cluster.Lag { _, second := ss.reportedLags(); return second }},
+		mirror.Side{Store: store.Lenient{Store: ss.Copy}, Down: ss.CopyUnready, Reported: func() cluster.Lag { _, second := ss.reportedLags(); return second }},
 		ss.restartLog)
 }
 
@@ -85,14 +90,13 @@ func (ss *stores) reportedLags() (first, second cluster.Lag) {
 	return first, second
 }
 
-// unfed reports that the node that ships the log does not feed the copy. It runs an earlier release,
-// or has not been given the copy yet.
+// unfed reports that the node that ships the log does not feed the copy. It has not been given the copy yet.
 func (ss *stores) unfed() bool {
 	return slices.ContainsFunc(ss.Latest().Observation.Reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.Shipping && r.Copy == nil })
 }
 
-// logLags is reportedLags with this node's own.
-func (ss *stores) logLags() (first, second cluster.Lag) {
+// LogLags is reportedLags with this node's own.
+func (ss *stores) LogLags() (first, second cluster.Lag) {
 	first, second = ss.reportedLags()
 	if own := ss.logReport(); own != nil {
 		first, second = worse(first, own.Store), worse(second, own.Copy)
@@ -140,15 +144,15 @@ func (ss *stores) better(ctx context.Context) (*store.Store, context.Context, co
 	return ss.Store, ctx, done
 }
 
-// storeLags reports that the cluster's store is down, or lacks log that the copy has.
-func (ss *stores) storeLags() bool { return ss.pair != nil && ss.pair.UsesCopy() }
+// StoreLags reports that the cluster's store is down, or lacks log that the copy has.
+func (ss *stores) StoreLags() bool { return ss.pair != nil && ss.pair.UsesCopy() }
 
 // storeFails reports that snapshots must go to the copy.
 func (ss *stores) storeFails() bool {
-	if !ss.storeLags() {
+	if !ss.StoreLags() {
 		return false
 	}
-	first, _ := ss.logLags()
+	first, _ := ss.LogLags()
 	return ss.Store.Down() != nil || first.Failing != ""
 }
 
@@ -178,22 +182,6 @@ func (ss *stores) pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 		return n, fmt.Errorf("copying the newest backups from the second store: %w", cmp.Or(ss.copyDown(), err))
 	}
 	return n, nil
-}
-
-// loggedMark changes whenever a segment of the log is new in the store.
-func (ss *stores) loggedMark(s *node.Snapshot) string {
-	end := ss.logEnd(s)
-	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
-}
-
-// logEnd is the farthest end of the stored log that any agent reports.
-func (ss *stores) logEnd(s *node.Snapshot) (end cluster.LogEnd) {
-	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
-		if r.Log != nil && end.Before(r.Log.End) {
-			end = r.Log.End
-		}
-	}
-	return end
 }
 
 // MendLog puts back, out of the copy, what the store has lost of the log behind a backup.

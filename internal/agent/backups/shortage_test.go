@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/backups/upkeep"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -29,7 +31,6 @@ const (
 // crowded is tenDays after its first pruning, in a store whose space is scarce.
 type crowded struct {
 	tenDays
-	task     *upkeepTask // the newest of the first store
 	isBucket bool
 	late     time.Duration // by which the store counts a deletion
 	lacks    int64         // bytes, if nothing had been deleted
@@ -55,9 +56,8 @@ func withCrowded(t *testing.T, isBucket bool, test func(*testing.T, *crowded)) {
 func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*testing.T, *crowded)) {
 	withTenDaysOf(t, snapshotBytes, func(t *testing.T, r tenDays) {
 		c := &crowded{tenDays: r, isBucket: isBucket}
-		c.forgetUpkeep()
 		r.Note(r.taken[40])
-		r.Shortened = func(_ context.Context, s cluster.Shortening) error {
+		r.storeUpkeep.Shortened = func(_ context.Context, s cluster.Shortening) error {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			if c.noJournal {
@@ -73,7 +73,7 @@ func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*te
 		c.day, c.line = snapshot+chains[0].Size()*24/int64(chains[0].Len()), snapshot+diskSize/40
 		c.measure()
 		if !isBucket {
-			r.storeUpkeep.room = func(context.Context) (reserve.Room, bool) {
+			r.storeUpkeep.Room = func(context.Context) (reserve.Room, bool) {
 				return reserve.Room{Total: diskSize, Free: c.line - c.lack(c.late), Reserved: c.reserved}, true
 			}
 		}
@@ -82,15 +82,20 @@ func withCrowdedOf(t *testing.T, snapshotBytes int, isBucket bool, test func(*te
 	})
 }
 
-// forgetUpkeep gives the first store a new runner, and forgets what was seen of its space.
+// forgetUpkeep gives the stores a new upkeep, which knows only what its file holds.
 func (c *crowded) forgetUpkeep() {
-	job := upkeepJob(c.storeUpkeep)
-	newTask := job.New
-	job.New = func() node.Task {
-		c.task = newTask().(*upkeepTask)
-		return c.task
-	}
-	c.ofStore, c.task, c.storeUpkeep.space = c.NewRunner(job), &upkeepTask{}, spaceTerm{}
+	was := c.storeUpkeep
+	c.storeUpkeep, c.copyUpkeep = upkeep.New(c.Node, was.Sources)
+	c.storeUpkeep.Room = was.Room
+	*c.upkeepRunners = *c.newUpkeepRunners()
+}
+
+// reelect has the upkeep of the second store begin a new leadership.
+func (r tenDays) reelect() {
+	was := r.Latest()
+	r.Publish(&node.Snapshot{})
+	r.ofCopy.Poll(r.t.Context())
+	r.Publish(was)
 }
 
 // measure notes the size of the backups.
@@ -126,8 +131,8 @@ func (c *crowded) tick() {
 		shipper.Log.End.Number, shipper.Log.Failing, shipper.Log.UnableKind.FullStore = 1, time.Now(), c.Store.String()
 	}
 	c.leads(shipper)
-	ran := c.task.ran
-	if c.ofStore.Poll(c.t.Context()); c.task.ran != ran {
+	deletions := c.bucket.deletions.Load()
+	if c.ofStore.Poll(c.t.Context()); c.bucket.deletions.Load() != deletions {
 		c.measure()
 	}
 	time.Sleep(10 * time.Second)
@@ -172,8 +177,6 @@ func (c *crowded) restart() {
 	c.ofStore.Poll(c.t.Context())
 	c.Work.Wait()
 	c.forgetUpkeep()
-	c.shortenings = shortenings{}
-	c.shortenings.recall(c.Node)
 }
 
 func TestWindowGivesWayOnADisk(t *testing.T) {
@@ -183,7 +186,7 @@ func TestWindowGivesWayOnADisk(t *testing.T) {
 		c.lacksFor(c.day/2, time.Hour)
 		c.holds(c.Store, oneDayLess)
 		c.restart()
-		c.lacksFor(c.day/2, 2*firstUpkeep)
+		c.lacksFor(c.day/2, 2*time.Minute)
 		c.shows("the backup window is shortened to begin at 2000-01-04T19:00:01Z")
 		if want := "the times from 2000-01-03T19:00:00Z to 2000-01-04T19:00:00Z can no longer be restored from " + c.Store.String(); len(c.journal) != 1 || !strings.HasPrefix(c.journal[0], want) {
 			t.Errorf("the journal has %q", c.journal)
@@ -214,7 +217,7 @@ func TestWindowStaysIfItsSpaceWouldNotHelp(t *testing.T) {
 func TestWindowThinsSnapshotsFirst(t *testing.T) {
 	for _, isBucket := range []bool{false, true} {
 		withCrowdedOf(t, 1<<10, isBucket, func(t *testing.T, c *crowded) {
-			if all, _ := c.catalog.snapshots(); len(all) != 31 {
+			if all, _ := c.catalog.Snapshots(); len(all) != 31 {
 				t.Errorf("%d snapshots, want the named one and all of the window", len(all))
 			}
 			c.late = 16 * time.Minute
@@ -232,7 +235,7 @@ func TestShortageLastsThroughElections(t *testing.T) {
 	for _, row := range []struct {
 		away time.Duration
 		want string
-	}{{20 * time.Second, oneDayLess}, {briefBreak + time.Minute, wholeWindow}} {
+	}{{20 * time.Second, oneDayLess}, {3 * time.Minute, wholeWindow}} {
 		for _, isBucket := range []bool{false, true} {
 			withCrowded(t, isBucket, func(t *testing.T, c *crowded) {
 				for range 4 {
@@ -284,10 +287,12 @@ func TestEndlessShortageTakesASeventhADay(t *testing.T) {
 
 		c.restart()
 		c.lacksFor(1, time.Hour)
-		heard := c.shortenings.all()
+		heard := c.storeUpkeep.Shortenings()
+		c.Work.Wait()
+		c.ok(os.Remove(c.Path(upkeep.StateFile))) // another node leads, which has only heard of it
 		c.restart()
-		c.shortenings.list = nil // another node leads, which has only heard of it
-		c.shortenings.hear([]cluster.Report{{Shortenings: heard}})
+		c.leads(cluster.Report{Shortenings: heard})
+		c.ofStore.Poll(t.Context())
 		c.lacksFor(1, 22*time.Hour)
 		c.keeps(allHours - 24)
 		c.says("have stopped, because it is full; the backup window is kept for now, because at most a seventh of the window is deleted in a day")
@@ -330,10 +335,10 @@ func TestFullCopyIsNotRefilled(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
 		for range 12 {
 			r.pass(time.Minute)
-			r.copyUpkeep.noteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
+			r.copyUpkeep.NoteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
 		}
 		r.pass(time.Minute)
-		r.copyUpkeep.shortened.Store(nil) // as on a new leader
+		r.reelect()
 		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.pass(time.Minute)
 		r.holds(r.Copy, oneDayLess)
@@ -346,10 +351,10 @@ func TestThinnedCopyIsNotRefilled(t *testing.T) {
 	withTenDaysOf(t, 1<<10, func(t *testing.T, r tenDays) {
 		for range 12 {
 			r.pass(time.Minute)
-			r.copyUpkeep.noteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
+			r.copyUpkeep.NoteWrite(store.FullError{Store: r.Copy.String(), Err: errors.New("HTTP 507")})
 		}
 		r.pass(time.Minute)
-		r.copyUpkeep.shortened.Store(nil)
+		r.reelect()
 		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.holds(r.Copy, wholeWindow)
 	})
@@ -362,7 +367,7 @@ func TestWindowKeepsItsSizeOnEtcdsDisk(t *testing.T) {
 	}{"a large store": {4 << 20, allHours - 24}, "one of less than a hundredth": {diskSize, allHours}} {
 		withCrowded(t, false, func(t *testing.T, c *crowded) {
 			c.forgetUpkeep()
-			c.storeUpkeep.room = func(context.Context) (reserve.Room, bool) {
+			c.storeUpkeep.Room = func(context.Context) (reserve.Room, bool) {
 				return reserve.Room{Total: row.total, Reserved: 1, Free: row.total/6 - c.lack(0)}, true
 			}
 			c.lacksFor(0, time.Hour)
@@ -371,6 +376,7 @@ func TestWindowKeepsItsSizeOnEtcdsDisk(t *testing.T) {
 				named := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: c.taken[0].At, Name: fmt.Sprint("named", i)}
 				_, err := backup.Take(t.Context(), withNoise{atRevision(2 + i), int(c.day * 2 / 5)}, c.Store, named)
 				c.ok(err)
+				c.measure()
 				c.lacksFor(0, 20*time.Minute)
 			}
 			c.restart()

@@ -37,7 +37,7 @@ func (t *signedEndTask) Run(ctx context.Context, _ *node.Snapshot) error {
 	ss := t.stores
 	end := ss.logReport().End
 	isCurrent := end.Same(t.noted) && time.Since(t.at) < notedAgain
-	if end.Number == 0 || isCurrent || ss.storeLags() {
+	if end.Number == 0 || isCurrent || ss.StoreLags() {
 		return node.ErrNotDue
 	}
 	if err := backup.NoteLog(ctx, ss.Sealed(), ss.Cluster, end); err != nil {

@@ -56,12 +56,12 @@ func (bs *Backups) backup(ctx context.Context, q control.BackupRequest) (cluster
 	})
 }
 
-// BackupUnpruned has a backup taken, and deletes no old ones until the next, or for upkeepEvery.
+// BackupUnpruned has a backup taken, and deletes no old ones until the next, or for half an hour.
 func (bs *Backups) BackupUnpruned(ctx context.Context) (cluster.Backup, error) {
 	began := time.Now()
 	b, err := bs.backupAt(ctx, bs.taker(), "")
 	if err == nil {
-		bs.storeUpkeep.held.Store(new(time.Now().Add(upkeepEvery)))
+		bs.storeUpkeep.Hold()
 		bs.dates.noteOrdered(b, began)
 		bs.Note(b)
 	}
@@ -101,9 +101,8 @@ func (bs *Backups) backupBy(ctx context.Context, by, name string) (cluster.Backu
 	}
 	bs.dates.noteOrdered(b, began)
 	bs.Note(b)
-	bs.storeUpkeep.noteWrite(nil)
-	bs.storeUpkeep.held.Store(nil)
-	bs.storeUpkeep.wanted.Store(true)
+	bs.storeUpkeep.NoteWrite(nil)
+	bs.storeUpkeep.Want()
 	return b, nil
 }
 
@@ -112,7 +111,7 @@ func (bs *Backups) noteFailure(ctx context.Context, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, control.ErrRefused) {
 		return
 	}
-	bs.storeUpkeep.noteWrite(err)
+	bs.storeUpkeep.NoteWrite(err)
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
 	bs.failures, bs.failure = bs.failures+1, err

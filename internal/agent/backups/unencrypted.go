@@ -34,7 +34,7 @@ type unencryptedTask struct {
 func unencryptedJob(ss *stores, c *catalog, r *logReach) node.Job {
 	return node.Job{
 		Name:      "checking that all backups are encrypted",
-		While:     func(s *node.Snapshot) bool { return s.Report.Keeper && c.newestKnown() != nil },
+		While:     func(s *node.Snapshot) bool { return s.Report.Keeper && c.NewestKnown() != nil },
 		Pause:     keysLook,
 		New:       func() node.Task { return &unencryptedTask{stores: ss, catalog: c, reach: r} },
 		Otherwise: func(context.Context, *node.Snapshot) { ss.Notice(node.Unencrypted, nil) },
@@ -43,7 +43,7 @@ func unencryptedJob(ss *stores, c *catalog, r *logReach) node.Job {
 }
 
 func (t *unencryptedTask) Run(ctx context.Context, _ *node.Snapshot) error {
-	ss, newest := t.stores, t.catalog.newestKnown()
+	ss, newest := t.stores, t.catalog.NewestKnown()
 	if newest == nil { // forgotten since the condition was checked
 		return node.ErrNotDue
 	}

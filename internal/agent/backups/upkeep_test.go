@@ -28,18 +28,23 @@ import (
 	"github.com/quorate/quorate/internal/testutil/agedstore"
 )
 
-const oneDay = 24 * time.Hour
+const (
+	oneDay    = 24 * time.Hour
+	storeLook = 2 * time.Second // the pause of upkeep's job
+)
 
 // guardedBucket asks before each deletion.
 type guardedBucket struct {
 	*agedstore.Bucket
 	beforeDelete func(key string) error
+	deletions    atomic.Int64
 }
 
 func (b *guardedBucket) Delete(ctx context.Context, key string) error {
 	if err := b.beforeDelete(key); err != nil {
 		return err
 	}
+	b.deletions.Add(1)
 	return b.Bucket.Delete(ctx, key)
 }
 
@@ -65,7 +70,7 @@ type tenDays struct {
 type upkeepRunners struct{ ofStore, ofCopy *node.Runner }
 
 func (bs *Backups) newUpkeepRunners() *upkeepRunners {
-	return &upkeepRunners{bs.NewRunner(upkeepJob(bs.storeUpkeep)), bs.NewRunner(upkeepJob(bs.copyUpkeep))}
+	return &upkeepRunners{bs.NewRunner(bs.storeUpkeep.Job()), bs.NewRunner(bs.copyUpkeep.Job())}
 }
 
 // leads publishes that this node is the leader and the only member, and hears those agents.
@@ -95,7 +100,7 @@ func withTenDays(t *testing.T, test func(*testing.T, tenDays)) { withTenDaysOf(t
 
 func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDays)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := tenDays{t: t, bucket: &guardedBucket{agedstore.New(), func(string) error { return nil }}}
+		r := tenDays{t: t, bucket: &guardedBucket{Bucket: agedstore.New(), beforeDelete: func(string) error { return nil }}}
 		first, err1 := store.OpenOn(r.bucket, "mem://first", "rig")
 		second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
 		codec, err3 := chain.NewCodec(nil)
@@ -122,7 +127,7 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 		r.SetRetention(plan.Retention{Last: 2, Window: 7 * oneDay})
 		r.leads(cluster.Report{Name: "old"}) // so nothing is packed
 		r.ok(r.copier.copyOnce(t.Context(), true))
-		r.storeUpkeep.wanted.Store(true)
+		r.storeUpkeep.Want()
 		test(t, r)
 	})
 }
@@ -231,7 +236,7 @@ func TestLockedObjectsStopNothing(t *testing.T) {
 			t.Errorf("failing: %v", jobs)
 		}
 		r.bucket.beforeDelete = func(string) error { return nil }
-		r.pass(freeEvery)
+		r.pass(plan.PruneAgain)
 		r.holds(r.Store, wholeWindow)
 		if r.shows(""); len(r.FailingJobs()) > 0 {
 			t.Errorf("still failing: %v", r.FailingJobs())
@@ -284,7 +289,7 @@ func TestNamedSnapshot(t *testing.T) {
 		if _, err := stored.Choose(t.Context(), named, archive.Headers); !errors.Is(err, replay.ErrNothing) {
 			t.Errorf("after the release: %v", err)
 		}
-		r.storeUpkeep.wanted.Store(true)
+		r.storeUpkeep.Want()
 		r.pass(time.Minute)
 		r.holds(r.Store, strings.TrimPrefix(noWindow, "1 "))
 		r.holds(r.Copy, strings.TrimPrefix(noWindow, "1 "))

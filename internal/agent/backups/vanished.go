@@ -59,11 +59,11 @@ func (c *catalog) noteVanished(ctx context.Context, all []cluster.Backup) {
 			c.vanished.add(b.Key)
 		}
 	}
-	c.showVanished()
+	c.ShowVanished()
 }
 
-// showVanished keeps the notice current. It must be called now and then, so that the notice expires.
-func (c *catalog) showVanished() { c.Notice(vanishedSubject, c.vanished.notice()) }
+// ShowVanished keeps the notice current. It must be called now and then, so that the notice expires.
+func (c *catalog) ShowVanished() { c.Notice(vanishedSubject, c.vanished.notice()) }
 
 func isAbsent(ctx context.Context, st *store.Store, key string) bool {
 	_, err := st.Size(ctx, key)

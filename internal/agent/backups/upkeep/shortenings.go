@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"context"
@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	shorteningsFile = "shortenings.json"
+	// StateFile keeps the shortenings in the data directory.
+	StateFile = "shortenings.json"
 	// journalAgain is the pause between two attempts to journal a shortening, and the limit of one.
 	journalAgain = 30 * time.Second
 )
@@ -34,13 +35,13 @@ type savedShortenings struct {
 	Shortenings []cluster.Shortening `json:"shortenings"`
 }
 
-// recall reads what the last agent knew.
-func (s *shortenings) recall(n *node.Node) {
+// recallShortenings reads what the last agent knew.
+func recallShortenings(n *node.Node) *shortenings {
 	var saved savedShortenings
-	if err := node.ReadJSON(n.Path(shorteningsFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := node.ReadJSON(n.Path(StateFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		n.Log.Warn("could not read the recent shortenings of the backup window", "error", err)
 	}
-	s.node, s.list = n, saved.Shortenings
+	return &shortenings{node: n, list: saved.Shortenings}
 }
 
 func (s *shortenings) all() []cluster.Shortening {
@@ -68,7 +69,7 @@ func (s *shortenings) add(more ...cluster.Shortening) {
 	s.mu.Unlock()
 	if !slices.Equal(was, now) {
 		s.node.Wake()
-		s.node.WarnOnce("could not record the recent shortenings of the backup window", node.WriteJSON(s.node.Path(shorteningsFile), savedShortenings{now}))
+		s.node.WarnOnce("could not record the recent shortenings of the backup window", node.WriteJSON(s.node.Path(StateFile), savedShortenings{now}))
 	}
 }
 

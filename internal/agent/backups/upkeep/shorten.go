@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"context"
@@ -10,10 +10,11 @@ import (
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 )
 
 // shorten shows the planner how the window could give way, and takes the step that it chooses.
-func (r *upkeepRun) shorten(ctx context.Context) error {
+func (r *run) shorten(ctx context.Context) error {
 	t := &r.u.space
 	facts, _ := r.task.facts(ctx, plan.UpkeepPruned)
 	isShort := facts.Space.IsShort()
@@ -52,11 +53,11 @@ func (r *upkeepRun) shorten(ctx context.Context) error {
 }
 
 // take carries out a step, and records it if anything was deleted.
-func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
+func (r *run) take(ctx context.Context, decision plan.Upkeep) error {
 	u, step := r.u, decision.Step
 	d := r.current.Shortened(ctx, step)
 	before, logGone := u.shortened.Load(), r.deleted.Load()
-	record := u.shortening(ctx).After(step, d, r.policy.Window)
+	record := u.Shortening(ctx).After(step, d, r.policy.Window)
 	u.shortened.Store(&record) // first, so that nothing is copied back
 	err := r.delete(ctx, plan.UpkeepShortening, d)
 	if err != nil && r.deleted.Load() == logGone && !r.mayHaveDeleted(ctx, d, err) {
@@ -78,7 +79,10 @@ func (r *upkeepRun) take(ctx context.Context, decision plan.Upkeep) error {
 }
 
 // mayHaveDeleted reports that a snapshot may be gone although its deletion failed.
-func (r *upkeepRun) mayHaveDeleted(ctx context.Context, d retention.Deletion, failure error) bool {
-	isGone := func(b cluster.Backup) bool { return isAbsent(ctx, r.u.st, b.Key) }
+func (r *run) mayHaveDeleted(ctx context.Context, d retention.Deletion, failure error) bool {
+	isGone := func(b cluster.Backup) bool {
+		_, err := r.u.st.Size(ctx, b.Key)
+		return errors.Is(err, store.ErrNotFound)
+	}
 	return errors.Is(failure, context.Canceled) || slices.ContainsFunc(d.Snapshots, isGone)
 }

@@ -1,28 +1,32 @@
-package backups
+package upkeep
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
 
 // facts gathers the facts for plan.DecideUpkeep, and what a run would have to remember of them.
 // It updates the task and u.space, so only one goroutine may call it at a time.
-func (t *upkeepTask) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFacts, upkeepCause) {
+func (t *task) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFacts, cause) {
 	u, s := t.u, t.u.Latest()
 	o := s.Observation
 	f := plan.UpkeepFacts{
 		Now:    time.Now(),
 		Second: u.isSecond(),
-		Policy: plan.AgreedRetention(o, u.catalog.ownRetention()),
+		Policy: plan.AgreedRetention(o, u.Catalog.OwnRetention()),
 		Leader: plan.UpkeepLeader{
 			Leads:          s.Report.Keeper,
 			Torn:           s.Report.Care.Torn != "",
 			Lock:           o.Ledger.Lock,
 			Compared:       u.Contents.Compared(),
 			Lacks:          u.Contents.Lacks() != "",
-			AwaitsSnapshot: s.Report.Backup != nil && s.Report.Backup.Epoch < backupEpoch(o),
+			AwaitsSnapshot: s.Report.Backup != nil && s.Report.Backup.Epoch < u.Epoch(o),
 			PackingWaits:   plan.PackingWaits(o, lasted(&t.agentsWait, plan.PackingWaits(o, 0) != "")),
 		},
 		Stores: t.storesFacts(),
@@ -32,11 +36,11 @@ func (t *upkeepTask) facts(ctx context.Context, stage plan.UpkeepStage) (plan.Up
 	} else {
 		u.space = spaceTerm{}
 	}
-	cause := upkeepCause{policy: f.Policy, tested: u.proofs.provenKey(), logMark: u.stores.loggedMark(s), mayPack: f.PackingHindrance() == "",
+	why := cause{policy: f.Policy, tested: u.Tests.ProvenKey(), logMark: loggedMark(s), mayPack: f.PackingHindrance() == "",
 		lasted: f.Space.HasLasted(f.Now)}
-	t.after.lasted = t.after.lasted && cause.lasted
+	t.after.lasted = t.after.lasted && why.lasted
 	if t.due.IsZero() {
-		t.due, t.after = f.Now.Add(firstUpkeep), cause
+		t.due, t.after = f.Now.Add(firstRun), why
 		t.after.logMark, t.after.lasted = "", false
 	}
 	f.Run = plan.UpkeepRun{
@@ -47,29 +51,28 @@ func (t *upkeepTask) facts(ctx context.Context, stage plan.UpkeepStage) (plan.Up
 		Retry:             t.retry.Until(),
 		Look:              u.space.look.Until(),
 		NewSnapshot:       u.wanted.Load(),
-		NewTest:           cause.tested != t.after.tested,
-		NewLog:            cause.logMark != t.after.logMark,
-		PackingChanged:    cause.mayPack != t.after.mayPack,
-		ShortageHasLasted: cause.lasted && !t.after.lasted,
+		NewTest:           why.tested != t.after.tested,
+		NewLog:            why.logMark != t.after.logMark,
+		PackingChanged:    why.mayPack != t.after.mayPack,
+		ShortageHasLasted: why.lasted && !t.after.lasted,
 	}
 	if held := u.held.Load(); held != nil {
 		f.Run.Held = *held
 	}
-	return f, cause
+	return f, why
 }
 
-func (t *upkeepTask) storesFacts() plan.UpkeepStores {
+func (t *task) storesFacts() plan.UpkeepStores {
 	u := t.u
 	s := plan.UpkeepStores{
 		FirstDown:     u.Store.Down() != nil,
 		FirstFails:    u.writesFail(),
-		SecondAhead:   u.stores.storeLags(),
-		SecondUnready: u.Copy != nil && u.stores.copyUnready() != nil,
+		SecondAhead:   u.Stores.StoreLags(),
+		SecondUnready: u.Copy != nil && u.Stores.CopyUnready() != nil,
 	}
-	first, second := u.stores.logLags()
-	late := logLate + u.ShipDelay
-	s.OwnLags = s.SecondAhead || first.Behind >= late
-	s.OtherLags = s.SecondUnready || u.Copy != nil && second.Behind >= late
+	first, second := u.Stores.LogLags()
+	s.OwnLags = s.SecondAhead || first.Behind >= u.Late
+	s.OtherLags = s.SecondUnready || u.Copy != nil && second.Behind >= u.Late
 	if u.isSecond() {
 		s.OwnLags, s.OtherLags = s.OtherLags, s.OwnLags
 	}
@@ -87,4 +90,20 @@ func lasted(since *time.Time, holds bool) time.Duration {
 		*since = time.Now()
 	}
 	return time.Since(*since)
+}
+
+// loggedMark changes whenever a segment of the log is new in the store.
+func loggedMark(s *node.Snapshot) string {
+	end := LogEnd(s)
+	return fmt.Sprint(" ", end.Epoch, end.Chain, end.Number)
+}
+
+// LogEnd is the farthest end of the stored log that any agent reports.
+func LogEnd(s *node.Snapshot) (end cluster.LogEnd) {
+	for _, r := range slices.Concat(s.Observation.Reports, []cluster.Report{s.Report}) {
+		if r.Log != nil && end.Before(r.Log.End) {
+			end = r.Log.End
+		}
+	}
+	return end
 }

@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"context"
@@ -21,17 +21,17 @@ type recordedRules struct {
 // recordRules tells `backup prune` what the agents keep. It asks the store when the rules change, and
 // after each snapshot, which repairs a lost or damaged record. It goes on while maintenance is paused.
 // A failure is only logged, because no backup depends on the record.
-func (t *upkeepTask) recordRules(ctx context.Context) {
+func (t *task) recordRules(ctx context.Context) {
 	u, last := t.u, &t.recorded
-	newest := u.catalog.newestKnown()
+	newest := u.Catalog.NewestKnown()
 	unready := u.Store.Down() != nil
 	if u.isSecond() {
-		unready = u.stores.copyUnready() != nil
+		unready = u.Stores.CopyUnready() != nil
 	}
 	if newest == nil || !u.Contents.Compared() || unready {
 		return
 	}
-	rules := retention.Rules{Policy: u.catalog.agreedRetention(), Tested: u.proofs.provenKey()}
+	rules := retention.Rules{Policy: u.Catalog.AgreedRetention(), Tested: u.Tests.ProvenKey()}
 	changed := rules != last.rules || newest.Key != last.snapshot
 	if !changed && !last.retry.IsDue() {
 		return
@@ -41,5 +41,5 @@ func (t *upkeepTask) recordRules(ctx context.Context) {
 	err := retention.RulesPlace{Store: u.st, Cluster: u.Cluster, Keys: u.Seal}.Record(ctx, rules)
 	u.WarnOnce("could not record the retention rules"+u.suffix+" for `quorate backup prune`", err)
 	last.rules, last.snapshot = rules, newest.Key
-	last.retry.Note(err, upkeepRetry)
+	last.retry.Note(err, retry)
 }

@@ -1,4 +1,6 @@
-package backups
+// Package upkeep is the leader's work on a store: it prunes it, frees space in it, and packs its log.
+// plan.DecideUpkeep says when.
+package upkeep
 
 import (
 	"context"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/retention"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/reserve"
@@ -16,14 +19,13 @@ import (
 
 const (
 	storeLook = 2 * time.Second
-	// With a window, upkeep runs firstUpkeep after an election, and every upkeepEvery while the log grows.
-	firstUpkeep = time.Minute
-	upkeepEvery = 30 * time.Minute
-	freeEvery   = plan.PruneAgain
+	// With a window, upkeep runs firstRun after an election, and every runEvery while the log grows.
+	firstRun = time.Minute
+	runEvery = 30 * time.Minute
 )
 
-// upkeepRetry is the pause after a failure, and between the runs during a shortage.
-var upkeepRetry = node.Retry{First: 15 * time.Second, Longest: freeEvery}
+// retry is the pause after a failure, and between the runs during a shortage.
+var retry = node.Retry{First: 15 * time.Second, Longest: plan.PruneAgain}
 
 // The names of upkeep in status. Those of the second store have a suffix.
 const (
@@ -31,25 +33,21 @@ const (
 	packJob  = "packing the old log"
 )
 
-// upkeep prunes one store, frees space in it and packs its log. It outlasts a leadership.
-type upkeep struct {
+// Upkeep prunes one store, frees space in it and packs its log. It outlasts a leadership.
+type Upkeep struct {
 	*node.Node
-	*Parts
-	stores        *stores
-	catalog       *catalog
-	reach         *logReach
-	proofs        *proofs
-	shortenings   *shortenings
-	snapshotsFail func() bool // the last one that this leader ordered has failed
+	Sources
+	Room func(context.Context) (reserve.Room, bool) // measures the store
+	// Freed is set by each deletion: what did not fit is worth another try. Whoever tries clears it.
+	Freed atomic.Bool
 
-	st     *store.Store
-	suffix string // of its names in status
-	room   func(context.Context) (reserve.Room, bool)
-	second *upkeep // that of the second store; nil: this is it
+	shortenings *shortenings
+	st          *store.Store
+	suffix      string  // of its names in status
+	second      *Upkeep // that of the second store; nil: this is it
 
 	wanted    atomic.Bool                          // a snapshot is new in the store
 	refused   atomic.Pointer[plan.Refusals]        // of snapshots; nil: the last one was not refused as full
-	freed     atomic.Bool                          // what did not fit is worth another try
 	shortened atomic.Pointer[retention.Shortening] // nil: not read in this leadership
 	held      atomic.Pointer[time.Time]            // no run begins before then
 
@@ -58,23 +56,42 @@ type upkeep struct {
 	space  spaceTerm // outlasts a brief loss of leadership; see followSpace
 }
 
-func (u *upkeep) isSecond() bool { return u.second == nil }
+// New returns the upkeep of each store. It reads what the last agent knew of shortenings.
+func New(n *node.Node, s Sources) (first, second *Upkeep) {
+	known := recallShortenings(n)
+	second = &Upkeep{Node: n, Sources: s, Room: s.Copy.Room, shortenings: known, st: s.Copy, suffix: " in the second store"}
+	return &Upkeep{Node: n, Sources: s, Room: s.Store.Room, shortenings: known, st: s.Store, second: second}, second
+}
 
-// upkeepTask is what the job remembers during one leadership.
-type upkeepTask struct {
-	u *upkeep
+// Want asks for a run, because a snapshot is new in the store. It ends a Hold.
+func (u *Upkeep) Want() {
+	u.held.Store(nil)
+	u.wanted.Store(true)
+}
+
+// Hold lets no run begin until the next Want, or for runEvery.
+func (u *Upkeep) Hold() { u.held.Store(new(time.Now().Add(runEvery))) }
+
+// Shortenings returns the recent ones in both stores, by any leader.
+func (u *Upkeep) Shortenings() []cluster.Shortening { return u.shortenings.all() }
+
+func (u *Upkeep) isSecond() bool { return u.second == nil }
+
+// task is what the job remembers during one leadership.
+type task struct {
+	u *Upkeep
 
 	ran, due time.Time // when the last run ended, and when a regular one is next
-	after    upkeepCause
+	after    cause
 	retry    node.Backoff // after a failure
-	unsaved  bool         // the store lacks upkeep.shortened
+	unsaved  bool         // the store lacks Upkeep.shortened
 	recorded recordedRules
 
 	agentsWait, storesWait time.Time // since when packing waits for each
 }
 
-// upkeepCause is what can start a run by changing.
-type upkeepCause struct {
+// cause is what can start a run by changing.
+type cause struct {
 	policy  plan.Retention
 	tested  string
 	logMark string
@@ -82,32 +99,32 @@ type upkeepCause struct {
 	lasted  bool // a shortage has
 }
 
-// upkeepJob has no Retry. The space is measured at every poll, and plan.DecideUpkeep says when a failed run is repeated.
-func upkeepJob(u *upkeep) node.Job {
+// Job has no Retry. The space is measured at every poll, and plan.DecideUpkeep says when a failed run is repeated.
+func (u *Upkeep) Job() node.Job {
 	return node.Job{
 		Name:      pruneJob + u.suffix,
 		While:     node.IsLeader,
 		Pause:     storeLook,
-		New:       func() node.Task { return &upkeepTask{u: u} },
+		New:       func() node.Task { return &task{u: u} },
 		Otherwise: u.follow,
 		Stops:     true,
 	}
 }
 
 // follow is for a node that does not lead. Another leader may change the store meanwhile.
-func (u *upkeep) follow(ctx context.Context, s *node.Snapshot) {
+func (u *Upkeep) follow(ctx context.Context, s *node.Snapshot) {
 	u.shortenings.hear(s.Observation.Reports)
 	u.followSpace(ctx)
 	u.shortened.Store(nil)
 	if !u.isSecond() {
-		u.catalog.setSettled(false)
+		u.Catalog.SetSettled(false)
 	}
 	u.JobResult(packJob+u.suffix, nil)
 	u.show(nil)
 }
 
 // Run makes one run, if one is due. It returns the result of pruning; packing reports under its own name.
-func (t *upkeepTask) Run(leading context.Context, s *node.Snapshot) error {
+func (t *task) Run(leading context.Context, s *node.Snapshot) error {
 	// Only the stages stop with leadership. What they have deleted must still be measured and recorded.
 	u, ctx := t.u, node.BeyondCondition(leading)
 	defer func() { u.show(t.unpackedNotice()) }()
@@ -115,7 +132,7 @@ func (t *upkeepTask) Run(leading context.Context, s *node.Snapshot) error {
 	u.space.ledAt = time.Now()
 	t.recordRules(ctx)
 	defer u.shortenings.journal(ctx, u.Shortened)
-	facts, cause := t.facts(ctx, plan.UpkeepIdle)
+	facts, why := t.facts(ctx, plan.UpkeepIdle)
 	decision := plan.DecideUpkeep(facts)
 	if decision.Action != plan.UpkeepPrune {
 		return node.ErrNotDue
@@ -125,32 +142,32 @@ func (t *upkeepTask) Run(leading context.Context, s *node.Snapshot) error {
 	}
 	u.Log.Debug("pruning the store", "store", u.st.String(), "reason", decision.Reason)
 	u.wanted.Store(false)
-	t.after = cause
-	run := upkeepRun{u: u, task: t, policy: cause.policy, leading: leading}
-	unpruned, unpacked := run.all(ctx)
+	t.after = why
+	r := run{u: u, task: t, policy: why.policy, leading: leading}
+	unpruned, unpacked := r.all(ctx)
 	if err := errors.Join(unpruned, unpacked); errors.Is(err, context.Canceled) {
 		u.wanted.Store(true)
 	} else {
-		t.retry.Note(err, upkeepRetry)
+		t.retry.Note(err, retry)
 	}
-	t.ran, t.due = time.Now(), time.Now().Add(upkeepEvery)
+	t.ran, t.due = time.Now(), time.Now().Add(runEvery)
 	u.space.ledAt = t.ran
-	u.space.look.Extend(upkeepRetry)
+	u.space.look.Extend(retry)
 	return unpruned
 }
 
 // show keeps the notices current. unpacked is that of unpackedNotice, or nil.
-func (u *upkeep) show(unpacked error) {
+func (u *Upkeep) show(unpacked error) {
 	u.Notice("shortened window"+u.suffix, u.shortenedNotice())
 	u.Notice("full store"+u.suffix, u.stoppedNotice())
 	if !u.isSecond() {
 		u.Notice("unpacked log", unpacked)
-		u.catalog.showVanished()
+		u.Catalog.ShowVanished()
 	}
 }
 
 // unpackedNotice names the members that have held up packing for long.
-func (t *upkeepTask) unpackedNotice() error {
+func (t *task) unpackedNotice() error {
 	packs := t.u.Deltas && t.after.policy.Window > 0
 	if !packs || t.agentsWait.IsZero() || time.Since(t.agentsWait) < plan.PackPatience {
 		return nil

@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"fmt"
@@ -12,9 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/quorate/quorate/internal/agent/gossip"
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/agent/state"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/retention"
@@ -60,8 +58,7 @@ func TestPruneLog(t *testing.T) {
 	for epoch := range cluster.Epoch(3) {
 		segments(t, st, epoch+1, 9)
 	}
-	a := bare(t, node.Config{Cluster: "rig"}, Parts{Deltas: true, ProveEvery: time.Hour})
-	a.SetRetention(plan.Retention{Last: 1})
+	a := &Upkeep{Node: node.New(node.Config{Cluster: "rig"}), Sources: Sources{Deltas: true}}
 	end := &cluster.LogReport{End: cluster.LogEnd{Epoch: 3, Chain: 1, Number: 9}}
 	proven := cluster.Report{Name: "b", Proven: "p", Log: end}
 	stale := cluster.Report{Name: "c", Proven: "o"} // it led ever since, so others prove
@@ -79,7 +76,11 @@ func TestPruneLog(t *testing.T) {
 	var last pruned
 	left := func() string {
 		t.Helper()
-		found, err := a.storeUpkeep.surveyOf(t.Context(), retention.NewSurvey(stored, a.OwnRetention(), kept, nil, a.proofs.tested(a.Latest(), a.ProveEvery), nil), &last)
+		var tested retention.Tested
+		for _, r := range a.Latest().Observation.Reports {
+			tested.WithLog = append(tested.WithLog, r.Proven)
+		}
+		found, err := a.surveyOf(t.Context(), retention.NewSurvey(stored, plan.Retention{Last: 1}, kept, nil, tested, nil), &last)
 		if err == nil {
 			err = found.Delete(t.Context(), retention.Deletion{Log: found.Decide(t.Context()).Log}, func(int) {})
 		}
@@ -111,63 +112,6 @@ func TestPruneLog(t *testing.T) {
 	kept = slices.Delete(kept, 0, 1)
 	if got := left(); got != "2: 6-9, 3: 9-9" {
 		t.Errorf("without new log, left %s", got)
-	}
-}
-
-// TestProvenIsRemembered: the newest that anybody has proven is known after a restart,
-// and when who has proven it is down: retention lets the others go.
-func TestProvenIsRemembered(t *testing.T) {
-	file := filepath.Join(t.TempDir(), provenFile)
-	a := bare(t, node.Config{}, Parts{})
-	heard := gossip.New(a.Node, gossip.Parts{Fence: func(cluster.Report, string) {}, Ledger: state.NewLocal(a.Node, nil), Proven: a.HearProven})
-	a.proofs.recall(file)
-	heard.Exchange(cluster.Report{Name: "b", PeerURL: "http://b:2380", Proven: "backups/2"})
-	heard.Exchange(cluster.Report{Name: "c", PeerURL: "http://c:2380", Proven: "backups/1"})
-	if err := a.proofs.note(file); err != nil {
-		t.Fatal(err)
-	}
-	var next proofs
-	next.recall(file)
-	if keys := a.proofs.provenAnywhere(&node.Snapshot{}); !slices.Contains(keys, "backups/2") || next.provenKey() != "backups/2" {
-		t.Errorf("b is down, and known are %v; after a restart %q", keys, next.provenKey())
-	}
-}
-
-// TestDamageStands: what a proof has found lasts until a newer backup was restored,
-// whoever did that; that an older one was good is no news.
-func TestDamageStands(t *testing.T) {
-	var p proofs
-	p.restored("backups/2")
-	if p.readable("backups/3"); p.provenKey() != "backups/2" {
-		t.Errorf("%s was only restored, and counts as proven", p.provenKey())
-	}
-	if p.isDamaged() {
-		t.Error("damaged, and nobody has found anything")
-	}
-	p.spoil("backups/2")
-	for _, row := range []struct {
-		heard string
-		want  bool
-	}{{"backups/1", true}, {"backups/2", true}, {"backups/3", false}} {
-		if p.restored(row.heard); p.isDamaged() != row.want {
-			t.Errorf("%s was restored: damaged %v", row.heard, p.isDamaged())
-		}
-	}
-}
-
-// TestWrongClock: a backup that was proven or found bad while a clock was years ahead
-// hides none that comes after it.
-func TestWrongClock(t *testing.T) {
-	const ahead, after = "backups/0000000001/20360310T123000Z-9-000000000000000a.json", "backups/0000000001/20260310T123000Z-10-000000000000000a.json"
-	var p proofs
-	p.restored(ahead)
-	p.spoil(ahead)
-	p.restored(after)
-	if p.provenKey() != after || p.isDamaged() {
-		t.Errorf("proven is %s, damaged %v", p.provenKey(), p.isDamaged())
-	}
-	if p.restored(ahead); p.provenKey() != after {
-		t.Errorf("another that remembers the older one changes it to %s", p.provenKey())
 	}
 }
 

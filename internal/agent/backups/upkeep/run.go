@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"context"
@@ -19,10 +19,10 @@ import (
 // progressEvery is how often a long run logs.
 const progressEvery = time.Minute
 
-// upkeepRun carries out the decisions of plan.DecideUpkeep in one store.
-type upkeepRun struct {
-	u       *upkeep
-	task    *upkeepTask
+// run carries out the decisions of plan.DecideUpkeep in one store.
+type run struct {
+	u       *Upkeep
+	task    *task
 	policy  plan.Retention
 	leading context.Context // ends with leadership, and ends the work of a stage
 
@@ -31,7 +31,7 @@ type upkeepRun struct {
 }
 
 // all runs every stage. A result is context.Canceled if the planner or the runner has ended that stage early.
-func (r *upkeepRun) all(ctx context.Context) (unpruned, unpacked error) {
+func (r *run) all(ctx context.Context) (unpruned, unpacked error) {
 	u := r.u
 	surveyed, unpruned := r.prune(ctx)
 	if surveyed && r.policy.Window > 0 {
@@ -52,21 +52,21 @@ func (r *upkeepRun) all(ctx context.Context) (unpruned, unpacked error) {
 		u.Log.Info("packed old log segments", "store", u.st.String(), "count", n)
 	}
 	hasChanged := r.deleted.Load()+r.packed.Load() > 0
-	hasAllChains := !u.isSecond() || u.stores.copyHasAllChains.Load() // else the record would hide older ones
+	hasAllChains := !u.isSecond() || u.Stores.CopyHasAllChains() // else the record would hide older ones
 	if hasChanged && hasAllChains && ctx.Err() == nil {
 		u.WarnOnce("could not record where the stored log starts"+u.suffix, chain.NoteStarts(ctx, u.st))
 	}
 	return unpruned, unpacked
 }
 
-func (r *upkeepRun) ask(ctx context.Context, stage plan.UpkeepStage) plan.Upkeep {
+func (r *run) ask(ctx context.Context, stage plan.UpkeepStage) plan.Upkeep {
 	facts, _ := r.task.facts(ctx, stage)
 	return plan.DecideUpkeep(facts)
 }
 
 // during runs work while this node leads and the planner does not say to wait. It logs the progress.
 // The planner is asked on another goroutine, so work must touch neither the task nor u.space.
-func (r *upkeepRun) during(ctx context.Context, stage plan.UpkeepStage, work func(context.Context) error) error {
+func (r *run) during(ctx context.Context, stage plan.UpkeepStage, work func(context.Context) error) error {
 	allowed := func() bool { return r.ask(ctx, stage).Action != plan.UpkeepWait }
 	if r.leading.Err() != nil || !allowed() {
 		return context.Canceled
@@ -95,7 +95,7 @@ func (r *upkeepRun) during(ctx context.Context, stage plan.UpkeepStage, work fun
 }
 
 // survey renews r.current if a deletion has outdated it.
-func (r *upkeepRun) survey(ctx context.Context) error {
+func (r *run) survey(ctx context.Context) error {
 	if r.current != nil {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (r *upkeepRun) survey(ctx context.Context) error {
 }
 
 // expired returns what retention no longer keeps.
-func (r *upkeepRun) expired(ctx context.Context) (retention.Deletion, error) {
+func (r *run) expired(ctx context.Context) (retention.Deletion, error) {
 	if err := r.survey(ctx); err != nil {
 		return retention.Deletion{}, err
 	}
@@ -120,7 +120,7 @@ func (r *upkeepRun) expired(ctx context.Context) (retention.Deletion, error) {
 }
 
 // prune deletes what has expired. ended is false if it could not list the store, or was stopped.
-func (r *upkeepRun) prune(ctx context.Context) (ended bool, err error) {
+func (r *run) prune(ctx context.Context) (ended bool, err error) {
 	var d retention.Deletion
 	if err := r.during(ctx, plan.UpkeepPruning, func(ctx context.Context) (err error) {
 		d, err = r.expired(ctx)
@@ -142,7 +142,7 @@ func (r *upkeepRun) prune(ctx context.Context) (ended bool, err error) {
 }
 
 // delete carries out a deletion from r.current.
-func (r *upkeepRun) delete(ctx context.Context, stage plan.UpkeepStage, d retention.Deletion) error {
+func (r *run) delete(ctx context.Context, stage plan.UpkeepStage, d retention.Deletion) error {
 	if d.IsEmpty() {
 		return nil
 	}
@@ -157,28 +157,27 @@ func (r *upkeepRun) delete(ctx context.Context, stage plan.UpkeepStage, d retent
 }
 
 // deleteFrom keeps the catalog and status true.
-func (r *upkeepRun) deleteFrom(ctx context.Context, s *retention.Survey, d retention.Deletion) error {
+func (r *run) deleteFrom(ctx context.Context, s *retention.Survey, d retention.Deletion) error {
 	u := r.u
 	if !u.isSecond() {
-		defer u.reach.stale.Store(true)
-		defer u.reach.withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
+		defer u.Withdraw(ctx, func(b cluster.Backup) bool { return s.Affects(d, b) })()
 	}
 	err := s.Delete(ctx, d, func(objects int) { r.deleted.Add(int64(objects)) })
 	if !u.isSecond() {
-		u.catalog.forget(ctx, d.Snapshots, err)
+		u.Catalog.Forget(ctx, d.Snapshots, err)
 		u.second.wanted.Store(true)
 	}
 	if err != nil {
 		return err
 	}
-	u.freed.Store(true)
+	u.Freed.Store(true)
 	if len(d.Snapshots) > 0 {
 		u.Log.Info("deleted old backups", "store", u.st.String(), "count", len(d.Snapshots))
 	}
 	return nil
 }
 
-func (r *upkeepRun) pack(ctx context.Context) error {
+func (r *run) pack(ctx context.Context) error {
 	if r.ask(ctx, plan.UpkeepPacking).Action != plan.UpkeepPack {
 		r.u.space.packs = plan.Refusals{}
 		return nil

@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"cmp"
@@ -37,7 +37,7 @@ type spaceTerm struct {
 }
 
 // followSpace is for a node that does not lead.
-func (u *upkeep) followSpace(ctx context.Context) {
+func (u *Upkeep) followSpace(ctx context.Context) {
 	if time.Since(u.space.ledAt) < briefBreak {
 		u.spaceFacts(ctx, u.Latest())
 		return
@@ -47,13 +47,13 @@ func (u *upkeep) followSpace(ctx context.Context) {
 }
 
 // spaceFacts measures the store. It leaves out what only a survey tells.
-func (u *upkeep) spaceFacts(ctx context.Context, now *node.Snapshot) plan.StoreSpace {
+func (u *Upkeep) spaceFacts(ctx context.Context, now *node.Snapshot) plan.StoreSpace {
 	t, etcd := &u.space, now.Observation.Etcd.Value()
-	t.noteLog(isReportedFull(now, u.st), u.stores.logEnd(now), u.Copy != nil)
+	t.noteLog(isReportedFull(now, u.st), LogEnd(now), u.Copy != nil)
 	s := plan.StoreSpace{
 		Log:         t.log,
 		Packs:       t.packs,
-		TestRefused: u.proofs.isRefusedForReserve(),
+		TestRefused: u.Tests.IsRefusedForReserve(),
 		Database:    etcd.DBSize,
 		Kept:        t.kept,
 		FreedAt:     t.freedAt,
@@ -62,11 +62,11 @@ func (u *upkeep) spaceFacts(ctx context.Context, now *node.Snapshot) plan.StoreS
 	if refused := u.refused.Load(); refused != nil {
 		s.Snapshots = *refused
 	}
-	if newest := u.catalog.newestKnown(); newest != nil {
+	if newest := u.Catalog.NewestKnown(); newest != nil {
 		s.Snapshot = newest.StoredSize
 	}
 	var measured plan.StoreRoom
-	if room, known := u.room(ctx); known {
+	if room, known := u.Room(ctx); known {
 		measured = plan.StoreRoom(room)
 	}
 	if ctx.Err() == nil { // else the measurement was called off, which says nothing about the disk
@@ -110,8 +110,8 @@ func isReportedFull(now *node.Snapshot, st *store.Store) bool {
 	return says(now.Report) || slices.ContainsFunc(now.Observation.Reports, says)
 }
 
-// noteWrite takes the result of storing or copying a snapshot.
-func (u *upkeep) noteWrite(err error) {
+// NoteWrite takes the result of storing or copying a snapshot.
+func (u *Upkeep) NoteWrite(err error) {
 	if u.st == nil || !u.st.IsFull(err) {
 		u.refused.Store(nil)
 		return
@@ -121,7 +121,7 @@ func (u *upkeep) noteWrite(err error) {
 }
 
 // stoppedNotice says why the window does not make room in a full store.
-func (u *upkeep) stoppedNotice() error {
+func (u *Upkeep) stoppedNotice() error {
 	t := &u.space
 	if !t.hasStopped || t.keptWhy == "" {
 		return nil

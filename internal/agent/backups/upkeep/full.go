@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// shortening returns the store's record, which it reads once in a leadership.
-func (u *upkeep) shortening(ctx context.Context) retention.Shortening {
+// Shortening returns the store's record, which it reads once in a leadership.
+func (u *Upkeep) Shortening(ctx context.Context) retention.Shortening {
 	if known := u.shortened.Load(); known != nil {
 		return *known
 	}
@@ -24,21 +24,21 @@ func (u *upkeep) shortening(ctx context.Context) retention.Shortening {
 }
 
 // syncShortening reads the record for status, and writes a changed one. A store that is still full gets it after a later run.
-func (t *upkeepTask) syncShortening(ctx context.Context) {
-	record := t.u.shortening(ctx)
+func (t *task) syncShortening(ctx context.Context) {
+	record := t.u.Shortening(ctx)
 	if t.unsaved {
 		t.unsaved = record.Write(ctx, t.u.st) != nil
 	}
 }
 
 // shortenedNotice stands until the window has its full length again.
-func (u *upkeep) shortenedNotice() error {
+func (u *Upkeep) shortenedNotice() error {
 	r := u.shortened.Load()
 	if r == nil || !time.Now().Before(r.Until) {
 		return nil
 	}
 	floor, _ := backup.Named(r.Floor)
-	if time.Since(floor.At) >= u.catalog.agreedRetention().Window {
+	if time.Since(floor.At) >= u.Catalog.AgreedRetention().Window {
 		return nil
 	}
 	return fmt.Errorf("the backup window%s is shortened to begin at %s, because %s was running out of space; add space, or lower --backup-window",
@@ -46,10 +46,10 @@ func (u *upkeep) shortenedNotice() error {
 }
 
 // writesFail reports that snapshots, the ledger or log shipping fail in the first store.
-func (u *upkeep) writesFail() bool {
+func (u *Upkeep) writesFail() bool {
 	s := u.Latest()
 	fails := func(r cluster.Report) bool {
 		return r.Log != nil && r.Log.Shipping && (!r.Log.Failing.IsZero() || r.Log.Store.Failing != "")
 	}
-	return u.snapshotsFail() || s.Report.Care.Store != "" || fails(s.Report) || slices.ContainsFunc(s.Observation.Reports, fails)
+	return u.SnapshotsFail() || s.Report.Care.Store != "" || fails(s.Report) || slices.ContainsFunc(s.Observation.Reports, fails)
 }

@@ -1,4 +1,4 @@
-package backups
+package upkeep
 
 import (
 	"os"
@@ -23,7 +23,7 @@ func TestReleasedShortenings(t *testing.T) {
 	want := []cluster.Shortening{{Store: "file:///store", Epoch: 2, At: day(8), From: day(1), To: day(2),
 		Lost: time.Hour, Bytes: 4096, Reason: "the store is full", Journalled: true}}
 	var got savedShortenings
-	if err := node.ReadJSON(filepath.Join(dir, shorteningsFile), &got); err != nil || !slices.Equal(got.Shortenings, want) {
+	if err := node.ReadJSON(filepath.Join(dir, StateFile), &got); err != nil || !slices.Equal(got.Shortenings, want) {
 		t.Errorf("read %+v, want %+v: %v", got.Shortenings, want, err)
 	}
 }
