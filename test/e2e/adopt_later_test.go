@@ -57,33 +57,3 @@ func TestAdoptLaterThenRecover(t *testing.T) {
 	r.voters(time.Minute, "b")
 	b.runsEtcdWith(eightGiB)
 }
-
-// TestAdoptLaterIsRepaired: 0.3.0 recorded no flags, so b has joined without them.
-func TestAdoptLaterIsRepaired(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	a, b, c := r.trio()
-	a.program = releasedProgram(t, "3756414")
-	o, flags := a.adoptLater()
-	defer a.term() // the rig ends only an etcd in the usual directory
-	o.stopEtcd(a)
-	r.wantValue(r.client("a"), "old", "yes") // now only its file has the flags
-	flags = append(flags, "--size", "3")
-	a.killAgent()
-	a.start(flags...)
-	b.start(flags...)
-	r.voters(time.Minute, "a", "b")
-
-	a.killAgent()
-	a.program = ""
-	a.start(flags...)
-	r.voters(time.Minute, "a", "b")
-	r.leader("a", "b").storesAdoptedFlags()
-	b.logs("at its next start: " + eightGiB)
-	c.start(flags...)
-	r.voters(time.Minute, abc...)
-	c.runsEtcdWith(eightGiB)
-	b.crash()
-	b.start(flags...)
-	b.runsEtcdWith(eightGiB)
-}

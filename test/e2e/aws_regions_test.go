@@ -140,11 +140,11 @@ func TestDeployKeepsTheCopy(t *testing.T) {
 	wantAll(t, out, "eu-west-1: deleted bucket left-behind")
 }
 
-// TestDeployAddsARegion updates the two stacks of the last release without a second bucket, adds
+// TestDeployAddsARegion updates the two stacks of the last release, adds
 // a third, and refuses the updates that would harm them.
 func TestDeployAddsARegion(t *testing.T) {
 	frontedMoto(t, unlinted)
-	releasedAWS(t, "2dc5007", inRegions(2, "deploy", "--yes")...)
+	releasedAWS(t, lastRelease, inRegions(2, "deploy", "--yes")...)
 	kept := func() map[string]string {
 		all := map[string]string{}
 		for _, region := range awsRegions[:2] {

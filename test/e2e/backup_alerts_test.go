@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/testutil/quoratebin"
 )
 
 func TestShippingStopIsReported(t *testing.T) {
@@ -43,34 +41,5 @@ func TestLossOfAnOlderSnapshotIsReported(t *testing.T) {
 	a.statusSays(loss)
 	if journal := r.journal(); !strings.Contains(journal, loss) {
 		t.Errorf("the journal lacks the loss:\n%s", journal)
-	}
-}
-
-// The released version splices histories in its store. The current one must say so.
-func TestSpliceInAReleasedStore(t *testing.T) {
-	t.Parallel()
-	for name, writes := range map[string]int{"in the log": 50, "under a snapshot": 10} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newRig(t)
-			var err error
-			r.program, err = quoratebin.Released("628f637")
-			must(t, err)
-			hosts, names := r.aheadOfSavedDisks(1)
-			revertAll(hosts...)
-			r.voters(40*time.Second, names...)
-			client := r.client("a")
-			r.writeMany(client, "c/", writes)
-			if r.awaitShipped(client); writes == 10 {
-				r.backup(hosts[0])
-			}
-			stopAll(hosts...)
-			r.program = ""
-			for _, command := range [][]string{{"backup", "verify", "--deep", "--scratch", t.TempDir()}, {"restore", "--to", t.TempDir()}} {
-				if out, errOut, code := r.quorate(append(command, r.storeFlags(nil)...)...); code != 1 || !strings.Contains(out+errOut, "two histories") {
-					t.Errorf("%v: exit code %d\n%s%s", command, code, out, errOut)
-				}
-			}
-		})
 	}
 }

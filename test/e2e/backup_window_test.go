@@ -64,10 +64,10 @@ func TestNamedSnapshot(t *testing.T) {
 	}
 }
 
-// TestReleasedRecoversFromAPackedStore: what stays unpacked is enough for 0.3.0.
+// TestReleasedRecoversFromAPackedStore: the last release reads the packs, so an operator can go back to it.
 func TestReleasedRecoversFromAPackedStore(t *testing.T) {
 	t.Parallel()
-	old := releasedProgram(t, "3756414")
+	old := releasedProgram(t, lastRelease)
 	r := newRig(t, "--size", "1")
 	a := r.machine("a", 11)
 	r.list("a")

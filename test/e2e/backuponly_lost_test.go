@@ -89,28 +89,6 @@ func TestBackupOnlyRevertAfterRestore(t *testing.T) {
 	a.showsStatus(control.CodeDataLost, "history=1/1")
 }
 
-// TestBackupOnlyLostBeforeUpgrade: 0.3.0 has backed up the empty etcd, and recorded no cause.
-func TestBackupOnlyLostBeforeUpgrade(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	a := r.machine("a", 11)
-	a.program = releasedProgram(t, "3756414")
-	o, c := r.own(etcdbin.V37, []*host{a}), r.client("a")
-	a.backUp()
-	for i := range 5 {
-		r.putStored(c, "k", fmt.Sprint("value ", i))
-	}
-	o.stopEtcd(a)
-	must(t, os.RemoveAll(a.ownersDir()))
-	o.startEtcd(a)
-	r.storeSays("-h1.json", "backup", "list")
-	a.wantRefusal("--at history=1/0  1 key at", "restore", "--dry-run", "--store", r.store)
-	a.term()
-	a.program = ""
-	a.backUp()
-	a.showsStatus(control.CodeDataLost, "history=1/0")
-}
-
 // TestBackupOnlyLostWithoutWAL: the agent cannot read the WAL, and clients soon pass the old revision.
 func TestBackupOnlyLostWithoutWAL(t *testing.T) {
 	t.Parallel()

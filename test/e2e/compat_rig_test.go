@@ -32,14 +32,23 @@ const fixtures = "testdata"
 // isUnreleased reports that the current binary writes the fixture. testdata gets it once its release has a commit.
 func isUnreleased(name string) bool { return path.Dir(name) == "next" }
 
-// fixtureHosts are the addresses of the single members in the data directory fixtures.
+// lastRelease is 0.5.0, from which a running cluster can be upgraded.
+const lastRelease = "5d07c52"
+
+// isWritable reports that the fixture's binary is still built. The writers of the others show how
+// they were made, and serve the next release under the name next/KIND.
+func isWritable(name string) bool { return isUnreleased(name) || path.Dir(name) == lastRelease }
+
+// fixtureHosts are the addresses of the members in the data directory fixtures.
 // etcd stores its peer URL, so these cannot come from a rig's network.
 var fixtureHosts = map[string]string{"plain": "127.0.62.11", "storeless": "127.0.62.12", "rewound": "127.0.62.13", "tls": "127.0.62.14",
 	"vetoed": "127.0.62.15", "lost": "127.0.62.16", "takeover": "127.0.62.17", "adopted": "127.0.62.18",
 	"abandoned": "127.0.62.19", "volumes": "127.0.62.20",
 	"backup-only": "127.0.62.21", "reverted": "127.0.62.22", "rekeyed": "127.0.62.23", "mounted": "127.0.62.24", "named": "127.0.62.25",
 	"packed": "127.0.62.26", "store-volume": "127.0.62.27", "emptied": "127.0.62.28", "adopted-later": "127.0.62.29", "restored": "127.0.62.30",
-	"recovered": "127.0.62.31", "in-place": "127.0.62.32"}
+	"recovered": "127.0.62.31", "in-place": "127.0.62.32", "unexplained-loss": "127.0.62.33",
+	"second-history/a": "127.0.62.34", "second-history/b": "127.0.62.35", "second-history/c": "127.0.62.36",
+	"unrecorded-flags/a": "127.0.62.37", "unrecorded-flags/b": "127.0.62.38"}
 
 // writtenIn is the rig's directory while a fixture is written. Records of lost writes and of
 // takeovers hold paths below it.
@@ -99,7 +108,7 @@ func openFixture(t *testing.T, root, name string) fixture {
 	f := fixture{rig: newRig(t, "--size", "1"), kind: path.Base(name)}
 	must(t, os.CopyFS(f.dir, os.DirFS(filepath.Join(root, name))))
 	f.relocate(f.dir)
-	if f.kind != "configmaps" && f.kind != "named" { // which hold no keys
+	if !slices.Contains([]string{"configmaps", "named", "spliced-log", "spliced-snapshot"}, f.kind) { // which restore no keys
 		f.states = parsed[[]keyState](t, f.read("states.json"))
 	}
 	switch f.kind {
@@ -233,13 +242,10 @@ func redate(t testing.TB, file, ca string, before, after int) {
 }
 
 // wantReleasedRoutes calls every released route of a healthy agent. Each POST has an
-// invalid body, so it changes nothing. An older release lacks the routes in except.
-func (h *host) wantReleasedRoutes(except ...string) {
+// invalid body, so it changes nothing.
+func (h *host) wantReleasedRoutes() {
 	h.r.t.Helper()
 	for _, route := range released.List(h.r.t, "routes") {
-		if slices.Contains(except, route) {
-			continue
-		}
 		method, target, _ := strings.Cut(route, " ")
 		want := map[string]int{"GET": http.StatusOK, "POST": http.StatusBadRequest}[method]
 		h.r.eventually(5*time.Second, "the released route "+route, func() error {

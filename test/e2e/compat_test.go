@@ -26,8 +26,15 @@ func checkFixtures(t *testing.T, root string) {
 		"628f637/plain":     {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(2) }, "data-dir": fixture.resumesWithConfig},
 		"628f637/sealed":    {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }},
 		"628f637/storeless": {"data-dir": fixture.resumesWithoutStore},
-		"2dc5007/rewound":   {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }, "data-dir": fixture.resumesItsHistory},
-		"2dc5007/tls":       {"verify": fixture.verifies, "data-dir": fixture.resumesWithTLS},
+
+		"628f637/spliced-log":      {"restore": refusesSplice("it splices two histories")},
+		"628f637/spliced-snapshot": {"restore": refusesSplice("the restore would splice two histories")},
+		"beaeed2/second-history":   {"data-dirs": fixture.continuesSecondHistory},
+		"3756414/unrecorded-flags": {"data-dirs": fixture.repairsAdoption},
+		"3756414/unexplained-loss": {"newest": fixture.asksWhichHistory, "data-dir": fixture.findsCauseOfLoss},
+
+		"2dc5007/rewound": {"verify": fixture.verifies, "restore": fixture.restoresEachState, "recover": func(f fixture) { f.recoversInto(3) }, "data-dir": fixture.resumesItsHistory},
+		"2dc5007/tls":     {"verify": fixture.verifies, "data-dir": fixture.resumesWithTLS},
 
 		"e291b4b/vetoed": {"ledger": readsLedgerIn("store", "*1/claims/*2.json"), "recover": fixture.recoversPastVeto, "data-dir": fixture.remembersVeto},
 		"e291b4b/lost":   {"ledger": readsLedgerIn("store", "*1/claims/*", "*2/claims/*", "*2/journal/*"), "verify": fixture.verifies, "data-dir": fixture.reportsLostWrites},
@@ -61,7 +68,7 @@ func checkFixtures(t *testing.T, root string) {
 		"5d07c52/in-place":  {"data-dir": fixture.remembersLostData, "restored-dir": fixture.continuesAfterRestore},
 		"5d07c52/replaced":  {"ledger": readsLedgerIn("store", "*1/checkpoint.json")},
 	} {
-		if root == fixtures && isUnreleased(name) {
+		if root == fixtures && isUnreleased(name) || root != fixtures && !isWritable(name) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

@@ -7,14 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/testutil/quoratebin"
-	"github.com/quorate/quorate/internal/testutil/tier"
 	"github.com/quorate/quorate/internal/top"
 )
 
@@ -25,55 +23,19 @@ func releasedProgram(t testing.TB, release string) string {
 	return path
 }
 
-// laterRoutes are the released routes that a release does not have yet.
-var laterRoutes = map[string][]string{
-	"628f637": slices.Concat([]string{"GET /", "POST /v1/rewind", "POST /v1/rewind/prepare", "POST /v1/rewind/preview"}, routesOfE291b4b, routesOfBeaeed2, routesOf030, routesOf040),
-	"2dc5007": slices.Concat(routesOfE291b4b, routesOfBeaeed2, routesOf030, routesOf040),
-	"e291b4b": slices.Concat(routesOfBeaeed2, routesOf030, routesOf040),
-	"beaeed2": slices.Concat(routesOf030, routesOf040),
-	"3756414": routesOf040,
-	"94e4d89": nil,
-	"5d07c52": nil,
-}
-
-var routesOf040 = []string{"POST /v1/backup/release", "POST /v1/undelete", "POST /v1/undelete/preview"}
-
-var routesOf030 = []string{"POST /v1/doctor"}
-
-var routesOfBeaeed2 = []string{"GET /livez", "GET /v1/diagnostics", "GET /v1/top", "GET /v1/top/local"}
-
-var routesOfE291b4b = []string{"POST /v1/acknowledge", "POST /v1/recover/claim", "POST /v1/rewind/prefix", "POST /v1/rewind/prefix/preview",
-	"POST /v1/stores/swap", "POST /v1/takeover", "POST /v1/takeover/preview"}
-
-// TestUpgradeFromReleased replaces three agents of the newest release with the current binary, one at
-// a time and under writes. The mixed cluster takes backups and replaces a member, once
-// led by each version. No acknowledged write is lost, in the cluster or in the store.
+// TestUpgradeFromReleased replaces three agents of the last release with the current binary, one at
+// a time, and goes back on one of them. No put, read or watch fails meanwhile. The mixed cluster then
+// replaces a member, once led by each version. Throughout, the commands of both versions work, and
+// no acknowledged write is lost, in the cluster or in the store.
 func TestUpgradeFromReleased(t *testing.T) {
 	t.Parallel()
-	all := quoratebin.Releases()
-	upgradeFrom(t, all[len(all)-1])
-}
-
-// TestUpgradeFromOlderReleases does the same from the oldest release, and in `make long` from
-// every release but the newest.
-func TestUpgradeFromOlderReleases(t *testing.T) {
-	t.Parallel()
-	all := quoratebin.Releases()
-	for _, release := range tier.Pick(all[:1], all[:len(all)-1]) {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			upgradeFrom(t, release)
-		})
-	}
-}
-
-func upgradeFrom(t *testing.T, release string) {
-	old, keys := releasedProgram(t, release), keyFlags(t)
+	old, keys := releasedProgram(t, lastRelease), keyFlags(t)
 	r := newRig(t, keys...)
 	r.program = old // the operator's commands, too
 	a, b, c := r.trio()
 	r.forms()
-	a.wantReleasedRoutes(laterRoutes[release]...)
+	a.wantReleasedRoutes()
+	r.leads(b) // so that a follower and a leader of the release stop
 	client := r.client(abc...)
 	writes := r.load(client, "w", time.Second)
 	r.backup(a)
@@ -85,6 +47,24 @@ func upgradeFrom(t *testing.T, release string) {
 		r.voters(time.Minute, abc...)
 		r.writesContinue(client)
 	}
+	change := func(h *host, to string) {
+		t.Helper()
+		h.term()
+		restart(h, to)
+	}
+
+	const rate = 100
+	requests := startTraffic(t, rate, rate, nil, r.clientURLs()...)
+	change(a, program)
+	r.obeysEither(old, a, c)
+	change(b, program)
+	change(c, program)
+	r.obeysEither(old, c)
+	change(c, old) // the release opens a data directory that the current binary has used
+	requests.readAll()
+	requests.mustHaveServed(rate)
+
+	// A machine that crashes may fail the requests that it has.
 	backUpAndReplace := func(leader, lost *host) {
 		t.Helper()
 		r.leads(leader)
@@ -97,21 +77,7 @@ func upgradeFrom(t *testing.T, release string) {
 			t.Errorf("%s came back with its old member ID", lost.name)
 		}
 	}
-
-	a.term()
-	restart(a, program)
-	unmetered := "" // why top cannot count the requests of a released member
-	if slices.Contains(laterRoutes[release], "GET /v1/top") {
-		unmetered = "earlier-release"
-	}
-	a.topShows("the released members", func(v top.View) bool { return causes(v) == "a= b="+unmetered+" c="+unmetered })
-	backUpAndReplace(b, a)
-	for _, as := range []string{old, program} { // a rollback: the release opens a new data directory
-		a.term()
-		restart(a, as)
-	}
-	b.term()
-	restart(b, program)
+	backUpAndReplace(c, a)
 	backUpAndReplace(a, c)
 	pid := c.etcdPID()
 	c.killAgent()
@@ -119,7 +85,7 @@ func upgradeFrom(t *testing.T, release string) {
 	if c.etcdPID() != pid {
 		t.Error("the current agent did not adopt the etcd that the released agent started")
 	}
-	a.topShows("the released etcd", func(v top.View) bool { return causes(v) == "a= b= c="+unmetered })
+	a.topShows("the released etcd", func(v top.View) bool { return causes(v) == "a= b= c=" })
 	r.rollsAll()
 	r.backup(a)
 	r.writesContinue(client)
@@ -138,13 +104,31 @@ func upgradeFrom(t *testing.T, release string) {
 	r.wantAcked(r.client(abc...), writes, "w")
 }
 
+// obeysEither runs an operator's commands on each host's agent, with the released and the current binary.
+func (r *rig) obeysEither(released string, hosts ...*host) {
+	r.t.Helper()
+	defer func(was string) { r.program = was }(r.program)
+	for _, h := range hosts {
+		for _, r.program = range []string{released, program} {
+			if s := h.awaitHealthy(); s.Healthy != len(abc) {
+				r.t.Errorf("%s shows %d healthy voters to %s", h.name, s.Healthy, r.program)
+			}
+			r.does("status", h.agentFlag())
+			r.does("explain", h.agentFlag())
+			taken := r.backup(h)
+			must(r.t, containsAll(r.does("backup", "list", h.agentFlag()), []string{taken.Key}))
+		}
+		h.topShows("every member", func(v top.View) bool { return causes(v) == "a= b= c=" })
+	}
+}
+
 // TestRewindBesideReleased rewinds a --tls-dir cluster of a released and a current agent,
 // once led by each. The leader's agent needs the other to prepare and to follow the new epoch.
 func TestRewindBesideReleased(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "--size", "2")
 	a, b, ca := r.machine("a", 11), r.machine("b", 12), filepath.Join(r.dir, "ca")
-	a.program = releasedProgram(t, "2dc5007")
+	a.program = releasedProgram(t, lastRelease)
 	r.does("tls", "init", ca)
 	ann := r.issued(ca, "operator", "ann")
 	r.useTLS(ca, ann)

@@ -18,8 +18,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestWriteFixtures has the released binaries write new fixtures, and checks them with the
-// current one. With QUORATE_RECORD it adds those that testdata lacks, and changes no other.
+// TestWriteFixtures has the last release and the current binary write their fixtures, and checks
+// them. With QUORATE_RECORD it adds those that testdata lacks, and changes no other.
 // It is not parallel, because TestReleasedFixtures uses the same addresses.
 func TestWriteFixtures(t *testing.T) {
 	root := t.TempDir()
@@ -28,17 +28,20 @@ func TestWriteFixtures(t *testing.T) {
 	}
 	for name, write := range map[string]func(*fixture, string){
 		"628f637/plain": (*fixture).writePlain, "628f637/sealed": (*fixture).writeSealed, "628f637/storeless": (*fixture).writeStoreless,
+		"628f637/spliced-log": (*fixture).writeSplicedLog, "628f637/spliced-snapshot": (*fixture).writeSplicedSnapshot,
 		"2dc5007/rewound": (*fixture).writeRewound, "2dc5007/tls": (*fixture).writeTLS,
 		"e291b4b/vetoed": (*fixture).writeVetoed, "e291b4b/lost": (*fixture).writeLost, "e291b4b/takeover": (*fixture).writeTakeover,
 		"e291b4b/adopted": (*fixture).writeAdopted, "e291b4b/configmaps": (*fixture).writeConfigMaps,
 		"beaeed2/abandoned": (*fixture).writeAbandoned, "beaeed2/volumes": (*fixture).writeVolumes,
+		"beaeed2/second-history":   (*fixture).writeSecondHistory,
+		"3756414/unrecorded-flags": (*fixture).writeUnrecordedFlags, "3756414/unexplained-loss": (*fixture).writeUnexplainedLoss,
 		"3756414/backup-only": (*fixture).writeBackupOnly, "3756414/reverted": (*fixture).writeReverted, "3756414/rekeyed": (*fixture).writeRekeyed,
 		"3756414/mounted": (*fixture).writeVolumes, "3756414/named": (*fixture).writeNamed,
 		"94e4d89/packed": (*fixture).writePacked, "94e4d89/store-volume": (*fixture).writeStoreVolume,
 		"94e4d89/emptied": (*fixture).writeEmptied, "94e4d89/adopted-later": (*fixture).writeAdoptedLater, "94e4d89/restored": (*fixture).writeBackupOnly,
 		"5d07c52/recovered": (*fixture).writeRecovered, "5d07c52/in-place": (*fixture).writeInPlace, "5d07c52/replaced": (*fixture).writeReplaced,
 	} {
-		if _, err := os.Stat(filepath.Join(root, name)); err == nil || root == fixtures && isUnreleased(name) {
+		if _, err := os.Stat(filepath.Join(root, name)); err == nil || !isWritable(name) || root == fixtures && isUnreleased(name) {
 			continue
 		}
 		t.Run("write "+name, func(t *testing.T) {
@@ -111,10 +114,14 @@ func (f *fixture) writeDataDir(addr, to string) {
 // packDataDir stops the host and adds its data directory to the fixture.
 func (f *fixture) packDataDir(a *host, to string) {
 	a.term()
+	f.packStopped(a, filepath.Join(to, "data-dir.zip"))
+}
+
+func (f *fixture) packStopped(a *host, file string) {
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "etcd.log")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "gate.sock")))
 	must(f.t, os.RemoveAll(filepath.Join(a.dataDir(), "sockets")))
-	f.pack(a.dataDir(), filepath.Join(to, "data-dir.zip"))
+	f.pack(a.dataDir(), file)
 }
 
 func (f *fixture) pack(dir, file string) {

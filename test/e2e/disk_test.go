@@ -220,34 +220,6 @@ func TestMemberOfAbandonedHistory(t *testing.T) {
 	hosts[0].statusSays("(?s)writes_lost.*the old data directory \\S+ on c holds revisions")
 }
 
-// 0.2.0 continues the epoch on reverted disks, in history 1.
-func TestUpgradeInSecondHistory(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	r.program = releasedProgram(t, "beaeed2")
-	hosts, names := r.aheadOfSavedDisks(3)
-	revertAll(hosts...)
-	r.voters(40*time.Second, names...)
-	hosts[0].statusSays("history 1 began")
-	r.program = ""
-	client := r.client(names...)
-	for i, h := range hosts {
-		h.term()
-		h.start()
-		r.voters(40*time.Second, names...)
-		r.writeMany(client, "c/", i+1)
-		r.awaitShipped(client)
-	}
-	stopAll(hosts...)
-	startAll(hosts...)
-	r.voters(40*time.Second, names...)
-	r.onlyEpochOne()
-	hosts[0].wantMetric("quorate_backup_history", "1")
-	if got := r.exportedKeys(); got != 13 {
-		t.Errorf("the store holds %d keys, want 13", got)
-	}
-}
-
 // Without log shipping, the abandoned history's snapshot has the higher revision.
 func TestRevertWithSnapshotsOnly(t *testing.T) {
 	t.Parallel()

@@ -29,7 +29,7 @@ func TestFailover(t *testing.T) {
 	t.Parallel()
 	ca, r := newAuthority(t), newRig(t)
 	a, b, c := r.trio()
-	c.program = releasedProgram(t, "628f637")
+	c.program = releasedProgram(t, lastRelease)
 	ca.issue("node", 10, a.addr, b.addr, c.addr, "127.0.0.1")
 	files := etcd.TLSFiles{Cert: ca.file("node"), Key: ca.file("node-key"), CA: ca.file("ca")}
 	for _, prefix := range []string{"--", "--peer-"} {

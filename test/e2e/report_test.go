@@ -100,7 +100,7 @@ func privateKeys(t *testing.T, dirs ...string) (lines []string) {
 }
 
 // TestReport plants secrets in a cluster with TLS, authentication and sealed backups. Node a logs
-// to a file, b as under systemd, and c runs release 0.1.0. Then the quorum and the store fail.
+// to a file, b as under systemd, and c runs the last release. Then the quorum and the store fail.
 func TestReport(t *testing.T) {
 	t.Parallel()
 	const mark = "pLaNtEd" // in every planted text, so that it is found however the rest is escaped
@@ -117,7 +117,7 @@ func TestReport(t *testing.T) {
 	operator, viewer := r.issued(ca, "operator", "ann"), r.issued(ca, "viewer", "bob")
 	r.useTLS(ca, operator)
 	a, b, c := r.trio()
-	c.program = releasedProgram(t, "e291b4b")
+	c.program = releasedProgram(t, lastRelease)
 	startAll(a, c)
 	must(t, os.WriteFile(filepath.Join(r.dir, "b.log"), nil, 0o600))
 	var stream syscall.Stat_t
@@ -161,17 +161,17 @@ func TestReport(t *testing.T) {
 	}
 	secrets := append(privateKeys(t, ca, operator, pki.NodeDir(a.dataDir()), filepath.Dir(keys[slices.Index(keys, "--backup-sign-key-file")+1])), mark, secret)
 
-	files, out := r.bugReport(a.agentFlag(), "--timeout=30s")
+	files, _ := r.bugReport(a.agentFlag(), "--timeout=30s")
 	files.lacks(t, secrets)
-	files["printed"] = out
-	const older = `c: agent.log, etcd.log, journal.json, settings.json: its agent runs quorate \S+, which does not serve this`
-	files.has(t, map[string]string{"README.txt": older, "printed": older,
+	files.has(t, map[string]string{"README.txt": "Everything was collected",
 		"journal.json":             `order: rewind \(the rest needs`,
 		"nodes/a/agent.log":        `"msg":"put a prefix back"`,
 		"nodes/a/etcd.log":         `became follower.*"msg":"apply request took too long"[^\n]*"took":"\d`,
 		"nodes/b/etcd.log":         `became follower.*"msg":"apply request took too long"`,
 		"nodes/b/settings.json":    `"--warning-apply-duration=1ns".*"store": "s3://bucket\?region=us-east-1`,
 		"nodes/b/versions.json":    `"etcd": "3\.`,
+		"nodes/c/agent.log":        `steady_state`,
+		"nodes/c/settings.json":    `"--warning-apply-duration=1ns"`,
 		"nodes/c/observation.json": `"peer_url": "https://` + c.addr,
 		"nodes/c/status.txt":       `cluster test`,
 	})
@@ -199,7 +199,7 @@ func TestReport(t *testing.T) {
 		}
 		return nil
 	})
-	files, out = r.bugReport(a.agentFlag(), "--timeout=10s")
+	files, out := r.bugReport(a.agentFlag(), "--timeout=10s")
 	files.lacks(t, secrets)
 	files["printed"] = out
 	const gaps = `a: journal.json: .*b: everything: no answer within 10s.*c: everything: .*refused`

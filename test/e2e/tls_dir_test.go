@@ -146,36 +146,6 @@ func (r *rig) journalHas(texts ...string) {
 	r.journal()
 }
 
-// TestTLSDirBesideReleased is an AWS stack during an update: one CA for all ports, a released
-// agent with a certificate that has no role, and a joining node that issues its own.
-func TestTLSDirBesideReleased(t *testing.T) {
-	t.Parallel()
-	r, ca := newRig(t, "--size", "2"), newAuthority(t)
-	a, b, dir := r.machine("a", 11), r.machine("b", 12), t.TempDir()
-	for _, name := range []string{"ca", "peer-ca"} {
-		replaceFile(t, filepath.Join(dir, name+".crt"), ca.file("ca"))
-		replaceFile(t, filepath.Join(dir, name+".key"), ca.file("ca-key"))
-	}
-	ca.issue("a", 10, a.addr, "127.0.0.1")
-	var flags []string
-	for _, kind := range []string{"--", "--peer-"} {
-		flags = append(flags, kind+"cert-file", ca.file("a"), kind+"key-file", ca.file("a-key"), kind+"trusted-ca-file", ca.file("ca"), kind+"client-cert-auth")
-	}
-	old, ann := releasedProgram(t, "628f637"), r.issued(dir, "operator", "ann")
-	r.list("a", "b")
-	a.program = old
-	a.start(flags...)
-	b.start("--tls-dir", dir)
-	r.secureVoters(ann, a, b)
-	r.does("pause", "--for", "1h", "--reason", "disks", b.agentFlag(), "--tls-dir", ann)
-	r.does(append([]string{"resume", b.agentFlag()}, flags[:6]...)...)
-	r.journalHas(`with certificate "ann"`, `order: resume, with certificate "a"`)
-	r.program = old
-	if out, errOut, code := r.quorate(append([]string{"journal"}, r.storeFlags(nil)...)...); code != 0 || errOut != "" || !strings.Contains(out, "order: pause") {
-		t.Errorf("the released version lists the journal with exit code %d: %s%s", code, out, errOut)
-	}
-}
-
 // TestOperators: with the user's own CA, an application may read, a node may join, and only ann commands.
 func TestOperators(t *testing.T) {
 	t.Parallel()

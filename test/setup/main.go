@@ -50,8 +50,7 @@ func main() {
 			step{"MinIO", func(ctx context.Context) error { _, err := minio.Install(ctx); return err }},
 			step{"MinIO's client", func(ctx context.Context) error { _, err := minio.InstallClient(ctx); return err }},
 			step{"SeaweedFS", installSeaweedFS},
-			step{"Azurite", installAzurite},
-			step{"older quorate releases", quoratebin.InstallReleases})
+			step{"Azurite", installAzurite})
 	}
 	code := 0
 	for _, step := range steps { // after a failure, the tests that do not need that step can still run

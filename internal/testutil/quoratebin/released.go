@@ -3,7 +3,6 @@
 package quoratebin
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,14 +10,8 @@ import (
 	"slices"
 )
 
-// commits are the releases that later builds must stay compatible with, oldest first.
+// commits are the releases whose binaries the tests run, oldest first.
 var commits = []string{
-	"628f6376872f7864786446a03338cbfcb3c36155",
-	"2dc5007323c1e6d57c502822c3bce12e9969e9ca",
-	"e291b4ba77ece75593635ff80de95826893338c8",
-	"beaeed2c1b594fc01c61ffefa1b30818d25027cb",
-	"3756414a338e639cee1408e14c62b28aa6325764",
-	"94e4d8909798bcd6ddffaf58784cfd7d83bc77b0",
 	"5d07c522ba31dd25dd2c909128143543a63059f8",
 }
 
@@ -28,16 +21,6 @@ func Releases() (names []string) {
 		names = append(names, commit[:7])
 	}
 	return names
-}
-
-// InstallReleases builds every release that is not in the cache.
-func InstallReleases(context.Context) error {
-	for _, release := range Releases() {
-		if _, err := Released(release); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Released returns the path of a release's binary. The first call builds it from
