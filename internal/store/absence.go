@@ -7,7 +7,6 @@ import (
 	gcs "cloud.google.com/go/storage"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
-	"github.com/aws/smithy-go"
 	"gocloud.dev/gcerrors"
 	"google.golang.org/api/googleapi"
 	"google.golang.org/grpc/codes"
@@ -29,11 +28,7 @@ const (
 )
 
 func s3Absent(err error) absence {
-	var api smithy.APIError
-	if !errors.As(err, &api) {
-		return notShown
-	}
-	return map[string]absence{"NoSuchKey": noSuchKey, "NotFound": bare404}[api.ErrorCode()]
+	return map[string]absence{"NoSuchKey": noSuchKey, "NotFound": bare404}[s3Code(err)]
 }
 
 func gcsAbsent(err error) absence {
@@ -73,9 +68,8 @@ var errNoRoot = errors.New("does not exist")
 
 // IsMissing reports that the answer to a read was that the bucket, container or directory does not exist.
 func IsMissing(err error) bool {
-	var api smithy.APIError
 	var response *azcore.ResponseError
 	return errors.Is(err, errNoRoot) || lacksGCSBucket(err) ||
-		errors.As(err, &api) && api.ErrorCode() == "NoSuchBucket" ||
+		s3Code(err) == "NoSuchBucket" ||
 		errors.As(err, &response) && response.ErrorCode == string(bloberror.ContainerNotFound)
 }

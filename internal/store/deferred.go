@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"errors"
-	"io"
 	"sync"
 	"time"
 )
@@ -24,7 +23,7 @@ func OpenEventually(ctx context.Context, rawURL, cluster string) (*Store, error)
 		if at.scheme == "file" || at.scheme == "mem" { // these load nothing
 			return at.open(ctx, t)
 		}
-		return &deferred{load: func() (backend, error) { return at.open(lasting, t) }}, nil
+		return newDeferred(func() (backend, error) { return at.open(lasting, t) }), nil
 	})
 	if err == nil {
 		_ = s.Unopened(ctx) // each request reports it
@@ -48,11 +47,18 @@ var errOpening = errors.New("its credentials or region are still being loaded")
 
 // deferred is a backend that is opened on demand, by one attempt at a time.
 type deferred struct {
+	forwarded
 	load func() (backend, error)
 
 	mu     sync.Mutex
 	last   *opening
 	closed bool
+}
+
+func newDeferred(load func() (backend, error)) *deferred {
+	d := &deferred{load: load}
+	d.forwarded = d.with
+	return d
 }
 
 // opening is one attempt. Its other fields are set, with the lock held, before done is closed.
@@ -111,42 +117,6 @@ func (d *deferred) with(ctx context.Context, do func(backend) error) error {
 	return do(back)
 }
 
-func (d *deferred) create(ctx context.Context, key string, data []byte) error {
-	return d.with(ctx, func(b backend) error { return b.create(ctx, key, data) })
-}
-
-func (d *deferred) put(ctx context.Context, key string, data []byte) error {
-	return d.with(ctx, func(b backend) error { return b.put(ctx, key, data) })
-}
-
-func (d *deferred) upload(ctx context.Context, key string, r io.Reader) error {
-	return d.with(ctx, func(b backend) error { return b.upload(ctx, key, r) })
-}
-
-func (d *deferred) delete(ctx context.Context, key string) error {
-	return d.with(ctx, func(b backend) error { return b.delete(ctx, key) })
-}
-
-func (d *deferred) list(ctx context.Context, prefix, after string, page func([]Object)) error {
-	return d.with(ctx, func(b backend) error { return b.list(ctx, prefix, after, page) })
-}
-
-func (d *deferred) open(ctx context.Context, key string) (io.ReadCloser, error) {
-	back, err := d.get(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return back.open(ctx, key)
-}
-
-func (d *deferred) size(ctx context.Context, key string) (int64, error) {
-	back, err := d.get(ctx)
-	if err != nil {
-		return 0, err
-	}
-	return back.size(ctx, key)
-}
-
 func (d *deferred) folders(ctx context.Context, prefix string) ([]string, error) {
 	back, err := d.get(ctx)
 	if err != nil {
@@ -156,13 +126,4 @@ func (d *deferred) folders(ctx context.Context, prefix string) ([]string, error)
 		return lister.folders(ctx, prefix)
 	}
 	return nil, errors.ErrUnsupported
-}
-
-func (d *deferred) listFrom(ctx context.Context, want span, page func([]Object)) error {
-	return d.with(ctx, func(b backend) error { return b.listFrom(ctx, want, page) })
-}
-
-func (d *deferred) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
-	err = d.with(ctx, func(b backend) (err error) { data, err = b.readRange(ctx, key, offset, length); return err })
-	return data, err
 }

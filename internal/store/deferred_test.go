@@ -15,12 +15,12 @@ func TestUnopenedStoreIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cause := fmt.Errorf("no credentials: %w", errors.Join(ErrNotFound, errNoRoot, fs.ErrNotExist))
 		s, err := openWith("mem://deferred", "c", func(at location, tally *tally) (backend, error) {
-			return &deferred{load: func() (backend, error) {
+			return newDeferred(func() (backend, error) {
 				if cause != nil {
 					return nil, cause
 				}
 				return at.open(t.Context(), tally)
-			}}, nil
+			}), nil
 		})
 		if err != nil {
 			t.Fatal(err)

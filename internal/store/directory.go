@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/durable"
 )
 
 // directory is a backend over a directory, which may be on a network file
@@ -60,7 +62,7 @@ func (d *directory) create(ctx context.Context, key string, data []byte) error {
 	default:
 		return err
 	}
-	return errors.Join(err, syncDir(filepath.Dir(place)))
+	return errors.Join(err, durable.SyncDir(filepath.Dir(place)))
 }
 
 func (d *directory) put(ctx context.Context, key string, data []byte) error {
@@ -112,7 +114,7 @@ func (d *directory) replace(ctx context.Context, key string, write func(*os.File
 		os.Remove(temp)
 		return err
 	}
-	return syncDir(filepath.Dir(place))
+	return durable.SyncDir(filepath.Dir(place))
 }
 
 // stage writes a synced temporary file beside the key's place. On an error it
@@ -243,7 +245,7 @@ func (d *directory) makeMissing(dir string) error {
 	if err := d.mkdir(dir); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncDir(filepath.Dir(dir))
+	return durable.SyncDir(filepath.Dir(dir))
 }
 
 func (d *directory) mkdir(dir string) error {
@@ -276,7 +278,7 @@ func (d *directory) makeDirs(dir string) error {
 		case err != nil && d.isSynced(at):
 			continue
 		}
-		if err := syncDir(parent); err != nil {
+		if err := durable.SyncDir(parent); err != nil {
 			return err
 		}
 		d.setSynced(at)
@@ -300,12 +302,4 @@ func sameFile(a, b string) bool {
 	ia, erra := os.Stat(a)
 	ib, errb := os.Stat(b)
 	return erra == nil && errb == nil && os.SameFile(ia, ib)
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"sync"
@@ -13,7 +14,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
@@ -69,10 +69,7 @@ func memory(name string) *blob.Bucket {
 // addressed by path, for it seldom has a DNS name for each bucket. And the
 // region may come from the machine itself.
 func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
-	q := url.Values{}
-	for key, v := range at.query {
-		q[key] = v
-	}
+	q := maps.Clone(at.query)
 	elsewhere := at.elsewhere()
 	if elsewhere && !q.Has("use_path_style") && !q.Has("s3ForcePathStyle") {
 		q.Set("use_path_style", "true")
@@ -134,12 +131,8 @@ func findRegion(ctx context.Context, profile string, elsewhere bool) (string, er
 // takes one write to a key each second and which the SDK does not retry.
 // It is neither written nor refused, so it is tried again.
 func undecided(err error) bool {
-	var api smithy.APIError
-	if errors.As(err, &api) {
-		switch api.ErrorCode() {
-		case "ConditionalRequestConflict", "OperationAborted":
-			return true
-		}
+	if code := s3Code(err); code == "ConditionalRequestConflict" || code == "OperationAborted" {
+		return true
 	}
 	var response *awshttp.ResponseError
 	return errors.As(err, &response) && (response.HTTPStatusCode() == http.StatusConflict || response.HTTPStatusCode() == http.StatusTooManyRequests)

@@ -46,11 +46,7 @@ func (s *Store) LastKey(ctx context.Context, folder string) (string, error) {
 		return "", s.wrap("listing", strconv.Quote(folder), errors.New("a folder must end with a slash"))
 	}
 	found, err := s.listPatiently(ctx, folder, func(ctx context.Context, page func([]Object)) error {
-		find := func() error { return d.last(ctx, s.base+folder, page) }
-		if g, ok := s.guarded().(guard); ok {
-			return g.around(find)
-		}
-		return find()
+		return s.around(func() error { return d.last(ctx, s.base+folder, page) })
 	})
 	if len(found) == 0 {
 		return "", err
