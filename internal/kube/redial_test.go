@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/quorate/quorate/internal/sys/redial"
-	"github.com/quorate/quorate/internal/sys/redial/redialtest"
+	"github.com/quorate/quorate/internal/testutil/redialtest"
 )
 
 func TestNewConnectionAfterAHang(t *testing.T) {

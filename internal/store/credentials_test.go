@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/redial/redialtest"
+	"github.com/quorate/quorate/internal/testutil/redialtest"
 )
 
 // followsFile rewrites a credentials file, and checks which key each next request has.

@@ -21,7 +21,7 @@ import (
 
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/redial"
-	"github.com/quorate/quorate/internal/sys/redial/redialtest"
+	"github.com/quorate/quorate/internal/testutil/redialtest"
 )
 
 // TestNewConnectionAfterAHang drives each provider's real client, with credentials.

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/internal/sys/redial/redialtest"
+	"github.com/quorate/quorate/internal/testutil/redialtest"
 )
 
 const short = 50 * time.Millisecond
