@@ -52,24 +52,14 @@ var transport = &http.Client{Timeout: callLimit, CheckRedirect: func(*http.Reque
 	return errors.New("refusing to follow a redirect from the Cloudflare API") // and the token stays here
 }}
 
-// do is one call; result may be nil. A rate limit is waited for once, where it
-// says that it will not be long.
-func (c client) do(ctx context.Context, method, path string, body, result any) error {
-	_, err := c.page(ctx, method, path, body, result)
-	return err
-}
-
-// page is do, and tells of which pages the result is one.
-func (c client) page(ctx context.Context, method, path string, body, result any) (pages, error) {
+// do is one call; result may be nil. A rate limit is waited for once, if it says that it will
+// not be long. total is how many results there are on all pages.
+func (c client) do(ctx context.Context, method, path string, body, result any) (total int, err error) {
 	e, wait, err := c.once(ctx, method, path, body, result)
-	if wait <= 0 || wait > limitPatience {
-		return e.Pages, err
+	if wait > 0 && wait <= limitPatience && clock.Sleep(ctx, wait) == nil {
+		e, _, err = c.once(ctx, method, path, body, result)
 	}
-	if clock.Sleep(ctx, wait) != nil {
-		return pages{}, err
-	}
-	e, _, err = c.once(ctx, method, path, body, result)
-	return e.Pages, err
+	return e.Pages.Total, err
 }
 
 type envelope struct {

@@ -70,19 +70,11 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 	}
 	var out []publish.Set
 	for _, r := range records {
-		name := publish.CleanName(r.Name)
-		if !publish.Below(name, domain) {
-			continue
+		if name := publish.CleanName(r.Name); publish.Below(name, domain) {
+			out = append(out, publish.Set{Name: name, Type: r.Type, TTL: time.Duration(r.TTL) * time.Second, Values: []string{r.value()}})
 		}
-		i := slices.IndexFunc(out, func(s publish.Set) bool { return s.Name == name && s.Type == r.Type })
-		if i < 0 {
-			i = len(out)
-			out = append(out, publish.Set{Name: name, Type: r.Type, TTL: time.Duration(r.TTL) * time.Second})
-		}
-		out[i].Values = append(out[i].Values, r.value())
-		out[i] = out[i].Sorted()
 	}
-	return out, nil
+	return publish.Group(out), nil
 }
 
 // Apply makes the changes in one batch. The records that go are found first,
@@ -125,7 +117,7 @@ func (z *Zone) Apply(ctx context.Context, changes []publish.Change) error {
 	if err != nil {
 		return err
 	}
-	if err := z.api.do(ctx, "POST", "/zones/"+id+"/dns_records/batch", batch, nil); err != nil {
+	if _, err := z.api.do(ctx, "POST", "/zones/"+id+"/dns_records/batch", batch, nil); err != nil {
 		return fmt.Errorf("changing zone %s: %w", z.cfg.Zone, err)
 	}
 	return nil
@@ -196,16 +188,16 @@ func (z *Zone) records(ctx context.Context, suffix string) ([]record, error) {
 	var out []record
 	for page := 1; ; page++ {
 		var part []record
-		all, err := z.api.page(ctx, "GET", fmt.Sprintf("/zones/%s/dns_records?name.endswith=%s&per_page=%d&page=%d", id, url.QueryEscape(suffix), perPage, page), nil, &part)
+		total, err := z.api.do(ctx, "GET", fmt.Sprintf("/zones/%s/dns_records?name.endswith=%s&per_page=%d&page=%d", id, url.QueryEscape(suffix), perPage, page), nil, &part)
 		if err != nil {
 			return nil, fmt.Errorf("listing zone %s: %w", z.cfg.Zone, err)
 		}
 		out = append(out, part...)
 		switch {
-		case len(out) == all.Total:
+		case len(out) == total:
 			return out, nil
-		case len(part) == 0 || len(out) > all.Total:
-			return nil, fmt.Errorf("listing zone %s: received %d records, expected %d: the zone changed during the listing", z.cfg.Zone, len(out), all.Total)
+		case len(part) == 0 || len(out) > total:
+			return nil, fmt.Errorf("listing zone %s: received %d records, expected %d: the zone changed during the listing", z.cfg.Zone, len(out), total)
 		}
 	}
 }
@@ -224,14 +216,14 @@ func (z *Zone) find(ctx context.Context) (string, error) {
 	var found []zone
 	if z.cfg.ID != "" {
 		var one zone
-		if err := z.api.do(ctx, "GET", "/zones/"+z.cfg.ID, nil, &one); err != nil {
+		if _, err := z.api.do(ctx, "GET", "/zones/"+z.cfg.ID, nil, &one); err != nil {
 			return "", fmt.Errorf("looking for zone %s: %w", z.cfg.ID, err)
 		}
 		if one.Name != z.cfg.Zone {
 			return "", fmt.Errorf("zone %s is named %s, not %s", z.cfg.ID, one.Name, z.cfg.Zone)
 		}
 		found = []zone{one}
-	} else if err := z.api.do(ctx, "GET", "/zones?name="+z.cfg.Zone, nil, &found); err != nil {
+	} else if _, err := z.api.do(ctx, "GET", "/zones?name="+z.cfg.Zone, nil, &found); err != nil {
 		return "", fmt.Errorf("looking for zone %s: %w", z.cfg.Zone, err)
 	}
 	found = slices.DeleteFunc(found, func(f zone) bool { return f.Name != z.cfg.Zone })

@@ -3,6 +3,7 @@ package publish
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -42,7 +43,7 @@ func (p *Publisher) Plan(ctx context.Context, w Wish) (Plan, error) {
 		return Plan{}, fmt.Errorf("listing %s: %w", p.domain, err)
 	}
 	w.at = p.at
-	return Diff(w, p.within(found)), nil
+	return Diff(w, slices.DeleteFunc(found, func(s Set) bool { return !Below(s.Name, p.domain) })), nil
 }
 
 // Reconcile brings the zone to the wish, as far as its names are ours. Without
@@ -86,14 +87,4 @@ func (p *Publisher) first(changes []Change) []Change {
 		return changes[:claims]
 	}
 	return changes
-}
-
-func (p *Publisher) within(found []Set) []Set {
-	var out []Set
-	for _, s := range found {
-		if Below(s.Name, p.domain) {
-			out = append(out, s)
-		}
-	}
-	return out
 }

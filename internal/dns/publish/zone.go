@@ -112,3 +112,19 @@ func (s Set) Sorted() Set {
 	slices.Sort(s.Values)
 	return s
 }
+
+// Group joins the records of one name and type, for a provider that lists them one by one.
+// A set gets the TTL of its first record.
+func Group(records []Set) (sets []Set) {
+	index := map[key]int{}
+	for _, r := range records {
+		if i, known := index[key{r.Name, r.Type}]; known {
+			sets[i].Values = append(sets[i].Values, r.Values...)
+			slices.Sort(sets[i].Values)
+		} else {
+			index[key{r.Name, r.Type}] = len(sets)
+			sets = append(sets, r)
+		}
+	}
+	return sets
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,7 @@ func ReadKey(file, variable string) (Key, error) {
 }
 
 var (
-	comments  = regexp.MustCompile(`(?m)(#|//).*$`)
+	comments  = regexp.MustCompile(`(?m)^\s*(#|//).*$`)
 	statement = regexp.MustCompile(`(?s)^key\s+"?([^"\s{]+)"?\s*\{([^{}]*)\}\s*;?$`)
 	clause    = regexp.MustCompile(`(algorithm|secret)\s+"?([^";\s]+)"?\s*;`)
 )
@@ -55,7 +56,7 @@ func parseKey(text string) (Key, error) {
 	var k Key
 	// A secret may hold //, and only a statement has comments.
 	if strings.HasPrefix(text, "key") || strings.HasPrefix(text, "#") || strings.HasPrefix(text, "//") {
-		m := statement.FindStringSubmatch(strings.TrimSpace(uncommented(text)))
+		m := statement.FindStringSubmatch(strings.TrimSpace(comments.ReplaceAllString(text, "")))
 		if m == nil {
 			return Key{}, errors.New(`want one statement: key "name" { algorithm hmac-sha256; secret "…"; };`)
 		}
@@ -73,17 +74,6 @@ func parseKey(text string) (Key, error) {
 	return k.checked()
 }
 
-// uncommented drops comments that begin a line.
-func uncommented(text string) string {
-	var out []string
-	for line := range strings.Lines(text) {
-		if at := comments.FindStringIndex(strings.TrimSpace(line)); at == nil || at[0] > 0 {
-			out = append(out, line)
-		}
-	}
-	return strings.Join(out, "")
-}
-
 var algorithms = []string{dns.HmacSHA256, dns.HmacSHA512, dns.HmacSHA384, dns.HmacSHA224, dns.HmacSHA1}
 
 func (k Key) checked() (Key, error) {
@@ -94,13 +84,10 @@ func (k Key) checked() (Key, error) {
 		return Key{}, errors.New("want algorithm:name:secret, or a key statement as tsig-keygen writes it")
 	case err != nil || len(raw) == 0:
 		return Key{}, errors.New("the secret is not base64")
+	case !slices.Contains(algorithms, k.algorithm):
+		return Key{}, fmt.Errorf("algorithm %q: want hmac-sha256, or another hmac-sha", strings.TrimSuffix(k.algorithm, "."))
 	}
-	for _, a := range algorithms {
-		if a == k.algorithm {
-			return k, nil
-		}
-	}
-	return Key{}, fmt.Errorf("algorithm %q: want hmac-sha256, or another hmac-sha", strings.TrimSuffix(k.algorithm, "."))
+	return k, nil
 }
 
 func (k Key) sign(m *dns.Msg) { m.SetTsig(k.name, k.algorithm, 300, time.Now().Unix()) }

@@ -61,13 +61,15 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 	if err != nil {
 		return nil, fmt.Errorf("transferring %s from %s: %w", z.zone, z.server, unanswered(ctx, began, err))
 	}
-	var sets collection
+	var records []publish.Set
 	for part := range parts {
 		if part.Error != nil && err == nil {
 			err = part.Error
 		}
 		for _, rr := range part.RR {
-			sets.add(rr, domain)
+			if s := setOf(rr); publish.Below(s.Name, domain) && s.Type != "SOA" { // a transfer begins and ends with the SOA
+				records = append(records, s)
+			}
 		}
 	}
 	switch {
@@ -76,7 +78,7 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 	case err != nil:
 		return nil, fmt.Errorf("transferring %s from %s (it must be the zone's primary and allow transfers with this key): %w", z.zone, z.server, refusal(err))
 	}
-	return sets.all, nil
+	return publish.Group(records), nil
 }
 
 // unanswered is a request's error; where its time is over, that, and not what
@@ -199,28 +201,9 @@ func (z *Zone) dial(ctx context.Context) (net.Conn, error) {
 	return conn, nil
 }
 
-// collection puts single records together to sets.
-type collection struct {
-	all []publish.Set
-	at  map[string]int
-}
-
-func (c *collection) add(rr dns.RR, domain string) {
+func setOf(rr dns.RR) publish.Set {
 	h := rr.Header()
-	name, kind := publish.CleanName(h.Name), dns.TypeToString[h.Rrtype]
-	if !publish.Below(name, domain) || h.Rrtype == dns.TypeSOA {
-		return // a transfer begins and ends with the SOA
-	}
-	if c.at == nil {
-		c.at = map[string]int{}
-	}
-	i, ok := c.at[name+" "+kind]
-	if !ok {
-		i = len(c.all)
-		c.at[name+" "+kind] = i
-		c.all = append(c.all, publish.Set{Name: name, Type: kind, TTL: time.Duration(h.Ttl) * time.Second})
-	}
+	kind := dns.TypeToString[h.Rrtype]
 	value := publish.CleanValue(kind, strings.TrimPrefix(rr.String(), h.String()))
-	c.all[i].Values = append(c.all[i].Values, value)
-	slices.Sort(c.all[i].Values)
+	return publish.Set{Name: publish.CleanName(h.Name), Type: kind, TTL: time.Duration(h.Ttl) * time.Second, Values: []string{value}}
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -70,8 +71,8 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 	}
 	var out []publish.Set
 	in := &sdk.ListResourceRecordSetsInput{HostedZoneId: &id, StartRecordName: aws.String(domain + ".")}
-	for {
-		page, err := z.client.ListResourceRecordSets(ctx, in)
+	for pages := sdk.NewListResourceRecordSetsPaginator(z.client, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("listing hosted zone %s: %w", id, err)
 		}
@@ -82,11 +83,8 @@ func (z *Zone) List(ctx context.Context, domain string) ([]publish.Set, error) {
 			}
 			out = append(out, s)
 		}
-		if !page.IsTruncated {
-			return out, nil
-		}
-		in.StartRecordName, in.StartRecordType, in.StartRecordIdentifier = page.NextRecordName, page.NextRecordType, page.NextRecordIdentifier
 	}
+	return out, nil
 }
 
 // Apply makes the changes in one batch, and waits until all of Route 53's
@@ -158,18 +156,8 @@ func found(r types.ResourceRecordSet) publish.Set {
 
 // unescape reads the octal escapes in which Route 53 tells unusual names.
 func unescape(name string) string {
-	if !strings.Contains(name, `\`) {
-		return name
+	if plain, err := strconv.Unquote(`"` + name + `"`); err == nil {
+		return plain
 	}
-	var b strings.Builder
-	for i := 0; i < len(name); i++ {
-		var c byte
-		if n, _ := fmt.Sscanf(name[i:min(i+4, len(name))], `\%3o`, &c); n == 1 {
-			b.WriteByte(c)
-			i += 3
-			continue
-		}
-		b.WriteByte(name[i])
-	}
-	return b.String()
+	return name
 }
