@@ -72,7 +72,7 @@ func (c Config) withRecorded() Config {
 // WithFound fills in the settings that are not given.
 func (c Config) WithFound(f Found) Config {
 	host, peerPort := locate.HostPort(f.PeerURL)
-	c.found, c.Name, c.Host, c.EtcdDataDir = &f, either(c.Name, f.Name), either(c.Host, host), either(c.EtcdDataDir, f.DataDir)
+	c.found, c.Name, c.Host, c.EtcdDataDir = &f, cmp.Or(c.Name, f.Name), cmp.Or(c.Host, host), cmp.Or(c.EtcdDataDir, f.DataDir)
 	if !c.isGiven("peer-port") {
 		c.PeerPort = peerPort
 	}
@@ -81,11 +81,11 @@ func (c Config) WithFound(f Found) Config {
 	}
 	switch {
 	case c.Host == "localhost":
-		c.ListenHost = either(c.ListenHost, "127.0.0.1")
+		c.ListenHost = cmp.Or(c.ListenHost, "127.0.0.1")
 	case net.ParseIP(c.Host) == nil || !isHere(c.Host):
 		c.ListenHost = cmp.Or(c.ListenHost, f.ListenHost, listen(c.Host, true))
 	default:
-		c.ListenHost = either(c.ListenHost, c.Host)
+		c.ListenHost = cmp.Or(c.ListenHost, c.Host)
 	}
 	if c.fromKeys(tlsDirKey) && (cluster.IsTLS(f.PeerURL) || !f.Client.Empty()) {
 		c.TLSDir = "" // an adopted etcd keeps its owner's certificates
@@ -97,7 +97,7 @@ func (c Config) WithFound(f Found) Config {
 		c.setFiles(f.Caller)
 		return c
 	}
-	if c.Peers = either(c.Peers, f.Peers); c.Files().Empty() {
+	if c.Peers = cmp.Or(c.Peers, f.Peers); c.Files().Empty() {
 		c.setFiles(f.Client)
 	}
 	return c

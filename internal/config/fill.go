@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -59,8 +60,8 @@ func (c Config) discovered(ctx context.Context) Config {
 		c.Name, _ = os.Hostname()
 	}
 	if me, ok := c.me(ctx); ok {
-		c.Host = either(c.Host, me.Host)
-		c.Zone = either(c.Zone, me.Zone)
+		c.Host = cmp.Or(c.Host, me.Host)
+		c.Zone = cmp.Or(c.Zone, me.Zone)
 	}
 	return c
 }
@@ -133,7 +134,7 @@ func (c *Config) identify(ctx context.Context) {
 	case c.Name != "" && c.Name != self.Name:
 		c.unread = append(c.unread, input.Field("name", fmt.Errorf("%q, but the discovery provider names this machine %q; remove --name", c.Name, self.Name)))
 	}
-	c.Name, c.Host, c.Zone = either(c.Name, self.Name), either(c.Host, self.Host), either(c.Zone, self.Zone)
+	c.Name, c.Host, c.Zone = cmp.Or(c.Name, self.Name), cmp.Or(c.Host, self.Host), cmp.Or(c.Zone, self.Zone)
 }
 
 // here is this node where the source can tell it without a name.
@@ -213,11 +214,4 @@ func isHere(host string) bool {
 		n, ok := a.(*net.IPNet)
 		return ok && n.IP.Equal(ip)
 	})
-}
-
-func either(given, found string) string {
-	if given != "" {
-		return given
-	}
-	return found
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -52,9 +53,9 @@ func (s Sealing) withKeyDir() Sealing {
 		switch path := filepath.Join(s.BackupKeyDir, name); {
 		case s.declined.has(settingOf[name]):
 		case name == "identity.txt":
-			s.BackupIdentityFile = either(s.BackupIdentityFile, path)
+			s.BackupIdentityFile = cmp.Or(s.BackupIdentityFile, path)
 		case name == "sign.pem":
-			s.BackupSignKeyFile = either(s.BackupSignKeyFile, path)
+			s.BackupSignKeyFile = cmp.Or(s.BackupSignKeyFile, path)
 		case name == "verify.pem":
 			s.BackupVerifyKeyFile = append(slices.Clip(s.BackupVerifyKeyFile), path)
 		case len(s.BackupRecipient) == 0:
@@ -102,8 +103,8 @@ func (s Sealing) withAgentsKeyDir() Sealing {
 // withKeyDirElsewhere takes a directory on another machine to hold the keys that other settings need.
 func (s Sealing) withKeyDirElsewhere() Sealing {
 	if s.keyDirRead = true; s.BackupKeyDir != "" {
-		s.BackupIdentityFile = either(s.BackupIdentityFile, filepath.Join(s.BackupKeyDir, "identity.txt"))
-		s.BackupSignKeyFile = either(s.BackupSignKeyFile, filepath.Join(s.BackupKeyDir, "sign.pem"))
+		s.BackupIdentityFile = cmp.Or(s.BackupIdentityFile, filepath.Join(s.BackupKeyDir, "identity.txt"))
+		s.BackupSignKeyFile = cmp.Or(s.BackupSignKeyFile, filepath.Join(s.BackupKeyDir, "sign.pem"))
 	}
 	return s
 }

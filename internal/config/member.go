@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -41,7 +42,7 @@ func (c Config) located(ctx context.Context) Config {
 	}
 	if own.asked = found.asked; own.asked != nil && own.asked.err == nil {
 		if me, listed := own.asked.view.Peer(own.Name); listed {
-			own.Host, own.Zone = either(c.Host, me.Host), either(c.Zone, me.Zone)
+			own.Host, own.Zone = cmp.Or(c.Host, me.Host), cmp.Or(c.Zone, me.Zone)
 		}
 	}
 	return own
@@ -98,7 +99,7 @@ func (c Config) recalled(ctx context.Context) (Config, error) {
 	}
 	for _, host := range hosts {
 		if (c.Host == "" || sameHost(c.Host, host)) && c.isOwn(ctx, host, hostname) {
-			c.Name, c.Host = either(c.Name, name), either(c.Host, host)
+			c.Name, c.Host = cmp.Or(c.Name, name), cmp.Or(c.Host, host)
 			return c, nil
 		}
 	}

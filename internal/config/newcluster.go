@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -87,7 +88,7 @@ func (c Config) notMutual() error {
 // OpenPorts reports that other machines can use this node's etcd or agent without a certificate.
 // With --backup-only, etcd's ports are its owner's.
 func (c Config) OpenPorts() bool {
-	listen := either(c.ListenHost, c.Host)
+	listen := cmp.Or(c.ListenHost, c.Host)
 	exposed := !net.ParseIP(listen).IsLoopback() && (c.TLSConvert || !c.MutualTLS())
 	return !c.BackupOnly && (exposed || c.bypassesTLS())
 }

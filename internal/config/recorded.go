@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -112,10 +113,10 @@ func (c Config) Admits(a record.Agent) bool {
 	switch {
 	case c.Store != "" && !SameStore(c.Store, a.Setting("store")) && !SameStore(c.Store, a.Setting("backup-copy")):
 		return false
-	case namesCluster && c.Cluster != either(a.Setting("cluster"), DefaultCluster):
+	case namesCluster && c.Cluster != cmp.Or(a.Setting("cluster"), DefaultCluster):
 		return false
 	}
-	return c.IsFileOf(a) || !namesPeers && c.inFile["store"] == nil || c.Store != "" && c.Cluster == either(a.Setting("cluster"), DefaultCluster)
+	return c.IsFileOf(a) || !namesPeers && c.inFile["store"] == nil || c.Store != "" && c.Cluster == cmp.Or(a.Setting("cluster"), DefaultCluster)
 }
 
 // DefaultCluster is the default of --cluster.

@@ -85,7 +85,7 @@ func (c Config) checkSealing(p *problems) {
 	if store.Same(c.BackupCopy, c.Store) {
 		p.say("backup-copy", "is the same as --store; choose another store")
 	}
-	p.add("backup-copy", validateStore(c.BackupCopy))
+	p.add("backup-copy", store.Validate(c.BackupCopy))
 }
 
 // warnings are what works and is probably not meant.

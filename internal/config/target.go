@@ -152,16 +152,9 @@ func (t Target) agentURL(raw string) (string, error) {
 		}
 		scheme, address = u.Scheme, u.Host
 	}
-	host, port := address, strconv.Itoa(t.AgentPort)
-	if h, p, err := net.SplitHostPort(address); err == nil {
-		host, port = h, p
-	}
-	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", fmt.Errorf("port %q: want 1 to 65535", port)
-	}
-	host, err := entry.Host(host)
+	address, err := entry.HostPort(address, t.AgentPort)
 	if err != nil {
 		return "", err
 	}
-	return scheme + "://" + net.JoinHostPort(host, port), nil
+	return scheme + "://" + address, nil
 }

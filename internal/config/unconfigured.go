@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -74,7 +75,7 @@ func (c Config) spelled(key, value string) string {
 }
 
 // settingsPlace is where what spelled returns goes.
-func (c Config) settingsPlace() string { return either(c.File, "the command line") }
+func (c Config) settingsPlace() string { return cmp.Or(c.File, "the command line") }
 
 // peersAdvice says what to add to a configuration without peers.
 func (c Config) peersAdvice() string {

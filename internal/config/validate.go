@@ -136,7 +136,7 @@ func (c Config) checkMembership(p *problems) {
 		p.say("etcd-enable-auth", "needs etcd-user root, and its password in etcd-password-file")
 	}
 	if c.Store != "" {
-		p.add("store", validateStore(c.Store))
+		p.add("store", store.Validate(c.Store))
 	}
 	if c.Size < 0 && c.Size != Auto {
 		p.say("size", "%s: want a number of voters, auto, or 0 for no upper limit", c.Size)
@@ -161,8 +161,6 @@ func (c Config) checkMembership(p *problems) {
 		p.say("dead-after", "%s: want a positive duration", c.DeadAfter)
 	}
 }
-
-func validateStore(url string) error { return store.Validate(url) }
 
 // checkPeers holds a static list against this node's own name and host: such
 // a list does not change, so a difference will never heal.

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/aws"
@@ -48,18 +47,6 @@ type Namer interface {
 	// Self is this machine as the source names it, without asking the group. An
 	// error: the machine does not say who it is.
 	Self(ctx context.Context) (cluster.Peer, error)
-}
-
-// Refresher is a Source that holds its answers for a while.
-type Refresher interface {
-	// Refresh makes the next View ask: something may have happened.
-	Refresh()
-}
-
-// Patient is a Source that may take long to answer.
-type Patient interface {
-	// Patience is how long after its call a View comes as a rule; twice as long at most.
-	Patience() time.Duration
 }
 
 // Ports are the group's usual ports.

@@ -34,7 +34,7 @@ func TestOpenPicksTheLeaf(t *testing.T) {
 // TestPatience: what a user gives a program reaches whoever asks the source.
 func TestPatience(t *testing.T) {
 	s, err := Open("exec:///p?timeout=30s", Ports{Client: 1, Peer: 2, Agent: 3})
-	if p, ok := s.(Patient); err != nil || !ok || p.Patience() < 30*time.Second {
+	if p, ok := s.(interface{ Patience() time.Duration }); err != nil || !ok || p.Patience() < 30*time.Second {
 		t.Errorf("%v, %v", s, err)
 	}
 }

@@ -368,7 +368,7 @@ func FuzzOpen(f *testing.F) {
 			t.Fatalf("%q: %+v", raw, s.protocol.at)
 		}
 		for _, h := range s.protocol.at.hosts {
-			if again, err := endpoint(h); err != nil || again != h {
+			if again, err := entry.HostPort(h, 2379); err != nil || again != h {
 				t.Fatalf("%q: host %q, again %q, %v", raw, h, again, err)
 			}
 		}

@@ -5,10 +5,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -52,7 +50,7 @@ func parse(raw string) (s server, token string, every time.Duration, err error) 
 		return s, "", 0, q.Err()
 	}
 	for _, h := range strings.Split(hosts, ",") {
-		address, err := endpoint(h)
+		address, err := entry.HostPort(h, 2379)
 		if err != nil {
 			q.Refuse("etcd", "%v", err)
 		}
@@ -72,23 +70,8 @@ func CheckEndpoint(h string) error {
 	if strings.ContainsAny(h, "@/#?,") {
 		return errors.New("want HOST:PORT") // what it is may be a secret
 	}
-	_, err := endpoint(h)
+	_, err := entry.HostPort(h, 2379)
 	return err
-}
-
-func endpoint(h string) (string, error) {
-	host, port := h, "2379"
-	if at, p, err := net.SplitHostPort(h); err == nil {
-		host, port = at, p
-	}
-	host, err := entry.Host(host)
-	if err != nil {
-		return "", err
-	}
-	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", errors.New("want a port of 1 to 65535")
-	}
-	return net.JoinHostPort(host, port), nil
 }
 
 // patience is how long one question may take, the connecting included; after

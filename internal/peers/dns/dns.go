@@ -84,7 +84,7 @@ func Open(raw string, ports entry.Ports) (*Source, error) {
 		q.Refuse("dns+srv", "%v", err)
 	}
 	if s.server != "" {
-		if s.server, err = address(s.server); err != nil {
+		if s.server, err = entry.HostPort(s.server, 53); err != nil {
 			q.Refuse("server", "%v", err)
 		}
 	}
@@ -108,15 +108,6 @@ func (s *Source) check(u *url.URL) error {
 		return errors.New("the domain and the name are too long")
 	}
 	return nil
-}
-
-func address(server string) (string, error) {
-	if _, _, err := net.SplitHostPort(server); err != nil {
-		server = net.JoinHostPort(strings.Trim(server, "[]"), "53")
-	}
-	host, _, _ := net.SplitHostPort(server)
-	_, err := entry.Host(host)
-	return server, err
 }
 
 // service is the name of the SRV set, as etcd forms it.

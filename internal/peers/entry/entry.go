@@ -4,6 +4,7 @@
 package entry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -28,20 +29,11 @@ type Ports struct {
 
 // Fill gives p the usual ports where it has none, and its name as its id.
 func (d Ports) Fill(p cluster.Peer) cluster.Peer {
-	p.ClientPort = either(p.ClientPort, d.Client)
-	p.PeerPort = either(p.PeerPort, d.Peer)
-	p.AgentPort = either(p.AgentPort, d.Agent)
-	if p.ID == "" {
-		p.ID = p.Name
-	}
+	p.ClientPort = cmp.Or(p.ClientPort, d.Client)
+	p.PeerPort = cmp.Or(p.PeerPort, d.Peer)
+	p.AgentPort = cmp.Or(p.AgentPort, d.Agent)
+	p.ID = cmp.Or(p.ID, p.Name)
 	return p
-}
-
-func either(port, usual int) int {
-	if port != 0 {
-		return port
-	}
-	return usual
 }
 
 // A name is an object key's part in the store and a word in etcd's
@@ -102,6 +94,21 @@ func Host(s string) (string, error) {
 		return "", fmt.Errorf("host %q: want no port: leave :%s out, and %s is the host", s, port, h)
 	}
 	return strings.ToLower(strings.TrimSuffix(s, ".")), dnsName(s)
+}
+
+// HostPort reads HOST or HOST:PORT, and returns the second form.
+func HostPort(s string, usual int) (string, error) {
+	host, port, err := net.SplitHostPort(s)
+	if err != nil {
+		host, port = s, strconv.Itoa(usual)
+	}
+	if host, err = Host(host); err != nil {
+		return "", err
+	}
+	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
+		return "", errors.New("want a port of 1 to 65535") // not quoted: it may be half of a password
+	}
+	return net.JoinHostPort(host, port), nil
 }
 
 func dnsName(s string) error {
