@@ -7,12 +7,17 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/query"
@@ -74,12 +79,8 @@ func CheckEndpoint(h string) error {
 	return err
 }
 
-// patience is how long one question may take, the connecting included; after
-// slow, somebody looks why it takes long.
-const (
-	patience = 4 * time.Second
-	slow     = 500 * time.Millisecond
-)
+// patience is how long one question may take, the connecting included.
+const patience = 4 * time.Second
 
 // with connects, asks and hangs up: a look is seldom, and a source that nobody
 // closes must leave nothing behind.
@@ -99,23 +100,26 @@ func (s server) within(ctx context.Context, limit time.Duration, ask func(contex
 	if err != nil {
 		return err
 	}
-	looked := make(chan struct{})
-	look := time.AfterFunc(slow, func() {
-		defer close(looked)
-		if err := s.why(ctx, cfg.TLS); err != nil {
-			end(err)
-		}
-	})
+	cfg.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(endUnreachable(end))}
 	if err = s.ask(ctx, cfg, ask); ctx.Err() != nil && err != nil {
 		err = context.Cause(ctx)
-	}
-	if end(nil); !look.Stop() {
-		<-looked
 	}
 	if err != nil {
 		return fmt.Errorf("asking %s: %w", s, err)
 	}
 	return nil
+}
+
+// endUnreachable ends the context once the connection to every host has failed. The client itself
+// would try on, and then say only that the time is over.
+func endUnreachable(end context.CancelCauseFunc) grpc.UnaryClientInterceptor {
+	return func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+		err := invoke(ctx, method, request, reply, conn, append(slices.Clip(options), grpc.WaitForReady(false))...)
+		if status.Code(err) == codes.Unavailable && conn.GetState() == connectivity.TransientFailure {
+			end(fmt.Errorf("%s; check that this is etcd's client port, and whether it takes tls=true or cacert=FILE", status.Convert(err).Message()))
+		}
+		return err
+	}
 }
 
 func (s server) ask(ctx context.Context, cfg clientv3.Config, ask func(context.Context, *clientv3.Client) error) error {

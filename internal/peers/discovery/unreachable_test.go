@@ -31,11 +31,11 @@ func TestWhy(t *testing.T) {
 	at := func(s *httptest.Server) string { return s.Listener.Addr().String() }
 	for raw, want := range map[string]string{
 		nobody + "/t":                                "connection refused",
-		nobody + "," + at(secure) + "/t":             "connection refused",
-		plain + "/t?tls=true":                        plain + " does not use TLS: remove tls=true, cacert=",
-		at(secure) + "/t":                            at(secure) + " requires TLS: add tls=true or cacert=FILE",
+		nobody + "," + at(secure) + "/t":             "check that this is",
+		plain + "/t?tls=true":                        "whether it takes tls=true",
+		at(secure) + "/t":                            "whether it takes tls=true",
 		at(secure) + "/t?cacert=" + cert:             "certificate signed by unknown authority",
-		at(web) + "/t":                               at(web) + " does not look like an etcd client port",
+		at(web) + "/t":                               "check that this is etcd's client port",
 		silent.Addr().String() + "/t":                "no answer within 4s",
 		silent.Addr().String() + "," + nobody + "/t": "no answer within 4s",
 		nobody + "," + plain + "/t":                  "there is no such token",
