@@ -8,7 +8,8 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
+
+	strictjson "sigs.k8s.io/json"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
@@ -57,42 +58,10 @@ func Strict(data []byte, into any) error {
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("parsing JSON: more than one value")
 	}
-	return once(data)
-}
-
-// once wants each key of an object, at any depth, there once. Go takes keys in
-// small and capital letters alike, so that these are the same here too.
-func once(data []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(data))
-	var open []map[string]bool // the keys so far of what is open; nil: a list
-	key := false               // the next token is a key, or the object's end
-	for {
-		token, err := dec.Token()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("parsing JSON: %w", err)
-		}
-		switch t := token.(type) {
-		case json.Delim:
-			switch t {
-			case '{':
-				open = append(open, map[string]bool{})
-			case '[':
-				open = append(open, nil)
-			default:
-				open = open[:len(open)-1]
-			}
-		case string:
-			if seen := strings.ToLower(t); key && open[len(open)-1][seen] {
-				return fmt.Errorf("parsing JSON: %q is there twice", t)
-			} else if key {
-				open[len(open)-1][seen] = true
-				key = false
-				continue
-			}
-		}
-		key = len(open) > 0 && open[len(open)-1] != nil
+	// Go takes keys in small and capital letters alike.
+	twice, err := strictjson.UnmarshalStrict(bytes.ToLower(data), new(any), strictjson.DisallowDuplicateFields)
+	if err := errors.Join(append(twice, err)...); err != nil {
+		return fmt.Errorf("parsing JSON: %w", err)
 	}
+	return nil
 }

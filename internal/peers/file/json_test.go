@@ -9,11 +9,11 @@ import (
 // depth and however it is written.
 func TestJSONTwice(t *testing.T) {
 	for text, key := range map[string]string{
-		`[{"name":"a","host":"h","host":"i"}]`:                                  `"host"`,
+		`[{"name":"a","host":"h","host":"i"}]`:                                  `duplicate field "[0].host"`,
 		`[{"name":"a","host":"h"},{"name":"b","Name":"c","host":1}]`:            "",
-		`[{"name":"a","Name":"b","host":"h"}]`:                                  `"Name"`,
-		`[{"name":"a","host":"h"},{"name":"b","host":"i","id":"x","name":"b"}]`: `"name"`,
-		`[{"name":"a","\u006eame":"b","host":"h"}]`:                             `"name"`,
+		`[{"name":"a","Name":"b","host":"h"}]`:                                  `duplicate field "[0].name"`,
+		`[{"name":"a","host":"h"},{"name":"b","host":"i","id":"x","name":"b"}]`: `name"`,
+		`[{"name":"a","\u006eame":"b","host":"h"}]`:                             `name"`,
 	} {
 		peers, err := FromJSON([]byte(text), usual)
 		if err == nil || !strings.Contains(err.Error(), key) || peers != nil {
