@@ -268,28 +268,3 @@ func checkPackable(t failer) {
 		t.Errorf("after a recent test of the former epoch: got %+v", got)
 	}
 }
-
-func TestPackingWaits(t *testing.T) { checkPackingWaits(t) }
-
-func checkPackingWaits(t failer) {
-	upgraded, neverHad := keeps(ownRules, "b"), storedList(func(c *cluster.Checkpoint) { c.Vetoers = []string{"a", "b"} })
-	for name, row := range map[string]struct {
-		o      Observation
-		waited time.Duration
-		want   string
-	}{
-		"all are upgraded":              {house3(keeps(ownRules, "b", "c")), 0, ""},
-		"one is older":                  {house3(upgraded), 9 * aDay, "an earlier release of quorate runs on c"},
-		"one is unresponsive":           {house3(upgraded, silent("c")), 9 * aDay, "no agent responds on c"},
-		"a backup agent is down":        {house3(upgraded, silent("c"), onlyBacksUp), time.Hour, "no agent responds on c"},
-		"it is gone":                    {house3(upgraded, silent("c"), onlyBacksUp), aDay, ""},
-		"a member never had an agent":   {house3(upgraded, silent("c"), onlyBacksUp, neverHad), 0, ""},
-		"it had one that only backs up": {house3(upgraded, silent("c"), onlyBacksUp, neverHad, storedBackupOnly("c")), 0, "no agent responds on c"},
-		"this agent has just started":   {house3(upgraded, silent("c"), onlyBacksUp, neverHad, func(o *Observation) { o.Self.Since = o.Now }), 0, "no agent responds on c"},
-		"the members are unknown":       {Observation{}, 9 * aDay, "etcd does not list its members"},
-	} {
-		if got := PackingWaits(row.o, row.waited); !strings.HasPrefix(got, row.want) || row.want == "" && got != "" {
-			t.Errorf("%s: %q", name, got)
-		}
-	}
-}

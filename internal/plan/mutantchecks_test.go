@@ -23,7 +23,7 @@ func mutantChecks() (all []mutantCheck) {
 		wrong(expireRows(), askExpire), wrong(dispensableRows(), askDispensable), wrong(upkeepRows(), askUpkeep), wrong(giveWayRows(), askGiveWay),
 		wrong(sizeToKeepRows(), askSizeToKeep), wrong(diskWatchRows(), askDiskWatch), wrong(windowStepsRows(), askWindowSteps),
 		func() bool { return len(wrongFenceReads()) > 0 }, func() bool { return len(wrongEdges()) > 0 })
-	for _, check := range []func(failer){checkRefusals, checkPackable, checkPackingWaits, checkWindowOfAFewHoursHasSteps, checkWindowBoundsAReplay,
+	for _, check := range []func(failer){checkRefusals, checkPackable, checkWindowOfAFewHoursHasSteps, checkWindowBoundsAReplay,
 		checkUnreadManifestKeepsItsLog, checkWindowStaysSmall, checkThinningLeavesAPlaceToCut, checkSnapshotSpacing, checkWindowAndWrongClocks, checkWindowProperties} {
 		all = append(all, func() bool { check(panicker{}); return false })
 	}

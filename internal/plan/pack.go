@@ -3,7 +3,6 @@ package plan
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -17,7 +16,7 @@ const (
 	// recentTest is the age of a tested snapshot up to which its log stays unpacked. By default one is
 	// at most seven hours old, and eight hours are 57,600 segments.
 	recentTest = 7*time.Hour + 30*time.Minute
-	// PackPatience is how long packing waits for a store that lags, or for an agent with --backup-only.
+	// PackPatience is how long packing waits for a store that lags.
 	PackPatience = 6 * time.Hour
 )
 
@@ -42,28 +41,4 @@ func Packable(in Inventory, policy Retention, c StoredChain) PackBound {
 		return PackBound{all[tested].Index, in.Now.Add(-unpackedFresh)}
 	}
 	return PackBound{all[newest].Index, in.Now.Add(-unpackedUntested)}
-}
-
-// PackingWaits returns why some member might not read packs, or "". waited is how long that has been so.
-// With --backup-only a member needs no agent, and one that it had may be gone permanently.
-func PackingWaits(o Observation, waited time.Duration) string {
-	if old := OlderAgents(o); len(old) > 0 {
-		return "an earlier release of quorate runs on " + strings.Join(old, ", ") + "; upgrade it"
-	}
-	members, stored := KnownMembers(o), o.Ledger.Checkpoint.Value()
-	if len(members) == 0 {
-		return "etcd does not list its members"
-	}
-	var unheard []string
-	for _, m := range members {
-		_, heard := o.reportOf(m)
-		mayHaveAgent := slices.Contains(stored.Vetoers, m.Label()) || slices.Contains(stored.BackupOnly, m.Label()) || o.Now.Sub(o.Self.Since) < turnAfter
-		if !heard && !m.Listens(o.Self.PeerURL) && (!o.Settings.BackupOnly || mayHaveAgent && waited < PackPatience) {
-			unheard = append(unheard, m.Label())
-		}
-	}
-	if len(unheard) > 0 {
-		return "no agent responds on " + strings.Join(unheard, ", ") + ", so its release is unknown; start it, or remove the member"
-	}
-	return ""
 }

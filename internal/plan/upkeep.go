@@ -41,8 +41,6 @@ type UpkeepLeader struct {
 	Compared, Lacks bool
 	// AwaitsSnapshot says that the epoch has no snapshot yet, so members may still need its restore source.
 	AwaitsSnapshot bool
-	// PackingWaits is the result of the function of that name.
-	PackingWaits string
 }
 
 // UpkeepStores is the state of both stores.
@@ -190,12 +188,10 @@ func (f UpkeepFacts) pack() Upkeep {
 	return Upkeep{Action: UpkeepPack, Reason: "the old log may be packed"}
 }
 
-// PackingHindrance returns why the log must stay in segments, or "". A member might not read packs, and the
-// shipper feeds one store from the other's segments. Only the store that lags waits for longer than PackPatience.
+// PackingHindrance returns why the log must stay in segments, or "". The shipper feeds one store
+// from the other's segments. Only the store that lags waits for longer than PackPatience.
 func (f UpkeepFacts) PackingHindrance() string {
 	switch s := f.Stores; {
-	case f.Leader.PackingWaits != "":
-		return f.Leader.PackingWaits
 	case s.OwnLags:
 		return "this store is behind the other"
 	case s.OtherLags && s.LagLasted < PackPatience:

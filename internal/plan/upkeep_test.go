@@ -90,11 +90,10 @@ func upkeepRows() map[string]rowOf[UpkeepFacts] {
 		"new rules end it":     {with(atStage(UpkeepPruning), newRules), "wait: the retention rules have changed during the run"},
 		"a shortening goes on": {with(atStage(UpkeepShortening)), "shorten: shortening is under way"},
 
-		"packing":                     {with(packing), packs},
-		"packing needs a window":      {with(packing, noWindow), "wait: without a window, the log is not packed"},
-		"an agent may not read packs": {with(packing, func(f *UpkeepFacts) { f.Leader.PackingWaits = "c is older" }), "wait: c is older"},
-		"this store lags":             {with(packing, func(f *UpkeepFacts) { f.Stores.OwnLags = true }), "wait: this store is behind the other"},
-		"the other store lags":        {with(packing, otherLags(time.Minute)), "wait: the other store is behind this one"},
-		"it never catches up":         {with(packing, otherLags(PackPatience)), packs},
+		"packing":                {with(packing), packs},
+		"packing needs a window": {with(packing, noWindow), "wait: without a window, the log is not packed"},
+		"this store lags":        {with(packing, func(f *UpkeepFacts) { f.Stores.OwnLags = true }), "wait: this store is behind the other"},
+		"the other store lags":   {with(packing, otherLags(time.Minute)), "wait: the other store is behind this one"},
+		"it never catches up":    {with(packing, otherLags(PackPatience)), packs},
 	}
 }

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -28,10 +26,6 @@ func (bs *Backups) backupAs(ctx context.Context, name string) (cluster.Backup, e
 }
 
 func (bs *Backups) mayName(ctx context.Context, name string) error {
-	if old := plan.OlderAgents(bs.Latest().Observation); len(old) > 0 {
-		return node.Refused(fmt.Errorf("keep: an earlier release of quorate runs on %s, and would delete the snapshot like any other; upgrade it first, or save a file with `quorate backup export`",
-			strings.Join(old, ", ")))
-	}
 	all, err := bs.List(ctx)
 	if err != nil && !errors.Is(err, backup.ErrUntrusted) && !errors.Is(err, backup.ErrDamaged) {
 		return fmt.Errorf("checking that the name is free: %w", err)

@@ -125,7 +125,7 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 		r.Backups = bare(t, node.Config{Cluster: "rig", DataDir: t.TempDir()}, Parts{Vault: node.Vault{Store: first}, Copy: second, Deltas: true, ProveEvery: 6 * time.Hour})
 		r.upkeepRunners = r.newUpkeepRunners()
 		r.SetRetention(plan.Retention{Last: 2, Window: 7 * oneDay})
-		r.leads(cluster.Report{Name: "old"}) // so nothing is packed
+		r.leads()
 		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.storeUpkeep.Want()
 		test(t, r)
@@ -180,10 +180,6 @@ const (
 
 func TestUpkeepPrunesAndPacks(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
-		r.pass(7 * time.Hour)
-		r.holds(r.Store, wholeWindow)
-		r.shows("not packed, because an earlier release of quorate runs on old")
-		r.leads()
 		r.pass(time.Minute)
 		r.shows("")
 		for _, st := range []*store.Store{r.Store, r.Copy} {
@@ -267,8 +263,6 @@ func TestNamedSnapshot(t *testing.T) {
 				t.Errorf("%s: %v, want %q", name, err, want)
 			}
 		}
-		refuses("second", "an earlier release of quorate runs on old")
-		r.leads()
 		r.SetRetention(plan.Retention{Last: 2})
 		r.pass(time.Minute)
 		r.holds(r.Copy, noWindow)

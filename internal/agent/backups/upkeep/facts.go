@@ -27,7 +27,6 @@ func (t *task) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFa
 			Compared:       u.Contents.Compared(),
 			Lacks:          u.Contents.Lacks() != "",
 			AwaitsSnapshot: s.Report.Backup != nil && s.Report.Backup.Epoch < u.Epoch(o),
-			PackingWaits:   plan.PackingWaits(o, lasted(&t.agentsWait, plan.PackingWaits(o, 0) != "")),
 		},
 		Stores: t.storesFacts(),
 	}

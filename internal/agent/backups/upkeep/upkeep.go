@@ -5,7 +5,6 @@ package upkeep
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -87,7 +86,7 @@ type task struct {
 	unsaved  bool         // the store lacks Upkeep.shortened
 	recorded recordedRules
 
-	agentsWait, storesWait time.Time // since when packing waits for each
+	storesWait time.Time // since when packing waits for the other store
 }
 
 // cause is what can start a run by changing.
@@ -120,14 +119,14 @@ func (u *Upkeep) follow(ctx context.Context, s *node.Snapshot) {
 		u.Catalog.SetSettled(false)
 	}
 	u.JobResult(packJob+u.suffix, nil)
-	u.show(nil)
+	u.show()
 }
 
 // Run makes one run, if one is due. It returns the result of pruning; packing reports under its own name.
 func (t *task) Run(leading context.Context, s *node.Snapshot) error {
 	// Only the stages stop with leadership. What they have deleted must still be measured and recorded.
 	u, ctx := t.u, node.BeyondCondition(leading)
-	defer func() { u.show(t.unpackedNotice()) }()
+	defer u.show()
 	u.shortenings.hear(s.Observation.Reports)
 	u.space.ledAt = time.Now()
 	t.recordRules(ctx)
@@ -156,24 +155,11 @@ func (t *task) Run(leading context.Context, s *node.Snapshot) error {
 	return unpruned
 }
 
-// show keeps the notices current. unpacked is that of unpackedNotice, or nil.
-func (u *Upkeep) show(unpacked error) {
+// show keeps the notices current.
+func (u *Upkeep) show() {
 	u.Notice("shortened window"+u.suffix, u.shortenedNotice())
 	u.Notice("full store"+u.suffix, u.stoppedNotice())
 	if !u.isSecond() {
-		u.Notice("unpacked log", unpacked)
 		u.Catalog.ShowVanished()
 	}
-}
-
-// unpackedNotice names the members that have held up packing for long.
-func (t *task) unpackedNotice() error {
-	packs := t.u.Deltas && t.after.policy.Window > 0
-	if !packs || t.agentsWait.IsZero() || time.Since(t.agentsWait) < plan.PackPatience {
-		return nil
-	}
-	if why := plan.PackingWaits(t.u.Latest().Observation, time.Since(t.agentsWait)); why != "" {
-		return fmt.Errorf("the old log is not packed, because %s", why)
-	}
-	return nil
 }
