@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -36,11 +37,13 @@ type JournalEntry struct {
 }
 
 // Matches reports that d is the decision that the entry records, however either is worded.
-func (e JournalEntry) Matches(d plan.Decision) bool {
-	if e.Code == "" {
-		return d.WasWrittenAs(e.Decision)
-	}
-	return e.Outcome.Equal(d.Outcome())
+func (e JournalEntry) Matches(d plan.Decision) bool { return e.Outcome.Equal(d.Outcome()) }
+
+// IsTooOld reports that a release before 0.5.0 wrote the entry or took part in its decision. Today's
+// rules need facts that those did not record, so a replay that differs says nothing.
+func (e JournalEntry) IsTooOld() bool {
+	o := e.Observation
+	return len(o.Limits) == 0 || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return !r.FollowsEpochEtcd })
 }
 
 // ParseJournalEntry reads an entry that an agent has written, whatever its version.

@@ -51,8 +51,7 @@ func TestJournalledThroughAClockSet(t *testing.T) {
 	}
 	reworded, other := decided, decided
 	reworded.Reason, reworded.Detail, other.Code = "other words", "and details", "disk_clone"
-	old := JournalEntry{Decision: decided.Label() + " (a detail)"}
-	if e.Code != decided.Code || !e.Matches(reworded) || e.Matches(other) || !old.Matches(reworded) || old.Matches(other) {
+	if e.Code != decided.Code || !e.Matches(reworded) || e.Matches(other) {
 		t.Errorf("%+v is not compared by its code", e.Outcome)
 	}
 	got := e.Observation

@@ -51,7 +51,7 @@ type metrics struct {
 
 func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *metrics {
 	m := &metrics{}
-	m.decisions = n.Counters("decisions_total", "Rounds of the loop, by the reason of their decision.", "reason", "code")
+	m.decisions = n.Counters("decisions_total", "Rounds of the loop, by the code of their decision.", "code")
 	m.steps = n.Counters("steps_total", "Steps taken, by kind.", "step")
 	m.seconds = prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: "quorate", Name: "round_seconds",
 		Help: "Time to observe and decide.", Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8)})
@@ -114,7 +114,7 @@ func (c requestCount) Collect(to chan<- prometheus.Metric) {
 }
 
 func (m *metrics) round(d plan.Decision, took time.Duration) {
-	m.decisions.WithLabelValues(d.Label(), string(d.Code)).Inc()
+	m.decisions.WithLabelValues(string(d.Code)).Inc()
 	m.seconds.Observe(took.Seconds())
 }
 

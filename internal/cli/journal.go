@@ -69,8 +69,10 @@ type replayed struct {
 	Entry string    `json:"entry"`
 	Node  string    `json:"node"`
 	Same  bool      `json:"same"`
-	Then  string    `json:"then"`
-	Now   string    `json:"now"`
+	// TooOld is set for an entry that is not the same and does not count as different.
+	TooOld bool   `json:"too_old,omitempty"`
+	Then   string `json:"then"`
+	Now    string `json:"now"`
 }
 
 func (c *journalReplay) problems(ctx context.Context) []error {
@@ -92,9 +94,13 @@ func (c *journalReplay) Run(ctx context.Context, to streams) error {
 		n++
 		now = agent.Explain(e.Observation)
 		same := e.Matches(now.Decision)
-		results = append(results, replayed{e.At, e.Nonce, e.Node, same, e.Decision, now.Decision.String()})
-		if same {
+		tooOld := !same && e.IsTooOld()
+		results = append(results, replayed{e.At, e.Nonce, e.Node, same, tooOld, e.Decision, now.Decision.String()})
+		switch {
+		case same:
 			return e.print(out, "same")
+		case tooOld:
+			return e.print(out, "too old to replay")
 		}
 		others++
 		return e.print(out, fmt.Sprintf("differs\n  then  %s\n  now   %s", plan.JournalLine(e.Decision), plan.JournalLine(now.Decision.String())))
@@ -104,7 +110,7 @@ func (c *journalReplay) Run(ctx context.Context, to streams) error {
 		return err
 	case n == 0 && c.Entry != "":
 		return input.Bad(fmt.Errorf("entry: %s: no readable entry has this ID; `quorate journal` lists them", c.Entry))
-	case n == 1:
+	case n == 1 && !results[0].TooOld:
 		printExplanation(out, now)
 	}
 	if err := c.result(to, results); err != nil {

@@ -186,7 +186,7 @@ func measuredRows() map[string]row {
 	}
 	return map[string]row{
 		"the second voter's disk is measured first": {growing(blockedFor("b", measureLimit-1)), "learner_catching_up"},
-		"an earlier release did not wait":           {growing(), promotes},
+		"from the first round on":                   {growing(), "learner_catching_up"},
 		"unless that fails":                         {growing(blockedFor("b", measureLimit)), promotes},
 		"or it has no agent":                        {growing(silent("b"), blockedFor("b", time.Second)), promotes},
 		"one slow fsync":                            {growing(lastFsync("b", SlowFsync)), "change_voter_slow"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // Verb is the kind of a decision. Its values never change.
@@ -43,24 +42,7 @@ type Code string
 func Codes() []Code { return slices.Sorted(maps.Keys(reasons)) }
 
 // Text is the reason as people read it. A code that this version lacks stands for itself.
-func (c Code) Text() string { return cmp.Or(reasons[c].text, string(c)) }
-
-// UnmarshalText also reads the sentence that a version without codes wrote in a code's place.
-func (c *Code) UnmarshalText(text []byte) error {
-	*c = Code(text)
-	for code, r := range reasons {
-		if r.released != "" && r.released == string(text) {
-			*c = code
-		}
-	}
-	return nil
-}
-
-// Label is the verb and the reason in wording that never changes: the released sentence,
-// or the code of a reason that has none.
-func (d Decision) Label() string {
-	return string(d.Verb) + ": " + cmp.Or(reasons[d.Code].released, string(d.Code)) + reasons[d.stage].released
-}
+func (c Code) Text() string { return cmp.Or(reasons[c], string(c)) }
 
 // Outcome is a decision without its wording: what the journal stores and a replay compares.
 type Outcome struct {
@@ -88,12 +70,4 @@ func (d Decision) Outcome() Outcome {
 // Equal reports that both have the same verb, code and steps.
 func (a Outcome) Equal(b Outcome) bool {
 	return a.Verb == b.Verb && a.Code == b.Code && slices.Equal(a.Steps, b.Steps)
-}
-
-// WasWrittenAs reports that a version without codes would have journalled the decision as
-// this line. The detail, in parentheses, is wording and does not count.
-func (d Decision) WasWrittenAs(line string) bool {
-	rest, sameReason := strings.CutPrefix(line, d.Label())
-	detail, sameSteps := strings.CutSuffix(rest, d.stepList())
-	return sameReason && sameSteps && (detail == "" || strings.HasPrefix(detail, " (") && strings.HasSuffix(detail, ")"))
 }

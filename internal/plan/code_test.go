@@ -5,7 +5,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -23,7 +22,7 @@ var codeForm = regexp.MustCompile(`^[a-z]+(_[a-z]+)+$`)
 // The compiler already refuses a code that is listed twice.
 func TestCatalogue(t *testing.T) {
 	files, _ := filepath.Glob("*.go")
-	used := map[Code]bool{"leader_cannot_commit": true} // by agents and journals of 0.2.0
+	used := map[Code]bool{}
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") || file == "reasons.go" {
 			continue
@@ -41,22 +40,19 @@ func TestCatalogue(t *testing.T) {
 		}
 	}
 	for code := range used {
-		if reasons[code].text == "" {
+		if reasons[code] == "" {
 			t.Errorf("%s is used and is not in the catalogue", code)
 		}
 	}
-	texts, sentences := map[string]Code{}, map[string]Code{}
-	for code, r := range reasons {
+	texts := map[string]Code{}
+	for code, text := range reasons {
 		if !used[code] {
 			t.Errorf("%s is in the catalogue and is not used", code)
 		}
-		if other := texts[r.text]; other != "" {
+		if other := texts[text]; other != "" {
 			t.Errorf("%s and %s have the same text", code, other)
 		}
-		if other := sentences[r.released]; other != "" && r.released != "" {
-			t.Errorf("%s and %s have the same released sentence", code, other)
-		}
-		texts[r.text], sentences[r.released] = code, code
+		texts[text] = code
 	}
 }
 
@@ -67,40 +63,6 @@ func TestReleasedCodes(t *testing.T) {
 		lines = append(lines, string(code))
 	}
 	released.Check(t, "decision-codes", lines)
-}
-
-func TestLabel(t *testing.T) {
-	for want, d := range map[string]Decision{
-		"keep: all is well":                          Decide(house3()),
-		"keep: a voter leaves: its clients go first": do(VerbKeep, "voter_leaving", nil).at("drain_requested"),
-		"refuse: disk_clone":                         refuse("disk_clone", "newer than the codes"),
-	} {
-		if got := d.Label(); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestWasWrittenAs(t *testing.T) {
-	removal := do(VerbKeep, "voter_leaving", []any{"as it is worded today"}, RemoveMember{ID: 2, Name: "b"})
-	for line, want := range map[string]bool{
-		"keep: a voter leaves: RemoveMember{b}":                       true,
-		"keep: a voter leaves (b (old): wording): RemoveMember{b}":    true,
-		"keep: a voter leaves: RemoveMember{c}":                       false,
-		"keep: a voter leaves":                                        false,
-		"keep: a voter leaves: StopEtcd{}, RemoveMember{b}":           false,
-		"keep: a voter leaves (b): StopEtcd{}, RemoveMember{b}":       false,
-		"keep: a voter leaves: its clients go first: RemoveMember{b}": false,
-		"keep: a voter's disk is lost: RemoveMember{b}":               false,
-		"drain: a voter leaves: RemoveMember{b}":                      false,
-	} {
-		if got := removal.WasWrittenAs(line); got != want {
-			t.Errorf("%q: got %v", line, got)
-		}
-	}
-	if wait("disk_unread").WasWrittenAs("wait: the data directory is unread (why): StopEtcd{}") {
-		t.Error("a step that is no longer taken goes unnoticed")
-	}
 }
 
 func TestOutcome(t *testing.T) {
@@ -118,16 +80,6 @@ func TestOutcome(t *testing.T) {
 	}
 }
 
-// TestReleasedDrain: a released agent journalled the sentence of a pending removal where the code is now.
-func TestReleasedDrain(t *testing.T) {
-	for _, why := range []string{"a voter leaves", "voter_leaving"} {
-		var d Drain
-		if err := json.Unmarshal([]byte(`{"why":"`+why+`"}`), &d); err != nil || d.Why != "voter_leaving" {
-			t.Errorf("%q reads as %q, %v", why, d.Why, err)
-		}
-	}
-}
-
 // checkSteps: each step's kind is the name of its type, and a removal says whether it was drained.
 func checkSteps(t *testing.T, o Observation) {
 	t.Helper()
@@ -137,29 +89,6 @@ func checkSteps(t *testing.T, o Observation) {
 		}
 		if r, ok := s.(RemoveMember); ok && r.Drained != (r.ID == Drains(o)) {
 			t.Errorf("%+v while %s is drained", r, Drains(o))
-		}
-	}
-}
-
-// TestReleasedJournal: what the released version journalled is still decided the same way.
-func TestReleasedJournal(t *testing.T) {
-	files, _ := filepath.Glob("../../test/e2e/testdata/628f637/*/store/test/ledger/*/journal/*.json")
-	if len(files) == 0 {
-		t.Fatal("no journal entries found")
-	}
-	for _, file := range files {
-		var entry struct {
-			What struct {
-				Decision    string
-				Observation Observation
-			}
-		}
-		raw, err := os.ReadFile(file)
-		if err == nil {
-			err = json.Unmarshal(raw, &entry)
-		}
-		if d := Decide(entry.What.Observation); err != nil || !d.WasWrittenAs(entry.What.Decision) {
-			t.Errorf("%s: %v\nthen %s\n now %s", file, err, entry.What.Decision, d)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func guardEpoch(o Observation, d Decision) Decision {
 	held, isHeld := Decision{}, false
 	starts := d.Code == codeResume
 	switch {
-	case o.Fence.Legacy, d.StopsEtcd():
+	case d.StopsEtcd():
 	case d.Verb == VerbRewind: // an operator's order, which the quorum itself carries out
 	case starts && !isDeparture(o):
 		held, isHeld = laterInCopy(o)
@@ -148,7 +148,7 @@ func awaitSilence(o Observation, stores ...Fence) (Decision, bool) {
 
 // ClaimWindow is how long this node's claim must stay unanswered. Only the platform can shorten it.
 func ClaimWindow(o Observation) time.Duration {
-	if o.Fence.Brief || quorumDestroyed(o) {
+	if quorumDestroyed(o) {
 		return ClaimSilence
 	}
 	return o.Settings.ClaimWait()

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -84,7 +83,6 @@ func strangerAt(name string) opt { return says(name, func(r *cluster.Report) { r
 func missesFor(d time.Duration) opt { return func(o *Observation) { o.Sight.LostAt = noon.Add(-d) } }
 
 var (
-	asReleased = fence(func(f *Fence) { f.Brief = true })
 	overridden = order(func(v *cluster.Verdict) { v.OverrideVeto = true })
 	racy       = ledger(func(l *Ledger) { l.Unfit = "two creates won" })
 	holdsLoss  = fence(func(f *Fence) { f.HoldsLoss = true })
@@ -130,7 +128,6 @@ func gateRows() map[string]row {
 		"two of them":                        {leftover(saysLost("b"), saysLost("c"), sites("k", "k"), openFor(ClaimSilence)), survives},
 		"a pod only does not respond":        {leftover(saysLost("b"), lost("c"), sites("k", "k"), openFor(29*time.Second)), "claim_pending"},
 		"empty volumes in another namespace": {ended(wipedInPlace, sites("k", "l"), openFor(29*time.Second)), "claim_pending"},
-		"0.1.0 waited less":                  {fresh(asReleased, openFor(ClaimSilence)), restores},
 		"no founding wait":                   {fresh(func(o *Observation) { o.Settings.FoundingWait = 0 }, openFor(ClaimSilence-1)), "claim_pending"},
 		"no claim":                           {fresh(noClaim), "claim_pending"},
 		"unread claims":                      {fresh(fence(func(f *Fence) { f.Newest = cluster.Unknown[cluster.ClaimEntry]() })), "claim_pending"},
@@ -143,7 +140,6 @@ func gateRows() map[string]row {
 		"wiped disks too":                    {ended(wipedInPlace, noClaim), "claim_pending"},
 		"without a store":                    {survivor(noStore, lost("b", "c"), noClaim), survives},
 		"a first bootstrap":                  {see(empty("b", "c"), noClaim), "bootstrap_new: WriteCharter{1 empty a+b+c}"},
-		"a release without claims":           {fresh(noClaim, fence(func(f *Fence) { f.Legacy = true })), restores},
 
 		"a veto":                                        {survivor(isVetoed(quorum)), "recovery_vetoed"},
 		"a veto during the founding wait":               {fresh(justStarted, isVetoed(quorum)), "recovery_vetoed"},
@@ -410,20 +406,6 @@ func formerRows() map[string]row {
 		"one that has read no record":         {leftover(earlier, empty("x")), withX},
 		"one that has read an earlier record": {leftover(earlier, hasRead(0)), withX},
 		"one that knows the ending epoch":     {leftover(earlier, hasRead(1)), last},
-	}
-}
-
-// TestObservationWithoutClaims: only an observation that lacks the field counts as an earlier release's.
-func TestObservationWithoutClaims(t *testing.T) {
-	current, err := json.Marshal(Observation{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for text, want := range map[string]Fence{string(current): {}, `{"fence": {}}`: {Brief: true}, `{"nonce": "n"}`: {Legacy: true, Brief: true}} {
-		var o Observation
-		if err := json.Unmarshal([]byte(text), &o); err != nil || o.Fence.Legacy != want.Legacy || o.Fence.Brief != want.Brief {
-			t.Errorf("%s: %+v, error %v", text, o.Fence, err)
-		}
 	}
 }
 

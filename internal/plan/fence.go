@@ -28,10 +28,6 @@ type Fence struct {
 	// HoldsLoss says that this node's quarantined data holds lost writes that no operator has
 	// acknowledged, or has not been checked yet.
 	HoldsLoss bool `json:"holds_loss,omitempty"`
-	// Legacy marks an observation from a release without claims, so that its journal still replays.
-	Legacy bool `json:"legacy,omitempty"`
-	// Brief marks one from 0.1.0 or earlier, for which any provider could shorten the wait.
-	Brief bool `json:"brief,omitempty"`
 }
 
 // Remembered returns the part of f that outlives an epoch and an agent.

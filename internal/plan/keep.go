@@ -202,7 +202,7 @@ func tendLearner(o Observation, h house) (Decision, bool) {
 			return evict("learner_slow")
 		case l.caughtUp(o) && len(l.lateAfterPromotion(o, h)) > 0:
 			return awaitPromptQuorum("promoting", l, l.lateAfterPromotion(o, h)), true
-		case l.probe.Blocking > 0 && l.isUnmeasured(o, h): // the journals of 0.4.0 and earlier have no Blocking
+		case l.isUnmeasured(o, h):
 		case l.caughtUp(o):
 			return do(VerbKeep, "promote_learner", nil, PromoteLearner{l.ID, l.Label()}), true
 		}

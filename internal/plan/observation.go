@@ -16,7 +16,7 @@ type Observation struct {
 	Self     Self      `json:"self"`
 	// Limits are this node's own. Settings has the values that the voters agree on; see agree.go.
 	Limits cluster.Limits `json:"limits,omitempty"`
-	// Adoption is zero unless the cluster is adopted, and in the journals of 0.3.0 and earlier.
+	// Adoption is zero unless the cluster is adopted.
 	Adoption cluster.Adoption `json:"adoption,omitzero"`
 
 	Disk    cluster.Disk  `json:"disk"`
@@ -294,7 +294,7 @@ func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
-		BackupOnly: o.Settings.BackupOnly, Vetoes: !o.Fence.Legacy, EndsReverted: o.Self.EndsReverted, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
+		BackupOnly: o.Settings.BackupOnly, Vetoes: true, EndsReverted: o.Self.EndsReverted, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
 		Auth: o.Process.Auth, Care: cluster.Care{Loading: o.Care.Own.Loading}}
 }
 

@@ -41,12 +41,8 @@ func quorumDestroyed(o Observation) bool {
 // or the volume is gone from the Kubernetes namespace in which the member ran. Any other list may
 // be wrong, and any other empty disk may be mounted late or belong to a namesake elsewhere.
 func destroyed(o Observation, m lastMember) bool {
-	v := o.View.Value()
-	switch {
-	case m.lostBy == byProviderName:
-		return o.Fence.Brief || slices.Contains(v.Terminated, m.Name)
-	case m.wiped() && o.Fence.Brief:
-		return true
+	if m.lostBy == byProviderName {
+		return slices.Contains(o.View.Value().Terminated, m.Name)
 	}
 	return m.lostBy != byNobody && o.inMembersNamespace()
 }

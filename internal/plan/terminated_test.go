@@ -60,8 +60,6 @@ func quorumEndedRows() map[string]row {
 
 		"all are terminated":                {total(), restores},
 		"only a list says so":               {total(onEC2()), waits},
-		"0.1.0 believed that list":          {total(onEC2(), asReleased), restores},
-		"but not one that omits them":       {total(onEC2(), asReleased, peers("d", "e", "f")), waits},
 		"the log has only just stopped":     {total(still(3 * time.Second)), waits},
 		"nothing is known of the log":       {total(still(0)), waits},
 		"all are absent from the list":      {total(peers("d", "e", "f"), onEC2()), waits},
@@ -73,7 +71,7 @@ func quorumEndedRows() map[string]row {
 		"one cannot veto":                   {total(older), waits},
 		"a mere list":                       {total(listOnly), waits},
 		"the provider is down":              {total(sourceDown), waits},
-		"its namesake elsewhere":            {total(movedTo("c", "x"), onEC2(), asReleased), waits},
+		"its namesake elsewhere":            {total(movedTo("c", "x"), onEC2()), waits},
 		"nobody knows the members":          {total(checkpoint(), charter(1)), waits},
 		"an old address is untried":         {total(untried("c")), waits},
 		"an etcd answers at an old address": {total(func(o *Observation) { o.Strangers = []string{at("c")} }), waits},
@@ -95,8 +93,6 @@ func quorumEndedRows() map[string]row {
 		"a terminated spare answers":     {ec2(onEC2("a", "b", "c", "x"), empty("x")), waits},
 
 		"a static list, all are wiped":         {pods(sites("", "")), waits},
-		"0.1.0 believed that":                  {pods(sites("", ""), asReleased), restores},
-		"but not while the provider is down":   {pods(sites("", ""), asReleased, sourceDown), waits},
 		"all volumes are deleted":              {pods(), restores},
 		"wiped, the log has only just stopped": {pods(still(3 * time.Second)), waits},
 		"wiped, and one is unresponsive":       {pods(silent("c")), waits},

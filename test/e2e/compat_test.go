@@ -205,7 +205,7 @@ func (f fixture) resumesWithoutStore() {
 	a := f.resumes(fixtureHosts["storeless"], 1)
 	entries := strings.Count(f.read("a/journal.jsonl"), "\n")
 	out := f.does("journal", "replay", "--file", filepath.Join(a.dataDir(), "journal.jsonl"))
-	if same := strings.Count(out, "  same\n"); same == 0 || same != entries {
-		f.t.Errorf("%d of %d journal entries were replayed:\n%s", same, entries, out)
+	if listed := strings.Count(out, "  too old to replay\n"); listed == 0 || listed != entries {
+		f.t.Errorf("%d of %d journal entries were listed:\n%s", listed, entries, out)
 	}
 }
