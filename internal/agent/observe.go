@@ -148,5 +148,5 @@ func (a *Agent) settings() plan.Settings {
 func (a *Agent) self() plan.Self {
 	a.orders.mu.Lock()
 	defer a.orders.mu.Unlock()
-	return plan.Self{Name: a.node.Name, Zone: a.node.Zone, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving, EndsReverted: true}
+	return plan.Self{Name: a.node.Name, Zone: a.node.Zone, PeerURL: a.node.PeerURL(), Scheme: a.node.Secure.Peer, Since: a.node.Since, Leaving: a.orders.leaving}
 }

@@ -100,7 +100,7 @@ func (a *Agent) reportStore(o plan.Observation, r *cluster.Report) {
 func (a *Agent) Report() cluster.Report {
 	s := a.current()
 	r := s.Report
-	r.Log, r.SendsKinds = a.backups.LogReport(), true
+	r.Log = a.backups.LogReport()
 	if !s.Observation.Now.IsZero() {
 		r.Age = time.Since(s.Observation.Now)
 	}

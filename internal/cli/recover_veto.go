@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -42,9 +41,6 @@ func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover clu
 	})
 	var veto string
 	switch {
-	case errors.Is(err, control.ErrNoRoute):
-		fmt.Fprintln(out, "This agent runs an earlier release and cannot ask. Make sure that the lost members are off.")
-		return nil
 	case err != nil && c.OverrideVeto && ctx.Err() == nil:
 		fmt.Fprintf(out, "No answer: %v\n", err)
 		return nil
@@ -80,7 +76,7 @@ func (c *recoverCmd) checkAgentless(out io.Writer, s plan.Stakes) error {
 // showFence says whom the claim cannot reach, and for how long a veto can still stop the recovery.
 func (c *recoverCmd) showFence(out io.Writer, s plan.Stakes) {
 	if len(s.Deaf) > 0 {
-		fmt.Fprintf(out, "WARNING: %s may run quorate 0.0.x, which does not veto and may serve on beside the new epoch. Make sure that those machines are off.\n", strings.Join(s.Deaf, ", "))
+		fmt.Fprintf(out, "WARNING: no agent is known on %s. Without one, a member cannot veto, and may serve on beside the new epoch. Make sure that those machines are off.\n", strings.Join(s.Deaf, ", "))
 	}
 	if s.Wait > 0 && !c.OverrideVeto {
 		fmt.Fprintf(out, "The members have up to %s more to veto. A veto cancels this recovery.\n", max(s.Wait.Round(time.Second), time.Second))

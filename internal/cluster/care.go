@@ -37,7 +37,7 @@ type Care struct {
 	// StoreSince since when, by its clock. Empty: it does, or is not asked.
 	Store      string    `json:"store,omitempty"`
 	StoreSince time.Time `json:"store_since,omitzero"`
-	// Ledger is any node's. 0.4.0 and earlier send none.
+	// Ledger is any node's.
 	Ledger LedgerAccess `json:"ledger,omitzero"`
 
 	Catching CatchUp `json:"catching,omitzero"`
@@ -106,11 +106,6 @@ type HashCheck struct {
 	Alarms []Alarm     `json:"alarms,omitempty"` // that stood when it began
 	// Away are the voters that were unhealthy when it began.
 	Away []MemberID `json:"away,omitempty"`
-	// Unhashed are the voters that gave no hash in the last round. Only agents of 0.2.0 read it.
-	Unhashed []MemberID `json:"unhashed,omitempty"`
-	// Epoch and History are those of the stored log when it began. Only agents of 0.2.0 read them.
-	Epoch   Epoch   `json:"epoch,omitempty"`
-	History History `json:"history,omitempty"`
 }
 
 // HashRound is the hash of every voter that has answered, of all keys up to one

@@ -63,11 +63,10 @@ type Report struct {
 	Rolled     uint64       `json:"rolled,omitempty"`
 	RollFailed *RollFailure `json:"roll_failed,omitempty"` // of the newest roll
 	Offers     []Version    `json:"offers,omitempty"`      // which etcds this node could run, oldest first
-	Unfit      []string     `json:"unfit,omitempty"`       // which it has and could not, and why
 	V2         string       `json:"v2,omitempty"`          // what its data holds of etcd's v2 store; "": nothing
 	Elder      string       `json:"elder,omitempty"`       // why etcd 3.7 would panic over its log; "": it would not
 
-	// Unusable is Unfit for programs.
+	// Unusable are the etcd binaries that it has and cannot run.
 	Unusable []Unusable `json:"unusable,omitempty"`
 	// ElderUnread says that Elder is set only because the log has not been read.
 	ElderUnread bool `json:"elder_unread,omitempty"`
@@ -137,7 +136,7 @@ type Report struct {
 	Lock     *Lock    `json:"lock,omitempty"`      // the newest maintenance lock it knows
 	Verdict  *Verdict `json:"verdict,omitempty"`   // the operator's word that it knows
 
-	// Limits are this agent's own settings; nil from 0.3.0 and earlier. SizedByPlatform says that their
+	// Limits are this agent's own settings. SizedByPlatform says that their
 	// size is a StatefulSet's or an Auto Scaling group's.
 	Limits          Limits `json:"limits,omitempty"`
 	SizedByPlatform bool   `json:"sized_by_platform,omitempty"`
@@ -155,14 +154,14 @@ type Report struct {
 	Checks    []MemberCheck  `json:"member_checks,omitempty"`
 	Unshipped *time.Duration `json:"unshipped,omitempty"`
 
-	// Vetoes says that this agent answers claims on its epoch. Earlier releases do not.
-	Vetoes bool `json:"vetoes,omitempty"`
-	// EndsReverted says that this agent starts a new epoch from reverted disks. 0.2.0 continues the old one.
-	EndsReverted bool `json:"ends_reverted,omitempty"`
-	// FollowsEpochEtcd says that this agent starts the version in the bootstrap record. 0.4.0 and earlier choose their own.
+	// These four are always true, and no decision reads them. Without them an agent of 0.5.0 would, in
+	// this order: drop the member from Checkpoint.Vetoers, continue the old epoch on reverted disks,
+	// refuse a rewind, and guess the kinds of failures from their text.
+	Vetoes           bool `json:"vetoes,omitempty"`
+	EndsReverted     bool `json:"ends_reverted,omitempty"`
 	FollowsEpochEtcd bool `json:"follows_epoch_etcd,omitempty"`
-	// SendsKinds says that the failures in Log have their kinds. 0.4.0 and earlier send only the text.
-	SendsKinds bool `json:"sends_kinds,omitempty"`
+	SendsKinds       bool `json:"sends_kinds,omitempty"`
+
 	// Stranger says that this node has seen the cluster alive against its discovery provider's word.
 	Stranger bool `json:"stranger,omitempty"`
 	// Volumes is the stored member list's, from the leader's agent.
@@ -180,7 +179,7 @@ type Report struct {
 
 	Backup *Backup     `json:"backup,omitempty"` // the newest good backup it knows
 	Copy   *CopyReport `json:"copy,omitempty"`   // nil: it has no second store
-	// StoreUse is zero without a store. 0.4.0 and earlier send none.
+	// StoreUse is zero without a store.
 	StoreUse StoreUse `json:"store_use,omitzero"`
 	// BackupsUnread says that this node does not know whether the store holds a backup.
 	BackupsUnread bool       `json:"backups_unread,omitempty"`

@@ -15,7 +15,7 @@ import (
 type poll struct {
 	voters  int
 	staying []cluster.Report // of the agents that report limits, unless their members are about to go
-	unheard []string         // the voters whose agents are unresponsive, or of 0.3.0 or earlier
+	unheard []string         // the voters whose agents are unresponsive
 }
 
 func pollVoters(o Observation) (p poll) {

@@ -8,7 +8,7 @@ import (
 
 // A departure is a start of etcd that could give copied disks a quorum of their own. The originals
 // may still continue from the same point, so it needs the same permit as a new epoch. Reverted disks
-// depart too if they cannot end their epoch: beside an agent of 0.2.0, or on an operator's start order.
+// depart too if they cannot end their epoch, as on an operator's start order.
 
 // reverted reports that a quorum of the voters lacks committed entries, and that no other voter can
 // have them. Those disks lose their votes, because they would repeat terms and revisions. A recovery
@@ -21,7 +21,7 @@ func reverted(o Observation) bool {
 		}
 		voters++
 		switch {
-		case m.disk == diskCurrent, m.disk == diskSilent, slices.ContainsFunc(o.Strangers, m.Listens), m.holds() && !m.holder.EndsReverted:
+		case m.disk == diskCurrent, m.disk == diskSilent, slices.ContainsFunc(o.Strangers, m.Listens):
 			return false
 		case m.disk == diskBehind && !m.givenUp:
 			behind, atHome = behind+1, atHome || m.Listens(m.holder.PeerURL)

@@ -130,7 +130,7 @@ func volumeRows() map[string]row {
 		"the epoch has no member list": {leftover(began, noList), "own /v"},
 		"the member list is newer":     {house3(began), "own "},
 		"two have a volume":            {house3(on("b", v), on("c", v)), `own , stores "ca:1" map[b:{ /v  false  } c:{ /v  false  }]`},
-		"one is on the root":           {house3(on("b", cluster.Volume{Mount: "/"}), endsReverted), `own , stores "ca:1" map[b:{ /  false  }]`},
+		"one is on the root":           {house3(on("b", cluster.Volume{Mount: "/"})), `own , stores "ca:1" map[b:{ /  false  }]`},
 		"in a journal of 0.2.0":        {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
 		"it has not served elsewhere":  {house3(stored("b"), unserved), "own "},
 		"nor anywhere":                 {house3(on("b", v), unserved), `own , stores "ca:1" map[b:{ /v  false  }]`},

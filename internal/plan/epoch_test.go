@@ -178,7 +178,7 @@ func gateRows() map[string]row {
 		"and has stopped":                 {ended(wipedInPlace, answeringClaims(), grewThenStill(300*time.Second)), "all_disks_lost: WriteCharter{2 backup a+b+c}"},
 		"an operator beside that log":     {fresh(answeringClaims(), order(func(v *cluster.Verdict) { v.Backup = "k1" }), grewThenStill(ClaimSilence)), restores},
 
-		"members of an earlier release":    {fresh(terminatedABC, answeringClaims()), "claim_unanswerable"},
+		"members without known agents":     {fresh(terminatedABC, answeringClaims()), "claim_unanswerable"},
 		"a quorum of them":                 {fresh(answeringClaims("a")), "claim_unanswerable"},
 		"only it may reach the store":      {fresh(answeringClaims("a", "b")), "claim_unanswerable"},
 		"too few are left to the provider": {survivor(empty("b"), disowns("b", id("b")), answeringClaims()), survives},
@@ -202,10 +202,9 @@ func gateRows() map[string]row {
 		"a store that was rolled back":            {copyOfEpoch2(), rewrites},
 		"a lost ledger":                           {house3(noClaim, ledger(func(l *Ledger) { l.Charter = cluster.Absent[cluster.Charter]() })), "rewrite_record: RewriteCharter{1 empty a+b+c}"},
 
-		"an agent was upgraded":   {house3(answeringClaims("a", "b")), "store_member_list: WriteCheckpoint{3 members}"},
-		"an agent was downgraded": {house3(says("c", func(r *cluster.Report) { r.Vetoes = false })), "store_member_list: WriteCheckpoint{3 members}"},
-		"an agent is silent":      {house3(silent("c")), "steady_state"},
-		"no store to tell":        {house3(noStore, answeringClaims()), "steady_state"},
+		"an agent was upgraded": {house3(answeringClaims("a", "b")), "store_member_list: WriteCheckpoint{3 members}"},
+		"an agent is silent":    {house3(silent("c")), "steady_state"},
+		"no store to tell":      {house3(noStore, answeringClaims()), "steady_state"},
 	}
 }
 

@@ -24,15 +24,12 @@ func (i inventory) has(v cluster.Version) bool {
 
 type inventories []inventory
 
-// inventoriesOf returns what these nodes can start on data that this etcd version wrote.
-func (o Observation) inventoriesOf(nodes []cluster.Founder, wrote cluster.Version) (all inventories) {
+// inventoriesOf returns what these nodes can start.
+func (o Observation) inventoriesOf(nodes []cluster.Founder) (all inventories) {
 	for _, f := range nodes {
 		r, _ := o.reportAt(f.PeerURL)
-		switch own := SeedAs(r.Offers, wrote); {
-		case cluster.SameURL(f.PeerURL, o.Self.PeerURL):
+		if cluster.SameURL(f.PeerURL, o.Self.PeerURL) {
 			r.Offers = o.Process.Offers
-		case !r.FollowsEpochEtcd && !own.Zero():
-			r.Offers = []cluster.Version{own}
 		}
 		all = append(all, inventory{f, r.Offers})
 	}
@@ -92,7 +89,7 @@ func closest(versions []cluster.Version, wrote cluster.Version) cluster.Version 
 // That is the backup's own version or the closest later one. Without a backup it is the newest that
 // most nodes have. The other nodes join later, under the rules for joining.
 func withOneEtcd(o Observation, nodes []cluster.Founder, size int, wrote cluster.Version) ([]cluster.Founder, Decision, bool) {
-	all := o.inventoriesOf(nodes, wrote)
+	all := o.inventoriesOf(nodes)
 	versions := all.heldBy(cluster.Quorum(size))
 	if wrote.Zero() {
 		versions = all.commonest(size)
@@ -111,7 +108,7 @@ func withOneEtcd(o Observation, nodes []cluster.Founder, size int, wrote cluster
 
 // etcdToRecord returns Charter.EtcdVersions for a new record.
 func etcdToRecord(o Observation, founders []cluster.Founder, seed cluster.Seed) []cluster.Version {
-	versions := o.inventoriesOf(founders, seed.Etcd).commonest(len(founders))
+	versions := o.inventoriesOf(founders).commonest(len(founders))
 	v := closest(versions, seed.Etcd)
 	switch {
 	case seed.Kind == cluster.SeedAdopted:
@@ -127,10 +124,10 @@ func etcdToRecord(o Observation, founders []cluster.Founder, seed cluster.Seed) 
 	return []cluster.Version{minor(v)}
 }
 
-// epochEtcd returns the versions that an initial member of c may start; none: any. An agent of 0.4.0
-// or earlier records none, so then the initial members' reports decide.
+// epochEtcd returns the versions that an initial member of c may start; none: any. If the record
+// names none, the initial members' reports decide.
 func (o Observation) epochEtcd(c cluster.Charter) []cluster.Version {
-	all := o.inventoriesOf(c.Founders, cluster.Version{})
+	all := o.inventoriesOf(c.Founders)
 	majority := all.heldBy(cluster.Quorum(len(all)))
 	switch running := minor(o.foundersRun(c)); {
 	case closest(c.EtcdVersions, cluster.Version{}).Less(running): // none is recorded, or the others have been upgraded
@@ -147,7 +144,7 @@ func (o Observation) epochEtcd(c cluster.Charter) []cluster.Version {
 func (o Observation) lackingEpochEtcd() (names []string) {
 	c := o.Ledger.Charter.Value()
 	versions := o.epochEtcd(c)
-	for _, i := range o.inventoriesOf(c.Founders, cluster.Version{}) {
+	for _, i := range o.inventoriesOf(c.Founders) {
 		if len(versions) > 0 && !slices.ContainsFunc(versions, i.has) {
 			names = append(names, i.Name)
 		}
@@ -199,17 +196,9 @@ func (o Observation) notBeforeEpoch(offers []cluster.Version) []cluster.Version 
 
 // rewindEtcdObstacle returns why the voters might not start one version after a rewind, or "".
 func rewindEtcdObstacle(o Observation) string {
-	all := o.inventoriesOf(currentVoters(o), cluster.Version{})
+	all := o.inventoriesOf(currentVoters(o))
 	if len(all.heldBy(1)) > 0 && len(all.heldBy(len(all))) == 0 {
 		return "the voters have no minor version of etcd in common: add one to --etcd (" + all.String() + ")"
-	}
-	for _, i := range all {
-		r, _ := o.reportAt(i.PeerURL)
-		for _, v := range r.Offers {
-			if !r.FollowsEpochEtcd && v.Less(minor(versionOf(r.Etcd))) && len(all.holders(v)) < len(all) {
-				return fmt.Sprintf("the agent of %s is of an earlier release, and may start etcd %s, which other voters lack: upgrade that agent", i.Name, v)
-			}
-		}
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func provides(name, list string) opt {
 			o.Process.Offers, o.Process.Binaries = all, Binaries{Named: all, All: all}
 			return
 		}
-		says(name, func(r *cluster.Report) { r.Offers, r.FollowsEpochEtcd = all, true })(o)
+		says(name, func(r *cluster.Report) { r.Offers = all })(o)
 	}
 }
 
@@ -40,10 +40,6 @@ func images(first rune, lists ...string) opt {
 		all = append(all, provides(string(first+rune(i)), list))
 	}
 	return and(all...)
-}
-
-func choosesItsOwn(name string) opt {
-	return says(name, func(r *cluster.Report) { r.FollowsEpochEtcd = false })
 }
 
 func backupFrom(etcd string) opt {
@@ -110,8 +106,6 @@ func recordedEtcdRows() map[string]row {
 		"no majority has any":            {restored(e34, images('d', e34, e35, e37)), "no_common_etcd: the backup is from etcd 3.4; d has 3.4.23; e has 3.5.33; f has 3.7.5"},
 		"the majority's is too old":      {restored(e37, images('d', e37, e34, e34)), "no_common_etcd: the backup is from etcd 3.7; d has 3.7.5; e has 3.4.23; f has 3.4.23"},
 		"nobody has a newer one":         {restored(e37, images('d', e36, e36, e36)), "[d e f] [3.6.0] from 3.7"},
-		"an older agent lacks it":        {restored(e34, images('d', e34, e34, e37), choosesItsOwn("f")), "[d e] [3.4.0]"},
-		"an older agent would keep it":   {restored(e34, images('d', e37, e37, e34+e37), choosesItsOwn("f")), "[d e] [3.7.0] from 3.4"},
 		"a node reports no versions":     {restored(e34, images('d', e34, e34)), "[d e f] [3.4.0]"},
 		"no node does":                   {restored(e34), "[d e f] []"},
 		"the backup has no version":      {restored("", images('d', e35+e36+e37, e35+e36, e35+e36)), "[d e f] [3.5.0 3.6.0]"},
@@ -121,7 +115,6 @@ func recordedEtcdRows() map[string]row {
 		"a bootstrap: the newest":        {first(images('a', e36+e37, e36+e37, e36+e37)), "[a b c] [3.7.0]"},
 		"a bootstrap: what most have":    {first(images('a', e37, e34, e34)), "[b c] [3.4.0]"},
 		"a bootstrap: all differ":        {first(images('a', e34, e35, e37)), "no_common_etcd: a has 3.4.23; b has 3.5.33; c has 3.7.5"},
-		"a bootstrap with an old agent":  {first(images('a', e34, e34, e37), choosesItsOwn("c")), "[a b] [3.4.0]"},
 		"no store: every peer is named":  {storeless(images('a', e37, e34, e34)), "[a b c] [3.4.0]"},
 		"no store: all differ":           {storeless(images('a', e34, e35, e37)), "no_common_etcd: a has 3.4.23; b has 3.5.33; c has 3.7.5"},
 		"a survivor keeps its version":   {survivor(provides("a", e36+e37)), "[a] [3.6.0]"},
@@ -217,11 +210,9 @@ func rewindEtcdRows() map[string]row {
 		return see(keeping(voters("a", "b", "c")...), runsVersion("b", e36), and(opts...))
 	}
 	return map[string]row{
-		"all have both":                   {with(images('a', e35+e36, e35+e36, e35+e36), choosesItsOwn("b")), "[3.5.0 3.6.0]"},
-		"one has deleted the old one":     {with(images('a', e35+e36, e35+e36, e36)), "[3.6.0]"},
-		"an older agent has a newer one":  {with(images('a', e36, e36+e37, e36), choosesItsOwn("b")), "[3.6.0]"},
-		"an older agent has an older one": {with(images('a', e36, e35+e36, e36), choosesItsOwn("b")), "the agent of b is of an earlier release, and may start etcd 3.5.33, which other voters lack: upgrade that agent"},
-		"none in common":                  {with(images('a', e37, e36, e36)), "the voters have no minor version of etcd in common: add one to --etcd (a has 3.7.5; b has 3.6.14; c has 3.6.14)"},
+		"all have both":               {with(images('a', e35+e36, e35+e36, e35+e36)), "[3.5.0 3.6.0]"},
+		"one has deleted the old one": {with(images('a', e35+e36, e35+e36, e36)), "[3.6.0]"},
+		"none in common":              {with(images('a', e37, e36, e36)), "the voters have no minor version of etcd in common: add one to --etcd (a has 3.7.5; b has 3.6.14; c has 3.6.14)"},
 	}
 }
 

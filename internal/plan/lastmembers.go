@@ -54,7 +54,7 @@ type lastMember struct {
 	unlisted bool
 	// responds says that its machine has reported on its disk, whatever that holds.
 	responds bool
-	// vetoes says that its agent answers claims. Those of 0.0.1 and 0.0.2 do not.
+	// vetoes says that it is known to have an agent, which answers claims. After an adoption it may have none.
 	vetoes bool
 }
 

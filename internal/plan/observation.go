@@ -133,8 +133,6 @@ type Self struct {
 	Scheme  string    `json:"scheme"` // of peer URLs: http or https
 	Since   time.Time `json:"since"`  // when this agent started
 	Leaving bool      `json:"leaving,omitempty"`
-	// EndsReverted is false in the journals of 0.2.0 and earlier. See cluster.Report.EndsReverted.
-	EndsReverted bool `json:"ends_reverted,omitempty"`
 }
 
 // Process is the etcd process of this node.
@@ -147,14 +145,13 @@ type Process struct {
 	Stale     cluster.Stale     `json:"stale,omitzero"`       // why it must restart
 	Rolled    Rolled            `json:"rolled,omitzero"`
 	Offers    []cluster.Version `json:"offers,omitempty"` // the etcds that this node could run, oldest first
-	Unfit     []string          `json:"unfit,omitempty"`  // and those that it has and could not, and why
 	V2        string            `json:"v2,omitempty"`     // what its data holds of etcd's v2 store; "": nothing
 	Elder     string            `json:"elder,omitempty"`  // why etcd 3.7 would panic over its log; "": it would not
 	// Binaries and LastRun decide which etcd starts. While etcd runs, LastRun lacks what only its
 	// database tells.
 	Binaries Binaries `json:"binaries,omitzero"`
 	LastRun  LastRun  `json:"last_run,omitzero"`
-	// Unusable is Unfit for programs.
+	// Unusable are the etcd binaries that it has and cannot run.
 	Unusable []cluster.Unusable `json:"unusable,omitempty"`
 	// ElderUnread says that Elder is set only because the log has not been read.
 	ElderUnread bool `json:"elder_unread,omitempty"`
@@ -294,7 +291,7 @@ func (o Observation) me() cluster.Report {
 	c := Claim(o)
 	return cluster.Report{Cluster: o.Settings.Cluster, Name: o.Self.Name, PeerURL: o.Self.PeerURL, Disk: o.Disk, Local: o.Local, Etcd: o.Etcd.Value(),
 		Lost: c.Lost, SeedFailed: c.SeedFailed, Disowns: c.Disowns, Moved: c.Moved, Leaving: o.Self.Leaving,
-		BackupOnly: o.Settings.BackupOnly, Vetoes: true, EndsReverted: o.Self.EndsReverted, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
+		BackupOnly: o.Settings.BackupOnly, StoreUnfit: o.Ledger.Unfit, Conversion: o.Process.Conversion, Fatal: o.Process.Fatal, StartOrder: o.StartOrder,
 		Auth: o.Process.Auth, Care: cluster.Care{Loading: o.Care.Own.Loading}}
 }
 

@@ -12,7 +12,7 @@ import (
 // keep that one waiting behind it, although a restart may cure it. So it yields its place.
 //
 // A voter that yields does not restart. When it stops yielding, it announces its restart anew, so
-// the argument of takeTurn holds. An agent of 0.4.0 or earlier ignores Yields, and waits.
+// the argument of takeTurn holds.
 
 // Queue is this node's place among the planned restarts. The zero Queue has never yielded.
 type Queue struct {

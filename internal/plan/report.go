@@ -40,14 +40,14 @@ func Report(o Observation, d Decision) cluster.Report {
 		r.LastEtcd = o.Process.LastRun.Version
 	}
 	r.Care, r.Successor, r.LedgerApart, r.Stranger = reportedCare(o), o.Successor, o.Settings.LedgerApart, isStranger(o)
+	r.Vetoes, r.EndsReverted, r.FollowsEpochEtcd, r.SendsKinds = true, true, true, true
 	return r
 }
 
 // reportVersions adds which etcd versions this node and its data allow.
 func (p Process) reportVersions(r *cluster.Report) {
-	r.Offers, r.Unfit, r.Unusable = p.Offers, p.Unfit, p.Unusable
+	r.Offers, r.Unusable = p.Offers, p.Unusable
 	r.V2, r.Elder, r.ElderUnread = p.V2, p.Elder, p.ElderUnread
-	r.FollowsEpochEtcd = true
 }
 
 func reportedCare(o Observation) cluster.Care {

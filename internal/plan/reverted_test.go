@@ -21,20 +21,13 @@ func askReverted(o Observation) string { return string(Decide(o).Code) }
 func TestManualRevertNamesTheCommand(t *testing.T) { checkAs(t, manualRevertRows(), askDetail) }
 
 func manualRevertRows() map[string]row {
-	return map[string]row{"all are behind": {stoppedThree(endsReverted, storeAhead, manualRecovery),
+	return map[string]row{"all are behind": {stoppedThree(storeAhead, manualRecovery),
 		"these disks are older than the store; if the original members are permanently off, run `quorate recover --lost a,b,c`"}}
-}
-
-func endsReverted(o *Observation) {
-	o.Self.EndsReverted = true
-	for i := range o.Reports {
-		o.Reports[i].EndsReverted = true
-	}
 }
 
 func revertedRows() map[string]row {
 	const ends, starts = "recover_from_reverted", "data_usable"
-	intact := func(opts ...opt) Observation { return stoppedThree(claimLists(), endsReverted, and(opts...)) }
+	intact := func(opts ...opt) Observation { return stoppedThree(claimLists(), and(opts...)) }
 	behind := func(opts ...opt) Observation { return intact(storeAhead, and(opts...)) }
 	endsAt := func(name string, index uint64) opt { return diskAt(name, func(d *cluster.Disk) { d.Index = index }) }
 	off := func(name string) opt { return diskAt(name, func(d *cluster.Disk) { d.OffHistory = true }) }
@@ -50,7 +43,6 @@ func revertedRows() map[string]row {
 	}
 	return map[string]row{
 		"all were replaced since":          {intact(replaced(150, voter("x")), lost("x")), ends},
-		"beside an agent of 0.2.0":         {intact(replaced(150, voter("x")), lost("x"), says("c", func(r *cluster.Report) { r.EndsReverted = false })), starts},
 		"this one was, and c is intact":    {intact(replaced(150, voter("c")), endsAt("c", 150)), "quorum_may_return"},
 		"that list is older than the disk": {intact(replaced(100, voter("c"))), starts},
 		"the leader lists this member":     {intact(replaced(150, voter("c")), silent("c"), leads("c", voters("a", "c")...)), starts},
@@ -75,7 +67,6 @@ func revertedRows() map[string]row {
 		"this node is a learner":        {behind(checkpoint(learner("a"), voter("b"), voter("c"))), ends},
 		"this disk is damaged too":      {behind(disk(func(d *cluster.Disk) { d.Damage = "x" })), "damaged_no_quorum"},
 		"two are":                       {behind(diskAt("b", func(d *cluster.Disk) { d.Damage = "x" }), diskAt("c", func(d *cluster.Disk) { d.Damage = "x" })), starts},
-		"c runs 0.2.0":                  {behind(says("c", func(r *cluster.Report) { r.EndsReverted = false })), starts},
 		"recovery is manual":            {behind(manualRecovery), "recovery_disabled"},
 		"and the originals have vetoed": {behind(manualRecovery, func(o *Observation) { o.Fence.Veto, o.Fence.Departed = vetoBy("b", true), true }), "recovery_vetoed"},
 		"maintenance is paused":         {behind(paused), "recovery_paused"},
@@ -111,8 +102,8 @@ func askRevertedStakes(o Observation) string {
 
 func revertedStakeRows() map[string]row {
 	return map[string]row{
-		"reverted": {stoppedThree(endsReverted, silent("c"), storeAhead), "true false"},
-		"intact":   {stoppedThree(endsReverted, silent("c")), "false false"},
+		"reverted": {stoppedThree(silent("c"), storeAhead), "true false"},
+		"intact":   {stoppedThree(silent("c")), "false false"},
 	}
 }
 

@@ -5,7 +5,7 @@ import "github.com/quorate/quorate/internal/cluster"
 // Options: what other agents say.
 
 func report(name string) cluster.Report {
-	return cluster.Report{Cluster: "test", Name: name, PeerURL: at(name), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "disk-" + name}, Zone: "z-" + name, Vetoes: true}
+	return cluster.Report{Cluster: "test", Name: name, PeerURL: at(name), Disk: cluster.Disk{State: cluster.DiskEmpty, ID: "disk-" + name}, Zone: "z-" + name}
 }
 
 func says(name string, f func(*cluster.Report)) opt {

@@ -175,7 +175,6 @@ type (
 		Voters []cluster.Member   `json:"-"`
 		Alarms []cluster.Alarm    `json:"-"`
 		Away   []cluster.MemberID `json:"-"` // the unhealthy ones
-		Stored cluster.Stored     `json:"-"`
 	}
 	// DisarmAlarm takes an alarm of etcd's back.
 	DisarmAlarm struct{ Alarm cluster.Alarm }

@@ -27,7 +27,7 @@ func wouldHaveVetoed(o Observation, labels []string) bool {
 		!slices.ContainsFunc(among, func(m cluster.Member) bool { return !slices.Contains(list.Vetoers, m.Label()) })
 }
 
-// vetoers returns the members whose agents answer claims, for the stored member list.
+// vetoers returns the members that have an agent, which answers claims, for the stored member list.
 func vetoers(o Observation, members []cluster.Member) []string {
 	var known []string
 	for _, m := range members {
@@ -35,7 +35,7 @@ func vetoers(o Observation, members []cluster.Member) []string {
 			known = append(known, m.Label())
 		}
 	}
-	return withAgents(o, members, known, func(r *cluster.Report) bool { return r.Vetoes })
+	return withAgents(o, members, known, func(*cluster.Report) bool { return true })
 }
 
 // isStoredVetoer reports that the ledger says that the member's agent answers claims. A joining node
@@ -56,7 +56,7 @@ func initialVetoers(o Observation, members []cluster.Member) []string {
 	if !o.Settings.HasLedger() {
 		return nil
 	}
-	return withAgents(o, members, nil, func(r *cluster.Report) bool { return r.Vetoes && !r.BackupOnly })
+	return withAgents(o, members, nil, func(r *cluster.Report) bool { return !r.BackupOnly })
 }
 
 // withAgents returns the members whose agents have a property. An unresponsive agent keeps its stored entry.

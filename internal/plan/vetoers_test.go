@@ -25,12 +25,10 @@ func vetoerRows() map[string]row {
 	noList := ledger(func(l *Ledger) { l.Checkpoint = cluster.Absent[cluster.Checkpoint]() })
 	unreadList := ledger(func(l *Ledger) { l.Checkpoint = cluster.Unknown[cluster.Checkpoint]() })
 	joining := checkpoint(voter("a"), voter("b"), cluster.Member{PeerURLs: []string{at("c")}, Learner: true})
-	old := says("c", func(r *cluster.Report) { r.Vetoes = false })
 	return map[string]row{
-		"all respond":        {house3(noList), "[a b c] [a b c]"},
-		"an earlier release": {house3(old, recorded("a", "b", "c"), noList), "[a b] [a b]"},
-		"--backup-only":      {house3(says("c", func(r *cluster.Report) { r.BackupOnly = true })), "[a b c] [a b]"},
-		"no ledger":          {house3(noStore), "[a b c] []"},
+		"all respond":   {house3(noList), "[a b c] [a b c]"},
+		"--backup-only": {house3(says("c", func(r *cluster.Report) { r.BackupOnly = true })), "[a b c] [a b]"},
+		"no ledger":     {house3(noStore), "[a b c] []"},
 
 		"unresponsive, and in the bootstrap record": {house3(silent("c"), recorded("a", "b", "c"), noList), "[a b c] [a b]"},
 		"unresponsive, and not in it":               {house3(silent("c"), recorded("a", "b"), noList), "[a b] [a b]"},
@@ -38,6 +36,6 @@ func vetoerRows() map[string]row {
 		"so may a list that is not read":            {house3(silent("c"), recorded("a", "b", "c"), unreadList), "[a b] [a b]"},
 
 		"unresponsive, and stored under its peer URL": {house3(silent("c"), joining, answeringClaims("a", "b", at("c"))), "[a b c] [a b]"},
-		"it joined with an earlier release":           {house3(silent("c"), joining, answeringClaims("a", "b")), "[a b] [a b]"},
+		"its agent was never heard":                   {house3(silent("c"), joining, answeringClaims("a", "b")), "[a b] [a b]"},
 	}
 }

@@ -17,7 +17,7 @@ func volumes(o Observation, members []cluster.Member) map[string]cluster.Volume 
 		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) && r.Disk.State == cluster.DiskData }); i >= 0 && (v.IsRoot() || answers[i].Etcd.HasQuorum()) {
 			v = answers[i].Disk.Volume
 		}
-		if v.Mount == "" || v.IsRoot() && !o.Self.EndsReverted { // 0.2.0 stored only mounts, and its journals must replay
+		if v.Mount == "" {
 			continue
 		}
 		if all == nil {

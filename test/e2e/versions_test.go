@@ -194,7 +194,7 @@ func TestVersion34(t *testing.T) {
 	d.versions(etcdbin.V36)
 	r.eventually(40*time.Second, "d says that 3.6 does not know the flag", func() error {
 		rep, err := d.report()
-		if text := strings.Join(rep.Unfit, "\n"); err == nil && (!strings.Contains(text, "etcd 3.6.14") || !strings.Contains(text, "unknown flag --enable-v2")) {
+		if text := fmt.Sprint(rep.Unusable); err == nil && (!strings.Contains(text, "etcd 3.6.14") || !strings.Contains(text, "unknown flag --enable-v2")) {
 			err = fmt.Errorf("unfit: %q", text)
 		}
 		return err

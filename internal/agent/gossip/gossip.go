@@ -224,7 +224,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		gs.silent.Inc()
 		return
 	}
-	r, c.told = r.WithTypedFields(), ""
+	c.told = ""
 	now := time.Now()
 	if !gs.ours(r) {
 		c.other, c.otherAt, c.at = gs.ofAnother(r), now, time.Time{}
@@ -295,7 +295,6 @@ func (gs *Gossip) Exchange(r cluster.Report) {
 	if r.PeerURL == "" || cluster.SameURL(r.PeerURL, gs.PeerURL()) {
 		return
 	}
-	r = r.WithTypedFields()
 	gs.mu.Lock()
 	defer gs.mu.Unlock()
 	now := time.Now()

@@ -188,18 +188,13 @@ func (mt *Maintenance) StartComparing(ctx context.Context, s plan.CompareHashes)
 
 // compareHashes makes one round, and after a difference a second one.
 func (mt *Maintenance) compareHashes(ctx context.Context, s plan.CompareHashes) (cluster.HashCheck, error) {
-	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: s.Alarms, Away: s.Away, Epoch: s.Stored.Epoch, History: s.Stored.History}
+	c := cluster.HashCheck{At: time.Now(), By: mt.Name, Alarms: s.Alarms, Away: s.Away}
 	for len(c.Rounds) < 2 && c.Last().Agree() == (len(c.Rounds) == 0) {
 		r, err := mt.hashRound(ctx, s.Voters, c.Last().Revision)
 		if err != nil {
 			return c, err
 		}
 		c.Rounds = append(c.Rounds, r)
-	}
-	for _, m := range s.Voters {
-		if _, hashed := c.Last().Hashes[m.ID]; !hashed {
-			c.Unhashed = append(c.Unhashed, m.ID)
-		}
 	}
 	return c, nil
 }

@@ -45,7 +45,7 @@ func (sv *Supervisor) observeVersions(self plan.Self, f *Facts) {
 	if mayResume := f.Disk.State == cluster.DiskData && f.Disk.Damage == ""; mayResume && !f.Process.Running {
 		f.Process.LastRun = sv.lastRun()
 	}
-	f.Process.Unusable, f.Process.Unfit = sv.unusable()
+	f.Process.Unusable = sv.unusable()
 }
 
 func (sv *Supervisor) binaries() plan.Binaries {
@@ -168,14 +168,14 @@ func (sv *Supervisor) watchOffers(ctx context.Context) {
 	}
 }
 
-// unusable returns the binaries in --etcd that cannot run, and the same as text.
-func (sv *Supervisor) unusable() (all []cluster.Unusable, texts []string) {
+// unusable returns the binaries in --etcd that cannot run.
+func (sv *Supervisor) unusable() (all []cluster.Unusable) {
 	for _, u := range sv.Offers.Unfit() {
 		one := cluster.Unusable{Version: u.Version, Why: fmt.Sprintf("etcd %s: %v", u.Version, u.Err)}
 		if u.Version.Zero() { // it has not run
 			one = cluster.UnusableNamedIn(u.Err.Error())
 		}
-		all, texts = append(all, one), append(texts, one.Why)
+		all = append(all, one)
 	}
-	return all, texts
+	return all
 }

@@ -1,8 +1,6 @@
 package cluster
 
-import "strings"
-
-// UnreadPrefix begins Report.Elder and Report.V2 while the data has not been read. Older agents
+// UnreadPrefix begins Report.Elder and Report.V2 while the data has not been read. Other agents
 // branch on it, so it never changes.
 const UnreadPrefix = "unknown: "
 
@@ -21,16 +19,4 @@ func UnusableNamedIn(why string) Unusable {
 		}
 	}
 	return Unusable{Why: why}
-}
-
-// WithTypedFields fills in the fields that an older agent sends only as text. Call it when a report
-// arrives. It leaves a current agent's report as it is.
-func (r Report) WithTypedFields() Report {
-	r.ElderUnread = r.ElderUnread || strings.HasPrefix(r.Elder, UnreadPrefix)
-	if len(r.Unusable) == 0 {
-		for _, why := range r.Unfit {
-			r.Unusable = append(r.Unusable, UnusableNamedIn(why))
-		}
-	}
-	return r
 }
