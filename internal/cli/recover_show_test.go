@@ -30,19 +30,19 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		wants []string
 		lacks []string
 	}{
-		"no backup is known":   {recoverCmd{Empty: true, GiveUp: []string{"b", "c"}}, plan.Stakes{}, []string{holds, givenUp, nothing, loses, "EMPTY"}, nil},
-		"a backup is restored": {recoverCmd{Empty: true, GiveUp: []string{"b"}}, plan.Stakes{Backup: cluster.Known(b)}, []string{holds, givenUp}, []string{nothing, loses}},
-		"a backup and a log":   {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Backup: cluster.Known(withLog)}, []string{"the log stored after it up to term 2 index 90 (revision 80)", "what was written after the end of the log stored after the backup (revision 80) is gone"}, []string{"(revision 7) is gone"}},
-		"a survivor and a log": {recoverCmd{shipped: withLog.Log}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"index 90 (revision 80 or later, not verified): as far as the log of d"}, []string{"fewer"}},
-		"another epoch's log":  {recoverCmd{shipped: cluster.LogEnd{Epoch: 2, Index: 90}}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"90 entries fewer"}, nil},
-		"a backup is named":    {recoverCmd{Empty: true, Backup: b.Key}, plan.Stakes{}, []string{holds, givenUp, b.Key}, []string{loses}},
-		"a disk survives":      {recoverCmd{Empty: true}, plan.Stakes{Members: survivor}, nil, []string{holds, givenUp, loses}},
-		"members of 0.0.x":     {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: b, c may run quorate 0.0.x", "may serve on beside the new epoch"}, []string{"more to veto"}},
-		"a young claim":        {recoverCmd{}, plan.Stakes{Wait: 26 * time.Second}, []string{"up to 26s more to veto"}, []string{"WARNING"}},
-		"a deadlock":           {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Deadlock: true, Members: survivor}, []string{"reported as possibly lost"}, []string{"never come back"}},
-		"one entry fewer":      {recoverCmd{}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 1}}}, []string{": 1 entry fewer"}, nil},
-		"an override":          {recoverCmd{OverrideVeto: true}, plan.Stakes{Wait: time.Second}, nil, []string{"more to veto"}},
-		"it is not for empty":  {recoverCmd{Lost: []string{"d"}}, plan.Stakes{}, nil, []string{holds, givenUp, loses}},
+		"no backup is known":     {recoverCmd{Empty: true, GiveUp: []string{"b", "c"}}, plan.Stakes{}, []string{holds, givenUp, nothing, loses, "EMPTY"}, nil},
+		"a backup is restored":   {recoverCmd{Empty: true, GiveUp: []string{"b"}}, plan.Stakes{Backup: cluster.Known(b)}, []string{holds, givenUp}, []string{nothing, loses}},
+		"a backup and a log":     {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Backup: cluster.Known(withLog)}, []string{"the log stored after it up to term 2 index 90 (revision 80)", "what was written after the end of the log stored after the backup (revision 80) is gone"}, []string{"(revision 7) is gone"}},
+		"a survivor and a log":   {recoverCmd{shipped: withLog.Log}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"index 90 (revision 80 or later, not verified): as far as the log of d"}, []string{"fewer"}},
+		"another epoch's log":    {recoverCmd{shipped: cluster.LogEnd{Epoch: 2, Index: 90}}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"90 entries fewer"}, nil},
+		"a backup is named":      {recoverCmd{Empty: true, Backup: b.Key}, plan.Stakes{}, []string{holds, givenUp, b.Key}, []string{loses}},
+		"a disk survives":        {recoverCmd{Empty: true}, plan.Stakes{Members: survivor}, nil, []string{holds, givenUp, loses}},
+		"members without agents": {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: no agent is known on b, c. Without one, a member cannot veto", "may serve on beside the new epoch"}, []string{"more to veto"}},
+		"a young claim":          {recoverCmd{}, plan.Stakes{Wait: 26 * time.Second}, []string{"up to 26s more to veto"}, []string{"WARNING"}},
+		"a deadlock":             {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Deadlock: true, Members: survivor}, []string{"reported as possibly lost"}, []string{"never come back"}},
+		"one entry fewer":        {recoverCmd{}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 1}}}, []string{": 1 entry fewer"}, nil},
+		"an override":            {recoverCmd{OverrideVeto: true}, plan.Stakes{Wait: time.Second}, nil, []string{"more to veto"}},
+		"it is not for empty":    {recoverCmd{Lost: []string{"d"}}, plan.Stakes{}, nil, []string{holds, givenUp, loses}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out strings.Builder

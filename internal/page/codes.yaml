@@ -737,7 +737,6 @@
     - code: leader_adopted
     - code: leader_at_risk
     - code: leader_bad_link
-    - code: leader_cannot_commit
     - code: leader_corrupt
     - code: leader_cut_off
     - code: leader_departing

@@ -137,7 +137,7 @@ func spaces() []space {
 		{"etcd", []opt{asIs, unknownEtcd, foreign}},
 		{"stranger", []opt{asIs, func(o *Observation) { o.Strangers = []string{at("b")} }}},
 	}}
-	return []space{alone, bare, orphan, household(), renewal(), rolling(), machinery(), orphaned(), corruption(), partings(), twoStores(), secondGroup()}
+	return []space{alone, bare, orphan, household(), renewal(), rolling(), machinery(), orphaned(), corruption(), partings(), twoStores(), secondGroup(), reverts()}
 }
 
 // renewal is three voters and a CA that has changed at some; b is seen from c

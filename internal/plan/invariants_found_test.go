@@ -106,7 +106,7 @@ func successionBreaks(o Observation, c cluster.Charter) string {
 	case len(names) == 0:
 		return "a next epoch of a cluster without members"
 	case alive >= (len(names)-expelled)/2+1:
-		return "a next epoch while a quorum may come back"
+		return revertedEpochBreaks(o, c, names)
 	case kept != "" && c.Seed.Kind == cluster.SeedBackup:
 		return passesOver(o, c, newest)
 	case kept != "" && c.Seed.Kind == cluster.SeedSurvivor && forgets(o, newest):
@@ -198,7 +198,7 @@ func startBreaks(o Observation, s StartEtcd, before []Step) string {
 	case s.State == "new":
 		return foundingBreaks(o, s.Charter.Epoch, before)
 	}
-	return ""
+	return revertedStartBreaks(o)
 }
 
 func installBreaks(o Observation, s InstallSeed, before []Step) string {

@@ -39,7 +39,8 @@ func violated(o Observation, d Decision) string {
 		case SetDataAside:
 			why = asideBreaks(o)
 		case StopEtcd:
-			if o.Process.Foreign || asideBreaks(o) != "" && !makesRoom(o) && !lostToTakeover(o, o.Disk) {
+			startedTooSoon := o.Process.Unled && wentBack(o, o.Self.Name)
+			if o.Process.Foreign || asideBreaks(o) != "" && !makesRoom(o) && !lostToTakeover(o, o.Disk) && !startedTooSoon {
 				why = restartBreaks(o, d)
 			}
 		case DrainMember:

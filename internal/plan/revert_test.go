@@ -15,6 +15,8 @@ func revertRows() map[string]row {
 		return func(o *Observation) { o.Stored = cluster.Stored{Epoch: e, Index: 150} }
 	}
 	old := func(opts ...opt) Observation { return ended(data(1), storeAt(1), and(opts...)) }
+	// ordered disks cannot end their epoch, because the store takes no claim. An operator starts them.
+	ordered := func(opts ...opt) Observation { return old(startedWithoutClaim, and(opts...)) }
 	oldB, newC := holds("b", 1, 5, 100), holds("c", 1, 5, 150)
 	off := func(name string) opt { return diskAt(name, func(d *cluster.Disk) { d.OffHistory = true }) }
 	surveying := func(o *Observation) { o.Process.Surveying = true }
@@ -68,10 +70,10 @@ func revertRows() map[string]row {
 		"a removed member is behind too":              {old(oldB, newC, removed("b")), start},
 		"a leader has been elected":                   {old(oldB, says("b", func(r *cluster.Report) { r.Etcd.Healthy = true }), leads("c", abc...), diskAt("c", func(d *cluster.Disk) { d.Index = 150 })), start},
 		"a quorum is reported from before the revert": {old(oldB, newC, says("c", func(r *cluster.Report) { r.Etcd.Healthy = true })), yields},
-		"all are behind":                              {old(oldB, holds("c", 1, 5, 100)), start},
-		"the third is lost":                           {old(oldB, peers("a", "b")), start},
+		"all are behind":                              {ordered(oldB, holds("c", 1, 5, 100)), start},
+		"the third is lost":                           {ordered(oldB, peers("a", "b")), start},
 		"the third is silent":                         {old(oldB), refuses},
-		"an operator has decided":                     {old(oldB, newC, lost("c")), start},
+		"an operator has decided":                     {ordered(oldB, newC, lost("c")), start},
 		"an operator has named another":               {old(lost("d"), checkpoint(voter("a"), voter("b"), voter("c"), learner("d"))), behind},
 		"neither of two runs":                         {old(oldB, stoppedB), refuses},
 		"the third's etcd answers":                    {old(oldB, stoppedB, etcdAt("c")), start},
@@ -106,14 +108,14 @@ func revertRows() map[string]row {
 		"the store fails after the bootstrap record":   {old(twoReverted, replaced, unknownCheckpoint, lists("c", "a", "b", "c")), yields},
 		"the store's list outranks a reverted disk's":  {old(oldB, lists("a", "a", "b", "z")), refuses},
 
-		"all are behind, and one less so":             {old(oldB, holds("c", 1, 5, 120)), yields},
-		"all are behind, and one has a later term":    {old(oldB, holds("c", 1, 6, 90)), yields},
-		"all are behind, and this one least":          {old(holds("b", 1, 5, 90), holds("c", 1, 5, 90)), start},
-		"the newest log needs this vote":              {old(oldB, stoppedB, holds("c", 1, 5, 120)), start},
-		"the newest log is given up":                  {old(oldB, holds("c", 1, 5, 120), lost("c")), start},
-		"the newest log is of an abandoned history":   {old(oldB, holds("c", 1, 5, 120), off("c")), start},
-		"only an older log is of the current history": {old(oldB, holds("c", 1, 5, 90), off("a"), off("b")), yields},
-		"all are of an abandoned history":             {old(oldB, holds("c", 1, 5, 120), off("a"), off("b"), off("c")), start},
+		"all are behind, and one less so":             {ordered(oldB, holds("c", 1, 5, 120)), yields},
+		"all are behind, and one has a later term":    {ordered(oldB, holds("c", 1, 6, 90)), yields},
+		"all are behind, and this one least":          {ordered(holds("b", 1, 5, 90), holds("c", 1, 5, 90)), start},
+		"the newest log needs this vote":              {ordered(oldB, stoppedB, holds("c", 1, 5, 120)), start},
+		"the newest log is given up":                  {ordered(oldB, holds("c", 1, 5, 120), lost("c")), start},
+		"the newest log is of an abandoned history":   {ordered(oldB, holds("c", 1, 5, 120), off("c")), start},
+		"only an older log is of the current history": {ordered(oldB, holds("c", 1, 5, 90), off("a"), off("b")), yields},
+		"all are of an abandoned history":             {ordered(oldB, holds("c", 1, 5, 120), off("a"), off("b"), off("c")), start},
 
 		"two start together, and the other is not heard yet": {old(justStarted, newC), asking + " (b)"},
 		"the other stays unheard":                            {old(newC), start},

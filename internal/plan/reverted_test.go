@@ -25,6 +25,13 @@ func manualRevertRows() map[string]row {
 		"these disks are older than the store; if the original members are permanently off, run `quorate recover --lost a,b,c`"}}
 }
 
+// startedWithoutClaim is an operator's order to start, while the store takes no claim.
+func startedWithoutClaim(o *Observation) {
+	noClaim(o)
+	o.Fence.FailedClaims = claimAttempts
+	o.StartOrder = &cluster.StartOrder{Agents: map[string]time.Time{o.Self.PeerURL: o.Self.Since}}
+}
+
 func revertedRows() map[string]row {
 	const ends, starts = "recover_from_reverted", "data_usable"
 	intact := func(opts ...opt) Observation { return stoppedThree(claimLists(), and(opts...)) }
@@ -59,27 +66,25 @@ func revertedRows() map[string]row {
 		"to an abandoned history":     {behind(endsAt("b", 120), off("b")), ends},
 		"all did":                     {behind(off("a"), off("b"), off("c")), ends},
 		"an ordinary recovery compares that log with the store": {behind(endsAt("b", 120), off("b"), lost("b", "c")), "survivor_awaited"},
-		"c has the writes":              {behind(endsAt("c", 150)), starts},
-		"c may have them":               {behind(silent("c")), "reverted_member_unresponsive"},
-		"c is given up":                 {behind(silent("c"), lost("c")), ends},
-		"but its etcd answers":          {behind(silent("c"), lost("c"), func(o *Observation) { o.Strangers = []string{at("c")} }), starts},
-		"a learner has them":            {behind(checkpoint(voter("a"), voter("b"), learner("c")), endsAt("c", 150)), "survivor_awaited"},
-		"this node is a learner":        {behind(checkpoint(learner("a"), voter("b"), voter("c"))), ends},
-		"this disk is damaged too":      {behind(disk(func(d *cluster.Disk) { d.Damage = "x" })), "damaged_no_quorum"},
-		"two are":                       {behind(diskAt("b", func(d *cluster.Disk) { d.Damage = "x" }), diskAt("c", func(d *cluster.Disk) { d.Damage = "x" })), starts},
-		"recovery is manual":            {behind(manualRecovery), "recovery_disabled"},
-		"and the originals have vetoed": {behind(manualRecovery, func(o *Observation) { o.Fence.Veto, o.Fence.Departed = vetoBy("b", true), true }), "recovery_vetoed"},
-		"maintenance is paused":         {behind(paused), "recovery_paused"},
-		"there is no space":             {behind(ledger(func(l *Ledger) { l.Backup = cluster.Unknown[cluster.Backup]() }), disk(func(d *cluster.Disk) { d.Space.Free, d.Space.OwnLog = 1, 1<<30 })), "recovery_no_space"},
-		"etcd has started meanwhile":    {behind(leaderless, func(o *Observation) { o.Process.Unled = true }), "disk_behind_stopping"},
-		"c has a new address":           {behind(livesAt("c", "z")), ends},
-		"all have":                      {behind(moved, livesAt("b", "y"), livesAt("c", "z")), starts},
-		"the only voter has":            {behind(alone), ends},
-		"its original answers":          {behind(alone, func(o *Observation) { o.Process.Twin = at("a") }), "disk_maybe_clone"},
-		"there is no store":             {behind(noStore), starts},
-		"an operator starts them without it": {behind(noClaim, fence(func(f *Fence) { f.FailedClaims = claimAttempts }), func(o *Observation) {
-			o.StartOrder = &cluster.StartOrder{Agents: map[string]time.Time{o.Self.PeerURL: o.Self.Since}}
-		}), starts},
+		"c has the writes":                             {behind(endsAt("c", 150)), starts},
+		"c may have them":                              {behind(silent("c")), "reverted_member_unresponsive"},
+		"c is given up":                                {behind(silent("c"), lost("c")), ends},
+		"but its etcd answers":                         {behind(silent("c"), lost("c"), func(o *Observation) { o.Strangers = []string{at("c")} }), starts},
+		"a learner has them":                           {behind(checkpoint(voter("a"), voter("b"), learner("c")), endsAt("c", 150)), "survivor_awaited"},
+		"this node is a learner":                       {behind(checkpoint(learner("a"), voter("b"), voter("c"))), ends},
+		"this disk is damaged too":                     {behind(disk(func(d *cluster.Disk) { d.Damage = "x" })), "damaged_no_quorum"},
+		"two are":                                      {behind(diskAt("b", func(d *cluster.Disk) { d.Damage = "x" }), diskAt("c", func(d *cluster.Disk) { d.Damage = "x" })), starts},
+		"recovery is manual":                           {behind(manualRecovery), "recovery_disabled"},
+		"and the originals have vetoed":                {behind(manualRecovery, func(o *Observation) { o.Fence.Veto, o.Fence.Departed = vetoBy("b", true), true }), "recovery_vetoed"},
+		"maintenance is paused":                        {behind(paused), "recovery_paused"},
+		"there is no space":                            {behind(ledger(func(l *Ledger) { l.Backup = cluster.Unknown[cluster.Backup]() }), disk(func(d *cluster.Disk) { d.Space.Free, d.Space.OwnLog = 1, 1<<30 })), "recovery_no_space"},
+		"etcd has started meanwhile":                   {behind(leaderless, func(o *Observation) { o.Process.Unled = true }), "disk_behind_stopping"},
+		"c has a new address":                          {behind(livesAt("c", "z")), ends},
+		"all have":                                     {behind(moved, livesAt("b", "y"), livesAt("c", "z")), starts},
+		"the only voter has":                           {behind(alone), ends},
+		"its original answers":                         {behind(alone, func(o *Observation) { o.Process.Twin = at("a") }), "disk_maybe_clone"},
+		"there is no store":                            {behind(noStore), starts},
+		"an operator starts them without it":           {behind(startedWithoutClaim), starts},
 		"a member that is still listed lags":           {intact(replaced(150, voters("a", "b", "c")...), endsAt("b", 150), endsAt("c", 150)), starts},
 		"the list is of an earlier epoch":              {intact(replaced(150, voter("c")), data(2)), starts},
 		"etcd has told a newer list than the database": {intact(replaced(150, voter("x")), lost("x"), local(voters("a", "b", "c", "d")...), peers("a", "b", "c", "d")), "reverted_member_unresponsive"},

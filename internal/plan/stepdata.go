@@ -88,7 +88,7 @@ func (o Observation) withData(step Step) Step {
 		s.Voters = VotersOf(o)
 		return s
 	case CompareHashes:
-		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms, Away: survey(o).unhealthyVoters(), Stored: o.Stored}
+		return CompareHashes{Voters: cluster.Voters(o.Members.Value()), Alarms: e.Alarms, Away: survey(o).unhealthyVoters()}
 	case Defragment:
 		s.ClientURL = o.clientURLOf(s.ID)
 		if o.Settings.Care.CompactKeep > 0 && !o.mayFree(s.ID) { // relieve has relied on the member's last known size

@@ -150,8 +150,6 @@ func (w *world) checkBeginning(b *beginning) {
 			w.fail(quorumStopped, "%s begins epoch %d while %s has quorum, and nobody has given that quorum up", b.by.label, b.Epoch, m.label)
 		case through == nil, b.cause == rewound, b.cause == overridden:
 			excuse = b.cause
-		case m.oldRelease && b.cause == declaredLost:
-			excuse = oldRelease
 		case m.reactionTime(through, 4) >= b.by.foundingWait:
 			excuse = slowQuorum
 		case m.vetoTime(through) >= b.by.foundingWait:

@@ -86,7 +86,6 @@ var (
 	slowVeto         = stated("a quorum's disks are too slow for a veto", vetoTiming, "also needs the time for one read or one commit")
 	lateVeto         = stated("a veto reaches the copy after its last read", vetoTiming, "It does not see a veto that arrives there in between")
 	recoveredTwice   = stated("an operator recovers both sides of a partition, without a store", neverTwo, "A recovery on each side of a partition makes two clusters")
-	oldRelease       = stated("an operator gives up members of an earlier release", neverTwo, "cannot veto")
 )
 
 // These let copies of the disks serve beside the originals.

@@ -21,8 +21,7 @@ type machine struct {
 	name, host string
 	label      string // in the trace, where it differs from machines of the same name
 	peerAt     string
-	config          // of the next agent
-	oldRelease bool // its reports say that it answers no claims, as those of 0.0.2 do
+	config     // of the next agent
 
 	sick          sickness
 	on, destroyed bool

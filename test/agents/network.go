@@ -1,7 +1,6 @@
 package agents
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -69,10 +68,7 @@ func (r *run) RoundTrip(q *http.Request) (*http.Response, error) {
 	if q.URL.Path == "/v1/report" && (q.Method == http.MethodGet || q.ContentLength > smallPacket) && !locked(to.w, func() bool { return passesLarge(r.m, to) }) {
 		return nil, cmp.Or(r.wait(ctx, tcpLimit), error(syscall.ETIMEDOUT))
 	}
-	if locked(to.w, func() bool { return r.m.oldRelease || to.oldRelease }) {
-		q.Header.Del("Quorate-Base") // an old release exchanges only whole reports
-	}
-	response, err := to.RoundTrip(r.m.asItsRelease(q))
+	response, err := to.RoundTrip(q)
 	if err == nil {
 		_, err = r.reach(ctx, url, tcpLimit)
 	}
@@ -116,9 +112,7 @@ func (m *machine) RoundTrip(q *http.Request) (*http.Response, error) {
 	if ctx.Err() != nil || r.crashed() {
 		return nil, cmp.Or(q.Context().Err(), io.ErrUnexpectedEOF)
 	}
-	response := answer.Result()
-	response.Body = m.reportAsItsRelease(response.Body)
-	return response, nil
+	return answer.Result(), nil
 }
 
 // listening returns the run whose agent serves the API, or nil. One may be stopping while the next waits.
@@ -129,20 +123,6 @@ func (m *machine) listening() *run {
 		}
 	}
 	return nil
-}
-
-func (m *machine) asItsRelease(q *http.Request) *http.Request {
-	q = q.WithContext(q.Context())
-	q.Body = m.reportAsItsRelease(q.Body)
-	return q
-}
-
-// reportAsItsRelease takes out of an old release's report that it answers claims.
-func (m *machine) reportAsItsRelease(body io.ReadCloser) io.ReadCloser {
-	if body == nil || !locked(m.w, func() bool { return m.oldRelease }) {
-		return body
-	}
-	return io.NopCloser(bytes.NewReader(bytes.ReplaceAll(must(io.ReadAll(body)), []byte(`"vetoes":true`), []byte(`"vetoes":false`))))
 }
 
 // atServer calls f, under the lock, with the etcd at a peer URL.

@@ -20,9 +20,8 @@ func TestRules(t *testing.T) {
 			w.strand(ms[2], omitted)
 			w.holdsBack(25*time.Second, "recovery_vetoed", ms[2])
 		}},
-		{name: "only a member of an earlier release reaches the store", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
-			w.change(ms[1].label+" runs an earlier release", func() { ms[1].oldRelease, ms[1].blindTo = true, "/claims/" })
-			w.pass(5 * time.Second)
+		{name: "only a member without an agent reaches the store", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
+			w.neverHadAgent(ms[1])
 			w.cutStores(fails, ms[0])
 			w.strand(ms[2], terminated)
 			w.holdsBack(15*time.Second, "claim_unanswerable", ms[2])

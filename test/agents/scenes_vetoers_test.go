@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // TestVetoersAreKnown: a leader's agent stores the member list while another member's agent is
@@ -44,14 +45,12 @@ func TestVetoersAreKnown(t *testing.T) {
 			w.expect(slices.Contains(w.storedList(1).Vetoers, joined.name), "the list to say that %s can veto", joined.label)
 			w.recoversUnaided([]*machine{ms[0], ms[1], joined}, 2)
 		}},
-		{name: "a leader of an earlier release is lost first", epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
+		{name: "a new leader remembers a list by which a member without an agent could veto", epochs: 2, allows: unshipped, play: func(w *world, ms []*machine) {
 			w.makeLeader(ms[1]) // it has then read a list by which all can veto
 			w.awaitList(1, "the new leader's list", func(c cluster.Checkpoint) bool { return c.By == ms[1].name })
 			w.makeLeader(ms[2])
-			w.change(ms[0].label+" runs an earlier release", func() { ms[0].oldRelease = true })
-			w.awaitList(1, "the downgrade", func(c cluster.Checkpoint) bool { return !slices.Contains(c.Vetoers, ms[0].name) })
-			w.killAgent(ms[0])
-			w.pass(5 * time.Second)
+			w.awaitList(1, "the next leader's list", func(c cluster.Checkpoint) bool { return c.By == ms[2].name })
+			w.neverHadAgent(ms[0])
 			w.makeLeader(ms[1])
 			w.awaitList(1, "the new leader's list", func(c cluster.Checkpoint) bool { return c.By == ms[1].name })
 			w.needsOperator(ms)
@@ -68,6 +67,20 @@ func (w *world) storedList(e cluster.Epoch) cluster.Checkpoint {
 		}
 	}
 	return cluster.Checkpoint{}
+}
+
+// neverHadAgent leaves a member as an adoption may: its etcd runs alone, and the stored list knows of no agent.
+func (w *world) neverHadAgent(m *machine) {
+	w.killAgent(m)
+	w.pass(5 * time.Second) // its last report expires
+	w.change("no leader has heard the agent of "+m.label, func() {
+		const key = clusterName + "/ledger/0000000001/checkpoint.json"
+		stored := w.store.objects[key]
+		list := decode[cluster.Checkpoint](stored.data)
+		list.Vetoers = slices.DeleteFunc(list.Vetoers, func(name string) bool { return name == m.name })
+		stored.data = must(format.Marshal(list))
+		w.store.objects[key] = stored
+	})
 }
 
 func (w *world) awaitList(e cluster.Epoch, what string, is func(cluster.Checkpoint) bool) {

@@ -14,8 +14,8 @@ func TestCounts(t *testing.T) {
 		what        string
 		got, pinned int
 	}{
-		{"decision codes", len(plan.Codes()), 359},
-		{"excuses in test/agents", countExcuses(t), 37},
+		{"decision codes", len(plan.Codes()), 358},
+		{"excuses in test/agents", countExcuses(t), 36},
 	} {
 		if c.got != c.pinned {
 			t.Errorf("there are %d %s, not %d: change the number here, and if it rises, say why in the commit message", c.got, c.what, c.pinned)

@@ -72,8 +72,16 @@ func powerOffAndRevert(w *World, members []*machine) {
 	}
 	w.passFor(time.Minute)
 	w.killAll()
+	w.revertTo(saved)
+}
+
+// revertTo gives machines that are off their saved disks.
+func (w *World) revertTo(saved map[*machine]*disk) {
 	for m, d := range saved {
 		m.disk, d.reverted = d, true
+	}
+	for _, d := range saved {
+		d.data.forgetful = len(saved) == len(w.live)
 	}
 	w.forgiveLostWrites()
 }
@@ -116,7 +124,8 @@ func revertDisksInOutage(w *World, members []*machine) {
 	w.store.down = false
 }
 
-// revertDisks powers the machines on in random order.
+// revertDisks powers the machines on in random order. One intact disk keeps the epoch. Without
+// one, the next epoch begins: the same revision never means two things.
 func revertDisks(w *World, members []*machine) {
 	powerOffAndRevert(w, members)
 	for _, i := range w.rng.Perm(len(w.live)) {
@@ -125,8 +134,12 @@ func revertDisks(w *World, members []*machine) {
 	}
 	w.becomesWell()
 	w.passFor(10 * time.Second)
-	if h, diverged := w.historyOf(w.byLead()[0].disk.data); diverged || h > 0 != (len(members) == len(w.live)) {
-		w.fail("history %d, diverged %v", h, diverged)
+	epoch := cluster.Epoch(1)
+	if len(members) == len(w.live) {
+		epoch = 2
+	}
+	if h, diverged := w.historyOf(w.byLead()[0].disk.data); diverged || h > 0 || w.truth.epoch != epoch {
+		w.fail("epoch %d, history %d, diverged %v", w.truth.epoch, h, diverged)
 	}
 }
 

@@ -35,12 +35,12 @@ func (w *World) onCharter(m *machine, c cluster.Charter) {
 }
 
 // kept counts the voters, in the configuration that d has applied, whose data
-// survives and would vote for d: with a quorum of them d could be elected. A
+// survives whole and would vote for d: with a quorum of them d could be elected. A
 // change that was committed, and that no survivor has applied, elects nobody.
 func (w *World) kept(d *data) (kept, voters int) {
 	for _, x := range d.conf.voters() {
 		voters++
-		if v := w.holder(d.cluster, x.ID); v != nil && !d.behind(v) && !w.banned(d.cluster, x.ID) {
+		if v := w.holder(d.cluster, x.ID); v != nil && !v.forgetful && !d.behind(v) && !w.banned(d.cluster, x.ID) {
 			kept++
 		}
 	}

@@ -81,7 +81,8 @@ type data struct {
 	conf    conf
 	ran     cluster.Version // last on it
 	serial  int             // tells this directory from every other one of the run
-
+	// forgetful data has lost its vote: it lacks committed entries, and so does every other disk.
+	forgetful bool
 }
 
 func (d *data) lastTerm() uint64 {

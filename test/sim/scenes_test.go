@@ -146,21 +146,19 @@ func laggingBackup(w *World) {
 func revertedToDifferentMoments(w *World) {
 	w.becomesWell()
 	older, newest := w.live[:2], w.live[2]
-	saved := []*disk{older[0].disk.copy(), older[1].disk.copy()}
+	saved := map[*machine]*disk{older[0]: older[0].disk.copy(), older[1]: older[1].disk.copy()}
 	w.passFor(20 * time.Second)
-	saved = append(saved, newest.disk.copy())
+	saved[newest] = newest.disk.copy()
 	w.passFor(time.Minute)
 	w.killAll()
-	for i, m := range w.live {
-		m.disk, saved[i].reverted = saved[i], true
-	}
-	w.forgiveLostWrites()
+	w.revertTo(saved)
 	for _, m := range older {
 		w.powerOn(m)
 	}
 	w.passFor(20 * time.Second)
 	w.powerOn(newest)
-	w.await("an older disk to yield", func() bool {
-		return slices.ContainsFunc(older, func(m *machine) bool { return m.decides("reverted_awaits_leader") })
-	})
+	w.await("the next epoch", func() bool { return w.truth.epoch == 2 })
+	if seed := w.truth.charters[2].Seed; seed.Survivor != newest.name {
+		w.fail("the next epoch starts from %+v", seed)
+	}
 }

@@ -126,7 +126,7 @@ func (c *crowded) lack(late time.Duration) int64 {
 
 // tick is one look of the leader. A bucket refuses the log while it counts a lack.
 func (c *crowded) tick() {
-	shipper := cluster.Report{Name: "old", Log: &cluster.LogReport{Shipping: true, End: cluster.LogEnd{Epoch: 1, Chain: 1, Number: uint64(time.Now().Unix())}}}
+	shipper := cluster.Report{Name: "b", Log: &cluster.LogReport{Shipping: true, End: cluster.LogEnd{Epoch: 1, Chain: 1, Number: uint64(time.Now().Unix())}}}
 	if c.isBucket && c.lack(c.late) > 0 || !c.isBucket && c.lack(c.late) > c.line {
 		shipper.Log.End.Number, shipper.Log.Failing, shipper.Log.UnableKind.FullStore = 1, time.Now(), c.Store.String()
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -157,11 +158,31 @@ func (r tenDays) holds(st *store.Store, want string) {
 	for _, b := range all {
 		got = fmt.Sprint(b.Revision, " ", got)
 	}
-	for _, p := range chains[0].Packs() {
-		got += fmt.Sprintf(", pack to %d", p.Last)
-	}
 	if got != want {
 		r.t.Errorf("%s holds %s, want %s", st, got, want)
+	}
+}
+
+// packsEndAt checks the last segment of each pack.
+func (r tenDays) packsEndAt(st *store.Store, want ...uint64) {
+	r.t.Helper()
+	chains, err := chain.List(r.t.Context(), st, 0)
+	r.ok(err)
+	var got []uint64
+	for _, p := range chains[0].Packs() {
+		got = append(got, p.Last)
+	}
+	if !slices.Equal(got, want) {
+		r.t.Errorf("the packs in %s end at %v, want %v", st, got, want)
+	}
+}
+
+// packAsItGrew gives the log the packs of a leader that has run all along: one between two snapshots.
+func (r tenDays) packAsItGrew(st *store.Store) {
+	for last := uint64(67); last < 225; last += 6 {
+		chains, err := chain.List(r.t.Context(), st, 0)
+		r.ok(err)
+		r.ok(chain.Pack(r.t.Context(), st, chains[0], last+1, r.DataDir, func(int) {}))
 	}
 }
 
@@ -183,7 +204,8 @@ func TestUpkeepPrunesAndPacks(t *testing.T) {
 		r.pass(time.Minute)
 		r.shows("")
 		for _, st := range []*store.Store{r.Store, r.Copy} {
-			r.holds(st, wholeWindow+", pack to 225")
+			r.holds(st, wholeWindow)
+			r.packsEndAt(st, 225)
 			stored, err := archive.New(st, "rig", nil, nil)
 			r.ok(err)
 			for back := range uint64(7 * 24) {
@@ -209,12 +231,14 @@ func TestWindowResumesAfterALoss(t *testing.T) {
 
 func TestPackingWaitsForALaggingStore(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
-		r.leads(cluster.Report{Limits: plan.OwnLimits(plan.Observation{}, r.OwnRetention()), Log: &cluster.LogReport{Shipping: true, Copy: cluster.Lag{Behind: time.Minute}}})
+		r.leads(cluster.Report{Log: &cluster.LogReport{Shipping: true, Copy: cluster.Lag{Behind: time.Minute}}})
 		r.pass(time.Hour)
 		r.holds(r.Store, wholeWindow)
+		r.packsEndAt(r.Store)
 		r.pass(plan.PackPatience)
-		r.holds(r.Store, wholeWindow+", pack to 225")
+		r.packsEndAt(r.Store, 225)
 		r.holds(r.Copy, wholeWindow)
+		r.packsEndAt(r.Copy)
 	})
 }
 
