@@ -46,7 +46,7 @@ func newestHolder(o Observation) (newest cluster.Report) {
 		if !holdsLog(o, r.Disk) {
 			continue
 		}
-		if compareLogs(r, newest) > 0 {
+		if newest.Name == "" || compareLogs(r, newest) > 0 {
 			newest = r
 		}
 	}
@@ -54,8 +54,15 @@ func newestHolder(o Observation) (newest cluster.Report) {
 }
 
 // compareLogs orders data as raft elects: by last term, then index. Of equals a
-// member comes before one that has been removed.
+// member comes before one that has been removed. A log of an abandoned history comes last,
+// however long it is: any other may hold writes that the store lacks.
 func compareLogs(a, b cluster.Report) int {
+	switch {
+	case a.Disk.OffHistory && !b.Disk.OffHistory:
+		return -1
+	case b.Disk.OffHistory && !a.Disk.OffHistory:
+		return 1
+	}
 	return cmp.Or(compareLastEntries(a.Disk, b.Disk), cmp.Compare(standingOf(a), standingOf(b)), cmp.Compare(b.Name, a.Name))
 }
 

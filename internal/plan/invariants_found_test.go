@@ -98,7 +98,8 @@ func successionBreaks(o Observation, c cluster.Charter) string {
 		case !slices.Contains(o.Ledger.Verdict.Value().Lost, n):
 			alive++
 		}
-		if d.Term > newest.Term || d.Term == newest.Term && (d.Index > newest.Index || d.Index == newest.Index && newest.Removed && !d.Removed) {
+		isLonger := d.Term > newest.Term || d.Term == newest.Term && (d.Index > newest.Index || d.Index == newest.Index && newest.Removed && !d.Removed)
+		if kept == "" || newest.OffHistory && !d.OffHistory || newest.OffHistory == d.OffHistory && isLonger {
 			newest, kept = d, n
 		}
 	}

@@ -136,9 +136,6 @@ func missingNames(silent []string, survivors []cluster.Report) string {
 // epoch: by last raft term, then index, as raft itself elects. Its log is the
 // seed, unless the store holds more.
 func survive(o Observation, survivors []cluster.Report) Decision {
-	if current := slices.DeleteFunc(slices.Clone(survivors), func(r cluster.Report) bool { return r.Disk.OffHistory }); len(current) > 0 && reverted(o) {
-		survivors = current // the store cannot make up for a log of an abandoned history
-	}
 	best := slices.MaxFunc(survivors, compareLogs)
 	if best.PeerURL != o.Self.PeerURL {
 		return wait("survivor_awaited", best.Name)

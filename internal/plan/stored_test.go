@@ -158,7 +158,7 @@ func outrunRows() map[string]row {
 // an operator has passed over by naming the backup, and the charter says both.
 func passesOver(o Observation, c cluster.Charter, newest cluster.Disk) string {
 	b, named := o.Ledger.Backup.Value(), o.Ledger.Verdict.Value().Backup != "" && o.Ledger.Verdict.Value().Backup == o.Ledger.Backup.Value().Key
-	provably := b.Index > newest.Index || b.Index == newest.Index && b.Term > newest.Term
+	provably := newest.OffHistory || b.Index > newest.Index || b.Index == newest.Index && b.Term > newest.Term
 	switch {
 	case !o.Ledger.Backup.Known() || b.Key != c.Seed.Backup || b.Epoch != o.Ledger.Charter.Value().Epoch:
 		return "a backup that is not there, or of another epoch, over data"
