@@ -124,9 +124,15 @@ func (c *crowded) lack(late time.Duration) int64 {
 	return c.lacks + counted - c.sizes[0].size
 }
 
+// lateShipper is behind in both stores, so nothing is packed. With one segment an hour, a pack would hold days.
+func lateShipper() cluster.Report {
+	late, end := cluster.Lag{Behind: time.Minute}, cluster.LogEnd{Epoch: 1, Chain: 1, Number: uint64(time.Now().Unix())}
+	return cluster.Report{Name: "b", Log: &cluster.LogReport{Shipping: true, End: end, Store: late, Copy: late}}
+}
+
 // tick is one look of the leader. A bucket refuses the log while it counts a lack.
 func (c *crowded) tick() {
-	shipper := cluster.Report{Name: "b", Log: &cluster.LogReport{Shipping: true, End: cluster.LogEnd{Epoch: 1, Chain: 1, Number: uint64(time.Now().Unix())}}}
+	shipper := lateShipper()
 	if c.isBucket && c.lack(c.late) > 0 || !c.isBucket && c.lack(c.late) > c.line {
 		shipper.Log.End.Number, shipper.Log.Failing, shipper.Log.UnableKind.FullStore = 1, time.Now(), c.Store.String()
 	}

@@ -126,7 +126,7 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 		r.Backups = bare(t, node.Config{Cluster: "rig", DataDir: t.TempDir()}, Parts{Vault: node.Vault{Store: first}, Copy: second, Deltas: true, ProveEvery: 6 * time.Hour})
 		r.upkeepRunners = r.newUpkeepRunners()
 		r.SetRetention(plan.Retention{Last: 2, Window: 7 * oneDay})
-		r.leads()
+		r.leads(lateShipper())
 		r.ok(r.copier.copyOnce(t.Context(), true))
 		r.storeUpkeep.Want()
 		test(t, r)
@@ -177,15 +177,6 @@ func (r tenDays) packsEndAt(st *store.Store, want ...uint64) {
 	}
 }
 
-// packAsItGrew gives the log the packs of a leader that has run all along: one between two snapshots.
-func (r tenDays) packAsItGrew(st *store.Store) {
-	for last := uint64(67); last < 225; last += 6 {
-		chains, err := chain.List(r.t.Context(), st, 0)
-		r.ok(err)
-		r.ok(chain.Pack(r.t.Context(), st, chains[0], last+1, r.DataDir, func(int) {}))
-	}
-}
-
 func (r tenDays) shows(want string) {
 	r.t.Helper()
 	if got := r.Notices(); len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
@@ -201,6 +192,7 @@ const (
 
 func TestUpkeepPrunesAndPacks(t *testing.T) {
 	withTenDays(t, func(t *testing.T, r tenDays) {
+		r.leads()
 		r.pass(time.Minute)
 		r.shows("")
 		for _, st := range []*store.Store{r.Store, r.Copy} {
