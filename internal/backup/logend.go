@@ -20,7 +20,7 @@ import (
 // A versioned bucket keeps every overwritten note, and some servers take only 10,000 versions of a
 // key. So the main note is renewed seldom, and updates go to one of 256 other keys:
 //
-//	ledger/log-end.json       the main note, which is all that 0.4.0 reads and writes
+//	ledger/log-end.json       the main note
 //	ledger/log-end/<xx>.json  its update; xx begins the main note's SHA-256
 //
 // An update's signature covers that hash. So it ends with its main note, whoever replaces that.
@@ -85,7 +85,7 @@ func (n endNote) takesUpdate(st Store, object []byte, end cluster.LogEnd) bool {
 	signature, err := sealerOf(st).Sign(n.message(noted.End)) // one key always gives the same
 	hasOurKey := err == nil && bytes.Equal(signature, noted.Signature)
 	isRecent := time.Since(noted.Written).Abs() < mainNoteLasts
-	// Otherwise 0.4.0 would miss the loss of a whole chain, or see a rollback where there is none.
+	// Otherwise deleting the update would hide the loss of a whole chain, or show a rollback where there is none.
 	continues := earlier.Epoch == end.Epoch && earlier.Chain == end.Chain && end.Stored().Covers(earlier.Stored())
 	return hasOurKey && isRecent && continues
 }

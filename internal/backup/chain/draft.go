@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/reserve"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // draft is a pack in an unlinked file. The file begins with space for the largest index.
@@ -32,7 +33,7 @@ func (d *draft) isFull() bool { return len(d.sizes) == maxPacked || d.bytes >= p
 // add appends the next segment.
 func (d *draft) add(number uint64, object []byte) (err error) {
 	if d.file == nil {
-		if d.file, err = unlinkedFile(d.dir, "pack-"); err != nil {
+		if d.file, err = scratch.File(d.dir); err != nil {
 			return err
 		}
 		d.first, d.hash = number, sha256.New()
@@ -80,17 +81,4 @@ func (d *draft) store(ctx context.Context, st *store.Store, in id) error {
 		return fmt.Errorf("reading back %s: it differs from what was written, so its segments stay", key)
 	}
 	return nil
-}
-
-// unlinkedFile returns a file whose space is freed when it is closed, also by a crash.
-func unlinkedFile(dir, prefix string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, prefix)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return f, nil
 }

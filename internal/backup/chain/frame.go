@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// frame writes each entry as its length, a varint, and its protobuf.
-func frame(entries []*raftpb.Entry) ([]byte, error) {
+// Frame writes each entry as its length, a varint, and its protobuf.
+func Frame(entries []*raftpb.Entry) ([]byte, error) {
 	size := 0
 	for _, e := range entries {
 		size += len(e.GetData()) + 32
@@ -29,8 +29,8 @@ func frame(entries []*raftpb.Entry) ([]byte, error) {
 
 var errCut = errors.New("its entries are truncated")
 
-// unframe reads exactly n entries.
-func unframe(b []byte, n int) ([]*raftpb.Entry, error) {
+// Unframe reads exactly n entries.
+func Unframe(b []byte, n int) ([]*raftpb.Entry, error) {
 	entries := make([]*raftpb.Entry, 0, min(n, len(b)))
 	for len(b) > 0 {
 		size, width := binary.Uvarint(b)

@@ -89,7 +89,7 @@ func (k *Kept) add(s Segment) {
 		return
 	}
 	header, err := json.Marshal(keptHeader{s.Header, s.Signed, s.Encrypted, s.objectSum})
-	entries, failed := frame(s.Entries)
+	entries, failed := Frame(s.Entries)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.frozen {
@@ -141,7 +141,7 @@ func (k *Kept) get(at position) (_ Segment, found bool) {
 	if _, err := file.ReadAt(data, place.offset); err != nil || json.Unmarshal(data[:place.header], &h) != nil {
 		return Segment{}, false
 	}
-	entries, err := unframe(data[place.header:], h.Header.Entries)
+	entries, err := Unframe(data[place.header:], h.Header.Entries)
 	return Segment{Header: h.Header, Entries: entries, Signed: h.Signed, Encrypted: h.Encrypted, objectSum: h.ObjectSum}, err == nil
 }
 

@@ -87,7 +87,7 @@ func describe(s Segment) (Header, []byte, error) {
 	if len(s.Entries) == 0 {
 		return Header{}, nil, errors.New("it has no entries")
 	}
-	payload, err := frame(s.Entries)
+	payload, err := Frame(s.Entries)
 	if err != nil {
 		return Header{}, nil, err
 	}
@@ -162,7 +162,7 @@ func (c *Codec) Decode(ctx context.Context, object []byte) (Segment, cluster.Log
 	if err != nil {
 		return Segment{}, cluster.LogEnd{}, err
 	}
-	entries, err := unframe(payload, h.Entries)
+	entries, err := Unframe(payload, h.Entries)
 	if err == nil {
 		err = contiguous(h, entries)
 	}

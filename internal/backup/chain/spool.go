@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // spoolLimit bounds a Spool's file, and spoolSegments its index. The rest of a longer log is
@@ -31,7 +32,7 @@ type extent struct{ offset, size int64 }
 
 // NewSpool returns an empty Spool whose file is in dir. Close frees it.
 func NewSpool(from Objects, dir string) (*Spool, error) {
-	f, err := unlinkedFile(dir, "spool-")
+	f, err := scratch.File(dir)
 	if err != nil {
 		return nil, err
 	}

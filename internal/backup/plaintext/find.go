@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -17,7 +19,7 @@ import (
 )
 
 const (
-	// Warning begins each text of Describe. The commands of 0.4.0 look for it, so it never changes.
+	// Warning begins each text of Describe.
 	Warning = "unencrypted backups remain"
 	// Command deletes them.
 	Command = "quorate backup prune --unencrypted"
@@ -79,10 +81,8 @@ func (f Found) Witnesses() []string {
 
 func (f Found) String() string {
 	var parts []string
-	if n := len(f.Snapshots); n == 1 {
-		parts = append(parts, "1 snapshot")
-	} else if n > 1 {
-		parts = append(parts, fmt.Sprint(n, " snapshots"))
+	if n := len(f.Snapshots); n > 0 {
+		parts = append(parts, english.Plural(n, "snapshot", ""))
 	}
 	if len(f.Log) > 0 {
 		parts = append(parts, "a part of the log")

@@ -201,7 +201,7 @@ func (b *bench) work() (err error) {
 	if err := b.elderRest(); err != nil {
 		return err
 	}
-	if b.own, err = startWith(b.ctx, opening{DB: b.db, Index: b.plan.Cut.Index, Revision: b.plan.Cut.Revision, Premises: b.found.premises}); err != nil {
+	if b.own, err = startWorker(b.ctx, opening{DB: b.db, Index: b.plan.Cut.Index, Revision: b.plan.Cut.Revision, Premises: b.found.premises}); err != nil {
 		return err
 	}
 	b.at = b.own.at

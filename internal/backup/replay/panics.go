@@ -38,7 +38,7 @@ func applyToCopy(ctx context.Context, db, name string, entries []*raftpb.Entry) 
 	if err := copyDB(ctx, name, db); err != nil {
 		return 0, err
 	}
-	w, err := startWorker(ctx, name, Cut{})
+	w, err := startWorker(ctx, opening{DB: name})
 	if err != nil {
 		return 0, err
 	}

@@ -79,7 +79,7 @@ func TestWorkerCannotWrite(t *testing.T) {
 			dir, fill := smallDisk(t, "64m")
 			db := filepath.Join(dir, "db")
 			copyFile(t, db, emptyDB(t))
-			w, err := startWorker(t.Context(), db, Cut{})
+			w, err := startWorker(t.Context(), opening{DB: db})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -89,7 +89,7 @@ func (t trial) replay(ctx context.Context, given premises) (f finding, err error
 		return f, err
 	}
 	cut := t.plan.Cut
-	w, err := startWith(ctx, opening{DB: t.copyName(), Index: min(cmp.Or(cut.Index, t.plan.Last.Index), t.plan.Last.Index), Revision: cut.Revision, Trial: true, Premises: given})
+	w, err := startWorker(ctx, opening{DB: t.copyName(), Index: min(cmp.Or(cut.Index, t.plan.Last.Index), t.plan.Last.Index), Revision: cut.Revision, Trial: true, Premises: given})
 	if err != nil {
 		return f, err
 	}

@@ -1,13 +1,8 @@
 package replay
 
 import (
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"strings"
-
-	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 )
@@ -94,35 +89,3 @@ type hearsay struct {
 
 func (t hearsay) Error() string { return t.text }
 func (t hearsay) Unwrap() error { return t.fault }
-
-// frame appends the entries to a buffer.
-func frame(to []byte, entries []*raftpb.Entry) ([]byte, error) {
-	for _, e := range entries {
-		var err error
-		to = binary.AppendUvarint(to, uint64(proto.Size(e)))
-		if to, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend(to, e); err != nil {
-			return nil, err
-		}
-	}
-	return to, nil
-}
-
-// unframe is the entries again.
-func unframe(from []byte, n int) ([]*raftpb.Entry, error) {
-	entries := make([]*raftpb.Entry, 0, n)
-	for len(from) > 0 {
-		size, width := binary.Uvarint(from)
-		if width <= 0 || size > uint64(len(from)-width) {
-			return nil, errors.New("an entry is truncated")
-		}
-		var e raftpb.Entry
-		if err := proto.Unmarshal(from[width:width+int(size)], &e); err != nil {
-			return nil, err
-		}
-		entries, from = append(entries, &e), from[width+int(size):]
-	}
-	if len(entries) != n {
-		return nil, fmt.Errorf("%d entries, not %d", len(entries), n)
-	}
-	return entries, nil
-}

@@ -78,7 +78,7 @@ func read(in io.Reader, tasks chan<- task) {
 			if _, err := io.ReadFull(r, body); err != nil {
 				return
 			}
-			t.entries, t.err = unframe(body, t.Batch.Entries)
+			t.entries, t.err = chain.Unframe(body, t.Batch.Entries)
 		}
 		tasks <- t
 	}

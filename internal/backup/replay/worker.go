@@ -34,7 +34,6 @@ type worker struct {
 	out   *os.File
 	r     *json.Decoder
 	said  *head
-	body  []byte
 	sent  []string // names of what it has not answered
 	at    answer   // the last
 
@@ -42,11 +41,7 @@ type worker struct {
 }
 
 // startWorker has a worker open a database. Whoever has it must stop it.
-func startWorker(ctx context.Context, db string, cut Cut) (*worker, error) {
-	return startWith(ctx, opening{DB: db, Index: cut.Index, Revision: cut.Revision})
-}
-
-func startWith(ctx context.Context, o opening) (*worker, error) {
+func startWorker(ctx context.Context, o opening) (*worker, error) {
 	w, err := launch(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("starting the replay process: %w", err)
@@ -92,13 +87,14 @@ func launch(ctx context.Context) (*worker, error) {
 }
 
 // apply sends a segment; the answer to an earlier one may tell an error.
-func (w *worker) apply(s chain.Segment) (err error) {
-	if w.body, err = frame(w.body[:0], s.Entries); err != nil {
+func (w *worker) apply(s chain.Segment) error {
+	body, err := chain.Frame(s.Entries)
+	if err != nil {
 		return err
 	}
 	what := fmt.Sprintf("chain %d, segment %d", s.Chain, s.Number)
-	batch := &portion{Entries: len(s.Entries), Size: len(w.body), Header: s.Header}
-	if err := w.order(what, order{Batch: batch}, w.body); err != nil {
+	batch := &portion{Entries: len(s.Entries), Size: len(body), Header: s.Header}
+	if err := w.order(what, order{Batch: batch}, body); err != nil {
 		return err
 	}
 	return w.settle(inFlight - 1)

@@ -142,7 +142,7 @@ func TestWorkerEnds(t *testing.T) {
 // TestWorkerHasNoSecrets: neither its arguments nor its environment tell anything.
 func TestWorkerHasNoSecrets(t *testing.T) {
 	t.Setenv("QUORATE_BACKUP_IDENTITY", "secret")
-	w, err := startWorker(t.Context(), emptyDB(t), Cut{})
+	w, err := startWorker(t.Context(), opening{DB: emptyDB(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
