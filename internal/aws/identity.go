@@ -12,8 +12,7 @@ import (
 // Identity is who this machine is, as EC2 itself says. Addresses that it does
 // not have are empty.
 type Identity struct {
-	InstanceID, InstanceType      string
-	Region, Zone, AccountID       string
+	InstanceID, Region, Zone      string
 	PrivateIPv4, PublicIPv4, IPv6 string
 	Launched                      time.Time
 }
@@ -34,8 +33,8 @@ func (m *Metadata) Identity(ctx context.Context) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	me := Identity{InstanceID: doc.InstanceID, InstanceType: doc.InstanceType, Region: doc.Region, Zone: doc.AvailabilityZone,
-		AccountID: doc.AccountID, PrivateIPv4: doc.PrivateIP, Launched: doc.PendingTime}
+	me := Identity{InstanceID: doc.InstanceID, Region: doc.Region, Zone: doc.AvailabilityZone,
+		PrivateIPv4: doc.PrivateIP, Launched: doc.PendingTime}
 	if me.InstanceID == "" || me.Region == "" {
 		return Identity{}, fmt.Errorf("asking the instance metadata service at %s: the identity has no instance id or region", m.endpoint)
 	}

@@ -79,38 +79,24 @@ func (m *Metadata) text(ctx context.Context, path string) (text string, found bo
 	return text, err == nil, err
 }
 
-// SpotNotice is a spot interruption that is announced for this machine.
-type SpotNotice struct {
-	Action string    `json:"action"` // stop, hibernate or terminate
-	At     time.Time `json:"time"`   // not before; about two minutes ahead
-}
-
-// SpotNotice says whether this machine will be taken away, and when.
-func (m *Metadata) SpotNotice(ctx context.Context) (SpotNotice, bool, error) {
-	var n SpotNotice
-	found, err := m.document(ctx, "spot/instance-action", &n)
-	return n, found, err
-}
-
-// RebalanceNotice says whether EC2 recommends to replace this spot machine,
-// and since when.
-func (m *Metadata) RebalanceNotice(ctx context.Context) (time.Time, bool, error) {
-	var n struct {
-		At time.Time `json:"noticeTime"`
-	}
-	found, err := m.document(ctx, "events/recommendations/rebalance", &n)
-	return n.At, found, err
-}
-
-func (m *Metadata) document(ctx context.Context, path string, into any) (bool, error) {
+// SpotNotice says whether this machine will be taken away, and how: stop, hibernate or terminate.
+func (m *Metadata) SpotNotice(ctx context.Context) (action string, found bool, _ error) {
+	const path = "spot/instance-action"
 	text, found, err := m.text(ctx, path)
-	if err != nil || !found {
-		return false, err
+	if !found {
+		return "", false, err
 	}
-	if err := json.Unmarshal([]byte(text), into); err != nil {
-		return false, fmt.Errorf("reading the instance metadata's %s: %w", path, err)
+	var notice struct{ Action string }
+	if err := json.Unmarshal([]byte(text), &notice); err != nil {
+		return "", false, fmt.Errorf("reading the instance metadata's %s: %w", path, err)
 	}
-	return true, nil
+	return notice.Action, true, nil
+}
+
+// RebalanceNotice says whether EC2 recommends to replace this spot machine.
+func (m *Metadata) RebalanceNotice(ctx context.Context) (bool, error) {
+	_, found, err := m.text(ctx, "events/recommendations/rebalance")
+	return found, err
 }
 
 // ask bounds a call, and adds the usual causes to its error.

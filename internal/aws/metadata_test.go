@@ -32,7 +32,7 @@ func TestIdentity(t *testing.T) {
 	server := awstest.Serve(t, machine)
 	server.Point(t)
 	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1") // whose metadata would that be?
-	want := Identity{InstanceID: "i-0abc", InstanceType: "m7g.large", Region: "eu-central-1", Zone: "eu-central-1b", AccountID: "123456789012",
+	want := Identity{InstanceID: "i-0abc", Region: "eu-central-1", Zone: "eu-central-1b",
 		PrivateIPv4: "10.0.0.7", PublicIPv4: "198.51.100.7", IPv6: "2001:db8::7", Launched: machine.Launched}
 	m, began := open(t), time.Now()
 	if got, err := m.Identity(t.Context()); err != nil || got != want {
@@ -56,17 +56,17 @@ func TestNotices(t *testing.T) {
 	if _, found, err := m.SpotNotice(t.Context()); found || err != nil {
 		t.Error(found, err)
 	}
-	if _, found, err := m.RebalanceNotice(t.Context()); found || err != nil {
+	if found, err := m.RebalanceNotice(t.Context()); found || err != nil {
 		t.Error(found, err)
 	}
 	at := time.Date(2026, 3, 1, 13, 0, 0, 0, time.UTC)
 	server.Interrupt("terminate", at)
 	server.Rebalance(at)
-	if n, found, err := m.SpotNotice(t.Context()); !found || err != nil || n != (SpotNotice{"terminate", at}) {
+	if n, found, err := m.SpotNotice(t.Context()); !found || err != nil || n != "terminate" {
 		t.Error(n, found, err)
 	}
-	if n, found, err := m.RebalanceNotice(t.Context()); !found || err != nil || !n.Equal(at) {
-		t.Error(n, found, err)
+	if found, err := m.RebalanceNotice(t.Context()); !found || err != nil {
+		t.Error(found, err)
 	}
 }
 

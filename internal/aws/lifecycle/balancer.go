@@ -25,7 +25,7 @@ const (
 // balanced returns cluster.ErrNotBalanced until the target groups are done with the machine.
 // After the signal, CloudFormation takes an old machine out of them.
 //
-// An update must not hang on a role of an earlier release, or in a subnet that cannot reach
+// An update must not hang on a role that lacks this right, or in a subnet that cannot reach
 // this API. The first does not wait, and the second waits for as long as a registration takes.
 func (c *Cloud) balanced(ctx context.Context, api *elb.Client, targetGroups []string, id string, duty cluster.Duty) error {
 	ctx, cancel := context.WithTimeout(ctx, healthLimit)

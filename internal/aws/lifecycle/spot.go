@@ -53,12 +53,12 @@ func (s *Spot) look(ctx context.Context, id *string, said map[cluster.NoticeKind
 			hear(cluster.Notice{Kind: kind, PeerID: *id})
 		}
 	}
-	notice, interrupted, err := s.metadata.SpotNotice(ctx)
+	action, interrupted, err := s.metadata.SpotNotice(ctx)
 	if err != nil {
 		return err
 	}
-	pass(interruption(notice.Action), interrupted)
-	_, uneasy, err := s.metadata.RebalanceNotice(ctx)
+	pass(interruption(action), interrupted)
+	uneasy, err := s.metadata.RebalanceNotice(ctx)
 	pass(cluster.NoticeRebalance, uneasy)
 	return err
 }

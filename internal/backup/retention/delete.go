@@ -24,7 +24,6 @@ type Deletion struct {
 type LogPart struct {
 	chain.Chain
 	plan.ChainExpiry
-	Of int // segments in the whole chain
 }
 
 // IsEmpty reports that nothing is to go.
@@ -48,7 +47,7 @@ func (s *Survey) decide(ctx context.Context, in plan.Inventory) Deletion {
 	e := plan.Expire(in, s.Policy)
 	d := Deletion{Snapshots: e.Snapshots}
 	for i, c := range s.chains {
-		part := LogPart{Chain: c, ChainExpiry: e.Chains[i], Of: c.Len()}
+		part := LogPart{Chain: c, ChainExpiry: e.Chains[i]}
 		if !part.Whole {
 			if part.Through < max(s.Chains[i].First, 1) {
 				continue

@@ -23,7 +23,6 @@ type Facts struct {
 	Installed  bool     // a directory of ours is there, with a release in force or not
 	Unit       string   // SHA-256 of the service's file; empty: there is none
 	UnitIsOurs bool
-	Linked     bool   // the name quorate in the usual place is our link
 	Active     bool   // the service runs, or is about to run again
 	Started    string // what the running process was started from, Manifest.Start; empty: none runs at this moment
 	Enabled    bool
@@ -76,7 +75,7 @@ func ParseFacts(text string) (Facts, error) {
 	yes := func(key string) bool { return v[key] == "yes" }
 	return Facts{Kernel: v["kernel"], Arch: v["arch"], Root: yes("root"), Systemd: yes("systemd"), FreeProgram: free << 10,
 		Release: ParseManifest(v["manifest"]), ReleaseID: v["release"], Installed: yes("installed"),
-		Unit: v["unit"], UnitIsOurs: yes("unit_ours"), Linked: yes("linked"),
+		Unit: v["unit"], UnitIsOurs: yes("unit_ours"),
 		Active: slices.Contains([]string{"active", "activating", "reloading"}, v["active"]), Started: v["started"], Enabled: v["enabled"] == "enabled",
 		Binaries: strings.Fields(v["binaries"]), Inventory: is, EtcdDir: is.Settings["etcd-data-dir"],
 		Backups: strings.Fields(v["backups"]), DataAt: v["data_at"], Withdrawal: withdrawal(v["dns_ttl"]),

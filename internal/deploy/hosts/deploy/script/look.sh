@@ -91,7 +91,6 @@ main() {
   say dns_ttl "$(sed -n 's/^dns: .*[?&]ttl=\([0-9a-z]*\).*/\1/p' "$base/current/config.yaml" 2>/dev/null)"
   say unit "$(sum "$unit")"
   say unit_ours "$(yes_if grep -q '^# written by quorate ssh deploy' "$unit")"
-  say linked "$(yes_if test "$(readlink /usr/local/bin/quorate 2>/dev/null)" = "$base/current/quorate")"
   say active "$(active)"
   say started "$(started)"
   say enabled "$(systemctl is-enabled quorate.service 2>/dev/null)"
