@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // recentSize is how many bytes of its log an agent keeps, at least.
@@ -68,7 +70,7 @@ func (r *Redactor) newestLog(ctx context.Context, allowed fields, log []byte) (s
 			return text, nil
 		}
 		if time.Now().After(until) {
-			return text, fmt.Errorf("its oldest %d kB are left out, because the machine is too busy to redact them in time", len(log)/1000)
+			return text, fmt.Errorf("its oldest %s are left out, because the machine is too busy to redact them in time", humanize.IBytes(uint64(len(log))))
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -86,7 +88,9 @@ func (up binaryUpload) send(ctx context.Context, out io.Writer, p stack.Params, 
 				return fmt.Errorf("%w; to use another bucket, pass --binary-bucket", err)
 			}
 		}
-		doing := func() string { return fmt.Sprintf("%s: uploading %d MiB to %s", r.Name, len(up.content)>>20, bucket) }
+		doing := func() string {
+			return fmt.Sprintf("%s: uploading %s to %s", r.Name, humanize.IBytes(uint64(len(up.content))), bucket)
+		}
 		sent, err := whileLong(out, doing, func() (bool, error) { return r.Upload(ctx, bucket, key, up.content) })
 		if err != nil {
 			return err

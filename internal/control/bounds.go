@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 const reportPath = "/v1/report"
@@ -30,7 +32,7 @@ func readAnswer(resp *http.Response, target string) ([]byte, error) {
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
 	if len(raw) > limit {
-		return nil, fmt.Errorf("it is larger than %d MiB; check that a quorate agent serves that port", limit>>20)
+		return nil, fmt.Errorf("it is larger than %s; check that a quorate agent serves that port", humanize.IBytes(uint64(limit)))
 	}
 	return raw, err
 }

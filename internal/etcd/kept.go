@@ -11,6 +11,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/dustin/go-humanize"
 	"github.com/prometheus/procfs"
 
 	"github.com/quorate/quorate/internal/sys/access"
@@ -149,7 +150,7 @@ func (o *Offers) canHold(exe *os.File) error {
 		return fmt.Errorf("%w: its file system is mounted noexec", errCannotHold)
 	}
 	if free, err := volume.Free(dir); err == nil && free < need {
-		return reserve.WithQuarantined(fmt.Errorf("%w: its file system has less than %d MiB free", errCannotHold, need>>20+1), dir)
+		return reserve.WithQuarantined(fmt.Errorf("%w: its file system has less than %s free", errCannotHold, humanize.IBytes(uint64(need))), dir)
 	}
 	return nil
 }

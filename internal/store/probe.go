@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/dustin/go-humanize"
 )
 
 // This file tests what quorate assumes of a store. Package ledger tests its conditional writes.
@@ -73,7 +75,7 @@ func (s *Store) ProbeSize(ctx context.Context, key string) error {
 	rand.Read(data) // never fails
 	for _, size := range sizes {
 		if _, err := s.Upload(ctx, key, bytes.NewReader(data[:size])); err != nil {
-			return fmt.Errorf("%w; for snapshots, the store and any proxy in front of it must accept requests of %d MiB, and multipart uploads", err, len(data)>>20)
+			return fmt.Errorf("%w; for snapshots, the store and any proxy in front of it must accept requests of %s, and multipart uploads", err, humanize.IBytes(uint64(len(data))))
 		}
 	}
 	stored, err := s.Read(ctx, key)

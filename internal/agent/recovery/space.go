@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/raftlog"
@@ -82,8 +84,8 @@ func spaceWarning(s cluster.RestoreSpace, dir string) error {
 	if !s.Short() {
 		return nil
 	}
-	warning := fmt.Errorf("a recovery from this member's data would need up to %d MiB of free space in %s, which has less: free space, or enlarge the file system",
-		(s.OwnLog+spaceStep-1)/spaceStep*spaceStep>>20, dir)
+	warning := fmt.Errorf("a recovery from this member's data would need up to %s of free space in %s, which has less: free space, or enlarge the file system",
+		humanize.IBytes(uint64((s.OwnLog+spaceStep-1)/spaceStep*spaceStep)), dir)
 	return reserve.WithQuarantined(warning, dir)
 }
 

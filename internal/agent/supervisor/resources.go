@@ -7,14 +7,14 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/sys/volume"
-
+	"github.com/dustin/go-humanize"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/limits"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const resourcesEvery = 2 * time.Second
@@ -72,7 +72,7 @@ func shortages(all []consumer) (low map[limits.Resource]bool, warning error) {
 func unloggedCause(dirs ...string) string {
 	for _, dir := range dirs {
 		if free, err := volume.Free(dir); err == nil && free < 4*spaceStep { // no room for a WAL file
-			return fmt.Sprintf("the disk of %s is full (%d kB free), which may also be why etcd logged no error", dir, free/1000)
+			return fmt.Sprintf("the disk of %s is full (%s free), which may also be why etcd logged no error", dir, humanize.IBytes(uint64(free)))
 		}
 	}
 	return "no error logged"

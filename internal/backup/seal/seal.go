@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"filippo.io/age"
+	"github.com/dustin/go-humanize"
 
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -142,7 +143,7 @@ func readKeys(name string) ([]byte, error) {
 	}
 	text, err := smallfile.ReadSecret(name)
 	if errors.Is(err, smallfile.ErrNot) || len(text) > maxKeyFile {
-		return nil, fmt.Errorf("%s: want a regular key file of at most %d KiB", name, maxKeyFile>>10)
+		return nil, fmt.Errorf("%s: want a regular key file of at most %s", name, humanize.IBytes(maxKeyFile))
 	}
 	if advice := access.SecretAdvice(err, ""); advice != "" {
 		return nil, fmt.Errorf("%w%s", err, advice)

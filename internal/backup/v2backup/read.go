@@ -11,6 +11,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 const (
@@ -103,7 +105,7 @@ func nextLine(in *bufio.Reader) ([]byte, error) {
 	for {
 		part, err := in.ReadSlice('\n')
 		if len(whole)+len(part) > maxLine {
-			return nil, fmt.Errorf("is longer than %d MiB", maxLine>>20)
+			return nil, fmt.Errorf("is longer than %s", humanize.IBytes(maxLine))
 		}
 		if err == nil && whole == nil {
 			return part, nil

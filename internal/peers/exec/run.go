@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // The most that is read of what a program prints.
@@ -20,7 +22,7 @@ const (
 // lingers is how long a child that has left the group may hold the pipe.
 const lingers = time.Second
 
-var errOver = fmt.Errorf("the program printed more than %d MiB", maxOutput>>20)
+var errOver = fmt.Errorf("the program printed more than %s", humanize.IBytes(maxOutput))
 
 // run is what the program prints. When it has printed too much, it
 // ends, or its time does, whatever of its process group still runs is killed.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/sys/limits"
 	"github.com/quorate/quorate/internal/sys/scratch"
 	"github.com/quorate/quorate/internal/sys/volume"
@@ -23,7 +25,7 @@ func CheckMemory(dir string, need int64) error {
 	}
 	// The text omits the free memory, so that a lasting refusal is logged once.
 	if need > checkEvery {
-		return fmt.Errorf("%w in %s: it is a tmpfs, and there is %w for %d MiB", ErrNoRoom, dir, limits.ErrNoMemory, need>>20)
+		return fmt.Errorf("%w in %s: it is a tmpfs, and there is %w for %s", ErrNoRoom, dir, limits.ErrNoMemory, humanize.IBytes(uint64(need)))
 	}
 	return fmt.Errorf("%w in %s: it is a tmpfs, and there is %w", ErrNoRoom, dir, limits.ErrNoMemory)
 }

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/sys/human"
 )
 
@@ -40,20 +42,20 @@ func Quarantined(dir string) string {
 	if len(copies) == 0 {
 		return ""
 	}
-	var total int64
+	var total uint64
 	var listed, paths []string
 	for i, c := range copies {
-		total += c.mib
+		total += c.size
 		if i < namedCopies {
-			listed = append(listed, fmt.Sprintf("%s (%d MiB)", c.path, c.mib))
+			listed = append(listed, fmt.Sprintf("%s (%s)", c.path, humanize.IBytes(c.size)))
 			paths = append(paths, human.ShellWord(c.path))
 		}
 	}
 	if more := len(copies) - len(listed); more > 0 {
 		listed = append(listed, fmt.Sprintf("and %d more", more))
 	}
-	return fmt.Sprintf("quarantined data takes %d MiB of that volume: %s; it may hold writes that exist nowhere else, so read %s before you delete it with `rm -r %s`",
-		total, strings.Join(listed, ", "), QuarantineManual, strings.Join(paths, " "))
+	return fmt.Sprintf("quarantined data takes %s of that volume: %s; it may hold writes that exist nowhere else, so read %s before you delete it with `rm -r %s`",
+		humanize.IBytes(total), strings.Join(listed, ", "), QuarantineManual, strings.Join(paths, " "))
 }
 
 // WithQuarantined adds the text of Quarantined to a refusal for space in dir. It returns nil for nil.
@@ -69,7 +71,7 @@ func WithQuarantined(refusal error, dir string) error {
 
 type quarantinedCopy struct {
 	path string
-	mib  int64 // rounded up
+	size uint64
 }
 
 // copiesOn returns the largest first. It omits what this user cannot read.
@@ -85,11 +87,11 @@ func copiesOn(d disk) (copies []quarantinedCopy) {
 			}
 			path := filepath.Join(place, e.Name())
 			if size := treeSize(path); size > 0 {
-				copies = append(copies, quarantinedCopy{path, (size + 1<<20 - 1) >> 20})
+				copies = append(copies, quarantinedCopy{path, uint64(size)})
 			}
 		}
 	}
-	slices.SortStableFunc(copies, func(a, b quarantinedCopy) int { return cmp.Compare(b.mib, a.mib) })
+	slices.SortStableFunc(copies, func(a, b quarantinedCopy) int { return cmp.Compare(b.size, a.size) })
 	return copies
 }
 

@@ -30,7 +30,7 @@ func TestQuarantined(t *testing.T) {
 	small := quarantine(t, dir, "aside/epoch-1-20260131T120000Z", 2)
 	large := quarantine(t, dir, "etcd/quorate/aside/a b-20260131T120000Z-2", 5)
 	quarantine(t, dir, "aside/not-ours", 9)
-	want := fmt.Sprintf("quarantined data takes 7 MiB of that volume: %s (5 MiB), %s (2 MiB); it may hold writes that exist nowhere else, "+
+	want := fmt.Sprintf("quarantined data takes 7.0 MiB of that volume: %s (5.0 MiB), %s (2.0 MiB); it may hold writes that exist nowhere else, "+
 		"so read %s before you delete it with `rm -r '%[1]s' %[2]s`", large, small, QuarantineManual)
 	if got := Quarantined(filepath.Join(dir, "etcd", "not", "made", "yet")); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
@@ -58,7 +58,7 @@ func TestQuarantinedListsTheLargest(t *testing.T) {
 		quarantine(t, dir, fmt.Sprintf("aside/epoch-%d-20260131T120000Z", mib+1), mib+1)
 	}
 	text := Quarantined(dir)
-	if !strings.Contains(text, "takes 28 MiB") || !strings.Contains(text, "(3 MiB), and 2 more;") || strings.Contains(text, "epoch-2-") {
+	if !strings.Contains(text, "takes 28 MiB") || !strings.Contains(text, "(3.0 MiB), and 2 more;") || strings.Contains(text, "epoch-2-") {
 		t.Error(text)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+
+	"github.com/dustin/go-humanize"
 )
 
 const (
@@ -92,9 +94,9 @@ func (d disk) refusal(reserved, need int64) error {
 	switch {
 	case d.total == 0 || reserved == 0:
 	case d.free-reserved < need && need > checkEvery:
-		return fmt.Errorf("%w in %s: %d MiB are needed, and another %d MiB %w", ErrNoRoom, d.dir, need>>20, reserved>>20, ErrKept)
+		return fmt.Errorf("%w in %s: %s are needed, and another %s %w", ErrNoRoom, d.dir, humanize.IBytes(uint64(need)), humanize.IBytes(uint64(reserved)), ErrKept)
 	case d.free-reserved < need:
-		return fmt.Errorf("%w in %s: %d MiB %w", ErrNoRoom, d.dir, reserved>>20, ErrKept)
+		return fmt.Errorf("%w in %s: %s %w", ErrNoRoom, d.dir, humanize.IBytes(uint64(reserved)), ErrKept)
 	case d.fewInodes:
 		return fmt.Errorf("%w in %s: %d inodes %w", ErrNoRoom, d.dir, leastInodes, ErrKept)
 	}
