@@ -85,9 +85,10 @@ func Parse(data []byte) (v Value, err error) {
 	if err := checkBytes(data); err != nil {
 		return Value{}, err
 	}
-	data = versionLine.ReplaceAll(smallfile.Tidy(data), nil)
+	data = bytes.ToValidUTF8(smallfile.Tidy(data), []byte("\ufffd")) // a comment may be in Latin-1
+	data = versionLine.ReplaceAll(data, nil)
 	if json.Valid(data) {
-		data = []byte(escapedSlashes.Replace(string(data)))
+		data = []byte(escapedSlashes.Replace(strings.TrimSpace(string(data))))
 	}
 	for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		var document yaml.Node

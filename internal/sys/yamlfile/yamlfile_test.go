@@ -31,6 +31,8 @@ var valid = map[string]string{
 	"- &d {zone: z, host: h}\n- {host: i, <<: *d}\n":             "((zone=z host=h) (host=i zone=z))",
 	"a:\t1\n\t\nb: 2 \t# two\n---\n":                             "(a=1 b=2)",
 	"{\n\t\"a\": [\n\t\t\"x\\/y\"\n\t]\n}":                       "(a=(x/y))",
+	"# caf\xe9\na: 1":                                            "(a=1)",
+	"\t{\"a\": 1}":                                               "(a=1)",
 	"a: 1\na: 2":                                                 "(a=1 a=2)",
 	"{store: 's3://b?prefix=x', host: 2001:db8::1}":              "(store=s3://b?prefix=x host=2001:db8::1)",
 }
