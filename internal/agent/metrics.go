@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -121,8 +122,8 @@ func (m *metrics) round(d plan.Decision, took time.Duration) {
 func (m *metrics) step(s plan.Step) { m.steps.WithLabelValues(plan.KindOf(s)).Inc() }
 
 // publish sets the gauges from the round's status.
-func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
-	st := status()
+func (m *metrics) publish(s *node.Snapshot, summarize func() control.Status) {
+	st := summarize()
 	m.publishState(st)
 	m.epoch.Set(float64(st.Epoch))
 	m.voters.Set(float64(st.Voters))
@@ -145,10 +146,10 @@ func (m *metrics) publish(s *node.Snapshot, status func() control.Status) {
 		current = st.Backup.History
 	}
 	m.history.Set(float64(current))
-	m.diverged.Set(node.OneIf(st.Diverged != ""))
-	m.stopped.Set(node.OneIf(st.ShippingStopped != ""))
+	m.diverged.Set(node.OneIf(st.Has(status.CodeHistoryDiverged)))
+	m.stopped.Set(node.OneIf(st.ShippingStopped))
 	m.copyBehind.Set(node.OneIf(st.CopyBehind != ""))
-	m.unpruned.Set(node.OneIf(st.Unpruned != ""))
+	m.unpruned.Set(node.OneIf(st.Has(status.CodeLogUnpruned)))
 	m.ails.Reset()
 	for _, ails := range plan.Ailments(s.Observation) {
 		m.ails.WithLabelValues(ails.Name, ails.Kind).Set(1)
@@ -174,7 +175,7 @@ func restorableSeconds(st control.Status) float64 {
 func (m *metrics) publishState(st control.Status) {
 	m.status.labels.Store(&[2]string{string(st.State), string(st.Code)})
 	m.paused.Set(node.OneIf(st.Lock != nil))
-	m.unfit.Set(node.OneIf(st.StoreUnfit != ""))
+	m.unfit.Set(node.OneIf(st.Has(status.CodeStoreUnconditional)))
 	clones := 0.0
 	for _, n := range st.Nodes {
 		clones += node.OneIf(n.CloneOf != "")

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // publish makes this round's facts and decision visible: to other agents, to
@@ -141,15 +142,15 @@ func (a *Agent) Status() control.Status {
 	if b := s.Observation.Ledger.Backup.Value(); own.Backup == nil && !b.At.IsZero() { // found for a recovery
 		own.Backup = &b
 	}
-	reports, several := control.OneCluster(append([]cluster.Report{own}, others...))
-	status := control.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now).BesideCluster(several)
+	reports, several := status.OneCluster(append([]cluster.Report{own}, others...))
+	all := status.Summarize(a.node.Cluster, s.Observation.Size(), reports, bestMembers(s, reports), now).BesideCluster(several)
 	if st := a.backups.Store; st != nil {
-		status.StoreURL, status.IdentityFile, status.KMS = st.PublicURL(), a.node.IdentityFile, a.node.KMS
+		all.StoreURL, all.IdentityFile, all.KMS = st.PublicURL(), a.node.IdentityFile, a.node.KMS
 	}
-	if n := a.node; status.Has(control.CodeLoginRejected) && n.PasswordFile != "" {
-		status.Login = &control.Login{Node: n.Name, DataDir: n.DataDir, User: n.EtcdUser, PasswordFile: n.PasswordFile}
+	if n := a.node; all.Has(status.CodeLoginRejected) && n.PasswordFile != "" {
+		all.Login = &status.Login{Node: n.Name, DataDir: n.DataDir, User: n.EtcdUser, PasswordFile: n.PasswordFile}
 	}
-	return a.gossip.Dated(gossip.BesideOthers(status.WithPlaces(s.Observation.View.Value().Peers), s.Observation))
+	return a.gossip.Dated(gossip.BesideOthers(all.WithPlaces(s.Observation.View.Value().Peers), s.Observation))
 }
 
 // bestMembers is the keeper's list, else any linearizable one, else the store's.

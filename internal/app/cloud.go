@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/aws/cloudwatch"
 	"github.com/quorate/quorate/internal/aws/lifecycle"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // cloud gives the agent its hands and ears on AWS, where its peers are there.
@@ -71,7 +72,7 @@ func figures(a *agent.Agent) (cloudwatch.Figures, bool) {
 		}
 	}
 	if s.Backup != nil {
-		damaged := s.Damaged != ""
+		damaged := s.Has(status.CodeBackupDamaged)
 		f.BackupAge, f.Keys, f.Damaged = &s.BackupAge, &s.Backup.Keys, &damaged
 	}
 	if age, ships := a.Unshipped(); ships {

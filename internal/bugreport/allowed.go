@@ -43,7 +43,7 @@ var ownFields = listed(`
 	refuses_clients refusing region remedy request resting result role runs scheme sha256 shipping_stopped signer silent site
 	slow_requests spent stage stall state step steps stopped storage store store_change store_unfit store_url stored_sha256 strangers
 	summary survivor terminated to told_over torn trust turn twin unable unavailable uncounted undo uneasy unfit unhashed unheld unpruned unpulled unrenewed
-	untested untried v2 verb version vetoers via view_hash waited_for waiting_for why Why Version zone`,
+	untested untried v2 variant verb version vetoers via view_hash waited_for waiting_for why Why Version zone`,
 	`adopted_flags etcd_flags flags started_with`,
 	`prefix token`)
 

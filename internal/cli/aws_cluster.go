@@ -10,11 +10,11 @@ import (
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/ledger"
 	peers "github.com/quorate/quorate/internal/peers/aws"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -144,7 +144,7 @@ func printRestored(ctx context.Context, out io.Writer, r *deploy.Region, name st
 	}
 	defer st.Close()
 	c, _ := ledger.Open(st, name).Charter(ctx, found.Newest.Epoch+1) // findCluster has warned of a ledger that cannot be read
-	if restored := control.RestoredBy(c.Seed); !restored.At.IsZero() {
+	if restored := status.RestoredBy(c.Seed); !restored.At.IsZero() {
 		fmt.Fprintln(out, restored)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // devTable shows the cluster: on a terminal a live table, elsewhere a line for
@@ -122,7 +122,7 @@ func (t *devTable) say(out io.Writer, key, text string) {
 func (t *devTable) lines(out io.Writer, s dev.State, st control.Status) {
 	say := func(key, text string) { t.say(out, key, text) }
 	for _, n := range st.Nodes {
-		say(n.Name+" "+n.MemberID.String(), fmt.Sprintf("%-8s %-8s %-9s %s", n.Name, n.Role, health(n), page.Doing(n)))
+		say(n.Name+" "+n.MemberID.String(), fmt.Sprintf("%-8s %-8s %-9s %s", n.Name, n.Role, health(n), status.Doing(n)))
 	}
 	say("", strings.TrimSuffix(fmt.Sprintf("cluster  %s: %s", st.State, st.Reason), ": "))
 	if st.State == control.Healthy && !t.pasted {

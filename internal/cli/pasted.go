@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
-	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/sys/human"
 )
 
@@ -108,9 +107,9 @@ var quotedInText = regexp.MustCompile("`quorate [^`\n]+`")
 // command completes one command line. One that connects to neither an agent nor the store is left alone.
 func (p paste) command(line string) string {
 	switch {
-	case page.AgentCommand.MatchString(line):
+	case control.AgentCommand.MatchString(line):
 		return p.prefix() + line + p.agent
-	case page.StoreCommand.MatchString(line):
+	case control.StoreCommand.MatchString(line):
 		return p.prefix() + line + p.store
 	}
 	return line
@@ -124,7 +123,7 @@ func (p paste) atAgent(line, agentURL string) string {
 
 // onNode completes a command that takes a node's own settings.
 func (p paste) onNode(line string) string {
-	if page.StoreCommand.MatchString(line) {
+	if control.StoreCommand.MatchString(line) {
 		return p.command(line)
 	}
 	return p.prefix() + line + p.config

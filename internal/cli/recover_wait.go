@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -31,7 +31,7 @@ func (c *recoverCmd) follow(ctx context.Context, out io.Writer) error {
 		for _, n := range s.Nodes {
 			if n.Agent != "" && doing[n.Name] != string(n.Code)+n.Error {
 				doing[n.Name], refusing[n.Name], said = string(n.Code)+n.Error, time.Now(), time.Now()
-				fmt.Fprintln(out, strings.TrimSpace(n.Name+": "+page.Doing(n)+" "+n.Error))
+				fmt.Fprintln(out, strings.TrimSpace(n.Name+": "+status.Doing(n)+" "+n.Error))
 			}
 			if strings.HasPrefix(n.Doing, "refuse: ") && time.Since(refusing[n.Name]) > refusedFor {
 				return fmt.Errorf("the recovery is authorized, but does not proceed: %s says %s", n.Name, n.Doing)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -134,8 +134,8 @@ func (w *rollWatch) elsewhere(ctx context.Context, err error) (cluster.Roll, err
 
 // sayNodes says how far each member is, and remembers their agents.
 func (w *rollWatch) sayNodes(ctx context.Context) {
-	status := statusCmd{Target: w.at}
-	s, err := status.ask(ctx)
+	asker := statusCmd{Target: w.at}
+	s, err := asker.ask(ctx)
 	if err != nil {
 		return // the newest entry is asked of the same agents: what is wrong is said there
 	}
@@ -147,10 +147,10 @@ func (w *rollWatch) sayNodes(ctx context.Context) {
 			w.others = append(w.others, n.Agent)
 		}
 		switch n.Turn {
-		case control.TurnDone:
+		case status.TurnDone:
 			w.rolled[n.Name] = n
 			w.say(n.Name, fmt.Sprintf("%s runs etcd %s", n.Name, orDash(n.Etcd)))
-		case control.TurnRestarts:
+		case status.TurnRestarts:
 			if was, done := w.rolled[n.Name]; done && !n.Stopping && n.Health != "down" && (n.PID == 0 || n.PID == was.PID) {
 				continue // the new process is only slow
 			}
@@ -159,9 +159,9 @@ func (w *rollWatch) sayNodes(ctx context.Context) {
 				text += ", and reports: " + n.Error
 			}
 			w.say(n.Name, text)
-		case control.TurnFailed, control.TurnWaits:
+		case status.TurnFailed, status.TurnWaits:
 			delete(w.rolled, n.Name)
-			w.say(n.Name, fmt.Sprintf("%s: %s", n.Name, page.Doing(n)))
+			w.say(n.Name, fmt.Sprintf("%s: %s", n.Name, status.Doing(n)))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // watchedAgent tells of a roll, and of the agents that there are.
@@ -107,7 +108,7 @@ func TestRollPlanText(t *testing.T) {
 // TestWatchSaysWhy: a member that stays in its turn says what keeps it there.
 func TestWatchSaysWhy(t *testing.T) {
 	t.Parallel()
-	w, out := watching((&watchedAgent{nodes: []control.Node{{Name: "b", Turn: control.TurnRestarts, Error: "etcd runs on"}, {Name: "c", Turn: control.TurnRestarts}}}).serve(t), time.Minute)
+	w, out := watching((&watchedAgent{nodes: []control.Node{{Name: "b", Turn: status.TurnRestarts, Error: "etcd runs on"}, {Name: "c", Turn: status.TurnRestarts}}}).serve(t), time.Minute)
 	w.sayNodes(t.Context())
 	if got := out.String(); !strings.Contains(got, "b restarts, and reports: etcd runs on\n") || !strings.Contains(got, "c restarts\n") {
 		t.Errorf("%s", got)

@@ -17,7 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -81,7 +81,7 @@ func writeJSON(out io.Writer, v any) error {
 
 // printStatus prints the facts and then the findings. p completes every command in them.
 func printStatus(out io.Writer, s control.Status, p paste) {
-	findings := page.Explain(s)
+	findings := status.Explain(s)
 	var facts strings.Builder
 	printFacts(&facts, s, findings)
 	fmt.Fprint(out, p.inText(facts.String()))
@@ -89,8 +89,8 @@ func printStatus(out io.Writer, s control.Status, p paste) {
 }
 
 // printFacts prints everything but the findings, and repeats nothing that they say.
-func printFacts(out io.Writer, s control.Status, findings page.Findings) {
-	if h := page.BackupHeadline(s); h != nil {
+func printFacts(out io.Writer, s control.Status, findings status.Findings) {
+	if h := status.BackupHeadline(s); h != nil {
 		fmt.Fprintln(out, h)
 	}
 	fmt.Fprintf(out, "cluster %s  %s", s.Cluster, s.State)
@@ -145,7 +145,7 @@ func printFacts(out io.Writer, s control.Status, findings page.Findings) {
 		}
 		fmt.Fprintln(out)
 	}
-	notes := findings.Warnings(s)
+	notes := s.Warnings()
 	if s.Conversion != nil {
 		notes = append(notes, s.Conversion.Describe(s.At)...)
 	}
@@ -170,11 +170,11 @@ func printFacts(out io.Writer, s control.Status, findings page.Findings) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tROLE\tHEALTH\tLAG\tDB\tETCD\tAGENT")
 	for _, n := range s.Nodes {
-		doing := page.Doing(n)
+		doing := status.Doing(n)
 		if n.Error != "" {
 			doing += " [" + n.Error + "]"
 		}
-		if heard := page.LastHeard(s, n); heard != "" {
+		if heard := status.LastHeard(s, n); heard != "" {
 			doing += "; " + heard
 		}
 		n.Foreign = n.Foreign && !strings.HasPrefix(string(n.Code), "backup_only") // the decision says so
@@ -192,7 +192,7 @@ func lag(s control.Status, n control.Node) string {
 }
 
 // canLose says whether the cluster can lose any one zone or region, if that is known.
-func canLose(kind string, s *control.Spread) []string {
+func canLose(kind string, s *status.Spread) []string {
 	switch {
 	case s == nil:
 		return nil
@@ -222,7 +222,7 @@ func printWhy(out io.Writer, format string, nodes []control.Node, of func(contro
 }
 
 func health(n control.Node) string {
-	kind := n.AilmentKind()
+	kind := n.Ailment
 	ails := kind != ""
 	if n.Health == "silent" { // the JSON value cannot change
 		n.Health, ails = "unresponsive", ails && kind != "unheard" && kind != "uncertain" && kind != "down"

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -65,8 +66,7 @@ func (c *statusCmd) askOnce(ctx context.Context, agents []*control.Client) (cont
 	}
 	for i, t := range all {
 		if t.err == nil && foreign(t.status, best) {
-			reason := fmt.Sprintf("the agent at %s belongs to another cluster, %s", agents[i].Base(), t.status.Cluster)
-			best.Degrade(control.CodePeerOtherCluster, reason, reason)
+			best.Degrade(status.CodePeerOtherCluster, fmt.Sprintf("the agent at %s belongs to another cluster, %s", agents[i].Base(), t.status.Cluster))
 		}
 	}
 	return best, nil

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // saying is an agent that says this, of each question by its number from 1.
@@ -60,7 +61,7 @@ func TestStatusAskedOnce(t *testing.T) {
 func TestStatusOfYoungAgent(t *testing.T) {
 	for name, row := range map[string]struct {
 		young, watch bool
-		state        control.State
+		state        status.State
 	}{
 		"one that has just started":    {true, false, control.Healthy},
 		"one that has not":             {false, false, control.NoQuorum},

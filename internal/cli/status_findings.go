@@ -6,31 +6,25 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // printFindings prints each finding in three parts: what happened, what that means, and the next step.
-func printFindings(out io.Writer, s control.Status, all page.Findings, p paste) {
-	if since := page.Since(s); since != "" && s.State != control.Healthy {
+func printFindings(out io.Writer, s control.Status, all status.Findings, p paste) {
+	if since := status.Since(s); since != "" && s.State != status.Healthy {
 		fmt.Fprintf(out, "\n%s %s\n", s.State, since)
 	}
 	for i, f := range all {
-		head := fmt.Sprintf("Finding %d of %d", i+1, len(all))
-		if f.Code != "" {
-			head += " [" + string(f.Code) + "]"
-		}
-		fmt.Fprintf(out, "\n%s\nWhat happened: %s\n", head, f.Summary)
+		fmt.Fprintf(out, "\nFinding %d of %d [%s]\nWhat happened: %s\n", i+1, len(all), f.Code, f.Summary)
 		for _, detail := range f.Details { // not wrapped, so that an error can be searched for
 			fmt.Fprintf(out, "    %s\n", p.inText(detail))
 		}
-		if f.Effect != "" {
-			fmt.Fprint(out, wrapped("What it means:", f.Effect))
-		}
+		fmt.Fprint(out, wrapped("What it means:", f.Effect))
 		printNextStep(out, f.Next, p)
 	}
 }
 
-func printNextStep(out io.Writer, next page.NextStep, p paste) {
+func printNextStep(out io.Writer, next status.NextStep, p paste) {
 	fmt.Fprintln(out, "Next step:")
 	commands := false
 	for _, a := range next.Actions {

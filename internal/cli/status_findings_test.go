@@ -11,20 +11,23 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/testutil/statustest"
 )
 
-func codesOf(all []control.Finding) (codes []control.Code) {
+func codesOf(all []status.Finding) (codes []status.Code) {
 	for _, f := range all {
 		codes = append(codes, f.Code)
 	}
 	return codes
 }
 
-// asOlderAgent returns the status as an agent of 0.4.0 sends it.
-func asOlderAgent(s control.Status) control.Status {
-	s.Findings = nil
+// asReleased returns the status as an agent of 0.5.0 sends it.
+func asReleased(s control.Status) control.Status {
+	s.Findings = slices.Clone(s.Findings)
+	for i := range s.Findings {
+		s.Findings[i].Variant = ""
+	}
 	return s
 }
 
@@ -38,12 +41,10 @@ func shownAs(t *testing.T, output string, s control.Status) string {
 }
 
 func TestEveryCodeHasAScene(t *testing.T) {
-	source, err := os.ReadFile("../control/codes.go")
-	must(t, err)
 	scenes := statustest.Scenes()
-	for _, m := range regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
-		if !slices.ContainsFunc(scenes, func(c statustest.Scene) bool { return string(c.Code) == m[1] }) {
-			t.Errorf("package statustest has no scene for %s", m[1])
+	for _, code := range status.Codes() {
+		if !slices.ContainsFunc(scenes, func(c statustest.Scene) bool { return c.Code == code }) {
+			t.Errorf("package statustest has no scene for %s", code)
 		}
 	}
 	for _, c := range scenes {
@@ -55,21 +56,16 @@ func TestEveryCodeHasAScene(t *testing.T) {
 
 // TestEveryCodeBesideAVoterThatIsDown finds both in the command's table and in its JSON.
 func TestEveryCodeBesideAVoterThatIsDown(t *testing.T) {
-	// An earlier agent has no field for these, so it tells of them only if they come first.
-	lackField := []control.Code{control.CodeAuthOff, control.CodeAuthPending, control.CodePeerOtherCluster, control.CodeNoLeaderAgent, control.CodeNotBackedUp}
 	for _, c := range statustest.Scenes() {
 		if c.Code.IsOutage() || c.Name == "the only agent's member is down" { // the agents of the added voters would take over
 			continue
 		}
 		s := statustest.Status(c.Change, statustest.VoterDown)
-		for agent, sent := range map[string]control.Status{"current": s, "earlier": asOlderAgent(s)} {
-			if agent == "earlier" && slices.Contains(lackField, c.Code) {
-				continue
-			}
+		for agent, sent := range map[string]control.Status{"current": s, "0.5.0": asReleased(s)} {
 			table := shownAs(t, "table", sent)
 			var got control.Status
 			must(t, json.Unmarshal([]byte(shownAs(t, "json", sent)), &got))
-			for _, want := range []control.Code{c.Code, control.CodeVotersUnhealthy} {
+			for _, want := range []status.Code{c.Code, "voters_unhealthy"} {
 				if !strings.Contains(table, "["+string(want)+"]") || !slices.Contains(codesOf(got.Findings), want) {
 					t.Errorf("%s, %s, from the %s agent: %s is missing from %v or from:\n%s", c.Code, c.Name, agent, want, codesOf(got.Findings), table)
 				}
@@ -86,16 +82,24 @@ func TestOneFaultIsOneFinding(t *testing.T) {
 		if len(s.Findings) != 1 && !slices.Contains(haveSeveral, c.Name) {
 			t.Errorf("%s, %s: %v", c.Code, c.Name, codesOf(s.Findings))
 		}
-		if derived := codesOf(asOlderAgent(s).AllFindings()); !slices.Equal(derived, codesOf(s.Findings)) {
-			t.Errorf("%s, %s: from an earlier agent %v, want %v", c.Code, c.Name, derived, codesOf(s.Findings))
-		}
 	}
 }
 
 func TestHealthyStatusHasAnEmptyList(t *testing.T) {
-	for _, sent := range []control.Status{statustest.Status(), asOlderAgent(statustest.Status())} {
-		if out := statusThrough(t, sent, "", "-o", "json"); !strings.Contains(out, `"findings": [],`) {
-			t.Error(out)
+	if out := statusThrough(t, statustest.Status(), "", "-o", "json"); !strings.Contains(out, `"findings": [],`) {
+		t.Error(out)
+	}
+}
+
+// TestStepsNeedNoVariant: an agent of 0.5.0 sends none.
+func TestStepsNeedNoVariant(t *testing.T) {
+	for _, c := range statustest.Scenes() {
+		s := statustest.Status(c.Change)
+		want := status.Explain(s)
+		for i, f := range status.Explain(asReleased(s)) {
+			if !slices.Equal(f.Next.Actions, want[i].Next.Actions) {
+				t.Errorf("%s, %s: got %+v, want %+v", c.Code, c.Name, f.Next, want[i].Next)
+			}
 		}
 	}
 }
@@ -108,10 +112,10 @@ func TestFindingsAsPrinted(t *testing.T) {
 	for _, c := range statustest.Scenes() {
 		s := statustest.Status(c.Change)
 		fmt.Fprintf(&all, "\n======== %s\n", strings.TrimSuffix(string(c.Code)+": "+c.Name, ": "))
-		if h := page.BackupHeadline(s); h != nil {
+		if h := status.BackupHeadline(s); h != nil {
 			fmt.Fprintln(&all, h)
 		}
-		printFindings(&all, s, page.Explain(s), paste{})
+		printFindings(&all, s, status.Explain(s), paste{})
 	}
 	if *update {
 		must(t, os.WriteFile(path, []byte(all.String()), 0o644))
@@ -130,7 +134,7 @@ func TestFindingsAreWrittenAlike(t *testing.T) {
 		s := statustest.Status(c.Change)
 		var out strings.Builder
 		printStatus(&out, s, paste{})
-		for _, f := range page.Explain(s) {
+		for _, f := range status.Explain(s) {
 			if !oneSentence.MatchString(f.Summary) || f.Effect == "" || strings.Contains(f.Effect, "{") || len(f.Next.Actions) == 0 {
 				t.Errorf("%s, %s lacks one of its three parts: %+v", c.Code, c.Name, f)
 			}

@@ -27,11 +27,12 @@ func statusThrough(t *testing.T, s control.Status, variable string, args ...stri
 	return strings.ReplaceAll(out.String(), address, "AGENT")
 }
 
-// TestStatusGuides: the status is one that an agent of 0.1.0 sends, after a total loss.
+// TestStatusGuides: the status is that of a total loss.
 func TestStatusGuides(t *testing.T) {
-	s := control.Status{Cluster: "prod", State: control.NoQuorum, Code: control.CodeNoLeader, Voters: 1, Nodes: []control.Node{
+	s := control.Status{Cluster: "prod", State: control.NoQuorum, Code: "no_leader", Voters: 1, Nodes: []control.Node{
 		{Name: "a", MemberID: 1, Host: "http://10.0.0.1:2380", Role: "voter", Health: "silent"},
 		{Name: "a", Host: "10.0.1.1", Role: "spare", Health: "idle", Code: "quorum_may_return", Doing: "wait: run `quorate resume`"}}}
+	s.Degrade(s.Code)
 	const flags = "--agent=AGENT --timeout=1m0s"
 	for _, variable := range []string{"", "QUORATE_AGENT"} {
 		t.Run(variable, func(t *testing.T) {
@@ -47,7 +48,8 @@ func TestStatusGuides(t *testing.T) {
 }
 
 func TestStatusNamesTheStore(t *testing.T) {
-	s := control.Status{Cluster: "prod", State: control.Degraded, Code: control.CodeBackupDamaged, StoreURL: "s3://b?region=r&use_path_style=true"}
+	s := control.Status{Cluster: "prod", State: control.Degraded, Code: "backup_damaged", StoreURL: "s3://b?region=r&use_path_style=true"}
+	s.Degrade(s.Code)
 	out := statusThrough(t, s, "")
 	for _, want := range []string{" quorate backup verify --all --store='s3://b?region=r&use_path_style=true' --cluster=prod\n", " quorate backup create --agent=AGENT\n"} {
 		if !strings.Contains(out, want) {

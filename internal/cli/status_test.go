@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestStatusOfTwoClusters: an agent of another cluster in the peers is told, also
@@ -29,7 +30,7 @@ func TestStatusOfTwoClusters(t *testing.T) {
 	fresh := control.Status{Cluster: "dev", State: control.NoQuorum, Nodes: []control.Node{{Name: "x", Role: "spare"}}}
 	for name, row := range map[string]struct {
 		told  []control.Status
-		state control.State
+		state status.State
 	}{
 		"one cluster":             {[]control.Status{of("dev", 1, 2, 3), of("dev", 1, 2, 3)}, control.Healthy},
 		"an older member list":    {[]control.Status{of("dev", 1, 2, 3), of("dev", 3, 4, 5)}, control.Healthy},
@@ -80,9 +81,14 @@ func TestStatusOfForeignEtcd(t *testing.T) {
 // the matter; and so are the voters that are well behind silent agents.
 func TestStatusOfStore(t *testing.T) {
 	const store = "the store has not answered since 2026-11-21T11:59:15Z: not a directory, as a says"
-	for _, reason := range []string{store, "2 of 3 voters are healthy"} {
+	for _, first := range []status.Code{status.CodeStoreFailing, status.CodeVotersUnhealthy} {
+		s := control.Status{Cluster: "dev", State: control.Degraded, Store: store, Voters: 3, Healthy: 1, Vouched: 1}
+		if first != status.CodeStoreFailing {
+			s.Degrade(first)
+		}
+		s.Degrade(status.CodeStoreFailing, store)
 		var out strings.Builder
-		printAll(&out, control.Status{Cluster: "dev", State: control.Degraded, Reason: reason, Store: store, Voters: 3, Healthy: 1, Vouched: 1})
+		printAll(&out, s)
 		if strings.Count(out.String(), store) != 1 || !strings.Contains(out.String(), "voters 1/3 healthy, 1 more whose agents are unresponsive") {
 			t.Errorf("%s", out.String())
 		}
@@ -97,7 +103,7 @@ func TestStatusOfUnheld(t *testing.T) {
 		reports[i].Agent = "http://" + reports[i].Name
 	}
 	var out strings.Builder
-	s := control.Summarize("dev", 3, reports, nil, time.Now())
+	s := status.Summarize("dev", 3, reports, nil, time.Now())
 	s.NoteDistrusted([]string{"d: x509: unknown"})
 	printAll(&out, s)
 	if want := "\nrequests to a, c may fail during a leadership transfer: no right\n"; strings.Count(out.String(), want) != 1 || strings.Count(out.String(), "no right") != 1 {
@@ -113,7 +119,7 @@ func TestStatusOfUnheld(t *testing.T) {
 
 func TestStatusOfPlaces(t *testing.T) {
 	var known, unknown strings.Builder
-	printAll(&known, control.Status{Zones: &control.Spread{CanLose: true}, Regions: &control.Spread{Critical: []string{"r1", "r2"}}})
+	printAll(&known, control.Status{Zones: &status.Spread{CanLose: true}, Regions: &status.Spread{Critical: []string{"r1", "r2"}}})
 	printAll(&unknown, control.Status{})
 	if !strings.Contains(known.String(), "\ncan lose any zone  cannot lose region r1 or r2\n") || strings.Contains(unknown.String(), "lose") {
 		t.Errorf("with places:\n%s\nwithout:\n%s", &known, &unknown)

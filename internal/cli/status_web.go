@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/app"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -34,7 +34,7 @@ func (c *statusCmd) serveWeb(ctx context.Context, out io.Writer) error {
 	if !shown.choose(ctx) {
 		return noQuorum{errors.New("no agent answers")}
 	}
-	relay := page.Relay{Agent: func() string { return shown.agent.Load().Base() }, Transport: shown.http.Transport}
+	relay := app.PageRelay{Agent: func() string { return shown.agent.Load().Base() }, Transport: shown.http.Transport}
 	address, err := relay.Listen(ctx)
 	if err != nil {
 		return fmt.Errorf("listening on loopback: %w", err)

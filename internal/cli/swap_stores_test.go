@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestSwapStoresAwaitsRestart: b is silent while it restarts, and is awaited. c was silent before, and is not.
@@ -21,7 +22,7 @@ func TestSwapStoresAwaitsRestart(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(control.SwapAnswer{Store: "s3://second", Takeovers: takeovers.Add(1)})
 			return
 		}
-		s := control.Status{Leader: "a", Stores: &control.Stores{Takeovers: takeovers.Load()},
+		s := control.Status{Leader: "a", Stores: &status.Stores{Takeovers: takeovers.Load()},
 			Nodes: []control.Node{{Name: "a", Agent: "http://a"}, {Name: "b", Agent: "http://b"}, {Name: "c"}}}
 		if r.URL.Path == "/v1/status" && s.Stores.Takeovers > 0 && polls.Add(1) <= silentPolls {
 			s.Nodes[1].Agent = ""

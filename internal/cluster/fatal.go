@@ -14,13 +14,23 @@ type FatalEntry struct {
 	Node    string `json:"node,omitempty"`
 	Request string `json:"request,omitempty"` // its kind, such as "a transaction"
 	Later   int    `json:"later_writes"`      // in that log
-	// Remedy is the command that continues the cluster from before the entry.
+	// Lost are the unresponsive members, separated by commas, that must be given up to continue. Remedy is Command.
+	Lost   string `json:"lost,omitempty"`
 	Remedy string `json:"remedy,omitempty"`
 }
 
 // Is reports whether it is the entry at that position.
 func (f FatalEntry) Is(term, index uint64) bool {
 	return f.Index > 0 && f.Term == term && f.Index == index
+}
+
+// Command continues the cluster from before the entry.
+func (f FatalEntry) Command() string {
+	command := fmt.Sprint("quorate recover --before-entry ", f.Index)
+	if f.Lost != "" {
+		command += " --lost " + f.Lost
+	}
+	return command
 }
 
 func (f FatalEntry) String() string {

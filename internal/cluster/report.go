@@ -88,9 +88,10 @@ type Report struct {
 	Unprotected Unprotected `json:"unprotected,omitzero"`
 	// Conversion is nil without --tls-convert.
 	Conversion *Conversion `json:"tls_conversion,omitempty"`
-	// Notices are faults in this node's files and settings, each with its remedy.
+	// Notices are faults in this node's files and settings, each with its remedy. Report a new fault here, with a kind.
+	// The faults with a field of their own, such as BackupFails, keep it because 0.5.0 sends and reads it.
 	Notices []string `json:"notices,omitempty"`
-	// NoticeKinds has the kind of each notice, in the same order. 0.4.0 and earlier send none.
+	// NoticeKinds has the kind of each notice, in the same order.
 	NoticeKinds []FaultKind `json:"notice_kinds,omitempty"`
 	// FailingJobs are its agent's background jobs that keep failing.
 	FailingJobs []FailingJob `json:"failing_jobs,omitempty"`
@@ -231,7 +232,8 @@ type Report struct {
 	Reason    string    `json:"reason"`         // of its last decision
 	Code      string    `json:"code,omitempty"` // of that reason: a plan.Code
 	Steps     []string  `json:"steps,omitempty"`
-	Since     time.Time `json:"since"` // since when that reason stands
+	GiveUp    []string  `json:"give_up,omitempty"` // the members that it offers to declare lost
+	Since     time.Time `json:"since"`             // since when that reason stands
 	LastError string    `json:"last_error,omitempty"`
 	// LastExit describes how etcd last exited on its own, until it has run well for a while.
 	LastExit string `json:"last_exit,omitempty"`

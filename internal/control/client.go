@@ -141,7 +141,6 @@ func parse[A any](c *Client, code int, raw []byte) (a A, _ error) {
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return a, fmt.Errorf("reading the response of agent %s: %w", c.base, err)
 	}
-	deriveKinds(&a)
 	return a, nil
 }
 
@@ -209,8 +208,7 @@ func remoteError(base string, code int, raw []byte) error {
 			e.Message += ": " + text
 		}
 	}
-	deriveKinds(&e)
-	return kinds.Mark(e.from(base, code), *e.Kind)
+	return kinds.Mark(e.from(base, code), e.Kind)
 }
 
 // from returns the error that the agent at base has sent with that status code.

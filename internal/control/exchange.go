@@ -156,7 +156,6 @@ func serveExchange(n Agent) http.HandlerFunc {
 			return
 		}
 		if isSenders(theirs, r.TLS) {
-			deriveKinds(&theirs)
 			n.Exchange(theirs)
 		}
 		ours, err := json.Marshal(n.Report())

@@ -309,5 +309,5 @@ func answer(w http.ResponseWriter, v any, err error) {
 func fail(w http.ResponseWriter, code int, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(Error{Message: err.Error(), Kind: new(kinds.Of(err))})
+	_ = json.NewEncoder(w).Encode(Error{Message: err.Error(), Kind: kinds.Of(err)})
 }

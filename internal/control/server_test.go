@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -126,16 +125,6 @@ func TestCheckPause(t *testing.T) {
 		if got := strings.Join(keys, " "); got != c.keys {
 			t.Errorf("%s, %q: wrong are %q, want %q", c.length, c.reason, got, c.keys)
 		}
-	}
-}
-
-// TestNoLeaderIsHealth: etcd's own word for a missing leader is no alarm beside
-// the health that says the same, and other alarms stay.
-func TestNoLeaderIsHealth(t *testing.T) {
-	var n Node
-	fill(&n, cluster.Report{Etcd: cluster.EtcdState{Running: true, Errors: []string{noLeader, "NOSPACE"}}})
-	if !slices.Equal(n.Alarms, []string{"NOSPACE"}) {
-		t.Errorf("the alarms are %q", n.Alarms)
 	}
 }
 

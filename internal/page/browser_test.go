@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/testutil/browser"
 	"github.com/quorate/quorate/internal/testutil/statustest"
 	"github.com/quorate/quorate/internal/top"
@@ -26,13 +27,15 @@ func TestInBrowser(t *testing.T) {
 	f := busy()
 	s := &f.Status
 	s.Cluster, s.Leader, s.Nodes[0].Name, f.Reports[0].Name, f.Reports[0].Zone = markup, markup, markup, markup, markup
-	s.State, s.Code, s.Reason = control.Degraded, control.CodeStoreFailing, markup
-	s.Zones, s.Regions = &control.Spread{CanLose: true}, &control.Spread{Critical: []string{markup}}
+	s.Store, s.StoreURL = markup, "s3://one"
+	s.Degrade("store_failing", markup)
+	s.Degrade("copy_behind", "the second store is not current")
+	s.Zones, s.Regions = &status.Spread{CanLose: true}, &status.Spread{Critical: []string{markup}}
 	lag := 42 * time.Second
-	s.Stores, s.CopyBehind = &control.Stores{Store: "s3://one", Copy: markup, CopyLag: &lag}, "the second store is not current"
+	s.Stores, s.CopyBehind = &status.Stores{Store: "s3://one", Copy: markup, CopyLag: &lag}, "the second store is not current"
 	s.Lock = &cluster.Lock{Holder: markup, Reason: markup, Expires: time.Now().Add(time.Hour)}
 	s.Roll = &cluster.Roll{Number: 1, Kind: cluster.RollUpgrade, To: cluster.Version{Major: 3, Minor: 7}, State: cluster.RollOpen, OrderedBy: "ops", Reason: markup}
-	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = control.TurnDone, control.TurnRestarts, control.TurnWaits
+	s.Nodes[0].Turn, s.Nodes[1].Turn, s.Nodes[2].Turn = status.TurnDone, status.TurnRestarts, status.TurnWaits
 	s.Nodes[1].Lag, s.Nodes[1].Error, s.Nodes[1].Code, s.Nodes[2].DBSize = 1234, markup, "restart_paused", 1900<<20
 	s.Nodes[2].Doing, s.Loss = "wait: run `quorate acknowledge`, not `quorate leave`", "see `quorate data log`, then `quorate backup list`"
 	s.SlowRequests = "requests are slow on b; the heaviest client there is " + markup + "; see `quorate top`"

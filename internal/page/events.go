@@ -66,7 +66,7 @@ func changes(was *control.Status, now control.Status) (all []event) {
 
 // stateEvent names the code. The finding is folded away, because the page already shows it while it lasts.
 func stateEvent(s control.Status, tone, text string) event {
-	f := s.AllFindings()[0]
+	f := s.Find(s.Code)
 	return event{At: s.At, Tone: tone, Text: text + ": " + string(s.Code), More: strings.Join(append([]string{f.Summary}, f.Details...), " ")}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/docs"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestManual: each next step leads to a served heading, and so does each link of each page.
@@ -28,7 +29,8 @@ func TestManual(t *testing.T) {
 		}
 		return served[to.Path]
 	}
-	for _, section := range runbook().Sections {
+	for _, code := range status.Codes() {
+		section := status.Explain(status.Status{Findings: []status.Finding{{Code: code}}})[0].Next.Section
 		follow("/", "page/"+section)
 	}
 	links := regexp.MustCompile(`(?:href|src)="([^":]+)"`)

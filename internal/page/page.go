@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -103,19 +104,19 @@ func (p *Page) observe() Facts {
 
 // state is the body of /page/state. Only the page's own script reads it, so it may change.
 type state struct {
-	Node     string         `json:"node"`
-	Agent    string         `json:"agent"`
-	Age      float64        `json:"age"` // seconds since the agent's last round
-	Status   control.Status `json:"status"`
-	Members  []member       `json:"members"`
-	Since    string         `json:"since,omitempty"`
-	Findings Findings       `json:"findings"`
-	Warnings []string       `json:"warnings,omitempty"`
-	Details  details        `json:"details"`
-	Store    *storeState    `json:"store,omitempty"`
-	Events   []event        `json:"events"` // newest first
+	Node     string          `json:"node"`
+	Agent    string          `json:"agent"`
+	Age      float64         `json:"age"` // seconds since the agent's last round
+	Status   control.Status  `json:"status"`
+	Members  []member        `json:"members"`
+	Since    string          `json:"since,omitempty"`
+	Findings status.Findings `json:"findings"`
+	Warnings []string        `json:"warnings,omitempty"`
+	Details  details         `json:"details"`
+	Store    *storeState     `json:"store,omitempty"`
+	Events   []event         `json:"events"` // newest first
 
-	Headline *Headline `json:"headline,omitempty"`
+	Headline *status.Headline `json:"headline,omitempty"`
 
 	AgentCommand string `json:"agent_command"`
 	StoreCommand string `json:"store_command"`
@@ -145,17 +146,17 @@ func (p *Page) state() state {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.observe()
-	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: Since(f.Status), Findings: Explain(f.Status), Details: p.details(f)}
-	s.Headline, s.Warnings = BackupHeadline(f.Status), s.Findings.Warnings(f.Status)
-	s.AgentCommand, s.StoreCommand = AgentCommand.String(), StoreCommand.String()
+	s := state{Node: f.Node, Agent: f.Agent, Age: f.Age.Seconds(), Status: f.Status, Members: []member{}, Since: status.Since(f.Status), Findings: status.Explain(f.Status), Details: p.details(f)}
+	s.Headline, s.Warnings = status.BackupHeadline(f.Status), f.Status.Warnings()
+	s.AgentCommand, s.StoreCommand = control.AgentCommand.String(), control.StoreCommand.String()
 	for _, n := range f.Status.Nodes {
-		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
-		m.Doing, m.Problems = Doing(n), s.Findings.Untold(problems(n)...)
+		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: status.LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
+		m.Doing, m.Problems = status.Doing(n), s.Findings.Untold(slices.Concat(n.Notices, []string{n.Ails, n.Damage, n.LastExit, n.Error})...)
 		if r, ok := f.reportOf(n); ok {
 			m.figures = figuresOf(r)
 		}
 		if f.Status.State == control.Healthy && f.Status.Roll != nil { // else the next step has it
-			m.Advice = runbook().Nodes[string(n.Code)]
+			m.Advice = n.Advice()
 		}
 		s.Members = append(s.Members, m)
 	}

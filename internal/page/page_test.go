@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 func healthy() Facts {
@@ -45,7 +46,7 @@ func TestPaths(t *testing.T) {
 			t.Errorf("%s: %d, %v", path, w.Code, w.Header())
 		}
 	}
-	if w := get(p, "/page/nothing"); w.Code != 404 || w.Body.String() != `{"message":"no such path: GET /page/nothing"}`+"\n" {
+	if w := get(p, "/page/nothing"); w.Code != 404 || w.Body.String() != `{"message":"no such path: GET /page/nothing","kind":{}}`+"\n" {
 		t.Errorf("an unknown path: %d, %s", w.Code, w.Body)
 	}
 }
@@ -107,10 +108,10 @@ func TestMemberWithoutItsAgent(t *testing.T) {
 		t.Errorf("healthy: %+v", s)
 	}
 	f = healthy()
-	f.Status.State, f.Status.Code = control.Degraded, control.CodeVotersUnhealthy
+	f.Status.Degrade("voters_unhealthy")
 	f.Status.Nodes[1].Code, f.Status.Nodes[2].Agent, f.Reports = "etcd_backoff", "", f.Reports[:2]
 	s := view(t, p)
-	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !slices.ContainsFunc(s.Findings[0].Next.Actions, func(a Action) bool { return strings.HasPrefix(a.Text, "For b (`etcd_backoff`)") }) {
+	if s.Members[2].Zone != "zone-c" || s.Members[2].Quota != 0 || !slices.ContainsFunc(s.Findings[0].Next.Actions, func(a status.Action) bool { return strings.HasPrefix(a.Text, "For b (`etcd_backoff`)") }) {
 		t.Errorf("members: %+v", s.Members)
 	}
 	if s.Findings[0].Next.Section != "docs/runbook.md#a-member-is-unhealthy" {
@@ -154,5 +155,12 @@ func TestEvents(t *testing.T) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 		was = now
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

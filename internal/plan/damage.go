@@ -44,7 +44,7 @@ func damaged(o Observation) Decision {
 	case o.Settings.AutoRecover && o.Settings.HasLedger() && heldElsewhere(o):
 		return quarantine("damaged_writes_safe")
 	}
-	return refuse("damaged_no_quorum", d.Damage, "; ", atRisk(o))
+	return refuse("damaged_no_quorum", append([]any{d.Damage, "; "}, atRisk(o)...)...)
 }
 
 // heldElsewhere reports that a verified backup with its log, or another member's disk, has every
@@ -74,7 +74,7 @@ func intactDisks(o Observation) []cluster.Report {
 }
 
 // atRisk says what a recovery without the damaged disks would lose, and gives its command.
-func atRisk(o Observation) string {
+func atRisk(o Observation) []any {
 	var names []string
 	for _, r := range o.answers() {
 		if r.Disk.Damage != "" {
@@ -90,18 +90,14 @@ func atRisk(o Observation) string {
 	switch intact := intactDisks(o); {
 	case len(intact) > 0:
 		best := slices.MaxFunc(intact, compareLogs)
-		return fmt.Sprintf("%s; %s may lose writes after index %d, where the log of %s ends", held, command, best.Disk.Index, best.Name)
+		return []any{held, "; ", command, fmt.Sprintf(" may lose writes after index %d, where the log of %s ends", best.Disk.Index, best.Name)}
 	case verified:
-		return fmt.Sprintf("%s; %s restores the backups and loses any write after %s (epoch %d, revision %d, index %d)",
-			held, command, cmp.Or(b.Log.At, b.At).UTC().Format(time.RFC3339), b.Epoch, max(b.Revision, b.Log.Revision), b.Stored().Index)
+		return []any{held, "; ", command, fmt.Sprintf(" restores the backups and loses any write after %s (epoch %d, revision %d, index %d)",
+			cmp.Or(b.Log.At, b.At).UTC().Format(time.RFC3339), b.Epoch, max(b.Revision, b.Log.Revision), b.Stored().Index)}
 	case o.Ledger.Backup.Absent():
-		return "no backup can be restored; " + recoverCommand(names, "--empty") + " loses all data"
+		return []any{"no backup can be restored; `quorate recover --lost ", strings.Join(names, ","), " --empty` loses all data"}
 	}
-	return "checking the backups"
-}
-
-func recoverCommand(lost []string, flags ...string) string {
-	return "`" + join2(append([]string{"quorate recover --lost", strings.Join(lost, ",")}, flags...)) + "`"
+	return []any{"checking the backups"}
 }
 
 func sameCharter(stamped, other cluster.Disk) bool {

@@ -51,10 +51,10 @@ func awaitsDeadlockOrder(o Observation) bool {
 }
 
 // deadlockCommand declares every member lost but the one with the newest log.
-func deadlockCommand(o Observation) string {
+func deadlockCommand(o Observation) recoverCommand {
 	_, _, _, survivors := census(o)
 	newest := slices.MaxFunc(survivors, compareLogs)
-	return recoverCommand(o.lastMembers().labels(func(m lastMember) bool { return !m.holds() || m.holder.PeerURL != newest.PeerURL }))
+	return o.lastMembers().labels(func(m lastMember) bool { return !m.holds() || m.holder.PeerURL != newest.PeerURL })
 }
 
 // EndsDeadlock reports that declaring these members lost gives up logs that may conflict with the newest.

@@ -16,8 +16,9 @@ type Decision struct {
 	Steps  []Step
 	// Resumes is set for a planned restart: no step is taken unless this etcd could start afterwards.
 	Resumes *EtcdChoice
-	stage   Code   // of a removal that takes several rounds; else empty
-	about   string // Detail without measurements
+	stage   Code           // of a removal that takes several rounds; else empty
+	about   string         // Detail without measurements
+	giveUp  recoverCommand // that Detail offers
 }
 
 // Topic identifies what a decision is about. It stays equal from round to round while only the
@@ -57,6 +58,12 @@ func (d Decision) Line() string {
 	return s
 }
 
+// SplitLine undoes Line, which is all that a report has of the verb.
+func SplitLine(line string) (_ Verb, rest string) {
+	verb, rest, _ := strings.Cut(line, ": ")
+	return Verb(verb), rest
+}
+
 func (d Decision) String() string { return d.Line() + d.stepList() }
 
 func (d Decision) stepList() string {
@@ -82,7 +89,26 @@ func refuse(reason Code, detail ...any) Decision { return do(VerbRefuse, reason,
 
 func do(verb Verb, reason Code, detail []any, steps ...Step) Decision {
 	text := fmt.Sprint(detail...)
-	return Decision{Verb: verb, Code: reason, Reason: reason.Text(), Detail: text, about: text, Steps: steps}
+	d := Decision{Verb: verb, Code: reason, Reason: reason.Text(), Detail: text, about: text, Steps: steps}
+	for _, part := range detail {
+		if lost, is := part.(recoverCommand); is {
+			d.giveUp = lost
+		}
+	}
+	return d
+}
+
+// recoverCommand declares those members lost. In a decision's detail, it also gives status their names.
+type recoverCommand []string
+
+func (lost recoverCommand) String() string {
+	return "`quorate recover --lost " + strings.Join(lost, ",") + "`"
+}
+
+// offering appends a clause that ends in the command.
+func (d Decision) offering(text string, lost recoverCommand) Decision {
+	d.giveUp = lost
+	return d.adding(text + lost.String())
 }
 
 // at adds the stage that a removal has reached.

@@ -91,7 +91,7 @@ func departureObstacle(o Observation) (Decision, bool) {
 	case "claim_pending":
 		d = wait("departure_pending")
 	case "copy_unanswered", "ledger_is_copy":
-		d = d.adding("name every member: " + recoverCommand(toGiveUp(o)))
+		d = d.offering("name every member: ", toGiveUp(o))
 	}
 	return d, held
 }
@@ -209,7 +209,7 @@ func vetoed(o Observation) (Decision, bool) {
 	}
 	d := refuse("recovery_vetoed", DescribeVeto(v))
 	if lost := toGiveUp(o); len(lost) > 0 && !o.quorumLives() {
-		d = d.adding("if that cluster has since been lost, run " + recoverCommand(lost))
+		d = d.offering("if that cluster has since been lost, run ", lost)
 	}
 	return d, true
 }

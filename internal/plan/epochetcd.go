@@ -162,7 +162,7 @@ func awaitEpochEtcd(o Observation) Decision {
 	c, lacking := o.Ledger.Charter.Value(), o.lackingEpochEtcd()
 	d := refuse("epoch_etcd_missing", missingEtcd(c.Epoch, o.epochEtcd(c)[0], o.Process.Offers))
 	if len(c.Founders)-len(lacking) < cluster.Quorum(len(c.Founders)) {
-		d = d.adding("to start another epoch on the versions that are installed, run " + recoverCommand(lacking))
+		d = d.offering("to start another epoch on the versions that are installed, run ", lacking)
 	}
 	return d
 }

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -19,23 +18,23 @@ func SeeksFatalEntry(o Observation) bool {
 // KnownFatal returns the entry that an authorization would give up, if a node reports one.
 func KnownFatal(o Observation) cluster.FatalEntry {
 	f := cluster.FirstFatal(o.answers())
-	f.Remedy = ""
+	f.Lost, f.Remedy = "", ""
 	return f
 }
 
-// fatalRemedy returns the command for a fatal entry. Unresponsive members must be given up by name.
-func fatalRemedy(o Observation, f cluster.FatalEntry) string {
-	command := fmt.Sprint("quorate recover --before-entry ", f.Index)
-	if lost := o.lastMembers().labels(func(m lastMember) bool { return !m.holds() && m.lostBy == byNobody }); len(lost) > 0 && f.Epoch == o.epoch() {
-		command += " --lost " + strings.Join(lost, ",")
+// withRemedy adds the command for a fatal entry. Unresponsive members must be given up by name.
+func withRemedy(o Observation, f cluster.FatalEntry) cluster.FatalEntry {
+	if f.Epoch == o.epoch() {
+		f.Lost = strings.Join(o.lastMembers().labels(func(m lastMember) bool { return !m.holds() && m.lostBy == byNobody }), ",")
 	}
-	return command
+	f.Remedy = f.Command()
+	return f
 }
 
 const codeSurvivorFatal Code = "survivor_fatal_entry"
 
 func refuseFatal(o Observation) Decision {
-	return refuse(codeSurvivorFatal, "run `", fatalRemedy(o, o.Process.Fatal), "`")
+	return refuse(codeSurvivorFatal, "run `", withRemedy(o, o.Process.Fatal).Remedy, "`")
 }
 
 // dropped returns the entry of that epoch's log which an operator has given up, if any.

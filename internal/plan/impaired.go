@@ -1,9 +1,6 @@
 package plan
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // CodeMembersImpaired is the reason of a recovery that waits for machines that their group
 // has marked unhealthy.
@@ -25,5 +22,5 @@ func askAboutImpaired(o Observation, d Decision) Decision {
 	if len(impaired) == 0 {
 		return d
 	}
-	return refuse(CodeMembersImpaired, "repair or reboot them, or give up their disks with `quorate recover --lost ", strings.Join(impaired, ","), "`")
+	return refuse(CodeMembersImpaired, "repair or reboot them, or give up their disks with ", recoverCommand(impaired))
 }

@@ -19,13 +19,13 @@ func Report(o Observation, d Decision) cluster.Report {
 	r.Ready, _ = Readiness(o)
 	r.Etcd.Running, r.Etcd.Foreign = o.Process.Running, o.Process.Foreign
 	r.Stale, r.Restarting, r.Reconnecting = onReportClock(o.Process.Stale, o.Now), d.StopsEtcd(), o.Process.Reconnecting
-	r.Reason, r.Code, r.Steps = d.Line(), string(d.Code), d.StepNames()
+	r.Reason, r.Code, r.Steps, r.GiveUp = d.Line(), string(d.Code), d.StepNames(), d.giveUp
 	r.Members, r.Blocked = o.Members.Value(), blocked(o, d)
 	if r.Keeper = o.IsKeeper(); r.Keeper {
 		r.Invitations, r.Drains, r.Parting, r.Volumes = o.Invitations, Drains(o), Parting(o), o.Ledger.Checkpoint.Value().Volumes
 	}
 	if r.Fatal.Index > 0 {
-		r.Fatal.Remedy = fatalRemedy(o, r.Fatal)
+		r.Fatal = withRemedy(o, r.Fatal)
 	}
 	r.ViewHash, r.Unprotected = ViewHash(o.View.Value()), o.Settings.Protection.Open
 	r.Adoption, r.Owners = o.Adoption, o.seenHere()

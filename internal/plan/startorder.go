@@ -110,7 +110,7 @@ func PreviewStart(o Observation, off []string, overrideVeto bool) StartPreview {
 	case o.Disk.State != cluster.DiskData:
 		p.Obstacle = "the store is failing, and " + o.Self.Name + " has no data: ask the agent of a member that has, with --agent"
 	case !slices.Equal(slices.Compact(slices.Sorted(slices.Values(off))), voters):
-		p.Obstacle = "the store is failing, so no recovery can start. If every original member is permanently off, " + recoverCommand(voters) + " starts etcd on the copied disks"
+		p.Obstacle = "the store is failing, so no recovery can start. If every original member is permanently off, " + recoverCommand(voters).String() + " starts etcd on the copied disks"
 	case len(p.Starts) < cluster.Quorum(len(voters)):
 		p.Obstacle = fmt.Sprintf("a quorum needs %d members that respond with their data: start the agents on %s", cluster.Quorum(len(voters)), strings.Join(p.Missing, ", "))
 	case len(sortVoters(o).current) == 0: // yieldElection would still hold them back

@@ -13,7 +13,7 @@ import (
 
 const stopsPage = "docs/reference/codes.md"
 
-// listedStops are the codes that have a `stop` in internal/page/codes.yaml, as the page lists them.
+// listedStops are the codes that have a `stop` in internal/status/decisions.yaml, as the page lists them.
 var listedStops = sync.OnceValues(func() (codes []Code, err error) {
 	text, err := os.ReadFile("../../" + stopsPage)
 	_, list, _ := strings.Cut(string(text), "\n## Codes that stop etcd\n")
@@ -38,7 +38,7 @@ func checkStopIsListed(t *testing.T, o Observation) {
 	if codes, err := listedStops(); err != nil {
 		t.Fatal(err)
 	} else if !slices.Contains(codes, d.Code) {
-		t.Errorf("%s does not say that %s stops etcd; give it a `stop` in internal/page/codes.yaml: %s", stopsPage, d.Code, d)
+		t.Errorf("%s does not say that %s stops etcd; give it a `stop` in internal/status/decisions.yaml: %s", stopsPage, d.Code, d)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // finish ends every fault, and checks rules 4 and 2.
@@ -223,7 +223,7 @@ var asksForOrder = regexp.MustCompile(`order (a|the) recovery`)
 
 // nextStep is that of the most urgent finding, with the commands quoted.
 func nextStep(s control.Status) (text string) {
-	if all := page.Explain(s); len(all) > 0 {
+	if all := status.Explain(s); len(all) > 0 {
 		for _, a := range all[0].Next.Actions {
 			if text += a.Text + a.Error; a.Command != "" {
 				text += "`" + a.Command + "`"
@@ -255,6 +255,9 @@ func (w *world) followStatus() bool {
 	for _, m := range w.all() {
 		s, _ := m.status()
 		advice := s.Reason + s.Store
+		if s.Code == "fatal_entry" || s.Code == "writes_lost" || s.Code == "data_lost" {
+			advice = nextStep(s) + s.Store
+		}
 		if i := slices.IndexFunc(s.Nodes, func(n control.Node) bool { return n.Name == m.name }); i >= 0 {
 			if advice = s.Nodes[i].Doing + advice; slices.Contains(byRunbook, s.Nodes[i].Code) {
 				advice += "`quorate recover`"

@@ -86,7 +86,7 @@ func (t *trial) status() (s control.Status) {
 // isAtRest reports that the cluster is healthy and has nothing to do. It acknowledges lost writes.
 func (t *trial) isAtRest() bool {
 	s := t.status()
-	if voters := t.voters(); s.Code == control.CodeWritesLost && len(voters) > 0 {
+	if voters := t.voters(); s.Code == "writes_lost" && len(voters) > 0 {
 		_ = t.acknowledge(voters[0]) // it is in the trace
 		t.pass(5 * time.Second)
 	}

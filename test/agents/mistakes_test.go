@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // TestMistakes combines the permit with ordinary operations, mistakes and slow stores.
@@ -394,7 +392,7 @@ func (w *world) moveFiles(ms ...*machine) {
 func (w *world) reportsNoLoss(m *machine) {
 	w.pass(10 * time.Second)
 	s, _ := m.status()
-	w.expect(s.Code != control.CodeWritesLost, "no lost writes: %s", s.Reason)
+	w.expect(s.Code != "writes_lost", "no lost writes: %s", s.Reason)
 }
 
 func (w *world) rewindsToNow(m *machine) {

@@ -92,7 +92,7 @@ func (w *world) backsUp() *write {
 	for _, m := range ms {
 		w.await(3*time.Minute, m.label+" is healthy", func() bool {
 			s, answers := m.status()
-			if s.Code == control.CodeDataLost {
+			if s.Code == "data_lost" {
 				_ = w.acknowledge(m) // tried again in the next round
 			}
 			return answers && s.State == control.Healthy

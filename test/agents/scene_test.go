@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // scene is one story. It begins with a healthy cluster, whose machines it gets with the leader
@@ -117,12 +118,12 @@ func (w *world) shows(m *machine, what string, is func(control.Status) bool) (s 
 	return s
 }
 
-func (w *world) showsCode(m *machine, code control.Code) control.Status {
+func (w *world) showsCode(m *machine, code status.Code) control.Status {
 	return w.shows(m, string(code), func(s control.Status) bool { return s.Code == code })
 }
 
 func (w *world) showsLoss(m *machine) control.Status {
-	return w.showsCode(m, control.CodeWritesLost)
+	return w.showsCode(m, "writes_lost")
 }
 
 // servesEpoch returns a write of that epoch through the machine.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // archive makes those objects unreadable, and all others readable.
@@ -76,7 +76,7 @@ func TestArchivedBackups(t *testing.T) {
 			w.setDown(w.second, false)
 
 			namesTheCause := func(s control.Status) bool {
-				return s.Code == control.CodeCopyBehind && strings.Contains(s.CopyBehind, "archived")
+				return s.Code == "copy_behind" && strings.Contains(s.CopyBehind, "archived")
 			}
 			w.shows(ms[1], "why the second store is behind", namesTheCause)
 			w.pass(5 * time.Minute)
@@ -109,7 +109,7 @@ func TestArchivedBackups(t *testing.T) {
 			w.archive(slices.DeleteFunc(w.backupObjects(), func(key string) bool { return !strings.HasSuffix(key, ".zst") }))
 			w.reinstall(ms...)
 			w.shows(ms[0], "the store's error", func(s control.Status) bool {
-				all := page.Explain(s)
+				all := status.Explain(s)
 				return len(all) > 0 && strings.Contains(all[0].Next.Actions[0].Error, "archived") &&
 					strings.Contains(ms[0].agent().Explain().Observation.StoreError, "archived")
 			})

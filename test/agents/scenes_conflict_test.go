@@ -41,7 +41,7 @@ func conflictBesideLoss(w *world, ms []*machine) {
 	w.powerOff(c)
 	w.setIdle(w.production, false)
 	w.pass(90 * time.Second)
-	w.shows(a, "that no write commits", func(s control.Status) bool { return s.Code == control.CodeWritesStuck })
+	w.shows(a, "that no write commits", func(s control.Status) bool { return s.Code == "writes_stuck" })
 	w.isRefused("has quorum", func() error { return w.recover(a, lost(c)) })
 
 	w.killEtcd(a)

@@ -108,7 +108,7 @@ func TestLossIsReported(t *testing.T) {
 		w.servesEpoch(survivor, 2)
 		w.cutStores(works, old...) // they stay cut off, so the store must carry the news
 		w.boot(old...)
-		s := w.shows(survivor, "both losses", func(s control.Status) bool { return len(s.Losses) == 2 && s.Code == control.CodeWritesLost })
+		s := w.shows(survivor, "both losses", func(s control.Status) bool { return len(s.Losses) == 2 && s.Code == "writes_lost" })
 		l := s.Losses[slices.IndexFunc(s.Losses, func(l cluster.Loss) bool { return l.Node == old[0].name })]
 		w.expect(l.FirstRevision == kept.revision+1 && l.LastRevision == last.revision && !l.Uncertain && strings.Contains(l.Path, "aside/epoch-1"),
 			"the loss of revisions %d to %d, not: %s", kept.revision+1, last.revision, l)

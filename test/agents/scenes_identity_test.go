@@ -5,8 +5,6 @@ package agents
 import (
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // Whose report is it, and whose etcd?
@@ -17,7 +15,7 @@ func TestIdentity(t *testing.T) {
 			x := w.writeThrough(ms[0])
 			others := w.reuseAddresses(ms[1:]...)
 			w.writeThrough(others[0])
-			w.showsCode(ms[0], control.CodeNoLeader)
+			w.showsCode(ms[0], "no_leader")
 			w.killAgent(others...)
 			w.pass(5 * time.Second)
 			w.recovers(ms[0], lost(ms[1:]...))
@@ -30,10 +28,10 @@ func TestIdentity(t *testing.T) {
 			w.isolate(d)
 			w.servesEpoch(d, 2)
 			w.reconnect(d)
-			w.showsCode(ms[0], control.CodeTwoClusters)
+			w.showsCode(ms[0], "two_clusters")
 			w.servesEpoch(ms[0], 1)
 			w.powerOff(ms[1:]...)
-			w.showsCode(ms[0], control.CodeNoLeader)
+			w.showsCode(ms[0], "no_leader")
 		}},
 		{name: "a program orders a recovery beside etcds without agents", epochs: 1, play: func(w *world, ms []*machine) {
 			w.killAgent(ms[:2]...)

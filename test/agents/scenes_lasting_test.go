@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/control"
 )
 
 // lasting plays a scene under rule 7. The story gets the voters with the leader first.
@@ -76,7 +75,7 @@ func TestSlowLearner(t *testing.T) {
 		}),
 		lasting("a slow leader adds one learner once", setup{}, func(t *trial, d dice, voters []*machine) {
 			t.afflict(voters[0], slowProcess, d)
-			t.showsCode(voters[1], control.CodeQuorumSlow)
+			t.showsCode(voters[1], "quorum_slow")
 			t.replace(voters[2])
 		}),
 	})
@@ -151,7 +150,7 @@ func TestStoreRefusesLeader(t *testing.T) {
 		}),
 		lasting("a follower is named, until it is repaired", setup{}, func(t *trial, _ dice, voters []*machine) {
 			t.cutStores(fails, voters[1])
-			s := t.showsCode(voters[0], control.CodeStoreFailing)
+			s := t.showsCode(voters[0], "store_failing")
 			t.expect(strings.Contains(s.Reason, voters[1].name), "its name in %q", s.Reason)
 			t.cure(voters[1])
 			t.await(30*time.Second, "a healthy status", t.isAtRest)

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
-	"github.com/quorate/quorate/internal/page"
+	"github.com/quorate/quorate/internal/status"
 )
 
 func (w *world) showsHeadline(m *machine, verdict, loss string) control.Status {
 	return w.shows(m, verdict+", would lose "+loss, func(s control.Status) bool {
-		h := page.BackupHeadline(s)
+		h := status.BackupHeadline(s)
 		return h != nil && h.Verdict == verdict && strings.Contains(h.Loss, loss)
 	})
 }
@@ -35,12 +35,12 @@ func TestBackupOnlyStatus(t *testing.T) {
 			w.stopOwned(a)
 			w.pass(20 * time.Second)
 			s := w.showsHeadline(a, "backups STOPPED", "nothing")
-			w.expect(s.State == control.Degraded && s.Healthy == 2 && s.ShippingStopped == "", "an idle quorum: %+v", s)
+			w.expect(s.State == control.Degraded && s.Healthy == 2 && !s.ShippingStopped, "an idle quorum: %+v", s)
 
 			w.writeThrough(ms[1])
 			w.pass(10 * time.Second)
 			s = w.showsHeadline(a, "backups STOPPED", "the last")
-			w.expect(s.ShippingStopped != "" && *s.Unshipped >= 10*time.Second && *s.Unshipped < 20*time.Second, "a write of 10 s ago: %s", *s.Unshipped)
+			w.expect(s.ShippingStopped && *s.Unshipped >= 10*time.Second && *s.Unshipped < 20*time.Second, "a write of 10 s ago: %s", *s.Unshipped)
 
 			w.crashAgent(a, request{}, time.Second)
 			w.pass(10 * time.Second)

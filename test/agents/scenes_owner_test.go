@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 var ownedSchedules = flag.Int("agents.owned", 10, "how many random schedules to play with --backup-only")
@@ -53,7 +51,7 @@ func TestBackupOnly(t *testing.T) {
 		{name: "a dead member is only journalled", setup: owned, play: func(w *world, ms []*machine) {
 			w.uninstall(ms[0], ms[2])
 			w.powerOff(ms[2])
-			w.showsCode(ms[1], control.CodeVotersUnhealthy)
+			w.showsCode(ms[1], "voters_unhealthy")
 			w.journals("RemoveMember{" + ms[2].name)
 		}},
 		{name: "a slow leader is only journalled", setup: owned, play: func(w *world, ms []*machine) {
@@ -65,7 +63,7 @@ func TestBackupOnly(t *testing.T) {
 			w.isRefused("--backup-only", func() error { return w.roll(ms[0]) })
 			w.isRefused("rewind --prefix", func() error { return w.rewind(ms[0], 2) })
 			w.powerOff(ms[1:]...)
-			w.showsCode(ms[0], control.CodeNoLeader)
+			w.showsCode(ms[0], "no_leader")
 			w.pass(20 * time.Second)
 			w.isRefused("backup export", func() error { return w.authorize(ms[0], lost(ms[1:]...)) })
 		}},

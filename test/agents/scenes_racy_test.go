@@ -7,8 +7,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // The agents restart on a store whose create-if-absent is not atomic. The cluster serves, and after
@@ -44,7 +42,7 @@ func (w *world) restartOnRacyStore(ms []*machine) {
 	w.change("create-if-absent is not atomic, except for segments", func() { w.store.racy = isOutsideLog })
 	w.powerOff(ms...)
 	w.boot(ms...)
-	w.showsCode(ms[0], control.CodeStoreUnconditional)
+	w.showsCode(ms[0], "store_unconditional")
 }
 
 // overwriteSegment holds one member's upload until another has stored that segment and the next.

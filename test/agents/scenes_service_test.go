@@ -5,8 +5,6 @@ package agents
 import (
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // TestService plays the hindrances for longer than rule 6 allows.
@@ -48,7 +46,7 @@ func TestService(t *testing.T) {
 			w.reconnect(a, b)
 			w.decides("two_clusters", a)
 			w.decides("two_clusters", b)
-			s := w.showsCode(b, control.CodeTwoClusters)
+			s := w.showsCode(b, "two_clusters")
 			w.expect(s.Leader == b.name, "a status of its own cluster, not that of %s", s.Leader)
 			w.pass(serveWithin)
 			w.keeps(a, x, w.writeThrough(a))
@@ -61,7 +59,7 @@ func TestService(t *testing.T) {
 			w.mislead(ms, listed, other)
 			w.boot(ms...)
 			w.pass(serveWithin + 5*time.Second)
-			w.showsCode(ms[0], control.CodePeerOtherCluster)
+			w.showsCode(ms[0], "peer_other_cluster")
 			w.writeThrough(ms[0])
 		}},
 		{name: "recovery without a store", setup: setup{noStore: true}, epochs: 2, play: func(w *world, ms []*machine) {

@@ -92,7 +92,7 @@ func TestSickMembers(t *testing.T) {
 			for _, m := range ms {
 				ready, _ := m.agent().Ready()
 				s, _ := m.status()
-				w.expect(!ready && s.Code == control.CodeWritesStuck && s.Tolerance == 0, "%s to be unready and stuck: ready %t, %s, can lose %d", m.label, ready, s.Code, s.Tolerance)
+				w.expect(!ready && s.Code == "writes_stuck" && s.Tolerance == 0, "%s to be unready and stuck: ready %t, %s, can lose %d", m.label, ready, s.Code, s.Tolerance)
 			}
 			w.insists(func() error { return w.resume(ms[1]) })
 			w.writeThrough(ms[1])

@@ -15,7 +15,7 @@ const throttledFsync = 900 * time.Millisecond
 func TestSlowQuorumIsAlive(t *testing.T) {
 	scene{epochs: 1, play: func(w *world, ms []*machine) {
 		w.slowDisks(throttledFsync, ms...)
-		w.shows(ms[1], "that it is slow", func(s control.Status) bool { return s.Code == control.CodeQuorumSlow })
+		w.shows(ms[1], "that it is slow", func(s control.Status) bool { return s.Code == "quorum_slow" })
 		w.pass(5 * time.Second)
 		for range 80 {
 			w.pass(time.Second)

@@ -21,7 +21,7 @@ func (w *world) bootTwin() []*machine {
 func (w *world) showsOthersBackups(text string, ms ...*machine) {
 	for _, m := range ms {
 		w.shows(m, "that the backups are another cluster's", func(s control.Status) bool {
-			return s.Code == control.CodeNotBackedUp && strings.Contains(s.Reason, "another cluster's backups") && strings.Contains(s.Reason, text)
+			return s.Code == "not_backed_up" && strings.Contains(s.Reason, "another cluster's backups") && strings.Contains(s.Reason, text)
 		})
 	}
 }
@@ -71,7 +71,7 @@ func TestBackupOnlyTwins(t *testing.T) {
 			w.replaceOwned(false)
 			w.boot(ms...)
 			for _, m := range ms {
-				w.showsCode(m, control.CodeDataLost)
+				w.showsCode(m, "data_lost")
 			}
 			w.backsUp()
 			w.expectHistories(2)
@@ -81,6 +81,6 @@ func TestBackupOnlyTwins(t *testing.T) {
 
 // showsLostData waits for one unacknowledged loss, of that history.
 func (w *world) showsLostData(m *machine, history string) {
-	s := w.showsCode(m, control.CodeDataLost)
+	s := w.showsCode(m, "data_lost")
 	w.expect(len(s.Losses) == 1 && s.Losses[0].Path == history && s.Losses[0].Cause == cluster.CauseDataLost, "the loss of %s, not %v", history, s.Losses)
 }

@@ -63,7 +63,7 @@ func TestRollBesideSlowVoter(t *testing.T) {
 	runScenes(t, []scene{{name: "it waits", setup: setup{idle: true}, epochs: 1, play: func(w *world, ms []*machine) {
 		w.makeLeader(ms[0])
 		w.sicken("a slow disk", sickness{fsync: takes(2 * time.Second)}, ms[2])
-		w.showsCode(ms[0], control.CodeVoterImpaired)
+		w.showsCode(ms[0], "voter_impaired")
 		running := func() *server { return locked(w, func() *server { return ms[1].etcd }) }
 		before := running()
 		w.insists(func() error { return w.roll(ms[0]) })

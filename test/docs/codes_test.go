@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestOutagePagesNameRealCodes: the pages for an outage name no code that does not exist, and each code has one heading.
-// Package page generates the reference, and checks the advice.
+// Package status generates the reference, and checks the advice.
 func TestOutagePagesNameRealCodes(t *testing.T) {
 	const reference = "docs/reference/codes.md"
-	codes := find(`Code = "(\w+)"`, read(t, "internal/control/codes.go"))
-	if len(codes) == 0 {
-		t.Fatal("found no status codes")
+	var codes []string
+	for _, code := range status.Codes() {
+		codes = append(codes, string(code))
 	}
 	for _, code := range plan.Codes() {
 		codes = append(codes, string(code))

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // TestHealthyOnlyWithAuth: with --etcd-enable-auth, the first healthy status means that etcd wants a login.
@@ -22,7 +20,7 @@ func TestHealthyOnlyWithAuth(t *testing.T) {
 	a.shows("")
 	a.term()
 	a.start("--etcd-enable-auth")
-	a.shows(control.CodeAuthOff)
+	a.shows("auth_off")
 	r.put(r.client("a"), "without", "a login")
 	a.term()
 

@@ -151,7 +151,7 @@ func TestBackupOnlyStoresDiffer(t *testing.T) {
 		r.store = store
 		r.putStored(r.client("a"), "k", "in the store of "+h.name)
 		h.obeys("backup", "create")
-		h.showsStatus(control.CodeDependencyMissing, "the same --store")
+		h.showsStatus("dependency_missing", "the same --store")
 	}
 
 	b.term()

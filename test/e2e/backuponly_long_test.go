@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -56,7 +55,7 @@ func TestBackupOnlyNamesTheCause(t *testing.T) {
 	a, wal := r.machine("a", 11), filepath.Join(r.dir, "wal")
 	r.own(etcdbin.V37, []*host{a}, "--wal-dir", wal)
 	a.backUp()
-	a.showsStatus(control.CodeNotBackedUp, "separate WAL directory", wal, `"stored_sha256"`)
+	a.showsStatus("not_backed_up", "separate WAL directory", wal, `"stored_sha256"`)
 	must(t, os.Symlink(wal, filepath.Join(a.ownersDir(), "member", "wal")))
 	a.showsStatus("")
 	r.putStored(r.client("a"), "k", "linked")
@@ -65,12 +64,12 @@ func TestBackupOnlyNamesTheCause(t *testing.T) {
 	must(t, os.Chown(a.ownersDir(), 65534, 65534))
 	a.way = []string{"setpriv", "--bounding-set", "-all"}
 	a.backUp()
-	a.showsStatus(control.CodeNotBackedUp, "permission denied")
+	a.showsStatus("not_backed_up", "permission denied")
 	must(t, os.Chown(a.ownersDir(), 0, 0))
 	a.showsStatus("")
 
 	r.enableAuth(r.client("a"))
-	a.showsStatus(control.CodeNotBackedUp, "--etcd-password-file")
+	a.showsStatus("not_backed_up", "--etcd-password-file")
 	a.term()
 	a.backUp(r.flags...)
 	r.putStored(r.asRoot("a"), "k", "logged in")
@@ -127,7 +126,7 @@ func TestBackupOnlyMixed(t *testing.T) {
 	b.wantRefusal("someone else still runs c", "roll", "--yes")
 	c.killAgent()
 	o.stopEtcd(c)
-	a.showsStatus(control.CodeVotersUnhealthy, "backup_only_members")
+	a.showsStatus("voters_unhealthy", "backup_only_members")
 	time.Sleep(10 * time.Second) // longer than --dead-after
 	r.putStored(r.client("a"), "k", "mixed")
 	for _, h := range []*host{a, b} {
@@ -157,7 +156,7 @@ func TestBackupOnlyStaleMount(t *testing.T) {
 	o.stopEtcd(a)
 	must(t, os.Rename(a.ownersDir(), a.ownersDir()+".old"))
 	o.restore(file, o.token)
-	a.showsStatus(control.CodeNotBackedUp, "does not hold the data", "history=1/0")
+	a.showsStatus("not_backed_up", "does not hold the data", "history=1/0")
 	for range 20 {
 		r.put(c, "other", "new")
 	}
@@ -176,5 +175,5 @@ func TestBackupOnlyTwins(t *testing.T) {
 		h.backUp("--host", h.addr)
 		a.showsStatus("")
 	}
-	b.showsStatus(control.CodeNotBackedUp, "the etcd on machine-a")
+	b.showsStatus("not_backed_up", "the etcd on machine-a")
 }

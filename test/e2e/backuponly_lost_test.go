@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -43,7 +42,7 @@ func TestBackupOnlyDataLost(t *testing.T) {
 	o.stopEtcd(a)
 	must(t, os.RemoveAll(a.ownersDir()))
 	o.startEtcd(a)
-	a.showsStatus(control.CodeDataLost, "history=1/0")
+	a.showsStatus("data_lost", "history=1/0")
 	file := filepath.Join(out, "snapshot.db")
 	const asks = `history=1/0  4 keys at revision 13, as of 20.*\n.*history=1/1  0 keys at revision 1, as of 20`
 	for _, store := range []string{r.store, second} {
@@ -60,7 +59,7 @@ func TestBackupOnlyDataLost(t *testing.T) {
 
 	o.restore(file, "second")
 	exits(r.store, 1, `history=1/0  4 keys.*\n.*newest.*history=2/0  4 keys`, "data", "get", "k0")
-	a.showsStatus(control.CodeDataLost)
+	a.showsStatus("data_lost")
 	if text, code := a.command("acknowledge"); code != 0 {
 		t.Fatal(text)
 	}
@@ -86,7 +85,7 @@ func TestBackupOnlyRevertAfterRestore(t *testing.T) {
 	must(t, os.RemoveAll(a.ownersDir()))
 	must(t, os.Rename(image, a.ownersDir()))
 	o.startEtcd(a)
-	a.showsStatus(control.CodeDataLost, "history=1/1")
+	a.showsStatus("data_lost", "history=1/1")
 }
 
 // TestBackupOnlyLostWithoutWAL: the agent cannot read the WAL, and clients soon pass the old revision.
@@ -104,11 +103,11 @@ func TestBackupOnlyLostWithoutWAL(t *testing.T) {
 	o.stopEtcd(a)
 	must(t, errors.Join(os.RemoveAll(wal), os.RemoveAll(a.ownersDir())))
 	o.startEtcd(a)
-	a.showsStatus(control.CodeNotBackedUp, "backup_only_comparing")
+	a.showsStatus("not_backed_up", "backup_only_comparing")
 	for range 10 {
 		r.put(c, "new", "v")
 	}
-	a.showsStatus(control.CodeDataLost, "history=1/0")
+	a.showsStatus("data_lost", "history=1/0")
 }
 
 // TestBackupOnlySidecar: the agent's container has no volume, and is created again under other host names.

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
@@ -27,7 +26,7 @@ func TestBackupOnlyUnderCIS(t *testing.T) {
 	must(t, os.Chown(a.ownersDir(), 65534, 65534))
 	a.way = []string{"setpriv", "--bounding-set", "-all"}
 	a.backUp()
-	a.showsStatus(control.CodeNotBackedUp, "capability DAC_OVERRIDE")
+	a.showsStatus("not_backed_up", "capability DAC_OVERRIDE")
 	a.term()
 
 	example, err := os.ReadFile("../../examples/backup-only/daemonset.yaml")

@@ -16,7 +16,6 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -133,6 +132,6 @@ func TestBackupOnlyEmbedded(t *testing.T) {
 
 	r.own(etcdbin.V37, []*host{stranger})
 	stranger.backUp()
-	stranger.showsStatus(control.CodeNotBackedUp, "another cluster's backups", "nothing shows")
+	stranger.showsStatus("not_backed_up", "another cluster's backups", "nothing shows")
 	a.showsStatus("", `"epoch": 1`)
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/record"
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -68,7 +67,7 @@ func (f fixture) remembersLostData() {
 	a.runEtcd(a.name, a.ownersDir())
 	a.wantState(f.last())
 	f.startBesideOwner(a)
-	f.wantStoredLosses(a.shows(control.CodeDataLost).Losses, 1)
+	f.wantStoredLosses(a.shows("data_lost").Losses, 1)
 }
 
 // remembersAdoption: adoption.json alone gives etcd its flags, as on a member that joined later and has lost the store.

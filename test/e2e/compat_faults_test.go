@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -98,7 +97,7 @@ func (f fixture) findsCauseOfLoss() {
 	f.unpack("owners-dir.zip", a.ownersDir())
 	a.runEtcd(a.name, a.ownersDir())
 	f.startBesideOwner(a)
-	if losses := a.shows(control.CodeDataLost).Losses; len(losses) != 1 {
+	if losses := a.shows("data_lost").Losses; len(losses) != 1 {
 		f.t.Errorf("the losses are %+v, want that of history 1/0", losses)
 	}
 }

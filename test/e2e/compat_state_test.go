@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // The checks of the state files in a data directory. Where the ledger repeats a file, the check
@@ -35,7 +36,7 @@ func (h *host) observes(what string, ok func(plan.Observation) bool) (o plan.Obs
 }
 
 // shows waits for a status with that code, which is empty for a healthy cluster.
-func (h *host) shows(code control.Code) (s control.Status) {
+func (h *host) shows(code status.Code) (s control.Status) {
 	h.r.t.Helper()
 	h.r.eventually(time.Minute, fmt.Sprintf("the status of %s has code %q", h.name, code), func() (err error) {
 		if s, err = h.status(); err == nil && s.Code != code {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/control"
 )
 
 // writePacked has its first state in a pack, a named snapshot of the second, and a released name.
@@ -72,7 +71,7 @@ func (f *fixture) writeEmptied(to string) {
 	stop()
 	must(f.t, os.RemoveAll(a.ownersDir()))
 	stop = f.serveAsOwner(a, a.ownersDir())
-	a.showsStatus(control.CodeDataLost)
+	a.showsStatus("data_lost")
 	a.wantMetric("quorate_backup_history", "1")
 	f.put(f.client("a"), "written", "after the loss")
 	a.obeys("backup", "create")

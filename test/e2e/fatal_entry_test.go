@@ -74,7 +74,7 @@ func (r *rig) followsRemedy(h *host, wanted string) string {
 	r.t.Helper()
 	var s control.Status
 	r.eventually(90*time.Second, "status names a fatal entry", func() (err error) {
-		if s, err = h.status(); err == nil && (s.Code != control.CodeFatalEntry || !strings.HasSuffix(s.Fatal.Remedy, wanted)) {
+		if s, err = h.status(); err == nil && (s.Code != "fatal_entry" || !strings.HasSuffix(s.Fatal.Remedy, wanted)) {
 			err = fmt.Errorf("it says %s: %s", s.Code, s.Reason)
 		}
 		return err
@@ -82,7 +82,7 @@ func (r *rig) followsRemedy(h *host, wanted string) string {
 	if _, errOut, code := r.quorate("recover", h.agentFlag(), "--before-entry", fmt.Sprint(s.Fatal.Index-1), "--yes"); code == 0 || !strings.Contains(errOut, "etcd crashes on entry") {
 		r.t.Errorf("with another index: exit code %d: %s", code, errOut)
 	}
-	command := strings.Fields(strings.Split(s.Reason, "`")[1])
+	command := strings.Fields(s.Fatal.Command())
 	return r.does(append(command[1:], h.agentFlag(), "--yes")...)
 }
 

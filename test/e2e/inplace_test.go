@@ -19,7 +19,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
@@ -150,7 +149,7 @@ func TestInPlaceAfterDataLoss(t *testing.T) {
 	must(t, errors.Join(os.RemoveAll(a.ownersDir()), os.RemoveAll(b.ownersDir()), os.RemoveAll(c.ownersDir())))
 	o.members, o.more = []*host{a}, nil
 	o.startEtcd(a)
-	a.showsStatus(control.CodeDataLost, `"keys": 2`, `"voters": 1`)
+	a.showsStatus("data_lost", `"keys": 2`, `"voters": 1`)
 	status, _ := a.command("status")
 	if !regexp.MustCompile(`(?s)^DATA LOST: .*etcd started empty at 20.* the last backup before that is named history=1/0, has 2 keys and is from 20`).MatchString(status) {
 		t.Errorf("status does not say what was lost:\n%s", status)
@@ -162,7 +161,7 @@ func TestInPlaceAfterDataLoss(t *testing.T) {
 	}
 	o.members = []*host{a, b, c}
 	o.startEtcd(a, b, c)
-	a.showsStatus(control.CodeDataLost, `"restored_at"`)
+	a.showsStatus("data_lost", `"restored_at"`)
 	if status, _ := a.command("status"); strings.Contains(status, "quorate restore") {
 		t.Errorf("status advises another restore:\n%s", status)
 	}

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // TestKeysReplaced follows "Replace the keys" in docs/backup/backups.md, and then loses the disk.
@@ -50,7 +48,7 @@ func TestKeysReplaced(t *testing.T) {
 	a.wipe()
 	a.start(reading...) // without the new signer
 	a.says(time.Minute, "backups_untrusted")
-	if p.sees(control.CodeNoLeader, "Next step.*--backup-verify-key-file"); strings.Contains(p.status, "quorate recover") {
+	if p.sees("no_leader", "Next step.*--backup-verify-key-file"); strings.Contains(p.status, "quorate recover") {
 		t.Errorf("status offers to give data up:\n%s", p.status)
 	}
 	a.killAgent()

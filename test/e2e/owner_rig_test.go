@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 )
 
@@ -102,7 +103,7 @@ func (h *host) command(args ...string) (output string, code int) {
 }
 
 // showsStatus waits for a code, which is empty if the cluster is healthy, and for texts in the status's JSON.
-func (h *host) showsStatus(code control.Code, texts ...string) {
+func (h *host) showsStatus(code status.Code, texts ...string) {
 	h.r.t.Helper()
 	h.r.eventually(ownedPatience, fmt.Sprintf("status %q with %q", code, texts), func() error {
 		var s control.Status

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestPastedStoreRepairs is TestPastedRepairs for the faults that agents take a minute or more to notice.
@@ -20,31 +20,31 @@ func TestPastedStoreRepairs(t *testing.T) {
 		r.put(r.client("a"), "k", "later")
 		return func() { must(r.t, os.Rename(path+".away", path)) }
 	}
-	for code, scene := range map[control.Code]func(*rig, *pasting){
-		control.CodeStoreFailing: func(r *rig, p *pasting) {
+	for code, scene := range map[status.Code]func(*rig, *pasting){
+		"store_failing": func(r *rig, p *pasting) {
 			back := away(r, "store")
-			p.sees(control.CodeStoreFailing, "")
+			p.sees("store_failing", "")
 			p.pastes("doctor", "store rights +no-go")
 			back()
 			p.pastes("backup create", "backups/")
 		},
-		control.CodeCopyBehind: func(r *rig, p *pasting) {
+		"copy_behind": func(r *rig, p *pasting) {
 			defer away(r, "copy")()
-			p.sees(control.CodeCopyBehind, "")
+			p.sees("copy_behind", "")
 			p.pastes("doctor", "second store rights +no-go")
 		},
-		control.CodeStoreRolledBack: func(r *rig, p *pasting) {
+		"store_rolled_back": func(r *rig, p *pasting) {
 			r.does("pause", p.agent, "--for", "1h", "--reason", "no snapshot by itself")
 			must(r.t, errors.Join(os.RemoveAll(r.object("backups")), os.RemoveAll(r.object("log"))))
-			p.sees(control.CodeStoreRolledBack, "")
+			p.sees("store_rolled_back", "")
 			p.pastes("backup create", "backups/")
 		},
-		control.CodeBackupDamaged: func(r *rig, p *pasting) {
+		"backup_damaged": func(r *rig, p *pasting) {
 			a := r.nodes["a"]
 			r.flip(r.backup(a).Object)
 			a.killAgent()
 			a.start("--backup-verify-interval", "3m")
-			p.sees(control.CodeBackupDamaged, "")
+			p.sees("backup_damaged", "")
 			p.pastes("backup verify", "damaged")
 			p.pastes("backup create", "backups/")
 		},
@@ -55,7 +55,7 @@ func TestPastedStoreRepairs(t *testing.T) {
 			r := newRig(t, append(keys, "--size", "1")...)
 			r.store = filepath.Join(r.dir, "store")
 			must(t, errors.Join(os.Mkdir(r.store, 0o700), os.Mkdir(filepath.Join(r.dir, "copy"), 0o700)))
-			if code == control.CodeCopyBehind {
+			if code == "copy_behind" {
 				r.flags = append(r.flags, "--backup-copy", filepath.Join(r.dir, "copy"))
 			}
 			a := r.machine("a", 11)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // pasting is an operator's machine. It has no configuration file, and none of the agents' variables.
@@ -38,7 +39,7 @@ func (p *pasting) shell(line string) (output string, err error) {
 }
 
 // sees waits until status has the code, or with "" is healthy, and matches the pattern.
-func (p *pasting) sees(code control.Code, pattern string) {
+func (p *pasting) sees(code status.Code, pattern string) {
 	p.r.t.Helper()
 	head := `healthy\n`
 	if code != "" {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // TestEveryCodePastes shows a real cluster's status under each code in turn, and runs the commands that it prints.
@@ -46,14 +47,12 @@ func TestEveryCodePastes(t *testing.T) {
 	defer front.Close()
 	p := &pasting{r: r, agent: "--agent=" + front.Listener.Addr().String()}
 
-	source, err := os.ReadFile("../../internal/control/codes.go")
-	must(t, err)
 	ran := map[string]bool{}
-	for _, code := range regexp.MustCompile(`Code = "(\w+)"`).FindAllStringSubmatch(string(source), -1) {
+	for _, code := range status.Codes() {
 		s, err := a.status()
 		must(t, err)
-		s.State, s.Code, s.Findings = control.Degraded, control.Code(code[1]), nil // the command derives them
-		if s.Code == control.CodeDataLost {                                        // an agent reports it only with a loss, which the command names
+		s.State, s.Code, s.Findings = control.Degraded, code, []status.Finding{{Code: code, Nodes: []string{"a"}}}
+		if s.Code == "data_lost" { // an agent reports it only with a loss, which the command names
 			s.Losses = []cluster.Loss{{Node: "a", Path: "history=1/0", InStore: true, Cause: cluster.CauseDataLost, At: time.Now()}}
 		}
 		shown.Store(&s)
@@ -85,7 +84,7 @@ func TestPastedRepairs(t *testing.T) {
 	p := &pasting{r: r, agent: a.agentFlag()}
 	p.sees("", "last backup")
 	r.put(r.asRoot("a"), "k", "kept")
-	without := func(path string, code control.Code, finding string) {
+	without := func(path string, code status.Code, finding string) {
 		t.Helper()
 		must(t, os.Rename(path, path+".away"))
 		p.sees(code, "")
@@ -93,12 +92,12 @@ func TestPastedRepairs(t *testing.T) {
 		must(t, os.Rename(path+".away", path))
 		p.sees("", "")
 	}
-	without(keys[3], control.CodeDependencyMissing, "identity.txt")
-	without(r.peersFile(), control.CodeDiscoveryFailing, "peers.yaml")
+	without(keys[3], "dependency_missing", "identity.txt")
+	without(r.peersFile(), "discovery_failing", "peers.yaml")
 
 	_, err := r.asRoot("a").UserChangePassword(t.Context(), "root", "forgotten")
 	must(t, err)
-	p.sees(control.CodeLoginRejected, "")
+	p.sees("login_rejected", "")
 	p.pastes("set-password", "is set")
 	p.sees("", "")
 	r.wantValue(r.asRoot("a"), "k", "kept")
@@ -106,14 +105,14 @@ func TestPastedRepairs(t *testing.T) {
 	r.does("pause", a.agentFlag(), "--for", "1h", "--reason", "new keys")
 	a.killAgent()
 	a.start(append(keyFlags(t)[:4], keys[4:]...)...)
-	p.sees(control.CodeBackupKeysChanged, "")
+	p.sees("backup_keys_changed", "")
 	r.eventually(time.Minute, "the mark", func() error { _, err := os.Stat(r.object("keys-changed")); return err })
 	a.killAgent()
 	a.start(keys...) // the log may now need both keys
-	p.sees(control.CodeBackupKeysChanged, "the log after it")
+	p.sees("backup_keys_changed", "the log after it")
 	a.killAgent()
 	a.start(append(keyFlags(t)[:4], keys[4:]...)...)
-	p.sees(control.CodeBackupKeysChanged, "has changed")
+	p.sees("backup_keys_changed", "has changed")
 	p.pastes("backup create", "backups/")
 	p.sees("", "the backup keys of a reach back to")
 }
@@ -136,15 +135,15 @@ func TestPastedRecovery(t *testing.T) {
 	c.crash()
 	a.start()
 	p := &pasting{r: r, agent: a.agentFlag()}
-	p.sees(control.CodeNoLeader, "Next step.*quorate resume")
+	p.sees("no_leader", "Next step.*quorate resume")
 	p.pastes("resume", "resumed")
-	p.sees(control.CodeNoLeader, `\[(quorum_may_return|disk_behind)\].*quorate recover --lost (b,c|c,b)`)
+	p.sees("no_leader", `\[(quorum_may_return|disk_behind)\].*quorate recover --lost (b,c|c,b)`)
 	p.pastes("recover", "has quorum in epoch 2")
 	r.wantValue(r.client("a"), "k", "kept")
 
 	startAll(b, c)
 	r.voters(time.Minute, "a", "b", "c")
-	p.sees(control.CodeWritesLost, "quorate data ")
+	p.sees("writes_lost", "quorate data ")
 	p.pastes("data ", "late")
 	r.eventually(time.Minute, "every loss is acknowledged", func() error {
 		p.pastes("acknowledge", "acknowledged")

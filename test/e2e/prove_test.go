@@ -88,7 +88,7 @@ func TestProof(t *testing.T) {
 		}
 		good = proofs("good")
 		r.eventually(60*time.Second, "a new full snapshot is there, and proven, after "+what, func() error {
-			if s, err := a.status(); err == nil && s.Damaged == prover && s.State == control.Degraded {
+			if s, err := a.status(); err == nil && slices.Contains(s.Find("backup_damaged").Nodes, prover) && s.State == control.Degraded {
 				told = true
 			}
 			if now := proofs("good"); now == good || h.metric("quorate_backup_damaged") != "0" {
@@ -112,8 +112,8 @@ func TestProof(t *testing.T) {
 		t.Errorf("a never heard that %s has found damage", prover)
 	}
 	r.eventually(30*time.Second, "a hears that all is well", func() error {
-		if s, err := a.status(); err != nil || s.Damaged != "" {
-			return fmt.Errorf("damaged: %q, %v", s.Damaged, err)
+		if s, err := a.status(); err != nil || s.Has("backup_damaged") {
+			return fmt.Errorf("damaged: %q, %v", s.Find("backup_damaged").Nodes, err)
 		}
 		return nil
 	})
@@ -158,8 +158,8 @@ func TestProofWithoutRoom(t *testing.T) {
 	}
 	r.eventually(30*time.Second, "status names it", func() error {
 		s, err := a.status()
-		if err == nil && !strings.Contains(s.Untested, "must stay free for etcd") {
-			err = fmt.Errorf("it says %q", s.Untested)
+		if err == nil && !strings.Contains(s.Find("restore_test_failing").Reason, "must stay free for etcd") {
+			err = fmt.Errorf("it says %q", s.Find("restore_test_failing").Reason)
 		}
 		return err
 	})

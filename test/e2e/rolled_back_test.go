@@ -44,8 +44,8 @@ func (r *rig) madeUpFor(limit time.Duration, all func(index uint64, revision int
 		switch {
 		case err != nil:
 			return err
-		case s.Lacks != "":
-			return errors.New(s.Lacks)
+		case s.Has("store_rolled_back"):
+			return errors.New(s.Reason)
 		case s.Backup != nil && all(s.Backup.Index, s.Backup.Revision):
 			return nil
 		}

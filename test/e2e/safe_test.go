@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 	"github.com/quorate/quorate/internal/testutil/stranger"
 )
@@ -176,12 +175,12 @@ func TestOmissionLowersNothing(t *testing.T) {
 			case !slices.Contains(kept, "--tls-dir"):
 				a.exits("--tls-dir none")
 			case state == "disk lost":
-				a.showsStatus(control.CodeNoLeader, "dependency_missing", "--keys")
+				a.showsStatus("no_leader", "dependency_missing", "--keys")
 				e.leaksNothing(when, a)
 				a.term()
 			default:
 				e.put(e.client("a"), secretKey, secretValue)
-				a.showsStatus(control.CodeDependencyMissing, "--keys")
+				a.showsStatus("dependency_missing", "--keys")
 				e.fails(1, "--keys", "backup", "create", a.agentFlag())
 				e.leaksNothing(when, a)
 				a.term()
@@ -196,7 +195,7 @@ func TestOmissionLowersNothing(t *testing.T) {
 	a.term()
 	e.store = ""
 	a.start()
-	a.showsStatus(control.CodeDependencyMissing, "--store none")
+	a.showsStatus("dependency_missing", "--store none")
 
 	a.term() // the owner can lower all of it, by saying so
 	e.flags, e.store, e.keysDir, e.secure, e.web = protected, bucket, "", nil, nil
@@ -251,7 +250,7 @@ func TestBackupOnlyIsProtected(t *testing.T) {
 
 	e.store = local
 	a.backUp("--keys", keys, "--backup-copy", bucket)
-	a.showsStatus(control.CodeDependencyMissing, "prune --unencrypted", "unencrypted backups remain")
+	a.showsStatus("dependency_missing", "prune --unencrypted", "unencrypted backups remain")
 	if status, _ := a.command("status"); strings.Contains(status, "--second-store") {
 		t.Errorf("status advises a command that needs a snapshot in the empty second store:\n%s", status)
 	}
@@ -295,7 +294,7 @@ func TestOtherKeysStoreNothing(t *testing.T) {
 	c.term()
 	c.start("--backup-key-dir", own)
 	r.voters(time.Minute, abc...)
-	a.showsStatus(control.CodeDependencyMissing, "a copy of the keys that")
+	a.showsStatus("dependency_missing", "a copy of the keys that")
 	r.leads(c)
 	r.put(r.client("a"), "after", "the mistake")
 	r.quorate("backup", "create", c.agentFlag()) // another member may take it

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/control"
 )
 
 // TestMoveToAnotherStore follows the manual.
@@ -30,7 +28,7 @@ func TestMoveToAnotherStore(t *testing.T) {
 		r.eventually(40*time.Second, h.name+" is ready", h.ready)
 		r.put(r.client(h.name), h.name, "moved")
 		if h != c {
-			c.showsStatus(control.CodeStoreChanged, "different stores", "another on a")
+			c.showsStatus("store_changed", "different stores", "another on a")
 		}
 	}
 	r.eventually(time.Minute, "the new store has every key", func() error {

@@ -17,13 +17,14 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/top"
 )
 
 // conversionIs waits until a converting host's status passes the check.
-func (h *host) conversionIs(what string, ok func(control.Conversion) bool) {
+func (h *host) conversionIs(what string, ok func(status.Conversion) bool) {
 	h.r.t.Helper()
 	h.r.eventually(3*time.Minute, what, func() error {
 		s, err := h.status()
@@ -36,13 +37,13 @@ func (h *host) conversionIs(what string, ok func(control.Conversion) bool) {
 
 func (h *host) converted() {
 	h.r.t.Helper()
-	h.conversionIs("every peer port uses TLS", func(c control.Conversion) bool { return c.Stage == control.ConversionClients })
+	h.conversionIs("every peer port uses TLS", func(c status.Conversion) bool { return c.Stage == status.ConversionClients })
 }
 
 func (h *host) conversionWaits(why string) {
 	h.r.t.Helper()
-	h.conversionIs("the conversion waits: "+why, func(c control.Conversion) bool {
-		return c.Stage == control.ConversionPrepare && strings.Contains(c.WaitingFor, why)
+	h.conversionIs("the conversion waits: "+why, func(c status.Conversion) bool {
+		return c.Stage == status.ConversionPrepare && strings.Contains(c.WaitingFor, why)
 	})
 }
 
@@ -100,7 +101,7 @@ func TestConvertToTLS(t *testing.T) {
 			must(t, err)
 		}
 	}
-	c.conversionIs("c follows its entry", func(c control.Conversion) bool { return c.Converted == 1 })
+	c.conversionIs("c follows its entry", func(c status.Conversion) bool { return c.Converted == 1 })
 	a.term()
 	a.start(convert...)
 	r.voters(time.Minute, "a", "b", "c")
@@ -111,7 +112,7 @@ func TestConvertToTLS(t *testing.T) {
 	}
 
 	r.put(plain, "k", "plain")
-	c.conversionIs("the plain client is listed", func(c control.Conversion) bool {
+	c.conversionIs("the plain client is listed", func(c status.Conversion) bool {
 		return len(c.Uncounted) == 0 && slices.ContainsFunc(c.PlainClients, func(p cluster.PlainClient) bool { return p.Open > 0 })
 	})
 	viewer := r.issued(dir, "viewer", "prometheus")
@@ -182,8 +183,8 @@ func TestConvertAnAdoptedEtcd(t *testing.T) {
 	a.conversionWaits("stop the old etcd service on a")
 	r.put(r.client("a"), "k", "v")
 	stop()
-	a.conversionIs("status does not claim to know the clients", func(c control.Conversion) bool {
-		return c.Stage == control.ConversionClients && slices.Equal(c.Uncounted, []string{"a"})
+	a.conversionIs("status does not claim to know the clients", func(c status.Conversion) bool {
+		return c.Stage == status.ConversionClients && slices.Equal(c.Uncounted, []string{"a"})
 	})
 	app := pki.Issued(r.issued(dir, "client", "app"))
 	servesTLS := func() error {

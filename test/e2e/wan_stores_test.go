@@ -48,7 +48,7 @@ func (w *wan) losesRegion(region int) {
 		return nil
 	})
 	w.shows(name, "which store is missing", func(s control.Status) bool {
-		return (region == 1) == strings.Contains(s.Store, "backups go to the second store") && (region == 2) == (s.CopyBehind != "")
+		return (region == 1) == (s.Find("store_failing").Variant == "copy_stands_in") && (region == 2) == (s.CopyBehind != "")
 	})
 
 	w.powerOn(region)

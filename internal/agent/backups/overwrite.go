@@ -3,11 +3,9 @@ package backups
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -74,7 +72,7 @@ func (t *overwriteTask) Run(ctx context.Context, s *node.Snapshot) error {
 		t.node.Notice(node.Overwrites, nil)
 	case errors.Is(err, store.ErrNoOverwrite):
 		t.forbidden = true
-		t.node.Notice(node.Overwrites, fmt.Errorf("%s%w", control.ForbidsOverwrites, err))
+		t.node.Notice(node.Overwrites, err)
 	default:
 		return err
 	}

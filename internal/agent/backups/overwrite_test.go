@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
 )
 
@@ -53,17 +53,17 @@ func TestStoreForbidsOverwrites(t *testing.T) {
 			name         string
 			onNew, onOld error
 			lasts        time.Duration
-			want         control.Code
+			want         status.Code
 			objects      int
 		}{
-			{"from the start", nil, fs.ErrPermission, time.Second, control.CodeStoreImmutable, 2},
-			{"an outage does not end it", os.ErrDeadlineExceeded, os.ErrDeadlineExceeded, time.Hour, control.CodeStoreImmutable, 2},
+			{"from the start", nil, fs.ErrPermission, time.Second, "store_immutable", 2},
+			{"an outage does not end it", os.ErrDeadlineExceeded, os.ErrDeadlineExceeded, time.Hour, "store_immutable", 2},
 			{"only deletes are forbidden", nil, nil, time.Minute, "", 2},
 			{"all writes are forbidden", fs.ErrPermission, fs.ErrPermission, time.Hour, "", 2},
 			{"overwrites time out", nil, os.ErrDeadlineExceeded, time.Hour, "", 2},
 			{"all is well", nil, nil, time.Hour, "", 2},
-			{"the rule is added later", nil, fs.ErrPermission, overwriteEvery + time.Second, control.CodeStoreImmutable, 3},
-			{"it stays", nil, fs.ErrPermission, time.Hour, control.CodeStoreImmutable, 3},
+			{"the rule is added later", nil, fs.ErrPermission, overwriteEvery + time.Second, "store_immutable", 3},
+			{"it stays", nil, fs.ErrPermission, time.Hour, "store_immutable", 3},
 		} {
 			bucket.mu.Lock()
 			bucket.onNew, bucket.onOld = phase.onNew, phase.onOld
@@ -72,11 +72,11 @@ func TestStoreForbidsOverwrites(t *testing.T) {
 			synctest.Wait()
 			r.At = time.Now()
 			r.Notices, r.NoticeKinds = bs.NoticesWithKinds()
-			if s := control.Summarize("test", 1, []cluster.Report{r}, r.Members, r.At); s.Code != phase.want || len(bucket.keys) != phase.objects {
+			if s := status.Summarize("test", 1, []cluster.Report{r}, r.Members, r.At); s.Code != phase.want || len(bucket.keys) != phase.objects {
 				t.Errorf("%s: %q (%s), with %d objects", phase.name, s.Code, s.Reason, len(bucket.keys))
 			}
 		}
-		if s := control.Summarize("test", 3, []cluster.Report{r}, r.Members, r.At); s.Code != control.CodeStoreImmutable {
+		if s := status.Summarize("test", 3, []cluster.Report{r}, r.Members, r.At); s.Code != "store_immutable" {
 			t.Errorf("%s hides why no member is added", s.Code)
 		}
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -59,14 +60,14 @@ type Gossip struct {
 
 	// A status must not wait for mu, which is held while the ledger hears a report.
 	lastMu sync.Mutex
-	last   map[string]control.Heard // by peer address
-	onset  control.Onset
+	last   map[string]status.Heard // by peer address
+	onset  status.Onset
 }
 
 // New returns a Gossip that has heard of nobody yet.
 func New(n *node.Node, p Parts) *Gossip {
 	return &Gossip{Node: n, Parts: p, heard: map[string]*contact{}, guests: map[string]*heardReport{}, speeds: map[string]*lateness{}, others: map[string]bool{},
-		last:   map[string]control.Heard{},
+		last:   map[string]status.Heard{},
 		silent: n.Counters("silent_exchanges_total", "Status exchanges that another agent did not answer.").WithLabelValues()}
 }
 

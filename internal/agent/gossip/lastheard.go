@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // Dated adds what only this agent's memory holds: since when the cluster is in its state, and when
@@ -27,7 +28,7 @@ func (gs *Gossip) Dated(s control.Status) control.Status {
 func (gs *Gossip) noteHeard(r cluster.Report) {
 	gs.lastMu.Lock()
 	defer gs.lastMu.Unlock()
-	gs.last[cluster.Address(r.PeerURL)] = control.Heard{At: time.Now(), Index: cmp.Or(r.Etcd.Index, r.Disk.Index), Damaged: r.Damaged}
+	gs.last[cluster.Address(r.PeerURL)] = status.Heard{At: time.Now(), Index: cmp.Or(r.Etcd.Index, r.Disk.Index), Damaged: r.Damaged}
 }
 
 // forgetHeard drops the agents that are no longer asked. targets are peer URLs, by agent URL.
@@ -38,5 +39,5 @@ func (gs *Gossip) forgetHeard(targets map[string]string) {
 	}
 	gs.lastMu.Lock()
 	defer gs.lastMu.Unlock()
-	maps.DeleteFunc(gs.last, func(address string, h control.Heard) bool { return !asked[address] && time.Since(h.At) > time.Hour })
+	maps.DeleteFunc(gs.last, func(address string, h status.Heard) bool { return !asked[address] && time.Since(h.At) > time.Hour })
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/failure"
 )
 
@@ -51,7 +52,7 @@ func (gs *Gossip) listedOthers(now time.Time) (others []string) {
 // keeps this agent from.
 func BesideOthers(s control.Status, o plan.Observation) control.Status {
 	if len(o.Others) > 0 {
-		s.Degrade(control.CodePeerOtherCluster, "peer discovery lists a machine of another cluster: "+o.Others[0], o.Others...)
+		s.Degrade(status.CodePeerOtherCluster, o.Others...)
 	}
 	s.NoteDistrusted(o.Distrusted)
 	return s

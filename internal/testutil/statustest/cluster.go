@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // Now is the time of every status. It has a fraction of a second, which people must not be shown.
@@ -78,8 +79,8 @@ func Status(changes ...func(*Cluster)) control.Status {
 	}
 	var all []cluster.Report
 	c.each(func(r *cluster.Report) { all = append(all, *r) })
-	reports, several := control.OneCluster(slices.Concat(all, c.Others))
-	s := control.Summarize("prod", c.Size, reports, c.Members, Now).BesideCluster(several)
+	reports, several := status.OneCluster(slices.Concat(all, c.Others))
+	s := status.Summarize("prod", c.Size, reports, c.Members, Now).BesideCluster(several)
 	if !c.N1.LedgerApart {
 		s.StoreURL = "s3://backups"
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/status"
 )
 
 // pace is the time between two looks at what is followed.
@@ -110,7 +111,7 @@ func (f *Fleet) complete(nodes []*Node) wish {
 		switch {
 		case len(waiting) > 0:
 			return false, fmt.Sprintf("%d of %d voters are healthy; waiting for %s%s", s.Healthy, f.wanted(s), strings.Join(waiting, ", "), cause)
-		case s.State == control.Degraded && s.Code != control.CodeAuthPending && (allVote || s.HealthyButForJobs() || s.NeedsOnlyRenewal() || s.Code == control.CodeVoterImpaired && s.Healthy == s.Voters):
+		case s.State == control.Degraded && s.Code != status.CodeAuthPending && (allVote || s.HealthyButForJobs() || s.NeedsOnlyRenewal() || s.Code == status.CodeVoterImpaired && s.Healthy == s.Voters):
 			f.Say("", "degraded: "+s.Reason)
 		case s.State != control.Healthy:
 			return false, string(s.State) + ": " + s.Reason
@@ -128,7 +129,7 @@ func (f *Fleet) Converted(ctx context.Context) error {
 		}
 		c := s.Conversion
 		missing := fmt.Sprintf("%d of %d members use TLS with their peers: %s", c.Converted, c.Members, c.WaitingFor)
-		return c.Stage == control.ConversionClients && s.Healthy == s.Voters, strings.TrimSuffix(missing, ": "), nil
+		return c.Stage == status.ConversionClients && s.Healthy == s.Voters, strings.TrimSuffix(missing, ": "), nil
 	})
 	return stopped(ctx, err)
 }

@@ -1,0 +1,141 @@
+package status
+
+// The variants of CodeVotersUnhealthy.
+const (
+	healthUnknown Variant = "health_unknown"
+	stopping      Variant = "stopping"
+)
+
+var (
+	ownersMembers = fixed{say("Repair, restart or replace the member with the tool that runs etcd, such as systemd or kubeadm. " +
+		"With --backup-only, quorate repairs nothing. Backups continue while a member with an agent is healthy.")}
+	ownersAgents    = fixed{watch("One of the agents takes over the backups within a few seconds. Follow it:")}
+	correctPassword = say("Put the right password in that agent's password file (--etcd-password-file). The agent reads the file again by itself.")
+)
+
+// memberEntries are about members that fail their clients, and about missing voters and agents.
+var memberEntries = []entry{{
+	code:    "node_stalled",
+	when:    onNodes(func(n Node) string { return n.Stall }),
+	meaning: "a node's disk hangs, or its agent is stuck",
+	section: "reference/rare-incidents.md#a-node-is-stalled",
+	summary: "The agent on {nodes} is stuck, most likely because its disk hangs.",
+	effect:  "Requests that clients send there may hang. This loses no data. {tolerance}",
+	steps:   fixed{say("Check that machine's disk and its kernel log. Repair the disk, or replace the machine. The node returns by itself when its disk does.")},
+}, {
+	code:    "clients_refused",
+	when:    onNodes(func(n Node) string { return n.RefusesClients }),
+	meaning: "a member votes, but new clients cannot connect to it; it is not ready",
+	section: "configure/agent.md#limits",
+	summary: "etcd on {nodes} accepts no new connections.",
+	effect:  "Clients that are not connected yet must use another member. It still votes, and this loses no data.",
+	steps: fixed{
+		say("If the error above is about TLS, correct that member's certificate. Otherwise check the firewall on its client port (2379 by default)."),
+		say("If neither is the cause, etcd has probably used up its limit of open files. Stop the client that holds the most connections, or raise that limit.")},
+	sparesBackups: true,
+}, {
+	code:    CodeWritesStuck,
+	when:    where(func(n Node) bool { return n.Health == stuck }),
+	meaning: "a member serves reads, but its writes do not commit",
+	section: "runbook.md#etcd-is-slow",
+	summary: "Writes that are sent to {nodes} do not commit.",
+	effect:  "Clients there can read, but their writes time out. Earlier writes are not affected.",
+	steps: fixed{
+		byAgent(say("Check the network between the members, and its MTU: a link that drops large packets has this effect. If the leader's link is at fault, the agents choose another leader by themselves.")),
+		say("If the network is fine, ask whether someone has restored a member's disk from a volume snapshot. If so, the members' logs may conflict: restart etcd on the leader, and run status again a minute later.")},
+	owners: fixed{
+		say("Check the network between the members: a link that drops large packets has this effect."),
+		{Text: "Until it is repaired, move leadership to a better connected voter. Replace ID with that voter's member ID:", Command: "etcdctl move-leader ID"}},
+	sparesBackups: true,
+}, {
+	code:       CodeLoginRejected,
+	when:       where(func(n Node) bool { return n.Health == "denied" }),
+	meaning:    "etcd rejects an agent's user or password, so that agent backs up and repairs nothing",
+	advice:     "correct the password file, or set a lost password",
+	section:    "configure/security.md#a-lost-password",
+	summary:    "etcd rejects the user or the password of the agent on {nodes}.",
+	effect:     "That agent takes no backups and makes no repairs. {clients}",
+	steps:      chosen(afterRejectedLogin),
+	owners:     fixed{correctPassword},
+	isComplete: true,
+}, {
+	code:          "agent_starting",
+	when:          func(f facts) []sighting { return seenIf(f.isLearningOfOthers(), f.mute()...) },
+	withQuorum:    true,
+	meaning:       "this agent has not heard from the others yet",
+	summary:       "The agent that you asked has just started, and has not heard from {nodes} yet.",
+	effect:        "This status may be incomplete for a few seconds. The cluster has quorum.",
+	steps:         fixed{watch("Ask again in a few seconds:")},
+	sparesBackups: true,
+}, {
+	code:          CodeVotersUnhealthy,
+	when:          func(f facts) []sighting { return append(f.unhealthyVoters(), f.stoppingVoters()...) },
+	withQuorum:    true,
+	meaning:       "some voters are unhealthy",
+	section:       "runbook.md#a-member-is-unhealthy",
+	summary:       "etcd is down or unhealthy on {nodes}.",
+	effect:        "The cluster still has quorum, but clients must use the other members. This loses no data. {tolerance}",
+	steps:         chosen(bringBackVoters),
+	owners:        ownersMembers,
+	sparesBackups: true,
+	variants: []variant{{
+		name:    healthUnknown,
+		summary: "The agent that you asked cannot see whether etcd on {nodes} is running.",
+		effect:  "The cluster has quorum, and this loses no data. If etcd there is down, clients must use the other members.",
+	}, {
+		name:    stopping,
+		summary: "The agent on {nodes} is stopping its etcd on purpose, as it does for a restart or a removal.",
+		effect:  "Clients can use the other members, and this loses no data. Do not stop another voter until this one is back.",
+	}},
+}, {
+	code:          "agents_unresponsive",
+	when:          func(f facts) []sighting { return seenIf(f.mute() != nil && !f.Starting, f.mute()...) },
+	withQuorum:    true,
+	meaning:       "some agents do not answer; their etcd may be fine",
+	advice:        "start the service there, and check port 2378",
+	summary:       "The quorate agent on {nodes} does not respond.",
+	effect:        "The cluster still has quorum, and this loses no data. But if etcd exits there, it might stay down.",
+	steps:         chosen(bringBackAgents),
+	owners:        ownersAgents,
+	sparesBackups: true,
+}, {
+	code:          CodeNoLeaderAgent,
+	when:          func(f facts) []sighting { return seenIf(f.lacksLeadersAgent()) },
+	withQuorum:    true,
+	meaning:       "there is quorum, but no agent beside the leader; membership changes wait for it",
+	summary:       "The cluster has a leader, but no agent reports from the leader's machine.",
+	effect:        "The cluster has quorum. But no member is added or replaced until that agent is back.",
+	steps:         fixed{say("Start the quorate service on the leader's machine.")},
+	owners:        ownersAgents,
+	sparesBackups: true,
+	variants: []variant{{
+		name:    "backup_only",
+		is:      func(s Status, _ Finding) bool { return s.BackupOnly },
+		summary: "No agent has taken charge of the snapshots yet.",
+		effect:  "The cluster has quorum. {clients}",
+	}},
+}, {
+	code:          CodeTooFewVoters,
+	when:          facts.missingVoters,
+	withQuorum:    true,
+	meaning:       "fewer voters than `--size`",
+	advice:        "add a machine; if one is waiting, see [A node does not join](runbook.md#a-node-does-not-join)",
+	section:       "runbook.md#replace-the-machines",
+	summary:       "The cluster has only {voters} of the {size} voters that --size asks for.",
+	effect:        "The cluster has quorum, and this loses no data. {tolerance}",
+	steps:         chosen(addVoters),
+	owners:        fixed{say("Add a member with the tool that runs etcd, or remove --size from the agents.")},
+	sparesBackups: true,
+}, {
+	code:          CodeQuorumSlow,
+	when:          facts.slowMembers,
+	withQuorum:    true,
+	meaning:       "the cluster has quorum, but members answer late",
+	advice:        "find what is slow, and do not recover",
+	section:       "runbook.md#etcd-is-slow",
+	summary:       "etcd answers slowly on {nodes}.",
+	effect:        "The cluster has quorum, and this loses no data. Clients wait longer, and some requests may time out.",
+	steps:         chosen(speedUp),
+	owners:        fixed{say("The cluster is serving. Give it faster disks, or reduce the load.")},
+	sparesBackups: true,
+}}

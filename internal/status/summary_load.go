@@ -1,0 +1,38 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/top"
+)
+
+// slowRequests names the members on which requests are slow, and their heaviest client; "" if there are none.
+func slowRequests(name string, reports []cluster.Report) string {
+	var members []string
+	var sum cluster.SlowRequests
+	var heaviest cluster.ClientBytes
+	bytes := map[string]int64{}
+	for _, r := range reports {
+		s := r.SlowRequests
+		if s == nil || r.Cluster != name || r.Stall != "" || !r.Etcd.Running {
+			continue
+		}
+		members, sum.Slow, sum.Requests, sum.Bytes = append(members, r.Name), sum.Slow+s.Slow, sum.Requests+s.Requests, sum.Bytes+s.Bytes
+		for _, c := range s.Heaviest {
+			if bytes[c.Client] += c.Bytes; bytes[c.Client] > heaviest.Bytes {
+				heaviest = cluster.ClientBytes{Client: c.Client, Bytes: bytes[c.Client]}
+			}
+		}
+	}
+	if heaviest.Bytes == 0 {
+		return ""
+	}
+	slices.Sort(members)
+	return fmt.Sprintf("requests are slow on %s: %d of %d took over %s in the last %s; the heaviest client there is %s, with %s of %s; see `quorate top`",
+		strings.Join(members, ", "), sum.Slow, sum.Requests, top.Slow, top.Window, heaviest.Client, humanize.IBytes(uint64(heaviest.Bytes)), humanize.IBytes(uint64(max(sum.Bytes, heaviest.Bytes))))
+}

@@ -1,0 +1,38 @@
+package status
+
+import (
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+func TestSlowRequestsNameTheHeaviestClient(t *testing.T) {
+	now := time.Now()
+	var members []cluster.Member
+	var reports []cluster.Report
+	for i, name := range []string{"c", "b", "a"} {
+		members = append(members, cluster.Member{ID: cluster.MemberID(i + 1), Name: name, ClientURLs: []string{name}})
+		reports = append(reports, cluster.Report{Cluster: "x", Name: name, Agent: name, At: now, Keeper: i == 0,
+			Etcd: cluster.EtcdState{Running: true, Healthy: true, MemberID: cluster.MemberID(i + 1), Leader: 1}})
+	}
+	quiet := Summarize("x", 3, reports, members, now)
+	for i, r := range reports[:2] {
+		reports[i].SlowRequests = &cluster.SlowRequests{Slow: 10, Requests: 50, Bytes: 512, Heaviest: []cluster.ClientBytes{{Client: r.Name, Bytes: 300}, {Client: "10.0.0.7", Bytes: 200}}}
+	}
+	slow := Summarize("x", 3, reports, members, now)
+	const want = "requests are slow on b, c: 20 of 100 took over 100ms in the last 20s; the heaviest client there is 10.0.0.7, with 400 B of 1.0 KiB; see `quorate top`"
+	if slow.SlowRequests != want {
+		t.Errorf("got %q", slow.SlowRequests)
+	}
+	if slow.SlowRequests = ""; quiet.State != Healthy || !reflect.DeepEqual(slow, quiet) {
+		t.Errorf("slow requests changed more than the sentence:\n%+v\n%+v", quiet, slow)
+	}
+	for i := range reports {
+		reports[i].Etcd.Healthy = false
+	}
+	if s := Summarize("x", 3, reports, members, now); s.SlowRequests != "" {
+		t.Errorf("without quorum: %s", s.SlowRequests)
+	}
+}

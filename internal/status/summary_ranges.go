@@ -1,0 +1,34 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+)
+
+// noteRanges adds what can be restored, and each gap once.
+func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
+	if !leader.Keeper && s.BackupOnly { // each agent then lists the store itself
+		leader = reports[0]
+	}
+	s.Restorable, s.LogSince = leader.Restorable, leader.LogSince
+	s.Gaps = cluster.NewestGaps(leader.Gaps)
+	for _, r := range reports {
+		s.Gaps = cluster.NewestGaps(s.Gaps, r.Gaps)
+	}
+	if s.Restorable != nil {
+		s.Gaps = slices.DeleteFunc(s.Gaps, s.Restorable.HasNoWriteIn)
+	}
+	for i, g := range s.Gaps {
+		s.Gaps[i].Detail = g.String()
+	}
+}
+
+// LogReach is the time since LogSince in whole seconds, rounded down. It is 0 without one.
+func (s Status) LogReach() time.Duration {
+	if s.LogSince.IsZero() {
+		return 0
+	}
+	return max(0, s.At.Sub(s.LogSince)).Truncate(time.Second)
+}
