@@ -18,6 +18,13 @@ func TestPosition(t *testing.T)           { checkAs(t, positionRows(), askPositi
 
 func askReverted(o Observation) string { return string(Decide(o).Code) }
 
+func TestPreviewPassesOverAnAbandonedLog(t *testing.T) {
+	o := stoppedThree(leaderless, diskAt("b", func(d *cluster.Disk) { d.Index, d.OffHistory = 120, true }), silent("c"))
+	if newest, _ := AtStake(o, cluster.Verdict{Lost: []string{"b", "c"}}).Newest(); newest.Name != "a" {
+		t.Errorf("the preview continues from %+v", newest)
+	}
+}
+
 func TestManualRevertNamesTheCommand(t *testing.T) { checkAs(t, manualRevertRows(), askDetail) }
 
 func manualRevertRows() map[string]row {

@@ -75,7 +75,7 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 	s.Agentless, s.Reverted = agentlessQuorum(o), reverted(o) && v.Backup == ""
 	voters, lost, _, _ := census(o)
 	s.Passed, s.Continues = leftBehind(o), voters-lost >= cluster.Quorum(voters)
-	for _, m := range o.lastMembers() {
+	for _, m := range slices.SortedStableFunc(slices.Values(o.lastMembers()), newestLogFirst) {
 		stake := Stake{Name: m.Label(), Learner: m.Learner, Damaged: m.disk == diskDamaged, Lost: m.lost() && !(m.holds() && o.endsAtFatal()),
 			Answers: slices.ContainsFunc(o.answers(), func(r cluster.Report) bool { return m.Listens(r.PeerURL) })}
 		if r := m.holder; m.holds() {
@@ -83,12 +83,6 @@ func AtStake(o Observation, v cluster.Verdict) Stakes {
 		}
 		s.Members = append(s.Members, stake)
 	}
-	slices.SortStableFunc(s.Members, func(a, b Stake) int {
-		if b.behind(a) {
-			return -1
-		}
-		return 1
-	})
 	return s
 }
 
@@ -103,8 +97,17 @@ func claimOutlook(o Observation) (deaf []string, wait time.Duration) {
 	return o.lastMembers().labels(func(m lastMember) bool { return !m.responds && !m.vetoes }), wait
 }
 
-func (s Stake) behind(other Stake) bool {
-	return s.Term < other.Term || s.Term == other.Term && s.Index < other.Index
+// newestLogFirst orders members as a recovery prefers their logs.
+func newestLogFirst(a, b lastMember) int {
+	switch {
+	case a.holds() && b.holds():
+		return compareLogs(*b.holder, *a.holder)
+	case a.holds():
+		return -1
+	case b.holds():
+		return 1
+	}
+	return 0
 }
 
 // Newest is the member whose log is the newest of those that answer.
