@@ -62,8 +62,6 @@ func (a *Agent) LocalTop(ctx context.Context) (load top.Local) {
 	switch {
 	case err == nil:
 		return load
-	case errors.Is(err, gate.ErrUnknownQuestion):
-		return top.Missing(top.EarlierRelease, "its etcd was started by an earlier release of quorate; restart it with `quorate roll`")
 	case errors.Is(err, gate.ErrNone) && a.etcdServes():
 		return top.Missing(top.ExternalEtcd, "it runs an external etcd, and only the built-in etcd counts requests")
 	case errors.Is(err, gate.ErrNone):

@@ -45,8 +45,6 @@ func (c *setPasswordCmd) Run(ctx context.Context, to streams) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("only root and the agent's user may set a password: %w", fs.ErrPermission)
-	case errors.Is(err, gate.ErrUnknownQuestion):
-		return errors.New("this etcd was started by an earlier release, or has just exited; restart this node's agent, and try again")
 	case errors.Is(err, gate.ErrNone), errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("no built-in etcd runs on %s; run this on a member, with its agent's --data-dir. For an external etcd, see `quorate manual security#a-lost-password`", c.DataDir)
 	case err != nil:

@@ -1,7 +1,7 @@
 package cluster
 
 // Auth is what an agent with --etcd-enable-auth knows of etcd's authentication in its epoch.
-// It is empty without the flag, from earlier releases, and where etcd cannot tell.
+// It is empty without the flag, and where etcd cannot tell.
 type Auth string
 
 // The values of Auth.

@@ -43,7 +43,6 @@ type Care struct {
 	Catching CatchUp `json:"catching,omitzero"`
 	// AtCompaction is the hash that its etcd has made of its keys at its newest compaction.
 	AtCompaction CompactHash `json:"at_compaction,omitzero"`
-	Resting      string      `json:"resting,omitempty"` // what of its care waits, and for what
 }
 
 // LedgerAccess says whether one node can use the ledger. The zero value says nothing.

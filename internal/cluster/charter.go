@@ -116,7 +116,7 @@ type Charter struct {
 	// Site stands for Checkpoint.Site until then. 0.5.0 records none.
 	Site Site `json:"site,omitempty"`
 	// Vetoers stands for Checkpoint.Vetoers when the first member list is written. 0.4.0 and earlier
-	// record none, and drop it from a record that they pass on.
+	// record none.
 	Vetoers []string `json:"vetoers,omitempty"`
 	// Takeovers is the number of the last takeover before this epoch began.
 	Takeovers uint64 `json:"takeovers,omitempty"`
@@ -129,7 +129,7 @@ type Charter struct {
 	Size int `json:"size,omitempty"`
 	// EtcdVersions is the minor version that every initial member starts, with patch 0. If the writer
 	// does not know a backup's version, it lists all that they share, oldest first, and the backup decides
-	// among those. 0.4.0 and earlier record none, and drop it from a record that they pass on.
+	// among those. 0.4.0 and earlier record none.
 	EtcdVersions []Version `json:"etcd_versions,omitempty"`
 }
 
@@ -247,9 +247,9 @@ type Checkpoint struct {
 	Site Site `json:"site,omitempty"`
 	// Volumes are the members' data directories. 0.2.0 lists only those with a mount of their own.
 	Volumes map[string]Volume `json:"volumes,omitempty"`
-	// Adoption is dropped when 0.3.0 or earlier writes the list. A later leader's agent stores it again.
+	// Adoption is missing from the lists of 0.3.0 and earlier. The leader's agent then stores it.
 	Adoption Adoption `json:"adoption,omitzero"`
-	// Replaced is set only with --backup-only, and is dropped when 0.4.0 or earlier writes the list.
+	// Replaced is set only with --backup-only.
 	Replaced ReplacedMembers `json:"replaced,omitzero"`
 }
 

@@ -1,7 +1,7 @@
 package cluster
 
 // RestoreSpace is what a restore would have and need on a node's data volume, in bytes. The zero
-// value is unknown, as from earlier releases, and holds nothing back.
+// value is unknown, and holds nothing back.
 type RestoreSpace struct {
 	// Free includes the scratch files of restores, which the next one uses or deletes. It is at least 1.
 	Free int64 `json:"free,omitempty"`

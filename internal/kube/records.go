@@ -113,7 +113,7 @@ func newMap(at Ref) configMap {
 // Create writes a record if there is none, or returns store.ErrExists.
 func (r *Records) Create(ctx context.Context, key string, data []byte) error {
 	if ledger.IsJournal(key) {
-		// A Role written for 0.1.0 does not allow the update, and repairs must go on under it.
+		// A narrower Role than the chart's may not allow the update, and repairs must go on under it.
 		if err := r.appendEntry(ctx, key, data); !apierrors.IsForbidden(err) {
 			return r.wrap("creating", key, err)
 		}

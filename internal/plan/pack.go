@@ -26,8 +26,8 @@ type PackBound struct {
 	Before  time.Time
 }
 
-// Packable says how much of a chain may be packed. Release 0.3.0 reads no packs, so the log that it
-// needs for a recovery stays as it is.
+// Packable says how much of a chain may be packed. The log that no restore test has passed yet stays
+// unpacked, because the read after a test covers all of the unpacked log, and only a sample of the packs.
 func Packable(in Inventory, policy Retention, c StoredChain) PackBound {
 	all := newestFirst(in.Snapshots)
 	newest := slices.IndexFunc(all, func(b cluster.Backup) bool { return lineOfBackup(b) == c.line() })

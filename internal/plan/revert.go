@@ -93,7 +93,7 @@ func withLedgerFromDisks(o Observation) Observation {
 	}
 	if o.Ledger.Checkpoint.Unknown() {
 		members := newestHolder(o).Disk.Members
-		if len(members) == 0 { // an earlier release does not report them
+		if len(members) == 0 { // that disk's database may be unreadable
 			members = o.Disk.Members
 		}
 		o.Ledger.Checkpoint, o.table = cluster.Known(cluster.Checkpoint{Members: members}), nil

@@ -43,8 +43,8 @@ const (
 	// RefuteWithin is how long the store gets to contradict news of a later epoch, which may be a drill's.
 	// ExchangeLimit + RefuteWithin + StopGrace < ReactWithin.
 	RefuteWithin = 700 * time.Millisecond
-	// CharterPoll is how often an idle member looks for an epoch that 0.0.1 or 0.0.2 began without
-	// a start entry. ClaimPoll < CharterPoll.
+	// CharterPoll is how often an idle member looks for an epoch without a start entry, as one that
+	// --backup-only has begun, or one that was mirrored into the second store. ClaimPoll < CharterPoll.
 	CharterPoll = 16 * time.Second
 )
 

@@ -58,7 +58,7 @@ func (p panel) of(id cluster.MemberID) vitals {
 	return vitals{}
 }
 
-// fsyncs also reads an older agent's report. That has one measurement, which shows a slow disk
+// fsyncs falls back on the last measurement until there are enough samples. That one shows a slow disk
 // only if the agent says so itself.
 func (v vitals) fsyncs() cluster.Fsyncs {
 	switch c := v.care; {
@@ -83,7 +83,7 @@ type link struct {
 func between(a, b vitals) link {
 	x, y := a.care.LinkTo(b.ID), b.care.LinkTo(a.ID)
 	l := link{down: cluster.Cut(x, y), largeOnly: x.LargeOnly || y.LargeOnly, probes: x.Probes + y.Probes, late: x.Late + y.Late}
-	if x.Member == 0 && y.Member == 0 { // older agents only tell whom they hear
+	if x.Member == 0 && y.Member == 0 { // until the link is measured, whom the agents hear stands in
 		l.up = slices.Contains(a.care.Hears, b.Name) || slices.Contains(b.care.Hears, a.Name)
 		l.guessed, l.unheard = true, !l.up && len(a.care.Hears)+len(b.care.Hears) > 0
 		return l

@@ -47,10 +47,9 @@ type Cause string
 
 // The causes.
 const (
-	ExternalEtcd   Cause = "external-etcd"
-	EarlierRelease Cause = "earlier-release"
-	EtcdDown       Cause = "etcd-down"
-	Unreachable    Cause = "unreachable"
+	ExternalEtcd Cause = "external-etcd"
+	EtcdDown     Cause = "etcd-down"
+	Unreachable  Cause = "unreachable"
 )
 
 // Counts are sums over the window. Bytes are those of keys and values where a message has any.

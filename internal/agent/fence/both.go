@@ -43,7 +43,7 @@ func NewBoth(n *node.Node, p Parts, s Second) *Both {
 	first := New(n, p)
 	inCopy.first = first
 	b := &Both{first, New(n, inCopy), s}
-	if saved := b.second.told.successor; saved.Epoch > 0 && !b.second.judges(saved) { // 0.1.0 kept it where nothing refutes it
+	if saved := b.second.told.successor; saved.Epoch > 0 && !b.second.judges(saved) { // 0.1.0 stored it where nothing refutes it
 		if b.second.told = (told{}); first.told.successor.Epoch == 0 {
 			first.told = told{successor: saved, believed: true}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // An idle member makes one read every plan.ClaimPoll, for the next entry of the claims. That entry
-// also announces a new epoch, unless an earlier release has begun it. The other reads are rare
+// also announces a new epoch, except those of plan.CharterPoll. The other reads are rare
 // enough to keep three idle members below $2 a month on S3.
 const (
 	fastPoll    = 200 * time.Millisecond // while a claim is new

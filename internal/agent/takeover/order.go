@@ -177,7 +177,7 @@ func maySwap(s *node.Snapshot) error {
 	}
 	for _, r := range reports {
 		if r.Copy == nil {
-			return refused("%s would not follow: it has no --backup-copy, or runs an earlier release", r.Name)
+			return refused("%s would not follow: it has no --backup-copy", r.Name)
 		}
 	}
 	if late := reports[leader].Copy.Late; late != "" {

@@ -14,9 +14,6 @@ import (
 // questionPrefix starts a request for facts that only etcd's process has.
 const questionPrefix = "tell "
 
-// ErrUnknownQuestion says that the etcd was started by an earlier release.
-var ErrUnknownQuestion = errors.New("etcd does not know the question")
-
 // Tell has the gate's socket answer a question with the JSON of what answer returns. Call it before Serve.
 func (g *Gate) Tell(question string, answer func() any) {
 	g.Handle(question, func(string) any { return answer() })
@@ -57,7 +54,7 @@ func Ask(ctx context.Context, dir, question string, answer any) error {
 	case err != nil && ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, io.EOF):
-		return ErrUnknownQuestion
+		return errors.New("etcd has closed the connection, perhaps because it has exited")
 	}
 	return err
 }
