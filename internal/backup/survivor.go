@@ -113,7 +113,7 @@ var ErrChanged = errors.New("etcd changed its data during the copy")
 // transaction, so a copy of an open database is whole unless another transaction has committed.
 func (s Survivor) copyTo(ctx context.Context, dst string) error {
 	do := func(unchanged func() error) error {
-		return etcd.ForceCommitUpTo(dst, s.DataDir, s.Last, func() error { return cmp.Or(context.Cause(ctx), unchanged()) })
+		return etcd.ForceCommit(dst, s.DataDir, s.Last, func() error { return cmp.Or(context.Cause(ctx), unchanged()) })
 	}
 	if s.Running == nil {
 		return do(func() error { return nil })

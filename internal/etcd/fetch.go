@@ -289,18 +289,21 @@ func putInPlace(whole *os.File, to string) error {
 	if err != nil {
 		return err
 	}
-	part, err := os.OpenFile(filepath.Join(filepath.Dir(whole.Name()), "etcd"), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o700)
+	part := filepath.Join(filepath.Dir(whole.Name()), "etcd")
+	if err := writeExecutable(part, content); err != nil {
+		return err
+	}
+	return durable.Rename(part, to)
+}
+
+// writeExecutable writes a file that only this user may run, and syncs it.
+func writeExecutable(path string, content io.Reader) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o700)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(part, content)
-	if err == nil {
-		err = part.Sync()
-	}
-	if err = errors.Join(err, part.Close()); err != nil {
-		return err
-	}
-	return durable.Rename(part.Name(), to)
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // executable is the file itself, or the etcd in an archive.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -175,21 +174,15 @@ func (o *Offers) copyExecutable(ctx context.Context, pid int, v Version) error {
 	if _, err := o.kept(); err != nil {
 		return err
 	}
-	part, err := os.OpenFile(to+".part", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o700)
-	if err != nil {
+	part := to + ".part"
+	defer os.Remove(part)
+	if err := writeExecutable(part, exe); err != nil {
 		return err
 	}
-	defer os.Remove(part.Name())
-	if _, err = io.Copy(part, exe); err == nil {
-		err = part.Sync()
-	}
-	if err = errors.Join(err, part.Close()); err != nil {
+	if err := runsAs(ctx, Binary{Path: part}, v); err != nil {
 		return err
 	}
-	if err := runsAs(ctx, Binary{Path: part.Name()}, v); err != nil {
-		return err
-	}
-	return durable.Rename(part.Name(), to)
+	return durable.Rename(part, to)
 }
 
 // runsAs fails for a binary that needs its container's libraries, or that is not this etcd.

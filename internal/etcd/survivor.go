@@ -30,13 +30,10 @@ import (
 // The log is written anew under a member ID that was never used. etcd exits when it
 // applies, or has applied, the removal of its own ID, and --force-new-cluster cannot
 // add a removed ID: under its old one, a removed member's log could never be replayed.
-func ForceCommit(dst, etcdDir string) error {
-	return ForceCommitUpTo(dst, etcdDir, 0, func() error { return nil })
-}
-
-// ForceCommitUpTo is ForceCommit without the entries after end. An end of 0 keeps them all.
-// It calls proceed often while it copies the database, and ends with its error.
-func ForceCommitUpTo(dst, etcdDir string, end uint64, proceed func() error) error {
+//
+// The entries after end are left out, unless it is 0. proceed is called often during the copy
+// of the database, and its error ends it.
+func ForceCommit(dst, etcdDir string, end uint64, proceed func() error) error {
 	if err := forceCommit(dst, etcdDir, end, proceed); err != nil {
 		return fmt.Errorf("committing the whole log of %s: %w", etcdDir, err)
 	}

@@ -87,7 +87,7 @@ func forceCommitInPlace(t *testing.T, m *member) {
 	t.Helper()
 	original := t.TempDir()
 	must(t, os.Rename(filepath.Join(m.cfg.DataDir, memberDir), filepath.Join(original, memberDir)))
-	must(t, ForceCommit(m.cfg.DataDir, original))
+	must(t, commitWhole(m.cfg.DataDir, original))
 }
 
 func TestOnlyAppliedWritesAreEmptied(t *testing.T) {
@@ -123,20 +123,20 @@ func TestForceCommitRefusesACutLog(t *testing.T) {
 		must(t, w.Save(&raftpb.HardState{Term: new(uint64(1))}, []*raftpb.Entry{{Term: new(uint64(1)), Index: new(i + 1), Data: slices.Repeat([]byte{1}, 4<<10)}}))
 	}
 	must(t, w.Close())
-	must(t, ForceCommit(t.TempDir(), dir))
+	must(t, commitWhole(t.TempDir(), dir))
 
 	files, err := filepath.Glob(filepath.Join(datadir.ToWALDir(dir), "*.wal"))
 	if err != nil || len(files) < 3 {
 		t.Fatalf("the log's files: %v, %v", files, err)
 	}
 	must(t, os.Truncate(files[1], 6<<10))
-	if err := ForceCommit(t.TempDir(), dir); err == nil {
+	if err := commitWhole(t.TempDir(), dir); err == nil {
 		t.Error("the entries after the cut were dropped without an error")
 	}
 }
 
 func TestForceCommitOfNothing(t *testing.T) {
-	if err := ForceCommit(t.TempDir(), t.TempDir()); err == nil {
+	if err := commitWhole(t.TempDir(), t.TempDir()); err == nil {
 		t.Error("no log, and no error")
 	}
 }
@@ -321,4 +321,8 @@ func markedEntries(t *testing.T, disk cluster.Disk, n int) []*raftpb.Entry {
 		entries = append(entries, &raftpb.Entry{Term: &disk.Term, Index: ptr(disk.Index + uint64(i) + 1), Data: markData(t)})
 	}
 	return entries
+}
+
+func commitWhole(dst, etcdDir string) error {
+	return ForceCommit(dst, etcdDir, 0, func() error { return nil })
 }

@@ -87,16 +87,8 @@ func (h *Holder) PID() int { return h.cmd.Process.Pid }
 // limit, or when release is called, which waits for that; whatever becomes of the
 // process, somebody sees to it.
 func (h *Holder) Hold(ctx context.Context, pid int, port uint16, limit time.Duration) (release func(), err error) {
-	if err := h.take(ctx); err != nil {
-		return nil, err
-	}
-	h.holds++
-	number := h.holds
-	if _, err := h.ask(ctx, order{Number: number, PID: pid, Port: port, Hold: limit, Spared: ownTo(port)}); err != nil {
-		if !errors.Is(err, ErrRefused) {
-			h.abandon(pid, port)
-		}
-		<-h.turn
+	number, err := h.begin(ctx, order{PID: pid, Port: port, Hold: limit})
+	if err != nil {
 		return nil, err
 	}
 	open := make(chan struct{})
@@ -124,21 +116,30 @@ func (h *Holder) LetGo(ctx context.Context, pid int, port uint16) (deaf int, oth
 	return a.Deaf, a.Ports, err
 }
 
+// begin numbers the order and has it carried out. Unless that fails, the caller holds the turn.
+func (h *Holder) begin(ctx context.Context, o order) (number int, err error) {
+	if err := h.take(ctx); err != nil {
+		return 0, err
+	}
+	h.holds++
+	o.Number, o.Spared = h.holds, ownTo(o.Port)
+	if _, err := h.ask(ctx, o); err != nil {
+		if !errors.Is(err, ErrRefused) {
+			h.abandon(o.PID, o.Port)
+		}
+		<-h.turn
+		return 0, err
+	}
+	return o.Number, nil
+}
+
 // SeeOff keeps the etcd, which is to be told to stop as soon as SeeOff has returned,
 // from hearing each client until that has understood, for limit at most: told waits for
 // it, and says how many have not. Then end must be called: it closes the connections of
 // the others, or does nothing.
 func (h *Holder) SeeOff(ctx context.Context, pid int, port uint16, secure bool, limit time.Duration) (told func() (left int, err error), end func(closes bool), err error) {
-	if err := h.take(ctx); err != nil {
-		return nil, nil, err
-	}
-	h.holds++
-	number := h.holds
-	if _, err := h.ask(ctx, order{Number: number, PID: pid, Port: port, Hold: limit, Spared: ownTo(port), Stops: true, Secure: secure}); err != nil {
-		if !errors.Is(err, ErrRefused) {
-			h.abandon(pid, port)
-		}
-		<-h.turn
+	number, err := h.begin(ctx, order{PID: pid, Port: port, Hold: limit, Stops: true, Secure: secure})
+	if err != nil {
 		return nil, nil, err
 	}
 	told = func() (int, error) {
