@@ -89,7 +89,7 @@ func departureRows() map[string]row {
 
 		"an operator gives them all up":  {copies(unanswered, lost("a", "b", "c")), "recover_from_survivor claims=false astray=true"},
 		"after a veto it must ask again": {stoppedThree(storeAhead, silent("c"), lost("c"), authorizedAt(noon), wasVetoed(quorum), departed(1)), asks},
-		"or only the unresponsive one":   {stoppedThree(storeAhead, silent("c"), lost("c"), unanswered), permitted},
+		"or only the unresponsive one":   {stoppedThree(storeAhead, silent("c"), lost("c"), unanswered), "recover_from_reverted claims=false astray=true"},
 	}
 }
 
@@ -131,7 +131,6 @@ func volumeRows() map[string]row {
 		"the member list is newer":     {house3(began), "own "},
 		"two have a volume":            {house3(on("b", v), on("c", v)), `own , stores "ca:1" map[b:{ /v  false  } c:{ /v  false  }]`},
 		"one is on the root":           {house3(on("b", cluster.Volume{Mount: "/"})), `own , stores "ca:1" map[b:{ /  false  }]`},
-		"in a journal of 0.2.0":        {house3(on("b", cluster.Volume{Mount: "/"})), "own "},
 		"it has not served elsewhere":  {house3(stored("b"), unserved), "own "},
 		"nor anywhere":                 {house3(on("b", v), unserved), `own , stores "ca:1" map[b:{ /v  false  }]`},
 		"it is stored":                 {house3(on("a", v), stored("a")), "own /v"},

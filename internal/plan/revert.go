@@ -93,7 +93,7 @@ func withLedgerFromDisks(o Observation) Observation {
 	}
 	if o.Ledger.Checkpoint.Unknown() {
 		members := newestHolder(o).Disk.Members
-		if len(members) == 0 { // that disk's database may be unreadable
+		if len(members) == 0 { // that disk's list may not have been read
 			members = o.Disk.Members
 		}
 		o.Ledger.Checkpoint, o.table = cluster.Known(cluster.Checkpoint{Members: members}), nil
