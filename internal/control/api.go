@@ -137,7 +137,7 @@ type RecoverRequest struct {
 type HoldRequest struct {
 	Leader cluster.MemberID `json:"leader"`
 	// Ready only asks to get ready for it, which takes a stock etcd's agent longer
-	// than clients are to wait. An older agent does nothing then.
+	// than clients are to wait.
 	Ready bool `json:"ready,omitempty"`
 	// Attempt is one that the leader's agent makes to hand over; Open ends what was held
 	// for it, before the lead has moved: it does not, for now.
@@ -157,7 +157,7 @@ type LeaveRequest struct {
 type BackupRequest struct {
 	Here     bool `json:"here,omitempty"`
 	PassedOn bool `json:"passed_on,omitempty"`
-	// Keep names the snapshot. An earlier release ignores it, so check the name in the answer.
+	// Keep names the snapshot.
 	Keep string `json:"keep,omitempty"`
 }
 

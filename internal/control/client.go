@@ -55,8 +55,7 @@ func (c *Client) Report(ctx context.Context) (cluster.Report, error) {
 	return call[cluster.Report](ctx, c, http.MethodGet, "/v1/report", nil)
 }
 
-// ReportNow is Report with the current end of the node's Raft log. An older agent answers
-// with the end that its last round saw.
+// ReportNow is Report with the current end of the node's Raft log.
 func (c *Client) ReportNow(ctx context.Context) (cluster.Report, error) {
 	return call[cluster.Report](ctx, c, http.MethodGet, "/v1/report?log=now", nil)
 }
@@ -217,7 +216,7 @@ func (e Error) from(base string, code int) error {
 		base, e.Message = m[1], e.Message[len(m[0]):]
 	}
 	if code == http.StatusNotFound {
-		return fmt.Errorf("agent %s: %w (%s); it may run an earlier release: upgrade it, or use another --agent", base, ErrNoRoute, e.Message)
+		return fmt.Errorf("agent %s: %s; it may run an earlier release: upgrade it, or use another --agent", base, e.Message)
 	}
 	for status, is := range map[int]error{http.StatusConflict: ErrRefused, http.StatusMisdirectedRequest: ErrMoved} {
 		if code == status {

@@ -13,21 +13,16 @@ type Diagnostic struct {
 	Missing string `json:"missing,omitempty"`
 }
 
-// Diagnoser is an Agent that serves `quorate report`.
+// Diagnoser is the part of an Agent that serves `quorate report`.
 type Diagnoser interface {
 	// Diagnostic returns in bounded time, even if the disk or the store hangs.
 	Diagnostic(ctx context.Context, part string) Diagnostic
 }
 
-func serveDiagnostics(mux *http.ServeMux, n Agent) {
-	mux.HandleFunc("GET /v1/diagnostics", func(w http.ResponseWriter, r *http.Request) {
-		d, ok := n.(Diagnoser)
-		if !ok {
-			fail(w, http.StatusNotFound, ErrNoRoute)
-			return
-		}
-		answer(w, d.Diagnostic(r.Context(), r.URL.Query().Get("part")), nil)
-	})
+func serveDiagnostic(n Diagnoser) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		answer(w, n.Diagnostic(r.Context(), r.URL.Query().Get("part")), nil)
+	}
 }
 
 // Diagnostic returns one part of the node's bug report.

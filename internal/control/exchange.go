@@ -21,8 +21,7 @@ import (
 // one plain exchange as their base, and compress the later ones with it as the dictionary.
 //
 // The caller asks for a base with the header "Quorate-Base: new", and the response names it there.
-// A request with that name is compressed, and so is its response. Releases up to 0.2.0 neither ask
-// nor name one.
+// A request with that name is compressed, and so is its response.
 const (
 	baseHeader = "Quorate-Base"
 	wantBase   = "new"
@@ -89,7 +88,7 @@ func (e *Exchanger) send(ctx context.Context, c *Client, request []byte) (respon
 			r.body = plain
 			return r, nil
 		}
-		e.left = 0 // the agent has restarted, perhaps as an earlier release
+		e.left = 0 // the agent has restarted
 	}
 	r, err := post(wantBase, request)
 	if name := r.header.Get(baseHeader); err == nil && name != "" {

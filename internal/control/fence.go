@@ -42,13 +42,6 @@ type AcknowledgeAnswer struct {
 	Losses []cluster.Loss `json:"losses"`
 }
 
-func serveFence(mux *http.ServeMux, n Fencer) {
-	mux.HandleFunc("POST /v1/recover/claim", post(func(ctx context.Context, q ClaimRequest) (ClaimAnswer, error) { return n.Claim(ctx, q) }))
-	mux.HandleFunc("POST /v1/acknowledge", post(func(ctx context.Context, q AcknowledgeRequest) (AcknowledgeAnswer, error) {
-		return n.Acknowledge(ctx, q)
-	}))
-}
-
 // Claim asks whether the members object to a recovery.
 func (c *Client) Claim(ctx context.Context, q ClaimRequest) (ClaimAnswer, error) {
 	return call[ClaimAnswer](ctx, c, http.MethodPost, "/v1/recover/claim", q)

@@ -18,8 +18,8 @@ func TestManualNamesEveryOrder(t *testing.T) {
 		t.Fatal(err)
 	}
 	want, named := map[string]bool{}, map[string]bool{}
-	for route, role := range rights {
-		if role != pki.Viewer {
+	for route, r := range routes(&warden{}) {
+		if r.role != pki.Viewer {
 			want[route] = true
 		}
 	}

@@ -13,21 +13,10 @@ type ReleaseRequest struct {
 	By   string `json:"by,omitempty"`
 }
 
-// Releaser is an Agent that releases named snapshots.
+// Releaser is the part of an Agent that releases named snapshots.
 type Releaser interface {
 	// ReleaseBackup returns the snapshot that had the name. ErrRefused: none has it.
 	ReleaseBackup(context.Context, ReleaseRequest) (cluster.Backup, error)
-}
-
-func serveRelease(mux *http.ServeMux, n Agent) {
-	mux.HandleFunc("POST /v1/backup/release", func(w http.ResponseWriter, r *http.Request) {
-		releaser, ok := n.(Releaser)
-		if !ok {
-			fail(w, http.StatusNotFound, ErrNoRoute)
-			return
-		}
-		post(releaser.ReleaseBackup)(w, r)
-	})
 }
 
 // ReleaseBackup releases a named snapshot.

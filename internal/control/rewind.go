@@ -64,14 +64,6 @@ type Rewinder interface {
 	PrepareRewind(context.Context, cluster.Charter) error
 }
 
-func serveRewind(mux *http.ServeMux, n Rewinder) {
-	mux.HandleFunc("POST /v1/rewind/preview", post(n.PreviewRewind))
-	mux.HandleFunc("POST /v1/rewind", post(n.Rewind))
-	mux.HandleFunc("POST /v1/rewind/prepare", post(func(ctx context.Context, c cluster.Charter) (struct{}, error) {
-		return struct{}{}, n.PrepareRewind(ctx, c)
-	}))
-}
-
 // PreviewRewind asks what a rewind would do.
 func (c *Client) PreviewRewind(ctx context.Context, q RewindQuery) (RewindPreview, error) {
 	return call[RewindPreview](ctx, c, http.MethodPost, "/v1/rewind/preview", q)

@@ -57,11 +57,6 @@ type PrefixRewinder interface {
 	RewindPrefix(context.Context, PrefixRequest) (PrefixAnswer, error)
 }
 
-func servePrefixRewind(mux *http.ServeMux, n PrefixRewinder) {
-	mux.HandleFunc("POST /v1/rewind/prefix/preview", post(n.PreviewPrefix))
-	mux.HandleFunc("POST /v1/rewind/prefix", post(n.RewindPrefix))
-}
-
 // PreviewPrefix asks what putting a prefix back would do.
 func (c *Client) PreviewPrefix(ctx context.Context, q PrefixQuery) (PrefixPreview, error) {
 	return call[PrefixPreview](ctx, c, http.MethodPost, "/v1/rewind/prefix/preview", q)

@@ -14,52 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/sys/pki"
 )
 
-// rights is the least role for each route. A route that is missing here is denied to everybody.
-var rights = map[string]pki.Role{
-	"/":               pki.Viewer, // answers 404 or 405
-	"GET /{$}":        pki.Viewer,
-	"GET /page/":      pki.Viewer,
-	"GET /healthz":    pki.Viewer,
-	"GET /livez":      pki.Viewer,
-	"GET /readyz":     pki.Viewer,
-	"GET /metrics":    pki.Viewer,
-	"GET /v1/report":  pki.Viewer,
-	"GET /v1/status":  pki.Viewer,
-	"GET /v1/explain": pki.Viewer,
-	"GET /v1/roll":    pki.Viewer,
-	"GET /v1/backups": pki.Viewer,
-
-	"GET /v1/top":       pki.Viewer, // keys need the operator role: see maySeeKeys
-	"GET /v1/top/local": pki.Member,
-
-	"POST /v1/pause":          pki.Operator,
-	"POST /v1/resume":         pki.Operator,
-	"POST /v1/recover":        pki.Operator,
-	"POST /v1/recover/claim":  pki.Operator,
-	"POST /v1/acknowledge":    pki.Operator,
-	"POST /v1/leave":          pki.Operator,
-	"POST /v1/roll":           pki.Operator,
-	"POST /v1/backup":         pki.Operator,
-	"POST /v1/backup/release": pki.Operator,
-	"POST /v1/rewind/preview": pki.Operator,
-	"POST /v1/rewind":         pki.Operator,
-
-	"POST /v1/rewind/prefix/preview": pki.Operator,
-	"POST /v1/rewind/prefix":         pki.Operator,
-	"POST /v1/undelete/preview":      pki.Operator,
-	"POST /v1/undelete":              pki.Operator,
-	"POST /v1/takeover/preview":      pki.Operator,
-	"POST /v1/takeover":              pki.Operator,
-	"POST /v1/stores/swap":           pki.Operator,
-
-	"GET /v1/diagnostics": pki.Operator, // logs and settings
-	"POST /v1/doctor":     pki.Operator,
-
-	"POST /v1/report":         pki.Member,
-	"POST /v1/hold":           pki.Member,
-	"POST /v1/rewind/prepare": pki.Member,
-}
-
 // Warden is an Agent that tells its callers apart. Without one, every caller has all rights.
 type Warden interface {
 	// RoleOf returns the role of a verified certificate, given with its intermediates.
@@ -93,7 +47,7 @@ type caller struct {
 type callerKey struct{}
 
 // authorize serves a request if its caller's role allows the route.
-func authorize(mux *http.ServeMux, n Agent) http.Handler {
+func authorize(mux *http.ServeMux, all map[string]route, n Agent) http.Handler {
 	warden, _ := n.(Warden)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := caller{warden: warden}
@@ -109,7 +63,7 @@ func authorize(mux *http.ServeMux, n Agent) http.Handler {
 			c.role = pki.Viewer
 		}
 		_, route := mux.Handler(r)
-		switch need := rights[route]; {
+		switch need := all[route].role; {
 		case need == "":
 			fail(w, http.StatusForbidden, errors.New("no role may use this route"))
 		case !c.role.Includes(need) && !certified:

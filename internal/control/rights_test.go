@@ -8,9 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -58,23 +55,16 @@ func TestRights(t *testing.T) {
 		"POST /v1/doctor":     changes,
 		"POST /v1/report":     internal, "POST /v1/hold": internal, "POST /v1/rewind/prepare": internal,
 	}
-	var served []string
-	files, _ := filepath.Glob("*.go")
-	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
-		source, _ := os.ReadFile(file)
-		for _, m := range regexp.MustCompile(`mux\.Handle(?:Func)?\("([A-Z]+ [^"]+)"`).FindAllSubmatch(source, -1) {
-			served = append(served, string(m[1]))
-		}
-	}
-	if slices.Sort(served); !slices.Equal(served, slices.Sorted(maps.Keys(allowed))) {
-		t.Errorf("the API serves %q: give each route a role, here and in rights", served)
+	all := routes(&warden{})
+	if served := slices.Sorted(maps.Keys(all)); !slices.Equal(served, slices.Sorted(maps.Keys(allowed))) {
+		t.Errorf("the API serves %q: give each route a role here", served)
 	}
 	allowed["POST /v1/new"], allowed["GET /v1/new"] = "", ""
 	for route, roles := range allowed {
 		for _, role := range []string{"client", "viewer", "operator", "member", "unknown"} {
 			reached, mux, w := false, http.NewServeMux(), httptest.NewRecorder()
 			mux.HandleFunc(route, func(http.ResponseWriter, *http.Request) { reached = true })
-			authorize(mux, &warden{}).ServeHTTP(w, as(role, route, ""))
+			authorize(mux, all, &warden{}).ServeHTTP(w, as(role, route, ""))
 			want := slices.Contains(strings.Fields(roles), role)
 			if reached != want {
 				t.Errorf("%s as %s: reached %v", route, role, reached)

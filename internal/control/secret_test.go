@@ -48,15 +48,14 @@ func TestCallersWithoutCertificates(t *testing.T) {
 			"a proof of another body":     {func(r *http.Request) { ours.sign(r, ownURL, []byte("other")) }, pki.Viewer},
 			"an old proof":                {func(r *http.Request) { signed(r); time.Sleep(proofLife + time.Second) }, pki.Viewer},
 		} {
-			for route, need := range rights {
-				if route == "/" {
-					continue
-				}
+			all := routes(&warden{})
+			for route := range all {
+				need := all[route].role
 				reached, mux, r := false, http.NewServeMux(), as("", route, "body")
 				mux.HandleFunc(route, func(http.ResponseWriter, *http.Request) { reached = true })
 				r.TLS = nil
 				c.prepare(r)
-				authorize(mux, &guarded{secret: ours}).ServeHTTP(httptest.NewRecorder(), r)
+				authorize(mux, all, &guarded{secret: ours}).ServeHTTP(httptest.NewRecorder(), r)
 				want := c.role.Includes(need)
 				if c.role == isAgent {
 					want = need == pki.Viewer || slices.Contains([]string{"POST /v1/report", "POST /v1/backup", "GET /v1/top/local"}, route)

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kinds"
+	"github.com/quorate/quorate/internal/sys/pki"
 )
 
 // Agent is the agent behind the API. All methods are safe for concurrent use;
@@ -25,6 +25,10 @@ type Agent interface {
 	Undeleter
 	Fencer
 	Swapper
+	Releaser
+	Metered
+	Diagnoser
+	Examiner
 	Report() cluster.Report
 	// ReportNow is Report, except that it reads where the Raft log ends now.
 	ReportNow() cluster.Report
@@ -66,9 +70,6 @@ var ErrRefused = errors.New("refused")
 // and nothing has been done: 421.
 var ErrMoved = errors.New("moved")
 
-// ErrNoRoute marks a request that the agent does not know: 404.
-var ErrNoRoute = errors.New("unknown request")
-
 // maxBody bounds a request: a report of a large cluster is some tens of KiB.
 const maxBody = 1 << 20
 
@@ -109,68 +110,24 @@ func (w *prompt) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Handler serves the agent API for n. A web page that somebody's browser shows
 // cannot make it do anything: a cross-origin POST is refused, with 403.
-// Every route needs an entry in rights.
 func Handler(n Agent) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/report", func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Get("log") == "now" {
-			answer(w, n.ReportNow(), nil)
-			return
-		}
-		answer(w, withCaller(n.Report(), r), nil)
-	})
-	mux.HandleFunc("POST /v1/report", serveExchange(n))
-	mux.HandleFunc("GET /v1/status", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Status(), nil) })
-	mux.HandleFunc("GET /v1/explain", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.Explain(), nil) })
-	alive := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
-	mux.HandleFunc("GET /healthz", alive)
-	mux.HandleFunc("GET /livez", alive) // the name that etcd and Kubernetes use
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if ok, why := n.Ready(); !ok {
-			fail(w, http.StatusServiceUnavailable, errors.New(why))
-			return
-		}
-		io.WriteString(w, "ok\n")
-	})
-	mux.Handle("GET /metrics", n.Metrics())
-	mux.HandleFunc("POST /v1/pause", post(n.Pause))
-	mux.HandleFunc("POST /v1/resume", post(n.Resume))
-	mux.HandleFunc("POST /v1/recover", post(n.Recover))
-	mux.HandleFunc("POST /v1/leave", post(func(ctx context.Context, r LeaveRequest) (struct{}, error) { return struct{}{}, n.Leave(ctx, r) }))
-	mux.HandleFunc("POST /v1/hold", post(func(ctx context.Context, r HoldRequest) (struct{}, error) { return struct{}{}, n.Hold(ctx, r) }))
-	mux.HandleFunc("POST /v1/roll", post(n.Roll))
-	mux.HandleFunc("GET /v1/roll", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.NewestRoll(), nil) })
-	mux.HandleFunc("POST /v1/backup", post(n.Backup))
-	serveRelease(mux, n)
-	serveRewind(mux, n)
-	servePrefixRewind(mux, n)
-	serveUndelete(mux, n)
-	serveFence(mux, n)
-	serveTop(mux, n)
-	serveTakeover(mux, n)
-	serveDiagnostics(mux, n)
-	serveDoctor(mux, n)
-	if p, ok := n.(interface{ Page() http.Handler }); ok {
-		mux.Handle("GET /{$}", p.Page())
-		mux.Handle("GET /page/", p.Page())
-	}
-	mux.HandleFunc("GET /v1/backups", func(w http.ResponseWriter, r *http.Request) {
-		b, err := n.Backups(r.Context())
-		answer(w, b, err)
-	})
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+	mux, all := http.NewServeMux(), routes(n)
+	all["/"] = route{pki.Viewer, func(w http.ResponseWriter, r *http.Request) {
 		if other := otherMethod(mux, r); other != "" {
 			w.Header().Set("Allow", other)
 			fail(w, http.StatusMethodNotAllowed, errors.New(r.Method+" "+r.URL.Path+": want "+other))
 			return
 		}
-		fail(w, http.StatusNotFound, errors.New("no such path: "+r.Method+" "+r.URL.Path))
-	})
+		noSuchPath(w, r)
+	}}
+	for pattern, r := range all {
+		mux.Handle(pattern, r.serve)
+	}
 	guard := http.NewCrossOriginProtection()
 	guard.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fail(w, http.StatusForbidden, errors.New("cross-origin requests are not allowed"))
 	}))
-	guarded := guard.Handler(authorize(mux, n))
+	guarded := guard.Handler(authorize(mux, all, n))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength != 0 { // and no ReadTimeout: that would end a handler that takes long
 			c := http.NewResponseController(w)
@@ -179,12 +136,6 @@ func Handler(n Agent) http.Handler {
 		}
 		guarded.ServeHTTP(&prompt{ResponseWriter: w}, r)
 	})
-}
-
-// withCaller tells the caller from which address it arrives, which differs from its own behind NAT.
-func withCaller(report cluster.Report, r *http.Request) cluster.Report {
-	report.Caller, _, _ = net.SplitHostPort(r.RemoteAddr)
-	return report
 }
 
 // isSenders says that the report is of the machine that has sent it, as far as
@@ -236,7 +187,7 @@ func post[Q, A any](do func(context.Context, Q) (A, error)) http.HandlerFunc {
 // answer, and may have ordered the opposite since, wants it no more.
 func isOrder(q any) bool {
 	switch q := q.(type) {
-	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, UndeleteQuery, TakeoverQuery, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
+	case nil, cluster.Report, cluster.Charter, RewindQuery, PrefixQuery, UndeleteQuery, struct{}, ClaimRequest, HoldRequest: // a hold ends by itself, and must not lose time
 		return false
 	case RollRequest:
 		return !q.Plan

@@ -18,11 +18,7 @@ type Swapper interface {
 	SwapStores(context.Context, SwapRequest) (SwapAnswer, error)
 }
 
-// TakeoverQuery asks for a TakeoverPreview (POST /v1/takeover/preview).
-type TakeoverQuery struct{}
-
-// TakeoverRequest is a RecoverRequest for the copy (POST /v1/takeover). It has its own route,
-// because an earlier release would ignore a new field and recover from the store.
+// TakeoverRequest is a RecoverRequest for the copy (POST /v1/takeover).
 type TakeoverRequest struct {
 	RecoverRequest
 	// Epoch is the one that was previewed, and Number that of this takeover. A repeated request is refused.
@@ -30,7 +26,7 @@ type TakeoverRequest struct {
 	Number uint64        `json:"number"`
 }
 
-// TakeoverPreview is what the copy holds.
+// TakeoverPreview is what the copy holds (POST /v1/takeover/preview).
 type TakeoverPreview struct {
 	Store string `json:"store"` // in their roles before the takeover
 	Copy  string `json:"copy"`
@@ -59,15 +55,9 @@ type SwapAnswer struct {
 	Takeovers uint64 `json:"takeovers"`
 }
 
-func serveTakeover(mux *http.ServeMux, n Swapper) {
-	mux.HandleFunc("POST /v1/takeover/preview", post(func(ctx context.Context, _ TakeoverQuery) (TakeoverPreview, error) { return n.PreviewTakeover(ctx) }))
-	mux.HandleFunc("POST /v1/takeover", post(func(ctx context.Context, q TakeoverRequest) (cluster.Verdict, error) { return n.TakeOver(ctx, q) }))
-	mux.HandleFunc("POST /v1/stores/swap", post(func(ctx context.Context, q SwapRequest) (SwapAnswer, error) { return n.SwapStores(ctx, q) }))
-}
-
 // PreviewTakeover asks what the copy holds.
 func (c *Client) PreviewTakeover(ctx context.Context) (TakeoverPreview, error) {
-	return call[TakeoverPreview](ctx, c, http.MethodPost, "/v1/takeover/preview", TakeoverQuery{})
+	return call[TakeoverPreview](ctx, c, http.MethodPost, "/v1/takeover/preview", struct{}{})
 }
 
 // TakeOver makes the copy the store, and authorizes a recovery there.

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/top"
 )
 
-// Metered is an Agent that knows who loads etcd. Both methods return within a few seconds, and
+// Metered is the part of an Agent that knows who loads etcd. Both methods return within a few seconds, and
 // say in their result whose load is unknown.
 type Metered interface {
 	// Top asks every member's agent.
@@ -20,21 +20,15 @@ type Metered interface {
 // programHeader marks a request as not a web page's: browsers let no script set a Sec- header.
 const programHeader = "Sec-Quorate-Program"
 
-func serveTop(mux *http.ServeMux, n Agent) {
-	m, ok := n.(Metered)
-	if !ok {
-		return
+func serveTop[T interface{ WithoutKeys() T }](n Agent, measure func(context.Context) T) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		load := measure(r.Context())
+		if !maySeeKeys(r, n) {
+			load = load.WithoutKeys()
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		answer(w, load, nil)
 	}
-	mux.HandleFunc("GET /v1/top", func(w http.ResponseWriter, r *http.Request) { answerTop(w, r, n, m.Top(r.Context())) })
-	mux.HandleFunc("GET /v1/top/local", func(w http.ResponseWriter, r *http.Request) { answerTop(w, r, n, m.LocalTop(r.Context())) })
-}
-
-func answerTop[T interface{ WithoutKeys() T }](w http.ResponseWriter, r *http.Request, n Agent, load T) {
-	if !maySeeKeys(r, n) {
-		load = load.WithoutKeys()
-	}
-	w.Header().Set("Cache-Control", "no-store")
-	answer(w, load, nil)
 }
 
 // maySeeKeys requires the operator role. Without TLS everybody has it, except a web page whose own name

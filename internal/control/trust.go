@@ -27,7 +27,7 @@ type viewersCAKey struct{}
 // handshake. A connection can outlive its certificate and its CA.
 //
 // Agents keep their connections for weeks, and have usually renewed their certificates meanwhile.
-// A redirect to the same URL makes them repeat the request, in earlier releases too, on a new connection.
+// A redirect to the same URL makes them repeat the request on a new connection.
 // Another program's order gets 403, because a script could take a redirect for success.
 func WhileTrusted(ln net.Listener, next http.Handler) http.Handler {
 	port, secure := ln.(SecurePort)

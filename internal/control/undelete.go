@@ -34,11 +34,6 @@ type Undeleter interface {
 	Undelete(context.Context, PrefixRequest) (UndeleteAnswer, error)
 }
 
-func serveUndelete(mux *http.ServeMux, n Undeleter) {
-	mux.HandleFunc("POST /v1/undelete/preview", post(n.PreviewUndelete))
-	mux.HandleFunc("POST /v1/undelete", post(n.Undelete))
-}
-
 // PreviewUndelete lists deletions, or asks what undoing some would write.
 func (c *Client) PreviewUndelete(ctx context.Context, q UndeleteQuery) (UndeletePreview, error) {
 	return call[UndeletePreview](ctx, c, http.MethodPost, "/v1/undelete/preview", q)

@@ -5,9 +5,7 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -129,15 +127,10 @@ var pathRights = map[string]string{
 
 // agentRoutes reads the patterns from the source, because a ServeMux does not list them.
 func agentRoutes(t *testing.T) (routes []string) {
-	files, _ := filepath.Glob("../../internal/control/*.go")
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		must(t, err)
-		for _, m := range regexp.MustCompile(`\.Handle(?:Func)?\("([A-Z]+ [^"]+)"`).FindAllSubmatch(source, -1) {
-			if !strings.HasSuffix(file, "_test.go") {
-				routes = append(routes, string(m[1]))
-			}
-		}
+	source, err := os.ReadFile("../../internal/control/routes.go")
+	must(t, err)
+	for _, m := range regexp.MustCompile(`"([A-Z]+ /[^"]*)": +\{pki\.`).FindAllSubmatch(source, -1) {
+		routes = append(routes, string(m[1]))
 	}
 	return routes
 }
