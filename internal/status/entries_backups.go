@@ -20,7 +20,6 @@ const onlyOnDisks = "New writes exist only on the members' disks, and would be l
 var backupEntries = []entry{{
 	code:    CodeHistoryDiverged,
 	when:    func(f facts) []sighting { return because(f.leader.Diverged) },
-	meaning: "the Raft log differs from the stored one",
 	section: "operate/disk-faults.md#histories",
 	summary: "The cluster's data does not match its backups, as happens when disks are rolled back to an older state.",
 	effect:  "Clients may no longer see some writes, which the earlier backups still hold. New writes are not backed up until the next snapshot.",
@@ -51,7 +50,6 @@ var backupEntries = []entry{{
 }, {
 	code:     CodeStoreRolledBack,
 	when:     facts.storeLoss,
-	meaning:  "the store lacks data that it once held; a new snapshot clears the code",
 	summary:  "Backups have disappeared from the store.",
 	effect:   "Until the next snapshot, a restore would give older data than you expect. The data on the members' disks is not affected. {clients}",
 	steps:    fixed{say("Find what deleted or reverted data in the store, such as a lifecycle rule, and stop it."), snapshotNow("Then take a new snapshot:")},
@@ -117,7 +115,6 @@ var backupEntries = []entry{{
 }, {
 	code:    CodeStoreUnconditional,
 	when:    firstReported(func(r *cluster.Report) string { return r.StoreUnfit }),
-	meaning: "create-if-absent is not atomic, so automatic recovery is off",
 	section: "configure/object-stores.md#requirements",
 	summary: "The backup store cannot be used as a lock, because its conditional writes are not reliable.",
 	effect:  "Backups still work. But automatic recovery needs that lock and is off, so after a loss of quorum you must recover by hand. {clients}",
@@ -128,7 +125,6 @@ var backupEntries = []entry{{
 }, {
 	code:    "store_immutable",
 	when:    facts.forbiddenOverwrites,
-	meaning: "the store forbids overwrites, so no member is added or replaced",
 	section: "configure/object-stores.md#retention-policies",
 	summary: "The backup store forbids overwrites, so the agents cannot update the member list in it.",
 	effect:  "Backups still work. But no member is added or replaced, even if one fails. {clients}",
@@ -157,7 +153,6 @@ var backupEntries = []entry{{
 }, {
 	code:    "backup_keys_changed",
 	when:    func(f facts) []sighting { return because(f.leader.KeysChanged) },
-	meaning: "the newest snapshot was made with other backup keys than the leader now has",
 	section: "backup/backups.md#replace-the-keys",
 	summary: "The newest snapshot was encrypted or signed with other keys than the agents have now.",
 	effect:  "Until the next snapshot, a restore or a recovery may need the earlier keys. {clients}",
@@ -177,7 +172,6 @@ var backupEntries = []entry{{
 }, {
 	code:    CodeBackupDamaged,
 	when:    facts.damagedBackups,
-	meaning: "a restore test found damage",
 	section: "runbook.md#backups-are-failing",
 	summary: "A restore test found damaged data in the backup store.",
 	effect:  "A restore or a recovery that needs this backup may fail, or give older data. The data on the members' disks is not affected.",

@@ -33,7 +33,6 @@ var quorumEntries = []entry{{
 	}},
 }, {
 	code:       CodeFatalEntry,
-	meaning:    "etcd crashes on one Raft entry",
 	section:    "reference/rare-incidents.md#etcd-crashes-on-one-entry",
 	summary:    "etcd crashes each time it applies one committed request.",
 	effect:     "Clients cannot read or write, and a restart does not help. The data from before that request is intact.",
@@ -41,7 +40,6 @@ var quorumEntries = []entry{{
 	isComplete: true,
 }, {
 	code:       CodeNoLeader,
-	meaning:    "no agent reports a leader",
 	advice:     "allow a few seconds for an election",
 	section:    "runbook.md#no-quorum",
 	summary:    "No leader responds, so the cluster has no quorum as far as this agent can see.",
@@ -60,7 +58,6 @@ var quorumEntries = []entry{{
 	isComplete: true,
 }, {
 	code:    CodeTwoClusters,
-	meaning: "agents report quorums of two epochs",
 	section: "reference/rare-incidents.md#two-clusters",
 	summary: "More than one etcd cluster with this name accepts writes.",
 	effect:  "Clients see different data, depending on the cluster that they reach. Nothing merges the writes.",
@@ -118,7 +115,6 @@ var quorumEntries = []entry{{
 }, {
 	code:    "writes_lost",
 	when:    lostWrites,
-	meaning: "quarantined data or the store holds writes that the cluster lacks",
 	advice:  "salvage them, then run `quorate acknowledge`",
 	section: "backup/lost-writes.md",
 	summary: "The cluster lacks some writes that it had before a recovery.",

@@ -18,11 +18,14 @@ func TestEntriesAreWhole(t *testing.T) {
 	oneSentence := regexp.MustCompile(`^[^;.]+\.$`)
 	for _, e := range entries {
 		_, isFixed := e.steps.(fixed)
-		if e.meaning == "" || e.effect == "" || e.steps == nil || !oneSentence.MatchString(e.summary) {
-			t.Errorf("%s needs a meaning, a summary of one sentence, an effect and steps", e.code)
+		if e.effect == "" || e.steps == nil || !oneSentence.MatchString(e.summary) {
+			t.Errorf("%s needs a summary of one sentence, an effect and steps", e.code)
 		}
 		if isFixed && e.advice != "" || !isFixed && e.advice+e.section == "" {
 			t.Errorf("%s: the manual needs either fixed steps, or else advice or a section", e.code)
+		}
+		if strings.Contains(describe(e), "{") {
+			t.Errorf("%s needs a meaning: the manual cannot fill in its summary", e.code)
 		}
 		for _, cause := range e.causes {
 			if urgency(cause) < 0 || urgency(cause) > urgency(e.code) {

@@ -21,7 +21,6 @@ var (
 var upkeepEntries = []entry{{
 	code:          CodeEtcdAlarm,
 	when:          onNodes(func(n Node) string { return strings.Join(n.Alarms, ", ") }),
-	meaning:       "a member reports an alarm or error",
 	section:       "runbook.md#etcd-alarms",
 	summary:       "etcd reports an alarm or an error on {nodes}.",
 	effect:        "etcd may refuse requests while this lasts.",
@@ -50,7 +49,6 @@ var upkeepEntries = []entry{{
 }, {
 	code:    "disk_clone",
 	when:    facts.clones,
-	meaning: "a node has a copy of a member's disk",
 	section: "operate/disk-faults.md#cloned-disks",
 	summary: "The disk of {nodes} is a copy of another member's disk.",
 	effect:  "The agent does not start etcd on the copy, so that node stays out of the cluster. The data is not affected. {clients}",
@@ -60,7 +58,6 @@ var upkeepEntries = []entry{{
 }, {
 	code:          CodeVoterImpaired,
 	when:          facts.impairments,
-	meaning:       "a voter is slow, paused, hung, unreachable or on a bad link",
 	advice:        "run `quorate doctor` there, and fix its disk or network",
 	section:       "runbook.md#etcd-is-slow",
 	summary:       "etcd on {nodes} is slow, paused or hard to reach.",
@@ -106,7 +103,6 @@ var upkeepEntries = []entry{{
 }, {
 	code:    "disk_full",
 	when:    where(func(n Node) bool { return n.DiskFull }),
-	meaning: "a member's disk has less than 64 MB free",
 	summary: "etcd's disk on {nodes} has less than 64 MB free.",
 	effect:  "etcd there will exit as soon as it needs a new WAL file. This loses no data, but clients then need the other members.",
 	steps:   fixed{say("Free space on that disk, or enlarge it. Leave the files in etcd's member directory alone.")},
@@ -121,7 +117,6 @@ var upkeepEntries = []entry{{
 }, {
 	code:          CodeCertificateRenewal,
 	when:          onNodes(func(n Node) string { return n.Unrenewed }),
-	meaning:       "a certificate expires soon or is unusable",
 	section:       "configure/tls.md#renew-a-certificate",
 	summary:       "A TLS certificate on {nodes} expires soon, or cannot be used.",
 	effect:        "Once it has expired, clients and other members cannot connect there. The data is not affected.",
@@ -130,7 +125,6 @@ var upkeepEntries = []entry{{
 }, {
 	code:    "flags_refused",
 	when:    onNodes(func(n Node) string { return n.FlagsRefused }),
-	meaning: "etcd rejected the configured flags, and runs with its earlier ones",
 	section: "operate/rolling-restarts.md",
 	summary: "etcd on {nodes} does not run with the flags that you configured.",
 	effect:  "It runs with its earlier flags, so your change has not taken effect. {clients}",
@@ -143,7 +137,6 @@ var upkeepEntries = []entry{{
 	code:       "auth_off",
 	when:       func(f facts) []sighting { return seenIf(f.auth() == cluster.AuthOff) },
 	withQuorum: true,
-	meaning:    "`--etcd-enable-auth` is set, but authentication is off",
 	section:    "configure/security.md#turn-it-on-in-a-running-cluster",
 	summary:    "etcd's authentication is off, although --etcd-enable-auth is set.",
 	effect:     "Any client that can connect can read and change every key.",
@@ -160,14 +153,12 @@ var upkeepEntries = []entry{{
 	steps:      fixed{watch("Keep clients away for now. The leader's agent enables authentication in a new cluster by itself. Ask again in a few seconds:")},
 }, {
 	code:    CodePeerOtherCluster,
-	meaning: "a listed peer belongs to another cluster",
 	summary: "--peers lists a machine that belongs to another cluster.",
 	effect:  "The agents ignore that machine, so it does not join. The data of both clusters is not affected. {clients}",
 	steps:   fixed{say("Remove that machine from --peers. If it should belong to this cluster, correct its --cluster setting instead. Leave its data alone.")},
 	owners:  fixed{say("That member runs on another cluster's data. If you are restoring etcd, restore that member too.")},
 }, {
 	code:    CodeTLSRejected,
-	meaning: "TLS handshakes between agents fail",
 	section: "configure/tls.md#certificate-requirements",
 	summary: "The agent that you asked cannot make TLS connections to some of the other agents.",
 	effect:  "Those nodes may be unable to join, and this status may be incomplete. The data is not affected, but clients may meet the same error.",

@@ -14,7 +14,8 @@ type entry struct {
 	// when is the condition. Without one, the finding is an outage, or is added after the others.
 	when       func(facts) []sighting
 	withQuorum bool // without quorum, the outage says more
-	// meaning is the manual's definition, in Markdown. advice is what it says of steps that are not fixed.
+	// These are Markdown for the manual. meaning replaces the summary there, if that is not exact enough.
+	// advice stands for steps that are not fixed.
 	meaning, advice string
 	section         string // to read on in, relative to docs/; empty: the code's own heading
 

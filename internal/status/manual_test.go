@@ -63,7 +63,7 @@ func renderCodes(t *testing.T) string {
 	for _, g := range statusGroups {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n", g.title, g.intro)
 		for _, e := range g.entries {
-			fmt.Fprintf(&b, "\n### `%s`\n\nStatus: %s.\n\n%s", e.code, e.meaning, whatToDo(t, e))
+			fmt.Fprintf(&b, "\n### `%s`\n\nStatus: %s\n\n%s", e.code, describe(e), whatToDo(t, e))
 			if d, ok := decisions()[plan.Code(e.code)]; ok {
 				b.WriteString(renderDecision(d, ""))
 			}
@@ -88,6 +88,19 @@ func renderCodes(t *testing.T) string {
 	return link.ReplaceAllStringFunc(b.String(), fromCodesPage)
 }
 
+// describe has an entry's meaning, or else its summary and its effect.
+func describe(e entry) string {
+	if e.meaning != "" {
+		return e.meaning + "."
+	}
+	fill := strings.NewReplacer("{nodes}", "a node", " {clients}", " This does not affect clients.", " {tolerance}", "")
+	return markFlags(fill.Replace(strings.ToLower(e.summary[:1]) + e.summary[1:] + "\n" + e.effect))
+}
+
+func markFlags(text string) string {
+	return regexp.MustCompile(`--[a-z-]+`).ReplaceAllString(text, "`$0`")
+}
+
 // whatToDo has an entry's fixed steps or its advice, and its section.
 func whatToDo(t *testing.T, e entry) (text string) {
 	if all, isFixed := e.steps.(fixed); isFixed {
@@ -110,7 +123,7 @@ func whatToDo(t *testing.T, e entry) (text string) {
 // inManual is an action for a reader who does not have the finding above it.
 func inManual(a Action) string {
 	text := regexp.MustCompile(`( named)? above`).ReplaceAllString(a.Text, " that status names")
-	text = regexp.MustCompile(`--[a-z-]+`).ReplaceAllString(text, "`$0`")
+	text = markFlags(text)
 	if a.Command != "" {
 		text = strings.TrimSuffix(text, ":") + ": `" + a.Command + "`."
 	}
