@@ -11,6 +11,7 @@ func outlivesJSON(t *testing.T, o Observation, ask func(Observation) string) {
 	t.Helper()
 	checkSteps(t, o)
 	checkStopIsListed(t, o)
+	checkOfferIsReported(t, o)
 	text, err := json.Marshal(o)
 	if err != nil {
 		t.Fatal(err)
