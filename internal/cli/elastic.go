@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -109,10 +110,7 @@ func fromElastic(args []string, environ func(string) (string, bool)) ([]string, 
 	if strategy == "prepare" || strategy == "dumb" { // the spellings of its README
 		strategy = "prepared"
 	}
-	data := value("data-dir")
-	if data == "" {
-		data = value("name") + ".etcd"
-	}
+	data := cmp.Or(value("data-dir"), value("name")+".etcd")
 	out := []string{"explain", "--elastic", "--register", "--as-voter", "-o", value("o"), "--name", value("name"), "--peers", value("discovery"),
 		"--host", host, "--peer-port", port, "--client-port", value("client-port"), "--size", size, "--join", strategy,
 		"--etcd-data-dir", data, "--data-dir", strings.TrimRight(data, "/") + ".quorate"}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -154,9 +155,7 @@ func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
 
 // storedJournal prefers the cluster's name that the agents gave.
 func (c *reportCmd) storedJournal(ctx context.Context, cluster string) ([]json.RawMessage, error) {
-	if cluster == "" {
-		cluster = c.Cluster
-	}
+	cluster = cmp.Or(cluster, c.Cluster)
 	ctx, cancel := context.WithTimeout(ctx, 2*c.Timeout)
 	defer cancel()
 	entries, err := untilStopped(ctx, func() ([]json.RawMessage, error) {

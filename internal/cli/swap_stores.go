@@ -36,7 +36,7 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 		return err
 	}
 	if s.Stores == nil {
-		return fmt.Errorf("%w: the cluster has no second store (--backup-copy), or its agents run an earlier release", control.ErrRefused)
+		return fmt.Errorf("%w: the cluster has no second store (--backup-copy)", control.ErrRefused)
 	}
 	fmt.Fprintf(out, "%s becomes the cluster's store, and %s its copy. etcd keeps running.\n", s.Stores.Copy, s.Stores.Store)
 	var responding []string

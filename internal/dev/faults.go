@@ -38,7 +38,7 @@ func Lose(dir, name string, out io.Writer) error {
 		if n.Lost {
 			return input.Bad(fmt.Errorf("node: %s is lost already", n.Name))
 		}
-		s.set(n.Name, func(n *Node) { n.Lost = true })
+		n.Lost = true
 		if err := s.save(dir); err != nil {
 			return err
 		}

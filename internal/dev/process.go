@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // agent is the process of the node's agent, if it runs.
@@ -83,17 +85,30 @@ func (n Node) killAll(dir string) error {
 	return nil
 }
 
+// endOrphans ends the agents that a `quorate dev` has left which was itself
+// killed: they hold the ports of those that are to start. Their etcds stop in
+// good order, as with Ctrl-C. Called by whoever supervises the directory.
+func (s State) endOrphans(ctx context.Context) { s.end(ctx, Node.agent, 40*time.Second) }
+
 // endEtcds ends those that have no agent any more, which would have done so.
-func (s State) endEtcds() {
-	deadline := time.Now().Add(20 * time.Second)
+func (s State) endEtcds() { s.end(context.Background(), Node.etcd, 20*time.Second) }
+
+// end asks one process of each node to stop, and kills it after the grace period. ctx ends the waiting.
+func (s State) end(ctx context.Context, find func(Node, string) (pid int, runs bool), grace time.Duration) {
 	for _, n := range s.Nodes {
-		for pid, runs := n.etcd(s.Dir); runs; pid, runs = n.etcd(s.Dir) {
-			how := syscall.SIGTERM
+		if pid, runs := find(n, s.Dir); runs {
+			_ = syscall.Kill(pid, syscall.SIGTERM)
+		}
+	}
+	deadline := time.Now().Add(grace)
+	for _, n := range s.Nodes {
+		for pid, runs := find(n, s.Dir); runs; pid, runs = find(n, s.Dir) {
 			if time.Now().After(deadline) {
-				how = syscall.SIGKILL
+				_ = syscall.Kill(pid, syscall.SIGKILL)
 			}
-			_ = syscall.Kill(pid, how)
-			time.Sleep(50 * time.Millisecond)
+			if clock.Sleep(ctx, 20*time.Millisecond) != nil {
+				return
+			}
 		}
 	}
 }

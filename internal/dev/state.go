@@ -143,15 +143,15 @@ func (s *State) add(name string) (Node, error) {
 	return n, nil
 }
 
-func (s State) node(name string) (Node, error) {
+func (s State) node(name string) (*Node, error) {
 	var names []string
-	for _, n := range s.Nodes {
+	for i, n := range s.Nodes {
 		if n.Name == name {
-			return n, nil
+			return &s.Nodes[i], nil
 		}
 		names = append(names, n.Name)
 	}
-	return Node{}, input.Bad(fmt.Errorf("node: %q does not exist; the nodes are %s", name, strings.Join(names, ", ")))
+	return nil, input.Bad(fmt.Errorf("node: %q does not exist; the nodes are %s", name, strings.Join(names, ", ")))
 }
 
 // living counts the machines that are not lost.
@@ -162,14 +162,6 @@ func (s State) living() (n int) {
 		}
 	}
 	return n
-}
-
-func (s *State) set(name string, change func(*Node)) {
-	for i := range s.Nodes {
-		if s.Nodes[i].Name == name {
-			change(&s.Nodes[i])
-		}
-	}
 }
 
 // changeDev makes one change at a time.
@@ -212,14 +204,4 @@ func (n Node) bury(dir string) error {
 		return nil
 	}
 	return err
-}
-
-func withoutQuorateEnv(env []string) []string {
-	var out []string
-	for _, e := range env {
-		if !strings.HasPrefix(e, "QUORATE_") && !strings.HasPrefix(e, "ETCD_") {
-			out = append(out, e)
-		}
-	}
-	return out
 }

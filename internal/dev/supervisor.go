@@ -10,7 +10,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -111,22 +113,10 @@ func (d *devSupervisor) run(ctx context.Context) error {
 }
 
 func (d *devSupervisor) tend(s State, n Node) error {
-	a := d.agents[n.Name]
-	if a != nil {
-		select {
-		case <-a.done:
-			if n.Lost {
-				delete(d.agents, n.Name)
-				return nil
-			}
-			if a.refused() && time.Since(a.began) < refusedPause {
-				return nil
-			}
-		default:
-			return nil
-		}
-	}
 	if n.Lost {
+		return nil
+	}
+	if a := d.agents[n.Name]; a != nil && (!a.ended() || a.refused() && time.Since(a.began) < refusedPause) {
 		return nil
 	}
 	a, err := d.start(s, n)
@@ -134,15 +124,17 @@ func (d *devSupervisor) tend(s State, n Node) error {
 	return err
 }
 
-// refused says that the agent has ended because it does not take its settings.
-func (a *devAgent) refused() bool {
+func (a *devAgent) ended() bool {
 	select {
 	case <-a.done:
-		return a.cmd.ProcessState.ExitCode() == 2
+		return true
 	default:
 		return false
 	}
 }
+
+// refused says that the agent has ended because it does not take its settings.
+func (a *devAgent) refused() bool { return a.ended() && a.cmd.ProcessState.ExitCode() == 2 }
 
 // refusals are the last words of the agents that do not start. Only if none does is
 // that the end of the cluster.
@@ -178,7 +170,7 @@ func (d *devSupervisor) start(s State, n Node) (*devAgent, error) {
 		cmd.Args = append(cmd.Args, "--tls-dir", s.CADir())
 	}
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = withoutQuorateEnv(os.Environ())
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "QUORATE_") || strings.HasPrefix(e, "ETCD_") })
 	// Ctrl-C on the terminal is ours to pass on, in our order.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {

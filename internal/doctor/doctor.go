@@ -4,6 +4,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,7 +56,7 @@ func Judge(f Facts) []Check {
 		if f.Node.Files != nil {
 			say += "; " + f.Node.Files.Error()
 		} else if strings.Contains(say, "permission denied") && !strings.Contains(say, "sudo ch") {
-			say += "; use chown or chmod to give access to " + orElse(f.Node.User, "this user")
+			say += "; use chown or chmod to give access to " + cmp.Or(f.Node.User, "this user")
 		}
 		add("configuration", NoGo, "refused", say)
 		return append(out, disk(f.Disk)...) // nothing told where all else is
@@ -138,13 +139,13 @@ func port(p Port) Check {
 	case p.Err != nil:
 		c.Verdict, c.Measured, c.Say = NoGo, "cannot be opened", p.Err.Error()+"; check --listen-host, or choose another port"
 	default:
-		c.Verdict, c.Measured, c.Say = NoGo, "in use", "held by "+orElse(p.Holder, "an unknown process")+": stop it, or choose another port"
+		c.Verdict, c.Measured, c.Say = NoGo, "in use", "held by "+cmp.Or(p.Holder, "an unknown process")+": stop it, or choose another port"
 	}
 	return c
 }
 
 func cert(c Cert, now time.Time) Check {
-	who, left := orElse(c.Name, c.File), c.Ends.Sub(now)
+	who, left := cmp.Or(c.Name, c.File), c.Ends.Sub(now)
 	renew := "renew it: changed files are picked up without a restart"
 	if c.CA {
 		renew = "first add the new CA beside it on all nodes, then renew the certificates that it signed"
@@ -170,13 +171,6 @@ func cert(c Cert, now time.Time) Check {
 		out.Verdict, out.Say = Warn, renew
 	}
 	return out
-}
-
-func orElse(s, other string) string {
-	if s == "" {
-		return other
-	}
-	return s
 }
 
 func round(d time.Duration) time.Duration {

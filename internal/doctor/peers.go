@@ -1,10 +1,13 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 )
 
@@ -38,47 +41,38 @@ func peer(p Peer) []Check {
 
 // versions holds what this node would run against what runs elsewhere.
 func versions(f Facts) Check {
-	lines := map[string]bool{line(f.Etcd): true}
-	parts := []string{"here " + orElse(f.Etcd, "unknown")}
+	all := []string{f.Etcd}
+	parts := []string{"here " + cmp.Or(f.Etcd, "unknown")}
 	for _, p := range f.Peers {
 		if p.Etcd != "" {
-			lines[line(p.Etcd)] = true
+			all = append(all, p.Etcd)
 			parts = append(parts, p.Name+" "+p.Etcd)
 		}
 	}
-	delete(lines, "")
 	c := Check{"etcd versions", Go, strings.Join(parts, ", "), ""}
-	switch {
+	switch apart := minorsApart(all); {
 	case f.Etcd == "":
 		c.Verdict, c.Say = NoGo, "the configured etcd does not report its version"
 	case f.Bar != "":
 		c.Verdict, c.Say = NoGo, f.Bar
-	case far(lines):
+	case apart > 1:
 		c.Verdict, c.Say = NoGo, "more than one minor version apart: this node cannot join"
-	case len(lines) == 2:
+	case apart == 1:
 		c.Verdict, c.Say = Warn, "two minor versions: finish the upgrade"
 	}
 	return c
 }
 
-func line(v string) string {
-	parts := strings.SplitN(v, ".", 3)
-	if len(parts) < 3 {
-		return ""
+// minorsApart is the distance between the oldest and the newest minor version. Unknown versions do not count.
+func minorsApart(versions []string) int {
+	least, most := math.MaxInt, 0
+	for _, text := range versions {
+		if v, err := cluster.ParseVersion(text); err == nil {
+			n := v.Major*1000 + v.Minor
+			least, most = min(least, n), max(most, n)
+		}
 	}
-	return parts[0] + "." + parts[1]
-}
-
-// far says that two lines differ by more than one minor version.
-func far(lines map[string]bool) bool {
-	least, most := 1<<30, 0
-	for l := range lines {
-		var major, minor int
-		_, _ = fmt.Sscanf(l, "%d.%d", &major, &minor)
-		n := major*1000 + minor
-		least, most = min(least, n), max(most, n)
-	}
-	return most-least > 1 // of none and of one it is less
+	return max(most-least, 0)
 }
 
 // clocks judges the offset that is largest, less what the way there leaves open; with

@@ -3,7 +3,6 @@ package printed
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -56,9 +55,7 @@ func (n *Node) mark(ctx context.Context, source Source) error {
 		return err
 	}
 	if note == "" {
-		var b [8]byte
-		_, _ = rand.Read(b[:]) // never fails
-		note = hex.EncodeToString(b[:])
+		note = rand.Text()
 		if err := n.makeDir(); err != nil {
 			return err
 		}

@@ -79,28 +79,24 @@ func (n *Node) ask(ctx context.Context, o *plan.Print, peers []cluster.Peer) {
 	found := each(peers, func(p cluster.Peer) sight {
 		return n.see(ctx, []string{p.ClientURL(n.Scheme)}, []string{p.PeerURL(o.Scheme)})
 	})
-	var names []cluster.Member
-	for _, s := range found {
-		if s.answer != nil {
-			o.Answers = append(o.Answers, *s.answer)
-			names = append(names, s.answer.Members...)
+	addSights(o, found)
+	if o.Members.Unknown() { // look for a quorum by way of members that the source does not list
+		var named []cluster.Member
+		for _, s := range found {
+			if s.answer != nil {
+				named = append(named, s.answer.Members...)
+			}
 		}
-		if s.quorum != nil && o.Members.Unknown() {
-			o.Members = cluster.Known(s.quorum)
-		}
+		addSights(o, each(named, func(m cluster.Member) sight { return n.see(ctx, m.Endpoints(n.Asked.PeerURL), nil) }))
 	}
-	if o.Members.Unknown() && len(names) > 0 {
-		n.askMembers(ctx, o, names)
+	if o.Members.Known() {
+		n.examine(ctx, o, peers)
 	}
-	if !o.Members.Known() {
-		return
-	}
-	n.examine(ctx, o, peers)
 }
 
-// askMembers finds a quorum by way of members that the source does not list.
-func (n *Node) askMembers(ctx context.Context, o *plan.Print, members []cluster.Member) {
-	for _, s := range each(members, func(m cluster.Member) sight { return n.see(ctx, m.Endpoints(n.Asked.PeerURL), nil) }) {
+// addSights adds the answers to o, and the members that the first quorum has.
+func addSights(o *plan.Print, found []sight) {
+	for _, s := range found {
 		if s.answer != nil {
 			o.Answers = append(o.Answers, *s.answer)
 		}
@@ -224,12 +220,8 @@ func (n *Node) change(ctx context.Context, source Source, act func(*etcd.Client)
 
 // decided says that etcd itself has refused: no other member would do otherwise.
 func decided(err error) bool {
-	for _, e := range []error{etcd.ErrUnhealthy, etcd.ErrTooManyLearners, etcd.ErrPeerURLExists, etcd.ErrMemberUnknown, etcd.ErrNotReady, etcd.ErrNotLearner} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	refusals := []error{etcd.ErrUnhealthy, etcd.ErrTooManyLearners, etcd.ErrPeerURLExists, etcd.ErrMemberUnknown, etcd.ErrNotReady, etcd.ErrNotLearner}
+	return slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) })
 }
 
 // endpoints are the client URLs of peers and of the members that they name.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -229,11 +230,7 @@ func (f *fleet) reasons() string {
 	defer f.mu.Unlock()
 	var all []string
 	for _, at := range slices.Sorted(maps.Keys(f.all)) {
-		why := f.all[at].why
-		if why == "" {
-			why = "its connection was closed"
-		}
-		all = append(all, at+": "+why)
+		all = append(all, at+": "+cmp.Or(f.all[at].why, "its connection was closed"))
 	}
 	return strings.Join(all, "; ")
 }
