@@ -231,6 +231,6 @@ func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {
 	if r.Etcd.Running {
 		d.Etcd, d.Shut = r.Etcd.Version, doctor.Shut(ctx, w.Here(), p.Host, p.ClientPort, p.PeerPort)
 	}
-	d.Quorate, d.DB, d.Rejects = r.Version, r.Etcd.DBSize, w.rejection(ctx, r)
+	d.DB, d.Rejects = r.Etcd.DBSize, w.rejection(ctx, r)
 	return d
 }

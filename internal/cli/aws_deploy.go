@@ -239,18 +239,12 @@ func unasked() error {
 // agreed asks; an interrupt is a no.
 func agreed(ctx context.Context, out io.Writer, question string) bool {
 	fmt.Fprint(out, question, " [y/N] ")
-	said := make(chan string, 1)
-	go func() { // ends with the process: a read of a terminal cannot be called off
-		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
-		said <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case <-ctx.Done():
+	line, err := untilStopped(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+	if errors.Is(err, errStopped) {
 		fmt.Fprintln(out)
-		return false
-	case line := <-said:
-		return line == "y" || line == "yes"
 	}
+	line = strings.ToLower(strings.TrimSpace(line))
+	return line == "y" || line == "yes"
 }
 
 // boardOf is a progress display for out.

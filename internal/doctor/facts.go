@@ -67,8 +67,7 @@ type Peer struct {
 	Etcd     string        // version that runs there, if one does
 	Shut     []int         // of that etcd's ports, those that take no connection from here
 	Rejects  error         // why that etcd would reject connections from this node
-	Quorate  string
-	DB       int64 // bytes of its database
+	DB       int64         // bytes of its database
 }
 
 // Store is what was tried below our prefix.
