@@ -10,7 +10,8 @@ import (
 )
 
 func revertedTables() []table {
-	return []table{{revertedRows(), askReverted}, {positionRows(), askPosition}, {revertedStakeRows(), askRevertedStakes}, {manualRevertRows(), askDetail}}
+	return []table{{revertedRows(), askReverted}, {positionRows(), askPosition}, {revertedStakeRows(), askRevertedStakes}, {manualRevertRows(), askDetail},
+		{logOrderRows(), askLogOrder}}
 }
 
 func TestRevertEndsTheEpoch(t *testing.T) { checkAs(t, revertedRows(), askReverted) }
@@ -18,10 +19,25 @@ func TestPosition(t *testing.T)           { checkAs(t, positionRows(), askPositi
 
 func askReverted(o Observation) string { return string(Decide(o).Code) }
 
-func TestPreviewPassesOverAnAbandonedLog(t *testing.T) {
-	o := stoppedThree(leaderless, diskAt("b", func(d *cluster.Disk) { d.Index, d.OffHistory = 120, true }), silent("c"))
-	if newest, _ := AtStake(o, cluster.Verdict{Lost: []string{"b", "c"}}).Newest(); newest.Name != "a" {
-		t.Errorf("the preview continues from %+v", newest)
+func TestLogOrder(t *testing.T) { checkAs(t, logOrderRows(), askLogOrder) }
+
+// askLogOrder prints the holder of the newest log, and the members as the preview of a recovery lists them.
+func askLogOrder(o Observation) string {
+	order := newestHolder(Remember(o)).Name + ":"
+	for _, m := range AtStake(o, cluster.Verdict{}).Members {
+		order += " " + m.Name
+	}
+	return order
+}
+
+func logOrderRows() map[string]row {
+	abandoned := func(name string, index uint64) opt {
+		return diskAt(name, func(d *cluster.Disk) { d.Index, d.OffHistory = index, true })
+	}
+	return map[string]row{
+		"a longer log is abandoned": {stoppedThree(leaderless, abandoned("b", 120)), "a: a c b"},
+		"all are":                   {stoppedThree(leaderless, abandoned("a", 100), abandoned("b", 120), abandoned("c", 110)), "b: b c a"},
+		"a member has no log":       {stoppedThree(leaderless, silent("b"), abandoned("c", 120)), "a: a c b"},
 	}
 }
 

@@ -104,10 +104,8 @@ func newestLogFirst(a, b lastMember) int {
 		return compareLogs(*b.holder, *a.holder)
 	case a.holds():
 		return -1
-	case b.holds():
-		return 1
 	}
-	return 0
+	return 1 // a stable sort leaves those without a log as they are listed
 }
 
 // Newest is the member whose log is the newest of those that answer.
