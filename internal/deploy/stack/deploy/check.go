@@ -17,6 +17,7 @@ type Needs struct {
 	Zones    int      // of the stack's own VPC; zero with Subnets
 	Subnets  []string // of an existing VPC
 	Spread   bool     // the cluster has several regions
+	Replaces bool     // a machine of a stack of this size will surely be replaced
 
 	Exists  bool   // the region has the stack already
 	WasType string // that stack's instance type; empty if unknown

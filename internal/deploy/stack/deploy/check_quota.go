@@ -105,7 +105,7 @@ func checkVCPUs(n Needs, f accountFacts) (string, bool) {
 	if others > 0 {
 		need += fmt.Sprintf("; other instances use %d", others)
 	}
-	fits := others+steady <= value.limit
+	fits := others+steady <= value.limit && !n.Replaces
 	sure := !fits && f.instances.Known() && value.trusted(n, others)
 	effect, instead := "the machines may not all start", ""
 	switch {
@@ -125,7 +125,7 @@ func smallerStack(n Needs, f accountFacts, free int) string {
 	switch {
 	case n.Arch == "arm64" && its == standard && n.Machines+1 <= free && !mayBeFreePlan && offeredInAll(n, f, oneVCPU):
 		return ", or use --instance-type " + oneVCPU + ", which has one vCPU"
-	case !n.Spread && 2*f.machine.Value().vcpus <= free:
+	case !n.Spread && !n.Replaces && 2*f.machine.Value().vcpus <= free:
 		return ", or use --size 1 for a trial"
 	}
 	return ""
