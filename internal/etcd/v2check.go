@@ -19,6 +19,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 // V2Reader finds out, over and over, whether a data directory holds content of
@@ -226,42 +228,25 @@ func etcdsOwn(method, path string) bool {
 // InternalRaftRequest, or in the oldest form the whole entry is one. Of a write
 // field 2 is the method and field 3 the path.
 func v2Request(data []byte) (method, path string, is bool) {
-	field, ok := textFields(data)
-	inner, has := field[2]
-	if !ok || !has {
+	second, third, ok := secondAndThird(data)
+	if !ok || second == nil {
 		return "", "", false
 	}
-	if write, ok := textFields(inner); ok {
-		return string(write[2]), string(write[3]), true
+	if method, path, ok := secondAndThird(second); ok {
+		return string(method), string(path), true
 	}
-	return string(inner), string(field[3]), true
+	return string(second), string(third), true
 }
 
-// textFields are a message's fields of bytes; false: it is no message. Groups
-// are nowhere in etcd's.
-func textFields(data []byte) (map[protowire.Number][]byte, bool) {
-	var fields map[protowire.Number][]byte
-	for len(data) > 0 {
-		number, kind, n := protowire.ConsumeTag(data)
-		if n < 0 || kind == protowire.StartGroupType || kind == protowire.EndGroupType {
-			return nil, false
+// secondAndThird returns these fields of a message; ok is false if it is no message.
+func secondAndThird(message []byte) (second, third []byte, ok bool) {
+	ok = skim.Fields(message, func(n protowire.Number, _ uint64, field []byte) {
+		switch n {
+		case 2:
+			second = field
+		case 3:
+			third = field
 		}
-		data = data[n:]
-		if kind == protowire.BytesType && (number == 2 || number == 3) {
-			value, n := protowire.ConsumeBytes(data)
-			if n < 0 {
-				return nil, false
-			}
-			if fields == nil {
-				fields = map[protowire.Number][]byte{}
-			}
-			fields[number], data = value, data[n:]
-			continue
-		}
-		if n = protowire.ConsumeFieldValue(number, kind, data); n < 0 {
-			return nil, false
-		}
-		data = data[n:]
-	}
-	return fields, true
+	})
+	return second, third, ok
 }

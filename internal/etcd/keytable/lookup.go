@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 // Lookup returns the revision of an etcd database file, and its wanted keys in order. It is faster
@@ -42,19 +44,12 @@ func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64)
 }
 
 // keyOf returns the key in an encoded KeyValue, or nil. The record of a revision bump has none.
-func keyOf(data []byte) []byte {
+func keyOf(data []byte) (key []byte) {
 	const keyField = 1
-	for len(data) > 0 {
-		number, kind, tagWidth := protowire.ConsumeTag(data)
-		if number == keyField && kind == protowire.BytesType {
-			key, _ := protowire.ConsumeBytes(data[tagWidth:])
-			return key
+	skim.Fields(data, func(n protowire.Number, _ uint64, field []byte) {
+		if n == keyField {
+			key = field
 		}
-		_, _, width := protowire.ConsumeField(data)
-		if width < 0 {
-			return nil
-		}
-		data = data[width:]
-	}
-	return nil
+	})
+	return key
 }

@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 // harmless are the fields of etcd's InternalRaftRequest that change neither
@@ -25,14 +27,11 @@ func Changes(e *raftpb.Entry) bool {
 	if e.GetType() != raftpb.EntryNormal {
 		return false
 	}
-	for b := e.GetData(); len(b) > 0; {
-		field, _, width := protowire.ConsumeField(b)
-		if width < 0 || !slices.Contains(harmless, field) {
-			return true
-		}
-		b = b[width:]
-	}
-	return false
+	changes := false
+	whole := skim.Fields(e.GetData(), func(field protowire.Number, _ uint64, _ []byte) {
+		changes = changes || !slices.Contains(harmless, field)
+	})
+	return changes || !whole
 }
 
 // LastWrite returns an index after which a stopped member's WAL, which ends at end, holds no entry
