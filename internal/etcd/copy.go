@@ -18,14 +18,8 @@ import (
 func CopyDir(dst, src string) error { return copyDirWhile(dst, src, func() error { return nil }) }
 
 // copyDirWhile is CopyDir that calls proceed before each piece of a file, and ends with its error.
-func copyDirWhile(dst, src string, proceed func() error) error {
-	if err := copyDir(dst, src, proceed); err != nil {
-		return fmt.Errorf("copying %s to %s: %w", src, dst, err)
-	}
-	return nil
-}
-
-func copyDir(dst, src string, proceed func() error) error {
+func copyDirWhile(dst, src string, proceed func() error) (err error) {
+	defer during(&err, "copying "+src+" to "+dst)
 	if _, err := os.Lstat(dst); !errors.Is(err, fs.ErrNotExist) {
 		return errors.Join(fs.ErrExist, err)
 	}

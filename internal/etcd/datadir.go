@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -298,23 +297,13 @@ func nameDisk(path string) error {
 
 // MarkSpent records durably that this disk starts an etcd under an identity:
 // call it before the first start. Marking twice is marking once.
-func MarkSpent(dir, identity string) error {
-	path := filepath.Join(dir, spentFile)
+func MarkSpent(dir, identity string) (err error) {
+	defer during(&err, "recording member identity "+identity+" as used")
 	var spent []string
-	if _, err := readJSON(path, &spent); err != nil {
-		return fmt.Errorf("recording member identity %s as used: %w", identity, err)
+	if _, err := readJSON(SpentPath(dir), &spent); err != nil || slices.Contains(spent, identity) {
+		return err
 	}
-	if slices.Contains(spent, identity) {
-		return nil
-	}
-	b, err := json.Marshal(append(spent, identity))
-	if err == nil {
-		err = durable.WriteFile(path, b, 0o600)
-	}
-	if err != nil {
-		return fmt.Errorf("recording member identity %s as used: %w", identity, err)
-	}
-	return nil
+	return ReplaceSpent(dir, append(spent, identity))
 }
 
 // ReadStamp reads the data directory's metadata; ok is false if it has none.
@@ -352,4 +341,20 @@ func readJSON(path string, v any) (bool, error) {
 		return false, fmt.Errorf("reading %s: %w", path, err)
 	}
 	return true, nil
+}
+
+// writeJSON replaces a file that readJSON reads.
+func writeJSON(path string, v any) error {
+	b, err := format.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(path, b, 0o600)
+}
+
+// during adds what a function was doing to the error that it returns. Defer it.
+func during(err *error, doing string) {
+	if *err != nil {
+		*err = fmt.Errorf("%s: %w", doing, *err)
+	}
 }

@@ -11,8 +11,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/durable"
-	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // HoldsMember reports whether etcdDir has a WAL and quorate's metadata for that cluster. It does not read the WAL.
@@ -87,9 +85,5 @@ func WriteAddress(dir string, a Address) error {
 	if was := ReadAddress(dir); was.Host == a.Host && slices.Equal(was.IPs, a.IPs) {
 		return nil
 	}
-	b, err := format.Marshal(a)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dir, addressFile), b, 0o600)
+	return writeJSON(filepath.Join(dir, addressFile), a)
 }

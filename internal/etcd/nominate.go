@@ -27,14 +27,8 @@ type Nomination struct {
 // pre-vote and would depose a live leader, so the caller must know that From has exited or
 // cannot replicate to a quorum.
 // Raft ignores the message once the follower is past the term, as it is after the first one.
-func Nominate(ctx context.Context, peerURL string, files TLSFiles, n Nomination) error {
-	if err := nominate(ctx, strings.TrimRight(peerURL, "/"), files, n); err != nil {
-		return fmt.Errorf("asking %s to start an election: %w", peerURL, err)
-	}
-	return nil
-}
-
-func nominate(ctx context.Context, base string, files TLSFiles, n Nomination) error {
+func Nominate(ctx context.Context, peerURL string, files TLSFiles, n Nomination) (err error) {
+	defer during(&err, "asking "+peerURL+" to start an election")
 	if n.Term == 0 { // Raft would apply it in any term
 		return errors.New("the leader's term is unknown")
 	}
@@ -46,7 +40,7 @@ func nominate(ctx context.Context, base string, files TLSFiles, n Nomination) er
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/raft", bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimRight(peerURL, "/")+"/raft", bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

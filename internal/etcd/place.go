@@ -44,15 +44,9 @@ func HoldsData(etcdDir string) (bool, error) {
 // SetAside moves etcd's data to aside/<label>-<UTC time> in Beside and says where
 // it is now. It deletes nothing, and nothing else ever does. etcd must not be
 // running on it. A crash leaves the data here or there.
-func SetAside(dir, etcdDir, label string, now time.Time) (string, error) {
-	to, err := setAside(filepath.Join(Beside(dir, etcdDir), asideDir), etcdDir, label, now)
-	if err != nil {
-		return "", fmt.Errorf("quarantining the data directory: %w", err)
-	}
-	return to, nil
-}
-
-func setAside(aside, etcdDir, label string, now time.Time) (string, error) {
+func SetAside(dir, etcdDir, label string, now time.Time) (_ string, err error) {
+	defer during(&err, "quarantining the data directory")
+	aside := filepath.Join(Beside(dir, etcdDir), asideDir)
 	if _, err := os.Lstat(datadir.ToMemberDir(etcdDir)); err != nil {
 		return "", err
 	}
@@ -71,7 +65,7 @@ func setAside(aside, etcdDir, label string, now time.Time) (string, error) {
 		}
 		to = fmt.Sprintf("%s-%d", base, n)
 	}
-	err := move(to, etcdDir)
+	err = move(to, etcdDir)
 	if err == nil {
 		err = dropNotes(etcdDir)
 	}
@@ -98,14 +92,8 @@ func Quarantined(dir, etcdDir string) (paths []string) {
 // Install makes staged, which lies in Beside, etcd's data. What is there already,
 // half-made before a first start, is set aside. A crash leaves the seed staged or
 // installed, never a part of it.
-func Install(dir, etcdDir, staged string, now time.Time) error {
-	if err := install(dir, etcdDir, staged, now); err != nil {
-		return fmt.Errorf("installing %s: %w", staged, err)
-	}
-	return nil
-}
-
-func install(dir, etcdDir, staged string, now time.Time) error {
+func Install(dir, etcdDir, staged string, now time.Time) (err error) {
+	defer during(&err, "installing "+staged)
 	if err := durable.MkdirAll(etcdDir, 0o700); err != nil {
 		return err
 	}

@@ -31,16 +31,6 @@ func ProbePeerPort(ctx context.Context, peerURL string, files TLSFiles) (PeerPor
 	return ProbePeerPortFrom(ctx, local.Host{}, peerURL, files)
 }
 
-// ProbePeerPortFrom is ProbePeerPort for a caller that runs on h. With TLS, it reaches h's own port
-// without DNS or a router only if the certificate names h.Address.
-func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files TLSFiles) (PeerPort, error) {
-	found, err := probe(ctx, h, strings.TrimRight(peerURL, "/"), files)
-	if err != nil {
-		return PeerPort{}, fmt.Errorf("probing %s: %w", peerURL, err)
-	}
-	return found, nil
-}
-
 // peerClient is for a caller that runs on h.
 func peerClient(h local.Host, files TLSFiles) (*http.Client, error) {
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: h.Dialer(new(net.Dialer))}
@@ -73,7 +63,11 @@ func namesLocalAddress(cfg *tls.Config, h local.Host) bool {
 	return len(cfg.Certificates) > 0 && cfg.Certificates[0].Leaf.VerifyHostname(h.Address().String()) == nil
 }
 
-func probe(ctx context.Context, h local.Host, base string, files TLSFiles) (PeerPort, error) {
+// ProbePeerPortFrom is ProbePeerPort for a caller that runs on h. With TLS, it reaches h's own port
+// without DNS or a router only if the certificate names h.Address.
+func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files TLSFiles) (_ PeerPort, err error) {
+	defer during(&err, "probing "+peerURL)
+	base := strings.TrimRight(peerURL, "/")
 	web, err := peerClient(h, files)
 	if err != nil {
 		return PeerPort{}, err

@@ -15,8 +15,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/internal/sys/durable"
-	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -184,15 +182,9 @@ func (p *Process) ended() bool {
 	}
 }
 
-func writePID(dir string, id identity) error {
-	b, err := format.Marshal(id)
-	if err != nil {
-		return err
-	}
-	if err := durable.WriteFile(filepath.Join(dir, pidFile), b, 0o600); err != nil {
-		return fmt.Errorf("recording etcd's pid: %w", err)
-	}
-	return nil
+func writePID(dir string, id identity) (err error) {
+	defer during(&err, "recording etcd's pid")
+	return writeJSON(filepath.Join(dir, pidFile), id)
 }
 
 // openLog is where etcd's output goes: our standard error if that is the journal or a

@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
-	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // DiskIDPath returns the file that holds the disk ID.
@@ -17,13 +16,7 @@ func DiskIDPath(dir string) string { return filepath.Join(dir, diskFile) }
 func SpentPath(dir string) string { return filepath.Join(dir, spentFile) }
 
 // ReplaceDiskID gives the disk a new ID. No start record or invitation is for this disk afterwards.
-func ReplaceDiskID(dir string) error {
-	b, err := format.Marshal(diskNote{ID: rand.Text()})
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(DiskIDPath(dir), b, 0o600)
-}
+func ReplaceDiskID(dir string) error { return writeJSON(DiskIDPath(dir), diskNote{ID: rand.Text()}) }
 
 // ReplaceSpent overwrites the list of used member identities.
 func ReplaceSpent(dir string, identities []string) error {

@@ -33,14 +33,8 @@ import (
 //
 // The entries after end are left out, unless it is 0. proceed is called often during the copy
 // of the database, and its error ends it.
-func ForceCommit(dst, etcdDir string, end uint64, proceed func() error) error {
-	if err := forceCommit(dst, etcdDir, end, proceed); err != nil {
-		return fmt.Errorf("committing the whole log of %s: %w", etcdDir, err)
-	}
-	return nil
-}
-
-func forceCommit(dst, etcdDir string, end uint64, proceed func() error) error {
+func ForceCommit(dst, etcdDir string, end uint64, proceed func() error) (err error) {
+	defer during(&err, "committing the whole log of "+etcdDir)
 	if err := os.MkdirAll(datadir.ToMemberDir(dst), 0o700); err != nil {
 		return err
 	}

@@ -1,29 +1,14 @@
 package etcd
 
-import (
-	"encoding/json"
-	"fmt"
-	"path/filepath"
-	"slices"
-
-	"github.com/quorate/quorate/internal/sys/durable"
-)
+import "slices"
 
 // Unspend takes MarkSpent back. Only for an etcd that has ended by itself
 // before it wrote a log: it has voted for nobody.
-func Unspend(dir, identity string) error {
-	path := filepath.Join(dir, spentFile)
+func Unspend(dir, identity string) (err error) {
+	defer during(&err, "marking member identity "+identity+" as unused")
 	var spent []string
-	_, err := readJSON(path, &spent)
-	var b []byte
-	if err == nil {
-		b, err = json.Marshal(slices.DeleteFunc(spent, func(s string) bool { return s == identity }))
+	if _, err := readJSON(SpentPath(dir), &spent); err != nil {
+		return err
 	}
-	if err == nil {
-		err = durable.WriteFile(path, b, 0o600)
-	}
-	if err != nil {
-		return fmt.Errorf("marking member identity %s as unused: %w", identity, err)
-	}
-	return nil
+	return ReplaceSpent(dir, slices.DeleteFunc(spent, func(s string) bool { return s == identity }))
 }

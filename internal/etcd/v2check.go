@@ -79,39 +79,29 @@ func (v V2) Elder() string {
 
 // Read looks. An error says nothing.
 func (r *V2Reader) Read() (v V2, err error) {
-	found, err := r.read(&v)
-	if err != nil {
-		return V2{}, fmt.Errorf("checking for v2 store content: %w", err)
-	}
-	v.Content = strings.Join(found, "; ")
-	return v, nil
-}
-
-func (r *V2Reader) read(v *V2) (found []string, err error) {
-	names, err := segments(r.wal.dir)
-	if err != nil || len(names) == 0 {
-		return nil, err
-	}
+	defer during(&err, "checking for v2 store content")
 	end, err := r.wal.read()
 	if err != nil {
-		return nil, err
+		return v, err
 	}
 	newest, err := r.newestSnapshot(end)
 	if err != nil {
-		return nil, err
+		return v, err
 	}
 	v.Snapshot, v.End = newest.index, end.last().Index
 	if n := len(end.v2.writes); n > 0 {
 		v.Last = end.v2.writes[n-1].index
 	}
 	v.Keys, v.Passwords = newest.keys || end.v2.lastSet > newest.index, end.v2.passwords
+	var found []string
 	if newest.content {
 		found = append(found, "there are keys, users or roles in the v2 store")
 	}
 	if w, ok := end.v2.after(newest.index); ok {
 		found = append(found, fmt.Sprintf("the WAL has writes to the v2 store after its last snapshot: %s %s", w.method, w.path))
 	}
-	return found, nil
+	v.Content = strings.Join(found, "; ")
+	return v, nil
 }
 
 // newestSnapshot is the one that etcd would load: the newest file that the log

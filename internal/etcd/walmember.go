@@ -11,9 +11,6 @@ type WALMember struct {
 
 // ReadWALMember returns the zero value if the directory has no readable WAL.
 func ReadWALMember(walDir string) WALMember {
-	if names, _ := segments(walDir); len(names) == 0 {
-		return WALMember{}
-	}
 	wal := walReader{dir: walDir}
 	end, err := wal.read()
 	if err != nil {
