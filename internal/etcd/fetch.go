@@ -10,7 +10,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -107,14 +106,13 @@ func (o *Offers) ofURL() ([]Binary, error) {
 // Unfetched is the URL that --etcd names, without what may be secret, if its program is not
 // here yet; else "".
 func Unfetched(spec, dataDir string) string {
-	address, sum, err := parseURL(spec)
+	u, sum, err := parseURL(spec)
 	if !IsURL(spec) || err != nil {
 		return ""
 	}
 	if _, err := os.Stat(fetchedPath(dataDir, sum)); err == nil {
 		return ""
 	}
-	u, _ := url.Parse(address)
 	return redacted(u)
 }
 
@@ -133,17 +131,17 @@ func CheckURL(spec string) error {
 	return err
 }
 
-func parseURL(spec string) (address, sum string, err error) {
-	u, err := url.Parse(spec)
+func parseURL(spec string) (u *url.URL, sum string, err error) {
+	u, err = url.Parse(spec)
 	if err != nil {
-		return "", "", errors.New("not a URL") // the URL may hold a password
+		return nil, "", errors.New("not a URL") // the URL may hold a password
 	}
 	sum, found := strings.CutPrefix(u.Fragment, "sha256=")
 	if raw, err := hex.DecodeString(sum); !found || err != nil || len(raw) != sha256.Size {
-		return "", "", fmt.Errorf("%s: want the URL to end with #sha256= and the file's checksum (64 hexadecimal digits)", redacted(u))
+		return nil, "", fmt.Errorf("%s: want the URL to end with #sha256= and the file's checksum (64 hexadecimal digits)", redacted(u))
 	}
 	u.Fragment = ""
-	return u.String(), strings.ToLower(sum), nil
+	return u, strings.ToLower(sum), nil
 }
 
 func redacted(u *url.URL) string {
@@ -156,7 +154,7 @@ func redacted(u *url.URL) string {
 // release's .tar.gz that holds one. It is fetched once, and there whole or not
 // at all.
 func fetched(ctx context.Context, spec, dir string) (string, error) {
-	address, sum, err := parseURL(spec)
+	u, sum, err := parseURL(spec)
 	if err != nil {
 		return "", err
 	}
@@ -168,8 +166,7 @@ func fetched(ctx context.Context, spec, dir string) (string, error) {
 	if err := durable.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	u, _ := url.Parse(address)
-	if err := fetchTo(ctx, address, sum, binary); err != nil {
+	if err := fetchTo(ctx, u.String(), sum, binary); err != nil {
 		return "", fmt.Errorf("fetching %s: %w", redacted(u), err)
 	}
 	for _, made := range []string{filepath.Dir(dir), dir, binary} {
@@ -237,8 +234,7 @@ func download(ctx context.Context, address, sum string, to io.Writer, idle time.
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, is := errors.AsType[*url.Error](err); is {
 			err = u.Err // without the URL, which may hold a password
 		}
 		return err
@@ -255,7 +251,10 @@ func download(ctx context.Context, address, sum string, to io.Writer, idle time.
 	case n > fetchMost:
 		return fmt.Errorf("it is larger than %d bytes", fetchMost)
 	}
-	return sameSum(h, sum)
+	if got := hex.EncodeToString(h.Sum(nil)); got != sum {
+		return fmt.Errorf("its sha256 is %s, which does not match the one in --etcd", got)
+	}
+	return nil
 }
 
 // alive tells of each read that brings something.
@@ -270,13 +269,6 @@ func (a alive) Read(b []byte) (int, error) {
 		a.tell()
 	}
 	return n, err
-}
-
-func sameSum(h hash.Hash, want string) error {
-	if got := hex.EncodeToString(h.Sum(nil)); got != want {
-		return fmt.Errorf("its sha256 is %s, which does not match the one in --etcd", got)
-	}
-	return nil
 }
 
 // putInPlace makes the executable out of what was fetched, durably, by way of a file

@@ -49,23 +49,6 @@ func (o *Offers) kept() ([]Binary, error) {
 	return all, err
 }
 
-// askKept is Refresh for KeptDir. It adds the answers to asked.
-func (o *Offers) askKept(ctx context.Context, asked map[string]answer) (usable []Candidate, unfit []Unfit) {
-	binaries, err := o.kept()
-	if err != nil {
-		return nil, []Unfit{{Path: o.KeptAt(), Err: err}}
-	}
-	for _, b := range binaries {
-		a := o.ask(ctx, b)
-		if asked[b.Path] = a; a.err == nil {
-			usable = append(usable, Candidate{Version: a.version, Binary: b, kept: true})
-		} else {
-			unfit = append(unfit, Unfit{b.Path, a.version, a.err})
-		}
-	}
-	return usable, unfit
-}
-
 func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
 
 func trusted(uid int) bool { return uid == 0 || uid == os.Geteuid() }

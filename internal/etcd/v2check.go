@@ -130,7 +130,7 @@ func (r *V2Reader) readSnapshot(path string) (s v2Snapshot, err error) {
 	if s.file, err = os.Stat(path); err != nil {
 		return s, err
 	}
-	if was := r.last.file; os.SameFile(was, s.file) && was.Name() == s.file.Name() && was.ModTime().Equal(s.file.ModTime()) {
+	if was := r.last.file; unchanged(was, s.file) && was.Name() == s.file.Name() {
 		return r.last, nil
 	}
 	read, err := snap.Read(zap.NewNop(), path)

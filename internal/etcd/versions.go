@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/input"
@@ -61,18 +61,11 @@ type Offers struct {
 
 // answer is what a binary said while its file was as it was.
 type answer struct {
-	file    fileMark
+	file    fs.FileInfo
 	version Version
 	err     error
 	again   bool      // it may have been a moment's trouble
 	until   time.Time // it did not answer in time, and is asked again after that
-}
-
-// fileMark tells a file from what replaces it.
-type fileMark struct {
-	size    int64
-	changed time.Time
-	inode   uint64
 }
 
 // OpenOffers finds the etcds that spec names; a URL is fetched below dataDir once, and not
@@ -179,25 +172,22 @@ func (o *Offers) Refresh(ctx context.Context) error {
 		return err
 	}
 	asked := map[string]answer{}
-	var usable []Candidate
-	var unfit []Unfit
-	var problems []error
-	for _, b := range binaries {
-		a := o.ask(ctx, b)
-		asked[b.Path] = a
-		if a.err == nil {
-			usable = append(usable, Candidate{Version: a.version, Binary: b})
-			continue
-		}
-		unfit, problems = append(unfit, Unfit{b.Path, a.version, a.err}), append(problems, a.err)
-	}
+	usable, unfit := o.askAll(ctx, binaries, false, asked)
 	if err := o.whyUnfetched(); err != nil {
-		unfit, problems = append(unfit, Unfit{Path: "--etcd", Err: err}), append(problems, err)
+		unfit = append(unfit, Unfit{Path: "--etcd", Err: err})
 	}
-	kept, unfitKept := o.askKept(ctx, asked)
+	binaries, err = o.kept()
+	kept, unfitKept := o.askAll(ctx, binaries, true, asked)
+	if err != nil {
+		unfitKept = []Unfit{{Path: o.KeptAt(), Err: err}}
+	}
 	o.asked = asked
 	if len(usable) == 0 {
 		o.askAgain() // who did not answer in time: nobody else can run meanwhile
+		var problems []error
+		for _, u := range unfit {
+			problems = append(problems, u.Err)
+		}
 		return errors.Join(problems...)
 	}
 	var former []Candidate
@@ -259,52 +249,45 @@ func (o *Offers) TakeFlags(ctx context.Context, ran Version, passThrough []strin
 }
 
 func olderFirst(a, b Candidate) int {
-	switch {
-	case a.Version.Less(b.Version):
-		return -1
-	case b.Version.Less(a.Version):
-		return 1
-	}
-	return 0
+	v, w := a.Version, b.Version
+	return cmp.Or(v.Major-w.Major, v.Minor-w.Minor, v.Patch-w.Patch)
 }
 
-func markOf(path string) (fileMark, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return fileMark{}, err
+// askAll sorts binaries by their answers, which it adds to asked. kept says that they are in KeptDir.
+func (o *Offers) askAll(ctx context.Context, binaries []Binary, kept bool, asked map[string]answer) (usable []Candidate, unfit []Unfit) {
+	for _, b := range binaries {
+		a := o.ask(ctx, b)
+		if asked[b.Path] = a; a.err == nil {
+			usable = append(usable, Candidate{Version: a.version, Binary: b, kept: kept})
+		} else {
+			unfit = append(unfit, Unfit{b.Path, a.version, a.err})
+		}
 	}
-	m := fileMark{size: info.Size(), changed: info.ModTime()}
-	if st, ok := info.Sys().(*syscall.Stat_t); ok {
-		m.inode = st.Ino
-	}
-	return m, nil
+	return usable, unfit
 }
 
-// checkFlags runs the binary only if the operator has given flags.
-func (o *Offers) checkFlags(ctx context.Context, b Binary) error {
-	if len(o.passThrough) == 0 {
-		return nil
-	}
-	_, err := b.Check(ctx, o.passThrough)
-	return err
+// unchanged reports that a file has been neither written nor replaced. was may be nil.
+func unchanged(was, now fs.FileInfo) bool {
+	return os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
 }
 
 // ask runs a binary, unless it is the file that has answered before.
 func (o *Offers) ask(ctx context.Context, b Binary) answer {
-	file, err := markOf(b.file())
+	file, err := os.Stat(b.file())
 	if err != nil {
 		return answer{err: fmt.Errorf("etcd: %w", err), again: true}
 	}
-	if a, ok := o.asked[b.Path]; ok && a.file == file && (!a.again || time.Now().Before(a.until)) {
+	if a, ok := o.asked[b.Path]; ok && unchanged(a.file, file) && (!a.again || time.Now().Before(a.until)) {
 		return a
 	}
 	began := time.Now()
 	a := answer{file: file}
 	if a.version, err = b.Check(ctx, nil); err != nil {
 		a.err, a.again = fmt.Errorf("etcd: %w", err), true
-	} else if err := o.checkFlags(ctx, b); err != nil {
-		var wrong badFlag
-		a.err, a.again = input.Field("etcd-flags", err), !errors.As(err, &wrong)
+	} else if len(o.passThrough) > 0 {
+		if _, err := b.Check(ctx, o.passThrough); err != nil {
+			a.err, a.again = input.Field("etcd-flags", err), !errors.As(err, new(badFlag))
+		}
 	}
 	if errors.Is(a.err, context.DeadlineExceeded) { // it is not to hold up each start
 		a.until = time.Now().Add(10 * time.Since(began))
