@@ -39,7 +39,7 @@ func (r Running) Adoption(c Config) Adoption {
 				a.Lost = append(a.Lost, Omitted{s.Flag, why})
 			}
 		case s.Value == "":
-		case strings.HasPrefix(s.Flag, "auto-compaction-") && strings.Trim(r.value("auto-compaction-retention"), "0hms") == "":
+		case strings.HasPrefix(s.Flag, "auto-compaction-") && strings.Trim(r.Flag("auto-compaction-retention"), "0hms") == "":
 			// It is off, and would turn quorate's compaction off too.
 		default:
 			kept = append(kept, s)

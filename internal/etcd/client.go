@@ -137,7 +137,7 @@ func (c *Client) config(ctx context.Context) clientv3.Config {
 	}
 	dial = append(dial, c.options...)
 	if c.tls.Enabled() {
-		dial = append(dial, grpc.WithTransportCredentials(freshTLS{c.tls}))
+		dial = append(dial, grpc.WithTransportCredentials(c.tls.Credentials()))
 	}
 	password := ""
 	if c.auth.User != "" {

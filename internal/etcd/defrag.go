@@ -8,12 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
+	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/reserve"
 	"github.com/quorate/quorate/internal/sys/volume"
@@ -120,33 +122,18 @@ func removeIfThere(path string) error {
 	return nil
 }
 
-// watchSize tells how far the copy is, until the returned function is called.
+// watchSize tells how far the copy is, until the returned function is called, which waits for what is under way.
 func watchSize(path string, most int64, progress func(done, most int64)) (stop func()) {
-	return each(time.Second, func() {
-		if info, err := os.Stat(path); err == nil {
-			progress(info.Size(), most)
-		}
-	})
-}
-
-// each does something again and again, from another goroutine, until the returned
-// function is called, which waits for what is under way.
-func each(pace time.Duration, do func()) (stop func()) {
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(pace)
-		defer tick.Stop()
-		for {
-			select {
-			case <-quit:
-				return
-			case <-tick.C:
-				do()
+	ctx, cancel := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for clock.Sleep(ctx, time.Second) == nil {
+			if info, err := os.Stat(path); err == nil {
+				progress(info.Size(), most)
 			}
 		}
-	}()
-	return func() { close(quit); <-done }
+	})
+	return func() { cancel(); watching.Wait() }
 }
 
 // Defragment has the endpoint's running etcd write its database anew; it serves

@@ -35,7 +35,7 @@ func copyDatabase(path, tmp string) error {
 			return err
 		}
 		defer out.Close()
-		err = copyBuckets(to, from, &writingOut{f: out})
+		err = copyBuckets(to, from, out)
 		if err == nil {
 			writeOut(out, 0)
 			err = to.Sync()
@@ -45,8 +45,9 @@ func copyDatabase(path, tmp string) error {
 }
 
 // copyBuckets fills to, and has each transaction written out before the next: it
-// copies no faster than the disk writes.
-func copyBuckets(to *bolt.DB, from *bolt.Tx, w *writingOut) error {
+// copies no faster than the disk writes. Gigabytes that one sync has to write hold up everybody's.
+func copyBuckets(to *bolt.DB, from *bolt.Tx, out *os.File) error {
+	var written int64
 	return from.ForEach(func(name []byte, b *bolt.Bucket) error {
 		c := b.Cursor()
 		k, v := c.First()
@@ -71,20 +72,11 @@ func copyBuckets(to *bolt.DB, from *bolt.Tx, w *writingOut) error {
 			if err != nil {
 				return err
 			}
-			w.grown()
+			written = writeOut(out, written)
 		}
 		return nil
 	})
 }
-
-// writingOut keeps little of a growing file waiting in memory: gigabytes that one
-// sync has to write hold up everybody's.
-type writingOut struct {
-	f    *os.File
-	done int64
-}
-
-func (w *writingOut) grown() { w.done = writeOut(w.f, w.done) }
 
 // writeOut has the disk write what of the file waits in memory, from that byte on, in
 // parts, and gives the file's size. It is a hint: what it cannot do, the sync does.

@@ -112,9 +112,8 @@ func valueOf(name string, extra, environ []string) string {
 			return s.Value
 		}
 	}
-	variable := "ETCD_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_")) + "="
 	for _, e := range environ {
-		if value, ok := strings.CutPrefix(e, variable); ok && value != "" {
+		if value, ok := strings.CutPrefix(e, envName(name)+"="); ok && value != "" {
 			return value
 		}
 	}
@@ -207,14 +206,17 @@ func parseExtra(extra []string) ([]Setting, error) {
 // service manager in the agent's name.
 func Env(environ []string, args []string) []string {
 	flags := argNames(args)
-	var kept []string
-	for _, e := range environ {
+	return without(environ, func(name string) bool {
+		return flags[name] || ownedEnv(name) != "" || agentsOwn(name) && name != PodDomainVar
+	})
+}
+
+// without returns a copy of an environment that lacks some variables.
+func without(environ []string, drop func(name string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(environ), func(e string) bool {
 		name, _, _ := strings.Cut(e, "=")
-		if !flags[name] && ownedEnv(name) == "" && (!agentsOwn(name) || name == PodDomainVar) {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+		return drop(name)
+	})
 }
 
 // OwnedEnv names the operator's ETCD_* settings that Env withholds from etcd
@@ -266,15 +268,9 @@ func argNames(args []string) map[string]bool {
 // withoutSettings is the environment less all of etcd's settings. Only the
 // consent to an unsupported processor stays: without it etcd says nothing.
 func withoutSettings(environ []string) []string {
-	var kept []string
-	for _, e := range environ {
-		name, _, _ := strings.Cut(e, "=")
-		setting := strings.HasPrefix(name, "ETCD_") && name != "ETCD_UNSUPPORTED_ARCH"
-		if !setting && !agentsOwn(name) {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+	return without(environ, func(name string) bool {
+		return strings.HasPrefix(name, "ETCD_") && name != "ETCD_UNSUPPORTED_ARCH" || agentsOwn(name)
+	})
 }
 
 // PodDomainVar tells the built-in etcd the domain whose pods it looks up in the Kubernetes API.

@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -87,10 +89,7 @@ func (s Setting) Env() string { return envName(s.Flag) }
 // Settings are all flags of one start for etcd version v, ours first, in a
 // stable order, each in one form only, none unknown to v.
 func Settings(v Version, c Config, s Start) []Setting {
-	listen := c.ListenHost
-	if listen == "" {
-		listen = c.AdvertiseHost
-	}
+	listen := cmp.Or(c.ListenHost, c.AdvertiseHost)
 	client, peer := c.Client.scheme(), c.peerScheme()
 	all := []Setting{
 		{"name", c.Name},
@@ -121,7 +120,7 @@ func Settings(v Version, c Config, s Start) []Setting {
 	if c.MetricsApart {
 		own = append(own, Setting{"listen-metrics-urls", "http://127.0.0.1:0"})
 	}
-	all = append(all, unless(taken, own)...)
+	all = append(all, slices.DeleteFunc(own, func(s Setting) bool { return taken[s.Env()] })...)
 	for _, s := range c.Carried {
 		all = withCarried(all, s)
 	}
@@ -203,24 +202,8 @@ func DialsAsPeer(extra, environ []string) bool {
 	return !given(settings, environ)[envName("peer-client-cert-file")]
 }
 
-func unless(taken map[string]bool, settings []Setting) []Setting {
-	var free []Setting
-	for _, s := range settings {
-		if !taken[s.Env()] {
-			free = append(free, s)
-		}
-	}
-	return free
-}
-
 func withValues(settings []Setting) []Setting {
-	var set []Setting
-	for _, s := range settings {
-		if s.Value != "" {
-			set = append(set, s)
-		}
-	}
-	return set
+	return slices.DeleteFunc(slices.Clone(settings), func(s Setting) bool { return s.Value == "" })
 }
 
 func flagArgs(settings []Setting) []string {

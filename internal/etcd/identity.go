@@ -49,7 +49,7 @@ func RecordedMember(dir, etcdDir string) (name string, hosts []string, err error
 func ownMember(dir, etcdDir string, stamp cluster.Stamp) cluster.Member {
 	if p, found, _ := Find(dir, etcdDir); found { // it locks the database
 		if r, err := ReadRunning(p.PID()); err == nil {
-			return cluster.Member{Name: r.value("name"), PeerURLs: strings.Split(r.value("initial-advertise-peer-urls"), ",")}
+			return cluster.Member{Name: r.Flag("name"), PeerURLs: strings.Split(r.Flag("initial-advertise-peer-urls"), ",")}
 		}
 	}
 	members := StoredMembers(etcdDir)

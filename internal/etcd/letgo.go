@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/flock"
 )
 
@@ -39,16 +40,11 @@ func letGo(ctx context.Context, f *os.File) {
 	if flock.File(f, 0) != nil {
 		return
 	}
-	pause := time.NewTicker(letGoPause)
-	defer pause.Stop()
 	for left := s.Size; left > 0 && ctx.Err() == nil; {
 		left = max(0, left-letGoPart)
 		if f.Truncate(left) != nil || f.Sync() != nil { // then all at once, at the end
 			return
 		}
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-		}
+		_ = clock.Sleep(ctx, letGoPause)
 	}
 }

@@ -31,9 +31,6 @@ func (r Running) Alive() bool {
 	return err == nil && now == r.id
 }
 
-// value returns the value of a flag, or "".
-func (r Running) value(flag string) string { return settingOf(r.Settings, flag) }
-
 func settingOf(all []Setting, flag string) string {
 	if i := slices.IndexFunc(all, func(s Setting) bool { return s.Flag == flag }); i >= 0 {
 		return all[i].Value
@@ -92,7 +89,7 @@ func ReadRunning(pid int) (r Running, err error) {
 		r.Doubts = append(r.Doubts, fmt.Sprintf("its ETCD_ variables, which could not be read (%v)", err))
 	}
 	r.Settings, r.Runtime = settingsOf(argv, environ), runtimeOf(environ)
-	if file := r.value("config-file"); file != "" { // etcd then ignores everything else
+	if file := r.Flag("config-file"); file != "" { // etcd then ignores everything else
 		if err := r.readFile(file); err != nil {
 			return r, fmt.Errorf("reading its configuration file %s: %w", file, err)
 		}
@@ -107,7 +104,7 @@ func ReadRunning(pid int) (r Running, err error) {
 var ErrOnlyDefaults = errors.New("has no name, data directory or URL of etcd's")
 
 // Flag returns the value of a flag, or "".
-func (r Running) Flag(name string) string { return r.value(name) }
+func (r Running) Flag(name string) string { return settingOf(r.Settings, name) }
 
 // Reach returns a path by which this process reaches one of etcd's. It leads through /proc if
 // that file is only in etcd's container.
@@ -173,10 +170,8 @@ func lastOfEach(all []Setting) []Setting {
 }
 
 func runtimeOf(environ []string) []string {
-	return slices.DeleteFunc(slices.Clone(environ), func(e string) bool {
-		name, _, _ := strings.Cut(e, "=")
-		return !slices.Contains([]string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GODEBUG"}, name)
-	})
+	tuning := []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GODEBUG"}
+	return without(environ, func(name string) bool { return !slices.Contains(tuning, name) })
 }
 
 // formerFlags are flags of etcd 3.4 to 3.6 that newestFlags may lack.

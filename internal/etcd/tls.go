@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 
@@ -40,12 +39,17 @@ func (t TLSFiles) clientConfig() (*tls.Config, error) {
 
 // freshTLS is a client's TLS whose files are read for every handshake, so that
 // renewed certificates and a new authority count from the next connection on.
-type freshTLS struct{ files TLSFiles }
+type freshTLS struct {
+	credentials.TransportCredentials
+	files TLSFiles
+}
 
 // Credentials are for gRPC connections: each handshake reads the files, and wants the
 // name or the address that was dialled in the server's certificate. Without files
 // they trust the system's roots.
-func (t TLSFiles) Credentials() credentials.TransportCredentials { return freshTLS{t} }
+func (t TLSFiles) Credentials() credentials.TransportCredentials {
+	return freshTLS{credentials.NewTLS(nil), t}
+}
 
 func (f freshTLS) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	cfg, err := f.files.clientConfig()
@@ -62,12 +66,4 @@ func (f freshTLS) ClientHandshake(ctx context.Context, authority string, raw net
 	return insecure.NewCredentials().ClientHandshake(ctx, authority, conn)
 }
 
-func (f freshTLS) ServerHandshake(net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	return nil, nil, errors.New("client credentials cannot be used for a server")
-}
-
-func (f freshTLS) Info() credentials.ProtocolInfo { return credentials.NewTLS(nil).Info() }
-
 func (f freshTLS) Clone() credentials.TransportCredentials { return f }
-
-func (f freshTLS) OverrideServerName(string) error { return nil }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -107,11 +108,8 @@ func (r *walReader) advance() error {
 // unread are the segments from the cursor on; all of them, from a fresh
 // cursor, when the cursor's file is not the same any more.
 func (r *walReader) unread(names []string) []string {
-	for i, name := range names {
-		if name != r.at.segment {
-			continue
-		}
-		info, err := os.Stat(filepath.Join(r.dir, name))
+	if i := slices.Index(names, r.at.segment); i >= 0 {
+		info, err := os.Stat(filepath.Join(r.dir, names[i]))
 		if err == nil && os.SameFile(info, r.at.info) && info.Size() >= r.at.offset {
 			return names[i:]
 		}

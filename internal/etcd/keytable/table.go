@@ -7,6 +7,7 @@
 package keytable
 
 import (
+	"cmp"
 	"errors"
 	"iter"
 	"os"
@@ -101,11 +102,7 @@ func (t *Table) Compacted() int64 { return max(0, t.compacted) }
 // such errors on, so check after each entry: the table is then wrong.
 func (t *Table) Err() error { return t.err }
 
-func (t *Table) fail(err error) {
-	if t.err == nil {
-		t.err = err
-	}
-}
+func (t *Table) fail(err error) { t.err = cmp.Or(t.err, err) }
 
 // Keys yields the keys in a range with their values, in order.
 func (t *Table) Keys(in Range) iter.Seq2[*mvccpb.KeyValue, error] {

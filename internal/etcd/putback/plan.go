@@ -8,6 +8,7 @@
 package putback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -46,12 +47,7 @@ type Request struct {
 }
 
 // Written is the prefix under which keys change.
-func (q Request) Written() string {
-	if q.Into != "" {
-		return q.Into
-	}
-	return q.Prefix
-}
+func (q Request) Written() string { return cmp.Or(q.Into, q.Prefix) }
 
 // Counts are the keys that are to be written, or have been.
 type Counts struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/sys/reserve"
@@ -106,16 +107,13 @@ func (f *files) open(n name) error {
 // newest file held is there, or has been purged.
 func (f *files) sameLog(names []name) error {
 	newest := f.held[len(f.held)-1]
-	for _, n := range names {
-		if n.file != newest.file {
-			continue
-		}
-		now, err := os.Stat(filepath.Join(f.dir, n.file))
+	if slices.Contains(names, newest.name) {
+		now, err := os.Stat(filepath.Join(f.dir, newest.file))
 		if err != nil {
 			return err
 		}
 		if was, err := newest.Stat(); err != nil || !os.SameFile(was, now) {
-			return fmt.Errorf("%w: %s was replaced", ErrGap, n.file)
+			return fmt.Errorf("%w: %s was replaced", ErrGap, newest.file)
 		}
 		return nil
 	}
