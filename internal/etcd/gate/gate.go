@@ -101,16 +101,11 @@ func (g *Gate) pass(ctx context.Context, counts bool) (done func(), err error) {
 		if limit.IsZero() {
 			limit = time.Now().Add(HoldLimit)
 		}
-		timer := time.NewTimer(time.Until(limit) + time.Millisecond)
 		select {
 		case <-opened:
-		case <-timer.C:
+		case <-time.After(time.Until(limit) + time.Millisecond):
 		case <-ctx.Done():
-			err = status.FromContextError(ctx.Err()).Err()
-		}
-		timer.Stop()
-		if err != nil {
-			return nil, err
+			return nil, status.FromContextError(ctx.Err()).Err()
 		}
 	}
 }

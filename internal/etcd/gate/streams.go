@@ -16,10 +16,15 @@ import (
 
 // streams are the long-lived calls that nobody but the client ends.
 type streams struct {
-	mu    sync.Mutex
-	ended bool
-	next  int
-	live  map[int]context.CancelFunc
+	once sync.Once
+	life context.Context // ends with EndStreams
+	end  context.CancelFunc
+}
+
+// ready prepares the zero value at its first use.
+func (s *streams) ready() *streams {
+	s.once.Do(func() { s.life, s.end = context.WithCancel(context.Background()) })
+	return s
 }
 
 // endless are the streams that would hold up a stop until its time limit. The
@@ -34,40 +39,7 @@ var endless = map[string]bool{
 // EndStreams ends all watches and keep-alives, and refuses new ones: this member
 // stops. Clients take it for what they get from any etcd that stops. A watch
 // first gets its progress, so that it does not resume at a compacted revision.
-func (g *Gate) EndStreams() {
-	g.streams.mu.Lock()
-	defer g.streams.mu.Unlock()
-	g.streams.ended = true
-	for _, end := range g.streams.live {
-		end()
-	}
-}
-
-// add notes a stream; ok is false when no more are taken.
-func (s *streams) add(end context.CancelFunc) (remove func(), ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ended {
-		return nil, false
-	}
-	if s.live == nil {
-		s.live = map[int]context.CancelFunc{}
-	}
-	id := s.next
-	s.next++
-	s.live[id] = end
-	return func() {
-		s.mu.Lock()
-		delete(s.live, id)
-		s.mu.Unlock()
-	}, true
-}
-
-func (s *streams) haveEnded() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ended
-}
+func (g *Gate) EndStreams() { g.streams.ready().end() }
 
 func (g *Gate) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	switch {
@@ -87,13 +59,13 @@ func (g *Gate) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo
 	if info.FullMethod == progress.Method {
 		stream, end = followWatches(stream, cancel)
 	}
-	remove, ok := g.streams.add(end)
-	if !ok {
+	life := g.streams.ready().life
+	if life.Err() != nil {
 		return rpctypes.ErrGRPCStopped
 	}
-	defer remove()
+	defer context.AfterFunc(life, end)()
 	err := handle(srv, stream)
-	if err != nil && g.streams.haveEnded() && ss.Context().Err() == nil {
+	if err != nil && life.Err() != nil && ss.Context().Err() == nil {
 		return rpctypes.ErrGRPCStopped // and not "canceled", which a client takes for its own doing
 	}
 	return err

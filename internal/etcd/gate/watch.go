@@ -20,15 +20,12 @@ type watching struct {
 	watches *progress.Stream
 }
 
-// followWatches wraps a watch stream. end sends the progress and then calls cancel,
-// in the background.
+// followWatches wraps a watch stream. end sends the progress and then calls cancel.
 func followWatches(ss grpc.ServerStream, cancel context.CancelFunc) (_ grpc.ServerStream, end func()) {
 	w := watching{ss, progress.Follow(ss.Context(), func(r *pb.WatchRequest) error { return ss.RecvMsg(r) })}
 	return w, func() {
-		go func() {
-			w.watches.Finish(progressLimit)
-			cancel()
-		}()
+		w.watches.Finish(progressLimit)
+		cancel()
 	}
 }
 
