@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/netip"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -19,7 +20,7 @@ var understood = []byte{0, 0, 8, 6, 1, 0, 0, 0, 0, 1, 6, 1, 8, 0, 3, 3, 9}
 
 // part keeps the clients deaf until each has understood that the etcd stops, or the
 // hold ends, and returns those that have. What they had sent before is served then.
-func (s *server) part(o order, spared map[netip.AddrPort]bool, over <-chan time.Time, orders <-chan order) (told []socket, err error) {
+func (s *server) part(o order, over <-chan time.Time, orders <-chan order) (told []socket, err error) {
 	pause := time.NewTicker(lookPause)
 	defer pause.Stop()
 	for {
@@ -32,7 +33,7 @@ func (s *server) part(o order, spared map[netip.AddrPort]bool, over <-chan time.
 			return told, nil
 		case <-pause.C:
 		}
-		if err = s.deafen(spared); err != nil {
+		if err = s.deafen(o.Spared); err != nil {
 			return told, err
 		}
 		var deaf []socket
@@ -68,18 +69,18 @@ func (s *server) knows(c socket) bool {
 // seeOff is the whole of it: the etcd is told to stop after the first answer; the
 // second one comes when its clients know; and their connections are closed on another
 // order, for what they have begun takes its time.
-func (s *server) seeOff(o order, spared map[netip.AddrPort]bool, over <-chan time.Time, orders <-chan order, say func(answer)) {
+func (s *server) seeOff(o order, over <-chan time.Time, orders <-chan order, say func(answer)) {
 	var told []socket
 	var err error
 	if !o.Secure {
-		if err := s.deafen(spared); err != nil {
+		if err := s.deafen(o.Spared); err != nil {
 			say(answerOf(0, errors.Join(err, s.hear())))
 			return
 		}
 	}
 	say(answerOf(len(s.deaf), nil))
 	if !o.Secure {
-		told, err = s.part(o, spared, over, orders)
+		told, err = s.part(o, over, orders)
 	}
 	left := len(s.deaf)
 	err = errors.Join(err, s.hear())
@@ -92,7 +93,7 @@ func (s *server) seeOff(o order, spared map[netip.AddrPort]bool, over <-chan tim
 			case !o.isEndedBy(next, ok):
 				continue
 			case next.End && o.Secure:
-				told = s.others(spared)
+				told = s.others(o.Spared)
 			}
 			if next.End {
 				shutAll(told)
@@ -105,9 +106,9 @@ func (s *server) seeOff(o order, spared map[netip.AddrPort]bool, over <-chan tim
 }
 
 // others are all clients but for the spared ones.
-func (s *server) others(spared map[netip.AddrPort]bool) (all []socket) {
+func (s *server) others(spared []netip.AddrPort) (all []socket) {
 	_ = s.each(func(c socket) (bool, error) { // an etcd that stops takes no new ones, which is an error elsewhere
-		if spared[addrOf(unix.Getpeername(c.fd))] {
+		if slices.Contains(spared, addrOf(unix.Getpeername(c.fd))) {
 			return false, nil
 		}
 		all = append(all, c)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -59,9 +60,9 @@ func open(pid int, port uint16) (*server, error) {
 
 // deafen makes the clients' sockets deaf that are not yet, but for those whose
 // other end is spared.
-func (s *server) deafen(spared map[netip.AddrPort]bool) error {
+func (s *server) deafen(spared []netip.AddrPort) error {
 	return s.each(func(c socket) (keep bool, err error) {
-		if spared[addrOf(unix.Getpeername(c.fd))] {
+		if slices.Contains(spared, addrOf(unix.Getpeername(c.fd))) {
 			return false, nil
 		}
 		s.deaf = append(s.deaf, c) // before: whatever comes then, it is undone
@@ -191,21 +192,12 @@ func addrOf(a unix.Sockaddr, err error) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// refused marks what is a matter of rights, and says which.
+// refused marks what is a matter of rights, and names the usual cause.
 func refused(err error) error {
 	if !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.EACCES) && !errors.Is(err, unix.ENOSYS) {
 		return err
 	}
-	return fmt.Errorf("%w: %w%s", ErrRefused, err, scope())
-}
-
-// scope says what the kernel's yama module demands, if anything.
-func scope() string {
-	raw, err := os.ReadFile("/proc/sys/kernel/yama/ptrace_scope")
-	if level := strings.TrimSpace(string(raw)); err == nil && level != "0" {
-		return ": kernel.yama.ptrace_scope is " + level + "; set it to 0, or run quorate as root"
-	}
-	return ""
+	return fmt.Errorf("%w: %w; if kernel.yama.ptrace_scope is above 0, set it to 0, or run quorate as root", ErrRefused, err)
 }
 
 // ownTo are the addresses of this process's own connections to that port, as who

@@ -116,18 +116,14 @@ func obey(o order, orders <-chan order, say func(answer)) {
 	}
 	limit := time.NewTimer(o.Hold)
 	defer limit.Stop()
-	spared := map[netip.AddrPort]bool{}
-	for _, a := range o.Spared {
-		spared[a] = true
-	}
 	if o.Stops {
-		s.seeOff(o, spared, limit.C, orders, say)
+		s.seeOff(o, limit.C, orders, say)
 		return
 	}
-	err = s.deafen(spared)
+	err = s.deafen(o.Spared)
 	if err == nil {
 		say(answerOf(len(s.deaf), nil))
-		err = s.keep(o, spared, orders, limit.C)
+		err = s.keep(o, orders, limit.C)
 	}
 	deaf := len(s.deaf)
 	err = errors.Join(err, s.hear())
@@ -139,7 +135,7 @@ func obey(o order, orders <-chan order, say func(answer)) {
 func (o order) isEndedBy(next order, ok bool) bool { return !ok || next.Ends == o.Number }
 
 // keep makes new connections deaf, too, until the hold is ended or its time is over.
-func (s *server) keep(o order, spared map[netip.AddrPort]bool, orders <-chan order, over <-chan time.Time) error {
+func (s *server) keep(o order, orders <-chan order, over <-chan time.Time) error {
 	pause := time.NewTimer(lookPause)
 	defer pause.Stop()
 	for {
@@ -154,7 +150,7 @@ func (s *server) keep(o order, spared map[netip.AddrPort]bool, orders <-chan ord
 		case <-pause.C:
 		}
 		began := time.Now()
-		if err := s.deafen(spared); err != nil {
+		if err := s.deafen(o.Spared); err != nil {
 			return err
 		}
 		pause.Reset(max(lookPause, 4*time.Since(began)))
