@@ -4,7 +4,6 @@ import (
 	"flag"
 	"io"
 	"os"
-	"time"
 
 	"go.etcd.io/etcd/client/pkg/v3/logutil"
 	"go.etcd.io/etcd/pkg/v3/flags"
@@ -66,8 +65,8 @@ func fromFlags(cfg *embed.Config, fs *flag.FlagSet, state *flags.SelectiveString
 	if err != nil {
 		return err
 	}
-	atLeast(&rafthttp.ConnReadTimeout, rafthttp.DefaultConnReadTimeout)
-	atLeast(&rafthttp.ConnWriteTimeout, rafthttp.DefaultConnWriteTimeout)
+	rafthttp.ConnReadTimeout = max(rafthttp.ConnReadTimeout, rafthttp.DefaultConnReadTimeout)
+	rafthttp.ConnWriteTimeout = max(rafthttp.ConnWriteTimeout, rafthttp.DefaultConnWriteTimeout)
 	cfg.ListenPeerUrls = flags.UniqueURLsFromFlag(fs, "listen-peer-urls")
 	cfg.AdvertisePeerUrls = flags.UniqueURLsFromFlag(fs, "initial-advertise-peer-urls")
 	cfg.ListenClientUrls = flags.UniqueURLsFromFlag(fs, "listen-client-urls")
@@ -93,5 +92,3 @@ func fromFlags(cfg *embed.Config, fs *flag.FlagSet, state *flags.SelectiveString
 	fs.Visit(func(f *flag.Flag) { cfg.FlagsExplicitlySet[f.Name] = true })
 	return cfg.Validate()
 }
-
-func atLeast(d *time.Duration, least time.Duration) { *d = max(*d, least) }

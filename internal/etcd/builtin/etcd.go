@@ -167,19 +167,13 @@ func (g *gated) stop(s os.Signal) int {
 
 // gone reports that this member can no longer serve.
 func (g *gated) gone() bool {
-	select {
-	case <-g.etcd.Server.StoppingNotify():
-		return true
-	default:
-		return g.etcd.Server.IsIDRemoved(uint64(g.etcd.Server.MemberID()))
-	}
+	server := g.etcd.Server
+	return closed(server.StoppingNotify()) || server.IsIDRemoved(uint64(server.MemberID()))
 }
 
 func (g *gated) closeDown() {
 	g.stops()
-	select {
-	case <-g.etcd.Server.ReadyNotify():
-	default: // it serves nobody yet, and without a quorum Close would wait for ever; etcd alone ends at once, too
+	if !closed(g.etcd.Server.ReadyNotify()) { // it serves nobody yet, and without a quorum Close would wait for ever; etcd alone ends at once, too
 		return
 	}
 	time.AfterFunc(streamsAfter, g.gate.EndStreams)

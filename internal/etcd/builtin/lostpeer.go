@@ -37,9 +37,7 @@ func (c lostPeers) Write(_ zapcore.Entry, fields []zapcore.Field) error {
 }
 
 func (g *gated) peerLost(peer uint64) {
-	select {
-	case <-g.up:
+	if closed(g.up) {
 		g.gate.AwaitElection(g.etcd.Server, peer)
-	default:
 	}
 }

@@ -27,19 +27,17 @@ const (
 // Port accepts TLS connections, and passes each to one of two listeners.
 type Port struct {
 	// GRPC is for a gRPC server with Credentials, and HTTP for a server that Prepare has set up.
-	GRPC, HTTP net.Listener
+	GRPC, HTTP *queue
 
-	tcp        net.Listener
-	grpc, http *queue
-	ctx        context.Context
-	cancel     context.CancelFunc
-	clients    *clients
+	tcp     net.Listener
+	ctx     context.Context
+	cancel  context.CancelFunc
+	clients *clients
 }
 
 // New returns a Port that accepts nothing before Serve.
 func New(l net.Listener) *Port {
-	p := &Port{tcp: l, grpc: newQueue(l.Addr()), http: newQueue(l.Addr()), clients: newClients()}
-	p.GRPC, p.HTTP = p.grpc, p.http
+	p := &Port{tcp: l, GRPC: newQueue(l.Addr()), HTTP: newQueue(l.Addr()), clients: newClients()}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -87,15 +85,15 @@ func (p *Port) route(conn *tls.Conn, rejected func(*tls.Conn, error)) {
 		p.clients.add(conn.NetConn(), certs[0])
 	}
 	if general || conn.ConnectionState().NegotiatedProtocol != http2.NextProtoTLS {
-		if !p.http.pass(conn) {
+		if !p.HTTP.pass(conn) {
 			conn.Close()
 		}
 		return
 	}
 	opened, isGRPC, err := awaitRequest(p.ctx, conn)
-	to := p.http
+	to := p.HTTP
 	if isGRPC {
-		to = p.grpc
+		to = p.GRPC
 	}
 	if err != nil || !to.pass(opened) {
 		sendAway(conn)
