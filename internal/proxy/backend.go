@@ -82,18 +82,11 @@ func newBackend(at string, secure credentials.TransportCredentials, ask func(str
 
 // close lets requests under way end first, for as long as etcd may take for one.
 func (b *backend) close() {
-	ended := make(chan struct{})
-	go func() {
-		b.calls.Wait()
-		close(ended)
-	}()
-	select {
-	case <-ended:
-	case <-time.After(callLimit):
-	}
+	cut := time.AfterFunc(callLimit, func() { b.conn.Close() })
+	b.calls.Wait()
+	cut.Stop()
 	b.conn.Close()
 	b.member.Close()
-	<-ended
 }
 
 // look asks the member about itself. last is what it has said before.

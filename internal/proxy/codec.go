@@ -1,10 +1,6 @@
 package proxy
 
-import (
-	"fmt"
-
-	"google.golang.org/grpc/mem"
-)
+import "google.golang.org/grpc/mem"
 
 // frame is a message as it is on the wire.
 type frame []byte
@@ -16,18 +12,10 @@ type raw struct{}
 func (raw) Name() string { return "proto" }
 
 func (raw) Marshal(v any) (mem.BufferSlice, error) {
-	f, ok := v.(*frame)
-	if !ok {
-		return nil, fmt.Errorf("forwarding a message: unexpected type %T", v)
-	}
-	return mem.BufferSlice{mem.SliceBuffer(*f)}, nil
+	return mem.BufferSlice{mem.SliceBuffer(*v.(*frame))}, nil
 }
 
 func (raw) Unmarshal(data mem.BufferSlice, v any) error {
-	f, ok := v.(*frame)
-	if !ok {
-		return fmt.Errorf("forwarding a message: unexpected type %T", v)
-	}
-	*f = data.Materialize()
+	*v.(*frame) = data.Materialize()
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/failure"
 )
 
@@ -56,15 +57,12 @@ func (f *fleet) follow(ctx context.Context) {
 	for ctx.Err() == nil {
 		f.look(ctx)
 		f.inquire(ctx)
-		soon, later := time.After(lookSoon), time.After(lookEvery)
+		later := time.After(lookEvery)
+		_ = clock.Sleep(ctx, lookSoon)
 		select {
 		case <-ctx.Done():
-		case <-soon:
-			select {
-			case <-ctx.Done():
-			case <-f.hurry:
-			case <-later:
-			}
+		case <-f.hurry:
+		case <-later:
 		}
 	}
 	f.hold(nil)

@@ -9,7 +9,6 @@ import (
 	"math"
 	"net"
 	"sync"
-	"time"
 
 	"github.com/soheilhy/cmux"
 	"google.golang.org/grpc"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/progress"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // anySize: etcd and its clients have limits of their own.
@@ -42,12 +42,9 @@ type Options struct {
 func Serve(ctx context.Context, ln net.Listener, o Options) error {
 	f := newFleet(o)
 	following, stop := context.WithCancel(context.WithoutCancel(ctx))
-	followed := make(chan struct{})
-	go func() {
-		defer close(followed)
-		f.follow(following)
-	}()
-	defer func() { stop(); <-followed }()
+	var followed sync.WaitGroup
+	followed.Go(func() { f.follow(following) })
+	defer func() { stop(); followed.Wait() }()
 	s := grpc.NewServer(grpc.ForceServerCodecV2(raw{}), grpc.MaxRecvMsgSize(anySize), grpc.MaxSendMsgSize(anySize), grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: pingPause}),
 		grpc.UnknownServiceHandler(func(_ any, in grpc.ServerStream) error { return f.serve(in) }))
@@ -108,10 +105,7 @@ func (f *fleet) unary(ctx context.Context, in grpc.ServerStream, method string, 
 			tried[b.at] = true
 			f.lookNow()
 			if sent { // refused in an election, which takes a moment
-				select {
-				case <-time.After(refusedPause):
-				case <-waiting.Done():
-				}
+				_ = clock.Sleep(waiting, refusedPause)
 			}
 			continue
 		}
