@@ -34,7 +34,7 @@ func TestFlood(t *testing.T) {
 	for i, ctx := range all {
 		s := &stream{meter: r.Meter, op: opWatch, client: r.clientOf(ctx)}
 		s.open.Add(1)
-		r.watches.add(s)
+		r.watches.Store(s, nil)
 		for n := range 3 {
 			r.grant(ctx, int64(3*i+n))
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"hash/maphash"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +35,7 @@ type Meter struct {
 
 	totals, clients, prefixes table
 	slowest                   slowest
-	watches                   watches
+	watches                   sync.Map // its keys are the open watch streams
 	leases                    leases
 	users                     users
 	gateways                  gateways

@@ -16,7 +16,7 @@ func (m *Meter) Load() (l top.Local) {
 	now := m.now()
 	m.totals.each(now, func(name []byte, s sample) { l.Total.Load = l.Total.Add(loadOf(name, s)) })
 	clients := m.clientRows(now)
-	for name, n := range m.watches.byClient() {
+	for name, n := range m.watchesByClient() {
 		l.Total.Watches += n
 		clients = append(clients, top.ClientLoad{Client: decodeClient([]byte(name)), Held: top.Held{Watches: n}})
 	}

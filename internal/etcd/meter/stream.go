@@ -2,9 +2,6 @@ package meter
 
 import (
 	"bytes"
-	"maps"
-	"slices"
-	"sync"
 	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,8 +14,8 @@ import (
 func (m *Meter) stream(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
 	s := &stream{ServerStream: ss, meter: m, op: operationOf(info.FullMethod), client: m.clientOf(ss.Context())}
 	if s.op == opWatch {
-		m.watches.add(s)
-		defer m.watches.remove(s)
+		m.watches.Store(s, nil)
+		defer m.watches.Delete(s)
 	}
 	began := m.now()
 	err := handle(srv, s)
@@ -118,34 +115,11 @@ func samePrefix(a, b []byte) bool {
 	return bytes.Equal(a, b)
 }
 
-// watches are the open watch streams.
-type watches struct {
-	mu      sync.Mutex
-	streams map[*stream]struct{}
-}
-
-func (w *watches) add(s *stream) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.streams == nil {
-		w.streams = map[*stream]struct{}{}
-	}
-	w.streams[s] = struct{}{}
-}
-
-func (w *watches) remove(s *stream) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	delete(w.streams, s)
-}
-
-// byClient returns the number of open watches of each encoded client.
-func (w *watches) byClient() map[string]int64 {
-	w.mu.Lock()
-	streams := slices.AppendSeq(make([]*stream, 0, len(w.streams)), maps.Keys(w.streams))
-	w.mu.Unlock()
+// watchesByClient returns the number of open watches of each encoded client.
+func (m *Meter) watchesByClient() map[string]int64 {
 	open := map[string]int64{}
-	for _, s := range streams {
+	for key := range m.watches.Range {
+		s := key.(*stream)
 		if n := s.open.Load(); n > 0 {
 			open[string(s.client.appendTo(nil))] += n
 		}
