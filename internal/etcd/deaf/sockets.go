@@ -127,11 +127,13 @@ func (s *server) each(do func(socket) (keep bool, err error)) error {
 			return refused(os.NewSyscallError("pidfd_getfd", err))
 		}
 		keep := false
-		switch s.kindOf(fd) {
-		case listener:
+		switch port, listens := addrOf(unix.Getsockname(fd)).Port(), isListening(fd); {
+		case port == s.port && listens:
 			s.seen[""] = true
-		case client:
+		case port == s.port:
 			keep, err = do(socket{fd, name, link})
+		case port != 0 && listens:
+			s.ports = append(s.ports, port)
 		}
 		if !keep {
 			unix.Close(fd)
@@ -156,26 +158,9 @@ func namesIn(dir string) ([]string, error) {
 	return d.Readdirnames(-1)
 }
 
-type kind int
-
-const (
-	other kind = iota
-	listener
-	client
-)
-
-func (s *server) kindOf(fd int) kind {
-	port := addrOf(unix.Getsockname(fd)).Port()
-	listens, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ACCEPTCONN)
-	switch {
-	case port == s.port && err == nil && listens == 1:
-		return listener
-	case port == s.port:
-		return client
-	case port != 0 && err == nil && listens == 1:
-		s.ports = append(s.ports, port)
-	}
-	return other
+func isListening(fd int) bool {
+	on, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ACCEPTCONN)
+	return err == nil && on == 1
 }
 
 // addrOf is an address of a TCP socket; the zero one of any other.
