@@ -40,8 +40,7 @@ func (c *Client) Disarm(ctx context.Context, a cluster.Alarm) error {
 	return c.change(ctx, "disarming "+string(a.Kind)+" of member "+a.Member.String(), func(etcd *clientv3.Client) error {
 		kind := etcdserverpb.AlarmType(etcdserverpb.AlarmType_value[string(a.Kind)])
 		// The client's own AlarmDisarm dials, and without a member disarms all.
-		api := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection())
-		_, err := api.Alarm(ctx, &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: uint64(a.Member), Alarm: kind})
+		_, err := maintenance(etcd).Alarm(ctx, &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: uint64(a.Member), Alarm: kind})
 		return err
 	})
 }

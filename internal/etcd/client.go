@@ -176,9 +176,7 @@ func (c *Client) Status(ctx context.Context) (cluster.EtcdState, error) {
 	if err != nil {
 		return cluster.EtcdState{}, fmt.Errorf("reading the status of %s: %w", c.endpoint, err)
 	}
-	// The client's own Status would dial a connection for each call.
-	api := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection())
-	r, err := api.Status(ctx, &etcdserverpb.StatusRequest{})
+	r, err := maintenance(etcd).Status(ctx, &etcdserverpb.StatusRequest{})
 	if err != nil {
 		return cluster.EtcdState{}, fmt.Errorf("reading the status of %s: %w", c.endpoint, refine(err))
 	}
@@ -267,4 +265,9 @@ type snapshot struct {
 func (s snapshot) Close() error {
 	s.cancel()
 	return s.ReadCloser.Close()
+}
+
+// maintenance uses the client's connection. The client's own maintenance calls each dial a new one.
+func maintenance(etcd *clientv3.Client) etcdserverpb.MaintenanceClient {
+	return clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection())
 }

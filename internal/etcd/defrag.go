@@ -140,9 +140,7 @@ func watchSize(path string, most int64, progress func(done, most int64)) (stop f
 // nobody until it is done.
 func (c *Client) Defragment(ctx context.Context) error {
 	return c.change(ctx, "defragmenting "+c.endpoint, func(etcd *clientv3.Client) error {
-		// The client's own Defragment would dial a connection for each call.
-		api := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection())
-		_, err := api.Defragment(ctx, &etcdserverpb.DefragmentRequest{})
+		_, err := maintenance(etcd).Defragment(ctx, &etcdserverpb.DefragmentRequest{})
 		return err
 	})
 }

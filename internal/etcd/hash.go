@@ -6,7 +6,6 @@ import (
 	"io"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/etcd/metrics"
 )
@@ -27,9 +26,7 @@ func (c *Client) HashKV(ctx context.Context, rev int64) (Hash, error) {
 	if err != nil {
 		return Hash{}, fmt.Errorf("hashing the keys of %s: %w", c.endpoint, err)
 	}
-	// The client's own HashKV would dial a connection for each call.
-	api := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection())
-	r, err := api.HashKV(ctx, &etcdserverpb.HashKVRequest{Revision: rev})
+	r, err := maintenance(etcd).HashKV(ctx, &etcdserverpb.HashKVRequest{Revision: rev})
 	if err != nil {
 		return Hash{}, fmt.Errorf("hashing the keys of %s: %w", c.endpoint, refine(err))
 	}

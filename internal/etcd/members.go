@@ -167,7 +167,7 @@ var errNoLogin = errors.New("etcd requires a login for snapshots and member chan
 // the hash of a future revision, which needs the role and costs etcd nothing.
 func (c *Client) CheckRoot(ctx context.Context) error {
 	err := c.change(ctx, "checking the role", func(etcd *clientv3.Client) error {
-		_, err := clientv3.RetryMaintenanceClient(etcd, etcd.ActiveConnection()).HashKV(ctx, &etcdserverpb.HashKVRequest{Revision: math.MaxInt64})
+		_, err := maintenance(etcd).HashKV(ctx, &etcdserverpb.HashKVRequest{Revision: math.MaxInt64})
 		return err
 	})
 	switch {
