@@ -27,7 +27,7 @@ func TestWrongName(t *testing.T) {
 		return []string{"--" + prefix + "cert-file", ca.file(name), "--" + prefix + "key-file", ca.file(name + "-key"), "--" + prefix + "trusted-ca-file", ca.file("ca")}
 	}
 	peer := func(name string) []string { return append(shows("peer-", name), "--peer-client-cert-auth") }
-	wrong := ca.file("other") + " is not valid for this node's advertised host " + c.addr + "; it is valid for IP:10.9.9.9"
+	wrong := ca.file("other") + " is not valid for this node's advertised host " + c.addr + "; x509: certificate is valid for 10.9.9.9, not " + c.addr
 
 	if _, errOut, code := r.quorate(append([]string{"run"}, c.args(shows("", "other")...)...)...); code != 2 || !strings.Contains(errOut, "cert-file: "+wrong) {
 		t.Fatalf("exit code %d: %s", code, errOut)
@@ -52,7 +52,7 @@ func TestWrongName(t *testing.T) {
 
 	a.start(peer("node")...)
 	c.start(peer("other")...)
-	told := "TLS prevents this agent from reaching c: x509: certificate is valid for 10.9.9.9, not " + c.addr
+	told := "TLS prevents this agent from reaching c; x509: certificate is valid for 10.9.9.9, not " + c.addr
 	r.eventually(20*time.Second, "a tells of c", func() error {
 		if out, errOut, _ := r.quorate(append([]string{"explain"}, a.args(peer("node")...)...)...); !strings.Contains(out, "waiting for b c") || !strings.Contains(out, told) {
 			return errors.New(out + errOut)

@@ -35,7 +35,7 @@ func start(cmd *exec.Cmd) (l lifeline, err error) {
 	l.holds = wakesAtEnd(theirs, cmd.Process.Pid)
 	child.Expendable(cmd.Process.Pid)
 	yield(cmd.Process.Pid)
-	lighten(cmd.Process.Pid)
+	weigh(cmd.Process.Pid, mostNice)
 	return l, nil
 }
 

@@ -53,12 +53,9 @@ func inSession(cmd *exec.Cmd) {
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
 }
 
-// lighten gives the process's session the least weight that there is; without
-// autogroups there is nothing to do, and more weight later may be refused. Linux
-// takes ten such changes a second from all of a machine, unless from root.
-func lighten(pid int) { weigh(pid, mostNice) }
-
-// weigh gives the process's session the weight of a nice value.
+// weigh gives the process's session the weight of a nice value; without autogroups
+// there is nothing to do, and more weight later may be refused. Linux takes ten such
+// changes a second from all of a machine, unless from root.
 func weigh(pid, nice int) {
 	for range 5 {
 		err := os.WriteFile("/proc/"+strconv.Itoa(pid)+"/autogroup", []byte(strconv.Itoa(nice)), 0)

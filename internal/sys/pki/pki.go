@@ -87,12 +87,6 @@ func Check(dir string) error {
 	return err
 }
 
-// Shared reports whether the peer port trusts the CA that signs clients.
-func Shared(dir string) bool {
-	main, err := load(dir, mainCA)
-	return err == nil && TrustedAsPeer(dir, main.cert)
-}
-
 // TrustedAsPeer reports whether the peer port trusts a certificate, given with its intermediates.
 func TrustedAsPeer(dir string, chain ...*x509.Certificate) bool {
 	bundle, err := smallfile.ReadKeys(filepath.Join(dir, peerCA+".crt"))

@@ -68,7 +68,7 @@ func TestIssuedCertificatesAreNoPeers(t *testing.T) {
 		if got := (Policy{Dir: dir}).RoleOf([]*x509.Certificate{c}, nil); got != role || !trusts(bundle, c) || strings.Contains(string(bundle), "KEY") {
 			t.Errorf("%s: role %s, bundle %s", role, got, bundle)
 		}
-		if TrustedAsPeer(dir, c) || Shared(dir) {
+		if TrustedAsPeer(dir, c) {
 			t.Errorf("the peer port trusts a %s", role)
 		}
 	}
@@ -177,8 +177,5 @@ func TestRolesOfOtherCertificates(t *testing.T) {
 		if got := c.policy.RoleOf([]*x509.Certificate{pair.Leaf}, func() []string { return []string{"a.example", "b.example"} }); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
-	}
-	if !Shared(shared) {
-		t.Error("one CA for all ports is not noticed")
 	}
 }

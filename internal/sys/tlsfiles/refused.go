@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -20,8 +19,8 @@ func (f Files) Refused(host string) error {
 	if err != nil {
 		return nil
 	}
-	if chain[0].VerifyHostname(host) != nil {
-		return fmt.Errorf("%s is not valid for this node's advertised host %s; it is valid for %s", f.Cert, host, hosts(chain[0]))
+	if err := chain[0].VerifyHostname(host); err != nil {
+		return fmt.Errorf("%s is not valid for this node's advertised host %s; %w", f.Cert, host, err)
 	}
 	var bundle []*x509.Certificate
 	if f.CA != "" {
@@ -39,21 +38,6 @@ func (f Files) Refused(host string) error {
 		return fmt.Errorf("%s is not valid as a client certificate, which this node needs to connect to others: %w", f.Cert, err)
 	}
 	return nil
-}
-
-// hosts tell their kind: an address that is there as a name is valid for nobody.
-func hosts(c *x509.Certificate) string {
-	var names []string
-	for _, name := range c.DNSNames {
-		names = append(names, "DNS:"+name)
-	}
-	for _, ip := range c.IPAddresses {
-		names = append(names, "IP:"+ip.String())
-	}
-	if len(names) == 0 {
-		return "no host"
-	}
-	return strings.Join(names, ", ")
 }
 
 // verify is what crypto/tls does, and so etcd, at a moment at which the whole chain counts:

@@ -25,10 +25,10 @@ func TestRefusedHost(t *testing.T) {
 		{"10.0.0.1", Files{}, ""},
 		{"10.0.0.1", Files{Cert: "/no/such"}, ""},
 		{"", files("a"), ""},
-		{"10.0.0.1", files("a.example.org", "10.0.0.2"), "is not valid for this node's advertised host 10.0.0.1; it is valid for DNS:a.example.org, IP:10.0.0.2"},
-		{"b.example.org", files("a.example.org", "10.0.0.2"), "is not valid for this node's advertised host b.example.org; it is valid for DNS:a.example.org, IP:10.0.0.2"},
-		{"10.0.0.1", ca.files(t, leaf{name: "s", names: []string{"10.0.0.1"}}), "it is valid for DNS:10.0.0.1"},
-		{"10.0.0.1", files(), "it is valid for no host"}, // a common name is none
+		{"10.0.0.1", files("a.example.org", "10.0.0.2"), "is not valid for this node's advertised host 10.0.0.1; x509: certificate is valid for 10.0.0.2, not 10.0.0.1"},
+		{"b.example.org", files("a.example.org", "10.0.0.2"), "is not valid for this node's advertised host b.example.org; x509: certificate is valid for a.example.org, not b.example.org"},
+		{"10.0.0.1", ca.files(t, leaf{name: "s", names: []string{"10.0.0.1"}}), "any IP SANs"},
+		{"10.0.0.1", files(), "use SANs instead"}, // a common name is none
 	} {
 		err := c.files.Refused(c.host)
 		if (err == nil) != (c.want == "") || err != nil && !(strings.HasPrefix(err.Error(), c.files.Cert+" ") && strings.HasSuffix(err.Error(), c.want)) {

@@ -77,13 +77,12 @@ const AfterCAExpiry = "make a new CA, install it on every node and restart all a
 
 // checkCA wants one authority that is in force; a bundle may keep old ones.
 func checkCA(path string, now time.Time) error {
-	pem, err := read(path)
-	if err != nil || path == "" {
-		return err
+	if path == "" {
+		return nil
 	}
-	certs, err := certificates(pem)
+	certs, err := readCerts(path)
 	if err != nil {
-		return fmt.Errorf("parsing %s: %w", path, err)
+		return err
 	}
 	var expired []error
 	for _, cert := range certs {

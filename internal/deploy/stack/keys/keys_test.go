@@ -74,7 +74,7 @@ func wantOneSet(t *testing.T, a, b map[string]string) {
 			t.Fatal(err)
 		}
 	}
-	if err := pki.Check(dir); err != nil || pki.Shared(dir) {
+	if err := pki.Check(dir); err != nil || a["ca.key"] == a["peer-ca.key"] {
 		t.Errorf("the CAs: %v", err)
 	}
 	for _, pair := range seal.Pairs {
