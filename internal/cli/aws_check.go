@@ -14,7 +14,7 @@ import (
 // needsOf is what the stack in the i-th region needs of the account. stacks are those that all regions have now.
 func needsOf(p stack.Params, i int, stacks []deploy.Deployed) deploy.Needs {
 	exists := func(d deploy.Deployed) bool { return d.Resources != nil }
-	n := deploy.Needs{Stack: p.Stack, Type: p.InstanceType, Subnets: p.Subnets, Spread: len(stacks) > 1,
+	n := deploy.Needs{Stack: p.Stack, Type: p.InstanceType, Subnets: p.Subnets,
 		Exists: exists(stacks[i]), Running: slices.ContainsFunc(stacks, exists)}
 	n.Machines, n.Arch = p.MachinesIn(regionsOf(p)[i])
 	if p.VPC == "" {

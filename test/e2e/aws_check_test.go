@@ -59,7 +59,7 @@ func TestDeployChecksTheQuota(t *testing.T) {
 	a.answer(quotaIs(5), "GetServiceQuota")
 	wantWarnings(t, checkedDeploy(t, 0, append(network, "--backup-keep", "12")...), 1, "is 5", "--desired-value 8")
 	a.takeAsked()
-	wantAll(t, checkedDeploy(t, 2, append(network, "--instance-type", "t4g.huge")...), "no instance type t4g.huge", "--instance-type t4g.medium")
+	wantAll(t, checkedDeploy(t, 2, append(network, "--instance-type", "t4g.huge")...), "no instance type t4g.huge", "describe-instance-type-offerings")
 	a.wantOnlyReads(t)
 }
 
@@ -86,11 +86,11 @@ func TestDeployChecksTheZones(t *testing.T) {
 	wantAll(t, checkedDeploy(t, 2), "needs 3 availability zones", "--zones 2")
 	t.Setenv("AWS_REGION", "us-east-1")
 	a.answer(offeredIn("df"), "DescribeInstanceTypeOfferings")
-	wantAll(t, checkedDeploy(t, 2), "not offered in us-east-1a, us-east-1b, us-east-1c,", "--instance-type m6g.medium", "--subnets in us-east-1d, us-east-1f")
+	wantAll(t, checkedDeploy(t, 2), "not offered in us-east-1a, us-east-1b, us-east-1c,", "describe-instance-type-offerings", "--subnets in us-east-1d, us-east-1f")
 	wantAll(t, checkedDeploy(t, 2, defaultVPC(t)...), "no other zone", "or --subnets in us-east-1d, us-east-1f")
 	a.wantOnlyReads(t)
 	a.answer(offeredIn("acdf"), "DescribeInstanceTypeOfferings")
-	wantWarnings(t, checkedDeploy(t, 0), 1, "not offered in us-east-1b,", "--instance-type m6g.medium")
+	wantWarnings(t, checkedDeploy(t, 0), 1, "not offered in us-east-1b,", "describe-instance-type-offerings")
 }
 
 // The manual's trial must pass in the smallest account.
@@ -98,7 +98,7 @@ func TestDeployOfTheTrial(t *testing.T) {
 	a := newAWSAccount(t)
 	t.Setenv("AWS_REGION", "eu-west-1")
 	a.answer(quotaIs(5), "GetServiceQuota")
-	wantAll(t, checkedDeploy(t, 2, "--instance-type", "t4g.small"), "--size 1")
+	wantAll(t, checkedDeploy(t, 2, "--instance-type", "t4g.small"), "limits-of-a-new-account")
 	a.wantOnlyReads(t)
 	wantWarnings(t, checkedDeploy(t, 0, "--size", "1", "--instance-type", "t4g.small"), 0)
 }

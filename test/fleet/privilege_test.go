@@ -54,13 +54,13 @@ func TestFleet(t *testing.T) {
 // testLeastPrivilege: the policy holds every action that was used, and every
 // action of the policy was used.
 func testLeastPrivilege(t *testing.T) {
-	allowed := stack.Actions(append(exercised, stack.Firewall)...)
+	allowed := actionsOf(append(exercised, stack.Firewall)...)
 	for action, n := range recorded {
 		if !slices.Contains(allowed, action) {
 			t.Errorf("%s was used %d times, and no feature's policy allows it", action, n)
 		}
 	}
-	for _, action := range stack.Actions(exercised...) {
+	for _, action := range actionsOf(exercised...) {
 		// Only a failed upload of several parts is aborted: TestFailedUploadIsAborted of internal/store.
 		if recorded[action] == 0 && action != "s3:AbortMultipartUpload" {
 			t.Errorf("the policy allows %s, and nothing has used it", action)
@@ -100,7 +100,7 @@ func TestFirewallPrivilege(t *testing.T) {
 		used = append(used, action(call))
 	}
 	slices.Sort(used)
-	if used, want := slices.Compact(used), stack.Actions(stack.Firewall); !slices.Equal(used, want) {
+	if used, want := slices.Compact(used), actionsOf(stack.Firewall); !slices.Equal(used, want) {
 		t.Errorf("the firewall has used %v, and its policy allows %v", used, want)
 	}
 }
@@ -158,4 +158,13 @@ func objectAction(c awsproxy.Call) string {
 		return "PutObject"
 	}
 	return c.Action
+}
+
+// actionsOf are all IAM actions of these features, sorted, each once.
+func actionsOf(features ...stack.Feature) (all []string) {
+	for _, s := range stack.Policy(stack.Scope{}, features...).Statement {
+		all = append(all, s.Action...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }

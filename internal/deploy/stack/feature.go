@@ -1,7 +1,5 @@
 package stack
 
-import "slices"
-
 // Feature is a part of quorate that calls AWS, and so needs permissions.
 type Feature string
 
@@ -153,16 +151,3 @@ const groupARN = "arn:{partition}:autoscaling:{region}:{account}:autoScalingGrou
 // MetricsNamespace is where quorate's CloudWatch figures are, under the
 // dimension Cluster.
 const MetricsNamespace = "quorate"
-
-// Actions are all IAM actions of these features, sorted, each once: what a
-// recording of the calls may hold, and no more.
-func Actions(features ...Feature) []string {
-	var out []string
-	for _, f := range features {
-		for _, p := range permissions[f] {
-			out = append(out, p.actions...)
-		}
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}

@@ -1,6 +1,9 @@
 package stack
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Params say what stack is wanted. They are the flags of `quorate aws
 // template` and `deploy`; the tags are the manual. Copies share their slices.
@@ -97,12 +100,7 @@ type Spread struct {
 }
 
 // arch is the architecture that the machines have.
-func (p Params) arch() string {
-	if p.Arch != "" {
-		return p.Arch
-	}
-	return archOf(p.InstanceType)
-}
+func (p Params) arch() string { return cmp.Or(p.Arch, archOf(p.InstanceType)) }
 
 // MachinesIn is the number of a region's machines, and their architecture.
 func (p Params) MachinesIn(region string) (n int, arch string) { return p.sizeIn(region), p.arch() }
@@ -125,9 +123,5 @@ func Default() Params {
 
 // etcdURL is where the etcd other than the built-in one comes from.
 func (p Params) etcdURL() string {
-	if p.EtcdURL != "" {
-		return p.EtcdURL
-	}
-	arch := map[string]string{"arm64": "arm64", "x86_64": "amd64"}[p.arch()]
-	return "https://github.com/etcd-io/etcd/releases/download/v" + p.EtcdVersion + "/etcd-v" + p.EtcdVersion + "-linux-" + arch + ".tar.gz"
+	return cmp.Or(p.EtcdURL, "https://github.com/etcd-io/etcd/releases/download/v"+p.EtcdVersion+"/etcd-v"+p.EtcdVersion+"-linux-"+p.GoArch()+".tar.gz")
 }

@@ -336,7 +336,12 @@ func TestPolicyOfFeatures(t *testing.T) {
 			got = append(got, s.Action...)
 		}
 		slices.Sort(got)
-		if want := Actions(f); !slices.Equal(slices.Compact(got), want) || len(want) == 0 {
+		var want []string
+		for _, p := range permissions[f] {
+			want = append(want, p.actions...)
+		}
+		slices.Sort(want)
+		if !slices.Equal(got, want) || len(want) == 0 {
 			t.Errorf("%s: %v, want %v", f, got, want)
 		}
 	}

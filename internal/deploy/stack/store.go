@@ -1,6 +1,9 @@
 package stack
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // bucket holds the ledger and the backups. It is in the first region.
 func (b *builder) bucket() {
@@ -66,12 +69,7 @@ func (b *builder) bucketEncryption() object {
 }
 
 // bucketName is the bucket's name inside Fn::Sub.
-func (b *builder) bucketName() string {
-	if b.Bucket != "" {
-		return b.Bucket
-	}
-	return "${Bucket}"
-}
+func (b *builder) bucketName() string { return cmp.Or(b.Bucket, "${Bucket}") }
 
 // copyName is the second bucket's name inside Fn::Sub; empty in a single stack.
 func (b *builder) copyName() string {

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	s3types "github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/middleware"
 )
 
 // uploadLimit bounds one attempt to upload a binary.
@@ -21,8 +22,6 @@ const uploadLimit = 30 * time.Minute
 
 // Account is the ID of the account whose credentials are in use.
 func (r *Region) Account(ctx context.Context) (string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.sts.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 	if err != nil {
 		return "", fmt.Errorf("finding the AWS account: %w", err)
@@ -32,9 +31,7 @@ func (r *Region) Account(ctx context.Context) (string, error) {
 
 // OwnBucket creates a private bucket unless the account has it. One of another account is an error.
 func (r *Region) OwnBucket(ctx context.Context, account, bucket string) error {
-	look, cancel := limited(ctx)
-	defer cancel()
-	_, err := r.s3.HeadBucket(look, &s3.HeadBucketInput{Bucket: &bucket, ExpectedBucketOwner: &account})
+	_, err := r.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &bucket, ExpectedBucketOwner: &account})
 	var missing *s3types.NotFound
 	switch {
 	case errors.As(err, &missing):
@@ -49,10 +46,8 @@ func (r *Region) OwnBucket(ctx context.Context, account, bucket string) error {
 func (r *Region) Upload(ctx context.Context, bucket, key string, content []byte) (sent bool, err error) {
 	digest := sha256.Sum256(content)
 	sum := base64.StdEncoding.EncodeToString(digest[:])
-	look, cancel := limited(ctx)
-	defer cancel()
 	// Any error may mean that it is missing: S3 says "forbidden" to those who cannot list.
-	has, err := r.s3.HeadObject(look, &s3.HeadObjectInput{Bucket: &bucket, Key: &key, ChecksumMode: s3types.ChecksumModeEnabled})
+	has, err := r.s3.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &bucket, Key: &key, ChecksumMode: s3types.ChecksumModeEnabled})
 	if err == nil && aws.ToString(has.ChecksumSHA256) == sum {
 		return false, nil
 	}
@@ -61,6 +56,10 @@ func (r *Region) Upload(ctx context.Context, bucket, key string, content []byte)
 		if c, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
 			o.HTTPClient = c.WithTimeout(uploadLimit)
 		}
+		o.APIOptions = append(o.APIOptions, func(call *middleware.Stack) error {
+			_, err := call.Initialize.Remove(limited.ID())
+			return err
+		})
 	})
 	if err != nil {
 		return false, fmt.Errorf("uploading s3://%s/%s in %s: %w", bucket, key, r.Name, err)

@@ -48,15 +48,19 @@ type Change struct {
 // Empty says that the stack is already what it shall be.
 func (c *ChangeSet) Empty() bool { return c.id == "" }
 
+// nextChange finds a stack, which may be missing, and the kind of change set that it takes.
+func (r *Region) nextChange(ctx context.Context, name string) (found types.Stack, kind types.ChangeSetType, err error) {
+	if found, err = r.look(ctx, name); err == nil || errors.Is(err, ErrNoStack) {
+		kind, err = kindFor(name, r.Name, found.StackStatus)
+	}
+	return found, kind, err
+}
+
 // Prepare makes a change set, computed and ready. A stack that has nothing to
 // change gives an empty one. A stack whose state takes none is an error that
 // says what to do.
 func (r *Region) Prepare(ctx context.Context, in Input) (_ *ChangeSet, err error) {
-	found, err := r.look(ctx, in.Stack)
-	if err != nil && !errors.Is(err, ErrNoStack) {
-		return nil, err
-	}
-	kind, err := kindFor(in.Stack, r.Name, found.StackStatus)
+	found, kind, err := r.nextChange(ctx, in.Stack)
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +86,6 @@ func (r *Region) Prepare(ctx context.Context, in Input) (_ *ChangeSet, err error
 // create asks for the change set. Its token lets the SDK retry a call whose
 // answer was lost.
 func (c *ChangeSet) create(ctx context.Context, in Input, kind types.ChangeSetType, b body) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	name := "quorate-" + strings.ToLower(rand.Text())
 	req := &cloudformation.CreateChangeSetInput{StackName: aws.String(in.Stack), ChangeSetName: aws.String(name), ClientToken: aws.String(name),
 		ChangeSetType: kind, TemplateBody: b.inline, TemplateURL: b.url, Description: aws.String("quorate aws deploy"),
@@ -136,8 +138,6 @@ func (c *ChangeSet) await(ctx context.Context) error {
 
 // read takes the change set's state and, page by page, its changes.
 func (c *ChangeSet) read(ctx context.Context) (types.ChangeSetStatus, string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	c.Changes = nil
 	in := &cloudformation.DescribeChangeSetInput{ChangeSetName: aws.String(c.id)}
 	for {
@@ -160,8 +160,7 @@ func (c *ChangeSet) read(ctx context.Context) (types.ChangeSetStatus, string, er
 // Discard takes the change set away, and the empty stack that was made for it.
 // It works after ctx has ended too.
 func (c *ChangeSet) Discard(ctx context.Context) error {
-	ctx, cancel := limited(context.WithoutCancel(ctx))
-	defer cancel()
+	ctx = context.WithoutCancel(ctx)
 	if _, err := c.region.cfn.DeleteChangeSet(ctx, &cloudformation.DeleteChangeSetInput{ChangeSetName: aws.String(c.id)}); err != nil {
 		return fmt.Errorf("deleting the change set of stack %s in %s: %w", c.Stack, c.Region, err)
 	}
@@ -180,8 +179,6 @@ func (c *ChangeSet) Execute(ctx context.Context) (Operation, error) {
 	if err != nil {
 		return Operation{}, err
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := c.region.cfn.ExecuteChangeSet(ctx, &cloudformation.ExecuteChangeSetInput{ChangeSetName: aws.String(c.id)}); err != nil {
 		return Operation{}, fmt.Errorf("executing the change set of stack %s in %s: %w", c.Stack, c.Region, err)
 	}

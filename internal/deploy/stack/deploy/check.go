@@ -16,7 +16,6 @@ type Needs struct {
 	Machines int      // in this region
 	Zones    int      // of the stack's own VPC; zero with Subnets
 	Subnets  []string // of an existing VPC
-	Spread   bool     // the cluster has several regions
 	Replaces bool     // a machine of a stack of this size will surely be replaced
 
 	Exists  bool   // the region has the stack already
@@ -48,9 +47,8 @@ type accountFacts struct {
 }
 
 type instanceType struct {
-	vcpus    int
-	archs    []string
-	paidOnly bool // AWS says that it is not eligible for the free tier
+	vcpus int
+	archs []string
 }
 
 // failedQuestion is why a check could not be made.
@@ -63,12 +61,9 @@ type Finding struct {
 	Refuses bool // the deployment would surely fail; otherwise this is a warning
 }
 
-// oneVCPU has the memory of the default type, and half its vCPUs.
-const oneVCPU = "m6g.medium"
-
-// commonTypes are suggested in place of a type that is missing, the cheapest first.
+// commonTypes are asked for beside the wanted type, so that a true answer is never empty.
 var commonTypes = map[string][]string{
-	"arm64":  {"t4g.medium", oneVCPU, "m7g.medium", "m8g.medium"},
+	"arm64":  {"t4g.medium", "m6g.medium", "m7g.medium", "m8g.medium"},
 	"x86_64": {"t3.medium", "m5.large", "m6i.large", "m7i.large"},
 }
 
@@ -86,9 +81,9 @@ func judge(n Needs, f accountFacts) []Finding {
 func checkType(n Needs, f accountFacts) (string, bool) {
 	switch archs := f.machine.Value().archs; {
 	case f.machine.Absent():
-		return fmt.Sprintf("the region has no instance type %s; use %s", n.Type, otherType(n, f)), true
+		return fmt.Sprintf("the region has no instance type %s; use %s", n.Type, otherType(f)), true
 	case len(archs) > 0 && !slices.Contains(archs, n.Arch):
-		return fmt.Sprintf("%s is %s, but the image and the binary are %s; use %s", n.Type, strings.Join(archs, " or "), n.Arch, otherType(n, f)), true
+		return fmt.Sprintf("%s is %s, but the image and the binary are %s; use %s", n.Type, strings.Join(archs, " or "), n.Arch, otherType(f)), true
 	}
 	return "", false
 }
@@ -107,12 +102,15 @@ func checkOfferings(n Needs, f accountFacts) (string, bool) {
 	if !f.offerings.Known() || f.machine.Absent() {
 		return "", false
 	}
-	used, offered := usedZones(n, f), f.offerings.Value()[n.Type]
+	used, offered := f.zones.Value(), f.offerings.Value()[n.Type]
+	if n.Zones > 0 { // the stack's own VPC takes the first of Fn::GetAZs
+		used = used[:min(n.Zones, len(used))]
+	}
 	missing := without(used, offered)
 	if len(missing) == 0 {
 		return "", false
 	}
-	use := otherType(n, f)
+	use := otherType(f)
 	switch {
 	case len(offered) == 0:
 	case n.Exists: // its machines cannot move to another network
@@ -128,31 +126,12 @@ func checkOfferings(n Needs, f accountFacts) (string, bool) {
 	return fmt.Sprintf("%s is not offered in %s, %s; use %s", n.Type, strings.Join(missing, ", "), effect, use), len(missing) == len(used)
 }
 
-// usedZones are those of the stack's subnets. Its own VPC takes the first of Fn::GetAZs.
-func usedZones(n Needs, f accountFacts) []string {
-	zones := f.zones.Value()
-	if n.Zones > 0 {
-		return zones[:min(n.Zones, len(zones))]
-	}
-	return zones
-}
-
 func without(all, some []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(some, s) })
 }
 
-func offeredInAll(n Needs, f accountFacts, typeName string) bool {
-	used := usedZones(n, f)
-	return len(used) > 0 && len(without(used, f.offerings.Value()[typeName])) == 0
-}
-
-// otherType names a type of the same architecture that all of the stack's zones offer.
-func otherType(n Needs, f accountFacts) string {
-	for _, name := range commonTypes[n.Arch] {
-		if name != n.Type && offeredInAll(n, f, name) {
-			return "--instance-type " + name
-		}
-	}
+// otherType says how to find a type that the region offers.
+func otherType(f accountFacts) string {
 	return "an --instance-type from `aws ec2 describe-instance-type-offerings --location-type availability-zone --region " + f.region + "`"
 }
 

@@ -30,7 +30,7 @@ func (s *survey) instanceType(ctx context.Context, name string) (unknown cluster
 }
 
 func typeOf(info ec2types.InstanceTypeInfo) instanceType {
-	t := instanceType{paidOnly: info.FreeTierEligible != nil && !*info.FreeTierEligible}
+	var t instanceType
 	if info.VCpuInfo != nil {
 		t.vcpus = int(aws.ToInt32(info.VCpuInfo.DefaultVCpus))
 	}

@@ -112,23 +112,9 @@ func checkVCPUs(n Needs, f accountFacts) (string, bool) {
 	case fits:
 		effect = "updates and replacements may fail"
 	case sure:
-		effect, instead = "the machines cannot all start", smallerStack(n, f, value.limit-others)
+		effect, instead = "the machines cannot all start", ", or use a smaller --size or --instance-type; see `quorate manual aws-stack#limits-of-a-new-account`"
 	}
 	return fmt.Sprintf("%s: %s; %s; %s%s", effect, q.is(value), need, q.request(f.region, others+peak), instead), sure
-}
-
-// smallerStack is the advice for flags whose stack fits into the free vCPUs, with its updates. It is empty if there are none.
-func smallerStack(n Needs, f accountFacts, free int) string {
-	its, _ := vcpuQuotaOf(n.Type)
-	standard, _ := vcpuQuotaOf(oneVCPU)
-	mayBeFreePlan := !f.machine.Value().paidOnly // which cannot launch oneVCPU
-	switch {
-	case n.Arch == "arm64" && its == standard && n.Machines+1 <= free && !mayBeFreePlan && offeredInAll(n, f, oneVCPU):
-		return ", or use --instance-type " + oneVCPU + ", which has one vCPU"
-	case !n.Spread && !n.Replaces && 2*f.machine.Value().vcpus <= free:
-		return ", or use --size 1 for a trial"
-	}
-	return ""
 }
 
 func checkVPCs(n Needs, f accountFacts) (string, bool) {

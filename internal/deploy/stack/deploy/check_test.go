@@ -25,7 +25,7 @@ func roomyAccount() scene {
 	zones := []string{"a", "b", "c", "d"}
 	return scene{Needs{Stack: "etcd", Type: "t4g.medium", Arch: "arm64", Machines: 3, Zones: 3}, accountFacts{
 		region:    "r",
-		machine:   cluster.Known(instanceType{vcpus: 2, archs: []string{"arm64"}, paidOnly: true}),
+		machine:   cluster.Known(instanceType{vcpus: 2, archs: []string{"arm64"}}),
 		zones:     cluster.Known(zones),
 		offerings: cluster.Known(map[string][]string{"t4g.medium": zones, "m6g.medium": zones, "m7g.medium": zones}),
 		vcpuQuota: cluster.Known(quotaValue{32, true}),
@@ -78,10 +78,9 @@ func TestJudge(t *testing.T) {
 
 		{"quota fits an update exactly", []change{vcpuLimit(8)}, nil},
 		{"quota fits no update", []change{vcpuLimit(6)}, []string{"warn|updates and replacements may fail|--desired-value 8`"}},
-		{"quota fits no update, and one follows", []change{vcpuLimit(6), func(s *scene) { s.Replaces = true }}, []string{"refuse|--desired-value 8`|m6g.medium"}},
+		{"quota fits no update, and one follows", []change{vcpuLimit(6), func(s *scene) { s.Replaces = true }}, []string{"refuse|--desired-value 8`|smaller --size"}},
 		{"default quota", []change{vcpuLimit(5)}, []string{`refuse|"Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances" (L-1216C47A) is 5|` +
-			"need 6 vCPUs, and 8|--region r --service-code ec2 --quota-code L-1216C47A --desired-value 8`|--instance-type m6g.medium"}},
-		{"no smaller type in a zone", []change{vcpuLimit(5), offered("m6g.medium", "a")}, []string{"refuse|--size 1"}},
+			"need 6 vCPUs, and 8|--region r --service-code ec2 --quota-code L-1216C47A --desired-value 8`|smaller --size or --instance-type"}},
 		{"one machine fits", []change{vcpuLimit(5), func(s *scene) { s.Machines = 1 }}, nil},
 		{"other instances count", []change{vcpuLimit(8), runs(2, other)}, []string{"refuse|other instances use 4|--desired-value 12`"}},
 		{"another family does not", []change{vcpuLimit(8), runs(2, runningInstance{"inf2.xlarge", 4, false})}, nil},
@@ -95,24 +94,20 @@ func TestJudge(t *testing.T) {
 		{"larger machines are replaced", []change{vcpuLimit(12), existing("t4g.xlarge", 4)}, []string{"warn|--desired-value 14`"}},
 		{"machines of another family are replaced", []change{vcpuLimit(8), existing("x2gd.xlarge", 4)}, nil},
 
-		{"no such type", []change{noSuchType}, []string{"refuse|no instance type t4g.medium|--instance-type m6g.medium"}},
+		{"no such type", []change{noSuchType}, []string{"refuse|no instance type t4g.medium|describe-instance-type-offerings"}},
 		{"no such type, and no zones known", []change{noSuchType, func(s *scene) { s.zones = cluster.Unknown[[]string]() }}, []string{"refuse|describe-instance-type-offerings"}},
 		{"a type that runs is no longer listed", []change{noSuchType, same}, []string{"warn|no instance type"}},
 		{"a change to no such type", []change{noSuchType, existing("t4g.small", 2)}, []string{"refuse|no instance type"}},
 		{"wrong architecture", []change{func(s *scene) { s.Arch = "x86_64" }}, []string{"refuse|t4g.medium is arm64, but the image and the binary are x86_64"}},
 
 		{"missing in an unused zone", []change{offered("t4g.medium", "a", "b", "c")}, nil},
-		{"missing in one zone", []change{offered("t4g.medium", "a", "c", "d"), offered("m6g.medium", "a")},
-			[]string{"warn|not offered in b,|--instance-type m7g.medium, or --vpc and --subnets in a, c, d"}},
+		{"missing in one zone", []change{offered("t4g.medium", "a", "c", "d")},
+			[]string{"warn|not offered in b,|describe-instance-type-offerings|, or --vpc and --subnets in a, c, d"}},
 		{"missing in every zone", []change{offered("t4g.medium", "d")}, []string{"refuse|not offered in a, b, c,"}},
 		{"missing in the subnet's zone", []change{offered("t4g.medium", "a", "b"), inSubnets("d")}, []string{"refuse|not offered in d,|or --subnets in a, b"}},
 		{"missing where it runs", []change{offered("t4g.medium", "d"), same}, []string{"warn|not offered"}},
 		{"too few zones", []change{twoZones}, []string{"refuse|only a, c|--zones 2"}},
 		{"too few zones for a stack that runs", []change{twoZones, existing("t4g.small", 2)}, []string{"warn|--zones 2"}},
-
-		{"an eligible type is not advised back", []change{vcpuLimit(5), func(s *scene) {
-			s.machine = cluster.Known(instanceType{vcpus: 2})
-		}}, []string{"refuse|--size 1"}},
 
 		{"no VPC left", []change{fiveVPCs}, []string{"refuse|L-F678F1CE|--service-code vpc|--desired-value 6`|--vpc"}},
 		{"more VPCs than the quota allows", []change{func(s *scene) { s.vpcs = cluster.Known(6) }}, []string{"warn|L-F678F1CE"}},

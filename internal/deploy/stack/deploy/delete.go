@@ -64,8 +64,6 @@ func (d *Deletion) Execute(ctx context.Context) (Operation, error) {
 	if err != nil {
 		return Operation{}, err
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := d.region.cfn.DeleteStack(ctx, &cloudformation.DeleteStackInput{StackName: aws.String(d.StackID)}); err != nil {
 		return Operation{}, fmt.Errorf("deleting stack %s in %s: %w", d.Stack, d.Region, err)
 	}

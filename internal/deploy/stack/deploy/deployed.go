@@ -36,15 +36,15 @@ func (r *Region) Deployed(ctx context.Context, name string) (Deployed, error) {
 	case err != nil:
 		return Deployed{}, err
 	}
-	template, err := r.template(ctx, aws.ToString(found.StackId))
+	out, err := r.cfn.GetTemplate(ctx, &cloudformation.GetTemplateInput{StackName: found.StackId, TemplateStage: types.TemplateStageOriginal})
 	if err != nil {
-		return Deployed{}, err
+		return Deployed{}, fmt.Errorf("reading the template of stack %s in %s: %w", name, r.Name, err)
 	}
 	d := Deployed{Parameters: map[string]string{}, Outputs: outputsOf(found)}
 	for _, p := range found.Parameters {
 		d.Parameters[aws.ToString(p.ParameterKey)] = aws.ToString(p.ParameterValue)
 	}
-	if d.Resources, err = declared(template); err != nil {
+	if d.Resources, err = declared(aws.ToString(out.TemplateBody)); err != nil {
 		return Deployed{}, fmt.Errorf("reading the template of stack %s in %s: %w", name, r.Name, err)
 	}
 	return d, nil
@@ -58,17 +58,6 @@ func outputsOf(s types.Stack) map[string]string {
 	return all
 }
 
-// template is the text that the stack was last given.
-func (r *Region) template(ctx context.Context, stackID string) (string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
-	out, err := r.cfn.GetTemplate(ctx, &cloudformation.GetTemplateInput{StackName: aws.String(stackID), TemplateStage: types.TemplateStageOriginal})
-	if err != nil {
-		return "", fmt.Errorf("reading the template of stack %s in %s: %w", stackID, r.Name, err)
-	}
-	return aws.ToString(out.TemplateBody), nil
-}
-
 // declared reads the resources of a template. JSON is YAML too.
 func declared(template string) (map[string]Declared, error) {
 	var t struct {
@@ -80,8 +69,6 @@ func declared(template string) (map[string]Declared, error) {
 
 // HasBucket says whether the bucket exists. One in another region or account is an error.
 func (r *Region) HasBucket(ctx context.Context, bucket string) (bool, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	_, err := r.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: aws.String(bucket)})
 	var missing *s3types.NotFound
 	switch {

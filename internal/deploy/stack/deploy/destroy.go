@@ -27,8 +27,6 @@ func (r *Region) DestroyBucket(ctx context.Context, bucket string) (int, error) 
 		}
 		destroyed += len(some)
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := r.s3.DeleteBucket(ctx, &s3.DeleteBucketInput{Bucket: aws.String(bucket)}); err != nil {
 		return destroyed, fmt.Errorf("deleting bucket %s in %s: %w", bucket, r.Name, err)
 	}
@@ -37,8 +35,6 @@ func (r *Region) DestroyBucket(ctx context.Context, bucket string) (int, error) 
 
 // versions is the first page of what the bucket still holds: a thousand at most.
 func (r *Region) versions(ctx context.Context, bucket string) ([]types.ObjectIdentifier, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.s3.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: aws.String(bucket)})
 	if err != nil {
 		return nil, fmt.Errorf("listing the versions in bucket %s in %s: %w", bucket, r.Name, err)
@@ -54,8 +50,6 @@ func (r *Region) versions(ctx context.Context, bucket string) ([]types.ObjectIde
 }
 
 func (r *Region) destroyVersions(ctx context.Context, bucket string, some []types.ObjectIdentifier) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.s3.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: aws.String(bucket),
 		Delete: &types.Delete{Objects: some, Quiet: aws.Bool(true)}})
 	switch {

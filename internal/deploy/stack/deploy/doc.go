@@ -9,6 +9,7 @@ package deploy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -18,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go/middleware"
 
 	"github.com/quorate/quorate/internal/sys/clock"
 )
@@ -35,7 +37,7 @@ const (
 // concurrent use.
 type Region struct {
 	Name    string
-	Every   time.Duration // between two looks at what goes on; zero: 2 s
+	Every   time.Duration // between two looks at what goes on
 	cfg     aws.Config
 	cfn     *cloudformation.Client
 	s3      *s3.Client
@@ -50,21 +52,20 @@ func In(cfg aws.Config) *Region {
 		cfg.HTTPClient = c.WithTimeout(tryLimit)
 	}
 	cfg.RetryMaxAttempts = attempts
-	return &Region{Name: cfg.Region, cfg: cfg, cfn: cloudformation.NewFromConfig(cfg), groups: autoscaling.NewFromConfig(cfg),
+	cfg.APIOptions = append(slices.Clip(cfg.APIOptions), func(call *middleware.Stack) error { return call.Initialize.Add(limited, middleware.Before) })
+	return &Region{Name: cfg.Region, Every: 2 * time.Second, cfg: cfg, cfn: cloudformation.NewFromConfig(cfg), groups: autoscaling.NewFromConfig(cfg),
 		watches: cloudwatch.NewFromConfig(cfg), sts: sts.NewFromConfig(cfg),
 		// An emulator, or any endpoint of one's own, has no host for each bucket.
 		s3: s3.NewFromConfig(cfg, func(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil })}
 }
 
-func limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, callLimit)
-}
+// limited ends each call of a Region's clients after callLimit.
+var limited = middleware.InitializeMiddlewareFunc("callLimit",
+	func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+		ctx, cancel := context.WithTimeout(ctx, callLimit)
+		defer cancel()
+		return next.HandleInitialize(ctx, in)
+	})
 
 // pause waits until the next look; false when ctx has ended.
-func (r *Region) pause(ctx context.Context) bool {
-	every := r.Every
-	if every <= 0 {
-		every = 2 * time.Second
-	}
-	return clock.Sleep(ctx, every) == nil
-}
+func (r *Region) pause(ctx context.Context) bool { return clock.Sleep(ctx, r.Every) == nil }

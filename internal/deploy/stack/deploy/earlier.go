@@ -14,7 +14,7 @@ const mostDeleted = 5
 
 // Deleted returns the IDs of the last stacks of this name, newest first. CloudFormation knows them for 90 days.
 func (r *Region) Deleted(ctx context.Context, name string) (ids []string, err error) {
-	ctx, cancel := limited(ctx)
+	ctx, cancel := context.WithTimeout(ctx, callLimit) // for all pages
 	defer cancel()
 	pages := cloudformation.NewListStacksPaginator(r.cfn, &cloudformation.ListStacksInput{StackStatusFilter: []types.StackStatus{types.StackStatusDeleteComplete}})
 	for pages.HasMorePages() && len(ids) < mostDeleted {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,7 +145,7 @@ func (t *tally) verdict(region string) (ended bool, err error) {
 	if culprit == (Event{}) {
 		culprit = last
 	}
-	err = fmt.Errorf("stack %s in %s ended in %s: %s (%s): %s", t.op.Stack, region, last.Status, culprit.Resource, culprit.Type, reasonOf(culprit))
+	err = fmt.Errorf("stack %s in %s ended in %s: %s (%s): %s", t.op.Stack, region, last.Status, culprit.Resource, culprit.Type, cmp.Or(culprit.Reason, culprit.Status+", no reason given"))
 	if signals := failureSignals(t.events); len(signals) > 0 {
 		err = fmt.Errorf("%w\n%w: %s", err, ErrSetupFailed, strings.Join(signals, "; "))
 	}
@@ -162,13 +163,6 @@ func failureSignals(events []Event) (ids []string) {
 		}
 	}
 	return ids
-}
-
-func reasonOf(e Event) string {
-	if e.Reason == "" {
-		return e.Status + ", no reason given"
-	}
-	return e.Reason
 }
 
 // firstFailure is the earliest event of a resource that failed by itself: the
@@ -195,32 +189,24 @@ func (r *Region) newest(ctx context.Context, stackID string) (string, error) {
 }
 
 // since is the stack's events after that one, oldest first.
-func (r *Region) since(ctx context.Context, stackID, after string) ([]Event, error) {
-	var events []Event
+func (r *Region) since(ctx context.Context, stackID, after string) (events []Event, _ error) {
 	var token *string
-	for {
+	for more := true; more; {
 		page, next, err := r.page(ctx, stackID, token)
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range page {
-			if after != "" && e.ID == after {
-				slices.Reverse(events)
-				return events, nil
-			}
-			events = append(events, e)
+		if i := slices.IndexFunc(page, func(e Event) bool { return after != "" && e.ID == after }); i >= 0 {
+			page, next = page[:i], nil
 		}
-		if token = next; token == nil {
-			slices.Reverse(events)
-			return events, nil
-		}
+		events, token, more = append(events, page...), next, next != nil
 	}
+	slices.Reverse(events)
+	return events, nil
 }
 
 // page is some of the stack's events, newest first.
 func (r *Region) page(ctx context.Context, stackID string, token *string) ([]Event, *string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.cfn.DescribeStackEvents(ctx, &cloudformation.DescribeStackEventsInput{StackName: aws.String(stackID), NextToken: token})
 	if err != nil {
 		return nil, nil, fmt.Errorf("reading the events of stack %s in %s: %w", stackID, r.Name, err)

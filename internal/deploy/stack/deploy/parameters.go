@@ -35,8 +35,6 @@ func (p *Parameters) String() string { return p.path + " in " + p.region }
 
 // Read returns those of at most ten parameters that exist, decrypted.
 func (p *Parameters) Read(ctx context.Context, names ...string) (map[string]string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	in := &ssm.GetParametersInput{WithDecryption: aws.Bool(true)}
 	for _, name := range names {
 		in.Names = append(in.Names, p.path+"/"+name)
@@ -54,7 +52,7 @@ func (p *Parameters) Read(ctx context.Context, names ...string) (map[string]stri
 
 // Create stores a SecureString unless the parameter exists, and returns what is there afterwards.
 func (p *Parameters) Create(ctx context.Context, name, value string) (string, error) {
-	ctx, cancel := limited(ctx)
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	in := &ssm.PutParameterInput{Name: aws.String(p.path + "/" + name), Value: &value, Type: types.ParameterTypeSecureString, KeyId: p.kmsKey,
 		Overwrite: aws.Bool(false), Description: aws.String("A key of an etcd cluster that quorate runs. Keep it for as long as the cluster's backups.")}

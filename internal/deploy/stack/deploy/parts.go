@@ -83,11 +83,7 @@ func (p Part) with(value string) Input {
 // foreseen is what a new stack will make, as its template says it. A stack
 // that is there already cannot wait for a loan: what it was lent is gone.
 func (p Part) foreseen(ctx context.Context) (*ChangeSet, error) {
-	found, err := p.Region.look(ctx, p.Input.Stack)
-	if err != nil && !errors.Is(err, ErrNoStack) {
-		return nil, err
-	}
-	kind, err := kindFor(p.Input.Stack, p.Region.Name, found.StackStatus)
+	_, kind, err := p.Region.nextChange(ctx, p.Input.Stack)
 	switch {
 	case err != nil:
 		return nil, err
@@ -112,8 +108,6 @@ func (p Part) foreseen(ctx context.Context) (*ChangeSet, error) {
 
 // look asks whether the lender's stack has made the resource.
 func (l *Loan) look(ctx context.Context, stack string) (id string, there bool, err error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := l.From.cfn.DescribeStackResource(ctx, &cloudformation.DescribeStackResourceInput{StackName: aws.String(stack), LogicalResourceId: aws.String(l.Resource)})
 	switch {
 	case isMissing(err):
@@ -137,9 +131,6 @@ func ExecuteAll(ctx context.Context, parts []Prepared, show func(region string, 
 	ended := map[string]chan struct{}{}
 	for _, p := range parts {
 		ended[p.name()] = make(chan struct{})
-		if p.Loan != nil && ended[p.Loan.From.Name] == nil {
-			ended[p.Loan.From.Name] = closed()
-		}
 	}
 	errs := make([]error, len(parts))
 	var all sync.WaitGroup
@@ -151,12 +142,6 @@ func ExecuteAll(ctx context.Context, parts []Prepared, show func(region string, 
 	}
 	all.Wait()
 	return errors.Join(errs...)
-}
-
-func closed() chan struct{} {
-	c := make(chan struct{})
-	close(c)
-	return c
 }
 
 // ExecuteInTurn is ExecuteAll, one part after the other; the first that fails
@@ -197,10 +182,10 @@ func (p Prepared) execute(ctx context.Context, ended map[string]chan struct{}, s
 	return p.Region.Follow(ctx, op, func(progress Progress) { show(p.name(), progress) })
 }
 
-// await waits for the loan for as long as the lender is at work.
+// await waits for the loan for as long as the lender is at work. A nil lender has ended.
 func (p Prepared) await(ctx context.Context, lender <-chan struct{}) (string, error) {
 	for {
-		last := false
+		last := lender == nil
 		select {
 		case <-lender:
 			last = true

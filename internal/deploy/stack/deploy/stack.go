@@ -17,8 +17,6 @@ var ErrNoStack = errors.New("there is no such stack")
 
 // look finds a stack by its name or id.
 func (r *Region) look(ctx context.Context, nameOrID string) (types.Stack, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.cfn.DescribeStacks(ctx, &cloudformation.DescribeStacksInput{StackName: aws.String(nameOrID)})
 	switch {
 	case isMissing(err), err == nil && len(out.Stacks) == 0:

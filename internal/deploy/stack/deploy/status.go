@@ -114,8 +114,6 @@ func problems(s Status) []string {
 type resource struct{ Logical, Physical, Type string }
 
 func (r *Region) resources(ctx context.Context, stackID string) ([]resource, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	var all []resource
 	pages := cloudformation.NewListStackResourcesPaginator(r.cfn, &cloudformation.ListStackResourcesInput{StackName: aws.String(stackID)})
 	for pages.HasMorePages() {
@@ -133,8 +131,6 @@ func (r *Region) resources(ctx context.Context, stackID string) ([]resource, err
 }
 
 func (r *Region) readGroup(ctx context.Context, s *Status) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.groups.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{s.Group}})
 	if err != nil {
 		return fmt.Errorf("describing group %s in %s: %w", s.Group, r.Name, err)
@@ -169,8 +165,6 @@ func (r *Region) readAlarms(ctx context.Context, s *Status, made []resource) err
 	if len(names) == 0 { // the API would list all alarms of the account
 		return nil
 	}
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	out, err := r.watches.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: names, MaxRecords: aws.Int32(100)})
 	if err != nil {
 		return fmt.Errorf("describing the alarms of stack %s in %s: %w", s.Stack, r.Name, err)

@@ -48,8 +48,6 @@ func (r *Region) place(ctx context.Context, template string) (b body, remove fun
 }
 
 func (r *Region) makeBucket(ctx context.Context, bucket, purpose string) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	in := &s3.CreateBucketInput{Bucket: aws.String(bucket)}
 	if r.Name != "us-east-1" { // which S3 does not let one name
 		in.CreateBucketConfiguration = &s3types.CreateBucketConfiguration{LocationConstraint: s3types.BucketLocationConstraint(r.Name)}
@@ -62,8 +60,6 @@ func (r *Region) makeBucket(ctx context.Context, bucket, purpose string) error {
 
 // upload writes the object and is its plain URL, as CloudFormation wants it.
 func (r *Region) upload(ctx context.Context, bucket, key, template string) (string, error) {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := r.s3.PutObject(ctx, &s3.PutObjectInput{Bucket: aws.String(bucket), Key: aws.String(key), Body: strings.NewReader(template)}); err != nil {
 		return "", fmt.Errorf("uploading the template to bucket %s: %w", bucket, err)
 	}
@@ -77,8 +73,6 @@ func (r *Region) upload(ctx context.Context, bucket, key, template string) (stri
 }
 
 func (r *Region) removeBucket(ctx context.Context, bucket, key string) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := r.s3.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(bucket), Key: aws.String(key)}); err != nil {
 		return fmt.Errorf("removing the template from bucket %s in %s: %w", bucket, r.Name, err)
 	}
@@ -90,8 +84,6 @@ func (r *Region) removeBucket(ctx context.Context, bucket, key string) error {
 
 // validate asks CloudFormation whether it understands the template.
 func (r *Region) validate(ctx context.Context, b body) error {
-	ctx, cancel := limited(ctx)
-	defer cancel()
 	if _, err := r.cfn.ValidateTemplate(ctx, &cloudformation.ValidateTemplateInput{TemplateBody: b.inline, TemplateURL: b.url}); err != nil {
 		return fmt.Errorf("validating the template in %s: %w", r.Name, err)
 	}
