@@ -102,7 +102,6 @@ func (c *sshDeployCmd) Run(ctx context.Context, to streams) error {
 		fmt.Fprintf(to.out, "nothing to do: %d hosts are up to date; `quorate ssh status` shows the cluster\n", len(nodes))
 		return nil
 	}
-	defer d.Clean()
 	var plan hosts.Plan
 	verdict, err := f.Check(ctx)
 	if err == nil && verdict.Go() {

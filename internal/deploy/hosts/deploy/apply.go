@@ -13,17 +13,14 @@ import (
 
 // Plan is what is to be done, by what Check has found.
 func (f *Fleet) Plan(ctx context.Context) (hosts.Plan, error) {
-	leader, ill := "", []string{}
-	if running := f.runs(); len(running) > 0 {
-		if s, err := best(ctx, running); err == nil {
-			leader, ill = s.Leader, illOf(nodesOf(s))
-		}
+	s, _ := best(ctx, f.runs()) // without an answer, nobody leads and nobody is ill
+	replaces := func(n *Node) bool {
+		return n.looked.Facts.Release.None() && slices.ContainsFunc(nodesOf(s), func(m hosts.Node) bool { return m.Name == n.Name && !m.Healthy })
 	}
-	replaces := func(n *Node) bool { return n.looked.Facts.Release.None() && slices.Contains(ill, n.Name) }
 	parts := len(f.Gone) > 0 || slices.ContainsFunc(f.Nodes, replaces)
 	var all []hosts.Standing
 	for _, n := range f.Nodes {
-		all = append(all, hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == leader, Replaces: replaces(n), Parts: parts, NoQuorum: f.intent.NoQuorum})
+		all = append(all, hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == s.Leader, Replaces: replaces(n), Parts: parts, NoQuorum: f.intent.NoQuorum})
 	}
 	return hosts.Decide(all), stopped(ctx, ctx.Err())
 }
@@ -51,13 +48,9 @@ func (f *Fleet) Apply(ctx context.Context, plan hosts.Plan) (err error) {
 }
 
 func (f *Fleet) of(t hosts.Turn) []*Node {
-	var out []*Node
-	for _, n := range f.Nodes {
-		if slices.ContainsFunc(t, func(a hosts.Action) bool { return a.Host == n.Name }) {
-			out = append(out, n)
-		}
-	}
-	return out
+	return where(f.Nodes, func(n *Node) bool {
+		return slices.ContainsFunc(t, func(a hosts.Action) bool { return a.Host == n.Name })
+	})
 }
 
 // place puts the releases on the hosts, and switches to none.
@@ -94,7 +87,7 @@ func (f *Fleet) turn(ctx context.Context, t hosts.Turn) error {
 			return err
 		}
 		f.Say(n.Name, "restarting: "+t[0].Why)
-		if err := f.restart(ctx, n); err != nil {
+		if err := f.start(ctx, nodes); err != nil {
 			return err
 		}
 		return f.follow(ctx, nodes, f.backAgain(n, before.Healthy))
@@ -104,10 +97,7 @@ func (f *Fleet) turn(ctx context.Context, t hosts.Turn) error {
 		}
 		return f.follow(ctx, nodes, f.complete(nodes))
 	}
-	if err := each(ctx, nodes, f.change); err != nil {
-		return err
-	}
-	if err := each(ctx, nodes, f.begin); err != nil {
+	if err := f.start(ctx, nodes); err != nil {
 		return err
 	}
 	return f.follow(ctx, nodes, f.complete(nodes))
@@ -159,14 +149,12 @@ func (n *Node) relist(ctx context.Context) error {
 	return nil
 }
 
-func (f *Fleet) restart(ctx context.Context, n *Node) error {
-	if err := f.change(ctx, n); err != nil {
-		return fmt.Errorf("%s: %w", n.Name, err)
+// start switches all the hosts, and then starts their services anew.
+func (f *Fleet) start(ctx context.Context, nodes []*Node) error {
+	if err := each(ctx, nodes, f.change); err != nil {
+		return err
 	}
-	if err := f.begin(ctx, n); err != nil {
-		return fmt.Errorf("%s: %w", n.Name, err)
-	}
-	return nil
+	return each(ctx, nodes, f.begin)
 }
 
 // comeBack has the node's agent take back its wish to leave.

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -24,9 +23,9 @@ type Binary struct {
 	Sum  string // SHA-256 in hex
 	Arch string // as uname says
 	Size int64  // bytes
-	// Pack is called when a host lacks it: the path of the program, compressed by
+	// Pack is called when a host lacks it: the program, compressed by
 	// gzip. Safe for concurrent use.
-	Pack func() (string, error)
+	Pack func() ([]byte, error)
 }
 
 // Fleet is the hosts of one cluster.
@@ -72,13 +71,10 @@ func (f *Fleet) AsWanted() bool {
 // puts the binary there; Unstage takes it away again. An error is only that the
 // run was interrupted: what is wrong with a host is in the verdict.
 func (f *Fleet) Check(ctx context.Context) (hosts.Verdict, error) {
-	var fit []*Node
-	for _, n := range f.Nodes {
+	fit := where(f.Nodes, func(n *Node) bool {
 		l := n.looked
-		if l.Failed == "" && l.Facts.Root && l.Facts.Arch == f.Binary.Arch && l.Facts.FreeProgram >= f.Limits.Program {
-			fit = append(fit, n)
-		}
-	}
+		return l.Failed == "" && l.Facts.Root && l.Facts.Arch == f.Binary.Arch && l.Facts.FreeProgram >= f.Limits.Program
+	})
 	_ = each(ctx, fit, func(ctx context.Context, n *Node) error {
 		if err := n.stage(ctx, f.Binary); err != nil {
 			n.looked.Failed = "uploading the binary: " + err.Error()
@@ -113,21 +109,16 @@ func (n *Node) stage(ctx context.Context, b Binary) error {
 	if slices.Contains(n.looked.Facts.Binaries, b.Sum) {
 		return nil
 	}
-	path, err := b.Pack()
+	packed, err := b.Pack()
 	if err != nil {
 		return err
 	}
-	packed, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer packed.Close()
 	script, err := scripts.ReadFile("script/stage.sh")
 	if err != nil {
 		return err
 	}
 	n.staged = true // even an upload that fails may have made the directories
-	return n.exec(ctx, packed, nil, "sh", "-c", string(script), "stage", b.Sum)
+	return n.exec(ctx, bytes.NewReader(packed), nil, "sh", "-c", string(script), "stage", b.Sum)
 }
 
 // Unstage takes away the binaries that Check has put there.

@@ -4,8 +4,8 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 )
@@ -23,7 +23,7 @@ echo held
 timeout 60 true || exec cat >/dev/null # an old busybox, which wants it written otherwise
 while timeout 60 sh -c 'read -r _' 9<&-; do :; done`
 
-var errTaken = errors.New("another `quorate ssh` command is changing this host; wait for it to finish")
+var errTaken = errors.New("another `quorate ssh` command is changing this host; wait for it to finish. If there is none, two names in --hosts lead to this host; list it only once")
 
 // Lock keeps every other deployment and removal away from the hosts, until unlock
 // or the end of the connection: of two at once, one is refused, and so is one that
@@ -31,11 +31,7 @@ var errTaken = errors.New("another `quorate ssh` command is changing this host; 
 // locked (it is gone, we are not root there, it has no systemd) is not: a Look says
 // what is wrong with it.
 func (f *Fleet) Lock(ctx context.Context) (unlock func(), err error) {
-	held := make([]func(), len(f.Nodes))
-	at := map[*Node]int{}
-	for i, n := range f.Nodes {
-		at[n], held[i] = i, func() {}
-	}
+	held := make([]func(), len(f.Nodes)) // each sets every one
 	unlock = func() {
 		for _, release := range held {
 			release()
@@ -45,9 +41,9 @@ func (f *Fleet) Lock(ctx context.Context) (unlock func(), err error) {
 		said, release := n.hold(ctx, func() {
 			f.Say(n.Name, "warning: the host lock was lost with the connection, so concurrent deployments are not prevented")
 		})
-		switch held[at[n]] = release; said {
+		switch held[slices.Index(f.Nodes, n)] = release; said {
 		case "taken\n":
-			return f.taken(n)
+			return errTaken
 		case "none\n":
 			f.Say(n.Name, "warning: flock is not installed, so concurrent deployments are not prevented")
 		}
@@ -58,17 +54,6 @@ func (f *Fleet) Lock(ctx context.Context) (unlock func(), err error) {
 		return nil, stopped(ctx, err)
 	}
 	return unlock, nil
-}
-
-// taken says who has the host's lock: we ourselves, if ssh_config leads two of the
-// names to one machine.
-func (f *Fleet) taken(n *Node) error {
-	for _, other := range f.Nodes {
-		if other != n && other.Address == n.Address {
-			return fmt.Errorf("%w, or list the host only once: %s has the same address, %s", errTaken, other.Name, n.Address)
-		}
-	}
-	return errTaken
 }
 
 // hold is the holder's word. What it holds outlives the context: a run that is

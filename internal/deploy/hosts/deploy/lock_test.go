@@ -48,13 +48,11 @@ func TestHolder(t *testing.T) {
 	_ = cmd.Wait()
 }
 
-// TestLockTaken: whoever names a machine twice is told so.
+// TestLockTaken: a host that another command holds is refused by name.
 func TestLockTaken(t *testing.T) {
-	for address, want := range map[string]string{"10.0.0.1": "b: " + errTaken.Error() + ", or list the host only once: a has the same address, 10.0.0.1", "10.0.0.2": "b: " + errTaken.Error()} {
-		f := Fleet{Nodes: []*Node{{Host: hosts.Host{Name: "a", Address: "10.0.0.1"}, Machine: &locked{}}, {Host: hosts.Host{Name: "b", Address: address}, Machine: taken{}}}, Say: func(string, string) {}}
-		if _, err := f.Lock(t.Context()); err == nil || err.Error() != want {
-			t.Errorf("%v, want %s", err, want)
-		}
+	f := Fleet{Nodes: []*Node{{Host: hosts.Host{Name: "a"}, Machine: &locked{}}, {Host: hosts.Host{Name: "b"}, Machine: taken{}}}, Say: func(string, string) {}}
+	if _, err := f.Lock(t.Context()); err == nil || err.Error() != "b: "+errTaken.Error() {
+		t.Errorf("%v, want b to be taken", err)
 	}
 }
 

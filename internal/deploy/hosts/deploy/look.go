@@ -114,13 +114,7 @@ func parseDate(text string) (at time.Time, grain time.Duration, ok bool) {
 
 // runs are the nodes on which an agent of ours runs.
 func (f *Fleet) runs() []*Node {
-	var out []*Node
-	for _, n := range f.Nodes {
-		if n.looked.Facts.Active && !n.looked.Facts.Release.None() {
-			out = append(out, n)
-		}
-	}
-	return out
+	return where(f.Nodes, func(n *Node) bool { return n.looked.Facts.Active && !n.looked.Facts.Release.None() })
 }
 
 // errStopped is a run that the user has ended.

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -79,10 +80,8 @@ func (n *Node) script(ctx context.Context, name, before string, variables ...[2]
 	text.WriteString(before)
 	text.Write(body)
 	text.WriteString("main </dev/null\n")
-	if err := n.exec(ctx, &text, &out, "sh", "-s"); err != nil {
-		return out.String(), err
-	}
-	return out.String(), nil
+	err = n.exec(ctx, &text, &out, "sh", "-s")
+	return out.String(), err
 }
 
 // exec is Machine's, as root.
@@ -115,4 +114,9 @@ func each(ctx context.Context, nodes []*Node, do func(context.Context, *Node) er
 	}
 	wait.Wait()
 	return errors.Join(errs...)
+}
+
+// where returns the nodes that match.
+func where(nodes []*Node, match func(*Node) bool) []*Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return !match(n) })
 }

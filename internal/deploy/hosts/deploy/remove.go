@@ -102,12 +102,7 @@ func (f *Fleet) Prepare(ctx context.Context) (Ruin, error) {
 // know it, from there those of all others.
 func (f *Fleet) parting(ctx context.Context) hosts.Parting {
 	p := hosts.Parting{Gone: f.Gone, Listed: f.listed()}
-	var installed []*Node
-	for _, n := range f.Nodes {
-		if !n.looked.Facts.Release.None() {
-			installed = append(installed, n)
-		}
-	}
+	installed := where(f.Nodes, func(n *Node) bool { return !n.looked.Facts.Release.None() })
 	var heard sync.Map // names of hosts whose own agents answer
 	s, _ := bestOf(ctx, installed, func(n *Node, ctx context.Context) (control.Status, error) {
 		s, err := n.status(ctx)

@@ -146,17 +146,6 @@ func (f *Fleet) isReplaced(s control.Status, m hosts.Node) bool {
 	})
 }
 
-// illOf are the names of those that are not healthy.
-func illOf(nodes []hosts.Node) []string {
-	var out []string
-	for _, n := range nodes {
-		if !n.Healthy {
-			out = append(out, n.Name)
-		}
-	}
-	return out
-}
-
 // nodeIn finds a host in a status.
 func nodeIn(s control.Status, name string) (control.Node, bool) {
 	for _, n := range s.Nodes {

@@ -26,12 +26,7 @@ func (f *Fleet) undo(ctx context.Context, nodes []*Node) error {
 // would be no undoing.
 func (f *Fleet) born(ctx context.Context, nodes []*Node) map[string]bool {
 	out := map[string]bool{}
-	var begun []*Node
-	for _, n := range nodes {
-		if n.began && !n.looked.Facts.Active {
-			begun = append(begun, n)
-		}
-	}
+	begun := where(nodes, func(n *Node) bool { return n.began && !n.looked.Facts.Active })
 	if len(begun) == 0 {
 		return out
 	}

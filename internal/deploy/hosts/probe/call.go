@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
@@ -21,14 +20,12 @@ const callLimit = 4 * time.Second
 // call tries every port of every host at once.
 func call(ctx context.Context, task hosts.Task) []hosts.Call {
 	var calls []hosts.Call
-	for _, p := range task.Peers {
-		for _, port := range p.Ports {
-			calls = append(calls, hosts.Call{To: p.Name, Port: port})
-		}
-	}
 	at := map[string]string{}
 	for _, p := range task.Peers {
 		at[p.Name] = p.Host
+		for _, port := range p.Ports {
+			calls = append(calls, hosts.Call{To: p.Name, Port: port})
+		}
 	}
 	var wait sync.WaitGroup
 	for i := range calls {
@@ -58,21 +55,11 @@ func one(ctx context.Context, nonce, host string, c *hosts.Call) {
 
 // why is an error of a call in few words, without addresses: they are said.
 func why(err error) string {
-	var timeout net.Error
-	var name *net.DNSError
-	switch {
-	case errors.As(err, &name):
+	if _, is := errors.AsType[*net.DNSError](err); is {
 		return "its name does not resolve on that host"
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused; check the firewall"
-	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		return "no route to host"
-	case errors.As(err, &timeout) && timeout.Timeout():
-		return "no answer within " + callLimit.String() + "; check the firewall"
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
-		return op.Err.Error()
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
 	}
-	return err.Error()
+	return err.Error() + "; check the address and the firewall"
 }

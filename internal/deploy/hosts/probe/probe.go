@@ -50,8 +50,9 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	var m hosts.Measured
 	disk(task, &m)
-	l := listen(task, &m)
-	defer l.close()
+	for _, ln := range listen(task, &m) {
+		defer ln.Close()
+	}
 	if err := answer.Encode(Ready{true}); err != nil {
 		return err
 	}
@@ -100,18 +101,8 @@ func disk(task hosts.Task, m *hosts.Measured) {
 	m.Fsync = latency
 }
 
-// listener holds the ports that were free.
-type listener struct{ open []net.Listener }
-
-func (l *listener) close() {
-	for _, ln := range l.open {
-		ln.Close()
-	}
-}
-
 // listen takes the ports, as etcd and the agent will, and greets who calls.
-func listen(task hosts.Task, m *hosts.Measured) *listener {
-	l := &listener{}
+func listen(task hosts.Task, m *hosts.Measured) (open []net.Listener) {
 	m.Here = true
 	for _, p := range task.Ports {
 		ln, err := net.Listen("tcp", net.JoinHostPort(task.Listen, strconv.Itoa(p.Number)))
@@ -123,11 +114,11 @@ func listen(task hosts.Task, m *hosts.Measured) *listener {
 		case err != nil:
 			m.Errors = append(m.Errors, fmt.Sprintf("listening on port %d: %v", p.Number, err))
 		default:
-			l.open = append(l.open, ln)
+			open = append(open, ln)
 			go greet(ln, task)
 		}
 	}
-	return l
+	return open
 }
 
 // greet tells each caller who is here. It ends with its listener.

@@ -124,7 +124,7 @@ func TestProbe(t *testing.T) {
 	if m.Fsync.N == 0 || m.Fsync.P50 <= 0 || m.Fsync.P99 < m.Fsync.P50 || m.Free <= 0 {
 		t.Errorf("the disk: %+v", m)
 	}
-	want := "dropping 2379 no answer within 4s; check the firewall; dropping 2380 connection refused; check the firewall; mistaken 2379 a; mistaken 2380 a"
+	want := "dropping 2379 i/o timeout; check the address and the firewall; dropping 2380 connection refused; check the address and the firewall; mistaken 2379 a; mistaken 2380 a"
 	if got := failed(a.measured(t)); got != want {
 		t.Errorf("a reaches not\n%s\nwant\n%s", got, want)
 	}

@@ -27,8 +27,7 @@ type Conn struct {
 const openLimit = 45 * time.Second
 
 // Open connects to dest: a host name, an address, or an alias of ssh_config. An
-// error says what to do where a person can do something: ErrUnknownKey,
-// ErrChangedKey, ErrDenied.
+// error says what to do where a person can do something.
 func Open(ctx context.Context, o Options, dest string) (*Conn, error) {
 	if _, err := exec.LookPath("ssh"); err != nil {
 		return nil, errors.New("ssh not found: install the OpenSSH client")
@@ -95,8 +94,8 @@ func (c *Conn) Close() error {
 
 // Exec runs a program on the host to its end, with in as its standard input
 // and out as its output; nil is none. The words reach it as they are. An error
-// ends with what the program said on its standard error; ErrLost says that
-// nobody knows how it ended.
+// ends with what the program said on its standard error. If the connection
+// was lost, nobody knows how the program ended.
 func (c *Conn) Exec(ctx context.Context, in io.Reader, out io.Writer, words ...string) error {
 	cmd := apart(exec.CommandContext(ctx, "ssh", append(c.base, "-o", "ControlMaster=no", "--", c.dest, line(words))...))
 	said := new(tail)
@@ -110,7 +109,7 @@ func (c *Conn) Exec(ctx context.Context, in io.Reader, out io.Writer, words ...s
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.As(err, &exit) && exit.ExitCode() == 255:
-		return fmt.Errorf("%w: %s", ErrLost, said)
+		return fmt.Errorf("the connection was lost: %s", said)
 	case errors.As(err, &exit):
 		return &ExitError{Code: exit.ExitCode(), Said: said.String()}
 	}

@@ -7,18 +7,6 @@ import (
 	"sync"
 )
 
-// What a person can do something about.
-var (
-	// ErrUnknownKey: nobody has said that this host's key is its own.
-	ErrUnknownKey = errors.New("the host's key is not in known_hosts")
-	// ErrChangedKey: it is another key than the one noted. Never accepted.
-	ErrChangedKey = errors.New("the host's key does not match the one in known_hosts")
-	// ErrDenied: the host knows none of our keys.
-	ErrDenied = errors.New("SSH authentication failed")
-	// ErrLost: the connection broke; what ran may have been done or not.
-	ErrLost = errors.New("the connection was lost")
-)
-
 // explained is an error for what ssh said when it could not connect.
 func explained(said string) error {
 	lines := strings.Split(strings.TrimSpace(said), "\n")
@@ -28,11 +16,11 @@ func explained(said string) error {
 	}
 	switch {
 	case strings.Contains(said, "IDENTIFICATION HAS CHANGED"), strings.Contains(said, "HOST KEY HAS CHANGED"), strings.Contains(said, "REVOKED HOST KEY"):
-		return fmt.Errorf("%w: the machine was replaced, or the connection is being intercepted; if it was replaced, remove the old key with ssh-keygen -R", ErrChangedKey)
+		return errors.New("the host's key does not match the one in known_hosts: the machine was replaced, or the connection is being intercepted; if it was replaced, remove the old key with ssh-keygen -R")
 	case strings.Contains(said, "host key is known for"), strings.Contains(said, "Host key verification failed"):
-		return fmt.Errorf("%w: connect once with ssh, or use --accept-new", ErrUnknownKey)
+		return errors.New("the host's key is not in known_hosts: connect once with ssh, or use --accept-new")
 	case strings.Contains(said, "Permission denied"), strings.Contains(said, "Too many authentication failures"):
-		return fmt.Errorf("%w: %s (check --user, --identity and your SSH agent)", ErrDenied, last)
+		return fmt.Errorf("SSH authentication failed: %s (check --user, --identity and your SSH agent)", last)
 	case last == "":
 		return errors.New("ssh exited without an error message")
 	}

@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"errors"
 	"os/exec"
 	"strings"
 	"testing"
@@ -32,13 +31,13 @@ func TestProxy(t *testing.T) {
 
 // TestExplained: what OpenSSH 9.2 says, and what a person is told.
 func TestExplained(t *testing.T) {
-	for said, want := range map[string]error{
-		"No ED25519 host key is known for 10.0.0.1 and you have requested strict checking.\nHost key verification failed.":                   ErrUnknownKey,
-		"@@@\n@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\n@@@\nHost key for x has changed …\nHost key verification failed.": ErrChangedKey,
-		"root@10.0.0.1: Permission denied (publickey).":                          ErrDenied,
-		"Received disconnect from 10.0.0.1: 2: Too many authentication failures": ErrDenied,
+	for said, want := range map[string]string{
+		"No ED25519 host key is known for 10.0.0.1 and you have requested strict checking.\nHost key verification failed.":                   "is not in known_hosts",
+		"@@@\n@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\n@@@\nHost key for x has changed …\nHost key verification failed.": "does not match the one in known_hosts",
+		"root@10.0.0.1: Permission denied (publickey).":                          "SSH authentication failed",
+		"Received disconnect from 10.0.0.1: 2: Too many authentication failures": "SSH authentication failed",
 	} {
-		if err := explained(said); !errors.Is(err, want) {
+		if err := explained(said); !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", said, err)
 		}
 	}
