@@ -17,7 +17,7 @@ func (w *Wiring) keepCurrent() {
 // configured returns the settings that the agent now runs with.
 func (w *Wiring) configured() bugreport.Settings {
 	c := w.current.Load()
-	values, _ := c.Values() // it fails only if the flags' own declarations are wrong
+	values := c.Values()
 	// Values adds the files that a command would use.
 	maps.DeleteFunc(values, func(key string, _ any) bool { return strings.HasPrefix(key, "agent-") && key != "agent-port" })
 	password, _ := c.Password() // one that cannot be read is in no message

@@ -87,8 +87,7 @@ func TestEveryCommandHasConfigAndJSON(t *testing.T) {
 
 // TestInheritedKeys: each flag that is read from the file has its key's type.
 func TestInheritedKeys(t *testing.T) {
-	values, err := config.Config{}.Values()
-	must(t, err)
+	values := config.Config{}.Values()
 	for _, n := range commands(t) {
 		if _, ok := n.Target.Addr().Interface().(operating); !ok {
 			continue

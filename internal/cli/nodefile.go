@@ -285,7 +285,7 @@ func (f *nodeFile) use(k *kong.Context, node config.Config) error {
 
 // take sets those flags that were not given and whose keys are wanted.
 func (f *nodeFile) take(k *kong.Context, node config.Config, wanted func(key string) bool) error {
-	values, err := node.Values()
+	values := node.Values()
 	f.inherited = map[string]bool{}
 	for _, flag := range k.Flags() {
 		value, known := values[keyOf(flag)]
@@ -297,7 +297,7 @@ func (f *nodeFile) take(k *kong.Context, node config.Config, wanted func(key str
 			f.inherited[flag.Name] = true
 		}
 	}
-	return err
+	return nil
 }
 
 // keyOf is the configuration key that a flag of an operating command is read from.

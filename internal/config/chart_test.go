@@ -22,9 +22,9 @@ func TestChartKeys(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(raw, &schema)
 	}
-	known, keysErr := keys(&Config{})
-	if err != nil || keysErr != nil {
-		t.Fatal(err, keysErr)
+	known := keys(&Config{})
+	if err != nil {
+		t.Fatal(err)
 	}
 	if want := slices.Sorted(maps.Keys(known)); !slices.Equal(schema.Properties["config"].PropertyNames.Enum, want) {
 		t.Errorf("config in values.schema.json must list %q", want)

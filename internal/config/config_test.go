@@ -155,10 +155,7 @@ func TestTargetIgnoresTheFile(t *testing.T) {
 }
 
 func TestEveryKeyHasItsVariableAndHelp(t *testing.T) {
-	known, err := keys(&Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	known := keys(&Config{})
 	for name, flag := range known {
 		env := "QUORATE_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		if !slices.Equal(flag.Envs, []string{env}) {

@@ -39,40 +39,28 @@ func (c Config) ValidateElsewhere() []error {
 }
 
 // Given are the settings of c that are not the defaults, by their keys.
-func (c Config) Given() (map[string]any, error) {
+func (c Config) Given() map[string]any {
 	c = c.clone()
 	c.takeArgs()
-	all, err := keys(&c)
-	if err != nil {
-		return nil, err
-	}
 	out := map[string]any{}
-	for name, flag := range all {
-		usual, err := defaultOf(flag)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
+	for name, flag := range keys(&c) {
 		empty := flag.Target.Kind() == reflect.Slice && flag.Target.Len() == 0
-		unusual := !empty && !reflect.DeepEqual(flag.Target.Interface(), usual) && !c.fromKeys(name)
+		unusual := !empty && !reflect.DeepEqual(flag.Target.Interface(), defaultOf(flag)) && !c.fromKeys(name)
 		if unusual || name == "size" && c.SizeGiven() || c.given.has(name) || c.declined.has(name) {
 			out[name] = c.asSaid(name, flag.Target.Interface())
 		}
 	}
-	return out, nil
+	return out
 }
 
 // Chosen are all settings that there are, and whether somebody has given them: by
 // a flag, a variable or the file, be it the default. A text or a list that is empty, as of a
 // variable that is not set, is not given.
-func (c Config) Chosen() (map[string]bool, error) {
+func (c Config) Chosen() map[string]bool {
 	c = c.clone()
 	c.takeArgs()
-	all, err := keys(&c)
-	if err != nil {
-		return nil, err
-	}
 	out := map[string]bool{}
-	for name, flag := range all {
+	for name, flag := range keys(&c) {
 		_, filed := c.inFile[name]
 		value := reflect.Indirect(flag.Target)
 		if empty := (value.Kind() == reflect.String || value.Kind() == reflect.Slice) && value.Len() == 0; empty && !c.declined.has(name) {
@@ -81,15 +69,12 @@ func (c Config) Chosen() (map[string]bool, error) {
 		}
 		out[name] = filed || c.byFlag[name] || slices.ContainsFunc(flag.Envs, func(env string) bool { _, set := os.LookupEnv(env); return set })
 	}
-	return out, nil
+	return out
 }
 
 // YAML is a file for --config that says what Given says.
 func (c Config) YAML() ([]byte, error) {
-	given, err := c.Given()
-	if err != nil {
-		return nil, err
-	}
+	given := c.Given()
 	for name, value := range given {
 		given[name] = inFile(value)
 	}
@@ -113,13 +98,11 @@ func inFile(value any) any {
 }
 
 // defaultOf is the value of a setting that nobody has given.
-func defaultOf(flag *kong.Flag) (any, error) {
+func defaultOf(flag *kong.Flag) any {
 	v := reflect.New(flag.Target.Type()).Elem()
 	if flag.HasDefault {
 		scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: flag.Default})
-		if err := flag.Parse(scan, v); err != nil {
-			return nil, err
-		}
+		_ = flag.Parse(scan, v) // as at every start
 	}
-	return v.Interface(), nil
+	return v.Interface()
 }

@@ -48,13 +48,9 @@ func TestYAML(t *testing.T) {
 			if len(again.unread) > 0 {
 				t.Fatalf("%v in\n%s", again.unread, text)
 			}
-			want, err := c.Given()
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, err := again.Given()
-			if err != nil || !reflect.DeepEqual(got, want) {
-				t.Errorf("got %v, want %v (%v), by\n%s", got, want, err, text)
+			want, got := c.Given(), again.Given()
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("got %v, want %v, by\n%s", got, want, text)
 			}
 			if name == "nothing" && len(want) != 0 {
 				t.Errorf("the defaults are told: %v", want)
@@ -73,10 +69,7 @@ func TestChosen(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("QUORATE_STORE", "s3://b")
-	all, err := parsed(t, "--config="+file, "--size=3", "--no-auto-recover", "--", "--x=y").Chosen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	all := parsed(t, "--config="+file, "--size=3", "--no-auto-recover", "--", "--x=y").Chosen()
 	var given []string
 	for name, chosen := range all {
 		if chosen {

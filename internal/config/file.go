@@ -22,10 +22,7 @@ import (
 // BeforeResolve is kong's call after flags and environment: it reads the file.
 // What is wrong in it is kept for Validate, to be told with the other problems.
 func (c *Config) BeforeResolve(ctx *kong.Context, s *slips) error {
-	known, err := keys(c)
-	if err != nil {
-		return err
-	}
+	known := keys(c)
 	c.byFlag, c.unread = map[string]bool{}, nil
 	for _, p := range ctx.Path {
 		if p.Flag != nil {
@@ -48,10 +45,7 @@ func (c *Config) BeforeResolve(ctx *kong.Context, s *slips) error {
 func (c *Config) AfterApply() error {
 	c.expand()
 	c.pathsToURLs(filepath.IsAbs) // the settings may be for another machine: Filled resolves relative paths
-	known, err := keys(c)
-	if err != nil {
-		return err
-	}
+	known := keys(c)
 	c.given = retentionGiven{keep: c.isGiven("backup-keep"), window: c.isGiven("backup-window")}
 	c.asRead = map[string]any{}
 	for name, flag := range known {
@@ -76,18 +70,15 @@ func configPath(ctx *kong.Context) string {
 }
 
 // keys are the settings of c by name, each with c's own field as its target.
-func keys(c *Config) (map[string]*kong.Flag, error) {
-	app, err := kong.New(c, kong.NoDefaultHelp())
-	if err != nil {
-		return nil, fmt.Errorf("building the configuration: %w", err)
-	}
+func keys(c *Config) map[string]*kong.Flag {
+	app := kong.Must(c, kong.NoDefaultHelp()) // only a wrong declaration fails
 	known := map[string]*kong.Flag{}
 	for _, flag := range app.Model.Flags {
 		if flag.Name != "config" { // a file does not name another
 			known[flag.Name] = flag
 		}
 	}
-	return known, nil
+	return known
 }
 
 // fileValues are a file's values, already of the types that kong takes.

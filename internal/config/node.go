@@ -27,11 +27,10 @@ func (c Config) Unread() error { return errors.Join(c.unread...) }
 
 // Values returns the settings by key. The TLS files of the agent's port are also there as
 // agent-cert-file, agent-key-file and agent-trusted-ca-file.
-func (c Config) Values() (map[string]any, error) {
-	known, err := keys(&c)
+func (c Config) Values() map[string]any {
 	files := c.AgentFiles()
 	values := map[string]any{"agent-cert-file": files.Cert, "agent-key-file": files.Key, "agent-trusted-ca-file": files.CA}
-	for name, flag := range known {
+	for name, flag := range keys(&c) {
 		values[name] = flag.Target.Interface()
 	}
 	for _, key := range settingOf { // or the command would take that key from the directory
@@ -41,7 +40,7 @@ func (c Config) Values() (map[string]any, error) {
 	if c.TLSDir != "" {
 		values["cert-file"], values["key-file"], values["trusted-ca-file"] = files.Cert, files.Key, files.CA
 	}
-	return values, err
+	return values
 }
 
 // UseNode makes the node's own agent and its peers the default agents.

@@ -23,7 +23,7 @@ func (c Config) Record() record.Record {
 	if c.ListenHost != "" {
 		r.Listen = net.JoinHostPort(c.ListenHost, strconv.Itoa(c.AgentPort))
 	}
-	known, _ := keys(&c) // it fails only if the flags' own declarations are wrong
+	known := keys(&c)
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		flag := known[name]
 		value := c.asSaid(name, flag.Target.Interface())
@@ -138,7 +138,7 @@ func SameStore(a, b string) bool {
 // FlagsFrom returns, as arguments, the agent's settings that c lacks. A key that has since been
 // removed from the agent's file is not among them.
 func (c Config) FlagsFrom(a record.Agent) []string {
-	known, _ := keys(&c) // as in Record
+	known := keys(&c)
 	flags := []string{"--data-dir=" + a.DataDir}
 	for _, name := range slices.Sorted(maps.Keys(a.Settings)) {
 		if known[name] == nil || name == "data-dir" || c.isGiven(name) || c.IsFileOf(a) && slices.Contains(a.FromFile, name) {

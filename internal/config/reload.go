@@ -43,13 +43,9 @@ func (c Config) Reload() (Config, []string, error) {
 		return c, nil, err
 	}
 	next := c.clone()
-	into, err := keys(&next)
-	if err != nil {
-		return c, nil, err
-	}
 	var changed, gone []string
 	var stuck []error
-	for name, flag := range into {
+	for name, flag := range keys(&next) {
 		value := fresh.asRead[name]
 		if c.byFlag[name] || reflect.DeepEqual(value, c.asRead[name]) {
 			continue
@@ -111,10 +107,7 @@ func (c *Config) flagsAgain(changed []string) []string {
 // in the environment with keys that one has set does not count.
 func reread(path string, byFlag map[string]bool, flags ...string) (Config, error) {
 	var fresh Config
-	app, err := kong.New(&fresh, kong.NoDefaultHelp(), lenientBut(byFlag))
-	if err != nil {
-		return Config{}, fmt.Errorf("building the configuration: %w", err)
-	}
+	app := kong.Must(&fresh, kong.NoDefaultHelp(), lenientBut(byFlag))
 	if _, err := app.Parse(append([]string{"--config=" + path}, flags...)); err != nil {
 		return Config{}, err
 	}

@@ -25,10 +25,10 @@ func TestSpellings(t *testing.T) {
 		"peers: /etc/peers 1.yaml\nstore: /srv/x?create_dir=true":    "--peers=file:///etc/peers%201.yaml --store=file:///srv/x?create_dir=true",
 	} {
 		c := parsed(t, "--config="+file(t, text))
-		got, _ := c.Given()
-		want, err := parsed(t, strings.Fields(flags)...).Given()
-		if err != nil || len(c.unread) > 0 || len(want) == 0 || !reflect.DeepEqual(got, want) {
-			t.Errorf("%q: %v, want %v; %v %v", text, got, want, c.unread, err)
+		got := c.Given()
+		want := parsed(t, strings.Fields(flags)...).Given()
+		if len(c.unread) > 0 || len(want) == 0 || !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: %v, want %v; %v", text, got, want, c.unread)
 		}
 	}
 }

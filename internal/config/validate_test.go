@@ -99,10 +99,7 @@ func TestEveryProblemComesAtOnceAndBeginsWithItsKey(t *testing.T) {
 	if len(problems) < 14 {
 		t.Errorf("only %d:\n%s", len(problems), lines(problems))
 	}
-	known, err := keys(&c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	known := keys(&c)
 	for _, problem := range problems {
 		key, _, ok := strings.Cut(problem.Error(), ": ")
 		if !ok || (known[key] == nil && key != "nope") || strings.Contains(problem.Error(), "\n") {

@@ -2,6 +2,7 @@
 package bundle
 
 import (
+	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
 	"debug/elf"
@@ -43,7 +44,6 @@ type Deployment struct {
 	path   string // of the binary
 	binary deploy.Binary
 	each   map[string]deploy.Release // by the host's name
-	packed string                    // path of the compressed binary, once it is made
 	// settings are all that there are, and whether they are given.
 	settings map[string]bool
 }
@@ -239,30 +239,17 @@ func (d *Deployment) ReadBinary() error {
 }
 
 // pack compresses the binary, for all hosts that lack it.
-func (d *Deployment) pack() (string, error) {
+func (d *Deployment) pack() ([]byte, error) {
 	in, err := os.Open(d.path)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer in.Close()
-	out, err := os.CreateTemp("", "quorate-*.gz")
-	if err != nil {
-		return "", err
-	}
-	d.packed = out.Name()
-	z, _ := gzip.NewWriterLevel(out, gzip.BestSpeed) // the level is one
+	var out bytes.Buffer
+	z, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is one
 	_, err = io.Copy(z, in)
-	if err = errors.Join(err, z.Close(), out.Close()); err != nil {
-		return "", fmt.Errorf("compressing %s: %w", d.path, err)
-	}
-	return d.packed, nil
-}
-
-// Clean takes the compressed binary away, if there is one.
-func (d *Deployment) Clean() {
-	if d.packed != "" {
-		os.Remove(d.packed)
-	}
+	err = errors.Join(err, z.Close())
+	return out.Bytes(), err
 }
 
 // leastFree is the space without which no etcd is started: its log alone takes
@@ -272,10 +259,7 @@ const leastFree = 1 << 30
 // DropFits finds out which settings there are and are given, and says what in
 // --drop cannot be one, nor a variable.
 func (d *Deployment) DropFits() []error {
-	var err error
-	if d.settings, err = d.Spec.Chosen(); err != nil {
-		return []error{err}
-	}
+	d.settings = d.Spec.Chosen()
 	if d.Spec.KeysDir != "" { // the hosts get the settings that it stands for
 		d.settings["tls-dir"] = d.settings["tls-dir"] || d.Spec.TLSDir != ""
 		d.settings["backup-key-dir"] = true
