@@ -1,6 +1,7 @@
 package aws
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,7 +27,7 @@ const metadataLimit = 1900 * time.Millisecond
 // never falls back to the protocol without tokens. Safe for concurrent use.
 type Metadata struct {
 	client   *imds.Client
-	endpoint string
+	endpoint string // for errors
 }
 
 // OpenMetadata asks nothing yet. AWS_EC2_METADATA_SERVICE_ENDPOINT and the
@@ -36,18 +37,12 @@ func OpenMetadata() (*Metadata, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the AWS environment: %w", err)
 	}
-	m := &Metadata{endpoint: env.EC2IMDSEndpoint}
+	m := &Metadata{endpoint: cmp.Or(env.EC2IMDSEndpoint, "its default address")}
 	m.client = imds.New(imds.Options{
 		Endpoint: env.EC2IMDSEndpoint, EndpointMode: env.EC2IMDSEndpointMode, ClientEnableState: env.EC2IMDSClientEnableState,
 		EnableFallback: aws.FalseTernary, HTTPClient: metadataHTTP(), DisableDefaultTimeout: true,
 		Retryer: retry.NewStandard(func(o *retry.StandardOptions) { o.MaxAttempts, o.MaxBackoff = 2, 100*time.Millisecond }),
 	})
-	if m.endpoint == "" {
-		m.endpoint = "http://169.254.169.254"
-		if env.EC2IMDSEndpointMode == imds.EndpointModeStateIPv6 {
-			m.endpoint = "http://[fd00:ec2::254]"
-		}
-	}
 	return m, nil
 }
 

@@ -57,22 +57,15 @@ func Open(load func(context.Context) (aws.Config, error), w Which) *Group {
 	return &Group{which: w, load: load}
 }
 
-func (g *Group) connect(ctx context.Context) error {
-	if g.client != nil {
-		return nil
-	}
-	cfg, err := g.load(ctx)
-	if err == nil {
-		g.client = machine.OpenEC2(cfg)
-	}
-	return err
-}
-
 // Rules are the group's TCP rules for address ranges, whoever made them. It
 // finds the group first: one that was replaced is found anew.
 func (g *Group) Rules(ctx context.Context) ([]Rule, error) {
-	if err := g.connect(ctx); err != nil {
-		return nil, err
+	if g.client == nil {
+		cfg, err := g.load(ctx)
+		if err != nil {
+			return nil, err
+		}
+		g.client = machine.OpenEC2(cfg)
 	}
 	in := &ec2.DescribeSecurityGroupsInput{}
 	if g.which.ID != "" {

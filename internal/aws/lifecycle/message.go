@@ -9,14 +9,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// Message is what a queue's message says.
-type Message struct {
-	cluster.Notice
-	// Ignored says why a well-formed message tells us nothing; then there is no
-	// Notice. Whether a machine is ours the reader of the notice knows.
-	Ignored string
-}
-
 // envelope is all that the forms of a message have in common: Auto Scaling's
 // own, EventBridge's, and SNS's around either.
 type envelope struct {
@@ -45,50 +37,49 @@ const nested = 3
 var instanceID = regexp.MustCompile(`^i-[0-9a-f]{8,17}$`)
 
 // Parse reads a message: Auto Scaling's own, EventBridge's, or either of them
-// through SNS. An error means that nobody can make sense of it.
-func Parse(body []byte) (Message, error) { return parse(body, nested) }
+// through SNS. An error means that nobody can make sense of it. The zero notice
+// is of a well-formed message that tells us nothing.
+func Parse(body []byte) (cluster.Notice, error) { return parse(body, nested) }
 
-func parse(body []byte, depth int) (Message, error) {
+func parse(body []byte, depth int) (cluster.Notice, error) {
 	var e envelope
 	if err := json.Unmarshal(body, &e); err != nil {
-		return Message{}, fmt.Errorf("reading a message: %w", err)
+		return cluster.Notice{}, fmt.Errorf("reading a message: %w", err)
 	}
 	switch {
 	case depth == 0:
-		return Message{}, errors.New("reading a message: too many nested envelopes")
+		return cluster.Notice{}, errors.New("reading a message: too many nested envelopes")
 	case e.Type == "Notification" && e.Message != "":
 		return parse([]byte(e.Message), depth-1)
 	case e.DetailType != "":
 		return e.event()
-	case e.Event == "autoscaling:TEST_NOTIFICATION":
-		return Message{Ignored: "test notification"}, nil
 	case e.LifecycleTransition != "":
 		return e.hook()
-	case e.Event != "":
-		return Message{Ignored: "event " + e.Event}, nil
+	case e.Event != "": // such as the test notification
+		return cluster.Notice{}, nil
 	}
-	return Message{}, errors.New("reading a message: it is not from Auto Scaling or EventBridge")
+	return cluster.Notice{}, errors.New("reading a message: it is not from Auto Scaling or EventBridge")
 }
 
 // hook is Auto Scaling's own message.
-func (e envelope) hook() (Message, error) {
+func (e envelope) hook() (cluster.Notice, error) {
 	kinds := map[string]cluster.NoticeKind{launching: cluster.NoticeLaunching, terminating: cluster.NoticeTerminating}
 	kind, known := kinds[e.LifecycleTransition]
 	switch {
 	case !known:
-		return Message{Ignored: "transition " + e.LifecycleTransition}, nil
+		return cluster.Notice{}, nil
 	case e.AutoScalingGroupName == "":
-		return Message{}, errors.New("reading a message: it has no Auto Scaling group name")
+		return cluster.Notice{}, errors.New("reading a message: it has no Auto Scaling group name")
 	}
 	return notice(kind, e.EC2InstanceId, e.AutoScalingGroupName)
 }
 
 // event is EventBridge's.
-func (e envelope) event() (Message, error) {
+func (e envelope) event() (cluster.Notice, error) {
 	var d envelope
 	if len(e.Detail) > 0 {
 		if err := json.Unmarshal(e.Detail, &d); err != nil {
-			return Message{}, fmt.Errorf("reading the detail of a message %q: %w", e.DetailType, err)
+			return cluster.Notice{}, fmt.Errorf("reading the detail of a message %q: %w", e.DetailType, err)
 		}
 	}
 	switch e.DetailType {
@@ -101,12 +92,12 @@ func (e envelope) event() (Message, error) {
 	case "EC2 Instance Rebalance Recommendation":
 		return notice(cluster.NoticeRebalance, d.InstanceID, "")
 	}
-	return Message{Ignored: "event " + e.DetailType}, nil
+	return cluster.Notice{}, nil
 }
 
-func notice(kind cluster.NoticeKind, id, group string) (Message, error) {
+func notice(kind cluster.NoticeKind, id, group string) (cluster.Notice, error) {
 	if !instanceID.MatchString(id) {
-		return Message{}, fmt.Errorf("reading a message: %s has an invalid instance ID: %q", kind, id)
+		return cluster.Notice{}, fmt.Errorf("reading a message: %s has an invalid instance ID: %q", kind, id)
 	}
-	return Message{Notice: cluster.Notice{Kind: kind, PeerID: id, Group: group}}, nil
+	return cluster.Notice{Kind: kind, PeerID: id, Group: group}, nil
 }

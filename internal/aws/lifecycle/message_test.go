@@ -24,8 +24,8 @@ func told(body string) string {
 	switch {
 	case err != nil:
 		return "error: " + err.Error()
-	case m.Ignored != "":
-		return "ignored: " + m.Ignored
+	case m.Kind == "":
+		return "ignored"
 	}
 	return strings.TrimSpace(string(m.Kind) + " " + m.PeerID + " " + m.Group)
 }
@@ -42,16 +42,16 @@ func TestParse(t *testing.T) {
 		"a spot machine is stopped":    {strings.Replace(spot, `"terminate"`, `"stop"`, 1), "rebalance " + id},
 		"a spot machine hibernates":    {strings.Replace(spot, `"terminate"`, `"hibernate"`, 1), "rebalance " + id},
 		"a rebalance recommendation":   {rebalance, "rebalance " + id},
-		"a test":                       {trial, "ignored: test notification"},
+		"a test":                       {trial, "ignored"},
 		"terminating, by SNS":          {bySNS(direct), "terminating " + id + " g"},
 		"by EventBridge, by SNS":       {bySNS(bridge), "terminating " + id + " g"},
 		"by SNS twice":                 {bySNS(bySNS(direct)), "terminating " + id + " g"},
 		"by SNS for ever":              {bySNS(bySNS(bySNS(bySNS(direct)))), "error: reading a message: too many nested envelopes"},
-		"a test, by SNS":               {bySNS(trial), "ignored: test notification"},
+		"a test, by SNS":               {bySNS(trial), "ignored"},
 		"an old instance id":           {strings.ReplaceAll(spot, id, "i-01234567"), "spot i-01234567"},
-		"another transition":           {strings.Replace(direct, "EC2_INSTANCE_TERMINATING", "SOMETHING", 1), "ignored: transition autoscaling:SOMETHING"},
-		"another event":                {strings.Replace(bridge, "EC2 Instance-terminate Lifecycle Action", "EC2 Instance State-change Notification", 1), "ignored: event EC2 Instance State-change Notification"},
-		"another event of the group":   {strings.Replace(trial, "TEST_NOTIFICATION", "EC2_INSTANCE_LAUNCH", 1), "ignored: event autoscaling:EC2_INSTANCE_LAUNCH"},
+		"another transition":           {strings.Replace(direct, "EC2_INSTANCE_TERMINATING", "SOMETHING", 1), "ignored"},
+		"another event":                {strings.Replace(bridge, "EC2 Instance-terminate Lifecycle Action", "EC2 Instance State-change Notification", 1), "ignored"},
+		"another event of the group":   {strings.Replace(trial, "TEST_NOTIFICATION", "EC2_INSTANCE_LAUNCH", 1), "ignored"},
 		"an SNS subscription":          {`{"Type":"SubscriptionConfirmation","Message":"You have chosen","Token":"t"}`, neither},
 		"nothing":                      {"", "error: reading a message: unexpected end of JSON input"},
 		"no JSON":                      {"hello", "error: reading a message: invalid character 'h' looking for beginning of value"},
@@ -84,10 +84,8 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		m, err := Parse(body)
 		switch {
-		case err != nil && (m.Kind != "" || m.Ignored != ""):
+		case err != nil && m.Kind != "":
 			t.Errorf("an error and a message: %v, %+v", err, m)
-		case err == nil && (m.Kind == "") == (m.Ignored == ""):
-			t.Errorf("neither a notice nor ignored, or both: %+v", m)
 		case m.Kind != "" && !instanceID.MatchString(m.PeerID):
 			t.Errorf("a notice has an invalid instance ID: %+v", m)
 		}

@@ -62,28 +62,18 @@ func OpenQueue(queueURL string, log *slog.Logger) *Queue {
 func (q *Queue) ReportTo(report func(job string, err error)) { q.report = report }
 
 // Run receives until ctx ends and calls hear with each notice. Failures are
-// logged when they change, and waited out: the poll of the group goes on.
+// reported, and waited out: the poll of the group goes on.
 func (q *Queue) Run(ctx context.Context, hear func(cluster.Notice)) error {
 	var client *sqs.Client
-	failing, pause := false, backoff.ExponentialBackOff{InitialInterval: q.minPause, MaxInterval: q.maxPause, Multiplier: 2}
+	pause := backoff.ExponentialBackOff{InitialInterval: q.minPause, MaxInterval: q.maxPause, Multiplier: 2}
 	for ctx.Err() == nil {
 		err := q.round(ctx, &client, hear)
 		if q.report != nil {
 			q.report("receiving from the SQS queue", err)
 		}
-		switch {
-		case ctx.Err() != nil:
-		case err == nil:
-			if failing {
-				q.log.Info("receiving from the SQS queue again", "queue", q.url)
-			}
-			failing = false
+		if err == nil {
 			pause.Reset()
-		default:
-			if !failing {
-				q.log.Warn("could not receive from the SQS queue; changes are still found by polling the Auto Scaling group", "queue", q.url, "error", err)
-			}
-			failing = true
+		} else {
 			_ = clock.Sleep(ctx, pause.NextBackOff())
 		}
 	}
@@ -121,10 +111,10 @@ func (q *Queue) take(m types.Message, hear func(cluster.Notice)) {
 	switch {
 	case err != nil:
 		q.log.Warn("ignoring an SQS message that cannot be parsed", "message", aws.ToString(m.MessageId), "error", err, "begins", body[:min(len(body), shown)])
-	case msg.Ignored != "":
-		q.log.Debug("ignoring an irrelevant SQS message", "message", aws.ToString(m.MessageId), "why", msg.Ignored)
+	case msg.Kind == "":
+		q.log.Debug("ignoring an irrelevant SQS message", "message", aws.ToString(m.MessageId), "begins", body[:min(len(body), shown)])
 	default:
-		hear(msg.Notice)
+		hear(msg)
 	}
 }
 

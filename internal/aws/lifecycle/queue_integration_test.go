@@ -140,9 +140,6 @@ func TestAQueueThatFailsIsWaitedFor(t *testing.T) {
 		before := l.proxy.Count("ReceiveMessage")
 		l.eventually("more attempts", func() bool { return l.proxy.Count("ReceiveMessage") > before+6 })
 	}
-	if n := l.log.count("could not receive from the SQS queue"); n != 1 {
-		t.Errorf("the failure is logged %d times, want once", n)
-	}
 	l.proxy.Send(region, l.url, direct)
 	l.proxy.Heal()
 	select {
@@ -150,7 +147,6 @@ func TestAQueueThatFailsIsWaitedFor(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatal("healed, and nothing is heard")
 	}
-	l.eventually("that it says so", func() bool { return l.log.count("SQS queue again") == 1 })
 }
 
 // A message that cannot be deleted comes again; nothing ends.
