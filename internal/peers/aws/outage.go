@@ -61,8 +61,6 @@ func (o *outages) gather(ctx context.Context, at place, regions []clients, one f
 	defer cancel(nil)
 	answers, errs := make([]answer, len(regions)), make([]error, len(regions))
 	var work sync.WaitGroup
-	var first sync.Once
-	var late *time.Timer
 	for i, c := range regions {
 		work.Go(func() {
 			a, err := one(ctx, c)
@@ -77,14 +75,11 @@ func (o *outages) gather(ctx context.Context, at place, regions []clients, one f
 				return
 			}
 			if answers[i] = a; a.lists() {
-				first.Do(func() { late = time.AfterFunc(o.grace, func() { cancel(errLate) }) })
+				time.AfterFunc(o.grace, func() { cancel(errLate) }) // after the return, it does nothing
 			}
 		})
 	}
 	work.Wait()
-	if late != nil {
-		late.Stop()
-	}
 	return answers, errs
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/peers/pace"
 	"github.com/quorate/quorate/internal/testutil/awsproxy"
 )
 
@@ -15,7 +16,7 @@ import (
 func heldAnswers(r rig) {
 	r.Group(home, "g", 2)
 	s := r.source("aws-asg://g")
-	s.at.every = time.Hour
+	s.held = pace.Fixed(time.Hour, s.look)
 	asked := func(want int) {
 		r.Helper()
 		if n := r.Count("DescribeAutoScalingGroups"); n != want {
@@ -47,7 +48,7 @@ func heldAnswers(r rig) {
 func hanging(r rig) {
 	r.Group(home, "g", 1)
 	s := r.source("aws-asg://g")
-	s.at.every = time.Hour
+	s.held = pace.Fixed(time.Hour, s.look)
 	r.Inject("DescribeInstances", awsproxy.Hanging)
 	ctx, cancel := context.WithCancel(r.Context())
 	time.AfterFunc(500*time.Millisecond, cancel)

@@ -129,15 +129,10 @@ func size(desired, standby int) int {
 
 // peers are the machines of one region that exist.
 func (a answer) peers(at place) ([]cluster.Peer, error) {
-	ids := map[string]bool{}
-	for id := range a.places {
-		ids[id] = true
-	}
-	for id := range a.machines {
-		ids[id] = true
-	}
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(a.places)), maps.Keys(a.machines))
+	slices.Sort(ids)
 	var peers []cluster.Peer
-	for _, id := range slices.Sorted(maps.Keys(ids)) {
+	for _, id := range slices.Compact(ids) {
 		p, there, err := a.peer(id, at.address)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s: %w", a.region, id, err)

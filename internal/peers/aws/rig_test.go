@@ -15,6 +15,7 @@ import (
 
 	machine "github.com/quorate/quorate/internal/aws"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/peers/pace"
 	"github.com/quorate/quorate/internal/testutil/awsproxy"
 	"github.com/quorate/quorate/internal/testutil/moto"
 )
@@ -75,7 +76,7 @@ func (r rig) source(raw string) *Source {
 	if err != nil {
 		r.Fatal(err)
 	}
-	s.at.every = 0
+	s.held = pace.Fixed(0, s.look)
 	return s
 }
 

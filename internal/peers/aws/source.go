@@ -24,12 +24,12 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	machine "github.com/quorate/quorate/internal/aws"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/peers/pace"
 )
 
 // slow is how long a look may take while the last one stands; lookLimit bounds it. An API
@@ -51,12 +51,7 @@ type Source struct {
 	ports    entry.Ports
 	pageSize int32 // of the lists that AWS sends; 0: its own choice
 
-	hint atomic.Bool   // something has happened: the held answer is old
-	mine chan struct{} // of one: whoever holds it may look, and use what follows
-
-	held    cluster.View
-	heldErr error
-	until   time.Time
+	held    *pace.Source       // it runs one look at a time, which alone uses what follows
 	clients map[string]clients // by region
 	own     string             // the value that at leaves to this machine, once found
 	outages *outages           // nil: a region that fails fails the look
@@ -67,34 +62,16 @@ type Source struct {
 }
 
 // Refresh makes the next View ask AWS: something may have happened.
-func (s *Source) Refresh() { s.hint.Store(true) }
+func (s *Source) Refresh() { s.held.Expire() }
 
 // View is the last answer, or a new one when that is old. The error of a failed
 // look stands as long as an answer would: nobody is served what was true before.
 func (s *Source) View(ctx context.Context) (cluster.View, error) {
-	select {
-	case <-ctx.Done():
-		return cluster.View{}, ctx.Err()
-	case s.mine <- struct{}{}:
-		defer func() { <-s.mine }()
-	}
-	if err := ctx.Err(); err != nil { // both were ready
-		return cluster.View{}, err
-	}
-	if hinted := s.hint.Swap(false); hinted || !time.Now().Before(s.until) {
-		asked := time.Now()
-		s.held, s.heldErr = s.look(ctx)
-		s.until = asked.Add(s.at.every)
-		if ctx.Err() != nil {
-			s.until = time.Time{} // the caller's hurry says nothing of AWS
-		}
-	}
-	view := s.held
-	view.Peers, view.Left = slices.Clone(view.Peers), slices.Clone(view.Left)
-	if s.heldErr == nil {
+	view, err := s.held.View(ctx)
+	if err == nil {
 		view.Terminated = s.terminated()
 	}
-	return view, s.heldErr
+	return view, err
 }
 
 func (s *Source) look(ctx context.Context) (cluster.View, error) {

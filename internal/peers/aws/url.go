@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/peers/pace"
 	"github.com/quorate/quorate/internal/peers/query"
 )
 
@@ -39,7 +40,9 @@ func Open(raw string, ports entry.Ports) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{at: at, ports: ports, mine: make(chan struct{}, 1), clients: map[string]clients{}, seen: map[string]sighting{}}, nil
+	s := &Source{at: at, ports: ports, clients: map[string]clients{}, seen: map[string]sighting{}}
+	s.held = pace.Fixed(at.every, s.look)
+	return s, nil
 }
 
 // parse reads the text by hand: groups' and tags' names hold more than a URL's

@@ -160,7 +160,8 @@ func Unique(peers []cluster.Peer) error {
 		own := repeated(claims)
 		switch {
 		case again >= 0:
-			problems = append(problems, twice(claims[again], taken[claims[again]], p))
+			first := taken[claims[again]]
+			problems = append(problems, fmt.Errorf("%s: given twice, by %q at %s and %q at %s", claims[again], first.Name, first.Host, p.Name, p.Host))
 		case own != "":
 			problems = append(problems, fmt.Errorf("%s: given twice, by two ports of %q", own, p.Name))
 		}
@@ -195,21 +196,6 @@ func repeated(claims []string) string {
 		}
 	}
 	return ""
-}
-
-// twice tells the two apart: by their names, or else their hosts, or their ports.
-func twice(what string, a, b cluster.Peer) error {
-	one, other := strconv.Quote(a.Name), strconv.Quote(b.Name)
-	switch {
-	case a.Name != b.Name:
-	case !strings.EqualFold(a.Host, b.Host):
-		one, other = "host "+a.Host, "host "+b.Host
-	case a.PeerPort != b.PeerPort:
-		one, other = fmt.Sprintf("%s with peer port %d", a.Host, a.PeerPort), fmt.Sprintf("with %d", b.PeerPort)
-	default:
-		return fmt.Errorf("%s: given twice, each time with host %s", what, a.Host)
-	}
-	return fmt.Errorf("%s: given twice, by %s and %s", what, one, other)
 }
 
 type port struct {

@@ -48,7 +48,7 @@ func run(ctx context.Context, program string, timeout time.Duration) ([]byte, er
 		return nil, err
 	}
 	await(cmd.Process.Pid)
-	_ = killGroup(cmd) // what it has left, while its number is still its own
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it has left, while its number is still its own
 	err := cmd.Wait()
 	switch {
 	case out.over:
@@ -64,11 +64,6 @@ func run(ctx context.Context, program string, timeout time.Duration) ([]byte, er
 		return nil, withLast(err, errOut.text)
 	}
 	return out.text, nil
-}
-
-// killGroup kills the program and what it has started.
-func killGroup(cmd *exec.Cmd) error {
-	return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 }
 
 // withLast adds the last line that a program wrote to its standard error.

@@ -113,7 +113,7 @@ func TestRefused(t *testing.T) {
 		"- {name: a, host: h, peer_port: 65536}\n":                   "peer_port 65536",
 		"- {name: a, host: h, peer_port: many}\n":                    "",
 		"- {name: a, host: h, peer_port: 2379}\n":                    `address h:2379: given twice, by two ports of "a"`,
-		"- {name: a, host: h}\n- {name: a, host: h, peer_port: 1}\n": "name a: given twice, by h with peer port 2380 and with 1",
+		"- {name: a, host: h}\n- {name: a, host: h, peer_port: 1}\n": `name a: given twice, by "a" at h and "a" at h`,
 		"- {name: a, host: 'h:1'}\n":                                 "want no port",
 		"- {name: a, host: h}\n- {name: a, host: i}\n":               "name a: given twice",
 		"- {name: a, host: h}\n- {name: b, host: h}\n":               "address h:2379: given twice",

@@ -5,6 +5,7 @@ package pace
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -16,19 +17,29 @@ import (
 // second, then two, four, until it is every. So a group that gathers is seen soon,
 // and one that stays small costs no more than a whole one.
 type Source struct {
-	every time.Duration
-	look  func(context.Context) (cluster.View, error)
-	mine  chan struct{} // of one: whoever holds it may look, and use what follows
-	view  cluster.View  // the last one without an error
-	err   error
-	until time.Time
-	short time.Duration // that the last answer is held for because it is not whole; 0: it is
+	every   time.Duration
+	look    func(context.Context) (cluster.View, error)
+	fixed   bool          // every answer is held for every
+	expired atomic.Bool   // the held answer is old
+	mine    chan struct{} // of one: whoever holds it may look, and use what follows
+	view    cluster.View  // the last one without an error
+	err     error
+	until   time.Time
+	short   time.Duration // that the last answer is held for because it is not whole; 0: it is
 }
 
 // New holds what look says for the time every; 0 holds nothing.
 func New(every time.Duration, look func(context.Context) (cluster.View, error)) *Source {
 	return &Source{every: every, look: look, mine: make(chan struct{}, 1)}
 }
+
+// Fixed is New for a service that throttles its callers: it never asks sooner by itself.
+func Fixed(every time.Duration, look func(context.Context) (cluster.View, error)) *Source {
+	return &Source{every: every, look: look, fixed: true, mine: make(chan struct{}, 1)}
+}
+
+// Expire makes the next View look.
+func (s *Source) Expire() { s.expired.Store(true) }
 
 // View is the view that is held, or a new one; the caller's own. Callers at
 // once wait for one look.
@@ -42,7 +53,7 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	if ctx.Err() != nil { // both were ready
 		return cluster.View{}, context.Cause(ctx)
 	}
-	if !time.Now().Before(s.until) {
+	if s.expired.Swap(false) || !time.Now().Before(s.until) {
 		asked := time.Now()
 		view, err := s.look(ctx)
 		s.until = time.Time{}
@@ -54,7 +65,9 @@ func (s *Source) View(ctx context.Context) (cluster.View, error) {
 	if s.err != nil {
 		return cluster.View{}, s.err
 	}
-	return clone(s.view), nil
+	view := s.view
+	view.Peers, view.Left = slices.Clone(view.Peers), slices.Clone(view.Left)
+	return view, nil
 }
 
 // hold keeps an answer, and says for how long. Where a machine has come or gone, the
@@ -70,11 +83,9 @@ func (s *Source) hold(view cluster.View, err error) time.Duration {
 			return s.every
 		}
 	}
+	if s.fixed {
+		return s.every
+	}
 	s.short = min(max(time.Second, 2*s.short), s.every)
 	return s.short
-}
-
-func clone(v cluster.View) cluster.View {
-	v.Peers = slices.Clone(v.Peers)
-	return v
 }
