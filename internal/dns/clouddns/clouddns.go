@@ -4,6 +4,7 @@
 package clouddns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/api/dns/v1"
@@ -38,7 +38,6 @@ const callLimit = time.Minute
 type Zone struct {
 	cfg Config
 
-	mu      sync.Mutex
 	service *dns.Service
 	id      string // once found
 }
@@ -46,9 +45,7 @@ type Zone struct {
 // Open asks nobody yet. Credentials are found as every Google client does.
 func Open(c Config) (*Zone, error) {
 	c.Zone = publish.CleanName(c.Zone)
-	if c.Project == "" {
-		c.Project = os.Getenv("GOOGLE_CLOUD_PROJECT")
-	}
+	c.Project = cmp.Or(c.Project, os.Getenv("GOOGLE_CLOUD_PROJECT"))
 	if c.Project == "" {
 		return nil, errors.New("no Google Cloud project: give project=NAME, or set GOOGLE_CLOUD_PROJECT")
 	}
@@ -61,12 +58,9 @@ func (z *Zone) Transactional() {}
 // forget ends with a call that has failed: the next one reads the credentials'
 // file anew, which may have changed, and looks for the zone again.
 func (z *Zone) forget(err *error) {
-	if *err == nil {
-		return
+	if *err != nil {
+		z.service, z.id = nil, ""
 	}
-	z.mu.Lock()
-	defer z.mu.Unlock()
-	z.service, z.id = nil, ""
 }
 
 // List is every set at or below domain.
@@ -147,20 +141,16 @@ func found(r *dns.ResourceRecordSet) publish.Set {
 
 // find is the one managed zone with exactly our DNS name.
 func (z *Zone) find(ctx context.Context) (*dns.Service, string, error) {
-	z.mu.Lock()
-	defer z.mu.Unlock()
 	if z.id != "" {
 		return z.service, z.id, nil
 	}
-	if z.service == nil {
-		s, err := dns.NewService(context.WithoutCancel(ctx), append([]option.ClientOption{option.WithScopes(dns.NdevClouddnsReadwriteScope)}, z.cfg.Options...)...)
-		if err != nil {
-			return nil, "", fmt.Errorf("finding Google credentials: %w", publish.WithoutPath("GOOGLE_APPLICATION_CREDENTIALS", err))
-		}
-		z.service = s
+	var err error
+	z.service, err = dns.NewService(context.WithoutCancel(ctx), append([]option.ClientOption{option.WithScopes(dns.NdevClouddnsReadwriteScope)}, z.cfg.Options...)...)
+	if err != nil {
+		return nil, "", fmt.Errorf("finding Google credentials: %w", publish.WithoutPath("GOOGLE_APPLICATION_CREDENTIALS", err))
 	}
 	var ids []string
-	err := z.service.ManagedZones.List(z.cfg.Project).Pages(ctx, func(page *dns.ManagedZonesListResponse) error {
+	err = z.service.ManagedZones.List(z.cfg.Project).Pages(ctx, func(page *dns.ManagedZonesListResponse) error {
 		for _, m := range page.ManagedZones {
 			if z.ours(m) {
 				ids = append(ids, m.Name)

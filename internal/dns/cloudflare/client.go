@@ -66,12 +66,9 @@ type envelope struct {
 	Success bool            `json:"success"`
 	Errors  []problem       `json:"errors"`
 	Result  json.RawMessage `json:"result"`
-	Pages   pages           `json:"result_info"`
-}
-
-// pages is how much there is in all.
-type pages struct {
-	Total int `json:"total_count"`
+	Pages   struct {
+		Total int `json:"total_count"`
+	} `json:"result_info"`
 }
 
 type problem struct {

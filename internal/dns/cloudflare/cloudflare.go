@@ -4,12 +4,12 @@
 package cloudflare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/dns/publish"
@@ -30,16 +30,13 @@ type Zone struct {
 	cfg Config
 	api client
 
-	mu sync.Mutex
 	id string // once found
 }
 
 // Open asks nobody yet.
 func Open(c Config) *Zone {
 	c.Zone = publish.CleanName(c.Zone)
-	if c.API == "" {
-		c.API = "https://api.cloudflare.com/client/v4"
-	}
+	c.API = cmp.Or(c.API, "https://api.cloudflare.com/client/v4")
 	return &Zone{cfg: c, api: client{base: strings.TrimSuffix(c.API, "/"), token: c.Token}}
 }
 
@@ -204,8 +201,6 @@ func (z *Zone) records(ctx context.Context, suffix string) ([]record, error) {
 
 // find is the id of the one zone with exactly our name.
 func (z *Zone) find(ctx context.Context) (string, error) {
-	z.mu.Lock()
-	defer z.mu.Unlock()
 	if z.id != "" {
 		return z.id, nil
 	}

@@ -18,8 +18,6 @@ import (
 // from a name on, so that the first is not always the one asked for; and public
 // and private zones may share a name.
 func (z *Zone) find(ctx context.Context) (string, error) {
-	z.mu.Lock()
-	defer z.mu.Unlock()
 	if z.id != "" {
 		return z.id, nil
 	}
@@ -86,16 +84,13 @@ func short(h types.HostedZone) string {
 
 func isPrivate(h types.HostedZone) bool { return h.Config != nil && h.Config.PrivateZone }
 
-func kind(h types.HostedZone) string {
-	if isPrivate(h) {
-		return "private"
-	}
-	return "public"
-}
-
 func described(zones []types.HostedZone) (out []string) {
 	for _, h := range zones {
-		out = append(out, short(h)+" ("+kind(h)+")")
+		kind := "public"
+		if isPrivate(h) {
+			kind = "private"
+		}
+		out = append(out, short(h)+" ("+kind+")")
 	}
 	return out
 }

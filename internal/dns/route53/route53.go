@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -39,7 +38,6 @@ type Zone struct {
 	cfg    Config
 	client *sdk.Client
 
-	mu sync.Mutex
 	id string // once found
 }
 
