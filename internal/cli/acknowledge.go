@@ -17,8 +17,6 @@ type acknowledgeCmd struct {
 	report
 }
 
-func (*acknowledgeCmd) needs() need { return needAgent }
-
 func (c *acknowledgeCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	answer, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.AcknowledgeAnswer, error) {

@@ -28,8 +28,6 @@ type awsDeployCmd struct {
 	InTurn bool `help:"Finish each of --regions before starting the next. Needed to add a region to a cluster."`
 }
 
-func (awsDeployCmd) needs() need { return needNothing }
-
 func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	p, binary, err := c.withBinary(ctx)
 	if err != nil {

@@ -19,8 +19,6 @@ type deployed struct {
 	Regions []string `placeholder:"A,B" help:"Regions to look in. Default: the region of your AWS configuration."`
 }
 
-func (deployed) needs() need { return needNothing }
-
 // open is the regions, each named.
 func (d deployed) open(ctx context.Context) ([]*deploy.Region, error) {
 	names := d.Regions

@@ -19,8 +19,6 @@ type awsTemplateCmd struct {
 	Region string `placeholder:"REGION" help:"With --regions: the region whose template to print."`
 }
 
-func (awsTemplateCmd) needs() need { return needNothing }
-
 func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	p, err := c.checked(ctx)
 	if err != nil {
@@ -75,8 +73,6 @@ type awsIAMPolicyCmd struct {
 	Download  []string `placeholder:"BUCKET/KEY" default:"BUCKET/KEY" help:"S3 objects that the machines download."`
 	KMSKey    []string `name:"kms-key" placeholder:"ARN" default:"KEY" help:"KMS keys that the machines use."`
 }
-
-func (awsIAMPolicyCmd) needs() need { return needNothing }
 
 func (c awsIAMPolicyCmd) Run(to streams) error {
 	var features []stack.Feature

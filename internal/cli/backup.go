@@ -39,8 +39,6 @@ type backupCreate struct {
 	Output string  `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (*backupCreate) needs() need { return needAgent }
-
 func (c *backupCreate) Run(ctx context.Context, to streams) error {
 	var q control.BackupRequest
 	if c.Keep != nil {
@@ -80,8 +78,6 @@ type backupList struct {
 	printRanges func(io.Writer)                              // from where the backups were listed
 	unencrypted func(*kong.Context, []cluster.Backup) string // likewise
 }
-
-func (*backupList) needs() need { return needAgent | needStore }
 
 func (c *backupList) Run(ctx context.Context, k *kong.Context, to streams) error {
 	out := to.out

@@ -27,8 +27,6 @@ type backupExport struct {
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (*backupExport) needs() need { return needStore }
-
 type exported struct {
 	File     string    `json:"file"`
 	Revision int64     `json:"revision"`

@@ -36,8 +36,6 @@ type backupImport struct {
 	Output        string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (*backupImport) needs() need { return needEtcd | needStore }
-
 // problems is everything that is wrong with the flags.
 func (c *backupImport) problems(context.Context) []error {
 	all := c.reach.problems()

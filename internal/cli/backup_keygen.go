@@ -17,8 +17,6 @@ type backupKeygen struct {
 	Dir string `arg:"" placeholder:"DIR" help:"Directory for the secret identity.txt and sign.pem, and the public recipient.txt and verify.pem."`
 }
 
-func (*backupKeygen) needs() need { return needNothing }
-
 func (c *backupKeygen) Run(ctx context.Context, to streams) error {
 	owner, err := app.WriteServiceKeys(ctx, c.Dir, seal.Generate)
 	if err != nil {

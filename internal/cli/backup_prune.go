@@ -46,8 +46,6 @@ func (c *backupPrune) AfterApply(k *kong.Context) error {
 	return nil
 }
 
-func (*backupPrune) needs() need { return needStore }
-
 // problems is everything that is wrong with the flags.
 func (c *backupPrune) problems(context.Context) []error {
 	var all []error

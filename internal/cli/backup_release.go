@@ -25,8 +25,6 @@ type backupRelease struct {
 	Name string `arg:"" help:"The name that was given to backup create --keep."`
 }
 
-func (*backupRelease) needs() need { return needAgent | needStore }
-
 func (c *backupRelease) Run(ctx context.Context, k *kong.Context, to streams) error {
 	if err := backup.CheckName(c.Name); err != nil {
 		return input.Bad(fmt.Errorf("name: %w", err))

@@ -30,8 +30,6 @@ type backupVerify struct {
 	Output  string   `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (*backupVerify) needs() need { return needStore }
-
 // problems is everything that is wrong with the input.
 func (c *backupVerify) problems() (all []error) {
 	if c.All && len(c.Keys) > 0 {

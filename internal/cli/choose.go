@@ -7,8 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/dev"
 )
 
-// need is what a command must find before it can run. Every command declares its own
-// in a method `needs`.
+// need is what a command must find before it can run. See neededBy.
 type need uint8
 
 const (

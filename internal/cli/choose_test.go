@@ -205,19 +205,17 @@ func TestChooseLooksNoFurther(t *testing.T) {
 	}
 }
 
-// TestEveryCommandDeclaresItsNeeds also checks each declaration against the command's flags.
-func TestEveryCommandDeclaresItsNeeds(t *testing.T) {
+// TestEveryCommandsNeeds checks the needs against the command's flags.
+func TestEveryCommandsNeeds(t *testing.T) {
 	parser, err := newParser()
 	must(t, err)
 	for _, n := range parser.Model.Leaves(false) {
 		command := n.Target.Addr().Interface()
-		declared, ok := command.(declaring)
-		if !ok {
-			t.Errorf("%s does not declare what it needs: give %T a method `needs() need`", n.Path(), command)
-			continue
-		}
-		needs := declared.needs()
+		needs := neededBy(n)
 		_, operates := command.(operating)
+		if n.Target.FieldByName("Membership").IsValid() && needs != needSettings && n.Path() != "cloud-init" && n.Path() != "ssh deploy" {
+			t.Errorf("%s takes this node's settings: give it a method `needs() need`", n.Path())
+		}
 		if operates == (needs == needNothing || needs == needSettings) {
 			t.Errorf("%s: a command embeds nodeFile if, and only if, it needs an agent, a store, etcd, DNS or the CAs", n.Path())
 		}

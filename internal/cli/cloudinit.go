@@ -32,8 +32,6 @@ type cloudInitCmd struct {
 	config.Config
 }
 
-func (*cloudInitCmd) needs() need { return needNothing }
-
 //go:embed cloudinit.sh
 var cloudInitScript string
 

@@ -42,8 +42,6 @@ type completionCmd struct {
 	Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish. To try it: source <(quorate completion bash)."`
 }
 
-func (*completionCmd) needs() need { return needNothing }
-
 func (c *completionCmd) Run(out io.Writer) error {
 	_, err := io.WriteString(out, completionScripts[c.Shell])
 	return err

@@ -41,8 +41,6 @@ type dataSource struct {
 	report
 }
 
-func (*dataSource) needs() need { return needStore }
-
 // read opens the store for work, which prints to out.
 func (s *dataSource) read(ctx context.Context, to streams, work func(r *timeline.Reader, out *listing) error) error {
 	st, err := archive.Open(ctx, s.Stored)

@@ -32,8 +32,6 @@ type devDir struct {
 	Dir string `default:"quorate-dev" type:"path" help:"Directory of the dev cluster (default ${default})." env:"QUORATE_DEV_DIR"`
 }
 
-func (devDir) needs() need { return needNothing }
-
 type devUp struct {
 	devDir
 	Size     *int `help:"Number of voters, and of machines at the first start. Default: 3, or the previous value when resuming."`

@@ -30,8 +30,6 @@ type discoveryNewCmd struct {
 	PasswordFile string   `placeholder:"FILE" help:"File that contains only the user's password."`
 }
 
-func (*discoveryNewCmd) needs() need { return needNothing }
-
 func (c *discoveryNewCmd) Run(ctx context.Context, to streams) error {
 	hosts, problems := c.hosts()
 	if c.Size < 1 {

@@ -30,8 +30,6 @@ type dnsTarget struct {
 	config.Naming
 }
 
-func (dnsTarget) needs() need { return needAgent | needDNS }
-
 // dnsView is what the keeper would publish now.
 type dnsView struct {
 	publisher *publish.Publisher

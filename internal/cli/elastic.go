@@ -16,8 +16,6 @@ type elasticCmd struct {
 	Flags []string `arg:"" optional:"" help:"elastic-etcd's own flags."`
 }
 
-func (elasticCmd) needs() need { return needNothing }
-
 const elasticHelp = `Usage: elastic-etcd [flags]
 
 Join an etcd cluster through a discovery URL, and print the settings to start etcd with.

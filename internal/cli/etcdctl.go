@@ -21,8 +21,6 @@ type etcdctlCmd struct {
 	Arguments []string `arg:"" optional:"" help:"etcdctl's own command and flags. Before the command, --config FILE names the node's configuration file, and --keys DIR gives a certificate from the cluster's keys."`
 }
 
-func (etcdctlCmd) needs() need { return needNothing }
-
 // runEtcdctl runs etcd's own etcdctl in this process. After a failure, etcdctl exits by itself.
 //
 // The node's settings become flags in os.Args, which other processes cannot see. As variables

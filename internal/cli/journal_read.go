@@ -38,8 +38,6 @@ type recorded struct {
 	keys *seal.Sealer
 }
 
-func (*recorded) needs() need { return needStore }
-
 // journalled is one entry: as it is stored, and what it says.
 type journalled struct {
 	ledger.Entry

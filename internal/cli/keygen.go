@@ -16,8 +16,6 @@ type keygenCmd struct {
 	Dir string `arg:"" placeholder:"DIR" help:"Directory for the keys; it is created if needed. No key is ever overwritten."`
 }
 
-func (*keygenCmd) needs() need { return needNothing }
-
 func (c *keygenCmd) Run(ctx context.Context, to streams) error {
 	if c.Dir == "" {
 		return input.Bad(errors.New("dir: empty: want a directory"))

@@ -250,8 +250,6 @@ type helpCmd struct {
 	Command []string `arg:"" optional:"" help:"The command, such as: backup list."`
 }
 
-func (helpCmd) needs() need { return needNothing }
-
 var errStopped = errors.New("interrupted while reading the settings")
 
 // untilStopped is what read gives, unless a signal comes before: a file on a mount
@@ -282,5 +280,3 @@ type streams struct{ out, err io.Writer }
 type etcdCmd struct {
 	Flags []string `arg:"" optional:"" help:"etcd's own flags."`
 }
-
-func (etcdCmd) needs() need { return needNothing }

@@ -15,8 +15,6 @@ type manualCmd struct {
 	Words []string `arg:"" optional:"" name:"word" help:"A page, such as runbook; a section as alerts name it, such as docs/runbook.md#no-quorum; a code; or words to search for. Default: list the pages."`
 }
 
-func (*manualCmd) needs() need { return needNothing }
-
 func (c *manualCmd) Run(out io.Writer) error {
 	text, err := lookUp(docs.Embedded(), strings.TrimSpace(strings.Join(c.Words, " ")))
 	if err != nil {

@@ -23,17 +23,31 @@ import (
 	"github.com/quorate/quorate/internal/store"
 )
 
-// declaring is a command that says what it needs. Every command is one.
+// declaring is a command with a need that its flags do not show.
 type declaring interface {
 	needs() need
 }
 
+// neededBy takes the needs of an operating command from the flags that it has.
+func neededBy(command *kong.Node) (needs need) {
+	switch command := command.Target.Addr().Interface().(type) {
+	case declaring:
+		return command.needs()
+	case operating:
+	default:
+		return needNothing
+	}
+	for flag, n := range map[string]need{"agent": needAgent, "store": needStore, "endpoints": needEtcd, "dns": needDNS} {
+		if hasFlag(command, flag) {
+			needs |= n
+		}
+	}
+	return needs
+}
+
 // gather collects the inputs that are quick to read.
 func gather(k *kong.Context) inputs {
-	in := inputs{flags: flagsOf(k)}
-	if command, ok := selected[declaring](k); ok {
-		in.needs = command.needs()
-	}
+	in := inputs{needs: neededBy(k.Selected()), flags: flagsOf(k)}
 	in.findNode()
 	return in
 }

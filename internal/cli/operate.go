@@ -22,8 +22,6 @@ type pauseCmd struct {
 	Reason string        `required:"" help:"Reason, shown in the status and in every decision."`
 }
 
-func (*pauseCmd) needs() need { return needAgent }
-
 func (c *pauseCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	if err := control.CheckPause(c.For, c.Reason); err != nil {
@@ -50,8 +48,6 @@ type resumeCmd struct {
 	Force bool `help:"End the pause even if someone else started it."`
 }
 
-func (*resumeCmd) needs() need { return needAgent }
-
 func (c *resumeCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	l, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Lock, error) {
@@ -72,8 +68,6 @@ type leaveCmd struct {
 	Undo bool `help:"Let the node join again, as a new member."`
 	Yes  bool `short:"y" help:"Do not ask for confirmation."`
 }
-
-func (*leaveCmd) needs() need { return needAgent }
 
 func (c *leaveCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)

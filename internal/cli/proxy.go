@@ -23,8 +23,6 @@ type proxyCmd struct {
 	AgentPort    int    `env:"QUORATE_AGENT_PORT" default:"2378" placeholder:"PORT" help:"The agents' port (default ${default}). With an external etcd binary, the proxy asks the agents whether a new cluster ID is a restore of the same cluster."`
 }
 
-func (*proxyCmd) needs() need { return needEtcd }
-
 func (c *proxyCmd) problems(context.Context) []error {
 	all := c.reach.problems()
 	host, _, err := net.SplitHostPort(c.Listen)

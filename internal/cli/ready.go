@@ -17,8 +17,6 @@ type readyCmd struct {
 	report
 }
 
-func (*readyCmd) needs() need { return needAgent }
-
 // Run exits with 1 on every failure, because Docker reserves 2.
 func (c *readyCmd) Run(ctx context.Context, out io.Writer) error {
 	if c.Peers == os.Getenv("QUORATE_PEERS") { // it is the agent's setting, and another node must not answer for this one

@@ -38,8 +38,6 @@ type recoverCmd struct {
 	shipped cluster.LogEnd // how far the agents report the log to be stored; zero: unknown
 }
 
-func (*recoverCmd) needs() need { return needAgent }
-
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	switch {

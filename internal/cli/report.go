@@ -32,8 +32,6 @@ type reportCmd struct {
 	report
 }
 
-func (*reportCmd) needs() need { return needAgent | needStore }
-
 // writtenReport is the JSON output.
 type writtenReport struct {
 	File    string          `json:"file"`

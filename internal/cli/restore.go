@@ -39,8 +39,6 @@ type restoreCmd struct {
 	Output         string  `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
-func (*restoreCmd) needs() need { return needStore }
-
 func (c *restoreCmd) job() *restore.Job {
 	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify}
 }

@@ -35,8 +35,6 @@ type rewindCmd struct {
 	sameCluster string // the flags that make a printed command reach the same cluster
 }
 
-func (*rewindCmd) needs() need { return needAgent }
-
 // rewound is the JSON output. A dry run has no result.
 type rewound struct {
 	control.RewindPreview

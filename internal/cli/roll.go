@@ -30,8 +30,6 @@ type rollFlags struct {
 	last *control.RollAnswer
 }
 
-func (*rollFlags) needs() need { return needAgent }
-
 // rollCmd restarts every member's etcd, one after the other.
 type rollCmd struct {
 	rollFlags

@@ -30,8 +30,6 @@ type sshCmd struct {
 // sshProbeCmd measures the host that it runs on.
 type sshProbeCmd struct{}
 
-func (sshProbeCmd) needs() need { return needNothing }
-
 func (sshProbeCmd) Run(ctx context.Context, to streams) error {
 	return probe.Run(ctx, os.Stdin, to.out)
 }
@@ -46,8 +44,6 @@ type sshHosts struct {
 	AcceptNew bool     `group:"Hosts" help:"Add unknown host keys to known_hosts. A changed key is always refused."`
 	SSHConfig string   `group:"Hosts" name:"ssh-config" placeholder:"FILE" help:"ssh_config to read instead of the usual ones."`
 }
-
-func (sshHosts) needs() need { return needNothing }
 
 func (s sshHosts) options() ssh.Options {
 	return ssh.Options{User: s.User, Identity: s.Identity, Jump: s.Jump, Port: s.Port, ConfigFile: s.SSHConfig, AcceptNew: s.AcceptNew}

@@ -31,8 +31,6 @@ type statusCmd struct {
 	Web    bool   `help:"Serve the status page to your browser on this machine until interrupted. The browser needs no certificate."`
 }
 
-func (*statusCmd) needs() need { return needAgent }
-
 func (c *statusCmd) Run(ctx context.Context, k *kong.Context, out io.Writer) error {
 	if c.Web {
 		return c.serveWeb(ctx, out)

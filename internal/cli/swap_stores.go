@@ -24,8 +24,6 @@ type swapStoresCmd struct {
 	Yes    bool   `short:"y" help:"Do not ask for confirmation."`
 }
 
-func (*swapStoresCmd) needs() need { return needAgent }
-
 func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
 	if err := control.CheckReason(c.Reason); err != nil {

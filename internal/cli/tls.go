@@ -28,8 +28,6 @@ type tlsInit struct {
 	Dir string `arg:"" help:"Directory for the CAs; it is created if needed."`
 }
 
-func (*tlsInit) needs() need { return needNothing }
-
 func (c *tlsInit) Run(ctx context.Context, to streams) error {
 	if c.Dir == "" {
 		return input.Bad(errors.New("dir: empty: want a directory"))

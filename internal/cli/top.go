@@ -30,8 +30,6 @@ type topCmd struct {
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json. JSON is printed once, and has up to 50 clients and prefixes."`
 }
 
-func (*topCmd) needs() need { return needAgent }
-
 const (
 	topRefresh = 2 * time.Second
 	topRows    = 10 // in each table, if there is room

@@ -32,8 +32,6 @@ type undeleteCmd struct {
 	report
 }
 
-func (*undeleteCmd) needs() need { return needAgent }
-
 // undeleted is the JSON output. It has no result if nothing was to be written, or if the agent did not answer.
 type undeleted struct {
 	Preview control.UndeletePreview `json:"preview"`

@@ -29,8 +29,6 @@ func versionOf(linked string, info *debug.BuildInfo) string {
 
 type versionCmd struct{ report }
 
-func (versionCmd) needs() need { return needNothing }
-
 func (c versionCmd) Run(out io.Writer) error {
 	if c.Output == "json" {
 		return writeJSON(out, map[string]string{"quorate": version, "etcd": etcdversion.Version, "go": runtime.Version()})
