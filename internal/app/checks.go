@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/doctor"
@@ -128,26 +127,6 @@ func take(found *[]finding, name string) (err error) {
 }
 
 // refusal is why `quorate run` does not start.
-func (w *Wiring) refusal(ctx context.Context) error { return errors.Join(w.refusals(ctx)...) }
-
-func (w *Wiring) refusals(ctx context.Context) []error {
-	return errorsOf((&start{Wiring: w}).check(ctx, func(c startCheck) bool { return c.effect == exits }))
-}
-
-// Barred is what keeps an agent from starting here, beside what Validate finds. The configuration may be invalid.
-func Barred(ctx context.Context, c config.Config) []error {
-	if c.BackupOnly {
-		return nil
-	}
-	w := &Wiring{Config: c.Filled(ctx)}
-	files, peer := etcdFiles(w.Config)
-	w.Parts.Secure = schemes(w.Config)
-	here := w.Here()
-	w.Parts.Dial = func(endpoint string) *etcd.Client {
-		return etcd.Dial(endpoint, files, etcd.Credentials{}, etcd.From(here))
-	}
-	w.Parts.AtPeer = func(ctx context.Context, u string) (etcd.PeerPort, error) {
-		return etcd.ProbePeerPortFrom(ctx, here, u, peer)
-	}
-	return w.refusals(ctx)
+func (w *Wiring) refusal(ctx context.Context) error {
+	return errors.Join(errorsOf((&start{Wiring: w}).check(ctx, func(c startCheck) bool { return c.effect == exits }))...)
 }

@@ -39,7 +39,7 @@ func (w *Wiring) eitherListener(ln net.Listener, files tlsfiles.Files) net.Liste
 
 // cannotConvert refuses a conversion with an etcd that would cut off plain clients.
 func (s *start) cannotConvert(ctx context.Context) error {
-	if !s.Config.TLSConvert || s.Config.Files().Empty() || s.Parts.Offers == nil {
+	if !s.Config.TLSConvert || s.Config.Files().Empty() {
 		return nil
 	}
 	versions := s.Parts.Offers.Versions() // oldest first

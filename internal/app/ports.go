@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -61,22 +60,9 @@ func (w *Wiring) taken(key string, port int) error {
 	return ln.Close()
 }
 
-// withPorts adds to what is wrong with the input the ports that are in use.
-func withPorts(err error, taken func() []error) error {
-	var bad input.Error
-	if !errors.As(err, &bad) {
-		return err
-	}
-	return input.Bad(errors.Join(append([]error{bad.Unwrap()}, taken()...)...))
-}
-
 // portsTaken finds the ports that others hold. An etcd that runs here already is to be adopted.
-// Validate reports an invalid address or port.
 func (s *start) portsTaken(context.Context) error {
 	c := s.Config
-	if net.ParseIP(c.ListenHost) == nil || slices.ContainsFunc([]int{c.AgentPort, c.ClientPort, c.PeerPort, c.HealthPort}, func(p int) bool { return p < 0 || p > 65535 }) {
-		return nil
-	}
 	var problems []error
 	if s.own.Name == "" {
 		problems = append(problems, s.taken("agent-port", c.AgentPort))

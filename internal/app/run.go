@@ -61,7 +61,7 @@ func runOnce(ctx context.Context, version string, c config.Config, errOut io.Wri
 	}
 	w, err := wire(ctx, version, filled, filled.HasData(), errOut, recent)
 	if err != nil {
-		return withPorts(err, func() []error { return append(Barred(ctx, c), (&Wiring{Config: filled}).checkFiles()) })
+		return errors.Join(err, (&Wiring{Config: filled}).checkFiles())
 	}
 	w.tolerateOutages()
 	if err := errors.Join(w.fatal(w.issueCerts())...); err != nil {

@@ -190,12 +190,6 @@ func (w *Wiring) offers(ctx context.Context) (*etcd.Offers, error) {
 	return older, nil
 }
 
-// ProblemsOf is everything that is wrong with a configuration.
-func ProblemsOf(ctx context.Context, c config.Config) []error {
-	_, all := (&Wiring{Config: c.Filled(ctx)}).problems(ctx)
-	return all
-}
-
 func (w *Wiring) logger(to io.Writer) *slog.Logger {
 	w.level.Set(w.Config.Level())
 	opts := &slog.HandlerOptions{Level: w.level}

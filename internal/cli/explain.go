@@ -31,20 +31,16 @@ type explainCmd struct {
 
 func (*explainCmd) needs() need { return needSettings }
 
-// times says what is wrong with the limits of time.
-func (c *explainCmd) times() (problems []error) {
+func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
+	var problems []error
 	if c.Look <= 0 {
 		problems = append(problems, fmt.Errorf("look: %s: want a positive duration", c.Look))
 	}
 	if c.Wait < 0 {
 		problems = append(problems, fmt.Errorf("wait: %s: want 0 or more", c.Wait))
 	}
-	return problems
-}
-
-func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
-	if problems := c.times(); len(problems) > 0 {
-		return input.Bad(errors.Join(append(problems, app.ProblemsOf(ctx, c.Config)...)...))
+	if len(problems) > 0 {
+		return input.Bad(errors.Join(append(problems, c.Filled(ctx).Validate()...)...))
 	}
 	if c.TLSDir != "" && c.Output != "text" && c.Output != "json" {
 		return input.Bad(errors.New("keys, tls-dir: only a running agent renews their certificates; to run etcd yourself, give certificate files"))

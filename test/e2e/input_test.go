@@ -63,13 +63,13 @@ func TestPortsInUse(t *testing.T) {
 	}
 	ports := []string{"agent-port: ", "health-port: ", "client-port: ", "peer-port: ", "address already in use"}
 	for _, more := range []struct{ flags, says []string }{
-		{nil, nil},
+		{nil, ports},
 		{[]string{"--log-level=loud", "--size=-1"}, []string{"log-level: ", "size: "}},
 		{[]string{"--data-dir=/proc/nope"}, []string{"data-dir: /proc is not writable"}},
 	} {
 		_, errOut, code := r.quorate(append([]string{"run"}, a.args(append(more.flags, "--health-port=2377")...)...)...)
-		for _, want := range append(more.says, ports...) {
-			if !strings.Contains(errOut, want) || strings.Count(errOut, "agent-port: ") != 1 {
+		for _, want := range more.says {
+			if !strings.Contains(errOut, want) || strings.Count(errOut, "agent-port: ") > 1 {
 				t.Errorf("%v: lacks %q, or says it twice: %s", more.flags, want, errOut)
 			}
 		}
