@@ -19,67 +19,71 @@ import (
 )
 
 const (
-	// extractSubcommand is the agent's own subcommand for an extractJob.
+	// extractSubcommand is the agent's own subcommand for extractPrefix.
 	extractSubcommand = "extract-prefix"
 	extractGrace      = 5 * time.Second
 )
 
-// extractJob reads one prefix as it was, for `quorate rewind --prefix`.
-type extractJob struct {
-	Stored config.Stored
-	agent.Extraction
+// readJob asks a child process a question about the stored history.
+type readJob[Q any] struct {
+	Stored  config.Stored
+	Query   Q
 	Protect reserve.Etcd
 }
 
-// extraction is the job's result. Failure is a message for the operator.
-type extraction struct {
-	agent.Extracted
+// readResult is the job's result. Failure is a message for the operator.
+type readResult[R any] struct {
+	Answer  R
 	Failure string
 }
 
-// extractor runs the job in a child process, because all of the cluster's keys are in its memory.
-func extractor(c config.Config) agent.Extractor {
+// historyReader runs such jobs in a child process, because all of the cluster's keys are in its memory.
+// It returns nil without a store that another process can open.
+func historyReader[Q, R any](c config.Config, subcommand, doing string) func(context.Context, Q) (R, error) {
 	if c.Store == "" || strings.HasPrefix(c.Store, "mem:") {
 		return nil
 	}
-	return func(ctx context.Context, x agent.Extraction) (agent.Extracted, error) {
-		done, err := runJob[extraction](ctx, extractSubcommand, extractJob{storedOf(c), x, protectedEtcd(c)}, extractGrace, asOthers)
+	return func(ctx context.Context, q Q) (R, error) {
+		done, err := runJob[readResult[R]](ctx, subcommand, readJob[Q]{storedOf(c), q, protectedEtcd(c)}, extractGrace, asOthers)
 		switch {
 		case err != nil:
-			err = fmt.Errorf("reading the keys from the store: %w", err)
+			err = fmt.Errorf("%s: %w", doing, err)
 		case done.Failure != "":
 			err = errors.New(done.Failure)
 		}
-		return done.Extracted, err
+		return done.Answer, err
 	}
 }
 
-// extractPrefix is the child process.
-func extractPrefix(ctx context.Context, j extractJob) (done extraction, _ error) {
-	reserve.Protect(j.Protect)
-	if err := j.save(ctx, &done.Extracted); err != nil {
-		done.Failure = err.Error()
+// withHistory is the child process of a readJob.
+func withHistory[Q, R any](read func(context.Context, *archive.Archive, Q) (R, error)) func(context.Context, readJob[Q]) (readResult[R], error) {
+	return func(ctx context.Context, j readJob[Q]) (done readResult[R], _ error) {
+		reserve.Protect(j.Protect)
+		st, err := archive.Open(ctx, j.Stored)
+		if err == nil {
+			defer st.Close()
+			done.Answer, err = read(ctx, st, j.Query)
+		}
+		if err != nil {
+			done.Failure = err.Error()
+		}
+		return done, nil
 	}
-	return done, nil
 }
 
-func (j extractJob) save(ctx context.Context, done *agent.Extracted) error {
+// extractPrefix reads one prefix as it was, for `quorate rewind --prefix`.
+func extractPrefix(ctx context.Context, st *archive.Archive, j agent.Extraction) (done agent.Extracted, _ error) {
 	cut, err := replay.ParseCut(j.At)
 	if err != nil {
-		return err
+		return done, err
 	}
-	st, err := archive.Open(ctx, j.Stored)
-	if err != nil {
-		return err
-	}
-	defer st.Close()
 	file, err := os.OpenFile(j.File, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return err
+		return done, err
 	}
 	SaveMemory()
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {},
 		Warn: func(text string) { done.Warnings = append(done.Warnings, text) }})
 	done.Point, done.AfterEnd, err = r.Save(ctx, keytable.Prefix(string(j.Prefix)), timeline.Target{Cut: cut, Flag: "at"}, file)
-	return errors.Join(st.WithRanges(ctx, err), file.Close())
+	return done, errors.Join(st.WithRanges(ctx, err), file.Close())
 }

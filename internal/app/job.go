@@ -32,11 +32,11 @@ func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Write
 	case restoreTestSubcommand, rereadSubcommand:
 		return serveJob(verifyBackups)
 	case extractSubcommand:
-		return serveJob(extractPrefix)
+		return serveJob(withHistory(extractPrefix))
 	case lastStateSubcommand:
 		return serveJob(readLastState)
 	case findSubcommand:
-		return serveJob(findDeleted)
+		return serveJob(withHistory(findDeleted))
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"strings"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -22,9 +23,9 @@ type lastStateJob struct {
 	Protect reserve.Etcd
 }
 
-// lastReader runs the job in a child process, as extractor does.
+// lastReader runs the job in a child process, as historyReader does.
 func lastReader(c config.Config) agent.LastReader {
-	if extractor(c) == nil {
+	if c.Store == "" || strings.HasPrefix(c.Store, "mem:") {
 		return nil
 	}
 	return func(ctx context.Context, at, dir string) (cluster.LastState, error) {

@@ -31,7 +31,7 @@ func (w *Wiring) listen() (net.Listener, error) {
 	} else if found := w.Config.Found(); w.Config.BackupOnly && !found.Server.Empty() {
 		ln = portBesideEtcd(ln, found.TLS, w.Config.KeysDir)
 	} else if !files.Empty() {
-		ln = control.SecurePort{Listener: tlsListener(ln, files), TLS: files.Server()}
+		ln = control.SecurePort{Listener: tls.NewListener(ln, files.Server()), TLS: files.Server()}
 	}
 	return ln, nil
 }

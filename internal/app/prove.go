@@ -9,8 +9,6 @@ import (
 	"os/exec"
 	"time"
 
-	"go.etcd.io/etcd/server/v3/storage/datadir"
-
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -108,10 +106,6 @@ func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
 		return all, nil
 	}
 	return all, err
-}
-
-func liveDatabase(c config.Config) string {
-	return datadir.ToBackendFileName(c.EtcdDataDir)
 }
 
 // isSmall reports that work on a database of that size need not yield. The size comes from etcd,

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // register makes this node put itself into the source, where the source is a
@@ -46,9 +47,6 @@ func (w *Wiring) keepRegistry(ctx context.Context, source peers.Source, a *agent
 				synced, at = members, time.Now()
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		_ = clock.Sleep(ctx, pause)
 	}
 }

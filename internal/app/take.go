@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup"
@@ -67,7 +68,7 @@ func taker(c config.Config, toCopy bool, files etcd.TLSFiles, log *slog.Logger) 
 		return nil // another process would have a store of its own
 	}
 	return func(ctx context.Context, endpoint string, meta backup.Meta) (cluster.Backup, error) {
-		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, Here: etcdConfig(c).Local(), TLS: files, DB: liveDatabase(c), Meta: meta, ToCopy: toCopy,
+		job := TakeJob{Stored: storedOf(c), Endpoint: endpoint, Here: etcdConfig(c).Local(), TLS: files, DB: datadir.ToBackendFileName(c.EtcdDataDir), Meta: meta, ToCopy: toCopy,
 			Scratch: c.DataDir, Protect: protectedEtcd(c), User: config.Process{EtcdUser: c.EtcdUser, EtcdPasswordFile: c.EtcdPasswordFile}}
 		done, err := runJob[Taken](ctx, TakeSubcommand, job, takeGrace, func(cmd *exec.Cmd) error {
 			if err := cmd.Start(); err != nil {

@@ -3,9 +3,9 @@ package app
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
@@ -13,67 +13,25 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/kubedata"
-	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
-// findSubcommand is the agent's own subcommand for a findJob.
+// findSubcommand is the agent's own subcommand for findDeleted.
 const findSubcommand = "find-deleted"
 
-// findJob searches the stored log, for `quorate undelete`.
-type findJob struct {
-	Stored config.Stored
-	agent.Finding
-	Protect reserve.Etcd
-}
-
-// findResult is the job's result. Failure is a message for the operator.
-type findResult struct {
-	Found   kubedata.Found
-	Failure string
-}
-
-// finder runs the job in a child process, as extractor does.
-func finder(c config.Config) agent.Finder {
-	if extractor(c) == nil {
-		return nil
-	}
-	return func(ctx context.Context, f agent.Finding) (kubedata.Found, error) {
-		done, err := runJob[findResult](ctx, findSubcommand, findJob{storedOf(c), f, protectedEtcd(c)}, extractGrace, asOthers)
-		switch {
-		case err != nil:
-			err = fmt.Errorf("searching the stored log: %w", err)
-		case done.Failure != "":
-			err = errors.New(done.Failure)
-		}
-		return done.Found, err
-	}
-}
-
-// findDeleted is the child process. A failure repeats the warnings, because a gap in the log may explain it.
-func findDeleted(ctx context.Context, j findJob) (findResult, error) {
+// findDeleted searches the stored log, for `quorate undelete`. A failure repeats the warnings, because a gap in the log may explain it.
+func findDeleted(ctx context.Context, st *archive.Archive, j agent.Finding) (kubedata.Found, error) {
 	replay.Hurry()
-	reserve.Protect(j.Protect)
 	var warnings []string
-	found, err := j.find(ctx, func(text string) { warnings = append(warnings, text) })
-	if err == nil {
-		found.Warnings = append(warnings, found.Warnings...)
-		return findResult{Found: found}, nil
+	found, err := searchLog(ctx, st, j, func(text string) { warnings = append(warnings, text) })
+	if err != nil {
+		return kubedata.Found{}, errors.New(strings.Join(append([]string{err.Error()}, warnings...), "\nWARNING: "))
 	}
-	failure := err.Error()
-	for _, text := range warnings {
-		failure += "\nWARNING: " + text
-	}
-	return findResult{Failure: failure}, nil
+	found.Warnings = append(warnings, found.Warnings...)
+	return found, nil
 }
 
-func (j findJob) find(ctx context.Context, warn func(string)) (none kubedata.Found, _ error) {
-	st, err := archive.Open(ctx, j.Stored)
-	if err != nil {
-		return none, err
-	}
-	defer st.Close()
+func searchLog(ctx context.Context, st *archive.Archive, j agent.Finding, warn func(string)) (none kubedata.Found, _ error) {
 	r := timeline.New(st, timeline.Options{Dir: filepath.Dir(j.File), Progress: func(string, int64, int64) {}, Warn: warn})
 	defer r.KeepLastSnapshot()()
 	kept := r.KeepLog()

@@ -24,6 +24,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/kubedata"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -114,7 +115,9 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 		w.refusedBy = w.etcds()
 	}
 	w.Parts.ReadLast = lastReader(w.Config)
-	w.Parts.Take, w.Parts.Extract, w.Parts.FindDeleted = taker(w.Config, false, client, log), extractor(w.Config), finder(w.Config)
+	w.Parts.Extract = historyReader[agent.Extraction, agent.Extracted](w.Config, extractSubcommand, "reading the keys from the store")
+	w.Parts.FindDeleted = historyReader[agent.Finding, kubedata.Found](w.Config, findSubcommand, "searching the stored log")
+	w.Parts.Take = taker(w.Config, false, client, log)
 	w.Parts.TakeToCopy = taker(w.Config, true, client, log)
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them
 		w.Options.ProveEvery, w.Parts.Prove, w.Parts.Reread = w.Config.BackupVerify, prover(w.Config), rereader(w.Config)
@@ -246,10 +249,6 @@ func (w *Wiring) httpClient() *http.Client {
 	t.DialContext = here.Dialer(&net.Dialer{Timeout: time.Second, KeepAlive: 15 * time.Second})
 	t.MaxIdleConnsPerHost, t.IdleConnTimeout = 2, time.Minute
 	return &http.Client{Transport: t}
-}
-
-func tlsListener(ln net.Listener, files tlsfiles.Files) net.Listener {
-	return tls.NewListener(ln, files.Server())
 }
 
 func scheme(files tlsfiles.Files) string {
