@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
@@ -67,4 +68,15 @@ func unanswered(errs []error) []error {
 func withAgent(ctx context.Context, t config.Target, ask func(context.Context, *control.Client) error) error {
 	_, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (struct{}, error) { return struct{}{}, ask(ctx, a) })
 	return err
+}
+
+// fetch is onAgent for a request without arguments, such as (*control.Client).Status.
+func fetch[A any](ctx context.Context, t config.Target, request func(*control.Client, context.Context) (A, error)) (A, error) {
+	return onAgent(ctx, t, func(ctx context.Context, a *control.Client) (A, error) { return request(a, ctx) })
+}
+
+// patient gives each of the target's agents at least that long.
+func patient(t config.Target, limit time.Duration) config.Target {
+	t.Timeout = max(t.Timeout, limit)
+	return t
 }

@@ -47,8 +47,7 @@ func (c *backupCreate) Run(ctx context.Context, to streams) error {
 			return input.Bad(fmt.Errorf("keep: %w", err))
 		}
 	}
-	out, t := to.out, c.Target
-	t.Timeout = max(t.Timeout, 6*time.Hour) // of the agent: a large database takes its time
+	out, t := to.out, patient(c.Target, 6*time.Hour) // of the agent: a large database takes its time
 	b, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
 		call, cancel := context.WithTimeout(ctx, c.Timeout)
 		defer cancel()

@@ -138,7 +138,7 @@ func (c *backupList) unencryptedAtAgent(ctx context.Context, k *kong.Context, li
 	if !slices.ContainsFunc(listed, backup.IsEncrypted) {
 		return ""
 	}
-	s, _ := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
+	s, _ := fetch(ctx, c.Target, (*control.Client).Status)
 	if notice := s.Notice(cluster.FaultUnencrypted); notice != "" {
 		return withUnencrypted(listed, pasteFor(k, c.nodeFile, s).inText(notice))
 	}

@@ -56,7 +56,7 @@ func (c *doctorCmd) askAgent(ctx context.Context, to streams) error {
 		settings = own
 	}
 	raw, err := withProgress(to.err, "the agent is checking its machine", func() (json.RawMessage, error) {
-		return onAgent(ctx, targetOf(settings, c.Agent, doctorLimit), func(ctx context.Context, a *control.Client) (json.RawMessage, error) { return a.Doctor(ctx) })
+		return fetch(ctx, targetOf(settings, c.Agent, doctorLimit), (*control.Client).Doctor)
 	})
 	if err != nil {
 		return err

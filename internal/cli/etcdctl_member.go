@@ -72,7 +72,7 @@ func serverBehind(ctx context.Context, node config.Config, given givenFlags) ser
 func nodeHosts(ctx context.Context, node config.Config) func(matches func(host string) bool) bool {
 	ofAgent := sync.OnceValue(func() (hosts []string) {
 		agent := targetOf(node, node.Host, discoveryLimit)
-		s, _ := onAgent(ctx, agent, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
+		s, _ := fetch(ctx, agent, (*control.Client).Status)
 		for _, n := range s.Nodes {
 			hosts = append(hosts, n.Address())
 		}

@@ -34,7 +34,7 @@ func (c *explainCmd) askAgent(ctx context.Context, out io.Writer) error {
 	if err := c.Unread(); err != nil {
 		return input.Bad(err)
 	}
-	e, err := explanationOf(ctx, c.target(c.Agent))
+	e, err := fetch(ctx, c.target(c.Agent), (*control.Client).Explain)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *explainCmd) askDefaultAgent(ctx context.Context, to streams) error {
 	if own, found := config.OwnAgent(); found && chosen == fromFlags && t.Agent == "" && t.Files().Empty() {
 		t = config.Target{Agent: own.Host, AgentPort: own.AgentPort, CertFile: own.CertFile, KeyFile: own.KeyFile, TrustedCAFile: own.TrustedCAFile, Timeout: c.Look}
 	}
-	e, err := explanationOf(ctx, t)
+	e, err := fetch(ctx, t, (*control.Client).Explain)
 	if err != nil {
 		return input.Bad(fmt.Errorf("no agent answers: %w\nName one with --agent, or give --peers to see what an agent would do on this machine", err))
 	}
@@ -81,10 +81,6 @@ func targetOf(c config.Config, agent string, timeout time.Duration) config.Targe
 		t.TLSDir = c.TLSDir
 	}
 	return t
-}
-
-func explanationOf(ctx context.Context, t config.Target) (control.Explanation, error) {
-	return onAgent(ctx, t, func(ctx context.Context, a *control.Client) (control.Explanation, error) { return a.Explain(ctx) })
 }
 
 func (c *explainCmd) show(out io.Writer, e control.Explanation) error {

@@ -81,7 +81,7 @@ func (c *leaveCmd) Run(ctx context.Context, to streams) error {
 	} else if len(agents) != 1 {
 		return input.Bad(fmt.Errorf("agent: not given, and --peers lists %d nodes; name the one to remove, such as --agent 127.0.0.1:%d", len(agents), c.AgentPort))
 	}
-	r, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Report, error) { return a.Report(ctx) })
+	r, err := fetch(ctx, c.Target, (*control.Client).Report)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func printRanges(out io.Writer, s control.Status) {
 
 // printAgentRanges is printRanges for `backup list`, which says what is left out.
 func printAgentRanges(ctx context.Context, out io.Writer, t config.Target) {
-	s, err := onAgent(ctx, t, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
+	s, err := fetch(ctx, t, (*control.Client).Status)
 	printRanges(out, s)
 	switch {
 	case err != nil || s.Restorable == nil:

@@ -68,10 +68,10 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if why := e.Observation.Copy; why.StoreDown && why.Failing == "" {
 		return fmt.Errorf("%w: the cluster's store does not answer, but the second store does; if the store is lost too, run `quorate recover --from-copy`", control.ErrRefused)
 	}
-	if r, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Report, error) { return a.Report(ctx) }); err == nil && r.StoreError != "" {
+	if r, err := fetch(ctx, c.Target, (*control.Client).Report); err == nil && r.StoreError != "" {
 		fmt.Fprintf(out, "WARNING: a recovery needs the store, and the last requests of %s have failed: %s\n", r.Name, r.StoreError)
 	}
-	listed, err := c.listed(ctx)
+	listed, err := fetch(ctx, c.Target, (*control.Client).Backups)
 	q.Backup = c.resolveName(listed)
 	if err := errors.Join(agent.Misnamed(e.Observation, q), c.unlisted(listed, err)); err != nil {
 		return err
@@ -91,14 +91,19 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if e, s, err = c.withBackup(ctx, out, e, s); err != nil {
 		return err
 	}
-	if status, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) }); err == nil && status.Log != nil {
+	if status, err := fetch(ctx, c.Target, (*control.Client).Status); err == nil && status.Log != nil {
 		c.shipped = *status.Log
 	}
 	c.show(out, s, e.Observation.Now, listed)
-	if !c.Yes && !agreed(ctx, out, "Continue?") { // whose reading no request's time limit cuts short
+	return c.authorize(ctx, to, q)
+}
+
+// authorize follows the preview. It asks, and sends the authorization.
+func (c *recoverCmd) authorize(ctx context.Context, to streams, q control.RecoverRequest) error {
+	if !c.Yes && !agreed(ctx, c.text(to), "Continue?") { // whose reading no request's time limit cuts short
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
-	v, err := onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.Recover(ctx, q) })
+	v, err := onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.Recover(ctx, q) })
 	if err != nil {
 		return err
 	}
@@ -123,7 +128,7 @@ const quorumWait = 5 * time.Second
 // atStake is what an agent sees, and what hangs on the word, once no quorum lives.
 func (c *recoverCmd) atStake(ctx context.Context) (control.Explanation, plan.Stakes, error) {
 	for until := time.Now().Add(quorumWait); ; {
-		e, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Explanation, error) { return a.Explain(ctx) })
+		e, err := fetch(ctx, c.Target, (*control.Client).Explain)
 		if err != nil {
 			return e, plan.Stakes{}, err
 		}

@@ -48,7 +48,7 @@ func (c *recoverCmd) fromCopy(ctx context.Context, to streams, q control.Recover
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
 	order := control.TakeoverRequest{RecoverRequest: q, Epoch: s.Epoch, Number: p.Observation.Copy.Takeovers}
-	v, err := onAgent(ctx, c.slowTarget(), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.TakeOver(ctx, order) })
+	v, err := onAgent(ctx, patient(c.Target, previewLimit), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.TakeOver(ctx, order) })
 	if err != nil {
 		return err
 	}
@@ -60,9 +60,7 @@ func (c *recoverCmd) fromCopy(ctx context.Context, to streams, q control.Recover
 func (c *recoverCmd) previewTakeover(ctx context.Context, out io.Writer) (control.TakeoverPreview, plan.Stakes, error) {
 	for until := time.Now().Add(quorumWait); ; {
 		p, err := withProgress(out, "Reading the second store...", func() (control.TakeoverPreview, error) {
-			return onAgent(ctx, c.slowTarget(), func(ctx context.Context, a *control.Client) (control.TakeoverPreview, error) {
-				return a.PreviewTakeover(ctx)
-			})
+			return fetch(ctx, patient(c.Target, previewLimit), (*control.Client).PreviewTakeover)
 		})
 		if err != nil {
 			return p, plan.Stakes{}, err

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,12 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
-
-// listed are the backups whose manifests an agent can read, the newest first. It is
-// for a person to read, and whether they are whole is not known.
-func (c *recoverCmd) listed(ctx context.Context) ([]cluster.Backup, error) {
-	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) { return a.Backups(ctx) })
-}
 
 // resolveName replaces a name in --backup with that snapshot's key, and returns the flag's value.
 func (c *recoverCmd) resolveName(listed []cluster.Backup) string {

@@ -6,10 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
-	"github.com/quorate/quorate/internal/sys/input"
 )
 
 // startCopies is `quorate recover --lost` for copied disks that wait for the store.
@@ -20,15 +18,8 @@ func (c *recoverCmd) startCopies(ctx context.Context, to streams, o plan.Observa
 		return fmt.Errorf("%w: %s", control.ErrRefused, p.Obstacle)
 	}
 	showStart(out, p)
-	if !c.Yes && !agreed(ctx, out, "Continue?") {
-		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
-	}
 	q.StartCopies = true
-	v, err := onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.Recover(ctx, q) })
-	if err != nil {
-		return err
-	}
-	return c.recorded(ctx, to, v)
+	return c.authorize(ctx, to, q)
 }
 
 func showStart(out io.Writer, p plan.StartPreview) {

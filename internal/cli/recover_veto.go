@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
@@ -17,25 +16,11 @@ import (
 // claimLimit exceeds the time for which an agent waits for a veto.
 const claimLimit = 35 * time.Second
 
-// patientTarget is for requests during which the agent makes several requests to the store.
-func (c *recoverCmd) patientTarget() config.Target {
-	t := c.Target
-	t.Timeout = max(t.Timeout, claimLimit)
-	return t
-}
-
-// slowTarget is for requests during which the agent lists the log.
-func (c *recoverCmd) slowTarget() config.Target {
-	t := c.Target
-	t.Timeout = max(t.Timeout, previewLimit)
-	return t
-}
-
 // askForVeto shows whether the epoch's members object through the store, and refuses if they do
 // and the operator has not overridden that. takeover is control.ClaimRequest's.
 func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover cluster.Epoch) error {
 	answer, err := withProgress(out, "Asking through the store whether the cluster is still running...", func() (control.ClaimAnswer, error) {
-		return onAgent(ctx, c.patientTarget(), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
+		return onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
 			return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost, Takeover: takeover})
 		})
 	})

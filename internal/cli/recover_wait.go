@@ -20,7 +20,7 @@ const refusedFor = 30 * time.Second
 func (c *recoverCmd) follow(ctx context.Context, out io.Writer) error {
 	doing, refusing := map[string]string{}, map[string]time.Time{}
 	for began, said := time.Now(), time.Now(); clock.Sleep(ctx, 500*time.Millisecond) == nil; {
-		s, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
+		s, err := fetch(ctx, c.Target, (*control.Client).Status)
 		if err == nil && s.State != control.NoQuorum {
 			for _, n := range s.Nodes { // while the store is unread, only the disks tell the epoch
 				s.Epoch = max(s.Epoch, n.Epoch)

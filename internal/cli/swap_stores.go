@@ -29,7 +29,7 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 	if err := control.CheckReason(c.Reason); err != nil {
 		return input.Bad(err)
 	}
-	s, err := c.status(ctx)
+	s, err := fetch(ctx, c.Target, (*control.Client).Status)
 	if err != nil {
 		return err
 	}
@@ -48,18 +48,12 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 	if !c.Yes && !agreed(ctx, out, "Continue?") {
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	}
-	patient := c.Target
-	patient.Timeout = max(patient.Timeout, claimLimit)
 	q := control.SwapRequest{Number: s.Stores.Takeovers + 1, By: operator(), Reason: c.Reason}
-	answer, err := onAgent(ctx, patient, func(ctx context.Context, a *control.Client) (control.SwapAnswer, error) { return a.SwapStores(ctx, q) })
+	answer, err := onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (control.SwapAnswer, error) { return a.SwapStores(ctx, q) })
 	if err != nil {
 		return err
 	}
 	return errors.Join(c.awaitAgents(ctx, out, answer, responding), c.result(to, answer))
-}
-
-func (c *swapStoresCmd) status(ctx context.Context) (control.Status, error) {
-	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.Status, error) { return a.Status(ctx) })
 }
 
 // followLimit is how long the agents get to follow. They hear of it from each other at once.
@@ -76,7 +70,7 @@ func (c *swapStoresCmd) awaitAgents(ctx context.Context, out io.Writer, swapped 
 	awaited := "the leader's agent"
 	var silent []control.Node
 	for (awaited != "" || len(silent) > 0) && clock.Sleep(ctx, 250*time.Millisecond) == nil {
-		s, err := c.status(ctx)
+		s, err := fetch(ctx, c.Target, (*control.Client).Status)
 		if err != nil || s.Stores == nil || s.Stores.Takeovers < swapped.Takeovers || s.Leader == "" {
 			continue
 		}

@@ -39,7 +39,7 @@ func (c *topCmd) Run(ctx context.Context, out io.Writer) error {
 	if f, ok := out.(*os.File); ok && c.Output == "table" && term.IsTerminal(int(f.Fd())) {
 		return c.refresh(ctx, f)
 	}
-	v, err := c.ask(ctx)
+	v, err := fetch(ctx, c.Target, (*control.Client).Top)
 	switch {
 	case err != nil:
 		return err
@@ -58,16 +58,12 @@ func hasLoad(v top.View) bool {
 	return slices.ContainsFunc(v.Members, func(m top.Member) bool { return m.Unavailable == "" })
 }
 
-func (c *topCmd) ask(ctx context.Context) (top.View, error) {
-	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (top.View, error) { return a.Top(ctx) })
-}
-
 // refresh redraws the terminal until it is interrupted, or q is pressed. Only the first request's failure ends it.
 func (c *topCmd) refresh(ctx context.Context, terminal *os.File) error {
 	ctx, restore := untilQuit(ctx, os.Stdin)
 	defer restore()
 	for first := true; ; first = false {
-		v, err := c.ask(ctx)
+		v, err := fetch(ctx, c.Target, (*control.Client).Top)
 		var screen string
 		switch wrong := (input.Error{}); {
 		case ctx.Err() != nil:
