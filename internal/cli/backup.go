@@ -73,49 +73,27 @@ type backupList struct {
 	nodeFile
 	config.Stored
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
-
-	printRanges func(io.Writer)                              // from where the backups were listed
-	unencrypted func(*kong.Context, []cluster.Backup) string // likewise
 }
 
-func (c *backupList) Run(ctx context.Context, k *kong.Context, to streams) error {
-	out := to.out
-	all, err := c.list(ctx, to)
-	if err != nil {
-		return err
-	}
-	defer func() { fmt.Fprint(to.err, c.unencrypted(k, all)) }()
-	if c.Output == "json" {
-		return writeJSON(out, append([]cluster.Backup{}, all...)) // none is [], not null
-	}
-	printBackups(out, all)
-	if len(all) > 0 {
-		c.printRanges(to.err) // scripts parse the table
-	}
-	return nil
-}
-
-// list reads the store that is named, or asks an agent for its own. What a flag names beats
+// Run reads the store that is named, or asks an agent for its own. What a flag names beats
 // a variable.
-func (c *backupList) list(ctx context.Context, to streams) ([]cluster.Backup, error) {
+func (c *backupList) Run(ctx context.Context, k *kong.Context, to streams) error {
 	flagged := func(value, variable string) bool { return value != "" && value != os.Getenv(variable) }
 	asks := flagged(c.Agent, "QUORATE_AGENT") || flagged(c.Peers, "QUORATE_PEERS")
 	if c.Store == "" || asks && (c.inherited["store"] || !flagged(c.Store, "QUORATE_STORE")) {
-		return c.fromAgent(ctx, to)
+		return c.fromAgent(ctx, k, to)
 	}
-	all, err := c.fromStore(ctx, to)
+	err := c.fromStore(ctx, k, to)
 	if err != nil && c.inherited["store"] && c.inherited["cluster"] { // the agent may have credentials that this user lacks
-		if all, agentErr := c.fromAgent(ctx, to); agentErr == nil {
-			return all, nil
+		if c.fromAgent(ctx, k, to) == nil {
+			return nil
 		}
 	}
-	return all, err
+	return err
 }
 
-func (c *backupList) fromAgent(ctx context.Context, to streams) ([]cluster.Backup, error) {
-	c.printRanges = func(out io.Writer) { printAgentRanges(ctx, out, c.Target) }
-	c.unencrypted = func(k *kong.Context, all []cluster.Backup) string { return c.unencryptedAtAgent(ctx, k, all) }
-	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) {
+func (c *backupList) fromAgent(ctx context.Context, k *kong.Context, to streams) error {
+	all, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) ([]cluster.Backup, error) {
 		if c.Cluster != "quorate" { // not the default
 			if r, err := a.Report(ctx); err == nil && r.Cluster != c.Cluster {
 				fmt.Fprintf(to.err, "warning: listing the backups of the agent's cluster %q; to list those of %q, pass --store\n", r.Cluster, c.Cluster)
@@ -123,21 +101,40 @@ func (c *backupList) fromAgent(ctx context.Context, to streams) ([]cluster.Backu
 		}
 		return a.Backups(ctx)
 	})
+	if err != nil {
+		return err
+	}
+	defer func() { fmt.Fprint(to.err, c.unencryptedAtAgent(ctx, k, all)) }()
+	return c.print(to, all, func() { printAgentRanges(ctx, to.err, c.Target) })
 }
 
-func (c *backupList) fromStore(ctx context.Context, to streams) ([]cluster.Backup, error) {
+func (c *backupList) fromStore(ctx context.Context, k *kong.Context, to streams) error {
 	st, err := archive.Open(ctx, c.Stored)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer st.Close()
 	all, err := st.Backups(ctx, to.err)
-	c.printRanges = func(out io.Writer) { printStoredRanges(ctx, out, c.Stored, all) }
-	c.unencrypted = func(k *kong.Context, _ []cluster.Backup) string { return c.unencryptedInStore(ctx, k) }
-	if err == nil && len(all) == 0 {
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 {
 		fmt.Fprint(to.err, otherClusters(ctx, c.Place))
 	}
-	return all, err
+	defer func() { fmt.Fprint(to.err, unencryptedInStore(ctx, k, st)) }()
+	return c.print(to, all, func() { printStoredRanges(ctx, to.err, st, all) })
+}
+
+// print prints the backups. The ranges go to standard error, because scripts parse the table.
+func (c *backupList) print(to streams, all []cluster.Backup, printRanges func()) error {
+	if c.Output == "json" {
+		return writeJSON(to.out, list(all))
+	}
+	printBackups(to.out, all)
+	if len(all) > 0 {
+		printRanges()
+	}
+	return nil
 }
 
 func printBackups(out io.Writer, all []cluster.Backup) {

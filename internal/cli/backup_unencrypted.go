@@ -105,20 +105,14 @@ func describeUnencrypted(b cluster.Backup) string {
 var storeFlags = []string{"config", "store", "cluster", "backup-key-dir", "backup-identity-file", "backup-kms"}
 
 // unencryptedInStore is what `backup list` says of a store that is encrypted only in part, or "".
-func (c *backupList) unencryptedInStore(ctx context.Context, k *kong.Context) string {
-	const unchecked = "could not check that all backups are encrypted:"
-	st, err := archive.Open(ctx, c.Stored)
-	if err != nil {
-		return fmt.Sprintln(unchecked, err)
-	}
-	defer st.Close()
+func unencryptedInStore(ctx context.Context, k *kong.Context, st *archive.Archive) string {
 	var found plaintext.Found
 	inUse, err := plaintext.InUse(ctx, st.Store)
 	if inUse {
 		found, err = plaintext.Find(ctx, st.Store)
 	}
 	if err != nil {
-		return fmt.Sprintln(unchecked, err)
+		return fmt.Sprintln("could not check that all backups are encrypted:", err)
 	}
 	p := paste{sudo: underSudo()}
 	for _, f := range k.Flags() {

@@ -35,13 +35,8 @@ func printAgentRanges(ctx context.Context, out io.Writer, t config.Target) {
 }
 
 // printStoredRanges prints every range in a store. A failure is only a warning, because the snapshots are listed.
-func printStoredRanges(ctx context.Context, out io.Writer, in config.Stored, known []cluster.Backup) {
-	var r archive.Ranges
-	st, err := archive.Open(ctx, in)
-	if err == nil {
-		defer st.Close()
-		r, err = st.Ranges(ctx, archive.RangeOptions{Known: known})
-	}
+func printStoredRanges(ctx context.Context, out io.Writer, st *archive.Archive, known []cluster.Backup) {
+	r, err := st.Ranges(ctx, archive.RangeOptions{Known: known})
 	if err != nil {
 		fmt.Fprintln(out, "warning: could not find what can be restored:", err)
 		return
