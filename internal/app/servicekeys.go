@@ -20,8 +20,11 @@ var serviceDirs = []string{access.ConfigDir, "/var/lib/quorate"}
 // service's directories, the installed service's user gets them; their modes stay. note is for the
 // operator, and says who owns them. It is empty for other users than root.
 func WriteServiceKeys(ctx context.Context, dir string, write func(dir string) error) (note string, err error) {
+	if dir == "" {
+		return "", errors.New("empty: want a directory")
+	}
 	path, err := filepath.Abs(dir)
-	if err != nil || os.Geteuid() != 0 || dir == "" {
+	if err != nil || os.Geteuid() != 0 {
 		return "", write(dir)
 	}
 	forService := slices.ContainsFunc(serviceDirs, func(top string) bool { return access.Within(path, top) })

@@ -50,7 +50,7 @@ func (c awsDeployCmd) withBinary(ctx context.Context) (p stack.Params, up binary
 	if err != nil || c.BinaryBucket != "" {
 		return p, up, err
 	}
-	first, err := regionNamed(ctx, regionsOf(p)[0])
+	first, err := regionNamed(ctx, regionsOf(p.Regions)[0])
 	if err != nil {
 		return p, up, err
 	}
@@ -76,7 +76,7 @@ func readBinary(path string) ([]byte, error) {
 // send uploads the binary to each bucket that the machines read.
 func (up binaryUpload) send(ctx context.Context, out io.Writer, p stack.Params, parts []deploy.Part) error {
 	done := map[string]bool{}
-	for i, name := range regionsOf(p) {
+	for i, name := range regionsOf(p.Regions) {
 		bucket, key := p.BinaryObject(name)
 		if up.content == nil || done[bucket] {
 			continue

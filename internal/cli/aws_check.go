@@ -16,7 +16,7 @@ func needsOf(p stack.Params, i int, stacks []deploy.Deployed) deploy.Needs {
 	exists := func(d deploy.Deployed) bool { return d.Resources != nil }
 	n := deploy.Needs{Stack: p.Stack, Type: p.InstanceType, Subnets: p.Subnets,
 		Exists: exists(stacks[i]), Running: slices.ContainsFunc(stacks, exists)}
-	n.Machines, n.Arch = p.MachinesIn(regionsOf(p)[i])
+	n.Machines, n.Arch = p.MachinesIn(regionsOf(p.Regions)[i])
 	if p.VPC == "" {
 		n.Zones = p.Zones
 	}

@@ -102,7 +102,7 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	if c.InTurn {
 		execute = deploy.ExecuteInTurn
 	}
-	board := boardOf(to.out, names(parts)...)
+	board := boardOf(to.out, names(found.regions)...)
 	if err := execute(ctx, prepared, board.Show); errors.Is(err, deploy.ErrSetupFailed) {
 		return fmt.Errorf("%w\n(the machine's log is in the stack's bucket, in %s/%s/)", err, p.Stack, stack.FailedBoots)
 	} else if err != nil {
@@ -110,7 +110,7 @@ func (c awsDeployCmd) Run(ctx context.Context, to streams) error {
 	}
 	printRestored(ctx, to.out, found.regions[0], p.Stack, cluster)
 	printProtection(to.out, p)
-	fmt.Fprintf(to.out, "stack %s is up to date; `quorate aws status --stack %s --regions %s` shows it\n", p.Stack, p.Stack, strings.Join(names(parts), ","))
+	fmt.Fprintf(to.out, "stack %s is up to date; `quorate aws status --stack %s --regions %s` shows it\n", p.Stack, p.Stack, strings.Join(names(found.regions), ","))
 	return nil
 }
 
@@ -137,21 +137,20 @@ func printSurvival(out io.Writer, p stack.Params) {
 	}
 }
 
-func names(parts []deploy.Part) []string {
-	var all []string
-	for _, p := range parts {
-		all = append(all, p.Region.Name)
+func names(regions []*deploy.Region) (all []string) {
+	for _, r := range regions {
+		all = append(all, r.Name)
 	}
 	return all
 }
 
 // regionsOf are the regions to deploy in; the empty name is that of the AWS
 // configuration.
-func regionsOf(p stack.Params) []string {
-	if len(p.Regions) == 0 {
+func regionsOf(given []string) []string {
+	if len(given) == 0 {
 		return []string{""}
 	}
-	return p.Regions
+	return given
 }
 
 func regionNamed(ctx context.Context, name string) (*deploy.Region, error) {
@@ -164,7 +163,7 @@ func regionNamed(ctx context.Context, name string) (*deploy.Region, error) {
 
 // printTemplates prints the templates as `aws template` does, one a region.
 func printTemplates(out io.Writer, p stack.Params) error {
-	for i, name := range regionsOf(p) {
+	for i, name := range regionsOf(p.Regions) {
 		t, err := p.Template(name)
 		if err != nil {
 			return input.Bad(err)

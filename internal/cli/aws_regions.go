@@ -35,7 +35,7 @@ func partsOf(ctx context.Context, out io.Writer, p stack.Params, found foundStac
 		given = map[string]string{stack.CopyParameter: second.name}
 	}
 	var parts []deploy.Part
-	for i, name := range regionsOf(p) {
+	for i, name := range regionsOf(p.Regions) {
 		t, err := p.Template(name)
 		for _, id := range slices.Sorted(maps.Keys(stacks[i].Resources)) {
 			err = cmp.Or(err, t.CheckRuleID(id, stacks[i].Resources[id].Properties))

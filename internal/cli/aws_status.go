@@ -21,10 +21,7 @@ type deployed struct {
 
 // open is the regions, each named.
 func (d deployed) open(ctx context.Context) ([]*deploy.Region, error) {
-	names := d.Regions
-	if len(names) == 0 {
-		names = []string{""}
-	}
+	names := regionsOf(d.Regions)
 	var all []*deploy.Region
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
@@ -63,10 +60,13 @@ func (c awsStatusCmd) Run(ctx context.Context, to streams) error {
 			continue
 		}
 		all = append(all, s)
+		if c.Output != "json" {
+			printStack(to.out, s)
+		}
 		healthy = healthy && len(s.Problems) == 0
 	}
-	if err := printStacks(to.out, c.Output, all); err != nil {
-		return err
+	if c.Output == "json" {
+		errs = append(errs, writeJSON(to.out, all))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -79,11 +79,7 @@ func (c awsStatusCmd) Run(ctx context.Context, to streams) error {
 
 // followAll follows what goes on in the regions, if anything.
 func followAll(ctx context.Context, out io.Writer, name string, regions []*deploy.Region) error {
-	var names []string
-	for _, r := range regions {
-		names = append(names, r.Name)
-	}
-	board := boardOf(out, names...)
+	board := boardOf(out, names(regions)...)
 	_, errs := inEach(regions, func(r *deploy.Region) (any, error) {
 		op, busy, err := r.Running(ctx, name)
 		if busy && err == nil {
@@ -95,16 +91,6 @@ func followAll(ctx context.Context, out io.Writer, name string, regions []*deplo
 		return nil, err
 	})
 	return errors.Join(errs...)
-}
-
-func printStacks(out io.Writer, form string, all []deploy.Status) error {
-	if form == "json" {
-		return writeJSON(out, all)
-	}
-	for _, s := range all {
-		printStack(out, s)
-	}
-	return nil
 }
 
 func printStack(out io.Writer, s deploy.Status) {

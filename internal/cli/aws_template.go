@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -37,19 +36,16 @@ func (c awsTemplateCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return input.Bad(err)
 	}
-	text, err := rendered(t, c.Output)
+	render := t.YAML
+	if c.Output == "json" {
+		render = t.JSON
+	}
+	text, err := render()
 	if err != nil {
 		return err
 	}
 	_, err = to.out.Write(text)
 	return err
-}
-
-func rendered(t stack.Template, form string) ([]byte, error) {
-	if form == "json" {
-		return t.JSON()
-	}
-	return t.YAML()
 }
 
 // awsIAMPolicyCmd prints what an agent needs, for those who make the role
@@ -89,10 +85,7 @@ func (c awsIAMPolicyCmd) Run(to streams) error {
 	if c.Explain {
 		return explainPolicy(to.out, doc)
 	}
-	enc := json.NewEncoder(to.out)
-	enc.SetIndent("", "  ")
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(doc); err != nil {
+	if err := writeJSON(to.out, doc); err != nil {
 		return fmt.Errorf("writing the policy: %w", err)
 	}
 	if words := doc.Placeholders(); len(words) > 0 {
@@ -118,10 +111,4 @@ func explainPolicy(out io.Writer, doc stack.PolicyDocument) error {
 	return nil
 }
 
-func featureNames() string {
-	var names []string
-	for _, f := range stack.Features() {
-		names = append(names, string(f))
-	}
-	return strings.Join(names, ", ")
-}
+func featureNames() string { return strings.Join(texts(stack.Features()), ", ") }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/printed"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -95,10 +96,7 @@ func (c *explainCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 func startOf(e control.Explanation) (etcd.Start, bool) {
 	for _, s := range e.Decision.Steps {
 		if s, ok := s.(plan.StartEtcd); ok {
-			if s.State == "resume" {
-				return etcd.Start{}, true
-			}
-			return etcd.Start{State: s.State, InitialCluster: s.Initial, Token: s.Token}, true
+			return printed.StartOf(s), true
 		}
 	}
 	running := e.Observation.Process.Running && (e.Decision.Verb == plan.VerbKeep || e.Decision.Verb == plan.VerbServe)

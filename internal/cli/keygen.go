@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/quorate/quorate/internal/app"
@@ -17,9 +16,6 @@ type keygenCmd struct {
 }
 
 func (c *keygenCmd) Run(ctx context.Context, to streams) error {
-	if c.Dir == "" {
-		return input.Bad(errors.New("dir: empty: want a directory"))
-	}
 	owner, err := app.WriteServiceKeys(ctx, c.Dir, app.GenerateKeys)
 	if err != nil {
 		return input.Bad(input.Field("dir", err))

@@ -19,10 +19,10 @@ type rollFlags struct {
 	config.Target
 	nodeFile
 	report
-	Plan   bool   `help:"Only print the steps. Exit code 3 if anything blocks them."`
-	Cancel bool   `help:"Cancel the operation in progress; members that have not restarted stay as they are."`
+	Plan   bool   `xor:"mode" help:"Only print the steps. Exit code 3 if anything blocks them."`
+	Cancel bool   `xor:"mode" help:"Cancel the operation in progress; members that have not restarted stay as they are."`
 	Force  bool   `help:"With --cancel: even if someone else started it."`
-	Watch  bool   `help:"Only watch the operation in progress."`
+	Watch  bool   `xor:"mode" help:"Only watch the operation in progress."`
 	Reason string `help:"Reason, shown in the status." placeholder:"TEXT"`
 	Yes    bool   `short:"y" help:"Do not ask for confirmation."`
 
@@ -69,9 +69,6 @@ func (c *rollFlags) run(ctx context.Context, to streams, q control.RollRequest) 
 }
 
 func (c *rollFlags) order(ctx context.Context, out io.Writer, q control.RollRequest) error {
-	if set := count(c.Plan, c.Cancel, c.Watch); set > 1 {
-		return input.Bad(errors.New("plan, cancel, watch: choose only one"))
-	}
 	if c.Force && !c.Cancel {
 		return input.Bad(errors.New("force: requires --cancel"))
 	}
@@ -131,15 +128,6 @@ func (c *rollFlags) order(ctx context.Context, out io.Writer, q control.RollRequ
 	}
 	fmt.Fprintf(out, "ordered as roll %d; the agents carry it out even if you interrupt this command\n", a.Roll.Ordinal())
 	return c.watch(ctx, out, a.Roll)
-}
-
-func count(flags ...bool) (n int) {
-	for _, f := range flags {
-		if f {
-			n++
-		}
-	}
-	return n
 }
 
 func (c *rollFlags) send(ctx context.Context, q control.RollRequest) (control.RollAnswer, error) {

@@ -113,7 +113,7 @@ func (c *sshDestroyCmd) Run(ctx context.Context, to streams) error {
 		question = "Uninstall quorate from these hosts and DESTROY their data?"
 	}
 	if !c.Yes && !agreed(ctx, to.out, question) {
-		return notConfirmed()
+		return input.Bad(errors.New("not confirmed: nothing was done"))
 	}
 	return errors.Join(f.Remove(ctx, r, c.Data), left)
 }
@@ -135,5 +135,3 @@ func printRuin(out io.Writer, r deploy.Ruin) {
 		fmt.Fprintf(out, "cluster %s ENDS: no member remains\n", r.Cluster)
 	}
 }
-
-func notConfirmed() error { return input.Bad(errors.New("not confirmed: nothing was done")) }

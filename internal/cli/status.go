@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -245,12 +246,7 @@ func foreignEtcd(n control.Node) string {
 	return "[etcd not started by quorate] "
 }
 
-func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func orDash(s string) string { return cmp.Or(s, "-") }
 
 // size is a number of bytes for people.
 func size(n int64) string {

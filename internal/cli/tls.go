@@ -29,9 +29,6 @@ type tlsInit struct {
 }
 
 func (c *tlsInit) Run(ctx context.Context, to streams) error {
-	if c.Dir == "" {
-		return input.Bad(errors.New("dir: empty: want a directory"))
-	}
 	owner, err := app.WriteServiceKeys(ctx, c.Dir, pki.Init)
 	if err != nil {
 		return input.Bad(input.Field("dir", err))

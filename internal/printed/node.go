@@ -100,8 +100,8 @@ func (n *Node) Run(ctx context.Context, wait time.Duration) (plan.Decision, erro
 			}
 			rest, err = n.act(ctx, source, o, d.Steps)
 		}
-		switch {
-		case err == nil && len(d.Steps) > 0 && starts(d), err == nil && d.Verb == plan.VerbRefuse:
+		switch _, starts := Start(d); {
+		case err == nil && starts, err == nil && d.Verb == plan.VerbRefuse:
 			return d, nil
 		case err == nil && len(d.Steps) > 0 && round < mostRounds: // a change was made: look anew
 		case time.Now().After(until):
@@ -117,15 +117,10 @@ func (n *Node) sayable(o plan.Print, d plan.Decision) error {
 	if n.Sayable == nil || len(d.Steps) == 0 {
 		return nil
 	}
-	if err := n.Sayable(startOf(o.Ahead(d))); err != nil {
+	if err := n.Sayable(StartOf(o.Ahead(d))); err != nil {
 		return fmt.Errorf("the start settings cannot be printed, so nothing was changed: %w", err)
 	}
 	return nil
-}
-
-func starts(d plan.Decision) bool {
-	_, ok := Start(d)
-	return ok
 }
 
 // Start is the start of etcd that a decision ends with.
@@ -134,10 +129,11 @@ func Start(d plan.Decision) (etcd.Start, bool) {
 		return etcd.Start{}, false
 	}
 	s, ok := d.Steps[len(d.Steps)-1].(plan.StartEtcd)
-	return startOf(s), ok
+	return StartOf(s), ok
 }
 
-func startOf(s plan.StartEtcd) etcd.Start {
+// StartOf is the start of etcd that a step asks for.
+func StartOf(s plan.StartEtcd) etcd.Start {
 	if s.State == "resume" {
 		return etcd.Start{}
 	}
