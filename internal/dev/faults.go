@@ -1,10 +1,10 @@
 package dev
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -19,8 +19,11 @@ func Kill(dir, name string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	pid, err := n.killEtcd(dir)
-	if err != nil {
+	pid, runs := n.etcd(dir)
+	if !runs {
+		return fmt.Errorf("the etcd of %s is not running", n.Name)
+	}
+	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "killed etcd of %s (pid %d); its agent will restart it\n", n.Name, pid)
@@ -73,8 +76,6 @@ func Add(dir, name string, out io.Writer) error {
 	return changeDev(dir, func(s *State) error {
 		if _, err := s.node(name); err == nil {
 			return input.Bad(fmt.Errorf("node: %s exists already", name))
-		} else if !errors.As(err, new(input.Error)) {
-			return err
 		}
 		n, err := s.add(name)
 		if err != nil {

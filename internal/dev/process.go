@@ -58,15 +58,6 @@ func keeps(pid int, dataDir string) bool {
 	return false
 }
 
-// killEtcd kills the node's etcd.
-func (n Node) killEtcd(dir string) (int, error) {
-	pid, runs := n.etcd(dir)
-	if !runs {
-		return 0, fmt.Errorf("the etcd of %s is not running", n.Name)
-	}
-	return pid, syscall.Kill(pid, syscall.SIGKILL)
-}
-
 // killAll ends the agent first, so that it starts no etcd again. Without an error
 // nothing is left that uses the node's data.
 func (n Node) killAll(dir string) error {

@@ -181,15 +181,6 @@ func changeDev(dir string, change func(*State) error) error {
 	return change(&s)
 }
 
-// supervise makes sure that one `quorate dev` runs a directory.
-func (s State) supervise() (release func(), err error) {
-	release, err = flock.Lock(filepath.Join(s.Dir, "dev.lock"), flock.Create)
-	if err != nil {
-		return nil, input.Bad(fmt.Errorf("dir: another `quorate dev` runs in %s", s.Dir))
-	}
-	return release, nil
-}
-
 func (n Node) dataDir(dir string) string { return filepath.Join(dir, "nodes", n.Name) }
 func (n Node) pidFile(dir string) string { return filepath.Join(dir, "nodes", n.Name+".pid") }
 

@@ -16,7 +16,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -29,9 +31,9 @@ func Up(ctx context.Context, dir string, size, basePort int, tls bool, out io.Wr
 	if err != nil {
 		return err
 	}
-	release, err := s.supervise()
+	release, err := flock.Lock(filepath.Join(dir, "dev.lock"), flock.Create)
 	if err != nil {
-		return err
+		return input.Bad(fmt.Errorf("dir: another `quorate dev` runs in %s", dir))
 	}
 	defer release()
 	_ = os.Remove(stopFile(dir)) // left by an interrupted Down
@@ -101,10 +103,7 @@ func (d *devSupervisor) run(ctx context.Context) error {
 			return errors.New(refusals[0])
 		}
 		d.show(ctx, d.out, s, refusals)
-		select {
-		case <-ctx.Done():
-		case <-time.After(400 * time.Millisecond):
-		}
+		_ = clock.Sleep(ctx, 400*time.Millisecond)
 		if _, err := os.Stat(stopFile(d.dir)); err == nil || ctx.Err() != nil {
 			fmt.Fprintln(d.out, "\nstopping every node; the data stays in", d.dir)
 			return nil

@@ -39,16 +39,12 @@ type figures struct {
 	Expires time.Time      `json:"expires,omitzero"` // the first of its certificates
 }
 
-func figuresOf(r cluster.Report) figures {
-	return figures{r.Etcd.Quota, r.Etcd.DBInUse, r.Care.Room, r.Etcd.Index, r.Usage, r.CertificateExpires}
-}
-
 // details needs p.mu.
 func (p *Page) details(f Facts) details {
 	d := details{Setup: f.Setup, Unshipped: f.Unshipped, LeaderChanges: len(p.history.changes), Auth: p.auth}
 	var applied uint64
 	for _, n := range f.Status.Nodes {
-		if r, _ := f.reportOf(n); n.MemberID != 0 && r.Etcd.MemberID == n.MemberID && r.Etcd.Applied > applied {
+		if r := f.reportOf(n); n.MemberID != 0 && r.Etcd.MemberID == n.MemberID && r.Etcd.Applied > applied {
 			applied, d.ClusterID, d.Revision, d.Term = r.Etcd.Applied, r.Etcd.ClusterID, r.Etcd.Revision, r.Etcd.Term
 			if r.Usage != nil {
 				d.Keys = &r.Usage.Keys

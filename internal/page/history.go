@@ -53,7 +53,7 @@ func pointOf(f Facts) point {
 	var rate, busy float64
 	told, whole, timed := false, true, true
 	for _, n := range f.Status.Nodes {
-		r, _ := f.reportOf(n)
+		r := f.reportOf(n)
 		if n.MemberID == 0 || n.Stall != "" {
 			r = cluster.Report{}
 		}
@@ -76,9 +76,9 @@ func pointOf(f Facts) point {
 	return p
 }
 
-func (f Facts) reportOf(n control.Node) (cluster.Report, bool) {
+func (f Facts) reportOf(n control.Node) cluster.Report {
 	if i := slices.IndexFunc(f.Reports, func(r cluster.Report) bool { return n.Agent != "" && r.Agent == n.Agent }); i >= 0 {
-		return f.Reports[i], true
+		return f.Reports[i]
 	}
-	return cluster.Report{}, false
+	return cluster.Report{}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html"
 	"io/fs"
-	"net/http"
 	"path"
 	"strings"
 
@@ -19,17 +18,6 @@ import (
 
 // manualPath is where the manual's files are served, under their own names.
 const manualPath = "/page/docs/"
-
-// serveManual answers with a file of the manual. It reports whether there is one of that name.
-func serveManual(w http.ResponseWriter, name string) bool {
-	body, kind, err := manualFile(name)
-	if err != nil {
-		return false
-	}
-	w.Header().Set("Content-Type", kind)
-	_, _ = w.Write(body) // a failed write means that the client has gone
-	return true
-}
 
 // manualFile returns a page of the manual as HTML, or an image, with its content type.
 func manualFile(name string) (body []byte, kind string, err error) {

@@ -152,9 +152,8 @@ func (p *Page) state() state {
 	for _, n := range f.Status.Nodes {
 		m := member{Node: n, Label: f.Status.Label(n), Address: n.Address(), Zone: p.zones[n.Name], Heard: status.LastHeard(f.Status, n), KnowsLag: f.Status.KnowsLag(n)}
 		m.Doing, m.Problems = status.Doing(n), s.Findings.Untold(slices.Concat(n.Notices, []string{n.Ails, n.Damage, n.LastExit, n.Error})...)
-		if r, ok := f.reportOf(n); ok {
-			m.figures = figuresOf(r)
-		}
+		r := f.reportOf(n)
+		m.figures = figures{r.Etcd.Quota, r.Etcd.DBInUse, r.Care.Room, r.Etcd.Index, r.Usage, r.CertificateExpires}
 		if f.Status.State == control.Healthy && f.Status.Roll != nil { // else the next step has it
 			m.Advice = n.Advice()
 		}
@@ -205,8 +204,12 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write(body)
 		return
 	}
-	if name, ok := strings.CutPrefix(r.URL.Path, manualPath); ok && serveManual(w, name) {
-		return
+	if name, ok := strings.CutPrefix(r.URL.Path, manualPath); ok {
+		if body, kind, err := manualFile(name); err == nil {
+			h.Set("Content-Type", kind)
+			_, _ = w.Write(body)
+			return
+		}
 	}
 	h.Set("Content-Type", "application/json")
 	var answer any
