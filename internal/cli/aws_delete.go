@@ -113,17 +113,14 @@ func printDeletion(out io.Writer, d *deploy.Deletion) {
 
 // deleteAll deletes the stacks at the same time and follows them to the end.
 func deleteAll(ctx context.Context, out io.Writer, ends []*deploy.Deletion, regions []*deploy.Region) error {
-	var names []string
+	var deleting []string
 	for _, d := range ends {
-		names = append(names, d.Region)
+		deleting = append(deleting, d.Region)
 	}
-	board := boardOf(out, names...)
-	_, errs := inEach(regions, func(r *deploy.Region) (any, error) {
-		i := slices.Index(names, r.Name)
-		if i < 0 {
-			return nil, nil
-		}
-		op, err := ends[i].Execute(ctx)
+	board := boardOf(out, deleting...)
+	_, errs := inEach(ends, func(d *deploy.Deletion) (any, error) {
+		r := regions[slices.Index(names(regions), d.Region)]
+		op, err := d.Execute(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -138,12 +138,12 @@ func (c awsDeployCmd) checkTurns(prepared []deploy.Prepared) error {
 	return nil
 }
 
-// inEach asks all regions at once, so that those that hang do not add up.
-func inEach[T any](regions []*deploy.Region, ask func(*deploy.Region) (T, error)) ([]T, []error) {
-	answers, errs := make([]T, len(regions)), make([]error, len(regions))
+// inEach asks all regions or hosts at once, so that those that hang do not add up.
+func inEach[P, T any](places []P, ask func(P) (T, error)) ([]T, []error) {
+	answers, errs := make([]T, len(places)), make([]error, len(places))
 	var all sync.WaitGroup
-	for i, r := range regions {
-		all.Go(func() { answers[i], errs[i] = ask(r) })
+	for i, p := range places {
+		all.Go(func() { answers[i], errs[i] = ask(p) })
 	}
 	all.Wait()
 	return answers, errs

@@ -47,23 +47,17 @@ func serverBehind(ctx context.Context, node config.Config, given givenFlags) ser
 		}
 	}
 	isNode := nodeHosts(ctx, node)
-	all := make([]server, len(endpoints))
-	var probes sync.WaitGroup
-	for i, endpoint := range endpoints {
-		probes.Go(func() {
-			host, port, err := net.SplitHostPort(hostPort(endpoint))
-			isVerified := !given.has("cacert", "insecure-skip-tls-verify") // by etcdctl, against the node's CA
-			switch scheme, _, _ := strings.Cut(strings.ToLower(endpoint), ":"); {
-			case scheme == "http", scheme == "unix", scheme == "unixs", err != nil:
-				all[i].kind = serverPlain
-			case isVerified && port == strconv.Itoa(node.ClientPort) && isNode(func(h string) bool { return h == host }):
-				all[i].kind = serverMember
-			default:
-				all[i] = handshake(ctx, node.Files(), net.JoinHostPort(host, port), isNode)
-			}
-		})
-	}
-	probes.Wait()
+	all, _ := inEach(endpoints, func(endpoint string) (server, error) {
+		host, port, err := net.SplitHostPort(hostPort(endpoint))
+		isVerified := !given.has("cacert", "insecure-skip-tls-verify") // by etcdctl, against the node's CA
+		switch scheme, _, _ := strings.Cut(strings.ToLower(endpoint), ":"); {
+		case scheme == "http", scheme == "unix", scheme == "unixs", err != nil:
+			return server{kind: serverPlain}, nil
+		case isVerified && port == strconv.Itoa(node.ClientPort) && isNode(func(h string) bool { return h == host }):
+			return server{kind: serverMember}, nil
+		}
+		return handshake(ctx, node.Files(), net.JoinHostPort(host, port), isNode), nil
+	})
 	return slices.MaxFunc(all, func(a, b server) int { return cmp.Compare(a.kind, b.kind) })
 }
 

@@ -92,19 +92,14 @@ func (s sshHosts) connect(ctx context.Context, all []hosts.Host) ([]*deploy.Node
 // reach opens a connection to every host at once, and says of each that it does
 // not reach why. It calls one for each that it does. The function ends them.
 func (s sshHosts) reach(ctx context.Context, all []hosts.Host, one func()) ([]*deploy.Node, func(), []error) {
-	conns, errs := make([]*ssh.Conn, len(all)), make([]error, len(all))
-	var wait sync.WaitGroup
-	for i, h := range all {
-		wait.Go(func() {
-			var err error
-			if conns[i], err = ssh.Open(ctx, s.options(), h.Dest); err != nil {
-				errs[i] = fmt.Errorf("%s: %w", h.Name, err)
-				return
-			}
-			one()
-		})
-	}
-	wait.Wait()
+	conns, errs := inEach(all, func(h hosts.Host) (*ssh.Conn, error) {
+		conn, err := ssh.Open(ctx, s.options(), h.Dest)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", h.Name, err)
+		}
+		one()
+		return conn, nil
+	})
 	var nodes []*deploy.Node
 	for i, c := range conns {
 		if c != nil {

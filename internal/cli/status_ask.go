@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -118,26 +119,15 @@ func (c *statusCmd) askAll(ctx context.Context, agents []*control.Client) []told
 func askTogether(ctx context.Context, agents []*control.Client, limit time.Duration) []told {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	all, done := make([]told, len(agents)), make(chan error, len(agents))
-	for i, a := range agents {
-		go func() {
-			call, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
-			all[i].status, all[i].err = a.Status(call)
-			done <- all[i].err
-		}()
-	}
-	var late <-chan time.Time
-	for left := len(agents); left > 0; {
-		select {
-		case err := <-done:
-			if left--; err == nil && late == nil {
-				late = time.After(straggle)
-			}
-		case <-late:
-			stop()
+	stopSoon := sync.OnceFunc(func() { time.AfterFunc(straggle, stop) })
+	all, _ := inEach(agents, func(a *control.Client) (t told, _ error) {
+		call, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		if t.status, t.err = a.Status(call); t.err == nil {
+			stopSoon()
 		}
-	}
+		return t, nil
+	})
 	return all
 }
 
