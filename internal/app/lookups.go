@@ -71,8 +71,7 @@ func failedLookups(ctx context.Context, lookup func(context.Context, string) ([]
 
 // lookupFailure leaves out the port numbers that differ with each attempt.
 func lookupFailure(err error) string {
-	var dns *net.DNSError
-	switch found := errors.As(err, &dns); {
+	switch dns, found := errors.AsType[*net.DNSError](err); {
 	case found && dns.IsNotFound:
 		return "no such host"
 	case found && dns.IsTimeout, errors.Is(err, context.DeadlineExceeded):

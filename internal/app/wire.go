@@ -172,7 +172,7 @@ func (w *Wiring) offers(ctx context.Context) (*etcd.Offers, error) {
 	open := func(flags []string) (*etcd.Offers, error) {
 		return etcd.OpenOffers(ctx, w.Config.Etcd, w.Config.DataDir, etcd.Free(flags)) // Validate says what is wrong with the others
 	}
-	if from := etcd.Unfetched(w.Config.Etcd, w.Config.DataDir); from != "" && w.Parts.Log != nil {
+	if from := etcd.Unfetched(w.Config.Etcd, w.Config.DataDir); from != "" {
 		w.Parts.Log.Info("fetching etcd", "from", from)
 	}
 	last, worked := agent.LastRun(w.Config.EtcdDataDir), agent.WorkedFlags(w.Config.DataDir)

@@ -27,9 +27,8 @@ func (n notYet) Error() string { return "the zone cannot be updated yet: " + n.w
 func soon[A any](ctx context.Context, within time.Duration, look func(context.Context) (A, error)) (A, error) {
 	for began := time.Now(); ; {
 		a, err := look(ctx)
-		var not notYet
-		switch {
-		case !errors.As(err, &not) || ctx.Err() != nil:
+		switch not, waits := errors.AsType[notYet](err); {
+		case !waits || ctx.Err() != nil:
 			return a, err
 		case time.Since(began) >= within:
 			return a, fmt.Errorf("%w (waited %s for it to change)", not, within)

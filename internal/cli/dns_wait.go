@@ -57,19 +57,14 @@ func (c *dnsWaitCmd) Run(ctx context.Context, to streams) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Within)
 	defer cancel()
 	began, last := time.Now(), ""
-	say := func(line string) {
-		if line != last {
-			fmt.Fprintf(out, "%5.1fs  %s\n", time.Since(began).Seconds(), line)
-		}
-		last = line
-	}
 	for {
 		lacking, err := c.look(ctx)
 		if err != nil {
 			return err
 		}
-		if ctx.Err() == nil {
-			say(lacking)
+		if ctx.Err() == nil && lacking != last {
+			last = lacking
+			fmt.Fprintf(out, "%5.1fs  %s\n", time.Since(began).Seconds(), lacking)
 		}
 		switch {
 		case lacking == allShown:
@@ -90,9 +85,8 @@ const allShown = "every server returns every record"
 // bad input is an error: everything else may heal.
 func (c *dnsWaitCmd) look(ctx context.Context) (string, error) {
 	v, err := c.view(ctx)
-	var bad input.Error
 	switch {
-	case errors.As(err, &bad):
+	case errors.As(err, &input.Error{}):
 		return "", err
 	case err != nil:
 		return err.Error(), nil

@@ -24,12 +24,10 @@ func (n noQuorum) Unwrap() error { return n.error }
 type keptOut struct{ error }
 
 func exitCode(err error) int {
-	var u input.Error
-	var n noQuorum
-	switch {
-	case errors.As(err, &keptOut{}), errors.As(err, &n) && isTurnedAway(err):
+	switch isNoQuorum := errors.As(err, &noQuorum{}); {
+	case errors.As(err, &keptOut{}), isNoQuorum && isTurnedAway(err):
 		return 3
-	case errors.As(err, &u) || errors.As(err, &n):
+	case isNoQuorum, errors.As(err, &input.Error{}):
 		return 2
 	}
 	return 1

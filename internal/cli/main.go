@@ -122,11 +122,7 @@ func Main(release string, args []string, out, errOut io.Writer) int {
 	} else {
 		err = dispatch(ctx, args[1:], out, errOut)
 	}
-	var code exitWith
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &code):
+	if code, silent := errors.AsType[exitWith](err); silent || err == nil {
 		return int(code)
 	}
 	fmt.Fprintln(journald.Writer(errOut, slog.LevelError), "quorate:", hint(err))

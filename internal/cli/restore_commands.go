@@ -66,10 +66,6 @@ func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r re
 	return r
 }
 
-func (c *restoreCommands) pin(token string, bump uint64) {
-	c.identity = flagText("token", token) + flagText("bump", bump)
-}
-
 func hasSudo() bool {
 	_, err := exec.LookPath("sudo")
 	return err == nil

@@ -173,7 +173,7 @@ func (d *inPlaceDialog) endDryRun(r restore.Replacement) error {
 func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error {
 	printWarnings(d.to.err, r.Warnings)
 	if done.IsRepeat { // the other members need not find that out again
-		d.commands.pin(done.Token, done.Bump)
+		d.commands.identity = flagText("token", done.Token) + flagText("bump", done.Bump)
 	}
 	all := d.report(r)
 	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.moves(done.Undo))

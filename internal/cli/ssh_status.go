@@ -39,12 +39,9 @@ func (c *sshStatusCmd) Run(ctx context.Context, to streams) error {
 	if err != nil {
 		return noQuorum{err}
 	}
-	if c.Output == "json" {
-		err = writeJSON(to.out, s)
-	} else {
+	if c.Output != "json" {
 		printStatus(to.out, s, pasteOnHost(s))
-	}
-	if err != nil {
+	} else if err := writeJSON(to.out, s); err != nil {
 		return err
 	}
 	return exitWith(s.State.ExitCode())

@@ -241,8 +241,7 @@ func (n *Node) endpoints(ctx context.Context, source Source) []string {
 			}
 		}
 	}
-	slices.Sort(more)
-	for _, u := range slices.Compact(more) {
+	for _, u := range slices.Sorted(slices.Values(more)) {
 		if !slices.Contains(urls, u) {
 			urls = append(urls, u)
 		}
