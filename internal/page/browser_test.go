@@ -163,7 +163,7 @@ func TestFindingsInBrowser(t *testing.T) {
 		c.N1.Losses = []cluster.Loss{cluster.AbandonedHistory(2, 0, statustest.Now)}
 	})
 	b.Shows("#findings", "writes_lost", "voters_unhealthy", "backup_damaged", "dns_failing", "quorate rewind --at history=2/0 --agent=10.0.0.1:2378")
-	for _, f := range Explain(*shown.Load()) {
+	for _, f := range status.Explain(*shown.Load()) {
 		for _, part := range append([]string{f.Summary, f.Effect}, f.Details...) {
 			if n := strings.Count(b.Eval("document.body.innerText"), part); n != 1 {
 				t.Errorf("the page shows %q %d times", part, n)
