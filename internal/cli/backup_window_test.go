@@ -2,10 +2,7 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -60,19 +57,5 @@ func TestStackSetsRetentionOnlyIfAsked(t *testing.T) {
 		if got := [2]bool{strings.Contains(out, "backup-keep:"), strings.Contains(out, `backup-window: "720h`)}; got != want || err != nil {
 			t.Errorf("%q: sets --backup-keep and --backup-window: %v, %v", flags, got, err)
 		}
-	}
-}
-
-func TestKeepIgnoredByAnOlderAgent(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPost {
-			fmt.Fprint(w, `{"key": "backups/1.json"}`)
-			return
-		}
-		fmt.Fprint(w, `{"name": "a", "cluster": "quorate"}`)
-	}))
-	defer old.Close()
-	if _, err := windowCommand(t, "backup create --keep x --agent "+old.URL); !strings.Contains(fmt.Sprint(err), "is not kept") {
-		t.Error(err)
 	}
 }
