@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"gocloud.dev/blob"
 	"gocloud.dev/gcerrors"
 
@@ -45,15 +44,21 @@ type bucket struct {
 	s3        *s3Direct // nil for other providers
 }
 
-func (b *bucket) create(ctx context.Context, key string, data []byte) error {
+// Write hands the bytes over as a reader: gocloud.dev's Azure writer, when it
+// is written to, panics on every upload that fails, a refused condition too.
+func (b *bucket) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
 	err := repeated(ctx, func() error {
-		b.tally.add("create")
-		return b.write(ctx, key, data, true)
+		b.tally.add(writeName[onlyIfAbsent])
+		opts := &blob.WriterOptions{ContentType: contentType(key), IfNotExist: onlyIfAbsent}
+		if b.sized && len(data) < partSize {
+			opts.BufferSize = len(data) + 1 // more than the object, so that it takes one request
+		}
+		return b.blob.Upload(ctx, key, bytes.NewReader(data), opts)
 	})
 	switch {
-	case gcerrors.Code(err) == gcerrors.FailedPrecondition:
+	case onlyIfAbsent && gcerrors.Code(err) == gcerrors.FailedPrecondition:
 		return ErrExists
-	case err != nil && rejectsConditions(err):
+	case onlyIfAbsent && rejectsConditions(err):
 		return fmt.Errorf("%w: %w", ErrNoConditions, err)
 	}
 	return err
@@ -76,24 +81,7 @@ func pause(ctx context.Context, d time.Duration) error {
 	return clock.Sleep(ctx, d/2+rand.N(d/2))
 }
 
-func (b *bucket) put(ctx context.Context, key string, data []byte) error {
-	return repeated(ctx, func() error {
-		b.tally.add("put")
-		return b.write(ctx, key, data, false)
-	})
-}
-
-// write hands the bytes over as a reader: gocloud.dev's Azure writer, when it
-// is written to, panics on every upload that fails, a refused condition too.
-func (b *bucket) write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
-	opts := &blob.WriterOptions{ContentType: contentType(key), IfNotExist: onlyIfAbsent}
-	if b.sized && len(data) < partSize {
-		opts.BufferSize = len(data) + 1 // more than the object, so that it takes one request
-	}
-	return b.blob.Upload(ctx, key, bytes.NewReader(data), opts)
-}
-
-func (b *bucket) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (b *bucket) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	r, err := b.stream(ctx, key, 0, func(at int64) (*blob.Reader, error) { return b.rangeReader(ctx, key, at, -1) })
 	if err != nil {
 		return nil, err
@@ -114,9 +102,9 @@ func (b *bucket) stream(ctx context.Context, key string, offset int64, from func
 	})
 }
 
-// upload ends the writer's context the moment that the source fails: otherwise
+// Upload ends the writer's context the moment that the source fails: otherwise
 // some writers would make an object of what they have got.
-func (b *bucket) upload(ctx context.Context, key string, r io.Reader) error {
+func (b *bucket) Upload(ctx context.Context, key string, r io.Reader) error {
 	b.tally.add("upload")
 	options := &blob.WriterOptions{ContentType: contentType(key), BufferSize: partSize, MaxConcurrency: parts}
 	if body, ok := r.(section); ok && b.s3 != nil {
@@ -155,7 +143,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *bucket) size(ctx context.Context, key string) (int64, error) {
+func (b *bucket) Size(ctx context.Context, key string) (int64, error) {
 	b.tally.add("size")
 	a, err := b.blob.Attributes(ctx, key)
 	if err != nil {
@@ -164,7 +152,7 @@ func (b *bucket) size(ctx context.Context, key string) (int64, error) {
 	return a.Size, nil
 }
 
-func (b *bucket) delete(ctx context.Context, key string) error {
+func (b *bucket) Delete(ctx context.Context, key string) error {
 	b.tally.add("delete")
 	var err error
 	if b.s3 != nil {
@@ -178,35 +166,7 @@ func (b *bucket) delete(ctx context.Context, key string) error {
 	return err
 }
 
-func (b *bucket) list(ctx context.Context, prefix, after string, page func([]Object)) error {
-	options := &blob.ListOptions{Prefix: prefix, BeforeList: func(as func(any) bool) error {
-		if in := (*s3.ListObjectsV2Input)(nil); after > prefix && as(&in) && in.ContinuationToken == nil {
-			in.StartAfter = &after
-		}
-		return nil
-	}}
-	token := blob.FirstPageToken
-	for len(token) > 0 {
-		b.tally.add("list")
-		objects, next, err := b.blob.ListPage(ctx, token, pageSizeOf(ctx), options)
-		if err != nil {
-			return err
-		}
-		page(objectsOf(objects))
-		token = next
-	}
-	return nil
-}
-
-func objectsOf(objects []*blob.ListObject) []Object {
-	found := make([]Object, len(objects))
-	for i, o := range objects {
-		found[i] = Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime}
-	}
-	return found
-}
-
-func (b *bucket) close() error {
+func (b *bucket) Close() error {
 	if b.shared {
 		return nil
 	}

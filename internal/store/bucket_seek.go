@@ -13,20 +13,20 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-func (b *bucket) listFrom(ctx context.Context, want span, page func([]Object)) error {
-	if b.s3 != nil && IsDirectoryBucket(b.s3.name) { // a short page would not show it
+func (b *bucket) List(ctx context.Context, want Span, page func([]Object)) error {
+	if !want.Unordered && b.s3 != nil && IsDirectoryBucket(b.s3.name) { // a short page would not show it
 		return fmt.Errorf("%w: S3 directory buckets list in no order", ErrCannotSeek)
 	}
-	after, token := escapeKey(want.after), blob.FirstPageToken
+	after, token := escapeKey(want.After), blob.FirstPageToken
 	start := after + " " // GCS and Azure include the start. No key has a character below the space.
 	if after != "" {
 		ctx = withAzureStart(ctx, start)
 		if b.shared {
-			token = []byte(want.after) // memblob's page token is the last key
+			token = []byte(want.After) // memblob's page token is the last key
 		}
 	}
 	// ListPage makes further requests until its page is full. This runs before each.
-	options := &blob.ListOptions{Prefix: want.prefix, BeforeList: func(as func(any) bool) error {
+	options := &blob.ListOptions{Prefix: want.Prefix, BeforeList: func(as func(any) bool) error {
 		b.tally.add("list")
 		page(nil)
 		if in := (*s3.ListObjectsV2Input)(nil); after != "" && as(&in) && in.ContinuationToken == nil {
@@ -37,19 +37,22 @@ func (b *bucket) listFrom(ctx context.Context, want span, page func([]Object)) e
 		}
 		return nil
 	}}
-	for len(token) > 0 && want.limit > 0 {
+	for len(token) > 0 && want.Limit > 0 {
 		if b.shared { // memblob does not call BeforeList
 			b.tally.add("list")
 		}
-		objects, next, err := b.blob.ListPage(ctx, token, min(want.limit, pageSizeOf(ctx)), options)
+		objects, next, err := b.blob.ListPage(ctx, token, min(want.Limit, pageSizeOf(ctx)), options)
 		if err != nil {
 			if after != "" && rejectsParameter(err) {
 				return fmt.Errorf("%w: %w", ErrCannotSeek, err)
 			}
 			return err
 		}
-		found, err := want.take(objectsOf(objects))
-		if err != nil {
+		found := make([]Object, len(objects))
+		for i, o := range objects {
+			found[i] = Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime}
+		}
+		if found, err = want.Take(found); err != nil {
 			return err
 		}
 		page(found)

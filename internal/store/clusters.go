@@ -11,12 +11,6 @@ import (
 	"gocloud.dev/blob"
 )
 
-// folderLister is a backend that lists one level of its keys.
-type folderLister interface {
-	// folders returns the names directly below prefix, which is empty or ends in a slash.
-	folders(ctx context.Context, prefix string) ([]string, error)
-}
-
 // mostFolders bounds the requests of Clusters in a bucket that holds other things too.
 const mostFolders = 100
 
@@ -24,15 +18,11 @@ const mostFolders = 100
 // the store's prefix. It is for messages: it looks into the first 100 folders only.
 // inside reports that the prefix is itself one cluster's folder.
 func (s *Store) Clusters(ctx context.Context) (names []string, inside bool, err error) {
-	lister, ok := s.back.(folderLister)
-	if !ok {
-		return nil, false, errors.ErrUnsupported
-	}
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	list := func(folder string) ([]string, error) {
 		all, err := await(ctx, s.slots, func() ([]string, error) {
-			return lister.folders(ctx, strings.TrimPrefix(s.at.prefix+"/"+folder, "/"))
+			return s.back.Folders(ctx, strings.TrimPrefix(s.at.prefix+"/"+folder, "/"))
 		})
 		return all, s.wrap("listing", "clusters", err)
 	}
@@ -50,7 +40,7 @@ func (s *Store) Clusters(ctx context.Context) (names []string, inside bool, err 
 	return names, slices.Contains(top, "ledger"), err
 }
 
-func (b *bucket) folders(ctx context.Context, prefix string) (names []string, err error) {
+func (b *bucket) Folders(ctx context.Context, prefix string) (names []string, err error) {
 	b.tally.add("list")
 	objects, _, err := b.blob.ListPage(ctx, blob.FirstPageToken, pageSize, &blob.ListOptions{Prefix: prefix, Delimiter: "/"})
 	for _, o := range objects {
@@ -61,7 +51,7 @@ func (b *bucket) folders(ctx context.Context, prefix string) (names []string, er
 	return names, err
 }
 
-func (d *directory) folders(_ context.Context, prefix string) (names []string, err error) {
+func (d *directory) Folders(_ context.Context, prefix string) (names []string, err error) {
 	d.tally.add("list")
 	if err := d.checkRoot(); err != nil {
 		return nil, err

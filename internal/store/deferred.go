@@ -19,11 +19,11 @@ const (
 // requests fail as if it were down, and try to load them again.
 func OpenEventually(ctx context.Context, rawURL, cluster string) (*Store, error) {
 	lasting := context.WithoutCancel(ctx)
-	s, err := openWith(rawURL, cluster, func(at location, t *tally) (backend, error) {
+	s, err := openWith(rawURL, cluster, func(at location, t *tally) (Backend, error) {
 		if at.scheme == "file" || at.scheme == "mem" { // these load nothing
 			return at.open(ctx, t)
 		}
-		return newDeferred(func() (backend, error) { return at.open(lasting, t) }), nil
+		return newDeferred(func() (Backend, error) { return at.open(lasting, t) }), nil
 	})
 	if err == nil {
 		_ = s.Unopened(ctx) // each request reports it
@@ -48,14 +48,14 @@ var errOpening = errors.New("its credentials or region are still being loaded")
 // deferred is a backend that is opened on demand, by one attempt at a time.
 type deferred struct {
 	forwarded
-	load func() (backend, error)
+	load func() (Backend, error)
 
 	mu     sync.Mutex
 	last   *opening
 	closed bool
 }
 
-func newDeferred(load func() (backend, error)) *deferred {
+func newDeferred(load func() (Backend, error)) *deferred {
 	d := &deferred{load: load}
 	d.forwarded = d.with
 	return d
@@ -64,12 +64,12 @@ func newDeferred(load func() (backend, error)) *deferred {
 // opening is one attempt. Its other fields are set, with the lock held, before done is closed.
 type opening struct {
 	done  chan struct{}
-	back  backend
+	back  Backend
 	err   error
 	ended time.Time
 }
 
-func (d *deferred) get(ctx context.Context) (backend, error) {
+func (d *deferred) get(ctx context.Context) (Backend, error) {
 	d.mu.Lock()
 	if o := d.last; o == nil || o.err != nil && time.Since(o.ended) >= reopenAfter {
 		d.last = &opening{done: make(chan struct{})}
@@ -94,36 +94,25 @@ func (d *deferred) attempt(o *opening) {
 	case err != nil: // only its text, so that it cannot pass for a missing object or bucket
 		o.err = errors.New("opening the store: " + redact(err).Error())
 	case d.closed:
-		o.err = errors.Join(errClosed, back.close())
+		o.err = errors.Join(errClosed, back.Close())
 	default:
 		o.back = back
 	}
 }
 
-func (d *deferred) close() error {
+func (d *deferred) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed = true; d.last == nil || d.last.back == nil {
 		return nil
 	}
-	return d.last.back.close()
+	return d.last.back.Close()
 }
 
-func (d *deferred) with(ctx context.Context, do func(backend) error) error {
+func (d *deferred) with(ctx context.Context, do func(Backend) error) error {
 	back, err := d.get(ctx)
 	if err != nil {
 		return err
 	}
 	return do(back)
-}
-
-func (d *deferred) folders(ctx context.Context, prefix string) ([]string, error) {
-	back, err := d.get(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if lister, ok := back.(folderLister); ok {
-		return lister.folders(ctx, prefix)
-	}
-	return nil, errors.ErrUnsupported
 }

@@ -14,8 +14,8 @@ import (
 func TestUnopenedStoreIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cause := fmt.Errorf("no credentials: %w", errors.Join(ErrNotFound, errNoRoot, fs.ErrNotExist))
-		s, err := openWith("mem://deferred", "c", func(at location, tally *tally) (backend, error) {
-			return newDeferred(func() (backend, error) {
+		s, err := openWith("mem://deferred", "c", func(at location, tally *tally) (Backend, error) {
+			return newDeferred(func() (Backend, error) {
 				if cause != nil {
 					return nil, cause
 				}

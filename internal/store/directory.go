@@ -41,11 +41,18 @@ func newDirectory(root string, makeRoot bool, t *tally) *directory {
 	return &directory{root: root, make: makeRoot, tally: t, synced: map[string]bool{}, swept: map[string]time.Time{}}
 }
 
-// create is durable also when it loses: the winner may not have synced yet,
+// Write is durable also when it loses: the winner may not have synced yet,
 // and the loser is about to act on what it reads.
-func (d *directory) create(ctx context.Context, key string, data []byte) error {
-	d.tally.add("create")
-	temp, place, err := d.stage(ctx, key, d.writeBytes(ctx, key, data))
+func (d *directory) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
+	d.tally.add(writeName[onlyIfAbsent])
+	write := func(f *os.File) error {
+		_, err := d.sparing(ctx, key, f).Write(data)
+		return err
+	}
+	if !onlyIfAbsent {
+		return d.replace(ctx, key, write)
+	}
+	temp, place, err := d.stage(ctx, key, write)
 	if err != nil {
 		return err
 	}
@@ -65,12 +72,7 @@ func (d *directory) create(ctx context.Context, key string, data []byte) error {
 	return errors.Join(err, durable.SyncDir(filepath.Dir(place)))
 }
 
-func (d *directory) put(ctx context.Context, key string, data []byte) error {
-	d.tally.add("put")
-	return d.replace(ctx, key, d.writeBytes(ctx, key, data))
-}
-
-func (d *directory) upload(ctx context.Context, key string, r io.Reader) error {
+func (d *directory) Upload(ctx context.Context, key string, r io.Reader) error {
 	d.tally.add("upload")
 	return d.replace(ctx, key, func(f *os.File) error {
 		d.sweep(f.Name())
@@ -96,13 +98,6 @@ func (e ended) Write(p []byte) (int, error) {
 		return 0, context.Cause(e.ctx)
 	}
 	return e.w.Write(p)
-}
-
-func (d *directory) writeBytes(ctx context.Context, key string, data []byte) func(*os.File) error {
-	return func(f *os.File) error {
-		_, err := d.sparing(ctx, key, f).Write(data)
-		return err
-	}
 }
 
 func (d *directory) replace(ctx context.Context, key string, write func(*os.File) error) error {
@@ -144,7 +139,7 @@ func (d *directory) stage(ctx context.Context, key string, write func(*os.File) 
 	return f.Name(), place, nil
 }
 
-func (d *directory) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (d *directory) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	f, _, err := d.openFile(key)
 	if err != nil {
 		return nil, err
@@ -169,7 +164,7 @@ func (d *directory) openFile(key string) (_ *os.File, size int64, _ error) {
 	return f, info.Size(), nil
 }
 
-func (d *directory) size(ctx context.Context, key string) (int64, error) {
+func (d *directory) Size(ctx context.Context, key string) (int64, error) {
 	d.tally.add("size")
 	info, err := os.Stat(d.place(key))
 	switch {
@@ -181,7 +176,7 @@ func (d *directory) size(ctx context.Context, key string) (int64, error) {
 	return info.Size(), nil
 }
 
-func (d *directory) delete(ctx context.Context, key string) error {
+func (d *directory) Delete(ctx context.Context, key string) error {
 	d.tally.add("delete")
 	info, err := os.Lstat(d.place(key))
 	if err == nil && info.IsDir() {
@@ -196,7 +191,7 @@ func (d *directory) delete(ctx context.Context, key string) error {
 	return err
 }
 
-func (d *directory) close() error { return nil }
+func (d *directory) Close() error { return nil }
 
 // explain makes ErrNotFound of a missing file, but not of a missing root: that
 // is a mount that is not there.

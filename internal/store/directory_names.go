@@ -1,8 +1,6 @@
 package store
 
 import (
-	"context"
-	"math"
 	"path/filepath"
 	"strings"
 )
@@ -51,9 +49,4 @@ func (d *directory) key(path string) (string, bool) {
 		parts[i] = s
 	}
 	return strings.Join(parts, "/"), true
-}
-
-// list skips what vanishes under way, and every file that no key names.
-func (d *directory) list(ctx context.Context, prefix, after string, page func([]Object)) error {
-	return d.listFrom(ctx, span{prefix, after, math.MaxInt}, page)
 }

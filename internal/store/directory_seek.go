@@ -11,23 +11,24 @@ import (
 	"strings"
 )
 
-func (d *directory) listFrom(ctx context.Context, want span, page func([]Object)) error {
+// List skips what vanishes under way, and every file that no key names.
+func (d *directory) List(ctx context.Context, want Span, page func([]Object)) error {
 	d.tally.add("list")
 	if err := d.checkRoot(); err != nil {
 		return err
 	}
-	return d.walk(ctx, want.prefix[:strings.LastIndexByte(want.prefix, '/')+1], &want, page)
+	return d.walk(ctx, want.Prefix[:strings.LastIndexByte(want.Prefix, '/')+1], &want, page)
 }
 
-// walk reports the wanted objects under folder in order, and counts want.limit down. It reads the
+// walk reports the wanted objects under folder in order, and counts want.Limit down. It reads the
 // folder again only if empty folders or vanished files have used up the names that it kept.
-func (d *directory) walk(ctx context.Context, folder string, want *span, page func([]Object)) error {
+func (d *directory) walk(ctx context.Context, folder string, want *Span, page func([]Object)) error {
 	for done := ""; ; {
-		keep := max(want.limit, pageSize)
+		keep := max(want.Limit, pageSize)
 		first := smallest{n: keep}
 		err := d.scan(ctx, folder, page, func(key string) {
-			leadsToAfter := strings.HasSuffix(key, "/") && strings.HasPrefix(want.after, key)
-			if key > done && (key > want.after || leadsToAfter) && strings.HasPrefix(key, want.prefix) {
+			leadsToAfter := strings.HasSuffix(key, "/") && strings.HasPrefix(want.After, key)
+			if key > done && (key > want.After || leadsToAfter) && strings.HasPrefix(key, want.Prefix) {
 				first.add(key)
 			}
 		})
@@ -36,7 +37,7 @@ func (d *directory) walk(ctx context.Context, folder string, want *span, page fu
 		}
 		first.trim()
 		for _, done = range first.keys {
-			if err := d.visit(ctx, done, want, page); err != nil || want.limit == 0 {
+			if err := d.visit(ctx, done, want, page); err != nil || want.Limit == 0 {
 				return err
 			}
 		}
@@ -46,7 +47,7 @@ func (d *directory) walk(ctx context.Context, folder string, want *span, page fu
 	}
 }
 
-func (d *directory) visit(ctx context.Context, key string, want *span, page func([]Object)) error {
+func (d *directory) visit(ctx context.Context, key string, want *Span, page func([]Object)) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -57,7 +58,7 @@ func (d *directory) visit(ctx context.Context, key string, want *span, page func
 	if err != nil {
 		return unlessVanished(err)
 	}
-	want.limit--
+	want.Limit--
 	page([]Object{{Key: key, Size: info.Size(), ModTime: info.ModTime()}})
 	return nil
 }

@@ -6,45 +6,42 @@ import (
 )
 
 // forwarded is a backend that passes each request to another one, which the function supplies.
-type forwarded func(ctx context.Context, request func(backend) error) error
+type forwarded func(ctx context.Context, request func(Backend) error) error
 
-func (f forwarded) create(ctx context.Context, key string, data []byte) error {
-	return f(ctx, func(b backend) error { return b.create(ctx, key, data) })
+func (f forwarded) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
+	return f(ctx, func(b Backend) error { return b.Write(ctx, key, data, onlyIfAbsent) })
 }
 
-func (f forwarded) put(ctx context.Context, key string, data []byte) error {
-	return f(ctx, func(b backend) error { return b.put(ctx, key, data) })
+func (f forwarded) Upload(ctx context.Context, key string, r io.Reader) error {
+	return f(ctx, func(b Backend) error { return b.Upload(ctx, key, r) })
 }
 
-func (f forwarded) upload(ctx context.Context, key string, r io.Reader) error {
-	return f(ctx, func(b backend) error { return b.upload(ctx, key, r) })
+func (f forwarded) Delete(ctx context.Context, key string) error {
+	return f(ctx, func(b Backend) error { return b.Delete(ctx, key) })
 }
 
-func (f forwarded) delete(ctx context.Context, key string) error {
-	return f(ctx, func(b backend) error { return b.delete(ctx, key) })
+func (f forwarded) List(ctx context.Context, want Span, page func([]Object)) error {
+	return f(ctx, func(b Backend) error { return b.List(ctx, want, page) })
 }
 
-func (f forwarded) list(ctx context.Context, prefix, after string, page func([]Object)) error {
-	return f(ctx, func(b backend) error { return b.list(ctx, prefix, after, page) })
+func (f forwarded) Folders(ctx context.Context, prefix string) (names []string, err error) {
+	err = f(ctx, func(b Backend) (err error) { names, err = b.Folders(ctx, prefix); return err })
+	return names, err
 }
 
-func (f forwarded) listFrom(ctx context.Context, want span, page func([]Object)) error {
-	return f(ctx, func(b backend) error { return b.listFrom(ctx, want, page) })
-}
-
-func (f forwarded) size(ctx context.Context, key string) (n int64, err error) {
-	err = f(ctx, func(b backend) (err error) { n, err = b.size(ctx, key); return err })
+func (f forwarded) Size(ctx context.Context, key string) (n int64, err error) {
+	err = f(ctx, func(b Backend) (err error) { n, err = b.Size(ctx, key); return err })
 	return n, err
 }
 
-func (f forwarded) readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
-	err = f(ctx, func(b backend) (err error) { data, err = b.readRange(ctx, key, offset, length); return err })
+func (f forwarded) ReadRange(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+	err = f(ctx, func(b Backend) (err error) { data, err = b.ReadRange(ctx, key, offset, length); return err })
 	return data, err
 }
 
-// open closes the stream if f fails after the request.
-func (f forwarded) open(ctx context.Context, key string) (r io.ReadCloser, err error) {
-	err = f(ctx, func(b backend) (err error) { r, err = b.open(ctx, key); return err })
+// Open closes the stream if f fails after the request.
+func (f forwarded) Open(ctx context.Context, key string) (r io.ReadCloser, err error) {
+	err = f(ctx, func(b Backend) (err error) { r, err = b.Open(ctx, key); return err })
 	if err != nil && r != nil {
 		r.Close()
 		return nil, err
@@ -52,5 +49,5 @@ func (f forwarded) open(ctx context.Context, key string) (r io.ReadCloser, err e
 	return r, err
 }
 
-// close does nothing: the other backend is its owner's.
-func (forwarded) close() error { return nil }
+// Close does nothing: the other backend is its owner's.
+func (forwarded) Close() error { return nil }

@@ -20,7 +20,7 @@ const (
 	noDirectPathVar  = "GOOGLE_CLOUD_DISABLE_DIRECT_PATH"
 )
 
-func (at location) openGCS(ctx context.Context, t *tally) (backend, error) {
+func (at location) openGCS(ctx context.Context, t *tally) (Backend, error) {
 	if err := at.avoidMissingResolver(); err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ type grpcBuckets struct {
 	pool *redial.Pool[*bucket]
 }
 
-func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
+func (at location) openGRPC(ctx context.Context, t *tally) (Backend, error) {
 	ctx = context.WithoutCancel(ctx) // the credentials keep it
 	u, err := url.Parse(at.url(at.query))
 	if err != nil {
@@ -38,7 +38,7 @@ func (at location) openGRPC(ctx context.Context, t *tally) (backend, error) {
 	})}
 	g.forwarded = g.do
 	// A bad URL is an error of Open.
-	return g, g.do(ctx, func(backend) error { return nil })
+	return g, g.do(ctx, func(Backend) error { return nil })
 }
 
 // grpcOpener finds the credentials as gocloud.dev's default opener does, which reads them only once.
@@ -54,7 +54,7 @@ func grpcOpener(ctx context.Context, at location) *gcsblob.URLOpener {
 	return opener
 }
 
-func (g grpcBuckets) do(ctx context.Context, operation func(backend) error) error {
+func (g grpcBuckets) do(ctx context.Context, operation func(Backend) error) error {
 	b, request, err := g.pool.Take()
 	if err != nil {
 		return err
@@ -72,12 +72,12 @@ func finish(ctx context.Context, request *redial.Request) {
 	request.Done()
 }
 
-func (g grpcBuckets) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (g grpcBuckets) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	b, request, err := g.pool.Take()
 	if err != nil {
 		return nil, err
 	}
-	r, err := b.open(ctx, key)
+	r, err := b.Open(ctx, key)
 	if err != nil {
 		finish(ctx, request)
 		return nil, err
@@ -85,7 +85,7 @@ func (g grpcBuckets) open(ctx context.Context, key string) (io.ReadCloser, error
 	return request.Body(ctx, r), nil
 }
 
-func (g grpcBuckets) close() error {
+func (g grpcBuckets) Close() error {
 	g.pool.Close()
 	return nil
 }

@@ -29,8 +29,8 @@ func (s *Store) CheckGuard(ctx context.Context) error {
 }
 
 // guarded returns the backend for requests.
-func (s *Store) guarded() backend {
-	return forwarded(func(_ context.Context, request func(backend) error) error {
+func (s *Store) guarded() Backend {
+	return forwarded(func(_ context.Context, request func(Backend) error) error {
 		return s.around(func() error { return request(s.back) })
 	})
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,13 +11,17 @@ import (
 
 // stuckLog never answers a read or a delete of the log.
 type stuckLog struct {
-	Objects
+	Backend
 	ended <-chan struct{}
 }
 
 func (stuckLog) Write(context.Context, string, []byte, bool) error { return nil }
 
-func (s stuckLog) Read(ctx context.Context, key string) ([]byte, error) {
+func (s stuckLog) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	return io.NopCloser(strings.NewReader("")), s.Delete(ctx, key)
+}
+
+func (s stuckLog) ReadRange(ctx context.Context, key string, _, _ int64) ([]byte, error) {
 	return nil, s.Delete(ctx, key)
 }
 
@@ -30,7 +35,7 @@ func (s stuckLog) Delete(_ context.Context, key string) error {
 func TestBulkRequestsLeaveSlotsForWritesAndTheLedger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		s, err := OpenOn(stuckLog{ended: ctx.Done()}, "mem://stuck", "c")
+		s, err := OpenOn("mem://stuck", "c", func(func(string)) Backend { return stuckLog{ended: ctx.Done()} })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,9 +28,11 @@ func (s *Store) List(ctx context.Context, prefix string) ([]Object, error) {
 // A versioned S3 bucket may scan delete markers for minutes before it answers. So if a page
 // does not come while the store answers other requests, the listing is repeated with twice the time.
 func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, error) {
-	all, err := s.listPatiently(ctx, prefix, func(ctx context.Context, page func([]Object)) error {
-		return s.guarded().list(ctx, s.base+prefix, s.base+after, page)
-	})
+	want := Span{Prefix: s.base + prefix, Limit: math.MaxInt, Unordered: true}
+	if after > prefix && s.StartsAfter() {
+		want.After = s.base + after
+	}
+	all, err := s.listPatiently(ctx, prefix, s.pagesOf(want))
 	all = slices.DeleteFunc(all, func(o Object) bool { return o.Key <= after })
 	slices.SortFunc(all, func(a, b Object) int { return cmp.Compare(a.Key, b.Key) })
 	return all, err
@@ -37,6 +40,10 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string) ([]Object, 
 
 // pager runs one listing from its start.
 type pager func(ctx context.Context, page func([]Object)) error
+
+func (s *Store) pagesOf(want Span) pager {
+	return func(ctx context.Context, page func([]Object)) error { return s.guarded().List(ctx, want, page) }
+}
 
 // listPatiently collects the pages, with more time if they are slow, and makes their keys relative.
 func (s *Store) listPatiently(ctx context.Context, prefix string, pages pager) ([]Object, error) {

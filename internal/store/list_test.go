@@ -12,13 +12,13 @@ import (
 
 // marked is a bucket that answers at once, but scans for a while before it lists.
 type marked struct {
-	backend
+	Backend
 	scan time.Duration
 }
 
-func (marked) size(context.Context, string) (int64, error) { return 0, ErrNotFound }
+func (marked) Size(context.Context, string) (int64, error) { return 0, ErrNotFound }
 
-func (m marked) list(ctx context.Context, _, _ string, page func([]Object)) error {
+func (m marked) List(ctx context.Context, _ Span, page func([]Object)) error {
 	err := clock.Sleep(ctx, m.scan)
 	if err == nil {
 		page([]Object{{Key: "c/log/1"}, {Key: "c/log/2"}})

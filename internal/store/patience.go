@@ -145,6 +145,9 @@ type tally struct {
 	n  map[string]int64
 }
 
+// writeName is the operation that a write counts as, by whether it is conditional.
+var writeName = map[bool]string{true: "create", false: "put"}
+
 func newTally() *tally { return &tally{n: map[string]int64{}} }
 
 func (t *tally) add(operation string) {

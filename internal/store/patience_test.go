@@ -15,14 +15,14 @@ import (
 // deaf is a backend on which everything hangs, as on a dead NFS mount, until
 // hung is closed; it does not look at ctx.
 type deaf struct {
-	backend
+	Backend
 	hung  chan struct{}
 	opens io.ReadCloser // what open gives at once, if anything
 }
 
-func (d deaf) create(context.Context, string, []byte) error { <-d.hung; return nil }
+func (d deaf) Write(context.Context, string, []byte, bool) error { <-d.hung; return nil }
 
-func (d deaf) open(context.Context, string) (io.ReadCloser, error) {
+func (d deaf) Open(context.Context, string) (io.ReadCloser, error) {
 	if d.opens == nil {
 		<-d.hung
 		return hungReader{d.hung}, nil
@@ -30,11 +30,11 @@ func (d deaf) open(context.Context, string) (io.ReadCloser, error) {
 	return d.opens, nil
 }
 
-func (d deaf) list(context.Context, string, string, func([]Object)) error { <-d.hung; return nil }
+func (d deaf) List(context.Context, Span, func([]Object)) error { <-d.hung; return nil }
 
-func (d deaf) size(context.Context, string) (int64, error) { <-d.hung; return 0, nil }
+func (d deaf) Size(context.Context, string) (int64, error) { <-d.hung; return 0, nil }
 
-func (d deaf) upload(ctx context.Context, _ string, r io.Reader) error {
+func (d deaf) Upload(ctx context.Context, _ string, r io.Reader) error {
 	_, err := io.Copy(io.Discard, r)
 	return err
 }

@@ -11,13 +11,13 @@ import (
 
 // trickle is a backend on a slow link. It sends a step every gap, and hangs after the last.
 type trickle struct {
-	backend
+	Backend
 	gap     time.Duration
 	steps   int
 	answers bool
 }
 
-func (l trickle) create(ctx context.Context, _ string, _ []byte) error {
+func (l trickle) Write(ctx context.Context, _ string, _ []byte, _ bool) error {
 	moved, _ := progressOf(ctx)
 	for range l.steps {
 		select {
@@ -33,17 +33,13 @@ func (l trickle) create(ctx context.Context, _ string, _ []byte) error {
 	return ctx.Err()
 }
 
-func (l trickle) put(ctx context.Context, key string, data []byte) error {
-	return l.create(ctx, key, data)
-}
-
-// upload reads ahead of the link, as the SDKs do.
-func (l trickle) upload(ctx context.Context, key string, r io.Reader) error {
+// Upload reads ahead of the link, as the SDKs do.
+func (l trickle) Upload(ctx context.Context, key string, r io.Reader) error {
 	data, err := io.ReadAll(r)
 	if err != nil {
 		return err
 	}
-	return l.create(ctx, key, data)
+	return l.Write(ctx, key, data, false)
 }
 
 // TestWritesLastWhileBytesMove: each limit counts from the last progress, and retries are none.

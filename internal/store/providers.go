@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
 )
 
-func (at location) open(ctx context.Context, t *tally) (backend, error) {
+func (at location) open(ctx context.Context, t *tally) (Backend, error) {
 	if err := at.unusable(); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func memory(name string) *blob.Bucket {
 // openS3 adds two defaults to gocloud.dev's. Another endpoint than Amazon's is
 // addressed by path, for it seldom has a DNS name for each bucket. And the
 // region may come from the machine itself.
-func (at location) openS3(ctx context.Context, t *tally) (backend, error) {
+func (at location) openS3(ctx context.Context, t *tally) (Backend, error) {
 	q := maps.Clone(at.query)
 	elsewhere := at.elsewhere()
 	if elsewhere && !q.Has("use_path_style") && !q.Has("s3ForcePathStyle") {

@@ -22,7 +22,7 @@ func (s *Store) ReadRange(ctx context.Context, key string, offset, length int64)
 	}
 	return s.read(ctx, key, func(ctx context.Context, full string) ([]byte, error) {
 		// HTTP has no empty range.
-		data, err := s.guarded().readRange(ctx, full, offset, min(max(length, 1), maxRead+1))
+		data, err := s.guarded().ReadRange(ctx, full, offset, min(max(length, 1), maxRead+1))
 		switch {
 		case err != nil:
 			return nil, err
@@ -41,7 +41,7 @@ func readUpTo(ctx context.Context, r io.Reader, length, available int64) ([]byte
 	return buf.Bytes(), err
 }
 
-func (d *directory) readRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (d *directory) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	f, size, err := d.openFile(key)
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (d *directory) readRange(ctx context.Context, key string, offset, length in
 	return readUpTo(ctx, io.NewSectionReader(f, offset, length), length, size-offset)
 }
 
-func (b *bucket) readRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (b *bucket) ReadRange(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	r, err := b.stream(ctx, key, offset, func(at int64) (*blob.Reader, error) { return b.rangeReader(ctx, key, at, offset+length-at) })
 	switch {
 	case httpStatus(err) == http.StatusRequestedRangeNotSatisfiable, status.Code(err) == codes.OutOfRange:

@@ -21,7 +21,7 @@ func (s *Store) UploadSection(ctx context.Context, key string, r *io.SectionRead
 	dog.expect(writeStall, "the store accepted no data")
 	src := section{io.NewSectionReader(&watchedSection{r: r, dog: dog}, 0, r.Size())}
 	_, err = await(ctx, s.slots, func() (struct{}, error) {
-		return struct{}{}, s.guarded().upload(reporting(ctx, dog), full, src)
+		return struct{}{}, s.guarded().Upload(reporting(ctx, dog), full, src)
 	})
 	return s.wrap("uploading", key, err)
 }

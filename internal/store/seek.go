@@ -12,10 +12,12 @@ import (
 // ErrCannotSeek says that the server cannot list in order from a given key. List still works.
 var ErrCannotSeek = errors.New("the store cannot list in order from a given key")
 
-// span asks for the first limit keys that have the prefix and are greater than after.
-type span struct {
-	prefix, after string
-	limit         int
+// Span asks for the first Limit keys that have the Prefix and are greater than After, in order.
+type Span struct {
+	Prefix, After string
+	Limit         int
+	// Unordered accepts any order, and keys up to After too. It has no limit.
+	Unordered bool
 }
 
 // ListFrom returns the first limit objects whose keys have the prefix and are greater than after,
@@ -26,13 +28,11 @@ func (s *Store) ListFrom(ctx context.Context, prefix, after string, limit int) (
 	if limit <= 0 || after > prefix && !strings.HasPrefix(after, prefix) {
 		return nil, nil
 	}
-	want := span{s.base + prefix, s.base + after, limit}
+	want := Span{Prefix: s.base + prefix, After: s.base + after, Limit: limit}
 	if after == "" || after < prefix {
-		want.after = ""
+		want.After = ""
 	}
-	return s.listPatiently(ctx, prefix, func(ctx context.Context, page func([]Object)) error {
-		return s.guarded().listFrom(ctx, want, page)
-	})
+	return s.listPatiently(ctx, prefix, s.pagesOf(want))
 }
 
 // LastKey returns the greatest key directly in a folder such as "a/b/", or "" if there is none.
@@ -54,33 +54,24 @@ func (s *Store) LastKey(ctx context.Context, folder string) (string, error) {
 	return found[0].Key, nil
 }
 
-// take checks a page from a server, returns the objects that w asks for, and moves w past them.
-func (w *span) take(page []Object) ([]Object, error) {
-	if len(page) > 0 && page[0].Key == w.after { // some servers include the start
+// Take checks a page from a server, returns the objects that w asks for, and moves w past them.
+func (w *Span) Take(page []Object) ([]Object, error) {
+	if w.Unordered {
+		return page, nil
+	}
+	if len(page) > 0 && page[0].Key == w.After { // some servers include the start
 		page = page[1:]
 	}
-	previous := w.after
+	previous := w.After
 	for _, o := range page {
-		if o.Key <= previous || !strings.HasPrefix(o.Key, w.prefix) {
+		if o.Key <= previous || !strings.HasPrefix(o.Key, w.Prefix) {
 			return nil, fmt.Errorf("%w: it listed %q after %q", ErrCannotSeek, o.Key, previous)
 		}
 		previous = o.Key
 	}
-	page = page[:min(len(page), w.limit)]
-	w.after, w.limit = previous, w.limit-len(page)
+	page = page[:min(len(page), w.Limit)]
+	w.After, w.Limit = previous, w.Limit-len(page)
 	return page, nil
-}
-
-// filter serves w from the complete, sorted listing of a store in this process.
-func (w span) filter(ctx context.Context, b backend, page func([]Object)) error {
-	return b.list(ctx, w.prefix, "", func(all []Object) {
-		for len(all) > 0 && all[0].Key <= w.after {
-			all = all[1:]
-		}
-		all = all[:min(len(all), w.limit)]
-		w.limit -= len(all)
-		page(all)
-	})
 }
 
 // Hints is where callers remember the keys at which listings may begin, for as long as the store is open.

@@ -43,7 +43,7 @@ type Object struct {
 type Store struct {
 	at     location
 	base   string // "<prefix>/<cluster>/"
-	back   backend
+	back   Backend
 	slots  slots
 	bulk   slots // see lane
 	tally  *tally
@@ -57,25 +57,22 @@ type Store struct {
 	guard        atomic.Pointer[func() error]
 }
 
-// backend is one kind of store, on full keys. Its methods may block: Store
-// runs them where it can walk away. Create is durable and exclusive when it
-// returns nil; put and upload are atomic. A backend does not change anything
-// once ctx has ended, as far as it can still help it. Absence and presence are
-// ErrNotFound and ErrExists.
-type backend interface {
-	create(ctx context.Context, key string, data []byte) error
-	put(ctx context.Context, key string, data []byte) error
-	open(ctx context.Context, key string) (io.ReadCloser, error)
-	upload(ctx context.Context, key string, r io.Reader) error
-	size(ctx context.Context, key string) (int64, error)
-	delete(ctx context.Context, key string) error
-	// list calls page for every page of objects whose key has the prefix. It may leave out
-	// the keys up to after.
-	list(ctx context.Context, prefix, after string, page func([]Object)) error
-	// listFrom calls page with exactly the wanted objects, in order. An empty page reports progress.
-	listFrom(ctx context.Context, want span, page func([]Object)) error
-	readRange(ctx context.Context, key string, offset, length int64) (data []byte, err error)
-	close() error
+// Backend is one kind of store, on full keys. Its methods may block: Store
+// runs them where it can walk away. Writes and uploads are atomic and durable.
+// A backend does not change anything once ctx has ended, as far as it can still
+// help it. Absence and presence are ErrNotFound and ErrExists.
+type Backend interface {
+	Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error
+	Open(ctx context.Context, key string) (io.ReadCloser, error)
+	Upload(ctx context.Context, key string, r io.Reader) error
+	Size(ctx context.Context, key string) (int64, error)
+	Delete(ctx context.Context, key string) error
+	// List calls page with the wanted objects. An empty page reports progress.
+	List(ctx context.Context, want Span, page func([]Object)) error
+	// Folders returns the names directly below prefix, which is empty or ends in a slash.
+	Folders(ctx context.Context, prefix string) ([]string, error)
+	ReadRange(ctx context.Context, key string, offset, length int64) (data []byte, err error)
+	Close() error
 }
 
 // Open prepares the store that rawURL names for the cluster of that name. It
@@ -87,10 +84,15 @@ type backend interface {
 // or a directory's path, with a prefix (s3://bucket/a/b or ?prefix=a/b) and the parameters of gocloud.dev. A mem store lives in
 // this process, shared by name, for tests.
 func Open(ctx context.Context, rawURL, cluster string) (*Store, error) {
-	return openWith(rawURL, cluster, func(at location, t *tally) (backend, error) { return at.open(ctx, t) })
+	return openWith(rawURL, cluster, func(at location, t *tally) (Backend, error) { return at.open(ctx, t) })
 }
 
-func openWith(rawURL, cluster string, open func(location, *tally) (backend, error)) (*Store, error) {
+// OpenOn is Open for a backend of the caller's, which counts its Requests. rawURL gives the store's name and prefix.
+func OpenOn(rawURL, cluster string, open func(count func(operation string)) Backend) (*Store, error) {
+	return openWith(rawURL, cluster, func(_ location, t *tally) (Backend, error) { return open(t.add), nil })
+}
+
+func openWith(rawURL, cluster string, open func(location, *tally) (Backend, error)) (*Store, error) {
 	at, err := parse(rawURL)
 	if err != nil {
 		return nil, fmt.Errorf("opening store: %w", err)
@@ -127,7 +129,7 @@ func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
-	if err := s.back.close(); err != nil {
+	if err := s.back.Close(); err != nil {
 		return fmt.Errorf("closing store %s: %w", s, redact(err))
 	}
 	return nil
@@ -139,7 +141,7 @@ func (s *Store) Close() error {
 // will be.
 func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, s.slots, "creating", key, func(ctx context.Context, full string) error {
-		return s.guarded().create(upTo(ctx, len(data)), full, data)
+		return s.guarded().Write(upTo(ctx, len(data)), full, data, true)
 	})
 }
 
@@ -147,18 +149,18 @@ func (s *Store) Create(ctx context.Context, key string, data []byte) error {
 // new one, never a mixture.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.brief(ctx, s.slots, "writing", key, func(ctx context.Context, full string) error {
-		return s.guarded().put(upTo(ctx, len(data)), full, data)
+		return s.guarded().Write(upTo(ctx, len(data)), full, data, false)
 	})
 }
 
 // Delete removes the object. One that is not there is no error, but gets a delete marker in a versioned S3 bucket.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	return s.brief(ctx, s.lane(key), "deleting", key, s.guarded().delete)
+	return s.brief(ctx, s.lane(key), "deleting", key, s.guarded().Delete)
 }
 
 // Size is the object's size in bytes, or ErrNotFound.
 func (s *Store) Size(ctx context.Context, key string) (int64, error) {
-	return brief(ctx, s, s.slots, "sizing", key, s.guarded().size)
+	return brief(ctx, s, s.slots, "sizing", key, s.guarded().Size)
 }
 
 // Read is the content of an object that fits into memory, or ErrNotFound. Unless the
@@ -181,8 +183,8 @@ func (s *Store) read(ctx context.Context, key string, get func(ctx context.Conte
 	return b, s.wrap("reading", key, err)
 }
 
-func readAll(ctx context.Context, back backend, key string) ([]byte, error) {
-	r, err := back.open(ctx, key)
+func readAll(ctx context.Context, back Backend, key string) ([]byte, error) {
+	r, err := back.Open(ctx, key)
 	if err != nil {
 		return nil, err
 	}

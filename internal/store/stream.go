@@ -27,7 +27,7 @@ func (s *Store) NewReader(ctx context.Context, key string) (io.ReadCloser, error
 	ctx, dog := watch(ctx)
 	dog.expect(opLimit, "no answer")
 	src, err := await(ctx, s.slots, func() (io.ReadCloser, error) {
-		src, err := s.guarded().open(ctx, full)
+		src, err := s.guarded().Open(ctx, full)
 		if err == nil && ctx.Err() != nil { // nobody waits for it any more
 			src.Close()
 			return nil, context.Cause(ctx)
@@ -117,7 +117,7 @@ func (s *Store) Upload(ctx context.Context, key string, r io.Reader) (int64, err
 	ended := make(chan struct{})
 	_, err = await(ctx, s.slots, func() (struct{}, error) {
 		defer close(ended)
-		return struct{}{}, s.guarded().upload(reporting(ctx, dog), full, src)
+		return struct{}{}, s.guarded().Upload(reporting(ctx, dog), full, src)
 	})
 	if src.n.Load() >= partSize { // the process may exit next, and S3 must first be told to discard the parts
 		select {

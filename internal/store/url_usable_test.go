@@ -120,8 +120,8 @@ func TestUnusableAddressStopsNoMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer unchecked.close()
-	if _, err := unchecked.size(t.Context(), "k"); err == nil {
+	defer unchecked.Close()
+	if _, err := unchecked.Size(t.Context(), "k"); err == nil {
 		t.Error("the address is refused although it works")
 	}
 	if _, err := Open(t.Context(), raw, "c"); err == nil || !input.IsUnavailable(Validate(raw)) {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // TestRequestsAtAnyAge compares an old cluster with one of an hour. Both have the same log after the newest snapshot.
@@ -157,7 +157,7 @@ func startsEtcd(q request) bool { return q.to == toEtcd && q.what == "start" }
 
 // readLastMinute is `quorate data log --since 1m` on that machine.
 func (w *world) readLastMinute(m *machine) {
-	a := must(archive.New(must(store.OpenOn(bucketPath{&run{m: m}, w.store}, w.store.url(), clusterName)), clusterName, m.sealer(), nil))
+	a := must(archive.New(must(objectstore.Open(bucketPath{&run{m: m}, w.store}, w.store.url(), clusterName)), clusterName, m.sealer(), nil))
 	r := timeline.New(a, timeline.Options{Dir: w.root, Progress: func(string, int64, int64) {}, Warn: func(string) {}})
 	var seen changeCount
 	_, err := r.Log(w.ctx, keytable.Range{}, &timeline.Target{Cut: replay.Cut{Time: time.Now().Add(-time.Minute)}, Flag: "since"}, timeline.Target{Flag: "to"}, &seen)

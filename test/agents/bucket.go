@@ -132,7 +132,7 @@ func (b *bucket) keys(prefix string) (keys []string) {
 	return keys
 }
 
-// bucketPath is one agent's store.Objects.
+// bucketPath is one agent's objectstore.Objects.
 type bucketPath struct {
 	run *run
 	*bucket

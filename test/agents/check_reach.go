@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // outOfReach is rule 5: it returns the acknowledged writes that a disk holds, and that are neither
@@ -109,7 +110,7 @@ func (c contents) histories() (all []replay.Line) {
 // readAll reads the keys at the end of a history, as `quorate data get --at` does. If the command
 // refuses that and names an earlier point, it reads that one.
 func (c contents) readAll(dir string, line replay.Line, each func(key string)) error {
-	a := must(archive.New(must(store.OpenOn(c, "mem://copy", clusterName)), clusterName, nil, nil))
+	a := must(archive.New(must(objectstore.Open(c, "mem://copy", clusterName)), clusterName, nil, nil))
 	r := timeline.New(a, timeline.Options{Dir: dir, Progress: func(string, int64, int64) {}, Warn: func(string) {}})
 	get := func(at replay.Cut) error {
 		_, err := r.Get(context.Background(), keytable.Range{}, timeline.Target{Cut: at, Flag: "at"}, func(kv *mvccpb.KeyValue) error {
@@ -130,7 +131,7 @@ func (c contents) readAll(dir string, line replay.Line, each func(key string)) e
 
 var earlierPoint = regexp.MustCompile(`(?:use --at|the last point that can be read is) ([^\s;]+)`)
 
-// These make contents a store.Objects that is only read, and takes no time.
+// These make contents a objectstore.Objects that is only read, and takes no time.
 
 func (c contents) Read(_ context.Context, key string) ([]byte, error) {
 	if o, exists := c[key]; exists {

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // run is one agent process, from its start to its end.
@@ -201,7 +202,7 @@ func (r *run) parts() agent.Parts {
 }
 
 func (r *run) open(b *bucket) *store.Store {
-	return must(store.OpenOn(bucketPath{r, b}, b.url(), clusterName))
+	return must(objectstore.Open(bucketPath{r, b}, b.url(), clusterName))
 }
 
 // destination is what a request goes to.

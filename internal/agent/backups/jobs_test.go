@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/backup/ship"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 func withBothStores(t *testing.T, keys seal.Keys) *Backups {
-	first, err1 := store.OpenOn(agedstore.New(), "mem://first", "rig")
-	second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
+	first, err1 := objectstore.Open(agedstore.New(), "mem://first", "rig")
+	second, err2 := objectstore.Open(agedstore.New(), "mem://second", "rig")
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}

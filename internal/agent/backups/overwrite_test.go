@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/status"
-	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // retaining is a bucket that deletes nothing.
 type retaining struct {
-	store.Objects
+	objectstore.Objects
 	mu           sync.Mutex
 	keys         map[string]bool
 	onNew, onOld error
@@ -40,7 +40,7 @@ func (r *retaining) Write(_ context.Context, key string, _ []byte, _ bool) error
 func TestStoreForbidsOverwrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bucket := &retaining{keys: map[string]bool{}, onOld: fs.ErrPermission}
-		st, err := store.OpenOn(bucket, "mem://retaining", "test")
+		st, err := objectstore.Open(bucket, "mem://retaining", "test")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // rulesBucket counts the writes of the rules, and can refuse them.
@@ -54,8 +55,8 @@ type recording struct {
 func withRecording(t *testing.T, test func(*testing.T, recording)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := recording{tenDays{t: t}, &rulesBucket{Bucket: agedstore.New()}}
-		first, err1 := store.OpenOn(r.first, "mem://first", "rig")
-		second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
+		first, err1 := objectstore.Open(r.first, "mem://first", "rig")
+		second, err2 := objectstore.Open(agedstore.New(), "mem://second", "rig")
 		r.ok(errors.Join(err1, err2))
 		r.Backups = bare(t, node.Config{Cluster: "rig"}, Parts{Vault: node.Vault{Store: first}, Copy: second})
 		r.upkeepRunners = r.newUpkeepRunners()

@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/agedstore"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 const (
@@ -102,8 +103,8 @@ func withTenDays(t *testing.T, test func(*testing.T, tenDays)) { withTenDaysOf(t
 func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDays)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := tenDays{t: t, bucket: &guardedBucket{Bucket: agedstore.New(), beforeDelete: func(string) error { return nil }}}
-		first, err1 := store.OpenOn(r.bucket, "mem://first", "rig")
-		second, err2 := store.OpenOn(agedstore.New(), "mem://second", "rig")
+		first, err1 := objectstore.Open(r.bucket, "mem://first", "rig")
+		second, err2 := objectstore.Open(agedstore.New(), "mem://second", "rig")
 		codec, err3 := chain.NewCodec(nil)
 		r.ok(errors.Join(err1, err2, err3))
 		var end cluster.LogEnd

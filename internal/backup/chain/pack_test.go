@@ -12,9 +12,10 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
-// memory is a store.Objects. fault may fail a request, or change the bytes that it carries.
+// memory is a objectstore.Objects. fault may fail a request, or change the bytes that it carries.
 type memory struct {
 	mu      sync.Mutex
 	objects map[string][]byte
@@ -78,7 +79,7 @@ type packing struct {
 
 func newPacking(t *testing.T, codec *Codec, segments int) *packing {
 	m := &memory{objects: map[string][]byte{}}
-	st, err := store.OpenOn(m, "s3://b", "test")
+	st, err := objectstore.Open(m, "s3://b", "test")
 	must(t, err)
 	w := &writer{t, codec, st, base}
 	for range segments {

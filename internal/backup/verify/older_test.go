@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 	"github.com/quorate/quorate/internal/testutil/storefixture"
 )
 
@@ -20,9 +21,9 @@ var errArchived = errors.New("archived")
 
 // cold is a store that lists some objects and does not return them.
 type cold struct {
-	store.Objects // nil: nothing is written
-	behind        *store.Store
-	archived      []string
+	objectstore.Objects // nil: nothing is written
+	behind              *store.Store
+	archived            []string
 }
 
 func (c cold) Read(ctx context.Context, key string) ([]byte, error) {
@@ -83,7 +84,7 @@ func TestOlderObjects(t *testing.T) {
 			for _, key := range keys(row.gone) {
 				must(t, behind.Delete(t.Context(), key))
 			}
-			front, err := store.OpenOn(cold{behind: behind, archived: keys(row.archived)}, "s3://bucket", "test")
+			front, err := objectstore.Open(cold{behind: behind, archived: keys(row.archived)}, "s3://bucket", "test")
 			must(t, err)
 			st, err := archive.New(front, "test", nil, nil)
 			must(t, err)

@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/seal"
-	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 const (
@@ -104,7 +104,7 @@ func (b *Bucket) Age(ctx context.Context, p Past, etcdVersion string, dataDirs .
 			b.remove(key)
 		}
 	}
-	st, err := store.OpenOn(b, "s3://aged", Cluster)
+	st, err := objectstore.Open(b, "s3://aged", Cluster)
 	if err != nil {
 		return err
 	}

@@ -13,12 +13,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 // Page is the most keys that one request lists.
 const Page = 1000
 
-// Bucket is a store.Objects that holds what was written to it, and after Age a generated log.
+// Bucket is a objectstore.Objects that holds what was written to it, and after Age a generated log.
 // It is safe for concurrent use.
 type Bucket struct {
 	Requests
@@ -111,7 +112,7 @@ func (o object) listed(key string) store.Object {
 	return store.Object{Key: key, Size: int64(len(o.data)), ModTime: o.written}
 }
 
-// Write implements store.Objects.
+// Write implements objectstore.Objects.
 func (b *Bucket) Write(_ context.Context, key string, data []byte, onlyIfAbsent bool) error {
 	b.Add("write", key)
 	b.writing.Lock()
@@ -123,12 +124,12 @@ func (b *Bucket) Write(_ context.Context, key string, data []byte, onlyIfAbsent 
 	return nil
 }
 
-// Read implements store.Objects.
+// Read implements objectstore.Objects.
 func (b *Bucket) Read(ctx context.Context, key string) ([]byte, error) {
 	return b.ReadRange(ctx, key, 0, math.MaxInt64)
 }
 
-// ReadRange implements store.RangeReader.
+// ReadRange implements objectstore.RangeReader.
 func (b *Bucket) ReadRange(_ context.Context, key string, offset, length int64) ([]byte, error) {
 	b.Add("read", key)
 	o, read := b.open(key)
@@ -138,20 +139,20 @@ func (b *Bucket) ReadRange(_ context.Context, key string, offset, length int64) 
 	return read(min(offset, o.Size), min(offset+length, o.Size)), nil
 }
 
-// Delete implements store.Objects.
+// Delete implements objectstore.Objects.
 func (b *Bucket) Delete(_ context.Context, key string) error {
 	b.Add("delete", key)
 	b.remove(key)
 	return nil
 }
 
-// List implements store.Objects. Each page counts as a request.
+// List implements objectstore.Objects. Each page counts as a request.
 func (b *Bucket) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	return ListPages(ctx, b, prefix)
 }
 
 // ListPages lists a prefix one page at a time.
-func ListPages(ctx context.Context, s store.Seeker, prefix string) (all []store.Object, _ error) {
+func ListPages(ctx context.Context, s objectstore.Seeker, prefix string) (all []store.Object, _ error) {
 	for after := ""; ; after = all[len(all)-1].Key {
 		page, err := s.ListFrom(ctx, prefix, after, Page)
 		if all = append(all, page...); err != nil || len(page) < Page {
@@ -160,7 +161,7 @@ func ListPages(ctx context.Context, s store.Seeker, prefix string) (all []store.
 	}
 }
 
-// ListFrom implements store.Seeker.
+// ListFrom implements objectstore.Seeker.
 func (b *Bucket) ListFrom(_ context.Context, prefix, after string, limit int) (found []store.Object, _ error) {
 	b.Add("list", prefix)
 	b.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
-	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
 func TestGeneratedLog(t *testing.T) {
@@ -14,7 +14,7 @@ func TestGeneratedLog(t *testing.T) {
 	l.link(Past{Age: 3 * time.Hour})
 	b := New()
 	b.setLog(l)
-	st := must(store.OpenOn(b, "mem://aged", Cluster))
+	st := must(objectstore.Open(b, "mem://aged", Cluster))
 	for _, n := range []uint64{1, perPack, perPack + 1, l.packed, l.packed + 1, l.last} {
 		if got, err := chain.WithPacks(st).Read(t.Context(), chain.Key(1, 1, n)); err != nil || !bytes.Equal(got, l.segment(n)) {
 			t.Errorf("segment %d differs: %v", n, err)

@@ -1,4 +1,4 @@
-package store_test
+package objectstore_test
 
 import (
 	"context"
@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/testutil/objectstore"
 	"github.com/quorate/quorate/internal/testutil/storetest"
 )
 
-// inMap is the simplest store.Objects.
+// inMap is the simplest objectstore.Objects.
 type inMap struct {
 	sync.Mutex
 	data map[string][]byte
@@ -56,9 +57,9 @@ func (m *inMap) List(_ context.Context, prefix string) (all []store.Object, _ er
 	return all, nil
 }
 
-func TestOpenOn(t *testing.T) {
+func TestOpen(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) *store.Store {
-		s, err := store.OpenOn(&inMap{data: map[string][]byte{}}, "mem://objects/prefix", "test")
+		s, err := objectstore.Open(&inMap{data: map[string][]byte{}}, "mem://objects/prefix", "test")
 		if err != nil {
 			t.Fatal(err)
 		}
