@@ -21,7 +21,7 @@ import (
 // openAzure lets gocloud.dev check the URL and work out the container's address. Its opener takes
 // no transport, so the client is then made again.
 func (at location) openAzure(ctx context.Context, t *tally) (Backend, error) {
-	b, err := blob.OpenBucket(ctx, at.url(at.query))
+	b, err := blob.OpenBucket(ctx, at.url(at.query).String())
 	if err != nil {
 		return nil, err
 	}

@@ -31,14 +31,15 @@ type directory struct {
 	make  bool // make the root when it is missing
 	tally *tally
 
-	mu     sync.Mutex
-	synced map[string]bool // directories whose own entry is known to be durable
-	swept  map[string]time.Time
-	made   []string // directories that this process has made
+	synced sync.Map // directories whose own entry is known to be durable
+
+	mu    sync.Mutex
+	swept map[string]time.Time
+	made  []string // directories that this process has made
 }
 
 func newDirectory(root string, makeRoot bool, t *tally) *directory {
-	return &directory{root: root, make: makeRoot, tally: t, synced: map[string]bool{}, swept: map[string]time.Time{}}
+	return &directory{root: root, make: makeRoot, tally: t, swept: map[string]time.Time{}}
 }
 
 // Write is durable also when it loses: the winner may not have synced yet,
@@ -267,30 +268,18 @@ func (d *directory) makeDirs(dir string) error {
 		parent := at
 		at = filepath.Join(at, segment)
 		err := d.mkdir(at)
-		switch {
+		switch _, synced := d.synced.Load(at); {
 		case err != nil && !errors.Is(err, fs.ErrExist):
 			return err
-		case err != nil && d.isSynced(at):
+		case err != nil && synced:
 			continue
 		}
 		if err := durable.SyncDir(parent); err != nil {
 			return err
 		}
-		d.setSynced(at)
+		d.synced.Store(at, true)
 	}
 	return nil
-}
-
-func (d *directory) isSynced(dir string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.synced[dir]
-}
-
-func (d *directory) setSynced(dir string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.synced[dir] = true
 }
 
 func sameFile(a, b string) bool {

@@ -69,7 +69,8 @@ func (s *Store) RemoveNewDirectories(ctx context.Context) {
 	}
 	d.mu.Lock()
 	made := d.made
-	d.made, d.synced = nil, map[string]bool{}
+	d.made = nil
+	d.synced.Clear()
 	d.mu.Unlock()
 	slices.Sort(made)
 	_, _ = await(ctx, s.slots, func() (struct{}, error) {

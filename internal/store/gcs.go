@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"os"
 
 	"gocloud.dev/blob"
@@ -27,12 +26,8 @@ func (at location) openGCS(ctx context.Context, t *tally) (Backend, error) {
 	if at.usesGRPC() {
 		return at.openGRPC(ctx, t)
 	}
-	u, err := url.Parse(at.url(at.query))
-	if err != nil {
-		return nil, err
-	}
 	transport := transportLike(http.DefaultTransport.(*http.Transport))
-	opened, err := gcsOpener(ctx, at, metered{transport}).OpenBucketURL(ctx, u)
+	opened, err := gcsOpener(ctx, at, metered{transport}).OpenBucketURL(ctx, at.url(at.query))
 	b := gcsBucket(opened, t)
 	b.transport = transport
 	return b, err

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"io"
-	"net/url"
 	"os"
 
 	"gocloud.dev/blob/gcsblob"
@@ -23,13 +22,9 @@ type grpcBuckets struct {
 
 func (at location) openGRPC(ctx context.Context, t *tally) (Backend, error) {
 	ctx = context.WithoutCancel(ctx) // the credentials keep it
-	u, err := url.Parse(at.url(at.query))
-	if err != nil {
-		return nil, err
-	}
 	opener := grpcOpener(ctx, at)
 	g := grpcBuckets{pool: redial.NewPool(func(life context.Context) (*bucket, error) {
-		b, err := opener.OpenBucketURL(ctx, u)
+		b, err := opener.OpenBucketURL(ctx, at.url(at.query))
 		if err != nil {
 			return nil, err
 		}

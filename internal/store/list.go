@@ -84,7 +84,7 @@ func (s *Store) list(ctx context.Context, pages pager, limit time.Duration) ([]O
 	}
 	ctx, dog := watch(ctx)
 	defer dog.end()
-	dog.expectOr(limit, errListStalled)
+	dog.expect(limit, errListStalled)
 	l, err := await(ctx, s.slots, func() (l listing, err error) {
 		asked := time.Now()
 		err = pages(ctx, func(page []Object) {

@@ -89,12 +89,7 @@ func watch(ctx context.Context) (context.Context, *watchdog) {
 }
 
 // expect ends the context unless expect or rest is called again in time.
-func (w *watchdog) expect(limit time.Duration, complaint string) {
-	w.expectOr(limit, errors.New(complaint))
-}
-
-// expectOr is expect with a complaint that callers can recognize.
-func (w *watchdog) expectOr(limit time.Duration, complaint error) {
+func (w *watchdog) expect(limit time.Duration, complaint error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stop()

@@ -12,7 +12,7 @@ import (
 // a transfer's progress. It takes the place of a deadline: each operation's own limit is off.
 func WhileMoving(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, dog := watch(ctx)
-	dog.expect(limit, "no answer")
+	dog.expect(limit, errNoAnswer)
 	return reporting(ctx, dog), dog.end
 }
 

@@ -30,7 +30,8 @@ func (at location) open(ctx context.Context, t *tally) (Backend, error) {
 	case "file":
 		return newDirectory(at.dir, at.flag("create_dir"), t), nil
 	case "mem":
-		return &bucket{blob: memory(at.bucket), tally: t, absent: memAbsent, shared: true}, nil
+		named, _ := memories.LoadOrStore(at.bucket, memblob.OpenBucket(nil))
+		return &bucket{blob: named.(*blob.Bucket), tally: t, absent: memAbsent, shared: true}, nil
 	case "s3":
 		return at.openS3(ctx, t)
 	case "gs":
@@ -42,28 +43,13 @@ func (at location) open(ctx context.Context, t *tally) (Backend, error) {
 }
 
 // url is what gocloud.dev opens; prefixes are ours.
-func (at location) url(q url.Values) string {
-	return (&url.URL{Scheme: at.scheme, Host: at.bucket, RawQuery: q.Encode()}).String()
+func (at location) url(q url.Values) *url.URL {
+	return &url.URL{Scheme: at.scheme, Host: at.bucket, RawQuery: q.Encode()}
 }
 
 // memories are the mem stores of this process: two nodes of a test share one
 // by naming it, as they would share a bucket.
-var memories struct {
-	sync.Mutex
-	named map[string]*blob.Bucket
-}
-
-func memory(name string) *blob.Bucket {
-	memories.Lock()
-	defer memories.Unlock()
-	if memories.named == nil {
-		memories.named = map[string]*blob.Bucket{}
-	}
-	if memories.named[name] == nil {
-		memories.named[name] = memblob.OpenBucket(nil)
-	}
-	return memories.named[name]
-}
+var memories sync.Map
 
 // openS3 adds two defaults to gocloud.dev's. Another endpoint than Amazon's is
 // addressed by path, for it seldom has a DNS name for each bucket. And the
@@ -81,12 +67,8 @@ func (at location) openS3(ctx context.Context, t *tally) (Backend, error) {
 		}
 		q.Set("region", region)
 	}
-	u, err := url.Parse(at.url(q))
-	if err != nil {
-		return nil, err
-	}
 	opener := new(s3blob.URLOpener)
-	b, err := opener.OpenBucketURL(ctx, u)
+	b, err := opener.OpenBucketURL(ctx, at.url(q))
 	if err != nil {
 		return nil, err
 	}

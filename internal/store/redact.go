@@ -22,12 +22,11 @@ func (r redacted) Error() string { return r.text }
 func (r redacted) Unwrap() error { return r.err }
 
 func redact(err error) error {
-	text := err.Error()
-	clean := text
+	clean := err.Error()
 	for _, s := range secrets {
 		clean = s.find.ReplaceAllString(clean, s.with)
 	}
-	if clean == text {
+	if clean == err.Error() {
 		return err
 	}
 	return redacted{clean, err}

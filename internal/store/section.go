@@ -18,7 +18,7 @@ func (s *Store) UploadSection(ctx context.Context, key string, r *io.SectionRead
 	}
 	ctx, dog := watch(ctx)
 	defer dog.end()
-	dog.expect(writeStall, "the store accepted no data")
+	dog.expect(writeStall, errNotAccepted)
 	src := section{io.NewSectionReader(&watchedSection{r: r, dog: dog}, 0, r.Size())}
 	_, err = await(ctx, s.slots, func() (struct{}, error) {
 		return struct{}{}, s.guarded().Upload(reporting(ctx, dog), full, src)

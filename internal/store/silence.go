@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // DownAfter is how long reads must fail or hang before a store counts as down. Agents read every
@@ -65,16 +67,9 @@ var ErrDown = errors.New("the store does not answer")
 func UntilDown(ctx context.Context, down func() bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		tick := time.NewTicker(200 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-				if down() {
-					cancel(ErrDown)
-				}
+		for clock.Sleep(ctx, 200*time.Millisecond) == nil {
+			if down() {
+				cancel(ErrDown)
 			}
 		}
 	}()

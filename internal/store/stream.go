@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,8 @@ const (
 	chunk      = 128 << 10
 )
 
+var errNotAccepted = errors.New("the store accepted no data")
+
 // NewReader streams the object, or says ErrNotFound. A read that yields no byte
 // for 30 seconds fails, and all after it. The caller closes it; it is for one
 // goroutine. It ends when ctx does.
@@ -25,7 +28,7 @@ func (s *Store) NewReader(ctx context.Context, key string) (io.ReadCloser, error
 		return nil, s.wrap("reading", key, err)
 	}
 	ctx, dog := watch(ctx)
-	dog.expect(opLimit, "no answer")
+	dog.expect(opLimit, errNoAnswer)
 	src, err := await(ctx, s.slots, func() (io.ReadCloser, error) {
 		src, err := s.guarded().Open(ctx, full)
 		if err == nil && ctx.Err() != nil { // nobody waits for it any more
@@ -69,7 +72,7 @@ func (r *patientReader) Read(p []byte) (int, error) {
 }
 
 func (r *patientReader) fill() {
-	r.dog.expect(readStall, "no data received")
+	r.dog.expect(readStall, errors.New("no data received"))
 	var ended atomic.Bool
 	n, err := await(r.ctx, r.s.slots, func() (int, error) {
 		defer ended.Store(true)
@@ -113,7 +116,7 @@ func (s *Store) Upload(ctx context.Context, key string, r io.Reader) (int64, err
 	ctx, dog := watch(ctx)
 	defer dog.end()
 	src := &watchedReader{r: r, dog: dog}
-	dog.expect(writeStall, "the store accepted no data")
+	dog.expect(writeStall, errNotAccepted)
 	ended := make(chan struct{})
 	_, err = await(ctx, s.slots, func() (struct{}, error) {
 		defer close(ended)
@@ -137,9 +140,9 @@ type watchedReader struct {
 }
 
 func (w *watchedReader) Read(p []byte) (int, error) {
-	w.dog.expect(readStall, "the upload's source produced no data")
+	w.dog.expect(readStall, errors.New("the upload's source produced no data"))
 	n, err := w.r.Read(p)
 	w.n.Add(int64(n))
-	w.dog.expect(writeStall, "the store accepted no data")
+	w.dog.expect(writeStall, errNotAccepted)
 	return n, err
 }
