@@ -62,7 +62,7 @@ func (s *Store) listPatiently(ctx context.Context, prefix string, pages pager) (
 		err = errClosed
 	}
 	if err != nil {
-		return nil, s.at.withEndpointAdvice(s.wrap("listing", strconv.Quote(prefix), err))
+		return nil, s.wrap("listing", strconv.Quote(prefix), err)
 	}
 	if s.listStalls.Delete(prefix); 2*slowest > readStall {
 		s.listStalls.Store(prefix, min(2*slowest, longestListStall))

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"regexp"
@@ -71,13 +70,4 @@ func withoutBucket(endpoint, bucket string) (_ *url.URL, removed bool) {
 		u.Host, removed = strings.CutPrefix(u.Host, bucket+".")
 	}
 	return u, removed
-}
-
-// withEndpointAdvice explains a failed listing on a server that has taken the bucket's name for a key.
-func (at location) withEndpointAdvice(err error) error {
-	_, repeats := withoutBucket(at.query.Get("endpoint"), at.bucket)
-	if !repeats || httpStatus(err) != http.StatusNotFound || s3Code(err) == "NoSuchBucket" {
-		return err
-	}
-	return fmt.Errorf("%w; endpoint seems to include the bucket, and must not", err)
 }

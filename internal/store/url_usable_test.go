@@ -136,21 +136,3 @@ func TestUnusableAddressStopsNoMember(t *testing.T) {
 		t.Errorf("status would say %v", err)
 	}
 }
-
-func TestListingNamesTheBucketInTheEndpoint(t *testing.T) {
-	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
-	}))
-	defer server.Close()
-	place := "s3://bkt?anonymous=true&endpoint=" + server.URL
-	s, err := Open(t.Context(), place+"/bkt", "c")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	if _, err := s.List(t.Context(), ""); err == nil || !strings.Contains(err.Error(), "endpoint seems to include the bucket") {
-		t.Error(err)
-	}
-}

@@ -80,7 +80,7 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	r := Replacement{Site: site}
 	to.Planned = func(dry Rehearsal) error { r.Rehearsal = dry; return nil }
 	if err := c.rehearse(ctx, st, to); err != nil {
-		return withLastGood(ctx, st, err)
+		return err
 	}
 	if err := c.describe(ctx, st, &r); err != nil {
 		return err
@@ -102,18 +102,6 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	}
 	defer release()
 	return c.replace(ctx, st, r, operator, to)
-}
-
-// withLastGood names the state before a loss of etcd's data, if the point that was asked for is not stored.
-func withLastGood(ctx context.Context, st *archive.Archive, refusal error) error {
-	if !errors.Is(refusal, replay.ErrNothing) {
-		return refusal
-	}
-	stored, _ := readCluster(ctx, st, replay.Plan{}) // only for the hint
-	if stored.lost.Path == "" {
-		return refusal
-	}
-	return fmt.Errorf("%w\netcd has lost its data; the last state before that is --at %s", refusal, stored.lost.Path)
 }
 
 // describe completes r, and refuses what would not give one cluster.
@@ -209,7 +197,7 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	staged := filepath.Join(r.stagingDir(), c.Name)
 	built, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
 	if err != nil {
-		return fmt.Errorf("%w\netcd's data is unchanged", withLastGood(ctx, st, err))
+		return fmt.Errorf("%w\netcd's data is unchanged", err)
 	}
 	r.Plan, r.Warnings = built.Plan, nil
 	done := Replaced{Result: built}
