@@ -73,7 +73,7 @@ func seeded(b *testing.B, mib int) *node {
 	if err != nil {
 		b.Fatal(err)
 	}
-	taken, err := Take(b.Context(), storedDatabase(b, mib<<10), st, metaAt(1, testNow))
+	taken, err := new(Live).Take(b.Context(), storedDatabase(b, mib<<10), st, metaAt(1, testNow))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func ticks(pid int) time.Duration {
 }
 
 func takeAndDiscard(b *testing.B, st Store, src Source) cluster.Backup {
-	taken, err := Take(b.Context(), src, st, metaAt(1, testNow))
+	taken, err := new(Live).Take(b.Context(), src, st, metaAt(1, testNow))
 	if err == nil {
 		err = Prune(b.Context(), st, []cluster.Backup{taken})
 	}

@@ -247,7 +247,7 @@ func TestBesideWithoutProof(t *testing.T) {
 			if err := spoil(src); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Take(t.Context(), beside{src, src.db.Path(), 64 << 10}, st, metaAt(1, testNow)); err == nil {
+			if _, err := new(Live).Take(t.Context(), beside{src, src.db.Path(), 64 << 10}, st, metaAt(1, testNow)); err == nil {
 				t.Error("a backup was made")
 			} else {
 				t.Log(err)

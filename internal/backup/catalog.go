@@ -53,7 +53,7 @@ func parseHistory(digits string) cluster.History {
 }
 
 // IsKey says that a key is one of a backup, that is of its manifest.
-func IsKey(key string) bool { return isManifest(key) }
+func IsKey(key string) bool { return ours.MatchString(key) && strings.HasSuffix(key, manifestSuffix) }
 
 // CompareKeys orders manifests by what their keys tell: epoch, history and revision, and only
 // then the time, for a clock that was once ahead would hide all that comes after it. A
@@ -78,10 +78,6 @@ func Named(key string) (b cluster.Backup, known bool) {
 	b.Revision, _ = strconv.ParseInt(m[3], 10, 64)
 	b.History = parseHistory(m[4])
 	return b, true
-}
-
-func isManifest(key string) bool {
-	return ours.MatchString(key) && strings.HasSuffix(key, manifestSuffix)
 }
 
 func isObject(key string) bool {
@@ -139,7 +135,7 @@ func openManifest(st Store, key string, data []byte) (cluster.Backup, error) {
 // take the log behind it away. What does not fit is ErrDamaged.
 func sound(b cluster.Backup, key string) error {
 	switch named, _ := Named(key); {
-	case b.Key != key || !isManifest(key):
+	case b.Key != key || !IsKey(key):
 		return fmt.Errorf("%w: the manifest gives its own key as %q", ErrDamaged, b.Key)
 	case !isObject(b.Object) || manifestOf(b.Object) != key || strings.HasSuffix(b.Object, sealedSuffix) != (b.Encryption != ""):
 		return fmt.Errorf("%w: the manifest names an unexpected object, %q", ErrDamaged, b.Object)
@@ -196,7 +192,7 @@ func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string
 		return nil, nil, fmt.Errorf("listing backups: %w", err)
 	}
 	for _, o := range objects {
-		if isManifest(o.Key) {
+		if IsKey(o.Key) {
 			keys = append(keys, o.Key)
 		}
 	}

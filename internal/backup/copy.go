@@ -168,7 +168,7 @@ func isOrphan(key string, have []store.Object) bool {
 
 // orderOf sorts a manifest behind its object.
 func orderOf(key string) string {
-	if isManifest(key) {
+	if IsKey(key) {
 		return strings.TrimSuffix(key, manifestSuffix) + "~"
 	}
 	return key
@@ -176,10 +176,14 @@ func orderOf(key string) string {
 
 func copyOne(ctx context.Context, from, to Store, key string) error {
 	switch {
-	case isManifest(key):
+	case IsKey(key):
 		return copyManifest(ctx, from, to, key)
 	case isObject(key):
-		return copyObject(ctx, from, to, key)
+		b, _, err := peekAt(ctx, from, manifestOf(key)) // a damaged object is not copied
+		if err != nil {
+			return err
+		}
+		return stream(ctx, from, to, key, &b)
 	}
 	return stream(ctx, from, to, key, nil)
 }
@@ -191,11 +195,7 @@ var errNoObject = errors.New("its snapshot is not in the destination store")
 // copyManifest makes a backup exist in the copy, if its object is there. One that exists
 // there is left as it is, unless nobody can read it.
 func copyManifest(ctx context.Context, from, to Store, key string) error {
-	data, err := from.Read(ctx, key)
-	if err != nil {
-		return err
-	}
-	b, err := peek(data)
+	b, data, err := peekAt(ctx, from, key)
 	if err != nil {
 		return err
 	}
@@ -220,18 +220,12 @@ func copyManifest(ctx context.Context, from, to Store, key string) error {
 	return err
 }
 
-// copyObject holds what it copies to the manifest: a damaged object is not
-// copied.
-func copyObject(ctx context.Context, from, to Store, key string) error {
-	data, err := from.Read(ctx, manifestOf(key))
-	if err != nil {
-		return err
+// peekAt is peek for a stored manifest, whose bytes it returns too.
+func peekAt(ctx context.Context, st Store, key string) (b cluster.Backup, data []byte, err error) {
+	if data, err = st.Read(ctx, key); err == nil {
+		b, err = peek(data)
 	}
-	b, err := peek(data)
-	if err != nil {
-		return err
-	}
-	return stream(ctx, from, to, key, &b)
+	return b, data, err
 }
 
 // peek reads a manifest as it is: whether it is to be trusted is for those to

@@ -168,7 +168,7 @@ func failOn(op, key string) func(string, string) error {
 
 func mustTake(t *testing.T, st Store, src Source, meta Meta) cluster.Backup {
 	t.Helper()
-	b, err := Take(t.Context(), src, st, meta)
+	b, err := new(Live).Take(t.Context(), src, st, meta)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -44,19 +43,15 @@ func plant(into Target) (err error) {
 
 // emptyDatabase makes a database with the buckets that a restore writes into.
 func emptyDatabase(name string) error {
-	db, err := bbolt.Open(name, 0o600, &bbolt.Options{NoFreelistSync: true, NoSync: true})
-	if err != nil {
-		return err
-	}
-	err = db.Update(func(tx *bbolt.Tx) error {
+	create := func(tx *bbolt.Tx) error {
 		for _, bucket := range [][]byte{schema.Members.Name(), schema.MembersRemoved.Name(), schema.Meta.Name()} {
 			if _, err := tx.CreateBucket(bucket); err != nil {
 				return err
 			}
 		}
 		return nil
-	})
-	return errors.Join(err, db.Close())
+	}
+	return inDB(name, &bbolt.Options{NoFreelistSync: true, NoSync: true}, func(b *bbolt.DB) error { return b.Update(create) })
 }
 
 // graft makes db, a whole database of another cluster, the planted directory's

@@ -23,7 +23,7 @@ type Contents struct {
 	Version  string           // the cluster version, such as 3.5.0; empty if none is recorded
 	LastPut  *mvccpb.KeyValue // the newest put since the last compaction, or nil
 
-	users *users // nil: authentication is off
+	users users // nil: authentication is off
 }
 
 // Inspect reads every key of a database that no etcd has open. A bad file is ErrDamaged.

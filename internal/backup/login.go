@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,21 +21,21 @@ type Login struct {
 }
 
 // users are those of a database that has authentication enabled.
-type users struct{ byName map[string]*authpb.User }
+type users map[string]*authpb.User
 
 // readUsers returns nil if authentication is off.
-func readUsers(tx *bbolt.Tx) (*users, error) {
+func readUsers(tx *bbolt.Tx) (users, error) {
 	auth, all := tx.Bucket(schema.Auth.Name()), tx.Bucket(schema.AuthUsers.Name())
 	if auth == nil || all == nil || !slices.Equal(auth.Get(schema.AuthEnabledKeyName), []byte{1}) {
 		return nil, nil
 	}
-	found := &users{map[string]*authpb.User{}}
+	found := users{}
 	return found, all.ForEach(func(name, value []byte) error {
 		u := new(authpb.User)
 		if err := proto.Unmarshal(value, u); err != nil {
 			return fmt.Errorf("%w: decoding a user: %w", ErrDamaged, err)
 		}
-		found.byName[string(name)] = u
+		found[string(name)] = u
 		return nil
 	})
 }
@@ -44,11 +45,8 @@ func (c Contents) Admits(l Login) error {
 	if c.users == nil {
 		return nil
 	}
-	name := l.User
-	if name == "" {
-		name = l.CommonName
-	}
-	switch u := c.users.byName[name]; {
+	name := cmp.Or(l.User, l.CommonName)
+	switch u := c.users[name]; {
 	case name == "":
 		return errors.New("authentication is enabled, and the agents have no --etcd-user")
 	case u == nil:

@@ -97,5 +97,5 @@ func clearReleased(all []cluster.Backup, listed []store.Object) {
 // releasedManifest returns the manifest that a marker belongs to.
 func releasedManifest(key string) (manifest string, isMarker bool) {
 	stem, found := strings.CutSuffix(key, releasedSuffix)
-	return stem + manifestSuffix, found && isManifest(stem+manifestSuffix)
+	return stem + manifestSuffix, found && IsKey(stem+manifestSuffix)
 }

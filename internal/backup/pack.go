@@ -117,7 +117,3 @@ func (p *packer) finish() error {
 
 // Close ends the source, and returns when nothing reads it any more.
 func (p *packer) Close() error { return p.feed.close() }
-
-// db tells the size and the hash of the database, without the hash behind it,
-// when the packer has been read to its end.
-func (p *packer) db() *tally { return &p.feed.db }

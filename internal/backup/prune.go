@@ -30,7 +30,7 @@ func Prune(ctx context.Context, st Store, remove []cluster.Backup) error {
 }
 
 func pruneOne(ctx context.Context, st Store, b cluster.Backup) error {
-	if !isManifest(b.Key) || !isObject(b.Object) || manifestOf(b.Object) != b.Key {
+	if !IsKey(b.Key) || !isObject(b.Object) || manifestOf(b.Object) != b.Key {
 		return fmt.Errorf("object %q is not part of a backup", b.Object)
 	}
 	if err := st.Delete(ctx, b.Key); err != nil {
@@ -64,7 +64,7 @@ func rubbish(objects []store.Object) (keys []string) {
 	manifests := map[string]bool{}
 	var newest time.Time
 	for _, o := range objects {
-		manifests[o.Key] = isManifest(o.Key)
+		manifests[o.Key] = IsKey(o.Key)
 		if ours.MatchString(o.Key) && o.ModTime.After(newest) {
 			newest = o.ModTime
 		}

@@ -62,7 +62,7 @@ func newerSnapshots(ctx context.Context, from, to Store, epoch cluster.Epoch) (t
 		named, _ := Named(o.Key)
 		// Of two snapshots of one revision, only the manifests tell which is the newer.
 		tied := reachOf(named) == reachOf(than) && !slices.Contains(held, o.Key)
-		if !isManifest(o.Key) || named.Epoch != epoch || !tied && CompareKeys(o.Key, than.Key) <= 0 {
+		if !IsKey(o.Key) || named.Epoch != epoch || !tied && CompareKeys(o.Key, than.Key) <= 0 {
 			continue
 		}
 		data, err := from.Read(ctx, o.Key)

@@ -136,11 +136,10 @@ func overSocket(dir, url string) *http.Client {
 
 // until waits for it to be so, or for its end.
 func (p process) until(ctx context.Context, what string, so func() bool) error {
-	again := time.NewTicker(lookEvery)
-	defer again.Stop()
+	again := time.Tick(lookEvery)
 	for !so() {
 		select {
-		case <-again.C:
+		case <-again:
 		case <-p.Ended():
 			return fmt.Errorf("etcd exited: %w", errors.Join(p.Wait(), errors.New("before "+what)))
 		case <-ctx.Done():
@@ -153,11 +152,7 @@ func (p process) until(ctx context.Context, what string, so func() bool) error {
 // serves is a linearizable read, which etcd answers only when it has applied
 // everything committed before. Users and alarms do not stop it.
 func serves(ctx context.Context, client *http.Client) bool {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://etcd/health?exclude=NOSPACE&exclude=CORRUPT", nil)
-	if err != nil {
-		return false
-	}
-	resp, err := client.Do(req)
+	resp, err := get(ctx, client, "/health?exclude=NOSPACE&exclude=CORRUPT")
 	if err != nil {
 		return false
 	}
@@ -166,17 +161,20 @@ func serves(ctx context.Context, client *http.Client) bool {
 	return err == nil && resp.StatusCode == http.StatusOK && bytes.Contains(body, []byte(`"health":"true"`))
 }
 
+func get(ctx context.Context, client *http.Client, path string) (*http.Response, error) {
+	req, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://etcd"+path, nil) // the paths are valid
+	return client.Do(req)
+}
+
 // stop asks it to end, and makes it end: at once when nobody wants the result
 // any more.
 func (p process) stop(ctx context.Context) error {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	grace := time.NewTimer(stopGrace)
-	defer grace.Stop()
 	select {
 	case <-p.Ended():
-	case <-grace.C:
+	case <-time.After(stopGrace):
 	case <-ctx.Done():
 	}
 	p.Kill() // nothing, if it has ended

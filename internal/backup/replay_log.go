@@ -213,11 +213,7 @@ func (p process) untilCommitted(ctx context.Context, client *http.Client, last u
 
 // readProgress returns the index that etcd has applied, and how often it has committed its database.
 func readProgress(ctx context.Context, client *http.Client) (applied uint64, commits int64, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://etcd/metrics", nil)
-	if err != nil {
-		return 0, 0, err
-	}
-	resp, err := client.Do(req)
+	resp, err := get(ctx, client, "/metrics")
 	if err != nil {
 		return 0, 0, err
 	}

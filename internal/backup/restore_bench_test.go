@@ -29,7 +29,7 @@ func BenchmarkRestore(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	taken, err := Take(b.Context(), src, st, metaAt(1, testNow))
+	taken, err := new(Live).Take(b.Context(), src, st, metaAt(1, testNow))
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -1,12 +1,9 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"hash"
 	"io"
 	"os"
 
@@ -53,35 +50,21 @@ func TakeStopped(ctx context.Context, st Store, db string, state cluster.EtcdSta
 		return b, err
 	}
 	b.Keys = c.Keys
-	open := func(context.Context) (io.ReadCloser, error) {
-		f, err := os.Open(db)
-		return &withChecksum{file: f, hash: sha256.New()}, err
-	}
-	if err := upload(ctx, open, st, &b); err != nil {
+	f, err := os.Open(db)
+	if err != nil {
 		return b, err
 	}
-	return b, writeManifest(ctx, st, b)
+	defer f.Close()
+	return storeStopped(ctx, st, stoppedFile{f}, b)
 }
 
-// withChecksum reads a database as etcd streams it: followed by its SHA-256.
-type withChecksum struct {
-	file *os.File
-	hash hash.Hash
-	sum  io.Reader // nil until the file has ended
-}
+// stoppedFile is a database that nothing writes to, so it needs no hash behind it.
+type stoppedFile struct{ *os.File }
 
-func (w *withChecksum) Read(p []byte) (int, error) {
-	if w.sum != nil {
-		return w.sum.Read(p)
-	}
-	n, err := w.file.Read(p)
-	if w.hash.Write(p[:n]); err == io.EOF {
-		w.sum, err = bytes.NewReader(w.hash.Sum(nil)), nil
-	}
-	return n, err
+func (f stoppedFile) vouchedSize() int64 {
+	size, _ := f.Seek(0, io.SeekEnd) // 0 fails the snapshot
+	return size
 }
-
-func (w *withChecksum) Close() error { return w.file.Close() }
 
 // VerifyStored checks a snapshot's object against its manifest, without unpacking it.
 func VerifyStored(ctx context.Context, st Store, b cluster.Backup) error {

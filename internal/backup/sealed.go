@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -116,10 +115,7 @@ func (t trailer) check(body []byte, keys *seal.Sealer) error {
 	return nil
 }
 
-func hashOfManifest(document []byte) string {
-	sum := sha256.Sum256(document)
-	return hex.EncodeToString(sum[:])
-}
+func hashOfManifest(document []byte) string { return fmt.Sprintf("%x", sha256.Sum256(document)) }
 
 // trusted makes a refused signature ErrUntrusted.
 func trusted(err error) error {

@@ -257,7 +257,7 @@ func TestLostKeys(t *testing.T) {
 		}
 	}
 	os.Remove(keys.SignKeyFile)
-	if _, err := Take(t.Context(), newFakeSource(8, 4096), st, metaAt(1, testNow)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := new(Live).Take(t.Context(), newFakeSource(8, 4096), st, metaAt(1, testNow)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("taking without the signing key: %v", err)
 	}
 }

@@ -57,13 +57,7 @@ func Import(ctx context.Context, st Store, f *os.File, c Contents, meta Meta) (c
 		return b, err
 	}
 	b.Keys, b.Imported = c.Keys, true
-	open := func(context.Context) (io.ReadCloser, error) {
-		return io.NopCloser(io.NewSectionReader(f, 0, math.MaxInt64)), nil
-	}
-	if err := upload(ctx, open, st, &b); err != nil {
-		return b, err
-	}
-	return b, writeManifest(ctx, st, b)
+	return storeStopped(ctx, st, io.NopCloser(io.NewSectionReader(f, 0, math.MaxInt64)), b)
 }
 
 // Export turns the database of a restored data directory into a snapshot file on the same file

@@ -172,17 +172,14 @@ func consistentIndex(tx *bbolt.Tx) (uint64, error) {
 	if meta == nil {
 		return 0, errors.New("the database has no meta bucket")
 	}
-	return bigEndian(meta.Get(schema.MetaConsistentIndexKeyName))
+	index := meta.Get(schema.MetaConsistentIndexKeyName)
+	if len(index) != 8 {
+		return 0, errNoIndex
+	}
+	return binary.BigEndian.Uint64(index), nil
 }
 
 var errNoIndex = errors.New("the database has no consistent index")
-
-func bigEndian(b []byte) (uint64, error) {
-	if len(b) != 8 {
-		return 0, errNoIndex
-	}
-	return binary.BigEndian.Uint64(b), nil
-}
 
 // dirSize follows dir if that is a link. It leaves out the next WAL file, which etcd allocates in advance.
 func dirSize(dir string) (n int64, err error) {

@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -57,11 +56,6 @@ type Meta struct {
 // The backup exists from the moment the manifest is written. A crash or an
 // error before leaves at most an object without a manifest, for Sweep; an
 // error after may hide that the backup was made, which does no harm.
-func Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup, error) {
-	return Live{}.Take(ctx, src, st, meta)
-}
-
-// Take is the function Take with these settings.
 func (l Live) Take(ctx context.Context, src Source, st Store, meta Meta) (cluster.Backup, error) {
 	catchUp(ctx, src)
 	state, err := src.Status(ctx)
@@ -111,7 +105,7 @@ func catchUp(ctx context.Context, src Source) {
 // snapshot holds at least what the manifest says.
 func describe(state cluster.EtcdState, meta Meta, keys *seal.Sealer) (cluster.Backup, error) {
 	at := meta.Now.UTC()
-	stem := meta.History.Prefix() + newStem(meta.Epoch, at, state.Revision, nonce()) + historySuffix(meta.History)
+	stem := meta.History.Prefix() + newStem(meta.Epoch, at, state.Revision, fmt.Sprintf("%016x", rand.Uint64())) + historySuffix(meta.History)
 	b := cluster.Backup{
 		Key:         stem + manifestSuffix,
 		Object:      stem + objectSuffix,
@@ -153,14 +147,17 @@ func countKeys(ctx context.Context, src Source, rev int64) int64 {
 	return n
 }
 
-// upload streams a snapshot that no running etcd holds open into the store.
-func upload(ctx context.Context, open func(context.Context) (io.ReadCloser, error), st Store, b *cluster.Backup) error {
-	p, err := openPacker(ctx, open, sealerOf(st))
+// storeStopped stores a snapshot that no running etcd holds open, and then its manifest.
+func storeStopped(ctx context.Context, st Store, snapshot io.ReadCloser, b cluster.Backup) (cluster.Backup, error) {
+	p, err := openPacker(ctx, func(context.Context) (io.ReadCloser, error) { return snapshot, nil }, sealerOf(st))
 	if err != nil {
-		return err
+		return b, err
 	}
 	defer p.Close()
-	return storePacked(ctx, st, p, p, b)
+	if err := storePacked(ctx, st, p, p, &b); err != nil {
+		return b, err
+	}
+	return b, writeManifest(ctx, st, b)
 }
 
 // storePacked uploads object, which has the bytes of p, and fills in sizes and hashes.
@@ -173,7 +170,7 @@ func storePacked(ctx context.Context, st Store, object io.Reader, p *packer, b *
 	if !p.done || stored != p.size {
 		return fmt.Errorf("uploading %s: the store accepted %d of %d bytes", b.Object, stored, p.size)
 	}
-	b.Size, b.SHA256 = p.db().n, p.db().sum()
+	b.Size, b.SHA256 = p.feed.db.n, p.feed.db.sum()
 	b.StoredSize, b.StoredSHA = sent.n, sent.sum()
 	return nil
 }
@@ -197,10 +194,4 @@ func writeManifest(ctx context.Context, st Store, b cluster.Backup) error {
 		return fmt.Errorf("writing manifest %s: %w", b.Key, err)
 	}
 	return nil
-}
-
-func nonce() string {
-	var b [8]byte
-	rand.Read(b[:]) // never fails
-	return hex.EncodeToString(b[:])
 }

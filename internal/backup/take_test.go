@@ -84,7 +84,7 @@ func TestTakeRefusesABrokenStream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			st, src := newStore(t), newFakeSource(1, 1<<20)
 			src.stream, src.cut = tt.stream, tt.cut
-			_, err := Take(t.Context(), src, st, metaAt(1, testNow))
+			_, err := new(Live).Take(t.Context(), src, st, metaAt(1, testNow))
 			if err == nil || errors.Is(err, ErrDamaged) != tt.damaged {
 				t.Errorf("error %v", err)
 			}
@@ -128,7 +128,7 @@ func TestTakeWithAFailingStore(t *testing.T) {
 	for _, op := range []string{"upload", "create"} {
 		st := newStore(t)
 		st.before = failOn(op, "")
-		if _, err := Take(t.Context(), newFakeSource(1, 4096), st, metaAt(1, testNow)); !errors.Is(err, errBroken) {
+		if _, err := new(Live).Take(t.Context(), newFakeSource(1, 4096), st, metaAt(1, testNow)); !errors.Is(err, errBroken) {
 			t.Errorf("%s: error %v", op, err)
 		}
 		st.before = nil
@@ -167,7 +167,7 @@ func TestTakeEndsWithItsContext(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := Take(ctx, newFakeSource(1, 4096), st, metaAt(1, testNow)); !errors.Is(err, context.Canceled) {
+	if _, err := new(Live).Take(ctx, newFakeSource(1, 4096), st, metaAt(1, testNow)); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -92,7 +92,7 @@ func (p *kubePast) write(change func(object int) clientv3.Op, objects ...int) {
 }
 
 func (p *kubePast) snapshot(at time.Time) cluster.Backup {
-	taken, err := backup.Take(p.b.Context(), p.member, p.store, backup.Meta{Cluster: "test", Epoch: 1, By: "a", Now: at, WALDir: p.walDir})
+	taken, err := new(backup.Live).Take(p.b.Context(), p.member, p.store, backup.Meta{Cluster: "test", Epoch: 1, By: "a", Now: at, WALDir: p.walDir})
 	must(p.b, err)
 	return taken
 }

@@ -46,7 +46,7 @@ func copying(t *testing.T) (a *Backups, take func(revision int64) cluster.Backup
 	a = bare(t, node.Config{}, Parts{Vault: node.Vault{Store: open()}, Copy: open()})
 	a.Publish(&node.Snapshot{})
 	return a, func(rev int64) cluster.Backup {
-		b, err := backup.Take(t.Context(), atRevision(rev), a.Store, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
+		b, err := new(backup.Live).Take(t.Context(), atRevision(rev), a.Store, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func TestSnapshotReturnsFromTheCopy(t *testing.T) {
 	a, take := copying(t)
 	take(1)
 	a.Publish(&node.Snapshot{Observation: plan.Observation{Ledger: plan.Ledger{Charter: cluster.Known(cluster.Charter{Epoch: 1})}}})
-	b, err := backup.Take(t.Context(), atRevision(2), a.Copy, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
+	b, err := new(backup.Live).Take(t.Context(), atRevision(2), a.Copy, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
 	if err := errors.Join(err, a.copier.copyOnce(t.Context(), false)); err != nil {
 		t.Fatal(err)
 	}

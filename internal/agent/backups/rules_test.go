@@ -68,7 +68,7 @@ func withRecording(t *testing.T, test func(*testing.T, recording)) {
 }
 
 func (r recording) snapshot(revision uint64) cluster.Backup {
-	b, err := backup.Take(r.t.Context(), atRevision(revision), r.Store, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
+	b, err := new(backup.Live).Take(r.t.Context(), atRevision(revision), r.Store, backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()})
 	r.ok(err)
 	r.Note(b)
 	return b

@@ -380,7 +380,7 @@ func TestWindowKeepsItsSizeOnEtcdsDisk(t *testing.T) {
 			for i := range 3 { // together they take a little more than a day
 				c.keeps(allHours)
 				named := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: c.taken[0].At, Name: fmt.Sprint("named", i)}
-				_, err := backup.Take(t.Context(), withNoise{atRevision(2 + i), int(c.day * 2 / 5)}, c.Store, named)
+				_, err := new(backup.Live).Take(t.Context(), withNoise{atRevision(2 + i), int(c.day * 2 / 5)}, c.Store, named)
 				c.ok(err)
 				c.measure()
 				c.lacksFor(0, 20*time.Minute)

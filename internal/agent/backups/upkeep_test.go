@@ -119,7 +119,7 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 			object, next, err := codec.Encode(s)
 			r.ok(errors.Join(err, first.Create(t.Context(), s.Key(), object)))
 			if end = next; hour%6 == 1 {
-				b, err := backup.Take(t.Context(), withNoise{atRevision(hour), snapshotBytes}, first, meta)
+				b, err := new(backup.Live).Take(t.Context(), withNoise{atRevision(hour), snapshotBytes}, first, meta)
 				r.ok(err)
 				r.taken = append(r.taken, b)
 			}

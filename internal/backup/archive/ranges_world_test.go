@@ -152,7 +152,7 @@ func (w *world) snapshot(during uint64) {
 	state := cluster.EtcdState{Version: etcdversion.Version, Term: 1, Applied: w.index, Revision: w.revision(w.line.Epoch, w.index)}
 	holds := w.index + w.rand.Uint64N(during+1)
 	w.index += during
-	b, err := backup.Take(w.t.Context(), database{w.database(holds), state}, w.Sealed,
+	b, err := new(backup.Live).Take(w.t.Context(), database{w.database(holds), state}, w.Sealed,
 		backup.Meta{Cluster: "test", Epoch: w.line.Epoch, History: w.line.History, Now: w.tick()})
 	must(w.t, err)
 	b.Entries = cluster.Fingerprint{First: w.index, Last: w.index, Digest: "unchecked"} // Take would need a WAL

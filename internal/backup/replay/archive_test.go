@@ -79,7 +79,7 @@ func (arc *archive) snapshot(t testing.TB, l *load, entries uint64, revisions in
 	a := openCopy(t, l.db)
 	state := cluster.EtcdState{Version: l.etcd, Term: 2, Applied: a.Index() - entries, Revision: a.Revision() - revisions}
 	closeIt(t, a)
-	b, err := backup.Take(t.Context(), snapshotFile{l.db, state}, arc.st, backup.Meta{Cluster: "c", Epoch: 1, By: "a", Now: start})
+	b, err := new(backup.Live).Take(t.Context(), snapshotFile{l.db, state}, arc.st, backup.Meta{Cluster: "c", Epoch: 1, By: "a", Now: start})
 	if err != nil {
 		t.Fatal(err)
 	}

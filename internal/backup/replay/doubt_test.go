@@ -68,7 +68,7 @@ func scripted(t *testing.T, l *load, script string) *archive {
 			member.kv.Commit()
 			state := cluster.EtcdState{Version: l.etcd, Term: 9, Applied: member.Index(), Revision: member.Revision() - 1}
 			meta := backup.Meta{Cluster: "c", Epoch: 1, By: map[rune]string{'S': "a", 'O': "b"}[step], Now: start}
-			if _, err := backup.Take(t.Context(), snapshotFile{live, state}, arc.st, meta); err != nil {
+			if _, err := new(backup.Live).Take(t.Context(), snapshotFile{live, state}, arc.st, meta); err != nil {
 				t.Fatal(err)
 			}
 			continue

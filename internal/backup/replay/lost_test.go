@@ -61,7 +61,7 @@ func (s *sketch) snapshotOf(epoch cluster.Epoch, index uint64, revision int64, a
 		s.t.Fatal(err)
 	}
 	state := cluster.EtcdState{Version: "3.7.0", Term: 1, Applied: index, Revision: revision}
-	b, err := backup.Take(s.t.Context(), snapshotFile{db, state}, s.st, backup.Meta{Cluster: "c", Epoch: epoch, By: "a", Now: at})
+	b, err := new(backup.Live).Take(s.t.Context(), snapshotFile{db, state}, s.st, backup.Meta{Cluster: "c", Epoch: epoch, By: "a", Now: at})
 	if err != nil {
 		s.t.Fatal(err)
 	}

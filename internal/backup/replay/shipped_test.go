@@ -57,7 +57,7 @@ func newShipped(t *testing.T, n *node) *shipped {
 // full takes a snapshot of the source as it is.
 func (s *shipped) full(t *testing.T) {
 	t.Helper()
-	b, err := backup.Take(t.Context(), s.member, s.st, backup.Meta{Cluster: "c", Epoch: 1, By: "a", Now: time.Now()})
+	b, err := new(backup.Live).Take(t.Context(), s.member, s.st, backup.Meta{Cluster: "c", Epoch: 1, By: "a", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
 	}

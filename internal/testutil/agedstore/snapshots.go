@@ -27,7 +27,7 @@ func (l *log) storeSnapshots(ctx context.Context, st *store.Store, dataDir strin
 			return err
 		}
 		state := cluster.EtcdState{Version: l.etcd, ClusterID: l.clusterID, Term: l.term, Applied: l.indexAfter(n), Revision: l.revisionAfter(n)}
-		b, err := backup.Take(ctx, stopped{dataDir, state}, backup.Sealed(st, l.keys), backup.Meta{Cluster: Cluster, Epoch: 1, By: "aged", Now: l.timeAfter(n)})
+		b, err := new(backup.Live).Take(ctx, stopped{dataDir, state}, backup.Sealed(st, l.keys), backup.Meta{Cluster: Cluster, Epoch: 1, By: "aged", Now: l.timeAfter(n)})
 		if err != nil {
 			return err
 		}

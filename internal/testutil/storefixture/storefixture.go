@@ -100,7 +100,7 @@ func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[
 		}
 		must(t, a.Close())
 		state := cluster.EtcdState{Version: etcd, Term: 1, Applied: uint64(revision) + 9, Revision: revision}
-		b, err := backup.Take(t.Context(), fileSource{db, state}, backup.Sealed(st, keys), backup.Meta{Cluster: "test", Epoch: 1, By: "a", Now: Moment(revision)})
+		b, err := new(backup.Live).Take(t.Context(), fileSource{db, state}, backup.Sealed(st, keys), backup.Meta{Cluster: "test", Epoch: 1, By: "a", Now: Moment(revision)})
 		must(t, err)
 		if manifests = append(manifests, b.Key); revision == 1 {
 			base = b

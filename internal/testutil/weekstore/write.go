@@ -100,7 +100,7 @@ func (w *writer) member() member {
 }
 
 func (w *writer) snapshot(ctx context.Context, m member, at time.Time) (cluster.Backup, error) {
-	return backup.Take(ctx, m, w.sealed, backup.Meta{Cluster: Cluster, Epoch: 1, By: "a", Now: at})
+	return new(backup.Live).Take(ctx, m, w.sealed, backup.Meta{Cluster: Cluster, Epoch: 1, By: "a", Now: at})
 }
 
 // writeHour stores one hour of log, or its part before end.
