@@ -2,6 +2,7 @@ package chain
 
 import (
 	"context"
+	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -52,9 +53,6 @@ func (q *readAhead) next(ctx context.Context) reading {
 
 // window grows by one with each segment, so that a walk that stops early wastes few requests.
 func (q *readAhead) window() int {
-	largest := int64(1)
-	for _, size := range q.sizes {
-		largest = max(largest, size)
-	}
+	largest := max(1, slices.Max(q.sizes[:]))
 	return max(minAhead, min(maxAhead, q.taken, int(aheadBytes/largest)))
 }

@@ -122,14 +122,17 @@ func misfit(p cluster.LogEnd, h Header) string {
 	return ""
 }
 
-// readHeader reads a header and holds it against itself.
-func readHeader(line []byte) (Header, error) {
+// headerOf reads a header, and checks it against itself and the body.
+func headerOf(line, body []byte) (Header, error) {
 	var h Header
 	if err := json.Unmarshal(line, &h); err != nil {
 		return Header{}, fmt.Errorf("%w: its header: %w", ErrDamaged, err)
 	}
 	if why := unsound(h); why != "" {
 		return Header{}, fmt.Errorf("%w: its header: %s", ErrDamaged, why)
+	}
+	if sum(body) != h.SHA256 {
+		return Header{}, fmt.Errorf("%w: its SHA-256 does not match its header", ErrDamaged)
 	}
 	return h, nil
 }

@@ -21,22 +21,22 @@ func Key(epoch cluster.Epoch, chain int, number uint64) string {
 
 // IsKey reports that a key is a segment's.
 func IsKey(key string) bool {
-	_, _, _, ok := parseKey(key)
+	_, _, ok := locate(key)
 	return ok
 }
 
-// parseKey takes a key apart; false if it is not a segment's. Only segments
+// locate takes a key apart; false if it is not a segment's. Only segments
 // and packs are ever read or deleted.
-func parseKey(key string) (epoch cluster.Epoch, chain int, number uint64, ok bool) {
+func locate(key string) (in id, number uint64, ok bool) {
 	parts := ours.FindStringSubmatch(key)
 	if parts == nil {
-		return 0, 0, 0, false
+		return in, 0, false
 	}
 	e, err1 := strconv.ParseUint(parts[1], 10, 64)
 	c, err2 := strconv.Atoi(parts[2])
 	n, err3 := strconv.ParseUint(parts[3], 10, 64)
-	ok = err1 == nil && err2 == nil && err3 == nil && Key(cluster.Epoch(e), c, n) == key
-	return cluster.Epoch(e), c, n, ok
+	in = id{cluster.Epoch(e), c}
+	return in, n, err1 == nil && err2 == nil && err3 == nil && in.key(n) == key
 }
 
 // EpochPrefix is where an epoch's unpacked segments are, or with 0 the whole log.
@@ -90,9 +90,3 @@ func (in id) packFolder() string {
 
 // packsFrom sorts right before the packs that end at or after a number.
 func (in id) packsFrom(number uint64) string { return fmt.Sprintf("%s%010d", in.packFolder(), number) }
-
-// locate is parseKey with the chain as an id.
-func locate(key string) (in id, number uint64, ok bool) {
-	in.epoch, in.chain, number, ok = parseKey(key)
-	return in, number, ok
-}

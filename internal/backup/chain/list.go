@@ -242,15 +242,6 @@ func withItsPacks(ctx context.Context, st Objects, c Chain) (Chain, error) {
 	return c, err
 }
 
-// packsAfter lists the packs of c's epoch that reach beyond it.
-func packsAfter(ctx context.Context, st Objects, c Chain) ([]Chain, error) {
-	later, err := packsFrom(ctx, st, c.Epoch, position{c.id(), c.Last() + 1})
-	if err != nil {
-		return nil, fmt.Errorf("listing the log: %w", err)
-	}
-	return later, nil
-}
-
 // withoutPruned drops the segments before a hole if they are gone too, because pruning has
 // overtaken the listing.
 func withoutPruned(ctx context.Context, st Objects, c Chain) (Chain, error) {

@@ -191,7 +191,7 @@ func (o outliner) searchEnd(ctx context.Context, in id, low uint64) (uint64, err
 			at = []uint64{low + quarter, low + 2*quarter, low + 3*quarter}
 		}
 		next := make([]uint64, len(at))
-		if err := concurrently(len(at), func(i int) error {
+		if err := Concurrently(len(at), func(i int) error {
 			objects, err := ListFrom(ctx, o.st, in.folder(), in.key(at[i]), 2) // one may be another program's file
 			for _, o := range objects {
 				_, n, _ := locate(o.Key)
@@ -212,8 +212,8 @@ func (o outliner) searchEnd(ctx context.Context, in id, low uint64) (uint64, err
 	return low, nil
 }
 
-// concurrently calls do for each i below n, and returns the first error.
-func concurrently(n int, do func(i int) error) error {
+// Concurrently calls do for each i below n, 16 at a time, and returns the first error.
+func Concurrently(n int, do func(i int) error) error {
 	var all errgroup.Group
 	all.SetLimit(atOnce)
 	for i := range n {

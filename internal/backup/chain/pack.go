@@ -76,7 +76,7 @@ func (p *packer) take(ctx context.Context, batch []Part) error {
 			size += batch[n].Size
 		}
 		read := make([]candidate, n)
-		if err := concurrently(n, func(i int) error {
+		if err := Concurrently(n, func(i int) error {
 			read[i] = p.read(ctx, batch[i].First)
 			return ctx.Err()
 		}); err != nil {

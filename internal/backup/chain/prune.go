@@ -82,7 +82,7 @@ func Drop(ctx context.Context, from Deleter, c Chain) (gone int, err error) {
 // deleteParts deletes segments and packs, width at a time, and returns how many segments they held.
 func deleteParts(ctx context.Context, from Deleter, in id, parts []Part, width int) (gone int, err error) {
 	for some := range slices.Chunk(parts, width) {
-		if err := concurrently(len(some), func(i int) error {
+		if err := Concurrently(len(some), func(i int) error {
 			return from.Delete(ctx, cmp.Or(some[i].Pack, in.key(some[i].First)))
 		}); err != nil {
 			return gone, err

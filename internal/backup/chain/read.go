@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Reader reads a cluster's segments out of its store.
@@ -181,7 +182,7 @@ func lastChain(ctx context.Context, st Objects, epoch cluster.Epoch) (c Chain, l
 	if len(chains) > 0 {
 		c = chains[len(chains)-1]
 	}
-	later, err = packsAfter(ctx, st, c)
+	later, err = packsFrom(ctx, st, epoch, position{c.id(), c.Last() + 1})
 	return c, later, err
 }
 
@@ -247,10 +248,8 @@ func (r Reader) insist(ctx context.Context, epoch cluster.Epoch, chain int, numb
 		if got.err == nil || IsBad(got.err) || errors.Is(got.err, seal.ErrNoIdentity) || absent > 1 || n == attempts-1 {
 			break
 		}
-		select {
-		case <-time.After(firstPause << n):
-		case <-ctx.Done():
-			return got
+		if clock.Sleep(ctx, firstPause<<n) != nil {
+			break
 		}
 	}
 	return got

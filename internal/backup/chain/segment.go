@@ -138,17 +138,14 @@ func Whole(key string, object []byte) error {
 func Peek(key string, object []byte) (Header, cluster.LogEnd, error) {
 	line, rest, _ := bytes.Cut(object, []byte("\n"))
 	_, body, _ := bytes.Cut(rest, []byte("\n"))
-	h, err := readHeader(line)
+	h, err := headerOf(line, body)
 	switch {
 	case err != nil:
-	case sum(body) != h.SHA256:
-		err = fmt.Errorf("%w: its SHA-256 does not match its header", ErrDamaged)
+		return Header{}, cluster.LogEnd{}, err
 	case h.Key() != key:
-		err = fmt.Errorf("%w: its header says that it is %s", ErrDamaged, h.Key())
-	default:
-		return h, h.End(sum(object)), nil
+		return Header{}, cluster.LogEnd{}, fmt.Errorf("%w: its header says that it is %s", ErrDamaged, h.Key())
 	}
-	return Header{}, cluster.LogEnd{}, err
+	return h, h.End(sum(object)), nil
 }
 
 // Decode reads a whole object. What is wrong with the object is ErrDamaged, or
@@ -186,14 +183,8 @@ func (c *Codec) open(object []byte) (Header, []byte, error) {
 	if err := c.seal.Verify(line, signature); err != nil {
 		return Header{}, nil, err
 	}
-	h, err := readHeader(line)
-	if err != nil {
-		return Header{}, nil, err
-	}
-	if sum(body) != h.SHA256 {
-		return Header{}, nil, fmt.Errorf("%w: its SHA-256 does not match its header", ErrDamaged)
-	}
-	return h, body, nil
+	h, err := headerOf(line, body)
+	return h, body, err
 }
 
 func (c *Codec) unpack(ctx context.Context, body []byte, size int64) ([]byte, error) {
@@ -215,7 +206,4 @@ func (c *Codec) unpack(ctx context.Context, body []byte, size int64) ([]byte, er
 	return payload, nil
 }
 
-func sum(b []byte) string {
-	s := sha256.Sum256(b)
-	return hex.EncodeToString(s[:])
-}
+func sum(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }

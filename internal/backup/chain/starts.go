@@ -85,12 +85,9 @@ func packsFrom(ctx context.Context, st Objects, epoch cluster.Epoch, p position)
 		after = p.packsFrom(p.number)
 	}
 	objects, err := listAtLeast(ctx, st, under(packPrefix, epoch), after, math.MaxInt32)
-	if err != nil {
-		return nil, err
-	}
 	found := listing{}
 	found.add(objects)
-	return found.chains(nil)
+	return found.chains(err)
 }
 
 // withPackedChains adds the later chains that have packs, and every chain that may lie before them.
@@ -173,6 +170,9 @@ func (o outliner) listShort(ctx context.Context, in id, first, last uint64) (all
 
 // isDeleted reports that the store has proven a segment's own key to be absent.
 func isDeleted(ctx context.Context, st Objects, key string) bool {
-	_, err := WithoutPacks(st).Read(ctx, key)
+	if u, ok := ability[*unpacker](st); ok {
+		st = u.Objects
+	}
+	_, err := st.Read(ctx, key)
 	return errors.Is(err, store.ErrNotFound)
 }

@@ -29,14 +29,6 @@ func WithPacks(st Objects) Objects {
 	return newUnpacker(st)
 }
 
-// WithoutPacks undoes WithPacks. It saves a request for a segment that is expected to be absent.
-func WithoutPacks(st Objects) Objects {
-	if u, ok := ability[*unpacker](st); ok {
-		return u.Objects
-	}
-	return st
-}
-
 type unpacker struct {
 	Objects
 	indexes cache[string, []int64]

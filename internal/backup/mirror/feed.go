@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -185,7 +184,7 @@ func (p *Pair) feed(ctx context.Context, s *side, held, end cluster.LogEnd) (clu
 	if end.Number-held.Number > 2*batch {
 		segs = make([]segment, batch)
 	}
-	if err := inParallel(len(segs), func(i int) (err error) {
+	if err := chain.Concurrently(len(segs), func(i int) (err error) {
 		segs[i], err = p.fetch(ctx, p.other(s), end, held.Number+1+uint64(i))
 		return err
 	}); err != nil {
@@ -198,18 +197,10 @@ func (p *Pair) feed(ctx context.Context, s *side, held, end cluster.LogEnd) (clu
 		held = seg.end
 	}
 	p.noteOldest(s, segs[0].from)
-	if err := inParallel(len(segs), func(i int) error { return write(ctx, s.Store, segs[i]) }); err != nil {
+	if err := chain.Concurrently(len(segs), func(i int) error { return write(ctx, s.Store, segs[i]) }); err != nil {
 		return cluster.LogEnd{}, err
 	}
 	return held, nil
-}
-
-func inParallel(n int, do func(i int) error) error {
-	var all errgroup.Group
-	for i := range n {
-		all.Go(func() error { return do(i) })
-	}
-	return all.Wait()
 }
 
 func (p *Pair) noteOldest(s *side, at time.Time) {

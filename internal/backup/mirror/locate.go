@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sort"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -47,13 +48,7 @@ func probe(ctx context.Context, st Store, end cluster.LogEnd) (found uint64, fai
 	for step := uint64(1); found > 0 && !has(found); step *= 2 {
 		missing, found = found, found-min(step, found)
 	}
-	for missing-found > 1 {
-		if middle := found + (missing-found)/2; has(middle) {
-			found = middle
-		} else {
-			missing = middle
-		}
-	}
+	found += uint64(sort.Search(int(missing-found-1), func(i int) bool { return !has(found + 1 + uint64(i)) }))
 	if end.Number-found > batch { // an interrupted batch may have left a gap
 		for n := found; n > 0 && found-n < batch; n-- {
 			if !has(n) {

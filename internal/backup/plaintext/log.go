@@ -7,8 +7,6 @@ import (
 	"errors"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/store"
@@ -20,7 +18,6 @@ const (
 	// settled is how many encrypted segments in a row end the search: ten minutes of writes. While the
 	// agents get their keys one by one, the log changes back and forth with the agent that ships it.
 	settled = 1200
-	atOnce  = 16
 )
 
 type segment struct {
@@ -77,15 +74,10 @@ type search struct {
 // read returns the first of those segments.
 func (s *search) read(ctx context.Context, numbers ...uint64) segment {
 	got, errs := make([]segment, len(numbers)), make([]error, len(numbers))
-	var reads errgroup.Group
-	reads.SetLimit(atOnce)
-	for i, n := range numbers {
-		reads.Go(func() error {
-			got[i], errs[i] = peek(ctx, s.log, s.chain, n)
-			return nil
-		})
-	}
-	_ = reads.Wait()
+	_ = chain.Concurrently(len(numbers), func(i int) error {
+		got[i], errs[i] = peek(ctx, s.log, s.chain, numbers[i])
+		return nil
+	})
 	for i, n := range numbers {
 		if errs[i] != nil && n > s.unread {
 			s.unread, s.err = n, errs[i]

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 )
@@ -123,21 +121,16 @@ func (c Cut) agree(ctx context.Context, log chain.Reader, in chain.Chain, found 
 		}
 	}
 	problems := make([]error, len(numbers))
-	var reads errgroup.Group
-	reads.SetLimit(8)
-	for i, n := range numbers {
-		reads.Go(func() error {
-			switch h, _, err := log.Header(ctx, in.Epoch, in.Number, n); {
-			case lacks(err):
-			case err != nil:
-				problems[i] = err
-			case c.within(h) != (n >= found):
-				problems[i] = c.disagree(h)
-			}
-			return nil
-		})
-	}
-	_ = reads.Wait()
+	_ = chain.Concurrently(len(numbers), func(i int) error {
+		switch h, _, err := log.Header(ctx, in.Epoch, in.Number, numbers[i]); {
+		case lacks(err):
+		case err != nil:
+			problems[i] = err
+		case c.within(h) != (numbers[i] >= found):
+			problems[i] = c.disagree(h)
+		}
+		return nil
+	})
 	return cmp.Or(problems...)
 }
 

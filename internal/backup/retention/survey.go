@@ -70,8 +70,5 @@ func (s *Survey) peek(ctx context.Context, c chain.Chain, number uint64) (chain.
 		return chain.Header{}, err
 	}
 	h, _, err := chain.Peek(c.Key(number), object)
-	if err != nil {
-		return chain.Header{}, err
-	}
-	return h, nil
+	return h, err
 }
