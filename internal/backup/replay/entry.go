@@ -7,6 +7,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 // v2Request is where etcd up to 3.5 kept requests of its old API in an entry.
@@ -22,7 +24,9 @@ func decode(e *raftpb.Entry) (*pb.InternalRaftRequest, error) {
 	if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
 		return nil, nil
 	}
-	if holds(e.GetData(), v2Request) {
+	isV2 := false
+	skim.Fields(e.GetData(), func(n protowire.Number, _ uint64, _ []byte) { isV2 = isV2 || n == v2Request })
+	if isV2 {
 		return nil, nil
 	}
 	var r pb.InternalRaftRequest
@@ -37,19 +41,4 @@ func decode(e *raftpb.Entry) (*pb.InternalRaftRequest, error) {
 		return nil, nil
 	}
 	return &r, nil
-}
-
-// holds says whether a message has the field, without knowing its type.
-func holds(message []byte, field protowire.Number) bool {
-	for len(message) > 0 {
-		number, _, width := protowire.ConsumeField(message)
-		if width < 0 {
-			return false
-		}
-		if number == field {
-			return true
-		}
-		message = message[width:]
-	}
-	return false
 }

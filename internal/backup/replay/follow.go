@@ -77,8 +77,7 @@ func Load(ctx context.Context, src Source, p Plan, dir string, say Progress, sto
 		return nil, errors.Join(err, table.Close())
 	}
 	if p.Cut.passed(f.standing()) {
-		err := fmt.Errorf("%w: %s is at index %d and revision %d, after %s", errPassed, p.Base.Key, f.Index(), f.Revision(), p.Cut)
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(p.passedBy(f.standing()), f.Close())
 	}
 	return f, nil
 }

@@ -167,9 +167,7 @@ func (l Listing) Plan(ctx context.Context, b cluster.Backup, rejected []Rejected
 		p.committed = max(b.Index, last.Committed)
 	}
 	p.Abandoned = p.Abandoned || b.History.Salvaged()
-	for _, r := range rejected {
-		p.rejected = append(p.rejected, rejection{r.Plan.Base, r.Plan.End(), r.Err})
-	}
+	p.rejected = rejected
 	p.problems = slices.Concat(l.Problems, l.orphans)
 	p.Passed = p.passed()
 	p.hole, p.Quiet = l.later.hole(p)

@@ -48,9 +48,9 @@ func told(problems []backup.Problem) (s string) {
 // passed lists the unusable backups that are newer than the plan's and not after its cut, newest first.
 func (p Plan) passed() (all []Passed) {
 	for _, r := range p.rejected {
-		shorter := p.End() < r.end && !p.holdsTime() && (!p.Cut.exact() || p.Damage() != "")
-		if lost := shorter || LineOf(r.base) != LineOf(p.Base); lost || !errors.Is(r.err, errPassed) {
-			all = append(all, Passed{Key: r.base.Key, Why: r.err.Error(), Lost: lost})
+		shorter := p.End() < r.Plan.End() && !p.holdsTime() && (!p.Cut.exact() || p.Damage() != "")
+		if lost := shorter || LineOf(r.Plan.Base) != LineOf(p.Base); lost || !errors.Is(r.Err, errPassed) {
+			all = append(all, Passed{Key: r.Plan.Base.Key, Why: r.Err.Error(), Lost: lost})
 		}
 	}
 	for _, problem := range p.problems { // only their keys tell how far they reach

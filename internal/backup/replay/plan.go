@@ -48,7 +48,7 @@ type Plan struct {
 
 	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
 	problems []backup.Problem // Passed is computed from these and rejected
-	rejected []rejection
+	rejected []Rejected
 }
 
 // IsUnconfirmed reports whether an entry of the plan may never have been committed, and so never acknowledged.
@@ -71,13 +71,6 @@ func (r Result) Warnings() (all []string) {
 		all = append(all, r.unsettled)
 	}
 	return all
-}
-
-// rejection is what a plan keeps of a Rejected one.
-type rejection struct {
-	base cluster.Backup
-	end  uint64
-	err  error
 }
 
 // Backup is the plan's snapshot, with the end of its log.

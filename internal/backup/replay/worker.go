@@ -46,11 +46,7 @@ func startWorker(ctx context.Context, o opening) (*worker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("starting the replay process: %w", err)
 	}
-	err = w.order("the snapshot's database", order{Open: &o}, nil)
-	if err == nil {
-		err = w.settle(0)
-	}
-	if err != nil {
+	if err := w.order("the snapshot's database", order{Open: &o}, nil, 0); err != nil {
 		w.stop()
 		return nil, err
 	}
@@ -94,19 +90,12 @@ func (w *worker) apply(s chain.Segment) error {
 	}
 	what := fmt.Sprintf("chain %d, segment %d", s.Chain, s.Number)
 	batch := &portion{Entries: len(s.Entries), Size: len(body), Header: s.Header}
-	if err := w.order(what, order{Batch: batch}, body); err != nil {
-		return err
-	}
-	return w.settle(inFlight - 1)
+	return w.order(what, order{Batch: batch}, body, inFlight-1)
 }
 
 // close has all of it applied and in the file, and ends the worker.
 func (w *worker) close() error {
-	err := w.order("the end of the log", order{Close: true}, nil)
-	if err == nil {
-		err = w.settle(0)
-	}
-	return err
+	return w.order("the end of the log", order{Close: true}, nil, 0)
 }
 
 // stop ends the worker, whatever it does, and waits for it. After close there is
@@ -118,22 +107,21 @@ func (w *worker) stop() {
 	w.out.Close()
 }
 
-func (w *worker) order(what string, o order, body []byte) error {
+// order sends an order, and takes in answers until so few are left to come.
+func (w *worker) order(what string, o order, body []byte, left int) error {
 	w.sent = append(w.sent, what)
-	line, err := json.Marshal(o)
+	err := json.NewEncoder(w.w).Encode(o)
 	if err == nil {
-		_, err = w.w.Write(append(line, '\n'))
-	}
-	if err == nil {
-		_, err = w.w.Write(body)
-	}
-	if err == nil {
+		_, _ = w.w.Write(body) // Flush returns its error
 		err = w.w.Flush()
 	}
 	if errors.Is(err, syscall.EPIPE) {
 		return w.settle(0) // what it has said before it ended
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return w.settle(left)
 }
 
 // settle takes in answers until so few are left to come.
