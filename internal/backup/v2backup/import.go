@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -76,20 +77,11 @@ func Check(ctx context.Context, r io.Reader, limit int64) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return Import(ctx, &limited{Reader: text, limit: limit}, nil, time.Now, true)
-}
-
-type limited struct {
-	io.Reader
-	read, limit int64
-}
-
-func (l *limited) Read(p []byte) (int, error) {
-	n, err := l.Reader.Read(p)
-	if l.read += int64(n); l.read > l.limit {
-		return 0, packed.TooLarge(l.limit)
+	result, err := Import(ctx, http.MaxBytesReader(nil, io.NopCloser(text), limit), nil, time.Now, true)
+	if errors.As(err, new(*http.MaxBytesError)) {
+		err = packed.TooLarge(limit)
 	}
-	return n, err
+	return result, err
 }
 
 // stoppable ends with the context: a small file may unpack to very much.

@@ -54,21 +54,21 @@ func Read(r io.Reader, now time.Time, each func(Node) error) error {
 	if err != nil {
 		return err
 	}
-	lines := bufio.NewReaderSize(text, 64<<10)
+	lines := bufio.NewScanner(text)
+	lines.Buffer(make([]byte, 64<<10), maxLine)
 	tree := expiries{}
 	var problems []error
-	for number, blank := 1, 0; ; number++ {
-		raw, err := nextLine(lines)
-		if err != nil && err != io.EOF {
-			return errors.Join(append(problems, fmt.Errorf("line %d: %w", number, err))...)
-		}
+	number := 1
+	for blank := 0; lines.Scan(); number++ {
 		if blank++; blank > maxBlank {
 			return errors.Join(append(problems, fmt.Errorf("line %d: %d empty lines in a row: want one key per line", number, maxBlank))...)
 		}
-		if raw = bytes.TrimSpace(raw); len(raw) > 0 {
+		if raw := bytes.TrimSpace(lines.Bytes()); len(raw) > 0 {
 			blank = 0
 			n, bad := parse(raw, now)
 			switch {
+			case bad != nil && lines.Err() != nil: // the line was cut off
+				return errors.Join(append(problems, fmt.Errorf("line %d: %w", number, lines.Err()))...)
 			case bad != nil && len(problems) == maxProblems:
 				return errors.Join(append(problems, errors.New("and more"))...)
 			case bad != nil:
@@ -79,10 +79,13 @@ func Read(r io.Reader, now time.Time, each func(Node) error) error {
 				}
 			}
 		}
-		if err == io.EOF {
-			return errors.Join(problems...)
-		}
 	}
+	if err := lines.Err(); err == bufio.ErrTooLong {
+		problems = append(problems, fmt.Errorf("line %d: is longer than %s", number, humanize.IBytes(maxLine)))
+	} else if err != nil {
+		problems = append(problems, fmt.Errorf("line %d: %w", number, err))
+	}
+	return errors.Join(problems...)
 }
 
 // uncompressed takes gzip, and the bare lines too.
@@ -96,25 +99,6 @@ func uncompressed(r io.Reader) (io.Reader, error) {
 		return nil, fmt.Errorf("reading gzip: %w", err)
 	}
 	return text, nil
-}
-
-// nextLine is the next line, however long but for maxLine. io.EOF may come with
-// the last one.
-func nextLine(in *bufio.Reader) ([]byte, error) {
-	var whole []byte
-	for {
-		part, err := in.ReadSlice('\n')
-		if len(whole)+len(part) > maxLine {
-			return nil, fmt.Errorf("is longer than %s", humanize.IBytes(maxLine))
-		}
-		if err == nil && whole == nil {
-			return part, nil
-		}
-		whole = append(whole, part...)
-		if err != bufio.ErrBufferFull {
-			return whole, err
-		}
-	}
 }
 
 // parse reads a line; the root, which etcd-aws writes first, is no key at all.
