@@ -25,7 +25,7 @@ func TestCopyKeepsANewerManifest(t *testing.T) {
 	const newer = `{"format": 2}`
 	ctx, from, to := t.Context(), newStore(t), newStore(t)
 	b := mustTake(t, from, newFakeSource(1, 4096), metaAt(1, testNow))
-	if err := errors.Join(copyObject(ctx, from, to, b.Object), to.Create(ctx, b.Key, []byte(newer))); err != nil {
+	if err := errors.Join(copyOne(ctx, from, to, b.Object), to.Create(ctx, b.Key, []byte(newer))); err != nil {
 		t.Fatal(err)
 	}
 	if err := copyManifest(ctx, from, to, b.Key); !errors.Is(err, format.ErrNewer) {

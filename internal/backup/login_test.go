@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"testing"
 
-	"go.etcd.io/etcd/api/v3/authpb"
 	"golang.org/x/crypto/bcrypt"
 )
 
 func TestAdmits(t *testing.T) {
 	hash, _ := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
-	c := Contents{users: &users{map[string]*authpb.User{"root": {Password: hash, Roles: []string{"root"}}, "app": {Password: hash}, "node": {Roles: []string{"root"}}}}}
+	c := Contents{users: users{"root": {Password: hash, Roles: []string{"root"}}, "app": {Password: hash}, "node": {Roles: []string{"root"}}}}
 	for login, want := range map[Login]string{
 		{User: "root", Password: "secret"}:                  "<nil>",
 		{CommonName: "node"}:                                "<nil>",

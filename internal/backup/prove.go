@@ -45,7 +45,7 @@ type Proof struct {
 type Trial struct {
 	Backup cluster.Backup
 	// Build makes the data directory, from the backup and maybe the log behind
-	// it; nil: from the backup alone.
+	// it.
 	Build   func(context.Context, Target) error
 	Etcd    []string // the command that serves it
 	Scratch string   // a directory that is deleted before and after
@@ -63,15 +63,15 @@ type Trial struct {
 // held against a cluster's that has gone on. Nothing is left behind but what a
 // crash leaves, which the next proof removes, or SweepProof. ErrDamaged is the
 // backup's fault, ErrNoRoom the disk's; any other error is Build's, or proves nothing.
-func Prove(ctx context.Context, st Store, t Trial) (Proof, error) {
-	p, err := prove(ctx, st, t)
+func Prove(ctx context.Context, t Trial) (Proof, error) {
+	p, err := prove(ctx, t)
 	if err != nil {
 		return Proof{}, fmt.Errorf("restore-testing %s: %w", t.Backup.Key, err)
 	}
 	return p, nil
 }
 
-func prove(ctx context.Context, st Store, t Trial) (Proof, error) {
+func prove(ctx context.Context, t Trial) (Proof, error) {
 	began := time.Now()
 	if errors.Is(free(t.Scratch), flock.ErrHeld) {
 		return Proof{}, fmt.Errorf("another restore test is running in %s; wait for it to finish, or use another directory", t.Scratch)
@@ -86,7 +86,7 @@ func prove(ctx context.Context, st Store, t Trial) (Proof, error) {
 	}
 	var p Proof
 	err := Sparing(ctx, t.Scratch, func(ctx context.Context) (err error) {
-		p, err = t.prove(ctx, st)
+		p, err = t.prove(ctx)
 		return err
 	})
 	p.Key, p.Took = t.Backup.Key, time.Since(began)
@@ -117,10 +117,7 @@ func free(scratch string) error {
 	return flock.File(dir, 0)
 }
 
-func (t Trial) prove(ctx context.Context, st Store) (Proof, error) {
-	if t.Build == nil {
-		t.Build = func(ctx context.Context, into Target) error { return Restore(ctx, st, t.Backup, into) }
-	}
+func (t Trial) prove(ctx context.Context) (Proof, error) {
 	const peer = "http://127.0.0.1:2380" // nobody listens there: replay has sockets of its own
 	data := filepath.Join(t.Scratch, "etcd")
 	err := t.Build(ctx, Target{DataDir: data, Name: "seed", PeerURL: peer, InitialCluster: "seed=" + peer, Token: "proof", Scratch: true, Sparing: true})

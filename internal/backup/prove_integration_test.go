@@ -20,7 +20,7 @@ func TestProveLeavesRoom(t *testing.T) {
 	st := newStore(t)
 	b := mustTake(t, st, newFakeSource(7, 64<<10), metaAt(1, testNow))
 	scratch := filepath.Join(dir, "s")
-	_, err := Prove(t.Context(), st, Trial{Backup: b, Scratch: scratch, Build: func(ctx context.Context, _ Target) error {
+	_, err := proveFrom(t.Context(), st, Trial{Backup: b, Scratch: scratch, Build: func(ctx context.Context, _ Target) error {
 		f, err := os.Create(filepath.Join(scratch, "grows"))
 		if err != nil {
 			return err

@@ -55,7 +55,7 @@ func TestProve(t *testing.T) {
 		if err := os.MkdirAll(filepath.Join(scratch, "left", "over"), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		p, err := Prove(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: scratch, Compact: compact, Revision: at})
+		p, err := proveFrom(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: scratch, Compact: compact, Revision: at})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,18 +84,18 @@ func TestProve(t *testing.T) {
 	older.Revision -= 20
 	at := b.Revision - 10 // the cluster told its hash there, and the log goes on
 	want, err := live.HashKV(t.Context(), at)
-	p, proveErr := Prove(t.Context(), st, Trial{Backup: older, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s"), Compact: want.Compact, Revision: at})
+	p, proveErr := proveFrom(t.Context(), st, Trial{Backup: older, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s"), Compact: want.Compact, Revision: at})
 	if err != nil || proveErr != nil || want != (etcd.Hash{Revision: p.Revision, Compact: p.Compact, Hash: p.Hash}) {
 		t.Errorf("proof %+v, %v; the cluster says %+v, %v", p, proveErr, want, err)
 	}
 	promised := b
 	promised.Revision++
-	if _, err := Prove(t.Context(), st, Trial{Backup: promised, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
+	if _, err := proveFrom(t.Context(), st, Trial{Backup: promised, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("one that promises more: %v", err)
 	}
 	huge := b
 	huge.Size = 1 << 60
-	if _, err := Prove(t.Context(), st, Trial{Backup: huge, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrNoRoom) || errors.Is(err, ErrDamaged) {
+	if _, err := proveFrom(t.Context(), st, Trial{Backup: huge, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrNoRoom) || errors.Is(err, ErrDamaged) {
 		t.Errorf("one that has no room: %v", err)
 	}
 }
@@ -118,7 +118,7 @@ func TestProveWhereALeaseRunsOut(t *testing.T) {
 	b := mustTake(t, st, liveSource{c}, metaAt(1, testNow))
 	// Served for seconds where nobody looks, before it is served to us.
 	slow := append([]string{"sh", "-c", `timeout 10 "$@" --listen-client-urls=unix://localhost:9; exec "$@"`, "sh"}, etcdCommand(t)...)
-	p, err := Prove(t.Context(), st, Trial{Backup: b, Etcd: slow, Scratch: filepath.Join(t.TempDir(), "s")})
+	p, err := proveFrom(t.Context(), st, Trial{Backup: b, Etcd: slow, Scratch: filepath.Join(t.TempDir(), "s")})
 	if err != nil || p.Revision != b.Revision {
 		t.Errorf("proof %+v, %v; the backup ends at %d", p, err, b.Revision)
 	}
@@ -131,7 +131,7 @@ func TestProveOfADamagedDatabase(t *testing.T) {
 	if err := Verify(t.Context(), st, b); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Prove(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
+	if _, err := proveFrom(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("nonsense is told as %v", err)
 	}
 }
@@ -151,7 +151,7 @@ func TestProveOfARottenPage(t *testing.T) {
 	}
 	st := newStore(t)
 	b := mustTake(t, st, src, metaAt(1, testNow))
-	if _, err := Prove(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
+	if _, err := proveFrom(t.Context(), st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: filepath.Join(t.TempDir(), "s")}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("it is told as %v", err)
 	}
 }
@@ -171,9 +171,9 @@ func TestSweepProof(t *testing.T) {
 	}
 	sweep(false)
 	b := mustTake(t, st, newFakeSource(7, 64<<10), metaAt(1, testNow))
-	_, err := Prove(t.Context(), st, Trial{Backup: b, Scratch: scratch, Build: func(context.Context, Target) error {
+	_, err := proveFrom(t.Context(), st, Trial{Backup: b, Scratch: scratch, Build: func(context.Context, Target) error {
 		sweep(true)
-		if _, err := Prove(t.Context(), st, Trial{Backup: b, Scratch: scratch}); err == nil || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "another restore test is running") {
+		if _, err := proveFrom(t.Context(), st, Trial{Backup: b, Scratch: scratch}); err == nil || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "another restore test is running") {
 			t.Errorf("a second one beside it: %v", err)
 		}
 		sweep(true)
@@ -199,7 +199,15 @@ func TestProveBelowALongPath(t *testing.T) {
 	t.Setenv("TMPDIR", long)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	if _, err := Prove(ctx, st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: scratch}); err != nil {
+	if _, err := proveFrom(ctx, st, Trial{Backup: b, Etcd: etcdCommand(t), Scratch: scratch}); err != nil {
 		t.Error(err)
 	}
+}
+
+// proveFrom is Prove. Without a Build, it restores the snapshot alone from st.
+func proveFrom(ctx context.Context, st Store, t Trial) (Proof, error) {
+	if t.Build == nil {
+		t.Build = func(ctx context.Context, into Target) error { return Restore(ctx, st, t.Backup, into) }
+	}
+	return Prove(ctx, t)
 }

@@ -95,7 +95,7 @@ func TestOnlyARecoveryRestoresIntoTheReserve(t *testing.T) {
 	b, dir := mustTake(t, st, newFakeSource(7, 4<<20), metaAt(1, testNow)), etcdsDisk(t, 2)
 	into := filepath.Join(dir, "into")
 	_, scratch := Scratch(t.Context(), st, b, dir, func(int64) {})
-	_, test := Prove(t.Context(), st, Trial{Backup: b, Scratch: into})
+	_, test := proveFrom(t.Context(), st, Trial{Backup: b, Scratch: into})
 	_, spool := Unpacker{Dir: dir}.Spool(&endless{})
 	for name, err := range map[string]error{"data": scratch, "restore test": test, "import": spool, "rewind": Restore(t.Context(), st, b, Target{DataDir: into, Sparing: true})} {
 		if !errors.Is(err, ErrNoRoom) || !reserve.Refused(err) {

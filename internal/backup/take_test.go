@@ -193,10 +193,10 @@ func TestPackerProperties(t *testing.T) {
 		}
 		object, err := io.ReadAll(iotest.HalfReader(p))
 		p.Close()
-		if err != nil || !p.done || p.db().n != int64(len(db)) || p.size != int64(len(object)) {
-			t.Fatalf("packed %d of %d: %v", p.db().n, len(db), err)
+		if err != nil || !p.done || p.feed.db.n != int64(len(db)) || p.size != int64(len(object)) {
+			t.Fatalf("packed %d of %d: %v", p.feed.db.n, len(db), err)
 		}
-		b := cluster.Backup{Size: p.db().n, SHA256: p.db().sum(), StoredSize: p.size, StoredSHA: fmt.Sprintf("%x", sha256.Sum256(object))}
+		b := cluster.Backup{Size: p.feed.db.n, SHA256: p.feed.db.sum(), StoredSize: p.size, StoredSHA: fmt.Sprintf("%x", sha256.Sum256(object))}
 		var back bytes.Buffer
 		if err := unpackFrom(context.Background(), bytes.NewReader(object), nil, b, &back); err != nil || !bytes.Equal(back.Bytes(), db) {
 			t.Fatalf("unpacked %d of %d: %v", back.Len(), len(db), err)

@@ -131,7 +131,7 @@ func (c contents) readAll(dir string, line replay.Line, each func(key string)) e
 
 var earlierPoint = regexp.MustCompile(`(?:use --at|the last point that can be read is) ([^\s;]+)`)
 
-// These make contents a objectstore.Objects that is only read, and takes no time.
+// These make contents an objectstore.Objects that is only read, and takes no time.
 
 func (c contents) Read(_ context.Context, key string) ([]byte, error) {
 	if o, exists := c[key]; exists {

@@ -25,7 +25,7 @@ const (
 )
 
 // Taker takes a backup of the member at that endpoint, in a process of its own.
-// Its contract is backup.Take's.
+// Its contract is backup.Live.Take's.
 type Taker func(ctx context.Context, endpoint string, meta backup.Meta) (cluster.Backup, error)
 
 // Backup takes one: here, or wherever the keeper decides. What fails because this

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/objectstore"
 )
 
-// memory is a objectstore.Objects. fault may fail a request, or change the bytes that it carries.
+// memory is an objectstore.Objects. fault may fail a request, or change the bytes that it carries.
 type memory struct {
 	mu      sync.Mutex
 	objects map[string][]byte

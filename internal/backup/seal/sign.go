@@ -35,7 +35,7 @@ func (s *Sealer) Verify(message, signature []byte) error {
 	if err := s.unverifiable(signature); err != nil {
 		return err
 	}
-	if s == nil || !s.Signs() && len(s.keys.VerifyKeyFiles) == 0 {
+	if !s.Verifies() {
 		return nil
 	}
 	if len(signature) == 0 {
@@ -48,10 +48,7 @@ func (s *Sealer) Verify(message, signature []byte) error {
 	if err != nil {
 		return fmt.Errorf("verifying: reading the trusted keys: %w", err)
 	}
-	signedBy := func(key ed25519.PublicKey) bool {
-		return len(signature) == ed25519.SignatureSize && ed25519.Verify(key, message, signature)
-	}
-	if !slices.ContainsFunc(trusted, signedBy) {
+	if !slices.ContainsFunc(trusted, func(key ed25519.PublicKey) bool { return ed25519.Verify(key, message, signature) }) {
 		return ErrForged
 	}
 	return nil

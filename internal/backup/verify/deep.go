@@ -40,7 +40,7 @@ func (c *Job) check(ctx context.Context, st *archive.Archive, b cluster.Backup, 
 		}
 		return backup.Restore(ctx, st.Sealed, b, into)
 	}
-	p, err := backup.Prove(ctx, st.Sealed, t)
+	p, err := backup.Prove(ctx, t)
 	if err == nil {
 		v.Proof, v.Revision = &p, p.Revision
 	}

@@ -19,7 +19,7 @@ import (
 // Page is the most keys that one request lists.
 const Page = 1000
 
-// Bucket is a objectstore.Objects that holds what was written to it, and after Age a generated log.
+// Bucket is an objectstore.Objects that holds what was written to it, and after Age a generated log.
 // It is safe for concurrent use.
 type Bucket struct {
 	Requests
