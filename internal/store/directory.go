@@ -77,15 +77,9 @@ func (d *directory) Upload(ctx context.Context, key string, r io.Reader) error {
 	d.tally.add("upload")
 	return d.replace(ctx, key, func(f *os.File) error {
 		d.sweep(f.Name())
-		return copyAll(ended{ctx, d.sparing(ctx, key, &paced{f: f})}, r)
+		_, err := io.CopyBuffer(ended{ctx, d.sparing(ctx, key, &paced{f: f})}, r, make([]byte, chunk))
+		return err
 	})
-}
-
-// copyAll hides the optional methods of both, so that every byte passes
-// through r.Read, where it is watched and counted.
-func copyAll(w io.Writer, r io.Reader) error {
-	_, err := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{r}, make([]byte, chunk))
-	return err
 }
 
 // ended refuses to write once ctx has ended.

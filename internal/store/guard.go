@@ -29,22 +29,18 @@ func (s *Store) CheckGuard(ctx context.Context) error {
 }
 
 // guarded returns the backend for requests.
-func (s *Store) guarded() Backend {
-	return forwarded(func(_ context.Context, request func(Backend) error) error {
-		return s.around(func() error { return request(s.back) })
-	})
-}
+func (s *Store) guarded() forwarded { return s.around }
 
 // around asks the guard before a request, and afterwards: an answer from the wrong place proves
 // neither a write nor an absence.
-func (s *Store) around(request func() error) error {
+func (s *Store) around(_ context.Context, request func(Backend) error) error {
 	check := s.guard.Load()
 	if check == nil {
-		return request()
+		return request(s.back)
 	}
 	if err := (*check)(); err != nil {
 		return err
 	}
-	err := request()
+	err := request(s.back)
 	return cmp.Or((*check)(), err)
 }

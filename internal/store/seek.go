@@ -46,7 +46,7 @@ func (s *Store) LastKey(ctx context.Context, folder string) (string, error) {
 		return "", s.wrap("listing", strconv.Quote(folder), errors.New("a folder must end with a slash"))
 	}
 	found, err := s.listPatiently(ctx, folder, func(ctx context.Context, page func([]Object)) error {
-		return s.around(func() error { return d.last(ctx, s.base+folder, page) })
+		return s.around(ctx, func(Backend) error { return d.last(ctx, s.base+folder, page) })
 	})
 	if len(found) == 0 {
 		return "", err
