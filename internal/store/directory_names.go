@@ -34,19 +34,3 @@ func (d *directory) place(key string) string {
 	}
 	return filepath.Join(d.root, filepath.Join(parts...))
 }
-
-func (d *directory) key(path string) (string, bool) {
-	rel, err := filepath.Rel(d.root, path)
-	if err != nil {
-		return "", false
-	}
-	parts := strings.Split(filepath.ToSlash(rel), "/")
-	for i, p := range parts {
-		s, ok := segment(p)
-		if !ok {
-			return "", false
-		}
-		parts[i] = s
-	}
-	return strings.Join(parts, "/"), true
-}

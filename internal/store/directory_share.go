@@ -49,7 +49,7 @@ func (s *Store) CheckAccess(ctx context.Context) error {
 	top := d.place(s.base)
 	denied, _ := await(ctx, s.slots, func() (*access.Denied, error) {
 		return access.Check(top, func(path string) access.Need {
-			if _, isObject := d.key(filepath.Join(top, path)); !isObject || ctx.Err() != nil {
+			if _, isObject := segment(filepath.Base(path)); !isObject && path != "." || ctx.Err() != nil {
 				return access.Nothing
 			}
 			return access.Read

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -200,4 +201,21 @@ func TestSameNameForEveryKey(t *testing.T) {
 			t.Errorf("%s was taken for key %q", foreign, key)
 		}
 	}
+}
+
+// key undoes place.
+func (d *directory) key(path string) (string, bool) {
+	rel, err := filepath.Rel(d.root, path)
+	if err != nil {
+		return "", false
+	}
+	parts := strings.Split(filepath.ToSlash(rel), "/")
+	for i, p := range parts {
+		s, ok := segment(p)
+		if !ok {
+			return "", false
+		}
+		parts[i] = s
+	}
+	return strings.Join(parts, "/"), true
 }
