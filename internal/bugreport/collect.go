@@ -22,7 +22,7 @@ const mostAgents = 100
 // Collector gathers a report from the agents. Use it once.
 type Collector struct {
 	// Dial returns a client of the agent at a base URL.
-	Dial func(base string) *control.Client
+	Dial func(ctx context.Context, base string) *control.Client
 	// Timeout bounds each request, beyond the time that the agent may take to read a part.
 	Timeout time.Duration
 	// Collected is called for each node that has answered, one call at a time.
@@ -119,7 +119,7 @@ func (c *Collector) visit(ctx context.Context, base, name string) {
 }
 
 func (c *Collector) collect(ctx context.Context, n *Node) {
-	agent := c.Dial(n.Agent)
+	agent := c.Dial(ctx, n.Agent)
 	report, err := within(ctx, c.Timeout, agent.Report)
 	if !c.claim(n, report, err) {
 		return

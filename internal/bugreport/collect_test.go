@@ -33,7 +33,7 @@ func TestForwardedPort(t *testing.T) {
 	forwarded := httptest.NewServer(serve)
 	defer forwarded.Close()
 	c := Collector{Timeout: time.Minute, Collected: func(string) {},
-		Dial: func(base string) *control.Client { return control.NewClient(base, own.Client()) }}
+		Dial: func(_ context.Context, base string) *control.Client { return control.NewClient(base, own.Client()) }}
 	r := New(c.Collect(t.Context(), []string{forwarded.URL}), func(control.Status) string { return "text" })
 	if fmt.Sprint(r.Nodes) != "[%2Fa%1B]" || r.files["nodes/%2Fa%1B/status.txt"] != "text" {
 		t.Errorf("nodes %q, files %q", r.Nodes, r.files)

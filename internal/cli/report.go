@@ -6,11 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/bugreport"
@@ -19,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // reportCmd writes one archive for a bug report.
@@ -106,15 +108,8 @@ func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to st
 	for _, a := range agents {
 		bases = append(bases, a.Base())
 	}
-	dial := func(base string) *control.Client {
-		t := c.Self()
-		if !slices.Contains(bases, base) { // --server-name is for the agents that were named
-			t.ServerName = ""
-		}
-		return control.NewClient(base, t.HTTPClient()).WithKeyToken(t.KeyToken(base))
-	}
-	out := c.text(to)
-	collector := &bugreport.Collector{Dial: dial, Timeout: c.Timeout, Collected: func(name string) { fmt.Fprintf(out, "collected %s\n", name) }}
+	out := &lockedWriter{to: c.text(to)}
+	collector := &bugreport.Collector{Dial: c.dial, Timeout: c.Timeout, Collected: func(name string) { fmt.Fprintf(out, "collected %s\n", name) }}
 	waiting := func() string { return "waiting for " + strings.Join(collector.Waiting(), ", ") }
 	nodes, _ := whileLong(out, waiting, func() ([]*bugreport.Node, error) { return collector.Collect(ctx, bases), nil })
 	r := bugreport.New(nodes, func(s control.Status) string {
@@ -140,6 +135,22 @@ func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to st
 	return r, nil
 }
 
+// dial drops --server-name for an agent whose certificate lacks that name: it may be meant for the first agent only.
+func (c *reportCmd) dial(ctx context.Context, base string) *control.Client {
+	t := c.Self()
+	agent := control.NewClient(base, t.HTTPClient()).WithKeyToken(t.KeyToken(base))
+	if t.ServerName == "" {
+		return agent
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	if _, err := agent.Report(ctx); err == nil || tlsfiles.Failure(err) == "" {
+		return agent
+	}
+	t.ServerName = ""
+	return control.NewClient(base, t.HTTPClient()).WithKeyToken(t.KeyToken(base))
+}
+
 // storedJournal prefers the cluster's name that the agents gave.
 func (c *reportCmd) storedJournal(ctx context.Context, cluster string) ([]json.RawMessage, error) {
 	cluster = cmp.Or(cluster, c.Cluster)
@@ -161,4 +172,16 @@ func (c *reportCmd) storedJournal(ctx context.Context, cluster string) ([]json.R
 		err = fmt.Errorf("the store did not answer within %s", 2*c.Timeout)
 	}
 	return entries, err
+}
+
+// lockedWriter lets several goroutines print whole lines.
+type lockedWriter struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func (w *lockedWriter) Write(line []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.to.Write(line)
 }

@@ -56,6 +56,10 @@ func wrongEdges() (wrong []string) {
 	nobodyLost, _ := vetoed(stoppedThree(wasVetoed(vetoBy("b", true))))
 	expect("no advice has an empty list", nobodyLost.Code != "" && !strings.Contains(nobodyLost.String(), "--lost"))
 	expect("a running machine is not terminated", !listedTerminated(o, voter("b")) && listedTerminated(leftover(gone), voter("b")))
+	elsewhere := voter("b")
+	elsewhere.PeerURLs = []string{at("x")}
+	expect("nor is a member whose name a terminated machine has at another address", !listedTerminated(leftover(gone), elsewhere))
+	expect("without a list, nothing is accounted for", !allAccountedFor(leftover(func(o *Observation) { o.View = cluster.Unknown[cluster.View]() })))
 	rejoined := and(holds("b", 1, 5, 100), says("b", func(r *cluster.Report) { r.Disk.MemberID, r.Disowns = 99, []cluster.MemberID{id("b")} }))
 	expect("a claim does not list a name that holds data", len(goneMembers(leftover(rejoined))) == 0)
 	for name, want := range map[string]bool{"a": false, "b": true, "x": false} {
@@ -63,7 +67,7 @@ func wrongEdges() (wrong []string) {
 	}
 	wiped := leftover(listOnly, sites("k", "k"), saysLost("b"), saysLost("c"), ledger(func(l *Ledger) { l.Still = time.Minute }))
 	expect("beside a survivor, wiped volumes do not end the wait for other agents", !quorumEnded(wiped))
-	expect("a departure watches the stored log", WatchesLog(stoppedThree(storeAhead)))
+	expect("a departure watches the stored log", WatchesLog(stoppedThree(copied("a", "b", "c"))))
 	moved := func(r *cluster.Report) { r.PeerURL = at("new-" + r.Name) }
 	expect("an operator may name members that have all moved",
 		MayNameHolders(stoppedThree(says("b", moved), says("c", moved), func(o *Observation) { o.Self.PeerURL = at("new-a") })))

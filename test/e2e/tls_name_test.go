@@ -52,7 +52,7 @@ func TestWrongName(t *testing.T) {
 
 	a.start(peer("node")...)
 	c.start(peer("other")...)
-	told := "TLS prevents this agent from reaching c; x509: certificate is valid for 10.9.9.9, not " + c.addr
+	told := "TLS prevents this agent from reaching c: x509: certificate is valid for 10.9.9.9, not " + c.addr
 	r.eventually(20*time.Second, "a tells of c", func() error {
 		if out, errOut, _ := r.quorate(append([]string{"explain"}, a.args(peer("node")...)...)...); !strings.Contains(out, "waiting for b c") || !strings.Contains(out, told) {
 			return errors.New(out + errOut)

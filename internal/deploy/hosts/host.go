@@ -38,7 +38,7 @@ func Parse(items []string) ([]Host, error) {
 	var problems []error
 	seen := map[string]string{}
 	for _, item := range items {
-		h, err := parse(item)
+		h, err := parse(item, items)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%q: %w", item, err))
 			continue
@@ -59,13 +59,13 @@ func Parse(items []string) ([]Host, error) {
 	return out, errors.Join(problems...)
 }
 
-func parse(item string) (Host, error) {
+func parse(item string, all []string) (Host, error) {
 	name, at, ok := strings.Cut(item, "=")
 	if !ok {
 		return Host{}, errors.New("want NAME=ADDRESS or NAME=ADDRESS@SSH-DESTINATION")
 	}
 	address, dest, apart := strings.Cut(strings.TrimSpace(at), "@")
-	if apart && slices.Contains(logins, address) && address != name { // a host may go by such a name
+	if apart && isLogin(address, all) && address != name { // a host may go by such a name
 		return Host{}, fmt.Errorf("%s is a user name, but the address must come first: use --user %s for all hosts, or %s=ADDRESS@%s@DESTINATION", address, address, name, address)
 	}
 	address, err := entry.Host(address)
@@ -91,6 +91,17 @@ func parse(item string) (Host, error) {
 // logins are the users that machines come with: who writes one of them before an @
 // means no address.
 var logins = []string{"root", "admin", "azureuser", "centos", "core", "debian", "ec2-user", "fedora", "opc", "ubuntu"}
+
+// isLogin reports whether the word before an @ is a user: a usual one, or a bare word that several hosts share.
+func isLogin(word string, items []string) bool {
+	sharing := 0
+	for _, item := range items {
+		if _, at, _ := strings.Cut(item, "="); strings.HasPrefix(at, word+"@") {
+			sharing++
+		}
+	}
+	return slices.Contains(logins, word) || sharing > 1 && word != "" && !strings.ContainsAny(word, ".:")
+}
 
 // marked says that the destination has a port or brackets, which ssh takes for a part
 // of the name.

@@ -181,17 +181,18 @@ func TestManifest(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"a=10.0.0.1":                             "[{a 10.0.0.1 10.0.0.1 true}]",
-		"a=[2001:db8::1]":                        "[{a 2001:db8::1 2001:db8::1 true}]",
-		"a=10.0.0.1@bastion-a":                   "[{a 10.0.0.1 bastion-a false}]",
-		"a=web1,b=web2":                          "[{a web1 web1 true} {b web2 web2 true}]",
-		"a=Web1":                                 "[{a web1 Web1 true}]", // an alias of ssh_config has its own case
-		"a":                                      `"a": want NAME=ADDRESS or NAME=ADDRESS@SSH-DESTINATION`,
-		"a=1.2.3.4:22":                           `"a=1.2.3.4:22": host "1.2.3.4:22": want no port: leave :22 out, and 1.2.3.4 is the host`,
-		"a=10.0.0.1@-oProxy=x":                   `"a=10.0.0.1@-oProxy=x": SSH destination "-oProxy=x": want a host name, an address or an alias`,
-		"a=root@10.0.0.1":                        `"a=root@10.0.0.1": root is a user name, but the address must come first: use --user root for all hosts, or a=ADDRESS@root@DESTINATION`,
-		"a=10.0.0.1 b = 10.0.0.2,\nc=10.0.0.3,":  "[{a 10.0.0.1 10.0.0.1 true} {b 10.0.0.2 10.0.0.2 true} {c 10.0.0.3 10.0.0.3 true}]",
-		"a=op@10.0.0.1,b=op@10.0.0.2":            `"b=op@10.0.0.2": address op is also used by "a=op@10.0.0.1"`,
+		"a=10.0.0.1":                            "[{a 10.0.0.1 10.0.0.1 true}]",
+		"a=[2001:db8::1]":                       "[{a 2001:db8::1 2001:db8::1 true}]",
+		"a=10.0.0.1@bastion-a":                  "[{a 10.0.0.1 bastion-a false}]",
+		"a=web1,b=web2":                         "[{a web1 web1 true} {b web2 web2 true}]",
+		"a=Web1":                                "[{a web1 Web1 true}]", // an alias of ssh_config has its own case
+		"a":                                     `"a": want NAME=ADDRESS or NAME=ADDRESS@SSH-DESTINATION`,
+		"a=1.2.3.4:22":                          `"a=1.2.3.4:22": host "1.2.3.4:22": want no port: leave :22 out, and 1.2.3.4 is the host`,
+		"a=10.0.0.1@-oProxy=x":                  `"a=10.0.0.1@-oProxy=x": SSH destination "-oProxy=x": want a host name, an address or an alias`,
+		"a=root@10.0.0.1":                       `"a=root@10.0.0.1": root is a user name, but the address must come first: use --user root for all hosts, or a=ADDRESS@root@DESTINATION`,
+		"a=10.0.0.1 b = 10.0.0.2,\nc=10.0.0.3,": "[{a 10.0.0.1 10.0.0.1 true} {b 10.0.0.2 10.0.0.2 true} {c 10.0.0.3 10.0.0.3 true}]",
+		"a=op@10.0.0.1,b=op@10.0.0.2": `"a=op@10.0.0.1": op is a user name, but the address must come first: use --user op for all hosts, or a=ADDRESS@op@DESTINATION` + "\n" +
+			`"b=op@10.0.0.2": op is a user name, but the address must come first: use --user op for all hosts, or b=ADDRESS@op@DESTINATION`,
 		"a=node1@10.0.0.1":                       "[{a node1 10.0.0.1 false}]",
 		"core=core@192.168.1.5":                  "[{core core 192.168.1.5 false}]", // its DNS name, and no user
 		"a=10.0.0.1@root@10.0.0.1":               "[{a 10.0.0.1 root@10.0.0.1 false}]",

@@ -95,7 +95,7 @@ func Parse(data []byte) (v Value, err error) {
 		if err := documents.Decode(&document); err == io.EOF {
 			break
 		} else if err != nil {
-			return Value{}, errors.New(strings.TrimPrefix(err.Error(), "yaml: ") + usualCauses)
+			return Value{}, errors.New(likelyCause(data) + strings.TrimPrefix(err.Error(), "yaml: "))
 		}
 		switch root := document.Content[0]; {
 		case root.ShortTag() == "!!null":
@@ -106,6 +106,9 @@ func Parse(data []byte) (v Value, err error) {
 				return Value{}, err
 			}
 		}
+	}
+	if cause := likelyCause(data); v.Kind == Scalar && cause != "" {
+		return Value{}, errors.New(cause + "the file has no keys")
 	}
 	return v, nil
 }
@@ -132,8 +135,25 @@ func checkBytes(data []byte) error {
 	return nil
 }
 
-// usualCauses are the mistakes that the parser's errors do not name.
-const usualCauses = "; check for tabs, non-breaking spaces, and unquoted ? or :: in brackets"
+// causes are the mistakes that the parser's errors do not name.
+var causes = []struct {
+	find *regexp.Regexp
+	says string
+}{
+	{regexp.MustCompile(`(?m)^[^#\n]*[^\P{Zs} ]`), "has a non-breaking or other special space; replace it with an ordinary space"},
+	{regexp.MustCompile(`(?m)^[ -]*\t+[^\s"[\]{}]`), "is indented with a tab; use spaces"},
+	{regexp.MustCompile(`(?m)^[^#\n]*[[{][^"'#\n]*(\?|[[ ]::)`), "has a value with ? or :: in brackets; put it in quotes"},
+}
+
+// likelyCause returns the start of an error, or "".
+func likelyCause(data []byte) string {
+	for _, c := range causes {
+		if at := c.find.FindIndex(data); at != nil {
+			return fmt.Sprintf("line %d %s: ", 1+bytes.Count(data[:at[0]], []byte("\n")), c.says)
+		}
+	}
+	return ""
+}
 
 type reader struct {
 	expanded int // the size of what has been read, as MaxExpanded counts it
