@@ -74,7 +74,7 @@ func CompleteIndex(db string, b cluster.Backup) error {
 // committed and no more, elects nobody, and lets no lease run out. An error
 // leaves the database unfit for anything. It works in a directory beside it, which
 // is removed; a crash leaves that.
-func Reapply(ctx context.Context, etcd []string, db string, entries []*raftpb.Entry) (err error) {
+func Reapply(ctx context.Context, etcd []string, version, db string, entries []*raftpb.Entry) (err error) {
 	scratch := db + ".replay"
 	if err := os.RemoveAll(scratch); err != nil {
 		return err
@@ -101,7 +101,7 @@ func Reapply(ctx context.Context, etcd []string, db string, entries []*raftpb.En
 	if err != nil {
 		return fmt.Errorf("writing the WAL for the replay: %w", err)
 	}
-	if err := applied(ctx, etcd, data, filepath.Join(scratch, "etcd.log"), last); err != nil {
+	if err := applied(ctx, etcd, version, data, filepath.Join(scratch, "etcd.log"), last); err != nil {
 		return err
 	}
 	end := entries[len(entries)-1]
@@ -174,11 +174,11 @@ func wordless(last *raftpb.Entry) (tail []*raftpb.Entry, err error) {
 // applied runs etcd on a planted directory until its database holds an entry. One
 // that has no leader does not close its database when it is told to end, and so
 // what counts is what it has committed; a run goes on where the last one ended.
-func applied(ctx context.Context, etcd []string, dataDir, logFile string, last uint64) (err error) {
+func applied(ctx context.Context, etcd []string, version, dataDir, logFile string, last uint64) (err error) {
 	// The times are etcd's usual ones, for the least time of a lease hangs on them. Snapshots of its own would only cost time.
 	flags := privateFlags(dataDir, "--listen-metrics-urls="+metricsURL, "--snapshot-count=1000000000", "--unsafe-no-fsync")
 	for range replayRuns {
-		err := privately(ctx, etcd, flags, logFile, func(p process, at string) error {
+		err = privately(ctx, etcd, flags, logFile, func(p process, at string) error {
 			return p.untilCommitted(ctx, overSocket(at, metricsURL), last)
 		})
 		if err != nil {
@@ -187,6 +187,9 @@ func applied(ctx context.Context, etcd []string, dataDir, logFile string, last u
 		if err = holds(datadir.ToBackendFileName(dataDir), last); err == nil {
 			return nil
 		}
+	}
+	if v, _ := cluster.ParseVersion(version); v.Less(recordsEveryIndex) { // its index ends at the last key that it wrote
+		return nil
 	}
 	return err
 }

@@ -209,7 +209,7 @@ func (b *bench) elderRest() error {
 	}
 	err := backup.Lower(b.db, o.etcd)
 	if err == nil {
-		err = backup.Reapply(b.ctx, o.argv, b.db, o.entries)
+		err = backup.Reapply(b.ctx, o.argv, o.etcd, b.db, o.entries)
 	}
 	if err != nil && b.ctx.Err() == nil {
 		return fmt.Errorf("%w after index %d: %s: %w", cannot{!strings.Contains(err.Error(), unwritten)}, o.entries[0].GetIndex()-1, o.what, err)

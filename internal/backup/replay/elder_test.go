@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +47,7 @@ func TestElder(t *testing.T) {
 			t.Run("an index", func(t *testing.T) { arc.elderIndex(t) })
 			t.Run("behind the end", func(t *testing.T) { arc.behindTheEnd(t, l) })
 			t.Run("an etcd that ends", func(t *testing.T) { arc.elderEnds(t) })
+			t.Run("an etcd that saves nothing", func(t *testing.T) { arc.elderSavesNothing(t, etcd[0]) })
 		})
 	}
 }
@@ -143,5 +145,18 @@ func (arc *archive) elderEnds(t *testing.T) {
 	t.Log(err)
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("left %v, %v", left, err)
+	}
+}
+
+// elderSavesNothing: an etcd reports every entry as applied, and the database gets none of them.
+func (arc *archive) elderSavesNothing(t *testing.T, etcd string) {
+	whole := arc.src.Etcds
+	defer func() { arc.src.Etcds = whole }()
+	const onCopy = `for f; do case $f in --data-dir=*) dir=${f#*=};; esac; done
+rm -rf "$dir.copy" && cp -a "$dir" "$dir.copy" && exec "$0" "$@" --data-dir="$dir.copy"`
+	arc.src.Etcds = func(string) ([]string, error) { return []string{"/bin/sh", "-c", onCopy, etcd}, nil }
+	r, err := arc.build(t, Cut{}, newNode(t, "3", filepath.Join(t.TempDir(), "m")).target(0))
+	if !strings.Contains(fmt.Sprint(err), "etcd applied the log up to entry") {
+		t.Errorf("built %+v, %v", r, err)
 	}
 }
