@@ -42,7 +42,7 @@ var sections = map[string]string{"client-transport-security": "", "peer-transpor
 
 // fileSettings turns etcd's configuration file into flags. Like etcd, it ignores unknown keys.
 func fileSettings(text []byte) ([]Setting, error) {
-	file, err := yamlfile.Parse(text)
+	file, err := yamlfile.ParseAsEtcd(text)
 	if err != nil {
 		return nil, err
 	} else if file.Kind != yamlfile.Map && file.Kind != yamlfile.Null {

@@ -81,12 +81,18 @@ func (v Value) Int() (int, error) {
 }
 
 // Parse reads one document. A file without content is Null.
-func Parse(data []byte) (v Value, err error) {
+func Parse(data []byte) (Value, error) { return new(reader).parse(data) }
+
+// ParseAsEtcd reads only the first document, and lets a merge key override the keys before it.
+func ParseAsEtcd(data []byte) (Value, error) { return (&reader{asEtcd: true}).parse(data) }
+
+func (r *reader) parse(data []byte) (v Value, err error) {
 	if err := checkBytes(data); err != nil {
 		return Value{}, err
 	}
 	data = bytes.ToValidUTF8(smallfile.Tidy(data), []byte("\ufffd")) // a comment may be in Latin-1
-	data = versionLine.ReplaceAll(data, nil)
+	data = tabAfterDash.ReplaceAll(versionLine.ReplaceAll(data, nil), []byte("$1 "))
+	data = tabbedComment.ReplaceAll(data, []byte("$1"))
 	if json.Valid(data) {
 		data = []byte(escapedSlashes.Replace(strings.TrimSpace(string(data))))
 	}
@@ -102,9 +108,12 @@ func Parse(data []byte) (v Value, err error) {
 		case v.Kind != Null:
 			return Value{}, errors.New("more than one YAML document")
 		default:
-			if v, err = new(reader).value(root, 0); err != nil {
+			if v, err = r.value(root, 0); err != nil {
 				return Value{}, err
 			}
+		}
+		if r.asEtcd {
+			break
 		}
 	}
 	if cause := likelyCause(data); v.Kind == Scalar && cause != "" {
@@ -116,6 +125,8 @@ func Parse(data []byte) (v Value, err error) {
 // These remove what the parser refuses of YAML 1.2 and of JSON.
 var (
 	versionLine    = regexp.MustCompile(`(?m)^%YAML 1\.2$`)
+	tabAfterDash   = regexp.MustCompile(`(?m)^( *-) *\t[ \t]*`)
+	tabbedComment  = regexp.MustCompile(`(?m)^ *\t[ \t]*(#|$)`)
 	escapedSlashes = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
 )
 
@@ -156,6 +167,7 @@ func likelyCause(data []byte) string {
 }
 
 type reader struct {
+	asEtcd   bool
 	expanded int // the size of what has been read, as MaxExpanded counts it
 }
 
@@ -195,6 +207,16 @@ func (r *reader) mapping(n *yaml.Node, depth int) (Value, error) {
 		switch {
 		case keyErr != nil || err != nil:
 			return Value{}, cmp.Or(keyErr, err)
+		case n.Style == yaml.FlowStyle && entry[0].Style == 0 && value.Kind == Null: // {name:a} lacks a space, and {zone:} a value
+			name, text, _ := strings.Cut(key.Text, ":")
+			if text != "" {
+				value = Value{Kind: Scalar, Text: text, Typed: text}
+			}
+			v.Pairs, seen[name] = append(v.Pairs, Pair{name, value}), true
+		case r.asEtcd && entry[0].Tag == "!!merge":
+			for _, m := range slices.Backward(append(value.Items, value)) {
+				v.Pairs = append(v.Pairs, m.Pairs...)
+			}
 		case entry[0].Tag != "!!merge":
 			v.Pairs, seen[key.Text] = append(v.Pairs, Pair{key.Text, value}), true
 		case value.Kind == List:

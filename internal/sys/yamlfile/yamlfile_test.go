@@ -33,6 +33,8 @@ var valid = map[string]string{
 	"{\n\t\"a\": [\n\t\t\"x\\/y\"\n\t]\n}":                       "(a=(x/y))",
 	"# caf\xe9\na: 1":                                            "(a=1)",
 	"\t{\"a\": 1}":                                               "(a=1)",
+	"\t# c\na:\n  -\tx\n \t# d\n  - \t{b: 1}\n":                  "(a=(x (b=1)))",
+	"{name:a, host:2001:db8::1, zone:}":                          "(name=a host=2001:db8::1 zone=)",
 	"a: 1\na: 2":                                                 "(a=1 a=2)",
 	"{store: 's3://b?prefix=x', host: 2001:db8::1}":              "(store=s3://b?prefix=x host=2001:db8::1)",
 }
