@@ -182,7 +182,7 @@ func (r *recorded) eachOfFile(ctx context.Context, meant func(time.Time, string)
 	}
 	defer f.Close()
 	defer context.AfterFunc(ctx, func() { f.Close() })()
-	n, last := 0, []journalled{}
+	n, leftOut, last := 0, 0, []journalled{}
 	for data, err := range values(f) {
 		n++
 		if err != nil {
@@ -193,6 +193,7 @@ func (r *recorded) eachOfFile(ctx context.Context, meant func(time.Time, string)
 		case errors.Is(err, format.ErrNewer):
 			return fmt.Errorf("reading entry %d of %s: %w", n, r.File, err)
 		case err != nil:
+			leftOut++
 			fmt.Fprintf(to, "left out: entry %d of %s: %v\n", n, r.File, err)
 		case !meant(e.At, e.Nonce):
 		case r.Last > 0:
@@ -202,6 +203,9 @@ func (r *recorded) eachOfFile(ctx context.Context, meant func(time.Time, string)
 				return err
 			}
 		}
+	}
+	if n > 0 && leftOut == n {
+		return input.Bad(fmt.Errorf("file: %s has no readable journal entry; save the output of `quorate journal -o json`", r.File))
 	}
 	for _, e := range last {
 		if err := take(e); err != nil {

@@ -40,6 +40,8 @@ func withDashes(args []string) []string {
 var (
 	unknownFlag = regexp.MustCompile(`^unknown flag (-[^\s,]+)`)
 	lacksValue  = regexp.MustCompile(`^(--[a-z0-9-]+): expected .* value but got "([^"]*)"`)
+	// oddArgument is an error that would quote what may be a key, or a URL with a password.
+	oddArgument = regexp.MustCompile(`^unexpected argument .*([@?\n]|[^\s/]{41})`)
 	// flagLike is what an error may quote. A private key in the place of its file also begins with dashes.
 	flagLike = regexp.MustCompile(`^-{1,2}[a-z0-9][a-z0-9.-]{0,60}(=.*)?$`)
 )
@@ -49,6 +51,9 @@ func explained(err *kong.ParseError) error {
 	command := cmp.Or(err.Context.Selected(), err.Context.Model.Node)
 	if m := lacksValue.FindStringSubmatch(err.Error()); m != nil && !flagLike.MatchString(m[2]) {
 		return fmt.Errorf("%s: want a value that does not begin with a dash, or %s=VALUE", m[1], m[1])
+	}
+	if oddArgument.MatchString(err.Error()) {
+		return fmt.Errorf("unexpected argument, perhaps a value without its flag; see `%s --help`", command.FullPath())
 	}
 	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {
 		if !flagLike.MatchString(m[1]) {

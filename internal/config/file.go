@@ -105,7 +105,7 @@ func readFile(path string, known map[string]*kong.Flag) (fileValues, []error) {
 	}
 	file, err := yamlfile.Parse(data)
 	if err == nil && file.Kind != yamlfile.Map && file.Kind != yamlfile.Null {
-		err = fmt.Errorf("expected lines of KEY: VALUE, got %s", file)
+		err = errors.New("expected lines of KEY: VALUE") // the file may be a key, so it is not quoted
 	}
 	if err != nil {
 		return nil, []error{fmt.Errorf("config: %s: %w", path, err)}

@@ -201,7 +201,7 @@ func parseQuery(u *url.URL, known map[string]bool) (url.Values, error) {
 		case !ok && strings.Contains(u.RawQuery, "@"): // the rest of a password with a question mark
 			return nil, fmt.Errorf("%s: unknown parameter; credentials do not belong in the URL", u.Scheme)
 		case !ok:
-			return nil, fmt.Errorf("%s: unknown parameter %q", u.Scheme, key)
+			return nil, fmt.Errorf("%s: unknown parameter %q; credentials go in the environment, such as AWS_ACCESS_KEY_ID", u.Scheme, key)
 		case len(values) != 1:
 			return nil, fmt.Errorf("%s: parameter %q is given %d times", u.Scheme, key, len(values))
 		case boolean:

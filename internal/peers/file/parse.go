@@ -31,7 +31,7 @@ const example = "{name: a, host: 10.0.0.1}"
 func peersOf(list yamlfile.Value, ports entry.Ports) ([]cluster.Peer, error) {
 	switch {
 	case list.Kind != yamlfile.List && list.Kind != yamlfile.Null:
-		return nil, fmt.Errorf("expected a list of entries such as %s, got %s", example, list)
+		return nil, fmt.Errorf("expected a list of entries such as %s", example) // the file may be a key, so it is not quoted
 	case len(list.Items) == 0:
 		return nil, errors.New("empty: no entry in it")
 	}
