@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -86,9 +85,7 @@ func copyRefusal(ctx context.Context, v node.Vault, second *store.Store) error {
 
 // recallProtection applies what the last agent required. Only the value none ends that.
 func (bs *Backups) recallProtection() {
-	if err := node.ReadJSON(bs.Path(protectionFile), &bs.protection); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		bs.Log.Warn("could not read whether this node's backups were encrypted or signed", "error", err)
-	}
+	bs.Recall(protectionFile, &bs.protection, "could not read whether this node's backups were encrypted or signed")
 	bs.Seal.Expect(bs.protection)
 	bs.saveProtection()
 	if bs.Copy != nil && !bs.Seal.MayExpose() {

@@ -5,8 +5,6 @@ package fence
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -65,11 +63,11 @@ type Fence struct {
 
 const stateFile, copyStateFile = "fence.json", "fence-copy.json"
 
-func (f *Fence) statePath() string {
+func (f *Fence) fileName() string {
 	if f.isCopy {
-		return f.Path(copyStateFile)
+		return copyStateFile
 	}
-	return f.Path(stateFile)
+	return stateFile
 }
 
 // StateFiles are the JSON files that a Fence keeps in the data directory.
@@ -90,9 +88,7 @@ type memory struct {
 // New reads what earlier agents knew. It writes nothing.
 func New(n *node.Node, p Parts) *Fence {
 	f := &Fence{Node: n, Parts: p, kick: make(chan struct{}, 1)}
-	if err := node.ReadJSON(f.statePath(), &f.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the local record of vetoes and later epochs", "error", err)
-	}
+	n.Recall(f.fileName(), &f.saved, "could not read the local record of vetoes and later epochs")
 	f.claims.facts, f.sight.Stranger, f.owner = plan.Fence{Veto: f.saved.Veto, Voids: f.saved.Voids}, f.saved.Stranger, f.saved.Owner
 	f.claims.facts.Departed = f.Store != nil && f.saved.Departed == f.Store.String()
 	f.told = told{successor: f.saved.Successor, believed: true, refuted: f.saved.Refuted}
@@ -164,7 +160,7 @@ func (f *Fence) save() {
 	if f.ReadOnly || m.Veto.Nonce == old.Veto.Nonce && m.Stranger == old.Stranger && m.Successor == old.Successor && m.Refuted == old.Refuted {
 		return
 	}
-	err := node.WriteJSON(f.statePath(), m)
+	err := node.WriteJSON(f.Path(f.fileName()), m)
 	if f.WarnOnce("could not save the local record of vetoes and later epochs", err); err == nil {
 		f.mu.Lock()
 		f.saved = m

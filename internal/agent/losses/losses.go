@@ -6,8 +6,6 @@ package losses
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"slices"
 	"sync"
 	"time"
@@ -69,9 +67,7 @@ type state struct {
 // New reads what earlier agents knew. It writes nothing.
 func New(n *node.Node, p Parts) *Losses {
 	var s state
-	if err := node.ReadJSON(n.Path(stateFile), &s); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the local record of lost writes", "error", err)
-	}
+	n.Recall(stateFile, &s, "could not read the local record of lost writes")
 	ls := &Losses{Node: n, Parts: p, kick: make(chan struct{}, 1), upload: make(chan struct{}, 1), all: s.Losses, owner: s.Owner}
 	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories and abandoned histories with writes that the cluster lacks, until `quorate acknowledge`.",
 		func() float64 { return float64(len(cluster.OpenLosses(ls.All()))) })

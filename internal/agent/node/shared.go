@@ -6,13 +6,16 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/durable"
@@ -95,4 +98,25 @@ func WriteJSON(path string, v any) error {
 		return err
 	}
 	return durable.WriteFile(path, raw, 0o600)
+}
+
+// Recall reads a state file of the data directory into v, and reports whether it could.
+// It logs the warning for a file that exists and cannot be read.
+func (n *Node) Recall(name string, v any, warning string) bool {
+	err := ReadJSON(n.Path(name), v)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		n.Log.Warn(warning, "error", err)
+	}
+	return err == nil
+}
+
+// Fact makes a fact of a ledger's answer.
+func Fact[T any](v T, err error) (cluster.Fact[T], error) {
+	switch {
+	case err == nil:
+		return cluster.Known(v), nil
+	case errors.Is(err, ledger.ErrNone):
+		return cluster.Absent[T](), nil
+	}
+	return cluster.Unknown[T](), err
 }

@@ -5,9 +5,7 @@ package observer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"sync/atomic"
 	"time"
 
@@ -66,9 +64,7 @@ var StateFiles = []string{stateFile}
 func New(n *node.Node, p Parts) *Observer {
 	ob := &Observer{Node: n, Parts: p, withheld: map[string]sighting{},
 		counter: n.Counters("withheld_total", "What the agent would have done without --backup-only, by decision code.", "code")}
-	if err := node.ReadJSON(n.Path(stateFile), &ob.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read which cluster this node last backed up", "error", err)
-	}
+	n.Recall(stateFile, &ob.saved, "could not read which cluster this node last backed up")
 	ob.admission.Store(new(admission))
 	if ob.saved.Cluster == n.Cluster {
 		ob.last = ob.saved

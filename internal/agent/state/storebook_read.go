@@ -175,7 +175,7 @@ func (b *Remote) readMarks(ctx context.Context, e cluster.Epoch, s *node.Snapsho
 	f := b.Facts()
 	var errs []error
 	if d := s.Observation.Disk; !f.Mark.Known() && (d.State == cluster.DiskEmpty || f.Charter.Value().Seed.Rewinds() && d.Epoch() < e) {
-		m, err := read(b.ledger.Started(ctx, e, b.Name))
+		m, err := node.Fact(b.ledger.Started(ctx, e, b.Name))
 		if m.Known() {
 			m = cluster.Known(b.tellFromCopy(m.Value()))
 		}
@@ -183,7 +183,7 @@ func (b *Remote) readMarks(ctx context.Context, e cluster.Epoch, s *node.Snapsho
 		errs = append(errs, err)
 	}
 	if !f.Ready.Known() {
-		r, err := read(b.ledger.Ready(ctx, e))
+		r, err := node.Fact(b.ledger.Ready(ctx, e))
 		b.updateOf(e, func(l *plan.Ledger) { l.Ready = r })
 		errs = append(errs, err)
 	}
@@ -191,7 +191,7 @@ func (b *Remote) readMarks(ctx context.Context, e cluster.Epoch, s *node.Snapsho
 }
 
 func (b *Remote) readCheckpoint(ctx context.Context, e cluster.Epoch) error {
-	c, err := read(b.ledger.Checkpoint(ctx, e))
+	c, err := node.Fact(b.ledger.Checkpoint(ctx, e))
 	b.updateOf(e, func(l *plan.Ledger) { l.Checkpoint = c })
 	return err
 }
@@ -215,7 +215,7 @@ func (b *Remote) listIsDue(keeper bool) bool {
 }
 
 func (b *Remote) readVerdict(ctx context.Context, e cluster.Epoch) error {
-	v, err := read(b.ledger.Verdict(ctx, e))
+	v, err := node.Fact(b.ledger.Verdict(ctx, e))
 	b.updateOf(e, func(l *plan.Ledger) { l.Verdict = v })
 	return err
 }
@@ -224,7 +224,7 @@ func (b *Remote) readLock(ctx context.Context) error {
 	if !b.lockAt.IsZero() && time.Since(b.lockAt) < lockEvery {
 		return nil
 	}
-	l, err := read(b.ledger.Lock(ctx, b.Facts().Lock.Value().Number+1))
+	l, err := node.Fact(b.ledger.Lock(ctx, b.Facts().Lock.Value().Number+1))
 	if err == nil {
 		b.lockAt = time.Now()
 		b.noteLock(l)
@@ -237,7 +237,7 @@ func (b *Remote) readRoll(ctx context.Context) error {
 	if !b.rollAt.IsZero() && time.Since(b.rollAt) < rollEvery {
 		return nil
 	}
-	r, err := read(b.ledger.Roll(ctx, b.Facts().Roll.Value().Number+1))
+	r, err := node.Fact(b.ledger.Roll(ctx, b.Facts().Roll.Value().Number+1))
 	if err == nil {
 		b.rollAt = time.Now()
 		b.noteRoll(r)
@@ -261,15 +261,4 @@ func (b *Remote) noteLock(f cluster.Fact[cluster.Lock]) {
 			l.Lock = f
 		}
 	})
-}
-
-// read makes a fact of a ledger's answer.
-func read[T any](v T, err error) (cluster.Fact[T], error) {
-	switch {
-	case err == nil:
-		return cluster.Known(v), nil
-	case errors.Is(err, ledger.ErrNone):
-		return cluster.Absent[T](), nil
-	}
-	return cluster.Unknown[T](), err
 }

@@ -13,11 +13,11 @@ import (
 )
 
 func (b *Remote) RereadMembers(ctx context.Context, e cluster.Epoch) (cluster.Checkpoint, cluster.Verdict, error) {
-	list, err := read(b.ledger.Checkpoint(ctx, e))
+	list, err := node.Fact(b.ledger.Checkpoint(ctx, e))
 	if err != nil {
 		return cluster.Checkpoint{}, cluster.Verdict{}, err
 	}
-	verdict, err := read(b.ledger.Verdict(ctx, e))
+	verdict, err := node.Fact(b.ledger.Verdict(ctx, e))
 	if err == nil {
 		b.updateOf(e, func(l *plan.Ledger) { l.Checkpoint, l.Verdict = list, verdict })
 	}

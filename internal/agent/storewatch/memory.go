@@ -2,9 +2,7 @@ package storewatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -59,9 +57,7 @@ func (m *memory) belongTo(c cluster.Charter) {
 // memory: it says nothing of the store.
 func (m *memory) recall(n *node.Node) {
 	var saved storedState
-	if err := node.ReadJSON(n.Path(storedFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the local record of how far the store reached", "error", err)
-	}
+	n.Recall(storedFile, &saved, "could not read the local record of how far the store reached")
 	m.known, m.written, m.owner = saved.Stored, saved.Stored, saved.StoreOwner
 	if saved.Store != m.store {
 		m.change.former = saved.Store

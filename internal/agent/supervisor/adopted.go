@@ -2,9 +2,7 @@ package supervisor
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -96,10 +94,8 @@ func (sv *Supervisor) carriedFlags() []string {
 
 func (sv *Supervisor) recallAdopted() {
 	var n adoptedNote
-	if err := node.ReadJSON(sv.Path(adoptedFile), &n); err == nil {
+	if sv.Recall(adoptedFile, &n, "could not read the adopted etcd's flags; using those of the bootstrap record") {
 		sv.adopted.facts.own, sv.adopted.recorded = &n, true
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		sv.Log.Warn("could not read the adopted etcd's flags; using those of the bootstrap record", "error", err)
 	}
 }
 

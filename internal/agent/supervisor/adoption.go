@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"errors"
-	"io/fs"
 	"slices"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -23,10 +21,8 @@ type adoptionNote struct {
 
 func (sv *Supervisor) recallAdoption() {
 	var n adoptionNote
-	if err := node.ReadJSON(sv.Path(adoptionFile), &n); err == nil {
+	if sv.Recall(adoptionFile, &n, "could not read the adopted cluster's settings; using those in the ledger") {
 		sv.adopted.facts.shared, sv.adopted.saved = n, n
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		sv.Log.Warn("could not read the adopted cluster's settings; using those in the ledger", "error", err)
 	}
 }
 

@@ -1,9 +1,7 @@
 package supervisor
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -138,14 +136,10 @@ func WorkedFlags(dataDir string) *[]string {
 // recallFlags reads what recordFlags has written; a file that makes no sense is none.
 func (sv *Supervisor) recallFlags() {
 	var n flagsNote
-	if err := node.ReadJSON(sv.Path(flagsFile), &n); err != nil {
-		if !errors.Is(err, fs.ErrNotExist) {
-			sv.Log.Warn("could not read etcd's last working flags", "error", err)
-		}
-		return
+	if sv.Recall(flagsFile, &n, "could not read etcd's last working flags") {
+		sv.flags.worked = n.Worked
+		sv.flags.refused.Store(n.Refused)
 	}
-	sv.flags.worked = n.Worked
-	sv.flags.refused.Store(n.Refused)
 }
 
 // unproven says that the etcd started last has flags that have not worked yet, where

@@ -68,19 +68,12 @@ func (w *Watch) Preview(ctx context.Context) (p control.TakeoverPreview, err err
 	return p, err
 }
 
-func fact[T any](v T, err error) (cluster.Fact[T], error) {
-	if errors.Is(err, ledger.ErrNone) {
-		return cluster.Absent[T](), nil
-	}
-	return cluster.Known(v), err
-}
-
 func (w *Watch) readLedger(ctx context.Context) (l plan.Ledger, err error) {
-	if l.Charter, err = fact(w.second.Charter(ctx, 1)); err == nil && l.Charter.Known() {
-		l.Checkpoint, err = fact(w.second.Checkpoint(ctx, l.Charter.Value().Epoch))
+	if l.Charter, err = node.Fact(w.second.Charter(ctx, 1)); err == nil && l.Charter.Known() {
+		l.Checkpoint, err = node.Fact(w.second.Checkpoint(ctx, l.Charter.Value().Epoch))
 	}
 	if err == nil {
-		l.Lock, err = fact(w.second.Lock(ctx, 1))
+		l.Lock, err = node.Fact(w.second.Lock(ctx, 1))
 	}
 	return l, err
 }

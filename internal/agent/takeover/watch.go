@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"sync"
 	"time"
@@ -74,16 +73,10 @@ type memory struct {
 	Epoch  cluster.Epoch `json:"epoch"` // Takeover.Epoch
 }
 
-func recall(dataDir string) (m memory, err error) {
-	if err = node.ReadJSON(filepath.Join(dataDir, stateFile), &m); errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	return m, err
-}
-
 // HoldsRole reports that the last takeover that this node has followed made st the cluster's store.
 func HoldsRole(dataDir string, st *store.Store) bool {
-	m, _ := recall(dataDir)
+	var m memory
+	_ = node.ReadJSON(filepath.Join(dataDir, stateFile), &m) // New reports a damaged file
 	return m.Store == st.String()
 }
 
@@ -96,10 +89,8 @@ func New(n *node.Node, p Parts) *Watch {
 	}
 	w.home, w.second = ledger.Open(p.Store, n.Cluster), ledger.Open(store.Lenient{Store: p.Copy}, n.Cluster)
 	w.kicks = [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}
-	m, err := recall(n.DataDir)
-	if err != nil {
-		n.Log.Warn("could not read the local record of takeovers", "error", err)
-	}
+	var m memory
+	n.Recall(stateFile, &m, "could not read the local record of takeovers")
 	if m.Store == p.Store.String() { // otherwise the stores have been replaced since
 		w.known, w.takenAt = m.Number, m.Epoch
 	}
@@ -267,5 +258,5 @@ func (w *Watch) copysRecord(ctx context.Context) (cluster.Fact[cluster.Charter],
 	if errors.Is(err, ledger.ErrNone) && from > 1 {
 		c, err = w.second.Charter(ctx, 1)
 	}
-	return fact(c, err)
+	return node.Fact(c, err)
 }

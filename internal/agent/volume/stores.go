@@ -69,9 +69,7 @@ type misplacedError struct{ error }
 // GuardStores guards those of the stores that are directories. Each argument after n may be nil. It writes nothing.
 func GuardStores(n *node.Node, p Probe, first, second *store.Store) *Stores {
 	s := &Stores{Node: n, probe: cmp.Or(p, Probe(system{})), fstab: "/etc/fstab"}
-	if err := node.ReadJSON(n.Path(storesFile), &s.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the local record of the store's volume", "error", err)
-	}
+	n.Recall(storesFile, &s.saved, "could not read the local record of the store's volume")
 	s.knewStore = len(s.saved.Volumes) > 0
 	for _, d := range []*directory{{Store: first, setting: "store"}, {Store: second, setting: "backup-copy"}} {
 		if d.Store != nil && d.Folder() != "" {

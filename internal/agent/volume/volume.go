@@ -72,9 +72,7 @@ type Watch struct {
 // New reads what earlier agents knew. It writes nothing. A nil probe is the operating system's.
 func New(n *node.Node, p Probe) *Watch {
 	w := &Watch{Node: n, probe: cmp.Or(p, Probe(system{}))}
-	if err := node.ReadJSON(n.Path(stateFile), &w.saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the local record of the data's volume", "error", err)
-	}
+	n.Recall(stateFile, &w.saved, "could not read the local record of the data's volume")
 	return w
 }
 

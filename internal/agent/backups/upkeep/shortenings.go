@@ -2,8 +2,6 @@ package upkeep
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"slices"
 	"sync"
 	"time"
@@ -38,9 +36,7 @@ type savedShortenings struct {
 // recallShortenings reads what the last agent knew.
 func recallShortenings(n *node.Node) *shortenings {
 	var saved savedShortenings
-	if err := node.ReadJSON(n.Path(StateFile), &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		n.Log.Warn("could not read the recent shortenings of the backup window", "error", err)
-	}
+	n.Recall(StateFile, &saved, "could not read the recent shortenings of the backup window")
 	return &shortenings{node: n, list: saved.Shortenings}
 }
 
