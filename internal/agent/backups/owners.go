@@ -69,10 +69,7 @@ func hasFile(dir, prefix string) bool {
 // WAL with entries of a stored snapshot is on a reverted disk, even if its cluster once began with a restore.
 // The exception is a WAL with the whole of an earlier history: that etcd has returned, and has lost nothing.
 func (bs *Backups) byOwner(ctx context.Context, l cluster.Loss, e cluster.EtcdState) (cluster.Loss, error) {
-	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return l, err
-	}
+	st := bs.Archive(bs.Store, bs.Seal)
 	all, _, err := backup.List(ctx, st.Sealed)
 	isOfLoss := func(b cluster.Backup) bool { return cluster.IsAbandoned([]cluster.Loss{l}, b.Epoch, b.History) }
 	all = all[max(0, slices.IndexFunc(all, isOfLoss)):] // another agent may already have stored the data that etcd has now
@@ -120,10 +117,7 @@ func (bs *Backups) findCauses(ctx context.Context, epoch cluster.Epoch) error {
 		if !l.ByOwner || l.Cause != "" {
 			continue
 		}
-		st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
-		if err != nil {
-			return err
-		}
+		st := bs.Archive(bs.Store, bs.Seal)
 		newest, err := backup.Newest(ctx, st.Sealed, epoch)
 		if err != nil {
 			return err

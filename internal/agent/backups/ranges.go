@@ -85,10 +85,7 @@ func (r *logReach) forget() {
 // find lists the store. It keeps the result, unless a deletion has begun meanwhile.
 func (r *logReach) find(ctx context.Context) (archive.Ranges, error) {
 	began := time.Now()
-	st, err := archive.New(r.Store, r.Cluster, r.Seal, nil)
-	if err != nil {
-		return archive.Ranges{}, err
-	}
+	st := r.Archive(r.Store, r.Seal)
 	r.stale.Store(false)
 	state, end := r.storeNow()
 	known, _ := r.catalog.Snapshots()

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -59,11 +58,7 @@ func (bs *Backups) compareAfter(ctx context.Context, o plan.Observation, h clust
 	if o.Disk.History != h || o.Disk.OffHistory { // then this member is the one that differs
 		return nil
 	}
-	st, err := archive.New(bs.Store, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return err
-	}
-	tip, err := history.After(ctx, st.Log, o.Disk.Epoch(), h, index)
+	tip, err := history.After(ctx, bs.Archive(bs.Store, bs.Seal).Log, o.Disk.Epoch(), h, index)
 	if err != nil {
 		return err
 	}
@@ -95,10 +90,7 @@ func (bs *Backups) readFirstTip(ctx context.Context, from *store.Store, o plan.O
 func (bs *Backups) TipRead() bool { return bs.histories.tipsTried.Load() == 2 }
 
 func (bs *Backups) tipOf(ctx context.Context, from *store.Store, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
-	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return history.Tip{}, err
-	}
+	st := bs.Archive(from, bs.Seal)
 	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
 }
 
@@ -108,10 +100,7 @@ func (bs *Backups) ListingLog() bool { return bs.histories.logsListing.Load() > 
 // hearTip notes the newest snapshot before it reads the log. That can take much longer, and the
 // snapshot alone shows an older disk to be behind.
 func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observation) error {
-	st, err := archive.New(from, bs.Cluster, bs.Seal, nil)
-	if err != nil {
-		return err
-	}
+	st := bs.Archive(from, bs.Seal)
 	newest, err := backup.Newest(ctx, st.Sealed, o.Disk.Epoch())
 	if err != nil {
 		return err

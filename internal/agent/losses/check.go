@@ -145,10 +145,7 @@ func (ls *Losses) reportStoredEnd(ctx context.Context, st *archive.Archive, n no
 
 // compare sets n.Diverged, and reports stored writes that a revert has left behind.
 func (ls *Losses) compare(ctx context.Context, dir string, n *note) error {
-	st, err := ls.archive()
-	if err != nil {
-		return err
-	}
+	st := ls.Archive(ls.Vault.Store, ls.Vault.Seal)
 	diverged, err := salvage.Read(st, ls.dataIn(dir, *n, plan.Inheritance{})).Diverged(ctx)
 	if n.Diverged = &diverged; err != nil {
 		return err

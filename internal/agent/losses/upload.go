@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/salvage"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
@@ -108,10 +107,7 @@ func (ls *Losses) uploadFrom(ctx context.Context, dir string, r round) error {
 	if !wanted || !open && !n.Upload || u.Done && (!open || u.Stored.Manifest == "") {
 		return nil
 	}
-	st, err := ls.archive()
-	if err != nil {
-		return err
-	}
+	st := ls.Archive(ls.Vault.Store, ls.Vault.Seal)
 	if u.Done { // perhaps to the store before a takeover
 		if remains, err := u.Stored.Remains(ctx, st, r.everyByte); remains || err != nil {
 			return err
@@ -120,6 +116,7 @@ func (ls *Losses) uploadFrom(ctx context.Context, dir string, r round) error {
 		u = upload{Damaged: append(u.Damaged, u.Stored.History)}
 	}
 	d := ls.dataIn(dir, n, kept)
+	var err error
 	if u.Nonce == "" {
 		u.Fatal, err = salvage.Read(st, d).FindFatal(ctx, ls.WorkDir)
 		ls.WarnOnce("could not check the lost writes for an entry that crashes etcd; uploading them as they are", err)
@@ -150,10 +147,6 @@ func (ls *Losses) toUpload(n note, dir string, current cluster.Charter) (_ clust
 	now, kept := time.Now().UTC(), n.inherited(current.Epoch)
 	return cluster.Loss{Node: ls.Name, Path: dir, Epoch: n.Disk.Epoch(), MissingIn: current.Epoch, FirstRevision: 1, Uncertain: true,
 		At: now, AcknowledgedBy: "rewind", AcknowledgedAt: now}, kept, kept.Rewound
-}
-
-func (ls *Losses) archive() (*archive.Archive, error) {
-	return archive.New(ls.Vault.Store, ls.Cluster, ls.Vault.Seal, nil)
 }
 
 func (ls *Losses) dataIn(dir string, n note, kept plan.Inheritance) salvage.Data {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
@@ -119,4 +120,13 @@ func Fact[T any](v T, err error) (cluster.Fact[T], error) {
 		return cluster.Absent[T](), nil
 	}
 	return cluster.Unknown[T](), err
+}
+
+// Archive returns a reader of this cluster's backups in a store. It makes no request.
+func (n *Node) Archive(st *store.Store, keys *seal.Sealer) *archive.Archive {
+	a, err := archive.New(st, n.Cluster, keys, nil)
+	if err != nil {
+		panic(err) // only the constant options of zstd can be invalid
+	}
+	return a
 }

@@ -90,10 +90,10 @@ func (rc *Recovery) fatalInStore(ctx context.Context, seed cluster.Seed) (none c
 			return err
 		})
 	})
-	st, failed := rc.archive()
-	if err = cmp.Or(err, failed); err != nil || index == 0 {
+	if err != nil || index == 0 {
 		return none, err
 	}
+	st := rc.archive()
 	b.Index = index - 1
 	rest, err := replay.Fixed(ctx, st.Source(), b, seed.Log)
 	if err != nil {

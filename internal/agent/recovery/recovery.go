@@ -62,8 +62,10 @@ func New(n *node.Node, p Parts) *Recovery {
 		crashes: crashes{kick: make(chan struct{}, 1)}}
 }
 
-func (rc *Recovery) archive() (*archive.Archive, error) {
-	return archive.New(rc.Store, rc.Cluster, rc.Seal, archive.EtcdsAmong(rc.Offers))
+func (rc *Recovery) archive() *archive.Archive {
+	st := rc.Archive(rc.Store, rc.Seal)
+	st.Etcds = archive.EtcdsAmong(rc.Offers)
+	return st
 }
 
 // Close deletes what was downloaded or restored, and not used.
@@ -158,10 +160,7 @@ func (rc *Recovery) buildSeed(ctx context.Context, seed cluster.Seed, t backup.T
 	}
 	wrote, _ := cluster.ParseVersion(b.Etcd)
 	v = plan.SeedAs(rc.Offers.Versions(), wrote)
-	st, err := rc.archive()
-	if err != nil {
-		return v, err
-	}
+	st := rc.archive()
 	src := st.Source()
 	if spool := rc.spooled.take(seed.Log); spool != nil {
 		defer spool.Close()

@@ -65,8 +65,8 @@ func (rc *Recovery) preparedDir(c cluster.Charter) string {
 // Trial restores the cluster as it was at cut into a scratch directory, returns what it held,
 // and deletes it. It refuses whatever `quorate restore` refuses.
 func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result, c backup.Contents, err error) {
-	st, err := rc.archive()
-	if err = errors.Join(err, durable.MkdirAll(rc.Beside(), 0o700)); err != nil {
+	st := rc.archive()
+	if err := durable.MkdirAll(rc.Beside(), 0o700); err != nil {
 		return r, c, err
 	}
 	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))

@@ -55,10 +55,7 @@ func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLo
 
 // best reads the chosen snapshot and log in full, and turns their shortfalls into facts for the planner.
 func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
-	st, err := b.archive()
-	if err != nil {
-		return found, err
-	}
+	st := b.archive()
 	target := archive.Target{Snapshot: b.key, NoLog: b.noLog && b.key != ""}
 	c, err := b.choose(ctx, *st, target)
 	if c.Shortfall(archive.BrokenLog) != nil && b.Backups.MendLog(ctx, st.Source(), c.Plan.Base, c.Plan.Damage()) {
@@ -167,11 +164,7 @@ func (b *search) outdone(ctx context.Context, d cluster.Disk) (newest cluster.Ba
 // logMayOutrun says that the log in the store may hold what the log of this disk
 // lacks. One whose end is damaged may: only reading it tells.
 func (rc *Recovery) logMayOutrun(ctx context.Context, d cluster.Disk) (bool, error) {
-	st, err := rc.archive()
-	if err != nil {
-		return false, err
-	}
-	end, err := st.Log.End(ctx, d.Epoch())
+	end, err := rc.archive().Log.End(ctx, d.Epoch())
 	if archive.IsDamage(err) {
 		return true, nil
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -116,10 +115,7 @@ func (w *Watcher) missingSegment(ctx context.Context, witness, newest plan.Witne
 // lastPruned returns the last segment of a chain's absent beginning, which reaches at least to a
 // number. Retention may have deleted it, so a snapshot need only reach the first remaining segment.
 func (w *Watcher) lastPruned(ctx context.Context, number uint64, newest plan.Witness) (plan.Witness, error) {
-	st, err := archive.New(w.Store, w.Cluster, w.Seal, nil)
-	if err != nil {
-		return plan.Witness{}, err
-	}
+	st := w.Archive(w.Store, w.Seal)
 	last := newest.Log
 	for last.Number = number; last.Number < newest.Log.Number; last.Number++ {
 		next, _, err := st.Log.Header(ctx, last.Epoch, last.Chain, last.Number+1)

@@ -185,11 +185,7 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		now = all[0].Stored()
 	}
 	if w.Deltas && !now.Covers(before) {
-		st, err := archive.New(w.Store, w.Cluster, w.Seal, nil)
-		if err != nil {
-			return err
-		}
-		end, err := st.Log.End(ctx, before.Epoch)
+		end, err := w.Archive(w.Store, w.Seal).Log.End(ctx, before.Epoch)
 		if err != nil && !archive.IsDamage(err) {
 			return err
 		}

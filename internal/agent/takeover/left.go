@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/ledger"
@@ -94,9 +93,6 @@ func (w *Watch) leftBy(ctx context.Context, c cluster.Charter, tookOver bool) (_
 }
 
 func (w *Watch) tipIn(ctx context.Context, s *store.Store, e cluster.Epoch) (history.Tip, error) {
-	st, err := archive.New(s, w.Cluster, w.Seal, nil)
-	if err != nil {
-		return history.Tip{}, err
-	}
+	st := w.Archive(s, w.Seal)
 	return history.ReadTip(ctx, st.Sealed, st.Log, e, cluster.LogEnd{})
 }

@@ -85,11 +85,7 @@ func (w *Watch) newest(ctx context.Context, all []cluster.Backup) (cluster.Fact[
 		return cluster.Absent[cluster.Backup](), nil
 	}
 	b := all[0]
-	st, err := archive.New(w.Copy, w.Cluster, w.Seal, nil)
-	if err != nil {
-		return cluster.Known(b), err
-	}
-	end, err := st.Log.End(ctx, b.Epoch)
+	end, err := w.Archive(w.Copy, w.Seal).Log.End(ctx, b.Epoch)
 	if err == nil && end.History() == b.History {
 		b.Log = end
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
-	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
@@ -57,12 +56,10 @@ func (l *pruned) sweep(ctx context.Context, st backup.Store, log *slog.Logger) e
 
 // survey lists a store anew: a snapshot that has vanished must not take the place of one that is still there.
 func (u *Upkeep) survey(ctx context.Context, policy plan.Retention) (*retention.Survey, error) {
-	stored, err := archive.New(u.st, u.Cluster, u.Seal, nil)
-	if err != nil {
-		return nil, err
-	}
+	stored := u.Archive(u.st, u.Seal)
 	var all []cluster.Backup
 	var problems []backup.Problem
+	var err error
 	if have, _ := u.Catalog.Snapshots(); u.isSecond() {
 		all, problems, err = backup.List(ctx, stored.Sealed, have...)
 	} else {
