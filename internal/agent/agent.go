@@ -138,22 +138,17 @@ func (a *Agent) loop(ctx, work context.Context, broken <-chan error) error {
 		case failed: // what etcd or the store refuses now, it will refuse a millisecond later
 			pace, wake = max(pace, node.RetryPause), nil
 		}
-		timer := time.NewTimer(pace)
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return nil
 		case err := <-broken:
-			timer.Stop()
 			return err
 		case <-a.stores.Swapped().Done():
-			timer.Stop()
 			return ErrRestart
-		case <-timer.C:
+		case <-time.After(pace):
 		case <-wake:
 		case <-a.etcd.Done():
 		}
-		timer.Stop()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Look observes as an agent with these options would, for at most the time
@@ -54,10 +55,7 @@ func look(ctx context.Context, opt Options, parts Parts, limit time.Duration, as
 		if a.sees() || work.Err() != nil {
 			break
 		}
-		select {
-		case <-work.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
+		clock.Sleep(work, 100*time.Millisecond)
 	}
 	return Explain(o), nil
 }

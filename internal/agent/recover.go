@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // An operator's word on what is lost (`quorate recover`) is taken only while no
@@ -52,10 +53,8 @@ func (a *Agent) noQuorum(ctx context.Context) (*node.Snapshot, error) {
 		case late > 0 && lives, late > lastRound:
 			return nil, fmt.Errorf("%w: the cluster has quorum: the etcd of %s serves linearizable reads", control.ErrRefused, reader)
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+		if err := clock.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
 }

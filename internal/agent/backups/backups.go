@@ -72,7 +72,7 @@ type Contents interface {
 type Backups struct {
 	*node.Node
 	Parts
-	turn    chan struct{} // of room one: who takes a backup here holds it
+	turn    node.Turn     // who takes a backup here holds it
 	look    time.Duration // lookEvery, but in tests; never changed
 	results *prometheus.CounterVec
 
@@ -108,7 +108,7 @@ var StateFiles = []string{unshippedFile, protectionFile, upkeep.StateFile}
 
 // New reads what earlier agents knew of restore tests. It writes nothing.
 func New(n *node.Node, p Parts) *Backups {
-	bs := &Backups{Node: n, Parts: p, turn: make(chan struct{}, 1),
+	bs := &Backups{Node: n, Parts: p,
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)

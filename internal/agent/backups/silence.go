@@ -43,11 +43,10 @@ func (bs *Backups) backupFrom(ctx context.Context, r cluster.Report, q control.B
 // awaitSilence returns errSilent, or nil once ctx has ended.
 func (bs *Backups) awaitSilence(ctx context.Context, k *control.Client, replaced func() bool) error {
 	every := cmp.Or(bs.look, lookEvery)
-	tick := time.NewTicker(every)
-	defer tick.Stop()
+	tick := time.Tick(every)
 	for missed := 0; ; {
 		select {
-		case <-tick.C:
+		case <-tick:
 		case <-ctx.Done():
 			return nil
 		}

@@ -206,12 +206,10 @@ func (bs *Backups) backupHere(ctx context.Context, name string) (cluster.Backup,
 	if bs.Store == nil {
 		return cluster.Backup{}, fmt.Errorf("%w: this node has no store: set --store", control.ErrRefused)
 	}
-	select { // behind the one that is being taken: that one may lack what was written since
-	case bs.turn <- struct{}{}:
-		defer func() { <-bs.turn }()
-	case <-ctx.Done():
-		return cluster.Backup{}, context.Cause(ctx)
+	if err := bs.turn.LockContext(ctx); err != nil { // behind the one that is being taken: that one may lack what was written since
+		return cluster.Backup{}, err
 	}
+	defer bs.turn.Unlock()
 	s := bs.Latest()
 	o := s.Observation
 	epoch := backupEpoch(o)

@@ -175,15 +175,13 @@ func (f *Fence) Run(ctx context.Context) {
 	}
 	var s schedule
 	for {
-		timer := time.NewTimer(f.poll(ctx, &s))
+		pause := f.poll(ctx, &s)
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return
 		case <-f.kick:
 			s.urgent = true
-		case <-timer.C:
+		case <-time.After(pause):
 		}
-		timer.Stop()
 	}
 }

@@ -37,13 +37,12 @@ func (f *Fence) awaitObjection(ctx context.Context, claim cluster.ClaimEntry) (c
 	defer cancel()
 	confirmed := make(chan bool, 1)
 	f.Work.Go(func() { confirmed <- f.ConfirmQuorum(ctx) })
-	check := time.NewTicker(fastPoll)
-	defer check.Stop()
+	check := time.Tick(fastPoll)
 	for began := time.Now(); ; {
 		select {
 		case hasQuorum := <-confirmed:
 			return plan.Veto(f.Latest().Observation, claim, hasQuorum && runs())
-		case <-check.C:
+		case <-check:
 		}
 		if !f.stands(claim) {
 			return cluster.ClaimEntry{}, false

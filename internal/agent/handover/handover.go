@@ -44,7 +44,7 @@ func New(n *node.Node, start HolderStarter) *Handover {
 	if start == nil {
 		start = deaf.Start
 	}
-	return &Handover{Node: n, start: start, stock: stock{turn: make(chan struct{}, 1)},
+	return &Handover{Node: n, start: start,
 		elections: elections{unplanned: n.Counters("unplanned_elections_total", "Leader elections that this node saw and that were no leadership transfer by an agent.").WithLabelValues()},
 		results:   n.Counters("handovers_total", "Leadership transfers by this agent, by result: held (every voter held requests), unheld (some did not), failed.", "result")}
 }

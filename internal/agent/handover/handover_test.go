@@ -210,7 +210,9 @@ func heldWithoutFiller(t *testing.T) bool {
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil || q.Ready || q.Open {
 			return
 		}
-		mayWrite := a.passing.TryLock()
+		brief, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		mayWrite := a.passing.LockContext(brief) == nil
 		if mayWrite {
 			a.passing.Unlock()
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/deaf"
 	"github.com/quorate/quorate/internal/etcd/gate"
@@ -20,7 +21,7 @@ const readyLimit = 2 * time.Second
 
 // stock is how a stock etcd's requests are held. Safe for concurrent use.
 type stock struct {
-	turn   chan struct{} // guards the three below: who starts the process has it
+	turn   node.Turn // guards the three below: who starts the process has it
 	holder *deaf.Holder
 	own    *etcd.Client // heard while others are not
 	of     int          // the etcd's pid
@@ -115,12 +116,10 @@ func (ho *Handover) getReady(ctx context.Context, pid int) (*deaf.Holder, *etcd.
 	if pid == 0 {
 		return nil, nil, gate.ErrNone
 	}
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, nil, ctx.Err()
+	if err := s.turn.LockContext(ctx); err != nil {
+		return nil, nil, err
 	}
+	defer s.turn.Unlock()
 	if s.own != nil && s.of != pid {
 		s.own.Close()
 		s.own = nil

@@ -52,8 +52,7 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 	if ls.Vault.Store == nil {
 		return
 	}
-	hourly := time.NewTicker(time.Hour)
-	defer hourly.Stop()
+	hourly := time.Tick(time.Hour)
 	var retry <-chan time.Time
 	var unpruned error
 	pause := backoff.ExponentialBackOff{InitialInterval: firstRetry, MaxInterval: lastRetry, Multiplier: 2}
@@ -62,7 +61,7 @@ func (ls *Losses) RunUploads(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-hourly.C:
+		case <-hourly:
 			r.everyByte = true
 		case <-ls.upload:
 			began = time.Now()

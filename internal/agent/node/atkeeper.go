@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // KeeperWait is how long a request waits for the leader's agent to be known: after a leader's
@@ -54,10 +55,8 @@ func AtKeeper[A any](ctx context.Context, n *Node, e Errand[A]) (A, error) {
 		if time.Now().After(until) {
 			return none, fmt.Errorf("%w: %s", control.ErrRefused, nobodyLeads(s))
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return none, context.Cause(ctx)
+		if err := clock.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return none, err
 		}
 	}
 }

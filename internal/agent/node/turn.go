@@ -1,6 +1,9 @@
 package node
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Turn is a lock for work that waits for a store or another node while it holds it. Unlike a
 // sync.Mutex, it lets the clock of testing/synctest advance while others wait. The zero value is unlocked.
@@ -17,13 +20,13 @@ func (t *Turn) slot() chan struct{} {
 // Lock waits until nobody else holds the lock.
 func (t *Turn) Lock() { t.slot() <- struct{}{} }
 
-// TryLock takes the lock if it is free, and reports whether it did.
-func (t *Turn) TryLock() bool {
+// LockContext is Lock, unless ctx ends first. It then returns the cause.
+func (t *Turn) LockContext(ctx context.Context) error {
 	select {
 	case t.slot() <- struct{}{}:
-		return true
-	default:
-		return false
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
 }
 

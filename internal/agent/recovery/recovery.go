@@ -42,10 +42,10 @@ type Recovery struct {
 	unpacked  unpacked
 	spooled   spooled
 	ahead     ahead
-	vetoed    atomic.Bool   // a veto stands, so a search keeps nothing
-	fetching  chan struct{} // held by a search that fills unpacked and spooled
-	preparing node.Turn     // held while a rewind's restore is prepared
-	seedFails seedFailures  // of the loop alone
+	vetoed    atomic.Bool  // a veto stands, so a search keeps nothing
+	fetching  node.Turn    // held by a search that fills unpacked and spooled
+	preparing node.Turn    // held while a rewind's restore is prepared
+	seedFails seedFailures // of the loop alone
 	crashes   crashes
 	space     spaceWatch
 }
@@ -58,7 +58,7 @@ func New(n *node.Node, p Parts) *Recovery {
 	if p.Builder == nil {
 		p.Builder = inChildren{}
 	}
-	return &Recovery{Node: n, Parts: p, fetching: make(chan struct{}, 1), seedFails: loadSeedFailures(n.Path(seedFailsFile)),
+	return &Recovery{Node: n, Parts: p, seedFails: loadSeedFailures(n.Path(seedFailsFile)),
 		crashes: crashes{kick: make(chan struct{}, 1)}}
 }
 
@@ -191,14 +191,13 @@ func (rc *Recovery) buildSeed(ctx context.Context, seed cluster.Seed, t backup.T
 func (rc *Recovery) whileWanted(ctx context.Context, e cluster.Epoch) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		look := time.NewTicker(time.Second)
-		defer look.Stop()
+		look := time.Tick(time.Second)
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
 			case <-rc.Stopping:
 				cancel(errors.New("the agent is stopping"))
-			case <-look.C:
+			case <-look:
 				if now := rc.Ledger.Facts().Charter.Value().Epoch; now > e {
 					cancel(fmt.Errorf("%w: the current epoch is now %d", node.ErrStale, now))
 				}

@@ -35,8 +35,8 @@ type search struct {
 func (rc *Recovery) Search(ctx context.Context, d cluster.Disk, key string, noLog bool, verified cluster.Backup) (plan.Backups, error) {
 	b := &search{Recovery: rc, key: key, noLog: noLog, keeps: d.State == cluster.DiskEmpty && !rc.vetoed.Load(), verified: verified}
 	if b.keeps {
-		rc.fetching <- struct{}{}
-		defer func() { <-rc.fetching }()
+		rc.fetching.Lock()
+		defer rc.fetching.Unlock()
 	}
 	switch newest, outdone, err := b.outdone(ctx, d); {
 	case err != nil:
@@ -234,10 +234,8 @@ func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
 
 // awaitSearch waits for a search that is downloading the files that a restore would take.
 func (rc *Recovery) awaitSearch(ctx context.Context) {
-	select {
-	case rc.fetching <- struct{}{}:
-		<-rc.fetching
-	case <-ctx.Done():
+	if rc.fetching.LockContext(ctx) == nil {
+		rc.fetching.Unlock()
 	}
 }
 

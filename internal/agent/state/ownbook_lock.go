@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // newerLock decides between two locks alike at every node: without a store two
@@ -105,10 +106,8 @@ func (b *Local) settle(ctx context.Context, l cluster.Lock) error {
 		if known {
 			return nil
 		}
-		select {
-		case <-late.Done():
+		if clock.Sleep(late, lockLook) != nil {
 			return nil
-		case <-time.After(lockLook):
 		}
 	}
 }

@@ -171,12 +171,12 @@ func (b *Remote) Run(ctx context.Context) {
 		if r := b.Latest().Report; b.isFailing() || b.awaitsTest() || r.Keeper && r.LedgerApart {
 			pause = min(pace, retryPace)
 		}
-		timer := time.NewTimer(pause)
+		due := time.After(pause)
 		for waiting := true; waiting; {
 			select {
 			case <-ctx.Done():
 				waiting = false
-			case <-timer.C:
+			case <-due:
 				waiting = false
 			case <-b.kick:
 				waiting = false
@@ -184,7 +184,6 @@ func (b *Remote) Run(ctx context.Context) {
 				waiting = pace != calmPace || b.calm() // trouble ends the calm
 			}
 		}
-		timer.Stop()
 	}
 }
 

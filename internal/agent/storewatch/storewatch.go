@@ -81,7 +81,7 @@ type Watcher struct {
 
 // New returns a Watcher that has not read the store yet.
 func New(c *Contents, p Parts) *Watcher {
-	return &Watcher{Contents: c, Parts: p, log: newTracker(c), kick: make(chan struct{}, 1)}
+	return &Watcher{Contents: c, Parts: p, log: &tracker{Contents: c, kick: make(chan struct{}, 1)}, kick: make(chan struct{}, 1)}
 }
 
 // Run watches the store until ctx ends.
@@ -100,12 +100,10 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func wait(ctx context.Context, kick <-chan struct{}, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 	case <-kick:
-	case <-timer.C:
+	case <-time.After(d):
 	}
 }
 

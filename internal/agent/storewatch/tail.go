@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
@@ -29,15 +30,11 @@ type tracker struct {
 	*Contents
 	kick chan struct{}
 
-	turn     chan struct{}  // held during a check; guards what follows
+	turn     node.Turn      // held during a check; guards what follows
 	tail     cluster.LogEnd // the last segment seen; chain 0: none; epoch 0: not listed yet
 	watching bool           // tail was listed during this watch, not an earlier one
 	since    time.Time      // the start of the watch, the last growth or the last failure
 	listed   time.Time      // when the last listing began; zero: the next check lists
-}
-
-func newTracker(c *Contents) *tracker {
-	return &tracker{Contents: c, kick: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
 }
 
 // reason is why the log is watched. The zero value means that it is not.
@@ -81,13 +78,11 @@ func (t *tracker) run(ctx context.Context, report func(error)) {
 
 // inTurn runs do once no other check is in progress.
 func (t *tracker) inTurn(ctx context.Context, do func() error) error {
-	select {
-	case t.turn <- struct{}{}:
-		defer func() { <-t.turn }()
-		return do()
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := t.turn.LockContext(ctx); err != nil {
+		return err
 	}
+	defer t.turn.Unlock()
+	return do()
 }
 
 // stop ends the watch. The tail is kept, so that the next watch can tell whether the result of

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // A round waits for a call to the local etcd for up to node.EtcdLook. The functions
@@ -33,10 +34,8 @@ func whileLed(ctx context.Context, status func(context.Context) (cluster.EtcdSta
 	go func() {
 		defer cancel()
 		for leaderless := 0; leaderless < 2; {
-			select {
-			case <-ctx.Done():
+			if clock.Sleep(ctx, leaderCheck) != nil {
 				return
-			case <-time.After(leaderCheck):
 			}
 			if s, err := status(ctx); err == nil && s.Leader == 0 {
 				leaderless++

@@ -63,11 +63,9 @@ func (sv *Supervisor) askOwn(ctx context.Context) reply {
 	if sv.inquiry == nil {
 		sv.inquiry = sv.inquire(ctx)
 	}
-	timer := time.NewTimer(sv.quorum.patience())
-	defer timer.Stop()
 	select {
 	case <-sv.inquiry.done:
-	case <-timer.C:
+	case <-time.After(sv.quorum.patience()):
 	}
 	r := sv.inquiry.reply()
 	if !r.ended.IsZero() {

@@ -196,8 +196,7 @@ func (w *Watch) Run(ctx context.Context) {
 // poll calls read seldom while the local etcd is healthy, the copy knows its epoch, and the last call
 // has succeeded.
 func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(context.Context) error) {
-	tick := time.NewTicker(hintPause)
-	defer tick.Stop()
+	tick := time.Tick(hintPause)
 	for {
 		began := time.Now()
 		err := read(ctx)
@@ -205,7 +204,7 @@ func (w *Watch) poll(ctx context.Context, kick <-chan struct{}, read func(contex
 			select {
 			case <-ctx.Done():
 				return
-			case <-tick.C:
+			case <-tick:
 			}
 			pace := busyPace
 			if o := w.Latest().Observation; err == nil && o.Etcd.Value().Healthy && o.Copy.Charter.Value().Nonce == plan.OwnCharter(o).Nonce {
