@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
@@ -23,6 +24,7 @@ type catalog struct {
 
 	places   places
 	vanished vanished
+	purges   atomic.Int64 // how often unencrypted snapshots have gone; listed lacks the unsigned ones
 
 	mu        sync.Mutex // guards what follows
 	retention plan.Retention
@@ -32,7 +34,6 @@ type catalog struct {
 	settled     bool             // listed is of this leadership, so no other leader has pruned since
 	newest      *cluster.Backup
 	owner       node.StoreOwner // of newest
-	purges      int             // how often unencrypted snapshots have gone; listed lacks the unsigned ones
 }
 
 func (c *catalog) setRetention(r plan.Retention) {
@@ -166,17 +167,9 @@ func (c *catalog) Forget(ctx context.Context, gone []cluster.Backup, failure err
 
 // notePurge renews the list after someone has deleted unencrypted backups.
 func (c *catalog) notePurge(ctx context.Context) error {
-	c.mu.Lock()
-	c.purges++
-	c.mu.Unlock()
+	c.purges.Add(1)
 	_, _, err := c.Relist(ctx)
 	return err
-}
-
-func (c *catalog) purgeCount() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.purges
 }
 
 // less is all without those that are gone.

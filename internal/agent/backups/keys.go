@@ -138,7 +138,7 @@ func (bs *Backups) renewTrial(ctx context.Context) error {
 		return nil
 	}
 	last := bs.lastTrial()
-	next := &keyTrial{files: bs.Seal.Digest(), catalog: fmt.Sprint(known[0].Key, len(known), bs.catalog.purgeCount(), s.Report.Etcd.Term, bs.mixedKeys(s.Observation)), opens: map[string]bool{}}
+	next := &keyTrial{files: bs.Seal.Digest(), catalog: fmt.Sprint(known[0].Key, len(known), bs.catalog.purges.Load(), s.Report.Etcd.Term, bs.mixedKeys(s.Observation)), opens: map[string]bool{}}
 	if next.files != last.files {
 		last, known = new(keyTrial), nil // so that the signatures are checked again too
 	} else if next.catalog == last.catalog {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,15 +27,13 @@ type stock struct {
 
 	reached atomic.Int64 // the pid of the etcd whose sockets a holder could last reach
 
-	mu      sync.Mutex // guards what follows
-	refused string     // why clients cannot be held; "": they can, or nobody has tried
+	refused atomic.Value // a string: why clients cannot be held; "": they can, or nobody has tried
 }
 
 // Unheld says why etcd's clients cannot be held, or returns "".
 func (ho *Handover) Unheld() string {
-	ho.stock.mu.Lock()
-	defer ho.stock.mu.Unlock()
-	return ho.stock.refused
+	why, _ := ho.stock.refused.Load().(string)
+	return why
 }
 
 // HeedClients has an adopted etcd hear all its clients: the agent before us may have
@@ -154,11 +151,7 @@ func (ho *Handover) startHolder(ctx context.Context, pid int) error {
 	if errors.Is(err, deaf.ErrRefused) {
 		why = err.Error()
 	}
-	ho.stock.mu.Lock()
-	news := why != "" && why != ho.stock.refused
-	ho.stock.refused = why
-	ho.stock.mu.Unlock()
-	if news {
+	if was := ho.stock.refused.Swap(why); why != "" && was != why {
 		ho.Log.Warn("requests may fail during a leadership transfer: this external etcd's client connections cannot be paused", "error", why)
 	}
 	if err != nil {

@@ -15,25 +15,17 @@ type Activity struct {
 // Doing records what the loop begins to do.
 func (n *Node) Doing(a Activity) {
 	a.Began = time.Now()
-	if was := n.activity.Load(); was != nil {
-		a.Served = was.Served
-	}
+	a.Served = n.Activity().Served
 	n.activity.Store(&a)
 }
 
 // Activity returns what the loop is doing.
-func (n *Node) Activity() Activity {
-	if a := n.activity.Load(); a != nil {
-		return *a
-	}
-	return Activity{}
-}
+func (n *Node) Activity() Activity { return *n.activity.Load() }
 
 // NoteServed records that etcd served a read at that time.
 func (n *Node) NoteServed(at time.Time) {
-	if was := n.activity.Load(); was != nil {
-		now := *was
-		now.Served = at
-		n.activity.CompareAndSwap(was, &now)
-	}
+	was := n.activity.Load()
+	now := *was
+	now.Served = at
+	n.activity.CompareAndSwap(was, &now)
 }

@@ -93,6 +93,8 @@ func New(c Config) *Node {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	n := &Node{Config: c, Since: time.Now(), Registry: prometheus.NewRegistry(), wake: make(chan struct{}, 1), lasting: map[string]*lasting{}}
 	n.jobs.failed = map[string]*failedJob{}
+	n.notices.about = map[string]string{}
+	n.activity.Store(&Activity{})
 	n.Publish(&Snapshot{NotReady: "the agent is starting", Report: cluster.Report{Cluster: c.Cluster, Name: c.Name}})
 	return n
 }

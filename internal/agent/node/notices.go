@@ -34,9 +34,6 @@ func (n *notices) set(subject string, fault error) (text string, changed bool) {
 		delete(n.about, subject)
 		return "", was != ""
 	}
-	if n.about == nil {
-		n.about = map[string]string{}
-	}
 	text = strings.ReplaceAll(fault.Error(), "\n", "; ")
 	n.about[subject] = text
 	return text, text != was

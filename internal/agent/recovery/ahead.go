@@ -5,7 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/datadir"
@@ -102,57 +102,28 @@ type ahead struct {
 	// and each restart begins the wait again, so there is no other in this outage. Only the loop uses it.
 	interrupted bool
 
-	mu      sync.Mutex
-	current *earlyRestore
-	// likely is what SearchAhead has found in this outage; unknown: it has not searched.
-	likely cluster.Fact[cluster.Backup]
+	current atomic.Pointer[earlyRestore] // whoever swaps one out must discard it
+	// likely is what SearchAhead has found in this outage; nil: it has not searched.
+	likely atomic.Pointer[cluster.Fact[cluster.Backup]]
 }
-
-func (a *ahead) likelyBackup() cluster.Fact[cluster.Backup] {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.likely
-}
-
-func (a *ahead) setLikely(b cluster.Fact[cluster.Backup]) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.likely = b
-}
-
-func (a *ahead) get() *earlyRestore {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.current
-}
-
-// swap returns the previous restore, which the caller must discard.
-func (a *ahead) swap(e *earlyRestore) *earlyRestore {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.current, e = e, a.current
-	return e
-}
-
-func (a *ahead) take() *earlyRestore { return a.swap(nil) }
 
 // restores reports that the restore has taken over this verified snapshot.
 func (a *ahead) restores(b cluster.Backup) bool {
-	e := a.get()
+	e := a.current.Load()
 	return e != nil && e.from.backup == b.Key && e.from.sha256 == b.SHA256 && e.failure() == nil
 }
 
 // SearchAhead downloads the newest backup as soon as a recovery expects to need one. The planner
 // never sees the result: its own search comes later, so that it finds an upload that was under way.
 func (rc *Recovery) SearchAhead(ctx context.Context, o plan.Observation) {
-	if !rc.ahead.likelyBackup().Unknown() || !plan.ExpectsBackup(o) {
+	if rc.ahead.likely.Load() != nil || !plan.ExpectsBackup(o) {
 		return
 	}
 	found, err := rc.Search(ctx, o.Disk, "", false, cluster.Backup{})
 	if err != nil || !found.Backup.Known() { // the planner's search reports why
 		found.Backup = cluster.Absent[cluster.Backup]()
 	}
-	rc.ahead.setLikely(found.Backup)
+	rc.ahead.likely.Store(&found.Backup)
 	rc.Wake()
 }
 
@@ -161,15 +132,15 @@ func (rc *Recovery) SearchAhead(ctx context.Context, o plan.Observation) {
 func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 	if lives := o.Etcd.Value().HasQuorum() || plan.Led(o); lives || plan.Vetoed(o) {
 		rc.ahead.interrupted = rc.ahead.interrupted && !lives
-		rc.ahead.setLikely(cluster.Unknown[cluster.Backup]())
-		if e := rc.ahead.take(); e != nil {
+		rc.ahead.likely.Store(nil)
+		if e := rc.ahead.current.Swap(nil); e != nil {
 			rc.Log.Info("discarding the restore in the scratch directory", "has_quorum", lives, "vetoed", !lives)
 			rc.Work.Go(e.discard)
 		}
 		return
 	}
-	if likely := rc.ahead.likelyBackup(); likely.Known() && o.Ledger.Backup.Unknown() {
-		o.Ledger.Backup = likely
+	if likely := rc.ahead.likely.Load(); likely != nil && likely.Known() && o.Ledger.Backup.Unknown() {
+		o.Ledger.Backup = *likely
 	}
 	expected := plan.ExpectedRestore(o)
 	switch seed := expected.Seed; seed.Kind {
@@ -196,7 +167,7 @@ func (rc *Recovery) WorkAhead(ctx context.Context, o plan.Observation) {
 
 // mayRestoreEarly reports that this source is worth a try, and that the try cannot hold up the recovery.
 func (rc *Recovery) mayRestoreEarly(o plan.Observation, from source) bool {
-	if e := rc.ahead.get(); e != nil && e.from == from && !e.mayRepeat() {
+	if e := rc.ahead.current.Load(); e != nil && e.from == from && !e.mayRepeat() {
 		return false
 	}
 	err := rc.obstacleToEarlyRestore(o)
@@ -233,7 +204,7 @@ func fitsSecondEtcd(uses []limits.Use, size uint64) bool {
 func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(context.Context, backup.Target) (cluster.Version, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	e := &earlyRestore{from: from, dir: filepath.Join(rc.Beside(), aheadPrefix+node.Nonce()), cancel: cancel, done: make(chan struct{})}
-	previous := rc.ahead.swap(e)
+	previous := rc.ahead.current.Swap(e)
 	if previous != nil && previous.from == from {
 		e.tries = previous.tries + 1
 	}

@@ -70,7 +70,7 @@ func (rc *Recovery) archive() *archive.Archive {
 
 // Close deletes what was downloaded or restored, and not used.
 func (rc *Recovery) Close() {
-	rc.ahead.take().discard()
+	rc.ahead.current.Swap(nil).discard()
 	rc.spooled.discard()
 	rc.discard(rc.unpacked.take())
 }

@@ -35,7 +35,7 @@ type restore func(backup.Target) (cluster.Version, error)
 // stageFrom stages the epoch's data. It takes a restore of that source that was made in advance,
 // and runs build if there is none.
 func (rc *Recovery) stageFrom(ctx context.Context, c cluster.Charter, from source, build restore) error {
-	early := rc.ahead.take()
+	early := rc.ahead.current.Swap(nil)
 	defer early.discard()
 	if early.gives(ctx, from) {
 		rc.Log.Info("using the data that was restored during the wait")
