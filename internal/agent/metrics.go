@@ -47,7 +47,9 @@ type metrics struct {
 	unfit      prometheus.Gauge
 	jobs       *prometheus.GaugeVec
 	failing    []cluster.FailingJob // as jobs has them
-	status     statusMetric
+	// status has the labels of quorate_status. A GaugeVec is empty between Reset and Set,
+	// and a scrape then would restart an alert's timer.
+	status atomic.Pointer[[2]string]
 }
 
 func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *metrics {
@@ -83,35 +85,38 @@ func newMetrics(n *node.Node, st *store.Store, current func() *node.Snapshot) *m
 	m.clones = n.Gauge("disk_clones", "Nodes that have a copy of another member's disk.")
 	m.unfit = n.Gauge("store_unconditional", "1 while automatic recovery is off because the store's create-if-absent is not atomic.")
 	m.jobs = n.Gauges("job_failing", "1 for each background job of this agent that keeps failing.", "name")
-	m.status.desc = prometheus.NewDesc("quorate_status", "1 for the cluster's state and status code as this agent sees them. The code of a healthy cluster is empty.", []string{"state", "code"}, nil)
-	n.Registry.MustRegister(&m.status)
+	state := prometheus.NewDesc("quorate_status", "1 for the cluster's state and status code as this agent sees them. The code of a healthy cluster is empty.", []string{"state", "code"}, nil)
+	n.Registry.MustRegister(scraped{state, func(to chan<- prometheus.Metric) {
+		if l := m.status.Load(); l != nil { // there is none before the first round
+			to <- prometheus.MustNewConstMetric(state, prometheus.GaugeValue, 1, l[:]...)
+		}
+	}})
 	m.storeFails = n.Counters("store_errors_total", "Failed attempts to sync the ledger with the store.").WithLabelValues()
 	n.Registry.MustRegister(storeRequests(st))
 	n.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }
 
-// requestCount collects the store's own count of requests.
-type requestCount struct {
-	store *store.Store
-	desc  *prometheus.Desc
-}
-
-func storeRequests(st *store.Store) requestCount {
-	return requestCount{st, prometheus.NewDesc("quorate_store_requests_total", "Requests made to the store, by operation.", []string{"op"}, nil)}
+// scraped is a metric that is collected at each scrape. It is described even while it has no series.
+type scraped struct {
+	desc *prometheus.Desc
+	prometheus.CollectorFunc
 }
 
 // Describe names the one metric.
-func (c requestCount) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
+func (c scraped) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
 
-// Collect reads the count; without a store there is nothing to count.
-func (c requestCount) Collect(to chan<- prometheus.Metric) {
-	if c.store == nil {
-		return
-	}
-	for op, n := range c.store.Requests() {
-		to <- prometheus.MustNewConstMetric(c.desc, prometheus.CounterValue, float64(n), op)
-	}
+// storeRequests collects the store's own count of requests. st may be nil.
+func storeRequests(st *store.Store) scraped {
+	desc := prometheus.NewDesc("quorate_store_requests_total", "Requests made to the store, by operation.", []string{"op"}, nil)
+	return scraped{desc, func(to chan<- prometheus.Metric) {
+		if st == nil {
+			return
+		}
+		for op, n := range st.Requests() {
+			to <- prometheus.MustNewConstMetric(desc, prometheus.CounterValue, float64(n), op)
+		}
+	}}
 }
 
 func (m *metrics) round(d plan.Decision, took time.Duration) {
@@ -173,7 +178,7 @@ func restorableSeconds(st control.Status) float64 {
 
 // publishState has gauges beside the status code, because a more urgent code hides the others.
 func (m *metrics) publishState(st control.Status) {
-	m.status.labels.Store(&[2]string{string(st.State), string(st.Code)})
+	m.status.Store(&[2]string{string(st.State), string(st.Code)})
 	m.paused.Set(node.OneIf(st.Lock != nil))
 	m.unfit.Set(node.OneIf(st.Has(status.CodeStoreUnconditional)))
 	clones := 0.0
@@ -183,24 +188,7 @@ func (m *metrics) publishState(st control.Status) {
 	m.clones.Set(clones)
 }
 
-// statusMetric is one series whose labels change. A GaugeVec is empty between Reset and Set,
-// and a scrape then would restart an alert's timer.
-type statusMetric struct {
-	desc   *prometheus.Desc
-	labels atomic.Pointer[[2]string]
-}
-
-// Describe names the one metric.
-func (c *statusMetric) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
-
-// Collect has nothing before the first round.
-func (c *statusMetric) Collect(to chan<- prometheus.Metric) {
-	if l := c.labels.Load(); l != nil {
-		to <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, 1, l[:]...)
-	}
-}
-
-// publishJobs does not reset the gauge, for the reason given at statusMetric.
+// publishJobs does not reset the gauge, for the reason given at metrics.status.
 func (m *metrics) publishJobs(failing []cluster.FailingJob) {
 	for _, was := range m.failing {
 		if !slices.ContainsFunc(failing, func(j cluster.FailingJob) bool { return j.Name == was.Name }) {

@@ -138,12 +138,8 @@ var errMayBeInUse = fmt.Errorf("%w: etcd's Raft log differs from the stored one,
 
 // shipperDiverged returns the difference that some node's shipper has found from that history.
 func shipperDiverged(s *node.Snapshot, epoch cluster.Epoch, h cluster.History) string {
-	logs := []*cluster.LogReport{s.Report.Log}
-	for i := range s.Observation.Reports {
-		logs = append(logs, s.Observation.Reports[i].Log)
-	}
-	for _, l := range logs {
-		if l != nil && l.Diverged != "" && l.End.Epoch == epoch && l.End.History() == h {
+	for _, r := range append([]cluster.Report{s.Report}, s.Observation.Reports...) {
+		if l := r.Log; l != nil && l.Diverged != "" && l.End.Epoch == epoch && l.End.History() == h {
 			return l.Diverged
 		}
 	}

@@ -136,11 +136,9 @@ func (cl *Machines) learn(now time.Time, view cluster.Fact[cluster.View], report
 		hear(cl.uneasy, r.Uneasy)
 	}
 	for _, heard := range []map[string]time.Time{cl.doomed, cl.uneasy} {
-		for id, at := range heard {
-			if view.Known() && !inView(view, id) && now.Sub(at) > noticeKept {
-				delete(heard, id)
-			}
-		}
+		maps.DeleteFunc(heard, func(id string, at time.Time) bool {
+			return view.Known() && !inView(view, id) && now.Sub(at) > noticeKept
+		})
 	}
 }
 
@@ -197,11 +195,7 @@ func (cl *Machines) Ask(ctx context.Context, s plan.Step, m plan.Machine, call f
 	}
 	p, key := *m.Peer, s.String()
 	cl.mu.Lock()
-	for k, at := range cl.handled {
-		if m.At.Sub(at) > handledKept {
-			delete(cl.handled, k)
-		}
-	}
+	maps.DeleteFunc(cl.handled, func(_ string, at time.Time) bool { return m.At.Sub(at) > handledKept })
 	pause := min(m.At.Sub(cl.handled[key]), handledKept)
 	cl.handled[key] = m.At
 	cl.mu.Unlock()

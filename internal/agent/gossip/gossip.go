@@ -330,24 +330,9 @@ func (gs *Gossip) learn(r cluster.Report, news bool) {
 
 // Matters says that two reports of one agent differ in what a decision reads.
 func Matters(a, b cluster.Report) bool {
-	epoch := func(r cluster.Report) cluster.Epoch {
-		if r.Charter == nil {
-			return 0
-		}
-		return r.Charter.Epoch
-	}
-	grant := func(r cluster.Report) string {
-		if r.Grant == nil {
-			return ""
-		}
-		return r.Grant.Nonce
-	}
-	roll := func(r cluster.Report) uint64 {
-		if r.Roll == nil {
-			return 0
-		}
-		return r.Roll.Number
-	}
+	epoch := func(r cluster.Report) cluster.Epoch { return cmp.Or(r.Charter, &cluster.Charter{}).Epoch }
+	grant := func(r cluster.Report) string { return cmp.Or(r.Grant, &cluster.Charter{}).Nonce }
+	roll := func(r cluster.Report) uint64 { return cmp.Or(r.Roll, &cluster.Roll{}).Number }
 	return a.Successor != b.Successor || len(cluster.OpenLosses(a.Losses)) != len(cluster.OpenLosses(b.Losses)) ||
 		roll(a) != roll(b) || a.Rolled != b.Rolled || a.Etcd.Healthy != b.Etcd.Healthy || a.Etcd.Slow != b.Etcd.Slow || a.Stale.Why != b.Stale.Why ||
 		epoch(a) != epoch(b) || grant(a) != grant(b) || a.Disk.State != b.Disk.State || a.Disk.Damage != b.Disk.Damage || a.Keeper != b.Keeper ||

@@ -72,10 +72,8 @@ func New(n *node.Node, p Parts) *Losses {
 	n.GaugeFunc("unacknowledged_losses", "Quarantined data directories and abandoned histories with writes that the cluster lacks, until `quorate acknowledge`.",
 		func() float64 { return float64(len(cluster.OpenLosses(ls.All()))) })
 	n.GaugeFunc("data_lost", "1 after etcd has started again without its data, as seen with --backup-only, until `quorate acknowledge`.", func() float64 {
-		if _, lost := cluster.LostData(ls.All()); lost {
-			return 1
-		}
-		return 0
+		_, lost := cluster.LostData(ls.All())
+		return node.OneIf(lost)
 	})
 	return ls
 }

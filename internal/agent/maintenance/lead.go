@@ -2,7 +2,6 @@ package maintenance
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/etcd/metrics"
@@ -48,14 +47,11 @@ func (mt *Maintenance) NoteElection() {
 
 const pendingMetric = "etcd_server_proposals_pending"
 
-// proposals says that the local etcd had a proposal in flight at the last look.
-type proposals struct{ pending atomic.Bool }
-
 // watchProposals reads etcd's metrics only while the link to the leader fails.
 func (mt *Maintenance) watchProposals(ctx context.Context) {
 	for ; ctx.Err() == nil; clock.Pause(ctx, time.Second) {
 		o := mt.Latest().Observation
-		mt.proposals.pending.Store(o.Care.Own.LinkTo(o.Etcd.Value().Leader).Failed > 0 && mt.proposalPending(ctx))
+		mt.proposing.Store(o.Care.Own.LinkTo(o.Etcd.Value().Leader).Failed > 0 && mt.proposalPending(ctx))
 	}
 }
 
@@ -73,6 +69,6 @@ func (mt *Maintenance) proposalPending(ctx context.Context) bool {
 
 // stuck follows the writes that wait at the local etcd. Called with mu held.
 func (mt *Maintenance) stuck(o plan.Observation) bool {
-	mt.care.backlog = mt.care.backlog.After(o, mt.proposals.pending.Load())
+	mt.care.backlog = mt.care.backlog.After(o, mt.proposing.Load())
 	return mt.care.backlog.Stuck(o.Now)
 }

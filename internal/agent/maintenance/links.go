@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -90,14 +91,10 @@ func (ls *links) set(id cluster.MemberID, l cluster.Link) {
 	}
 }
 
-func (ls *links) all() (all []cluster.Link) {
+func (ls *links) all() []cluster.Link {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	for _, l := range ls.to {
-		all = append(all, l)
-	}
-	slices.SortFunc(all, func(a, b cluster.Link) int { return cmp.Compare(a.Member, b.Member) })
-	return all
+	return slices.SortedFunc(maps.Values(ls.to), func(a, b cluster.Link) int { return cmp.Compare(a.Member, b.Member) })
 }
 
 // peerURLOf returns "" unless the member's link is to be probed: both it and this node's

@@ -26,7 +26,7 @@ type Maintenance struct {
 	defragmented func(cluster.MemberID, *cluster.EtcdState)
 	pulse        pulse
 	links        links
-	proposals    proposals
+	proposing    atomic.Bool // the local etcd had a proposal in flight at the last look
 	certs        certificates
 	slow         atomic.Pointer[cluster.SlowRequests]
 	usage        atomic.Pointer[cluster.Usage]

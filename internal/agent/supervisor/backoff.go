@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/sys/limits"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
@@ -17,7 +18,7 @@ const (
 
 // provisions are what etcd needs from its machine to start, as far as the agent can see. Each is
 // a level, and higher is better.
-type provisions map[string]uint64
+type provisions map[string]float64
 
 // improved names a provision that is better than before, or returns "".
 func (now provisions) improved(before provisions) string {
@@ -29,13 +30,6 @@ func (now provisions) improved(before provisions) string {
 	return ""
 }
 
-func levelOf(present bool) uint64 {
-	if present {
-		return 1
-	}
-	return 0
-}
-
 // provisions returns nil for a simulated etcd, which has no sockets and no limits.
 func (sv *Supervisor) provisions(ctx context.Context) provisions {
 	if _, is := sv.Launcher.(system); !is {
@@ -43,16 +37,16 @@ func (sv *Supervisor) provisions(ctx context.Context) provisions {
 	}
 	dir := volume.Nearest(sv.Etcd.DataDir)
 	p := provisions{
-		"writable directory": levelOf(volume.Writable(dir) == nil),
-		"free client port":   levelOf(!sv.Launcher.Listens(ctx, sv.ClientURL())),
-		"free peer port":     levelOf(!sv.Launcher.Listens(ctx, sv.PeerURL())),
+		"writable directory": node.OneIf(volume.Writable(dir) == nil),
+		"free client port":   node.OneIf(!sv.Launcher.Listens(ctx, sv.ClientURL())),
+		"free peer port":     node.OneIf(!sv.Launcher.Listens(ctx, sv.PeerURL())),
 	}
 	for _, u := range limits.OfFileSystem(dir) {
 		switch free := u.Limit - u.Used; u.Resource {
 		case limits.DiskSpace:
-			p["free space"] = min(free/spaceStep, ampleSteps)
+			p["free space"] = float64(min(free/spaceStep, ampleSteps))
 		case limits.Inodes:
-			p["free inodes"] = min(free, ampleInodes)
+			p["free inodes"] = float64(min(free, ampleInodes))
 		}
 	}
 	return p

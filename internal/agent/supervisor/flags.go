@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -27,10 +28,10 @@ type etcdFlags struct {
 
 // forNext is never nil: none are flags that may work, too, and are recorded as such.
 func (f *etcdFlags) forNext(atStart []string) []string {
-	return append([]string{}, either(f.next.Load(), atStart)...)
+	return append([]string{}, *cmp.Or(f.next.Load(), &atStart)...)
 }
 
-func (f *etcdFlags) ofRunning(atStart []string) []string { return either(f.run.Load(), atStart) }
+func (f *etcdFlags) ofRunning(atStart []string) []string { return *cmp.Or(f.run.Load(), &atStart) }
 
 // Compacts says that the running etcd has been told what to forget.
 func (sv *Supervisor) Compacts() bool {
@@ -39,13 +40,6 @@ func (sv *Supervisor) Compacts() bool {
 
 // SetFlags sets the operator's flags for the next start of etcd.
 func (sv *Supervisor) SetFlags(flags []string) { sv.flags.next.Store(&flags) }
-
-func either(flags *[]string, atStart []string) []string {
-	if flags == nil {
-		return atStart
-	}
-	return *flags
-}
 
 func same(flags *[]string, as []string) bool { return flags != nil && slices.Equal(*flags, as) }
 

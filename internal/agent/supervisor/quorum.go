@@ -123,7 +123,9 @@ func (j *quorumJudge) note(r reply, now time.Time) {
 		j.deniedAt, j.deniedAsLearner = r.ended, errors.Is(r.err, etcd.ErrLearner)
 	}
 	if r.ended.IsZero() || r.err != nil && now.Sub(r.began) >= node.EtcdLook || j.isSlow() {
-		j.confirmed = later(j.confirmed, r.confirmed)
+		if r.confirmed.After(j.confirmed) {
+			j.confirmed = r.confirmed
+		}
 	}
 	if r.members != nil {
 		j.listedAt, j.listedTerm = r.listAsked, r.status.Term
@@ -164,11 +166,4 @@ func (j *quorumJudge) patience() time.Duration {
 		return promptAnswer
 	}
 	return node.EtcdLook
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
