@@ -190,3 +190,5 @@ func sizeToKeepRows() map[string]rowOf[UpkeepFacts] {
 		"a small store may grow":           {upkeepOf(weekOfSteps, diskWith(300), etcdsDisk, tiny), "20"},
 	}
 }
+
+func (u Upkeep) String() string { return string(u.Action) + ": " + u.Reason }

@@ -90,8 +90,6 @@ type Upkeep struct {
 	Step WindowStep
 }
 
-func (u Upkeep) String() string { return string(u.Action) + ": " + u.Reason }
-
 // DecideUpkeep is the one rule for when the agent deletes backups. It is asked before each stage
 // of a run, and again every second during the stage. A different action ends the stage.
 func DecideUpkeep(f UpkeepFacts) Upkeep {

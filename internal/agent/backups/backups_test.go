@@ -284,3 +284,8 @@ func bare(t *testing.T, c node.Config, p Parts) *Backups {
 	p.Contents = storewatch.NewContents(n, node.Vault{}, state.NewLocal(n, nil))
 	return New(n, p)
 }
+
+func noticesOf(n *node.Node) []string {
+	texts, _ := n.NoticesWithKinds()
+	return texts
+}

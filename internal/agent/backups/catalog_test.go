@@ -29,7 +29,7 @@ func TestRaisedRetention(t *testing.T) {
 		if err == nil {
 			_, _, err = bs.catalog.Relist(t.Context())
 		}
-		if got := bs.Notices(); err != nil || len(got) != notices {
+		if got := noticesOf(bs.Node); err != nil || len(got) != notices {
 			t.Errorf("with %d kept before: notices %q, error %v", kept, got, err)
 		}
 	}

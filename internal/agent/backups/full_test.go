@@ -67,7 +67,7 @@ func TestFullStoreIsPruned(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				bs.RunJobs(ctx, bs.storeUpkeep.Job())
-				if n := bs.Notices(); len(n) > 0 {
+				if n := noticesOf(bs.Node); len(n) > 0 {
 					t.Errorf("notices: %q", n)
 				}
 			})

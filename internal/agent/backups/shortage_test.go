@@ -166,14 +166,14 @@ const allHours = 173
 func (c *crowded) keeps(hours time.Duration) {
 	c.t.Helper()
 	if got := c.restorable(c.Store); got != hours*time.Hour {
-		c.t.Errorf("%s can be restored, want %d hours; status shows %q", got, hours, c.Notices())
+		c.t.Errorf("%s can be restored, want %d hours; status shows %q", got, hours, noticesOf(c.Node))
 	}
 }
 
 func (c *crowded) says(want string) {
 	c.t.Helper()
-	if !strings.Contains(fmt.Sprint(c.Notices()), want) {
-		c.t.Errorf("status shows %q, want %q", c.Notices(), want)
+	if !strings.Contains(fmt.Sprint(noticesOf(c.Node)), want) {
+		c.t.Errorf("status shows %q, want %q", noticesOf(c.Node), want)
 	}
 }
 
@@ -309,8 +309,8 @@ func TestEndlessShortageTakesASeventhADay(t *testing.T) {
 		c.noJournal = false
 		c.mu.Unlock()
 		c.lacksFor(0, 2*time.Minute)
-		if c.Work.Wait(); len(c.journal) != 2 || strings.Contains(fmt.Sprint(c.Notices()), "stopped") {
-			t.Errorf("the journal has %q, and status %q", c.journal, c.Notices())
+		if c.Work.Wait(); len(c.journal) != 2 || strings.Contains(fmt.Sprint(noticesOf(c.Node)), "stopped") {
+			t.Errorf("the journal has %q, and status %q", c.journal, noticesOf(c.Node))
 		}
 	})
 }
@@ -429,7 +429,7 @@ func TestNoSecondIsLostNeedlessly(t *testing.T) {
 				}
 			}
 			if c.lacksFor(c.day/2, time.Hour); c.lack(0) > 0 {
-				t.Errorf("seed %d: a shortage of half a day has not ended; status shows %q", seed, c.Notices())
+				t.Errorf("seed %d: a shortage of half a day has not ended; status shows %q", seed, noticesOf(c.Node))
 			}
 		})
 	}

@@ -180,7 +180,7 @@ func (r tenDays) packsEndAt(st *store.Store, want ...uint64) {
 
 func (r tenDays) shows(want string) {
 	r.t.Helper()
-	if got := r.Notices(); len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
+	if got := noticesOf(r.Node); len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
 		r.t.Errorf("status shows %q, want %q", got, want)
 	}
 }

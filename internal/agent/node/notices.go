@@ -76,12 +76,6 @@ func (n *Node) NoticeOf(subject string) string {
 	return strings.Join(all, "; ")
 }
 
-// Notices returns the faults that stand.
-func (n *Node) Notices() []string {
-	texts, _ := n.NoticesWithKinds()
-	return texts
-}
-
 // NoticesWithKinds returns the faults that stand, sorted, and the kind of each.
 func (n *Node) NoticesWithKinds() (texts []string, kinds []cluster.FaultKind) {
 	n.notices.mu.Lock()

@@ -40,12 +40,12 @@ func TestSpaceWarning(t *testing.T) {
 		t.Errorf("with little data: %+v", s)
 	}
 	sparse(t, huge, rc.Etcd.DataDir, "member", "snap", "db")
-	if s := rc.ObserveSpace(t.Context(), o); !s.Short() || !strings.Contains(fmt.Sprint(rc.Notices()), "MiB of free space in "+rc.DataDir) {
-		t.Errorf("with too much data: %+v, %q", s, rc.Notices())
+	if s := rc.ObserveSpace(t.Context(), o); !s.Short() || !strings.Contains(fmt.Sprint(noticesOf(rc.Node)), "MiB of free space in "+rc.DataDir) {
+		t.Errorf("with too much data: %+v, %q", s, noticesOf(rc.Node))
 	}
 	sparse(t, huge+1<<30, rc.DataDir, aheadPrefix+"x", "db")
-	if s := rc.ObserveSpace(t.Context(), o); s.Short() || len(rc.Notices()) > 0 {
-		t.Errorf("the early restore's own files count against it: %+v, %q", s, rc.Notices())
+	if s := rc.ObserveSpace(t.Context(), o); s.Short() || len(noticesOf(rc.Node)) > 0 {
+		t.Errorf("the early restore's own files count against it: %+v, %q", s, noticesOf(rc.Node))
 	}
 }
 
@@ -68,4 +68,9 @@ func TestRetryAwaitsSpace(t *testing.T) {
 			t.Errorf("%s: %+v", name, f)
 		}
 	}
+}
+
+func noticesOf(n *node.Node) []string {
+	texts, _ := n.NoticesWithKinds()
+	return texts
 }

@@ -39,7 +39,8 @@ func (m *memory) changing() change {
 	return m.change
 }
 
-func (m *memory) lacksByChange() bool {
+// LacksByChange reports that the cause of Lacks is a change of store.
+func (m *memory) LacksByChange() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.byChange
@@ -47,9 +48,6 @@ func (m *memory) lacksByChange() bool {
 
 // FormerStore returns the other store during a change of store, or "".
 func (c *Contents) FormerStore() string { return c.memory.changing().former }
-
-// LacksByChange reports that the cause of Lacks is a change of store.
-func (c *Contents) LacksByChange() bool { return c.memory.lacksByChange() }
 
 // followChange has the leader refill its store once the agents agree on it again: until then, parts of
 // the log may have gone to the other one.

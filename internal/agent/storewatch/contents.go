@@ -28,8 +28,8 @@ type facts struct {
 type Contents struct {
 	*node.Node
 	node.Vault
-	book   interface{ Facts() plan.Ledger }
-	memory memory
+	memory
+	book interface{ Facts() plan.Ledger }
 
 	mu    sync.Mutex
 	facts facts // readers get a copy

@@ -63,17 +63,15 @@ func (m *memory) recall(n *node.Node) {
 		m.change.former = saved.Store
 	}
 	n.GaugeFunc("store_rolled_back", "1 after the leader's agent found stored data missing from the store, until a new full snapshot replaces it.",
-		func() float64 { return node.OneIf(m.lacking() != "" && !m.lacksByChange()) })
+		func() float64 { return node.OneIf(m.Lacks() != "" && !m.LacksByChange()) })
 }
 
-func (m *memory) farthest() cluster.Stored {
+// Farthest returns how far the store once reached.
+func (m *memory) Farthest() cluster.Stored {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.known
 }
-
-// Farthest returns how far the store once reached.
-func (c *Contents) Farthest() cluster.Stored { return c.memory.farthest() }
 
 // HadStore reports that an agent with this data directory has seen backups in a store.
 func HadStore(dataDir string) bool {
@@ -81,16 +79,11 @@ func HadStore(dataDir string) bool {
 	return err == nil
 }
 
-// Lacks says what the leader has found missing from the store, or "".
-func (c *Contents) Lacks() string { return c.memory.lacking() }
-
 // ForgetLack is for a node that no longer leads. The next leader compares the store itself.
 func (c *Contents) ForgetLack() { c.memory.lack("", cluster.Stored{}) }
 
-// HearStored notes that the store once reached as far as s.
-func (c *Contents) HearStored(s cluster.Stored) { c.memory.hear(s) }
-
-func (m *memory) lacking() string {
+// Lacks says what the leader has found missing from the store, or "".
+func (m *memory) Lacks() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lacks
@@ -113,9 +106,9 @@ func (m *memory) lack(why string, was cluster.Stored) {
 	m.lacks, m.owed, m.byChange = why, was, false
 }
 
-// hear takes in what others know. It makes up for no lack: they may know what is
+// HearStored takes in what others know. It makes up for no lack: they may know what is
 // not there any more.
-func (m *memory) hear(s cluster.Stored) {
+func (m *memory) HearStored(s cluster.Stored) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known = m.known.Farther(s)
@@ -142,7 +135,7 @@ func (m *memory) wrote(s cluster.Stored) {
 func (w *Watcher) remember(o plan.Observation) cluster.Stored {
 	charter := plan.OwnCharter(o)
 	w.memory.belongTo(charter)
-	far := w.memory.farthest()
+	far := w.Farthest()
 	if own := w.Backups.LogReport(); own != nil {
 		far = far.Farther(own.End.Stored())
 	}
@@ -159,8 +152,8 @@ func (w *Watcher) remember(o plan.Observation) cluster.Stored {
 			far = far.Farther(r.Backup.Stored())
 		}
 	}
-	w.memory.hear(far)
-	return w.memory.farthest()
+	w.HearStored(far)
+	return w.Farthest()
 }
 
 // keepStored writes it down.
