@@ -72,7 +72,7 @@ func (rc *Recovery) archive() *archive.Archive {
 func (rc *Recovery) Close() {
 	rc.ahead.current.Swap(nil).discard()
 	rc.spooled.discard()
-	rc.discard(rc.unpacked.take())
+	rc.discard(rc.unpacked.Swap(nil))
 }
 
 // SeedFails returns how many restores for that epoch have failed in a row.
@@ -133,7 +133,7 @@ func (rc *Recovery) RestoreSeed(ctx context.Context, c cluster.Charter) error {
 // restoreBackup is buildSeed from the snapshot that a search has unpacked, if there is one.
 func (rc *Recovery) restoreBackup(ctx context.Context, seed cluster.Seed, t backup.Target) (cluster.Version, error) {
 	rc.awaitSearch(ctx)
-	t.Unpacked = rc.unpacked.take()
+	t.Unpacked = rc.unpacked.Swap(nil)
 	defer rc.discard(t.Unpacked)
 	return rc.buildSeed(ctx, seed, t)
 }

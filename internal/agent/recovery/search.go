@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -174,32 +174,8 @@ func (rc *Recovery) logMayOutrun(ctx context.Context, d cluster.Disk) (bool, err
 // unpacked is the backup that this agent has read whole while it looked for a
 // good one, kept because the next charter will most likely name it. It lies
 // beside the data as long as this disk is empty and no quorum answers. A next
-// agent knows nothing of it, and sweeps it away.
-type unpacked struct {
-	mu   sync.Mutex
-	file *backup.Unpacked // nil: none
-}
-
-// take hands it over, with the duty to discard it.
-func (u *unpacked) take() *backup.Unpacked {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	file := u.file
-	u.file = nil
-	return file
-}
-
-func (u *unpacked) keep(file *backup.Unpacked) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.file = file
-}
-
-func (u *unpacked) is(b cluster.Backup) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.file.Is(b)
-}
+// agent knows nothing of it, and sweeps it away. Whoever swaps it out must discard it.
+type unpacked = atomic.Pointer[backup.Unpacked]
 
 // verify reads a backup whole, and keeps nothing.
 func (b *search) verify(ctx context.Context, snapshot cluster.Backup) error {
@@ -214,10 +190,10 @@ func (b *search) verify(ctx context.Context, snapshot cluster.Backup) error {
 // that is there already. Without room for it, it is read all the same: the
 // restore says what is missing.
 func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
-	if b.unpacked.is(snapshot) || b.ahead.restores(snapshot) {
+	if b.unpacked.Load().Is(snapshot) || b.ahead.restores(snapshot) {
 		return nil
 	}
-	b.discard(b.unpacked.take())
+	b.discard(b.unpacked.Swap(nil))
 	began := time.Now()
 	b.sayReading(snapshot)
 	file, err := backup.Unpack(ctx, b.Sealed(), snapshot, filepath.Join(b.Beside(), unpackPrefix+node.Nonce()))
@@ -227,7 +203,7 @@ func (b *search) unpack(ctx context.Context, snapshot cluster.Backup) error {
 		return b.verify(ctx, snapshot)
 	case err == nil:
 		b.Log.Info("verified the backup and unpacked it for the restore", "backup", snapshot.Key, "bytes", snapshot.Size, "took", time.Since(began).Round(time.Millisecond))
-		b.unpacked.keep(file)
+		b.unpacked.Store(file)
 	}
 	return err
 }
@@ -248,7 +224,7 @@ func (rc *Recovery) DiscardUnneeded(o plan.Observation) {
 	rc.vetoed.Store(plan.Vetoed(o))
 	if o.Disk.State != cluster.DiskEmpty || plan.Led(o) || rc.vetoed.Load() {
 		rc.spooled.discard()
-		rc.discard(rc.unpacked.take())
+		rc.discard(rc.unpacked.Swap(nil))
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 func (sv *Supervisor) watchNewClients(ctx context.Context, connect func(context.Context) error) {
 	for ; ctx.Err() == nil; clock.Pause(ctx, connectEvery) {
 		why := sv.tryNewClient(ctx, connect)
-		if was := sv.refusal.Swap(&why); was != nil && *was == why || was == nil && why == "" {
+		if was, _ := sv.refusal.Swap(why).(string); was == why {
 			continue
 		}
 		if sv.Wake(); why != "" {
@@ -69,8 +69,6 @@ func connectFailure(err error) string {
 
 // Refusal says why new clients cannot connect to our etcd, or returns "". Any goroutine may call it.
 func (sv *Supervisor) Refusal() string {
-	if why := sv.refusal.Load(); why != nil {
-		return *why
-	}
-	return ""
+	why, _ := sv.refusal.Load().(string)
+	return why
 }

@@ -48,7 +48,7 @@ type Supervisor struct {
 	v2    v2Look // has a lock of its own
 	pems  pemCopies
 
-	refusal     atomic.Pointer[string]
+	refusal     atomic.Value // a string
 	clientCerts *prometheus.GaugeVec
 
 	adopted adopted
