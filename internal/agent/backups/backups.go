@@ -36,7 +36,7 @@ type Parts struct {
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
 	Contents   Contents
-	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones. Both may be nil.
+	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones.
 	Lost   func(context.Context, cluster.Loss) error
 	Losses func() []cluster.Loss
 	// Observer is set with --backup-only. Both methods report that nobody continues that history.
@@ -112,9 +112,6 @@ func New(n *node.Node, p Parts) *Backups {
 		results: n.Counters("backups_total", "Backups requested by this agent, by result.", "result")}
 	bs.Take, bs.TakeToCopy = bs.checked(p.Take, p.Store), bs.checked(p.TakeToCopy, p.Copy)
 	bs.Prove = checkedProver(p.Prove, p.Store)
-	if p.Losses == nil {
-		bs.Losses = func() []cluster.Loss { return nil }
-	}
 	bs.connect()
 	bs.proofs.register(n)
 	bs.proofs.recall(n.Path(provenFile))
@@ -182,7 +179,7 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 		bs.Contents.ForgetLack()
 	}
 	r.Shortenings = bs.storeUpkeep.Shortenings()
-	r.Lacks, r.Diverged = bs.lacks(), bs.divergedNow(o)
+	r.Lacks, r.Diverged = bs.Contents.Lacks(), bs.divergedNow(o)
 	r.StoreUse = bs.catalog.places.use(r.Backup)
 	r.StoreUse.Changed = r.Lacks != "" && bs.Contents.LacksByChange()
 	r.Unprotected.Backups = bs.storesPlainly()
@@ -194,13 +191,6 @@ func (bs *Backups) Report(o plan.Observation, r *cluster.Report) {
 	if bs.reach.report(o, r); bs.BackupOnly {
 		bs.reportUnshipped(o, r)
 	}
-}
-
-func (bs *Backups) lacks() string {
-	if bs.Contents == nil {
-		return ""
-	}
-	return bs.Contents.Lacks()
 }
 
 // Newest is the newest backup that this node knows of now, which may be newer than the last round's.

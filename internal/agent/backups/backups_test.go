@@ -282,8 +282,19 @@ func bare(t *testing.T, c node.Config, p Parts) *Backups {
 	c.DataDir = t.TempDir()
 	n := node.New(c)
 	p.Contents = storewatch.NewContents(n, node.Vault{}, state.NewLocal(n, nil))
+	p.Second, p.Lost = workingCopy{}, func(context.Context, cluster.Loss) error { return nil }
+	if p.Losses == nil {
+		p.Losses = func() []cluster.Loss { return nil }
+	}
 	return New(n, p)
 }
+
+// workingCopy is a second store that is ready and current.
+type workingCopy struct{}
+
+func (workingCopy) CopyDown() error        { return nil }
+func (workingCopy) CopyUnready() error     { return nil }
+func (workingCopy) LedgerLag() cluster.Lag { return cluster.Lag{} }
 
 func noticesOf(n *node.Node) []string {
 	texts, _ := n.NoticesWithKinds()

@@ -139,7 +139,7 @@ func (t *copyTask) logIsDue(chain string) bool {
 // copyHasLost reports that the newest snapshot that was copied is no longer there. It seldom asks.
 func (t *copyTask) copyHasLost(ctx context.Context) bool {
 	c, last := t.copier, &t.last
-	if last.snapshot == "" || time.Since(last.seenAt) < lookForLoss || c.stores.copyDown() != nil {
+	if last.snapshot == "" || time.Since(last.seenAt) < lookForLoss || c.stores.Second.CopyDown() != nil {
 		return false
 	}
 	last.seenAt = time.Now()
@@ -167,7 +167,7 @@ func (c *copier) copyOnce(ctx context.Context, withLog bool) error {
 		if withLog {
 			_, err := c.stores.pull(ctx, cluster.LogEnd{Epoch: epoch})
 			c.WarnOnce("the store lacks backups that the second store holds", err)
-			if errors.Is(err, backup.ErrDiffers) || c.stores.copyDown() != nil { // a new chain follows, or status shows it
+			if errors.Is(err, backup.ErrDiffers) || c.stores.Second.CopyDown() != nil { // a new chain follows, or status shows it
 				err = nil
 			}
 			c.unpulled = err != nil

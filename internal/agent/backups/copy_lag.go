@@ -77,10 +77,7 @@ func (bs *Backups) CopyLag() (lag cluster.Lag, late string) {
 	}
 	_, log := bs.stores.LogLags()
 	snapshots, failures := bs.copier.lagging.lag()
-	var records cluster.Lag
-	if bs.Second != nil {
-		records = bs.Second.LedgerLag()
-	}
+	records := bs.Second.LedgerLag()
 	lag = worse(worse(log, records), snapshots)
 	if bs.stores.unfed() {
 		lag.Behind = max(lag.Behind, bs.copier.lagging.sinceLogsCompared())

@@ -99,7 +99,7 @@ func (c *catalog) hearPlaces(reports []cluster.Report) {
 			c.places.add(b.Key, r.StoreUse.BackupIn...)
 		}
 	}
-	if len(c.places.of(b.Key)) == 0 && b.At.Before(c.Since) && c.Contents != nil {
+	if len(c.places.of(b.Key)) == 0 && b.At.Before(c.Since) {
 		c.places.add(b.Key, c.Contents.FormerStore())
 	}
 }

@@ -47,19 +47,9 @@ type stores struct {
 // CopyHasAllChains is for upkeep.
 func (ss *stores) CopyHasAllChains() bool { return ss.copyHasAllChains.Load() }
 
-func (ss *stores) copyDown() error {
-	if ss.Second == nil {
-		return nil
-	}
-	return ss.Second.CopyDown()
-}
-
 func (ss *stores) copyRefusal() error { return *cmp.Or(ss.copyRefused.Load(), new(error)) }
 
 func (ss *stores) CopyUnready() error {
-	if ss.Second == nil {
-		return nil
-	}
 	if err := cmp.Or(ss.copyRefusal(), ss.Second.CopyUnready(), ss.Seal.Exposure()); err != nil || !ss.copyUnchecked.Load() {
 		return err
 	}
@@ -166,10 +156,10 @@ func (ss *stores) pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 	if ss.Copy == nil {
 		return 0, nil
 	}
-	if err := cmp.Or(ss.copyDown(), ss.Seal.Exposure()); err != nil {
+	if err := cmp.Or(ss.Second.CopyDown(), ss.Seal.Exposure()); err != nil {
 		return 0, err
 	}
-	ctx, done := store.UntilDown(ctx, func() bool { return ss.copyDown() != nil })
+	ctx, done := store.UntilDown(ctx, func() bool { return ss.Second.CopyDown() != nil })
 	defer done()
 	if !ss.Latest().Observation.Etcd.Value().HasQuorum() {
 		ctx = reserve.ForRecovery(ctx)
@@ -179,14 +169,14 @@ func (ss *stores) pull(ctx context.Context, tail cluster.LogEnd) (int, error) {
 		ss.Log.Info("copied backups from the second store, which was ahead", "copy", ss.Copy.String(), "objects", n)
 	}
 	if err != nil {
-		return n, fmt.Errorf("copying the newest backups from the second store: %w", cmp.Or(ss.copyDown(), err))
+		return n, fmt.Errorf("copying the newest backups from the second store: %w", cmp.Or(ss.Second.CopyDown(), err))
 	}
 	return n, nil
 }
 
 // MendLog puts back, out of the copy, what the store has lost of the log behind a backup.
 func (bs *Backups) MendLog(ctx context.Context, src replay.Source, b cluster.Backup, why string) bool {
-	if bs.Copy == nil || bs.stores.copyDown() != nil {
+	if bs.Copy == nil || bs.Second.CopyDown() != nil {
 		return false
 	}
 	copied := src.Log

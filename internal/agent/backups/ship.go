@@ -194,7 +194,7 @@ func (bs *Backups) fullWanted(o plan.Observation) bool {
 // canRefill reports that the store has lost data that a snapshot would put back. Only a snapshot
 // ends that alarm, even if a shipper has already continued the log from an older one.
 func (bs *Backups) canRefill(o plan.Observation) bool {
-	if bs.lacks() == "" {
+	if bs.Contents.Lacks() == "" {
 		return false
 	}
 	once, epoch := bs.Contents.Farthest(), o.Ledger.Charter.Value().Epoch

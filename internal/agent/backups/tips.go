@@ -141,7 +141,7 @@ func (bs *Backups) checkCopy(ctx context.Context, first plan.Observation) {
 		switch {
 		case o.Disk.Epoch() != first.Disk.Epoch():
 			return
-		case !o.Etcd.Value().Healthy || bs.stores.copyDown() != nil:
+		case !o.Etcd.Value().Healthy || bs.Second.CopyDown() != nil:
 		case bs.compareCopy(ctx, o, inTime) == nil:
 			return
 		default:
@@ -172,7 +172,5 @@ func (bs *Backups) compareCopy(ctx context.Context, o plan.Observation, inTime b
 
 // reportLoss does not wait for the store: the loss is saved locally and in the reports first.
 func (bs *Backups) reportLoss(ctx context.Context, l cluster.Loss) {
-	if bs.Lost != nil {
-		bs.WarnOnce("could not record lost writes in the store", bs.Lost(ctx, l))
-	}
+	bs.WarnOnce("could not record lost writes in the store", bs.Lost(ctx, l))
 }

@@ -54,7 +54,7 @@ func (t *unencryptedTask) Run(ctx context.Context, _ *node.Snapshot) error {
 		err = t.catalog.notePurge(ctx)
 		t.reach.stale.Store(true)
 	}
-	if ss.Copy != nil && ss.copyDown() == nil && ss.copyRefusal() == nil {
+	if ss.Copy != nil && ss.Second.CopyDown() == nil && ss.copyRefusal() == nil {
 		if purged { // they may have been copied since the last search
 			t.second.newest = ""
 		}

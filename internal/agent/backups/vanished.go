@@ -55,7 +55,7 @@ func (c *catalog) noteVanished(ctx context.Context, all []cluster.Backup) {
 			continue
 		}
 		// A listing may be out of date, and a snapshot may have gone to the second store alone.
-		if isAbsent(ctx, c.Store, b.Key) && (c.Copy == nil || c.stores.copyDown() == nil && isAbsent(ctx, c.Copy, b.Key)) {
+		if isAbsent(ctx, c.Store, b.Key) && (c.Copy == nil || c.stores.Second.CopyDown() == nil && isAbsent(ctx, c.Copy, b.Key)) {
 			c.vanished.add(b.Key)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/agent/state"
+	"github.com/quorate/quorate/internal/agent/storewatch"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
@@ -48,7 +49,7 @@ func TestOthers(t *testing.T) {
 			if vault.Store != nil {
 				a.Ledger = state.NewRemote(a.Node, vault.Store, nil)
 			}
-			stored := backups.New(a.Node, backups.Parts{Vault: vault})
+			stored := backups.New(a.Node, backups.Parts{Vault: vault, Contents: storewatch.NewContents(a.Node, vault, a.Ledger)})
 			if listed {
 				a.view = cluster.Known(cluster.View{Peers: []cluster.Peer{{Name: "b", Host: "b", PeerPort: 2380}}})
 			}
