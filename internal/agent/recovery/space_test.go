@@ -40,7 +40,7 @@ func TestSpaceWarning(t *testing.T) {
 		t.Errorf("with little data: %+v", s)
 	}
 	sparse(t, huge, rc.Etcd.DataDir, "member", "snap", "db")
-	if s := rc.ObserveSpace(t.Context(), o); !s.Short() || !strings.Contains(fmt.Sprint(noticesOf(rc.Node)), "MiB of free space in "+rc.DataDir) {
+	if s := rc.ObserveSpace(t.Context(), o); !s.Short() || !strings.Contains(fmt.Sprint(noticesOf(rc.Node)), "TiB of free space in "+rc.DataDir) {
 		t.Errorf("with too much data: %+v, %q", s, noticesOf(rc.Node))
 	}
 	sparse(t, huge+1<<30, rc.DataDir, aheadPrefix+"x", "db")
