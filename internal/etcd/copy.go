@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // CopyDir copies a directory of files and directories, sharing blocks where
@@ -19,7 +20,7 @@ func CopyDir(dst, src string) error { return copyDirWhile(dst, src, func() error
 
 // copyDirWhile is CopyDir that calls proceed before each piece of a file, and ends with its error.
 func copyDirWhile(dst, src string, proceed func() error) (err error) {
-	defer during(&err, "copying "+src+" to "+dst)
+	defer failure.During(&err, "copying "+src+" to "+dst)
 	if _, err := os.Lstat(dst); !errors.Is(err, fs.ErrNotExist) {
 		return errors.Join(fs.ErrExist, err)
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -298,7 +299,7 @@ func nameDisk(path string) error {
 // MarkSpent records durably that this disk starts an etcd under an identity:
 // call it before the first start. Marking twice is marking once.
 func MarkSpent(dir, identity string) (err error) {
-	defer during(&err, "recording member identity "+identity+" as used")
+	defer failure.During(&err, "recording member identity "+identity+" as used")
 	var spent []string
 	if _, err := readJSON(SpentPath(dir), &spent); err != nil || slices.Contains(spent, identity) {
 		return err
@@ -350,11 +351,4 @@ func writeJSON(path string, v any) error {
 		return err
 	}
 	return durable.WriteFile(path, b, 0o600)
-}
-
-// during adds what a function was doing to the error that it returns. Defer it.
-func during(err *error, doing string) {
-	if *err != nil {
-		*err = fmt.Errorf("%s: %w", doing, *err)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/local"
 )
 
@@ -28,7 +29,7 @@ type Nomination struct {
 // cannot replicate to a quorum.
 // Raft ignores the message once the follower is past the term, as it is after the first one.
 func Nominate(ctx context.Context, peerURL string, files TLSFiles, n Nomination) (err error) {
-	defer during(&err, "asking "+peerURL+" to start an election")
+	defer failure.During(&err, "asking "+peerURL+" to start an election")
 	if n.Term == 0 { // Raft would apply it in any term
 		return errors.New("the leader's term is unknown")
 	}

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Data comes and goes by one rename, of the directory member: it is here or
@@ -45,7 +46,7 @@ func HoldsData(etcdDir string) (bool, error) {
 // it is now. It deletes nothing, and nothing else ever does. etcd must not be
 // running on it. A crash leaves the data here or there.
 func SetAside(dir, etcdDir, label string, now time.Time) (_ string, err error) {
-	defer during(&err, "quarantining the data directory")
+	defer failure.During(&err, "quarantining the data directory")
 	aside := filepath.Join(Beside(dir, etcdDir), asideDir)
 	if _, err := os.Lstat(datadir.ToMemberDir(etcdDir)); err != nil {
 		return "", err
@@ -93,7 +94,7 @@ func Quarantined(dir, etcdDir string) (paths []string) {
 // half-made before a first start, is set aside. A crash leaves the seed staged or
 // installed, never a part of it.
 func Install(dir, etcdDir, staged string, now time.Time) (err error) {
-	defer during(&err, "installing "+staged)
+	defer failure.During(&err, "installing "+staged)
 	if err := durable.MkdirAll(etcdDir, 0o700); err != nil {
 		return err
 	}

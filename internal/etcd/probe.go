@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/local"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
@@ -66,7 +67,7 @@ func namesLocalAddress(cfg *tls.Config, h local.Host) bool {
 // ProbePeerPortFrom is ProbePeerPort for a caller that runs on h. With TLS, it reaches h's own port
 // without DNS or a router only if the certificate names h.Address.
 func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files TLSFiles) (_ PeerPort, err error) {
-	defer during(&err, "probing "+peerURL)
+	defer failure.During(&err, "probing "+peerURL)
 	base := strings.TrimRight(peerURL, "/")
 	web, err := peerClient(h, files)
 	if err != nil {

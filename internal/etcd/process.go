@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -183,7 +184,7 @@ func (p *Process) ended() bool {
 }
 
 func writePID(dir string, id identity) (err error) {
-	defer during(&err, "recording etcd's pid")
+	defer failure.During(&err, "recording etcd's pid")
 	return writeJSON(filepath.Join(dir, pidFile), id)
 }
 

@@ -18,6 +18,8 @@ import (
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // ForceCommit copies a stopped member's data from etcdDir into the empty directory dst, with every
@@ -34,7 +36,7 @@ import (
 // The entries after end are left out, unless it is 0. proceed is called often during the copy
 // of the database, and its error ends it.
 func ForceCommit(dst, etcdDir string, end uint64, proceed func() error) (err error) {
-	defer during(&err, "committing the whole log of "+etcdDir)
+	defer failure.During(&err, "committing the whole log of "+etcdDir)
 	if err := os.MkdirAll(datadir.ToMemberDir(dst), 0o700); err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // V2Reader finds out, over and over, whether a data directory holds content of
@@ -79,7 +80,7 @@ func (v V2) Elder() string {
 
 // Read looks. An error says nothing.
 func (r *V2Reader) Read() (v V2, err error) {
-	defer during(&err, "checking for v2 store content")
+	defer failure.During(&err, "checking for v2 store content")
 	end, err := r.wal.read()
 	if err != nil {
 		return v, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Charter is the newest charter whose epoch is at least from; from 0 or 1
@@ -68,33 +69,27 @@ func (l *Ledger) checkCharter(c cluster.Charter, epoch cluster.Epoch) error {
 // An error decides nothing: c may have been written or may yet arrive. To ask
 // again, with c or with another, is safe; only what is read counts.
 func (l *Ledger) WriteCharter(ctx context.Context, c cluster.Charter) (winner cluster.Charter, err error) {
-	winner, err = l.writeCharter(ctx, c)
-	if err != nil {
-		return cluster.Charter{}, fmt.Errorf("writing bootstrap record %d: %w", c.Epoch, err)
-	}
-	return winner, nil
-}
-
-func (l *Ledger) writeCharter(ctx context.Context, c cluster.Charter) (cluster.Charter, error) {
+	defer failure.During(&err, fmt.Sprint("writing bootstrap record ", c.Epoch))
 	switch {
 	case c.Epoch == 0:
-		return c, checkEpoch(c.Epoch)
+		return winner, checkEpoch(c.Epoch)
 	case c.Nonce == "":
-		return c, errors.New("a bootstrap record needs a nonce")
+		return winner, errors.New("a bootstrap record needs a nonce")
 	case c.Cluster != l.cluster:
-		return c, fmt.Errorf("it is for cluster %q, but the ledger belongs to %q", c.Cluster, l.cluster)
+		return winner, fmt.Errorf("it is for cluster %q, but the ledger belongs to %q", c.Cluster, l.cluster)
 	}
 	var before cluster.Charter
 	if c.Epoch > 1 {
-		var err error
 		if before, err = l.charterAt(ctx, c.Epoch-1); err != nil {
-			return c, fmt.Errorf("reading the previous bootstrap record, %d: %w", c.Epoch-1, err)
+			return winner, fmt.Errorf("reading the previous bootstrap record, %d: %w", c.Epoch-1, err)
 		}
 	}
 	c.At = stamp(c.At)
-	winner, err := create(ctx, l, charterKey(c.Epoch), c)
-	if err == nil {
+	if winner, err = create(ctx, l, charterKey(c.Epoch), c); err == nil {
 		err = l.checkCharter(winner, c.Epoch)
 	}
-	return winner.After(before), err
+	if err != nil {
+		return cluster.Charter{}, err
+	}
+	return winner.After(before), nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Lock is the newest maintenance lock, found by probing forward from the
@@ -54,15 +55,8 @@ const contended = 20
 // else's is in force at the time now. What a crash leaves runs out by itself.
 // Whoever acts under a lock for long must look at Lock again: one that is not
 // the newest gives no right.
-func (l *Ledger) Acquire(ctx context.Context, holder, reason string, now, expires time.Time) (cluster.Lock, error) {
-	lock, err := l.acquire(ctx, holder, reason, now, expires)
-	if err != nil {
-		return cluster.Lock{}, fmt.Errorf("acquiring the lock for %s: %w", holder, err)
-	}
-	return lock, nil
-}
-
-func (l *Ledger) acquire(ctx context.Context, holder, reason string, now, expires time.Time) (cluster.Lock, error) {
+func (l *Ledger) Acquire(ctx context.Context, holder, reason string, now, expires time.Time) (_ cluster.Lock, err error) {
+	defer failure.During(&err, "acquiring the lock for "+holder)
 	if holder == "" || !expires.After(now) {
 		return cluster.Lock{}, errors.New("a lock needs a holder and an expiry in the future")
 	}
@@ -97,14 +91,8 @@ func held(by cluster.Lock) error {
 // the newest, ErrStale when it is the same holder's or released. The release
 // carries the nonce of the lock that it ends, so that to release again after a
 // lost reply or a crash is no error.
-func (l *Ledger) Release(ctx context.Context, lock cluster.Lock) error {
-	if err := l.release(ctx, lock); err != nil {
-		return fmt.Errorf("releasing lock %d of %s: %w", lock.Number, lock.Holder, err)
-	}
-	return nil
-}
-
-func (l *Ledger) release(ctx context.Context, lock cluster.Lock) error {
+func (l *Ledger) Release(ctx context.Context, lock cluster.Lock) (err error) {
+	defer failure.During(&err, fmt.Sprintf("releasing lock %d of %s", lock.Number, lock.Holder))
 	if lock.Number == 0 || lock.Nonce == "" || lock.Released {
 		return errors.New("that lock was never acquired")
 	}

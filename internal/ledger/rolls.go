@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Roll is the newest entry of the rolls, found by probing forward from the
@@ -31,15 +32,8 @@ func checkRoll(r cluster.Roll, n uint64) error {
 // WriteRoll writes the entry if nobody has written one of its number, and
 // returns the one that stands: the caller's if its nonce does. Numbers have no
 // gaps: the entry before it must be there.
-func (l *Ledger) WriteRoll(ctx context.Context, r cluster.Roll) (cluster.Roll, error) {
-	stands, err := l.writeRoll(ctx, r)
-	if err != nil {
-		return cluster.Roll{}, fmt.Errorf("writing entry %d of roll %s: %w", r.Number, r.ID, err)
-	}
-	return stands, nil
-}
-
-func (l *Ledger) writeRoll(ctx context.Context, r cluster.Roll) (cluster.Roll, error) {
+func (l *Ledger) WriteRoll(ctx context.Context, r cluster.Roll) (_ cluster.Roll, err error) {
+	defer failure.During(&err, fmt.Sprintf("writing entry %d of roll %s", r.Number, r.ID))
 	if r.Number == 0 || r.ID == "" || r.Nonce == "" || r.State == "" {
 		return cluster.Roll{}, errors.New("an entry needs a number, an id, a nonce and a state")
 	}
@@ -53,5 +47,8 @@ func (l *Ledger) writeRoll(ctx context.Context, r cluster.Roll) (cluster.Roll, e
 	if err == nil {
 		err = checkRoll(stands, r.Number)
 	}
-	return stands, err
+	if err != nil {
+		return cluster.Roll{}, err
+	}
+	return stands, nil
 }

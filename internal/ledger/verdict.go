@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // verdict is the stored form: the nonce tells our own write from another's.
@@ -18,14 +19,8 @@ type verdict struct {
 // WriteVerdict appends an operator's word on the epoch; it then is the newest,
 // which is the one that counts. An error decides nothing, and to write it again
 // is harmless.
-func (l *Ledger) WriteVerdict(ctx context.Context, v cluster.Verdict) error {
-	if err := l.writeVerdict(ctx, v); err != nil {
-		return fmt.Errorf("writing the recovery authorization for epoch %d: %w", v.Epoch, err)
-	}
-	return nil
-}
-
-func (l *Ledger) writeVerdict(ctx context.Context, v cluster.Verdict) error {
+func (l *Ledger) WriteVerdict(ctx context.Context, v cluster.Verdict) (err error) {
+	defer failure.During(&err, fmt.Sprint("writing the recovery authorization for epoch ", v.Epoch))
 	if err := checkEpoch(v.Epoch); err != nil {
 		return err
 	}

@@ -1,7 +1,17 @@
-// Package failure tells whether something fails as it did before: it is logged once.
+// Package failure says what failed, and whether it fails as it did before: it is logged once.
 package failure
 
-import "regexp"
+import (
+	"fmt"
+	"regexp"
+)
+
+// During adds what a function was doing to the error that it returns. Defer it.
+func During(err *error, doing string) {
+	if *err != nil {
+		*err = fmt.Errorf("%s: %w", doing, *err)
+	}
+}
 
 // fleeting is what clouds and sockets put into the text of a failure that is
 // another each time: ids of requests, the port that a call came from, and random keys.
