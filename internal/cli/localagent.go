@@ -86,7 +86,7 @@ func (g gathered) stoppedNotice() string {
 }
 
 // useOwnStore completes a command whose --store is this node's. Its agent and its etcd stay as they are.
-func (f *nodeFile) useOwnStore(k *kong.Context, g gathered, warnings io.Writer) error {
+func (f *nodeFile) useOwnStore(k *kong.Context, g gathered, warnings io.Writer) {
 	withKeys, all := hasFlag(k.Selected(), "backup-identity-file") && !g.flags.has(keyFlags...), g.node.Sealing.Keys()
 	// Only the decryption key counts, because the others would refuse backups that the command reads without them.
 	g.node.Sealing = config.Sealing{BackupIdentityFile: all.IdentityFile, BackupKMS: g.node.BackupKMS}
@@ -98,14 +98,13 @@ func (f *nodeFile) useOwnStore(k *kong.Context, g gathered, warnings io.Writer) 
 		fmt.Fprintf(warnings, "warning: ignoring the agent's decryption key: %v\n", problems[0])
 	}
 	_, noEtcd := os.Stat(g.node.Etcd)
-	err := f.take(k, g.node, func(key string) bool {
+	f.take(k, g.node, func(key string) bool {
 		if slices.Contains(keyFlags, key) || key == "backup-allow-unsigned" {
 			return withKeys
 		}
 		return key == "cluster" || key == "etcd" && noEtcd == nil || strings.HasPrefix(key, "backup-")
 	})
 	f.windowInFile = g.node.WindowGiven()
-	return err
 }
 
 // keyFlags say which backup keys to use.

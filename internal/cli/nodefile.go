@@ -238,35 +238,36 @@ func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g 
 	}
 	switch chosen {
 	case fromOwnStore:
-		return cmp.Or(f.useOwnAgent(k, g), f.useOwnStore(k, g, warnings))
+		f.useOwnAgent(k, g)
+		f.useOwnStore(k, g, warnings)
 	case onlyCredentials:
 		if g.unnamed == unnamedStored {
 			fmt.Fprintf(warnings, "using cluster %q; for that of this machine's agent, add --cluster %s\n", config.DefaultCluster, g.cluster)
 		}
-		return f.useOwnAgent(k, g)
+		f.useOwnAgent(k, g)
 	case fromFlags:
 		if g.flags.has("store") {
 			unset(g.added, "")
 		}
-		return f.useOwnAgent(k, g)
+		f.useOwnAgent(k, g)
 	case fromDevCluster:
 		files := g.local.OperatorFiles()
 		tls := config.ServerTLS{CertFile: files.Cert, KeyFile: files.Key, TrustedCAFile: files.CA}
 		if g.needs.has(needCA) && g.local.TLS {
 			tls = config.ServerTLS{TLSDir: g.local.CADir()}
 		}
-		return f.use(k, config.Config{ServerTLS: tls,
+		f.use(k, config.Config{ServerTLS: tls,
 			Membership: config.Membership{Cluster: dev.Cluster, Peers: g.local.PeersURL(), Store: g.local.StoreURL()}})
 	case fromNamedFile:
 		if r, ok := selected[asksEtcd](k); ok {
 			r.useNode(ctx, k, g.node)
 		}
-		return f.use(k, g.node)
+		f.use(k, g.node)
 	case fromSystemFile:
 		if g.needs.has(needEtcd) { // the default endpoint works without a file
 			g.node.ServerTLS, g.node.EtcdUser, g.node.EtcdPasswordFile = config.ServerTLS{}, "", ""
 		}
-		return f.use(k, g.node)
+		f.use(k, g.node)
 	case refuseInvalidFile:
 		return g.invalid
 	case ignoreInvalidFile:
@@ -279,26 +280,25 @@ func (f *nodeFile) apply(ctx context.Context, k *kong.Context, chosen choice, g 
 }
 
 // useOwnAgent points a command that names no agent at this machine's agent with --backup-only.
-func (f *nodeFile) useOwnAgent(k *kong.Context, g gathered) (err error) {
+func (f *nodeFile) useOwnAgent(k *kong.Context, g gathered) {
 	if own, found := config.OwnAgent(); found && g.needs.has(needAgent) && !g.flags.has("agent", "peers", "config", "tls-dir", "agent-port") {
-		err = f.use(k, own)
+		f.use(k, own)
 		f.inherited = nil // the store and the keys are not among them
 	}
-	return err
 }
 
 // use sets the flags that were not given from the node's settings.
-func (f *nodeFile) use(k *kong.Context, node config.Config) error {
+func (f *nodeFile) use(k *kong.Context, node config.Config) {
 	f.windowInFile = node.WindowGiven()
 	if t, ok := selected[asksAgents](k); ok {
 		t.UseNode(node)
 	}
 	ownKeys := onCommandLine(k, "backup-key-dir") // the node's single files would override it
-	return f.take(k, node, func(key string) bool { return !ownKeys || !slices.Contains(keyFlags, key) })
+	f.take(k, node, func(key string) bool { return !ownKeys || !slices.Contains(keyFlags, key) })
 }
 
 // take sets those flags that were not given and whose keys are wanted.
-func (f *nodeFile) take(k *kong.Context, node config.Config, wanted func(key string) bool) error {
+func (f *nodeFile) take(k *kong.Context, node config.Config, wanted func(key string) bool) {
 	values := node.Values()
 	f.inherited = map[string]bool{}
 	for _, flag := range k.Flags() {
@@ -311,7 +311,6 @@ func (f *nodeFile) take(k *kong.Context, node config.Config, wanted func(key str
 			f.inherited[flag.Name] = true
 		}
 	}
-	return nil
 }
 
 // keyOf is the configuration key that a flag of an operating command is read from.
