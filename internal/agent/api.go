@@ -109,7 +109,7 @@ func (a *Agent) Notice(subject string, fault error)                    { a.node.
 func (a *Agent) Unshipped() (time.Duration, bool)                      { return a.backups.Unshipped() }
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }
 
-// ReleaseBackup implements control.Releaser.
+// ReleaseBackup implements control.Agent.
 func (a *Agent) ReleaseBackup(ctx context.Context, q control.ReleaseRequest) (cluster.Backup, error) {
 	return a.backups.Release(ctx, q.Name)
 }

@@ -10,8 +10,6 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 )
 
-var _ control.Diagnoser = (*Agent)(nil)
-
 // Diagnostic returns one redacted part of this node's bug report.
 func (a *Agent) Diagnostic(ctx context.Context, part string) control.Diagnostic {
 	if a.node.RecentLog == nil || a.node.Configured == nil {
@@ -25,7 +23,7 @@ func (a *Agent) Diagnostic(ctx context.Context, part string) control.Diagnostic 
 	}.Part(ctx, part)
 }
 
-// Doctor implements control.Examiner.
+// Doctor implements control.Agent.
 func (a *Agent) Doctor(ctx context.Context) (json.RawMessage, error) {
 	if a.node.Doctor == nil {
 		return nil, fmt.Errorf("%w: this agent runs no checks", control.ErrRefused)

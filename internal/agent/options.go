@@ -91,7 +91,7 @@ type Parts struct {
 	// RecentLog and Configured, the current settings, are for bug reports. Without them none is served.
 	RecentLog  *bugreport.RecentLog
 	Configured func() bugreport.Settings
-	// Doctor implements control.Examiner. It may be nil.
+	// Doctor implements control.Agent. It may be nil.
 	Doctor func(context.Context) (json.RawMessage, error)
 
 	Names Names // nil: nothing is published

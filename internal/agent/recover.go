@@ -148,7 +148,7 @@ func BesideQuorum(s plan.Stakes, overrideVeto bool) error {
 		"Start those agents, or stop their etcd. To recover all the same, add --override-veto", control.ErrRefused, strings.Join(s.Agentless, ", "))
 }
 
-// Claim implements control.Fencer.
+// Claim implements control.Agent.
 func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.ClaimAnswer, error) {
 	o := a.node.Latest().Observation
 	claim := plan.OperatorClaim(o, cluster.Verdict{Lost: q.Lost})
@@ -166,7 +166,7 @@ func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.Clai
 	return answer, err
 }
 
-// Acknowledge implements control.Fencer.
+// Acknowledge implements control.Agent.
 func (a *Agent) Acknowledge(ctx context.Context, q control.AcknowledgeRequest) (control.AcknowledgeAnswer, error) {
 	closed, err := a.losses.Acknowledge(ctx, node.Who(q.By))
 	return control.AcknowledgeAnswer{Losses: append([]cluster.Loss{}, closed...)}, err

@@ -20,7 +20,7 @@ func (a *Agent) Continue(before *Agent) {
 	}
 }
 
-// PreviewTakeover implements control.Swapper.
+// PreviewTakeover implements control.Agent.
 func (a *Agent) PreviewTakeover(ctx context.Context) (control.TakeoverPreview, error) {
 	if err := a.surveyed(ctx); err != nil {
 		return control.TakeoverPreview{}, err
@@ -40,7 +40,7 @@ func (a *Agent) surveyed(ctx context.Context) error {
 	}
 }
 
-// TakeOver implements control.Swapper.
+// TakeOver implements control.Agent.
 func (a *Agent) TakeOver(ctx context.Context, q control.TakeoverRequest) (cluster.Verdict, error) {
 	if err := checkRecover(q.RecoverRequest); err != nil {
 		return cluster.Verdict{}, err
@@ -73,7 +73,7 @@ func (a *Agent) TakeOver(ctx context.Context, q control.TakeoverRequest) (cluste
 	return v, a.stores.Recover(ctx, o, v)
 }
 
-// SwapStores implements control.Swapper.
+// SwapStores implements control.Agent.
 func (a *Agent) SwapStores(ctx context.Context, q control.SwapRequest) (control.SwapAnswer, error) {
 	if err := control.CheckReason(q.Reason); err != nil {
 		return control.SwapAnswer{}, node.Refused(err)

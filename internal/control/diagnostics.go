@@ -13,13 +13,7 @@ type Diagnostic struct {
 	Missing string `json:"missing,omitempty"`
 }
 
-// Diagnoser is the part of an Agent that serves `quorate report`.
-type Diagnoser interface {
-	// Diagnostic returns in bounded time, even if the disk or the store hangs.
-	Diagnostic(ctx context.Context, part string) Diagnostic
-}
-
-func serveDiagnostic(n Diagnoser) http.HandlerFunc {
+func serveDiagnostic(n Agent) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		answer(w, n.Diagnostic(r.Context(), r.URL.Query().Get("part")), nil)
 	}

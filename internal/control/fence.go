@@ -7,15 +7,6 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// Fencer is the part of an Agent that asks for vetoes and closes losses.
-type Fencer interface {
-	// Claim asks the current epoch's members, through the store, whether they object to a recovery.
-	// It takes a few seconds, and authorizes nothing.
-	Claim(context.Context, ClaimRequest) (ClaimAnswer, error)
-	// Acknowledge closes every loss that the agent knows of.
-	Acknowledge(context.Context, AcknowledgeRequest) (AcknowledgeAnswer, error)
-}
-
 // ClaimRequest names the members that the operator would declare lost (POST /v1/recover/claim).
 type ClaimRequest struct {
 	Lost []string `json:"lost,omitempty"`

@@ -54,16 +54,6 @@ type RewindAnswer struct {
 	Undo   string        `json:"undo"`   // the --at that undoes this rewind
 }
 
-// Rewinder is the part of an Agent that rewinds the cluster. Each method blocks for as long as
-// a restore takes.
-type Rewinder interface {
-	PreviewRewind(context.Context, RewindQuery) (RewindPreview, error)
-	Rewind(context.Context, RewindRequest) (RewindAnswer, error)
-	// PrepareRewind restores the record's seed beside this node's live data. The leader's agent
-	// asks it of every voter.
-	PrepareRewind(context.Context, cluster.Charter) error
-}
-
 // PreviewRewind asks what a rewind would do.
 func (c *Client) PreviewRewind(ctx context.Context, q RewindQuery) (RewindPreview, error) {
 	return call[RewindPreview](ctx, c, http.MethodPost, "/v1/rewind/preview", q)

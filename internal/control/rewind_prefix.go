@@ -51,12 +51,6 @@ type PrefixAnswer struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// PrefixRewinder is the part of an Agent that puts one prefix back in the running cluster.
-type PrefixRewinder interface {
-	PreviewPrefix(context.Context, PrefixQuery) (PrefixPreview, error)
-	RewindPrefix(context.Context, PrefixRequest) (PrefixAnswer, error)
-}
-
 // PreviewPrefix asks what putting a prefix back would do.
 func (c *Client) PreviewPrefix(ctx context.Context, q PrefixQuery) (PrefixPreview, error) {
 	return call[PrefixPreview](ctx, c, http.MethodPost, "/v1/rewind/prefix/preview", q)

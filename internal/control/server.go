@@ -14,21 +14,13 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kinds"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/top"
 )
 
 // Agent is the agent behind the API. All methods are safe for concurrent use;
 // the reading ones return at once, from what the last round has published. An
 // order whose asker has gone does not reach it.
 type Agent interface {
-	Rewinder
-	PrefixRewinder
-	Undeleter
-	Fencer
-	Swapper
-	Releaser
-	Metered
-	Diagnoser
-	Examiner
 	Report() cluster.Report
 	// ReportNow is Report, except that it reads where the Raft log ends now.
 	ReportNow() cluster.Report
@@ -54,6 +46,38 @@ type Agent interface {
 	// Backup blocks until a backup is good, or has failed.
 	Backup(context.Context, BackupRequest) (cluster.Backup, error)
 	Backups(context.Context) ([]cluster.Backup, error)
+
+	// The methods of a rewind block for as long as a restore takes.
+	PreviewRewind(context.Context, RewindQuery) (RewindPreview, error)
+	Rewind(context.Context, RewindRequest) (RewindAnswer, error)
+	// PrepareRewind restores the record's seed beside this node's live data. The leader's agent
+	// asks it of every voter.
+	PrepareRewind(context.Context, cluster.Charter) error
+	PreviewPrefix(context.Context, PrefixQuery) (PrefixPreview, error)
+	RewindPrefix(context.Context, PrefixRequest) (PrefixAnswer, error)
+	PreviewUndelete(context.Context, UndeleteQuery) (UndeletePreview, error)
+	Undelete(context.Context, PrefixRequest) (UndeleteAnswer, error)
+	// Claim asks the current epoch's members, through the store, whether they object to a recovery.
+	// It takes a few seconds, and authorizes nothing.
+	Claim(context.Context, ClaimRequest) (ClaimAnswer, error)
+	// Acknowledge closes every loss that the agent knows of.
+	Acknowledge(context.Context, AcknowledgeRequest) (AcknowledgeAnswer, error)
+	// PreviewTakeover says what a recovery from the copy would find. It changes nothing.
+	PreviewTakeover(context.Context) (TakeoverPreview, error)
+	// TakeOver makes the copy the store, and authorizes a recovery there.
+	TakeOver(context.Context, TakeoverRequest) (cluster.Verdict, error)
+	// SwapStores makes the copy the store of a running cluster.
+	SwapStores(context.Context, SwapRequest) (SwapAnswer, error)
+	// ReleaseBackup returns the snapshot that had the name. ErrRefused: none has it.
+	ReleaseBackup(context.Context, ReleaseRequest) (cluster.Backup, error)
+	// Top asks every member's agent who loads etcd. It returns within a few seconds, and says whose load is unknown.
+	Top(context.Context) top.View
+	// LocalTop asks this node's etcd.
+	LocalTop(context.Context) top.Local
+	// Diagnostic returns in bounded time, even if the disk or the store hangs.
+	Diagnostic(ctx context.Context, part string) Diagnostic
+	// Doctor returns the JSON output of `quorate doctor`, run with the agent's settings, user and environment.
+	Doctor(context.Context) (json.RawMessage, error)
 }
 
 // PauseAnswer is the lock that was taken, and the holder's own one that was in

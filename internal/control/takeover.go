@@ -8,16 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 )
 
-// Swapper is the part of an Agent that exchanges the roles of the store and its copy.
-type Swapper interface {
-	// PreviewTakeover says what a recovery from the copy would find. It changes nothing.
-	PreviewTakeover(context.Context) (TakeoverPreview, error)
-	// TakeOver makes the copy the store, and authorizes a recovery there.
-	TakeOver(context.Context, TakeoverRequest) (cluster.Verdict, error)
-	// SwapStores makes the copy the store of a running cluster.
-	SwapStores(context.Context, SwapRequest) (SwapAnswer, error)
-}
-
 // TakeoverRequest is a RecoverRequest for the copy (POST /v1/takeover).
 type TakeoverRequest struct {
 	RecoverRequest

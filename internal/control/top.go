@@ -8,15 +8,6 @@ import (
 	"github.com/quorate/quorate/internal/top"
 )
 
-// Metered is the part of an Agent that knows who loads etcd. Both methods return within a few seconds, and
-// say in their result whose load is unknown.
-type Metered interface {
-	// Top asks every member's agent.
-	Top(context.Context) top.View
-	// LocalTop asks this node's etcd.
-	LocalTop(context.Context) top.Local
-}
-
 // programHeader marks a request as not a web page's: browsers let no script set a Sec- header.
 const programHeader = "Sec-Quorate-Program"
 

@@ -28,12 +28,6 @@ type UndeleteAnswer struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// Undeleter is the part of an Agent that brings Kubernetes objects back in the running cluster.
-type Undeleter interface {
-	PreviewUndelete(context.Context, UndeleteQuery) (UndeletePreview, error)
-	Undelete(context.Context, PrefixRequest) (UndeleteAnswer, error)
-}
-
 // PreviewUndelete lists deletions, or asks what undoing some would write.
 func (c *Client) PreviewUndelete(ctx context.Context, q UndeleteQuery) (UndeletePreview, error) {
 	return call[UndeletePreview](ctx, c, http.MethodPost, "/v1/undelete/preview", q)

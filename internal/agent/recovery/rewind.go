@@ -24,7 +24,7 @@ import (
 // later switch the node restores again.
 const preparedFor = 30 * time.Minute
 
-// PrepareRewind implements control.Rewinder.
+// PrepareRewind implements control.Agent.
 func (rc *Recovery) PrepareRewind(ctx context.Context, next cluster.Charter) error {
 	if _, named := next.Founder(rc.Name); !named || rc.Store == nil || next.Epoch != rc.Ledger.Facts().Charter.Value().Epoch+1 {
 		return node.Refused(errors.New("the bootstrap record does not name this node for the next epoch"))

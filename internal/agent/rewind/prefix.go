@@ -87,7 +87,7 @@ var (
 	errExpired = errors.New("the preview has expired, or a newer one has replaced it; nothing was written, so run the command again")
 )
 
-// PreviewPrefix implements control.PrefixRewinder.
+// PreviewPrefix implements control.Agent.
 func (pr *PrefixRewinder) PreviewPrefix(ctx context.Context, q control.PrefixQuery) (none control.PrefixPreview, err error) {
 	cut, err := replay.ParsePast(q.At, time.Now())
 	switch {
@@ -205,7 +205,7 @@ func (pr *PrefixRewinder) noSpace(own cluster.EtcdState, p putback.Preview) stri
 	return p.NoSpace(append([]cluster.Report{{Name: pr.Name, Etcd: own}}, s.Observation.Reports...))
 }
 
-// RewindPrefix implements control.PrefixRewinder.
+// RewindPrefix implements control.Agent.
 func (pr *PrefixRewinder) RewindPrefix(ctx context.Context, q control.PrefixRequest) (answer control.PrefixAnswer, err error) {
 	if !pr.busy.TryLock() {
 		return answer, node.Refused(errBusy)

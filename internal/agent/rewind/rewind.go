@@ -60,7 +60,7 @@ func New(n *node.Node, p Parts) *Rewinder {
 // Prepared returns the record that every voter is ready to switch to, or nil.
 func (rw *Rewinder) Prepared() *cluster.Charter { return rw.prepared.Load() }
 
-// PreviewRewind implements control.Rewinder.
+// PreviewRewind implements control.Agent.
 func (rw *Rewinder) PreviewRewind(ctx context.Context, q control.RewindQuery) (control.RewindPreview, error) {
 	return node.AtKeeper(ctx, rw.Node, node.Errand[control.RewindPreview]{Passed: q.PassedOn, Wait: node.KeeperWait, Tries: 1,
 		Here: func(*node.Snapshot) (control.RewindPreview, error) {
@@ -170,7 +170,7 @@ func (rw *Rewinder) lockedOut(target backup.Contents) (string, error) {
 	return "", nil
 }
 
-// Rewind implements control.Rewinder.
+// Rewind implements control.Agent.
 func (rw *Rewinder) Rewind(ctx context.Context, q control.RewindRequest) (control.RewindAnswer, error) {
 	return node.AtKeeper(ctx, rw.Node, node.Errand[control.RewindAnswer]{Passed: q.PassedOn, Wait: node.KeeperWait, Tries: 1,
 		Here: func(*node.Snapshot) (control.RewindAnswer, error) { return rw.rewindHere(ctx, q) },

@@ -39,7 +39,7 @@ type undeletePlan struct {
 
 func (p *undeletePlan) Close() error { return p.values.Close() }
 
-// PreviewUndelete implements control.Undeleter.
+// PreviewUndelete implements control.Agent.
 func (pr *PrefixRewinder) PreviewUndelete(ctx context.Context, q control.UndeleteQuery) (preview control.UndeletePreview, _ error) {
 	switch {
 	case pr.Find == nil:
@@ -95,7 +95,7 @@ func (pr *PrefixRewinder) findDeleted(ctx context.Context, q kubedata.Query, now
 	return p, nil
 }
 
-// Undelete implements control.Undeleter.
+// Undelete implements control.Agent.
 func (pr *PrefixRewinder) Undelete(ctx context.Context, q control.PrefixRequest) (answer control.UndeleteAnswer, _ error) {
 	if !pr.busy.TryLock() {
 		return answer, node.Refused(errBusy)
