@@ -1,8 +1,12 @@
 package agents
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // TestRules plays the known ways to two clusters or a silent loss.
@@ -130,4 +134,18 @@ func revertedDiskLate(w *world, ms []*machine) {
 	w.reconnect(behind)
 	w.holdsBack(2*w.production.foundingWait, "reverted_member_unresponsive", reverted)
 	w.expect(w.write(behind) == nil, "that two disks without the newest writes do not serve")
+}
+
+// neverHadAgent leaves a member as an adoption may: its etcd runs alone, and the stored list knows of no agent.
+func (w *world) neverHadAgent(m *machine) {
+	w.killAgent(m)
+	w.pass(5 * time.Second) // its last report expires
+	w.change("no leader has heard the agent of "+m.label, func() {
+		const key = clusterName + "/ledger/0000000001/checkpoint.json"
+		stored := w.store.objects[key]
+		list := decode[cluster.Checkpoint](stored.data)
+		list.Vetoers = slices.DeleteFunc(list.Vetoers, func(name string) bool { return name == m.name })
+		stored.data = must(format.Marshal(list))
+		w.store.objects[key] = stored
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // TestVetoersAreKnown: a leader's agent stores the member list while another member's agent is
@@ -67,20 +66,6 @@ func (w *world) storedList(e cluster.Epoch) cluster.Checkpoint {
 		}
 	}
 	return cluster.Checkpoint{}
-}
-
-// neverHadAgent leaves a member as an adoption may: its etcd runs alone, and the stored list knows of no agent.
-func (w *world) neverHadAgent(m *machine) {
-	w.killAgent(m)
-	w.pass(5 * time.Second) // its last report expires
-	w.change("no leader has heard the agent of "+m.label, func() {
-		const key = clusterName + "/ledger/0000000001/checkpoint.json"
-		stored := w.store.objects[key]
-		list := decode[cluster.Checkpoint](stored.data)
-		list.Vetoers = slices.DeleteFunc(list.Vetoers, func(name string) bool { return name == m.name })
-		stored.data = must(format.Marshal(list))
-		w.store.objects[key] = stored
-	})
 }
 
 func (w *world) awaitList(e cluster.Epoch, what string, is func(cluster.Checkpoint) bool) {
