@@ -34,11 +34,6 @@ func (h *host) oldService(environ []string, command ...string) (stop func()) {
 	return func() { _, _ = cmd.Process.Signal(syscall.SIGTERM), cmd.Wait() }
 }
 
-func (h *host) logs(texts ...string) {
-	h.r.t.Helper()
-	h.r.eventually(20*time.Second, "the log of "+h.name, func() error { return containsAll(h.log(), texts) })
-}
-
 // runsEtcdWith waits until an etcd that the agent started serves the old key, and checks its flags.
 func (h *host) runsEtcdWith(flags ...string) (args []string) {
 	h.r.t.Helper()

@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -208,22 +206,6 @@ func TestVerySlowDiskOfAFollower(t *testing.T) {
 	disk.takes.Store(0)
 	r.ails(3*time.Minute, "c", "")
 	r.unchanged(ids, "a")
-}
-
-// leads moves the lead to a host.
-func (r *rig) leads(h *host) {
-	r.t.Helper()
-	r.eventually(40*time.Second, h.name+" leads", func() error {
-		now := r.leader(slices.Collect(maps.Keys(r.nodes))...)
-		if now == h {
-			return nil
-		}
-		ctx, cancel := brief()
-		defer cancel()
-		to := uint64(r.members(r.client(h.name))[h.name].ID)
-		_, err := r.client(now.name).MoveLeader(ctx, to)
-		return errors.Join(err, errors.New("asked"))
-	})
 }
 
 // apart gives each of the rig's machines a network of its own, joined by a

@@ -4,31 +4,12 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 )
-
-// metric is one line of an agent's metrics, or empty.
-func (h *host) metric(name string) string {
-	h.r.t.Helper()
-	resp, err := h.get(2378, "/metrics")
-	if err != nil {
-		return ""
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	must(h.r.t, err)
-	for line := range strings.Lines(string(text)) {
-		if value, ok := strings.CutPrefix(line, name+" "); ok {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
-}
 
 // TestBackupCopy: a second store gets every backup; while it is away the first
 // goes on alone and the lag grows; a cluster comes back from the copy.

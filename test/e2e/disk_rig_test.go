@@ -12,19 +12,7 @@ import (
 	"strconv"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/internal/backup"
 )
-
-// stopAll stops every agent and etcd at once, so that no survivor reacts to the others.
-func stopAll(hosts ...*host) {
-	for _, h := range hosts {
-		h.killAgent()
-	}
-	for _, h := range hosts {
-		h.crash()
-	}
-}
 
 func copyDisk(t testing.TB, to, from string) {
 	t.Helper()
@@ -100,27 +88,7 @@ func (r *rig) wantABC(names []string, a, b, c int) {
 	}
 }
 
-func (h *host) wantMetric(name, value string) {
-	h.r.t.Helper()
-	h.r.eventually(10*time.Second, name+" is "+value, func() error {
-		if got := h.metric(name); got != value {
-			return errors.New(got)
-		}
-		return nil
-	})
-}
-
 func (h *host) quarantined() []string {
 	dirs, _ := filepath.Glob(filepath.Join(h.dataDir(), "aside", "damaged-*", "member"))
 	return dirs
-}
-
-// exportedKeys returns how many keys an export with these flags holds.
-func (r *rig) exportedKeys(flags ...string) int64 {
-	r.t.Helper()
-	file := filepath.Join(r.t.TempDir(), "export.db")
-	r.does(append([]string{"backup", "export", file}, r.storeFlags(flags)...)...)
-	c, err := backup.Inspect(file)
-	must(r.t, err)
-	return c.Keys
 }
