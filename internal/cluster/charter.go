@@ -182,12 +182,7 @@ func (c Charter) After(last Charter) Charter {
 
 // Founder finds the founder of that name.
 func (c Charter) Founder(name string) (Founder, bool) {
-	for _, f := range c.Founders {
-		if f.Name == name {
-			return f, true
-		}
-	}
-	return Founder{}, false
+	return First(c.Founders, func(f Founder) bool { return f.Name == name })
 }
 
 // InitialCluster is etcd's --initial-cluster for the founders.

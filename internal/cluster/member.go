@@ -94,12 +94,7 @@ func Learners(members []Member) []Member {
 
 // ByID finds a member.
 func ByID(members []Member, id MemberID) (Member, bool) {
-	for _, m := range members {
-		if m.ID == id && id != 0 {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return First(members, func(m Member) bool { return m.ID == id && id != 0 })
 }
 
 // Quorum is how many of n voters must agree: n/2+1, and 0 of none.

@@ -137,22 +137,12 @@ type View struct {
 
 // Peer is the peer of that name.
 func (v View) Peer(name string) (Peer, bool) {
-	for _, p := range v.Peers {
-		if p.Name == name {
-			return p, true
-		}
-	}
-	return Peer{}, false
+	return First(v.Peers, func(p Peer) bool { return p.Name == name })
 }
 
 // PeerAt is the peer whose etcd talks to other members at that URL.
 func (v View) PeerAt(scheme, peerURL string) (Peer, bool) {
-	for _, p := range v.Peers {
-		if SameURL(p.PeerURL(scheme), peerURL) {
-			return p, true
-		}
-	}
-	return Peer{}, false
+	return First(v.Peers, func(p Peer) bool { return SameURL(p.PeerURL(scheme), peerURL) })
 }
 
 // IsLocalhost reports that a URL names no particular machine.

@@ -37,10 +37,6 @@ func Cut(one, other Link) bool { return (one.Down() || other.Down()) && !one.New
 
 // LinkTo returns the zero Link if the node has not measured that one.
 func (c Care) LinkTo(id MemberID) Link {
-	for _, l := range c.Links {
-		if l.Member == id {
-			return l
-		}
-	}
-	return Link{}
+	link, _ := First(c.Links, func(l Link) bool { return l.Member == id })
+	return link
 }

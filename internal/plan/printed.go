@@ -163,12 +163,7 @@ func (o Print) resume() Decision {
 
 // entry is the member at our address.
 func (o Print) entry() (cluster.Member, bool) {
-	for _, m := range o.Members.Value() {
-		if m.Listens(o.PeerURL) {
-			return m, true
-		}
-	}
-	return cluster.Member{}, false
+	return cluster.First(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(o.PeerURL) })
 }
 
 func (o Print) peer() (cluster.Peer, bool) { return o.View.Value().PeerAt(o.Scheme, o.PeerURL) }

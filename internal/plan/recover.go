@@ -77,12 +77,8 @@ func mayRecover(o Observation) bool { return o.Settings.AutoRecover || o.toldWha
 // denied names a node whose etcd has read from a quorum before it refused its
 // agent's user; empty: none has.
 func (o Observation) denied() string {
-	for _, r := range o.answers() {
-		if r.Etcd.Denied {
-			return r.Name
-		}
-	}
-	return ""
+	r, _ := cluster.First(o.answers(), func(r cluster.Report) bool { return r.Etcd.Denied })
+	return r.Name
 }
 
 // SeeksBackup says that it is time to find out which backup is good: to read

@@ -86,12 +86,7 @@ func (o Observation) behind(r cluster.Roll, h house) string {
 }
 
 func (o Observation) rollerOf(m cluster.Member) (cluster.Report, bool) {
-	for _, x := range o.rollers() {
-		if m.Listens(x.PeerURL) {
-			return x, true
-		}
-	}
-	return cluster.Report{}, false
+	return cluster.First(o.rollers(), func(x cluster.Report) bool { return m.Listens(x.PeerURL) })
 }
 
 // HasRolled says that a node's etcd has been started for the roll, or runs what

@@ -110,12 +110,7 @@ func newestLogFirst(a, b lastMember) int {
 
 // Newest is the member whose log is the newest of those that answer.
 func (s Stakes) Newest() (Stake, bool) {
-	for _, m := range s.Members {
-		if m.Holds {
-			return m, true
-		}
-	}
-	return Stake{}, false
+	return cluster.First(s.Members, func(m Stake) bool { return m.Holds })
 }
 
 // Passed is data that an empty cluster would leave where it is.

@@ -128,12 +128,7 @@ func (s standing) versionIn(o Observation) cluster.Version {
 }
 
 func (h house) find(match func(standing) bool) (standing, bool) {
-	for _, s := range h.voters {
-		if match(s) {
-			return s, true
-		}
-	}
-	return standing{}, false
+	return cluster.First(h.voters, match)
 }
 
 // stalled says that a learner has stopped getting nearer: it applies no more

@@ -116,12 +116,8 @@ func (o Observation) elder(s StartEtcd, ran LastRun) (name, what string) {
 		}
 		return "", ""
 	}
-	for _, r := range o.rollers() {
-		if r.Etcd.Healthy && r.Elder != "" {
-			return r.Name, r.Elder
-		}
-	}
-	return "", ""
+	r, _ := cluster.First(o.rollers(), func(r cluster.Report) bool { return r.Etcd.Healthy && r.Elder != "" })
+	return r.Name, r.Elder
 }
 
 // PassesLog says that this node, as the keeper, is to write entries that change
@@ -133,17 +129,9 @@ func PassesLog(o Observation) bool {
 		return false
 	}
 	return slices.ContainsFunc(o.rollers(), func(r cluster.Report) bool {
-		_, member := memberAt(o.Members.Value(), r.PeerURL)
+		member := slices.ContainsFunc(o.Members.Value(), func(m cluster.Member) bool { return m.Listens(r.PeerURL) })
 		return member && r.Elder != "" && !r.ElderUnread
 	})
-}
-
-func memberAt(members []cluster.Member, peerURL string) (cluster.Member, bool) {
-	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.Listens(peerURL) })
-	if i < 0 {
-		return cluster.Member{}, false
-	}
-	return members[i], true
 }
 
 // SeedAs is which of the offers is to run on data that is made out of a backup
@@ -279,12 +267,8 @@ func (o Observation) foundersRun(c cluster.Charter) (oldest cluster.Version) {
 
 // v2Content is a member that is known to hold content of the v2 store, and what.
 func (o Observation) v2Content() (name, what string) {
-	for _, r := range o.rollers() {
-		if r.V2 != "" && r.Etcd.Healthy {
-			return r.Name, r.V2
-		}
-	}
-	return "", ""
+	r, _ := cluster.First(o.rollers(), func(r cluster.Report) bool { return r.V2 != "" && r.Etcd.Healthy })
+	return r.Name, r.V2
 }
 
 // Flags are the operator's own for etcd, as a node knows them; nil: none are known.

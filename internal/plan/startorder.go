@@ -47,12 +47,8 @@ func obstacleWithoutLedger(o Observation) (Decision, bool) {
 
 // orderForSelf returns an order that covers this agent, or nil.
 func orderForSelf(o Observation) *cluster.StartOrder {
-	for _, r := range o.answers() {
-		if r.StartOrder.Covers(o.Self.PeerURL, o.Self.Since) {
-			return r.StartOrder
-		}
-	}
-	return nil
+	r, _ := cluster.First(o.answers(), func(r cluster.Report) bool { return r.StartOrder.Covers(o.Self.PeerURL, o.Self.Since) })
+	return r.StartOrder
 }
 
 func votersOnDisks(o Observation) []string {

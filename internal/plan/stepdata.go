@@ -148,11 +148,8 @@ func (o Observation) diskToCheck() *cluster.Disk {
 func VotersOf(o Observation) Voters {
 	v := Voters{Leader: o.Etcd.Value().MemberID}
 	for _, m := range cluster.Voters(o.Members.Value()) {
-		one := Voter{ID: m.ID, Name: m.Label()}
-		if i := slices.IndexFunc(o.Reports, func(r cluster.Report) bool { return r.Etcd.MemberID == m.ID }); i >= 0 {
-			one.Agent = o.Reports[i].Agent
-		}
-		v.All = append(v.All, one)
+		r, _ := cluster.First(o.Reports, func(r cluster.Report) bool { return r.Etcd.MemberID == m.ID })
+		v.All = append(v.All, Voter{ID: m.ID, Name: m.Label(), Agent: r.Agent})
 	}
 	return v
 }

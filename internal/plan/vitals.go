@@ -50,12 +50,8 @@ func KnownMembers(o Observation) []cluster.Member {
 }
 
 func (p panel) of(id cluster.MemberID) vitals {
-	for _, v := range p {
-		if v.ID == id {
-			return v
-		}
-	}
-	return vitals{}
+	voter, _ := cluster.First(p, func(v vitals) bool { return v.ID == id })
+	return voter
 }
 
 // fsyncs falls back on the last measurement until there are enough samples. That one shows a slow disk

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // Finding is one thing that is wrong with a cluster. A status has at most one for each code.
@@ -167,12 +169,8 @@ func (s *Status) overrule(state State, g sighting) {
 
 // Find returns the finding with that code, or the zero Finding.
 func (s Status) Find(code Code) Finding {
-	for _, f := range s.Findings {
-		if f.Code == code {
-			return f
-		}
-	}
-	return Finding{}
+	finding, _ := cluster.First(s.Findings, func(f Finding) bool { return f.Code == code })
+	return finding
 }
 
 // Has reports that some finding has that code.

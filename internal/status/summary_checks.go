@@ -17,10 +17,9 @@ type checks map[cluster.MemberID]cluster.MemberCheck
 // freshChecks returns those of the first agent that makes any.
 func freshChecks(reports []cluster.Report, now time.Time) checks {
 	all := checks{}
-	if i := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Checks != nil && r.Stall == "" && fresh(reports, r, now) }); i >= 0 {
-		for _, c := range reports[i].Checks {
-			all[c.Member] = c
-		}
+	checker, _ := cluster.First(reports, func(r cluster.Report) bool { return r.Checks != nil && r.Stall == "" && fresh(reports, r, now) })
+	for _, c := range checker.Checks {
+		all[c.Member] = c
 	}
 	return all
 }

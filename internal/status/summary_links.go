@@ -16,9 +16,8 @@ func linkedTolerance(members []cluster.Member, reports []cluster.Report, counted
 	voters := cluster.Voters(members)
 	cares := make([]cluster.Care, len(voters))
 	for i, m := range voters {
-		if r := slices.IndexFunc(reports, func(r cluster.Report) bool { return r.Etcd.MemberID == m.ID && r.Etcd.Healthy }); r >= 0 {
-			cares[i] = reports[r].Care
-		}
+		r, _ := cluster.First(reports, func(r cluster.Report) bool { return r.Etcd.MemberID == m.ID && r.Etcd.Healthy })
+		cares[i] = r.Care
 	}
 	all := uint(1)<<len(voters) - 1
 	reaches := slices.Repeat([]uint{all}, len(voters)) // for each voter, a bit for each that it reaches

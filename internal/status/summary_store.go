@@ -109,10 +109,8 @@ func (f facts) forbiddenOverwrites() []sighting {
 }
 
 func (f facts) damagedBackups() []sighting {
-	if i := slices.IndexFunc(f.reports, func(r cluster.Report) bool { return r.Damaged }); i >= 0 {
-		return seenIf(true, f.reports[i].Name)
-	}
-	return nil
+	r, found := cluster.First(f.reports, func(r cluster.Report) bool { return r.Damaged })
+	return seenIf(found, r.Name)
 }
 
 func whyShippingStopped(reports []cluster.Report) string {
