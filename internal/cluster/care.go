@@ -125,14 +125,7 @@ func (c HashCheck) Last() HashRound {
 
 // Agree says that the voters that answered have the same keys.
 func (r HashRound) Agree() bool {
-	first, one := uint32(0), false
-	for _, h := range r.Hashes {
-		if one && h != first {
-			return false
-		}
-		first, one = h, true
-	}
-	return true
+	return len(slices.Compact(slices.Collect(maps.Values(r.Hashes)))) <= 1
 }
 
 // Most is the hash that at least n voters share, if there is one.

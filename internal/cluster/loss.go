@@ -221,12 +221,8 @@ func MergeLosses(lists ...[]Loss) (all []Loss) {
 		if l.Last.At.After(all[i].Last.At) {
 			all[i].Last = l.Last
 		}
-		if all[i].RestoredAt.IsZero() {
-			all[i].RestoredAt = l.RestoredAt
-		}
-		if all[i].EmptyAt.IsZero() {
-			all[i].EmptyAt = l.EmptyAt
-		}
+		all[i].RestoredAt = cmp.Or(all[i].RestoredAt, l.RestoredAt)
+		all[i].EmptyAt = cmp.Or(all[i].EmptyAt, l.EmptyAt)
 		if all[i].Cause == "" || l.Cause == CauseDataLost {
 			all[i].Cause = l.Cause
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"slices"
@@ -70,10 +71,7 @@ func url(scheme, host string, port int) string {
 // node sorts alike, so "the oldest three" means the same three everywhere.
 func SortPeers(peers []Peer) {
 	slices.SortFunc(peers, func(a, b Peer) int {
-		if c := a.Launched.Compare(b.Launched); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Name, b.Name)
+		return cmp.Or(a.Launched.Compare(b.Launched), strings.Compare(a.Name, b.Name))
 	})
 }
 

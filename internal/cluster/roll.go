@@ -70,12 +70,7 @@ type Roll struct {
 func (r Roll) Open() bool { return r.Number > 0 && r.State == RollOpen }
 
 // FirstNumber is that of the roll's first entry.
-func (r Roll) FirstNumber() uint64 {
-	if r.First == 0 {
-		return r.Number
-	}
-	return r.First
-}
+func (r Roll) FirstNumber() uint64 { return cmp.Or(r.First, r.Number) }
 
 // Ordinal is the number by which people know the roll: 1, 2, 3. Older versions used FirstNumber.
 func (r Roll) Ordinal() uint64 { return cmp.Or(r.Serial, r.FirstNumber()) }

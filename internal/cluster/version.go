@@ -40,10 +40,13 @@ func (v Version) MinorString() string { return fmt.Sprintf("%d.%d", v.Major, v.M
 // Zero says that the version is not known.
 func (v Version) Zero() bool { return v == Version{} }
 
-// Less orders versions by age.
-func (v Version) Less(w Version) bool {
-	return slices.Compare([]int{v.Major, v.Minor, v.Patch}, []int{w.Major, w.Minor, w.Patch}) < 0
+// Compare orders versions by age.
+func (v Version) Compare(w Version) int {
+	return slices.Compare([]int{v.Major, v.Minor, v.Patch}, []int{w.Major, w.Minor, w.Patch})
 }
+
+// Less reports that v is older than w.
+func (v Version) Less(w Version) bool { return v.Compare(w) < 0 }
 
 // SameMinor says that v and w speak one protocol and one storage format.
 func (v Version) SameMinor(w Version) bool { return v.Major == w.Major && v.Minor == w.Minor }

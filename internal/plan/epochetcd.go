@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,7 +56,7 @@ func (all inventories) heldBy(n int) (versions []cluster.Version) {
 			}
 		}
 	}
-	slices.SortFunc(versions, compareVersions)
+	slices.SortFunc(versions, cluster.Version.Compare)
 	return slices.Compact(versions)
 }
 
@@ -72,7 +73,7 @@ func (all inventories) commonest(enough int) []cluster.Version {
 func (all inventories) String() string {
 	texts := make([]string, len(all))
 	for n, i := range all {
-		texts[n] = i.Name + " has " + orNone(listing(i.offers))
+		texts[n] = i.Name + " has " + cmp.Or(listing(i.offers), "none")
 	}
 	return strings.Join(texts, "; ")
 }
@@ -80,7 +81,7 @@ func (all inventories) String() string {
 // closest returns the version for data that this etcd version wrote, or the newest if that is unknown.
 func closest(versions []cluster.Version, wrote cluster.Version) cluster.Version {
 	if wrote.Zero() && len(versions) > 0 {
-		return slices.MaxFunc(versions, compareVersions)
+		return slices.MaxFunc(versions, cluster.Version.Compare)
 	}
 	return SeedAs(versions, wrote)
 }
@@ -168,7 +169,7 @@ func awaitEpochEtcd(o Observation) Decision {
 }
 
 func missingEtcd(e cluster.Epoch, v cluster.Version, offers []cluster.Version) string {
-	return fmt.Sprintf("epoch %d starts on etcd %s, and --etcd provides %s", e, v.MinorString(), orNone(listing(offers)))
+	return fmt.Sprintf("epoch %d starts on etcd %s, and --etcd provides %s", e, v.MinorString(), cmp.Or(listing(offers), "none"))
 }
 
 // RestoreAs returns which of offers runs on the data that was restored for c. own is the version that

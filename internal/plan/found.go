@@ -171,16 +171,7 @@ func missing(names []string) string {
 	return "; waiting for " + join2(names)
 }
 
-func join2(names []string) string {
-	s := ""
-	for i, n := range names {
-		if i > 0 {
-			s += " "
-		}
-		s += n
-	}
-	return s
-}
+func join2(names []string) string { return strings.Join(names, " ") }
 
 func newCharter(o Observation, e cluster.Epoch, founders []cluster.Founder, seed cluster.Seed, reason string) cluster.Charter {
 	c := cluster.Charter{

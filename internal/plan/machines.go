@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -170,10 +171,7 @@ func (o Observation) wanted() int {
 // replacementDue says that a machine that is no voter yet is there, or that
 // its group is short of machines and will launch one.
 func (o Observation) replacementDue(h house) bool {
-	size := o.View.Value().Size
-	if size == 0 {
-		size = o.size()
-	}
+	size := cmp.Or(o.View.Value().Size, o.size())
 	alive, spare := 0, false
 	for _, p := range o.View.Value().Peers {
 		if p.Alive() {

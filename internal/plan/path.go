@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -106,13 +107,8 @@ func Stranded(members []VersionFacts) (problems []string) {
 
 // NewestCommon is the newest version that every member's --etcd offers; zero:
 // there is none.
-func NewestCommon(members []VersionFacts) (newest cluster.Version) {
-	for _, v := range common(members) {
-		if newest.Less(v) {
-			newest = v
-		}
-	}
-	return newest
+func NewestCommon(members []VersionFacts) cluster.Version {
+	return slices.MaxFunc(append(common(members), cluster.Version{}), cluster.Version.Compare)
 }
 
 func common(members []VersionFacts) []cluster.Version {
@@ -204,7 +200,7 @@ func lacks(m VersionFacts, hops []cluster.Version) (problems []string) {
 		if slices.Contains(m.Offers, hop) {
 			continue
 		}
-		text := fmt.Sprintf("%s does not have etcd %s: its --etcd provides %s", m.Name, hop, orNone(listing(m.Offers)))
+		text := fmt.Sprintf("%s does not have etcd %s: its --etcd provides %s", m.Name, hop, cmp.Or(listing(m.Offers), "none"))
 		for _, u := range m.Unusable {
 			if u.Version == hop {
 				text = fmt.Sprintf("%s cannot run etcd %s: %s", m.Name, hop, u.Why)
@@ -234,13 +230,6 @@ func Behind(members []VersionFacts, runs cluster.Version) (problems []string) {
 		problems = append(problems, lacks(m, []cluster.Version{newest})...)
 	}
 	return problems
-}
-
-func orNone(text string) string {
-	if text == "" {
-		return "none"
-	}
-	return text
 }
 
 // crossesV2 says that the way leads into the first minor that does not start on

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -72,8 +73,5 @@ func ProofBy(o Observation) string {
 			by = name
 		}
 	}
-	if by == "" {
-		return o.Self.Name // alone, or the others cannot
-	}
-	return by
+	return cmp.Or(by, o.Self.Name) // alone, or the others cannot
 }

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -148,15 +149,13 @@ func (k keepers) first(all []cluster.Backup, n int) {
 // newest first, so the first one seen in a slot is the newest of it.
 func (k keepers) slots(all []cluster.Backup, n int, of func(cluster.Backup) slot) {
 	newest := map[slot]cluster.Backup{}
-	var taken []slot
 	for _, b := range all {
 		s := of(b)
 		if _, ok := newest[s]; !ok {
 			newest[s] = b
-			taken = append(taken, s)
 		}
 	}
-	slices.SortFunc(taken, func(a, b slot) int {
+	taken := slices.SortedFunc(maps.Keys(newest), func(a, b slot) int {
 		return cmp.Or(cmp.Compare(b.epoch, a.epoch), b.start.Compare(a.start))
 	})
 	for _, s := range taken[:min(max(n, 0), len(taken))] {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -31,11 +32,7 @@ type Refusals struct{ First, Last time.Time }
 
 // Add returns them with one more.
 func (r Refusals) Add(now time.Time) Refusals {
-	if r.First.IsZero() {
-		r.First = now
-	}
-	r.Last = now
-	return r
+	return Refusals{First: cmp.Or(r.First, now), Last: now}
 }
 
 // Any reports that the last such write was refused.

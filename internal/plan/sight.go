@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,9 +30,9 @@ type Sight struct {
 func (s Sight) After(o Observation) (_ Sight, reached bool) {
 	o = o.withAnswers()
 	if !o.quorumLives() {
-		next := Sight{Seen: s.Seen, LostAt: since(s.LostAt, o.Now), Stranger: s.Stranger}
+		next := Sight{Seen: s.Seen, LostAt: cmp.Or(s.LostAt, o.Now), Stranger: s.Stranger}
 		if allRespond(o) {
-			if next.GatheredAt, next.Commit = since(s.GatheredAt, o.Now), max(s.Commit, highestCommit(o)); next.Commit > s.Commit {
+			if next.GatheredAt, next.Commit = cmp.Or(s.GatheredAt, o.Now), max(s.Commit, highestCommit(o)); next.Commit > s.Commit {
 				next.GatheredAt = o.Now
 			}
 		}
@@ -46,17 +47,10 @@ func (s Sight) After(o Observation) (_ Sight, reached bool) {
 	case listed >= cluster.Quorum(voters):
 		return Sight{Seen: true}, true
 	default:
-		next.UnlistedAt = since(s.UnlistedAt, o.Now)
+		next.UnlistedAt = cmp.Or(s.UnlistedAt, o.Now)
 		next.Stranger = s.Stranger || o.Now.Sub(next.UnlistedAt) >= unlistedFor
 	}
 	return next, o.Etcd.Value().HasQuorum()
-}
-
-func since(began, now time.Time) time.Time {
-	if began.IsZero() {
-		return now
-	}
-	return began
 }
 
 // listedVoters counts the voters whose machines the provider lists, or is about to terminate.

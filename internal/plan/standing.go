@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -140,10 +141,7 @@ func (s standing) stalled(o Observation) bool {
 	if r, ok := o.reportOf(s.Member); ok && r.Etcd.Running && r.Care.Catching.Whole {
 		patience *= 10
 	}
-	since := s.probe.ProgressAt
-	if since.IsZero() {
-		since = s.probe.FirstSeen
-	}
+	since := cmp.Or(s.probe.ProgressAt, s.probe.FirstSeen)
 	return !since.IsZero() && o.Now.Sub(since) >= patience
 }
 

@@ -26,7 +26,7 @@ func StartAs(o Observation, s StartEtcd, ran LastRun) (cluster.Version, string) 
 		last = cluster.Version{} // the disk is empty, whatever it held
 	} else {
 		if last.Zero() { // an agent before this one recorded nothing; which patch it was is not known
-			last = slices.MaxFunc([]cluster.Version{minor(ran.Agreed), minor(ran.Format)}, compareVersions)
+			last = slices.MaxFunc([]cluster.Version{minor(ran.Agreed), minor(ran.Format)}, cluster.Version.Compare)
 		}
 		if running.Zero() {
 			running = ran.Agreed
@@ -151,7 +151,7 @@ func SeedAs(offers []cluster.Version, of cluster.Version) cluster.Version {
 		}
 	}
 	if best.Zero() && len(offers) > 0 {
-		best = slices.MaxFunc(offers, compareVersions)
+		best = slices.MaxFunc(offers, cluster.Version.Compare)
 	}
 	return best
 }

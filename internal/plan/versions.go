@@ -73,7 +73,7 @@ func Runs(offers []cluster.Version, last, running, hop cluster.Version) (cluster
 	case !last.Zero():
 		return resumes(offers, last, running)
 	case running.Zero():
-		return slices.MaxFunc(offers, compareVersions), "the newest that --etcd provides"
+		return slices.MaxFunc(offers, cluster.Version.Compare), "the newest that --etcd provides"
 	}
 	return joins(offers, running)
 }
@@ -121,20 +121,10 @@ func joins(offers []cluster.Version, running cluster.Version) (cluster.Version, 
 	return next, fmt.Sprintf("the cluster runs %d.%d, and accepts the next minor version", running.Major, running.Minor)
 }
 
-func compareVersions(v, w cluster.Version) int {
-	switch {
-	case v.Less(w):
-		return -1
-	case w.Less(v):
-		return 1
-	}
-	return 0
-}
-
 // listing prints versions for people.
 func listing(versions []cluster.Version) string {
 	all := slices.Clone(versions)
-	slices.SortFunc(all, compareVersions)
+	slices.SortFunc(all, cluster.Version.Compare)
 	texts := make([]string, len(all))
 	for i, v := range all {
 		texts[i] = v.String()
