@@ -57,13 +57,8 @@ func newestHolder(o Observation) (newest cluster.Report) {
 // member comes before one that has been removed. A log of an abandoned history comes last,
 // however long it is: any other may hold writes that the store lacks.
 func compareLogs(a, b cluster.Report) int {
-	switch {
-	case a.Disk.OffHistory && !b.Disk.OffHistory:
-		return -1
-	case b.Disk.OffHistory && !a.Disk.OffHistory:
-		return 1
-	}
-	return cmp.Or(compareLastEntries(a.Disk, b.Disk), cmp.Compare(standingOf(a), standingOf(b)), cmp.Compare(b.Name, a.Name))
+	return cmp.Or(compareBools(b.Disk.OffHistory, a.Disk.OffHistory), compareLastEntries(a.Disk, b.Disk),
+		compareBools(b.Disk.Removed, a.Disk.Removed), cmp.Compare(b.Name, a.Name))
 }
 
 // compareLastEntries orders two logs as a Raft election does.
@@ -71,11 +66,15 @@ func compareLastEntries(a, b cluster.Disk) int {
 	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 }
 
-func standingOf(r cluster.Report) int {
-	if r.Disk.Removed {
+// compareBools orders false before true.
+func compareBools(a, b bool) int {
+	switch {
+	case a == b:
 		return 0
+	case a:
+		return 1
 	}
-	return 1
+	return -1
 }
 
 // holdsEpoch says that the data is of the epoch in force: by its stamp or,

@@ -14,7 +14,7 @@ import (
 // the proposer can complete a proposal, and a peer grants one at a time.
 func consent(o Observation) Decision {
 	view := o.View.Value().Peers
-	if size := o.foundingSize(); size <= 0 {
+	if size := o.wanted(); size <= 0 {
 		return refuse("size_unknown")
 	} else if len(view) < size {
 		return wait("consent_too_few_peers", len(view), " of ", size)
@@ -67,7 +67,7 @@ func propose(o Observation) Decision {
 		return wait("earlier_proposal_open", "by ", g.Value().By)
 	}
 	if g.Value().By != o.Self.Name || !fair(o, g.Value()) {
-		if _, d, ok := withOneEtcd(o, viewFounders(o), o.foundingSize(), cluster.Version{}); !ok {
+		if _, d, ok := withOneEtcd(o, viewFounders(o), o.wanted(), cluster.Version{}); !ok {
 			return d
 		}
 		c := newCharter(o, 1, viewFounders(o), cluster.Seed{Kind: cluster.SeedEmpty}, "first bootstrap, accepted by every peer")
@@ -118,7 +118,7 @@ func fair(o Observation, c cluster.Charter) bool {
 
 func viewFounders(o Observation) []cluster.Founder {
 	var out []cluster.Founder
-	for _, p := range o.View.Value().Peers[:o.foundingSize()] {
+	for _, p := range o.View.Value().Peers[:o.wanted()] {
 		out = append(out, cluster.Founder{Name: p.Name, PeerURL: p.PeerURL(o.Self.Scheme)})
 	}
 	return out

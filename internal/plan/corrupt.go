@@ -43,7 +43,7 @@ func (o Observation) integrity(h house) (v integrity) {
 			v.odd = append(v.odd, s.ID)
 		}
 	}
-	for _, a := range o.corruptAlarms() {
+	for _, a := range o.alarms(cluster.Corrupt) {
 		v.checked = v.checked && slices.Contains(c.Alarms, a)
 	}
 	if !v.checked {
@@ -75,7 +75,7 @@ func (o Observation) integrity(h house) (v integrity) {
 
 // accused says that an alarm of etcd's names the member.
 func (o Observation) accused(id cluster.MemberID) bool {
-	return slices.ContainsFunc(o.corruptAlarms(), func(a cluster.Alarm) bool { return a.Member == id })
+	return slices.ContainsFunc(o.alarms(cluster.Corrupt), func(a cluster.Alarm) bool { return a.Member == id })
 }
 
 // among leaves the hashes of the voters of now.
@@ -99,11 +99,6 @@ func printHashes(r cluster.HashRound, h house) string {
 	return fmt.Sprintf("at revision %d: %s", r.Revision, strings.Join(parts, ", "))
 }
 
-// corruptAlarms are etcd's own, as our member knows them.
-func (o Observation) corruptAlarms() []cluster.Alarm {
-	return slices.DeleteFunc(slices.Clone(o.Etcd.Value().Alarms), func(a cluster.Alarm) bool { return a.Kind != cluster.Corrupt })
-}
-
 // Torn says why nothing may be let go: empty while nothing is known to differ.
 func Torn(o Observation) string {
 	if o.IsKeeper() {
@@ -121,7 +116,7 @@ func Torn(o Observation) string {
 // alarm is gone; and it goes when the member does that it was raised for and
 // the others' keys are the same.
 func corrupt(o Observation, h house) (Decision, bool) {
-	v, alarms := o.integrity(h), o.corruptAlarms()
+	v, alarms := o.integrity(h), o.alarms(cluster.Corrupt)
 	for _, id := range v.odd {
 		s, _ := h.find(func(s standing) bool { return s.ID == id })
 		return s.replaceOdd(o, h, v), true
@@ -195,7 +190,7 @@ func (s standing) replaceOdd(o Observation, h house, v integrity) Decision {
 			return do(VerbKeep, "leader_corrupt", detail, TransferLeadership{To: to.ID, Name: to.Label()})
 		}
 		return do(VerbKeep, "leader_corrupt_no_successor", detail)
-	case s.inUse(o) && !Withdrawn(o, s.ID) && len(o.corruptAlarms()) == 0: // under the alarm nobody writes until it has gone
+	case s.inUse(o) && !Withdrawn(o, s.ID) && len(o.alarms(cluster.Corrupt)) == 0: // under the alarm nobody writes until it has gone
 		return do(VerbKeep, "dns_withdrawal_pending", detail)
 	}
 	return s.part(o, "voter_corrupt", detail)
@@ -223,7 +218,7 @@ func compare(o Observation, h house) (Decision, bool) {
 			every = min(o.Settings.Care.HashEvery, hashRetry)
 		}
 	}
-	if len(o.corruptAlarms()) > 0 {
+	if len(o.alarms(cluster.Corrupt)) > 0 {
 		every = hashAlarm
 	}
 	if every <= 0 || len(h.voters) < 2 || h.healthy < cluster.Quorum(len(h.voters)) || c != nil && within(o.Now.Sub(c.At), every) || o.integrity(h).torn == "" && oneLine(o, h) != nil {
@@ -256,11 +251,7 @@ func (o Observation) compareNow(pause time.Duration) []Step {
 func oneLine(o Observation, h house) []string {
 	lines := map[string]bool{}
 	for _, s := range h.voters {
-		version := s.probe.State.Version
-		if s.ID == o.Etcd.Value().MemberID {
-			version = o.Etcd.Value().Version
-		}
-		if parts := strings.SplitN(version, ".", 3); s.healthy && len(parts) == 3 {
+		if parts := strings.SplitN(s.state(o).Version, ".", 3); s.healthy && len(parts) == 3 {
 			lines[parts[0]+"."+parts[1]] = true
 		}
 	}

@@ -41,7 +41,7 @@ const (
 func (s standing) part(o Observation, reason Code, detail []any) Decision {
 	r, _ := o.reportOf(s.Member)
 	well := s.healthy || r.Etcd.Healthy && r.Etcd.MemberID == s.ID
-	serves := well && r.Etcd.Running && !r.Etcd.Foreign && len(o.corruptAlarms()) == 0 // with an alarm etcd serves nobody
+	serves := well && r.Etcd.Running && !r.Etcd.Foreign && len(o.alarms(cluster.Corrupt)) == 0 // with an alarm etcd serves nobody
 	late := o.Drain.ID == s.ID && within(o.Now.Sub(o.Drain.At), 2*drainLimit)
 	switch {
 	case !serves || late || len(cluster.Voters(o.electorate())) <= 2:
@@ -88,7 +88,7 @@ func drain(o Observation, h house) (Decision, bool) {
 	switch {
 	case !asked:
 		return Decision{}, false
-	case r.Etcd.Running && len(o.corruptAlarms()) == 0:
+	case r.Etcd.Running && len(o.alarms(cluster.Corrupt)) == 0:
 		return do(VerbDrain, "drain_in_progress", []any{s.Label()}), true
 	case !h.mayGo(s):
 		return do(VerbDrain, "drained_risks_quorum", []any{s.Label()}), true

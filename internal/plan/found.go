@@ -25,10 +25,10 @@ func found(o Observation) Decision {
 	if !o.Settings.HasLedger() {
 		return consent(o)
 	}
-	if v := o.View.Value(); v.Gathers && len(v.Peers) < o.foundingSize() {
-		return wait("discovery_incomplete", len(v.Peers), " of ", o.foundingSize())
+	if v := o.View.Value(); v.Gathers && len(v.Peers) < o.wanted() {
+		return wait("discovery_incomplete", len(v.Peers), " of ", o.wanted())
 	}
-	founders, d, ok := electFounders(o, o.foundingSize(), wroteBackup(o.Ledger.Backup.Value()))
+	founders, d, ok := electFounders(o, o.wanted(), wroteBackup(o.Ledger.Backup.Value()))
 	if !ok {
 		return d
 	}

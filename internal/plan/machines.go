@@ -161,12 +161,7 @@ func (s standing) mayWait(o Observation, h house) bool {
 
 // wanted is how many voters are wanted: the source's word where the operator
 // has none, and 0 when nobody knows.
-func (o Observation) wanted() int {
-	if n := o.size(); n > 0 {
-		return n
-	}
-	return o.View.Value().Size
-}
+func (o Observation) wanted() int { return cmp.Or(o.Size(), o.View.Value().Size) }
 
 // replacementDue says that a machine that is no voter yet is there, or that
 // its group is short of machines and will launch one.

@@ -54,18 +54,12 @@ func yieldsRestart(o Observation) bool {
 
 // RollOrder returns the voters' names in the order in which they would restart now.
 func RollOrder(o Observation) (names []string) {
-	rank := func(m cluster.Member) int {
-		n := 0
-		if m.ID == o.Etcd.Value().MemberID {
-			n++
-		}
-		if len(o.lateDuringStop(m.ID)) > 0 { // it yields
-			n += 2
-		}
-		return n
-	}
+	yields := func(m cluster.Member) bool { return len(o.lateDuringStop(m.ID)) > 0 }
+	leader := o.Etcd.Value().MemberID
 	voters := cluster.Voters(o.Members.Value())
-	slices.SortFunc(voters, func(a, b cluster.Member) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Label(), b.Label())) })
+	slices.SortFunc(voters, func(a, b cluster.Member) int {
+		return cmp.Or(compareBools(yields(a), yields(b)), compareBools(a.ID == leader, b.ID == leader), cmp.Compare(a.Label(), b.Label()))
+	})
 	for _, m := range voters {
 		names = append(names, m.Label())
 	}

@@ -235,7 +235,7 @@ func strayHolder(o Observation) (string, bool) {
 }
 
 func reseedSize(o Observation) int {
-	if n := o.foundingSize(); n > 0 {
+	if n := o.wanted(); n > 0 {
 		return n
 	}
 	return len(o.Ledger.Charter.Value().Founders)

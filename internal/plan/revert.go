@@ -132,13 +132,10 @@ func sortVoters(o Observation) (v voterDisks) {
 		v.current = newestLogs(eligible)
 		v.behind = slices.DeleteFunc(v.behind, func(r cluster.Report) bool { return slices.Contains(v.current, r.Name) })
 	}
-	stopped := func(r cluster.Report) int {
-		if r.Etcd.Running || Code(r.Code) == codeResume {
-			return 0
-		}
-		return 1
-	}
-	slices.SortFunc(v.behind, func(a, b cluster.Report) int { return cmp.Or(stopped(a)-stopped(b), cmp.Compare(a.Name, b.Name)) })
+	starts := func(r cluster.Report) bool { return r.Etcd.Running || Code(r.Code) == codeResume }
+	slices.SortFunc(v.behind, func(a, b cluster.Report) int {
+		return cmp.Or(compareBools(starts(b), starts(a)), cmp.Compare(a.Name, b.Name))
+	})
 	v.quorum = cluster.Quorum(voters)
 	v.outdated = led > 0 && voters-led >= v.quorum
 	return v

@@ -16,7 +16,7 @@ const CodeOtherGroup Code = "members_of_other_group"
 // inMembersGroup reports that this node's discovery provider speaks for the last members: it has
 // their site, or a node has the epoch's data.
 func inMembersGroup(o Observation, answers []cluster.Report) bool {
-	return o.View.Value().Site.Is(storedSite(o)) ||
+	return o.View.Value().Site.Is(listOrRecord(o).Site) ||
 		slices.ContainsFunc(answers, func(r cluster.Report) bool { return holdsLog(o, r.Disk) })
 }
 
@@ -28,16 +28,10 @@ func ofOtherGroup(o Observation) bool {
 	return unlisted && !expected && !o.Ledger.Checkpoint.Unknown()
 }
 
-// storedSite returns where the members last ran. An epoch serves before its first member list is stored.
-func storedSite(o Observation) cluster.Site {
-	if o.Ledger.Checkpoint.Absent() {
-		return o.Ledger.Charter.Value().Site
-	}
-	return o.Ledger.Checkpoint.Value().Site
-}
-
 // siteToStore returns the site for the stored member list, which keeps it while discovery fails.
-func siteToStore(o Observation) cluster.Site { return cmp.Or(o.View.Value().Site, storedSite(o)) }
+func siteToStore(o Observation) cluster.Site {
+	return cmp.Or(o.View.Value().Site, listOrRecord(o).Site)
+}
 
 // inMembersNamespace reports that the members last ran in this node's Kubernetes namespace.
 func (o Observation) inMembersNamespace() bool {

@@ -19,9 +19,6 @@ func (o Observation) Size() int {
 
 func (o Observation) size() int { return o.Size() }
 
-// foundingSize is how many founders a first charter needs; 0 when nobody knows.
-func (o Observation) foundingSize() int { return cmp.Or(o.Size(), o.View.Value().Size) }
-
 // AdoptedSize is the size that replaces the default in an adopted cluster. It is 0 if --size is
 // given, if quorate bootstrapped the cluster, or if a release that recorded no size adopted it.
 func (o Observation) AdoptedSize() int {

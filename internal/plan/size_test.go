@@ -26,7 +26,7 @@ func TestSize(t *testing.T) {
 	check(t, adoptedSizeRows())
 }
 
-func askSize(o Observation) string { return fmt.Sprint(o.Size(), " ", o.foundingSize()) }
+func askSize(o Observation) string { return fmt.Sprint(o.Size(), " ", o.wanted()) }
 
 func sizeRows() map[string]row {
 	inStamp := disk(func(d *cluster.Disk) { d.Stamp.Charter.Size = 7 })

@@ -135,10 +135,7 @@ func relieve(o Observation, h house) (Decision, bool) {
 	}
 	var full, stuck, unseen, away []string
 	for _, s := range h.followersFirst(o) {
-		e := s.probe.State
-		if s.ID == o.Etcd.Value().MemberID {
-			e = o.Etcd.Value()
-		}
+		e := s.state(o)
 		switch {
 		case sinceOrZero(o.Now, s.probe.UnhealthySince) >= awayLong:
 			away = append(away, s.Label()+" is down")
@@ -207,16 +204,8 @@ func (o Observation) mayFree(id cluster.MemberID) bool {
 
 // followersFirst are the voters, the leader last.
 func (h house) followersFirst(o Observation) []standing {
-	out := slices.Clone(h.voters)
-	slices.SortStableFunc(out, func(a, b standing) int {
-		leads := func(s standing) int {
-			if s.ID == o.Etcd.Value().MemberID {
-				return 1
-			}
-			return 0
-		}
-		return leads(a) - leads(b)
-	})
+	out, leader := slices.Clone(h.voters), o.Etcd.Value().MemberID
+	slices.SortStableFunc(out, func(a, b standing) int { return compareBools(a.ID == leader, b.ID == leader) })
 	return out
 }
 

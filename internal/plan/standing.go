@@ -48,7 +48,7 @@ func survey(o Observation) house {
 		h.voters = append(h.voters, s)
 		if s.healthy {
 			h.healthy++
-			h.strict = h.strict || addsStrictly(s.versionIn(o))
+			h.strict = h.strict || addsStrictly(versionOf(s.state(o)))
 		}
 	}
 	h.distrustMassLoss()
@@ -120,12 +120,12 @@ func addsStrictly(v cluster.Version) bool {
 	return !v.Zero() && (v.Less(cluster.Version{Major: 3, Minor: 5, Patch: 30}) || v.SameMinor(sixth) && v.Less(cluster.Version{Major: 3, Minor: 6, Patch: 11}))
 }
 
-// versionIn is what the voter runs, by our own look.
-func (s standing) versionIn(o Observation) cluster.Version {
+// state is that of the voter's etcd, as this agent sees it.
+func (s standing) state(o Observation) cluster.EtcdState {
 	if s.ID == o.Etcd.Value().MemberID {
-		return versionOf(o.Etcd.Value())
+		return o.Etcd.Value()
 	}
-	return versionOf(s.probe.State)
+	return s.probe.State
 }
 
 func (h house) find(match func(standing) bool) (standing, bool) {
@@ -186,22 +186,8 @@ func joiners(o Observation, h house) []cluster.Report {
 		return n
 	}
 	slices.SortStableFunc(out, func(a, b cluster.Report) int {
-		if c := o.Setbacks.last(a).Compare(o.Setbacks.last(b)); c != 0 {
-			return c
-		}
-		if a.IsSlow() != b.IsSlow() {
-			return map[bool]int{true: 1, false: -1}[a.IsSlow()]
-		}
-		if d := inZone(a.Zone) - inZone(b.Zone); d != 0 {
-			return d
-		}
-		if c := a.Launched.Compare(b.Launched); c != 0 {
-			return c
-		}
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
+		return cmp.Or(o.Setbacks.last(a).Compare(o.Setbacks.last(b)), compareBools(a.IsSlow(), b.IsSlow()),
+			inZone(a.Zone)-inZone(b.Zone), a.Launched.Compare(b.Launched), cmp.Compare(a.Name, b.Name))
 	})
 	return out
 }

@@ -225,11 +225,7 @@ func (s WriteCharter) String() string   { return "WriteCharter" + brief(s.Charte
 func (s RewriteCharter) String() string { return "RewriteCharter" + brief(s.Charter) }
 
 func brief(c cluster.Charter) string {
-	names := make([]string, len(c.Founders))
-	for i, f := range c.Founders {
-		names[i] = f.Name
-	}
-	return fmt.Sprintf("{%d %s %s}", c.Epoch, c.Seed.Kind, strings.Join(names, "+"))
+	return fmt.Sprintf("{%d %s %s}", c.Epoch, c.Seed.Kind, strings.Join(founderNames(c.Founders), "+"))
 }
 
 func (s GrantCharter) String() string {

@@ -67,3 +67,13 @@ func PositionOutdated(o Observation) bool {
 	stored, e := o.Ledger.Checkpoint.Value(), o.Etcd.Value()
 	return o.IsKeeper() && OwnEpoch(o) == o.epoch() && o.Ledger.Checkpoint.Known() && (stored.Term != e.Term || stored.Index > e.Index)
 }
+
+// listOrRecord returns the stored member list. An epoch serves and acknowledges writes before its first list
+// is stored: until then the bootstrap record has the site, the volumes and the vetoers.
+func listOrRecord(o Observation) cluster.Checkpoint {
+	if o.Ledger.Checkpoint.Absent() {
+		c := o.Ledger.Charter.Value()
+		return cluster.Checkpoint{Site: c.Site, Volumes: c.Volumes, Vetoers: c.Vetoers}
+	}
+	return o.Ledger.Checkpoint.Value()
+}

@@ -113,7 +113,7 @@ func (o Observation) sparesNone(voters int) bool {
 // corruptMember says that some member is, by etcd's word or by a comparison: the
 // keeper is about to remove it, and nobody's restart must come on top of that.
 func (o Observation) corruptMember() bool {
-	return len(o.corruptAlarms()) > 0 || len(o.integrity(survey(o)).odd) > 0
+	return len(o.alarms(cluster.Corrupt)) > 0 || len(o.integrity(survey(o)).odd) > 0
 }
 
 // turn is what a restart begins with: for a roll, with what outlives us between

@@ -41,10 +41,7 @@ func vetoers(o Observation, members []cluster.Member) []string {
 // isStoredVetoer reports that the ledger says that the member's agent answers claims. A joining node
 // is stored under its peer URL until it has a name. The bootstrap record stands in for the first list.
 func isStoredVetoer(o Observation, m cluster.Member) bool {
-	list := o.Ledger.Checkpoint.Value()
-	if o.Ledger.Checkpoint.Absent() {
-		list.Vetoers = o.Ledger.Charter.Value().Vetoers
-	}
+	list := listOrRecord(o)
 	return slices.Contains(list.Vetoers, m.Label()) || slices.ContainsFunc(list.Members, func(stored cluster.Member) bool {
 		return lastMember{Member: stored}.is(m) && slices.Contains(list.Vetoers, stored.Label())
 	})

@@ -13,7 +13,7 @@ func volumes(o Observation, members []cluster.Member) map[string]cluster.Volume 
 	var all map[string]cluster.Volume
 	answers := o.answers()
 	for _, m := range members {
-		v := storedVolumes(o)[m.Label()]
+		v := listOrRecord(o).Volumes[m.Label()]
 		if i := slices.IndexFunc(answers, func(r cluster.Report) bool { return m.Listens(r.PeerURL) && r.Disk.State == cluster.DiskData }); i >= 0 && (v.IsRoot() || answers[i].Etcd.HasQuorum()) {
 			v = answers[i].Disk.Volume
 		}
@@ -28,20 +28,11 @@ func volumes(o Observation, members []cluster.Member) map[string]cluster.Volume 
 	return all
 }
 
-// storedVolumes returns what the ledger says of the members' volumes. An epoch acknowledges writes
-// before its first member list is stored.
-func storedVolumes(o Observation) map[string]cluster.Volume {
-	if o.Ledger.Checkpoint.Absent() {
-		return o.Ledger.Charter.Value().Volumes
-	}
-	return o.Ledger.Checkpoint.Value().Volumes
-}
-
 // OwnVolume returns where the cluster knows this node's data to be. The leader's agent may be heard
 // before the store.
 func OwnVolume(o Observation) cluster.Volume {
 	k, _, _ := o.keeper()
-	return cmp.Or(storedVolumes(o)[o.Self.Name], k.Volumes[o.Self.Name])
+	return cmp.Or(listOrRecord(o).Volumes[o.Self.Name], k.Volumes[o.Self.Name])
 }
 
 // NeedsDataOf reports that data with this stamp, in another directory of this machine, is this member's,
