@@ -21,10 +21,6 @@ func (u StoreUse) Differs(v StoreUse) bool {
 
 // OtherStore returns the name of a store that one of the agents uses and that differs from u's, or "".
 func (u StoreUse) OtherStore(reports []Report) string {
-	for _, r := range reports {
-		if u.Differs(r.StoreUse) {
-			return r.StoreUse.Name
-		}
-	}
-	return ""
+	r, _ := First(reports, func(r Report) bool { return u.Differs(r.StoreUse) })
+	return r.StoreUse.Name
 }

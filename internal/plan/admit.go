@@ -17,7 +17,7 @@ func admit(o Observation, h house) (Decision, bool) {
 	}
 	dead, anyDead := h.find(func(s standing) bool { return s.unfit })
 	_, anyDeparts := h.find(standing.departing)
-	full := o.size() > 0 && len(h.voters) >= o.size()
+	full := o.Size() > 0 && len(h.voters) >= o.Size()
 	j, why, hopeless := o.readiest(waiting)
 	// Until a downgrade has ended etcd lets nobody in, and its turns wait for the dead.
 	lowers := anyDead && o.lowersFor(waiting)

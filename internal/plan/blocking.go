@@ -70,8 +70,8 @@ func (s standing) isDisplaced(o Observation, h house) bool {
 	if s.probe.Blocking < max(o.Settings.DeadAfter, leastBlocking) || o.groupChooses() {
 		return false
 	}
-	if len(h.voters) != o.size() {
-		return len(h.voters) == o.size()+1
+	if len(h.voters) != o.Size() {
+		return len(h.voters) == o.Size()+1
 	}
 	j, isBetter := betterJoiner(o, h)
 	return len(h.learners) > 0 || isBetter && j.Join != cluster.JoinAdd

@@ -43,8 +43,8 @@ func join(o Observation) Decision {
 		return refuse("join_needs_tls")
 	case len(learners) > 0:
 		return wait("other_learner_joining", learners[0].Label())
-	case o.size() > 0 && len(voters) >= o.size():
-		return announceSpare(o, wait("standby_spare", len(voters), " voters of ", o.size()), voters)
+	case o.Size() > 0 && len(voters) >= o.Size():
+		return announceSpare(o, wait("standby_spare", len(voters), " voters of ", o.Size()), voters)
 	}
 	if why := o.unready(cluster.Report{Offers: o.Process.Offers}, o.runningVersion()); why != "" {
 		return wait("no_joinable_version", why)

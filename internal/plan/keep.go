@@ -325,13 +325,13 @@ func shrink(o Observation, h house) (Decision, bool) {
 	case out.inUse(o) && !Withdrawn(o, out.ID):
 		return do(VerbKeep, "dns_withdrawal_pending", []any{out.Label()}), true
 	}
-	return out.part(o, "voter_surplus", []any{len(h.voters), " of ", o.size()}), true
+	return out.part(o, "voter_surplus", []any{len(h.voters), " of ", o.Size()}), true
 }
 
 // surplus is the voter to go when there are more than wanted: first one that departs, then an
 // unhealthy one, then a slow one, and never the leader. Of equals, it is one whose zone has the most.
 func surplus(o Observation, h house) (standing, bool) {
-	if o.size() == 0 || len(h.voters) <= o.size() || len(h.learners) > 0 || o.groupChooses() {
+	if o.Size() == 0 || len(h.voters) <= o.Size() || len(h.learners) > 0 || o.groupChooses() {
 		return standing{}, false
 	}
 	rank := func(s standing) int {
@@ -383,7 +383,7 @@ func calm(o Observation, h house) Decision {
 		return do(VerbKeep, "voter_slow", detail)
 	case slices.ContainsFunc(h.voters, func(s standing) bool { return s.hampered(o) }):
 		return do(VerbKeep, "voter_bad_link", detail)
-	case len(h.voters) < o.size():
+	case len(h.voters) < o.Size():
 		return do(VerbKeep, "too_few_voters", detail)
 	}
 	return do(VerbKeep, "steady_state", detail)

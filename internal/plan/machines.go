@@ -166,7 +166,7 @@ func (o Observation) wanted() int { return cmp.Or(o.Size(), o.View.Value().Size)
 // replacementDue says that a machine that is no voter yet is there, or that
 // its group is short of machines and will launch one.
 func (o Observation) replacementDue(h house) bool {
-	size := cmp.Or(o.View.Value().Size, o.size())
+	size := cmp.Or(o.View.Value().Size, o.Size())
 	alive, spare := 0, false
 	for _, p := range o.View.Value().Peers {
 		if p.Alive() {
@@ -189,7 +189,7 @@ func (o Observation) groupChooses() bool {
 			alive++
 		}
 	}
-	return o.Settings.AutoSize && alive > o.size()
+	return o.Settings.AutoSize && alive > o.Size()
 }
 
 // condemn has a bad machine replaced: a voter whose etcd ends again and again

@@ -99,13 +99,11 @@ func unknownFlags(reports []cluster.Report) (problems []string) {
 }
 
 // oldestOf is the oldest version that a member runs; zero: not every member says.
-func oldestOf(members []VersionFacts) (oldest cluster.Version) {
-	for i, m := range members {
-		if i == 0 || m.Runs.Less(oldest) {
-			oldest = m.Runs
-		}
+func oldestOf(members []VersionFacts) cluster.Version {
+	if oldest, _, ok := span(members); ok {
+		return oldest
 	}
-	return oldest
+	return cluster.Version{}
 }
 
 func withVersion(members []VersionFacts) []VersionFacts {

@@ -76,8 +76,7 @@ func ifKnown[T any](f cluster.Fact[T]) *T {
 	if !f.Known() {
 		return nil
 	}
-	v := f.Value()
-	return &v
+	return new(f.Value())
 }
 
 // StopsEtcd reports that one of the steps stops etcd.

@@ -214,7 +214,7 @@ func endDowngrade(o Observation, _ house) (Decision, bool) {
 // displaced voter, for which the roll would wait for ever: ahead of nobody else who departs.
 func admitIntoRoom(o Observation, h house) (Decision, bool) {
 	_, anyBlocks := h.find(func(s standing) bool { return s.unfit || s.displaced })
-	if !anyBlocks && o.size() > 0 && len(h.voters) >= o.size() {
+	if !anyBlocks && o.Size() > 0 && len(h.voters) >= o.Size() {
 		return Decision{}, false
 	}
 	return admit(o, h)

@@ -17,8 +17,6 @@ func (o Observation) Size() int {
 	return cmp.Or(o.Settings.AgreedSize, o.AdoptedSize(), o.Settings.Size)
 }
 
-func (o Observation) size() int { return o.Size() }
-
 // AdoptedSize is the size that replaces the default in an adopted cluster. It is 0 if --size is
 // given, if quorate bootstrapped the cluster, or if a release that recorded no size adopted it.
 func (o Observation) AdoptedSize() int {

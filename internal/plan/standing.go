@@ -176,10 +176,11 @@ func joiners(o Observation, h house) []cluster.Report {
 		}
 		out = append(out, r)
 	}
+	self, _ := o.peer()
 	inZone := func(zone string) int {
 		n := 0
 		for _, s := range h.voters {
-			if r, ok := o.reportOf(s.Member); ok && r.Zone == zone || s.ID == o.Etcd.Value().MemberID && o.zone() == zone {
+			if r, ok := o.reportOf(s.Member); ok && r.Zone == zone || s.ID == o.Etcd.Value().MemberID && self.Zone == zone {
 				n++
 			}
 		}
@@ -190,11 +191,6 @@ func joiners(o Observation, h house) []cluster.Report {
 			inZone(a.Zone)-inZone(b.Zone), a.Launched.Compare(b.Launched), cmp.Compare(a.Name, b.Name))
 	})
 	return out
-}
-
-func (o Observation) zone() string {
-	p, _ := o.peer()
-	return p.Zone
 }
 
 // admitted says that the environment counts the newcomer in, or, where it

@@ -21,12 +21,7 @@ func LaterEpoch(s *cluster.Stamp, r cluster.Report) (cluster.Successor, bool) {
 	if r.Disk.Stamp != nil {
 		told = append(told, SuccessorIn(r.Disk.Stamp.Charter, r.Name))
 	}
-	for _, x := range told {
-		if Succeeds(x, s) {
-			return x, true
-		}
-	}
-	return cluster.Successor{}, false
+	return cluster.First(told, func(x cluster.Successor) bool { return Succeeds(x, s) })
 }
 
 // VoterServesSuccessor reports that a voter of the local epoch serves a later one, which is therefore

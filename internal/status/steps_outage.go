@@ -99,10 +99,8 @@ func lostCommand(lost []string) string {
 
 // asOffered is the recovery that a decision with that code offers, or nothing.
 func (s Status) asOffered(code plan.Code, condition string) []Action {
-	for _, n := range s.Nodes {
-		if n.Code == code && len(n.GiveUp) > 0 {
-			return []Action{risky(condition, lostCommand(n.GiveUp))}
-		}
+	if n, offers := cluster.First(s.Nodes, func(n Node) bool { return n.Code == code && len(n.GiveUp) > 0 }); offers {
+		return []Action{risky(condition, lostCommand(n.GiveUp))}
 	}
 	return nil
 }
@@ -136,22 +134,17 @@ func declareLost(s Status) []Action {
 
 // doubtfulBackups warns that a recovery may not get from the store what the operator expects.
 func doubtfulBackups(s Status) []Action {
-	for _, code := range []Code{CodeBackupDamaged, CodeRestoreTestFailing, CodeEtcdUnsupported} {
-		if s.Has(code) {
-			return []Action{say("Before you order a recovery, read the finding `" + string(code) + "` below. A recovery may need the backups, and they may not restore.")}
-		}
+	if code, found := cluster.First([]Code{CodeBackupDamaged, CodeRestoreTestFailing, CodeEtcdUnsupported}, s.Has); found {
+		return []Action{say("Before you order a recovery, read the finding `" + string(code) + "` below. A recovery may need the backups, and they may not restore.")}
 	}
 	return nil
 }
 
 // searchError is the error of an agent whose recovery waits for the backups, or "".
 func searchError(s Status) string {
-	for _, n := range s.Nodes {
-		if n.Error != "" && slices.Contains([]plan.Code{"survivor_backups_unread", "backup_search", "named_backup_unverified"}, n.Code) {
-			return n.Error
-		}
-	}
-	return ""
+	searching := []plan.Code{"survivor_backups_unread", "backup_search", "named_backup_unverified"}
+	n, _ := cluster.First(s.Nodes, func(n Node) bool { return n.Error != "" && slices.Contains(searching, n.Code) })
+	return n.Error
 }
 
 // storeError is why the store fails, if it does for every responding agent.
@@ -168,10 +161,8 @@ func storeError(s Status) (why string) {
 // lostMembers are the members that a recovery would have to declare lost. An agent's own
 // decision knows best, and a refusal without a plain command needs the runbook.
 func lostMembers(s Status) (lost []string) {
-	for _, n := range s.Nodes {
-		if len(n.GiveUp) > 0 {
-			return n.GiveUp
-		}
+	if n, offers := cluster.First(s.Nodes, func(n Node) bool { return len(n.GiveUp) > 0 }); offers {
+		return n.GiveUp
 	}
 	remaining := 0
 	for _, n := range s.Nodes {
