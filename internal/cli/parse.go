@@ -52,7 +52,7 @@ func explained(err *kong.ParseError) error {
 	if m := lacksValue.FindStringSubmatch(err.Error()); m != nil && !flagLike.MatchString(m[2]) {
 		return fmt.Errorf("%s: want a value that does not begin with a dash, or %s=VALUE", m[1], m[1])
 	}
-	if oddArgument.MatchString(err.Error()) {
+	if said, _, _ := strings.Cut(err.Error(), ", did you mean"); oddArgument.MatchString(said) {
 		return fmt.Errorf("unexpected argument, perhaps a value without its flag; see `%s --help`", command.FullPath())
 	}
 	if m := unknownFlag.FindStringSubmatch(err.Error()); m != nil {
