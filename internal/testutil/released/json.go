@@ -40,8 +40,11 @@ func fill(v reflect.Value) {
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(filled(v.Type().Key()), filled(v.Type().Elem()))
 	case v.Kind() == reflect.Struct:
-		for _, field := range v.Fields() { // unexported fields too: a MarshalJSON method may write them
-			fill(reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem())
+		_, writesItself := v.Addr().Interface().(json.Marshaler) // its method may write unexported fields
+		for declared, field := range v.Fields() {
+			if declared.IsExported() || declared.Anonymous || writesItself {
+				fill(reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem())
+			}
 		}
 	}
 }
