@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/locate"
-	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
@@ -38,11 +37,7 @@ func ReadFound(dataDir string) (f Found, ok bool) {
 
 // Write records it.
 func (f Found) Write(dataDir string) error {
-	raw, err := format.MarshalIndent(f)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dataDir, foundFile), raw, 0o600)
+	return format.WriteFile(filepath.Join(dataDir, foundFile), f, 0o600)
 }
 
 // adoptable is false for an etcd that is part of another program, or whose files are only in its container.

@@ -122,11 +122,7 @@ func (s State) save(dir string) error {
 	if err != nil {
 		return err
 	}
-	raw, err = format.MarshalIndent(s)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dir, "dev.json"), raw, 0o600)
+	return format.WriteFile(filepath.Join(dir, "dev.json"), s, 0o600)
 }
 
 var devName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,30}$`)

@@ -316,12 +316,9 @@ func ReadStamp(etcdDir string) (stamp cluster.Stamp, ok bool, err error) {
 // WriteStamp says in the data directory which epoch its data belongs to; it
 // makes the directory when there is none.
 func WriteStamp(etcdDir string, stamp cluster.Stamp) error {
-	b, err := format.MarshalIndent(stamp)
+	err := durable.MkdirAll(etcdDir, 0o700)
 	if err == nil {
-		err = durable.MkdirAll(etcdDir, 0o700)
-	}
-	if err == nil {
-		err = durable.WriteFile(filepath.Join(etcdDir, StampFile), b, 0o600)
+		err = format.WriteFile(filepath.Join(etcdDir, StampFile), stamp, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("writing the data directory metadata: %w", err)
@@ -342,13 +339,4 @@ func readJSON(path string, v any) (bool, error) {
 		return false, fmt.Errorf("reading %s: %w", path, err)
 	}
 	return true, nil
-}
-
-// writeJSON replaces a file that readJSON reads.
-func writeJSON(path string, v any) error {
-	b, err := format.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(path, b, 0o600)
 }

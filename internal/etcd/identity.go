@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // HoldsMember reports whether etcdDir has a WAL and quorate's metadata for that cluster. It does not read the WAL.
@@ -85,5 +86,5 @@ func WriteAddress(dir string, a Address) error {
 	if was := ReadAddress(dir); was.Host == a.Host && slices.Equal(was.IPs, a.IPs) {
 		return nil
 	}
-	return writeJSON(filepath.Join(dir, addressFile), a)
+	return format.WriteFile(filepath.Join(dir, addressFile), a, 0o600)
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -185,7 +186,7 @@ func (p *Process) ended() bool {
 
 func writePID(dir string, id identity) (err error) {
 	defer failure.During(&err, "recording etcd's pid")
-	return writeJSON(filepath.Join(dir, pidFile), id)
+	return format.WriteFile(filepath.Join(dir, pidFile), id, 0o600)
 }
 
 // openLog is where etcd's output goes: our standard error if that is the journal or a

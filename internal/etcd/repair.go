@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/format"
 )
 
 // DiskIDPath returns the file that holds the disk ID.
@@ -16,7 +17,9 @@ func DiskIDPath(dir string) string { return filepath.Join(dir, diskFile) }
 func SpentPath(dir string) string { return filepath.Join(dir, spentFile) }
 
 // ReplaceDiskID gives the disk a new ID. No start record or invitation is for this disk afterwards.
-func ReplaceDiskID(dir string) error { return writeJSON(DiskIDPath(dir), diskNote{ID: rand.Text()}) }
+func ReplaceDiskID(dir string) error {
+	return format.WriteFile(DiskIDPath(dir), diskNote{ID: rand.Text()}, 0o600)
+}
 
 // ReplaceSpent overwrites the list of used member identities.
 func ReplaceSpent(dir string, identities []string) error {

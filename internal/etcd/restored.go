@@ -6,7 +6,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/datadir"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -31,9 +30,5 @@ func ReadRestored(etcdDir string) (r Restored) {
 
 // Write records it. The file holds no secret, and the agent may run as another user.
 func (r Restored) Write(etcdDir string) error {
-	raw, err := format.MarshalIndent(r)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(datadir.ToMemberDir(etcdDir), restoredFile), raw, 0o644)
+	return format.WriteFile(filepath.Join(datadir.ToMemberDir(etcdDir), restoredFile), r, 0o644)
 }

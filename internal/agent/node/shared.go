@@ -19,7 +19,6 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
-	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -94,11 +93,7 @@ func ReadJSON(path string, v any) error {
 
 // WriteJSON durably replaces a state file.
 func WriteJSON(path string, v any) error {
-	raw, err := format.MarshalIndent(v)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(path, raw, 0o600)
+	return format.WriteFile(path, v, 0o600)
 }
 
 // Recall reads a state file of the data directory into v, and reports whether it could.

@@ -194,11 +194,7 @@ func (s Site) carryOut(x exchange) error {
 			return err
 		}
 	}
-	raw, err := format.Marshal(pendingExchange{x.name, s.WALDir, s.WALLink})
-	if err == nil {
-		err = durable.WriteFile(s.pendingFile(), raw, 0o600)
-	}
-	if err != nil {
+	if err := format.WriteFile(s.pendingFile(), pendingExchange{x.name, s.WALDir, s.WALLink}, 0o600); err != nil {
 		return err
 	}
 	for _, m := range x.moves {

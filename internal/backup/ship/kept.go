@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -58,10 +57,7 @@ func (s *Shipper) keep(least time.Duration) {
 		}
 	case least == 0 || s.at.Sub(s.keptAt) >= keptEvery:
 		s.keptAt = s.at
-		var raw []byte
-		if raw, err = format.Marshal(kept{s.member.ClusterID, waiting}); err == nil {
-			err = durable.WriteFile(s.parts.Kept, raw, 0o600)
-		}
+		err = format.WriteFile(s.parts.Kept, kept{s.member.ClusterID, waiting}, 0o600)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("could not save the age of unshipped writes; after a restart the reported backup lag may be too low", "error", err)

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -51,11 +50,7 @@ func (r Record) Setting(name string) string {
 func (r Record) Write(dataDir string) error {
 	r.PID, r.Started = os.Getpid(), ownStart()
 	r.Variables, r.Secrets = ownVariables()
-	raw, err := format.MarshalIndent(r)
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dataDir, File), raw, 0o600)
+	return format.WriteFile(filepath.Join(dataDir, File), r, 0o600)
 }
 
 // Agent is a record as a command finds it. The zero value is none.

@@ -11,6 +11,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+
+	"github.com/quorate/quorate/internal/sys/durable"
 )
 
 // Current is the format that this build writes, and the newest that it reads.
@@ -46,6 +49,15 @@ func MarshalIndent(v any) ([]byte, error) {
 	var out bytes.Buffer
 	err = json.Indent(&out, data, "", "  ")
 	return out.Bytes(), err
+}
+
+// WriteFile durably replaces the file at path with the document v.
+func WriteFile(path string, v any, perm fs.FileMode) error {
+	data, err := MarshalIndent(v)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(path, data, perm)
 }
 
 // Unmarshal decodes data into v, unless its format is newer.
