@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/bugreport"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // runOrBackUp is runOnce, except on a node that has only backed up its etcd so far. If the agent
@@ -39,7 +40,7 @@ func runOrBackUp(ctx context.Context, version string, c config.Config, errOut io
 // hasOnlyBackedUp reports that this node has run with --backup-only, and has not adopted that etcd since.
 func hasOnlyBackedUp(c config.Config) bool {
 	last, recorded := config.ReadFound(c.DataDir)
-	if !recorded || c.EtcdDataDir != "" && !sameDir(c.EtcdDataDir, last.DataDir) || agent.WorkedFlags(c.DataDir) != nil {
+	if !recorded || c.EtcdDataDir != "" && !volume.SameFile(c.EtcdDataDir, last.DataDir) || agent.WorkedFlags(c.DataDir) != nil {
 		return false
 	}
 	_, stamped, _ := etcd.ReadStamp(last.DataDir)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -27,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const findEvery = time.Second
@@ -109,7 +109,7 @@ func findEtcdWith(ctx context.Context, c config.Config, find func(context.Contex
 	}
 	own := cmp.Or(c.EtcdDataDir, last.DataDir, filepath.Join(c.DataDir, "etcd"))
 	// The process that was found may be an unrelated etcd on this machine.
-	ownRuns := e.PID != 0 && (sameDir(e.DataDir, own) || recorded && e.Continues(last.Etcd))
+	ownRuns := e.PID != 0 && (volume.SameFile(e.DataDir, own) || recorded && e.Continues(last.Etcd))
 	if !ownRuns && isManaged(c, own) {
 		err = locate.ErrManaged
 	}
@@ -117,12 +117,6 @@ func findEtcdWith(ctx context.Context, c config.Config, find func(context.Contex
 		err = fmt.Errorf("backup-only: %w; remove the flag, or start etcd by other means first, and give --etcd-data-dir if its data has moved", err)
 	}
 	return config.Found{Etcd: e, Peers: last.Peers, Voters: last.Voters}, err
-}
-
-func sameDir(a, b string) bool {
-	x, _ := os.Stat(a)
-	y, _ := os.Stat(b)
-	return os.SameFile(x, y)
 }
 
 // isManaged reports that an agent has started etcd on this data, and has not merely adopted it.

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // InstalledService asks systemd how it runs the agent. It returns nil if systemd has no such
@@ -47,7 +48,7 @@ func CheckSandbox(u unit.Installed, c config.Config) []doctor.Check {
 	}
 	var faults []string
 	need := func(p bundle.KeyedPath, needs unit.Access) {
-		switch has, setting := u.AccessTo(p.Path, followLinks); {
+		switch has, setting := u.AccessTo(p.Path, volume.Resolve); {
 		case has >= needs, !filepath.IsAbs(p.Path):
 		case has == unit.Hidden:
 			faults = append(faults, fmt.Sprintf("%s: the service's %s hides this path; move it elsewhere", p.Key, setting))
@@ -74,13 +75,4 @@ func CheckSandbox(u unit.Installed, c config.Config) []doctor.Check {
 		return nil
 	}
 	return []doctor.Check{{Name: "service", Verdict: doctor.NoGo, Measured: "lacks access", Say: strings.Join(faults, "; ")}}
-}
-
-// followLinks resolves as much of a path as exists.
-func followLinks(path string) string {
-	if resolved, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
-		return resolved
-	}
-	path = filepath.Clean(path)
-	return filepath.Join(followLinks(filepath.Dir(path)), filepath.Base(path))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // foundFile, in the data directory, holds a Found.
@@ -127,16 +128,8 @@ func isWithin(path, dir string) bool {
 	if path == "" || dir == "" || strings.Contains(path, "://") {
 		return false
 	}
-	rel, err := filepath.Rel(withoutLinks(dir), withoutLinks(path))
+	rel, err := filepath.Rel(volume.Resolve(dir), volume.Resolve(path))
 	return err == nil && filepath.IsLocal(rel)
-}
-
-func withoutLinks(path string) string {
-	path, _ = filepath.Abs(path)
-	if target, err := filepath.EvalSymlinks(path); err == nil || path == "" {
-		return target
-	}
-	return filepath.Join(withoutLinks(filepath.Dir(path)), filepath.Base(path))
 }
 
 // LocalDataDir is where a command expects the data directory of this machine's agent.

@@ -10,6 +10,8 @@ import (
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // The search inside the data directories is bounded, because it runs in the agent's loop.
@@ -38,7 +40,7 @@ func OtherData(dir, etcdDir string) string {
 		for _, name := range usualDirs {
 			places = append(places, filepath.Join(parent, name), filepath.Join(parent, "etcd", name))
 		}
-		if i := slices.IndexFunc(places, func(place string) bool { return !sameFile(place, etcdDir) && abandoned(place) }); i >= 0 {
+		if i := slices.IndexFunc(places, func(place string) bool { return !volume.SameFile(place, etcdDir) && abandoned(place) }); i >= 0 {
 			return datadir.ToMemberDir(places[i])
 		}
 	}
@@ -84,7 +86,7 @@ func OtherDataInside(dir, etcdDir string) string {
 			path := filepath.Join(at.path, e.Name())
 			isDir := e.IsDir() || e.Type()&fs.ModeSymlink != 0 && slices.Contains(usualDirs, e.Name())
 			if isDir && !isOwnName(e.Name()) && !slices.Contains(snapshotDirs, e.Name()) &&
-				!sameFile(path, etcdDir) && !sameFile(path, datadir.ToMemberDir(etcdDir)) {
+				!volume.SameFile(path, etcdDir) && !volume.SameFile(path, datadir.ToMemberDir(etcdDir)) {
 				queue = append(queue, place{path, at.depth + 1})
 			}
 		}
@@ -100,10 +102,4 @@ func isMemberDir(path string) bool {
 	_, err := os.Stat(filepath.Join(path, "snap", "db"))
 	logs, _ := segments(filepath.Join(path, "wal"))
 	return err == nil || len(logs) > 0
-}
-
-func sameFile(a, b string) bool {
-	x, _ := os.Stat(a)
-	y, _ := os.Stat(b)
-	return os.SameFile(x, y) // false if either is nil
 }

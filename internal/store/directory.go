@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // directory is a backend over a directory, which may be on a network file
@@ -61,7 +62,7 @@ func (d *directory) Write(ctx context.Context, key string, data []byte, onlyIfAb
 	err = os.Link(temp, place)
 	switch {
 	case err == nil:
-	case sameFile(temp, place): // NFS lost the reply, and its retry met our own link
+	case volume.SameFile(temp, place): // NFS lost the reply, and its retry met our own link
 		err = nil
 	case errors.Is(err, fs.ErrExist):
 		err = ErrExists
@@ -274,10 +275,4 @@ func (d *directory) makeDirs(dir string) error {
 		d.synced.Store(at, true)
 	}
 	return nil
-}
-
-func sameFile(a, b string) bool {
-	ia, erra := os.Stat(a)
-	ib, errb := os.Stat(b)
-	return erra == nil && errb == nil && os.SameFile(ia, ib)
 }

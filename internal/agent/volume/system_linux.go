@@ -2,9 +2,7 @@ package volume
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 type system struct{}
@@ -24,25 +23,7 @@ func (system) Volume(dir string) cluster.Volume {
 		return cluster.Volume{}
 	}
 	_, err = os.Stat("/run/systemd/container") // under LXC or systemd-nspawn
-	return volumeOf(withoutLinks(dir), mounts, err == nil)
-}
-
-// withoutLinks resolves the links in a path, also one that leads to a volume which is not mounted.
-func withoutLinks(path string) string {
-	path, _ = filepath.Abs(path)
-	resolved, err := filepath.EvalSymlinks(path)
-	if err == nil || path == filepath.Dir(path) {
-		return resolved
-	}
-	parent := withoutLinks(filepath.Dir(path))
-	target, notLink := os.Readlink(path)
-	switch {
-	case notLink != nil, !errors.Is(err, fs.ErrNotExist): // a loop of links gives another error
-		return filepath.Join(parent, filepath.Base(path))
-	case filepath.IsAbs(target):
-		return filepath.Clean(target)
-	}
-	return filepath.Join(parent, target)
+	return volumeOf(volume.Resolve(dir), mounts, err == nil)
 }
 
 // unescape reverses the kernel's quoting in mountinfo.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 func TestVolumeOf(t *testing.T) {
@@ -35,12 +36,12 @@ func TestSeparate(t *testing.T) {
 }
 
 func TestDanglingLink(t *testing.T) {
-	dir := withoutLinks(t.TempDir())
+	dir := volume.Resolve(t.TempDir())
 	for link, target := range map[string]string{"absolute": dir + "/volume/q", "relative": "volume/q"} {
 		if err := os.Symlink(target, filepath.Join(dir, link)); err != nil {
 			t.Fatal(err)
 		}
-		if got := withoutLinks(filepath.Join(dir, link, "etcd")); got != dir+"/volume/q/etcd" {
+		if got := volume.Resolve(filepath.Join(dir, link, "etcd")); got != dir+"/volume/q/etcd" {
 			t.Errorf("%s: %s", link, got)
 		}
 	}

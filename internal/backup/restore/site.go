@@ -175,7 +175,5 @@ func followLinks(path string, links int) string {
 
 // SamePath reports that two absolute paths lead to one directory, which need not exist.
 func SamePath(a, b string) bool {
-	x, _ := os.Stat(a)
-	y, _ := os.Stat(b)
-	return a != "" && realPath(a) == realPath(b) || os.SameFile(x, y)
+	return a != "" && realPath(a) == realPath(b) || volume.SameFile(a, b)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/sys/access"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // process is an etcd server. The zero value has no settings.
@@ -106,9 +107,7 @@ func choose(seen []process, g Given) (p process, err error) {
 }
 
 func sameFile(a, b string) bool {
-	x, _ := os.Stat(a)
-	y, _ := os.Stat(b)
-	return a != "" && a == b || os.SameFile(x, y)
+	return a != "" && a == b || volume.SameFile(a, b)
 }
 
 func (p process) urls(flag string) []string {

@@ -3,6 +3,7 @@ package volume
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -45,4 +46,23 @@ func Writable(dir string) error {
 func IsLocal(dir string) bool {
 	var fs unix.Statfs_t
 	return unix.Statfs(Nearest(dir), &fs) == nil && isLocal(&fs)
+}
+
+// Resolve makes a path absolute and follows its links, also one that leads to a volume which is not mounted.
+// The path need not exist.
+func Resolve(path string) string {
+	path, _ = filepath.Abs(path)
+	resolved, err := filepath.EvalSymlinks(path)
+	if err == nil || path == filepath.Dir(path) {
+		return resolved
+	}
+	parent := Resolve(filepath.Dir(path))
+	target, notLink := os.Readlink(path)
+	switch {
+	case notLink != nil, !errors.Is(err, fs.ErrNotExist): // a loop of links gives another error
+		return filepath.Join(parent, filepath.Base(path))
+	case filepath.IsAbs(target):
+		return filepath.Clean(target)
+	}
+	return filepath.Join(parent, target)
 }
