@@ -3,12 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
-	"sync"
 	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/top"
 )
 
@@ -26,15 +26,11 @@ func (a *Agent) Top(ctx context.Context) top.View {
 			members = append(members, n)
 		}
 	}
-	loads := make([]top.Local, len(members))
-	var asking sync.WaitGroup
-	for i, n := range members {
-		asking.Go(func() {
-			loads[i] = a.loadOf(ctx, n)
-			loads[i].Member.Name = n.Name
-		})
-	}
-	asking.Wait()
+	loads := async.Map(members, func(n control.Node) top.Local {
+		load := a.loadOf(ctx, n)
+		load.Member.Name = n.Name
+		return load
+	})
 	return top.Merge(a.node.Cluster, time.Now(), loads)
 }
 

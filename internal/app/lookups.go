@@ -7,10 +7,10 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -46,23 +46,18 @@ func (w *Wiring) watchLookups(ctx context.Context, a *agent.Agent) {
 // failedLookups describes the names among hosts whose lookup fails twice in a row, or returns nil.
 func failedLookups(ctx context.Context, lookup func(context.Context, string) ([]string, error), hosts []string) error {
 	names := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(hosts))), func(h string) bool { return h == "" || net.ParseIP(h) != nil })
-	failures := make([]string, len(names))
-	var all sync.WaitGroup
-	for i, name := range names {
-		all.Go(func() {
-			for range 2 {
-				limited, cancel := context.WithTimeout(ctx, lookupLimit)
-				_, err := lookup(limited, name)
-				cancel()
-				if err == nil {
-					failures[i] = ""
-					return
-				}
-				failures[i] = name + " (" + lookupFailure(err) + ")"
+	failures := async.Map(names, func(name string) (failed string) {
+		for range 2 {
+			limited, cancel := context.WithTimeout(ctx, lookupLimit)
+			_, err := lookup(limited, name)
+			cancel()
+			if err == nil {
+				return ""
 			}
-		})
-	}
-	all.Wait()
+			failed = name + " (" + lookupFailure(err) + ")"
+		}
+		return failed
+	})
 	if failures = slices.DeleteFunc(failures, func(f string) bool { return f == "" }); len(failures) == 0 {
 		return nil
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -76,7 +76,7 @@ func (n *Node) readRegistry(ctx context.Context, o *plan.Print, source Source) {
 
 // ask asks all peers, then every member that they name.
 func (n *Node) ask(ctx context.Context, o *plan.Print, peers []cluster.Peer) {
-	found := each(peers, func(p cluster.Peer) sight {
+	found := async.Map(peers, func(p cluster.Peer) sight {
 		return n.see(ctx, []string{p.ClientURL(n.Scheme)}, []string{p.PeerURL(o.Scheme)})
 	})
 	addSights(o, found)
@@ -87,7 +87,7 @@ func (n *Node) ask(ctx context.Context, o *plan.Print, peers []cluster.Peer) {
 				named = append(named, s.answer.Members...)
 			}
 		}
-		addSights(o, each(named, func(m cluster.Member) sight { return n.see(ctx, m.Endpoints(n.Asked.PeerURL), nil) }))
+		addSights(o, async.Map(named, func(m cluster.Member) sight { return n.see(ctx, m.Endpoints(n.Asked.PeerURL), nil) }))
 	}
 	if o.Members.Known() {
 		n.examine(ctx, o, peers)
@@ -112,7 +112,7 @@ func addSights(o *plan.Print, found []sight) {
 func (n *Node) examine(ctx context.Context, o *plan.Print, peers []cluster.Peer) {
 	members := o.Members.Value()
 	removes := o.Disk.State == cluster.DiskEmpty && (o.Join == cluster.JoinReplace || o.Join == cluster.JoinPrune)
-	vitals := each(members, func(m cluster.Member) plan.Vital {
+	vitals := async.Map(members, func(m cluster.Member) plan.Vital {
 		clients := m.Endpoints(n.Asked.PeerURL)
 		for _, p := range peers {
 			if u := p.ClientURL(n.Scheme); m.Listens(p.PeerURL(o.Scheme)) && !slices.Contains(clients, u) {
@@ -234,7 +234,7 @@ func (n *Node) endpoints(ctx context.Context, source Source) []string {
 	for _, p := range view.Peers {
 		urls = append(urls, p.ClientURL(n.Scheme))
 	}
-	for _, s := range each(view.Peers, func(p cluster.Peer) sight { return n.see(ctx, nil, []string{p.PeerURL(n.Asked.Scheme)}) }) {
+	for _, s := range async.Map(view.Peers, func(p cluster.Peer) sight { return n.see(ctx, nil, []string{p.PeerURL(n.Asked.Scheme)}) }) {
 		if s.answer != nil {
 			for _, m := range s.answer.Members {
 				more = append(more, m.Endpoints(n.Asked.PeerURL)...)
@@ -247,15 +247,4 @@ func (n *Node) endpoints(ctx context.Context, source Source) []string {
 		}
 	}
 	return urls
-}
-
-// each does something to all at once, and keeps the order.
-func each[A, B any](all []A, do func(A) B) []B {
-	out := make([]B, len(all))
-	var wg sync.WaitGroup
-	for i, a := range all {
-		wg.Go(func() { out[i] = do(a) })
-	}
-	wg.Wait()
-	return out
 }

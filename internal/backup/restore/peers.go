@@ -7,11 +7,11 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // askLimit bounds the wait for a machine that is down.
@@ -19,12 +19,9 @@ const askLimit = 2 * time.Second
 
 // answering returns the names of the members whose etcd runs, as far as this machine reaches them.
 func answering(ctx context.Context, members []cluster.Member) (names []string) {
-	runs := make([]bool, len(members))
-	var asking sync.WaitGroup
-	for i, m := range members {
-		asking.Go(func() { runs[i] = slices.ContainsFunc(m.PeerURLs, func(url string) bool { return answers(ctx, url) }) })
-	}
-	asking.Wait()
+	runs := async.Map(members, func(m cluster.Member) bool {
+		return slices.ContainsFunc(m.PeerURLs, func(url string) bool { return answers(ctx, url) })
+	})
 	for i, m := range members {
 		if runs[i] {
 			names = append(names, m.Name)

@@ -19,10 +19,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/human"
 )
 
@@ -103,16 +103,12 @@ func files(all map[string][]byte, order []string) string {
 
 // each does something to all nodes at once; every error begins with its host.
 func each(ctx context.Context, nodes []*Node, do func(context.Context, *Node) error) error {
-	errs := make([]error, len(nodes))
-	var wait sync.WaitGroup
-	for i, n := range nodes {
-		wait.Go(func() {
-			if err := do(ctx, n); err != nil {
-				errs[i] = fmt.Errorf("%s: %w", n.Name, err)
-			}
-		})
-	}
-	wait.Wait()
+	errs := async.Map(nodes, func(n *Node) error {
+		if err := do(ctx, n); err != nil {
+			return fmt.Errorf("%s: %w", n.Name, err)
+		}
+		return nil
+	})
 	return errors.Join(errs...)
 }
 

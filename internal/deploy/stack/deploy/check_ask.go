@@ -13,6 +13,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // checkLimit bounds all questions about the account together. A deployment can do without the answers.
@@ -22,12 +23,7 @@ const checkLimit = 10 * time.Second
 func CheckAll(ctx context.Context, parts []Part) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
-	found := make([][]Finding, len(parts))
-	var all sync.WaitGroup
-	for i, p := range parts {
-		all.Go(func() { found[i] = judge(p.Needs, p.Region.gather(ctx, p.Needs)) })
-	}
-	all.Wait()
+	found := async.Map(parts, func(p Part) []Finding { return judge(p.Needs, p.Region.gather(ctx, p.Needs)) })
 	return slices.Concat(found...)
 }
 

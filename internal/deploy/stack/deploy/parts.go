@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // Part is one region's share of a deployment.
@@ -44,13 +45,7 @@ func (p Prepared) Begins() bool { return p.Err == nil && (p.Waits || !p.Changes.
 // PrepareAll prepares the parts at the same time. A new stack whose loan is
 // not there yet has its changes read off its template.
 func PrepareAll(ctx context.Context, parts []Part) []Prepared {
-	out := make([]Prepared, len(parts))
-	var all sync.WaitGroup
-	for i, p := range parts {
-		all.Go(func() { out[i] = p.prepare(ctx) })
-	}
-	all.Wait()
-	return out
+	return async.Map(parts, func(p Part) Prepared { return p.prepare(ctx) })
 }
 
 func (p Part) prepare(ctx context.Context) Prepared {
@@ -132,15 +127,10 @@ func ExecuteAll(ctx context.Context, parts []Prepared, show func(region string, 
 	for _, p := range parts {
 		ended[p.name()] = make(chan struct{})
 	}
-	errs := make([]error, len(parts))
-	var all sync.WaitGroup
-	for i, p := range parts {
-		all.Go(func() {
-			defer close(ended[p.name()])
-			errs[i] = p.execute(ctx, ended, show)
-		})
-	}
-	all.Wait()
+	errs := async.Map(parts, func(p Prepared) error {
+		defer close(ended[p.name()])
+		return p.execute(ctx, ended, show)
+	})
 	return errors.Join(errs...)
 }
 
