@@ -27,9 +27,7 @@ func describeMetrics(t *testing.T) <-chan *prometheus.Desc {
 	a := newAgent(Options{Name: "a", DataDir: t.TempDir(), Deltas: true, Settings: plan.Settings{Cluster: "test"}, Etcd: etcd.Config{Peer: etcd.TLSFiles{Cert: "x"}}},
 		Parts{Log: slog.New(slog.DiscardHandler), Store: st, Copy: st, Seal: &seal.Sealer{}})
 	observer.New(a.node, observer.Parts{})
-	if err := a.backups.Open(); err != nil {
-		t.Fatal(err)
-	}
+	a.backups.Open()
 	all := make(chan *prometheus.Desc)
 	go func() {
 		a.node.Registry.Describe(all)

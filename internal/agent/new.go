@@ -55,9 +55,7 @@ func New(opt Options, parts Parts) (*Agent, error) {
 	case !errors.Is(err, os.ErrNotExist):
 		return nil, fmt.Errorf("reading the leave request: %w", err)
 	}
-	if err := a.backups.Open(); err != nil {
-		return nil, err
-	}
+	a.backups.Open()
 	if err := a.etcd.Adopt(); err != nil {
 		return nil, err
 	}

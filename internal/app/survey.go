@@ -132,11 +132,8 @@ func (s *start) previewRestore(ctx context.Context, st *store.Store, out *hosts.
 		out.Incomplete = out.Unreadable
 		return
 	}
-	var c archive.Choice
-	a, err := archive.New(st, s.Config.Cluster, s.Parts.Seal, archive.EtcdsAmong(s.Parts.Offers))
-	if err == nil {
-		c, err = a.Choose(ctx, archive.Target{}, archive.ShortLog)
-	}
+	a := archive.New(st, s.Config.Cluster, s.Parts.Seal, archive.EtcdsAmong(s.Parts.Offers))
+	c, err := a.Choose(ctx, archive.Target{}, archive.ShortLog)
 	switch out.AsOf = c.Plan.Reaches(); {
 	case err != nil:
 		out.Incomplete = err.Error()

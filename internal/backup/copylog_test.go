@@ -23,7 +23,7 @@ func packBefore(t *testing.T, st *faulty, number uint64) {
 
 // Each store packs by itself, at other numbers.
 func TestCopyAndPullWithPacks(t *testing.T) {
-	codec, _ := chain.NewCodec(nil)
+	codec := chain.NewCodec(nil)
 	for name, c := range map[string]struct {
 		shared, own    int // segments of the destination
 		packed         uint64

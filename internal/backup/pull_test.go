@@ -16,7 +16,7 @@ import (
 // extend writes n segments after end to each store, and returns the new end. by makes them differ from others.
 func extend(t *testing.T, end cluster.LogEnd, id cluster.ClusterID, by string, n int, stores ...*faulty) cluster.LogEnd {
 	t.Helper()
-	codec, _ := chain.NewCodec(nil)
+	codec := chain.NewCodec(nil)
 	for range n {
 		h := chain.Header{Cluster: "c", ClusterID: id, Epoch: 1, Chain: 1, Number: end.Number + 1, Previous: end.SHA256, By: by, Etcd: "3.7.3"}
 		if h.Number == 1 {

@@ -121,8 +121,7 @@ func TestPruneFollowsTheRecord(t *testing.T) {
 			rules.Tested = s.manifests[1]
 		}
 		must(t, place.Record(t.Context(), rules))
-		st, err := archive.New(place.Store, "test", nil, nil)
-		must(t, err)
+		st := archive.New(place.Store, "test", nil, nil)
 		before, err := st.Ranges(t.Context(), archive.RangeOptions{})
 		must(t, err)
 		preview, err := s.pruneWith("--dry-run")

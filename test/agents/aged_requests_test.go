@@ -157,7 +157,7 @@ func startsEtcd(q request) bool { return q.to == toEtcd && q.what == "start" }
 
 // readLastMinute is `quorate data log --since 1m` on that machine.
 func (w *world) readLastMinute(m *machine) {
-	a := must(archive.New(must(objectstore.Open(bucketPath{&run{m: m}, w.store}, w.store.url(), clusterName)), clusterName, m.sealer(), nil))
+	a := archive.New(must(objectstore.Open(bucketPath{&run{m: m}, w.store}, w.store.url(), clusterName)), clusterName, m.sealer(), nil)
 	r := timeline.New(a, timeline.Options{Dir: w.root, Progress: func(string, int64, int64) {}, Warn: func(string) {}})
 	var seen changeCount
 	_, err := r.Log(w.ctx, keytable.Range{}, &timeline.Target{Cut: replay.Cut{Time: time.Now().Add(-time.Minute)}, Flag: "since"}, timeline.Target{Flag: "to"}, &seen)

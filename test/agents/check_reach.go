@@ -110,7 +110,7 @@ func (c contents) histories() (all []replay.Line) {
 // readAll reads the keys at the end of a history, as `quorate data get --at` does. If the command
 // refuses that and names an earlier point, it reads that one.
 func (c contents) readAll(dir string, line replay.Line, each func(key string)) error {
-	a := must(archive.New(must(objectstore.Open(c, "mem://copy", clusterName)), clusterName, nil, nil))
+	a := archive.New(must(objectstore.Open(c, "mem://copy", clusterName)), clusterName, nil, nil)
 	r := timeline.New(a, timeline.Options{Dir: dir, Progress: func(string, int64, int64) {}, Warn: func(string) {}})
 	get := func(at replay.Cut) error {
 		_, err := r.Get(context.Background(), keytable.Range{}, timeline.Target{Cut: at, Flag: "at"}, func(kv *mvccpb.KeyValue) error {

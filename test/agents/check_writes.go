@@ -241,7 +241,7 @@ func keysIn(name string, data []byte) (keys []string) {
 		return findKeys(must(snapshot.DecodeAll(data, nil)))
 	}
 	if chain.IsKey(strings.TrimPrefix(strings.TrimPrefix(name, clusterName+"/"), "abandoned/")) {
-		segment, _, err := must(chain.NewCodec(nil)).Decode(context.Background(), data)
+		segment, _, err := chain.NewCodec(nil).Decode(context.Background(), data)
 		check(err)
 		for _, e := range segment.Entries {
 			keys = append(keys, findKeys(e.Data)...)

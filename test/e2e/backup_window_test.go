@@ -91,9 +91,9 @@ func TestReleasedRecoversFromAPackedStore(t *testing.T) {
 	last := r.putStored(etcd, "k", "last")
 	wipeAll(a)
 
-	stored, err := archive.New(st, "test", nil, nil)
+	stored := archive.New(st, "test", nil, nil)
 	all, _, unlisted := backup.List(t.Context(), st)
-	must(t, errors.Join(err, unlisted))
+	must(t, unlisted)
 	s, packed := retention.NewSurvey(stored, plan.Retention{Last: 10, Window: 168 * time.Hour}, all, nil, retention.Tested{WithLog: []string{all[0].Key}}, nil), 0
 	s.Now = s.Now.Add(time.Hour)
 	must(t, errors.Join(s.ListLog(t.Context()), s.Pack(t.Context(), t.TempDir(), func(n int) { packed += n }), chain.NoteStarts(t.Context(), st)))

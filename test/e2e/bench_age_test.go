@@ -75,8 +75,7 @@ func (m *agedMember) write(key string) {
 
 // store writes a key, and waits until a segment holds it.
 func (m *agedMember) store(key string) {
-	codec, err := chain.NewCodec(nil)
-	must(m.b, err)
+	codec := chain.NewCodec(nil)
 	seen := m.bucket.Stored()
 	m.write(key)
 	m.until("a segment with "+key, func() bool {

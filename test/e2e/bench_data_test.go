@@ -56,8 +56,7 @@ func newGeneratedLog(b *testing.B, r *rig, mib int) *generatedLog {
 }
 
 func (g *generatedLog) growTo(b *testing.B, hours uint64) {
-	codec, err := chain.NewCodec(nil)
-	must(b, err)
+	codec := chain.NewCodec(nil)
 	for g.end.Number < hours*segmentsAnHour {
 		s := chain.Segment{Header: chain.Header{Cluster: "test", Epoch: 1, Chain: 1, Number: g.end.Number + 1, Previous: g.end.SHA256, Etcd: g.base.Etcd, By: "a",
 			From: g.end.At, To: g.end.At.Add(time.Second / 2), FirstRevision: g.end.Revision, LastRevision: g.end.Revision + putsASegment}}
@@ -71,9 +70,9 @@ func (g *generatedLog) growTo(b *testing.B, hours uint64) {
 			must(b, err)
 			s.Entries = append(s.Entries, &raftpb.Entry{Term: &g.base.Term, Index: &index, Type: raftpb.EntryNormal.Enum(), Data: data})
 		}
-		var object []byte
-		object, g.end, err = codec.Encode(s)
+		object, end, err := codec.Encode(s)
 		must(b, err)
+		g.end = end
 		must(b, os.WriteFile(filepath.Join(g.dir, "test", s.Key()), object, 0o600))
 	}
 }

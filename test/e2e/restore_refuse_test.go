@@ -90,8 +90,7 @@ func (s *laid) move(from uint64, epoch cluster.Epoch, to int) {
 	st, err := store.Open(s.t.Context(), "file://"+s.dir, "test")
 	must(s.t, err)
 	defer st.Close()
-	codec, err := chain.NewCodec(nil)
-	must(s.t, err)
+	codec := chain.NewCodec(nil)
 	previous := strings.Repeat("1", 64)
 	for n := from; n <= 7; n++ {
 		old := chain.Key(1, 1, n)
@@ -114,8 +113,7 @@ func (s *laid) move(from uint64, epoch cluster.Epoch, to int) {
 // vague has the log's last segment say no more of its revision than that of the one before,
 // as that of an idle cluster does.
 func (s *laid) vague() {
-	codec, err := chain.NewCodec(nil)
-	must(s.t, err)
+	codec := chain.NewCodec(nil)
 	object, err := os.ReadFile(s.segment(7))
 	must(s.t, err)
 	one, _, err := codec.Decode(s.t.Context(), object)

@@ -37,8 +37,7 @@ func (r *rig) shipped(epoch cluster.Epoch) shipped {
 	st, err := store.Open(context.Background(), "file://"+filepath.Join(r.dir, "store"), "test")
 	must(r.t, err)
 	defer st.Close()
-	codec, err := chain.NewCodec(nil)
-	must(r.t, err)
+	codec := chain.NewCodec(nil)
 	read := chain.Reader{Objects: st, Codec: codec, Cluster: "test"}
 	chains, err := chain.List(context.Background(), st, epoch)
 	must(r.t, err)

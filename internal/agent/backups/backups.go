@@ -124,13 +124,12 @@ func New(n *node.Node, p Parts) *Backups {
 
 // Open deletes the remains of an interrupted restore test and sets up log shipping. The caller
 // holds the data directory's lock.
-func (bs *Backups) Open() (err error) {
+func (bs *Backups) Open() {
 	if err := backup.SweepProof(bs.DataDir); err != nil {
 		bs.Log.Warn("could not delete the files of an interrupted restore test", "error", err)
 	}
 	bs.recallProtection()
-	bs.stores.shipping, err = bs.newShipping()
-	return err
+	bs.stores.shipping = bs.newShipping()
 }
 
 // SetRetention says which backups to keep.

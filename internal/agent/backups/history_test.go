@@ -82,10 +82,7 @@ func TestDivergenceIsKept(t *testing.T) {
 // segments stores so many of one entry each, the first with index 1.
 func segments(t *testing.T, st *store.Store, epoch cluster.Epoch, n uint64) {
 	t.Helper()
-	codec, err := chain.NewCodec(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	codec := chain.NewCodec(nil)
 	end := cluster.LogEnd{Epoch: epoch, Chain: 1}
 	for i := range n {
 		index, term := i+1, uint64(1)

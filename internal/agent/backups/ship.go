@@ -41,13 +41,9 @@ func (bs *Backups) ship(ctx context.Context) {
 }
 
 // newShipping makes it; nil when that is not wanted, or there is no store.
-func (bs *Backups) newShipping() (*shipping, error) {
+func (bs *Backups) newShipping() *shipping {
 	if !bs.Deltas || bs.Store == nil {
-		return nil, nil
-	}
-	codec, err := chain.NewCodec(bs.Seal)
-	if err != nil {
-		return nil, err
+		return nil
 	}
 	member := &statusOf{dial: bs.Dial, url: bs.ClientURL()}
 	quiet := &quietStatus{walDir: bs.WALDir(), status: member.ask}
@@ -56,11 +52,11 @@ func (bs *Backups) newShipping() (*shipping, error) {
 		st = bs.stores.pair
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
-		WALDir: bs.WALDir(), Store: st, Codec: codec,
+		WALDir: bs.WALDir(), Store: st, Codec: chain.NewCodec(bs.Seal),
 		Status: bs.ofObservedData(quiet.ask), Gap: bs.gaps.noteShipped, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of the oldest write that this agent knows is not in the store; 0 if there is none.",
 		func() float64 { return bs.unshippedSeconds(s.Unshipped(time.Now())) })
-	return &shipping{s, member}, nil
+	return &shipping{s, member}
 }
 
 // ofObservedData hides an etcd whose owner has given it other data since the last round.

@@ -153,8 +153,7 @@ func (c *crowded) lacksFor(bytes int64, d time.Duration) {
 
 // restorable returns how far back every second can be restored.
 func (c *crowded) restorable(st *store.Store) time.Duration {
-	stored, err := archive.New(st, "rig", nil, nil)
-	c.ok(err)
+	stored := archive.New(st, "rig", nil, nil)
 	ranges, err := stored.Ranges(c.t.Context(), archive.RangeOptions{})
 	c.ok(err)
 	all := ranges.All()

@@ -105,8 +105,8 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 		r := tenDays{t: t, bucket: &guardedBucket{Bucket: agedstore.New(), beforeDelete: func(string) error { return nil }}}
 		first, err1 := objectstore.Open(r.bucket, "mem://first", "rig")
 		second, err2 := objectstore.Open(agedstore.New(), "mem://second", "rig")
-		codec, err3 := chain.NewCodec(nil)
-		r.ok(errors.Join(err1, err2, err3))
+		codec := chain.NewCodec(nil)
+		r.ok(errors.Join(err1, err2))
 		var end cluster.LogEnd
 		for hour := uint64(1); hour <= 241; hour++ {
 			time.Sleep(time.Hour)
@@ -199,8 +199,7 @@ func TestUpkeepPrunesAndPacks(t *testing.T) {
 		for _, st := range []*store.Store{r.Store, r.Copy} {
 			r.holds(st, wholeWindow)
 			r.packsEndAt(st, 225)
-			stored, err := archive.New(st, "rig", nil, nil)
-			r.ok(err)
+			stored := archive.New(st, "rig", nil, nil)
 			for back := range uint64(7 * 24) {
 				at := r.taken[40].At.Add(-time.Duration(back)*time.Hour - time.Second)
 				c, err := stored.Choose(t.Context(), archive.Target{Cut: replay.Cut{Time: at}}, archive.List)
@@ -286,8 +285,7 @@ func TestNamedSnapshot(t *testing.T) {
 		for name, want := range map[string]string{"first": "already named", "42": "must be a letter", "7d": "must be a letter", "a/b": "want up to", "Yesterday": "reads as a time"} {
 			refuses(name, want)
 		}
-		stored, err := archive.New(r.Store, "rig", nil, nil)
-		r.ok(err)
+		stored := archive.New(r.Store, "rig", nil, nil)
 		named := archive.Target{Cut: replay.Cut{Name: "first"}}
 		if c, err := stored.Choose(t.Context(), named, archive.Headers); errors.Join(err, c.Refusal()) != nil || c.Plan.End() != 1 {
 			t.Errorf("plan %+v, %v", c, err)
@@ -295,7 +293,7 @@ func TestNamedSnapshot(t *testing.T) {
 		if _, err := r.Release(t.Context(), "other"); !strings.Contains(fmt.Sprint(err), "the names are first") {
 			t.Error(err)
 		}
-		_, err = r.Release(t.Context(), "first")
+		_, err := r.Release(t.Context(), "first")
 		r.ok(err)
 		if _, err := stored.Choose(t.Context(), named, archive.Headers); !errors.Is(err, replay.ErrNothing) {
 			t.Errorf("after the release: %v", err)

@@ -119,9 +119,5 @@ func Fact[T any](v T, err error) (cluster.Fact[T], error) {
 
 // Archive returns a reader of this cluster's backups in a store. It makes no request.
 func (n *Node) Archive(st *store.Store, keys *seal.Sealer) *archive.Archive {
-	a, err := archive.New(st, n.Cluster, keys, nil)
-	if err != nil {
-		panic(err) // only the constant options of zstd can be invalid
-	}
-	return a
+	return archive.New(st, n.Cluster, keys, nil)
 }

@@ -49,8 +49,7 @@ func TestGrowingLogIsNotBroken(t *testing.T) {
 			var far heard
 			n := node.New(node.Config{Cluster: "test", DataDir: t.TempDir(), Log: slog.New(slog.NewTextHandler(&log, nil))})
 			b := &search{Recovery: New(n, Parts{Vault: node.Vault{Store: st}, Contents: &far})}
-			stored, err := archive.New(st, "test", nil, nil)
-			must(err)
+			stored := archive.New(st, "test", nil, nil)
 			c, err := stored.Choose(ctx, archive.Target{}, archive.List)
 			must(err)
 			must(st.Put(ctx, chain.Key(1, 1, 7), last))

@@ -34,8 +34,7 @@ func (l *storedLog) must(err error) {
 }
 
 func (l *storedLog) ship(segments int) {
-	codec, err := chain.NewCodec(nil)
-	l.must(err)
+	codec := chain.NewCodec(nil)
 	for range segments {
 		h := chain.Header{Cluster: "test", Epoch: 1, Chain: l.end.Chain, Number: l.end.Number + 1, Previous: l.end.SHA256,
 			By: "a", Etcd: "3.7.3", From: time.Now(), To: time.Now()}

@@ -36,13 +36,9 @@ type Archive struct {
 }
 
 // New returns the named cluster's archive in a store. keys and etcds may be nil.
-func New(st *store.Store, name string, keys *seal.Sealer, etcds replay.Etcds) (*Archive, error) {
-	codec, err := chain.NewCodec(keys)
-	if err != nil {
-		return nil, err
-	}
+func New(st *store.Store, name string, keys *seal.Sealer, etcds replay.Etcds) *Archive {
 	return &Archive{Store: st, Keys: keys, Sealed: backup.Sealed(st, keys), Cluster: name, Etcds: etcds,
-		Log: chain.Reader{Objects: chain.WithPacks(st), Codec: codec, Cluster: name}}, nil
+		Log: chain.Reader{Objects: chain.WithPacks(st), Codec: chain.NewCodec(keys), Cluster: name}}
 }
 
 // Settings name a store and its keys, as a command's flags do.
@@ -63,7 +59,7 @@ func Open(ctx context.Context, s Settings) (*Archive, error) {
 	if err != nil {
 		return nil, input.Bad(fmt.Errorf("store: %w", err))
 	}
-	return New(st, name, s.Sealer(), nil)
+	return New(st, name, s.Sealer(), nil), nil
 }
 
 // Source is the archive as package replay reads it.

@@ -31,8 +31,7 @@ func fixture(t *testing.T, log bool) (st *Archive, manifests []string) {
 	opened, err := store.Open(t.Context(), "file://"+dir, "test")
 	must(t, err)
 	t.Cleanup(func() { opened.Close() })
-	st, err = New(opened, "test", nil, nil)
-	must(t, err)
+	st = New(opened, "test", nil, nil)
 	return st, manifests
 }
 

@@ -75,8 +75,7 @@ func (w *world) say(format string, args ...any) {
 }
 
 func (w *world) useKeys(keys *seal.Sealer) {
-	a, err := New(w.Store, "test", keys, nil)
-	must(w.t, err)
+	a := New(w.Store, "test", keys, nil)
 	w.Archive, w.keys = a, keys
 }
 

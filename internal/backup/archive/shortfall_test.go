@@ -22,10 +22,7 @@ func TestNearestPoints(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer opened.Close()
-	st, err := New(opened, "test", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	st := New(opened, "test", nil, nil)
 	for at, want := range map[string][]string{
 		"25":                   {"(index 29, revision 20)", "the next restorable point is revision 34 (index 43), at 2026-03-10T12:00:34Z"},
 		"index=15":             {"(index 10, revision 1)", "the next restorable point is revision 20 (index 29)"},

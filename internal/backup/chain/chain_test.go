@@ -21,10 +21,7 @@ import (
 
 func newCodec(t testing.TB, s *seal.Sealer) *Codec {
 	t.Helper()
-	c, err := NewCodec(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := NewCodec(s)
 	return c
 }
 

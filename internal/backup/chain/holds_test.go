@@ -45,8 +45,7 @@ func (o *overtaken) ListFrom(ctx context.Context, prefix, after string, limit in
 // TestPackingBetweenTwoRequests: before each request of a question in turn, the log grows and is
 // packed. The answer is right every time. Segments 140 and 141 are really lost.
 func TestPackingBetweenTwoRequests(t *testing.T) {
-	codec, err := NewCodec(nil)
-	must(t, err)
+	codec := NewCodec(nil)
 	holds := func(number uint64) func(*packing, Objects) (any, error) {
 		return func(_ *packing, st Objects) (any, error) { return Holds(t.Context(), st, Key(1, 1, number)) }
 	}
@@ -95,8 +94,7 @@ func TestAbsentInAnOldChain(t *testing.T) {
 
 // TestEndDuringPacking: a pack beyond the listed end is no damage if the log has grown meanwhile.
 func TestEndDuringPacking(t *testing.T) {
-	codec, err := NewCodec(nil)
-	must(t, err)
+	codec := NewCodec(nil)
 	for request, happened := 0, true; happened; request++ {
 		p := newPacking(t, codec, 10)
 		st := &overtaken{Store: p.st, before: int64(request), event: func() { p.grow(100); must(t, p.pack(100)) }}

@@ -43,17 +43,12 @@ type Codec struct {
 }
 
 // NewCodec makes a Codec that seals and opens with s; nil is plain text.
-func NewCodec(s *seal.Sealer) (*Codec, error) {
-	enc, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
+func NewCodec(s *seal.Sealer) *Codec {
+	// Only an invalid option is an error, and these are constant.
+	enc, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithWindowSize(window), zstd.WithLowerEncoderMem(true))
-	if err != nil {
-		return nil, fmt.Errorf("opening zstd: %w", err)
-	}
-	dec, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxPayload), zstd.WithDecoderLowmem(true))
-	if err != nil {
-		return nil, fmt.Errorf("opening zstd: %w", err)
-	}
-	return &Codec{seal: s, enc: enc, dec: dec}, nil
+	dec, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxPayload), zstd.WithDecoderLowmem(true))
+	return &Codec{seal: s, enc: enc, dec: dec}
 }
 
 // Encode makes the object of a segment, whose entries are at least one, and

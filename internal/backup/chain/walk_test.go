@@ -67,10 +67,7 @@ func TestDamage(t *testing.T) {
 		}, 15},
 		"one is empty": {func(st *store.Store, key func(uint64) string) error { return st.Put(ctx, key(4), nil) }, 25},
 		"one is of a log that never was": {func(st *store.Store, key func(uint64) string) error {
-			c, err := NewCodec(nil)
-			if err != nil {
-				return err
-			}
+			c := NewCodec(nil)
 			raw, err := st.Read(ctx, key(3))
 			if err != nil {
 				return err

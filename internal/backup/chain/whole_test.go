@@ -8,10 +8,7 @@ import (
 
 // TestWhole: without any key one can tell a segment from a damaged or another one.
 func TestWhole(t *testing.T) {
-	codec, err := NewCodec(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	codec := NewCodec(nil)
 	object, end, err := codec.Encode(newWriter(t, codec).segment(20, 2))
 	if err != nil {
 		t.Fatal(err)

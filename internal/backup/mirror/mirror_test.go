@@ -135,7 +135,7 @@ type rig struct {
 func run(t *testing.T, scene func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, end: cluster.LogEnd{Epoch: 1, Chain: 1, SHA256: "base"}, restarts: make(chan string, 9), stop: func() {}}
-		r.codec, _ = chain.NewCodec(nil)
+		r.codec = chain.NewCodec(nil)
 		for i := range r.stores {
 			r.stores[i] = &bucket{objects: map[string][]byte{}, requests: map[string]int{}}
 		}

@@ -97,11 +97,7 @@ func (p *Purge) holdsLoss(e cluster.Epoch, h cluster.History) bool {
 }
 
 func (p *Purge) planLog(ctx context.Context, plain []cluster.Backup) error {
-	keyless, err := archive.New(p.st.Store, p.st.Cluster, nil, nil) // it accepts unsigned segments
-	if err != nil {
-		return err
-	}
-	log := keyless.Log
+	log := archive.New(p.st.Store, p.st.Cluster, nil, nil).Log // it accepts unsigned segments
 	chains, err := chain.List(ctx, log.Objects, 0)
 	for i, c := range chains {
 		var revision int64

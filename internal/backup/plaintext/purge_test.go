@@ -45,11 +45,9 @@ func mixed(t *testing.T, log string) (st *archive.Archive, manifests []string) {
 	raw, err := store.Open(ctx, "file://"+dir, "test")
 	must(t, err)
 	t.Cleanup(func() { raw.Close() })
-	st, err = archive.New(raw, "test", keys, nil)
-	must(t, err)
+	st = archive.New(raw, "test", keys, nil)
 	must(t, st.Create(ctx, snapshotKey(5, ""), []byte("secret")))
-	plain, err := chain.NewCodec(nil)
-	must(t, err)
+	plain := chain.NewCodec(nil)
 	index := uint64(10)
 	for c, letters := range strings.Split(log, "/") {
 		var packed []byte

@@ -66,10 +66,7 @@ func emptyArchive(t testing.TB) *archive {
 	if err != nil {
 		t.Fatal(err)
 	}
-	codec, err := chain.NewCodec(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	codec := chain.NewCodec(nil)
 	return &archive{st: st, src: Source{Store: st, Cluster: "c", Log: chain.Reader{Objects: st, Codec: codec, Cluster: "c"}}}
 }
 

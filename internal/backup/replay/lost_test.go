@@ -35,10 +35,7 @@ func newSketch(t *testing.T) *sketch {
 	if err != nil {
 		t.Fatal(err)
 	}
-	codec, err := chain.NewCodec(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	codec := chain.NewCodec(nil)
 	return &sketch{t, dir, st, Source{Store: st, Cluster: "c", Log: chain.Reader{Objects: st, Codec: codec, Cluster: "c"}}, "3.7.0"}
 }
 

@@ -24,8 +24,7 @@ func TestChainWithADamagedEnd(t *testing.T) {
 	}
 	st, err := store.Open(ctx, "file://"+t.TempDir(), "c")
 	must(err)
-	a, err := archive.New(st, "c", nil, nil)
-	must(err)
+	a := archive.New(st, "c", nil, nil)
 	for index := uint64(1); index <= 7; index++ { // chain 1 has the first three entries
 		h := chain.Header{Cluster: "c", Epoch: 1, Chain: 1, Number: index, Etcd: "3.7.3"}
 		if index > 3 {

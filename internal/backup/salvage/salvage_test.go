@@ -38,9 +38,9 @@ func newRig(t *testing.T) rig {
 	t.Parallel()
 	dir, _ := storefixture.Write(t, version.Version, true, nil)
 	st, err := store.Open(t.Context(), "file://"+dir, "test")
-	a, failed := archive.New(st, "test", nil, nil)
+	a := archive.New(st, "test", nil, nil)
 	r := rig{t, a}
-	r.must(errors.Join(err, failed))
+	r.must(err)
 	return r
 }
 

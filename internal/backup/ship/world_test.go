@@ -155,9 +155,7 @@ func inWorld(t *testing.T, n int, test func(*world)) {
 		w.log = slog.NewTextHandler(&w.said, &slog.HandlerOptions{Level: slog.LevelWarn})
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if w.codec, err = chain.NewCodec(nil); err != nil {
-			t.Fatal(err)
-		}
+		w.codec = chain.NewCodec(nil)
 		for i := range n {
 			m := &member{w: w, name: string(rune('a' + i))}
 			m.create(0)

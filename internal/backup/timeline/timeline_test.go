@@ -218,7 +218,7 @@ func TestAPointInAGap(t *testing.T) {
 func misrecord(change func(*chain.Header)) harm {
 	return func(t *testing.T, dir string, _ []string) {
 		path := filepath.Join(dir, chain.Key(1, 1, 7))
-		codec, _ := chain.NewCodec(nil)
+		codec := chain.NewCodec(nil)
 		object, _ := os.ReadFile(path)
 		s, _, err := codec.Decode(t.Context(), object)
 		if err == nil {

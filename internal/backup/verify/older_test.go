@@ -86,8 +86,7 @@ func TestOlderObjects(t *testing.T) {
 			}
 			front, err := objectstore.Open(cold{behind: behind, archived: keys(row.archived)}, "s3://bucket", "test")
 			must(t, err)
-			st, err := archive.New(front, "test", nil, nil)
-			must(t, err)
+			st := archive.New(front, "test", nil, nil)
 			all, err := (&Job{All: row.all}).Run(t.Context(), st, io.Discard)
 			if bad := len(Problems(all)); bad != row.bad || len(all)-bad != row.good || !errors.Is(err, row.err) {
 				t.Errorf("%+v, %v", all, err)

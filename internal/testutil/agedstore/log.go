@@ -56,7 +56,7 @@ func (l *log) indexAfter(n uint64) uint64   { return l.index + n*l.writes }
 func (l *log) revisionAfter(n uint64) int64 { return l.revision + int64(n*l.writes) }
 
 func (l *log) link(p Past) {
-	l.codec, l.hashes = must(chain.NewCodec(l.keys)), map[uint64][sha256.Size]byte{0: l.baseHash}
+	l.codec, l.hashes = chain.NewCodec(l.keys), map[uint64][sha256.Size]byte{0: l.baseHash}
 	l.size = int64(max(len(l.encode(1)), len(l.encode(l.last)))) + 32 + 24*int64(l.writes)
 	l.packIndex = chain.PackIndex(slices.Repeat([]uint32{uint32(l.size)}, int(perPack)))
 	for _, part := range [][2]time.Duration{{p.Linked.From, p.Linked.To}, {p.Age - Tail, p.Age + Tail}} {

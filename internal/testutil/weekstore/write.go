@@ -47,9 +47,7 @@ func (w *Week) writeUntil(ctx context.Context, end time.Time, say func(string)) 
 		return err
 	}
 	out := &writer{Week: w, load: newLoad()}
-	if out.codec, err = chain.NewCodec(keys); err != nil {
-		return err
-	}
+	out.codec = chain.NewCodec(keys)
 	if out.store, err = store.Open(ctx, "file://"+w.StoreDir()+"?create_dir=true", Cluster); err != nil {
 		return err
 	}

@@ -24,10 +24,7 @@ import (
 // segments stores so many of one entry each, the first with index 1.
 func segments(t *testing.T, st *store.Store, epoch cluster.Epoch, n uint64) {
 	t.Helper()
-	codec, err := chain.NewCodec(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	codec := chain.NewCodec(nil)
 	end := cluster.LogEnd{Epoch: epoch, Chain: 1}
 	for i := range n {
 		index, term := i+1, uint64(1)
@@ -69,10 +66,7 @@ func TestPruneLog(t *testing.T) {
 		{Key: "p", Epoch: 3, Revision: 2, Index: 3},
 		{Key: "n", Epoch: 3, Revision: 3, Index: 8},
 	}
-	stored, err := archive.New(st, "rig", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	stored := archive.New(st, "rig", nil, nil)
 	var last pruned
 	left := func() string {
 		t.Helper()
