@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // V2Reader finds out, over and over, whether a data directory holds content of
@@ -131,7 +132,7 @@ func (r *V2Reader) readSnapshot(path string) (s v2Snapshot, err error) {
 	if s.file, err = os.Stat(path); err != nil {
 		return s, err
 	}
-	if was := r.last.file; unchanged(was, s.file) && was.Name() == s.file.Name() {
+	if was := r.last.file; volume.Unchanged(was, s.file) && was.Name() == s.file.Name() {
 		return r.last, nil
 	}
 	read, err := snap.Read(zap.NewNop(), path)

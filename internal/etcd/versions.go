@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // BuiltInSpec names, as --etcd, the etcd inside this executable.
@@ -266,18 +267,13 @@ func (o *Offers) askAll(ctx context.Context, binaries []Binary, kept bool, asked
 	return usable, unfit
 }
 
-// unchanged reports that a file has been neither written nor replaced. was may be nil.
-func unchanged(was, now fs.FileInfo) bool {
-	return os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
-}
-
 // ask runs a binary, unless it is the file that has answered before.
 func (o *Offers) ask(ctx context.Context, b Binary) answer {
 	file, err := os.Stat(b.file())
 	if err != nil {
 		return answer{err: fmt.Errorf("etcd: %w", err), again: true}
 	}
-	if a, ok := o.asked[b.Path]; ok && unchanged(a.file, file) && (!a.again || time.Now().Before(a.until)) {
+	if a, ok := o.asked[b.Path]; ok && volume.Unchanged(a.file, file) && (!a.again || time.Now().Before(a.until)) {
 		return a
 	}
 	began := time.Now()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 const (
@@ -37,12 +38,12 @@ type quietStatus struct {
 // ask returns etcd's status.
 func (q *quietStatus) ask(ctx context.Context) (cluster.EtcdState, error) {
 	now := time.Now()
-	if now.Before(q.until) && unchanged(q.file, stat(q.path)) {
+	if now.Before(q.until) && volume.Unchanged(q.file, stat(q.path)) {
 		return q.answer, nil
 	}
 	before := q.file
 	q.path = newestWAL(q.walDir)
-	if q.file = stat(q.path); !unchanged(before, q.file) {
+	if q.file = stat(q.path); !volume.Unchanged(before, q.file) {
 		q.changed = now
 	}
 	e, err := q.status(ctx)
@@ -68,8 +69,4 @@ func newestWAL(dir string) string {
 func stat(path string) os.FileInfo {
 	info, _ := os.Stat(path)
 	return info
-}
-
-func unchanged(a, b os.FileInfo) bool {
-	return a != nil && b != nil && os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }

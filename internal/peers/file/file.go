@@ -31,6 +31,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/volume"
 	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
 
@@ -130,7 +131,7 @@ func steady(path string) ([]byte, time.Time, error) {
 	if err != nil {
 		return nil, time.Time{}, err
 	}
-	if !same(before, opened) || !same(before, after) || int64(len(data)) != before.Size() {
+	if !volume.Unchanged(before, opened) || !volume.Unchanged(before, after) || int64(len(data)) != before.Size() {
 		return nil, time.Time{}, fmt.Errorf("%s changed while it was read", path)
 	}
 	return data, before.ModTime(), nil
@@ -144,8 +145,4 @@ const settled = 3 * time.Second
 func cut(data []byte) bool {
 	text := bytes.TrimRight(data, " \t")
 	return len(text) > 0 && text[len(text)-1] != '\n' && text[len(text)-1] != ']'
-}
-
-func same(a, b os.FileInfo) bool {
-	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/volume"
 	"github.com/quorate/quorate/internal/testutil/peerstest"
 )
 
@@ -194,7 +195,7 @@ func TestAFileThatMovesIsNotTheSame(t *testing.T) {
 		return info
 	}
 	one := stat("a", "x")
-	if !same(one, one) || same(one, stat("b", "x")) || same(one, stat("a", "xy")) {
+	if !volume.Unchanged(one, one) || volume.Unchanged(one, stat("b", "x")) || volume.Unchanged(one, stat("a", "xy")) {
 		t.Error("same is wrong")
 	}
 }

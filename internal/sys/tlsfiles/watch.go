@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/sys/smallfile"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // watch holds what was read last from one set of files.
@@ -93,7 +95,7 @@ func (c *cached[T]) load() (T, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	stats, err := statAll(c.paths)
-	if err == nil && c.good && c.vouch && unchanged(c.stats, stats) {
+	if err == nil && c.good && c.vouch && slices.EqualFunc(c.stats, stats, volume.Unchanged) {
 		return c.value, nil
 	}
 	if err == nil {
@@ -135,17 +137,6 @@ func statAll(paths []string) ([]os.FileInfo, error) {
 		}
 	}
 	return stats, nil
-}
-
-func unchanged(before, now []os.FileInfo) bool {
-	for i := range before {
-		same := os.SameFile(before[i], now[i]) && before[i].Size() == now[i].Size() &&
-			before[i].ModTime().Equal(now[i].ModTime())
-		if !same {
-			return false
-		}
-	}
-	return true
 }
 
 // certificates parses a PEM file whole: every block that begins must end.

@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"io/fs"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -17,4 +18,9 @@ func SameFile(a, b string) bool {
 	x, _ := os.Stat(a)
 	y, _ := os.Stat(b)
 	return os.SameFile(x, y) // false if either is nil
+}
+
+// Unchanged reports that a file has been neither written nor replaced. It is false if either is nil.
+func Unchanged(was, now fs.FileInfo) bool {
+	return os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
 }
