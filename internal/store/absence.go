@@ -11,6 +11,8 @@ import (
 	"google.golang.org/api/googleapi"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Only the store's own "no such key" proves that an object is absent. gocloud.dev's NotFound also
@@ -28,7 +30,7 @@ const (
 )
 
 func s3Absent(err error) absence {
-	return map[string]absence{"NoSuchKey": noSuchKey, "NotFound": bare404}[s3Code(err)]
+	return map[string]absence{"NoSuchKey": noSuchKey, "NotFound": bare404}[failure.AWSCode(err)]
 }
 
 func gcsAbsent(err error) absence {
@@ -70,6 +72,6 @@ var errNoRoot = errors.New("does not exist")
 func IsMissing(err error) bool {
 	var response *azcore.ResponseError
 	return errors.Is(err, errNoRoot) || lacksGCSBucket(err) ||
-		s3Code(err) == "NoSuchBucket" ||
+		failure.AWSCode(err) == "NoSuchBucket" ||
 		errors.As(err, &response) && response.ErrorCode == string(bloberror.ContainerNotFound)
 }

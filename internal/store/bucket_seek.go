@@ -11,6 +11,8 @@ import (
 	"gocloud.dev/blob"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 func (b *bucket) List(ctx context.Context, want Span, page func([]Object)) error {
@@ -67,7 +69,7 @@ func escapeKey(key string) string { return strings.ReplaceAll(key, "../", "..__0
 // rejectsParameter reports that the server did not understand the request. S3 also answers 400
 // to expired credentials and to a timeout, which say nothing about the server.
 func rejectsParameter(err error) bool {
-	switch s3Code(err) {
+	switch failure.AWSCode(err) {
 	case "ExpiredToken", "InvalidToken", "TokenRefreshRequired", "RequestTimeout", "AuthorizationHeaderMalformed":
 		return false
 	}

@@ -20,6 +20,7 @@ import (
 	"gocloud.dev/blob/s3blob"
 
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 func (at location) open(ctx context.Context, t *tally) (Backend, error) {
@@ -113,7 +114,7 @@ func findRegion(ctx context.Context, profile string, elsewhere bool) (string, er
 // takes one write to a key each second and which the SDK does not retry.
 // It is neither written nor refused, so it is tried again.
 func undecided(err error) bool {
-	if code := s3Code(err); code == "ConditionalRequestConflict" || code == "OperationAborted" {
+	if code := failure.AWSCode(err); code == "ConditionalRequestConflict" || code == "OperationAborted" {
 		return true
 	}
 	var response *awshttp.ResponseError

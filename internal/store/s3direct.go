@@ -2,11 +2,9 @@ package store
 
 import (
 	"context"
-	"errors"
 
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/smithy-go"
 	"gocloud.dev/blob/s3blob"
 )
 
@@ -56,11 +54,3 @@ func newS3Direct(client *s3.Client, name string, options s3blob.Options) *s3Dire
 
 // retryQuickly fits an abort's attempts into abortLimit, so that its error is the server's answer.
 func retryQuickly(o *s3.Options) { o.Retryer = retry.AddWithMaxBackoffDelay(o.Retryer, abortLimit/10) }
-
-// s3Code returns the error code in an answer from S3, or "".
-func s3Code(err error) string {
-	if api, ok := errors.AsType[smithy.APIError](err); ok {
-		return api.ErrorCode()
-	}
-	return ""
-}

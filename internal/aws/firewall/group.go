@@ -10,9 +10,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/ec2"
 	"github.com/aws/aws-sdk-go-v2/service/ec2/types"
-	"github.com/aws/smithy-go"
 
 	machine "github.com/quorate/quorate/internal/aws"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Which names a security group: by its id, or by a tag that exactly one group
@@ -128,9 +128,9 @@ func (g *Group) Add(ctx context.Context, rules []Rule) error {
 	var errs []error
 	for _, r := range rules {
 		_, err := g.client.Allow(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: aws.String(g.id), IpPermissions: permission(r)})
-		switch code(err) {
-		case "", "InvalidPermission.Duplicate":
-		case "RulesPerSecurityGroupLimitExceeded":
+		switch code := failure.AWSCode(err); {
+		case err == nil, code == "InvalidPermission.Duplicate":
+		case code == "RulesPerSecurityGroupLimitExceeded":
 			return errors.Join(append(errs, fmt.Errorf("allowing %s: security group %s is full: remove unused rules, or request an increase of the quota "+
 				"\"Inbound or outbound rules per security group\" (default 60): %w", r.Source, g.id, err))...)
 		default:
@@ -145,21 +145,9 @@ func (g *Group) Remove(ctx context.Context, rules []Rule) error {
 	var errs []error
 	for _, r := range rules {
 		_, err := g.client.Revoke(ctx, &ec2.RevokeSecurityGroupIngressInput{GroupId: aws.String(g.id), IpPermissions: permission(r)})
-		if c := code(err); c != "" && c != "InvalidPermission.NotFound" {
+		if err != nil && failure.AWSCode(err) != "InvalidPermission.NotFound" {
 			errs = append(errs, fmt.Errorf("revoking %s from security group %s: %w", r.Source, g.id, err))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// code is EC2's word for an error: empty for none, "?" when it has none.
-func code(err error) string {
-	var api smithy.APIError
-	switch {
-	case err == nil:
-		return ""
-	case errors.As(err, &api):
-		return api.ErrorCode()
-	}
-	return "?"
 }

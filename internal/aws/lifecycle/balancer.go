@@ -10,9 +10,9 @@ import (
 
 	elb "github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2"
 	"github.com/aws/aws-sdk-go-v2/service/elasticloadbalancingv2/types"
-	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 const (
@@ -79,6 +79,5 @@ func settled(h types.TargetHealth, duty cluster.Duty) bool {
 }
 
 func denied(err error) bool {
-	var api smithy.APIError
-	return errors.As(err, &api) && strings.HasPrefix(api.ErrorCode(), "AccessDenied")
+	return strings.HasPrefix(failure.AWSCode(err), "AccessDenied")
 }

@@ -2,8 +2,11 @@
 package failure
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
+
+	"github.com/aws/smithy-go"
 )
 
 // During adds what a function was doing to the error that it returns. Defer it.
@@ -21,3 +24,11 @@ var fleeting = regexp.MustCompile(`(?i)\b(request ?id|host ?id|encoded authoriza
 func Same(a, b string) bool { return gist(a) == gist(b) }
 
 func gist(text string) string { return fleeting.ReplaceAllString(text, "") }
+
+// AWSCode returns the error code in an answer from AWS or an S3 server, or "".
+func AWSCode(err error) string {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
+		return api.ErrorCode()
+	}
+	return ""
+}

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/servicequotas"
-	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/async"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // checkLimit bounds all questions about the account together. A deployment can do without the answers.
@@ -74,7 +74,7 @@ func (s *survey) quota(ctx context.Context, check string, q quota) (unknown clus
 	switch {
 	case err == nil && applied.Quota != nil && applied.Quota.Value != nil:
 		return cluster.Known(quotaValue{limit: int(*applied.Quota.Value), applied: true})
-	case err != nil && codeOf(err) != "NoSuchResourceException":
+	case err != nil && failure.AWSCode(err) != "NoSuchResourceException":
 		s.fail("servicequotas:GetServiceQuota", err, check)
 		return unknown
 	}
@@ -95,16 +95,9 @@ func (s *survey) fail(action string, err error, checks ...string) {
 	}
 }
 
-func codeOf(err error) string {
-	if api, is := errors.AsType[smithy.APIError](err); is {
-		return api.ErrorCode()
-	}
-	return ""
-}
-
 // causeOf is an error in a few words, without the request ID and the caller's ARN.
 func causeOf(err error) string {
-	code := codeOf(err)
+	code := failure.AWSCode(err)
 	var response interface{ HTTPStatusCode() int }
 	switch {
 	case err == nil:

@@ -11,6 +11,7 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 func filter(name string, values ...string) []ec2types.Filter {
@@ -20,7 +21,7 @@ func filter(name string, values ...string) []ec2types.Filter {
 func (s *survey) instanceType(ctx context.Context, name string) (unknown cluster.Fact[instanceType]) {
 	out, err := s.ask.types(ctx, &ec2.DescribeInstanceTypesInput{InstanceTypes: []ec2types.InstanceType{ec2types.InstanceType(name)}})
 	switch {
-	case codeOf(err) == "InvalidInstanceType":
+	case failure.AWSCode(err) == "InvalidInstanceType":
 		return cluster.Absent[instanceType]()
 	case err != nil || len(out.InstanceTypes) == 0:
 		s.fail("ec2:DescribeInstanceTypes", err, typeCheck, vcpuCheck)
@@ -49,8 +50,8 @@ func (s *survey) zones(ctx context.Context, subnets []string) (unknown cluster.F
 	if len(subnets) == 0 {
 		in.Filters = filter("default-for-az", "true")
 	}
-	found, err := s.ask.subnets(ctx, in)           // one page, because no page size is given
-	if codeOf(err) == "InvalidSubnetID.NotFound" { // no refusal, because EC2 says that of a very new subnet too
+	found, err := s.ask.subnets(ctx, in)                    // one page, because no page size is given
+	if failure.AWSCode(err) == "InvalidSubnetID.NotFound" { // no refusal, because EC2 says that of a very new subnet too
 		err = errors.New("the region lacks one of --subnets, so the stack will fail unless that subnet is seconds old")
 	}
 	if err != nil || len(found.Subnets) < len(subnets) {

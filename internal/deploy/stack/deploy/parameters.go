@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/ssm/types"
 
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // Parameters is one path in a region's Parameter Store. Like questions, it holds methods and no client.
@@ -61,7 +62,7 @@ func (p *Parameters) Create(ctx context.Context, name, value string) (string, er
 		if err == nil {
 			return value, nil
 		}
-		if code := codeOf(err); code != "ParameterAlreadyExists" && code != "TooManyUpdates" {
+		if code := failure.AWSCode(err); code != "ParameterAlreadyExists" && code != "TooManyUpdates" {
 			return "", fmt.Errorf("creating parameter %s below %s: %w", name, p, err)
 		}
 		if found, err := p.Read(ctx, name); err != nil || found[name] != "" {
