@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 	"syscall"
 	"time"
 
@@ -20,12 +21,7 @@ const (
 
 // Top is the recent load on all members.
 func (a *Agent) Top(ctx context.Context) top.View {
-	var members []control.Node
-	for _, n := range a.Status().Nodes {
-		if n.Role != "spare" && n.Role != "outsider" {
-			members = append(members, n)
-		}
-	}
+	members := slices.DeleteFunc(slices.Clone(a.Status().Nodes), func(n control.Node) bool { return n.Role == "spare" || n.Role == "outsider" })
 	loads := async.Map(members, func(n control.Node) top.Local {
 		load := a.loadOf(ctx, n)
 		load.Member.Name = n.Name

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -155,12 +156,7 @@ func (c *backupPrune) survey(ctx context.Context, st *archive.Archive, rules pru
 	if err != nil {
 		return nil, err
 	}
-	var good []cluster.Backup
-	for _, b := range all {
-		if !bad[b.Key] {
-			good = append(good, b)
-		}
-	}
+	good := slices.DeleteFunc(slices.Clone(all), func(b cluster.Backup) bool { return bad[b.Key] })
 	proven, err := backup.Proven(ctx, st.Store)
 	if err != nil {
 		return nil, err

@@ -29,17 +29,13 @@ type Checker struct {
 }
 
 // otherMembers takes them from the store if the local etcd has not listed them.
-func otherMembers(o plan.Observation) (all []cluster.Member) {
+func otherMembers(o plan.Observation) []cluster.Member {
 	listed := plan.KnownMembers(o)
 	if len(listed) == 0 {
 		listed = o.Ledger.Checkpoint.Value().Members
 	}
-	for _, m := range listed {
-		if m.ID != cmp.Or(o.Etcd.Value().MemberID, o.Disk.MemberID) && !m.Listens(o.Self.PeerURL) {
-			all = append(all, m)
-		}
-	}
-	return all
+	own := cmp.Or(o.Etcd.Value().MemberID, o.Disk.MemberID)
+	return slices.DeleteFunc(slices.Clone(listed), func(m cluster.Member) bool { return m.ID == own || m.Listens(o.Self.PeerURL) })
 }
 
 // isReported is true if the member's own agent says that it serves under the same leader as the local

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -192,12 +193,9 @@ func (rc *Recovery) obstacleToEarlyRestore(o plan.Observation) error {
 // fitsSecondEtcd reports that there is memory to open a database of that size once more. With small
 // keys that takes about three times its size. It never takes more than is in use with the first etcd.
 func fitsSecondEtcd(uses []limits.Use, size uint64) bool {
-	for _, u := range uses {
-		if u.Resource == limits.Memory && u.Used+min(u.Used, 4*size+256<<20) > u.Limit {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(uses, func(u limits.Use) bool {
+		return u.Resource == limits.Memory && u.Used+min(u.Used, 4*size+256<<20) > u.Limit
+	})
 }
 
 // restoreEarly replaces the restore in advance. A failure counts for nothing: the step tries again.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -125,12 +126,7 @@ func outdone(has, l cluster.Lock, now time.Time) error {
 
 // allKnow says that no agent of which we have heard just now knows less than l.
 func (b *Local) allKnow(l cluster.Lock) bool {
-	for _, r := range b.reports() {
-		if r.Lock == nil || newerLock(l, *r.Lock) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b.reports(), func(r cluster.Report) bool { return r.Lock == nil || newerLock(l, *r.Lock) })
 }
 
 // hearLock takes over a lock that counts more, and passes it on at once: an

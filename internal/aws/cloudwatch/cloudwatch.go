@@ -50,14 +50,13 @@ func New(region, namespace, cluster string, report func(job string, err error)) 
 // says false on all nodes but the keeper, unless they are Blocked. A failure costs that minute's
 // figures.
 func (w *Writer) Run(ctx context.Context, figures func() (Figures, bool)) error {
-	tick := time.NewTicker(w.every)
-	defer tick.Stop()
+	tick := time.Tick(w.every)
 	var client *cloudwatch.Client
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick:
 		}
 		f, any := figures()
 		if !any {

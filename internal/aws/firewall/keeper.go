@@ -35,8 +35,7 @@ type Keeper struct {
 // now; false when nothing is, and then nothing happens. It is asked often, so
 // it should be cheap. After a failure, the next round tries again.
 func (k *Keeper) Run(ctx context.Context, view func() (cluster.View, bool)) error {
-	tick := time.NewTicker(look)
-	defer tick.Stop()
+	tick := time.Tick(look)
 	var last []Rule
 	var due time.Time
 	for {
@@ -54,7 +53,7 @@ func (k *Keeper) Run(ctx context.Context, view func() (cluster.View, bool)) erro
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -88,10 +89,6 @@ func heard(err error) bool {
 		return false
 	}
 	said := strings.ToLower(api.ErrorMessage())
-	for _, part := range []string{"cannot be signaled", "already been signaled", "already received", "already exists", "does not exist"} {
-		if strings.Contains(said, part) {
-			return true
-		}
-	}
-	return false
+	parts := []string{"cannot be signaled", "already been signaled", "already received", "already exists", "does not exist"}
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(said, part) })
 }

@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/config"
@@ -52,13 +53,9 @@ func withUploadedKeys(c config.Config) config.Config {
 }
 
 // KeyDirs are the directories of keys, each under the setting that gave it.
-func KeyDirs(c config.Config) (all []KeyedPath) {
-	for _, dir := range []KeyedPath{{"keys", c.KeysDir}, {"tls-dir", c.TLSDir}, {"backup-key-dir", c.BackupKeyDir}} {
-		if dir.Path != "" && settingOf(c, dir) == dir.Key {
-			all = append(all, dir)
-		}
-	}
-	return all
+func KeyDirs(c config.Config) []KeyedPath {
+	all := []KeyedPath{{"keys", c.KeysDir}, {"tls-dir", c.TLSDir}, {"backup-key-dir", c.BackupKeyDir}}
+	return slices.DeleteFunc(all, func(dir KeyedPath) bool { return dir.Path == "" || settingOf(c, dir) != dir.Key })
 }
 
 // settingOf is the setting in which the owner gave a directory.

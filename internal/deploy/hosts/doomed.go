@@ -2,6 +2,7 @@ package hosts
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -13,12 +14,7 @@ func Doomed(dir, dataDir, etcdDir string) bool {
 	if etcdDir != "" {
 		data = append(data, path.Join(etcdDir, "member"), path.Join(etcdDir, "quorate"))
 	}
-	for _, d := range data {
-		if strings.HasPrefix(path.Clean(dir)+"/", path.Clean(d)+"/") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(data, func(d string) bool { return strings.HasPrefix(path.Clean(dir)+"/", path.Clean(d)+"/") })
 }
 
 // Leftover is the directory in which an earlier removal has left data; empty: there is
@@ -33,11 +29,7 @@ func (f Facts) Leftover() string {
 
 // Doomed are the directories of backups that would go with this host's data.
 func (f Facts) Doomed() []string {
-	var out []string
-	for _, dir := range f.Backups {
-		if Doomed(path.Join(dir, f.Release.Cluster), f.DataAt, f.EtcdDir) {
-			out = append(out, dir)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(f.Backups), func(dir string) bool {
+		return !Doomed(path.Join(dir, f.Release.Cluster), f.DataAt, f.EtcdDir)
+	})
 }

@@ -57,13 +57,7 @@ func (d PolicyDocument) Placeholders() []string {
 		}
 	}
 	words := strings.FieldsFunc(strings.Join(all, " "), func(r rune) bool { return strings.ContainsRune(" :/", r) })
-	var out []string
-	for _, p := range placeholders {
-		if slices.Contains(words, p) {
-			out = append(out, p)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(placeholders), func(p string) bool { return !slices.Contains(words, p) })
 }
 
 // Policy allows exactly what these features do, within the scope.

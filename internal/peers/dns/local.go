@@ -21,12 +21,9 @@ func (s *Source) Local(ctx context.Context) (cluster.Peer, bool) {
 	if err != nil {
 		return cluster.Peer{}, false
 	}
-	var here []target
-	for _, t := range targets {
-		if slices.ContainsFunc(t.addrs, func(a netip.Addr) bool { return slices.Contains(mine, a) }) {
-			here = append(here, t)
-		}
-	}
+	here := slices.DeleteFunc(slices.Clone(targets), func(t target) bool {
+		return !slices.ContainsFunc(t.addrs, func(a netip.Addr) bool { return slices.Contains(mine, a) })
+	})
 	if len(here) != 1 {
 		return cluster.Peer{}, false
 	}

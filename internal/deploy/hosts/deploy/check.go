@@ -59,12 +59,9 @@ func (f *Fleet) Look(ctx context.Context) error {
 
 // AsWanted says that every host runs what it is to run, by the last Look.
 func (f *Fleet) AsWanted() bool {
-	for _, n := range f.Nodes {
-		if n.looked.Failed != "" || n.looked.Facts.Leaving || !n.looked.Facts.Stands(n.Release.Manifest()) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(f.Nodes, func(n *Node) bool {
+		return n.looked.Failed != "" || n.looked.Facts.Leaving || !n.looked.Facts.Stands(n.Release.Manifest())
+	})
 }
 
 // Check measures all hosts at once, after a Look, and judges them. For that it

@@ -61,8 +61,7 @@ func (c *Conn) socket() string { return filepath.Join(c.dir, "s") }
 
 // opened waits for the master's socket, which is there once the host has let us in.
 func (c *Conn) opened(ctx context.Context) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
+	tick := time.Tick(20 * time.Millisecond)
 	for {
 		if _, err := os.Stat(c.socket()); err == nil {
 			return nil
@@ -75,7 +74,7 @@ func (c *Conn) opened(ctx context.Context) error {
 				return fmt.Errorf("%w: %s", context.Cause(ctx), said)
 			}
 			return context.Cause(ctx)
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }
