@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/flock"
@@ -123,14 +124,7 @@ func (d *devSupervisor) tend(s State, n Node) error {
 	return err
 }
 
-func (a *devAgent) ended() bool {
-	select {
-	case <-a.done:
-		return true
-	default:
-		return false
-	}
-}
+func (a *devAgent) ended() bool { return async.Closed(a.done) }
 
 // refused says that the agent has ended because it does not take its settings.
 func (a *devAgent) refused() bool { return a.ended() && a.cmd.ProcessState.ExitCode() == 2 }

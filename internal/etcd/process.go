@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/volume"
@@ -175,14 +176,7 @@ func (p *Process) Paused() bool {
 	return err == nil && start == p.id.Start && (state == "T" || state == "t")
 }
 
-func (p *Process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Process) ended() bool { return async.Closed(p.done) }
 
 func writePID(dir string, id identity) (err error) {
 	defer failure.During(&err, "recording etcd's pid")

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/pki"
 )
 
@@ -125,14 +126,7 @@ func (n *Node) Go(ctx context.Context, all ...func(context.Context)) {
 }
 
 // Stops says that this agent has been told to end.
-func (n *Node) Stops() bool {
-	select {
-	case <-n.Stopping:
-		return true
-	default:
-		return false
-	}
-}
+func (n *Node) Stops() bool { return async.Closed(n.Stopping) }
 
 func (n *Node) asPeer() cluster.Peer {
 	return cluster.Peer{Name: n.Name, Host: n.Host, ClientPort: n.Etcd.ClientPort, PeerPort: n.Etcd.PeerPort, AgentPort: n.AgentPort}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/limits"
 )
@@ -65,12 +66,10 @@ func (e *earlyRestore) mayRepeat() bool {
 
 // failure is nil until the restore has failed.
 func (e *earlyRestore) failure() error {
-	select {
-	case <-e.done:
+	if async.Closed(e.done) {
 		return e.err
-	default:
-		return nil
 	}
+	return nil
 }
 
 func (e *earlyRestore) dataDir() string { return filepath.Join(e.dir, "restored") }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
 )
@@ -68,9 +69,7 @@ func (sv *Supervisor) Reap(ctx context.Context) {
 		sv.checkBackoff(ctx)
 		return
 	}
-	select {
-	case <-sv.proc.Done():
-	default:
+	if !async.Closed(sv.proc.Done()) {
 		return
 	}
 	if !sv.proc.Crashed() || sv.foreign { // the fence has stopped it, or the operator has stopped the adopted etcd

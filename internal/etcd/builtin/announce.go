@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/etcd/pkg/v3/featuregate"
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.etcd.io/etcd/server/v3/features"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // What etcd logs when the leader's snapshot begins to arrive, and when it has been applied.
@@ -72,9 +74,9 @@ func (a *announcement) Enabled(f featuregate.Feature) bool {
 }
 
 func (a *announcement) hold() {
-	a.await(announceLimit, func() bool { return closed(a.arriving) || a.hasEntries() })
-	if closed(a.arriving) {
-		a.await(snapshotLimit, func() bool { return closed(a.applied) })
+	a.await(announceLimit, func() bool { return async.Closed(a.arriving) || a.hasEntries() })
+	if async.Closed(a.arriving) {
+		a.await(snapshotLimit, func() bool { return async.Closed(a.applied) })
 	}
 }
 
@@ -84,14 +86,7 @@ func (a *announcement) await(limit time.Duration, done func() bool) {
 	}
 }
 
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
+func (g *gated) hasEntries() bool { return async.Closed(g.up) && g.etcd.Server.CommittedIndex() > 0 }
+func (g *gated) stopping() bool {
+	return async.Closed(g.up) && async.Closed(g.etcd.Server.StoppingNotify())
 }
-
-func (g *gated) hasEntries() bool { return closed(g.up) && g.etcd.Server.CommittedIndex() > 0 }
-func (g *gated) stopping() bool   { return closed(g.up) && closed(g.etcd.Server.StoppingNotify()) }

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/etcd/gate"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/pki"
 )
 
@@ -168,12 +169,12 @@ func (g *gated) stop(s os.Signal) int {
 // gone reports that this member can no longer serve.
 func (g *gated) gone() bool {
 	server := g.etcd.Server
-	return closed(server.StoppingNotify()) || server.IsIDRemoved(uint64(server.MemberID()))
+	return async.Closed(server.StoppingNotify()) || server.IsIDRemoved(uint64(server.MemberID()))
 }
 
 func (g *gated) closeDown() {
 	g.stops()
-	if !closed(g.etcd.Server.ReadyNotify()) { // it serves nobody yet, and without a quorum Close would wait for ever; etcd alone ends at once, too
+	if !async.Closed(g.etcd.Server.ReadyNotify()) { // it serves nobody yet, and without a quorum Close would wait for ever; etcd alone ends at once, too
 		return
 	}
 	time.AfterFunc(streamsAfter, g.gate.EndStreams)

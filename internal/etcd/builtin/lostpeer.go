@@ -4,6 +4,8 @@ import (
 	"strconv"
 
 	"go.uber.org/zap/zapcore"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // lostStream is what etcd logs when a Raft stream breaks. It offers no other notice.
@@ -37,7 +39,7 @@ func (c lostPeers) Write(_ zapcore.Entry, fields []zapcore.Field) error {
 }
 
 func (g *gated) peerLost(peer uint64) {
-	if closed(g.up) {
+	if async.Closed(g.up) {
 		g.gate.AwaitElection(g.etcd.Server, peer)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/child"
 )
 
@@ -70,14 +71,7 @@ func (h *Holder) Close() {
 }
 
 // Ended says that the process is gone: another one must be started.
-func (h *Holder) Ended() bool {
-	select {
-	case <-h.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (h *Holder) Ended() bool { return async.Closed(h.ended) }
 
 // PID is the process's.
 func (h *Holder) PID() int { return h.cmd.Process.Pid }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -78,9 +79,7 @@ func (g *Gate) settle() {
 	if g.idle == nil || g.underWay > 0 {
 		return
 	}
-	select {
-	case <-g.idle:
-	default:
+	if !async.Closed(g.idle) {
 		close(g.idle)
 	}
 }

@@ -1,4 +1,4 @@
-// Package async runs calls concurrently.
+// Package async runs calls concurrently, and tells whether one has ended.
 package async
 
 import "sync"
@@ -12,4 +12,14 @@ func Map[A, B any](all []A, do func(A) B) []B {
 	}
 	wg.Wait()
 	return out
+}
+
+// Closed reports, without waiting, that a channel is closed. Nothing may be sent on it.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }

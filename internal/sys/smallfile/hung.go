@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // Secrets often lie on a network or FUSE mount. A system call on a hung mount cannot be cancelled,
@@ -74,10 +76,8 @@ func AwaitFor[T any](limit time.Duration, key string, call func() (T, error)) (n
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	select {
-	case <-done:
+	if async.Closed(done) {
 		return value, err
-	default:
 	}
 	if _, known := stuck[key]; !known {
 		stuck[key] = overdue{1, time.Now()}

@@ -175,12 +175,7 @@ func (p Prepared) execute(ctx context.Context, ended map[string]chan struct{}, s
 // await waits for the loan for as long as the lender is at work. A nil lender has ended.
 func (p Prepared) await(ctx context.Context, lender <-chan struct{}) (string, error) {
 	for {
-		last := lender == nil
-		select {
-		case <-lender:
-			last = true
-		default:
-		}
+		last := lender == nil || async.Closed(lender)
 		value, there, err := p.Loan.look(ctx, p.Input.Stack)
 		switch {
 		case there:
