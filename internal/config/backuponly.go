@@ -114,7 +114,7 @@ func (c Config) checkBackupOnly(p *problems) {
 		p.say("backup-only", "cannot be combined with tls-dir, tls-convert or etcd-enable-auth, which change etcd's settings")
 	}
 	if c.found == nil {
-		p.add("data-dir", creatable(c.DataDir))
+		p.add("data-dir", volume.Creatable(c.DataDir))
 	}
 	for _, place := range [][2]string{{"data-dir", c.DataDir}, {"store", c.Store}, {"backup-copy", c.BackupCopy}} {
 		if path := strings.TrimPrefix(place[1], "file://"); isWithin(path, c.EtcdDataDir) {

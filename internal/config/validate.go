@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/volume"
 )
 
 // problems collects what is wrong, each with its key.
@@ -231,7 +232,7 @@ func (c Config) checkEtcd(p *problems) {
 	case c.EtcdDataDir == "" || filepath.Clean(c.EtcdDataDir) == filepath.Clean(c.DataDir):
 		p.say("etcd-data-dir", "%q: want a directory other than data-dir", c.EtcdDataDir)
 	case filepath.Dir(filepath.Clean(c.EtcdDataDir)) != filepath.Clean(c.DataDir):
-		p.add("etcd-data-dir", creatable(c.EtcdDataDir)) // else data-dir's problem is this one
+		p.add("etcd-data-dir", volume.Creatable(c.EtcdDataDir)) // else data-dir's problem is this one
 	}
 	p.add("adopt-ignore", etcd.CheckIgnored(c.AdoptIgnore))
 	p.add("etcd-flags", etcd.CheckExtra(slices.Concat(c.EtcdFlags, c.Args)))

@@ -119,23 +119,6 @@ func TestValidateWritesNothing(t *testing.T) {
 	}
 }
 
-func TestCreatableAsksTheNearestThatExists(t *testing.T) {
-	dir := t.TempDir()
-	var asked string
-	err := creatableBy(filepath.Join(dir, "a/b/c"), func(at string) error { asked = at; return errors.New("read-only") })
-	if asked != dir || err == nil || !strings.Contains(err.Error(), "read-only") {
-		t.Errorf("asked %q, got %v", asked, err)
-	}
-	if err := os.Symlink("nowhere", filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
-	}
-	for _, bad := range []string{"relative", filepath.Join(dir, "link/x")} {
-		if creatable(bad) == nil {
-			t.Errorf("%s passes", bad)
-		}
-	}
-}
-
 func TestWarnings(t *testing.T) {
 	list := file(t, "- {name: a, host: 127.0.0.11}\n")
 	for _, c := range []struct{ args, want string }{

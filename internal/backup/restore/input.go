@@ -102,20 +102,7 @@ func makeable(dir string) error {
 	if err != nil {
 		return err
 	}
-	for !exist(at) {
-		at = filepath.Dir(at) // the root exists
-	}
-	info, err := os.Stat(at)
-	switch {
-	case err != nil:
-		return err
-	case !info.IsDir():
-		return fmt.Errorf("%s is not a directory", at)
-	}
-	if err := volume.Writable(at); err != nil {
-		return fmt.Errorf("%s is not writable: %w", at, err)
-	}
-	return nil
+	return volume.Creatable(at)
 }
 
 // exist is true of a link to nothing, too: nothing can be made in its place.

@@ -3,6 +3,7 @@ package volume
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -65,4 +66,35 @@ func Resolve(path string) string {
 		return filepath.Clean(target)
 	}
 	return filepath.Join(parent, target)
+}
+
+// Creatable says why dir could not be used or made, without making it: the
+// nearest directory that exists must be writable for this process.
+func Creatable(dir string) error { return creatableBy(dir, Writable) }
+
+func creatableBy(dir string, writable func(string) error) error {
+	switch {
+	case dir == "":
+		return errors.New("empty")
+	case !filepath.IsAbs(dir):
+		return fmt.Errorf("%s: want an absolute path", dir)
+	}
+	for at := filepath.Clean(dir); ; at = filepath.Dir(at) {
+		info, err := os.Stat(at)
+		switch {
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, unix.ENOTDIR):
+			if _, err := os.Lstat(at); err == nil {
+				return fmt.Errorf("%s is a broken symbolic link", at)
+			}
+			continue // the root exists, so this ends
+		case err != nil:
+			return err
+		case !info.IsDir():
+			return fmt.Errorf("%s is not a directory", at)
+		}
+		if err := writable(at); err != nil {
+			return fmt.Errorf("%s is not writable: %w", at, err)
+		}
+		return nil
+	}
 }
