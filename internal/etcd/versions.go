@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
@@ -137,12 +138,7 @@ func (o *Offers) WithFormer() []Version {
 func (o *Offers) Exact(v Version) (Candidate, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, c := range slices.Concat(o.usable, o.former) {
-		if c.Version == v {
-			return c, true
-		}
-	}
-	return Candidate{}, false
+	return cluster.First(slices.Concat(o.usable, o.former), func(c Candidate) bool { return c.Version == v })
 }
 
 // OfMinor is the newest of the version's minor.

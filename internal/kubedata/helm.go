@@ -137,12 +137,8 @@ type releaseLog struct {
 
 // deletionAt returns the deletion that a change has ended, or nil.
 func (r releaseLog) deletionAt(c recordChange) *deletion {
-	for _, d := range r.of[c.record] {
-		if comparePoints(d.ended, c.at) == 0 {
-			return d
-		}
-	}
-	return nil
+	d, _ := cluster.First(r.of[c.record], func(d *deletion) bool { return comparePoints(d.ended, c.at) == 0 })
+	return d
 }
 
 // isPruning reports whether the first change deletes a record to make way for a newer revision.

@@ -128,12 +128,8 @@ func (f *finder) choose(n Name, t Target) (latest *deletion) {
 
 // liveNow returns a named object as the running cluster has it, or the zero value.
 func (f *finder) liveNow(n Name) current {
-	for _, o := range f.search.Live {
-		if o.Name == n {
-			return o
-		}
-	}
-	return current{}
+	o, _ := cluster.First(f.search.Live, func(o current) bool { return o.Name == n })
+	return o
 }
 
 func (f *finder) rootOf(t Target) (root, error) {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/ssh"
@@ -148,10 +149,5 @@ func (f *Fleet) isReplaced(s control.Status, m hosts.Node) bool {
 
 // nodeIn finds a host in a status.
 func nodeIn(s control.Status, name string) (control.Node, bool) {
-	for _, n := range s.Nodes {
-		if n.Name == name {
-			return n, true
-		}
-	}
-	return control.Node{}, false
+	return cluster.First(s.Nodes, func(n control.Node) bool { return n.Name == name })
 }
