@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -79,7 +80,7 @@ type listedStore interface {
 }
 
 // wantLedger reads each of the records from st as an agent does, and wants every stored field
-// in the result. Journal entries must be listed, and be decided the same way again.
+// in the result. Journal entries must be listed, and be decided the same way again unless they are too old.
 func wantLedger(t testing.TB, st listedStore, records map[string]string, patterns ...string) {
 	t.Helper()
 	keys := slices.Sorted(maps.Keys(records))
@@ -166,7 +167,7 @@ func replayEntry(ctx context.Context, st ledger.Store, n ledger.Noted) (ledger.E
 		return e, err
 	}
 	what, err := agent.ParseJournalEntry(e.What.(json.RawMessage))
-	if d := plan.Decide(what.Observation); err == nil && !what.Matches(d) {
+	if d := plan.Decide(what.Observation); err == nil && !what.Matches(d) && !what.IsTooOld() {
 		err = fmt.Errorf("the release decided %q, and now it is %q", what.Decision, d)
 	}
 	e.What = what
@@ -184,9 +185,14 @@ func wantFields(t testing.TB, name, stored string, got any) {
 	}
 	delete(want, "format")
 	for _, lost := range lostValues("", want, parsed[any](t, string(raw))) {
-		t.Errorf("%s: %s", name, lost)
+		if !droppedFact.MatchString(lost) {
+			t.Errorf("%s: %s", name, lost)
+		}
 	}
 }
+
+// droppedFact matches the facts of a journalled observation that no decision reads any more.
+var droppedFact = regexp.MustCompile(`^\.what\.observation\.(self\.ends_reverted|(reports\[\d+\]\.)?care\.hashes\.epoch) is`)
 
 // lostValues compares decoded JSON. An empty value may be left out.
 func lostValues(at string, want, got any) (lost []string) {

@@ -99,8 +99,13 @@ func (f fixture) verifies() {
 		f.t.Errorf("verified %+v, want %d good objects", all, snapshots+logs)
 	}
 	f.does(f.onStore("backup", "verify", "--deep", "--scratch", f.t.TempDir())...)
-	if listed := strings.Count(f.journal(), "\n") - 1; listed != entries {
-		f.t.Errorf("%d of %d journal entries were replayed", listed, entries)
+	if listed := strings.Count(f.does(f.onStore("journal")...), "\n") - 1; listed != entries {
+		f.t.Errorf("%d of %d journal entries are listed", listed, entries)
+	}
+	replay := f.does(f.onStore("journal", "replay")...)
+	same, tooOld := strings.Count(replay, "  same\n"), strings.Count(replay, "  too old to replay\n")
+	if same+tooOld != entries || tooOld > 0 && strings.Contains(f.t.Name(), "5d07c52") {
+		f.t.Errorf("of %d journal entries, %d are the same and %d too old:\n%s", entries, same, tooOld, replay)
 	}
 }
 
