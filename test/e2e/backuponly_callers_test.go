@@ -27,9 +27,9 @@ import (
 // the roles. The body is no JSON, so an order that is let through does nothing.
 func wantRoutes(t *testing.T, web *http.Client, base string, header http.Header, roles ...string) {
 	t.Helper()
-	source, err := os.ReadFile("../../internal/control/rights.go")
+	source, err := os.ReadFile("../../internal/control/routes.go")
 	must(t, err)
-	routes := regexp.MustCompile(`"(GET|POST) (/[^"{]*)[{$}]*": +pki\.(\w+)`).FindAllStringSubmatch(string(source), -1)
+	routes := regexp.MustCompile(`"(GET|POST) (/[^"{]*)[{$}]*": +\{pki\.(\w+)`).FindAllStringSubmatch(string(source), -1)
 	if len(routes) < 30 {
 		t.Fatalf("the table of rights has only %q", routes)
 	}
