@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	mdtext "github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/parser"
+	mdtext "github.com/yuin/goldmark/v2/text"
 )
 
 // Section is a heading and what stands below it.
@@ -27,9 +27,9 @@ func (m *Manual) Sections(page string) []Section { return slices.Clone(m.pages[p
 func parseSections(page, text string) []Section {
 	all := []Section{{Address: Address{Page: page}, own: text}}
 	anchors, source := Anchors{}, []byte(text)
-	for n := goldmark.DefaultParser().Parse(mdtext.NewReader(source)).FirstChild(); n != nil; n = n.NextSibling() {
+	for n := parser.New().Parse(source).FirstChild(); n != nil; n = n.NextSibling() {
 		if h, ok := n.(*ast.Heading); ok {
-			heading, rest := string(h.Lines().Value(source)), text[h.Pos():]
+			heading, rest := mdtext.NewLines(h.Source()).Str(source), text[h.Pos():]
 			all[len(all)-1].own = strings.TrimSuffix(all[len(all)-1].own, rest)
 			all = append(all, Section{Address: Address{page, anchors.Next(heading)}, Heading: heading, level: h.Level, own: rest})
 		}

@@ -14,7 +14,7 @@ jobs:
   ci:
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # for mounts, network namespaces and systemd
       volumes: [/tmp, /root/.cache] # overlays cannot be mounted on the container's own
     timeout-minutes: 120

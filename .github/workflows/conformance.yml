@@ -12,7 +12,7 @@ jobs:
   conformance:
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # for mounts and network namespaces
       volumes: [/tmp, /root/.cache]
     timeout-minutes: 120

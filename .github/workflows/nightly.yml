@@ -16,7 +16,7 @@ jobs:
   sweep:
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # for mounts, network namespaces and systemd
       volumes: [/tmp, /root/.cache] # overlays cannot be mounted on the container's own
     timeout-minutes: 90 # a first run also installs and compiles everything
@@ -49,7 +49,7 @@ jobs:
     needs: list
     runs-on: ubuntu-latest
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # for mounts, network namespaces and systemd
       volumes: [/tmp, /root/.cache] # overlays cannot be mounted on the container's own
     timeout-minutes: 120

@@ -22,6 +22,9 @@ jobs:
           persist-credentials: false
       - id: pages
         uses: actions/configure-pages@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - run: make site
         env:
           SITE_URL: ${{ steps.pages.outputs.base_url }}

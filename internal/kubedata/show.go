@@ -8,7 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // Viewer decodes stored values for people. The zero Viewer hides the values of Secrets.

@@ -8,10 +8,11 @@ import (
 	"path"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	mdhtml "github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/text"
 
 	"github.com/quorate/quorate/docs"
 )
@@ -30,13 +31,13 @@ func manualFile(name string) (body []byte, kind string, err error) {
 	case path.Ext(name) != ".md":
 		return nil, "", fs.ErrNotExist
 	}
-	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
-	tree := markdown.Parser().Parse(text.NewReader(source))
+	tree := parser.New(parser.WithExtensions(extension.NewTableParser())).Parse(source)
 	addAnchors(tree, source)
-	unlinkOutside(tree, path.Dir(name))
+	unlinkOutside(tree, source, path.Dir(name))
 	var b bytes.Buffer
 	fmt.Fprintf(&b, manualHead, html.EscapeString(name), strings.Repeat("../", strings.Count(name, "/")+1))
-	if err := markdown.Renderer().Render(&b, source, tree); err != nil {
+	renderer := mdhtml.New(mdhtml.WithExtensions(extension.NewTableHTMLRenderer()))
+	if err := renderer.Render(&b, source, tree); err != nil {
 		return nil, "", fmt.Errorf("rendering %s: %w", name, err)
 	}
 	return b.Bytes(), "text/html; charset=utf-8", nil
@@ -58,25 +59,26 @@ func addAnchors(tree ast.Node, source []byte) {
 	anchors := docs.Anchors{}
 	_ = ast.Walk(tree, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if heading, ok := n.(*ast.Heading); ok && entering {
-			heading.SetAttributeString("id", []byte(anchors.Next(string(heading.Lines().Value(source)))))
+			anchor := anchors.Next(text.NewLines(heading.Source()).Str(source))
+			heading.SetAttribute("id", text.NewMultiLineValue(anchor, text.IdentityDecoder))
 		}
 		return ast.WalkContinue, nil
 	})
 }
 
 // unlinkOutside turns links to the repository's other files into text.
-func unlinkOutside(tree ast.Node, dir string) {
+func unlinkOutside(tree ast.Node, source []byte, dir string) {
 	var outside []ast.Node
 	_ = ast.Walk(tree, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
-		if link, ok := n.(*ast.Link); ok && entering && strings.HasPrefix(path.Join(dir, string(link.Destination)), "..") {
+		if link, ok := n.(*ast.Link); ok && entering && strings.HasPrefix(path.Join(dir, link.Destination.Value(source)), "..") {
 			outside = append(outside, link)
 		}
 		return ast.WalkContinue, nil
 	})
 	for _, link := range outside {
 		for link.HasChildren() {
-			link.Parent().InsertBefore(link.Parent(), link, link.FirstChild())
+			link.Parent().InsertBefore(link, link.FirstChild())
 		}
-		link.Parent().RemoveChild(link.Parent(), link)
+		link.Parent().RemoveChild(link)
 	}
 }

@@ -31,3 +31,7 @@ runs:
       with:
         micromamba-binary-path: /usr/local/bin/micromamba
         init-shell: none
+    - shell: bash
+      run: |
+        micromamba create --yes --prefix /opt/python --channel conda-forge "python=$(cat .python-version)"
+        echo /opt/python/bin >> "$GITHUB_PATH"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/quorate/quorate/internal/agent/node"

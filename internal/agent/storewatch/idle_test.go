@@ -18,9 +18,9 @@ import (
 // and though somebody once paused the cluster and rolled it.
 func TestIdleStore(t *testing.T) {
 	for name, row := range map[string]idle{
-		"a follower":                               {},
-		"the keeper, and nothing is stored":        {keeper: true},
-		"the keeper":                               {keeper: true, stored: true},
+		"a follower":                        {},
+		"the keeper, and nothing is stored": {keeper: true},
+		"the keeper":                        {keeper: true, stored: true},
 		"the keeper, after many pauses and a roll": {keeper: true, stored: true, paused: true},
 	} {
 		t.Run(name, func(t *testing.T) {

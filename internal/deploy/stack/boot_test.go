@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // machineFiles are what cloud-init writes, as it reads them.

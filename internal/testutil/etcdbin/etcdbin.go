@@ -162,7 +162,7 @@ func (p program) build(ctx context.Context, cache string) (string, error) {
 // buildIn uses a module of its own, which takes a release with its own choice
 // of dependencies: `go install …@version` refuses etcd's replace directives.
 func (p program) buildIn(ctx context.Context, scratch string) error {
-	if err := os.WriteFile(filepath.Join(scratch, "go.mod"), []byte("module scratch\n\ngo 1.26\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(scratch, "go.mod"), []byte("module scratch\n\ngo 1.27\n"), 0o600); err != nil {
 		return err
 	}
 	run := func(args ...string) error {

@@ -4,8 +4,9 @@
 // cfn-lint, shellcheck, the AWS command line), each in a virtual environment
 // of its own, from a list of exact versions with their hashes.
 //
-// The lists are made by `uv pip compile --universal --python-version 3.10
-// --generate-hashes --no-header --no-annotate`.
+// The lists are made by `uv pip compile --universal --python-version 3.11
+// --generate-hashes --no-header --no-annotate`. They also cover Debian's Python,
+// which runs Patroni and the test hosts' AWS command line.
 package pyvenv
 
 import (

@@ -38,7 +38,7 @@ func realProcess(tests ...string) string {
 }
 
 func project(t *testing.T, files map[string]string) (root string) {
-	root, files["go.mod"] = t.TempDir(), "module "+strings.TrimSuffix(module, "/")+"\n\ngo 1.26\n"
+	root, files["go.mod"] = t.TempDir(), "module "+strings.TrimSuffix(module, "/")+"\n\ngo 1.27\n"
 	for name, text := range files {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
