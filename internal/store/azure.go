@@ -4,39 +4,65 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
+	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
-	"gocloud.dev/blob"
 	"gocloud.dev/blob/azureblob"
 
 	"github.com/quorate/quorate/internal/sys/reread"
 )
 
-// openAzure lets gocloud.dev check the URL and work out the container's address. Its opener takes
-// no transport, so the client is then made again.
+const azureDomain = "blob.core.windows.net"
+
 func (at location) openAzure(ctx context.Context, t *tally) (Backend, error) {
-	b, err := blob.OpenBucket(ctx, at.url(at.query).String())
+	address, err := at.azureAddress()
 	if err != nil {
 		return nil, err
 	}
-	defer b.Close()
-	var client *container.Client
-	b.As(&client)
 	transport := transportLike(azureTransport())
 	options := new(container.ClientOptions)
 	options.PerCallPolicies = []policy.Policy{azureStart{}}
 	options.Transport = &http.Client{Transport: metered{transport}}
-	if client, err = at.azureClient(client.URL(), options); err != nil {
+	client, err := at.azureClient(address, options)
+	if err != nil {
 		return nil, err
 	}
 	tuned, err := azureblob.OpenBucket(ctx, client, nil)
 	return &bucket{blob: tuned, tally: t, absent: azureAbsent, transport: transport}, err
+}
+
+// azureAddress returns the container's URL. gocloud.dev's own function refuses private clouds,
+// and emulators on other hosts.
+func (at location) azureAddress() (string, error) {
+	env := azureblob.NewDefaultServiceURLOptions()
+	account := cmp.Or(at.query.Get("storage_account"), env.AccountName)
+	protocol := cmp.Or(at.query.Get("protocol"), env.Protocol, "https")
+	domain := cmp.Or(at.query.Get("domain"), env.StorageDomain, azureDomain)
+	isOn := func(key string, inEnv bool) bool { return at.flag(key) || inEnv && !at.query.Has(key) }
+	isLoopback := strings.HasPrefix(domain, "127.0.0.1") || strings.HasPrefix(domain, "localhost")
+	service := protocol + "://" + account + "." + domain
+	ofToken := cmp.Or(env.Protocol, "https") + "://" + env.AccountName + "." + cmp.Or(env.StorageDomain, azureDomain)
+	switch {
+	case account == "":
+		return "", errors.New("no storage account")
+	case protocol != "https" && protocol != "http":
+		return "", errors.New("protocol must be https or http")
+	case env.SASToken != "" && !strings.EqualFold(service, ofToken):
+		return "", errors.New("AZURE_STORAGE_SAS_TOKEN is set, so the account, domain and protocol must be those of the environment")
+	case isLoopback || isOn("localemu", env.IsLocalEmulator):
+		service = protocol + "://" + domain + "/" + account
+	case isOn("cdn", env.IsCDN):
+		service = protocol + "://" + domain
+	}
+	return url.JoinPath(strings.TrimSuffix(service+"?"+env.SASToken, "?"), at.bucket)
 }
 
 // azureClient chooses the credentials as gocloud.dev does.

@@ -44,8 +44,6 @@ type bucket struct {
 	s3        *s3Direct // nil for other providers
 }
 
-// Write hands the bytes over as a reader: gocloud.dev's Azure writer, when it
-// is written to, panics on every upload that fails, a refused condition too.
 func (b *bucket) Write(ctx context.Context, key string, data []byte, onlyIfAbsent bool) error {
 	err := repeated(ctx, func() error {
 		b.tally.add(writeName[onlyIfAbsent])
@@ -56,7 +54,7 @@ func (b *bucket) Write(ctx context.Context, key string, data []byte, onlyIfAbsen
 		return b.blob.Upload(ctx, key, bytes.NewReader(data), opts)
 	})
 	switch {
-	case onlyIfAbsent && gcerrors.Code(err) == gcerrors.FailedPrecondition:
+	case onlyIfAbsent && gcerrors.Code(err) == gcerrors.FailedPrecondition && !undecided(err):
 		return ErrExists
 	case onlyIfAbsent && rejectsConditions(err):
 		return fmt.Errorf("%w: %w", ErrNoConditions, err)

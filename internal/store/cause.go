@@ -18,7 +18,7 @@ var (
 		`upload multipart failed, upload id: \S*, cause: |get identity: |failed to refresh cached credentials, `)
 	s3Response = regexp.MustCompile(`https response error StatusCode: (\d+), RequestID: [^,]*, (HostID: [^,]*, )?(api error )?`)
 	// notXML matches the SDK's complaint about a proxy's error page.
-	notXML     = regexp.MustCompile(`HTTP (\d+) error while deserializing xml error response.*`)
+	notXML     = regexp.MustCompile(`HTTP (\d+) deserialization failed.*`)
 	azureDump  = regexp.MustCompile(`(?s)[A-Z]+ https?://\S+\n-{20,}\n.*`)
 	xmlMessage = regexp.MustCompile(`<Message>([^<\n]*)`)
 )

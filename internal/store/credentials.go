@@ -8,7 +8,7 @@ import (
 // lacking matches what the SDKs say when the environment gives them no identity, or no place to
 // use one. They have no sentinel errors for that.
 var lacking = regexp.MustCompile(`no EC2 IMDS role found|no region: |failed to get shared config profile|` +
-	`could not find default credentials|DefaultAzureCredential: failed to acquire a token|Options\.AccountName is required`)
+	`could not find default credentials|DefaultAzureCredential: failed to acquire a token|no storage account`)
 
 // variables are, for each kind of store, the usual ones for credentials and all that sudo should keep.
 var variables = map[string]struct{ usual, kept string }{

@@ -3,8 +3,6 @@ package store
 import (
 	"strings"
 	"testing"
-
-	"gocloud.dev/blob/azureblob"
 )
 
 // TestCredentialsAdvice uses the real SDK, with its metadata service turned off. Google's cannot be, so test/hosts has it.
@@ -32,10 +30,9 @@ func TestCredentialsAdvice(t *testing.T) {
 	}
 }
 
-// TestCredentialsAdviceForAzure opens no store, because the driver keeps the first environment that it sees for every later test.
 func TestCredentialsAdviceForAzure(t *testing.T) {
-	_, noAccount := azureblob.NewServiceURL(&azureblob.ServiceURLOptions{})
-	if err := (location{scheme: "azblob"}).withCredentialsAdvice(noAccount); err == nil || !strings.Contains(err.Error(), "--preserve-env=AZURE_STORAGE_ACCOUNT") {
+	setAzureEnvironment(t, "")
+	if _, err := Open(t.Context(), "azblob://box", "c"); err == nil || !strings.Contains(err.Error(), "--preserve-env=AZURE_STORAGE_ACCOUNT") {
 		t.Error(err)
 	}
 }

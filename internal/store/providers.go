@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -68,8 +69,7 @@ func (at location) openS3(ctx context.Context, t *tally) (Backend, error) {
 		}
 		q.Set("region", region)
 	}
-	opener := new(s3blob.URLOpener)
-	b, err := opener.OpenBucketURL(ctx, at.url(q))
+	b, err := new(s3blob.URLOpener).OpenBucketURL(ctx, at.url(q))
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +85,14 @@ func (at location) openS3(ctx context.Context, t *tally) (Backend, error) {
 	transport := s3Transport(options.HTTPClient.(*awshttp.BuildableClient))
 	options.HTTPClient = smithyhttp.ClientDoFunc(metered{transport}.RoundTrip)
 	client = s3.New(options, at.tuneS3)
-	opener.Options.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
-	tuned, err := s3blob.OpenBucket(ctx, client, at.bucket, &opener.Options)
-	return &bucket{blob: tuned, tally: t, absent: s3Absent, transport: transport, s3: newS3Direct(client, at.bucket, opener.Options)}, err
+	writes := s3blob.Options{KMSEncryptionID: q.Get("kmskeyid"), RequestChecksumCalculation: client.Options().RequestChecksumCalculation}
+	for _, kind := range writes.EncryptionType.Values() {
+		if strings.EqualFold(string(kind), q.Get("ssetype")) {
+			writes.EncryptionType = kind
+		}
+	}
+	tuned, err := s3blob.OpenBucket(ctx, client, at.bucket, &writes)
+	return &bucket{blob: tuned, tally: t, absent: s3Absent, transport: transport, s3: newS3Direct(client, at.bucket, writes)}, err
 }
 
 // findRegion looks in the environment, in AWS's own files, and on EC2.

@@ -275,3 +275,25 @@ func (c *cutOff) Write(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+func TestEveryS3WriteAsksForTheURLsEncryption(t *testing.T) {
+	const sse = "X-Amz-Server-Side-Encryption"
+	var asked atomic.Value
+	url := providers(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		asked.Store(r.Header.Get(sse) + " " + r.Header.Get(sse+"-Aws-Kms-Key-Id"))
+	}))["s3"]
+	for query, want := range map[string]string{"": " ", "ssetype=aes256": "AES256 ", "ssetype=aws:kms&kmskeyid=k": "aws:kms k"} {
+		s, ctx := fresh(t, url+"?"+query), t.Context()
+		for name, write := range map[string]func() error{
+			"create":  func() error { return s.Create(ctx, "key", []byte("x")) },
+			"write":   func() error { return s.Write(ctx, "key", []byte("x")) },
+			"upload":  func() error { return s.Upload(ctx, "key", strings.NewReader("x")) },
+			"section": func() error { return s.UploadSection(ctx, "key", zeros(1)) },
+		} {
+			asked.Store("no request")
+			if err := write(); err != nil || asked.Load() != want {
+				t.Errorf("%s with %q: got %q and %v, want %q", name, query, asked.Load(), err, want)
+			}
+		}
+	}
+}

@@ -34,7 +34,7 @@ func (at location) tuneS3(o *s3.Options) {
 	endpoint := cmp.Or(at.query.Get("endpoint"), aws.ToString(o.BaseEndpoint))
 	elsewhere := endpoint != "" && !strings.Contains(endpoint, ".amazonaws.com")
 	off := func(key string) bool {
-		if at.query.Has(key) { // gocloud.dev drops the parameter if role= is given
+		if at.query.Has(key) {
 			return strings.EqualFold(at.query.Get(key), "when_required")
 		}
 		return elsewhere && os.Getenv("AWS_"+strings.ToUpper(key)) == ""

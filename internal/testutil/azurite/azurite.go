@@ -30,7 +30,6 @@ func Start(t testing.TB) (url string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// gocloud.dev reads the key once in a process, so it must be that of package store's stub server.
 	key := base64.StdEncoding.EncodeToString([]byte("hunter2"))
 	t.Setenv("AZURITE_ACCOUNTS", "account:"+key)
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "account")
