@@ -93,14 +93,11 @@ func (v View) withYAML() View {
 	if v.Object == nil {
 		return v
 	}
-	var text strings.Builder
-	encoder := yaml.NewEncoder(&text)
-	encoder.SetIndent(2)
-	encoder.CompactSeqIndent()
-	if encoder.Encode(v.Object) != nil || encoder.Close() != nil {
+	text, err := yaml.Dump(v.Object, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithCompactSeqIndent(), yaml.WithLineWidth(-1))
+	if err != nil {
 		return View{NotDecoded: "an object that YAML cannot represent", Hidden: v.Hidden}
 	}
-	v.YAML = terminalControls.ReplaceAllStringFunc(text.String(), func(c string) string { return fmt.Sprintf(`\u%04X`, []rune(c)[0]) })
+	v.YAML = terminalControls.ReplaceAllStringFunc(string(text), func(c string) string { return fmt.Sprintf(`\u%04X`, []rune(c)[0]) })
 	return v
 }
 

@@ -10,7 +10,6 @@ func TestErrorsNameTheCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"a: 1\nb:\u00a02\nc: 3\n": "line 2 has a non-breaking", "a:\u00a01\n": "line 1 has a non-breaking", "a: x\u00a0y\n": "<nil>",
 		"a:\n\t- b\n": "line 2 is indented with a tab", "a: 1\n\tb: 2\n": "line 2 is indented with a tab",
-		"{store: s3://b?prefix=x}": "line 1 has a value with ?", "a: [s3://b?prefix=x]": "line 1 has a value with ?", "- {host: ::1}": "line 1 has a value with ? or ::",
 	} {
 		if _, err := Parse([]byte(text)); !strings.HasPrefix(fmt.Sprint(err), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)

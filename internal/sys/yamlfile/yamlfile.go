@@ -5,7 +5,6 @@ package yamlfile
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -91,11 +90,7 @@ func (r *reader) parse(data []byte) (v Value, err error) {
 		return Value{}, err
 	}
 	data = bytes.ToValidUTF8(smallfile.Tidy(data), []byte("\ufffd")) // a comment may be in Latin-1
-	data = tabAfterDash.ReplaceAll(versionLine.ReplaceAll(data, nil), []byte("$1 "))
-	data = tabbedComment.ReplaceAll(data, []byte("$1"))
-	if json.Valid(data) {
-		data = []byte(escapedSlashes.Replace(strings.TrimSpace(string(data))))
-	}
+	data = versionLine.ReplaceAll(data, nil)
 	for documents := yaml.NewDecoder(bytes.NewReader(data)); ; {
 		var document yaml.Node
 		if err := documents.Decode(&document); err == io.EOF {
@@ -122,13 +117,8 @@ func (r *reader) parse(data []byte) (v Value, err error) {
 	return v, nil
 }
 
-// These remove what the parser refuses of YAML 1.2 and of JSON.
-var (
-	versionLine    = regexp.MustCompile(`(?m)^%YAML 1\.2$`)
-	tabAfterDash   = regexp.MustCompile(`(?m)^( *-) *\t[ \t]*`)
-	tabbedComment  = regexp.MustCompile(`(?m)^ *\t[ \t]*(#|$)`)
-	escapedSlashes = strings.NewReplacer(`\\`, `\\`, `\/`, `/`)
-)
+// versionLine is valid YAML that the parser refuses.
+var versionLine = regexp.MustCompile(`(?m)^%YAML 1\.2$`)
 
 func checkBytes(data []byte) error {
 	marks := bytes.Count(data, []byte("- ")) + bytes.Count(data, []byte("-\t")) - bytes.Count(data, []byte("\r\n"))
@@ -153,7 +143,6 @@ var causes = []struct {
 }{
 	{regexp.MustCompile(`(?m)^[^#\n]*[^\P{Zs} ]`), "has a non-breaking or other special space; replace it with an ordinary space"},
 	{regexp.MustCompile(`(?m)^[ -]*\t+[^\s"[\]{}]`), "is indented with a tab; use spaces"},
-	{regexp.MustCompile(`(?m)^[^#\n]*[[{][^"'#\n]*(\?|[[ ]::)`), "has a value with ? or :: in brackets; put it in quotes"},
 }
 
 // likelyCause returns the start of an error, or "".
@@ -240,9 +229,5 @@ func (r *reader) mapping(n *yaml.Node, depth int) (Value, error) {
 
 // Marshal writes a value with sorted keys, and indents it by two spaces.
 func Marshal(value any) ([]byte, error) {
-	var out bytes.Buffer
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(value), encoder.Close())
-	return out.Bytes(), err
+	return yaml.Dump(value, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
 }
