@@ -286,8 +286,8 @@ func TestEveryS3WriteAsksForTheURLsEncryption(t *testing.T) {
 		s, ctx := fresh(t, url+"?"+query), t.Context()
 		for name, write := range map[string]func() error{
 			"create":  func() error { return s.Create(ctx, "key", []byte("x")) },
-			"write":   func() error { return s.Write(ctx, "key", []byte("x")) },
-			"upload":  func() error { return s.Upload(ctx, "key", strings.NewReader("x")) },
+			"put":     func() error { return s.Put(ctx, "key", []byte("x")) },
+			"upload":  func() error { _, err := s.Upload(ctx, "key", strings.NewReader("x")); return err },
 			"section": func() error { return s.UploadSection(ctx, "key", zeros(1)) },
 		} {
 			asked.Store("no request")
