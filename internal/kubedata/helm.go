@@ -28,12 +28,12 @@ const (
 // releaseOf returns the release and the revision that an object is the record of. The revision is 0 for other objects.
 func releaseOf(n Name) (release Name, revision int) {
 	rest, is := strings.CutPrefix(n.Name, recordPrefix)
-	end := strings.LastIndex(rest, ".v")
-	if !is || end < 0 || n.Path != "secrets" && n.Path != "configmaps" {
+	name, number, numbered := strings.CutLast(rest, ".v")
+	if !is || !numbered || n.Path != "secrets" && n.Path != "configmaps" {
 		return Name{}, 0
 	}
-	revision, _ = strconv.Atoi(rest[end+len(".v"):])
-	return Name{releases, n.Namespace, rest[:end]}, revision
+	revision, _ = strconv.Atoi(number)
+	return Name{releases, n.Namespace, name}, revision
 }
 
 func isRecord(n Name) bool {
