@@ -63,7 +63,7 @@ func explained(err *kong.ParseError) error {
 			return fmt.Errorf("unknown flag %s; %s", m[1], hint)
 		}
 	} else if len(command.Children) > 0 {
-		return fmt.Errorf("%w\n`%s --help` lists the commands", err, command.FullPath())
+		return fmt.Errorf("%w\n`%s --help` lists the commands", err.Unwrap(), command.FullPath())
 	}
 	return err
 }

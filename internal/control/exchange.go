@@ -76,6 +76,7 @@ func (e *Exchanger) send(ctx context.Context, c *Client, request []byte) (respon
 		return c.send(ctx, http.MethodPost, "/v1/report", body, http.Header{baseHeader: {name}})
 	}
 	if e.left > 0 {
+		//lint:ignore SA1019 S2 is the format that released agents read
 		compressed := e.base.request.Encode(nil, request)
 		r, err := post(e.base.name, compressed)
 		if err != nil {
@@ -165,6 +166,7 @@ func serveExchange(n Agent) http.HandlerFunc {
 		ours = append(ours, '\n')
 		w.Header().Set("Content-Type", "application/json")
 		if compressed {
+			//lint:ignore SA1019 as in Exchanger.send
 			ours = b.response.Encode(nil, ours)
 			w.Header()["Content-Type"], w.Header()["Date"] = nil, nil // they would be a quarter of the response
 		} else if name == wantBase {

@@ -103,6 +103,7 @@ func TestBaseOfAnySize(t *testing.T) {
 	for _, size := range []int{0, 1, 3000, 30000} {
 		text := []byte(strings.Repeat(rand.Text(), size))
 		b := newBase(text, nil)
+		//lint:ignore SA1019 as in Exchanger.send
 		if got, err := expand(b.request, b.request.Encode(nil, text)); err != nil || !bytes.Equal(got, text) {
 			t.Errorf("%d bytes come back as %d: %v", len(text), len(got), err)
 		}

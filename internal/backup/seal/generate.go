@@ -80,6 +80,7 @@ func newKeys() (files []keyFile, err error) {
 }
 
 func newIdentity() ([]byte, error) {
+	//lint:ignore SA1019 recipientOf expects an X25519 key
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return nil, err

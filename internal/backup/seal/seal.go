@@ -160,6 +160,7 @@ func (s *Sealer) recipients() ([]age.Recipient, error) {
 	var all []age.Recipient
 	for _, text := range s.keys.Recipients {
 		// ParseRecipients would skip a comment; a setting is one recipient.
+		//lint:ignore SA1019 its replacement refuses the X25519 keys that users have
 		found, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil || len(found) != 1 || strings.ContainsAny(text, "#\n") {
 			if isSecret(text) {

@@ -40,7 +40,6 @@ func plain[S any](run func(context.Context, *testing.T, S)) test {
 var tests = map[string]test{
 	"CreateWithTTL":                              plain(suite.RunTestCreateWithTTL),
 	"CreateWithKeyExist":                         plain(suite.RunTestCreateWithKeyExist),
-	"Get":                                        plain(suite.RunTestGet),
 	"UnconditionalDelete":                        plain(suite.RunTestUnconditionalDelete),
 	"ConditionalDelete":                          plain(suite.RunTestConditionalDelete),
 	"DeleteWithSuggestion":                       plain(suite.RunTestDeleteWithSuggestion),
@@ -68,7 +67,6 @@ var tests = map[string]test{
 	"WatchError":                                 plain(suite.RunTestWatchError),
 	"WatchContextCancel":                         plain(suite.RunTestWatchContextCancel),
 	"WatcherTimeout":                             plain(suite.RunTestWatcherTimeout),
-	"WatchDeleteEventObjectHaveLatestRV":         plain(suite.RunTestWatchDeleteEventObjectHaveLatestRV),
 	"WatchInitializationSignal":                  plain(suite.RunTestWatchInitializationSignal),
 	"ClusterScopedWatch":                         plain(suite.RunTestClusterScopedWatch),
 	"NamespaceScopedWatch":                       plain(suite.RunTestNamespaceScopedWatch),
@@ -79,6 +77,10 @@ var tests = map[string]test{
 	"WatchErrorIsBlockingFurtherEvents":          plain(suite.RunWatchErrorIsBlockingFurtherEvents),
 
 	"Create": func(ctx context.Context, t *testing.T, s *store) { suite.RunTestCreate(ctx, t, s, s.onEveryMember) },
+	"Get":    func(ctx context.Context, t *testing.T, s *store) { suite.RunTestGet(ctx, t, s, s.raiseRevision) },
+	"WatchDeleteEventObjectHaveLatestRV": func(ctx context.Context, t *testing.T, s *store) {
+		suite.RunTestWatchDeleteEventObjectHaveLatestRV(ctx, t, s, true, false, nil)
+	},
 	"List": func(ctx context.Context, t *testing.T, s *store) {
 		suite.RunTestList(ctx, t, s, s.compact, false, s.lists)
 	},

@@ -54,7 +54,7 @@ func newStore(c *rig.Cluster) *store {
 	leases.ReuseDurationSeconds = 1 // the suite waits for keys to expire
 	s.Interface, err = etcd3.New(client, etcd3.NewCompactor(client.Client, 0, clock.RealClock{}, nil), s.codec,
 		func() runtime.Object { return &example.Pod{} }, func() runtime.Object { return &example.PodList{} },
-		"", "/pods/", schema.GroupResource{Resource: "pods"}, &s.transformer, leases, etcd3.NewDefaultDecoder(s.codec, versioner), versioner)
+		suite.PodReverseKeyFunc("/pods", true), "", "/pods/", schema.GroupResource{Resource: "pods"}, &s.transformer, leases, etcd3.NewDefaultDecoder(s.codec, versioner), versioner)
 	require.NoError(c.T, err)
 	return s
 }
@@ -88,6 +88,9 @@ func (s *store) compact(ctx context.Context, t *testing.T, resourceVersion strin
 		return nil
 	})
 }
+
+// UnderlyingStorage implements suite.InterfaceWithPrefixTransformer.
+func (s *store) UnderlyingStorage() storage.Interface { return s.Interface }
 
 // UpdatePrefixTransformer implements suite.InterfaceWithPrefixTransformer.
 func (s *store) UpdatePrefixTransformer(change suite.PrefixTransformerModifier) (undo func()) {
