@@ -107,6 +107,7 @@ func (w *world) copyOf(b *bucket) contents {
 
 // restore replaces everything in a bucket.
 func (w *world) restore(b *bucket, c contents) {
+	time.Sleep(b.latency) // or a write that a stopped agent has sent would land on the restored objects
 	w.loseData(fmt.Sprintf("%s is replaced by %d earlier objects", b.name, len(c)), func() {
 		b.objects, w.harmedAt = contents{}, time.Now()
 		maps.Copy(b.objects, c)
