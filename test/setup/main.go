@@ -39,6 +39,7 @@ func main() {
 		{"Debian packages", apt.InstallAll},
 		{"a Debian root for the hosts", func(ctx context.Context) error { _, err := debian.Base(ctx); return err }},
 		{"Kubernetes", kubebin.Install},
+		{"Prometheus", apt.UnpackPrometheus},
 		{"Python programs", pyvenv.InstallAll},
 		{"etcd releases (the first build takes several minutes)", etcdbin.InstallAll},
 		{"the newest quorate release", installNewestRelease},
@@ -46,7 +47,6 @@ func main() {
 	if !*onlyGate {
 		steps = append(steps,
 			step{"lintian and man", func(ctx context.Context) error { return apt.Install(ctx, "lintian", "man-db") }},
-			step{"Prometheus", apt.UnpackPrometheus},
 			step{"MinIO", func(ctx context.Context) error { _, err := minio.Install(ctx); return err }},
 			step{"MinIO's client", func(ctx context.Context) error { _, err := minio.InstallClient(ctx); return err }},
 			step{"SeaweedFS", installSeaweedFS},
