@@ -16,7 +16,7 @@ func TestInstall(t *testing.T) {
 			t.Fatal(err)
 		}
 		out, err := exec.CommandContext(t.Context(), filepath.Join(bin, "shellcheck"), "--version").CombinedOutput()
-		if err != nil || !strings.Contains(string(out), "0.11.0") {
+		if err != nil || !strings.Contains(string(out), "0.12.0") {
 			t.Errorf("shellcheck --version: %v: %s", err, out)
 		}
 	}
