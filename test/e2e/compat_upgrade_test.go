@@ -113,7 +113,8 @@ func (r *rig) obeysEither(released string, hosts ...*host) {
 			if s := h.awaitHealthy(); s.Healthy != len(abc) {
 				r.t.Errorf("%s shows %d healthy voters to %s", h.name, s.Healthy, r.program)
 			}
-			r.does("status", h.agentFlag())
+			// For a moment after a restart, the leader may still judge the member by its time of absence.
+			r.eventually(20*time.Second, "a healthy status", func() error { return r.succeeds("status", h.agentFlag()) })
 			r.does("explain", h.agentFlag())
 			taken := r.backup(h)
 			must(r.t, containsAll(r.does("backup", "list", h.agentFlag()), []string{taken.Key}))
