@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -82,7 +83,7 @@ func checkModules(t *testing.T, binary, notices, sbomJSON string) {
 		t.Errorf("the binary links only %d modules", len(linked))
 	}
 	for _, module := range linked {
-		if !strings.Contains(notices, "\n"+module+": LICEN") && !strings.Contains(notices, "\n"+module+": COPYING") {
+		if !regexp.MustCompile(`\n` + regexp.QuoteMeta(module) + `: (?i:LICEN|COPYING)`).MatchString(notices) {
 			t.Errorf("the notices have no licence of %s", module)
 		}
 		if c := components[module]; c.Purl == "" || len(c.Licenses) == 0 || c.Licenses[0].License.ID == "" {
