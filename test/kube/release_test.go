@@ -254,7 +254,7 @@ func (r *release) deletePods(pods []string, flags ...string) {
 	r.t.Helper()
 	getUIDs := []string{"get", "pod", "--ignore-not-found", "--no-headers", "-o", "custom-columns=UID:.metadata.uid"}
 	deleted := strings.Fields(r.kubectl(slices.Concat(getUIDs, pods)...))
-	r.kubectl(slices.Concat([]string{"delete", "pod", "--wait=false"}, flags, pods)...)
+	r.kubectl(slices.Concat([]string{"delete", "pod", "--wait=false", "--ignore-not-found"}, flags, pods)...) // a rolling update may delete one first
 	r.eventually("the deleted pods are gone", func() error {
 		present, err := r.try(getUIDs...)
 		for _, uid := range deleted {
