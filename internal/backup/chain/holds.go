@@ -43,7 +43,7 @@ func listFew(ctx context.Context, st Objects, in id, from, to uint64) (Chain, er
 	found := listing{}
 	for n := from; n <= to; n += 100 - n%100 {
 		key := in.key(n)
-		objects, err := st.List(ctx, key[:len(key)-len("00.seg")])
+		objects, err := listAll(ctx, st, key[:len(key)-len("00.seg")])
 		if err != nil {
 			return Chain{}, err
 		}

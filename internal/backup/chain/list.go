@@ -97,7 +97,7 @@ func listExactly(ctx context.Context, st Objects, epoch cluster.Epoch) ([]Chain,
 }
 
 func listEvery(ctx context.Context, st Objects, prefix string) (listing, error) {
-	objects, err := st.List(ctx, prefix)
+	objects, err := listAll(ctx, st, prefix)
 	found := listing{}
 	found.add(objects)
 	return found, err

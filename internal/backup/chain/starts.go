@@ -170,9 +170,6 @@ func (o outliner) listShort(ctx context.Context, in id, first, last uint64) (all
 
 // isDeleted reports that the store has proven a segment's own key to be absent.
 func isDeleted(ctx context.Context, st Objects, key string) bool {
-	if u, ok := ability[*unpacker](st); ok {
-		st = u.Objects
-	}
-	_, err := st.Read(ctx, key)
+	_, err := unpacked(st).Read(ctx, key)
 	return errors.Is(err, store.ErrNotFound)
 }
