@@ -226,7 +226,7 @@ type Backups struct {
 	// log on our disk does: enough as long as that log is there.
 	Outdone bool `json:"outdone,omitempty"`
 	// Untrusted says that the newest backup is by a key that is not trusted here, or
-	// not any more: nothing is restored from it.
+	// not any more, or that the leader cannot read it: nothing is restored from it.
 	Untrusted bool `json:"untrusted,omitempty"`
 	// Broken says why the log behind Backup is not restored to the end that it once had;
 	// empty: it is, or nobody has looked.

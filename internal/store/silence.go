@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -74,4 +75,35 @@ func UntilDown(ctx context.Context, down func() bool) (context.Context, context.
 		}
 	}()
 	return ctx, func() { cancel(nil) }
+}
+
+// ErrUnreadable marks the failure to read one object, once that has lasted while the store answers other reads.
+var ErrUnreadable = errors.New("this object keeps failing")
+
+// An object is unreadable after so many failed reads in a row, over so much time.
+const (
+	unreadableReads = 5
+	unreadableAfter = 10 * time.Second
+)
+
+type failedReads struct {
+	count int
+	since time.Time
+}
+
+// noteRead returns the result of a read, with ErrUnreadable if that applies.
+func (s *Store) noteRead(key string, err error) error {
+	failed := err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, context.Canceled) && s.Down() == nil
+	if !failed {
+		s.failing.Delete(key)
+		return err
+	}
+	known, _ := s.failing.LoadOrStore(key, failedReads{since: time.Now()})
+	f := known.(failedReads)
+	f.count++
+	s.failing.Store(key, f)
+	if f.count >= unreadableReads && time.Since(f.since) >= unreadableAfter {
+		return fmt.Errorf("%w; %w", err, ErrUnreadable)
+	}
+	return err
 }

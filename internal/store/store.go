@@ -54,6 +54,7 @@ type Store struct {
 	// noConditions says that the server has rejected a conditional write; see Lenient.
 	noConditions atomic.Bool
 	silence      silence
+	failing      sync.Map // by key, the failedReads since the last answer
 	guard        atomic.Pointer[func() error]
 }
 
@@ -180,7 +181,7 @@ func (s *Store) read(ctx context.Context, key string, get func(ctx context.Conte
 	s.silence.asked()
 	b, err := await(ctx, s.lane(key), func() ([]byte, error) { return get(ctx, full) })
 	s.silence.ended(err)
-	return b, s.wrap("reading", key, err)
+	return b, s.wrap("reading", key, s.noteRead(key, err))
 }
 
 func readAll(ctx context.Context, back Backend, key string) ([]byte, error) {

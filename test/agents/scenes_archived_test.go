@@ -63,8 +63,33 @@ func TestArchivedBackups(t *testing.T) {
 		w.takesSnapshots(ms[0], 1)
 		w.archive(nil)
 	}
+	newest := func(suffix string, readable time.Duration) func(*world, []*machine) {
+		return func(w *world, ms []*machine) {
+			w.takesSnapshots(ms[0], 1)
+			w.awaitStored(w.writeThrough(ms[0]), w.store)
+			w.powerOff(ms...)
+			w.archive([]string{slices.Max(slices.DeleteFunc(w.backupObjects(), func(key string) bool { return !strings.HasSuffix(key, suffix) }))})
+			w.boot(ms...)
+			w.servesEpoch(ms[0], 1)
+			if readable > 0 {
+				w.pass(readable)
+				w.archive(nil)
+			}
+			last := w.writeThrough(ms[0])
+			w.awaitStored(last, w.store)
+			w.pass(3 * time.Minute)
+			w.shows(ms[1], "neither damage nor a loss", func(s control.Status) bool { return s.HealthyButForJobs() && !saysVanished(s) })
+			w.reinstall(ms...)
+			w.servesEpoch(ms[0], 2)
+			w.keeps(ms[0], last)
+			w.archive(nil)
+		}
+	}
 	runScenes(t, []scene{
 		{name: "older ones block nothing", setup: setup{idle: true}, epochs: 2, play: older},
+		{name: "nor does the newest manifest after a restart", setup: setup{idle: true}, epochs: 2, play: newest(".json", 0)},
+		{name: "nor does the last segment after a restart", setup: setup{idle: true}, epochs: 2, play: newest(".seg", 0)},
+		{name: "nor a manifest that is soon readable again", setup: setup{idle: true}, epochs: 2, play: newest(".json", 3*time.Second)},
 		{name: "nor with signatures and two stores", setup: setup{idle: true, signed: true, twoStores: true}, epochs: 2, play: older},
 		{name: "a snapshot that is archived before it is copied", setup: setup{idle: true, twoStores: true}, epochs: 1, play: func(w *world, ms []*machine) {
 			w.awaitStored(w.writeThrough(ms[0]), w.store, w.second)

@@ -90,7 +90,7 @@ func (bs *Backups) readFirstTip(ctx context.Context, from *store.Store, o plan.O
 func (bs *Backups) TipRead() bool { return bs.histories.tipsTried.Load() == 2 }
 
 func (bs *Backups) tipOf(ctx context.Context, from *store.Store, epoch cluster.Epoch, hint cluster.LogEnd) (history.Tip, error) {
-	st := bs.Archive(from, bs.Seal)
+	st := bs.Archive(from, bs.Seal).PastUnreadable()
 	return history.ReadTip(ctx, st.Sealed, st.Log, epoch, hint)
 }
 
@@ -100,7 +100,7 @@ func (bs *Backups) ListingLog() bool { return bs.histories.logsListing.Load() > 
 // hearTip notes the newest snapshot before it reads the log. That can take much longer, and the
 // snapshot alone shows an older disk to be behind.
 func (bs *Backups) hearTip(ctx context.Context, from *store.Store, o plan.Observation) error {
-	st := bs.Archive(from, bs.Seal)
+	st := bs.Archive(from, bs.Seal).PastUnreadable()
 	newest, err := backup.Newest(ctx, st.Sealed, o.Disk.Epoch())
 	if err != nil {
 		return err

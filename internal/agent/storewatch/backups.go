@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -83,17 +85,22 @@ func (w *Watcher) retry(err error) {
 func (w *Watcher) readCatalog(ctx context.Context, e cluster.Epoch) error {
 	before := w.Farthest()
 	_, _ = w.Backups.Pull(ctx, cluster.LogEnd{Epoch: e}) // what it cannot bring back is missing
-	all, problems, err := backup.List(ctx, w.Sealed())
+	all, problems, err := backup.List(ctx, w.Archive(w.Store, w.Seal).PastUnreadable().Sealed)
 	if err == nil {
 		err = w.compareStore(ctx, before, all)
 	}
 	for _, p := range problems {
 		w.Log.Warn("skipping a backup whose manifest cannot be used", "key", p.Key, "error", p.Err)
 	}
-	if err == nil {
-		w.setCatalog(ctx, e, all)
+	if err != nil {
+		return err
 	}
-	return err
+	w.setCatalog(ctx, e, all)
+	blocksRestores := func(p backup.Problem) bool {
+		return errors.Is(p.Err, store.ErrUnreadable) && len(all) > 0 && backup.CompareKeys(p.Key, all[0].Key) > 0
+	}
+	w.update(e, func(f *facts) { f.Untrusted = slices.ContainsFunc(problems, blocksRestores) })
+	return nil
 }
 
 // setCatalog notes the store's backups, newest first, after the leader has compared them.

@@ -178,7 +178,7 @@ func (w *Watcher) compareStore(ctx context.Context, before cluster.Stored, all [
 		now = all[0].Stored()
 	}
 	if w.Deltas && !now.Covers(before) {
-		end, err := w.Archive(w.Store, w.Seal).Log.End(ctx, before.Epoch)
+		end, err := w.Archive(w.Store, w.Seal).PastUnreadable().Log.End(ctx, before.Epoch)
 		if err != nil && !archive.IsDamage(err) {
 			return err
 		}

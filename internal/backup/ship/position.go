@@ -98,15 +98,15 @@ func (s *Shipper) findEnd(ctx context.Context, heard cluster.LogEnd) func() {
 		if err == nil && end.Same(heard) {
 			return func() { s.found(end) }
 		}
-		if err != nil && !chain.IsBad(err) && !errors.Is(err, store.ErrNotFound) {
+		if err != nil && !endsChain(err) && !errors.Is(err, store.ErrNotFound) {
 			return func() { s.fail("finding the end of the stored log", err) }
 		}
 	}
 	end, err := r.End(ctx, heard.Epoch)
 	switch {
-	case chain.IsBad(err) && end.Chain >= heard.Chain: // a chain before is given up already
+	case endsChain(err) && end.Chain >= heard.Chain: // a chain before is given up already
 		return func() { s.breakOffAt(end, err.Error(), 0) }
-	case err != nil && !chain.IsBad(err):
+	case err != nil && !endsChain(err):
 		return func() { s.fail("finding the end of the stored log", err) }
 	case end.Before(heard) && heard.Number > 0:
 		return func() { s.breakOffAt(heard, "stored segments are missing", 0) }
@@ -115,6 +115,9 @@ func (s *Shipper) findEnd(ctx context.Context, heard cluster.LogEnd) func() {
 	}
 	return func() { s.found(end) }
 }
+
+// endsChain reports that no segment can follow the one whose read has failed.
+func endsChain(err error) bool { return chain.IsBad(err) || errors.Is(err, store.ErrUnreadable) }
 
 // found takes the store's word, unless we have heard of more meanwhile.
 func (s *Shipper) found(end cluster.LogEnd) {
