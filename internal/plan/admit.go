@@ -82,7 +82,7 @@ func startHistory(o Observation, _ house) (Decision, bool) {
 }
 
 // backUp has a follower take the snapshot that is due. Without a schedule, only those that the
-// shipped log needs are due.
+// shipped log needs are due. A pause holds back only those without which the backups go on.
 func backUp(o Observation, _ house) (Decision, bool) {
 	every := o.Settings.BackupEvery
 	if every <= 0 && o.Settings.ShipEvery <= 0 || !o.Settings.HasStore || !o.Ledger.Ready.Known() || o.Ledger.Backup.Unknown() {
@@ -90,7 +90,9 @@ func backUp(o Observation, _ house) (Decision, bool) {
 	}
 	newest := o.Ledger.Backup.Value()
 	urgent := o.Ledger.FullWanted || o.otherMinor(newest)
-	due := urgent || o.Ledger.Untrusted || newest.Epoch < o.epoch() || every > 0 && !within(o.Now.Sub(newest.At), every)
+	needed := o.Ledger.FullWanted || o.Ledger.Untrusted || newest.Epoch < o.epoch()
+	scheduled := o.otherMinor(newest) || every > 0 && !within(o.Now.Sub(newest.At), every)
+	due := needed || scheduled && !o.Ledger.Lock.Value().Held(o.Now)
 	// After a failure the next attempt waits a tenth of the interval; while the
 	// log cannot be restored without one, half a minute.
 	pause := every / 10

@@ -71,9 +71,9 @@ func recordCluster(o Observation) Decision {
 // keepBackups returns the work on backups that is due, or else idle. Snapshots come before the member
 // list, which the ledger refuses for a moment after a restore has lowered the Raft term.
 func keepBackups(o Observation, idle Decision) Decision {
-	h, rules := survey(o), []func(Observation, house) (Decision, bool){backUpToCopy, startHistory, backUp, declare, compare}
-	if o.Ledger.Lock.Value().Held(o.Now) {
-		rules = []func(Observation, house) (Decision, bool){startHistory, declare}
+	h, rules := survey(o), []func(Observation, house) (Decision, bool){backUpToCopy, startHistory, backUp, declare}
+	if !o.Ledger.Lock.Value().Held(o.Now) {
+		rules = append(rules, compare)
 	}
 	for _, rule := range rules {
 		if d, due := rule(o, h); due && d.takesOnly(OnlyBacksUp) {

@@ -62,6 +62,10 @@ func compactionDue(o *Observation) {
 	o.Settings.Care.CompactKeep, o.Care.Moments = time.Hour, []Moment{{o.Now.Add(-2 * time.Hour), 9}}
 }
 
+func logNeedsSnapshot(o *Observation) { o.Ledger.FullWanted = true }
+
+func epochLacksSnapshot(o *Observation) { o.Ledger.Backup = cluster.Absent[cluster.Backup]() }
+
 func backupOnlyRows() map[string]row {
 	const coordinates, follows = "keep backup_only", "serve backup_only"
 	leaderIs := func(f func(*cluster.Report)) Observation { return ownersHouse(ledByC, says("c", f)) }
@@ -72,6 +76,8 @@ func backupOnlyRows() map[string]row {
 		"all is well":                      {ownersHouse(), coordinates},
 		"a snapshot is due":                {ownersHouse(snapshot("k", time.Hour)), "keep backup_due"},
 		"during a pause":                   {ownersHouse(snapshot("k", time.Hour), paused), coordinates},
+		"a pause, and the log needs one":   {ownersHouse(snapshot("k", 0), paused, logNeedsSnapshot), "keep backup_due"},
+		"a pause, and a new epoch":         {ownersHouse(paused, epochLacksSnapshot), "keep backup_due"},
 		"a compaction would be due":        {ownersHouse(compactionDue), coordinates},
 		"an authorization is left":         {ownersHouse(word(time.Hour, "b")), coordinates},
 		"etcd is down":                     {ownersHouse(etcdStopped), "wait backup_only_etcd_down"},

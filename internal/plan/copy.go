@@ -144,7 +144,7 @@ func givenUpHere(o Observation) bool {
 // backUpToCopy keeps the snapshots going while the store is down. The ledger may be unread then, so
 // it goes by what the agents remember.
 func backUpToCopy(o Observation, h house) (Decision, bool) {
-	if !o.Copy.StoreDown || o.Copy.Failing != "" || o.Ledger.Lock.Value().Held(o.Now) {
+	if !o.Copy.StoreDown || o.Copy.Failing != "" {
 		return Decision{}, false
 	}
 	o.Ledger.Ready, o.Ledger.Backup = cluster.Known(cluster.ReadyMark{}), cluster.Known(o.Copy.Backup)

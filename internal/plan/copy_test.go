@@ -202,6 +202,7 @@ func copyBackupRows() map[string]row {
 		"the copy fails too":             {outage(copyFails), waits},
 		"the store is only unread":       {outage(second(func(c *Copy) { c.StoreDown = false })), waits},
 		"maintenance was paused":         {outage(paused), "maintenance_paused"},
+		"paused, and the log needs one":  {outage(paused, logNeedsSnapshot), takes},
 		"no majority agrees on the keys": {outage(hashes(time.Second, "abc", "abc")), "hashes_no_majority"},
 	}
 }

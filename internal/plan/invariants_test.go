@@ -109,8 +109,14 @@ func isPaused(o Observation) bool { return o.Ledger.Lock.Known() && o.Ledger.Loc
 
 func allowedWhilePaused(o Observation, s Step) bool {
 	switch s := s.(type) {
-	case DrainMember, RemoveMember, AddLearner, PromoteLearner, UpdateMember, TransferLeadership, TakeBackup, ReleaseMachine, CondemnMachine, DisarmAlarm:
+	case DrainMember, RemoveMember, AddLearner, PromoteLearner, UpdateMember, TransferLeadership, ReleaseMachine, CondemnMachine, DisarmAlarm:
 		return false
+	case TakeBackup: // only if new writes would be in no backup
+		l := o.Ledger
+		if o.Copy.StoreDown && (o.Copy.Backup.Key == "" || o.Copy.Backup.Epoch < o.epoch()) {
+			return true
+		}
+		return l.FullWanted || l.Diverged || l.Untrusted || l.Backup.Value().Epoch < o.epoch()
 	case WriteCharter:
 		return s.Charter.Epoch == 1
 	}

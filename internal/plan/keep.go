@@ -40,7 +40,7 @@ func keep(o Observation) Decision {
 	case lock.Unknown():
 		return frees(o, h, wait("pause_unread"))
 	case lock.Value().Held(o.Now):
-		return do(VerbKeep, "maintenance_paused", []any{lock.Value().Holder, ": ", lock.Value().Reason})
+		return whilePaused(o, h)
 	}
 	if d, ok := windUp(o); ok {
 		return d
@@ -68,6 +68,18 @@ func keep(o Observation) Decision {
 		return resting
 	}
 	return steady(o, h)
+}
+
+// whilePaused takes only the snapshots without which new writes would be in no backup. As at other
+// times, a CORRUPT alarm comes first.
+func whilePaused(o Observation, h house) Decision {
+	for _, rule := range []func(Observation, house) (Decision, bool){startHistory, backUp} {
+		if d, ok := rule(o, h); ok && len(o.alarms(cluster.Corrupt)) == 0 {
+			return d
+		}
+	}
+	lock := o.Ledger.Lock.Value()
+	return do(VerbKeep, "maintenance_paused", []any{lock.Holder, ": ", lock.Reason})
 }
 
 // frees is what goes on while the store does not do its part: a database grows meanwhile,
