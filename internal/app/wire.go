@@ -305,7 +305,7 @@ func protection(c config.Config) plan.Protection {
 }
 
 func retention(c config.Config) plan.Retention {
-	return plan.Retention{Last: c.BackupKeep, Hourly: c.BackupKeepHourly, Daily: c.BackupKeepDaily, Weekly: c.BackupKeepWeekly, Monthly: c.BackupKeepMonthly, Window: c.Window()}
+	return plan.Retention{Last: c.BackupKeep, Hourly: c.BackupKeepHourly, Daily: c.BackupKeepDaily, Weekly: c.BackupKeepWeekly, Monthly: c.BackupKeepMonthly, Window: c.BackupWindow}
 }
 
 // etcdRunsHere says that an etcd answers here: ours from an earlier agent, or one to adopt.

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"os"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -25,12 +23,6 @@ type awsCmd struct {
 // stackFlags describe a stack, alike for all commands that take one.
 type stackFlags struct {
 	stack.Params
-}
-
-// AfterApply is kong's call when every value is set.
-func (f *stackFlags) AfterApply(k *kong.Context) error {
-	f.KeepGiven = isGiven(k, "backup-keep")
-	return nil
 }
 
 // checked are the parameters, or all that is wrong with them. It assumes keys, because the stack may have them.

@@ -25,7 +25,7 @@ type backupPrune struct {
 	config.Stored
 	nodeFile
 	report
-	BackupWindow time.Duration `env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: 0 if --keep-last is set; else what the agents have recorded in the store; else ${default}."`
+	BackupWindow time.Duration `env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: the agents' rule, else ${default}. The variable can only lengthen the agents' window."`
 	KeepLast     int           `key:"backup-keep" default:"10" placeholder:"N" help:"Keep the newest N snapshots, and the log since the oldest of them. Default: the agents' rule, else ${default}."`
 	KeepHourly   int           `key:"backup-keep-hourly" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one. Default: the agents' rule, else ${default}."`
 	KeepDaily    int           `key:"backup-keep-daily" default:"7" placeholder:"N" help:"The same for days, in UTC. Default: the agents' rule, else ${default}."`
@@ -35,23 +35,26 @@ type backupPrune struct {
 	Yes          bool          `short:"y" help:"Do not ask for confirmation."`
 	unencryptedFlags
 
-	given map[string]bool // the ruleFlags that a flag or a variable sets
+	given map[string]bool // the ruleFlags on the command line
+	// windowInEnv counts as a node's configuration: it is the agent's own setting, whose hour may not be over.
+	windowInEnv bool
 }
 
 // AfterApply is kong's call when every value is set.
 func (c *backupPrune) AfterApply(k *kong.Context) error {
 	c.given = map[string]bool{}
 	for _, flag := range ruleFlags {
-		c.given[flag] = isGiven(k, flag)
+		c.given[flag] = onCommandLine(k, flag)
 	}
+	c.windowInEnv = !c.given["backup-window"] && isGiven(k, "backup-window")
 	return nil
 }
 
 // problems is everything that is wrong with the flags.
 func (c *backupPrune) problems(context.Context) []error {
 	var all []error
-	if c.BackupWindow < 0 {
-		all = append(all, fmt.Errorf("backup-window: %s: want a time such as 7d, or 0 for no window", c.BackupWindow))
+	if err := cluster.CheckWindow(c.BackupWindow); err != nil {
+		all = append(all, fmt.Errorf("backup-window: %w", err))
 	}
 	if c.KeepLast < 1 {
 		all = append(all, fmt.Errorf("keep-last: %d: want 1 or more", c.KeepLast))

@@ -36,24 +36,11 @@ type pruneRules struct {
 
 // policy is what the flags, the node's configuration and the defaults say.
 func (c *backupPrune) policy() plan.Retention {
-	window := c.BackupWindow
-	if c.endsWindow() {
-		window = 0
-	}
-	return plan.Retention{Window: window, Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
-}
-
-// endsWindow reports that --keep-last turns the window off, as in config.Config.Window.
-func (c *backupPrune) endsWindow() bool {
-	return c.given["keep-last"] && !c.given["backup-window"] && !c.windowInFile
-}
-
-func (c *backupPrune) isRuleGiven(flag string) bool {
-	return c.given[flag] || flag == "backup-window" && c.endsWindow()
+	return plan.Retention{Window: c.BackupWindow, Last: c.KeepLast, Hourly: c.KeepHourly, Daily: c.KeepDaily, Weekly: c.KeepWeekly, Monthly: c.KeepMonthly}
 }
 
 func (c *backupPrune) isEveryRuleGiven() bool {
-	return !slices.ContainsFunc(ruleFlags, func(flag string) bool { return !c.isRuleGiven(flag) })
+	return !slices.ContainsFunc(ruleFlags, func(flag string) bool { return !c.given[flag] })
 }
 
 // rules takes each rule that was not given from the agents' record, which may be nil. A node's
@@ -61,10 +48,10 @@ func (c *backupPrune) isEveryRuleGiven() bool {
 func (c *backupPrune) rules(recorded *retention.Recorded) pruneRules {
 	own := c.policy()
 	r := pruneRules{Retention: own, recorded: recorded}
-	if slices.ContainsFunc(ruleFlags, c.isRuleGiven) {
+	if slices.ContainsFunc(ruleFlags, func(flag string) bool { return c.given[flag] }) {
 		r.From = []string{rulesGiven}
 	}
-	onNode := slices.ContainsFunc(ruleFlags, func(flag string) bool { return c.inherited[flag] })
+	onNode := c.windowInEnv || slices.ContainsFunc(ruleFlags, func(flag string) bool { return c.inherited[flag] })
 	switch {
 	case c.isEveryRuleGiven():
 	case recorded != nil:
@@ -81,10 +68,10 @@ func (c *backupPrune) rules(recorded *retention.Recorded) pruneRules {
 	return r
 }
 
-// withGiven replaces the rules that flags or variables set.
+// withGiven replaces the rules that flags set.
 func (c *backupPrune) withGiven(r plan.Retention) plan.Retention {
-	if c.isRuleGiven("backup-window") {
-		r.Window = c.policy().Window
+	if c.given["backup-window"] {
+		r.Window = c.BackupWindow
 	}
 	count := func(flag string, given, otherwise int) int {
 		if c.given[flag] {
@@ -131,7 +118,7 @@ func printRules(out io.Writer, r pruneRules) {
 		var source string
 		switch from {
 		case rulesGiven:
-			source = "the flags and variables that you gave"
+			source = "the flags that you gave"
 		case rulesRecorded:
 			source = "the agents, who recorded them at " + r.recorded.At.UTC().Format(time.RFC3339)
 		case rulesOfNode:
@@ -145,15 +132,8 @@ func printRules(out io.Writer, r pruneRules) {
 
 // warnOfRules says where the given rules keep less than the operator may expect.
 func (c *backupPrune) warnOfRules(to io.Writer, r pruneRules) {
-	window := c.BackupWindow
-	if r.recorded != nil {
-		window = r.recorded.Policy.Window
-		if !r.Covers(r.recorded.Policy) {
-			fmt.Fprintln(to, "WARNING: these rules keep less than the agents, who keep", describeRules(r.recorded.Policy))
-		}
-	}
-	if c.endsWindow() && window > 0 {
-		fmt.Fprintf(to, "WARNING: --keep-last alone turns the window off, so the older log is deleted; to keep it, add --backup-window %s\n", windowText(window))
+	if r.recorded != nil && !r.Covers(r.recorded.Policy) {
+		fmt.Fprintln(to, "WARNING: these rules keep less than the agents, who keep", describeRules(r.recorded.Policy))
 	}
 }
 
@@ -163,19 +143,7 @@ func describeRules(r plan.Retention) string {
 	}
 	text := fmt.Sprintf("snapshots: %d newest, %d hourly, %d daily, %d weekly, %d monthly", r.Last, r.Hourly, r.Daily, r.Weekly, r.Monthly)
 	if r.Window > 0 {
-		return "every second of " + windowText(r.Window) + ", and these " + text
+		return "every second of " + retention.WindowText(r.Window) + ", and these " + text
 	}
 	return "no window, and these " + text
-}
-
-// windowText spells a window as --backup-window takes it.
-func windowText(window time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case window%day == 0:
-		return fmt.Sprintf("%dd", window/day)
-	case window%time.Hour == 0:
-		return fmt.Sprintf("%dh", window/time.Hour)
-	}
-	return window.String()
 }

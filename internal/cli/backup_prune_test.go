@@ -25,7 +25,7 @@ import (
 
 const (
 	aMonth    = 30 * 24 * time.Hour
-	everyRule = "--keep-last=1 --keep-hourly=0 --keep-daily=0 --keep-weekly=0 --keep-monthly=0"
+	everyRule = "--backup-window=0 --keep-last=1 --keep-hourly=0 --keep-daily=0 --keep-weekly=0 --keep-monthly=0"
 )
 
 func pruneCommand(t *testing.T, file, flags string) *backupPrune {
@@ -50,13 +50,16 @@ func TestPruneRules(t *testing.T) {
 		want, warns           string // the window, Last, Daily, Monthly and the sources
 	}{
 		{want: "7d 10 7 0 [defaults]"},
-		{flags: "--keep-last 5", want: "0d 5 7 0 [flags defaults]", warns: "add --backup-window 7d"},
+		{flags: "--keep-last 5", want: "7d 5 7 0 [flags defaults]"},
 		{file: "backup-window: 2d", want: "2d 10 7 0 [configuration]"},
 		{recorded: agents, want: "30d 20 7 12 [agents]"},
 		{recorded: agents, flags: "--keep-daily 3", want: "30d 20 3 12 [flags agents]", warns: "less than the agents"},
 		{recorded: agents, flags: "--keep-daily 9", want: "30d 20 9 12 [flags agents]"},
-		{recorded: agents, flags: "--keep-last 50", want: "0d 50 7 12 [flags agents]", warns: "add --backup-window 30d"},
-		{recorded: agents, variable: "2d", want: "2d 20 7 12 [flags agents]", warns: "less than the agents"},
+		{recorded: agents, flags: "--keep-last 50", want: "30d 50 7 12 [flags agents]"},
+		{recorded: agents, flags: "--backup-window 2d", want: "2d 20 7 12 [flags agents]", warns: "less than the agents"},
+		{recorded: agents, variable: "2d", want: "30d 20 7 12 [agents]"},
+		{recorded: agents, variable: "90d", want: "90d 20 7 12 [agents configuration]"},
+		{variable: "3d", want: "3d 10 7 0 [configuration]"},
 		{recorded: agents, flags: everyRule, want: "0d 1 0 0 [flags]", warns: "less than the agents"},
 		{recorded: agents, file: "backup-keep: 1", want: "30d 20 7 12 [agents]"},
 		{recorded: agents, file: "backup-window: 60d", want: "60d 20 7 12 [agents configuration]"},
@@ -71,7 +74,7 @@ func TestPruneRules(t *testing.T) {
 			r := c.rules(row.recorded)
 			var warned strings.Builder
 			c.warnOfRules(&warned, r)
-			got := fmt.Sprintf("%s %d %d %d %v", windowText(r.Window), r.Last, r.Daily, r.Monthly, r.From)
+			got := fmt.Sprintf("%s %d %d %d %v", retention.WindowText(r.Window), r.Last, r.Daily, r.Monthly, r.From)
 			if got != row.want || !strings.Contains(warned.String(), row.warns) || row.warns == "" && warned.Len() > 0 {
 				t.Errorf("%+v: got %s, and the warnings %q", row, got, &warned)
 			}
@@ -151,7 +154,7 @@ func TestPruneFollowsTheRecord(t *testing.T) {
 func TestPrunePreviewWithoutARecord(t *testing.T) {
 	t.Parallel()
 	s, _ := prunable(t, "")
-	out, err := s.pruneWith("--dry-run --keep-last=1 --keep-hourly=0 --keep-daily=0 --keep-weekly=0")
+	out, err := s.pruneWith("--dry-run --backup-window=0 --keep-last=1 --keep-hourly=0 --keep-daily=0 --keep-weekly=0")
 	if !strings.Contains(out, "from the default rules") || err != nil {
 		t.Errorf("%v:\n%s", err, out)
 	}

@@ -16,8 +16,8 @@ func TestPruneWindow(t *testing.T) {
 		days        time.Duration
 	}{
 		{"size: 3", "", 7},
-		{"size: 3", "--keep-last 10", 0},
-		{"backup-keep: 10", "", 0},
+		{"size: 3", "--keep-last 10", 7},
+		{"backup-keep: 10", "", 7},
 		{"backup-keep: 10", "--backup-window 2d", 2},
 		{"backup-window: 7d", "--backup-keep 1", 7},
 		{"backup-window: 30d", "", 30},
@@ -52,10 +52,18 @@ func windowCommand(t *testing.T, line string) (string, error) {
 }
 
 func TestStackSetsRetentionOnlyIfAsked(t *testing.T) {
-	for flags, want := range map[string][2]bool{"": {}, "--backup-keep 10": {true, false}, "--backup-window 30d": {false, true}} {
+	for flags, want := range map[string][2]bool{"": {}, "--backup-keep 12": {true, false}, "--backup-window 30d": {false, true}} {
 		out, err := windowCommand(t, "aws template --stack etcd --keys /quorate/etcd --binary-url https://example.org/quorate --binary-sha256 "+strings.Repeat("a", 64)+" "+flags)
 		if got := [2]bool{strings.Contains(out, "backup-keep:"), strings.Contains(out, `backup-window: "720h`)}; got != want || err != nil {
 			t.Errorf("%q: sets --backup-keep and --backup-window: %v, %v", flags, got, err)
+		}
+	}
+}
+
+func TestWindowOfMinutesIsRefused(t *testing.T) {
+	for _, command := range []string{"backup prune --store file:///nowhere", "aws template --stack etcd --keys /quorate/etcd"} {
+		if _, err := windowCommand(t, command+" --backup-window 7m"); err == nil || !strings.Contains(err.Error(), "7m0s: want 1h or more") {
+			t.Errorf("%s: %v", command, err)
 		}
 	}
 }

@@ -104,7 +104,6 @@ func (f *nodeFile) useOwnStore(k *kong.Context, g gathered, warnings io.Writer) 
 		}
 		return key == "cluster" || key == "etcd" && noEtcd == nil || strings.HasPrefix(key, "backup-")
 	})
-	f.windowInFile = g.node.WindowGiven()
 }
 
 // keyFlags say which backup keys to use.

@@ -83,8 +83,6 @@ type nodeFile struct {
 	KeysDir    string `name:"keys" key:"-" env:"QUORATE_KEYS" placeholder:"DIR" help:"Directory from quorate keygen, for TLS and the backup keys. On a node, the default is the agent's."`
 	// inherited are the flags that were set from the file.
 	inherited map[string]bool
-	// windowInFile says that an inherited backup-window is not just the default.
-	windowInFile bool
 }
 
 // operating is a command that embeds nodeFile.
@@ -289,7 +287,6 @@ func (f *nodeFile) useOwnAgent(k *kong.Context, g gathered) {
 
 // use sets the flags that were not given from the node's settings.
 func (f *nodeFile) use(k *kong.Context, node config.Config) {
-	f.windowInFile = node.WindowGiven()
 	if t, ok := selected[asksAgents](k); ok {
 		t.UseNode(node)
 	}

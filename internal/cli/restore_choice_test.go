@@ -152,7 +152,7 @@ func (s *damagedStore) restoreTest() string {
 }
 
 func (s *damagedStore) prune() string {
-	out, err := s.run("backup", "prune", "--dry-run", "-o", "json", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
+	out, err := s.run("backup", "prune", "--dry-run", "-o", "json", "--backup-window=0", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
 	if err != nil {
 		s.t.Log(err)
 		return "refuses"

@@ -71,3 +71,11 @@ func MergeShortenings(now time.Time, lists ...[]Shortening) []Shortening {
 	}
 	return kept[max(0, len(kept)-shorteningsKept):]
 }
+
+// CheckWindow refuses a --backup-window of minutes, because other backup tools read 7m as months.
+func CheckWindow(window time.Duration) error {
+	if window != 0 && window < time.Hour {
+		return fmt.Errorf("%s: want 1h or more, or 0 for no window; m means minutes, so give months in days, such as 210d", window)
+	}
+	return nil
+}

@@ -56,8 +56,6 @@ type Config struct {
 	inFile fileValues
 	// byFlag are the keys that the command line has set: no file changes them.
 	byFlag map[string]bool
-	// given decides whether the default window applies.
-	given retentionGiven
 	// refused are the flags for etcd that WithFlags has put aside.
 	refused Words
 	// unread are the problems found before Validate, which reports them with the
@@ -136,8 +134,8 @@ type Backups struct {
 	BackupInterval      time.Duration `type:"setting" env:"QUORATE_BACKUP_INTERVAL" default:"1h" placeholder:"TIME" help:"How often to upload a full snapshot to --store; with 0, only when --backup-delta needs one. Without --backup-delta, losing every disk loses up to this much (default ${default}). May change while running."`
 	BackupDelta         bool          `type:"setting" env:"QUORATE_BACKUP_DELTA" default:"true" negatable:"" help:"Upload new Raft log entries to --store continually. Losing every disk then loses about a second of writes, and any point in time can be restored (default ${default})."`
 	BackupDeltaInterval time.Duration `type:"setting" env:"QUORATE_BACKUP_DELTA_INTERVAL" default:"500ms" placeholder:"TIME" help:"How often to upload new Raft log entries, from 500ms to 30s. A longer interval stores fewer objects, and loses that much more if every disk is lost. Use one value on all nodes (default ${default})."`
-	BackupWindow        time.Duration `type:"setting" env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time, as far as the store has space; with 0, only the --backup-keep settings count (default ${default}, or 0 if --backup-keep is set). May change while running."`
-	BackupKeep          int           `type:"setting" env:"QUORATE_BACKUP_KEEP" default:"10" placeholder:"N" help:"Keep the newest N snapshots and the log since then (default ${default}). Setting it turns off the default --backup-window. May change while running."`
+	BackupWindow        time.Duration `type:"setting" env:"QUORATE_BACKUP_WINDOW" default:"168h" placeholder:"TIME" help:"Keep what is needed to restore every second of this time, as far as the store has space: 1h or more, or 0 to keep only what the --backup-keep settings do (default ${default}). May change while running; a shorter one applies after an hour."`
+	BackupKeep          int           `type:"setting" env:"QUORATE_BACKUP_KEEP" default:"10" placeholder:"N" help:"Keep the newest N snapshots and the log since then (default ${default}). May change while running."`
 	BackupKeepHourly    int           `type:"setting" env:"QUORATE_BACKUP_KEEP_HOURLY" default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours that have one (default ${default}). May change while running."`
 	BackupKeepDaily     int           `type:"setting" env:"QUORATE_BACKUP_KEEP_DAILY" default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (UTC) that have one (default ${default}). May change while running."`
 	BackupKeepWeekly    int           `type:"setting" env:"QUORATE_BACKUP_KEEP_WEEKLY" default:"4" placeholder:"N" help:"Keep one snapshot for each of the last N weeks (from Monday, UTC) that have one (default ${default}). May change while running."`

@@ -299,7 +299,7 @@ func TestReload(t *testing.T) {
 	write(t, path, "size: 5\nlog-level: debug\ndead-after: 9m\nbackup-keep: 3\nzone: x\n")
 	next, changed, err = c.Reload()
 	if got := fmt.Sprintln(changed, err, next.Size, next.LogLevel, next.DeadAfter, next.BackupKeep, c.Size); got !=
-		"[backup-keep backup-window log-level size] <nil> 5 debug 1m0s 3 3\n" {
+		"[backup-keep log-level size] <nil> 5 debug 1m0s 3 3\n" {
 		t.Fatal(got)
 	}
 	if next.Name != "a" || next.Host != "127.0.0.11" || len(next.EtcdFlags) != 1 {

@@ -46,7 +46,6 @@ func (c *Config) AfterApply() error {
 	c.expand()
 	c.pathsToURLs(filepath.IsAbs) // the settings may be for another machine: Filled resolves relative paths
 	known := keys(c)
-	c.given = retentionGiven{keep: c.isGiven("backup-keep"), window: c.isGiven("backup-window")}
 	c.asRead = map[string]any{}
 	for name, flag := range known {
 		c.asRead[name] = flag.Target.Interface()

@@ -36,7 +36,6 @@ func (c Config) Values() map[string]any {
 	for _, key := range settingOf { // or the command would take that key from the directory
 		values[key] = c.asSaid(key, values[key])
 	}
-	values["backup-window"] = c.Window()
 	if c.TLSDir != "" {
 		values["cert-file"], values["key-file"], values["trusted-ca-file"] = files.Cert, files.Key, files.CA
 	}

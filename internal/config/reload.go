@@ -73,7 +73,7 @@ func (c Config) Reload() (Config, []string, error) {
 		slices.Sort(gone)
 		return c, nil, fmt.Errorf("config: %s lacks %s: the file may be incomplete, so no setting was changed. To return to a default, set it explicitly or restart the agent", c.File, strings.Join(gone, ", "))
 	}
-	changed = next.flagsAgain(next.sizeAfter(c, next.windowAfter(c, fresh, changed)))
+	changed = next.flagsAgain(next.sizeAfter(c, changed))
 	if err := errors.Join(about(next.Validate(), changed)...); err != nil {
 		return c, nil, err
 	}

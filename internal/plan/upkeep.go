@@ -30,6 +30,8 @@ type UpkeepFacts struct {
 	Stores UpkeepStores
 	Run    UpkeepRun
 	Space  StoreSpace
+	// WindowUnread says that the store's record may have a longer window than Policy.
+	WindowUnread bool
 }
 
 // UpkeepLeader is this node's view of the cluster.
@@ -130,6 +132,8 @@ func (f UpkeepFacts) hindrance() string {
 		return "the store is down"
 	case f.Now.Before(f.Run.Held):
 		return "a command still needs the old snapshots"
+	case f.WindowUnread:
+		return "it is not known whether the window has been lowered"
 	case f.Second && s.SecondUnready:
 		return "the second store is not ready"
 	case !f.Second && firstMustCatchUp:

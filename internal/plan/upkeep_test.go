@@ -54,15 +54,16 @@ func upkeepRows() map[string]rowOf[UpkeepFacts] {
 		f.Leader.Lock = cluster.Known(cluster.Lock{Number: 1, Expires: noon.Add(time.Hour)})
 	}
 	return map[string]rowOf[UpkeepFacts]{
-		"nothing is known":    {UpkeepFacts{}, "wait: this node is not the leader"},
-		"the members differ":  {with(taken, func(f *UpkeepFacts) { f.Leader.Torn = true }), "wait: no majority agrees on the key hash"},
-		"the pause is unread": {with(taken, func(f *UpkeepFacts) { f.Leader.Lock = cluster.Unknown[cluster.Lock]() }), "wait: it is not known whether maintenance is paused"},
-		"a pause":             {with(taken, paused), "wait: maintenance is paused"},
-		"a pause ends a step": {with(atStage(UpkeepShortening), paused), "wait: maintenance is paused"},
-		"a new leader":        {with(taken, func(f *UpkeepFacts) { f.Leader.Compared = false }), "wait: the store has not been compared with what it once held"},
-		"a rolled-back store": {with(taken, func(f *UpkeepFacts) { f.Leader.Lacks = true }), "wait: the store lacks backups that it once held"},
-		"an outage":           {with(taken, func(f *UpkeepFacts) { f.Stores.FirstDown = true }), "wait: the store is down"},
-		"a rewind":            {with(taken, func(f *UpkeepFacts) { f.Run.Held = noon.Add(time.Minute) }), "wait: a command still needs the old snapshots"},
+		"nothing is known":              {UpkeepFacts{}, "wait: this node is not the leader"},
+		"the members differ":            {with(taken, func(f *UpkeepFacts) { f.Leader.Torn = true }), "wait: no majority agrees on the key hash"},
+		"the pause is unread":           {with(taken, func(f *UpkeepFacts) { f.Leader.Lock = cluster.Unknown[cluster.Lock]() }), "wait: it is not known whether maintenance is paused"},
+		"a pause":                       {with(taken, paused), "wait: maintenance is paused"},
+		"a pause ends a step":           {with(atStage(UpkeepShortening), paused), "wait: maintenance is paused"},
+		"a new leader":                  {with(taken, func(f *UpkeepFacts) { f.Leader.Compared = false }), "wait: the store has not been compared with what it once held"},
+		"a rolled-back store":           {with(taken, func(f *UpkeepFacts) { f.Leader.Lacks = true }), "wait: the store lacks backups that it once held"},
+		"an outage":                     {with(taken, func(f *UpkeepFacts) { f.Stores.FirstDown = true }), "wait: the store is down"},
+		"the recorded window is unread": {with(taken, func(f *UpkeepFacts) { f.WindowUnread = true }), "wait: it is not known whether the window has been lowered"},
+		"a rewind":                      {with(taken, func(f *UpkeepFacts) { f.Run.Held = noon.Add(time.Minute) }), "wait: a command still needs the old snapshots"},
 
 		"the second store is not ready":      {with(taken, second, unready), "wait: the second store is not ready"},
 		"that does not hold the first":       {with(taken, unready), prunes},

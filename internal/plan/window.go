@@ -23,6 +23,26 @@ const (
 	snapshotShare = 2
 )
 
+// WindowDelay is how long a lowered --backup-window deletes nothing, so that a mistake can be taken back.
+const WindowDelay = time.Hour
+
+// DelayedWindow is the window that a store is pruned by.
+type DelayedWindow struct {
+	Kept, Set time.Duration // the window that applies, and the setting
+	Until     time.Time     // when the setting applies, if it is the shorter
+}
+
+// Follow returns w at a later time. A longer setting applies at once, and a shorter one when it has stood for WindowDelay.
+func (w DelayedWindow) Follow(set time.Duration, now time.Time) DelayedWindow {
+	if set != w.Set || w.Until.IsZero() {
+		w.Set, w.Until = set, now.Add(WindowDelay)
+	}
+	if set > w.Kept || !now.Before(w.Until) {
+		w.Kept = set
+	}
+	return w
+}
+
 // windowSlot is the time of which the window keeps at least one snapshot. It gives way by such parts.
 func windowSlot(window time.Duration) time.Duration { return min(window/windowParts, 24*time.Hour) }
 

@@ -16,7 +16,7 @@ import (
 // TestBackupCommands: by hand, by the clock, and what retention keeps.
 func TestBackupCommands(t *testing.T) {
 	t.Parallel()
-	r := newProtectedRig(t, "--backup-keep", "2", "--backup-keep-hourly", "0", "--backup-keep-daily", "0", "--no-backup-delta")
+	r := newProtectedRig(t, "--backup-window", "0", "--backup-keep", "2", "--backup-keep-hourly", "0", "--backup-keep-daily", "0", "--no-backup-delta")
 	a, b, c := r.trio()
 	startAll(a, b, c)
 	r.voters(30*time.Second, "a", "b", "c")

@@ -13,7 +13,7 @@ func TestPruneSaysWhatGoes(t *testing.T) {
 	s := lay(t, etcdversion.Version, true)
 	prune := func(flag, want string) {
 		t.Helper()
-		out, errOut, code := s.run("backup", "prune", flag, "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
+		out, errOut, code := s.run("backup", "prune", flag, "--backup-window=0", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d, want %q:\n%s%s", flag, code, want, out, errOut)
 		}
@@ -31,7 +31,7 @@ func TestPruneOfADamagedLog(t *testing.T) {
 	s := lay(t, etcdversion.Version, true)
 	s.flip(s.segment(4), 20)
 	for _, want := range []string{s.keys[0] + "  epoch 1", "nothing to delete\n"} {
-		out, errOut, code := s.run("backup", "prune", "--yes", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
+		out, errOut, code := s.run("backup", "prune", "--yes", "--backup-window=0", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0")
 		if code != 1 || !strings.Contains(out, want) || !strings.Contains(errOut, "pruning chain 1 of epoch 1: ") {
 			t.Errorf("exit code %d, want %q:\n%s%s", code, want, out, errOut)
 		}

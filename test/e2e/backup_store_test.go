@@ -28,7 +28,7 @@ func (r *rig) flip(key string) {
 func TestStoreCommands(t *testing.T) {
 	t.Parallel()
 	keys := keyFlags(t)
-	r := newRig(t, append(keys, "--size", "1", "--backup-keep", "9")...)
+	r := newRig(t, append(keys, "--size", "1", "--backup-window", "0", "--backup-keep", "9")...)
 	a := r.machine("a", 11)
 	r.list("a")
 	a.start()
@@ -65,7 +65,7 @@ func TestStoreCommands(t *testing.T) {
 	}
 	// The newest does not count, so the one before it is what must stay: with the log
 	// behind it, it goes as far.
-	few := []string{"--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0"}
+	few := []string{"--backup-window=0", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0"}
 	proven := r.object("proven/" + taken[0].Key) // as an agent tells of it
 	must(t, os.MkdirAll(filepath.Dir(proven), 0o700))
 	must(t, os.WriteFile(proven, []byte("\n"), 0o600))

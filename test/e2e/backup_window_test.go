@@ -43,7 +43,7 @@ func TestNamedSnapshot(t *testing.T) {
 	r.putStored(etcd, "k", "last")
 	says("added", "data", "log", "--from", "before", "--to", "after")
 	r.backup(a)
-	prune := []string{"backup", "prune", "--yes", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0"}
+	prune := []string{"backup", "prune", "--yes", "--backup-window=0", "--keep-last=1", "--keep-hourly=0", "--keep-daily=0", "--keep-weekly=0"}
 	says("the log of epoch 1", prune...)
 	says("before", "backup", "list")
 	says("early", "data", "get", "k", "--at", "before")

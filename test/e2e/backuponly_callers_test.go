@@ -208,7 +208,7 @@ func TestBackupOnlyUpgradedInTurn(t *testing.T) {
 	r := newRig(t)
 	a, b, c := r.trio()
 	o, client := r.own(etcdbin.V37, []*host{a, b, c}), r.client("a")
-	pruneOften := []string{"--backup-interval", "5s", "--backup-keep", "2"}
+	pruneOften := []string{"--backup-interval", "5s", "--backup-window", "0", "--backup-keep", "2"}
 	for _, h := range o.members {
 		h.program = releasedProgram(t, lastOpenRelease)
 		h.backUp(pruneOften...)

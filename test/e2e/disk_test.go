@@ -165,7 +165,7 @@ func (r *rig) wantNewEpoch(hosts []*host, names, keys []string) {
 			r.t.Errorf("the store holds %d keys, want %d", got, 10+n)
 		}
 	}
-	r.does(append([]string{"backup", "prune", "--yes", "--keep-last=1"}, r.storeFlags(keys)...)...)
+	r.does(append([]string{"backup", "prune", "--yes", "--backup-window=0", "--keep-last=1"}, r.storeFlags(keys)...)...)
 	for at, want := range map[string]int64{"history=1/0": 40, "history=1/0@16": 15} {
 		if got := r.exportedKeys(append([]string{"--at", at}, keys...)...); got != want {
 			r.t.Errorf("%s has %d keys, want %d", at, got, want)

@@ -44,7 +44,7 @@ type packRig struct {
 	etcd   *clientv3.Client
 	keys   []string
 	clock  *skew.Clock
-	offset time.Duration // of the clock; MinIO allows 15 minutes either way
+	offset time.Duration // of the clock; MinIO allows 15 minutes either way, except through AtAnyTime
 	state  map[string]string
 }
 

@@ -100,25 +100,25 @@ func TestPacksExpire(t *testing.T) {
 	t.Parallel()
 	s := minio.Start(t)
 	s.EnableVersioning()
-	p := newPackRig(t, minio.URL(s.Endpoint), "--backup-window", "12m",
+	p := newPackRig(t, minio.URL(s.AtAnyTime()), "--backup-window", "1h",
 		"--backup-keep", "1", "--backup-keep-hourly", "0", "--backup-keep-daily", "0", "--backup-keep-weekly", "0")
 	p.write(40)
 	expired, last := p.mark(), p.logEnd().Number
 	p.write(45)
-	p.age(5 * time.Minute)
+	p.age(25 * time.Minute)
 	p.awaitPacked(s, last)
 	old := packsIn(s)
 
-	p.step(3 * time.Minute)
+	p.step(15 * time.Minute)
 	p.write(30)
 	kept, last := p.mark(), p.logEnd().Number
 	p.write(40)
-	p.age(4 * time.Minute)
+	p.age(20 * time.Minute)
 	p.awaitPacked(s, last)
 	p.wantRestored(p.store, expired)
 
 	p.write(2)
-	p.age(6 * time.Minute) // the window now begins between the two marked seconds
+	p.age(30 * time.Minute) // the window now begins between the two marked seconds
 	p.eventually(time.Minute, "only the first pack expires", func() error {
 		if now := packsIn(s); len(now) == 0 || slices.Contains(now, old[0]) {
 			return fmt.Errorf("the packs are %v", now)

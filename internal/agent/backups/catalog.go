@@ -43,9 +43,6 @@ func (c *catalog) setRetention(r plan.Retention) {
 	if knowsSnapshots && !slices.Contains(c.formerRules, c.retention) {
 		c.formerRules = append(c.formerRules, c.retention)
 	}
-	if c.retention.Window > 0 && r.Window <= 0 {
-		c.Log.Warn("the backup window is now off, so the older log will be deleted after the next snapshot; to keep it, set --backup-window beside --backup-keep")
-	}
 	c.retention = r
 }
 

@@ -39,6 +39,7 @@ const (
 type guardedBucket struct {
 	*agedstore.Bucket
 	beforeDelete func(key string) error
+	beforeRead   func(key string) error // may be nil
 	deletions    atomic.Int64
 }
 

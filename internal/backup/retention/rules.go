@@ -86,6 +86,31 @@ func (p RulesPlace) read(ctx context.Context) (*Recorded, error) {
 	return &Recorded{rules, l.at}, nil
 }
 
+// Window returns the recorded window, or 0 if no record tells it. The record need be neither valid nor
+// signed, because the result only makes the agents keep more.
+func (p RulesPlace) Window(ctx context.Context) (time.Duration, error) {
+	l, err := p.list(ctx)
+	if err != nil || l.newest == 0 {
+		return 0, err
+	}
+	key := rulesKey(l.newest, recordSuffix)
+	data, err := p.Store.Read(ctx, key)
+	rules, _ := RulesPlace{Cluster: p.Cluster}.decode(key, data)
+	return rules.Policy.Window, err
+}
+
+// WindowText spells a window as --backup-window takes it.
+func WindowText(window time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case window%day == 0:
+		return fmt.Sprintf("%dd", window/day)
+	case window%time.Hour == 0:
+		return fmt.Sprintf("%dh", window/time.Hour)
+	}
+	return window.String()
+}
+
 // Record makes r the store's rules. It writes nothing if they are that already.
 func (p RulesPlace) Record(ctx context.Context, r Rules) error {
 	l, err := p.list(ctx)

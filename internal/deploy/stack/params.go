@@ -57,8 +57,7 @@ type Software struct {
 type Retention struct {
 	Bucket           string         `placeholder:"NAME" help:"Existing bucket for the store. The stack does not change its settings. Default: the one that the stack has, or a new bucket."`
 	BackupInterval   time.Duration  `default:"1h" placeholder:"TIME" help:"Time between full snapshots; with 0, only when log shipping needs one (default ${default})."`
-	BackupWindow     *time.Duration `placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: 7d, or none if --backup-keep is set."`
-	KeepGiven        bool           `kong:"-"` // --backup-keep is set, even to its default
+	BackupWindow     *time.Duration `placeholder:"TIME" help:"Keep what is needed to restore every second of this time. Default: 7d."`
 	BackupKeep       int            `default:"10" placeholder:"N" help:"Keep the newest N snapshots (default ${default})."`
 	BackupKeepHourly int            `default:"24" placeholder:"N" help:"Keep one snapshot for each of the last N hours (default ${default})."`
 	BackupKeepDaily  int            `default:"7" placeholder:"N" help:"Keep one snapshot for each of the last N days (default ${default})."`

@@ -47,7 +47,7 @@ func (b *builder) config() string {
 	if b.BackupWindow != nil {
 		set("backup-window", *b.BackupWindow)
 	}
-	if b.KeepGiven || b.BackupKeep != Default().BackupKeep { // the key turns off the default window
+	if b.BackupKeep != Default().BackupKeep {
 		set("backup-keep", b.BackupKeep)
 	}
 	set("backup-keep-hourly", b.BackupKeepHourly)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/seal"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
 )
@@ -257,8 +258,8 @@ func (p Params) checkBackups(bad *problems) {
 	if p.BackupInterval != 0 && (p.BackupInterval < time.Minute || p.BackupInterval > 24*time.Hour) {
 		bad.say("backup-interval", "%s: want 1m to 24h, or 0 for no scheduled snapshots", p.BackupInterval)
 	}
-	if w := p.BackupWindow; w != nil && *w < 0 {
-		bad.say("backup-window", "%s: want a time such as 7d, or 0 for no window", *w)
+	if w := p.BackupWindow; w != nil && cluster.CheckWindow(*w) != nil {
+		bad.say("backup-window", "%v", cluster.CheckWindow(*w))
 	}
 	for _, keep := range []struct {
 		key   string

@@ -19,7 +19,7 @@ func (t *task) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFa
 	f := plan.UpkeepFacts{
 		Now:    time.Now(),
 		Second: u.isSecond(),
-		Policy: plan.AgreedRetention(o, u.Catalog.OwnRetention()),
+		Policy: t.policy(),
 		Leader: plan.UpkeepLeader{
 			Leads:          s.Report.Keeper,
 			Torn:           s.Report.Care.Torn != "",
@@ -29,6 +29,8 @@ func (t *task) facts(ctx context.Context, stage plan.UpkeepStage) (plan.UpkeepFa
 			AwaitsSnapshot: s.Report.Backup != nil && s.Report.Backup.Epoch < u.Epoch(o),
 		},
 		Stores: t.storesFacts(),
+
+		WindowUnread: !t.recorded.recalled,
 	}
 	if f.Policy.Window > 0 {
 		f.Space = u.spaceFacts(ctx, s)

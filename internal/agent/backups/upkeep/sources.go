@@ -35,7 +35,6 @@ type Sources struct {
 
 // Catalog is what is known of the snapshots in the first store.
 type Catalog interface {
-	OwnRetention() plan.Retention
 	AgreedRetention() plan.Retention
 	Snapshots() ([]cluster.Backup, plan.Retention)
 	NewestKnown() *cluster.Backup

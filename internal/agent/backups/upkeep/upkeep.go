@@ -85,6 +85,7 @@ type task struct {
 	retry    node.Backoff // after a failure
 	unsaved  bool         // the store lacks Upkeep.shortened
 	recorded recordedRules
+	window   plan.DelayedWindow
 
 	storesWait time.Time // since when packing waits for the other store
 }
@@ -119,6 +120,7 @@ func (u *Upkeep) follow(ctx context.Context, s *node.Snapshot) {
 		u.Catalog.SetSettled(false)
 	}
 	u.JobResult(packJob+u.suffix, nil)
+	u.Notice(loweredSubject, nil)
 	u.show()
 }
 
