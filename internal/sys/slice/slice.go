@@ -1,0 +1,29 @@
+// Package slice derives one slice from another, in the ways that package slices lacks.
+// No function changes its argument, and an empty result is nil.
+package slice
+
+import "slices"
+
+// Map returns f of each element, in order.
+func Map[A, B any](all []A, f func(A) B) (out []B) {
+	for _, a := range all {
+		out = append(out, f(a))
+	}
+	return out
+}
+
+// Where returns the elements that match, in order.
+func Where[T any](all []T, matches func(T) bool) (out []T) {
+	for _, x := range all {
+		if matches(x) {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// Without returns the elements that are in none of the sets, in order.
+func Without[T comparable](all []T, sets ...[]T) []T {
+	unwanted := slices.Concat(sets...)
+	return Where(all, func(x T) bool { return !slices.Contains(unwanted, x) })
+}

@@ -1,0 +1,25 @@
+package slice
+
+import (
+	"reflect"
+	"strconv"
+	"testing"
+)
+
+func TestResults(t *testing.T) {
+	all := []int{3, 2, 3, 4}
+	isEven := func(n int) bool { return n%2 == 0 }
+	for name, c := range map[string]struct{ got, want any }{
+		"map":            {Map(all, strconv.Itoa), []string{"3", "2", "3", "4"}},
+		"map of nothing": {Map([]int{}, strconv.Itoa), []string(nil)},
+		"where":          {Where(all, isEven), []int{2, 4}},
+		"nowhere":        {Where(all[:1], isEven), []int(nil)},
+		"without":        {Without(all, []int{2}, []int{4, 5}), []int{3, 3}},
+		"without all":    {Without(all, all), []int(nil)},
+		"the argument":   {all, []int{3, 2, 3, 4}},
+	} {
+		if !reflect.DeepEqual(c.got, c.want) {
+			t.Errorf("%s: got %#v, want %#v", name, c.got, c.want)
+		}
+	}
+}
