@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -13,6 +14,7 @@ import (
 
 	machine "github.com/quorate/quorate/internal/aws"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Which names a security group: by its id, or by a tag that exactly one group
@@ -82,11 +84,7 @@ func (g *Group) Rules(ctx context.Context) ([]Rule, error) {
 	}
 	found := out.SecurityGroups[0]
 	g.id = aws.ToString(found.GroupId)
-	var rules []Rule
-	for _, p := range found.IpPermissions {
-		rules = append(rules, read(p)...)
-	}
-	return rules, nil
+	return slices.Concat(slice.Map(found.IpPermissions, read)...), nil
 }
 
 // read takes what a rule of ours could look like; what it cannot read is not

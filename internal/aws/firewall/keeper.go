@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // The pace: a change of the view is acted on when it is seen, and what others
@@ -95,9 +96,5 @@ func (k *Keeper) Round(ctx context.Context, v cluster.View) error {
 }
 
 func sources(rules []Rule) []string {
-	var out []string
-	for _, r := range rules {
-		out = append(out, fmt.Sprintf("%s:%d-%d", r.Source, r.From, r.To))
-	}
-	return out
+	return slice.Map(rules, func(r Rule) string { return fmt.Sprintf("%s:%d-%d", r.Source, r.From, r.To) })
 }

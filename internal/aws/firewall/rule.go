@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Rule lets one address range in, by TCP, on the ports From to To.
@@ -119,10 +120,5 @@ func Diff(clusterName string, wanted, found []Rule) (add, remove []Rule) {
 			add = append(add, w)
 		}
 	}
-	for _, f := range found {
-		if f.owned(clusterName) && !want[f.opens()] {
-			remove = append(remove, f)
-		}
-	}
-	return add, remove
+	return add, slice.Where(found, func(f Rule) bool { return f.owned(clusterName) && !want[f.opens()] })
 }

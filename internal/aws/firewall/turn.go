@@ -19,10 +19,6 @@ func Turn(v cluster.View, self string, round int) (region string, turn bool) {
 	}
 	peers := append([]cluster.Peer(nil), v.Peers...)
 	cluster.SortPeers(peers)
-	for _, p := range peers {
-		if p.Region == me.Region && p.Alive() {
-			return me.Region, p.Name == self || round%deputyEvery == 0
-		}
-	}
-	return "", false
+	first, _ := cluster.First(peers, func(p cluster.Peer) bool { return p.Region == me.Region && p.Alive() }) // me, at the latest
+	return me.Region, first.Name == self || round%deputyEvery == 0
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/dns/publish"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -119,9 +120,7 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 	problems = append(problems, err)
 	r.Config = []byte(fill.Replace(string(text)))
 	r.Agent, r.Source = net.JoinHostPort(c.Host, strconv.Itoa(c.AgentPort)), c.Peers
-	for _, word := range clientTLS(c) {
-		r.TLS = append(r.TLS, fill.Replace(word))
-	}
+	r.TLS = slice.Map(clientTLS(c), fill.Replace)
 	problems = append(problems, d.Unseen(fill)...)
 	r.Files, err = uploads(slices.Concat(items, keys), fill)
 	r.Reread, r.CAs = reread(c, fill)

@@ -4,6 +4,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // notDropped are settings that are each host's own, are judged by themselves, or only waive a check.
@@ -46,13 +50,13 @@ func (w Wanted) lost(f Facts) string {
 		ours := key == "peers" && f.Release.Peers != "" // --hosts has made it
 		return given || !known || ours || slices.Contains(notDropped, key) || slices.Contains(w.Drop, key)
 	})
-	variables := without(slices.Sorted(maps.Keys(f.Variables)), w.Variables, w.Drop)
+	variables := slice.Without(slices.Sorted(maps.Keys(f.Variables)), w.Variables, w.Drop)
 	var has []string
 	if len(settings) > 0 {
-		has = append(has, "configuration has "+and(settings))
+		has = append(has, "configuration has "+english.WordSeries(settings, "and"))
 	}
 	if len(variables) > 0 {
-		has = append(has, "environment has "+and(variables))
+		has = append(has, "environment has "+english.WordSeries(variables, "and"))
 	}
 	if len(has) == 0 {
 		return ""
@@ -62,7 +66,7 @@ func (w Wanted) lost(f Facts) string {
 
 // remedy never offers --drop for keys: that would delete them from the hosts.
 func remedy(lost []string) string {
-	others := without(lost, keyDirs)
+	others := slice.Without(lost, keyDirs)
 	drop := " with --drop " + strings.Join(others, ",")
 	switch {
 	case len(others) == 0:
@@ -73,13 +77,4 @@ func remedy(lost []string) string {
 		return "give it again, or remove it" + drop
 	}
 	return "give them again, or remove them" + drop
-}
-
-// and joins names as people do.
-func and(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
-		return names[0]
-	}
-	return strings.Join(names[:last], ", ") + " and " + names[last]
 }

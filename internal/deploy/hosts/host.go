@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/static"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Host is one machine.
@@ -129,9 +130,5 @@ func Alike(all []Host) []error {
 
 // Names are the hosts' names, in their order.
 func Names(all []Host) []string {
-	out := make([]string, len(all))
-	for i, h := range all {
-		out[i] = h.Name
-	}
-	return out
+	return slice.Map(all, func(h Host) string { return h.Name })
 }

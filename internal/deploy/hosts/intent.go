@@ -8,7 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Goal is what a deployment does to the cluster. Empty: that is not known.
@@ -70,7 +73,7 @@ func intend(w Wanted, all []Looked) (Intent, error) {
 func create(w Wanted, s Survey) (Intent, error) {
 	st, holds := s.Store, ""
 	if len(st.Others) > 0 {
-		holds = "; the store holds " + and(st.Others)
+		holds = "; the store holds " + english.WordSeries(st.Others, "and")
 	}
 	switch {
 	case s.Unprotected != "":
@@ -89,12 +92,12 @@ func create(w Wanted, s Survey) (Intent, error) {
 func restore(w Wanted, s Survey) (Intent, error) {
 	st := s.Store
 	const separate = "For a separate cluster, give another --cluster"
-	unnamed := without(names(st.Members), w.Gone)
+	unnamed := slice.Without(names(st.Members), w.Gone)
 	otherCA := strings.HasPrefix(st.Site, "ca:") && strings.HasPrefix(s.Site, "ca:") && s.Site != st.Site
 	switch {
 	case len(st.Running) > 0:
 		return Intent{}, fmt.Errorf("cluster %s still runs on %s. %s. To move it, list its hosts beside the new ones, "+
-			"and then remove them with `quorate ssh destroy`", w.Cluster, and(st.Running), separate)
+			"and then remove them with `quorate ssh destroy`", w.Cluster, english.WordSeries(st.Running, "and"), separate)
 	case st.Left && !slices.Contains(w.Drop, "store"):
 		return Intent{}, fmt.Errorf("store: cluster %s has moved from this store to another, which has its later writes; give that --store. "+
 			"If that one is lost, add --drop store", w.Cluster)
@@ -154,11 +157,11 @@ func change(w Wanted, all []Looked, st Stored) (Intent, error) {
 	if w.Quorum || len(voters) == 0 || len(both(voters, holders)) >= cluster.Quorum(len(voters)) {
 		return in, nil
 	}
-	if lost := without(voters, holders); len(without(lost, w.Gone)) > 0 {
+	if lost := slice.Without(voters, holders); len(slice.Without(lost, w.Gone)) > 0 {
 		return in, fmt.Errorf("cluster %s has no quorum without the data of %s. Bring those hosts back. "+
-			"If they are permanently gone, add --gone %s, which may lose their last writes", w.Cluster, and(lost), strings.Join(lost, ","))
+			"If they are permanently gone, add --gone %s, which may lose their last writes", w.Cluster, english.WordSeries(lost, "and"), strings.Join(lost, ","))
 	}
-	in.Summary += ", which has lost its quorum: it continues from the data on " + and(holders)
+	in.Summary += ", which has lost its quorum: it continues from the data on " + english.WordSeries(holders, "and")
 	return in, nil
 }
 
@@ -176,15 +179,13 @@ func keepsStore(w Wanted, l Looked, st Stored) error {
 	return fmt.Errorf("store: not the one in which the hosts keep cluster %s; give that --store. To move to this one, and leave the earlier backups behind, add --drop store", w.Cluster)
 }
 
-func labels(members []cluster.Member) (all []string) {
-	for _, m := range members {
-		all = append(all, m.Label())
-	}
+func labels(members []cluster.Member) []string {
+	all := slice.Map(members, cluster.Member.Label)
 	slices.Sort(all)
 	return all
 }
 
 // names leaves out a member that has never started, and so has none.
 func names(members []cluster.Member) []string {
-	return labels(slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return !m.Started() }))
+	return labels(slice.Where(members, cluster.Member.Started))
 }

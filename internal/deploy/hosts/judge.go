@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Limits are what a host may not exceed.
@@ -205,12 +206,8 @@ func (j *judge) calls(name string, calls []Call) {
 // then one clock that is wrong is the odd one out, be it ours. Ours is the
 // measure for fewer.
 func (j *judge) clocks(all []Looked) {
-	var offsets []time.Duration
-	for _, l := range all {
-		if l.Failed == "" && l.Facts.Clock.Known {
-			offsets = append(offsets, l.Facts.Clock.Offset)
-		}
-	}
+	known := slice.Where(all, func(l Looked) bool { return l.Failed == "" && l.Facts.Clock.Known })
+	offsets := slice.Map(known, func(l Looked) time.Duration { return l.Facts.Clock.Offset })
 	var norm time.Duration
 	if len(offsets) >= 3 {
 		slices.Sort(offsets)
@@ -252,10 +249,8 @@ func ahead(d time.Duration) string {
 // name: without their line in the peers file they count as gone, and forgetting
 // is no order to remove.
 func (j *judge) forgotten(all []Looked) {
-	var named, missing, alive []string
-	for _, l := range all {
-		named = append(named, l.Host.Name)
-	}
+	named := slice.Map(all, func(l Looked) string { return l.Host.Name })
+	var missing, alive []string
 	for _, m := range j.wanted.Members {
 		switch {
 		case slices.Contains(named, m.Name):
@@ -268,7 +263,7 @@ func (j *judge) forgotten(all []Looked) {
 	if len(missing) > 0 {
 		j.no(strings.Join(missing, ", "), "in the cluster but not in --hosts; list every member, remove it with `quorate ssh destroy`, or use --gone %s if it is permanently gone", strings.Join(missing, ","))
 	}
-	if unheard := without(j.wanted.Listed, named, j.wanted.Gone); len(j.wanted.Members) == 0 && len(unheard) > 0 {
+	if unheard := slice.Without(j.wanted.Listed, named, j.wanted.Gone); len(j.wanted.Members) == 0 && len(unheard) > 0 {
 		j.no(strings.Join(unheard, ", "), "in the current peers files but not in --hosts, and no agent reports the membership; list every host, restart a service, or use --gone %s if it is permanently gone", strings.Join(unheard, ","))
 	}
 	if len(alive) > 0 {

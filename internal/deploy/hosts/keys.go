@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // backupKeys is the setting whose name in --drop gives up the cluster's backup keys.
@@ -57,7 +59,7 @@ func keepsBackupKeys(w Wanted, l Looked, st Stored) error {
 	newSigner := next.Verify != "" && is.Files["sign.pem"] != next.Files["sign.pem"]
 	switch {
 	case slices.Contains(w.Drop, backupKeys):
-	case newSigner && len(without(strings.Fields(is.Verify), strings.Fields(next.Verify))) > 0:
+	case newSigner && len(slice.Without(strings.Fields(is.Verify), strings.Fields(next.Verify))) > 0:
 		return fmt.Errorf("keys: the backup keys are not those on the hosts; %s", giveBackupKeys)
 	case st.OtherKeys && l.changesBackupKeys():
 		return fmt.Errorf("keys: they cannot restore the newest backup (%s); %s", st.Unreadable, giveBackupKeys)

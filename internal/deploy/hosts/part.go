@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Parting is what is known of a cluster from which hosts are to be taken.
@@ -43,7 +44,7 @@ func Part(p Parting) (leaves, stays []string, err error) {
 		leaves = nil
 	}
 	mute := both(leaves, p.Mute)
-	unheard := without(p.Listed, p.Named, p.Gone)
+	unheard := slice.Without(p.Listed, p.Named, p.Gone)
 	switch {
 	case len(alive) > 0:
 		return nil, nil, errors.New(notGone(alive))
@@ -62,15 +63,8 @@ func Part(p Parting) (leaves, stays []string, err error) {
 // mayLeave says that the cluster lets them go one after the other: the healthy
 // voters that remain must be a quorum each time.
 func mayLeave(leaves []string, members []Node) bool {
-	voters, healthy := 0, 0
-	for _, m := range members {
-		if m.Votes {
-			voters++
-		}
-		if m.Votes && m.Healthy {
-			healthy++
-		}
-	}
+	voters := len(slice.Where(members, func(m Node) bool { return m.Votes }))
+	healthy := len(slice.Where(members, func(m Node) bool { return m.Votes && m.Healthy }))
 	for _, name := range leaves {
 		m := members[slices.IndexFunc(members, func(m Node) bool { return m.Name == name })]
 		if !m.Votes {
@@ -89,18 +83,14 @@ func mayLeave(leaves []string, members []Node) bool {
 
 // held says why the cluster does not let them go, and what to do.
 func (p Parting) held(leaves, stays []string) string {
-	var ill []string
-	for _, m := range p.Members {
-		if m.Votes && !m.Healthy {
-			ill = append(ill, m.Name)
-		}
-	}
-	dead := without(ill, p.Named)
+	unhealthy := slice.Where(p.Members, func(m Node) bool { return m.Votes && !m.Healthy })
+	ill := slice.Map(unhealthy, func(m Node) string { return m.Name })
+	dead := slice.Without(ill, p.Named)
 	why := fmt.Sprintf("%s: cannot leave: the remaining healthy voters would not be a quorum (not healthy: %s). Restart those members", strings.Join(leaves, ", "), strings.Join(ill, ", "))
 	switch {
 	case len(dead) == 0:
 		return why
-	case len(without(stays, dead)) == 0:
+	case len(slice.Without(stays, dead)) == 0:
 		return why + fmt.Sprintf(", or use --gone %s if their hosts are permanently gone, which ends the cluster", strings.Join(dead, ","))
 	}
 	return why + fmt.Sprintf(", or remove those whose hosts are permanently gone with `quorate ssh deploy --gone %s`; then destroy", strings.Join(dead, ","))
@@ -126,8 +116,4 @@ func CheckGone(gone []string, present []Host) []error {
 
 func both(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return !slices.Contains(b, s) })
-}
-
-func without(all []string, sets ...[]string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(slices.Concat(sets...), s) })
 }

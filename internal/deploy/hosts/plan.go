@@ -89,12 +89,7 @@ func Decide(all []Standing) Plan {
 			restarts = append(restarts, Turn{a})
 		}
 	}
-	plan := Plan{lists, switches, stopped}
-	plan = append(plan, ended...)
-	plan = append(plan, returns)
-	plan = append(plan, restarts...)
-	plan = append(plan, last...)
-	plan = append(plan, fresh)
+	plan := slices.Concat(Plan{lists, switches, stopped}, ended, Plan{returns}, restarts, last, Plan{fresh})
 	return slices.DeleteFunc(plan, func(t Turn) bool { return len(t) == 0 })
 }
 

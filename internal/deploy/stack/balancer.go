@@ -5,8 +5,6 @@ import (
 	"strconv"
 )
 
-func text(n int) string { return strconv.Itoa(n) }
-
 // balancer is one address for clients, inside the VPC: TCP, so that TLS and
 // gRPC are between client and member. Only members that /readyz vouches for
 // are behind it.
@@ -19,7 +17,7 @@ func (b *builder) balancer() {
 	})
 	b.add("Targets", "AWS::ElasticLoadBalancingV2::TargetGroup", object{
 		"VpcId": b.vpc(), "Protocol": "TCP", "Port": clientPort, "TargetType": "instance",
-		"HealthCheckProtocol": "HTTP", "HealthCheckPort": text(HealthPort), "HealthCheckPath": "/readyz", "Matcher": object{"HttpCode": "200"},
+		"HealthCheckProtocol": "HTTP", "HealthCheckPort": strconv.Itoa(HealthPort), "HealthCheckPath": "/readyz", "Matcher": object{"HttpCode": "200"},
 		"HealthCheckIntervalSeconds": 10, "HealthCheckTimeoutSeconds": 5, "HealthyThresholdCount": 2, "UnhealthyThresholdCount": 2,
 		"TargetGroupAttributes": []any{
 			object{"Key": "deregistration_delay.timeout_seconds", "Value": "30"},

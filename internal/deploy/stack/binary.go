@@ -2,6 +2,7 @@ package stack
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"debug/elf"
 	"fmt"
@@ -10,10 +11,7 @@ import (
 
 // BinaryBucket is the default bucket for an account's uploads, one in each region.
 func BinaryBucket(account, region string) string {
-	if region == "" {
-		region = regionMark
-	}
-	return "quorate-binaries-" + account + "-" + region
+	return "quorate-binaries-" + account + "-" + cmp.Or(region, regionMark)
 }
 
 // WithBinary has the machines download content from the bucket. The key holds the content's

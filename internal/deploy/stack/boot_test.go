@@ -28,7 +28,7 @@ func TestSetupIsRun(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(resolvedUserData(t, n)), &config); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(config["runcmd"]); got != "[[/usr/local/lib/quorate/setup]]" || len(slice(config["write_files"])) < 5 || len(config) != 2 {
+		if got := fmt.Sprint(config["runcmd"]); got != "[[/usr/local/lib/quorate/setup]]" || len(anyList(config["write_files"])) < 5 || len(config) != 2 {
 			t.Errorf("%s: runcmd %v among %d keys", n.name, got, len(config))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -54,7 +55,7 @@ func TestMachinesReachWhatTheyNeed(t *testing.T) {
 		var open []string
 		for _, id := range made.Resources[GroupResource].DependsOn {
 			if r := made.Resources[id]; r.Type == "AWS::EC2::SecurityGroupEgress" && r.Properties["CidrIp"] == anywhere {
-				open = append(open, r.Properties["IpProtocol"].(string)+" "+text(r.Properties["ToPort"].(int)))
+				open = append(open, r.Properties["IpProtocol"].(string)+" "+strconv.Itoa(r.Properties["ToPort"].(int)))
 			}
 		}
 		if !slices.Equal(open, c.want) {

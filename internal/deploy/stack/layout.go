@@ -2,6 +2,7 @@ package stack
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -24,7 +25,7 @@ func (p Params) Survival() []string {
 		case i == 0:
 			effect += ", and backups go to " + p.Regions[1]
 		}
-		sizes = append(sizes, text(p.sizeIn(region)))
+		sizes = append(sizes, strconv.Itoa(p.sizeIn(region)))
 		losses = append(losses, fmt.Sprintf("  losing %s leaves %d of %d voters: %s", region, left, p.Size, effect))
 	}
 	lines := []string{fmt.Sprintf("layout %s, quorum %d; the store is in %s and its copy in %s", strings.Join(sizes, "+"), quorum, p.Regions[0], p.Regions[1])}

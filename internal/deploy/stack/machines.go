@@ -3,6 +3,7 @@ package stack
 import (
 	"maps"
 	"slices"
+	"strconv"
 )
 
 // launch is how a machine is made.
@@ -68,7 +69,7 @@ func (b *builder) group() {
 		Type:      "AWS::AutoScaling::AutoScalingGroup",
 		DependsOn: slices.Concat([]string{"MembersRule", "MembersEgress", "HealthRule", "BalancerRule", "QueueRules", "Listener"}, b.routes(), slices.Sorted(maps.Keys(b.openings()))),
 		Properties: object{
-			"MinSize": text(size), "MaxSize": text(size + 1), "DesiredCapacity": text(size),
+			"MinSize": strconv.Itoa(size), "MaxSize": strconv.Itoa(size + 1), "DesiredCapacity": strconv.Itoa(size),
 			"LaunchTemplate":        object{"LaunchTemplateId": ref(LaunchResource), "Version": attribute(LaunchResource, "LatestVersionNumber")},
 			"VPCZoneIdentifier":     b.subnets(),
 			"TargetGroupARNs":       []any{ref("Targets")},

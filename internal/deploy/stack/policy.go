@@ -1,8 +1,11 @@
 package stack
 
 import (
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // PolicyDocument is an IAM policy, ready for JSON.
@@ -51,9 +54,7 @@ func (d PolicyDocument) Placeholders() []string {
 	for _, s := range d.Statement {
 		all = append(all, s.Resource...)
 		for _, tests := range s.Condition {
-			for _, want := range tests {
-				all = append(all, want)
-			}
+			all = slices.AppendSeq(all, maps.Values(tests))
 		}
 	}
 	words := strings.FieldsFunc(strings.Join(all, " "), func(r rune) bool { return strings.ContainsRune(" :/", r) })
@@ -67,18 +68,14 @@ func Policy(at Scope, features ...Feature) PolicyDocument {
 		if !slices.Contains(features, f) {
 			continue
 		}
-		for _, p := range permissions[f] {
-			doc.Statement = append(doc.Statement, at.statement(p))
-		}
+		doc.Statement = append(doc.Statement, slice.Map(permissions[f], at.statement)...)
 	}
 	return doc
 }
 
 func (at Scope) statement(p permission) Statement {
 	s := Statement{Sid: p.sid, Effect: "Allow", Action: slices.Clone(p.actions), Why: p.why}
-	for _, r := range p.resources {
-		s.Resource = append(s.Resource, at.fill(r)...)
-	}
+	s.Resource = slices.Concat(slice.Map(p.resources, at.fill)...)
 	for operator, tests := range p.condition {
 		if s.Condition == nil {
 			s.Condition = map[string]map[string]string{}
@@ -104,10 +101,7 @@ func (at Scope) fill(text string) []string {
 		if !strings.Contains(text, mark) {
 			continue
 		}
-		out = nil
-		for _, v := range values {
-			out = append(out, strings.ReplaceAll(text, mark, v))
-		}
+		out = slice.Map(values, func(v string) string { return strings.ReplaceAll(text, mark, v) })
 	}
 	return out
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -89,13 +90,13 @@ func TestEveryReferenceResolves(t *testing.T) {
 
 func list(v any) []string {
 	var out []string
-	for _, each := range append([]any{}, slice(v)...) {
+	for _, each := range append([]any{}, anyList(v)...) {
 		out = append(out, fmt.Sprint(each))
 	}
 	return out
 }
 
-func slice(v any) []any {
+func anyList(v any) []any {
 	s, _ := v.([]any)
 	return s
 }
@@ -185,7 +186,7 @@ func TestMachinesAreProtected(t *testing.T) {
 		if rolling["MinInstancesInService"] != size || rolling["MaxBatchSize"] != 1 || rolling["WaitOnResourceSignals"] != true {
 			t.Errorf("%s: rolling update %v", n.name, rolling)
 		}
-		if group.Properties["MaxSize"] != text(size+1) || group.Properties["DesiredCapacity"] != text(size) {
+		if group.Properties["MaxSize"] != strconv.Itoa(size+1) || group.Properties["DesiredCapacity"] != strconv.Itoa(size) {
 			t.Errorf("%s: sizes of the group: %v", n.name, group.Properties)
 		}
 		if got := group.Properties["HealthCheckType"]; got != "EC2" {

@@ -1,6 +1,10 @@
 package stack
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
+)
 
 // features are what this stack's machines do to AWS.
 func (b *builder) features() []Feature {
@@ -18,17 +22,11 @@ func (b *builder) features() []Feature {
 
 // downloads are the objects in S3 that the machines install.
 func (b *builder) downloads() []string {
-	var out []string
 	urls := []string{b.BinaryURL}
 	if b.ownEtcd() {
 		urls = append(urls, b.etcdURL())
 	}
-	for _, u := range urls {
-		if o := objectOf(u); o != "" {
-			out = append(out, o)
-		}
-	}
-	return out
+	return slice.Without(slice.Map(urls, objectOf), []string{""})
 }
 
 // scope is that of the machines' policy, for Fn::Sub.
@@ -55,11 +53,7 @@ func (b *builder) role() {
 func inTemplate(doc PolicyDocument) object {
 	var statements []any
 	for _, s := range doc.Statement {
-		var resources []any
-		for _, r := range s.Resource {
-			resources = append(resources, filled(r))
-		}
-		out := object{"Sid": s.Sid, "Effect": s.Effect, "Action": s.Action, "Resource": resources}
+		out := object{"Sid": s.Sid, "Effect": s.Effect, "Action": s.Action, "Resource": slice.Map(s.Resource, filled)}
 		if s.Condition != nil {
 			conditions := object{}
 			for operator, tests := range s.Condition {
@@ -98,9 +92,5 @@ func (p Params) KMSKeyIn(region string) string {
 }
 
 func (b *builder) keys() []string {
-	var out []string
-	for _, region := range b.inRegions() {
-		out = append(out, b.KMSKeyIn(region))
-	}
-	return out
+	return slice.Map(b.inRegions(), b.KMSKeyIn)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ func newBooting(t *testing.T, id string) booting {
 	b := booting{t, t.TempDir()}
 	t.Cleanup(metadata.Close)
 	local := strings.NewReplacer(". /etc/", ". "+b.root+"/etc/", "here=/", "here="+b.root+"/", "log=/var/log/", "log="+b.root+"/", binPath, b.root+binPath,
-		"http://169.254.169.254", metadata.URL, "http://127.0.0.1:"+text(HealthPort), metadata.URL)
+		"http://169.254.169.254", metadata.URL, "http://127.0.0.1:"+strconv.Itoa(HealthPort), metadata.URL)
 	for path, content := range machineFiles(t, templates(t, [][]string{{"TLS"}})[0]) {
 		if strings.HasPrefix(path, "/usr/local/lib/quorate/") && path != "/usr/local/lib/quorate/setup" {
 			content = "#!/bin/sh\n"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/seal"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Intent are the flags that allow what is otherwise refused as a probable mistake.
@@ -65,10 +66,8 @@ func (p Params) startEmpty(f Found, meant Intent) (string, error) {
 }
 
 func (p Params) restore(f Found, meant Intent) (string, error) {
-	var members, caPaths []string
-	for _, m := range f.Members.Members {
-		members = append(members, m.Label())
-	}
+	members := slice.Map(f.Members.Members, cluster.Member.Label)
+	var caPaths []string
 	ranHere := false
 	for _, was := range f.Earlier {
 		if was.Bucket != f.Bucket {

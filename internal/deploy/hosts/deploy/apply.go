@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Plan is what is to be done, by what Check has found.
@@ -18,10 +19,9 @@ func (f *Fleet) Plan(ctx context.Context) (hosts.Plan, error) {
 		return n.looked.Facts.Release.None() && slices.ContainsFunc(nodesOf(s), func(m hosts.Node) bool { return m.Name == n.Name && !m.Healthy })
 	}
 	parts := len(f.Gone) > 0 || slices.ContainsFunc(f.Nodes, replaces)
-	var all []hosts.Standing
-	for _, n := range f.Nodes {
-		all = append(all, hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == s.Leader, Replaces: replaces(n), Parts: parts, NoQuorum: f.intent.NoQuorum})
-	}
+	all := slice.Map(f.Nodes, func(n *Node) hosts.Standing {
+		return hosts.Standing{Name: n.Name, Facts: n.looked.Facts, Want: n.Release.Manifest(), Leads: n.Name == s.Leader, Replaces: replaces(n), Parts: parts, NoQuorum: f.intent.NoQuorum}
+	})
 	return hosts.Decide(all), stopped(ctx, ctx.Err())
 }
 
@@ -48,7 +48,7 @@ func (f *Fleet) Apply(ctx context.Context, plan hosts.Plan) (err error) {
 }
 
 func (f *Fleet) of(t hosts.Turn) []*Node {
-	return where(f.Nodes, func(n *Node) bool {
+	return slice.Where(f.Nodes, func(n *Node) bool {
 		return slices.ContainsFunc(t, func(a hosts.Action) bool { return a.Host == n.Name })
 	})
 }

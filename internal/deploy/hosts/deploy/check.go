@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Binary is the program to deploy.
@@ -68,7 +69,7 @@ func (f *Fleet) AsWanted() bool {
 // puts the binary there; Unstage takes it away again. An error is only that the
 // run was interrupted: what is wrong with a host is in the verdict.
 func (f *Fleet) Check(ctx context.Context) (hosts.Verdict, error) {
-	fit := where(f.Nodes, func(n *Node) bool {
+	fit := slice.Where(f.Nodes, func(n *Node) bool {
 		l := n.looked
 		return l.Failed == "" && l.Facts.Root && l.Facts.Arch == f.Binary.Arch && l.Facts.FreeProgram >= f.Limits.Program
 	})
@@ -94,11 +95,7 @@ func (f *Fleet) Check(ctx context.Context) (hosts.Verdict, error) {
 
 // Looked is what the check has found, one a host.
 func (f *Fleet) Looked() []hosts.Looked {
-	var all []hosts.Looked
-	for _, n := range f.Nodes {
-		all = append(all, n.looked)
-	}
-	return all
+	return slice.Map(f.Nodes, func(n *Node) hosts.Looked { return n.looked })
 }
 
 // stage puts the binary on the host, unless it is there.
@@ -167,9 +164,7 @@ func (f *Fleet) task(n *Node, all []*Node, nonce string) hosts.Task {
 			t.Listen = "0.0.0.0" // as the agent does for a name
 		}
 	}
-	for _, other := range all {
-		t.Peers = append(t.Peers, hosts.PeerHost{Name: other.Name, Host: other.Address, Ports: f.Ports})
-	}
+	t.Peers = slice.Map(all, func(o *Node) hosts.PeerHost { return hosts.PeerHost{Name: o.Name, Host: o.Address, Ports: f.Ports} })
 	return t
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // lookLimit bounds one look at a host.
@@ -114,7 +115,7 @@ func parseDate(text string) (at time.Time, grain time.Duration, ok bool) {
 
 // runs are the nodes on which an agent of ours runs.
 func (f *Fleet) runs() []*Node {
-	return where(f.Nodes, func(n *Node) bool { return n.looked.Facts.Active && !n.looked.Facts.Release.None() })
+	return slice.Where(f.Nodes, func(n *Node) bool { return n.looked.Facts.Active && !n.looked.Facts.Release.None() })
 }
 
 // errStopped is a run that the user has ended.

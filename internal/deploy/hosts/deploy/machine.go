@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -110,9 +109,4 @@ func each(ctx context.Context, nodes []*Node, do func(context.Context, *Node) er
 		return nil
 	})
 	return errors.Join(errs...)
-}
-
-// where returns the nodes that match.
-func where(nodes []*Node, match func(*Node) bool) []*Node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return !match(n) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Where things are on a host.
@@ -106,11 +107,7 @@ exec %[1]s/quorate "$@"
 
 // words are more words of a command in a script.
 func words(first string, rest []string) string {
-	var b strings.Builder
-	for _, word := range append([]string{first}, rest...) {
-		b.WriteString(" " + human.ShellWord(word))
-	}
-	return b.String()
+	return " " + strings.Join(slice.Map(append([]string{first}, rest...), human.ShellWord), " ")
 }
 
 // startVariable is the environment's last line: it tells of a process what it

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // keep is what a removal leaves, and what it destroys.
@@ -102,7 +104,7 @@ func (f *Fleet) Prepare(ctx context.Context) (Ruin, error) {
 // know it, from there those of all others.
 func (f *Fleet) parting(ctx context.Context) hosts.Parting {
 	p := hosts.Parting{Gone: f.Gone, Listed: f.listed()}
-	installed := where(f.Nodes, func(n *Node) bool { return !n.looked.Facts.Release.None() })
+	installed := slice.Where(f.Nodes, func(n *Node) bool { return !n.looked.Facts.Release.None() })
 	var heard sync.Map // names of hosts whose own agents answer
 	s, _ := bestOf(ctx, installed, func(n *Node, ctx context.Context) (control.Status, error) {
 		s, err := n.status(ctx)
@@ -126,12 +128,8 @@ func (f *Fleet) parting(ctx context.Context) hosts.Parting {
 
 // listed are the names in the peers files in force.
 func (f *Fleet) listed() []string {
-	var all []string
-	for _, n := range f.Nodes {
-		all = append(all, hosts.Listed(n.looked.Facts.Peers)...)
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	lists := slice.Map(f.Nodes, func(n *Node) []string { return hosts.Listed(n.looked.Facts.Peers) })
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 // Remove takes quorate off the hosts. Where others stay in the cluster, those that are
@@ -139,15 +137,7 @@ func (f *Fleet) listed() []string {
 // member leaves, and is cleaned before the next one does, whatever happens to that.
 // Data stays unless dropData.
 func (f *Fleet) Remove(ctx context.Context, r Ruin, dropData bool) error {
-	members := map[string]*Node{}
-	var others []*Node
-	for _, n := range f.Nodes {
-		if slices.Contains(r.Leaves, n.Name) {
-			members[n.Name] = n
-		} else {
-			others = append(others, n)
-		}
-	}
+	others := slice.Where(f.Nodes, func(n *Node) bool { return !slices.Contains(r.Leaves, n.Name) })
 	clean := func(ctx context.Context, n *Node) error { return f.clean(ctx, n, dropData) }
 	if err := each(ctx, others, clean); err != nil {
 		return stopped(ctx, err)
@@ -156,10 +146,11 @@ func (f *Fleet) Remove(ctx context.Context, r Ruin, dropData bool) error {
 		if err := stopped(ctx, ctx.Err()); err != nil {
 			return err
 		}
-		if err := f.leave(ctx, members[name]); err != nil {
+		member, _ := cluster.First(f.Nodes, func(n *Node) bool { return n.Name == name })
+		if err := f.leave(ctx, member); err != nil {
 			return err
 		}
-		if err := each(context.WithoutCancel(ctx), []*Node{members[name]}, clean); err != nil {
+		if err := each(context.WithoutCancel(ctx), []*Node{member}, clean); err != nil {
 			return err
 		}
 	}

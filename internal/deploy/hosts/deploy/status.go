@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/ssh"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // askLimit bounds one question to a host's agent, the way there included.
@@ -118,13 +119,9 @@ func votes(n control.Node) bool { return n.Role == "leader" || n.Role == "voter"
 // nodesOf are a status's nodes, as decisions need them: by their etcds, whichever
 // agents are silent.
 func nodesOf(s control.Status) []hosts.Node {
-	var out []hosts.Node
-	for _, n := range s.Nodes {
-		if isMember(n) {
-			out = append(out, hosts.Node{Name: n.Name, Address: n.Address(), Votes: votes(n), Healthy: n.Health == "healthy" || n.Vouched, Slow: n.Slow || n.Fsync >= time.Second})
-		}
-	}
-	return out
+	return slice.Map(slice.Where(s.Nodes, isMember), func(n control.Node) hosts.Node {
+		return hosts.Node{Name: n.Name, Address: n.Address(), Votes: votes(n), Healthy: n.Health == "healthy" || n.Vouched, Slow: n.Slow || n.Fsync >= time.Second}
+	})
 }
 
 // members is nodesOf, but a member has another name if the host of its name is not that member,

@@ -1,10 +1,13 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // undo gives the hosts back what they had before this run. What cannot be
@@ -26,7 +29,7 @@ func (f *Fleet) undo(ctx context.Context, nodes []*Node) error {
 // would be no undoing.
 func (f *Fleet) born(ctx context.Context, nodes []*Node) map[string]bool {
 	out := map[string]bool{}
-	begun := where(nodes, func(n *Node) bool { return n.began && !n.looked.Facts.Active })
+	begun := slice.Where(nodes, func(n *Node) bool { return n.began && !n.looked.Facts.Active })
 	if len(begun) == 0 {
 		return out
 	}
@@ -51,10 +54,7 @@ func (f *Fleet) undoOne(ctx context.Context, n *Node) error {
 		if err != nil {
 			return err
 		}
-		if stays == "" {
-			stays = "nothing is left installed"
-		}
-		f.Say(n.Name, "rolled back: "+stays)
+		f.Say(n.Name, "rolled back: "+cmp.Or(stays, "nothing is left installed"))
 		n.placed, n.turned, n.began, n.staged = false, false, false, false
 	case n.turned:
 		return f.back(ctx, n)

@@ -7,10 +7,10 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // callLimit is how long a port may take to answer: a firewall that drops lets
@@ -27,12 +27,10 @@ func call(ctx context.Context, task hosts.Task) []hosts.Call {
 			calls = append(calls, hosts.Call{To: p.Name, Port: port})
 		}
 	}
-	var wait sync.WaitGroup
-	for i := range calls {
-		wait.Go(func() { one(ctx, task.Nonce, at[calls[i].To], &calls[i]) })
-	}
-	wait.Wait()
-	return calls
+	return async.Map(calls, func(c hosts.Call) hosts.Call {
+		one(ctx, task.Nonce, at[c.To], &c)
+		return c
+	})
 }
 
 // one makes one call. Whoever answers without our greeting is a service that

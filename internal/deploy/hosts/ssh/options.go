@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Options are what is said beside the user's own ssh_config, which holds where
@@ -90,9 +91,5 @@ func (o Options) through() string {
 
 // line is words as a remote shell reads them.
 func line(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		quoted[i] = human.ShellWord(w)
-	}
-	return strings.Join(quoted, " ")
+	return strings.Join(slice.Map(words, human.ShellWord), " ")
 }

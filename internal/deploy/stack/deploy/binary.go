@@ -32,9 +32,8 @@ func (r *Region) Account(ctx context.Context) (string, error) {
 // OwnBucket creates a private bucket unless the account has it. One of another account is an error.
 func (r *Region) OwnBucket(ctx context.Context, account, bucket string) error {
 	_, err := r.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &bucket, ExpectedBucketOwner: &account})
-	var missing *s3types.NotFound
-	switch {
-	case errors.As(err, &missing):
+	switch _, missing := errors.AsType[*s3types.NotFound](err); {
+	case missing:
 		return r.makeBucket(ctx, bucket, "the binary")
 	case err != nil:
 		return fmt.Errorf("looking for bucket %s of account %s in %s: %w", bucket, account, r.Name, err)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // quiet is how long a plain display says nothing when nothing happens.
@@ -31,9 +33,7 @@ type row struct {
 // NewBoard is a board of these regions. Width 0 means that out is no terminal.
 func NewBoard(out io.Writer, width int, regions ...string) *Board {
 	b := &Board{out: out, width: width, began: time.Now(), lastSaid: map[string]time.Time{}}
-	for _, r := range regions {
-		b.rows = append(b.rows, row{region: r})
-	}
+	b.rows = slice.Map(regions, func(r string) row { return row{region: r} })
 	return b
 }
 

@@ -94,9 +94,8 @@ func (c *ChangeSet) create(ctx context.Context, in Input, kind types.ChangeSetTy
 		req.Parameters = append(req.Parameters, types.Parameter{ParameterKey: aws.String(k), ParameterValue: aws.String(in.Parameters[k])})
 	}
 	out, err := c.region.cfn.CreateChangeSet(ctx, req)
-	var api smithy.APIError
-	switch {
-	case errors.As(err, &api) && saysNoChange(api.ErrorMessage()):
+	switch api, refused := errors.AsType[smithy.APIError](err); {
+	case refused && saysNoChange(api.ErrorMessage()):
 		return nil
 	case err != nil:
 		return fmt.Errorf("creating a change set for stack %s in %s: %w", in.Stack, c.Region, err)
@@ -187,8 +186,7 @@ func (c *ChangeSet) Execute(ctx context.Context) (Operation, error) {
 
 // Table writes the changes for a person, sorted by action and logical id.
 func (c *ChangeSet) Table(out io.Writer) {
-	changes := slices.Clone(c.Changes)
-	slices.SortStableFunc(changes, func(a, b Change) int {
+	changes := slices.SortedStableFunc(slices.Values(c.Changes), func(a, b Change) int {
 		return strings.Compare(a.Action+"\x00"+a.Resource, b.Action+"\x00"+b.Resource)
 	})
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)

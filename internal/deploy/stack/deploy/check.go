@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Needs is what one region's stack needs of the account.
@@ -106,7 +107,7 @@ func checkOfferings(n Needs, f accountFacts) (string, bool) {
 	if n.Zones > 0 { // the stack's own VPC takes the first of Fn::GetAZs
 		used = used[:min(n.Zones, len(used))]
 	}
-	missing := without(used, offered)
+	missing := slice.Without(used, offered)
 	if len(missing) == 0 {
 		return "", false
 	}
@@ -124,10 +125,6 @@ func checkOfferings(n Needs, f accountFacts) (string, bool) {
 		effect = "and the stack has no other zone"
 	}
 	return fmt.Sprintf("%s is not offered in %s, %s; use %s", n.Type, strings.Join(missing, ", "), effect, use), len(missing) == len(used)
-}
-
-func without(all, some []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(some, s) })
 }
 
 // otherType says how to find a type that the region offers.

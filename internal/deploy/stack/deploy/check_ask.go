@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // checkLimit bounds all questions about the account together. A deployment can do without the answers.
@@ -51,7 +52,7 @@ func (r *Region) gather(ctx context.Context, n Needs) accountFacts {
 	all.Go(func() { f.machine = s.instanceType(ctx, n.Type) })
 	all.Go(func() { f.zones = s.zones(ctx, n.Subnets) })
 	all.Go(func() {
-		f.offerings = s.offerings(ctx, append([]string{n.Type}, without(commonTypes[n.Arch], []string{n.Type})...))
+		f.offerings = s.offerings(ctx, append([]string{n.Type}, slice.Without(commonTypes[n.Arch], []string{n.Type})...))
 	})
 	if q, known := vcpuQuotaOf(n.Type); known {
 		all.Go(func() { f.vcpuQuota = s.quota(ctx, vcpuCheck, q) })

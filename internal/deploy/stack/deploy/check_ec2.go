@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 func filter(name string, values ...string) []ec2types.Filter {
@@ -36,9 +37,7 @@ func typeOf(info ec2types.InstanceTypeInfo) instanceType {
 		t.vcpus = int(aws.ToInt32(info.VCpuInfo.DefaultVCpus))
 	}
 	if info.ProcessorInfo != nil {
-		for _, arch := range info.ProcessorInfo.SupportedArchitectures {
-			t.archs = append(t.archs, string(arch))
-		}
+		t.archs = slice.Map(info.ProcessorInfo.SupportedArchitectures, func(arch ec2types.ArchitectureType) string { return string(arch) })
 	}
 	return t
 }
@@ -58,10 +57,7 @@ func (s *survey) zones(ctx context.Context, subnets []string) (unknown cluster.F
 		s.fail("ec2:DescribeSubnets", err, zoneCheck)
 		return unknown
 	}
-	var zones []string
-	for _, subnet := range found.Subnets {
-		zones = append(zones, aws.ToString(subnet.AvailabilityZone))
-	}
+	zones := slice.Map(found.Subnets, func(subnet ec2types.Subnet) string { return aws.ToString(subnet.AvailabilityZone) })
 	slices.Sort(zones)
 	if len(subnets) > 0 {
 		return cluster.Known(slices.Compact(zones))
@@ -71,12 +67,9 @@ func (s *survey) zones(ctx context.Context, subnets []string) (unknown cluster.F
 		s.fail("ec2:DescribeAvailabilityZones", err, zoneCheck)
 		return unknown
 	}
-	var all []string
-	for _, zone := range listed.AvailabilityZones {
-		all = append(all, aws.ToString(zone.ZoneName))
-	}
+	all := slice.Map(listed.AvailabilityZones, func(zone ec2types.AvailabilityZone) string { return aws.ToString(zone.ZoneName) })
 	slices.Sort(all)
-	if withDefault := without(all, without(all, zones)); len(withDefault) > 0 {
+	if withDefault := slice.Without(all, slice.Without(all, zones)); len(withDefault) > 0 {
 		return cluster.Known(withDefault)
 	}
 	return cluster.Known(all)

@@ -70,9 +70,8 @@ func declared(template string) (map[string]Declared, error) {
 // HasBucket says whether the bucket exists. One in another region or account is an error.
 func (r *Region) HasBucket(ctx context.Context, bucket string) (bool, error) {
 	_, err := r.s3.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: aws.String(bucket)})
-	var missing *s3types.NotFound
-	switch {
-	case errors.As(err, &missing):
+	switch _, missing := errors.AsType[*s3types.NotFound](err); {
+	case missing:
 		return false, nil
 	case err != nil:
 		return false, fmt.Errorf("looking for bucket %s in %s: %w", bucket, r.Name, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // ErrInterrupted says that following ended before the stack had: the stack
@@ -123,14 +124,12 @@ func (t *tally) take(events []Event) Progress {
 // verdict says whether the stack has come to rest since the operation began,
 // and what is to be said of it.
 func (t *tally) verdict(region string) (ended bool, err error) {
-	i := len(t.events) - 1
-	for i >= 0 && !t.events[i].ofStack {
-		i--
-	}
-	if i < 0 || strings.HasSuffix(t.events[i].Status, "_IN_PROGRESS") {
+	ofStack := slice.Where(t.events, func(e Event) bool { return e.ofStack })
+	i := len(ofStack) - 1
+	if i < 0 || strings.HasSuffix(ofStack[i].Status, "_IN_PROGRESS") {
 		return false, nil
 	}
-	last := t.events[i]
+	last := ofStack[i]
 	switch types.StackStatus(last.Status) {
 	case types.StackStatusDeleteComplete:
 		if t.op.deletes {
@@ -141,10 +140,7 @@ func (t *tally) verdict(region string) (ended bool, err error) {
 			return true, nil
 		}
 	}
-	culprit := firstFailure(t.events)
-	if culprit == (Event{}) {
-		culprit = last
-	}
+	culprit := cmp.Or(firstFailure(t.events), last)
 	err = fmt.Errorf("stack %s in %s ended in %s: %s (%s): %s", t.op.Stack, region, last.Status, culprit.Resource, culprit.Type, cmp.Or(culprit.Reason, culprit.Status+", no reason given"))
 	if signals := failureSignals(t.events); len(signals) > 0 {
 		err = fmt.Errorf("%w\n%w: %s", err, ErrSetupFailed, strings.Join(signals, "; "))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Parameters is one path in a region's Parameter Store. Like questions, it holds methods and no client.
@@ -37,9 +38,7 @@ func (p *Parameters) String() string { return p.path + " in " + p.region }
 // Read returns those of at most ten parameters that exist, decrypted.
 func (p *Parameters) Read(ctx context.Context, names ...string) (map[string]string, error) {
 	in := &ssm.GetParametersInput{WithDecryption: aws.Bool(true)}
-	for _, name := range names {
-		in.Names = append(in.Names, p.path+"/"+name)
-	}
+	in.Names = slice.Map(names, func(name string) string { return p.path + "/" + name })
 	out, err := p.get(ctx, in)
 	if err != nil {
 		return nil, fmt.Errorf("reading the parameters below %s: %w", p, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
 	"github.com/aws/aws-sdk-go-v2/service/cloudwatch"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Status is how a stack is, and what it made.
@@ -87,11 +88,8 @@ func problems(s Status) []string {
 	default:
 		say("the stack is in %s", s.State)
 	}
-	serving := 0
+	serving := len(slice.Where(s.Instances, func(i Instance) bool { return i.Lifecycle == "InService" && i.Health == "Healthy" }))
 	for _, i := range s.Instances {
-		if i.Lifecycle == "InService" && i.Health == "Healthy" {
-			serving++
-		}
 		if i.Health != "Healthy" {
 			say("instance %s is %s", i.ID, strings.ToLower(i.Health))
 		}
@@ -156,12 +154,8 @@ func healthOf(s string) string {
 
 // readAlarms needs one request: the API takes a hundred names, and a stack has at most eight alarms.
 func (r *Region) readAlarms(ctx context.Context, s *Status, made []resource) error {
-	var names []string
-	for _, m := range made {
-		if m.Type == alarmType && m.Physical != "" {
-			names = append(names, m.Physical)
-		}
-	}
+	alarms := slice.Where(made, func(m resource) bool { return m.Type == alarmType && m.Physical != "" })
+	names := slice.Map(alarms, func(m resource) string { return m.Physical })
 	if len(names) == 0 { // the API would list all alarms of the account
 		return nil
 	}
