@@ -20,6 +20,7 @@ import (
 
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Config says which zone.
@@ -74,17 +75,13 @@ func (z *Zone) List(ctx context.Context, domain string) (_ []publish.Set, err er
 	}
 	var out []publish.Set
 	err = s.ResourceRecordSets.List(z.cfg.Project, id).Pages(ctx, func(page *dns.ResourceRecordSetsListResponse) error {
-		for _, r := range page.Rrsets {
-			if set := found(r); publish.Below(set.Name, domain) {
-				out = append(out, set)
-			}
-		}
+		out = append(out, slice.Map(page.Rrsets, found)...)
 		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listing managed zone %s: %w", id, err)
 	}
-	return out, nil
+	return slice.Where(out, func(s publish.Set) bool { return publish.Below(s.Name, domain) }), nil
 }
 
 // Apply makes one change, and waits until it is done.
@@ -106,9 +103,8 @@ func (z *Zone) Apply(ctx context.Context, changes []publish.Change) (err error) 
 		}
 	}
 	done, err := s.Changes.Create(z.cfg.Project, id, &change).Context(ctx).Do()
-	var said *googleapi.Error
-	switch {
-	case errors.As(err, &said) && slices.Contains([]int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusNotFound}, said.Code):
+	switch said, refused := errors.AsType[*googleapi.Error](err); {
+	case refused && slices.Contains([]int{http.StatusConflict, http.StatusPreconditionFailed, http.StatusNotFound}, said.Code):
 		return fmt.Errorf("changing managed zone %s: %w: %s", id, publish.ErrChanged, said.Message)
 	case err != nil:
 		return fmt.Errorf("changing managed zone %s: %w", id, err)
@@ -133,9 +129,7 @@ func found(r *dns.ResourceRecordSet) publish.Set {
 	if r.RoutingPolicy != nil {
 		s.Special = "managed by a Cloud DNS routing policy"
 	}
-	for _, v := range r.Rrdatas {
-		s.Values = append(s.Values, publish.CleanValue(r.Type, v))
-	}
+	s.Values = slice.Map(r.Rrdatas, func(v string) string { return publish.CleanValue(r.Type, v) })
 	return s.Sorted()
 }
 
@@ -151,10 +145,8 @@ func (z *Zone) find(ctx context.Context) (*dns.Service, string, error) {
 	}
 	var ids []string
 	err = z.service.ManagedZones.List(z.cfg.Project).Pages(ctx, func(page *dns.ManagedZonesListResponse) error {
-		for _, m := range page.ManagedZones {
-			if z.ours(m) {
-				ids = append(ids, m.Name)
-			}
+		for _, m := range slice.Where(page.ManagedZones, z.ours) {
+			ids = append(ids, m.Name)
 		}
 		return nil
 	})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // TokenVariable holds the API token, as Cloudflare's own tools have it.
@@ -119,9 +120,5 @@ func (c client) once(ctx context.Context, method, path string, body, result any)
 }
 
 func described(problems []problem) string {
-	var b strings.Builder
-	for _, p := range problems {
-		fmt.Fprintf(&b, ": %s (%d)", p.Message, p.Code)
-	}
-	return b.String()
+	return strings.Join(slice.Map(problems, func(p problem) string { return fmt.Sprintf(": %s (%d)", p.Message, p.Code) }), "")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // askLimit bounds one question, over UDP and, if truncated, over TCP.
@@ -123,18 +124,10 @@ type refusal int
 
 func (r refusal) Error() string { return "the server returned " + dns.RcodeToString[int(r)] }
 
-func compare(what string, want, got []string) (out []string) {
-	for _, v := range want {
-		if !slices.Contains(got, v) {
-			out = append(out, what+" "+v)
-		}
-	}
-	for _, v := range got {
-		if !slices.Contains(want, v) {
-			out = append(out, "still "+what+" "+v)
-		}
-	}
-	return out
+func compare(what string, want, got []string) []string {
+	lacking := slice.Map(slice.Without(want, got), func(v string) string { return what + " " + v })
+	stale := slice.Map(slice.Without(got, want), func(v string) string { return "still " + what + " " + v })
+	return append(lacking, stale...)
 }
 
 // ask is one question. A name that does not exist is an empty answer.
@@ -159,13 +152,8 @@ func ask(ctx context.Context, server, name string, kind uint16, recursive bool) 
 	return answer.Answer, nil
 }
 
-func values(answer []dns.RR, kind uint16) (out []string) {
-	for _, rr := range answer {
-		if rr.Header().Rrtype == kind {
-			out = append(out, text(rr))
-		}
-	}
-	return out
+func values(answer []dns.RR, kind uint16) []string {
+	return slice.Map(slice.Where(answer, func(rr dns.RR) bool { return rr.Header().Rrtype == kind }), text)
 }
 
 // text is a record's value as cluster.Record has it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Wish is what the zone should show, and who wants it.
@@ -68,10 +69,7 @@ func Diff(w Wish, found []Set) Plan {
 	slices.SortFunc(d.changes, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(phase(a), phase(b)), cmp.Compare(a.Set().Name, b.Set().Name), cmp.Compare(a.Set().Type, b.Set().Type))
 	})
-	var refused []Refusal
-	for _, name := range slices.Sorted(maps.Keys(d.refused)) {
-		refused = append(refused, Refusal{name, d.refused[name]})
-	}
+	refused := slice.Map(slices.Sorted(maps.Keys(d.refused)), func(name string) Refusal { return Refusal{name, d.refused[name]} })
 	return Plan{d.changes, refused}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // reconcileLimit bounds one Reconcile, whatever its provider does.
@@ -77,14 +79,8 @@ func (p *Publisher) first(changes []Change) []Change {
 	if _, ok := p.zone.(Transactional); ok {
 		return changes
 	}
-	claims := 0
-	for _, c := range changes {
-		if phase(c) == 0 {
-			claims++
-		}
-	}
-	if claims > 0 {
-		return changes[:claims]
+	if claims := slice.Where(changes, func(c Change) bool { return phase(c) == 0 }); len(claims) > 0 {
+		return claims
 	}
 	return changes
 }

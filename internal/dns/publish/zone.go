@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Zone is one DNS zone at its provider. Both methods end with ctx and are safe
@@ -68,17 +70,9 @@ func (c Change) String() string {
 	if c.After != nil {
 		after = *c.After
 	}
-	var parts []string
-	for _, v := range before.Values {
-		if !slices.Contains(after.Values, v) {
-			parts = append(parts, "-"+v)
-		}
-	}
-	for _, v := range after.Values {
-		if !slices.Contains(before.Values, v) {
-			parts = append(parts, "+"+v)
-		}
-	}
+	removed := slice.Map(slice.Without(before.Values, after.Values), func(v string) string { return "-" + v })
+	added := slice.Map(slice.Without(after.Values, before.Values), func(v string) string { return "+" + v })
+	parts := append(removed, added...)
 	if c.Before != nil && c.After != nil && before.TTL != after.TTL {
 		parts = append(parts, fmt.Sprintf("ttl %s -> %s", before.TTL, after.TTL))
 	}

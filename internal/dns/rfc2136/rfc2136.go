@@ -17,6 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/quorate/quorate/internal/dns/publish"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // callLimit bounds each request, a whole transfer included.
@@ -161,19 +162,11 @@ func put(m *dns.Msg, c publish.Change) error {
 	if c.Before == nil {
 		m.RRsetNotUsed(after)
 	} else {
-		m.Used(copies(before))
+		m.Used(slice.Map(before, dns.Copy)) // a prerequisite clears the TTLs of what it is given
 		m.RemoveRRset(before[:1])
 	}
 	m.Insert(after)
 	return nil
-}
-
-// copies, because a prerequisite clears the TTLs of what it is given.
-func copies(in []dns.RR) (out []dns.RR) {
-	for _, rr := range in {
-		out = append(out, dns.Copy(rr))
-	}
-	return out
 }
 
 func rrs(s *publish.Set) (out []dns.RR, err error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/route53/types"
 
 	"github.com/quorate/quorate/internal/dns/publish"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // find is the id of the one zone with exactly our name; an id that was given
@@ -25,19 +26,16 @@ func (z *Zone) find(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var ids []string
-	for _, h := range zones {
-		if (z.cfg.Private == nil || isPrivate(h) == *z.cfg.Private) && (z.cfg.ID == "" || short(h) == z.cfg.ID) {
-			ids = append(ids, short(h))
-		}
-	}
+	ids := slice.Map(slice.Where(zones, func(h types.HostedZone) bool {
+		return (z.cfg.Private == nil || isPrivate(h) == *z.cfg.Private) && (z.cfg.ID == "" || short(h) == z.cfg.ID)
+	}), short)
 	switch {
 	case len(zones) == 0:
 		return "", fmt.Errorf("no hosted zone is named exactly %s", z.cfg.Zone)
 	case len(ids) == 0:
-		return "", fmt.Errorf("no hosted zone named %s matches id= and private=; found: %s", z.cfg.Zone, strings.Join(described(zones), ", "))
+		return "", fmt.Errorf("no hosted zone named %s matches id= and private=; found: %s", z.cfg.Zone, strings.Join(slice.Map(zones, described), ", "))
 	case len(ids) > 1:
-		return "", fmt.Errorf("%d hosted zones are named %s; choose one with id=: %s", len(ids), z.cfg.Zone, strings.Join(described(zones), ", "))
+		return "", fmt.Errorf("%d hosted zones are named %s; choose one with id=: %s", len(ids), z.cfg.Zone, strings.Join(slice.Map(zones, described), ", "))
 	}
 	z.id = ids[0]
 	return z.id, nil
@@ -84,13 +82,9 @@ func short(h types.HostedZone) string {
 
 func isPrivate(h types.HostedZone) bool { return h.Config != nil && h.Config.PrivateZone }
 
-func described(zones []types.HostedZone) (out []string) {
-	for _, h := range zones {
-		kind := "public"
-		if isPrivate(h) {
-			kind = "private"
-		}
-		out = append(out, short(h)+" ("+kind+")")
+func described(h types.HostedZone) string {
+	if isPrivate(h) {
+		return short(h) + " (private)"
 	}
-	return out
+	return short(h) + " (public)"
 }

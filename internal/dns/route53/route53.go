@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/aws/sdkconfig"
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Config says which hosted zone.
@@ -50,9 +51,7 @@ func Open(ctx context.Context, c Config) (*Zone, error) {
 	if err != nil {
 		return nil, fmt.Errorf("loading the AWS configuration: %w", publish.WithoutPath("one of its files", err))
 	}
-	if loaded.Region == "" {
-		loaded.Region = "us-east-1" // where Route 53's own endpoint is
-	}
+	loaded.Region = cmp.Or(loaded.Region, "us-east-1") // where Route 53's own endpoint is
 	c.Zone = publish.CleanName(c.Zone)
 	return &Zone{cfg: c, client: sdk.NewFromConfig(loaded)}, nil
 }
@@ -103,9 +102,8 @@ func (z *Zone) Apply(ctx context.Context, changes []publish.Change) error {
 		}
 	}
 	out, err := z.client.ChangeResourceRecordSets(ctx, &sdk.ChangeResourceRecordSetsInput{HostedZoneId: &id, ChangeBatch: &batch})
-	var invalid *types.InvalidChangeBatch
-	switch {
-	case errors.As(err, &invalid):
+	switch invalid, isInvalid := errors.AsType[*types.InvalidChangeBatch](err); {
+	case isInvalid:
 		// Route 53 lists its reasons, or gives one as the message of an ordinary error.
 		return fmt.Errorf("changing hosted zone %s: %w: %s", id, publish.ErrChanged, cmp.Or(strings.Join(invalid.Messages, "; "), invalid.ErrorMessage()))
 	case err != nil:
@@ -132,9 +130,7 @@ func (z *Zone) settle(ctx context.Context, change string) error {
 
 func change(action types.ChangeAction, s publish.Set) types.Change {
 	set := types.ResourceRecordSet{Name: aws.String(s.Name + "."), Type: types.RRType(s.Type), TTL: aws.Int64(int64(s.TTL / time.Second))}
-	for _, v := range s.Values {
-		set.ResourceRecords = append(set.ResourceRecords, types.ResourceRecord{Value: aws.String(v)})
-	}
+	set.ResourceRecords = slice.Map(s.Values, func(v string) types.ResourceRecord { return types.ResourceRecord{Value: aws.String(v)} })
 	return types.Change{Action: action, ResourceRecordSet: &set}
 }
 
@@ -146,9 +142,7 @@ func found(r types.ResourceRecordSet) publish.Set {
 	case r.SetIdentifier != nil:
 		s.Special = "managed by a Route 53 routing policy"
 	}
-	for _, v := range r.ResourceRecords {
-		s.Values = append(s.Values, publish.CleanValue(s.Type, aws.ToString(v.Value)))
-	}
+	s.Values = slice.Map(r.ResourceRecords, func(v types.ResourceRecord) string { return publish.CleanValue(s.Type, aws.ToString(v.Value)) })
 	return s.Sorted()
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	machine "github.com/quorate/quorate/internal/aws"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Limits of one call, by the API's documentation.
@@ -250,11 +251,9 @@ func (c clients) describe(ctx context.Context, names []string) ([]autoscalingtyp
 			if err != nil {
 				return nil, fmt.Errorf("describing groups: %w", err)
 			}
-			for _, g := range page.AutoScalingGroups {
-				if slices.Contains(some, aws.ToString(g.AutoScalingGroupName)) {
-					all = append(all, g)
-				}
-			}
+			all = append(all, slice.Where(page.AutoScalingGroups, func(g autoscalingtypes.AutoScalingGroup) bool {
+				return slices.Contains(some, aws.ToString(g.AutoScalingGroupName))
+			})...)
 		}
 	}
 	return all, nil

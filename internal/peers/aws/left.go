@@ -15,6 +15,7 @@ import (
 	"github.com/aws/smithy-go"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // sighting is when a view last showed a machine, and as what; zero of one that
@@ -62,15 +63,10 @@ func (s *Source) Ask(names []string) {
 }
 
 // terminated returns the machines of the last Ask that EC2 has described as terminated.
-func (s *Source) terminated() (ids []string) {
+func (s *Source) terminated() []string {
 	s.seeing.Lock()
 	defer s.seeing.Unlock()
-	for _, id := range s.asked {
-		if s.seen[id].terminated {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	return slice.Where(s.asked, func(id string) bool { return s.seen[id].terminated })
 }
 
 // left are the machines that the view lacks and that exist all the same, by
@@ -191,7 +187,6 @@ func (c clients) exactly(ctx context.Context, ids []string) (machines map[string
 	for some := range slices.Chunk(ids, idsACall) {
 		for len(some) > 0 {
 			out, err := c.ec2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{InstanceIds: some})
-			var api smithy.APIError
 			if err == nil {
 				for _, r := range out.Reservations {
 					maps.Copy(machines, byID(r.Instances))
@@ -199,17 +194,13 @@ func (c clients) exactly(ctx context.Context, ids []string) (machines map[string
 				break
 			}
 			var rest []string // it names those that it does not have, and tells of none
-			if errors.As(err, &api) && api.ErrorCode() == "InvalidInstanceID.NotFound" {
+			if api, ok := errors.AsType[smithy.APIError](err); ok && api.ErrorCode() == "InvalidInstanceID.NotFound" {
 				rest = slices.DeleteFunc(slices.Clone(some), func(id string) bool { return strings.Contains(api.ErrorMessage(), id) })
 			}
 			if rest == nil || len(rest) == len(some) {
 				return nil, nil, fmt.Errorf("describing instances that are no longer listed: %w", err)
 			}
-			for _, id := range some {
-				if !slices.Contains(rest, id) {
-					denied = append(denied, id)
-				}
-			}
+			denied = append(denied, slice.Without(some, rest)...)
 			some = rest
 		}
 	}

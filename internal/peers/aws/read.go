@@ -63,7 +63,7 @@ func (i instance) going() bool { return i.state == "shutting-down" || i.state ==
 // knows the size. So does a stale answer.
 func read(at place, answers []answer) (cluster.View, error) {
 	view := cluster.View{Authoritative: true}
-	desired, standby, alone := 0, 0, 0
+	desired, standby := 0, 0
 	for _, a := range answers {
 		if a.vacant != nil && len(answers) == 1 {
 			return cluster.View{}, fmt.Errorf("%s: %w", a.region, a.vacant)
@@ -82,17 +82,13 @@ func read(at place, answers []answer) (cluster.View, error) {
 				standby++
 			}
 		}
-		for _, p := range peers {
-			if p.Group == "" {
-				alone++
-			}
-		}
 	}
 	if len(view.Peers) == 0 {
 		return cluster.View{}, fmt.Errorf("no instances found; ignoring this answer")
 	}
 	cluster.SortPeers(view.Peers)
-	if alone == 0 && view.Authoritative {
+	ungrouped := slices.ContainsFunc(view.Peers, func(p cluster.Peer) bool { return p.Group == "" })
+	if !ungrouped && view.Authoritative {
 		view.Size = size(desired, standby)
 	}
 	return view, nil

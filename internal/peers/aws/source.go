@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/pace"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // slow is how long a look may take while the last one stands; lookLimit bounds it. An API
@@ -99,11 +100,7 @@ func (s *Source) look(ctx context.Context) (cluster.View, error) {
 }
 
 func check(view cluster.View) error {
-	problems := []error{entry.Unique(view.Peers)}
-	for _, p := range view.Peers {
-		problems = append(problems, entry.Check(p))
-	}
-	return errors.Join(problems...)
+	return errors.Join(append([]error{entry.Unique(view.Peers)}, slice.Map(view.Peers, entry.Check)...)...)
 }
 
 // Self is this machine as the source calls it: by its instance id, at the

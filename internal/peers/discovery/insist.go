@@ -44,7 +44,6 @@ func (s server) insist(ctx context.Context, ask func(context.Context, *clientv3.
 // passes says that a failure is one of the moment: nobody has answered, or etcd
 // has said that it has no leader now.
 func passes(err error) bool {
-	var silence late
 	var said rpctypes.EtcdError
-	return errors.As(err, &silence) || errors.As(err, &said) && said.Code() == codes.Unavailable
+	return errors.As(err, new(late)) || errors.As(err, &said) && said.Code() == codes.Unavailable
 }

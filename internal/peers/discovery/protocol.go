@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/peers/registry"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // The keys. All but root are relative to the token.
@@ -117,10 +118,7 @@ func (p protocol) Apply(ctx context.Context, state registry.State, changes regis
 	if err != nil {
 		return err
 	}
-	var ops []clientv3.Op
-	for _, e := range changes.Add {
-		ops = append(ops, clientv3.OpPut(p.key(membersKey)+e.ID, e.Value))
-	}
+	ops := slice.Map(changes.Add, func(e registry.Entry) clientv3.Op { return clientv3.OpPut(p.key(membersKey)+e.ID, e.Value) })
 	for _, id := range changes.Note {
 		ops = append(ops, clientv3.OpPut(p.key(notedKey)+id, time.Now().UTC().Format(time.RFC3339)))
 	}

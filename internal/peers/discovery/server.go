@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/peers/query"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -143,9 +144,7 @@ func (s server) config(ctx context.Context) (clientv3.Config, error) {
 		}
 		cfg.TLS.MinVersion = tls.VersionTLS12
 	}
-	for _, h := range s.hosts {
-		cfg.Endpoints = append(cfg.Endpoints, scheme+h)
-	}
+	cfg.Endpoints = slice.Map(s.hosts, func(h string) string { return scheme + h })
 	if s.passwordFile == "" {
 		return cfg, nil
 	}

@@ -16,9 +16,8 @@ const limit = 1 << 20
 
 // answer is what the v2 keys API says: a node, or an error with a code.
 type answer struct {
-	Node  *node `json:"node"`
-	Code  int   `json:"errorCode"`
-	Cause string
+	Node *node `json:"node"`
+	Code int   `json:"errorCode"`
 }
 
 type node struct {

@@ -103,8 +103,7 @@ func (p protocol) ask(ctx context.Context, method, part, query string, form url.
 
 // bare is err without the URL, which holds the token.
 func bare(err error) error {
-	var at *url.Error
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*url.Error](err); ok {
 		return at.Err
 	}
 	return err

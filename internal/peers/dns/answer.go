@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // target is one SRV record's, each host and port once.
@@ -194,12 +195,9 @@ func (s *Source) peer(t target) (cluster.Peer, error) {
 
 // single is a target's one address: of the fourth version where it has both.
 func single(t target) (netip.Addr, error) {
-	of := func(is func(netip.Addr) bool) []netip.Addr {
-		return slices.DeleteFunc(slices.Clone(t.addrs), func(a netip.Addr) bool { return !is(a) })
-	}
-	found := of(netip.Addr.Is4)
+	found := slice.Where(t.addrs, netip.Addr.Is4)
 	if len(found) == 0 {
-		found = of(netip.Addr.Is6)
+		found = slice.Where(t.addrs, netip.Addr.Is6)
 	}
 	if len(found) != 1 {
 		return netip.Addr{}, fmt.Errorf("target %s has %d addresses, but host=address needs exactly one", t.host, len(found))

@@ -95,8 +95,7 @@ func exchange(ctx context.Context, server, name string, kind uint16, recurse boo
 		return reply, err
 	}
 	reply, err := by("udp")
-	var slow net.Error
-	if errors.As(err, &slow) && slow.Timeout() {
+	if slow, ok := errors.AsType[net.Error](err); ok && slow.Timeout() {
 		reply, err = by("udp")
 	}
 	if err == nil && reply.Truncated {

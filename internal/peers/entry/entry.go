@@ -113,13 +113,9 @@ func HostPort(s string, usual int) (string, error) {
 
 func dnsName(s string) error {
 	labels := strings.Split(strings.TrimSuffix(s, "."), ".")
-	for _, l := range labels {
-		if !label.MatchString(l) {
-			return fmt.Errorf("host %q: want an IP address or a DNS name", s)
-		}
-	}
+	malformed := slices.ContainsFunc(labels, func(l string) bool { return !label.MatchString(l) })
 	// 10.0.0.300 and 10.0.0.01 are slips of the pen, not names.
-	if numeric.MatchString(labels[len(labels)-1]) || len(s) > 253 {
+	if malformed || numeric.MatchString(labels[len(labels)-1]) || len(s) > 253 {
 		return fmt.Errorf("host %q: want an IP address or a DNS name", s)
 	}
 	return nil
@@ -127,10 +123,8 @@ func dnsName(s string) error {
 
 // Check says everything that is wrong with a filled peer.
 func Check(p cluster.Peer) error {
-	problems := []error{CheckName(p.Name)}
-	if _, err := Host(p.Host); err != nil {
-		problems = append(problems, err)
-	}
+	_, badHost := Host(p.Host)
+	problems := []error{CheckName(p.Name), badHost}
 	for _, text := range [][2]string{{"id", p.ID}, {"zone", p.Zone}, {"region", p.Region}} {
 		if err := human.CheckText(text[1]); err != nil {
 			problems = append(problems, fmt.Errorf("%s %w", text[0], err))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -91,10 +92,7 @@ func (stopping) Is(target error) bool { return target == cluster.ErrGroupStops }
 
 func (s *Source) read(ctx context.Context, namespace string, set statefulSet, last parts) (p parts, err error) {
 	p = parts{version: set.Metadata.ResourceVersion, at: time.Now(), zones: map[string]string{}, site: last.site}
-	var selector []string
-	for _, key := range slices.Sorted(maps.Keys(set.Spec.Selector.MatchLabels)) {
-		selector = append(selector, key+"="+set.Spec.Selector.MatchLabels[key])
-	}
+	selector := slice.Map(slices.Sorted(maps.Keys(set.Spec.Selector.MatchLabels)), func(key string) string { return key + "=" + set.Spec.Selector.MatchLabels[key] })
 	if p.pods, err = kube.List[kube.Pod](ctx, s.client, kube.Ref{Resource: "pods", Namespace: namespace}, strings.Join(selector, ",")); err != nil {
 		return p, err
 	}

@@ -3,12 +3,15 @@ package kubernetes
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kube"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // view lists the ordinals:
@@ -42,10 +45,7 @@ func (s *Source) view(namespace string, set statefulSet, p parts) cluster.View {
 		m.Outdated, m.Claim = outdated(set, pod), claimsOf(set, m.Name, p.claims)
 		machines[i] = m
 	}
-	v := cluster.View{Authoritative: true, Size: set.Spec.Replicas, Site: cluster.Site(p.site)}
-	for _, m := range machines {
-		v.Peers = append(v.Peers, m)
-	}
+	v := cluster.View{Peers: slices.Collect(maps.Values(machines)), Authoritative: true, Size: set.Spec.Replicas, Site: cluster.Site(p.site)}
 	for _, claim := range p.claims {
 		for _, template := range set.Spec.VolumeClaimTemplates {
 			i, ours := ordinalOf(claim.Metadata.Name, template.Metadata.Name+"-"+name)
@@ -100,10 +100,7 @@ func hint(set statefulSet, p parts, left []cluster.Peer) string {
 	if p.unpublished {
 		all = append(all, fmt.Sprintf("set publishNotReadyAddresses: true on the Service %s, which otherwise hides pods from DNS until they are Ready", set.Spec.ServiceName))
 	}
-	var away []string
-	for _, m := range left {
-		away = append(away, m.Name)
-	}
+	away := slice.Map(left, func(m cluster.Peer) string { return m.Name })
 	if len(away) > 0 {
 		all = append(all, "scaled away with a kept volume: "+strings.Join(away, " ")+"; raise replicas again if one is a missing member")
 	}
