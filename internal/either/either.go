@@ -4,6 +4,7 @@ package either
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"net"
 	"slices"
@@ -58,10 +59,7 @@ func (cs *Clients) List() []cluster.PlainClient {
 		}
 	}
 	slices.SortFunc(all, func(a, b cluster.PlainClient) int {
-		if a.Last.Equal(b.Last) {
-			return strings.Compare(a.Host, b.Host)
-		}
-		return b.Last.Compare(a.Last)
+		return cmp.Or(b.Last.Compare(a.Last), strings.Compare(a.Host, b.Host))
 	})
 	return all[:min(len(all), maxListed)]
 }

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // ErrOtherJoining means that another node has reserved the next addition to this member list.
@@ -45,10 +46,7 @@ func (c *Client) AddVoter(ctx context.Context, peerURL string, seen []cluster.Me
 }
 
 func reservationOf(members []cluster.Member) int64 {
-	var ids []cluster.MemberID
-	for _, m := range members {
-		ids = append(ids, m.ID)
-	}
+	ids := slice.Map(members, func(m cluster.Member) cluster.MemberID { return m.ID })
 	slices.Sort(ids)
 	sum := fnv.New64a()
 	fmt.Fprint(sum, ids)

@@ -37,8 +37,7 @@ func (e Candidate) Fit(ctx context.Context, c Config, flags []string) (carried [
 	_, together := e.Binary.version(ctx, flagArgs(settings))
 	for _, s := range settings {
 		if together != nil { // etcd names only the first
-			var bad badFlag
-			if _, err := e.Binary.version(ctx, flagArgs([]Setting{s})); errors.As(err, &bad) {
+			if _, err := e.Binary.version(ctx, flagArgs([]Setting{s})); errors.As(err, new(badFlag)) {
 				omitted = append(omitted, Omitted{s.Flag + "=" + s.Value, fmt.Sprintf("etcd %s does not accept it", e.Version)})
 				continue
 			} else if err != nil {

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // OwnHost stands for a member's own address in an adopted listen URL.
@@ -44,11 +46,7 @@ func listenURLs(value string) []listenURL {
 }
 
 func joinURLs(all []listenURL) string {
-	texts := make([]string, len(all))
-	for i, l := range all {
-		texts[i] = l.text
-	}
-	return strings.Join(texts, ",")
+	return strings.Join(slice.Map(all, func(l listenURL) string { return l.text }), ",")
 }
 
 func (l listenURL) at(host string) listenURL {

@@ -27,8 +27,7 @@ func (e badData) Unwrap() error { return e.error }
 
 // blameData marks err as badData, unless the operating system or another process caused it.
 func blameData(err error) error {
-	var errno syscall.Errno
-	if err == nil || errors.As(err, &errno) || errors.Is(err, errMoved) || errors.Is(err, errCreating) || errors.Is(err, bolterrors.ErrTimeout) {
+	if err == nil || errors.As(err, new(syscall.Errno)) || errors.Is(err, errMoved) || errors.Is(err, errCreating) || errors.Is(err, bolterrors.ErrTimeout) {
 		return err
 	}
 	return badData{err}

@@ -71,8 +71,7 @@ func (r *DiskReader) Read() cluster.Disk {
 	if r.err = r.read(&d); r.err != nil {
 		d.State, d.Detail = cluster.DiskUnread, r.err.Error()
 	}
-	at := r.wal.at
-	r.last.Store(&at)
+	r.last.Store(new(r.wal.at))
 	return d
 }
 

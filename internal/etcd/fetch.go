@@ -22,6 +22,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/flock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -93,10 +94,7 @@ func (o *Offers) named() string {
 // ofURL is what the URL names, and what others before it did: one of them ran last, and runs
 // on while the new one cannot be had, or cannot run.
 func (o *Offers) ofURL() ([]Binary, error) {
-	var all []Binary
-	for _, path := range fetchedBefore(o.dataDir) {
-		all = append(all, Binary{Path: path})
-	}
+	all := slice.Map(fetchedBefore(o.dataDir), func(path string) Binary { return Binary{Path: path} })
 	if err := o.whyUnfetched(); len(all) == 0 {
 		return nil, cmp.Or(err, errors.New("etcd: the downloaded binary is missing; downloading it again"))
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/prometheus/procfs"
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // Running is the configuration of an etcd that quorate did not start.
@@ -32,10 +33,8 @@ func (r Running) Alive() bool {
 }
 
 func settingOf(all []Setting, flag string) string {
-	if i := slices.IndexFunc(all, func(s Setting) bool { return s.Flag == flag }); i >= 0 {
-		return all[i].Value
-	}
-	return ""
+	found, _ := cluster.First(all, func(s Setting) bool { return s.Flag == flag })
+	return found.Value
 }
 
 // Listener finds the process that listens at c's client address. Only the process's own user and

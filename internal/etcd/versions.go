@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -95,11 +95,7 @@ func (o *Offers) All() []Candidate {
 
 // Versions are those of All.
 func (o *Offers) Versions() []Version {
-	var all []Version
-	for _, c := range o.All() {
-		all = append(all, c.Version)
-	}
-	return all
+	return slice.Map(o.All(), func(c Candidate) Version { return c.Version })
 }
 
 // Unfit are the others.
@@ -112,12 +108,8 @@ func (o *Offers) Unfit() []Unfit {
 // Why is what is wrong with the etcd of that very version; nil: it can be started, or is
 // not there.
 func (o *Offers) Why(v Version) error {
-	for _, u := range o.Unfit() {
-		if u.Version == v {
-			return u.Err
-		}
-	}
-	return nil
+	u, _ := cluster.First(o.Unfit(), func(u Unfit) bool { return u.Version == v })
+	return u.Err
 }
 
 // WithFormer are the versions of All and of what was fetched before a new URL: while the new
@@ -181,18 +173,14 @@ func (o *Offers) Refresh(ctx context.Context) error {
 	o.asked = asked
 	if len(usable) == 0 {
 		o.askAgain() // who did not answer in time: nobody else can run meanwhile
-		var problems []error
-		for _, u := range unfit {
-			problems = append(problems, u.Err)
-		}
-		return errors.Join(problems...)
+		return errors.Join(slice.Map(unfit, func(u Unfit) error { return u.Err })...)
 	}
 	var former []Candidate
 	if i := slices.IndexFunc(usable, func(c Candidate) bool { return c.Binary.Path == o.named() }); i >= 0 { // the others do not count beside it
 		former, usable, unfit = slices.Concat(usable[:i], usable[i+1:]), usable[i:i+1], nil
 	}
 	usable, unfit = slices.Concat(usable, kept), append(unfit, unfitKept...) // of two with one version, --etcd's counts
-	slices.SortStableFunc(usable, olderFirst)
+	slices.SortStableFunc(usable, func(a, b Candidate) int { return a.Version.Compare(b.Version) })
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.unfit, o.former = unfit, former
@@ -202,12 +190,8 @@ func (o *Offers) Refresh(ctx context.Context) error {
 
 // Silent names a program that has not said its version in time; empty: there is none.
 func (o *Offers) Silent() string {
-	for _, u := range o.Unfit() {
-		if errors.Is(u.Err, context.DeadlineExceeded) {
-			return u.Path
-		}
-	}
-	return ""
+	u, _ := cluster.First(o.Unfit(), func(u Unfit) bool { return errors.Is(u.Err, context.DeadlineExceeded) })
+	return u.Path
 }
 
 // Insist is Refresh, and asks again who did not answer in time.
@@ -243,11 +227,6 @@ func (o *Offers) TakeFlags(ctx context.Context, ran Version, passThrough []strin
 	o.passThrough, o.asked = passThrough, map[string]answer{}
 	o.refreshing.Unlock()
 	return nil // the next Refresh asks by them
-}
-
-func olderFirst(a, b Candidate) int {
-	v, w := a.Version, b.Version
-	return cmp.Or(v.Major-w.Major, v.Minor-w.Minor, v.Patch-w.Patch)
 }
 
 // askAll sorts binaries by their answers, which it adds to asked. kept says that they are in KeptDir.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -151,12 +152,7 @@ func (l *Ledger) startRace(ctx context.Context) *race {
 func (l *Ledger) judgeRace(ctx context.Context, r *race) error {
 	r.running.Wait()
 	key, replies := r.key, r.replies
-	succeeded := 0
-	for _, err := range replies {
-		if err == nil {
-			succeeded++
-		}
-	}
+	succeeded := len(slice.Where(replies[:], func(err error) bool { return err == nil }))
 	switch {
 	case succeeded > 1:
 		return l.unconditional(fmt.Sprintf("%d simultaneous creates of one key succeeded", succeeded))

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,10 +119,7 @@ func (b *bucket) Upload(ctx context.Context, key string, r io.Reader) error {
 	defer cancel()
 	src := &source{r: r, failed: cancel}
 	err := b.blob.Upload(ctx, key, src, options)
-	if src.err != nil {
-		return src.err
-	}
-	return err
+	return cmp.Or(src.err, err)
 }
 
 // source remembers its failure and reports it. It has no other methods, so

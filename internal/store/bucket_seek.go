@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 func (b *bucket) List(ctx context.Context, want Span, page func([]Object)) error {
@@ -50,10 +51,7 @@ func (b *bucket) List(ctx context.Context, want Span, page func([]Object)) error
 			}
 			return err
 		}
-		found := make([]Object, len(objects))
-		for i, o := range objects {
-			found[i] = Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime}
-		}
+		found := slice.Map(objects, func(o *blob.ListObject) Object { return Object{Key: o.Key, Size: o.Size, ModTime: o.ModTime} })
 		if found, err = want.Take(found); err != nil {
 			return err
 		}

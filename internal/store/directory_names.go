@@ -3,6 +3,8 @@ package store
 import (
 	"path/filepath"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // A key's segment is a file name, with % and a leading dot escaped. So no key
@@ -28,9 +30,5 @@ func segment(name string) (string, bool) {
 }
 
 func (d *directory) place(key string) string {
-	parts := strings.Split(key, "/")
-	for i, p := range parts {
-		parts[i] = fileName(p)
-	}
-	return filepath.Join(d.root, filepath.Join(parts...))
+	return filepath.Join(d.root, filepath.Join(slice.Map(strings.Split(key, "/"), fileName)...))
 }

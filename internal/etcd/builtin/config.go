@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"flag"
 	"io"
 	"os"
@@ -33,9 +34,7 @@ func etcdConfigOf(args []string) (cfg *embed.Config, ok bool) {
 		return nil, false
 	}
 	cfg.V2Deprecation = config.V2DeprDefault
-	if cfg.WarningUnaryRequestDuration == 0 {
-		cfg.WarningUnaryRequestDuration = embed.DefaultWarningUnaryRequestDuration
-	}
+	cfg.WarningUnaryRequestDuration = cmp.Or(cfg.WarningUnaryRequestDuration, embed.DefaultWarningUnaryRequestDuration)
 	_, _ = cfg.UpdateDefaultClusterFromName(defaultCluster)
 	// Without a data directory etcd makes one up, and a mixed one it refuses.
 	return cfg, cfg.Dir != ""

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/split"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -33,10 +34,7 @@ func (g *gated) listExpiringClients(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	var clients []split.Client
-	for _, p := range g.ports.ports {
-		clients = append(clients, p.Clients()...)
-	}
+	clients := slices.Concat(slice.Map(g.ports.ports, (*split.Port).Clients)...)
 	list := expiring
 	if r.URL.Query().Has("earliest") {
 		list = earliest

@@ -21,8 +21,7 @@ var understood = []byte{0, 0, 8, 6, 1, 0, 0, 0, 0, 1, 6, 1, 8, 0, 3, 3, 9}
 // part keeps the clients deaf until each has understood that the etcd stops, or the
 // hold ends, and returns those that have. What they had sent before is served then.
 func (s *server) part(o order, over <-chan time.Time, orders <-chan order) (told []socket, err error) {
-	pause := time.NewTicker(lookPause)
-	defer pause.Stop()
+	pause := time.Tick(lookPause)
 	for {
 		select {
 		case next, ok := <-orders:
@@ -31,7 +30,7 @@ func (s *server) part(o order, over <-chan time.Time, orders <-chan order) (told
 			}
 		case <-over:
 			return told, nil
-		case <-pause.C:
+		case <-pause:
 		}
 		if err = s.deafen(o.Spared); err != nil {
 			return told, err

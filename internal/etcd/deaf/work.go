@@ -114,16 +114,15 @@ func obey(o order, orders <-chan order, say func(answer)) {
 		say(a)
 		return
 	}
-	limit := time.NewTimer(o.Hold)
-	defer limit.Stop()
+	limit := time.After(o.Hold)
 	if o.Stops {
-		s.seeOff(o, limit.C, orders, say)
+		s.seeOff(o, limit, orders, say)
 		return
 	}
 	err = s.deafen(o.Spared)
 	if err == nil {
 		say(answerOf(len(s.deaf), nil))
-		err = s.keep(o, orders, limit.C)
+		err = s.keep(o, orders, limit)
 	}
 	deaf := len(s.deaf)
 	err = errors.Join(err, s.hear())

@@ -118,8 +118,7 @@ func (g *Gate) answer(conn net.Conn, r Raft) {
 		_, _ = conn.Read(make([]byte, 1))
 		close(gone)
 	}()
-	limit := time.NewTimer(HoldLimit)
-	defer limit.Stop()
+	limit := time.After(HoldLimit)
 	for {
 		select {
 		case <-idle:
@@ -129,7 +128,7 @@ func (g *Gate) answer(conn net.Conn, r Raft) {
 			return
 		case <-gone:
 			return
-		case <-limit.C:
+		case <-limit:
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package keytable
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -37,9 +38,7 @@ func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64)
 		}
 		return nil
 	})
-	for _, key := range slices.Sorted(maps.Keys(current)) {
-		found = append(found, current[key])
-	}
+	found = slices.SortedFunc(maps.Values(current), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
 	return max(1, revision), found, err
 }
 

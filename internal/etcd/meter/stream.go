@@ -48,8 +48,7 @@ func (s *stream) RecvMsg(message any) error {
 	c := call{op: s.op, client: s.client, key: keyOf(message, nil), Counts: top.Counts{Requests: 1, BytesIn: sizeOf(message)}}
 	if s.op == opRange { // it counts as a request once its time is known
 		c.Requests = 0
-		read := c
-		s.read = &read
+		s.read = new(c)
 	}
 	s.meter.count(s.meter.now(), &c)
 	return nil

@@ -5,6 +5,7 @@ package pki
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -115,9 +116,7 @@ func load(dir, name string) (authority, error) {
 	path := filepath.Join(dir, name)
 	bundle, err := smallfile.ReadKeys(path + ".crt")
 	key, keyErr := smallfile.ReadKeys(path + ".key")
-	if err == nil {
-		err = keyErr
-	}
+	err = cmp.Or(err, keyErr)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w; want a directory made by `quorate keygen` or `quorate tls init`", err)
 	}

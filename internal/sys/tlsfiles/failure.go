@@ -22,7 +22,6 @@ const Plain = "it does not use TLS"
 func Failure(err error) string {
 	var untrusted *tls.CertificateVerificationError
 	var invalid x509.CertificateInvalidError
-	var plain tls.RecordHeaderError
 	var refused *net.OpError
 	switch {
 	case err == nil:
@@ -35,7 +34,7 @@ func Failure(err error) string {
 		return fmt.Sprintf("certificate %q is valid from %s to %s", c.Subject.CommonName, day(c.NotBefore), day(c.NotAfter))
 	case errors.As(err, &untrusted):
 		return untrusted.Err.Error()
-	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &plain):
+	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, new(tls.RecordHeaderError)):
 		return Plain
 	case errors.As(err, &refused) && refused.Op == "remote error":
 		return "it rejected this node's certificate: " + refused.Err.Error()

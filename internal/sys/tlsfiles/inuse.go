@@ -1,6 +1,7 @@
 package tlsfiles
 
 import (
+	"cmp"
 	"crypto/x509"
 	"fmt"
 	"time"
@@ -57,10 +58,7 @@ func signer(chain, bundle []*x509.Certificate) *x509.Certificate {
 			}
 		}
 	}
-	if signed != nil {
-		return signed
-	}
-	return last
+	return cmp.Or(signed, last)
 }
 
 // outlasts prefers a CA that is valid already, and then the one that expires last.

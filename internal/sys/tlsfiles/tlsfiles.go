@@ -101,9 +101,7 @@ func (w *watch) client(host string) *tls.Config {
 
 // verify is what crypto/tls does for a client, against the roots of now.
 func (w *watch) verify(cs tls.ConnectionState, host string) error {
-	if host == "" {
-		host = cs.ServerName
-	}
+	host = cmp.Or(host, cs.ServerName)
 	if host == "" {
 		return errors.New("verifying the server: no host name to expect; dialling an IP address needs a server name")
 	}
