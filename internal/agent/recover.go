@@ -38,10 +38,10 @@ func (a *Agent) noQuorum(ctx context.Context) (*node.Snapshot, error) {
 	reader := ""
 	for {
 		s := a.node.Latest()
-		name, lives := quorumAt(append([]cluster.Report{s.Report}, s.Observation.Reports...))
+		with, lives := cluster.First(append([]cluster.Report{s.Report}, s.Observation.Reports...), func(r cluster.Report) bool { return r.Etcd.HasQuorum() })
 		switch {
 		case lives:
-			without, reader = 0, name
+			without, reader = 0, with.Name
 		case s != seen:
 			without++
 		}
@@ -57,15 +57,6 @@ func (a *Agent) noQuorum(ctx context.Context) (*node.Snapshot, error) {
 			return nil, err
 		}
 	}
-}
-
-func quorumAt(reports []cluster.Report) (name string, lives bool) {
-	for _, r := range reports {
-		if r.Etcd.HasQuorum() {
-			return r.Name, true
-		}
-	}
-	return "", false
 }
 
 // Recover records an operator's word. It is refused while a quorum answers:

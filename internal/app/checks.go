@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // effect is what a failed start-up check does to the member.
@@ -110,11 +111,8 @@ func (s *start) check(ctx context.Context, chosen func(startCheck) bool) (found 
 
 func everyCheck(startCheck) bool { return true }
 
-func errorsOf(found []finding) (all []error) {
-	for _, f := range found {
-		all = append(all, f.err)
-	}
-	return all
+func errorsOf(found []finding) []error {
+	return slice.Map(found, func(f finding) error { return f.err })
 }
 
 // take removes the named check from found, and returns its error.

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // CheckDeployment makes every start-up check and the survey for `quorate ssh deploy`, before anything is installed.
@@ -35,10 +36,8 @@ func CheckDeployment(ctx context.Context, version string, c config.Config, user,
 	if own.Stall != "" { // the checks would hang too
 		return []hosts.Fault{{Check: "disk", Effect: hosts.Awaits, Text: own.Stall}}, nil, nil
 	}
-	s, faults := w.beforeStart(ctx, own), []hosts.Fault{}
-	for _, f := range s.check(ctx, everyCheck) {
-		faults = append(faults, faultOf(f))
-	}
+	s := w.beforeStart(ctx, own)
+	faults := append([]hosts.Fault{}, slice.Map(s.check(ctx, everyCheck), faultOf)...)
 	return faults, s.survey(ctx), nil
 }
 

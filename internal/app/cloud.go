@@ -11,8 +11,10 @@ import (
 	"github.com/quorate/quorate/internal/aws"
 	"github.com/quorate/quorate/internal/aws/cloudwatch"
 	"github.com/quorate/quorate/internal/aws/lifecycle"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // cloud gives the agent its hands and ears on AWS, where its peers are there.
@@ -64,23 +66,16 @@ func figures(a *agent.Agent) (cloudwatch.Figures, bool) {
 	}
 	f := cloudwatch.Figures{FailureTolerance: s.Tolerance, UnhealthyMembers: s.Voters - s.Healthy}
 	if strings.HasPrefix(r.Agent, "https:") {
-		f.Unrenewed = new(int)
-		for _, n := range s.Nodes {
-			if n.Unrenewed != "" {
-				*f.Unrenewed++
-			}
-		}
+		f.Unrenewed = new(len(slice.Where(s.Nodes, func(n control.Node) bool { return n.Unrenewed != "" })))
 	}
 	if s.Backup != nil {
-		damaged := s.Has(status.CodeBackupDamaged)
-		f.BackupAge, f.Keys, f.Damaged = &s.BackupAge, &s.Backup.Keys, &damaged
+		f.BackupAge, f.Keys, f.Damaged = &s.BackupAge, &s.Backup.Keys, new(s.Has(status.CodeBackupDamaged))
 	}
 	if age, ships := a.Unshipped(); ships {
 		f.Unshipped = &age
 	}
 	if r.Etcd.DBSize > 0 && r.Etcd.Quota > 0 {
-		percent := 100 * float64(r.Etcd.DBSize) / float64(r.Etcd.Quota)
-		f.DBSizePercent = &percent
+		f.DBSizePercent = new(100 * float64(r.Etcd.DBSize) / float64(r.Etcd.Quota))
 	}
 	return f, true
 }

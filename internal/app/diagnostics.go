@@ -10,8 +10,7 @@ import (
 
 // keepCurrent publishes the configuration for configured, which other goroutines call.
 func (w *Wiring) keepCurrent() {
-	c := w.Config
-	w.current.Store(&c)
+	w.current.Store(new(w.Config))
 }
 
 // configured returns the settings that the agent now runs with.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // serviceDirs are where a key can only be meant for this machine's service.
@@ -37,7 +38,7 @@ func WriteServiceKeys(ctx context.Context, dir string, write func(dir string) er
 	if err := write(dir); err != nil {
 		return "", err
 	}
-	made := slices.DeleteFunc(namesIn(path), func(name string) bool { return slices.Contains(before, name) })
+	made := slice.Without(namesIn(path), before)
 	chown := "sudo chown USER"
 	for i, name := range made {
 		made[i] = filepath.Join(path, name)
@@ -84,10 +85,7 @@ func makeOpenDirs(path string) error {
 }
 
 // namesIn is empty for a directory that cannot be read; writing there reports why.
-func namesIn(dir string) (names []string) {
+func namesIn(dir string) []string {
 	entries, _ := os.ReadDir(dir)
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names
+	return slice.Map(entries, os.DirEntry.Name)
 }

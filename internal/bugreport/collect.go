@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -55,12 +56,7 @@ func (c *Collector) Collect(ctx context.Context, bases []string) []*Node {
 		c.visit(ctx, base, "")
 	}
 	c.work.Wait()
-	var all []*Node
-	for _, n := range c.asked {
-		if !c.answeredElsewhere(n) {
-			all = append(all, n)
-		}
-	}
+	all := slices.DeleteFunc(slices.Collect(maps.Values(c.asked)), c.answeredElsewhere)
 	slices.SortFunc(all, func(a, b *Node) int { return cmp.Or(cmp.Compare(a.Label(), b.Label()), cmp.Compare(a.Agent, b.Agent)) })
 	return all
 }

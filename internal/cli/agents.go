@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // agentsOf are clients of the agents that the target names.
@@ -22,11 +23,7 @@ func agentsOf(ctx context.Context, t config.Target) ([]*control.Client, error) {
 		return nil, input.Bad(err)
 	}
 	h := t.HTTPClient()
-	var out []*control.Client
-	for _, b := range bases {
-		out = append(out, control.NewClient(b, h).WithKeyToken(t.KeyToken(b)))
-	}
-	return out, nil
+	return slice.Map(bases, func(b string) *control.Client { return control.NewClient(b, h).WithKeyToken(t.KeyToken(b)) }), nil
 }
 
 // onAgent asks the target's agents in turn until one answers. A refusal is an

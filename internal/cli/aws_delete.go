@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // awsDeleteCmd ends stacks, and only when told by name the bucket they leave.
@@ -113,10 +114,7 @@ func printDeletion(out io.Writer, d *deploy.Deletion) {
 
 // deleteAll deletes the stacks at the same time and follows them to the end.
 func deleteAll(ctx context.Context, out io.Writer, ends []*deploy.Deletion, regions []*deploy.Region) error {
-	var deleting []string
-	for _, d := range ends {
-		deleting = append(deleting, d.Region)
-	}
+	deleting := slice.Map(ends, func(d *deploy.Deletion) string { return d.Region })
 	board := boardOf(out, deleting...)
 	_, errs := inEach(ends, func(d *deploy.Deletion) (any, error) {
 		r := regions[slices.Index(names(regions), d.Region)]

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // awsDeployCmd makes a cluster's stack what its flags say.
@@ -137,11 +138,8 @@ func printSurvival(out io.Writer, p stack.Params) {
 	}
 }
 
-func names(regions []*deploy.Region) (all []string) {
-	for _, r := range regions {
-		all = append(all, r.Name)
-	}
-	return all
+func names(regions []*deploy.Region) []string {
+	return slice.Map(regions, func(r *deploy.Region) string { return r.Name })
 }
 
 // regionsOf are the regions to deploy in; the empty name is that of the AWS
@@ -208,11 +206,7 @@ func showChanges(out io.Writer, prepared []deploy.Prepared) (begins int) {
 }
 
 func failures(prepared []deploy.Prepared) error {
-	var errs []error
-	for _, p := range prepared {
-		errs = append(errs, p.Err)
-	}
-	return errors.Join(errs...)
+	return errors.Join(slice.Map(prepared, func(p deploy.Prepared) error { return p.Err })...)
 }
 
 // discard leaves nothing of changes that nobody wanted.

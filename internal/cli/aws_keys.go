@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/deploy/stack/keys"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // foundStacks is what the regions of a deployment have now.
@@ -59,10 +60,7 @@ func (f foundStacks) findKeys(ctx context.Context, p stack.Params) (*keys.Set, e
 	if err != nil {
 		return nil, input.Bad(err)
 	}
-	var places []keys.Place
-	for _, r := range f.regions {
-		places = append(places, r.Parameters(p.Keys, p.KMSKeyIn(r.Name)))
-	}
+	places := slice.Map(f.regions, func(r *deploy.Region) keys.Place { return r.Parameters(p.Keys, p.KMSKeyIn(r.Name)) })
 	return keys.Find(ctx, places, needs)
 }
 

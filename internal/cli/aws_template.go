@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // awsTemplateCmd prints what deploy would deploy.
@@ -95,11 +96,9 @@ func (c awsIAMPolicyCmd) Run(to streams) error {
 }
 
 func (c awsIAMPolicyCmd) queues() []string {
-	var out []string
-	for _, region := range c.Region {
-		out = append(out, strings.Join([]string{"arn", c.Partition, "sqs", region, c.Account, c.Queue}, ":"))
-	}
-	return out
+	return slice.Map(c.Region, func(region string) string {
+		return strings.Join([]string{"arn", c.Partition, "sqs", region, c.Account, c.Queue}, ":")
+	})
 }
 
 func explainPolicy(out io.Writer, doc stack.PolicyDocument) error {

@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/dev"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // need is what a command must find before it can run. See neededBy.
@@ -227,12 +229,12 @@ func (in inputs) allowsNode() bool {
 
 // leaveDoctorToAgent reports that doctor has no settings of its own to try.
 func (g givenFlags) leaveDoctorToAgent() bool {
-	for name, flag := range g {
-		if flag.typed && !slices.Contains([]string{"output", "json", "user"}, name) {
-			return false
-		}
-	}
-	return !g.has("config", "store", "peers")
+	return g.typesOnly("output", "json", "user") && !g.has("config", "store", "peers")
+}
+
+// typesOnly says that the command line has no other flag.
+func (g givenFlags) typesOnly(names ...string) bool {
+	return !g.typed(slice.Without(slices.Collect(maps.Keys(g)), names)...)
 }
 
 // allowsSystemFile reports whether the system file may be used: --config and QUORATE_CONFIG

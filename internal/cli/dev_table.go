@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/dev"
 	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // devTable shows the cluster: on a terminal a live table, elsewhere a line for
@@ -52,12 +53,7 @@ func (t *devTable) show(ctx context.Context, out io.Writer, s dev.State, refusal
 }
 
 func pasteLine(s dev.State) string {
-	var eps []string
-	for _, n := range s.Nodes {
-		if !n.Lost {
-			eps = append(eps, fmt.Sprintf("127.0.0.1:%d", n.Client))
-		}
-	}
+	eps := slice.Map(s.Living(), func(n dev.Node) string { return fmt.Sprintf("127.0.0.1:%d", n.Client) })
 	flags := "--endpoints=" + strings.Join(eps, ",")
 	if f := s.OperatorFiles(); s.TLS {
 		flags += fmt.Sprintf(" --cacert=%q --cert=%q --key=%q", f.CA, f.Cert, f.Key)
@@ -67,10 +63,8 @@ func pasteLine(s dev.State) string {
 
 // devAgent is the agent address of the last node that is not lost. The README's tour breaks the first two.
 func devAgent(s dev.State) (address string) {
-	for _, n := range s.Nodes {
-		if !n.Lost {
-			address = fmt.Sprintf("127.0.0.1:%d", n.Client-1)
-		}
+	for _, n := range s.Living() {
+		address = fmt.Sprintf("127.0.0.1:%d", n.Client-1)
 	}
 	return address
 }
@@ -88,10 +82,7 @@ func (t *devTable) ask(ctx context.Context, s dev.State) (best control.Status, o
 	if t.client == nil {
 		t.client = s.OperatorFiles().HTTPClient(0)
 	}
-	for _, n := range s.Nodes {
-		if n.Lost {
-			continue
-		}
+	for _, n := range s.Living() {
 		call, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 		st, err := control.NewClient(fmt.Sprintf("%s://127.0.0.1:%d", s.Scheme(), n.Client-1), t.client).Status(call)
 		cancel()

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // dnsCmd is about the cluster's DNS records, which its keeper publishes by
@@ -92,11 +93,7 @@ type dnsChanges struct {
 func changesOf(p publish.Plan) dnsChanges { return dnsChanges{texts(p.Changes), texts(p.Refused)} }
 
 func texts[T any](all []T) []string {
-	out := []string{}
-	for _, each := range all {
-		out = append(out, fmt.Sprint(each))
-	}
-	return out
+	return list(slice.Map(all, func(each T) string { return fmt.Sprint(each) }))
 }
 
 func printPlan(out io.Writer, p publish.Plan) {

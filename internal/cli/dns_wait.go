@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // dnsWaitCmd waits for the records to be seen.
@@ -130,9 +131,7 @@ func (c *dnsWaitCmd) servers(ctx context.Context, zone string) (servers []lookup
 			return nil, "", err
 		}
 	}
-	for _, given := range c.Servers {
-		servers = append(servers, lookup.Server{given})
-	}
+	servers = slice.Map(c.Servers, func(given string) lookup.Server { return lookup.Server{given} })
 	t, _ := c.Naming.Target()
 	switch {
 	case len(servers) > 0:

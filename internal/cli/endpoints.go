@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/peers"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -33,7 +34,7 @@ func livePeers(ctx context.Context, node config.Config) []cluster.Peer {
 
 // endpointsFor returns the client URLs of the cluster that a typed --config names, or else of one
 // on this machine that trusts the certificate.
-func endpointsFor(ctx context.Context, issued tlsfiles.Files, flags givenFlags) (urls []string) {
+func endpointsFor(ctx context.Context, issued tlsfiles.Files, flags givenFlags) []string {
 	chain, _ := issued.Chain() // without one, nothing is trusted
 	trusts := func(server tlsfiles.Files) bool {
 		_, err := server.Accepts(chain, "", x509.ExtKeyUsageClientAuth)
@@ -50,9 +51,7 @@ func endpointsFor(ctx context.Context, issued tlsfiles.Files, flags givenFlags) 
 		return nil
 	}
 	node, _ := g.node.WithoutPrograms()
-	for _, p := range livePeers(ctx, node) {
-		urls = append(urls, p.ClientURL("https"))
-	}
+	urls := slice.Map(livePeers(ctx, node), func(p cluster.Peer) string { return p.ClientURL("https") })
 	if len(urls) == 0 && node.Host != "" {
 		return []string{cluster.Peer{Host: node.Host, ClientPort: node.ClientPort}.ClientURL("https")}
 	}

@@ -15,8 +15,10 @@ import (
 
 	"go.etcd.io/etcd/client/pkg/v3/srv"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -64,19 +66,13 @@ func serverBehind(ctx context.Context, node config.Config, given givenFlags) ser
 // nodeHosts returns a function that reports whether the host of one of the cluster's nodes matches.
 // It asks the node's agent, and then the discovery provider, only if it must: either may be down.
 func nodeHosts(ctx context.Context, node config.Config) func(matches func(host string) bool) bool {
-	ofAgent := sync.OnceValue(func() (hosts []string) {
+	ofAgent := sync.OnceValue(func() []string {
 		agent := targetOf(node, node.Host, discoveryLimit)
 		s, _ := fetch(ctx, agent, (*control.Client).Status)
-		for _, n := range s.Nodes {
-			hosts = append(hosts, n.Address())
-		}
-		return hosts
+		return slice.Map(s.Nodes, control.Node.Address)
 	})
-	discovered := sync.OnceValue(func() (hosts []string) {
-		for _, p := range livePeers(ctx, node) {
-			hosts = append(hosts, p.Host)
-		}
-		return hosts
+	discovered := sync.OnceValue(func() []string {
+		return slice.Map(livePeers(ctx, node), func(p cluster.Peer) string { return p.Host })
 	})
 	return func(matches func(string) bool) bool {
 		return matches(node.Host) || slices.ContainsFunc(ofAgent(), matches) || slices.ContainsFunc(discovered(), matches)
@@ -88,10 +84,7 @@ func handshake(ctx context.Context, files tlsfiles.Files, address string, isNode
 	var kind serverKind
 	settings := files.Client()
 	settings.VerifyConnection = func(state tls.ConnectionState) error {
-		var chain [][]byte
-		for _, c := range state.PeerCertificates {
-			chain = append(chain, c.Raw)
-		}
+		chain := slice.Map(state.PeerCertificates, func(c *x509.Certificate) []byte { return c.Raw })
 		kind = serverOtherCA // until the handshake has proved that the server has the certificate's key
 		leaf, err := files.Accepts(chain, "", x509.ExtKeyUsageServerAuth)
 		if err == nil && !isNode(func(host string) bool { return leaf.VerifyHostname(host) == nil }) {

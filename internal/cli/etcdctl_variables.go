@@ -80,9 +80,7 @@ func (v etcdctlVariables) fitTo(line etcdctlLine, notes io.Writer) (etcdctlVaria
 		fmt.Fprintln(notes, "warning: ignoring ETCDCTL_API=2: this etcdctl has only the v3 API")
 	}
 	if !line.startsCommands() { // etcdctl warns of them, but an older one that it starts may need them
-		for _, name := range v2Settings {
-			delete(fit, name)
-		}
+		maps.DeleteFunc(fit, func(name, _ string) bool { return slices.Contains(v2Settings, name) })
 	}
 	if _, err := csv.NewReader(strings.NewReader(fit["endpoints"])).Read(); err != nil && fit["endpoints"] != "" { // etcdctl would use 127.0.0.1:2379
 		return nil, fmt.Errorf("ETCDCTL_ENDPOINTS: %q is not a list of endpoints: %w", fit["endpoints"], err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/config"
@@ -18,12 +17,7 @@ import (
 // describesNoNode reports that explain has no settings to decide with, so it can only mean a running agent.
 func (c *explainCmd) describesNoNode(given givenFlags) bool {
 	asking := []string{"output", "look", "config", "agent-port", "keys", "tls-dir", "cert-file", "key-file", "trusted-ca-file"}
-	for name := range given {
-		if given.typed(name) && !slices.Contains(asking, name) {
-			return false
-		}
-	}
-	return c.Peers == "" && c.File == "" && (c.Output == "text" || c.Output == "json")
+	return given.typesOnly(asking...) && c.Peers == "" && c.File == "" && (c.Output == "text" || c.Output == "json")
 }
 
 // askAgent prints the explanation of the agent that --agent names.

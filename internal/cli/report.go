@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -104,10 +105,7 @@ func createArchive(path, name string) (*os.File, error) {
 
 // collect fails only if it is interrupted, or has found nothing at all.
 func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to streams) (*bugreport.Report, error) {
-	var bases []string
-	for _, a := range agents {
-		bases = append(bases, a.Base())
-	}
+	bases := slice.Map(agents, (*control.Client).Base)
 	out := &lockedWriter{to: c.text(to)}
 	collector := &bugreport.Collector{Dial: c.dial, Timeout: c.Timeout, Collected: func(name string) { fmt.Fprintf(out, "collected %s\n", name) }}
 	waiting := func() string { return "waiting for " + strings.Join(collector.Waiting(), ", ") }
@@ -126,10 +124,7 @@ func (c *reportCmd) collect(ctx context.Context, agents []*control.Client, to st
 	case ctx.Err() != nil:
 		return nil, errors.New("interrupted: no report was written")
 	case len(r.Nodes) == 0 && !r.HasJournal():
-		var errs []error
-		for _, n := range nodes {
-			errs = append(errs, n.Err)
-		}
+		errs := slice.Map(nodes, func(n *bugreport.Node) error { return n.Err })
 		return nil, fmt.Errorf("no report was written, because no agent answers: %w\nName another with --agent HOST:PORT, or pass --store and --cluster for the journal alone", errors.Join(errs...))
 	}
 	return r, nil

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // sshDeployCmd makes hosts what its flags say.
@@ -226,12 +227,7 @@ func checkRow(l hosts.Looked) string {
 			cells[4] = fmt.Sprintf("%.1fms", float64(m.Fsync.P99)/1e6)
 		}
 		cells[5] = size(m.Free)
-		reached := 0
-		for _, c := range m.Calls {
-			if c.Error == "" && c.Other == "" {
-				reached++
-			}
-		}
+		reached := len(slice.Where(m.Calls, func(c hosts.Call) bool { return c.Error == "" && c.Other == "" }))
 		cells[6] = fmt.Sprintf("%d of %d", reached, len(m.Calls))
 	}
 	return strings.Join(cells, "\t")

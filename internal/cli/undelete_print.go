@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/kubedata"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // printDeletions prints lines that objectWords takes back, so they hold nothing that a shell would read.
@@ -88,10 +89,7 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 	printObjects(out, "Left alone, because they exist", byAction[kubedata.Exists])
 	printObjects(out, "Left out", byAction[kubedata.LeftOut])
 	printObjects(out, "CANNOT COME BACK", byAction[kubedata.Blocked])
-	var kinds []string
-	for _, kind := range slices.Sorted(maps.Keys(madeAgain)) {
-		kinds = append(kinds, fmt.Sprintf("%s (%d)", human.Escaped(kind), madeAgain[kind]))
-	}
+	kinds := slice.Map(slices.Sorted(maps.Keys(madeAgain)), func(kind string) string { return fmt.Sprintf("%s (%d)", human.Escaped(kind), madeAgain[kind]) })
 	if len(kinds) > 0 {
 		fmt.Fprintf(out, "Left out, because controllers make them again: %s\n", strings.Join(kinds, ", "))
 	}
@@ -126,12 +124,7 @@ func printUndeleteResult(out io.Writer, p kubedata.Preview, r kubedata.Result) {
 	if r.Rewritten > 0 {
 		fmt.Fprintf(out, "Wrote %s again.\n", counted(r.Rewritten, "object"))
 	}
-	notes := 0
-	for _, o := range p.Objects {
-		if o.Note != "" && (o.Action != kubedata.Blocked || o.Missing) {
-			notes++
-		}
-	}
+	notes := len(slice.Where(p.Objects, func(o kubedata.Object) bool { return o.Note != "" && (o.Action != kubedata.Blocked || o.Missing) }))
 	if notes > 0 {
 		fmt.Fprintf(out, "See the NOTE on %s above.\n", counted(notes, "object"))
 	}

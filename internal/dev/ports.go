@@ -14,10 +14,7 @@ import (
 // its agent's to judge: an etcd that has outlived its agent is adopted.
 func (s State) portsFree() error {
 	var errs []error
-	for _, n := range s.Nodes {
-		if n.Lost {
-			continue
-		}
+	for _, n := range s.Living() {
 		if err := tryPort(n.Client - 1); err != nil {
 			errs = append(errs, input.Bad(fmt.Errorf("base-port: the port of the agent of %s: %w", n.Name, err)))
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/format"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // State is DIR/dev.json: the machines that a dev cluster has and has had.
@@ -64,7 +65,7 @@ func (s State) HasPeerURL(url string) bool {
 // given.
 func openDev(dir string, size, basePort int, tls bool) (State, error) {
 	s, err := Read(dir)
-	if err == nil || !errors.Is(err, fs.ErrNotExist) {
+	if !errors.Is(err, fs.ErrNotExist) {
 		return s, err
 	}
 	s = State{Size: cmp.Or(size, 3), BasePort: cmp.Or(basePort, 2379), TLS: tls, Dir: dir}
@@ -140,24 +141,16 @@ func (s *State) add(name string) (Node, error) {
 }
 
 func (s State) node(name string) (*Node, error) {
-	var names []string
-	for i, n := range s.Nodes {
-		if n.Name == name {
-			return &s.Nodes[i], nil
-		}
-		names = append(names, n.Name)
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == name }); i >= 0 {
+		return &s.Nodes[i], nil
 	}
+	names := slice.Map(s.Nodes, func(n Node) string { return n.Name })
 	return nil, input.Bad(fmt.Errorf("node: %q does not exist; the nodes are %s", name, strings.Join(names, ", ")))
 }
 
-// living counts the machines that are not lost.
-func (s State) living() (n int) {
-	for _, node := range s.Nodes {
-		if !node.Lost {
-			n++
-		}
-	}
-	return n
+// Living returns the nodes that are not lost.
+func (s State) Living() []Node {
+	return slice.Where(s.Nodes, func(n Node) bool { return !n.Lost })
 }
 
 // changeDev makes one change at a time.

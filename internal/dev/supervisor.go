@@ -94,13 +94,13 @@ func (d *devSupervisor) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		for _, n := range s.Nodes {
+		for _, n := range s.Living() {
 			if err := d.tend(s, n); err != nil {
 				return err
 			}
 		}
 		refusals := d.refusals(s)
-		if len(refusals) > 0 && len(refusals) == s.living() {
+		if len(refusals) > 0 && len(refusals) == len(s.Living()) {
 			return errors.New(refusals[0])
 		}
 		d.show(ctx, d.out, s, refusals)
@@ -113,9 +113,6 @@ func (d *devSupervisor) run(ctx context.Context) error {
 }
 
 func (d *devSupervisor) tend(s State, n Node) error {
-	if n.Lost {
-		return nil
-	}
 	if a := d.agents[n.Name]; a != nil && (!a.ended() || a.refused() && time.Since(a.began) < refusedPause) {
 		return nil
 	}
@@ -132,10 +129,10 @@ func (a *devAgent) refused() bool { return a.ended() && a.cmd.ProcessState.ExitC
 // refusals are the last words of the agents that do not start. Only if none does is
 // that the end of the cluster.
 func (d *devSupervisor) refusals(s State) (all []string) {
-	for _, n := range s.Nodes {
-		if a := d.agents[n.Name]; a != nil && !n.Lost && a.refused() {
+	for _, n := range s.Living() {
+		if a := d.agents[n.Name]; a != nil && a.refused() {
 			log, _ := os.ReadFile(d.logFile(n))
-			all = append(all, fmt.Sprintf("the agent of %s does not start:\n%s", n.Name, tail(log, 800)))
+			all = append(all, fmt.Sprintf("the agent of %s does not start:\n%s", n.Name, log[max(0, len(log)-800):]))
 		}
 	}
 	return all
@@ -197,5 +194,3 @@ func (d *devSupervisor) stopAll() {
 		s.endEtcds()
 	}
 }
-
-func tail(b []byte, n int) string { return string(b[max(0, len(b)-n):]) }

@@ -14,9 +14,6 @@ func JudgeBackupOnly(f Facts) []Check {
 		}
 		return all
 	}
-	etcd := Check{"etcd", Go, f.Etcd, ""}
-	if f.Node.Start != nil {
-		etcd = Check{"etcd", NoGo, f.Etcd, strings.ReplaceAll(f.Node.Start.Error(), "\n", "; ")}
-	}
+	etcd := unless(f.Node.Start, Check{"etcd", Go, f.Etcd, ""}, f.Etcd)
 	return slices.Concat([]Check{{"configuration", Go, "accepted", ""}, etcd}, stored(f.Store), secondStore(f.Node.Copy, f.Node.Copied), f.Caveats.checks())
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Verdict is go, warn or no-go.
@@ -62,16 +63,11 @@ func Judge(f Facts) []Check {
 		return append(out, disk(f.Disk)...) // nothing told where all else is
 	}
 	add("configuration", Go, "accepted", "")
-	out = slices.Concat(out, []Check{f.Node.files()}, disk(f.Disk), quota(f.Disk))
-	for _, p := range f.Ports {
-		out = append(out, port(p))
-	}
+	out = slices.Concat(out, []Check{f.Node.files()}, disk(f.Disk), quota(f.Disk), slice.Map(f.Ports, port))
 	if f.Blocked != "" {
 		add("peer port", NoGo, "unreachable for other members", f.Blocked+"; check the firewall")
 	}
-	for _, p := range f.Peers {
-		out = append(out, peer(p)...)
-	}
+	out = append(out, slices.Concat(slice.Map(f.Peers, peer)...)...)
 	out = append(append(out, timing(f)...), versions(f), clocks(f))
 	out = append(out, size(f.Size)...)
 	if f.Unheld != "" {

@@ -18,12 +18,11 @@ const padding = 16 << 10
 func LookAtPath(ctx context.Context, web *http.Client, agentURL string, p Peer) Peer {
 	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
-	var timeout net.Error
-	switch {
+	switch timeout, ofNet := errors.AsType[net.Error](p.Err); {
 	case p.Err == nil:
 		p.MTU = PathMTU(agentURL)
 		p.Large, p.LargeErr = Large(ctx, web, agentURL+"/metrics")
-	case errors.As(p.Err, &timeout) && timeout.Timeout() && answersSmall(ctx, agentURL):
+	case ofNet && timeout.Timeout() && answersSmall(ctx, agentURL):
 		p.LargeErr = p.Err
 	}
 	return p

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // finalizersOfDeletion are added by the deletion itself.
@@ -52,11 +53,7 @@ func RetainCommand(volumes ...string) string {
 	if len(volumes) == 0 {
 		volumes = []string{"NAME"}
 	}
-	command := "kubectl patch pv"
-	for _, name := range volumes {
-		command += " " + human.ShellWord(name)
-	}
-	return command + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
+	return "kubectl patch pv " + strings.Join(slice.Map(volumes, human.ShellWord), " ") + ` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`
 }
 
 // foreignFinalizers names the finalizers that may clean something up.

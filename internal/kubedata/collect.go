@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // candidate is an object that a deletion took, as it was before.
@@ -67,10 +68,7 @@ func (f *finder) collect(ctx context.Context, roots []root, values io.Writer) er
 		}
 	}
 	slices.SortStableFunc(roots, compareStates)
-	var points []cluster.Point
-	for _, r := range roots {
-		points = append(points, r.state)
-	}
+	points := slice.Map(roots, func(r root) cluster.Point { return r.state })
 	var x *index
 	entries := map[*deletion]int{}
 	err := f.history.States(ctx, points, func(i int, keys *keytable.Table) (err error) {

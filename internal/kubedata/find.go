@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // History is a cluster's stored past. Its log is divided into periods, of which 0 is the newest.
@@ -90,9 +91,7 @@ func Find(ctx context.Context, h History, s Search, at, until cluster.Point, val
 	f := &finder{search: s, history: h, targets: s.targets(), at: at, until: until, spans: map[int]span{}}
 	f.deletions = deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}, replacedPods: map[types.UID]bool{}}
 	f.found = Found{Preview: Preview{Version: Version, Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog, Query: s.Query}
-	for _, t := range f.targets {
-		f.asked = append(f.asked, t.name())
-	}
+	f.asked = slice.Map(f.targets, Target.name)
 	if err := f.readLog(ctx); err != nil {
 		return Found{}, err
 	}

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // index leads from an object to those that its deletion may take. It is built once for all roots,
@@ -78,12 +79,8 @@ func (x *index) get(key string) (*mvccpb.KeyValue, error) {
 
 // below returns the objects that may go with n, in order.
 func (x *index) below(n Name) []Name {
-	all := slices.Collect(maps.Keys(x.contents[n]))
-	for dependent := range x.dependents[n.Name] {
-		if n.Namespace == "" || n.Namespace == dependent.Namespace {
-			all = append(all, dependent)
-		}
-	}
+	inReach := func(dependent Name) bool { return n.Namespace == "" || n.Namespace == dependent.Namespace }
+	all := slices.AppendSeq(slice.Where(slices.Collect(maps.Keys(x.dependents[n.Name])), inReach), maps.Keys(x.contents[n]))
 	slices.SortFunc(all, Name.compare)
 	return slices.Compact(all)
 }

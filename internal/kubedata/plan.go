@@ -13,7 +13,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/putback"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Plan is the writes that undo some deletions in the cluster as it was at Prepare. Nothing is
@@ -88,10 +90,8 @@ func (p *Plan) refusal() string {
 	if slices.ContainsFunc(p.candidates, func(c *candidate) bool { return c.Action == Cancel || c.Action == Protect }) {
 		return ""
 	}
-	for _, c := range p.candidates {
-		if c.Named && c.Action == Blocked {
-			return fmt.Sprintf("%s cannot come back: %s", p.live.ref(c.Name), c.Note)
-		}
+	if c, found := cluster.First(p.candidates, func(c *candidate) bool { return c.Named && c.Action == Blocked }); found {
+		return fmt.Sprintf("%s cannot come back: %s", p.live.ref(c.Name), c.Note)
 	}
 	return ""
 }
@@ -104,9 +104,7 @@ func (p *Plan) value(c *candidate) []byte {
 	return value
 }
 
-func (p *Plan) where(is func(*candidate) bool) []*candidate {
-	return slices.DeleteFunc(slices.Clone(p.candidates), func(c *candidate) bool { return !is(c) })
-}
+func (p *Plan) where(is func(*candidate) bool) []*candidate { return slice.Where(p.candidates, is) }
 
 // creates returns the objects with a path that are to be created.
 func (p *Plan) creates(path string) []*candidate {
@@ -192,10 +190,7 @@ func (p *Plan) blockFor(ctx context.Context, c *candidate, needed Name, ifGone s
 // describe fills in the preview.
 func (p *Plan) describe() {
 	p.UnderWay = p.quiet > 0
-	var all []*candidate
-	for _, b := range p.batches {
-		all = append(all, b.objects...)
-	}
+	all := slices.Concat(slice.Map(p.batches, func(b batch) []*candidate { return b.objects })...)
 	for _, c := range append(all, p.where(func(c *candidate) bool { return !c.isDue() })...) {
 		o := p.object(c)
 		p.Objects = append(p.Objects, o)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Ref names one object.
@@ -99,13 +100,8 @@ type Preview struct {
 }
 
 // Writes counts the objects to write.
-func (p Preview) Writes() (n int) {
-	for _, o := range p.Objects {
-		if o.Action.writes() {
-			n++
-		}
-	}
-	return n
+func (p Preview) Writes() int {
+	return len(slice.Where(p.Objects, func(o Object) bool { return o.Action.writes() }))
 }
 
 // Missing returns the objects that would not be back after the writes.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Version is sent in a query and in its preview, and never read. Without it, an agent of 0.5.0
@@ -59,10 +60,8 @@ func (q Query) Check() error {
 	return nil
 }
 
-func (q Query) targets() (all []Target) {
-	for _, object := range q.Objects {
-		all = append(all, Target{Object: object, Namespace: q.Namespace})
-	}
+func (q Query) targets() []Target {
+	all := slice.Map(q.Objects, func(object string) Target { return Target{Object: object, Namespace: q.Namespace} })
 	return append(all, q.Targets...)
 }
 
@@ -82,9 +81,6 @@ func (t Target) point() (p cluster.Point) {
 }
 
 // names returns the objects that the target may mean.
-func (t Target) names(c Catalog) (all []Name) {
-	for _, path := range c.resolve(t.kind()) {
-		all = append(all, c.named(path, cmp.Or(t.Namespace, "default"), t.name()))
-	}
-	return all
+func (t Target) names(c Catalog) []Name {
+	return slice.Map(c.resolve(t.kind()), func(path string) Name { return c.named(path, cmp.Or(t.Namespace, "default"), t.name()) })
 }

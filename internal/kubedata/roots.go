@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // root is a deletion that is to be undone.
@@ -94,13 +95,9 @@ func (f *finder) warnOfEarlierObject(latest *deletion) {
 }
 
 // chosen returns the deletion of each object that a target may mean.
-func (f *finder) chosen(t Target) (all []*deletion) {
-	for _, n := range t.names(f.Catalog) {
-		if d := f.choose(n, t); d != nil {
-			all = append(all, d)
-		}
-	}
-	return all
+func (f *finder) chosen(t Target) []*deletion {
+	all := slice.Map(t.names(f.Catalog), func(n Name) *deletion { return f.choose(n, t) })
+	return slice.Where(all, func(d *deletion) bool { return d != nil })
 }
 
 // choose returns the deletion on the target's line of a listing, or the first one that had not

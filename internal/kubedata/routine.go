@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/cluster"
 )
 
 // Routine names a kind of deletion that clusters and their tools make all the time.
@@ -73,12 +75,8 @@ func jobOf(value []byte) (j job) {
 }
 
 func (j job) finished() (at time.Time, is bool) {
-	for _, c := range j.Status.Conditions {
-		if (c.Type == "Complete" || c.Type == "Failed") && c.Status == "True" {
-			return c.LastTransitionTime, true
-		}
-	}
-	return at, false
+	end, is := cluster.First(j.Status.Conditions, func(c condition) bool { return (c.Type == "Complete" || c.Type == "Failed") && c.Status == "True" })
+	return end.LastTransitionTime, is
 }
 
 func (j job) hasFailed() bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // A week of log takes half an hour to read. So a name whose deletion is not in the latest periods is
@@ -109,15 +110,10 @@ func (s span) with(other span) span {
 }
 
 // chosenIn returns the targets' deletions in a part of the log.
-func (f *finder) chosenIn(s span) (all []*deletion) {
-	for _, t := range f.targets {
-		for _, d := range f.chosen(t) {
-			if comparePoints(s.from, d.first()) < 0 && comparePoints(d.first(), s.to) <= 0 {
-				all = append(all, d)
-			}
-		}
-	}
-	return all
+func (f *finder) chosenIn(s span) []*deletion {
+	return slice.Where(slices.Concat(slice.Map(f.targets, f.chosen)...), func(d *deletion) bool {
+		return comparePoints(s.from, d.first()) < 0 && comparePoints(d.first(), s.to) <= 0
+	})
 }
 
 // needsLater reports that the log after a point may hold a part of a deletion. In what may be a

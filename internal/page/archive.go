@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -99,9 +100,9 @@ func FromStore(st *store.Store, keys *seal.Sealer) ReadArchive {
 		if tested, a.Test, err = lastTest(ctx, st); err != nil {
 			return a, err
 		}
-		for _, b := range a.backups {
-			a.Snapshots = append(a.Snapshots, snapshot{b.At, b.Epoch, b.Revision, b.StoredSize, b.Key == tested})
-		}
+		a.Snapshots = slice.Map(a.backups, func(b cluster.Backup) snapshot {
+			return snapshot{b.At, b.Epoch, b.Revision, b.StoredSize, b.Key == tested}
+		})
 		return a, a.readJournal(ctx, st, last.entries)
 	}
 }

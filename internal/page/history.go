@@ -77,8 +77,6 @@ func pointOf(f Facts) point {
 }
 
 func (f Facts) reportOf(n control.Node) cluster.Report {
-	if i := slices.IndexFunc(f.Reports, func(r cluster.Report) bool { return n.Agent != "" && r.Agent == n.Agent }); i >= 0 {
-		return f.Reports[i]
-	}
-	return cluster.Report{}
+	r, _ := cluster.First(f.Reports, func(r cluster.Report) bool { return n.Agent != "" && r.Agent == n.Agent })
+	return r
 }

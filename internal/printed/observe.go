@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // observe looks once. What does not answer is unknown; an error is a fault of
@@ -190,11 +191,8 @@ func (n *Node) seeClient(ctx context.Context, endpoint string) (s sight) {
 }
 
 // others are the client URLs of all peers.
-func (n *Node) others() (all []string) {
-	for _, p := range n.peers {
-		all = append(all, p.ClientURL(n.Scheme))
-	}
-	return all
+func (n *Node) others() []string {
+	return slice.Map(n.peers, func(p cluster.Peer) string { return p.ClientURL(n.Scheme) })
 }
 
 // change has one member that reaches the quorum make a change: the first that does.
@@ -230,10 +228,8 @@ func (n *Node) endpoints(ctx context.Context, source Source) []string {
 	if err != nil {
 		return nil
 	}
-	var urls, more []string
-	for _, p := range view.Peers {
-		urls = append(urls, p.ClientURL(n.Scheme))
-	}
+	urls := slice.Map(view.Peers, func(p cluster.Peer) string { return p.ClientURL(n.Scheme) })
+	var more []string
 	for _, s := range async.Map(view.Peers, func(p cluster.Peer) sight { return n.see(ctx, nil, []string{p.PeerURL(n.Asked.Scheme)}) }) {
 		if s.answer != nil {
 			for _, m := range s.answer.Members {
@@ -241,10 +237,6 @@ func (n *Node) endpoints(ctx context.Context, source Source) []string {
 			}
 		}
 	}
-	for _, u := range slices.Sorted(slices.Values(more)) {
-		if !slices.Contains(urls, u) {
-			urls = append(urls, u)
-		}
-	}
-	return urls
+	slices.Sort(more)
+	return append(urls, slice.Without(slices.Compact(more), urls)...)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // fleet is who can serve. Safe for concurrent use.
@@ -226,11 +227,8 @@ func (f *fleet) choose(ctx context.Context, k kind, tried map[string]bool) (back
 func (f *fleet) reasons() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var all []string
-	for _, at := range slices.Sorted(maps.Keys(f.all)) {
-		all = append(all, at+": "+cmp.Or(f.all[at].why, "its connection was closed"))
-	}
-	return strings.Join(all, "; ")
+	reason := func(at string) string { return at + ": " + cmp.Or(f.all[at].why, "its connection was closed") }
+	return strings.Join(slice.Map(slices.Sorted(maps.Keys(f.all)), reason), "; ")
 }
 
 // pick is under f.mu.
@@ -247,12 +245,8 @@ func (f *fleet) pick(k kind, tried map[string]bool) *backend {
 	if len(ready) == 0 {
 		return nil
 	}
-	if k == writes {
-		for _, b := range ready {
-			if b.at == f.leader {
-				return b
-			}
-		}
+	if leader, isReady := cluster.First(ready, func(b *backend) bool { return b.at == f.leader }); isReady && k == writes {
+		return leader
 	}
 	f.next++
 	return ready[f.next%len(ready)]

@@ -4,6 +4,7 @@
 package top
 
 import (
+	"cmp"
 	"strings"
 	"time"
 )
@@ -116,9 +117,7 @@ func (c Client) String() string {
 	if c.HTTP {
 		more = append(more, "HTTP")
 	}
-	if c.Address == "" {
-		c.Address = "unknown address"
-	}
+	c.Address = cmp.Or(c.Address, "unknown address")
 	if more == nil {
 		return c.Address
 	}

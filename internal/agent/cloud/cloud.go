@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Cloud does to machines what the plan asks. All methods are idempotent, safe
@@ -151,23 +152,15 @@ func (cl *Machines) noteDepartures(v cluster.View, now time.Time) {
 			cl.drainingAt = now
 		}
 	}
-	for name := range cl.departsSince {
-		if p, in := v.Peer(name); !in || p.State != cluster.Terminating {
-			delete(cl.departsSince, name)
-		}
-	}
+	maps.DeleteFunc(cl.departsSince, func(name string, _ time.Time) bool {
+		p, in := v.Peer(name)
+		return !in || p.State != cluster.Terminating
+	})
 }
 
 // shown are the ids, sorted, that the view shows.
 func shown(heard map[string]time.Time, v cluster.Fact[cluster.View]) []string {
-	var out []string
-	for id := range heard {
-		if inView(v, id) {
-			out = append(out, id)
-		}
-	}
-	slices.Sort(out)
-	return out
+	return slice.Where(slices.Sorted(maps.Keys(heard)), func(id string) bool { return inView(v, id) })
 }
 
 func inView(v cluster.Fact[cluster.View], id string) bool {

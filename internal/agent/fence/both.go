@@ -1,6 +1,7 @@
 package fence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -62,9 +63,7 @@ func (b *Both) Observe(o plan.Observation) Facts {
 	if inCopy.Successor.Epoch > facts.Successor.Epoch {
 		facts.Successor = inCopy.Successor
 	}
-	if facts.ToldOver == "" {
-		facts.ToldOver = inCopy.ToldOver
-	}
+	facts.ToldOver = cmp.Or(facts.ToldOver, inCopy.ToldOver)
 	return facts
 }
 

@@ -229,9 +229,7 @@ func snapshotMoves(o plan.Observation) bool {
 // blamesSetup is true of failures that leave etcd's open connections working: those of a name
 // lookup or a certificate.
 func blamesSetup(err error) bool {
-	var lookup *net.DNSError
-	var file *fs.PathError
-	return errors.As(err, &lookup) || errors.As(err, &file) || tlsfiles.Failure(err) != ""
+	return errors.As(err, new(*net.DNSError)) || errors.As(err, new(*fs.PathError)) || tlsfiles.Failure(err) != ""
 }
 
 // limit leaves time for a new TLS connection.

@@ -91,8 +91,7 @@ func (c counters) since(last counters) cluster.Usage {
 	}
 	u.WALFsync, u.Commit = mean(walMetric), mean(commitMetric)
 	if _, counted := c.values[requestsMetric]; counted { // else the rate is unknown, not zero
-		rate := grown(requestsMetric) / c.at.Sub(last.at).Seconds()
-		u.Rate = &rate
+		u.Rate = new(grown(requestsMetric) / c.at.Sub(last.at).Seconds())
 	}
 	return u
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // ErrUnlisted means that a member does not know our entry as we were invited
@@ -55,12 +56,7 @@ func (ms *Members) listedAt(ctx context.Context, at, id string) error {
 	if err != nil {
 		return err
 	}
-	var ours []cluster.Member
-	for _, m := range p.Members {
-		if m.Listens(ms.PeerURL()) || m.ID.String() == id {
-			ours = append(ours, m)
-		}
-	}
+	ours := slice.Where(p.Members, func(m cluster.Member) bool { return m.Listens(ms.PeerURL()) || m.ID.String() == id })
 	switch {
 	case len(ours) == 0:
 		return fmt.Errorf("%w: %s lists no member at %s", ErrUnlisted, at, ms.PeerURL())

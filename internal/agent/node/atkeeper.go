@@ -96,8 +96,7 @@ func Undone(err error) bool {
 // Lost says that no whole answer has come: whether the asked agent has done it,
 // or does it still, is not known.
 func Lost(err error) bool {
-	unanswered, cut := (*url.Error)(nil), (*net.OpError)(nil)
-	return errors.Is(err, ErrSilent) || errors.As(err, &unanswered) || errors.As(err, &cut) || errors.Is(err, io.ErrUnexpectedEOF)
+	return errors.Is(err, ErrSilent) || errors.As(err, new(*url.Error)) || errors.As(err, new(*net.OpError)) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // ErrSilent marks a request that was broken off, for its agent answers nothing.

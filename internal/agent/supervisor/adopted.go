@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // adoptedFile holds the flags of the etcd that ran on this machine before quorate's.
@@ -180,7 +181,7 @@ func (sv *Supervisor) carryOver(ctx context.Context, e etcd.Candidate, c etcd.Co
 	}
 	carried, unbound := etcd.Bindable(carried)
 	sv.showCarried(carried)
-	sv.Notice("carried", listed("etcd runs without these settings of the adopted etcd: %s; list them in adopt-ignore to accept that", texts(append(omitted, unbound...))))
+	sv.Notice("carried", listed("etcd runs without these settings of the adopted etcd: %s; list them in adopt-ignore to accept that", slice.Map(append(omitted, unbound...), etcd.Omitted.String)))
 	return carried, nil
 }
 

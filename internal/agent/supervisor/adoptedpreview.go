@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const previewPace = time.Second
@@ -52,7 +53,7 @@ func (sv *Supervisor) preview(ctx context.Context, next etcd.Candidate, c etcd.C
 	c.Carried = carried
 	if sv.adopted.load().foreign { // else the start has shown what it used
 		sv.Notice("adoption", errors.Join(
-			listed("check before you stop the old etcd; not carried over: %s", slices.Concat(f.lost, texts(omitted))),
+			listed("check before you stop the old etcd; not carried over: %s", slices.Concat(f.lost, slice.Map(omitted, etcd.Omitted.String))),
 			listed("kept on this machine only: %s; give replacement members theirs in etcd-flags", etcd.Shown(c, f.unshared(c)))))
 		sv.showCarried(carried)
 	}
@@ -66,14 +67,6 @@ func (f adoptedFacts) unshared(c etcd.Config) []string {
 		return local
 	}
 	return append(local, slices.DeleteFunc(portable, func(flag string) bool { return slices.Contains(f.sharedFlags(), flag) })...)
-}
-
-func texts(all []etcd.Omitted) []string {
-	var out []string
-	for _, o := range all {
-		out = append(out, o.String())
-	}
-	return out
 }
 
 // listed is nil for no items.

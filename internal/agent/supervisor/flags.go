@@ -83,8 +83,7 @@ func (sv *Supervisor) flagsFor(s plan.StartEtcd) (flags []string, news bool) {
 func (sv *Supervisor) distrustFlags() {
 	run := sv.flags.run.Load()
 	if run == nil && sv.roll.done.Flags { // an earlier agent has started it
-		next := sv.flags.forNext(sv.Etcd.Extra)
-		run = &next
+		run = new(sv.flags.forNext(sv.Etcd.Extra))
 	}
 	if run != nil && sv.flags.worked != nil && !same(sv.flags.worked, *run) {
 		sv.flags.refused.Store(run)

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/durable"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -80,11 +81,7 @@ func (sv *Supervisor) renewPEMCopies(running bool) error {
 			problems[*path] = fmt.Errorf("%s now has a byte order mark, which the running etcd cannot read; remove the mark, or restart the agent", *path)
 		}
 	}
-	var all []error
-	for _, path := range slices.Sorted(maps.Keys(problems)) {
-		all = append(all, problems[path])
-	}
-	return errors.Join(all...)
+	return errors.Join(slice.Map(slices.Sorted(maps.Keys(problems)), func(path string) error { return problems[path] })...)
 }
 
 func writeChanged(path string, text []byte) error {

@@ -182,12 +182,10 @@ func (s *Stores) look(ctx context.Context, d *directory) {
 
 // storesElsewhere names a leader that stores backups although this node finds no ledger, or returns "".
 func storesElsewhere(o plan.Observation) string {
-	for _, r := range o.Reports {
-		if o.Ledger.Charter.Absent() && r.Keeper && r.Backup != nil && r.Care.Store == "" {
-			return r.Name
-		}
-	}
-	return ""
+	leader, _ := cluster.First(o.Reports, func(r cluster.Report) bool {
+		return o.Ledger.Charter.Absent() && r.Keeper && r.Backup != nil && r.Care.Store == ""
+	})
+	return leader.Name
 }
 
 func (s *Stores) save() {
