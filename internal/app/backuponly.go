@@ -183,12 +183,25 @@ func (w *Wiring) recordFound(ctx context.Context, a *agent.Agent) {
 	found, written, logged := w.Config.Found(), config.Found{}, ""
 	found.Agent, found.KeyToken = w.agentAt(w.Config.Host, w.Config.AgentPort), w.Options.KeyToken
 	for ; ctx.Err() == nil; clock.Pause(ctx, findEvery) {
-		if r := a.Report(); r.Members != nil {
+		r := a.Report()
+		switch {
+		case r.Etcd.MemberID == 0: // nothing shows which directory it uses
+		case r.Disk.State != cluster.DiskElsewhere || locate.RunsOn(found.DataDir, datadir.ToWALDir(found.DataDir)):
+			found.UnusedSince = time.Time{}
+		case found.UnusedSince.IsZero():
+			found.UnusedSince = r.At
+		}
+		if r.Members != nil {
 			if found.Peers, found.Voters = peerList(r), len(cluster.Voters(r.Members)); found.Peers != logged {
 				logged = found.Peers
 				w.Parts.Log.Info("found etcd's members", "peers", found.Peers, "voters", found.Voters, "version", r.Etcd.Version)
 			}
 		}
+		var forced error
+		if found.Setup.ForcesNewCluster && found.Voters > 1 {
+			forced = locate.ErrForced
+		}
+		a.Notice("forced", forced)
 		if found != written {
 			err := found.Write(w.Config.DataDir)
 			if a.Notice("found", err); err == nil {

@@ -9,7 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/config/record"
@@ -28,6 +31,7 @@ type Machine struct {
 func (m Machine) FoundAt(dir string) (restore.Site, bool) {
 	for _, a := range m.agents() {
 		if site, ok := siteOf(a.DataDir); ok && restore.SamePath(site.DataDir, dir) && !m.runsEtcdIn(dir) {
+			site.IsUnused = site.IsUnused && site.HoldsData() // an empty one is the operator's choice
 			return site, true
 		}
 	}
@@ -42,7 +46,7 @@ func (m Machine) Site(dir, store string) (restore.Site, error) {
 	}
 	if dir != "" {
 		site, found := m.FoundAt(dir)
-		if usual, recorded := siteOf(m.agents()[0].DataDir); !found && recorded && !strings.HasPrefix(usual.DataDir, "/proc/") {
+		if usual, recorded := siteOf(m.agents()[0].DataDir); !found && recorded && !usual.IsUnused && !strings.HasPrefix(usual.DataDir, "/proc/") {
 			site.Elsewhere = usual.DataDir
 		}
 		site.DataDir = dir
@@ -57,9 +61,13 @@ func (m Machine) Site(dir, store string) (restore.Site, error) {
 		site := restore.Site{Setup: locate.Setup{DataDir: m.Node.EtcdDataDir}}
 		return site, checkRecorded(site, m.Agent.Trusted)
 	}
+	advice := "set QUORATE_DATA_DIR to its --data-dir"
+	if os.Geteuid() != 0 {
+		advice = "use sudo, or " + advice
+	}
 	return restore.Site{}, errors.New("to: not given, and no agent on this machine has recorded etcd's data directory; " +
 		"give it, such as --to /var/lib/etcd for kubeadm or --to /var/lib/etcd/default for Debian's package. " +
-		"If an agent has run here, use sudo, or set QUORATE_DATA_DIR to its --data-dir")
+		"If an agent has run here, " + advice)
 }
 
 // agents returns this machine's usual agent, which need not exist, and then all that run.
@@ -93,7 +101,20 @@ func siteOf(agentDir string) (restore.Site, bool) {
 	f, ok := config.ReadFound(agentDir)
 	s := restore.Site{Setup: f.Setup, Name: f.Name, PeerURL: f.PeerURL, Peers: f.Peers, KnowsWAL: f.PID != 0 && f.Setup.DataDir != ""}
 	s.DataDir, s.WALDir = cmp.Or(s.DataDir, f.DataDir), cmp.Or(s.WALDir, f.SeparateWAL)
+	db, err := os.Stat(datadir.ToBackendFileName(s.DataDir))
+	s.IsUnused = !f.UnusedSince.IsZero() && (err != nil || db.ModTime().Before(f.UnusedSince))
 	return s, ok && filepath.IsAbs(s.DataDir)
+}
+
+// LoginAt returns the login of the agent beside that etcd, or nil if this command cannot read it.
+func (m Machine) LoginAt(s restore.Site) *backup.Login {
+	found, _ := config.ReadFound(m.Node.DataDir)
+	login, err := loginOf(m.Node.WithFound(found))()
+	isItsAgent := m.Agent.Exists() && s.PeerURL != "" && s.PeerURL == found.PeerURL
+	if !isItsAgent || err != nil || login.User != m.Agent.Setting("etcd-user") {
+		return nil
+	}
+	return &login
 }
 
 // systemDirs hold files that root obeys.

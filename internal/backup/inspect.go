@@ -22,12 +22,16 @@ type Contents struct {
 	Size     int64            // of the pages in the file, in bytes
 	Version  string           // the cluster version, such as 3.5.0; empty if none is recorded
 	LastPut  *mvccpb.KeyValue // the newest put since the last compaction, or nil
-
-	users users // nil: authentication is off
+	Users    Users            // only Inspect reads them
 }
 
 // Inspect reads every key of a database that no etcd has open. A bad file is ErrDamaged.
-func Inspect(db string) (Contents, error) { return inspect(db, os.OpenFile) }
+func Inspect(db string) (c Contents, err error) {
+	if c, err = inspect(db, os.OpenFile); err == nil {
+		c.Users, err = ReadUsers(db)
+	}
+	return c, err
+}
 
 // inspectFile is Inspect for an open file, which may have no name.
 func inspectFile(f *os.File) (Contents, error) {
@@ -71,9 +75,7 @@ func (c *Contents) read(tx *bbolt.Tx) error {
 		}
 		return nil
 	})
-	if c.Keys = live.count(); err == nil {
-		c.users, err = readUsers(tx)
-	}
+	c.Keys = live.count()
 	return err
 }
 

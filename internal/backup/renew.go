@@ -32,7 +32,7 @@ func Renew(db string) error {
 // State identifies the contents of a database within one history.
 type State struct {
 	// Digest is equal for two databases if members can start on them side by side: they have the same keys,
-	// leases and users. It does not depend on the snapshot that each came from, nor on entries that changed nothing.
+	// leases, users and alarms. It does not depend on the snapshot that each came from, nor on entries that changed nothing.
 	Digest   string
 	Revision int64
 }
@@ -53,6 +53,9 @@ func StateOf(db string, withHistory bool) (s State, err error) {
 		if auth := tx.Bucket(schema.Auth.Name()); auth != nil { // each change of a user or role raises the revision
 			enabled := string(auth.Get(schema.AuthEnabledKeyName)) == "\x01"
 			fmt.Fprintf(sum, "auth %t %x\n", enabled, auth.Get(schema.AuthRevisionKeyName))
+		}
+		if alarms := tx.Bucket(schema.Alarm.Name()); alarms != nil { // none after Renew
+			_ = alarms.ForEach(func(alarm, _ []byte) error { sum.Write(alarm); return nil })
 		}
 		if leases := tx.Bucket(schema.Lease.Name()); leases != nil {
 			return leases.ForEach(func(id, _ []byte) error {

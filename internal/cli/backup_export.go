@@ -24,6 +24,7 @@ type backupExport struct {
 	nodeFile
 	At     *point `placeholder:"REVISION|TIME" help:"Export the state at this point, as for restore --at. Default: the newest stored state."`
 	Etcd   string `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary to replay a log written by another minor version, as for restore (default ${default})."`
+	Exact  bool   `help:"Keep the state exactly as it was, as for restore. Without this, alarms and old revisions are dropped, and the revision is raised."`
 	Output string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
@@ -32,6 +33,7 @@ type exported struct {
 	Revision int64     `json:"revision"`
 	AsOf     time.Time `json:"as_of"`
 	Keys     int64     `json:"keys"`
+	Bump     uint64    `json:"bump"`
 }
 
 func (c *backupExport) Run(ctx context.Context, to streams) error {
@@ -42,7 +44,7 @@ func (c *backupExport) Run(ctx context.Context, to streams) error {
 	if errors.Is(err, backup.ErrNoRoom) {
 		return fmt.Errorf("%w; export to a file on a disk with more free space", err)
 	}
-	return err
+	return withSudoAdvice(err)
 }
 
 // toStdout exports through the temporary directory, because a database is restored in a file.
@@ -79,16 +81,17 @@ func (c *backupExport) write(ctx context.Context, to streams, name string) error
 		return input.Bad(fmt.Errorf("file: cannot write to %s: %w", filepath.Dir(c.File), errors.Unwrap(err)))
 	}
 	defer os.RemoveAll(work)
-	job := restore.Job{Stored: c.Stored, To: work, At: (*string)(c.At), Etcd: c.Etcd, InitialCluster: "default=http://localhost:2380"}
+	job := restore.Job{Stored: c.Stored, To: work, At: (*string)(c.At), Etcd: c.Etcd, Bump: restore.DefaultBump, Exact: c.Exact, InitialCluster: "default=http://localhost:2380"}
 	err = job.Run(ctx, restore.Output{Warnings: to.err, Built: func(r restore.Result) error {
 		if err := backup.Export(work, c.File); err != nil {
 			return fmt.Errorf("writing %s: %w", c.File, err)
 		}
-		done := exported{name, r.Revision, r.Plan.Reaches().UTC(), r.Keys}
+		done := exported{name, r.Revision, r.Plan.Reaches().UTC(), r.Keys, r.Bump}
 		if c.Output == "json" {
 			return writeJSON(to.out, done)
 		}
 		fmt.Fprintf(to.out, "exported revision %d, as of %s, to %s\nit holds %s\n", done.Revision, done.AsOf.Format(time.RFC3339), done.File, counted(done.Keys, "key"))
+		printBump(to.out, r)
 		return nil
 	}})
 	return withOtherClusters(ctx, c.Place, err)

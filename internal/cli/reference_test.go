@@ -134,7 +134,7 @@ func sharedFlags(all []*kong.Node) []flagSet {
 	}
 	return []flagSet{
 		{"Connection", of("ready")},
-		{"Store", of("backup export", "at", "etcd")},
+		{"Store", of("backup export", "at", "etcd", "exact")},
 		{"Endpoint", of("proxy", "listen", "user", "agent-port")},
 		{"Journal", flagsNotIn(of("journal list"), of("backup export"))},
 		{"Restart", flagsNotIn(of("roll"), of("ready"))},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -31,7 +32,9 @@ type restoreCmd struct {
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
 	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default}; with --in-place, the recorded members)."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`
-	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default}; in place, a multiple of it that also covers earlier restores)."`
+	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default}, or a multiple of it that also covers earlier restores)."`
+	Exact          bool    `help:"Keep the state exactly as it was, with its alarms, its revision and all older ones. etcd may then refuse writes, and old watchers miss events."`
+	AllowOldAuth   bool    `help:"Restore in place even if that turns authentication off, brings back an old password or a deleted user, or locks the agent out."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
 	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small, but does not read the snapshot."`
 	Verify         bool    `help:"With --dry-run: read every byte of the snapshot and the log, as a restore does."`
@@ -40,7 +43,8 @@ type restoreCmd struct {
 }
 
 func (c *restoreCmd) job() *restore.Job {
-	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify}
+	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify,
+		Exact: c.Exact, AllowOldAuth: c.AllowOldAuth}
 }
 
 func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
@@ -51,7 +55,7 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 	job := c.job()
 	job.ExactBump = isGiven(k, "bump")
 	if job.AtDiffers = atDiffers(k, inPlace); inPlace {
-		return c.runInPlace(ctx, k, job, site, to)
+		return withSudoAdvice(c.runInPlace(ctx, k, job, site, to))
 	}
 	err = job.Run(ctx, restore.Output{Warnings: to.err,
 		Planned: func(dry restore.Rehearsal) error {
@@ -62,7 +66,15 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, to streams) error
 			defer c.warnOfOneMember(to.err, r.Voters)
 			return c.printRestored(to.out, r)
 		}})
-	return withOtherClusters(ctx, c.Place, err)
+	return withSudoAdvice(withOtherClusters(ctx, c.Place, err))
+}
+
+// withSudoAdvice adds nothing to a cause that root would meet too.
+func withSudoAdvice(err error) error {
+	if errors.Is(err, syscall.EACCES) && os.Geteuid() != 0 {
+		return fmt.Errorf("%w; run this with sudo, or as the owner of that path", err)
+	}
+	return err
 }
 
 // warnOfOneMember keeps an owner from starting a separate cluster on each machine.
@@ -102,11 +114,15 @@ func (c *restoreCmd) printRestored(out io.Writer, r restore.Result) error {
 	if r.Checked > 0 {
 		fmt.Fprintf(out, "at revision %d the key hash matches the live cluster's\n", r.Checked)
 	}
-	if r.Bump > 0 {
-		fmt.Fprintf(out, "the new cluster begins at revision %d; older ones are compacted\n", r.Revision+int64(r.Bump))
-	}
+	printBump(out, r)
 	for _, dir := range r.Dirs {
 		fmt.Fprintf(out, "data directory: %s\n", dir)
 	}
 	return nil
+}
+
+func printBump(out io.Writer, r restore.Result) {
+	if r.Bump > 0 {
+		fmt.Fprintf(out, "the new cluster begins at revision %d; older ones are compacted\n", r.Revision+int64(r.Bump))
+	}
 }

@@ -42,7 +42,7 @@ type memberCommand struct {
 // readingFlags say which backups a command reads, and how. stateFlags change what it builds from them.
 var (
 	readingFlags = slices.Concat([]string{"store", "cluster", "backup-allow-unsigned"}, keyFlags)
-	stateFlags   = []string{"config", "etcd"}
+	stateFlags   = []string{"config", "etcd", "exact", "allow-old-auth"}
 )
 
 func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r restoreCommands) {

@@ -74,6 +74,7 @@ func (c *restoreCmd) runInPlace(ctx context.Context, k *kong.Context, job *resto
 	if !isGiven(k, "initial-cluster") {
 		job.InitialCluster = ""
 	}
+	site.Login = thisMachine(k).LoginAt(site)
 	talk := &inPlaceDialog{restoreCmd: c, ctx: ctx, to: to, commands: restoreCommandsFor(k, c, site)}
 	var reading context.Context
 	reading, talk.hasRead = context.WithCancel(ctx)

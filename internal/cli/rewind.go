@@ -28,7 +28,7 @@ type rewindCmd struct {
 	Into        *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
 	quoting
 	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
-	AllowLockout bool   `help:"Rewind even if etcd rejects the agents' login at the target. etcd serves, but nothing is backed up or repaired until every agent has the login of that time."`
+	AllowOldAuth bool   `aliases:"allow-lockout" help:"Rewind even if that turns authentication off, or brings back an old password or a deleted user. If etcd then rejects the agents' login, nothing is backed up or repaired until every agent has the login of that time."`
 	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
 	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 
@@ -63,7 +63,7 @@ func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error 
 	text := output.text(to)
 	var r rewound
 	r.RewindPreview, err = withProgress(to.err, "testing the restore", func() (control.RewindPreview, error) {
-		return a.PreviewRewind(ctx, control.RewindQuery{At: string(c.At), AllowLockout: c.AllowLockout})
+		return a.PreviewRewind(ctx, control.RewindQuery{At: string(c.At), AllowOldAuth: c.AllowOldAuth})
 	})
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.Rew
 	}
 	fmt.Fprintf(to.out, "Switching to epoch %d. To undo: quorate rewind --at %s%s\n", done.Epoch, done.Undo, c.sameCluster)
 	if p.LockedOut != "" {
-		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. Backups need it, and so does the undo, with --allow-lockout again.\n"+
+		fmt.Fprintln(to.out, "Now give every agent the login that was valid at the target. Backups need it, and so does the undo, with --allow-old-auth again.\n"+
 			"The agents reread --etcd-password-file; a new --etcd-user needs a restart.")
 		return &done, nil
 	}

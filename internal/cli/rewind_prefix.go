@@ -32,8 +32,8 @@ func (c *rewindCmd) prefixQuery() (q control.PrefixQuery, err error) {
 		err = errors.New("prefix: empty; give a prefix, or leave out --prefix to rewind the whole cluster")
 	case c.Into != nil && into == "":
 		err = errors.New("into: empty; give a prefix, or leave out --into")
-	case c.AllowLockout:
-		err = errors.New("allow-lockout: does not apply to --prefix, which changes no users")
+	case c.AllowOldAuth:
+		err = errors.New("allow-old-auth: does not apply to --prefix, which changes no users")
 	}
 	if err != nil {
 		return q, input.Bad(err)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/locate"
@@ -27,6 +28,8 @@ type Found struct {
 	Voters int    `json:"voters,omitempty"`
 	// KeyToken shows the agent that a command can read this file. It is new at each start.
 	KeyToken string `json:"key_token,omitempty"`
+	// UnusedSince is when etcd was first seen to run without DataDir. It is zero if etcd last used it.
+	UnusedSince time.Time `json:"unused_since,omitzero"`
 }
 
 // ReadFound returns what is recorded in a data directory.

@@ -12,8 +12,8 @@ import (
 type RewindQuery struct {
 	At       string `json:"at"`                  // as for `quorate restore --at`
 	PassedOn bool   `json:"passed_on,omitempty"` // see BackupRequest
-	// AllowLockout accepts a target at which etcd rejects the agents' login.
-	AllowLockout bool `json:"allow_lockout,omitempty"`
+	// AllowOldAuth accepts a target with weaker authentication, or at which etcd rejects the agents' login.
+	AllowOldAuth bool `json:"allow_lockout,omitempty"`
 }
 
 // RewindPreview is the result of a trial restore, beside the cluster's present state.

@@ -148,7 +148,7 @@ func (r *rig) putStored(c *clientv3.Client, key, value string) (revision int64) 
 func (r *rig) exportNewest() string {
 	r.t.Helper()
 	file := filepath.Join(r.t.TempDir(), "snapshot.db")
-	r.storeSays("exported", "backup", "export", file)
+	r.storeSays("exported", "backup", "export", file, "--exact") // a raised revision would make the restore easy to notice
 	return file
 }
 

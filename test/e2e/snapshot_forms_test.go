@@ -51,7 +51,7 @@ func packedAs(t *testing.T, format string, files ...string) string {
 func TestSnapshotForms(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	db := r.does(append([]string{"backup", "export", "-"}, quietStore(t)...)...)
+	db := r.does(append([]string{"backup", "export", "-", "--exact"}, quietStore(t)...)...)
 	member := db[:len(db)-32] + strings.Repeat("\x00", 1<<20)
 	gz := func(content string) string { return packedAs(t, "gzip", "", content) }
 	headers := 2 * os.Getpagesize()

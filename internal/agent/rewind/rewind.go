@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/replay"
@@ -112,12 +114,15 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	if err := storeIsBehind(cut, end, o.Disk, written); r.Plan.AfterEnd() && err != nil {
 		return p, err
 	}
-	if p.LockedOut, err = rw.lockedOut(then); err != nil {
+	old, err := rw.compareAuth(then.Users)
+	if err != nil {
 		return p, err
 	}
-	if p.LockedOut != "" && !q.AllowLockout {
-		return p, fmt.Errorf("the agents could not log in to etcd after this rewind: at the target, %s. Nothing was done. Choose another target, "+
-			"or add --allow-lockout and then give every agent the login that was valid at the target", p.LockedOut)
+	if err := old.Refusal(); err != nil && !q.AllowOldAuth {
+		return p, err
+	}
+	if p.LockedOut = old.LockedOut; old.Weaker != "" {
+		p.Warnings = append(p.Warnings, "at the target, "+old.Weaker)
 	}
 	if note := r.Unconfirmed(); note != "" {
 		p.Warnings = append(p.Warnings, note)
@@ -155,19 +160,20 @@ func (rw *Rewinder) revision(ctx context.Context) int64 {
 	return rw.Latest().Observation.Etcd.Value().Revision
 }
 
-// lockedOut says why etcd would reject this agent's login at the target, or returns "".
-func (rw *Rewinder) lockedOut(target backup.Contents) (string, error) {
+// compareAuth compares the target's users with the local etcd's, and with this agent's login.
+func (rw *Rewinder) compareAuth(target backup.Users) (backup.OldAuth, error) {
 	if rw.Login == nil {
-		return "", nil
+		return backup.OldAuth{}, nil
+	}
+	now, err := backup.ReadUsers(datadir.ToBackendFileName(rw.Etcd.DataDir))
+	if err != nil {
+		return backup.OldAuth{}, fmt.Errorf("reading etcd's users: %w", err)
 	}
 	login, err := rw.Login()
 	if err != nil {
-		return "", fmt.Errorf("reading this agent's login: %w", err)
+		return backup.OldAuth{}, fmt.Errorf("reading this agent's login: %w", err)
 	}
-	if err := target.Admits(login); err != nil {
-		return err.Error(), nil
-	}
-	return "", nil
+	return backup.CompareAuth(now, target, &login), nil
 }
 
 // Rewind implements control.Agent.

@@ -59,7 +59,7 @@ func (c *Job) identityOf(p replay.Plan, state backup.State) identity {
 		}
 		return id
 	}
-	if newest > p.Base.Epoch { // the others may have been restored and started first
+	if newest > p.Base.Epoch && c.Name != "" { // the others may have been restored and started first
 		for _, theirs := range []identity{after(newest-1, false), after(newest-1, true)} {
 			if ids := c.idsOf(theirs); ids.ClusterID == c.since.stored.charter.Seed.ClusterID && !c.since.hasRun(ids) {
 				theirs.isRepeat = true // the others have run, so they would choose another

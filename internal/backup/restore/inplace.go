@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -43,6 +44,14 @@ type Replacement struct {
 
 // InitialCluster is Members as etcd's --initial-cluster.
 func (r Replacement) InitialCluster() string { return initialCluster(r.Members) }
+
+// forcedWarning is no refusal, because nothing shows whether the flag has been removed since etcd stopped.
+func (r Replacement) forcedWarning() []string {
+	if r.ForcesNewCluster && len(r.Members) > 1 {
+		return []string{locate.ErrForced.Error()}
+	}
+	return nil
+}
 
 // Replaced is the result of a restore in place.
 type Replaced struct {
@@ -131,6 +140,7 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	if len(r.Members) == 1 {
 		return nil
 	}
+	r.Warnings = append(r.Warnings, r.forcedWarning()...)
 	if err := c.checkPoint(r.Plan); err != nil {
 		return input.Bad(err)
 	}
@@ -199,11 +209,14 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	if err != nil {
 		return fmt.Errorf("%w\netcd's data is unchanged", err)
 	}
-	r.Plan, r.Warnings = built.Plan, nil
+	r.Plan, r.Warnings = built.Plan, r.forcedWarning() // again, beside the command that starts etcd
 	done := Replaced{Result: built}
 	db, data := datadir.ToBackendFileName(staged), etcd.ReadWALMember(datadir.ToWALDir(staged))
 	if done.Keys, err = backup.CountKeys(db); err != nil {
 		return fmt.Errorf("counting the restored keys: %w", err)
+	}
+	if err := c.checkAuth(&r, db); err != nil {
+		return err
 	}
 	if text := r.overQuota(db); text != "" {
 		r.Warnings = append(r.Warnings, text)
@@ -237,6 +250,27 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 		return err
 	}
 	return os.Remove(r.pendingFile())
+}
+
+// checkAuth applies the rule of a rewind to the restored database.
+func (c *Job) checkAuth(r *Replacement, db string) error {
+	target, err := backup.ReadUsers(db)
+	if err != nil {
+		return fmt.Errorf("reading the restored users: %w", err)
+	}
+	now, err := backup.ReadUsers(datadir.ToBackendFileName(r.DataDir))
+	isLost := err != nil || r.stored.lost.Path != ""
+	if hasLogin := r.Login != nil && r.Login.User != ""; now == nil && isLost && hasLogin {
+		now = backup.Users{}
+	}
+	old := backup.CompareAuth(now, target, r.Login)
+	if !c.AllowOldAuth {
+		return old.Refusal()
+	}
+	if text := cmp.Or(old.Weaker, old.LockedOut); text != "" {
+		r.Warnings = append(r.Warnings, "in the restored data, "+text)
+	}
+	return nil
 }
 
 // checkRejoin refuses to take a member back to the start of a cluster in which it has voted, which only

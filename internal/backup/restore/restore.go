@@ -22,10 +22,12 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
-	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
 )
+
+// DefaultBump is the default of --bump.
+const DefaultBump = 1_000_000_000
 
 // Job describes a restore. Its exported fields are the flags of `quorate restore`.
 type Job struct {
@@ -34,6 +36,7 @@ type Job struct {
 	At, Token                      *string // nil: not given
 	Bump                           uint64
 	DryRun, Verify                 bool
+	Exact, AllowOldAuth            bool
 	// ExactBump says that the operator has chosen Bump, so that earlier restores do not raise it.
 	ExactBump bool
 	// AtDiffers says why At, as it was typed, is another instant on another machine. Empty: it is not.
@@ -43,7 +46,7 @@ type Job struct {
 	members types.URLsMap
 	inPlace bool
 	since   since
-	settled identity // zero until the database is restored, and for a single scratch member
+	settled identity // zero until the database is restored
 }
 
 // Output receives what a restore reports.
@@ -100,6 +103,11 @@ func (c *Job) commonProblems() []error {
 			all.add("name", fmt.Errorf("%q is not in initial-cluster: want one of its names", c.Name))
 		}
 	}
+	if c.Exact && c.ExactBump && c.Bump > 0 {
+		all.add("bump", errors.New("cannot be combined with --exact, which keeps the revision"))
+	} else if c.Exact {
+		c.Bump = 0
+	}
 	if c.Bump > 1<<40 {
 		all.add("bump", fmt.Errorf("%d: want at most %d", c.Bump, uint64(1)<<40))
 	}
@@ -137,9 +145,8 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	if done.Keys, err = backup.CountKeys(datadir.ToBackendFileName(done.Dirs[0])); err != nil {
 		return fmt.Errorf("counting the restored keys: %w", err)
 	}
-	if base := done.Plan.Base; base.BackupOnly {
-		list, _ := ledger.Open(st.Store, st.Cluster).Checkpoint(ctx, base.Epoch) // only for a warning
-		done.Voters = cluster.Voters(list.Members)
+	if done.Plan.Base.BackupOnly {
+		done.Voters = cluster.Voters(c.since.stored.list.Members)
 	}
 	return to.Built(done)
 }
@@ -156,10 +163,10 @@ func (c *Job) restore(ctx context.Context, st *archive.Archive, to Output, build
 		if err := c.checkPoint(p); err != nil && isOneOfSeveral {
 			return input.Bad(err)
 		}
-		if c.inPlace || isOneOfSeveral && p.Base.BackupOnly { // it may be for a member without an agent
-			if err := c.readSince(ctx, st, p); err != nil {
-				return err
-			}
+		if err := c.readSince(ctx, st, p); err != nil && (c.inPlace || isOneOfSeveral) {
+			return err
+		} else if err != nil { // no other machine must come to the same result
+			warn.once("warning: %v", err)
 		}
 		warn.ofPlan(p)
 		if c.Token != nil && isOneOfSeveral && c.cut == (replay.Cut{}) { // a derived token tells them apart
@@ -227,7 +234,7 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, to Ou
 		return r, err
 	}
 	handOver(work)
-	for _, t := range c.targets(work, "") {
+	for _, t := range c.targets(work) {
 		from, into := t.DataDir, filepath.Join(c.To, t.Name)
 		if c.alone() {
 			from, into = datadir.ToMemberDir(from), datadir.ToMemberDir(c.To)
@@ -241,10 +248,8 @@ func (c *Job) build(ctx context.Context, src replay.Source, p replay.Plan, to Ou
 
 // stage builds each member's data directory in work, under the member's name.
 func (c *Job) stage(ctx context.Context, src replay.Source, p replay.Plan, work string, to Output) (replay.Result, error) {
-	targets, say := c.targets(work, c.tokenOf(p)), progressTo(to.Warnings)
-	if c.inPlace || len(c.members) > 1 {
-		targets[0].Settle = c.settle(p, to.Warnings, say)
-	}
+	targets, say := c.targets(work), progressTo(to.Warnings)
+	targets[0].Settle = c.settle(p, to.Warnings, say)
 	r, err := replay.Build(ctx, src, p, say, targets...)
 	if err == nil {
 		err = archive.Incomplete(r)
@@ -255,12 +260,11 @@ func (c *Job) stage(ctx context.Context, src replay.Source, p replay.Plan, work 
 // alone says that --to itself becomes a data directory.
 func (c *Job) alone() bool { return c.Name != "" || len(c.members) == 1 }
 
-func (c *Job) targets(work, token string) (all []backup.Target) {
+func (c *Job) targets(work string) (all []backup.Target) {
 	for _, name := range slices.Sorted(maps.Keys(c.members)) {
 		if c.Name == "" || c.Name == name {
 			urls := strings.Join(c.members[name].StringSlice(), ",")
-			all = append(all, backup.Target{DataDir: filepath.Join(work, name), Name: name, PeerURL: urls, InitialCluster: c.InitialCluster,
-				Token: token, Bump: c.Bump, Sparing: true})
+			all = append(all, backup.Target{DataDir: filepath.Join(work, name), Name: name, PeerURL: urls, InitialCluster: c.InitialCluster, Sparing: true})
 		}
 	}
 	return all

@@ -45,8 +45,8 @@ func progressTo(out io.Writer) replay.Progress {
 }
 
 func (c *Job) result(r replay.Result, took time.Duration) Result {
-	all := Result{Result: r, AsOf: r.Plan.Reaches(), Took: took, Token: c.tokenOf(r.Plan), Bump: max(c.Bump, c.settled.bump), IsRepeat: c.settled.isRepeat}
-	for _, t := range c.targets(c.To, "") {
+	all := Result{Result: r, AsOf: r.Plan.Reaches(), Took: took, Token: c.settled.token, Bump: c.settled.bump, IsRepeat: c.settled.isRepeat}
+	for _, t := range c.targets(c.To) {
 		dir := t.DataDir
 		if c.alone() {
 			dir = c.To

@@ -30,6 +30,10 @@ type Site struct {
 	Elsewhere string
 	// KnowsWAL says that the agent has seen etcd's flags, so that an empty WALDir means none.
 	KnowsWAL bool
+	// IsUnused says that the agent saw etcd run without DataDir, and that no etcd has written there since.
+	IsUnused bool
+	// Login is the agent's, or nil if that is unknown.
+	Login *backup.Login
 }
 
 // ErrEmbedded refuses the data of k3s and RKE2, which keep their own state beside it.
@@ -44,6 +48,10 @@ func (s Site) completed() (Site, error) {
 	if strings.HasPrefix(s.DataDir, "/proc/") || strings.HasPrefix(s.WALDir, "/proc/") {
 		return s, errors.New("etcd's data is in its container, and the agent found no volume behind it; " +
 			"name the directory on this machine with --to, and a separate WAL directory with --wal-dir")
+	}
+	if s.IsUnused {
+		return s, fmt.Errorf("etcd does not use %s: the agent saw it run without that directory, so nothing was changed. "+
+			"Give etcd's data directory with --to, and correct the agent's --etcd-data-dir. If etcd is to use this one again, empty it and give it with --to", s.DataDir)
 	}
 	if filepath.Base(s.DataDir) == "member" && (exist(filepath.Join(s.DataDir, "snap")) || exist(filepath.Join(s.DataDir, "wal"))) {
 		return s, fmt.Errorf("to: %s is inside etcd's data directory; give --to %s", s.DataDir, filepath.Dir(s.DataDir))
@@ -62,10 +70,7 @@ func (s Site) completed() (Site, error) {
 			return s, fmt.Errorf("%s is a mount point, so it cannot be quarantined; move its files into a directory on that disk, and link to that", dir)
 		}
 	}
-	if err := makeable(s.DataDir); err != nil {
-		return s, fmt.Errorf("%w; run this with sudo, or as etcd's user", err)
-	}
-	return s, nil
+	return s, makeable(s.DataDir)
 }
 
 // owner prefers another user to root, who can use anybody's files.
@@ -108,7 +113,7 @@ func (s Site) withWAL() (Site, error) {
 
 // holdsOnlyWAL keeps a mistaken --wal-dir from moving other files.
 func holdsOnlyWAL(dir string) error {
-	if _, err := os.Stat(filepath.Dir(dir)); err != nil {
+	if _, err := os.Stat(filepath.Dir(dir)); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; mount the WAL's disk, or create that directory", err)
 	}
 	entries, err := os.ReadDir(dir)

@@ -44,14 +44,14 @@ func (c *Job) checkPoint(p replay.Plan) error {
 	return &PointError{Why: c.AtDiffers, Fixed: FixedPoint(p)}
 }
 
-// settle returns the backup.Target.Settle for members that their owner starts. They must take
-// writes, and must not differ in their alarms. It keeps their identity in c.
+// settle returns the backup.Target.Settle of every restore and export. It keeps the members' identity in c.
 func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) func(context.Context, string) (string, uint64, error) {
-	return func(ctx context.Context, db string) (string, uint64, error) {
-		if err := backup.Renew(db); err != nil {
-			return "", 0, err
+	return func(ctx context.Context, db string) (_ string, _ uint64, err error) {
+		if !c.Exact { // etcd must take writes, with no agent to repair it
+			if err = backup.Renew(db); err == nil {
+				err = backup.Shrink(ctx, db, c.Bump > 0, func(done, total int64) { say("defragmenting", done, total) })
+			}
 		}
-		err := backup.Shrink(ctx, db, c.Bump > 0, func(done, total int64) { say("defragmenting", done, total) })
 		if errors.As(err, new(*backup.SpaceError)) {
 			fmt.Fprintf(warnings, "warning: the restore goes on without %v. Run `etcdctl defrag` once etcd serves\n", err)
 		} else if err != nil {
@@ -61,15 +61,4 @@ func (c *Job) settle(p replay.Plan, warnings io.Writer, say replay.Progress) fun
 		c.settled = c.identityOf(p, state)
 		return c.settled.token, c.settled.bump, err
 	}
-}
-
-// tokenOf returns the token of what is restored. Without a Settle it follows from the plan.
-func (c *Job) tokenOf(p replay.Plan) string {
-	switch {
-	case c.Token != nil:
-		return *c.Token
-	case c.settled.token != "":
-		return c.settled.token
-	}
-	return tokenFrom(p.Base.SHA256, p.Last.SHA256, p.Cut, c.Bump)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 
@@ -30,9 +31,23 @@ func storedMember(dataDir, name string) (cluster.Member, error) {
 	return members[i], nil
 }
 
-// readMembers reads the member list of a running etcd's database. bbolt cannot, because it waits
-// for etcd's lock. A commit may overwrite a page meanwhile, which gives an error.
 func readMembers(path string) (members []cluster.Member, err error) {
+	entries, err := ReadBucket(path, "members")
+	for _, id := range slices.Sorted(maps.Keys(entries)) {
+		var m struct {
+			ID                   uint64
+			Name                 string
+			PeerURLs, ClientURLs []string
+		}
+		err = errors.Join(err, json.Unmarshal(entries[id], &m))
+		members = append(members, cluster.Member{ID: cluster.MemberID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+	}
+	return members, err
+}
+
+// ReadBucket reads a small bucket of a database, also while etcd runs. bbolt cannot, because it waits
+// for etcd's lock. A commit may overwrite a page meanwhile, which gives an error.
+func ReadBucket(path, name string) (entries map[string][]byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -40,29 +55,22 @@ func readMembers(path string) (members []cluster.Member, err error) {
 	defer f.Close()
 	defer func() {
 		if recover() != nil { // an offset that is out of range
-			members, err = nil, fmt.Errorf("%s is being written, or is damaged", path)
+			entries, err = nil, fmt.Errorf("%s is being written, or is damaged", path)
 		}
 	}()
+	entries = map[string][]byte{}
 	db, root := openPages(f)
 	db.walk(db.page(root), 0, func(key, bucket []byte) {
-		if string(key) != "members" {
+		if string(key) != name {
 			return
 		}
 		top := bucket[bucketHeader:] // a small bucket is stored inline
 		if id := native.Uint64(bucket); id != 0 {
 			top = db.page(id)
 		}
-		db.walk(top, 0, func(_, entry []byte) {
-			var m struct {
-				ID                   uint64
-				Name                 string
-				PeerURLs, ClientURLs []string
-			}
-			err = errors.Join(err, json.Unmarshal(entry, &m))
-			members = append(members, cluster.Member{ID: cluster.MemberID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
-		})
+		db.walk(top, 0, func(key, value []byte) { entries[string(key)] = value })
 	})
-	return members, err
+	return entries, nil
 }
 
 // bbolt's file format, in bytes. Numbers are in the machine's byte order.
@@ -70,8 +78,8 @@ const (
 	pageHeader, bucketHeader, elementSize = 16, 16, 16
 	metaPageSize, metaRoot, metaTx        = pageHeader + 8, pageHeader + 16, pageHeader + 48
 	branchPage                            = 1
-	// These bound the work on a damaged file. Both buckets are small.
-	largestPage, deepest = 1 << 20, 1
+	// These bound the work on a damaged file. Three levels hold over 100,000 users.
+	largestPage, deepest = 1 << 20, 2
 )
 
 var native = binary.NativeEndian

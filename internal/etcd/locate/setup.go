@@ -2,6 +2,7 @@ package locate
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -30,7 +31,13 @@ type Setup struct {
 	InPod bool `json:"in_pod,omitempty"`
 	// Quota is --quota-backend-bytes.
 	Quota int64 `json:"quota,omitempty"`
+	// ForcesNewCluster is --force-new-cluster.
+	ForcesNewCluster bool `json:"forces_new_cluster,omitempty"`
 }
+
+// ErrForced describes a member of several with ForcesNewCluster.
+var ErrForced = errors.New("this member's etcd was last started with --force-new-cluster, which makes it a cluster of its own at each start; " +
+	"remove that flag, ETCD_FORCE_NEW_CLUSTER or its line in the configuration file before etcd starts again")
 
 // Owner is that of etcd's files. The zero value is root.
 type Owner struct {
@@ -63,6 +70,7 @@ func (p process) setup(dataDir string) Setup {
 	}
 	s.WALDir = p.onMachine(cmp.Or(p.Reach(p.Flag("wal-dir")), linked))
 	s.Quota, _ = strconv.ParseInt(p.Flag("quota-backend-bytes"), 10, 64)
+	s.ForcesNewCluster, _ = strconv.ParseBool(p.Flag("force-new-cluster"))
 	if proc, err := procfs.NewProc(p.PID()); err == nil {
 		groups, _ := proc.Cgroups()
 		stat, _ := proc.Stat()
