@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/restore"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
+	"github.com/quorate/quorate/internal/etcd/locate"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -82,24 +82,13 @@ func (c *restoreCmd) warnOfOneMember(to io.Writer, voters []cluster.Member) {
 	if len(voters) < 2 || strings.Contains(c.InitialCluster, ",") {
 		return
 	}
-	var initial []string
-	for _, m := range voters {
-		for _, url := range m.PeerURLs {
-			initial = append(initial, m.Label()+"="+url)
-		}
-	}
-	slices.Sort(initial)
 	fmt.Fprintf(to, "WARNING: this directory is a cluster of one member, but the backup is of %d. Do not start one such directory on each machine: they would be separate clusters.\n"+
-		"To restore them all, use --in-place on each, or give each its --name, the same --at, and --initial-cluster %s\n", len(voters), strings.Join(initial, ","))
+		"To restore them all, use --in-place on each, or give each its --name, the same --at, and --initial-cluster %s\n", len(voters), restore.InitialCluster(voters))
 }
 
 // tellOwner says what to do where that owner is root.
 func (c *restoreCmd) tellOwner(to io.Writer) {
-	info, err := os.Stat(c.To)
-	if err != nil {
-		return
-	}
-	if of, ok := info.Sys().(*syscall.Stat_t); ok && of.Uid == 0 && os.Geteuid() == 0 {
+	if owner, exists := locate.OwnerOf(c.To); exists && owner.UID == 0 && os.Geteuid() == 0 {
 		fmt.Fprintf(to, "the directory belongs to root; if etcd runs as another user, run chown -R USER: %s\n", filepath.Clean(c.To))
 	}
 }

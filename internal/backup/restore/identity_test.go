@@ -11,7 +11,7 @@ import (
 // TestIdentityOfEachRestore follows one state through three restores, as the members a and c see them.
 func TestIdentityOfEachRestore(t *testing.T) {
 	const bump = 1_000_000_000
-	members, err := membersOf(initialCluster(named("a", "b", "c")))
+	members, err := membersOf(InitialCluster(named("a", "b", "c")))
 	must(t, err)
 	plan, state := replay.Plan{Base: cluster.Backup{Epoch: 1}}, backup.State{Digest: "same", Revision: 6}
 	store := since{stored: storedCluster{charter: cluster.Charter{Epoch: 1}}, snapshots: []cluster.Backup{{Epoch: 1, Revision: 900}}}

@@ -43,7 +43,7 @@ type Replacement struct {
 }
 
 // InitialCluster is Members as etcd's --initial-cluster.
-func (r Replacement) InitialCluster() string { return initialCluster(r.Members) }
+func (r Replacement) InitialCluster() string { return InitialCluster(r.Members) }
 
 // forcedWarning is no refusal, because nothing shows whether the flag has been removed since etcd stopped.
 func (r Replacement) forcedWarning() []string {

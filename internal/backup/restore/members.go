@@ -124,7 +124,7 @@ func chooseMembers(stored storedCluster, site Site, name string) ([]cluster.Memb
 	}
 	return nil, fmt.Errorf("initial-cluster: the store and this machine's agent list different members; choose one list, and use it on every member:\n"+
 		"  the store, as of %s:\n    --initial-cluster %s\n  this machine's agent:\n    --initial-cluster %s",
-		stored.list.At.UTC().Format(time.RFC3339), initialCluster(voting(listed)), initialCluster(own))
+		stored.list.At.UTC().Format(time.RFC3339), InitialCluster(voting(listed)), InitialCluster(own))
 }
 
 // haveSameURLs compares the agent's record, which has one URL for each member that has started, with a full list.
@@ -195,8 +195,8 @@ func asMembers(urls types.URLsMap) (all []cluster.Member) {
 	return all
 }
 
-// initialCluster writes members as etcd's --initial-cluster.
-func initialCluster(members []cluster.Member) string {
+// InitialCluster writes members as etcd's --initial-cluster.
+func InitialCluster(members []cluster.Member) string {
 	var all []string
 	for _, m := range members {
 		for _, url := range m.PeerURLs {

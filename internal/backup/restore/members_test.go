@@ -22,7 +22,7 @@ func TestChooseMembers(t *testing.T) {
 			list: cluster.Checkpoint{Members: named(names...), Vetoers: []string{"a"}, BackupOnly: []string{"a"}}}
 	}
 	agent := func(self string, names ...string) Site {
-		return Site{Name: self, PeerURL: named(self)[0].PeerURLs[0], Peers: initialCluster(named(names...))}
+		return Site{Name: self, PeerURL: named(self)[0].PeerURLs[0], Peers: InitialCluster(named(names...))}
 	}
 	collapsed, managed := store("a"), store("a", "b", "c")
 	collapsed.beforeLoss, managed.list.BackupOnly = named("a", "b", "c"), nil
@@ -84,7 +84,7 @@ func TestChooseSelf(t *testing.T) {
 func TestMembersWithOneNameStayApart(t *testing.T) {
 	members := named("a", "b")
 	members[0].Name, members[1].Name = "default", "default"
-	if got, want := initialCluster(voting(members)), "default=http://a:2380,default-2=http://b:2380"; got != want {
+	if got, want := InitialCluster(voting(members)), "default=http://a:2380,default-2=http://b:2380"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

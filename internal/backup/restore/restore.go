@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -146,7 +145,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 		return fmt.Errorf("counting the restored keys: %w", err)
 	}
 	if done.Plan.Base.BackupOnly {
-		done.Voters = cluster.Voters(c.since.stored.list.Members)
+		done.Voters = voting(c.since.stored.list.Members)
 	}
 	return to.Built(done)
 }
