@@ -25,7 +25,7 @@ var theirFlags = []string{
 	"--ignore-failed-read", "--print-join-command", "--control-plane", "--node-name", "--apiserver-advertise-address",
 	"--cascade", "--peer-urls", "--dial-timeout", "--interactive", "--limit", "--peer-skip-client-san-verification",
 	"--now", "--network", "--restart", "--stop-timeout", "--target", "--no-healthcheck", "--volumes", "--empty-password", "--no-password", "--command-timeout",
-	"--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
+	"--force-new-cluster", "--config-file", "--host-whitelist", "--wal-dir", "--unsafe-no-fsync", "--strict-reconfig-check", "--experimental-",
 	"--watch-progress-notify-interval", "--etcd-servers", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile",
 	"--enable-pprof", "--v2-deprecation", "--bump-revision", "--mark-compacted", "--cluster-reset", "--cluster-reset-restore-path", "--etcd-s3", "--etcd-expose-metrics", "--auto-tls",
 	"--x-s3", "--xa-s3", // the suffixes of S3 directory buckets

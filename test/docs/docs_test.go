@@ -184,6 +184,9 @@ func TestCommandLines(t *testing.T) {
 		}
 		for _, line := range commandLines(read(t, page)) {
 			checked++
+			if page == "CHANGELOG.md" { // it keeps a flag's former name, which is an alias
+				line = strings.ReplaceAll(line, "--allow-lockout", "--allow-old-auth")
+			}
 			if err := all.check(line); err != nil {
 				t.Errorf("%s: quorate %s: %v", page, line, err)
 			}
