@@ -20,7 +20,7 @@ func mutantChecks() (all []mutantCheck) {
 		wrong(afterStartRows(), askAfterStart), wrong(lateFounderRows(), askLateFounder), wrong(outdatedRows(), askOutdated),
 		wrong(printRows(), askPrint), wrong(printStartRows(), askPrintStart), wrong(provesRows(), askProves), wrong(retainLogRows(), askRetainLog),
 		wrong(historyLogRows(), askHistoryLog), wrong(unprunedRows(), askUnpruned), wrong(looksRows(), askLooks), wrong(gapRows(), askGap),
-		wrong(expireRows(), askExpire), wrong(dispensableRows(), askDispensable), wrong(upkeepRows(), askUpkeep), wrong(giveWayRows(), askGiveWay),
+		wrong(expireRows(), askExpire), wrong(dispensableRows(), askDispensable), wrong(delayedWindowRows(), askDelayedWindow), wrong(upkeepRows(), askUpkeep), wrong(giveWayRows(), askGiveWay),
 		wrong(sizeToKeepRows(), askSizeToKeep), wrong(diskWatchRows(), askDiskWatch), wrong(windowStepsRows(), askWindowSteps),
 		func() bool { return len(wrongFenceReads()) > 0 }, func() bool { return len(wrongEdges()) > 0 })
 	for _, check := range []func(failer){checkRefusals, checkPackable, checkWindowOfAFewHoursHasSteps, checkWindowBoundsAReplay,
