@@ -187,7 +187,7 @@ func backUpRows() map[string]row {
 		"and one was tried before":           {house3(snapshot("k", time.Minute), func(o *Observation) { o.Ledger.FullWanted, o.Ledger.BackupTried = true, o.Now.Add(-31*time.Second) }), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
 		"of a minor that has been left":      {house3(takenBy("3.7.3"), allRun(v36)), "keep: taking a scheduled full backup (by b): TakeBackup{b}"}, // etcd 3.6 refuses it, and the log goes on from it
 		"of one that a member still runs":    {house3(takenBy("3.7.3"), allRun(v36), says("c", func(r *cluster.Report) { r.Etcd.Version = "3.7.3" })), "keep: no membership change is needed (3 of 3 voters healthy)"},
-		"likewise, a minute after a failure": {house3(takenBy("3.7.3"), allRun(v36), ledger(func(l *Ledger) { l.BackupTried = noon.Add(-time.Minute) })), "keep: taking a scheduled full backup (by b): TakeBackup{b}"},
+		"likewise, a minute after a failure": {house3(takenBy("3.7.3"), allRun(v36), tried(time.Minute)), takes},
 		"of an older minor":                  {house3(takenBy("3.6.14"), allRun(v37)), "keep: taking a scheduled full backup (by b): TakeBackup{b}"}, // who restores may not have etcd 3.6 for the log behind it
 		"of an older one that a member runs": {house3(takenBy("3.6.14"), allRun(v37), says("c", func(r *cluster.Report) { r.Etcd.Version = "3.6.14" })), "keep: no membership change is needed (3 of 3 voters healthy)"},
 		"of an older one that we run":        {house3(takenBy("3.6.14"), allRun(v37), run("a", v36)), "keep: no membership change is needed (3 of 3 voters healthy)"},

@@ -62,8 +62,6 @@ func compactionDue(o *Observation) {
 	o.Settings.Care.CompactKeep, o.Care.Moments = time.Hour, []Moment{{o.Now.Add(-2 * time.Hour), 9}}
 }
 
-func checksHashes(o *Observation) { o.Settings.Care.HashEvery = time.Hour }
-
 func logNeedsSnapshot(o *Observation) { o.Ledger.FullWanted = true }
 
 func epochLacksSnapshot(o *Observation) { o.Ledger.Backup = cluster.Absent[cluster.Backup]() }
@@ -80,8 +78,8 @@ func backupOnlyRows() map[string]row {
 		"during a pause":                   {ownersHouse(snapshot("k", time.Hour), paused), coordinates},
 		"a pause, and the log needs one":   {ownersHouse(snapshot("k", 0), paused, logNeedsSnapshot), "keep backup_due"},
 		"a pause, and a new epoch":         {ownersHouse(paused, epochLacksSnapshot), "keep backup_due"},
-		"a hash check is due":              {ownersHouse(checksHashes), "keep hash_check_due"},
-		"a pause holds the hash check":     {ownersHouse(checksHashes, paused), coordinates},
+		"a hash check is due":              {ownersHouse(hourly), "keep hash_check_due"},
+		"a pause holds the hash check":     {ownersHouse(hourly, paused), coordinates},
 		"a compaction would be due":        {ownersHouse(compactionDue), coordinates},
 		"an authorization is left":         {ownersHouse(word(time.Hour, "b")), coordinates},
 		"etcd is down":                     {ownersHouse(etcdStopped), "wait backup_only_etcd_down"},
