@@ -3,7 +3,6 @@ package agent
 import (
 	"fmt"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -13,12 +12,9 @@ func orElsewhere(err error, o plan.Observation) error {
 		return err
 	}
 	for _, r := range o.Reports {
-		if usesStore(r) {
+		if r.UsesStore() {
 			return fmt.Errorf("%w; %s reports no trouble with the store, so run the command with --agent=%s", err, r.Name, r.Agent)
 		}
 	}
 	return err
 }
-
-// usesStore is false for an agent that is too old to say that the store fails.
-func usesStore(r cluster.Report) bool { return r.StoreUse.Name != "" && r.Care.Ledger.FailsFor == 0 }

@@ -197,8 +197,10 @@ type Report struct {
 	// reaches the log's end. Without Restorable it is only the age of the oldest segment.
 	LogSince   time.Time   `json:"log_since,omitzero"`
 	Restorable *Restorable `json:"restorable,omitempty"`
-	// Gaps are the newest that this agent has found in the stored log.
+	// Gaps are the newest between those ranges.
 	Gaps []LogGap `json:"log_gaps,omitempty"`
+	// DamageFound counts this agent's checks that have marked damage in the store. The ranges then change.
+	DamageFound int64 `json:"damage_found,omitempty"`
 	// Shortenings are the recent ones that this agent has made or heard of.
 	Shortenings []Shortening `json:"shortenings,omitempty"`
 	// Damaged says that this node has found what is stored damaged, and has not heard
@@ -241,6 +243,9 @@ type Report struct {
 
 // ServesPromptly reports that the node is a better place for clients than a slow one.
 func (r Report) ServesPromptly() bool { return r.Ready && r.Stall == "" && !r.IsSlow() }
+
+// UsesStore reports that the node has a store, and knows of no trouble with it.
+func (r Report) UsesStore() bool { return r.StoreUse.Name != "" && r.Care.Ledger.FailsFor == 0 }
 
 // IsSlow reports that the node's etcd answers late, or would under load because of its disk.
 func (r Report) IsSlow() bool { return r.Etcd.Slow || r.Care.Slow }

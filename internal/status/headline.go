@@ -95,6 +95,7 @@ func (s Status) isBlockedAlone() bool {
 
 func whyStopped(s Status) string {
 	hasCurrentCopy := s.Stores != nil && s.CopyBehind == ""
+	anotherStores := s.Find(CodeStoreFailing).Variant == leaderLacksStore
 	switch {
 	case s.BackupsStopped != "":
 		return s.BackupsStopped
@@ -102,7 +103,7 @@ func whyStopped(s Status) string {
 		return s.Find(CodeNotBackedUp).entry().headline
 	case s.State == NoQuorum:
 		return "the cluster has no quorum"
-	case s.Store != "" && !hasCurrentCopy: // the finding may be about one member only
+	case s.Store != "" && !hasCurrentCopy && !anotherStores: // the finding may be about one member only
 		return "the store cannot be used"
 	}
 	for _, f := range s.Findings {

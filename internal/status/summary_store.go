@@ -45,11 +45,14 @@ func storeFault(v Variant, by cluster.Report, cause string, since time.Time) []s
 	return []sighting{{variant: v, since: since, nodes: []string{by.Name}, details: []string{cause}}}
 }
 
-// shipsBeside reports that a follower has stored log well after the store began to fail the leader's agent.
+// shipsBeside reports that the store works for a follower that ships, although it fails the leader's agent.
+// An idle follower stores nothing, but it reads the ledger when it hears of that failure.
 func shipsBeside(shipper, keeper cluster.Report) bool {
-	const wellAfter = 10 * time.Second
+	const clocksDiffer, readsWithin = time.Second, time.Minute
 	onlyStoreFails := keeper.Care.Store != "" && keeper.Copy == nil // a second store takes the log in an outage too
-	return onlyStoreFails && shipper.Name != keeper.Name && shipper.Log.End.At.After(keeper.Care.StoreSince.Add(wellAfter))
+	hasStored := shipper.Log.End.At.After(keeper.Care.StoreSince.Add(clocksDiffer))
+	hasRead := shipper.UsesStore() && keeper.At.Sub(keeper.Care.StoreSince) >= readsWithin
+	return onlyStoreFails && shipper.Name != keeper.Name && (hasStored || hasRead)
 }
 
 func leaderOnStore(leader cluster.Report) []sighting {

@@ -27,6 +27,7 @@ type writeTest struct {
 	wanted   bool
 	triedAt  time.Time
 	passedAt time.Time // zero if the last one failed
+	readFor  time.Time // the start of the leader's failure that last caused a read
 }
 
 // wrote notes the result of a write to the ledger, and returns it. A failure may have another cause
@@ -40,8 +41,12 @@ func (b *Remote) wrote(err error) error {
 	return err
 }
 
-// hearAccess asks for a test while the leader's agent cannot use the ledger. The caller holds mu.
+// hearAccess asks for a read and a test while the leader's agent cannot use the ledger. The caller holds mu.
 func (b *Remote) hearAccess(r cluster.Report) {
+	if r.Care.Store != "" && !r.Care.StoreSince.Equal(b.test.readFor) {
+		b.test.readFor = r.Care.StoreSince
+		b.ReadSoon()
+	}
 	if fails := r.Care.Ledger.FailsFor; r.Keeper && fails >= writesEvery {
 		b.askForTest(min(fails, testCounts))
 	}
