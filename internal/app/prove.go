@@ -99,10 +99,11 @@ func verifyBackups(ctx context.Context, j verifyJob) ([]verify.Verdict, error) {
 	defer st.Close()
 	job := verify.Job{Deep: !j.Earlier, Earlier: j.Earlier, Scratch: j.Scratch, Etcd: j.Etcd, Compact: j.Compact, Revision: j.Revision}
 	all, err := job.Run(ctx, st, io.Discard)
-	if j.Earlier {
+	isDamaged := len(verify.Problems(all)) > 0
+	if j.Earlier || isDamaged {
 		err = errors.Join(err, st.MarkDamage(ctx, verify.Damaged(all)))
 	}
-	if len(verify.Problems(all)) > 0 {
+	if isDamaged {
 		return all, nil
 	}
 	return all, err

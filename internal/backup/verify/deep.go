@@ -3,6 +3,7 @@ package verify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -45,6 +46,19 @@ func (c *Job) check(ctx context.Context, st *archive.Archive, b cluster.Backup, 
 		v.Proof, v.Revision = &p, p.Revision
 	}
 	return err
+}
+
+// atFault returns the key of the snapshot or segment that made check fail, or "".
+func (c *Job) atFault(ctx context.Context, st *archive.Archive, b cluster.Backup, err error) string {
+	if errors.Is(err, backup.ErrDamaged) {
+		return b.Key
+	}
+	if chain.IsBad(err) {
+		if log, _ := c.verifyAfter(ctx, st, b); len(log) > 0 {
+			return log[0].damaged
+		}
+	}
+	return ""
 }
 
 // server is the etcd that serves what is restored: of its own minor, else the newest.

@@ -117,7 +117,7 @@ func (c *Job) verifyChain(ctx context.Context, s *archive.Archive, l chain.Chain
 			return v, listing
 		}
 		if now.Len() > 0 && now.First() <= l.First() {
-			v.Problem, v.segment = err.Error(), l.Key(c.walked+1)
+			v.Problem, v.damaged = err.Error(), l.Key(c.walked+1)
 			return v, nil
 		}
 		l = now.Between(0, l.Last())

@@ -46,7 +46,9 @@ func madeUp(key string, proof backup.Proof) bool {
 func Damaged(all []Verdict) map[string]bool {
 	damaged := map[string]bool{}
 	for _, v := range all {
-		damaged[cmp.Or(v.segment, v.Key)] = !v.Good && !v.NoRoom
+		if v.Good || v.damaged != "" {
+			damaged[cmp.Or(v.damaged, v.Key)] = !v.Good
+		}
 	}
 	return damaged
 }

@@ -58,7 +58,7 @@ type Verdict struct {
 	NoRoom   bool          `json:"no_room,omitempty"` // to restore it: it may be good or not
 	Reserve  bool          `json:"reserve,omitempty"` // with NoRoom: the space is kept for etcd
 
-	segment string // the key of the one at which a chain is damaged
+	damaged string // the key of the snapshot or segment at fault, if that is known
 }
 
 // Run reads what is wanted. A failure of the store or a key is an error, and says nothing about
@@ -89,7 +89,7 @@ func (c *Job) run(ctx context.Context, st *archive.Archive, to io.Writer) (all [
 			continue
 		case archive.IsDamage(err), errors.Is(err, backup.ErrNoRoom):
 			v.Good, v.Problem, v.NoRoom = false, err.Error(), errors.Is(err, backup.ErrNoRoom)
-			v.Reserve = reserve.Refused(err)
+			v.Reserve, v.damaged = reserve.Refused(err), c.atFault(ctx, st, b, err)
 		case err != nil && b.Key != c.newest && c.passOver(ctx, st, err) == nil:
 			continue
 		case err != nil:
