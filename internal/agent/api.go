@@ -109,6 +109,11 @@ func (a *Agent) Notice(subject string, fault error)                    { a.node.
 func (a *Agent) Unshipped() (time.Duration, bool)                      { return a.backups.Unshipped() }
 func (a *Agent) Backups(ctx context.Context) ([]cluster.Backup, error) { return a.backups.List(ctx) }
 
+// Restorable implements control.Agent.
+func (a *Agent) Restorable(ctx context.Context) (control.Restorable, error) {
+	return a.backups.Restorable(ctx)
+}
+
 // ReleaseBackup implements control.Agent.
 func (a *Agent) ReleaseBackup(ctx context.Context, q control.ReleaseRequest) (cluster.Backup, error) {
 	return a.backups.Release(ctx, q.Name)

@@ -35,7 +35,8 @@ type recoverCmd struct {
 	Wait         bool     `help:"Follow the recovery until the cluster has quorum. Exit code 1 if an agent needs an operator first."`
 	Yes          bool     `short:"y" help:"Do not ask for confirmation."`
 
-	shipped cluster.LogEnd // how far the agents report the log to be stored; zero: unknown
+	stored     *control.Restorable // nil: unknown
+	unverified bool                // the preview's backup comes from stored
 }
 
 func (c *recoverCmd) Run(ctx context.Context, to streams) error {
@@ -91,8 +92,8 @@ func (c *recoverCmd) Run(ctx context.Context, to streams) error {
 	if e, s, err = c.withBackup(ctx, out, e, s); err != nil {
 		return err
 	}
-	if status, err := fetch(ctx, c.Target, (*control.Client).Status); err == nil && status.Log != nil {
-		c.shipped = *status.Log
+	if len(listed) > 0 {
+		s = c.withStored(ctx, out, e.Observation.Ledger.Backups, s)
 	}
 	c.show(out, s, e.Observation.Now, listed)
 	return c.authorize(ctx, to, q)
@@ -162,6 +163,7 @@ func (c *recoverCmd) show(out io.Writer, s plan.Stakes, now time.Time, listed []
 	}
 	w.Flush()
 	fmt.Fprintf(out, "newest backup: %s\n", c.backupLine(s, now, listed))
+	c.showDamage(out, listed)
 	if s.Deadlock && !s.Continues {
 		fmt.Fprintln(out, "The members respond but form no quorum. Each log that is not used is quarantined, and its writes are reported as possibly lost.")
 	} else if len(c.Lost) > 0 {
@@ -246,10 +248,9 @@ func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time, listed []cluster.B
 	if l := b.Log; l.Index > b.Index {
 		line += fmt.Sprintf(", and the log stored after it up to term %d index %d (revision %d)", l.Term, l.Index, l.Revision)
 		b.Index = l.Index
-	} else if l := c.shipped; hasSurvivor && l.Epoch == b.Epoch && l.History() == b.History && l.Index > b.Index {
-		// A node whose own log is as long as the stored one does not read that.
-		line += fmt.Sprintf(", and the log stored after it up to term %d index %d (revision %d or later, not verified)", l.Term, l.Index, l.Revision)
-		b.Index = l.Index
+	}
+	if c.unverified {
+		line += " or later, not verified"
 	}
 	switch {
 	case !hasSurvivor:

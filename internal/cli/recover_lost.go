@@ -45,7 +45,7 @@ func (c *recoverCmd) showNamed(out io.Writer, epoch cluster.Epoch, now time.Time
 		what += fmt.Sprintf(", taken %s ago (revision %d)", now.Sub(listed[i].At).Round(time.Second), listed[i].Revision)
 	}
 	if !c.NoLog {
-		fmt.Fprintf(out, "Epoch %d ends. No disk that answers holds its data: %s is restored, with all of the log stored after it. What is not stored is gone.\n", epoch, what)
+		fmt.Fprintf(out, "Epoch %d ends. No disk that answers holds its data: %s is restored, with all of the log stored after it, up to any damage. Later writes are gone.\n", epoch, what)
 		return
 	}
 	fmt.Fprintf(out, "Epoch %d ends. No disk that answers holds its data: %s is restored as it is. What was written after it is gone, although a later log is stored.\n", epoch, what)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
@@ -34,6 +35,45 @@ func (c *recoverCmd) withBackup(ctx context.Context, out io.Writer, e control.Ex
 		}
 	}
 	return e, s, err
+}
+
+// withStored has the agent list the store. The result replaces a backup that the agent has not read in full.
+func (c *recoverCmd) withStored(ctx context.Context, out io.Writer, found plan.Backups, s plan.Stakes) plan.Stakes {
+	r, err := fetch(ctx, c.Target, (*control.Client).Restorable)
+	if err != nil {
+		fmt.Fprintln(out, "The stored log was not checked for damage:", err)
+		return s
+	}
+	onlyListed := (found.Unread || found.Outdone) && found.Backup.Value().Log.Number == 0
+	c.stored = &r
+	if !onlyListed && !found.Backup.Unknown() || c.Empty { // --empty expects backups that only look usable
+		return s
+	}
+	s.Backup = cluster.Absent[cluster.Backup]()
+	if len(r.Snapshots) > 0 && r.Snapshots[0].Epoch == s.Epoch {
+		s.Backup, c.unverified = cluster.Known(r.Snapshots[0]), true
+	}
+	return s
+}
+
+// showDamage names the known damage that keeps a recovery from the named backup, or else from the newest.
+func (c *recoverCmd) showDamage(out io.Writer, listed []cluster.Backup) {
+	for _, b := range listed {
+		if c.stored == nil || c.Backup != "" && b.Key != c.Backup {
+			continue
+		}
+		intact, found := cluster.First(c.stored.Snapshots, func(s cluster.Backup) bool { return s.Key == b.Key })
+		if !found {
+			fmt.Fprintf(out, "DAMAGED: %s cannot be restored\n", b.Key)
+			continue
+		}
+		for _, g := range c.stored.Gaps {
+			if g.Epoch == b.Epoch && (g.To.IsZero() || g.Chain == intact.Log.Chain && g.Segment == intact.Log.Number) {
+				fmt.Fprintln(out, "DAMAGED:", g)
+			}
+		}
+		return
+	}
 }
 
 // afterConsent says what the agent does once the operator agrees.

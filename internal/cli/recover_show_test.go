@@ -33,8 +33,6 @@ func TestRecoverShowsWhatIsPassedOver(t *testing.T) {
 		"no backup is known":     {recoverCmd{Empty: true, GiveUp: []string{"b", "c"}}, plan.Stakes{}, []string{holds, givenUp, nothing, loses, "EMPTY"}, nil},
 		"a backup is restored":   {recoverCmd{Empty: true, GiveUp: []string{"b"}}, plan.Stakes{Backup: cluster.Known(b)}, []string{holds, givenUp}, []string{nothing, loses}},
 		"a backup and a log":     {recoverCmd{Lost: []string{"a"}}, plan.Stakes{Backup: cluster.Known(withLog)}, []string{"the log stored after it up to term 2 index 90 (revision 80)", "what was written after the end of the log stored after the backup (revision 80) is gone"}, []string{"(revision 7) is gone"}},
-		"a survivor and a log":   {recoverCmd{shipped: withLog.Log}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"index 90 (revision 80 or later, not verified): as far as the log of d"}, []string{"fewer"}},
-		"another epoch's log":    {recoverCmd{shipped: cluster.LogEnd{Epoch: 2, Index: 90}}, plan.Stakes{Backup: cluster.Known(b), Members: []plan.Stake{{Name: "d", Holds: true, Index: 90}}}, []string{"90 entries fewer"}, nil},
 		"a backup is named":      {recoverCmd{Empty: true, Backup: b.Key}, plan.Stakes{}, []string{holds, givenUp, b.Key}, []string{loses}},
 		"a disk survives":        {recoverCmd{Empty: true}, plan.Stakes{Members: survivor}, nil, []string{holds, givenUp, loses}},
 		"members without agents": {recoverCmd{}, plan.Stakes{Deaf: []string{"b", "c"}}, []string{"WARNING: no agent is known on b, c. Without one, a member cannot veto", "may serve on beside the new epoch"}, []string{"more to veto"}},

@@ -1,10 +1,8 @@
 package cluster
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -15,18 +13,6 @@ type Restorable struct {
 	Omitted int     `json:"omitted,omitempty"`
 	// CheckedAt is when the store was listed. The newest range has since grown with the shipped log.
 	CheckedAt time.Time `json:"checked_at"`
-}
-
-// HasNoWriteIn reports that the newest range of the gap's history has the revision before the gap, and goes on after it.
-// That happens when the members of an idle cluster are replaced.
-func (r *Restorable) HasNoWriteIn(g LogGap) bool {
-	history := LogEnd{Chain: g.Chain}.History()
-	for _, newest := range slices.Backward(r.Ranges) {
-		if newest.Epoch == g.Epoch && newest.History == history {
-			return 0 < newest.FirstRevision && newest.FirstRevision <= g.Revision && newest.To.After(g.From)
-		}
-	}
-	return false
 }
 
 // Range is a part of one history in which every time and every revision can be restored. Its bounds are included.
@@ -96,11 +82,6 @@ type LogGap struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// GapAfter returns the gap that begins at the end of a segment.
-func GapAfter(end LogEnd, reason string) LogGap {
-	return LogGap{Epoch: end.Epoch, Chain: end.Chain, Segment: end.Number, From: end.At.UTC(), Revision: end.Revision, Reason: reason}
-}
-
 // ID is the same on every node that finds the gap.
 func (g LogGap) ID() string {
 	sum := sha256.Sum256(fmt.Append(nil, g.Epoch, g.Chain, g.Segment))
@@ -115,18 +96,4 @@ func (g LogGap) String() string {
 	}
 	return fmt.Sprintf("the stored log has a gap from %s (revision %d) to %s, because %s; moments in it cannot be restored",
 		g.From.UTC().Format(time.RFC3339), g.Revision, to, g.Reason)
-}
-
-// gapsReported keeps reports and status short.
-const gapsReported = 5
-
-// NewestGaps merges lists into the newest few gaps, oldest first. Of a gap in several lists, the first counts.
-func NewestGaps(lists ...[]LogGap) []LogGap {
-	order := func(a, b LogGap) int {
-		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Chain, b.Chain), cmp.Compare(a.Segment, b.Segment))
-	}
-	all := slices.Concat(lists...)
-	slices.SortStableFunc(all, order)
-	all = slices.CompactFunc(all, func(a, b LogGap) bool { return order(a, b) == 0 })
-	return all[max(0, len(all)-gapsReported):]
 }

@@ -35,6 +35,12 @@ type Explanation struct {
 	Observation  plan.Observation   `json:"observation"`
 }
 
+// Restorable is what a recovery would find in the store (GET /v1/restorable). See archive.Ranges.
+type Restorable struct {
+	Snapshots []cluster.Backup `json:"snapshots"`
+	Gaps      []cluster.LogGap `json:"log_gaps,omitempty"`
+}
+
 // PauseRequest asks for the maintenance lock (POST /v1/pause).
 type PauseRequest struct {
 	For    time.Duration `json:"for"` // nanoseconds

@@ -116,6 +116,11 @@ func (c *Client) Backups(ctx context.Context) ([]cluster.Backup, error) {
 	return call[[]cluster.Backup](ctx, c, http.MethodGet, "/v1/backups", nil)
 }
 
+// Restorable has the agent list the store's snapshots and log.
+func (c *Client) Restorable(ctx context.Context) (Restorable, error) {
+	return call[Restorable](ctx, c, http.MethodGet, "/v1/restorable", nil)
+}
+
 // ErrUnanswered marks an order that has gone out, and what became of it is not known.
 var ErrUnanswered = errors.New("no response, so the request may or may not have been carried out")
 

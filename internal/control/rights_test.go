@@ -46,7 +46,7 @@ func TestRights(t *testing.T) {
 	allowed := map[string]string{
 		"GET /{$}": reads, "GET /page/": reads, "GET /healthz": reads, "GET /livez": reads, "GET /readyz": reads, "GET /metrics": reads,
 		"GET /v1/report": reads, "GET /v1/status": reads, "GET /v1/explain": reads, "GET /v1/roll": reads, "GET /v1/backups": reads,
-		"GET /v1/top": reads, "GET /v1/top/local": internal,
+		"GET /v1/restorable": reads, "GET /v1/top": reads, "GET /v1/top/local": internal,
 		"POST /v1/pause": changes, "POST /v1/resume": changes, "POST /v1/recover": changes, "POST /v1/leave": changes, "POST /v1/roll": changes,
 		"POST /v1/recover/claim": changes, "POST /v1/acknowledge": changes, "POST /v1/backup": changes, "POST /v1/backup/release": changes, "POST /v1/rewind": changes, "POST /v1/rewind/preview": changes,
 		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes, "POST /v1/undelete": changes, "POST /v1/undelete/preview": changes,

@@ -35,6 +35,8 @@ func routes(n Agent) map[string]route {
 		"GET /v1/roll":    {pki.Viewer, get(n.NewestRoll)},
 		"GET /v1/backups": {pki.Viewer, run(n.Backups)},
 
+		"GET /v1/restorable": {pki.Viewer, run(n.Restorable)},
+
 		"GET /v1/top":       {pki.Viewer, serveTop(n, n.Top)}, // keys need the operator role: see maySeeKeys
 		"GET /v1/top/local": {pki.Member, serveTop(n, n.LocalTop)},
 

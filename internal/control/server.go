@@ -46,6 +46,7 @@ type Agent interface {
 	// Backup blocks until a backup is good, or has failed.
 	Backup(context.Context, BackupRequest) (cluster.Backup, error)
 	Backups(context.Context) ([]cluster.Backup, error)
+	Restorable(context.Context) (Restorable, error)
 
 	// The methods of a rewind block for as long as a restore takes.
 	PreviewRewind(context.Context, RewindQuery) (RewindPreview, error)

@@ -7,19 +7,13 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 )
 
-// noteRanges adds what can be restored, and each gap once.
+// noteRanges adds what can be restored, and the gaps, from one agent's listing of the store.
 func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
 	if !leader.Keeper && s.BackupOnly { // each agent then lists the store itself
 		leader = reports[0]
 	}
 	s.Restorable, s.LogSince = leader.Restorable, leader.LogSince
-	s.Gaps = cluster.NewestGaps(leader.Gaps)
-	for _, r := range reports {
-		s.Gaps = cluster.NewestGaps(s.Gaps, r.Gaps)
-	}
-	if s.Restorable != nil {
-		s.Gaps = slices.DeleteFunc(s.Gaps, s.Restorable.HasNoWriteIn)
-	}
+	s.Gaps = slices.Clone(leader.Gaps)
 	for i, g := range s.Gaps {
 		s.Gaps[i].Detail = g.String()
 	}

@@ -103,6 +103,7 @@ func TestBackupOnlyGap(t *testing.T) {
 	})
 	a.backUp()
 	r.putStored(c, "k", "after")
+	r.putStored(c, "k", "later") // the new snapshot may hold the other, and a gap ends at a segment
 	a.showsStatus("", "has a gap")
 	r.storeSays("has a gap", "journal")
 }

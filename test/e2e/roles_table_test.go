@@ -26,7 +26,7 @@ const (
 // agentRights has every route of the agent.
 var agentRights = map[string]string{
 	"GET /{$}": forViewers, "GET /page/": forViewers, "GET /healthz": forViewers, "GET /livez": forViewers, "GET /readyz": forViewers, "GET /metrics": forViewers,
-	"GET /v1/report": forViewers, "GET /v1/status": forViewers, "GET /v1/explain": forViewers, "GET /v1/roll": forViewers, "GET /v1/backups": forViewers, "GET /v1/top": forViewers,
+	"GET /v1/report": forViewers, "GET /v1/status": forViewers, "GET /v1/explain": forViewers, "GET /v1/roll": forViewers, "GET /v1/backups": forViewers, "GET /v1/restorable": forViewers, "GET /v1/top": forViewers,
 
 	"POST /v1/pause": forOperators, "POST /v1/resume": forOperators, "POST /v1/leave": forOperators, "POST /v1/roll": forOperators,
 	"POST /v1/recover": forOperators, "POST /v1/recover/claim": forOperators, "POST /v1/acknowledge": forOperators,

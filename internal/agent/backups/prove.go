@@ -265,6 +265,7 @@ func (bs *Backups) proveNow(ctx context.Context) {
 			newest = b.Key
 		}
 		bs.proofs.spoil(newest)
+		bs.reach.damageFound.Add(1)
 		bs.proofs.results.WithLabelValues("damaged").Inc()
 		bs.startAnew(ctx, err)
 	case err != nil:
@@ -382,6 +383,7 @@ func (bs *Backups) reread(ctx context.Context) {
 	case err != nil:
 		bs.proofs.rereads.WithLabelValues("failed").Inc()
 	case len(damaged) > 0:
+		bs.reach.damageFound.Add(1)
 		bs.proofs.rereads.WithLabelValues("damaged").Inc()
 		bs.Log.Error("older snapshots or log segments are damaged; some earlier moments cannot be restored", "damaged", damaged)
 	default:

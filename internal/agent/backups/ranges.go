@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -35,7 +37,8 @@ type logReach struct {
 	catalog  *catalog
 	gaps     *logGaps
 
-	stale atomic.Bool // something has been deleted since
+	stale       atomic.Bool  // something has been deleted since
+	damageFound atomic.Int64 // see cluster.Report
 
 	mu      sync.Mutex // guards what follows
 	ranges  archive.Ranges
@@ -52,6 +55,7 @@ type storeState struct {
 	snapshot    string // the newest
 	continued   bool   // the log has passed that snapshot
 	lacks, lags bool
+	damage      int64 // how often any agent has found some
 }
 
 // storeNow returns the state of the store and the end of its log, according to the reports.
@@ -60,6 +64,10 @@ func (r *logReach) storeNow() (s storeState, end cluster.LogEnd) {
 		end = log.End
 	}
 	s = storeState{epoch: r.Latest().Observation.Ledger.Charter.Value().Epoch, chain: end.Chain, lacks: r.Contents.Lacks() != "", lags: r.stores.StoreLags()}
+	s.damage = r.damageFound.Load()
+	for _, other := range r.Latest().Observation.Reports {
+		s.damage += other.DamageFound
+	}
 	if b := r.catalog.NewestKnown(); b != nil {
 		s.snapshot, s.continued = b.Key, end.Number > 0 && end.Index > b.Index && end.Index >= b.Entries.Last
 	}
@@ -106,6 +114,15 @@ func (r *logReach) find(ctx context.Context) (archive.Ranges, error) {
 	return found, nil
 }
 
+// Restorable lists the store, on any node. It fails unless the store has returned every object that it needs.
+func (bs *Backups) Restorable(ctx context.Context) (control.Restorable, error) {
+	if bs.Store == nil {
+		return control.Restorable{}, nil
+	}
+	r, err := bs.Archive(bs.Store, bs.Seal).Ranges(ctx, archive.RangeOptions{})
+	return control.Restorable{Snapshots: r.Snapshots, Gaps: r.Gaps}, cmp.Or(err, r.Unread)
+}
+
 // withdraw stops status from promising what is about to be deleted from the store. goes is true of a
 // snapshot if it, or the log right after it, will be deleted. Call done when the deletion has ended, or failed.
 func (r *logReach) withdraw(ctx context.Context, goes func(cluster.Backup) bool) (done func()) {
@@ -139,9 +156,9 @@ func (r *logReach) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 	}
 }
 
-// report adds the gaps that this node knows, and on the leader the ranges.
+// report adds the ranges and their gaps, on the leader.
 func (r *logReach) report(o plan.Observation, report *cluster.Report) {
-	report.Gaps = r.gaps.ofShipper()
+	report.DamageFound = r.damageFound.Load()
 	if !report.Keeper && !listsForLeader(o) {
 		return
 	}
@@ -156,7 +173,7 @@ func (r *logReach) report(o plan.Observation, report *cluster.Report) {
 	}
 	newest, omitted := r.ranges.Newest(rangesReported)
 	report.Restorable = &cluster.Restorable{Ranges: newest, Omitted: omitted, CheckedAt: r.at.UTC()}
-	report.Gaps = cluster.NewestGaps(r.ranges.Gaps, report.Gaps)
+	report.Gaps = r.ranges.Gaps[max(0, len(r.ranges.Gaps)-rangesReported):]
 	if end.Number > 0 {
 		report.LogSince = r.ranges.Since(end)
 	}

@@ -86,7 +86,7 @@ func TestNothingIsPromisedWhileItIsDeleted(t *testing.T) {
 	}
 }
 
-func TestShipperReportsItsGap(t *testing.T) {
+func TestGapIsJournalledOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int32
 		bs := bare(t, node.Config{}, Parts{Gap: func(context.Context, cluster.LogGap) error {
@@ -95,18 +95,42 @@ func TestShipperReportsItsGap(t *testing.T) {
 			}
 			return nil
 		}})
-		end := cluster.LogEnd{Epoch: 1, Chain: 1, Number: 7, At: time.Now()}
-		listed := cluster.GapAfter(end, "a listing shows it")
-		bs.gaps.noteShipped(t.Context(), end)
-		bs.gaps.journal(t.Context(), listed)
-		time.Sleep(time.Hour)
-		var r cluster.Report
-		if bs.reach.report(bs.Latest().Observation, &r); tries.Load() != 2 || len(r.Gaps) != 1 || len(cluster.NewestGaps(r.Gaps, []cluster.LogGap{listed})) != 1 {
-			t.Errorf("%d attempts to journal %v", tries.Load(), r.Gaps)
+		for range 2 {
+			bs.gaps.journal(t.Context(), cluster.LogGap{Epoch: 1, Chain: 1, Segment: 7})
+			time.Sleep(time.Hour)
 		}
-		time.Sleep(gapShownFor)
-		if bs.reach.report(bs.Latest().Observation, &r); len(r.Gaps) > 0 {
-			t.Errorf("a day later: %v", r.Gaps)
+		if tries.Load() != 2 {
+			t.Errorf("%d attempts", tries.Load())
 		}
+	})
+}
+
+// TestFoundDamageLeavesTheRanges: a follower has marked the oldest snapshot, and then the leader the next.
+func TestFoundDamageLeavesTheRanges(t *testing.T) {
+	dir, manifests := storefixture.Write(t, "3.6.0", true, nil)
+	synctest.Test(t, func(t *testing.T) {
+		bs := leadsFixture(t, dir)
+		go bs.RunJobs(t.Context(), rangesJob(bs.reach))
+		finds := func(bs *Backups, key string) {
+			bs.Reread = func(ctx context.Context, _ int64) ([]string, error) {
+				return []string{key}, bs.Archive(bs.Store, nil).MarkDamage(ctx, map[string]bool{key: true})
+			}
+			bs.reread(t.Context())
+		}
+		promises := func(least int64) {
+			time.Sleep(time.Minute)
+			if got := bs.promised(); got < least || got > least+9 {
+				t.Errorf("the ranges begin at revision %d, want %d or a little later", got, least)
+			}
+		}
+		promises(1)
+		follower, s := leadsFixture(t, dir), *bs.Latest()
+		finds(follower, manifests[0])
+		s.Observation.Reports = make([]cluster.Report, 1)
+		follower.reach.report(s.Observation, &s.Observation.Reports[0])
+		bs.Publish(&s)
+		promises(20)
+		finds(bs, manifests[1])
+		promises(34)
 	})
 }

@@ -53,7 +53,7 @@ func (bs *Backups) newShipping() *shipping {
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: chain.NewCodec(bs.Seal),
-		Status: bs.ofObservedData(quiet.ask), Gap: bs.gaps.noteShipped, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: bs.ofObservedData(quiet.ask), Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of the oldest write that this agent knows is not in the store; 0 if there is none.",
 		func() float64 { return bs.unshippedSeconds(s.Unshipped(time.Now())) })
 	return &shipping{s, member}

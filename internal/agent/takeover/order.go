@@ -78,21 +78,17 @@ func (w *Watch) readLedger(ctx context.Context) (l plan.Ledger, err error) {
 	return l, err
 }
 
-// newest returns the first of the copy's backups, with the end of its log. Neither is verified:
-// the recovery does that.
+// newest returns the first of the copy's backups, with the end of the unbroken log after it. Neither
+// is verified: the recovery does that.
 func (w *Watch) newest(ctx context.Context, all []cluster.Backup) (cluster.Fact[cluster.Backup], error) {
 	if len(all) == 0 {
 		return cluster.Absent[cluster.Backup](), nil
 	}
-	b := all[0]
-	end, err := w.Archive(w.Copy, w.Seal).Log.End(ctx, b.Epoch)
-	if err == nil && end.History() == b.History {
-		b.Log = end
+	c, err := w.Archive(w.Copy, w.Seal).Choose(ctx, archive.Target{Snapshot: all[0].Key}, archive.List)
+	if archive.IsDamage(err) || archive.NoneUsable(err) {
+		return cluster.Known(all[0]), nil
 	}
-	if archive.IsDamage(err) {
-		err = nil
-	}
-	return cluster.Known(b), err
+	return cluster.Known(c.Plan.Backup()), err
 }
 
 // Recover makes the copy the store, with an authorization to recover there. o is from Preview. The

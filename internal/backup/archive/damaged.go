@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,18 +55,22 @@ func (s *Archive) MarkDamage(ctx context.Context, damaged map[string]bool) error
 
 // splitAtMarks splits the runs at each marked segment that is still unusable.
 func (in *inventory) splitAtMarks(ctx context.Context, marks map[string]time.Time) {
-	for key := range marks {
+	for _, key := range slices.Sorted(maps.Keys(marks)) {
 		var p place
 		if _, err := fmt.Sscanf(key, chain.Prefix+"%d/%d/%d.seg", &p.epoch, &p.chain, &p.number); err != nil {
 			continue
 		}
-		for i, r := range in.runs {
-			if r.first.Key() < key && p.before(r) {
-				if _, _, ok := in.header(ctx, p); !ok {
-					in.split(ctx, i, p.number)
-				}
-				break
-			}
+		i := slices.IndexFunc(in.runs, func(r run) bool { return r.first.Key() < key && p.at(p.number-1).before(r) })
+		if i < 0 {
+			continue
+		}
+		h, _, ok := in.header(ctx, p)
+		if ok {
+			_, previous, known := in.header(ctx, p.at(p.number-1))
+			ok = known && chain.Verify(previous, h) == nil
+		}
+		if !ok {
+			in.split(ctx, i, p.number)
 		}
 	}
 }

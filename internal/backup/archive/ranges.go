@@ -50,7 +50,11 @@ func (s *Archive) Ranges(ctx context.Context, o RangeOptions) (Ranges, error) {
 		all[i].NeedsHistory = in.overlapsLater(all[i])
 	}
 	all = slices.DeleteFunc(all, func(s span) bool { return s.NeedsHistory && s.Epoch == 0 }) // --at cannot name an import's history
-	return Ranges{spans: all, Gaps: in.gaps(all), Unread: in.unread}, context.Cause(ctx)
+	if i := s.spoiledBound(ctx, all, o.Known); i >= 0 {
+		o.Known = slices.Delete(slices.Clone(o.Known), i, i+1)
+		return s.Ranges(ctx, o)
+	}
+	return Ranges{spans: all, Gaps: in.gaps(all), Snapshots: in.withLogs(), Unread: in.unread}, context.Cause(ctx)
 }
 
 // span is a range and what it is made of. Its FirstRevision may still be beyond its LastRevision.
@@ -196,7 +200,7 @@ func (in *inventory) gaps(spans []span) (all []cluster.LogGap) {
 		if why == "" || ends < 0 {
 			continue
 		}
-		gap := cluster.GapAfter(r.end, why)
+		gap := cluster.LogGap{Epoch: r.end.Epoch, Chain: r.end.Chain, Segment: r.end.Number, From: r.end.At.UTC(), Revision: r.end.Revision, Reason: why}
 		if n := slices.IndexFunc(spans, func(s span) bool { return s.line() == r.line() && s.index >= next.first.First }); n >= 0 {
 			gap.To = spans[n].From
 		}
@@ -205,19 +209,29 @@ func (in *inventory) gaps(spans []span) (all []cluster.LogGap) {
 	return all
 }
 
-// whyMissing is "" if nothing is missing between two runs, if retention has deleted it, or if the store only failed to return it.
+// whyMissing is "" if no write need be missing between two runs, if retention has deleted it, or if the store only failed to return it.
 func whyMissing(r, next run) string {
 	switch {
 	case r.line() != next.line() || next.first.First <= r.end.Index+1 || r.unsure || next.unsure:
 		return ""
 	case r.end.Chain == next.end.Chain:
 		return missingSegments(r.end.Number+1, next.first)
+	case next.first.Number == 1 && next.first.FirstRevision <= highestRevision(r.last):
+		return ""
 	case next.first.Number == 1:
 		return "log shipping could not continue there, and started again from a snapshot"
 	case r.first.Number == r.end.Number: // retention leaves a chain's last segment
 		return ""
 	}
 	return missingSegments(1, next.first)
+}
+
+// highestRevision is the most that a segment may reach, if it has a ceiling.
+func highestRevision(h chain.Header) int64 {
+	if h.Ceiling.Index == 0 {
+		return h.LastRevision
+	}
+	return h.Ceiling.Revision + int64(h.Last-h.Ceiling.Index)
 }
 
 func missingSegments(first uint64, next chain.Header) string {

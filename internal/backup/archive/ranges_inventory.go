@@ -30,6 +30,7 @@ type inventory struct {
 // run is a part of a chain that has no hole, and whose ends can be read.
 type run struct {
 	first  chain.Header
+	last   chain.Header
 	end    cluster.LogEnd
 	broken bool // the chain goes on after it
 	unsure bool // it may be longer: the store failed to return a segment
@@ -101,6 +102,21 @@ func (s *Archive) stillTrusted(ctx context.Context, known []cluster.Backup) []cl
 	})
 }
 
+// spoiledBound reads again the known manifests that bound a range with a log. It returns the
+// position of one that has become unusable, or -1.
+func (s *Archive) spoiledBound(ctx context.Context, spans []span, known []cluster.Backup) int {
+	return slices.IndexFunc(known, func(b cluster.Backup) bool {
+		bounds := func(s span) bool {
+			return s.end.Number > 0 && (s.bases[0].Key == b.Key || s.bases[len(s.bases)-1].Key == b.Key)
+		}
+		if !slices.ContainsFunc(spans, bounds) {
+			return false
+		}
+		_, err := backup.Read(ctx, s.Sealed, b.Key)
+		return err != nil
+	})
+}
+
 func (in *inventory) listRuns(ctx context.Context, s *Archive, o RangeOptions) error {
 	chains, err := chain.List(ctx, s.Log.Objects, 0)
 	if err != nil {
@@ -160,7 +176,7 @@ func (in *inventory) readable(ctx context.Context, p place, last uint64, r run) 
 		last, r.broken = search(tried[i], last, func(n uint64) bool { return !reads(n) })-1, true
 	}
 	r.first, _, _ = in.header(ctx, p.at(first)) // both are remembered
-	_, r.end, _ = in.header(ctx, p.at(last))
+	r.last, r.end, _ = in.header(ctx, p.at(last))
 	r.unsure = r.unsure || in.failures > failures
 	return []run{r}
 }
@@ -178,6 +194,17 @@ func (in *inventory) runAfter(b cluster.Backup) int {
 		}
 	}
 	return -1
+}
+
+// withLogs returns Ranges.Snapshots.
+func (in *inventory) withLogs() (all []cluster.Backup) {
+	for _, b := range slices.Backward(in.snapshots) {
+		if i := in.runAfter(b); i >= 0 {
+			b.Log = in.runs[i].end
+		}
+		all = append(all, b)
+	}
+	return all
 }
 
 // holding returns the run's first segment that reaches an index, or else its last. It searches from

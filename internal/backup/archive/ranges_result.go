@@ -16,6 +16,8 @@ import (
 type Ranges struct {
 	Gaps   []cluster.LogGap // oldest first
 	Unread error            // the store failed to return an object, so more may be restorable
+	// Snapshots are those without known damage, newest first. Each has the end of the unbroken log after it.
+	Snapshots []cluster.Backup
 
 	spans []span
 }
