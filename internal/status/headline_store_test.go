@@ -45,3 +45,16 @@ func TestBackupsStopOnlyIfNoAgentCanStore(t *testing.T) {
 		}
 	}
 }
+
+func TestRangesComeFromAnAgentThatCanList(t *testing.T) {
+	for cause, want := range map[string]int64{"": 1, "denied": 9} {
+		reports, members := abc(func(all map[string]*cluster.Report) {
+			all["a"].Care.Store = cause
+			all["a"].Restorable = &cluster.Restorable{Ranges: []cluster.Range{{LastRevision: 1}}}
+			all["b"].Restorable = &cluster.Restorable{Ranges: []cluster.Range{{LastRevision: 9}}}
+		})
+		if got := Summarize("c", 3, reports, members, moment).Restorable.Ranges[0].LastRevision; got != want {
+			t.Errorf("the leader's failure is %q, and the ranges end at revision %d", cause, got)
+		}
+	}
+}

@@ -12,6 +12,11 @@ func (s *Status) noteRanges(reports []cluster.Report, leader cluster.Report) {
 	if !leader.Keeper && s.BackupOnly { // each agent then lists the store itself
 		leader = reports[0]
 	}
+	for _, r := range reports {
+		if leader.Care.Store != "" && !r.Keeper && r.Restorable != nil { // it stands in
+			leader = r
+		}
+	}
 	s.Restorable, s.LogSince = leader.Restorable, leader.LogSince
 	s.Gaps = slices.Clone(leader.Gaps)
 	for i, g := range s.Gaps {

@@ -156,10 +156,10 @@ func (r *logReach) withdraw(ctx context.Context, goes func(cluster.Backup) bool)
 	}
 }
 
-// report adds the ranges and their gaps, on the leader.
+// report adds the ranges and their gaps, if this agent finds them.
 func (r *logReach) report(o plan.Observation, report *cluster.Report) {
 	report.DamageFound = r.damageFound.Load()
-	if !report.Keeper && !listsForLeader(o) {
+	if !findsRanges(o, *report) {
 		return
 	}
 	now, end := r.storeNow()

@@ -3,7 +3,6 @@ package backups
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -22,7 +21,7 @@ type rangesTask struct {
 func rangesJob(r *logReach) node.Job {
 	return node.Job{
 		Name:      "finding what can be restored",
-		While:     func(s *node.Snapshot) bool { return s.Report.Keeper || listsForLeader(s.Observation) },
+		While:     func(s *node.Snapshot) bool { return findsRanges(s.Observation, s.Report) },
 		Pause:     500 * time.Millisecond,
 		New:       func() node.Task { return &rangesTask{reach: r, began: time.Now()} },
 		Otherwise: func(context.Context, *node.Snapshot) { r.forget() },
@@ -30,11 +29,14 @@ func rangesJob(r *logReach) node.Job {
 	}
 }
 
-// listsForLeader reports that an agent with --backup-only finds the ranges although its etcd does not serve.
-// That is when the owner needs them, and no other agent reports them.
-func listsForLeader(o plan.Observation) bool {
-	return o.Settings.BackupOnly && o.Disk.Stamp != nil && !o.Etcd.Value().Healthy &&
-		!slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return r.Keeper })
+// findsRanges is true of the leader's agent, and of one that stands in for it. That is the shipper while
+// the store fails only the leader. With --backup-only, it is also any agent while there is no leader:
+// that is when the owner needs the ranges.
+func findsRanges(o plan.Observation, own cluster.Report) bool {
+	leader, led := cluster.First(o.Reports, func(r cluster.Report) bool { return r.Keeper })
+	ships := own.Log != nil && own.Log.Shipping && own.Log.Unable == "" && o.Care.Own.Ledger.FailsFor == 0
+	isDown := o.Settings.BackupOnly && o.Disk.Stamp != nil && !o.Etcd.Value().Healthy
+	return own.Keeper || ships && leader.Care.Store != "" || isDown && !led
 }
 
 func (t *rangesTask) Run(ctx context.Context, s *node.Snapshot) error {
