@@ -180,9 +180,16 @@ func TestInPlaceForcedFlag(t *testing.T) {
 // store gives an etcd that takes writes and ends old watches. With --exact, it is as it was.
 func TestEveryWayOut(t *testing.T) {
 	t.Parallel()
+	for _, version := range []string{etcdbin.V34, etcdbin.V37} {
+		t.Run(version, func(t *testing.T) { everyWayOut(t, version) })
+	}
+}
+
+func everyWayOut(t *testing.T, version string) {
+	t.Parallel()
 	r := newRig(t)
 	a := r.machine("a", 11)
-	o, c := r.own(etcdbin.V36, []*host{a}, "--quota-backend-bytes=4000000"), r.client("a")
+	o, c := r.own(version, []*host{a}, "--quota-backend-bytes=4000000"), r.client("a")
 	a.backUp()
 	first := r.putStored(c, "k", "good")
 	r.put(c, "gone", "soon")
