@@ -1,6 +1,6 @@
 # The sweep: the tests of the integration tier that the gate leaves out, and those that do not
 # repeat exactly. Each part must take at most 25 minutes on two cores. test/stages.txt selects the tests.
-SWEEP_PARTS := 1 2 3 4 5 6
+SWEEP_PARTS := 1 2 3 4 5 6 7
 PART        ?= $(SWEEP_PARTS)
 
 sweep.1 := planted sweep-schedules sweep-models sweep-mutants sweep-chaos sweep-undelete
@@ -9,13 +9,14 @@ sweep.3 := sweep-deadlines sweep-fleet
 sweep.4 := sweep-clusters-1
 sweep.5 := sweep-clusters-2
 sweep.6 := sweep-clusters-3 sweep-account
+sweep.7 := sweep-moments
 
-stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 6)))
+stages-of = $(foreach p,$(1),$(or $(sweep.$(p)),$(error PART=$(p): want a number from 1 to 7)))
 
 .PHONY: sweep sweep-deps $(call stages-of,$(SWEEP_PARTS))
 
-sweep: ## one PART of the tests that CI leaves out, or all six
-	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 6))
+sweep: ## one PART of the tests that CI leaves out, or all seven
+	$(if $(call stages-of,$(PART)),,$(error PART is empty: want a number from 1 to 7))
 	$(SUMMARY) $(MAKE) $(IN_TURN) sweep-deps $(call stages-of,$(PART))
 
 # A stage, and no prerequisite, so that the others still run if an installation fails.
@@ -59,7 +60,7 @@ sweep-site: test-deps
 sweep-account sweep-fleet sweep-undelete: test-deps
 	$(TIMED) $(SWEEP) -p 1 -parallel 2
 
-sweep-deadlines: test-deps
+sweep-deadlines sweep-moments: test-deps
 	$(IN_MEMORY) $(SWEEP) -parallel 3
 
 sweep-clusters-1 sweep-clusters-2 sweep-clusters-3: test-deps

@@ -52,7 +52,8 @@ func (o *owned) identity(h *host) []string {
 func (o *owned) startEtcd(hosts ...*host) {
 	for _, h := range hosts {
 		listen := []string{"--listen-peer-urls", h.url(2380), "--listen-client-urls", h.url(2379), "--advertise-client-urls", h.url(2379)}
-		cmd := exec.Command(etcdbin.Etcd(o.t, o.version), slices.Concat(o.identity(h), listen, o.more)...)
+		command := slices.Concat(h.way, []string{etcdbin.Etcd(o.t, o.version)}, o.identity(h), listen, o.more)
+		cmd := exec.Command(command[0], command[1:]...)
 		cmd.SysProcAttr, cmd.ExtraFiles = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}, heldNetwork
 		must(o.t, cmd.Start())
 		o.etcds[h] = cmd
