@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/quorate/quorate/internal/agent/backups"
 	"github.com/quorate/quorate/internal/agent/cloud"
@@ -109,7 +110,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	a.etcd = supervisor.New(n, supervisor.Parts{Launcher: parts.Launcher, Offers: parts.Offers, Environ: parts.Environ, Ledger: a.book, Clients: a.handover, PlainCallers: parts.PlainCallers,
 		Low: supervisor.LowGauge(n), PlainLog: parts.Store != nil && opt.Deltas && !parts.Seal.Encrypts()})
 	a.backups = backups.New(n, backups.Parts{Vault: vault, Copy: parts.Copy, Second: a.stores, Take: parts.Take, TakeToCopy: parts.TakeToCopy,
-		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Contents: contents,
+		Prove: parts.Prove, Reread: parts.Reread, Deltas: opt.Deltas, ShipDelay: opt.Settings.ShipDelay(), ProveEvery: opt.ProveEvery, Reports: reports, Now: func() time.Time { return heard.Now() }, Contents: contents,
 		Lost: a.losses.Add, Losses: a.losses.All, Gap: a.journalGap, Shortened: a.journalShortening})
 	a.backups.SetRetention(opt.Retention)
 	a.recovery = recovery.New(n, recovery.Parts{Vault: vault, Builder: parts.Builder, Ledger: a.book, Contents: contents, Backups: a.backups,

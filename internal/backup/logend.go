@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
-// Where something is signed, the log leaves a note of its end while it grows. It is not in a copy,
-// which may lag.
+// The shipping agent keeps a note of the log's end. Its signature shows a deletion from that end, and
+// its time how long nothing has been written since. It is not in a copy, which may lag.
 //
 // A versioned bucket keeps every overwritten note, and some servers take only 10,000 versions of a
 // key. So the main note is renewed seldom, and updates go to one of 256 other keys:
@@ -32,8 +32,19 @@ const (
 	mainNoteLasts = 10 * time.Minute
 )
 
+// LogTail is what a note says.
+type LogTail struct {
+	cluster.LogEnd
+	// Until QuietUntil, no entry after QuietAfter changed anything. The store holds that entry.
+	QuietAfter uint64    `json:"quiet_after,omitempty"`
+	QuietUntil time.Time `json:"quiet_until,omitzero"`
+}
+
+// NoteEvery is how often the note is renewed.
+const NoteEvery = 10 * time.Second
+
 type logEnd struct {
-	End       json.RawMessage `json:"end"` // a cluster.LogEnd, as it was signed
+	End       json.RawMessage `json:"end"` // a LogTail, as it was signed
 	Signature []byte          `json:"signature"`
 	Written   time.Time       `json:"written,omitzero"` // not signed; it only says when to renew
 }
@@ -53,11 +64,11 @@ func updateOf(clusterName string, main []byte) endNote {
 
 func (n endNote) message(end []byte) []byte { return append([]byte(n.preamble), end...) }
 
-// NoteLog says how far the log in the store goes, if the store signs.
-func NoteLog(ctx context.Context, st Store, clusterName string, end cluster.LogEnd) error {
+// NoteLog says how far the log in the store goes.
+func NoteLog(ctx context.Context, st Store, clusterName string, end LogTail) error {
 	n := mainNote(clusterName)
 	// It is read each time, because a former leader may have replaced it.
-	if main, err := st.Read(ctx, n.key); err == nil && n.takesUpdate(st, main, end) {
+	if main, err := st.Read(ctx, n.key); err == nil && n.takesUpdate(st, main, end.LogEnd) {
 		n = updateOf(clusterName, main)
 	}
 	text, err := format.Marshal(end)
@@ -65,7 +76,7 @@ func NoteLog(ctx context.Context, st Store, clusterName string, end cluster.LogE
 		return err
 	}
 	signature, err := sealerOf(st).Sign(n.message(text))
-	if err != nil || signature == nil {
+	if err != nil {
 		return err
 	}
 	text, err = json.Marshal(logEnd{text, signature, time.Now().UTC()})
@@ -97,6 +108,12 @@ func NotedLog(ctx context.Context, st Store, clusterName string) (cluster.LogEnd
 	if !sealerOf(st).Demands() {
 		return cluster.LogEnd{}, nil
 	}
+	tail, err := NotedTail(ctx, st, clusterName)
+	return tail.LogEnd, err
+}
+
+// NotedTail returns the last note, or the zero LogTail if there is none that counts.
+func NotedTail(ctx context.Context, st Store, clusterName string) (LogTail, error) {
 	end, main, err := mainNote(clusterName).read(ctx, st)
 	if err != nil || main == nil {
 		return end, err
@@ -109,7 +126,7 @@ func NotedLog(ctx context.Context, st Store, clusterName string) (cluster.LogEnd
 }
 
 // read returns a note's end and its object. The object is nil if there is none with a trusted signature.
-func (n endNote) read(ctx context.Context, st Store) (end cluster.LogEnd, object []byte, err error) {
+func (n endNote) read(ctx context.Context, st Store) (end LogTail, object []byte, err error) {
 	object, err = st.Read(ctx, n.key)
 	if errors.Is(err, store.ErrNotFound) {
 		return end, nil, nil

@@ -45,7 +45,7 @@ func newNotes(t *testing.T) notes {
 
 func (n notes) note(end cluster.LogEnd) {
 	n.t.Helper()
-	if err := NoteLog(n.t.Context(), n.st, "c", end); err != nil {
+	if err := NoteLog(n.t.Context(), n.st, "c", LogTail{LogEnd: end}); err != nil {
 		n.t.Fatal(err)
 	}
 	n.want(end)

@@ -260,7 +260,7 @@ func (p *logPrinter) finish(span timeline.Span, note string) error {
 	if span.To.History.Salvaged() {
 		note = "This history comes from a disk, which records no times. Each time is that of the disk's last write.\n"
 	} else if p.changes > 0 {
-		note = fmt.Sprintf("Each time is the end of a log segment. The change was committed up to about %.1f s earlier, or more if its agent was held up.\n",
+		note = fmt.Sprintf("Each time is when an agent saw the change. It was committed up to about %.1f s earlier.\n",
 			accuracy.Seconds())
 	}
 	_, err := fmt.Fprint(p.out, note)

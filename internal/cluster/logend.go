@@ -42,6 +42,8 @@ type LogReport struct {
 	// to go on from End, because its own log lacks the entry.
 	Unable string `json:"unable,omitempty"`
 	Hole   bool   `json:"hole,omitempty"`
+	// Undated says that this node does not know when the write after End was committed.
+	Undated bool `json:"undated,omitempty"`
 	// UnableKind is the kind of the failure in Unable.
 	UnableKind FailureKind `json:"unable_kind,omitzero"`
 	// Failing is since when the store has not answered this node, while it is Unable

@@ -35,6 +35,7 @@ type Parts struct {
 	ShipDelay  time.Duration // see ship.Parts.Delay
 	ProveEvery time.Duration
 	Reports    func() []cluster.Report // the fresh ones
+	Now        func() time.Time        // by the clocks of most agents
 	Contents   Contents
 	// Lost reports stored writes that the cluster lacks, and Losses returns all known ones.
 	Lost   func(context.Context, cluster.Loss) error

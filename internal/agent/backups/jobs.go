@@ -55,13 +55,10 @@ func (bs *Backups) jobs() []node.Job {
 		jobs = append(jobs, copyJob(bs.copier), bs.copyUpkeep.Job())
 	}
 	if ships {
-		jobs = append(jobs, hintJob(bs.stores, bs.Store))
+		jobs = append(jobs, hintJob(bs.stores, bs.Store), tailJob(bs.stores, bs.Seal.Signs()))
 	}
 	if ships && hasCopy {
 		jobs = append(jobs, hintJob(bs.stores, bs.Copy))
-	}
-	if ships && bs.Seal.Signs() {
-		jobs = append(jobs, signedEndJob(bs.stores))
 	}
 	if bs.Seal.Encrypts() {
 		jobs = append(jobs, unencryptedJob(bs.stores, bs.catalog, bs.reach))

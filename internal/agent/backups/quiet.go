@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/backup/ship"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -26,17 +26,17 @@ const (
 // loop uses it.
 type quietStatus struct {
 	walDir string
-	status func(context.Context) (cluster.EtcdState, error)
+	status func(context.Context) (ship.Polled, error)
 
 	path    string      // of the newest WAL file at the last request
 	file    os.FileInfo // that file before the request; nil: unreadable
 	changed time.Time   // when the file was last found changed
-	answer  cluster.EtcdState
+	answer  ship.Polled
 	until   time.Time // when answer expires
 }
 
 // ask returns etcd's status.
-func (q *quietStatus) ask(ctx context.Context) (cluster.EtcdState, error) {
+func (q *quietStatus) ask(ctx context.Context) (ship.Polled, error) {
 	now := time.Now()
 	if now.Before(q.until) && volume.Unchanged(q.file, stat(q.path)) {
 		return q.answer, nil
@@ -48,7 +48,7 @@ func (q *quietStatus) ask(ctx context.Context) (cluster.EtcdState, error) {
 	}
 	e, err := q.status(ctx)
 	q.answer, q.until = e, time.Time{}
-	if err == nil && e.Leader != 0 && e.Applied == e.Index && now.Sub(q.changed) >= quietAfter {
+	if err == nil && !e.Current.IsZero() && e.Leader != 0 && e.Applied == e.Index && now.Sub(q.changed) >= quietAfter {
 		q.until = now.Add(reuseFor)
 	}
 	return e, err

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup/ship"
 	"github.com/quorate/quorate/internal/cluster"
 )
 
@@ -19,7 +20,10 @@ func TestQuietStatus(t *testing.T) {
 		const poll = 250 * time.Millisecond
 		dir, asked := t.TempDir(), 0
 		state, failure := cluster.EtcdState{Leader: 1, Index: 7, Applied: 7}, error(nil)
-		q := quietStatus{walDir: dir, status: func(context.Context) (cluster.EtcdState, error) { asked++; return state, failure }}
+		q := quietStatus{walDir: dir, status: func(context.Context) (ship.Polled, error) {
+			asked++
+			return ship.Polled{EtcdState: state, Current: time.Now()}, failure
+		}}
 		write := func(name string) {
 			path := filepath.Join(dir, name)
 			if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, time.Now(), time.Now())); err != nil {

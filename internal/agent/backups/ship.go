@@ -23,7 +23,7 @@ type shipping struct {
 	member *statusOf
 }
 
-// flushLimit bounds the copying of the last segments when the agent ends.
+// flushLimit bounds the last requests to the stores when the agent ends.
 const flushLimit = time.Second
 
 // ship ships until ctx ends.
@@ -33,11 +33,12 @@ func (bs *Backups) ship(ctx context.Context) {
 		bs.Go(ctx, bs.stores.pair.Run, bs.stores.followShipper)
 	}
 	_ = bs.stores.shipping.Run(ctx) // it ends with ctx alone
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushLimit)
+	defer cancel()
 	if bs.stores.pair != nil {
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushLimit)
-		defer cancel()
 		bs.stores.pair.Flush(last)
 	}
+	_ = (&tailTask{stores: bs.stores}).Run(last, nil) // without it, only the last seconds cannot be restored by time
 }
 
 // newShipping makes it; nil when that is not wanted, or there is no store.
@@ -53,21 +54,21 @@ func (bs *Backups) newShipping() *shipping {
 	}
 	s := ship.New(ship.Parts{Log: bs.Log, Cluster: bs.Cluster, Node: bs.Name,
 		WALDir: bs.WALDir(), Store: st, Codec: chain.NewCodec(bs.Seal),
-		Status: bs.ofObservedData(quiet.ask), Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
+		Status: bs.ofObservedData(quiet.ask), Now: bs.Now, Hash: member.hash, Compare: bs.compareLog, Look: bs.shipScene, Kept: bs.Path(unshippedFile), Delay: bs.ShipDelay})
 	bs.GaugeFunc("backup_unshipped_seconds", "Age of the oldest write that this agent knows is not in the store; 0 if there is none.",
 		func() float64 { return bs.unshippedSeconds(s.Unshipped(time.Now())) })
 	return &shipping{s, member}
 }
 
 // ofObservedData hides an etcd whose owner has given it other data since the last round.
-func (bs *Backups) ofObservedData(status func(context.Context) (cluster.EtcdState, error)) func(context.Context) (cluster.EtcdState, error) {
-	return func(ctx context.Context) (cluster.EtcdState, error) {
+func (bs *Backups) ofObservedData(status func(context.Context) (ship.Polled, error)) func(context.Context) (ship.Polled, error) {
+	return func(ctx context.Context) (ship.Polled, error) {
 		e, err := status(ctx)
 		if err != nil || !bs.BackupOnly || e.Denied {
 			return e, err
 		}
 		if o := bs.Latest().Observation; e.ClusterID != plan.EtcdID(o) || o.Disk.State == cluster.DiskData && bs.LiveWALDir() == "" {
-			return cluster.EtcdState{}, etcd.ErrOtherCluster
+			return ship.Polled{}, etcd.ErrOtherCluster
 		}
 		return e, err
 	}
@@ -80,14 +81,46 @@ type statusOf struct {
 	url    string
 	mu     sync.Mutex
 	client *etcd.Client
+
+	reading chan time.Time // gets the result of the read that is under way; only ask uses it
 }
 
-func (s *statusOf) ask(ctx context.Context) (cluster.EtcdState, error) {
+func (s *statusOf) ask(ctx context.Context) (ship.Polled, error) {
+	current := s.confirm(ctx)
 	e, err := s.dialled().Status(ctx)
 	if errors.Is(err, etcd.ErrDenied) {
-		return cluster.EtcdState{Denied: true}, nil
+		return ship.Polled{EtcdState: cluster.EtcdState{Denied: true}}, nil
 	}
-	return e, err
+	return ship.Polled{EtcdState: e, Current: current}, err
+}
+
+const (
+	// confirmWait is how long a poll waits for a linearizable read. A slower read confirms a later poll.
+	confirmWait = 50 * time.Millisecond
+	// confirmLimit ends a read that comes too late to date anything.
+	confirmLimit = 2 * chain.Tolerance
+)
+
+// confirm returns when a linearizable read began that has now succeeded, or the zero time. Only such
+// a read shows that the member lacks no write: one that is cut off still names a leader for a while.
+func (s *statusOf) confirm(ctx context.Context) (began time.Time) {
+	if s.reading == nil {
+		s.reading = make(chan time.Time, 1)
+		go func(c *etcd.Client, began time.Time, result chan<- time.Time) {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmLimit)
+			defer cancel()
+			if c.Healthy(ctx) != nil {
+				began = time.Time{}
+			}
+			result <- began
+		}(s.dialled(), time.Now(), s.reading)
+	}
+	select {
+	case began = <-s.reading:
+		s.reading = nil
+	case <-time.After(confirmWait):
+	}
+	return began
 }
 
 // hash is for another goroutine than ask's.

@@ -114,6 +114,7 @@ type contact struct {
 	tried     time.Time     // when it was last clear whether anybody answers there; zero: never yet
 	seen      time.Time     // when no agent but an etcd last answered there
 	skew      time.Duration // of its clock against ours, as of its last report; 0: too little to report
+	clock     time.Time     // what its clock showed when report came
 	err       error         // of the last exchange
 	refused   bool          // its machine refused the last connection
 	other     string        // which other cluster's agent last answered there
@@ -231,12 +232,13 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		c.other, c.otherAt, c.at = gs.ofAnother(r), now, time.Time{}
 		return
 	}
-	c.other, c.skew = "", steady(c.skew, skewOf(r, asked, now))
+	skew := skewOf(r, asked, now)
+	c.other, c.skew = "", steady(c.skew, skew)
 	if gs.Fence(r, peerURL); gs.isLate(r, now) {
 		return
 	}
 	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r) || !c.report.Launched.Equal(r.Launched)
-	c.report, c.at = r, now
+	c.report, c.at, c.clock = r, now, now.Round(0).Add(skew)
 	gs.learn(r, news)
 }
 

@@ -38,6 +38,29 @@ func steady(previous, measured time.Duration) time.Duration {
 	return measured.Round(time.Second)
 }
 
+// clockLasts is how long another agent's clock counts after its last report.
+const clockLasts = time.Minute
+
+// Now returns the time by this node's clock, unless most agents' clocks are ahead of it or behind it.
+// It then returns the time by the nearest of those. It follows them with the monotonic clock, so a
+// step of this node's clock is outvoted at once.
+func (gs *Gossip) Now() time.Time {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	now, skews := time.Now(), []time.Duration{0}
+	for _, c := range gs.heard {
+		if age := now.Sub(c.at); age < clockLasts {
+			skews = append(skews, c.clock.Add(age).Sub(now.Round(0)))
+		}
+	}
+	slices.Sort(skews)
+	low, high := skews[(len(skews)-1)/2], skews[len(skews)/2]
+	if skew := max(low, min(0, high)); skew.Abs() >= maxSkew {
+		return now.Add(skew)
+	}
+	return now
+}
+
 // skewed names the clocks that differ from this node's. Only the leader's agent does, so that
 // status says it once. Called with mu held.
 func (gs *Gossip) skewed(now time.Time) error {

@@ -63,7 +63,7 @@ func (rc *Recovery) preparedDir(c cluster.Charter) string {
 }
 
 // Trial restores the cluster as it was at cut into a scratch directory, returns what it held,
-// and deletes it. It refuses whatever `quorate restore` refuses.
+// and deletes it. It refuses whatever `quorate restore` refuses, but the caller checks a time after the store's end.
 func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result, c backup.Contents, err error) {
 	st := rc.archive()
 	if err := durable.MkdirAll(rc.Beside(), 0o700); err != nil {
@@ -72,7 +72,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
 	into.Sparing = true
 	defer os.RemoveAll(into.DataDir)
-	_, err = st.Restore(ctx, archive.Target{Cut: cut}, func(p replay.Plan) error {
+	_, err = st.Restore(ctx, archive.Target{Cut: cut, Live: true}, func(p replay.Plan) error {
 		err := afterRestoreTest(ctx, rc.DataDir, func() (err error) {
 			r, err = rc.Builder.Build(ctx, st.Source(), p, rc.restoring(), into)
 			return err

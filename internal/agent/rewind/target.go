@@ -21,6 +21,6 @@ func storeIsBehind(cut replay.Cut, end cluster.Point, live cluster.Disk, written
 	if written <= end.Revision && end.Epoch == live.Epoch() && end.History == live.History {
 		return nil
 	}
-	return fmt.Errorf("the state at %s is unknown: the store ends at revision %d, and does not hold the later writes. The nearest restorable point is --at %s",
-		cut, end.Revision, replay.Cut{Time: end.Time})
+	return fmt.Errorf("the state at %s is unknown: the store ends at revision %d, and the cluster is at revision %d. The nearest restorable point is --at %s",
+		cut, end.Revision, written, replay.Cut{Time: end.Time})
 }

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Target is what to restore. The zero Target is everything stored.
@@ -18,6 +20,8 @@ type Target struct {
 	Cut      replay.Cut
 	Snapshot string // the key of the only snapshot to consider; "": the newest usable one
 	NoLog    bool   // restore the snapshot alone; only with the zero Cut
+	// Live says that the caller asks the cluster whether anything was written after the store's end.
+	Live bool
 	// Rejected are the snapshots already found unusable, as in Choice.Rejected.
 	Rejected []replay.Rejected
 }
@@ -37,6 +41,9 @@ const (
 )
 
 const shortLog = 256 << 20
+
+// noteWithin is how long after a time the note of the log's end may take to cover it.
+const noteWithin = backup.NoteEvery + 2*time.Second
 
 // Choice is the best way to a target, and what it lacks.
 type Choice struct {
@@ -76,6 +83,12 @@ func (s *Archive) Choose(ctx context.Context, t Target, depth Depth) (c Choice, 
 			break
 		}
 	}
+	// An agent that runs is about to note what has happened until now.
+	for err == nil && c.Plan.AfterEnd() && c.Shortfall(NotStored) != nil && time.Since(t.Cut.Time).Abs() < noteWithin {
+		if err = clock.Sleep(ctx, time.Second); err == nil {
+			c, err = ch.choose(ctx)
+		}
+	}
 	return c, err
 }
 
@@ -96,6 +109,12 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 			return c, err
 		}
 	}
+	var tail backup.LogTail
+	if !t.Cut.Time.IsZero() && !t.Live { // likewise
+		if tail, err = backup.NotedTail(ctx, ch.Sealed, ch.Cluster); err != nil {
+			return c, err
+		}
+	}
 	var l replay.Listing
 	l, c.Plan, err = ch.plan(ctx)
 	c.Problems, c.Rejected = l.Problems, ch.target.Rejected
@@ -112,6 +131,9 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 		return c, err
 	}
 	c.addLosses()
+	if err := c.Plan.Unwatched(tail); err != nil && !t.Live && len(c.Shortfalls) == 0 {
+		c.add(NotStored, err)
+	}
 	if everything {
 		err = c.addRollbacks(ctx, ch.Sealed, noted)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -133,7 +134,7 @@ func TestRoundTrip(t *testing.T) {
 				r.Fatalf("entry %d: %v, want %v", i, got.Entries[i], s.Entries[i])
 			}
 		}
-		if h, end3, err := codec.DecodeHeader(object); err != nil || end3 != end || h != got.Header {
+		if h, end3, err := codec.DecodeHeader(object); err != nil || end3 != end || !reflect.DeepEqual(h, got.Header) {
 			r.Fatalf("the header alone: %v %v %v", h, end3, err)
 		}
 		if err := Verify(got.Claimed(), got.Header); err != nil {

@@ -41,6 +41,8 @@ type Header struct {
 	// committed, by its clock.
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`
+	// Times are the writer's sightings of these entries, after its last one before them.
+	Times Sightings `json:"times,omitempty"`
 
 	// Previous is the SHA-256 of the object before this one; of the base's
 	// manifest in segment 1. Base, in segment 1 alone, is that manifest's key.

@@ -41,6 +41,7 @@ type Progress func(what string, done, total int64)
 // process, by Subcommand.
 func Build(ctx context.Context, src Source, p Plan, say Progress, into ...backup.Target) (Result, error) {
 	r := Result{Plan: p, Index: p.Base.Index, Revision: p.Base.Revision}
+	p.Cut = p.stop()
 	if say != nil {
 		into[0].Progress = func(done int64) { say("snapshot", done, p.Base.Size) }
 	}
@@ -145,7 +146,7 @@ func (p Plan) segments(ctx context.Context, src Source, say Progress) iter.Seq2[
 			if err != nil {
 				err = fmt.Errorf("reading the log after index %d: %w", whole, err)
 			}
-			if err = cmp.Or(err, p.otherCluster(s.Header)); err == nil && !p.Cut.Time.IsZero() && p.Cut.within(s.Header) {
+			if err = cmp.Or(err, p.otherCluster(s.Header)); err == nil && p.stop().misplaces(s.Header) {
 				err = p.Cut.disagree(s.Header)
 			}
 			if !yield(s, err) {

@@ -19,9 +19,8 @@ type Cut struct {
 	Index    uint64        // of the last entry that is applied
 	Epoch    cluster.Epoch // in which the index is; 0: the newest that has it
 	Revision int64         // after the entry that makes it
-	// Time is by the clock of the node that wrote the log, which notes it once a
-	// segment: what is restored was all committed by then, and may lack what was
-	// committed in the half second before.
+	// Time is by the clock of the node that wrote the log. What is restored is a state that
+	// the cluster had within chain.Tolerance of it.
 	Time time.Time
 	// Name is the name or the key of a snapshot, which is then restored without any log.
 	Name string

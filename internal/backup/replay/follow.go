@@ -39,17 +39,17 @@ type Follower struct {
 	reading Plan    // the log that is being read
 	found   finding // by the last trial
 
-	resume  cluster.LogEnd // the end of the segment before the one that was read last
-	segment chain.Segment  // of the last applied entry
-	entry   *raftpb.Entry  // the last applied one
-	failed  error          // of the last entry; none can follow it
-	changed time.Time      // the end of the segment that made the current revision
+	resume  cluster.LogEnd  // the end of the segment before the one that was read last
+	segment chain.Segment   // of the last applied entry
+	times   chain.Sightings // of that segment
+	entry   *raftpb.Entry   // the last applied one
+	failed  error           // of the last entry; none can follow it
+	changed time.Time       // when the current revision was first seen
 }
 
 // Origin says when and why a revision was made.
 type Origin struct {
-	// From and To are when the shipping agent saw the first and the last entry of the
-	// revision's segment.
+	// The revision was committed between From and To, as far as the shipping agent saw.
 	From, To time.Time
 	User     string // "": authentication was off
 	// EndedLease is the lease whose end deleted the keys, or 0. The log does not tell an
@@ -132,7 +132,8 @@ func (f *Follower) At() string {
 // Origin describes the last applied entry.
 func (f *Follower) Origin() Origin {
 	r, _ := decode(f.entry) // it has been applied, so it is valid
-	o := Origin{From: f.segment.From.UTC(), To: f.segment.To.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
+	from := cmp.Or(f.times.Until(f.Index()-1), f.segment.From)
+	o := Origin{From: from.UTC(), To: f.changed.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
 	o.Rewind = putback.Made(r.GetTxn())
 	if o.EndedLease != 0 && o.User == "root" {
 		o.User = "" // etcd itself ends expired leases under that name
@@ -157,7 +158,7 @@ func (f *Follower) Passed(c Cut) bool { return c.passed(f.standing()) }
 // restore of that plan would.
 func (f *Follower) Reach(ctx context.Context, p Plan) (Result, error) {
 	f.Plan = p
-	err := f.Follow(ctx, p, p.Cut, nil)
+	err := f.Follow(ctx, p, p.stop(), nil)
 	if err == nil {
 		err = p.arrived(f.standing())
 	}
@@ -182,7 +183,7 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 		if err != nil {
 			return fmt.Errorf("reading the log after revision %d: %w", f.Revision(), err)
 		}
-		if !stop.Time.IsZero() && stop.within(s.Header) {
+		if stop.misplaces(s.Header) {
 			return stop.disagree(s.Header)
 		}
 		if err := f.apply(ctx, s, stop, made); err != nil || f.Reached(stop) {
@@ -194,7 +195,7 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 }
 
 func (f *Follower) apply(ctx context.Context, s chain.Segment, stop Cut, made func() error) error {
-	f.resume, f.segment, f.as.dialect = s.Claimed(), s, dialectOf(s.Etcd)
+	f.resume, f.segment, f.times, f.as.dialect = s.Claimed(), s, s.Sightings(), dialectOf(s.Etcd)
 	for _, f.entry = range s.Entries {
 		if f.entry.GetIndex() <= f.Index() {
 			continue
@@ -204,7 +205,7 @@ func (f *Follower) apply(ctx context.Context, s chain.Segment, stop Cut, made fu
 			return f.failed
 		}
 		if f.Revision() > before {
-			if f.changed = s.To; made != nil {
+			if f.changed = f.times[f.times.From(f.Index())].At; made != nil {
 				if err := made(); err != nil {
 					return err
 				}

@@ -17,8 +17,8 @@ type lived struct {
 	otherwise bool             // a log does, or a snapshot that cannot be used
 }
 
-// later is what is stored of the time after the cut, given the snapshots before it.
-func later(listed, before []cluster.Backup, problems []backup.Problem, goesOn bool, cut Cut) (l lived) {
+// livedOn is what is stored of the time after the cut, given the snapshots before it.
+func livedOn(listed, before []cluster.Backup, problems []backup.Problem, goesOn bool, cut Cut) (l lived) {
 	if cut.Time.IsZero() {
 		return l
 	}
@@ -36,14 +36,14 @@ func later(listed, before []cluster.Backup, problems []backup.Problem, goesOn bo
 // where the log may reach it, quiet is the revision to check after the replay.
 func (l lived) hole(p Plan) (why string, quiet int64) {
 	if !p.endsBeforeTime() || len(l.snapshots) == 0 && !l.otherwise {
-		return "", 0
+		return p.hole, 0
 	}
 	if slices.ContainsFunc(l.snapshots, func(b cluster.Backup) bool {
 		return LineOf(b) == LineOf(p.Base) && (b.Index <= p.End() || b.Revision <= max(p.Base.Revision, p.Last.Revision))
 	}) {
 		return "", 0
 	}
-	before := Cut{Time: p.Reaches()}
+	before := fmt.Sprintf("%s (revision %d)", Cut{Time: p.Reaches()}, max(p.Base.Revision, p.Last.Revision))
 	if len(l.snapshots) == 0 {
 		return fmt.Sprintf("%s is after %s, the latest restorable time, and later writes cannot be restored; use that time instead", p.Cut, before), 0
 	}
@@ -51,13 +51,13 @@ func (l lived) hole(p Plan) (why string, quiet int64) {
 	if LineOf(next) == LineOf(p.Base) && next.Revision <= p.most()-revisionSkew {
 		quiet = next.Revision
 	}
-	return fmt.Sprintf("%s is between %s and %s, the nearest restorable times; use one of them instead", p.Cut, before, Cut{Time: next.At}), quiet
+	return fmt.Sprintf("%s is between %s and %s (revision %d), the nearest restorable times; use one of them instead", p.Cut, before, Cut{Time: next.At}, next.Revision), quiet
 }
 
 func (p Plan) endsBeforeTime() bool { return p.latest == 0 && p.Cut.Time.After(p.Reaches()) }
 
 // AfterEnd reports whether the cut is a time after everything stored. The plan is then the state
-// at that time only if nothing was written in between, which the store cannot tell.
+// at that time only if nothing was written in between; see Unwatched.
 func (p Plan) AfterEnd() bool { return p.open && p.endsBeforeTime() }
 
 // revisionSkew is how far the revision in a manifest may be behind its index:

@@ -71,7 +71,7 @@ func list(ctx context.Context, src Source, cut Cut, enough func(cluster.Backup) 
 		}
 		return l, fmt.Errorf("cluster %q has no snapshot before %s: %w%s%s", src.Cluster, cut, ErrNothing, earliest(listed), told(problems))
 	}
-	l.later = later(listed, l.Snapshots, problems, goesOn, cut)
+	l.later = livedOn(listed, l.Snapshots, problems, goesOn, cut)
 	line := LineOf(l.Snapshots[0])
 	if cut != (Cut{}) {
 		l.Snapshots = slices.DeleteFunc(l.Snapshots, func(b cluster.Backup) bool { return LineOf(b) != line })

@@ -1,11 +1,105 @@
 package replay
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 )
+
+// dated ends a plan for a time at the last entry that was seen by then. The plan has the segments of c that
+// ended by that time, and goesOn says that another follows. If nobody knows that this was still the state
+// within the tolerance, the plan takes an entry that was seen within the tolerance after the time, or has a hole.
+func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn bool) (Plan, error) {
+	at := p.Cut.Time
+	p.state = chain.Sighting{Index: p.End(), Revision: max(p.Base.Revision, p.Last.Revision), At: p.Reaches()}
+	if !p.Base.At.After(at) { // or its clock was wrong
+		p.state.Until = p.Base.At
+	}
+	if p.Segments > 0 {
+		h, _, err := log.Header(ctx, c.Epoch, c.Number, p.Last.Number)
+		if err != nil {
+			return p, err
+		}
+		p.state.Until = later(p.state.Until, h.Sightings().Until(h.Last))
+	}
+	if !goesOn {
+		return p, nil
+	}
+	h, end, err := log.Header(ctx, c.Epoch, c.Number, max(c.First(), p.Last.Number+1))
+	if err != nil {
+		return p, err
+	}
+	var next chain.Sighting
+	for _, next = range h.Sightings() {
+		isLater := next.At.After(at) && p.isKnown() || next.At.Sub(at) > chain.Tolerance
+		if next.Index > p.state.Index && isLater {
+			break
+		}
+		until := later(p.state.Until, next.Until)
+		if next.Index > p.state.Index {
+			p.state = next
+		}
+		p.state.Until = until
+	}
+	if !p.isKnown() {
+		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use revision %d (%s) or revision %d (%s), or a revision between them",
+			p.Cut, p.state.Revision, Cut{Time: later(p.state.At, p.state.Until)}, next.Revision, Cut{Time: next.At})
+	}
+	if p.state.Index > p.End() {
+		p.stored, p.From = c, cmp.Or(p.From, h.Claimed())
+		p = p.upTo(end)
+	}
+	p.latest = p.state.Index
+	return p, nil
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// isKnown reports that the plan has every write that was acknowledged up to the tolerance before its time.
+func (p Plan) isKnown() bool { return p.Cut.Time.Sub(p.state.Until) <= chain.Tolerance }
+
+// endsInSegment reports that the plan's time is before the end of its last segment.
+func (p Plan) endsInSegment() bool {
+	return p.latest > 0 && !p.Cut.Time.IsZero() && p.Last.At.After(p.Cut.Time)
+}
+
+// stop is the cut, with the index at which a replay stops for a time within a segment.
+func (p Plan) stop() Cut {
+	if p.endsInSegment() {
+		p.Cut.Index = p.latest
+	}
+	return p.Cut
+}
+
+// misplaces reports that a segment is dated after the time of a stop, although it ends before that stop.
+func (c Cut) misplaces(h chain.Header) bool {
+	return !c.Time.IsZero() && h.To.After(c.Time) && (c.Index == 0 || h.Last < c.Index)
+}
+
+// Unwatched refuses a time after everything stored, unless the note of the log's end shows that
+// nothing was written until then.
+func (p Plan) Unwatched(note backup.LogTail) error {
+	p.state.Until = later(p.state.Until, p.Base.At)
+	if isOurs := (Line{note.Epoch, note.History()}) == LineOf(p.Base); isOurs && note.QuietAfter <= p.End() {
+		p.state.Until = later(p.state.Until, note.QuietUntil)
+	}
+	if !p.AfterEnd() || p.isKnown() {
+		return nil
+	}
+	last := Cut{Time: later(p.state.Until, p.Reaches())}
+	return fmt.Errorf("%w: the store ends at revision %d, as of %s, and does not show what was written between then and %s; to restore that state, use --at %s",
+		ErrNothing, max(p.Base.Revision, p.Last.Revision), last, p.Cut, last)
+}
 
 // datedByLog completes a plan for a time just after a snapshot that no log continues. A shipper sees
 // an entry a little after its commit. If it saw one that the snapshot holds only at that time or
@@ -23,7 +117,7 @@ func (p Plan) datedByLog(ctx context.Context, log chain.Reader, chains []chain.C
 		if err != nil || h.Last > p.Base.Index {
 			h, err = log.Find(ctx, c, notBefore)
 		}
-		return err == nil && h.Last <= p.Base.Index && notBefore(h)
+		return err == nil && h.Last <= p.Base.Index && notBefore(h) && p.Cut.Time.Sub(h.Sightings().Until(h.Last)) <= chain.Tolerance
 	}) {
 		p.latest, p.Broken, p.newer = max(p.Base.Index, p.Base.Entries.Last), "", ""
 	}

@@ -36,15 +36,16 @@ type Plan struct {
 	// Exact is the revision at one index, if the caller knows it. It settles entries in doubt.
 	Exact chain.Bound `json:"-"`
 
-	fixed     bool        // by a bootstrap record: nothing after its end may decide the result
-	committed uint64      // of a salvaged history: the last entry that is known to be committed
-	open      bool        // nothing is stored of the time after the plan's end
-	past      bool        // a later epoch has begun
-	hole      string      // a moment's, of which nothing is stored
-	next      string      // names the first snapshot after the cut, for errors
-	latest    uint64      // of a moment's: the last entry that was surely there by then; 0: the log does not tell
-	newer     string      // Broken, of a newer chain than the plan's
-	stored    chain.Chain // the segments
+	fixed     bool           // by a bootstrap record: nothing after its end may decide the result
+	committed uint64         // of a salvaged history: the last entry that is known to be committed
+	open      bool           // nothing is stored of the time after the plan's end
+	past      bool           // a later epoch has begun
+	hole      string         // a moment's, of which nothing is stored
+	next      string         // names the first snapshot after the cut, for errors
+	latest    uint64         // of a moment's: the last entry that was surely there by then; 0: the log does not tell
+	state     chain.Sighting // of a moment's: what the log says of the plan's end
+	newer     string         // Broken, of a newer chain than the plan's
+	stored    chain.Chain    // the segments
 
 	upgrades []uint64         // the segments, as far as Whole has read, at which the etcd version changes
 	problems []backup.Problem // Passed is computed from these and rejected
@@ -102,7 +103,12 @@ type Passed struct {
 func (p Plan) Next() string { return p.next }
 
 // End is the index where the plan ends.
-func (p Plan) End() uint64 { return max(p.Last.Index, p.Base.Index) }
+func (p Plan) End() uint64 {
+	if p.endsInSegment() {
+		return p.latest
+	}
+	return max(p.Last.Index, p.Base.Index)
+}
 
 // EndCut is End as people type it. In each epoch indexes begin anew, so of one that is
 // over they name that, too.
@@ -119,7 +125,10 @@ func (p Plan) EndCut() string {
 // Reaches is the moment of the last write that is surely in it, by the clock of
 // the node that shipped it or took the snapshot.
 func (p Plan) Reaches() time.Time {
-	if p.Segments > 0 {
+	switch {
+	case p.endsInSegment():
+		return p.state.At
+	case p.Segments > 0:
 		return p.Last.At
 	}
 	return p.Base.At

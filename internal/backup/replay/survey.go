@@ -160,8 +160,10 @@ func (p Plan) until(ctx context.Context, src Source, c chain.Chain) (Plan, error
 	}
 	p.stored = c
 	p = p.upTo(last)
-	if found && !p.Cut.Time.IsZero() {
-		p.latest = p.End()
+	if !p.Cut.Time.IsZero() {
+		if p, err = p.dated(ctx, src.Log, c, found); err != nil {
+			return Plan{}, err
+		}
 	}
 	if end := p.End(); p.Cut.Index > end {
 		return Plan{}, fmt.Errorf("the log ends at index %d: %w%s", end, ErrNothing, because(p.Broken))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/format"
 )
@@ -16,11 +17,12 @@ const (
 	keptMarks = 512
 )
 
-// kept is what outlives an agent while its store is away: since when what is unshipped
-// waits. Else each restart would make it young again, and date it too late.
+// kept is what outlives an agent: since when what is unshipped waits, and the times that the
+// stored log lacks. Those include how long the cluster has been idle.
 type kept struct {
 	ClusterID cluster.ClusterID `json:"cluster_id"` // etcd's
 	Waiting   []mark            `json:"waiting"`
+	Times     chain.Sightings   `json:"times,omitempty"`
 }
 
 // recall reads it, once the member has said of which cluster it is and what it has
@@ -40,24 +42,25 @@ func (s *Shipper) recall(member cluster.EtcdState) {
 	}
 	if err == nil && k.ClusterID == member.ClusterID { // one that has just started may not have applied all again
 		s.marks.recall(slices.DeleteFunc(k.Waiting, func(m mark) bool { return m.Index > member.Applied }))
+		s.sightings = k.Times
 	}
 }
 
-// keep writes it while something has waited for that long, and else removes it.
+// keep writes it while the stored log is older than that, and else removes it.
 func (s *Shipper) keep(least time.Duration) {
 	if s.parts.Kept == "" || s.member.ClusterID == 0 {
 		return
 	}
 	var err error
-	switch waiting := s.marks.waiting(keptMarks); {
-	case len(waiting) == 0 || s.at.Sub(waiting[0].At).Abs() < least: // a clock may have gone back
+	switch {
+	case len(s.sightings) == 0 || s.now.Sub(s.sightings[0].At).Abs() < least: // a clock may have gone back
 		if !s.keptAt.IsZero() {
 			s.keptAt = time.Time{}
 			err = os.Remove(s.parts.Kept)
 		}
 	case least == 0 || s.at.Sub(s.keptAt) >= keptEvery:
 		s.keptAt = s.at
-		err = format.WriteFile(s.parts.Kept, kept{s.member.ClusterID, waiting}, 0o600)
+		err = format.WriteFile(s.parts.Kept, kept{s.member.ClusterID, s.marks.waiting(keptMarks), s.sightings}, 0o600)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("could not save the age of unshipped writes; after a restart the reported backup lag may be too low", "error", err)

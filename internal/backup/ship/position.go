@@ -25,6 +25,7 @@ func (s *Shipper) enter(epoch cluster.Epoch) {
 	s.drop()
 	if epoch > 0 && s.epoch > 0 {
 		s.marks.forget()
+		s.times = times{}
 	}
 	s.duty = false
 	s.position = position{epoch: epoch, end: cluster.LogEnd{Epoch: epoch}}

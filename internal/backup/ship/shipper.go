@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/history"
 	"github.com/quorate/quorate/internal/cluster"
@@ -51,6 +52,14 @@ type Scene struct {
 	Losses []cluster.Loss
 }
 
+// Polled is a member's answer.
+type Polled struct {
+	cluster.EtcdState
+	// Current is when a linearizable read began that the member has completed before it answered. Applied
+	// then includes every write that was acknowledged by that time. It is zero if there was none.
+	Current time.Time
+}
+
 // Parts are what a Shipper works with.
 type Parts struct {
 	Log     *slog.Logger
@@ -60,7 +69,9 @@ type Parts struct {
 	Store   Store
 	Codec   *chain.Codec
 	// Status asks the member beside; an error when it does not answer.
-	Status func(context.Context) (cluster.EtcdState, error)
+	Status func(context.Context) (Polled, error)
+	// Now is the time by which entries are dated.
+	Now func() time.Time
 	// Hash asks it for the hash of its keys at its newest revision, so that a replay
 	// can be held against it; nil: no hashes are stored.
 	Hash func(context.Context) (chain.HashKV, error)
@@ -70,8 +81,8 @@ type Parts struct {
 	Gap func(context.Context, cluster.LogEnd)
 	// Look returns at once.
 	Look func() Scene
-	// Kept is a file of the shipper's own, which tells the next one since when what is
-	// unshipped waits; "": that is forgotten.
+	// Kept is a file of the shipper's own, which tells the next one the times that the store
+	// lacks; "": they are forgotten.
 	Kept string
 	// Delay is how much longer than by default writes are collected before an upload. Every
 	// limit on how long a write may stay unshipped grows by it.
@@ -84,6 +95,7 @@ type Shipper struct {
 	log   *slog.Logger
 	marks marks
 	out   atomic.Pointer[cluster.LogReport]
+	tail  atomic.Pointer[backup.LogTail]
 	again atomic.Pointer[restart] // a new chain is to begin
 
 	// Of the loop alone.
@@ -96,10 +108,10 @@ type Shipper struct {
 	active bool              // it is our turn
 	duty   bool              // it was when the member last answered
 	busy   bool              // a task is under way
-	took   time.Duration     // the last upload
 	tasks  chan func()
 	position
 	reading
+	times
 	trouble
 	growth growth
 	race   lostRace
@@ -186,14 +198,16 @@ func (s *Shipper) longTask(ctx context.Context, do func(context.Context) func())
 // round is poll → hear → ship → publish.
 func (s *Shipper) round(ctx context.Context) {
 	s.scene = s.parts.Look()
-	s.poll(ctx)
+	current := s.poll(ctx)
 	s.enter(s.scene.Epoch)
 	if s.etcd.Applied > 0 { // of no epoch yet, too: it may not be stored
 		s.marks.note(s.etcd.Applied, s.etcd.Revision, s.at)
+		s.sight(current)
 	}
 	if s.epoch == 0 {
 		if s.scene.Elsewhere {
 			s.marks.settle(max(s.marks.safeIndex(), s.storedByOthers()))
+			s.times = times{}
 		}
 		s.active = false
 		s.publish()
@@ -203,11 +217,12 @@ func (s *Shipper) round(ctx context.Context) {
 	s.heed()
 	s.verified = s.verified && !cluster.IsAbandoned(s.scene.Losses, s.epoch, s.end.History())
 	s.settle()
+	s.reviewTimes()
 	nodes := nodesOf(s.epoch, s.scene.Reports)
 	// Without a leader nothing new is committed, but what is must be shipped.
 	if s.etcd.MemberID != 0 && !s.etcd.Learner {
 		nodes = append(nodes, s.self())
-		s.duty = !s.yields(nodes) && turn(s.parts.Node, nodes, s.overdue())
+		s.duty = !s.yields(nodes) && turn(s.parts.Node, nodes, s.waited())
 	}
 	if s.active = s.duty && s.etcd.MemberID != 0; s.active {
 		s.ship(ctx, nodes)
@@ -219,15 +234,15 @@ func (s *Shipper) round(ctx context.Context) {
 }
 
 func (s *Shipper) self() node {
-	return node{name: s.parts.Node, leader: s.etcd.Leader == s.etcd.MemberID, unable: s.unable != "", hole: s.hole}
+	return node{name: s.parts.Node, leader: s.etcd.Leader == s.etcd.MemberID, unable: s.unable != "", hole: s.hole, undated: !s.undated.IsZero()}
 }
 
 // poll asks the member what it has applied.
-func (s *Shipper) poll(ctx context.Context) {
+func (s *Shipper) poll(ctx context.Context) (current time.Time) {
 	call, cancel := context.WithTimeout(ctx, pollLimit)
 	defer cancel()
-	var err error
-	s.etcd, err = s.parts.Status(call)
+	polled, err := s.parts.Status(call)
+	s.etcd = polled.EtcdState
 	others := slices.ContainsFunc(s.scene.Reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.Shipping })
 	if err == nil { // a late answer says nothing
 		s.marks.blind(s.etcd.Denied && !others, time.Now())
@@ -239,6 +254,7 @@ func (s *Shipper) poll(ctx context.Context) {
 	} else {
 		if s.etcd.ClusterID != s.member.ClusterID {
 			s.marks.forget()
+			s.times = times{}
 			s.recall(s.etcd)
 		}
 		if s.etcd.Applied < s.member.Applied || s.etcd.MemberID != s.member.MemberID { // its data may be another
@@ -247,7 +263,8 @@ func (s *Shipper) poll(ctx context.Context) {
 		}
 		s.member = s.etcd
 	}
-	s.at = time.Now()
+	s.at, s.now = time.Now(), s.parts.Now().Round(0).UTC()
+	return polled.Current
 }
 
 // ship takes the next step: find the end, choose a base, read, write.
@@ -331,6 +348,7 @@ func (s *Shipper) last(ctx context.Context) {
 
 func (s *Shipper) publish() {
 	r := cluster.LogReport{End: s.end, Safe: s.marks.safeIndex(), Unable: s.unable, Hole: s.hole, Shipping: s.active, Diverged: s.diverged}
+	r.Undated = !s.undated.IsZero()
 	r.WantsFull = s.active && (s.wantsFull || s.growth.tooMuch(s.end))
 	if s.unable != "" {
 		r.UnableKind = s.kind
@@ -343,7 +361,15 @@ func (s *Shipper) publish() {
 	}
 	r.Stopped = s.whyStopped()
 	s.logStop(s.out.Swap(&r).Stopped, r.Stopped)
+	var tail *backup.LogTail
+	if s.duty && s.begun() {
+		tail = &backup.LogTail{LogEnd: s.end, QuietAfter: s.stored(), QuietUntil: s.sightings.Until(r.Safe)}
+	}
+	s.tail.Store(tail)
 }
+
+// Tail returns how far the store reaches, or nil unless this member ships.
+func (s *Shipper) Tail() *backup.LogTail { return s.tail.Load() }
 
 // Report is what the other agents are to know.
 func (s *Shipper) Report() cluster.LogReport { return *s.out.Load() }

@@ -23,22 +23,25 @@ type node struct {
 	unable bool
 	hole   bool
 	ships  bool // another node, which reports that it ships
+	// undated says that it does not know when the next write was committed.
+	undated bool
 }
 
 // order is who ships before whom: a follower, because the leader has enough to
-// do, by name; and whoever has said that it cannot, last.
+// do, by name; then those that cannot date the next write; and whoever has said that it cannot ship, last.
 func order(nodes []node) []node {
 	nodes = slices.Clone(nodes)
-	rank := func(n node) int {
-		switch {
-		case n.unable && n.leader:
-			return 3
-		case n.unable:
-			return 2
-		case n.leader:
-			return 1
+	rank := func(n node) (r int) {
+		if n.leader {
+			r = 1
 		}
-		return 0
+		switch {
+		case n.unable:
+			return r + 4
+		case n.undated:
+			return r + 2
+		}
+		return r
 	}
 	slices.SortFunc(nodes, func(a, b node) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.name, b.name)) })
 	return nodes
@@ -55,6 +58,15 @@ func turn(self string, nodes []node, unshipped time.Duration) bool {
 		return true
 	}
 	return unshipped >= patience+time.Duration(place-1)*morePatience
+}
+
+// waited is what counts for this member's turn. While it cannot date the next write, the others get
+// their time from then on, however old that write is.
+func (s *Shipper) waited() time.Duration {
+	if s.undated.IsZero() {
+		return s.overdue()
+	}
+	return min(s.overdue(), s.at.Sub(s.undated))
 }
 
 // standsBy is true while another member ships and keeps up. It ends a second before this member's turn can come.
@@ -86,7 +98,7 @@ func nodesOf(epoch cluster.Epoch, reports []cluster.Report) (nodes []node) {
 		if r.Log == nil || r.Log.End.Epoch != epoch || !r.Etcd.Healthy || r.Etcd.Learner || r.Charter != nil && r.Charter.Epoch != epoch {
 			continue
 		}
-		nodes = append(nodes, node{name: r.Name, leader: r.Etcd.Leader == r.Etcd.MemberID, unable: r.Log.Unable != "", hole: r.Log.Hole, ships: r.Log.Shipping})
+		nodes = append(nodes, node{name: r.Name, leader: r.Etcd.Leader == r.Etcd.MemberID, unable: r.Log.Unable != "", hole: r.Log.Hole, ships: r.Log.Shipping, undated: r.Log.Undated})
 	}
 	return nodes
 }

@@ -203,7 +203,7 @@ func (m *member) create(index uint64) {
 func (m *member) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	m.Shipper, m.stop, m.done = New(Parts{Log: slog.New(m.w.log), Cluster: "test", Node: m.name, WALDir: m.walDir(),
-		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.status, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept(), Delay: m.w.delay}), stop, make(chan struct{})
+		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.poll, Now: time.Now, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept(), Delay: m.w.delay}), stop, make(chan struct{})
 	go func() {
 		defer close(m.done)
 		_ = m.Run(ctx)
@@ -240,6 +240,14 @@ func (m *member) status(context.Context) (cluster.EtcdState, error) {
 		return cluster.EtcdState{}, errors.New("it does not answer")
 	}
 	return m.state(), nil
+}
+
+// poll is confirmed if the member has a leader.
+func (m *member) poll(ctx context.Context) (p Polled, err error) {
+	if p.EtcdState, err = m.status(ctx); p.Healthy {
+		p.Current = time.Now()
+	}
+	return p, err
 }
 
 // hash is no hash, but as bound to a revision as one.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sort"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
@@ -36,35 +35,13 @@ func (s *Shipper) flush(ctx context.Context) {
 	s.task(ctx, func(ctx context.Context) func() { return s.offer(ctx, sent, end) })
 }
 
-const (
-	// clocksDiffer is by how much writers' clocks do where NTP runs.
-	clocksDiffer = 5 * time.Second
-	// longWait is how old what waits must be for a segment to end by its time, too.
-	longWait = 20 * time.Second
-)
-
-// timely is how many of the batch's entries a segment takes. Who asks for a moment gets
-// what was there when the segment before it ended: after an outage of the store one holds
-// a fiftieth of that time, or more where an upload takes long.
-func (s *Shipper) timely() int {
-	entries, waited := s.batch.entries, s.at.Sub(s.batch.since)
-	if s.batch.changing == 0 || waited < longWait+s.parts.Delay {
-		return len(entries)
-	}
-	most := max(waited/50, 4*s.took, s.parts.Delay)
-	return sort.Search(len(entries), func(i int) bool {
-		index := entries[i].GetIndex()
-		return index > s.batch.changing && s.seen(index).Sub(s.batch.since) > most
-	})
-}
-
 // encode makes the next segment of the batch's first n entries.
 func (s *Shipper) encode(n int) error {
 	entries, rest := s.batch.entries[:n], s.batch.entries[n:]
 	first, last := entries[0].GetIndex(), entries[len(entries)-1].GetIndex()
 	h := chain.Header{Cluster: s.parts.Cluster, ClusterID: s.member.ClusterID, Epoch: s.epoch, Chain: s.end.Chain, Number: s.end.Number + 1,
 		FirstRevision: s.end.Revision, LastRevision: max(s.end.Revision, s.marks.revisionAt(last)),
-		Ceiling: s.marks.ceilingWithin(first, last), From: s.dated(first), To: s.dated(last),
+		Ceiling: s.marks.ceilingWithin(first, last), From: s.dated(first), To: s.dated(last), Times: s.timesOf(first, last),
 		Previous: s.end.SHA256, Check: s.checkFor(last), By: s.parts.Node, Etcd: s.member.Version}
 	if h.Number == 1 {
 		h.Base = s.base
@@ -78,19 +55,6 @@ func (s *Shipper) encode(n int) error {
 	return nil
 }
 
-// dated is when an entry was seen committed, and not a little before the end of the
-// segment before: that writer's clock may have been ahead of ours, and who looks for a
-// moment in the log goes by times that rise. Of a clock that was wrong the log tells: a
-// restore to such a moment refuses.
-func (s *Shipper) dated(index uint64) time.Time {
-	at := s.seen(index).Round(0).UTC()
-	coarse := 2 * s.at.Sub(at) / keptMarks // what waited for long is remembered less finely
-	if s.end.Number > 0 && at.Before(s.end.At) && s.end.At.Sub(at) <= clocksDiffer+coarse {
-		return s.end.At
-	}
-	return at
-}
-
 // offer creates the segment. If there is one of that number, it is read: it may
 // be our own, after a lost reply, or another's, of the same entries.
 func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd) func() {
@@ -98,7 +62,7 @@ func (s *Shipper) offer(ctx context.Context, sent sending, before cluster.LogEnd
 	err := s.parts.Store.Create(ctx, sent.key, sent.object)
 	took := time.Since(began)
 	if err == nil {
-		return func() { s.took = took; s.arrived(sent.end, int64(len(sent.object))) }
+		return func() { s.arrived(sent.end, int64(len(sent.object))) }
 	}
 	if !errors.Is(err, store.ErrExists) {
 		return func() { s.fail("writing to the store", err) }

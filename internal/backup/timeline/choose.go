@@ -89,7 +89,7 @@ type watcher func() func(keytable.Change)
 
 // open returns the keys at a point. The caller closes the Follower.
 func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.Follower, err error) {
-	p, err := r.archive.Restore(ctx, archive.Target{Cut: at.Cut}, func(p replay.Plan) (err error) {
+	p, err := r.archive.Restore(ctx, archive.Target{Cut: at.Cut, Live: at.checked}, func(p replay.Plan) (err error) {
 		if err := r.CheckNewest(ctx, at.Cut, p); err != nil {
 			return err
 		}
@@ -111,9 +111,6 @@ func (r *Reader) open(ctx context.Context, at Target, watch watcher) (f *replay.
 	}
 	for _, skipped := range p.Passed {
 		r.warn(fmt.Sprintf("skipping a newer backup: %s: %s", skipped.Key, skipped.Why))
-	}
-	if p.AfterEnd() && !at.checked {
-		r.warn(fmt.Sprintf("the store ends at %s, so it cannot show any write between then and %s", replay.Cut{Time: p.Reaches()}, at.Cut))
 	}
 	if at.Cut == (replay.Cut{}) {
 		r.warnWithoutLog(ctx, p)

@@ -120,7 +120,7 @@ func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[
 		must(t, st.Create(t.Context(), h.Key(), object))
 		end = next
 	}
-	must(t, backup.NoteLog(t.Context(), backup.Sealed(st, keys), "test", end))
+	must(t, backup.NoteLog(t.Context(), backup.Sealed(st, keys), "test", backup.LogTail{LogEnd: end}))
 	return dir, manifests
 }
 
