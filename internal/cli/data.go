@@ -193,7 +193,7 @@ func pointText(p cluster.Point) string {
 func timeNote(targets ...timeline.Target) string {
 	for _, t := range targets {
 		if !t.Time.IsZero() {
-			return "A time selects whole log segments, so it may lack the writes of the half second before it (--backup-delta-interval). A revision is exact.\n"
+			return "A time is accurate to within a second. A revision is exact.\n"
 		}
 	}
 	return ""

@@ -248,7 +248,7 @@ func (p *logPrinter) Gap(g timeline.Gap) error {
 }
 
 func (p *logPrinter) finish(span timeline.Span, note string) error {
-	accuracy := (p.widest + shipperPoll).Round(100 * time.Millisecond)
+	accuracy := p.widest.Round(100 * time.Millisecond)
 	if p.out.json {
 		return p.out.end("changes", struct {
 			timeline.Span
@@ -266,6 +266,3 @@ func (p *logPrinter) finish(span timeline.Span, note string) error {
 	_, err := fmt.Fprint(p.out, note)
 	return err
 }
-
-// shipperPoll is how much later than its commit a shipping agent sees an entry, rounded up.
-const shipperPoll = 300 * time.Millisecond

@@ -41,8 +41,8 @@ deleting old backups: stops true, shows true
 copying backups to the second store: stops false, shows false
 deleting old backups in the second store: stops true, shows true
 recording where the log starts and ends in ` + bs.Store.String() + `: stops false, shows false
-recording where the log starts and ends in ` + bs.Copy.String() + `: stops false, shows false
 storing the signed record of the log's end: stops false, shows true
+recording where the log starts and ends in ` + bs.Copy.String() + `: stops false, shows false
 checking that all backups are encrypted: stops false, shows true
 testing that the store allows overwrites: stops false, shows false`
 	if got.String() != want {

@@ -29,7 +29,7 @@ func TestNearestPoints(t *testing.T) {
 		"99":                   {"(index 43, revision 34)"},
 		"index=5":              {"the earliest is revision 1, at 2026-03-10T12:00:01Z (index=1/10)"},
 		"history=7/0":          {"the earliest is revision 1, at 2026-03-10T12:00:01Z (index=1/10)"},
-		"2026-03-10T12:00:25Z": {"between 2026-03-10T12:00:20Z and 2026-03-10T12:00:34Z"},
+		"2026-03-10T12:00:25Z": {"between 2026-03-10T12:00:20Z (revision 20) and 2026-03-10T12:00:34Z (revision 34)"},
 	} {
 		cut, err := replay.ParseCut(at)
 		if err != nil {

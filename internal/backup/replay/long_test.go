@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/store"
@@ -43,7 +44,7 @@ func TestPlansInALongLog(t *testing.T) {
 		for _, target := range []uint64{1 + r.Uint64N(packed), min(lost+20, segments-2), segments} {
 			cut, base := Cut{}, uint64(0)
 			if target < segments {
-				cut = []Cut{{Revision: int64(10*target + 10)}, {Time: second(10*target + 15)}}[r.IntN(2)]
+				cut = []Cut{{Revision: int64(10*target + 10)}, {Time: second(10*target + 10).Add(time.Second / 2)}}[r.IntN(2)]
 			}
 			for _, n := range snapshots {
 				if n <= target {

@@ -172,7 +172,7 @@ func TestLost(t *testing.T) {
 			s.snapshot(1, 50)
 			s.chain(1, 2, 45, 2)
 		}, want: "epoch 1, 50 and 2 segments to 64"},
-		"a hole in the log, before the newest snapshot": {make: hole, cut: Cut{Time: second(49)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:49Z is between 2026-03-10T12:00:30Z and 2026-03-10T12:00:50Z, the nearest restorable times; use one of them instead"},
+		"a hole in the log, before the newest snapshot": {make: hole, cut: Cut{Time: second(49)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:49Z is between 2026-03-10T12:00:30Z (revision 30) and 2026-03-10T12:00:50Z (revision 50), the nearest restorable times; use one of them instead"},
 		"that hole, the moment before it":               {make: hole, cut: Cut{Time: second(30)}, want: "epoch 1, 10 and 2 segments to 30"},
 		"that hole, the moment after it":                {make: hole, cut: Cut{Time: second(50)}, want: "epoch 1, 50 and 0 segments to 50"},
 		"that hole, and after all that is stored":       {make: hole, cut: Cut{Time: second(9999)}, want: "epoch 1, 50 and 2 segments to 70"},
@@ -183,12 +183,12 @@ func TestLost(t *testing.T) {
 		"between two epochs": {make: func(s *sketch) {
 			s.snapshot(1, 10)
 			s.snapshot(2, 50)
-		}, cut: Cut{Time: second(49)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:49Z is between 2026-03-10T12:00:10Z and 2026-03-10T12:00:50Z, the nearest restorable times; use one of them instead"},
+		}, cut: Cut{Time: second(49)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:49Z is between 2026-03-10T12:00:10Z (revision 10) and 2026-03-10T12:00:50Z (revision 50), the nearest restorable times; use one of them instead"},
 		"a chain that begins behind the cut": {make: func(s *sketch) {
 			s.snapshot(1, 10)
 			s.chain(1, 1, 11, 2)
 			s.chain(1, 2, 51, 2)
-		}, cut: Cut{Time: second(40)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:40Z is after 2026-03-10T12:00:30Z, the latest restorable time, and later writes cannot be restored; use that time instead"},
+		}, cut: Cut{Time: second(40)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:40Z is after 2026-03-10T12:00:30Z (revision 30), the latest restorable time, and later writes cannot be restored; use that time instead"},
 		"a chain that begins before the cut": {make: func(s *sketch) {
 			s.snapshot(1, 10)
 			s.chain(1, 1, 11, 2)
@@ -232,7 +232,7 @@ func TestLost(t *testing.T) {
 		"an orphan behind the cut": {make: func(s *sketch) {
 			s.snapshot(1, 10)
 			s.gone(s.snapshot(1, 25).Key)
-		}, cut: Cut{Time: second(20)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:20Z is after 2026-03-10T12:00:10Z, the latest restorable time, and later writes cannot be restored; use that time instead"},
+		}, cut: Cut{Time: second(20)}, want: "no stored snapshot or log reaches that point: 2026-03-10T12:00:20Z is after 2026-03-10T12:00:10Z (revision 10), the latest restorable time, and later writes cannot be restored; use that time instead"},
 		"holes before and behind the snapshot": {make: func(s *sketch) {
 			s.snapshot(1, 37)
 			s.chain(1, 1, 1, 7)

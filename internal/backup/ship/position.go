@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
@@ -123,6 +124,7 @@ func endsChain(err error) bool { return chain.IsBad(err) || errors.Is(err, store
 // found takes the store's word, unless we have heard of more meanwhile.
 func (s *Shipper) found(end cluster.LogEnd) {
 	s.well()
+	s.answered = time.Now()
 	if end.Before(s.end) {
 		return
 	}

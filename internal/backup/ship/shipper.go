@@ -222,7 +222,7 @@ func (s *Shipper) round(ctx context.Context) {
 	// Without a leader nothing new is committed, but what is must be shipped.
 	if s.etcd.MemberID != 0 && !s.etcd.Learner {
 		nodes = append(nodes, s.self())
-		s.duty = !s.yields(nodes) && turn(s.parts.Node, nodes, s.waited())
+		s.duty = !s.yields(nodes) && turn(s.parts.Node, nodes, s.overdue())
 	}
 	if s.active = s.duty && s.etcd.MemberID != 0; s.active {
 		s.ship(ctx, nodes)
@@ -287,6 +287,7 @@ func (s *Shipper) ship(ctx context.Context, nodes []node) {
 	case !s.verified:
 		member, end := s.member, s.end
 		s.longTask(ctx, func(ctx context.Context) func() { return s.verify(ctx, member, end) })
+	case s.sent == nil && s.awaitsDated(nodes):
 	default:
 		s.flush(ctx)
 	}

@@ -190,14 +190,12 @@ func TestAgeOutlivesTheAgent(t *testing.T) {
 		if h, _, err := r.Header(context.Background(), w.epoch, 1, 2); err != nil || h.From.Before(began.Add(-time.Second)) || h.From.After(began.Add(3*time.Second)) {
 			t.Errorf("the first that waited since %s is dated %s, %v", began, h.From, err)
 		}
-		all, err := chain.List(context.Background(), w.store, w.epoch)
-		if err != nil {
-			t.Fatal(err)
+		if all := w.sightings(); len(all) < 600 {
+			t.Errorf("the log has %d sightings of the 600 writes of the outage", len(all))
 		}
-		for n := range all[0].Numbers() { // who asks for a moment of the outage gets it, about
-			if h, _, err := r.Header(context.Background(), w.epoch, 1, n); err != nil || h.To.Sub(h.From) > longWait+2*time.Second {
-				t.Errorf("segment %d is of %s to %s, %v", n, h.From, h.To, err)
-			}
+		for range 30 {
+			w.put(1, 10)
+			w.pass(time.Second / 2)
 		}
 		for _, m := range w.nodes {
 			if _, err := os.Stat(m.kept()); !os.IsNotExist(err) {

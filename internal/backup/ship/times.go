@@ -23,6 +23,7 @@ type times struct {
 	// undated is since when this agent cannot date what follows undatedEnd; zero if it can.
 	undated    time.Time
 	undatedEnd uint64
+	answered   time.Time // when the store last said where the log ends
 }
 
 // sight adds the last poll, which holds all that was acknowledged before current, unless that is zero.
@@ -51,12 +52,32 @@ func (s *Shipper) reviewTimes() {
 	s.sightings = s.sightings[max(s.sightings.From(s.end.Index+1)-1, 0):]
 	next := s.sightings.From(max(s.end.Index, s.marks.safeIndex()) + 1)
 	isBlind := next == len(s.sightings) && s.now.Sub(s.sightings.Until(s.member.Applied)) > blindAfter
+	from := s.end.Index
+	if s.end.Number == 0 { // the chain will begin on a snapshot
+		from = s.stored()
+	}
 	switch {
-	case !isBlind && s.blindSpot(s.end.Index) > next:
+	case !isBlind && s.blindSpot(from) > next:
 		s.undated = time.Time{}
 	case s.undated.IsZero() || s.undatedEnd != s.end.Index:
 		s.undated, s.undatedEnd = s.at, s.end.Index
 	}
+}
+
+// awaitsDated reports that this member leaves the next segment to one that can date it. If those
+// could not reach the store, it first sees that the store answers, and waits for their next attempt.
+func (s *Shipper) awaitsDated(nodes []node) bool {
+	dated := slices.DeleteFunc(slices.Clone(nodes), func(n node) bool { return n.undated || n.hole })
+	switch {
+	case s.undated.IsZero() || len(dated) == 0 || s.batch.changing == 0:
+		return false
+	case slices.ContainsFunc(dated, func(n node) bool { return !n.unable }):
+		return s.at.Sub(s.undated) < patience+morePatience
+	case s.answered.Before(s.undated):
+		s.known = false
+		return true
+	}
+	return s.at.Sub(s.answered) < retryMax+patience
 }
 
 // blindSpot returns the position of the first sighting after that index whose entries may have been
@@ -98,7 +119,7 @@ func (t times) timesOf(first, last uint64) chain.Sightings {
 // moment in the log goes by times that rise. Of a clock that was wrong the log tells: a
 // restore to such a moment refuses.
 func (s *Shipper) dated(index uint64) time.Time {
-	at := s.now
+	at := s.parts.Now().Round(0).UTC()
 	if i := s.sightings.From(index); i < len(s.sightings) {
 		at = s.sightings[i].At
 	}

@@ -60,15 +60,6 @@ func turn(self string, nodes []node, unshipped time.Duration) bool {
 	return unshipped >= patience+time.Duration(place-1)*morePatience
 }
 
-// waited is what counts for this member's turn. While it cannot date the next write, the others get
-// their time from then on, however old that write is.
-func (s *Shipper) waited() time.Duration {
-	if s.undated.IsZero() {
-		return s.overdue()
-	}
-	return min(s.overdue(), s.at.Sub(s.undated))
-}
-
 // standsBy is true while another member ships and keeps up. It ends a second before this member's turn can come.
 func (s *Shipper) standsBy() bool {
 	waitsItsTurn := !s.duty && s.unable == ""

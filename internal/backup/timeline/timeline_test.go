@@ -132,7 +132,7 @@ func TestLog(t *testing.T) {
 		"between revisions":           {from: "5", to: "40", want: "6-40"},
 		"up to a snapshot":            {from: "5", to: "20", want: "6-20"},
 		"nothing":                     {from: "30", to: "30"},
-		"between times":               {from: moment(12), to: moment(50), want: "11-46"},
+		"between times":               {from: moment(12), to: moment(50), want: "13-50"},
 		"between indexes":             {from: "index=14", to: "history=1/0@index=30", want: "6-21"},
 		"backwards":                   {from: "40", to: "30", wantsError: "the start is after the end"},
 		"after the end":               {to: "70", want: "2-64", wantsError: "use --to history=1/0@index=73"},

@@ -112,6 +112,9 @@ func write(t *testing.T, etcd string, log bool, keys *seal.Sealer, requests map[
 		}
 		h := chain.Header{Cluster: "test", Epoch: 1, Chain: 1, Number: end.Number + 1, Previous: end.SHA256, Etcd: etcd, By: "a",
 			From: Moment(end.Revision), To: Moment(end.Revision + 9), FirstRevision: end.Revision, LastRevision: end.Revision + 9}
+		for r := h.FirstRevision; r <= h.LastRevision; r++ {
+			h.Times = append(h.Times, chain.Sighting{Index: uint64(r) + 9, Revision: r, At: Moment(r), Until: Moment(r).Add(750 * time.Millisecond)})
+		}
 		if h.Number == 1 {
 			h.Base = base.Key
 		}

@@ -1,0 +1,107 @@
+package ship
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/backup/chain"
+)
+
+// sightings returns those of all stored segments.
+func (w *world) sightings() (all chain.Sightings) {
+	chains, err := chain.List(w.t.Context(), w.store, w.epoch)
+	w.must(err)
+	for n := range chains[0].Numbers() {
+		h, _, err := chain.Reader{Objects: w.store, Codec: w.codec, Cluster: "test"}.Header(w.t.Context(), w.epoch, 1, n)
+		w.must(err)
+		w.t.Logf("%s stored entries %d to %d", h.By, h.First, h.Last)
+		all = append(all, h.Sightings()...)
+	}
+	slices.SortStableFunc(all, func(a, b chain.Sighting) int { return int(a.Index) - int(b.Index) })
+	return all
+}
+
+// TestTimesAreTrue: whichever members and agents fail, one at a time, and however long the store is
+// away, the log says nothing false about a write's time, and dates each write to within the tolerance.
+func TestTimesAreTrue(t *testing.T) {
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			inWorld(t, 3, func(w *world) {
+				dice, committed := rand.New(rand.NewPCG(seed, 0)), map[uint64]time.Time{}
+				w.put(1, 10)
+				w.full()
+				w.pass(5 * time.Second)
+				write := func(most int) {
+					for range dice.IntN(most) {
+						w.put(1, 10)
+						committed[w.last] = time.Now()
+						w.pass(time.Duration([]int{90, 400, 700, 12_000}[dice.IntN(16)/5]) * time.Millisecond)
+					}
+				}
+				for range 12 {
+					w.store.refuse = []error{nil, errStore}[dice.IntN(2)]
+					m, fault := w.nodes[dice.IntN(3)], dice.IntN(3)
+					t.Logf("%s: store %v; %s %s", time.Now().Format("04:05.000"), w.store.refuse, m.name, []string{"stops", "is down", "is well"}[fault])
+					switch fault {
+					case 0:
+						m.end()
+						write(12)
+						m.start()
+					case 1:
+						m.down = true
+						write(12)
+						m.down = false
+					}
+					w.pass(3 * time.Second)
+					write(6)
+				}
+				w.store.refuse = nil
+				w.pass(2 * time.Minute)
+				w.wantStored(1)
+				all := w.sightings()
+				for _, s := range all {
+					if next, has := committed[s.Index+1]; s.At.Before(committed[s.Index]) || has && s.Until.After(next) {
+						t.Errorf("%+v: it was committed at %s, and the next entry at %s", s, committed[s.Index], next)
+					}
+				}
+				for index := range committed {
+					if from, to := all.Until(index-1), all[all.From(index)].At; to.Sub(from) > blindAfter {
+						t.Errorf("entry %d is only dated between %s and %s", index, from, to)
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestTail: the note says how long an idle cluster has been idle, but never covers a write that the store lacks.
+func TestTail(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		m := w.nodes[0]
+		w.full()
+		w.pass(5 * time.Second)
+		w.put(1, 10)
+		w.pass(time.Hour)
+		if tail := m.Tail(); tail.QuietAfter != w.last || time.Since(tail.QuietUntil) > time.Second {
+			t.Errorf("after an idle hour: %+v", tail)
+		}
+		w.store.refuse = errStore
+		written := time.Now()
+		w.put(1, 10)
+		w.pass(time.Minute)
+		if tail := m.Tail(); tail.QuietAfter != w.last-1 || tail.QuietUntil.After(written) {
+			t.Errorf("with a write of %s unshipped: %+v", written, tail)
+		}
+		w.store.refuse = nil
+		w.pass(time.Minute)
+		m.leaderless = true
+		cutOff := time.Now()
+		w.pass(time.Minute)
+		if tail := m.Tail(); tail.QuietUntil.After(cutOff) {
+			t.Errorf("cut off since %s: %+v", cutOff, tail)
+		}
+	})
+}
