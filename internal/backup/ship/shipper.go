@@ -287,7 +287,7 @@ func (s *Shipper) ship(ctx context.Context, nodes []node) {
 	case !s.verified:
 		member, end := s.member, s.end
 		s.longTask(ctx, func(ctx context.Context) func() { return s.verify(ctx, member, end) })
-	case s.sent == nil && s.awaitsDated(nodes):
+	case s.sent == nil && s.awaitsDated():
 	default:
 		s.flush(ctx)
 	}
@@ -335,7 +335,7 @@ func (s *Shipper) last(ctx context.Context) {
 		if s.duty && s.known && s.begun() && s.verified && !s.hole {
 			s.notBefore = time.Time{}
 			s.read(ctx)
-			if s.sent != nil || s.batch.changing > 0 && s.encode(s.timely()) == nil {
+			if s.sent != nil || s.batch.changing > 0 && !s.awaitsDated() && s.encode(s.timely()) == nil {
 				s.offer(ctx, *s.sent, s.end)()
 			}
 		}

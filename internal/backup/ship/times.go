@@ -66,8 +66,8 @@ func (s *Shipper) reviewTimes() {
 
 // awaitsDated reports that this member leaves the next segment to one that can date it. If those
 // could not reach the store, it first sees that the store answers, and waits for their next attempt.
-func (s *Shipper) awaitsDated(nodes []node) bool {
-	dated := slices.DeleteFunc(slices.Clone(nodes), func(n node) bool { return n.undated || n.hole })
+func (s *Shipper) awaitsDated() bool {
+	dated := slices.DeleteFunc(nodesOf(s.epoch, s.scene.Reports), func(n node) bool { return n.undated || n.hole })
 	switch {
 	case s.undated.IsZero() || len(dated) == 0 || s.batch.changing == 0:
 		return false

@@ -17,7 +17,6 @@ func (w *world) sightings() (all chain.Sightings) {
 	for n := range chains[0].Numbers() {
 		h, _, err := chain.Reader{Objects: w.store, Codec: w.codec, Cluster: "test"}.Header(w.t.Context(), w.epoch, 1, n)
 		w.must(err)
-		w.t.Logf("%s stored entries %d to %d", h.By, h.First, h.Last)
 		all = append(all, h.Sightings()...)
 	}
 	slices.SortStableFunc(all, func(a, b chain.Sighting) int { return int(a.Index) - int(b.Index) })
