@@ -57,6 +57,7 @@ func newTimedRig(t *testing.T, backupOnly bool) *timedRig {
 	must(t, err)
 	r := &timedRig{rig: newRig(t, "--dead-after", "10m"), bucket: &faultys3.Bucket{},
 		clients: map[*host]*clientv3.Client{}, clocks: map[*host]*skew.Clock{}, blind: map[*host][]period{}}
+	r.env = []string{"QUORATE_INSECURE=true"}
 	a, b, c := r.trio()
 	r.hosts = []*host{a, b, c}
 	own, n := network[strings.LastIndexByte(network, '.')+1:], bridges.Add(1)
