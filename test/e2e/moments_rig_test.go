@@ -75,8 +75,20 @@ func newTimedRig(t *testing.T, backupOnly bool) *timedRig {
 	}
 	r.startAgents(r.hosts...)
 	r.eventually(2*time.Minute, "a healthy cluster", func() error { return r.succeeds("status", a.agentFlag()) })
-	r.backup(a)
+	r.eventually(time.Minute, "a snapshot", func() error { return r.orders(a, "backup", "create") })
 	return r
+}
+
+// on runs a command on a host, where it finds the agent by itself.
+func (r *timedRig) on(h *host, args ...string) (out, errOut string, code int) {
+	return r.quorateBy(slices.Concat(h.way, []string{"env", "-u", "QUORATE_CONFIG", "QUORATE_DATA_DIR=" + h.dataDir()}), args...)
+}
+
+func (r *timedRig) orders(h *host, args ...string) error {
+	if _, errOut, code := r.on(h, args...); code != 0 {
+		return errors.New(errOut)
+	}
+	return nil
 }
 
 func (r *timedRig) serveStore() {
@@ -239,11 +251,11 @@ var (
 		{"a clock steps forward", func(r *timedRig, h *host, lasts func()) { r.stepClock(h, 20*time.Second, lasts) }},
 		{"a clock steps back", func(r *timedRig, h *host, lasts func()) { r.stepClock(h, -10*time.Minute, lasts) }},
 		{"the owner pauses quorate", func(r *timedRig, h *host, lasts func()) {
-			_ = r.succeeds("pause", "--for", "1m", h.agentFlag()) // it may be refused while the store is away
+			_ = r.orders(h, "pause", "--for", "1m") // it may be refused while the store is away
 			lasts()
-			_ = r.succeeds("resume", h.agentFlag())
+			_ = r.orders(h, "resume")
 		}},
-		{"the owner takes a snapshot", func(r *timedRig, h *host, _ func()) { _ = r.succeeds("backup", "create", h.agentFlag()) }},
+		{"the owner takes a snapshot", func(r *timedRig, h *host, _ func()) { _ = r.orders(h, "backup", "create") }},
 	}
 )
 

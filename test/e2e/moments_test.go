@@ -83,10 +83,10 @@ func (r *timedRig) timedCommands() [][]string {
 		onStore("data", "usage", "--at"),
 		onStore("restore", "--to", "NEW", "--at"),
 		onStore("backup", "export", "NEW", "--at"),
-		{"rewind", "--prefix", "w/", "--dry-run", r.hosts[0].agentFlag(), "--at"},
+		{"rewind", "--prefix", "w/", "--dry-run", "--at"},
 	}
 	if r.owner == nil {
-		all = append(all, []string{"rewind", "--dry-run", r.hosts[1].agentFlag(), "--at"})
+		all = append(all, []string{"rewind", "--dry-run", "--at"})
 	}
 	return all
 }
@@ -98,7 +98,7 @@ func (r *timedRig) ask(command []string, at time.Time) {
 	if i := slices.Index(args, "NEW"); i >= 0 {
 		args[i] = filepath.Join(r.t.TempDir(), "new")
 	}
-	out, errOut, code := r.quorate(args...)
+	out, errOut, code := r.on(r.hosts[0], args...)
 	r.judge(strings.Join(command[:2], " "), at, out, errOut, code)
 }
 
@@ -119,11 +119,11 @@ func (r *timedRig) judge(command string, at time.Time, out, errOut string, code 
 	type point struct{ Revision int64 }
 	var answer struct {
 		point
-		To, At  point
-		Preview struct{ Target point }
+		To, At, Target point
+		Preview        struct{ Target point }
 	}
 	must(r.t, json.Unmarshal([]byte(out), &answer))
-	if got := cmp.Or(answer.Preview.Target.Revision, answer.To.Revision, answer.At.Revision, answer.Revision); got < least || got > most {
+	if got := cmp.Or(answer.Preview.Target.Revision, answer.Target.Revision, answer.To.Revision, answer.At.Revision, answer.Revision); got < least || got > most {
 		r.t.Errorf("%s gives revision %d, want %d to %d", what, got, least, most)
 	}
 }
@@ -191,8 +191,7 @@ func (r *timedRig) asksAfterTheAgentsDied(commands [][]string, earlier time.Time
 	}
 	r.owner.stopEtcd(r.hosts...)
 	inPlace := func(h *host, at time.Time) (out, errOut string, code int) {
-		return r.quorateBy(slices.Concat(h.way, []string{"QUORATE_DATA_DIR=" + h.dataDir()}),
-			append([]string{"restore", "--in-place", "--yes", "-o", "json", "--at", at.UTC().Format(time.RFC3339Nano)}, r.storeFlags(nil)...)...)
+		return r.on(h, "restore", "--in-place", "--yes", "-o", "json", "--at", at.UTC().Format(time.RFC3339Nano))
 	}
 	out, errOut, code := inPlace(r.hosts[0], at)
 	r.judge("restore --in-place", at, out, errOut, code)
