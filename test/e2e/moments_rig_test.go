@@ -75,6 +75,7 @@ func newTimedRig(t *testing.T, backupOnly bool) *timedRig {
 	}
 	r.startAgents(r.hosts...)
 	r.eventually(2*time.Minute, "a healthy cluster", func() error { return r.succeeds("status", a.agentFlag()) })
+	r.write(a)
 	r.eventually(time.Minute, "a snapshot", func() error { return r.orders(a, "backup", "create") })
 	return r
 }
