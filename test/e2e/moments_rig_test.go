@@ -77,6 +77,8 @@ func newTimedRig(t *testing.T, backupOnly bool) *timedRig {
 	r.eventually(2*time.Minute, "a healthy cluster", func() error { return r.succeeds("status", a.agentFlag()) })
 	r.write(a)
 	r.eventually(time.Minute, "a snapshot", func() error { return r.orders(a, "backup", "create") })
+	r.write(a) // until its first segment is stored, a chain may still begin on a later snapshot
+	r.awaitShipped(r.clients[a])
 	return r
 }
 
