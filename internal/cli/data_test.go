@@ -45,7 +45,7 @@ func TestDataCommands(t *testing.T) {
 		code        int
 		says, hides string
 	}{
-		"log --key k --from 41 --to 42":     {0, "42          2026-03-10T12:00:46.000Z  put     2 B       k\n1 change after revision 41", "40"},
+		"log --key k --from 41 --to 42":     {0, "42          2026-03-10T12:00:42.000Z  put     2 B       k\n1 change after revision 41", "40"},
 		"log --prefix other":                {0, "0 changes after revision 1 ", "REVISION"},
 		"log --key k --from 42 -o json":     {0, `"revision":43`, `"value"`},
 		"log --key k --prefix k":            {2, "can't be used together", ""},
@@ -59,7 +59,7 @@ func TestDataCommands(t *testing.T) {
 		"diff --from 2020-01-01T00:00:00Z":  {0, "(revision 1); starting there", ""},
 		"get k --at 2020-01-01T00:00:00Z":   {2, "the earliest is revision 1", ""},
 		"get k --at 41":                     {0, "k\n39\n1 key at revision 41", ""},
-		"get k --at 2026-03-10T12:00:40Z":   {0, "A time selects whole log segments", ""},
+		"get k --at 2026-03-10T12:00:40Z":   {0, "1 key at revision 40 ", ""},
 		`get "\x6b" --quoted --at 41 --raw`: {0, "391 key at", ""},
 		`get "\x6b" --at 41`:                {3, `there was no key "\"\\x6b\"" at revision 41`, ""},
 		"get k --keys-only -o json":         {0, `"key":"k"`, `"value"`},

@@ -191,7 +191,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"as advised":                          {spoil: missing(4), at: "index=43", want: "restored revision 34 "},
 		"as advised, the snapshot":            {spoil: missing(4), at: storefixture.Moment(34).Format(time.RFC3339), want: "restored revision 34 "},
 		"a time behind, part of the log":      {spoil: missing(6), at: "2027-01-01T00:00:00Z", refused: true, want: "use --at index=55"},
-		"a time before a missing segment":     {spoil: missing(6), at: storefixture.Moment(40).Format(time.RFC3339), want: "restored revision 37 "},
+		"a time before a missing segment":     {spoil: missing(6), at: storefixture.Moment(40).Format(time.RFC3339), want: "restored revision 40 "},
 		"a revision behind a missing segment": {spoil: missing(6), at: "60", refused: true, want: "revision 60 may be after the break; to restore the state before the break, use --at index=55"},
 		"a revision behind, no log":           {spoil: missing(4), at: "60", refused: true, want: "use --at index=43"},
 		"a revision before":                   {spoil: missing(6), at: "40", want: "restored revision 40 "},
@@ -216,12 +216,12 @@ func TestRestoreRefuses(t *testing.T) {
 
 		// Where the log was pruned there are moments of which nothing is stored.
 		"a time between snapshots, no log": {noLog: true, at: storefixture.Moment(33).Format(time.RFC3339), refused: true,
-			want: "at: no stored snapshot or log reaches that point: 2026-03-10T12:00:33Z is between 2026-03-10T12:00:20Z and 2026-03-10T12:00:34Z"},
+			want: "at: no stored snapshot or log reaches that point: 2026-03-10T12:00:33Z is between 2026-03-10T12:00:20Z (revision 20) and 2026-03-10T12:00:34Z (revision 34)"},
 		"as advised, the one before":       {noLog: true, at: "2026-03-10T12:00:20Z", want: "restored revision 20 (index 29), as of 2026-03-10T12:00:20Z, "},
 		"as advised, the one after":        {noLog: true, at: "2026-03-10T12:00:34Z", want: "restored revision 34 (index 43), as of 2026-03-10T12:00:34Z, "},
 		"a time behind all, no log":        {noLog: true, at: "2027-01-01T00:00:00Z", want: "restored revision 34 "},
-		"a time between snapshots, pruned": {spoil: missing(1, 2, 3), at: storefixture.Moment(33).Format(time.RFC3339), refused: true, want: "is between 2026-03-10T12:00:20Z and 2026-03-10T12:00:34Z"},
-		"a time between snapshots, a log":  {at: storefixture.Moment(33).Format(time.RFC3339), want: "restored revision 28 (index 37), as of 2026-03-10T12:00:28Z, "},
+		"a time between snapshots, pruned": {spoil: missing(1, 2, 3), at: storefixture.Moment(33).Format(time.RFC3339), refused: true, want: "is between 2026-03-10T12:00:20Z (revision 20) and 2026-03-10T12:00:34Z (revision 34)"},
+		"a time between snapshots, a log":  {at: storefixture.Moment(33).Format(time.RFC3339), want: "restored revision 33 (index 42), as of 2026-03-10T12:00:33Z, "},
 
 		// What is before the snapshot is needed by an older one alone.
 		"a missing segment before the snapshot": {spoil: missing(3), want: "restored revision 64 "},
@@ -236,7 +236,7 @@ func TestRestoreRefuses(t *testing.T) {
 		"a manifest is gone, and a time before":     {spoil: noManifest, noLog: true, at: storefixture.Moment(33).Format(time.RFC3339), refused: true, want: "is after 2026-03-10T12:00:20Z"},
 		"a snapshot is gone, and a chain behind it": {spoil: noSecond, refused: true, want: "use --at index=46", warns: "segments 1 to 3 of chain 2 of epoch 1 begin at index 47"},
 		"that chain, as advised":                    {spoil: noSecond, at: "index=46", want: "restored revision 37 "},
-		"that chain, a time before it":              {spoil: noSecond, at: storefixture.Moment(30).Format(time.RFC3339), want: "restored revision 28 "},
+		"that chain, a time before it":              {spoil: noSecond, at: storefixture.Moment(30).Format(time.RFC3339), want: "restored revision 30 "},
 		"that chain, a time behind it":              {spoil: noSecond, at: "2027-01-01T00:00:00Z", refused: true, want: "use --at index=46"},
 		"the log is gone right behind the snapshot": {spoil: missing(1, 2, 3, 4), refused: true, want: "use --at index=43", warns: "segments 5 to 7 of chain 1 of epoch 1 begin at index 47"},
 		"a log of an epoch without a snapshot":      {spoil: moved(2, 1), refused: true, want: "use --at index=46", warns: "chain 1 of epoch 2"},

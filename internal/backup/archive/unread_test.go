@@ -51,7 +51,7 @@ func TestTimeAfterAnArchivedSegment(t *testing.T) {
 	st, _ := fixture(t, true)
 	st.Log.Objects = failing{st.Sealed, chain.Key(1, 1, 1)}
 	c, err := st.Choose(t.Context(), Target{Cut: replay.Cut{Time: storefixture.Moment(29)}}, EveryByte)
-	if err = errors.Join(err, c.Refusal()); err != nil || c.Plan.Last.Revision != 28 {
-		t.Errorf("the plan ends at revision %d, %v", c.Plan.Last.Revision, err)
+	if err = errors.Join(err, c.Refusal()); err != nil || c.Plan.End() != 29+9 {
+		t.Errorf("the plan ends at index %d, %v", c.Plan.End(), err)
 	}
 }
