@@ -124,7 +124,7 @@ func (r *timedRig) judge(command string, at time.Time, out, errOut string, code 
 	}
 	must(r.t, json.Unmarshal([]byte(out), &answer))
 	if got := cmp.Or(answer.Preview.Target.Revision, answer.Target.Revision, answer.To.Revision, answer.At.Revision, answer.Revision); got < least || got > most {
-		r.t.Errorf("%s gives revision %d, want %d to %d", what, got, least, most)
+		r.t.Errorf("%s gives revision %d, want %d to %d: writes are missing, or too new", what, got, least, most)
 	}
 }
 
