@@ -104,12 +104,16 @@ func TestStatesThatMustNotShareACluster(t *testing.T) {
 		{schema.Auth.Name(), schema.AuthRevisionKeyName, true},
 		{schema.Auth.Name(), schema.AuthEnabledKeyName, true},
 		{schema.Meta.Name(), schema.MetaConsistentIndexKeyName, false},
-		{schema.Alarm.Name(), []byte("NOSPACE"), false},
+		{schema.Alarm.Name(), []byte("NOSPACE"), true}, // --exact keeps it
 	} {
 		db := randomHistory(t, 1)
 		changeDB(t, db, func(tx *bbolt.Tx) error { return tx.Bucket(c.bucket).Put(c.key, []byte{1}) })
 		if differs := stateOf(t, db) != same; differs != c.differs {
 			t.Errorf("%s/%q: differs: %t", c.bucket, c.key, differs)
+		}
+		must(t, Renew(db))
+		if string(c.key) == "NOSPACE" && stateOf(t, db) != same {
+			t.Error("an alarm still counts after Renew")
 		}
 	}
 }
