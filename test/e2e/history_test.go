@@ -89,7 +89,7 @@ func (r *rig) backupOnceEpochIsKnown(h *host) {
 		if code == 0 {
 			return nil
 		}
-		if !strings.Contains(errOut, "the store has not been read yet") {
+		if !strings.Contains(errOut, "the store has not been read yet") && !strings.Contains(errOut, "the store has not shown yet") {
 			r.t.Fatalf("backup create: exit code %d: %s", code, errOut)
 		}
 		return errors.New(errOut)

@@ -219,7 +219,7 @@ func TestRestoreRefuses(t *testing.T) {
 			want: "at: no stored snapshot or log reaches that point: 2026-03-10T12:00:33Z is between 2026-03-10T12:00:20Z (revision 20) and 2026-03-10T12:00:34Z (revision 34)"},
 		"as advised, the one before":       {noLog: true, at: "2026-03-10T12:00:20Z", want: "restored revision 20 (index 29), as of 2026-03-10T12:00:20Z, "},
 		"as advised, the one after":        {noLog: true, at: "2026-03-10T12:00:34Z", want: "restored revision 34 (index 43), as of 2026-03-10T12:00:34Z, "},
-		"a time behind all, no log":        {noLog: true, at: "2027-01-01T00:00:00Z", want: "restored revision 34 "},
+		"a time behind all, no log":        {noLog: true, at: "2027-01-01T00:00:00Z", refused: true, want: "the store ends at revision 34, as of 2026-03-10T12:00:34Z"},
 		"a time between snapshots, pruned": {spoil: missing(1, 2, 3), at: storefixture.Moment(33).Format(time.RFC3339), refused: true, want: "is between 2026-03-10T12:00:20Z (revision 20) and 2026-03-10T12:00:34Z (revision 34)"},
 		"a time between snapshots, a log":  {at: storefixture.Moment(33).Format(time.RFC3339), want: "restored revision 33 (index 42), as of 2026-03-10T12:00:33Z, "},
 

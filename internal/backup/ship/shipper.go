@@ -77,8 +77,6 @@ type Parts struct {
 	Hash func(context.Context) (chain.HashKV, error)
 	// Compare checks the member's log against the tip of the store, which is at or after end.
 	Compare func(ctx context.Context, member cluster.EtcdState, end cluster.LogEnd) (history.Result, error)
-	// Gap hears that no WAL continues the stored log from this end. It may be nil, and returns at once.
-	Gap func(context.Context, cluster.LogEnd)
 	// Look returns at once.
 	Look func() Scene
 	// Kept is a file of the shipper's own, which tells the next one the times that the store
@@ -274,9 +272,6 @@ func (s *Shipper) ship(ctx context.Context, nodes []node) {
 	switch {
 	case s.busy || s.at.Before(s.notBefore):
 	case s.hole && s.needsChain() && lost(nodes) && first(s.parts.Node, nodes):
-		if s.parts.Gap != nil {
-			s.parts.Gap(ctx, s.end)
-		}
 		s.breakOff("no member's WAL continues from the end of the stored log", s.end.Index+1)
 	case s.hole:
 	case !s.known:
