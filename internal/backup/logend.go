@@ -38,6 +38,8 @@ type LogTail struct {
 	// Until QuietUntil, no entry after QuietAfter changed anything. The store holds that entry.
 	QuietAfter uint64    `json:"quiet_after,omitempty"`
 	QuietUntil time.Time `json:"quiet_until,omitzero"`
+	// Delay is how much longer than by default a write may wait before it is stored.
+	Delay time.Duration `json:"delay,omitempty"`
 }
 
 // NoteEvery is how often the note is renewed.

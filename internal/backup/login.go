@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/etcd/locate"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Login is how an agent identifies itself to etcd. Without a User, etcd takes the common name
@@ -24,6 +25,7 @@ type Login struct {
 }
 
 // Users are those of a database that has authentication enabled. nil says that it is off.
+// Each role but root is replaced by its permissions, so that Roles says what a user may do.
 type Users map[string]*authpb.User
 
 // ReadUsers reads a database, which an etcd may have open.
@@ -33,12 +35,22 @@ func ReadUsers(db string) (Users, error) {
 		return nil, err
 	}
 	all, err := locate.ReadBucket(db, schema.AuthUsers.String())
+	roles, unread := locate.ReadBucket(db, schema.AuthRoles.String())
+	rights := map[string][]string{"root": {"root"}}
+	for name, value := range roles {
+		var role authpb.Role
+		err = cmp.Or(err, proto.Unmarshal(value, &role))
+		for _, p := range role.KeyPermission {
+			rights[name] = append(rights[name], fmt.Sprintf("%s %q %q", p.PermType, p.Key, p.RangeEnd))
+		}
+	}
 	found := Users{}
 	for name, value := range all {
-		found[name] = new(authpb.User)
-		err = cmp.Or(err, proto.Unmarshal(value, found[name]))
+		u := new(authpb.User)
+		err = cmp.Or(err, proto.Unmarshal(value, u))
+		found[name], u.Roles = u, slices.Concat(slice.Map(u.Roles, func(role string) []string { return rights[role] })...)
 	}
-	return found, err
+	return found, cmp.Or(err, unread)
 }
 
 // OldAuth says what needs the owner's consent when etcd goes back to an earlier state, by a rewind or
@@ -67,6 +79,10 @@ func CompareAuth(now, target Users, login *Login) (old OldAuth) {
 		isRevoked := now[name] == nil || !bytes.Equal(target[name].Password, now[name].Password)
 		if len(now) > 0 && isRevoked && !isChecked {
 			old.Weaker = fmt.Sprintf("user %q has a login that was since changed or deleted", name)
+		}
+		isLost := func(right string) bool { return !slices.Contains(now[name].Roles, right) }
+		if now[name] != nil && isLost("root") && slices.ContainsFunc(target[name].Roles, isLost) {
+			old.Weaker = fmt.Sprintf("user %q has a role or permission that was since revoked", name)
 		}
 	}
 	return old

@@ -44,14 +44,18 @@ func TestWeakerAuth(t *testing.T) {
 		login       *Login
 		want        string
 	}{
-		"never enabled":                     {login: agent},
-		"enabled since":                     {now: Users{"root": same}, want: off},
-		"enabled, with unknown users":       {now: Users{}, want: off},
-		"unknown users":                     {now: Users{}, target: Users{"root": same, "app": app}, login: agent},
-		"disabled since":                    {target: Users{"root": same}, login: agent},
-		"a user was added":                  {now: Users{"root": same, "app": app}, target: Users{"root": same}},
-		"a user was deleted":                {now: Users{"root": same}, target: Users{"root": same, "app": app}, want: fmt.Sprintf(revoked, "app")},
-		"a password was changed":            {now: Users{"app": {Password: bcryptOf("new")}}, target: Users{"app": app}, want: fmt.Sprintf(revoked, "app")},
+		"never enabled":               {login: agent},
+		"enabled since":               {now: Users{"root": same}, want: off},
+		"enabled, with unknown users": {now: Users{}, want: off},
+		"unknown users":               {now: Users{}, target: Users{"root": same, "app": app}, login: agent},
+		"disabled since":              {target: Users{"root": same}, login: agent},
+		"a user was added":            {now: Users{"root": same, "app": app}, target: Users{"root": same}},
+		"a user was deleted":          {now: Users{"root": same}, target: Users{"root": same, "app": app}, want: fmt.Sprintf(revoked, "app")},
+		"a password was changed":      {now: Users{"app": {Password: bcryptOf("new")}}, target: Users{"app": app}, want: fmt.Sprintf(revoked, "app")},
+		"a right was granted":         {now: Users{"app": {Roles: []string{"a", "b"}}}, target: Users{"app": {Roles: []string{"a"}}}},
+		"root was granted":            {now: Users{"app": {Roles: []string{"root"}}}, target: Users{"app": {Roles: []string{"a"}}}},
+		"a right was revoked": {now: Users{"app": {Roles: []string{"b"}}}, target: Users{"app": {Roles: []string{"a", "b"}}},
+			want: `user "app" has a role or permission that was since revoked`},
 		"the agent's was set again":         {now: Users{"root": root()}, target: Users{"root": same}, login: agent},
 		"root's was set, and nobody has it": {now: Users{"root": root()}, target: Users{"root": same}, want: fmt.Sprintf(revoked, "root")},
 	} {

@@ -34,7 +34,7 @@ type restoreCmd struct {
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`
 	Bump           uint64  `default:"1000000000" placeholder:"N" help:"Raise the revision by N and mark earlier ones compacted, so that old watchers get an error instead of missing events; 0 keeps the revision (default ${default}, or a multiple of it that also covers earlier restores)."`
 	Exact          bool    `help:"Keep the state exactly as it was, with its alarms, its revision and all older ones. etcd may then refuse writes, and old watchers miss events."`
-	AllowOldAuth   bool    `help:"Restore in place even if that turns authentication off, brings back an old password or a deleted user, or locks the agent out."`
+	AllowOldAuth   bool    `help:"Restore in place even if that turns authentication off, brings back an old password, a revoked permission or a deleted user, or locks the agent out."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
 	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small, but does not read the snapshot."`
 	Verify         bool    `help:"With --dry-run: read every byte of the snapshot and the log, as a restore does."`

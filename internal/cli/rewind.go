@@ -28,7 +28,7 @@ type rewindCmd struct {
 	Into        *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
 	quoting
 	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
-	AllowOldAuth bool   `aliases:"allow-lockout" help:"Rewind even if that turns authentication off, or brings back an old password or a deleted user. If etcd then rejects the agents' login, nothing is backed up or repaired until every agent has the login of that time."`
+	AllowOldAuth bool   `aliases:"allow-lockout" help:"Rewind even if that turns authentication off, or brings back an old password, a revoked permission or a deleted user. If etcd then rejects the agents' login, nothing is backed up or repaired until every agent has the login of that time."`
 	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
 	Output       string `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 

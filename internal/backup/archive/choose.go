@@ -84,7 +84,7 @@ func (s *Archive) Choose(ctx context.Context, t Target, depth Depth) (c Choice, 
 		}
 	}
 	// An agent that runs is about to note what has happened until now.
-	for err == nil && c.Plan.AfterEnd() && c.Shortfall(NotStored) != nil && time.Since(t.Cut.Time).Abs() < noteWithin {
+	for err == nil && c.Plan.AfterEnd() && c.Shortfall(NotStored) != nil && time.Since(t.Cut.Time).Abs() < noteWithin+ch.tail.Delay {
 		if err = clock.Sleep(ctx, time.Second); err == nil {
 			c, err = ch.choose(ctx)
 		}
@@ -98,6 +98,7 @@ type chooser struct {
 	target Target
 	depth  Depth
 	good   map[string]bool // by key
+	tail   backup.LogTail  // as last read
 }
 
 func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
@@ -109,9 +110,8 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 			return c, err
 		}
 	}
-	var tail backup.LogTail
 	if !t.Cut.Time.IsZero() && !t.Live { // likewise
-		if tail, err = backup.NotedTail(ctx, ch.Sealed, ch.Cluster); err != nil {
+		if ch.tail, err = backup.NotedTail(ctx, ch.Sealed, ch.Cluster); err != nil {
 			return c, err
 		}
 	}
@@ -131,7 +131,7 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 		return c, err
 	}
 	c.addLosses()
-	if err := c.Plan.Unwatched(tail); err != nil && !t.Live && len(c.Shortfalls) == 0 {
+	if err := c.Plan.Unwatched(ch.tail); err != nil && !t.Live && len(c.Shortfalls) == 0 {
 		c.add(NotStored, err)
 	}
 	if everything {

@@ -68,15 +68,12 @@ func (all *Sightings) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// oldPoll is how much later than its commit the writer of a segment without Times saw an entry.
-const oldPoll = 300 * time.Millisecond
-
 // Sightings returns what is known of the times of the segment's entries. The last is of its last entry.
 func (h Header) Sightings() Sightings {
 	end := Sighting{Index: h.Last, Revision: h.LastRevision, At: h.To}
-	if len(h.Times) == 0 { // releases up to 0.5.0 recorded only the first and the last entry
+	if len(h.Times) == 0 { // releases up to 0.5.0 did not record since when they had been watching
 		end.Until = h.To
-		return Sightings{{Index: h.First - 1, Revision: h.FirstRevision, At: h.From, Until: h.From.Add(-oldPoll)}, end}
+		return Sightings{end}
 	}
 	if h.Times[len(h.Times)-1].Index < h.Last {
 		return append(slices.Clip(h.Times), end)

@@ -42,6 +42,7 @@ type Follower struct {
 	resume  cluster.LogEnd  // the end of the segment before the one that was read last
 	segment chain.Segment   // of the last applied entry
 	times   chain.Sightings // of that segment
+	before  time.Time       // when the segment before it ended
 	entry   *raftpb.Entry   // the last applied one
 	failed  error           // of the last entry; none can follow it
 	changed time.Time       // when the current revision was first seen
@@ -132,7 +133,7 @@ func (f *Follower) At() string {
 // Origin describes the last applied entry.
 func (f *Follower) Origin() Origin {
 	r, _ := decode(f.entry) // it has been applied, so it is valid
-	from := cmp.Or(f.times.Until(f.Index()-1), f.segment.From)
+	from := later(f.times.Until(f.Index()-1), f.before)
 	o := Origin{From: from.UTC(), To: f.changed.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
 	o.Rewind = putback.Made(r.GetTxn())
 	if o.EndedLease != 0 && o.User == "root" {
@@ -195,6 +196,9 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 }
 
 func (f *Follower) apply(ctx context.Context, s chain.Segment, stop Cut, made func() error) error {
+	if s.Key() != f.segment.Key() {
+		f.before = later(f.segment.To, f.base.At)
+	}
 	f.resume, f.segment, f.times, f.as.dialect = s.Claimed(), s, s.Sightings(), dialectOf(s.Etcd)
 	for _, f.entry = range s.Entries {
 		if f.entry.GetIndex() <= f.Index() {

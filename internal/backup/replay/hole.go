@@ -72,6 +72,9 @@ func (p Plan) most() int64 {
 // Short is why a plan cannot reach its cut, as far as that is known before the
 // log is applied.
 func (p Plan) Short() error {
+	if p.hole != "" && p.latest > 0 {
+		return undated(p.hole)
+	}
 	if p.hole != "" && p.Quiet == 0 {
 		return fmt.Errorf("%w: %s", ErrNothing, p.hole)
 	}

@@ -47,7 +47,7 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 		p.state.Until = until
 	}
 	if !p.isKnown() {
-		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use revision %d (%s) or revision %d (%s), or a revision between them",
+		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use a point from revision %d (%s) to revision %d (%s)",
 			p.Cut, p.state.Revision, Cut{Time: later(p.state.At, p.state.Until)}, next.Revision, Cut{Time: next.At})
 	}
 	if p.state.Index > p.End() {
@@ -97,9 +97,15 @@ func (p Plan) Unwatched(note backup.LogTail) error {
 		return nil
 	}
 	last := Cut{Time: later(p.state.Until, p.Reaches())}
-	return fmt.Errorf("%w: the store ends at revision %d, as of %s, and does not show what was written between then and %s; to restore that state, use --at %s",
-		ErrNothing, max(p.Base.Revision, p.Last.Revision), last, p.Cut, last)
+	return undated(fmt.Sprintf("the store ends at revision %d, as of %s, and does not show what was written between then and %s; to restore that state, use --at %s",
+		max(p.Base.Revision, p.Last.Revision), last, p.Cut, last))
 }
+
+// undated is ErrNothing for a time whose state is not known.
+type undated string
+
+func (u undated) Error() string      { return string(u) }
+func (undated) Is(target error) bool { return target == ErrNothing }
 
 // datedByLog completes a plan for a time just after a snapshot that no log continues. A shipper sees
 // an entry a little after its commit. If it saw one that the snapshot holds only at that time or

@@ -26,7 +26,7 @@ func (s *sketch) watchedLog(dice *rand.Rand, withTimes bool) (committed map[uint
 	for away, idle := 0, 0; end.Number < 20; away, idle = away-1, idle-1 {
 		now = now.Add(250 * time.Millisecond)
 		switch n := dice.IntN(40); {
-		case n == 0 && withTimes: // without times, a log cannot show that its agent was away
+		case n == 0:
 			away = dice.IntN(30)
 		case n == 1:
 			idle = dice.IntN(30)

@@ -359,7 +359,7 @@ func (s *Shipper) publish() {
 	s.logStop(s.out.Swap(&r).Stopped, r.Stopped)
 	var tail *backup.LogTail
 	if s.duty && s.begun() {
-		tail = &backup.LogTail{LogEnd: s.end, QuietAfter: s.stored(), QuietUntil: s.sightings.Until(r.Safe)}
+		tail = &backup.LogTail{LogEnd: s.end, QuietAfter: s.stored(), QuietUntil: s.sightings.Until(r.Safe), Delay: s.parts.Delay}
 	}
 	s.tail.Store(tail)
 }
