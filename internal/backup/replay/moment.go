@@ -15,22 +15,21 @@ import (
 // ended by that time, and goesOn says that another follows. If nobody knows that this was still the state
 // within the tolerance, the plan takes an entry that was seen within the tolerance after the time, or has a hole.
 func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn bool) (Plan, error) {
-	at := p.Cut.Time
+	at, following := p.Cut.Time, max(c.First(), p.Last.Number+1)
 	p.state = chain.Sighting{Index: p.End(), Revision: max(p.Base.Revision, p.Last.Revision), At: p.Reaches()}
 	if !p.Base.At.After(at) { // or its clock was wrong
 		p.state.Until = p.Base.At
 	}
-	if p.Segments > 0 {
-		h, _, err := log.Header(ctx, c.Epoch, c.Number, p.Last.Number)
-		if err != nil {
-			return p, err
-		}
+	switch h, _, err := log.Header(ctx, c.Epoch, c.Number, following-1); {
+	case err == nil:
 		p.state.Until = later(p.state.Until, h.Sightings().Until(h.Last))
+	case p.Segments > 0: // one before the snapshot may be gone
+		return p, err
 	}
 	if !goesOn {
 		return p, nil
 	}
-	h, end, err := log.Header(ctx, c.Epoch, c.Number, max(c.First(), p.Last.Number+1))
+	h, end, err := log.Header(ctx, c.Epoch, c.Number, following)
 	if err != nil {
 		return p, err
 	}
