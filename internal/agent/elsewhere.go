@@ -3,6 +3,7 @@ package agent
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 )
 
@@ -11,10 +12,8 @@ func orElsewhere(err error, o plan.Observation) error {
 	if err == nil || o.Care.Own.Ledger.FailsFor == 0 {
 		return err
 	}
-	for _, r := range o.Reports {
-		if r.UsesStore() {
-			return fmt.Errorf("%w; %s reports no trouble with the store, so run the command with --agent=%s", err, r.Name, r.Agent)
-		}
+	if r, found := cluster.First(o.Reports, cluster.Report.UsesStore); found {
+		return fmt.Errorf("%w; %s reports no trouble with the store, so run the command with --agent=%s", err, r.Name, r.Agent)
 	}
 	return err
 }

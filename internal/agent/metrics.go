@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // metrics are the agent's own; etcd serves its own beside its client port.
@@ -181,11 +182,8 @@ func (m *metrics) publishState(st control.Status) {
 	m.status.Store(&[2]string{string(st.State), string(st.Code)})
 	m.paused.Set(node.OneIf(st.Lock != nil))
 	m.unfit.Set(node.OneIf(st.Has(status.CodeStoreUnconditional)))
-	clones := 0.0
-	for _, n := range st.Nodes {
-		clones += node.OneIf(n.CloneOf != "")
-	}
-	m.clones.Set(clones)
+	clones := slice.Where(st.Nodes, func(n status.Node) bool { return n.CloneOf != "" })
+	m.clones.Set(float64(len(clones)))
 }
 
 // publishJobs does not reset the gauge, for the reason given at metrics.status.

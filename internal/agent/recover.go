@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // An operator's word on what is lost (`quorate recover`) is taken only while no
@@ -150,11 +151,7 @@ func (a *Agent) Claim(ctx context.Context, q control.ClaimRequest) (control.Clai
 		return control.ClaimAnswer{}, fmt.Errorf("%w: no bootstrap record is known from a store, so nobody can be asked", control.ErrRefused)
 	}
 	got, err := a.fence.Ask(ctx, claim, q.Takeover > 0)
-	answer := control.ClaimAnswer{Veto: got.Veto, LogGrows: plan.LogGrows(a.node.Latest().Observation)}
-	if got.Unasked != nil {
-		answer.Unasked = got.Unasked.Error()
-	}
-	return answer, err
+	return control.ClaimAnswer{Veto: got.Veto, LogGrows: plan.LogGrows(a.node.Latest().Observation), Unasked: failure.Text(got.Unasked)}, err
 }
 
 // Acknowledge implements control.Agent.
@@ -197,17 +194,12 @@ func misnamed(o plan.Observation, reports []cluster.Report, q control.RecoverReq
 		}
 	}
 	known := append(plan.LastMembers(o), bestMembers(&node.Snapshot{Observation: o}, reports)...)
-	for _, r := range reports {
-		if r.Disk.Damage != "" {
-			known = append(known, cluster.Member{Name: r.Name})
-		}
-	}
+	asMember := func(r cluster.Report) cluster.Member { return cluster.Member{Name: r.Name} }
+	known = append(known, slice.Map(slice.Where(reports, func(r cluster.Report) bool { return r.Disk.Damage != "" }), asMember)...)
 	if unknown := unknownNames(q.Lost, known); len(unknown) > 0 {
 		return fmt.Errorf("%w: lost: no such member: %s", control.ErrRefused, strings.Join(unknown, ", "))
 	}
-	for _, r := range reports {
-		known = append(known, cluster.Member{Name: r.Name})
-	}
+	known = append(known, slice.Map(reports, asMember)...)
 	if unknown := unknownNames(q.GiveUp, known); len(unknown) > 0 {
 		return fmt.Errorf("%w: give-up: no such node: %s", control.ErrRefused, strings.Join(unknown, ", "))
 	}
@@ -224,12 +216,7 @@ func mayPassOver(o plan.Observation, word cluster.Verdict) error {
 	if _, survives := s.Newest(); survives {
 		return nil
 	}
-	var names []string
-	for _, p := range s.Passed {
-		if !p.GivenUp {
-			names = append(names, p.Name)
-		}
-	}
+	names := slice.Pick(s.Passed, func(p plan.Passed) (string, bool) { return p.Name, !p.GivenUp })
 	if len(names) > 0 {
 		return fmt.Errorf("%w: empty: the disks of %s still hold data that an empty cluster would discard; inspect that data, or name them with --give-up", control.ErrRefused, strings.Join(names, ", "))
 	}
@@ -239,7 +226,5 @@ func mayPassOver(o plan.Observation, word cluster.Verdict) error {
 // unknownNames are those that no member goes by: one that has never said its
 // name goes by its peer URL.
 func unknownNames(names []string, members []cluster.Member) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(n string) bool {
-		return slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Label() == n })
-	})
+	return slice.Without(names, slice.Map(members, cluster.Member.Label))
 }

@@ -53,9 +53,4 @@ func (n *narrator) hasFailed(d plan.Decision) bool {
 }
 
 // setError keeps the last failed step in view until a step succeeds.
-func (n *narrator) setError(err error) {
-	n.lastErr = ""
-	if err != nil {
-		n.lastErr = err.Error()
-	}
-}
+func (n *narrator) setError(err error) { n.lastErr = failure.Text(err) }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 var (
@@ -48,12 +49,7 @@ func (a *Agent) RoleOf(chain []*x509.Certificate) pki.Role {
 // hosts are those of this node, the discovered peers and the members.
 func (a *Agent) hosts() []string {
 	s := a.node.Latest()
-	hosts := []string{a.node.Host}
-	for _, p := range s.Observation.View.Value().Peers {
-		if p.Alive() {
-			hosts = append(hosts, p.Host)
-		}
-	}
+	hosts := append([]string{a.node.Host}, slice.Pick(s.Observation.View.Value().Peers, func(p cluster.Peer) (string, bool) { return p.Host, p.Alive() })...)
 	for _, m := range slices.Concat(s.Report.Members, s.Observation.Local) {
 		for _, raw := range m.PeerURLs {
 			if u, err := url.Parse(raw); err == nil {

@@ -22,7 +22,7 @@ func schemes(c config.Config) agent.Schemes {
 	if c.TLSConvert {
 		return agent.Schemes{Client: "http", Peer: "http", Agent: "http"}
 	}
-	return agent.Schemes{Client: scheme(c.Files()), Peer: scheme(c.PeerFiles()), Agent: scheme(c.AgentFiles())}
+	return agent.Schemes{Client: c.Files().Scheme(), Peer: c.PeerFiles().Scheme(), Agent: c.AgentFiles().Scheme()}
 }
 
 // eitherListener serves the agent's port with and without TLS.

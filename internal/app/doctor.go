@@ -22,6 +22,9 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Measure gathers what `quorate doctor` judges, with the parts that an agent would use.
@@ -71,9 +74,7 @@ func Measure(ctx context.Context, version string, c config.Config) doctor.Facts 
 func (s *start) addTo(ctx context.Context, f *doctor.Facts) {
 	found := s.check(ctx, everyCheck)
 	f.Node.Files, f.Node.Backups = take(&found, checkFiles), take(&found, checkBackups)
-	if err := take(&found, checkVersion); err != nil {
-		f.Bar = err.Error()
-	}
+	f.Bar = failure.Text(take(&found, checkVersion))
 	f.Etcd = cmp.Or(s.own.Etcd.Version, s.Parts.Offers.Newest().Version.String())
 	if v := s.nextEtcd(ctx).Version; !v.Zero() {
 		f.Etcd = v.String()
@@ -151,10 +152,8 @@ func (w *Wiring) lookAtCopy(ctx context.Context) doctor.Copy {
 
 // lookAtBlockedPort returns doctor.Facts.Blocked. Only other machines can test the way in.
 func (w *Wiring) lookAtBlockedPort(ctx context.Context) string {
-	for _, b := range w.ownStatus(ctx).BlockedPorts {
-		if b.Node == w.Config.Name {
-			return b.String()
-		}
+	if b, found := cluster.First(w.ownStatus(ctx).BlockedPorts, func(b status.BlockedPort) bool { return b.Node == w.Config.Name }); found {
+		return b.String()
 	}
 	return ""
 }
@@ -200,13 +199,10 @@ func (w *Wiring) lookAtPeers(ctx context.Context) []doctor.Peer {
 	if err != nil {
 		return []doctor.Peer{{Name: "peers", Err: err}}
 	}
-	var out []doctor.Peer
-	for _, p := range view.Peers {
-		if p.Name != w.Config.Name && p.Alive() {
-			out = append(out, doctor.LookAtPath(ctx, w.Parts.HTTP, p.AgentURL(w.Parts.Secure.Agent), w.lookAtPeer(ctx, p)))
-		}
-	}
-	return out
+	others := slice.Where(view.Peers, func(p cluster.Peer) bool { return p.Name != w.Config.Name && p.Alive() })
+	return slice.Map(others, func(p cluster.Peer) doctor.Peer {
+		return doctor.LookAtPath(ctx, w.Parts.HTTP, p.AgentURL(w.Parts.Secure.Agent), w.lookAtPeer(ctx, p))
+	})
 }
 
 func (w *Wiring) lookAtPeer(ctx context.Context, p cluster.Peer) doctor.Peer {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
@@ -64,9 +65,7 @@ func withHistory[Q, R any](read func(context.Context, *archive.Archive, Q) (R, e
 			defer st.Close()
 			done.Answer, err = read(ctx, st, j.Query)
 		}
-		if err != nil {
-			done.Failure = err.Error()
-		}
+		done.Failure = failure.Text(err)
 		return done, nil
 	}
 }

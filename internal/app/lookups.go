@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -25,12 +27,7 @@ func (w *Wiring) watchLookups(ctx context.Context, a *agent.Agent) {
 	hosts, said := []string{w.Config.Host}, false
 	for ; ctx.Err() == nil; clock.Pause(ctx, lookupsEvery) {
 		if view, known := a.View(); known { // discovery may need DNS too
-			hosts = []string{w.Config.Host}
-			for _, p := range view.Peers {
-				if p.Alive() {
-					hosts = append(hosts, p.Host)
-				}
-			}
+			hosts = append([]string{w.Config.Host}, slice.Map(slice.Where(view.Peers, cluster.Peer.Alive), func(p cluster.Peer) string { return p.Host })...)
 		}
 		if err := w.Config.RecordAddress(ctx); err != nil && !said {
 			said = true

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,18 +18,14 @@ import (
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // survey gathers the facts from which `quorate ssh deploy` makes its plan. It writes nothing.
 func (s *start) survey(ctx context.Context) *hosts.Survey {
 	o := s.seen().Observation
-	out := &hosts.Survey{Quorum: o.Etcd.Value().HasQuorum(), Site: string(o.View.Value().Site)}
-	for _, r := range o.Reports {
-		out.Quorum = out.Quorum || r.Etcd.HasQuorum()
-	}
-	if err := s.Config.RefuseNew(); err != nil {
-		out.Unprotected = err.Error()
-	}
+	out := &hosts.Survey{Quorum: o.Etcd.Value().HasQuorum(), Site: string(o.View.Value().Site), Unprotected: failure.Text(s.Config.RefuseNew())}
+	out.Quorum = out.Quorum || slices.ContainsFunc(o.Reports, func(r cluster.Report) bool { return r.Etcd.HasQuorum() })
 	st, stored, err := s.readStores(ctx)
 	isOver := false
 	if stamp := o.Disk.Stamp; stamp != nil {

@@ -47,11 +47,7 @@ func (w *Wiring) renewCerts(ctx context.Context, a *agent.Agent) {
 			ready = ready || !trusted && len(plan.KnownMembers(o)) == 1 // its restart waits for this certificate
 			return ready && !calm.IsZero() && time.Since(calm) >= newKeyAfter
 		})
-		if !ready {
-			calm = time.Time{}
-		} else if calm.IsZero() {
-			calm = time.Now()
-		}
+		calm = clock.Onset(calm, ready, time.Now())
 		if len(written) > 0 {
 			w.Parts.Log.Info("renewed this node's certificates", "files", written)
 		}

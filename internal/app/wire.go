@@ -27,6 +27,7 @@ import (
 	"github.com/quorate/quorate/internal/kubedata"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
 	"github.com/quorate/quorate/internal/sys/local"
@@ -251,13 +252,6 @@ func (w *Wiring) httpClient() *http.Client {
 	return &http.Client{Transport: t}
 }
 
-func scheme(files tlsfiles.Files) string {
-	if files.Empty() {
-		return "http"
-	}
-	return "https"
-}
-
 func etcdFiles(c config.Config) (client, peer etcd.TLSFiles) {
 	of := func(f tlsfiles.Files) etcd.TLSFiles {
 		return etcd.TLSFiles{Cert: f.Cert, Key: f.Key, CA: f.CA, OrPlain: c.TLSConvert}
@@ -295,9 +289,7 @@ func protection(c config.Config) plan.Protection {
 		Open:      cluster.Unprotected{Ports: c.OpenPorts(), NoStore: c.Store == "" && !c.Storeless()},
 		MutualTLS: c.MutualTLS() && !c.TLSConvert,
 	}
-	if err := c.RefuseNew(); err != nil {
-		p.Refusal = err.Error()
-	}
+	p.Refusal = failure.Text(c.RefuseNew())
 	if !c.DeclinesTLS() {
 		p.OmitsClientTLS, p.OmitsPeerTLS, p.OmitsMutualTLS = c.Files().Empty(), c.PeerFiles().Empty(), !c.MutualTLS()
 	}

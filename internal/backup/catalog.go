@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -191,11 +192,7 @@ func manifestsUnder(ctx context.Context, st Store, prefix string) (keys []string
 	if objects, err = st.List(ctx, prefix); err != nil {
 		return nil, nil, fmt.Errorf("listing backups: %w", err)
 	}
-	for _, o := range objects {
-		if IsKey(o.Key) {
-			keys = append(keys, o.Key)
-		}
-	}
+	keys = slice.Where(slice.Map(objects, func(o store.Object) string { return o.Key }), IsKey)
 	slices.SortFunc(keys, func(a, b string) int { return CompareKeys(b, a) })
 	return keys, objects, nil
 }

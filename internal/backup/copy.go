@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -99,12 +100,7 @@ const (
 
 // FailedSince reports that an object was tried in vain at that time or later.
 func (l Late) FailedSince(t time.Time) bool {
-	for _, last := range l {
-		if !last.until.Add(-last.pause).Before(t) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(l)), func(last setback) bool { return !last.until.Add(-last.pause).Before(t) })
 }
 
 func (l Late) try(ctx context.Context, key string, do func() error) error {

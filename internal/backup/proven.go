@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // provenPrefix is where the store tells which backups were restored and found to be the
@@ -34,8 +35,5 @@ func Proven(ctx context.Context, st Store) (keys []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing restore-tested backups: %w", err)
 	}
-	for _, o := range all {
-		keys = append(keys, strings.TrimPrefix(o.Key, provenPrefix))
-	}
-	return keys, nil
+	return slice.Map(all, func(o store.Object) string { return strings.TrimPrefix(o.Key, provenPrefix) }), nil
 }

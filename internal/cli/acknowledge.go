@@ -19,9 +19,7 @@ type acknowledgeCmd struct {
 
 func (c *acknowledgeCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
-	answer, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.AcknowledgeAnswer, error) {
-		return a.Acknowledge(ctx, control.AcknowledgeRequest{By: operator()})
-	})
+	answer, err := send(ctx, c.Target, (*control.Client).Acknowledge, control.AcknowledgeRequest{By: operator()})
 	if err != nil {
 		return err
 	}

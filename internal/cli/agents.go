@@ -77,3 +77,8 @@ func patient(t config.Target, limit time.Duration) config.Target {
 	t.Timeout = max(t.Timeout, limit)
 	return t
 }
+
+// send is fetch for a request that has a body.
+func send[Q, A any](ctx context.Context, t config.Target, request func(*control.Client, context.Context, Q) (A, error), q Q) (A, error) {
+	return onAgent(ctx, t, func(ctx context.Context, a *control.Client) (A, error) { return request(a, ctx, q) })
+}

@@ -211,13 +211,8 @@ func failures(prepared []deploy.Prepared) error {
 
 // discard leaves nothing of changes that nobody wanted.
 func discard(ctx context.Context, prepared []deploy.Prepared) error {
-	var errs []error
-	for _, p := range prepared {
-		if p.Begins() && !p.Waits {
-			errs = append(errs, p.Changes.Discard(ctx))
-		}
-	}
-	return errors.Join(errs...)
+	made := slice.Where(prepared, func(p deploy.Prepared) bool { return p.Begins() && !p.Waits })
+	return errors.Join(slice.Map(made, func(p deploy.Prepared) error { return p.Changes.Discard(ctx) })...)
 }
 
 // answers says that somebody is there to be asked.

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // backupPrune lets old backups go.
@@ -102,9 +103,7 @@ func (c *backupPrune) Run(ctx context.Context, to streams) error {
 	}
 	d := s.Decide(ctx)
 	out, done := c.text(to), pruned{DryRun: c.DryRun, Backups: list(d.Snapshots), Rules: &rules}
-	for _, l := range d.Log {
-		done.LogSegments += l.Len()
-	}
+	done.LogSegments = slice.Sum(d.Log, retention.LogPart.Len)
 	done.Restorable, err = whileLong(to.err, func() string { return "finding what can be restored" },
 		func() (*restorable, error) { return findRestorable(ctx, st, s.Snapshots, d) })
 	if err != nil {

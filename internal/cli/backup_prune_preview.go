@@ -34,12 +34,8 @@ func findRestorable(ctx context.Context, st *archive.Archive, known []cluster.Ba
 			return slices.ContainsFunc(d.Snapshots, func(gone cluster.Backup) bool { return gone.Key == b.Key })
 		},
 		SkipLog: func(c chain.Chain) (through uint64) {
-			for _, l := range d.Log {
-				if l.Epoch == c.Epoch && l.Number == c.Number {
-					return l.Last()
-				}
-			}
-			return 0
+			gone, _ := cluster.First(d.Log, func(l retention.LogPart) bool { return l.Epoch == c.Epoch && l.Number == c.Number })
+			return gone.Last()
 		},
 	})
 	return &restorable{list(before.All()), list(after.All())}, err

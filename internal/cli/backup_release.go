@@ -42,9 +42,7 @@ func (c *backupRelease) Run(ctx context.Context, k *kong.Context, to streams) er
 }
 
 func (c *backupRelease) byAgent(ctx context.Context) (cluster.Backup, error) {
-	return onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Backup, error) {
-		return a.ReleaseBackup(ctx, control.ReleaseRequest{Name: c.Name, By: operator()})
-	})
+	return send(ctx, c.Target, (*control.Client).ReleaseBackup, control.ReleaseRequest{Name: c.Name, By: operator()})
 }
 
 func (c *backupRelease) inStore(ctx context.Context) (cluster.Backup, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // unencryptedFlags are those of `backup prune --unencrypted`.
@@ -143,11 +144,6 @@ func withUnencrypted(snapshots []cluster.Backup, warning string) string {
 	if warning == "" {
 		return ""
 	}
-	var lines []string
-	for _, b := range snapshots {
-		if !backup.IsEncrypted(b) {
-			lines = append(lines, describeUnencrypted(b))
-		}
-	}
+	lines := slice.Map(slices.DeleteFunc(slices.Clone(snapshots), backup.IsEncrypted), describeUnencrypted)
 	return strings.Join(append(lines, warning), "\n") + "\n"
 }

@@ -35,10 +35,8 @@ func (c *backupVerify) problems() (all []error) {
 	if c.All && len(c.Keys) > 0 {
 		all = append(all, errors.New("all: cannot be combined with keys"))
 	} else {
-		for _, key := range c.Keys {
-			if !backup.IsKey(key) {
-				all = append(all, fmt.Errorf("key: %q is not a backup key: want backups/….json, from `quorate backup list`", key))
-			}
+		for _, key := range slices.DeleteFunc(slices.Clone(c.Keys), backup.IsKey) {
+			all = append(all, fmt.Errorf("key: %q is not a backup key: want backups/….json, from `quorate backup list`", key))
 		}
 	}
 	if !c.Deep {

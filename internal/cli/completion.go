@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // completeCommand is the hidden command that the scripts call with the words typed so far.
@@ -81,13 +82,6 @@ func candidates(node *kong.Node, before []string, last string) (words []string) 
 			words = append(words, "--"+f.Name)
 		}
 	}
-	for _, child := range node.Children {
-		if !child.Hidden {
-			words = append(words, child.Name)
-		}
-	}
-	for _, argument := range node.Positional {
-		words = append(words, argument.EnumSlice()...)
-	}
-	return words
+	words = append(words, slice.Pick(node.Children, func(child *kong.Node) (string, bool) { return child.Name, !child.Hidden })...)
+	return append(words, slices.Concat(slice.Map(node.Positional, (*kong.Value).EnumSlice)...)...)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -191,10 +192,8 @@ func pointText(p cluster.Point) string {
 
 // timeNote says how exact a point is that was given as a time.
 func timeNote(targets ...timeline.Target) string {
-	for _, t := range targets {
-		if !t.Time.IsZero() {
-			return "A time is accurate to within a second. A revision is exact.\n"
-		}
+	if slices.ContainsFunc(targets, func(t timeline.Target) bool { return !t.Time.IsZero() }) {
+		return "A time is accurate to within a second. A revision is exact.\n"
 	}
 	return ""
 }

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -45,7 +45,7 @@ func keeperSees(ctx context.Context, t config.Target) (plan.Observation, error) 
 		if err != nil || e.Observation.IsKeeper() {
 			return e.Observation, err
 		}
-		k, found := keeperIn(e.Observation.Reports)
+		k, found := status.Leading(e.Observation.Reports)
 		if !found {
 			return plan.Observation{}, notYet{"no leader's agent is known to " + a.Base()}
 		}
@@ -60,14 +60,4 @@ func keeperSees(ctx context.Context, t config.Target) (plan.Observation, error) 
 		}
 		return e.Observation, nil
 	})
-}
-
-// keeperIn is the report of the keeper of the newest term.
-func keeperIn(reports []cluster.Report) (k cluster.Report, found bool) {
-	for _, r := range reports {
-		if r.Keeper && r.Etcd.Healthy && (!found || r.Etcd.Term > k.Etcd.Term) {
-			k, found = r, true
-		}
-	}
-	return k, found
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // elasticCmd is only for the help: dispatch makes explain's command line of it.
@@ -95,12 +97,8 @@ func fromElastic(args []string, environ func(string) (string, bool)) ([]string, 
 	if strings.HasPrefix(value("initial-advertise-peer-urls"), "https:") && !slices.ContainsFunc(rest, func(a string) bool { return strings.HasPrefix(a, "--peer-cert-file") }) {
 		problem = errors.New("initial-advertise-peer-urls: https: want --peer-cert-file, --peer-key-file and --peer-trusted-ca-file too")
 	}
-	var missing []error
-	for _, name := range []string{"name", "discovery"} {
-		if value(name) == "" {
-			missing = append(missing, fmt.Errorf("%s: not given", name))
-		}
-	}
+	unset := slice.Where([]string{"name", "discovery"}, func(name string) bool { return value(name) == "" })
+	missing := slice.Map(unset, func(name string) error { return fmt.Errorf("%s: not given", name) })
 	if err := errors.Join(append(missing, problem, wrong)...); err != nil {
 		return nil, err
 	}

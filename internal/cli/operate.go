@@ -7,7 +7,6 @@ import (
 	"os/user"
 	"time"
 
-	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/input"
@@ -27,9 +26,7 @@ func (c *pauseCmd) Run(ctx context.Context, to streams) error {
 	if err := control.CheckPause(c.For, c.Reason); err != nil {
 		return input.Bad(err)
 	}
-	l, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.PauseAnswer, error) {
-		return a.Pause(ctx, control.PauseRequest{For: c.For, Reason: c.Reason, Holder: operator()})
-	})
+	l, err := send(ctx, c.Target, (*control.Client).Pause, control.PauseRequest{For: c.For, Reason: c.Reason, Holder: operator()})
 	if err != nil {
 		return err
 	}
@@ -50,9 +47,7 @@ type resumeCmd struct {
 
 func (c *resumeCmd) Run(ctx context.Context, to streams) error {
 	out := c.text(to)
-	l, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (cluster.Lock, error) {
-		return a.Resume(ctx, control.ResumeRequest{Holder: operator(), Force: c.Force})
-	})
+	l, err := send(ctx, c.Target, (*control.Client).Resume, control.ResumeRequest{Holder: operator(), Force: c.Force})
 	if err != nil {
 		return err
 	}

@@ -104,7 +104,7 @@ func (c *recoverCmd) authorize(ctx context.Context, to streams, q control.Recove
 	if !c.Yes && !agreed(ctx, c.text(to), "Continue?") { // whose reading no request's time limit cuts short
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
-	v, err := onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.Recover(ctx, q) })
+	v, err := send(ctx, patient(c.Target, claimLimit), (*control.Client).Recover, q)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func (c *recoverCmd) fromCopy(ctx context.Context, to streams, q control.Recover
 		return input.Bad(fmt.Errorf("not confirmed: nothing was done (--yes skips the question)"))
 	}
 	order := control.TakeoverRequest{RecoverRequest: q, Epoch: s.Epoch, Number: p.Observation.Copy.Takeovers}
-	v, err := onAgent(ctx, patient(c.Target, previewLimit), func(ctx context.Context, a *control.Client) (cluster.Verdict, error) { return a.TakeOver(ctx, order) })
+	v, err := send(ctx, patient(c.Target, previewLimit), (*control.Client).TakeOver, order)
 	if err != nil {
 		return err
 	}

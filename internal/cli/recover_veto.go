@@ -20,9 +20,7 @@ const claimLimit = 35 * time.Second
 // and the operator has not overridden that. takeover is control.ClaimRequest's.
 func (c *recoverCmd) askForVeto(ctx context.Context, out io.Writer, takeover cluster.Epoch) error {
 	answer, err := withProgress(out, "Asking through the store whether the cluster is still running...", func() (control.ClaimAnswer, error) {
-		return onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (control.ClaimAnswer, error) {
-			return a.Claim(ctx, control.ClaimRequest{Lost: c.Lost, Takeover: takeover})
-		})
+		return send(ctx, patient(c.Target, claimLimit), (*control.Client).Claim, control.ClaimRequest{Lost: c.Lost, Takeover: takeover})
 	})
 	var veto string
 	switch {

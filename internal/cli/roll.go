@@ -131,7 +131,7 @@ func (c *rollFlags) order(ctx context.Context, out io.Writer, q control.RollRequ
 }
 
 func (c *rollFlags) send(ctx context.Context, q control.RollRequest) (control.RollAnswer, error) {
-	a, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (control.RollAnswer, error) { return a.Roll(ctx, q) })
+	a, err := send(ctx, c.Target, (*control.Client).Roll, q)
 	if err == nil {
 		c.last = &a
 	}

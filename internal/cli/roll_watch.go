@@ -110,12 +110,7 @@ func (w *rollWatch) newest(ctx context.Context) (cluster.Roll, error) {
 	if err != nil {
 		r, err = w.elsewhere(ctx, err)
 	}
-	switch {
-	case err == nil:
-		w.lost = time.Time{}
-	case w.lost.IsZero():
-		w.lost = time.Now()
-	}
+	w.lost = clock.Onset(w.lost, err != nil, time.Now())
 	return r, err
 }
 

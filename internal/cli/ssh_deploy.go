@@ -40,9 +40,7 @@ func (c *sshDeployCmd) ready(ctx context.Context) (*bundle.Deployment, []error) 
 	d := &bundle.Deployment{Spec: bundle.Spec{Config: c.Config, Binary: c.Binary, Files: c.Files, Env: c.Env, Gone: c.Gone, Drop: c.Drop, Within: c.Within, MaxFsync: c.MaxFsync, MaxClock: c.MaxClock}}
 	var problems []error
 	if d.Hosts, problems = c.parse(ctx); len(problems) == 0 {
-		for _, err := range hosts.Alike(d.Hosts) {
-			problems = append(problems, input.Field("hosts", err))
-		}
+		problems = slice.Map(hosts.Alike(d.Hosts), func(err error) error { return input.Field("hosts", err) })
 	}
 	if c.Output == "json" && !c.Check {
 		problems = append(problems, errors.New("output: json needs --check; `quorate ssh status -o json` reports a deployed cluster"))
@@ -59,9 +57,7 @@ func (c *sshDeployCmd) ready(ctx context.Context) (*bundle.Deployment, []error) 
 	problems = append(problems, hosts.CheckGone(c.Gone, nil)...) // a new host may have the name of one that is gone
 	problems = append(problems, d.DropFits()...)
 	problems = append(problems, c.sizeFits(hosts.Names(d.Hosts)), d.ReadBinary())
-	problems = append(problems, d.OwnPath()...)
-	problems = append(problems, d.Doomed()...)
-	problems = append(problems, d.Releases()...)
+	problems = slices.Concat(problems, d.OwnPath(), d.Doomed(), d.Releases())
 	return d, slices.DeleteFunc(problems, func(err error) bool { return err == nil })
 }
 

@@ -10,7 +10,9 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -120,28 +122,22 @@ func askTogether(ctx context.Context, agents []*control.Client, limit time.Durat
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	stopSoon := sync.OnceFunc(func() { time.AfterFunc(straggle, stop) })
-	all, _ := inEach(agents, func(a *control.Client) (t told, _ error) {
+	return async.Map(agents, func(a *control.Client) (t told) {
 		call, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		if t.status, t.err = a.Status(call); t.err == nil {
 			stopSoon()
 		}
-		return t, nil
+		return t
 	})
-	return all
 }
 
 // foreign says that two statuses are of two clusters: each has members, and they
 // have none in common.
 func foreign(a, b control.Status) bool {
-	members := func(s control.Status) (ids []cluster.MemberID) {
-		for _, n := range s.Nodes {
-			if n.MemberID != 0 && n.Role != "outsider" {
-				ids = append(ids, n.MemberID)
-			}
-		}
-		return ids
+	id := func(n control.Node) (cluster.MemberID, bool) {
+		return n.MemberID, n.MemberID != 0 && n.Role != "outsider"
 	}
-	ours, theirs := members(a), members(b)
+	ours, theirs := slice.Pick(a.Nodes, id), slice.Pick(b.Nodes, id)
 	return len(ours) > 0 && len(theirs) > 0 && !slices.ContainsFunc(ours, func(id cluster.MemberID) bool { return slices.Contains(theirs, id) })
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // serveWeb relays an agent's status page to a local browser until ctx ends. It starts no browser,
@@ -74,11 +75,7 @@ func (s *shownAgent) choose(ctx context.Context) (found bool) {
 			urls = append(urls, n.Agent)
 		}
 	}
-	var agents []*control.Client
-	for _, u := range urls {
-		agents = append(agents, control.NewClient(u, s.http))
-	}
-	return s.takeFirst(ctx, agents)
+	return s.takeFirst(ctx, slice.Map(urls, func(u string) *control.Client { return control.NewClient(u, s.http) }))
 }
 
 // takeFirst takes the first of the agents that answers for the same cluster.

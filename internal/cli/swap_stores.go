@@ -49,7 +49,7 @@ func (c *swapStoresCmd) Run(ctx context.Context, to streams) error {
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	}
 	q := control.SwapRequest{Number: s.Stores.Takeovers + 1, By: operator(), Reason: c.Reason}
-	answer, err := onAgent(ctx, patient(c.Target, claimLimit), func(ctx context.Context, a *control.Client) (control.SwapAnswer, error) { return a.SwapStores(ctx, q) })
+	answer, err := send(ctx, patient(c.Target, claimLimit), (*control.Client).SwapStores, q)
 	if err != nil {
 		return err
 	}

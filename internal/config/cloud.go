@@ -31,10 +31,6 @@ func (c Cloud) check(p *problems) {
 	if c.Cloudwatch != "" && !metricsNamespace.MatchString(c.Cloudwatch) {
 		p.say("cloudwatch", "%q: want a metrics namespace, such as quorate", c.Cloudwatch)
 	}
-	if c.SurgeWait < 0 {
-		p.say("surge-wait", "%s: want 0 or more", c.SurgeWait)
-	}
-	if c.CrashLimit < 0 {
-		p.say("crash-limit", "%d: want 0 or more", c.CrashLimit)
-	}
+	p.notNegative("surge-wait", c.SurgeWait)
+	p.notNegative("crash-limit", c.CrashLimit)
 }

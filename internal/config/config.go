@@ -186,12 +186,9 @@ func (t PeerTLS) PeerFiles() tlsfiles.Files {
 // Ports are this node's, and so the group's usual ones. Where one is none,
 // Validate says so by its key, and no peer is said to be wrong by it too.
 func (c Config) Ports() peers.Ports {
-	p := peers.Ports{Client: c.ClientPort, Peer: c.PeerPort, Agent: c.AgentPort, Scheme: "https"}
+	p := peers.Ports{Client: c.ClientPort, Peer: c.PeerPort, Agent: c.AgentPort, Scheme: c.PeerFiles().Scheme()}
 	if slices.ContainsFunc([]int{p.Client, p.Peer, p.Agent}, func(n int) bool { return n < 1 || n > 65535 }) {
 		p.Client, p.Peer, p.Agent = 2379, 2380, 2378
-	}
-	if c.PeerFiles().Empty() {
-		p.Scheme = "http"
 	}
 	if c.TLSConvert {
 		p.Scheme = "" // members have either

@@ -349,7 +349,7 @@ func TestPasswordIsNeverShown(t *testing.T) {
 		t.Fatal(problems)
 	}
 	secret, err := c.Password()
-	if err != nil || secret.Reveal() != word || secret.Empty() {
+	if err != nil || secret.Reveal() != word {
 		t.Fatal(err)
 	}
 	var out strings.Builder

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 	"github.com/quorate/quorate/internal/sys/yamlfile"
 )
@@ -185,10 +186,7 @@ func words(list yamlfile.Value) ([]string, error) {
 
 // peerList turns a YAML list of peers, or a mapping of names to hosts, into the text of --peers.
 func peerList(v yamlfile.Value) (string, error) {
-	var all []string
-	for _, p := range v.Pairs {
-		all = append(all, p.Key+"="+p.Value.Text)
-	}
+	all := slice.Map(v.Pairs, func(p yamlfile.Pair) string { return p.Key + "=" + p.Value.Text })
 	for _, item := range v.Items {
 		fields := map[string]string{}
 		for _, p := range item.Pairs {

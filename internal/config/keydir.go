@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/dns/publish"
 	"github.com/quorate/quorate/internal/sys/access"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/smallfile"
 )
 
@@ -31,11 +32,7 @@ func KeyFilesIn(dir string) (names []string, err error) {
 	} else if err != nil { // people put a key where its path should be
 		return nil, fmt.Errorf("%w: want a directory from `quorate keygen`", publish.WithoutPath("reading it", err))
 	}
-	for _, e := range entries {
-		if slices.Contains(seal.Files, e.Name()) {
-			names = append(names, e.Name())
-		}
-	}
+	names = slice.Where(slice.Map(entries, os.DirEntry.Name), func(name string) bool { return slices.Contains(seal.Files, name) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%s holds none of %s", dir, strings.Join(seal.Files, ", "))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/config/record"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Record returns what a filled configuration tells the commands on its machine.
@@ -144,11 +145,9 @@ func (c Config) FlagsFrom(a record.Agent) []string {
 		if known[name] == nil || name == "data-dir" || c.isGiven(name) || c.IsFileOf(a) && slices.Contains(a.FromFile, name) {
 			continue
 		}
-		for _, value := range a.Settings[name] {
-			if isRecordable(name, value) && (a.Trusted || !needsTrust(name, value)) {
-				flags = append(flags, "--"+name+"="+value)
-			}
-		}
+		flags = append(flags, slice.Pick(a.Settings[name], func(value string) (string, bool) {
+			return "--" + name + "=" + value, isRecordable(name, value) && (a.Trusted || !needsTrust(name, value))
+		})...)
 	}
 	return flags
 }

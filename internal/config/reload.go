@@ -117,8 +117,5 @@ func reread(path string, byFlag map[string]bool, flags ...string) (Config, error
 // about are the problems of these keys: what else has gone wrong since the
 // start, as a certificate that has expired, is no reason to refuse a new size.
 func about(all []error, changed []string) []error {
-	return slices.DeleteFunc(all, func(err error) bool {
-		key := input.KeyOf(err)
-		return !slices.Contains(changed, key)
-	})
+	return slices.DeleteFunc(all, func(err error) bool { return !slices.Contains(changed, input.KeyOf(err)) })
 }

@@ -12,9 +12,6 @@ type Secret struct{ text string }
 // Reveal is the text itself, for the one who has to send it.
 func (s Secret) Reveal() string { return s.text }
 
-// Empty says that there is none.
-func (s Secret) Empty() bool { return s.text == "" }
-
 const redacted = "[redacted]"
 
 func (Secret) String() string { return redacted }

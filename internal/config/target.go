@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers"
 	"github.com/quorate/quorate/internal/peers/entry"
 	"github.com/quorate/quorate/internal/sys/pki"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -81,7 +83,7 @@ func (t Target) Agents(ctx context.Context) ([]string, error) {
 	case t.Peers == "" && t.node != nil:
 		return t.agentsOfNode(ctx)
 	case t.Peers == "":
-		return []string{t.scheme() + "://" + localAgent(ctx, t.AgentPort, ownAddresses())}, nil
+		return []string{t.Files().Scheme() + "://" + localAgent(ctx, t.AgentPort, ownAddresses())}, nil
 	}
 	return t.agentsAt(ctx, t.Peers, peers.Ports{Client: 2379, Peer: 2380, Agent: t.AgentPort})
 }
@@ -96,12 +98,7 @@ func (t Target) agentsAt(ctx context.Context, provider string, ports peers.Ports
 	if err != nil {
 		return nil, fmt.Errorf("peers: %w", err)
 	}
-	var urls []string
-	for _, p := range view.Peers {
-		if p.Alive() {
-			urls = append(urls, p.AgentURL(t.scheme()))
-		}
-	}
+	urls := slice.Map(slice.Where(view.Peers, cluster.Peer.Alive), func(p cluster.Peer) string { return p.AgentURL(t.Files().Scheme()) })
 	if len(urls) == 0 {
 		return nil, fmt.Errorf("peers: none of %d is alive", len(view.Peers))
 	}
@@ -133,16 +130,9 @@ func ownAddresses() []string {
 	return hosts
 }
 
-func (t Target) scheme() string {
-	if t.Files().Empty() {
-		return "http"
-	}
-	return "https"
-}
-
 // agentURL takes HOST, HOST:PORT or a URL, as people paste them.
 func (t Target) agentURL(raw string) (string, error) {
-	scheme, address := t.scheme(), raw
+	scheme, address := t.Files().Scheme(), raw
 	if strings.Contains(raw, "@") {
 		return "", errors.New("want HOST:PORT, without a user or a password")
 	}

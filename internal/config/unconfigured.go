@@ -10,16 +10,14 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
 // Unconfigured names the settings that an adopted node has only because --backup-only found them,
 // or returns nil. They are lost with the data directory, and the store must not name files. c is filled.
 func (c Config) Unconfigured() error {
-	var all []string
-	for _, s := range c.onlyFound() {
-		all = append(all, c.spelled(s.key, s.value))
-	}
+	all := slice.Map(c.onlyFound(), func(s foundSetting) string { return c.spelled(s.key, s.value) })
 	if len(all) == 0 {
 		return nil
 	}

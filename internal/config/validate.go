@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/human"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -45,6 +46,12 @@ func (p *problems) say(key, format string, args ...any) {
 func (p *problems) interval(key string, d time.Duration) {
 	if d < 0 || 0 < d && d < time.Second {
 		p.say(key, "%s: want 1s or more, or 0 for never", d)
+	}
+}
+
+func (p *problems) notNegative[N int | time.Duration](key string, n N) {
+	if n < 0 {
+		p.say(key, "%v: want 0 or more", n)
 	}
 }
 
@@ -155,9 +162,7 @@ func (c Config) checkMembership(p *problems) {
 		p.say("defragment-below", "%v: want a fraction of at least 0 and less than 1", c.DefragBelow)
 	}
 	p.interval("hash-check-interval", c.HashCheck)
-	if c.FoundingWait < 0 {
-		p.say("founding-wait", "%s: want 0 or more", c.FoundingWait)
-	}
+	p.notNegative("founding-wait", c.FoundingWait)
 	if c.DeadAfter <= 0 {
 		p.say("dead-after", "%s: want a positive duration", c.DeadAfter)
 	}
@@ -189,20 +194,13 @@ func (c Config) checkPeers(p *problems) {
 	me, ok := view.Peer(c.Name)
 	switch {
 	case !ok:
-		p.say("name", "%q is not in peers: %s", c.Name, names(view))
+		names := slice.Map(view.Peers, func(p cluster.Peer) string { return p.Name })
+		p.say("name", "%q is not in peers: %s", c.Name, strings.Join(names, ", "))
 	case c.Host != "" && !strings.ContainsAny(c.Host, "@/") && !sameHost(me.Host, c.Host):
 		p.say("host", "%s, but peers lists %s for %q", c.Host, me.Host, c.Name)
 	case me.PeerPort != c.Ports().Peer:
 		p.say("peer-port", "%d, but peers lists %q with port %d", c.PeerPort, c.Name, me.PeerPort)
 	}
-}
-
-func names(view cluster.View) string {
-	all := make([]string, len(view.Peers))
-	for i, p := range view.Peers {
-		all[i] = p.Name
-	}
-	return strings.Join(all, ", ")
 }
 
 func sameHost(a, b string) bool {
@@ -257,14 +255,10 @@ func (c Config) checkBackups(p *problems) {
 	if c.BackupKeep < 1 {
 		p.say("backup-keep", "%d: want 1 or more", c.BackupKeep)
 	}
-	for _, class := range []struct {
-		key string
-		n   int
-	}{{"backup-keep-hourly", c.BackupKeepHourly}, {"backup-keep-daily", c.BackupKeepDaily}, {"backup-keep-weekly", c.BackupKeepWeekly}, {"backup-keep-monthly", c.BackupKeepMonthly}} {
-		if class.n < 0 {
-			p.say(class.key, "%d: want 0 or more", class.n)
-		}
-	}
+	p.notNegative("backup-keep-hourly", c.BackupKeepHourly)
+	p.notNegative("backup-keep-daily", c.BackupKeepDaily)
+	p.notNegative("backup-keep-weekly", c.BackupKeepWeekly)
+	p.notNegative("backup-keep-monthly", c.BackupKeepMonthly)
 }
 
 // checkServes wants a certificate where there is an authority: a server with

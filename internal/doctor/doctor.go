@@ -82,9 +82,7 @@ func Judge(f Facts) []Check {
 	if f.Unconfigured != nil {
 		add("adopted settings", Warn, "not in the configuration", f.Unconfigured.Error())
 	}
-	for _, c := range f.Certs {
-		out = append(out, cert(c, f.Now))
-	}
+	out = append(out, slice.Map(f.Certs, func(c Cert) Check { return cert(c, f.Now) })...)
 	for _, err := range f.Refused {
 		add("certificate's use", NoGo, "other nodes will reject it", err.Error())
 	}

@@ -59,9 +59,6 @@ func Dial(endpoint string, files TLSFiles, auth Credentials, options ...grpc.Dia
 // WithoutLogin returns a new client of the same endpoint that has no credentials.
 func (c *Client) WithoutLogin() *Client { return Dial(c.endpoint, c.tls, Credentials{}, c.options...) }
 
-// Endpoint is the URL that was dialled.
-func (c *Client) Endpoint() string { return c.endpoint }
-
 // Close ends the connection and every call on it.
 func (c *Client) Close() {
 	c.turn <- struct{}{}

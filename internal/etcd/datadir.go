@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // What quorate keeps on a disk: the stamp inside etcd's data directory, which
@@ -107,9 +108,7 @@ func (r *DiskReader) read(d *cluster.Disk) error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		for _, e := range aside {
-			d.Aside = append(d.Aside, e.Name())
-		}
+		d.Aside = append(d.Aside, slice.Map(aside, fs.DirEntry.Name)...)
 	}
 	stamp, stamped, err := ReadStamp(r.etcdDir)
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // TLSFiles name PEM files; all empty is plain text. They are read anew for
@@ -153,13 +155,9 @@ func tlsSettings(c Config) []Setting {
 // Authorities are the files of the authorities that etcd trusts: it reads them
 // once, at its start, and every other TLS file for each connection.
 func (c Config) Authorities() []string {
-	var files []string
-	for _, s := range tlsSettings(c) {
-		if (s.Flag == "trusted-ca-file" || s.Flag == "peer-trusted-ca-file") && s.Value != "" {
-			files = append(files, s.Value)
-		}
-	}
-	return files
+	return slice.Pick(tlsSettings(c), func(s Setting) (string, bool) {
+		return s.Value, (s.Flag == "trusted-ca-file" || s.Flag == "peer-trusted-ca-file") && s.Value != ""
+	})
 }
 
 const (

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Data comes and goes by one rename, of the directory member: it is here or
@@ -138,12 +139,9 @@ func move(to, from string) error {
 // notes are the names of the files that quorate keeps in a data directory.
 func notes(etcdDir string) (names []string, err error) {
 	entries, err := os.ReadDir(etcdDir)
-	for _, e := range entries {
-		if e.Type().IsRegular() && strings.HasPrefix(e.Name(), "quorate") {
-			names = append(names, e.Name())
-		}
-	}
-	return names, err
+	return slice.Pick(entries, func(e os.DirEntry) (string, bool) {
+		return e.Name(), e.Type().IsRegular() && strings.HasPrefix(e.Name(), "quorate")
+	}), err
 }
 
 func dropNotes(etcdDir string) error {

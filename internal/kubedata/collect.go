@@ -138,13 +138,10 @@ func (c *collector) take(r root, x *index) (took int, _ error) {
 }
 
 // newerThanState lists what a deletion took, but an earlier state does not have.
-func (c *collector) newerThanState(r root) (all []Name) {
-	for _, d := range c.caused[r.deletion] {
-		if d.created > r.state.Revision && d.created < r.began.Revision {
-			all = append(all, d.Name)
-		}
-	}
-	return all
+func (c *collector) newerThanState(r root) []Name {
+	return slice.Pick(c.caused[r.deletion], func(d *deletion) (Name, bool) {
+		return d.Name, d.created > r.state.Revision && d.created < r.began.Revision
+	})
 }
 
 // warnOfClaims names the terminating claims that stay so beside the roots, while their data can still be kept.

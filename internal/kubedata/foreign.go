@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // foreignDeletion is that of an object which another API server keeps in this etcd. It may belong
@@ -33,16 +34,13 @@ func (ds *deletions) hearForeign(c keytable.Change, at func() cluster.Point) {
 }
 
 // foreignOf returns the foreign objects that went while a namespace was terminating.
-func (ds *deletions) foreignOf(d *deletion) (all []Ref) {
+func (ds *deletions) foreignOf(d *deletion) []Ref {
 	if d.Path != namespaces {
 		return nil
 	}
-	for _, other := range ds.foreign {
-		if other.Namespace == d.Name.Name && isBetween(other.at, d.began, d.ended) {
-			all = append(all, other.Ref)
-		}
-	}
-	return all
+	return slice.Pick(ds.foreign, func(other foreignDeletion) (Ref, bool) {
+		return other.Ref, other.Namespace == d.Name.Name && isBetween(other.at, d.began, d.ended)
+	})
 }
 
 // describeForeign adds the foreign objects that are still gone to the preview.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Controllers run while the objects are written. DESIGN.md gives the reason for each rule here.
@@ -59,10 +61,7 @@ type batch struct {
 }
 
 func (b batch) fits() bool {
-	var size int64
-	for _, c := range b.objects {
-		size += c.Size
-	}
+	size := slice.Sum(b.objects, func(c *candidate) int64 { return c.Size })
 	return len(b.objects) == 1 || len(b.objects) <= batchObjects && size <= batchBytes
 }
 

@@ -5,6 +5,8 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // facts are what the entries' conditions read.
@@ -39,11 +41,8 @@ func where(matches func(Node) bool) func(facts) []sighting {
 
 // onNodes is the condition that some node has a cause.
 func onNodes(cause func(Node) string) func(facts) []sighting {
-	return func(f facts) (all []sighting) {
-		for _, n := range f.Nodes {
-			all = append(all, because(cause(n), n.Name)...)
-		}
-		return all
+	return func(f facts) []sighting {
+		return slices.Concat(slice.Map(f.Nodes, func(n Node) []sighting { return because(cause(n), n.Name) })...)
 	}
 }
 
@@ -73,19 +72,12 @@ func (f facts) missingDependencies() (all []sighting) {
 
 func (n Node) whyTooOld() string {
 	runs, _ := cluster.ParseVersion(n.Etcd)
-	if err := runs.TooOld(); err != nil {
-		return err.Error()
-	}
-	return ""
+	return failure.Text(runs.TooOld())
 }
 
-func (f facts) clones() (all []sighting) {
-	for _, n := range f.Nodes {
-		if n.CloneOf != "" {
-			all = append(all, because("the original is the member at "+n.CloneOf, f.Label(n))...)
-		}
-	}
-	return all
+func (f facts) clones() []sighting {
+	nodes := slice.Where(f.Nodes, func(n Node) bool { return n.CloneOf != "" })
+	return slices.Concat(slice.Map(nodes, func(n Node) []sighting { return because("the original is the member at "+n.CloneOf, f.Label(n)) })...)
 }
 
 func (f facts) impairments() (all []sighting) {
@@ -111,13 +103,9 @@ func ailOnly(kinds ...string) func(Status, Finding) bool {
 	}
 }
 
-func (f facts) unstartable() (all []sighting) {
-	for _, n := range f.Nodes {
-		if n.CannotStart {
-			all = append(all, sighting{nodes: []string{n.Name}, details: n.Notices})
-		}
-	}
-	return all
+func (f facts) unstartable() []sighting {
+	nodes := slice.Where(f.Nodes, func(n Node) bool { return n.CannotStart })
+	return slice.Map(nodes, func(n Node) sighting { return sighting{nodes: []string{n.Name}, details: n.Notices} })
 }
 
 // auth is AuthPending, with --etcd-enable-auth, until an agent has seen whether authentication is on.
@@ -135,10 +123,7 @@ func (f facts) auth() cluster.Auth {
 
 // NoteDistrusted sets Distrusted, and adds its finding.
 func (s *Status) NoteDistrusted(nodes []string) {
-	var details []string
-	for _, nodeAndError := range nodes {
-		details = append(details, "TLS prevents this agent from reaching "+nodeAndError)
-	}
+	details := slice.Map(nodes, func(nodeAndError string) string { return "TLS prevents this agent from reaching " + nodeAndError })
 	if details != nil {
 		s.Degrade(CodeTLSRejected, details...)
 	}

@@ -3,6 +3,9 @@ package status
 import (
 	"cmp"
 	"slices"
+
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // entries has one entry for each code, the most urgent first.
@@ -64,12 +67,7 @@ type chosen func(Status, Finding) []Action
 func (choose chosen) actions(s Status, f Finding) []Action { return choose(s, f) }
 
 // Codes lists every code, the most urgent first.
-func Codes() (all []Code) {
-	for _, e := range entries {
-		all = append(all, e.code)
-	}
-	return all
-}
+func Codes() []Code { return slice.Map(entries, func(e entry) Code { return e.code }) }
 
 func urgency(code Code) int {
 	return slices.IndexFunc(entries, func(e entry) bool { return e.code == code })
@@ -93,10 +91,6 @@ func (f Finding) entry() entry {
 
 // variantOf returns the finding's variant, or else the first that applies to it.
 func (s Status) variantOf(f Finding) Variant {
-	for _, v := range f.entry().variants {
-		if f.Variant == "" && v.is != nil && v.is(s, f) {
-			return v.name
-		}
-	}
-	return f.Variant
+	v, _ := cluster.First(f.entry().variants, func(v variant) bool { return f.Variant == "" && v.is != nil && v.is(s, f) })
+	return cmp.Or(f.Variant, v.name)
 }

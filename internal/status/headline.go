@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Headline says what can be restored, and how much that would lose. With --backup-only, it begins
@@ -106,12 +107,8 @@ func whyStopped(s Status) string {
 	case s.Store != "" && !hasCurrentCopy && !anotherStores: // the finding may be about one member only
 		return "the store cannot be used"
 	}
-	for _, f := range s.Findings {
-		if e := f.entry(); e.stopsBackups {
-			return e.headline
-		}
-	}
-	return ""
+	e, _ := cluster.First(slice.Map(s.Findings, Finding.entry), func(e entry) bool { return e.stopsBackups })
+	return e.headline
 }
 
 // whyAtRisk names the most urgent finding that concerns the backups.

@@ -7,6 +7,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Votes reports that the node is a voter, which may be the leader.
@@ -63,23 +64,13 @@ func (s Status) isDeciding(codes ...plan.Code) bool {
 	return s.some(func(n Node) bool { return slices.Contains(codes, n.Code) })
 }
 
-func (s Status) names(matches func(Node) bool) (all []string) {
-	for _, n := range s.Nodes {
-		if matches(n) {
-			all = append(all, n.Name)
-		}
-	}
-	return all
+func (s Status) names(matches func(Node) bool) []string {
+	return slice.Map(slice.Where(s.Nodes, matches), func(n Node) string { return n.Name })
 }
 
 // labels is like names, for nodes that may share their name with a replacement.
-func (s Status) labels(matches func(Node) bool) (all []string) {
-	for _, n := range s.Nodes {
-		if matches(n) {
-			all = append(all, s.Label(n))
-		}
-	}
-	return all
+func (s Status) labels(matches func(Node) bool) []string {
+	return slice.Map(slice.Where(s.Nodes, matches), s.Label)
 }
 
 // who lists the matching nodes for a sentence, or is "".

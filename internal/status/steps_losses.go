@@ -2,28 +2,24 @@ package status
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // afterLostWrites gives the commands for each loss that is in the store.
 func afterLostWrites(s Status, _ Finding) []Action {
-	var look []Action
-	for _, l := range s.Losses {
-		if !l.ByOwner {
-			look = append(look, lookAtLoss(l)...)
-		}
-	}
+	writes := slice.Where(s.Losses, func(l cluster.Loss) bool { return !l.ByOwner })
+	look := slices.Concat(slice.Map(writes, lookAtLoss)...)
 	read := Action{Text: "Put back the keys that you need. This page of the manual shows how:", Command: "quorate manual lost-writes"}
 	if look == nil {
 		read.Text = "Read the lost keys from the copy named above, and put back those that you need. This page of the manual shows how:"
 	}
 	all := append(look, read)
-	for _, l := range s.Losses {
-		if !l.ByOwner && l.IsAbandonedHistory() {
-			all = append(all, Action{Text: "Or, instead of single keys, go back to the whole backup. That undoes all writes since the rollback. The command asks first:",
-				Command: "quorate rewind --at " + l.Path, Risky: true, needsQuorum: true})
-		}
+	for _, l := range slice.Where(writes, cluster.Loss.IsAbandonedHistory) {
+		all = append(all, Action{Text: "Or, instead of single keys, go back to the whole backup. That undoes all writes since the rollback. The command asks first:",
+			Command: "quorate rewind --at " + l.Path, Risky: true, needsQuorum: true})
 	}
 	return append(all, acknowledge("Only when you need no more of those writes, acknowledge the loss. That clears this finding:"))
 }

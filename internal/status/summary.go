@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Summarize makes one status of the reports of all agents that answer, the
@@ -21,7 +22,7 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 		s.BackupAge = now.Sub(s.Backup.At)
 	}
 	s.Log, s.Conversion = logEnd(reports), conversionOf(reports, members)
-	leader, found := leading(reports)
+	leader, found := Leading(reports)
 	checked := freshChecks(reports, now)
 	p := checked.prove(prove(name, reports, members, s.Epoch, now), members)
 	s.Proven = p.stands || denied(name, reports, now)
@@ -58,11 +59,8 @@ func Summarize(name string, size int, reports []cluster.Report, members []cluste
 			s.Leader = n.Name
 		}
 	}
-	for _, r := range reports {
-		if !seen[r.Agent] && r.Cluster == name {
-			s.Nodes = append(s.Nodes, outsider(r))
-		}
-	}
+	outside := slice.Where(reports, func(r cluster.Report) bool { return !seen[r.Agent] && r.Cluster == name })
+	s.Nodes = append(s.Nodes, slice.Map(outside, outsider)...)
 	markTurns(&s, reports)
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	for i, n := range s.Nodes {
@@ -105,8 +103,8 @@ func withoutStaleHealth(reports []cluster.Report) []cluster.Report {
 	return reports
 }
 
-// leading is the report of the agent beside the leader of the newest term.
-func leading(reports []cluster.Report) (k cluster.Report, found bool) {
+// Leading is the report of the agent beside the leader of the newest term.
+func Leading(reports []cluster.Report) (k cluster.Report, found bool) {
 	for _, r := range reports {
 		if r.Keeper && r.Etcd.Healthy && (!found || r.Etcd.Term > k.Etcd.Term) {
 			k, found = r, true
@@ -220,11 +218,7 @@ func fill(n *Node, r cluster.Report) {
 	n.AdoptedFlags, n.Stopping, n.CannotStart = r.AdoptedFlags, r.Restarting && !r.Ready, r.CannotStart
 	n.StoreFails = r.Care.Ledger.FailsFor >= storeFailsAfter
 	n.DiskFull = r.Care.Room > 0 && r.Care.Room < walFileSize
-	for _, e := range r.Etcd.Errors {
-		if e != noLeader { // health says so already
-			n.Alarms = append(n.Alarms, e)
-		}
-	}
+	n.Alarms = append(n.Alarms, slice.Without(r.Etcd.Errors, []string{noLeader})...) // health says so already
 }
 
 // storeFailsAfter is how long the ledger must have failed a node, before status says so.

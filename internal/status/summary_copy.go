@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Stores are the two stores of a cluster with --backup-copy, in their current roles.
@@ -47,11 +48,9 @@ func (f *facts) noteCopy() {
 		return
 	}
 	s.Stores = &Stores{Store: newest.Store, Copy: newest.Copy, Takeovers: newest.Takeovers}
-	for _, r := range reports {
-		if r.Copy != nil && r.Copy.Takeovers < newest.Takeovers {
-			s.Stores.NotFollowing = append(s.Stores.NotFollowing, r.Name)
-		}
-	}
+	s.Stores.NotFollowing = slice.Pick(reports, func(r cluster.Report) (string, bool) {
+		return r.Name, r.Copy != nil && r.Copy.Takeovers < newest.Takeovers
+	})
 	switch {
 	case leader.Copy == newest:
 		f.late = newest.Late

@@ -2,8 +2,10 @@ package status
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 func lostData(f facts) []sighting {
@@ -13,13 +15,9 @@ func lostData(f facts) []sighting {
 	return nil
 }
 
-func lostWrites(f facts) (all []sighting) {
-	for _, l := range f.Losses {
-		if !l.ByOwner {
-			all = append(all, because(describeWrites(l))...)
-		}
-	}
-	return all
+func lostWrites(f facts) []sighting {
+	writes := slice.Where(f.Losses, func(l cluster.Loss) bool { return !l.ByOwner })
+	return slices.Concat(slice.Map(writes, func(l cluster.Loss) []sighting { return because(describeWrites(l)) })...)
 }
 
 // isRestoredSinceLoss reports that etcd has lost its data, and that its owner has restored it since.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Spread says whether the healthy voters keep quorum without any one zone, or any one region.
@@ -51,11 +52,6 @@ func spread(voters int, serving []Node, place func(Node) string) *Spread {
 	if in[""] > 0 || len(serving) == 0 {
 		return nil
 	}
-	var critical []string
-	for _, name := range slices.Sorted(maps.Keys(in)) {
-		if len(serving)-in[name] < cluster.Quorum(voters) {
-			critical = append(critical, name)
-		}
-	}
+	critical := slice.Where(slices.Sorted(maps.Keys(in)), func(name string) bool { return len(serving)-in[name] < cluster.Quorum(voters) })
 	return &Spread{CanLose: len(critical) == 0, Critical: critical}
 }

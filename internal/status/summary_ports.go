@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // BlockedPort is the peer port of a voter whose etcd runs, and to which other voters cannot connect.
@@ -63,12 +64,7 @@ func respondsLocally(id cluster.MemberID, r cluster.Report) bool {
 // explainBadLinks puts the port and the direction in the place of the leader's comparison of links.
 func (s *Status) explainBadLinks() {
 	for i, n := range s.Nodes {
-		var why []string
-		for _, b := range s.BlockedPorts {
-			if s.explainsBadLink(b, n) {
-				why = append(why, b.String())
-			}
-		}
+		why := slice.Map(slice.Where(s.BlockedPorts, func(b BlockedPort) bool { return s.explainsBadLink(b, n) }), BlockedPort.String)
 		if why != nil {
 			s.Nodes[i].Ails = plan.BadLink + ": " + strings.Join(why, "; ")
 		}

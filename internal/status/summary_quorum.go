@@ -65,10 +65,7 @@ func (p proof) vouches(m cluster.Member, reports []cluster.Report) bool {
 	ails := func(k cluster.Report) bool {
 		return slices.ContainsFunc(k.Care.Ails, func(a cluster.Ailment) bool { return a.Member == m.ID })
 	}
-	switch {
-	case !p.stands || m.Learner:
-		return false
-	case slices.ContainsFunc(reports, func(r cluster.Report) bool { return slices.Contains(r.Disowns, m.ID) }):
+	if !p.stands || m.Learner || slices.ContainsFunc(reports, func(r cluster.Report) bool { return slices.Contains(r.Disowns, m.ID) }) {
 		return false
 	}
 	return p.leads(m) || p.keeper != nil && !ails(*p.keeper)

@@ -117,10 +117,8 @@ func (f facts) damagedBackups() []sighting {
 }
 
 func whyShippingStopped(reports []cluster.Report) string {
-	for _, r := range reports {
-		if r.Log != nil && r.Log.Stopped != "" {
-			return r.Log.Stopped
-		}
+	if r, found := cluster.First(reports, func(r cluster.Report) bool { return r.Log != nil && r.Log.Stopped != "" }); found {
+		return r.Log.Stopped
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/sys/slice"
 	"gocloud.dev/blob"
 )
 
@@ -43,12 +44,9 @@ func (s *Store) Clusters(ctx context.Context) (names []string, inside bool, err 
 func (b *bucket) Folders(ctx context.Context, prefix string) (names []string, err error) {
 	b.tally.add("list")
 	objects, _, err := b.blob.ListPage(ctx, blob.FirstPageToken, pageSize, &blob.ListOptions{Prefix: prefix, Delimiter: "/"})
-	for _, o := range objects {
-		if o.IsDir {
-			names = append(names, strings.TrimSuffix(strings.TrimPrefix(o.Key, prefix), "/"))
-		}
-	}
-	return names, err
+	return slice.Pick(objects, func(o *blob.ListObject) (string, bool) {
+		return strings.TrimSuffix(strings.TrimPrefix(o.Key, prefix), "/"), o.IsDir
+	}), err
 }
 
 func (d *directory) Folders(_ context.Context, prefix string) (names []string, err error) {

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Parts are the stores, the workers, and what Backups asks of the other components.
@@ -221,12 +222,8 @@ func (bs *Backups) List(ctx context.Context) ([]cluster.Backup, error) {
 		st = bs.Copy
 	}
 	all, problems, err := backup.List(ctx, backup.Sealed(st, bs.Seal))
-	var errs []error
-	for _, p := range problems {
-		errs = append(errs, fmt.Errorf("%s: %w", p.Key, p.Err))
-	}
 	if err == nil && len(all) == 0 {
-		err = errors.Join(errs...)
+		err = errors.Join(slice.Map(problems, func(p backup.Problem) error { return fmt.Errorf("%s: %w", p.Key, p.Err) })...)
 	}
 	return all, err
 }

@@ -1,11 +1,13 @@
 package backups
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // lagging is the result of the leader's comparisons of the two stores. It is safe for concurrent use.
@@ -20,9 +22,7 @@ type lagging struct {
 func (l *lagging) begin() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.since.IsZero() {
-		l.since = time.Now()
-	}
+	l.since = cmp.Or(l.since, time.Now())
 }
 
 // end notes the result of a comparison. nil also stands for nothing to compare.
@@ -40,9 +40,7 @@ func (l *lagging) lag() (lag cluster.Lag, failures int) {
 	if !l.since.IsZero() {
 		lag.Behind = time.Since(l.since)
 	}
-	if l.failure != nil {
-		lag.Failing = l.failure.Error()
-	}
+	lag.Failing = failure.Text(l.failure)
 	return lag, l.failures
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // The leader's agent ships the log with its own keys, so it keeps the newest snapshot fit for the same keys.
@@ -78,14 +79,13 @@ func (bs *Backups) mixedKeys(o plan.Observation) bool {
 }
 
 // unfitTakers names the other nodes whose snapshot may not fit this leader's keys.
-func (bs *Backups) unfitTakers(o plan.Observation) (names []string) {
+func (bs *Backups) unfitTakers(o plan.Observation) []string {
 	_, changed := bs.keysChanged(o)
-	for _, r := range o.Reports {
-		if changed || bs.hasOtherRecipients(&r) {
-			names = append(names, r.Name)
-		}
-	}
-	return names
+	return namesOf(o.Reports, func(r cluster.Report) bool { return changed || bs.hasOtherRecipients(&r) })
+}
+
+func namesOf(reports []cluster.Report, matches func(cluster.Report) bool) []string {
+	return slice.Pick(reports, func(r cluster.Report) (string, bool) { return r.Name, matches(r) })
 }
 
 // keysReach is cluster.Report.KeysReach.
@@ -162,12 +162,7 @@ func (bs *Backups) tryKeys(ctx context.Context, known []cluster.Backup, last, ne
 			return err
 		}
 	}
-	var locked []string
-	for _, p := range problems {
-		if errors.Is(p.Err, backup.ErrUntrusted) {
-			locked = append(locked, p.Key)
-		}
-	}
+	locked := slice.Pick(problems, func(p backup.Problem) (string, bool) { return p.Key, errors.Is(p.Err, backup.ErrUntrusted) })
 	byRecipients := map[string]bool{} // one snapshot answers for all with its recipients
 	for i, b := range all {
 		if b.Encryption != "" && bs.Seal.Decrypts() {

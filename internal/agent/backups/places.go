@@ -122,23 +122,16 @@ func (c *catalog) forgetPlaces() {
 
 // storeOf returns the name of a node's store, or "" if it does not tell.
 func (c *catalog) storeOf(node string) string {
-	for _, r := range c.Latest().Observation.Reports {
-		if r.Name == node && node != c.Name {
-			return r.StoreUse.Name
-		}
+	if r, found := cluster.First(c.Latest().Observation.Reports, func(r cluster.Report) bool { return r.Name == node }); found && node != c.Name {
+		return r.StoreUse.Name
 	}
 	return c.places.own
 }
 
 // inOtherStores names the nodes whose snapshots would not reach this agent's store.
-func (c *catalog) inOtherStores(reports []cluster.Report) (names []string) {
+func (c *catalog) inOtherStores(reports []cluster.Report) []string {
 	own := c.places.use(nil)
-	for _, r := range reports {
-		if own.Differs(r.StoreUse) {
-			names = append(names, r.Name)
-		}
-	}
-	return names
+	return namesOf(reports, func(r cluster.Report) bool { return own.Differs(r.StoreUse) })
 }
 
 // watchPlaces looks for the newest snapshot in this agent's store, if it is only known under other

@@ -115,12 +115,10 @@ func (bs *Backups) userOfOtherKeys(reports []cluster.Report, newest cluster.Back
 	if newest.Signer == "" || newest.Recipients == "" || newest.Recipients == bs.Seal.Recipients() {
 		return ""
 	}
-	for _, r := range reports {
-		if r.Disk.State == cluster.DiskData && r.Recipients == newest.Recipients && bs.Seal.Refuses(newest.Signer) {
-			return r.Name
-		}
-	}
-	return ""
+	user, _ := cluster.First(reports, func(r cluster.Report) bool {
+		return r.Disk.State == cluster.DiskData && r.Recipients == newest.Recipients && bs.Seal.Refuses(newest.Signer)
+	})
+	return user.Name
 }
 
 // readProtection asks the stores until both may get backups.

@@ -3,7 +3,9 @@ package backups
 import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/backup/retention"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Tested returns the restore-tested snapshots. Without restore tests they keep no log, because the
@@ -16,11 +18,8 @@ func (p *proofs) Tested(s *node.Snapshot) retention.Tested {
 }
 
 // provenAnywhere returns the keys that any node has restore-tested. Retention keeps them.
-func (p *proofs) provenAnywhere(s *node.Snapshot) (keys []string) {
-	for _, r := range s.Observation.Reports {
-		keys = append(keys, r.Proven)
-	}
-	return append(keys, p.ProvenKey())
+func (p *proofs) provenAnywhere(s *node.Snapshot) []string {
+	return append(slice.Map(s.Observation.Reports, func(r cluster.Report) string { return r.Proven }), p.ProvenKey())
 }
 
 // unpruned is plan.Unpruned for this leader's report. It logs a new reason once.

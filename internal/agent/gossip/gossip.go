@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -381,7 +382,7 @@ func (gs *Gossip) freshReports(now time.Time) (reports []cluster.Report, strange
 
 // untried are the machines of the view of which it is not clear yet whether anybody
 // answers there. Called with mu held.
-func (gs *Gossip) untried(reports []cluster.Report) (names []string) {
+func (gs *Gossip) untried(reports []cluster.Report) []string {
 	known := map[string]bool{cluster.Address(gs.PeerURL()): true}
 	for _, r := range reports {
 		known[cluster.Address(r.PeerURL)] = true
@@ -389,10 +390,5 @@ func (gs *Gossip) untried(reports []cluster.Report) (names []string) {
 	for _, c := range gs.heard {
 		known[cluster.Address(c.peerURL)] = known[cluster.Address(c.peerURL)] || !c.tried.IsZero()
 	}
-	for _, p := range gs.view.Value().Peers {
-		if !known[cluster.Address(p.PeerURL(gs.Secure.Peer))] {
-			names = append(names, p.Name)
-		}
-	}
-	return names
+	return slice.Pick(gs.view.Value().Peers, func(p cluster.Peer) (string, bool) { return p.Name, !known[cluster.Address(p.PeerURL(gs.Secure.Peer))] })
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // noteFile lies beside etcd's data, and moves with it into quarantine because of its prefix.
@@ -70,11 +71,8 @@ func (ls *Losses) Run(ctx context.Context) {
 		case <-ls.kick:
 		}
 		o := ls.Latest().Observation
-		var errs []error
-		for _, dir := range etcd.Quarantined(ls.DataDir, ls.Etcd.DataDir) {
-			errs = append(errs, ls.check(ctx, dir, o.Ledger.Charter.Value()))
-		}
-		err := errors.Join(errs...)
+		check := func(dir string) error { return ls.check(ctx, dir, o.Ledger.Charter.Value()) }
+		err := errors.Join(slice.Map(etcd.Quarantined(ls.DataDir, ls.Etcd.DataDir), check)...)
 		if ls.JobResult("checking quarantined data for lost writes", err); err != nil {
 			clock.Sleep(ctx, 2*time.Second)
 			continue

@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -24,9 +25,7 @@ func (d outdone) after(now time.Time, term uint64, holds bool) outdone {
 		d = outdone{term: term}
 	}
 	if holds {
-		if d.last = now; d.since.IsZero() {
-			d.since = now
-		}
+		d.last, d.since = now, cmp.Or(d.since, now)
 	}
 	return d
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
@@ -124,9 +125,7 @@ func (mt *Maintenance) Observe(o plan.Observation) plan.Care {
 			c.Own.Room = max(free, 1)
 		}
 	}
-	for _, r := range o.Reports {
-		c.Own.Hears = append(c.Own.Hears, r.Name)
-	}
+	c.Own.Hears = append(c.Own.Hears, slice.Map(o.Reports, func(r cluster.Report) string { return r.Name })...)
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
 	o.Care = c

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // ObservePlacement returns o.Care with the times that the rules for moving leadership wait for. o must have its probes.
@@ -15,12 +16,7 @@ func (mt *Maintenance) ObservePlacement(o plan.Observation) plan.Care {
 	misplaced, outdone := plan.Misplaced(o), plan.Outdone(o)
 	mt.mu.Lock()
 	defer mt.mu.Unlock()
-	switch {
-	case !misplaced:
-		mt.care.misplaced = time.Time{}
-	case mt.care.misplaced.IsZero():
-		mt.care.misplaced = o.Now
-	}
+	mt.care.misplaced = clock.Onset(mt.care.misplaced, misplaced, o.Now)
 	mt.care.outdone = mt.care.outdone.after(o.Now, o.Etcd.Value().Term, outdone)
 	c := o.Care
 	c.Outdone = mt.care.outdone.since

@@ -59,12 +59,9 @@ func (mt *Maintenance) ObserveSpace(o plan.Observation) (plan.Care, cluster.Stal
 		s.moments = s.moments[max(0, len(s.moments)-momentsKept):]
 	}
 	o.Care.Moments, o.Care.Defragged, o.Care.DefragVain = slices.Clone(s.moments), s.defragged, s.vain
-	switch {
-	case o.Process.Stale.Why != "", !plan.DefragStale(o):
-		s.since = time.Time{}
+	isDue := o.Process.Stale.Why == "" && plan.DefragStale(o)
+	if s.since = clock.Onset(s.since, isDue, o.Now); !isDue {
 		return o.Care, o.Process.Stale
-	case s.since.IsZero():
-		s.since = o.Now
 	}
 	return o.Care, cluster.Stale{Why: plan.StaleDefrag, Since: s.since}
 }

@@ -3,6 +3,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,9 +56,7 @@ var StateFiles = []string{seedFailsFile}
 
 // New reads how often earlier agents have failed to restore. It writes nothing.
 func New(n *node.Node, p Parts) *Recovery {
-	if p.Builder == nil {
-		p.Builder = inChildren{}
-	}
+	p.Builder = cmp.Or(p.Builder, Builder(inChildren{}))
 	return &Recovery{Node: n, Parts: p, seedFails: loadSeedFailures(n.Path(seedFailsFile)),
 		crashes: crashes{kick: make(chan struct{}, 1)}}
 }

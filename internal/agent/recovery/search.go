@@ -88,10 +88,8 @@ func (b *search) best(ctx context.Context) (found plan.Backups, err error) {
 
 // otherSigner names what the plan leaves out because of its signature, or returns "".
 func otherSigner(p replay.Plan) string {
-	for _, passed := range p.Passed {
-		if passed.Lost && seal.QuotesForged(passed.Why) {
-			return passed.Key
-		}
+	if passed, found := cluster.First(p.Passed, func(b replay.Passed) bool { return b.Lost && seal.QuotesForged(b.Why) }); found {
+		return passed.Key
 	}
 	if seal.QuotesForged(p.Damage()) {
 		return fmt.Sprint("the log after index ", p.End())

@@ -104,10 +104,7 @@ func (b *Local) settle(ctx context.Context, l cluster.Lock) error {
 		if newerLock(has, l) {
 			return outdone(has, l, time.Now())
 		}
-		if known {
-			return nil
-		}
-		if clock.Sleep(late, lockLook) != nil {
+		if known || clock.Sleep(late, lockLook) != nil {
 			return nil
 		}
 	}

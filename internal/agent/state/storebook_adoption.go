@@ -31,12 +31,9 @@ func adoptionJob(b *Remote) node.Job {
 	}
 }
 
+// Run leaves the rest of the member list as it is.
 func (t adoptionTask) Run(ctx context.Context, _ *node.Snapshot) error {
-	return t.book.storeAdoption(ctx)
-}
-
-// storeAdoption leaves the rest of the member list as it is.
-func (b *Remote) storeAdoption(ctx context.Context) error {
+	b := t.book
 	b.listing.Lock()
 	defer b.listing.Unlock()
 	list, err := b.ledger.Checkpoint(ctx, b.Facts().Charter.Value().Epoch)

@@ -38,11 +38,9 @@ func (b *Remote) pass(ctx context.Context) {
 	if e > 0 {
 		errs = append(errs, b.readMarks(ctx, e, s))
 		switch {
-		case !healthy || s.Observation.Disk.Stamp != nil && s.Observation.Disk.Epoch() < e, s.Report.Keeper && b.Facts().Checkpoint.Unknown():
-			errs = append(errs, b.readCheckpoint(ctx, e), b.readVerdict(ctx, e))
-		case b.Facts().Checkpoint.Unknown() && b.Facts().Charter.Value().Adopted(): // it names the members with --backup-only
-			errs = append(errs, b.readCheckpoint(ctx, e), b.readVerdict(ctx, e))
-		case b.listIsDue(s.Report.Keeper):
+		case !healthy || s.Observation.Disk.Stamp != nil && s.Observation.Disk.Epoch() < e, s.Report.Keeper && b.Facts().Checkpoint.Unknown(),
+			b.Facts().Checkpoint.Unknown() && b.Facts().Charter.Value().Adopted(), // it names the members with --backup-only
+			b.listIsDue(s.Report.Keeper):
 			errs = append(errs, b.readCheckpoint(ctx, e), b.readVerdict(ctx, e))
 		}
 	}

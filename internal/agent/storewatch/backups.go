@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 const (
@@ -187,9 +188,7 @@ func (w *Watcher) pull(ctx context.Context, o plan.Observation, e cluster.Epoch)
 	n, err := w.Backups.Pull(ctx, cluster.LogEnd{Epoch: e})
 	w.pulled = pulled{e, time.Now(), err == nil}
 	w.update(e, func(f *facts) {
-		if f.Unpulled, f.Unread = "", f.Unread || n > 0; err != nil {
-			f.Unpulled = err.Error()
-		}
+		f.Unpulled, f.Unread = failure.Text(err), f.Unread || n > 0
 	})
 	return n > 0
 }

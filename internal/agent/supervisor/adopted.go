@@ -143,17 +143,9 @@ func (sv *Supervisor) readOld(f *adoptedFacts) (err error) {
 	}
 	found := old.Adoption(sv.Etcd)
 	sv.adopted.old, sv.adopted.recorded = old, false
-	f.own, f.lost = &adoptedNote{found.Flags}, slices.Clone(old.Doubts)
-	for _, o := range found.Lost {
-		if !sv.Etcd.Ignores(o.Flag) {
-			f.lost = append(f.lost, o.String())
-		}
-	}
-	for _, variable := range old.Runtime {
-		if !slices.Contains(sv.Environ, variable) {
-			f.lost = append(f.lost, variable+" (set it in the agent's environment)")
-		}
-	}
+	lost := slice.Pick(found.Lost, func(o etcd.Omitted) (string, bool) { return o.String(), !sv.Etcd.Ignores(o.Flag) })
+	unset := slice.Map(slice.Without(old.Runtime, sv.Environ), func(variable string) string { return variable + " (set it in the agent's environment)" })
+	f.own, f.lost = &adoptedNote{found.Flags}, slices.Concat(old.Doubts, lost, unset)
 	return nil
 }
 

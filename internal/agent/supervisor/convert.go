@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
 
@@ -83,9 +84,7 @@ func (sv *Supervisor) ObservePorts(o plan.Observation) cluster.Stale {
 		c.since = time.Time{}
 		return o.Process.Stale
 	}
-	if c.since.IsZero() {
-		c.since = o.Now
-	}
+	c.since = cmp.Or(c.since, o.Now)
 	return cluster.Stale{Why: plan.StaleTLS, Since: c.since}
 }
 
@@ -110,24 +109,13 @@ func (sv *Supervisor) peerFiles() tlsfiles.Files {
 // checkPeers returns cluster.Conversion.Checked, for this node too.
 func (sv *Supervisor) checkPeers(ctx context.Context, own [][]byte) map[string]string {
 	self := cluster.Report{Name: sv.Name, Host: sv.Host, Conversion: &cluster.Conversion{Chain: own}}
+	reports := slices.DeleteFunc(append([]cluster.Report{self}, sv.Latest().Observation.Reports...), func(r cluster.Report) bool {
+		return r.Conversion == nil || r.Conversion.Checked == nil && r.Name != sv.Name // it has not read its certificate yet
+	})
 	checked := map[string]string{}
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	for _, r := range append([]cluster.Report{self}, sv.Latest().Observation.Reports...) {
-		if r.Conversion == nil || r.Conversion.Checked == nil && r.Name != sv.Name { // it has not read its certificate yet
-			continue
-		}
-		all.Go(func() {
-			why := ""
-			if err := sv.checkPeer(ctx, own, r); err != nil {
-				why = err.Error()
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			checked[r.Name] = why
-		})
+	for i, err := range async.Map(reports, func(r cluster.Report) error { return sv.checkPeer(ctx, own, r) }) {
+		checked[reports[i].Name] = failure.Text(err)
 	}
-	all.Wait()
 	return checked
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // ReadDisk reads the data directory. It gives an empty disk a name where it has none: somebody has emptied the data
@@ -102,11 +103,9 @@ func (sv *Supervisor) observeEtcd(ctx context.Context, now time.Time, f *Facts) 
 		sv.checkAuth(ctx, now)
 	}
 	if f.Etcd.Value().Healthy {
-		sv.unhealthy = time.Time{}
 		sv.launch.settle(now)
-	} else if sv.unhealthy.IsZero() {
-		sv.unhealthy = now
 	}
+	sv.unhealthy = clock.Onset(sv.unhealthy, !f.Etcd.Value().Healthy, now)
 	f.UnhealthySince = sv.unhealthy
 }
 

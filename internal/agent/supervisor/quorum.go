@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -151,9 +152,7 @@ func (j *quorumJudge) noteLate(now time.Time) {
 // notePrompt ends the slowness once etcd has been prompt for half as long as it was slow, or for
 // plan.SlowPatience. A hiccup then passes at once, and one lucky answer on a slow disk changes nothing.
 func (j *quorumJudge) notePrompt(now time.Time) {
-	if j.promptSince.IsZero() {
-		j.promptSince = now
-	}
+	j.promptSince = cmp.Or(j.promptSince, now)
 	if now.Sub(j.promptSince) >= min((j.promptSince.Sub(j.slowSince)-node.EtcdLook)/2, plan.SlowPatience) {
 		j.slowSince = time.Time{}
 	}

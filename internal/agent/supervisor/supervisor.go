@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -81,9 +82,7 @@ var StateFiles = []string{flagsFile, rolledFile, adoptedFile, adoptionFile}
 
 // New reads what earlier agents have recorded. It writes nothing.
 func New(n *node.Node, p Parts) *Supervisor {
-	if p.Launcher == nil {
-		p.Launcher = system{n.Etcd.Local()}
-	}
+	p.Launcher = cmp.Or[Launcher](p.Launcher, system{n.Etcd.Local()})
 	sv := &Supervisor{Node: n, Parts: p, ran: LastRun(n.Etcd.DataDir), clientCerts: clientCertGauge(n),
 		disks: etcd.NewDiskReader(n.DataDir, n.Etcd.DataDir), v2: v2Look{reader: etcd.NewV2Reader(n.Etcd.DataDir)}}
 	sv.recallRolled()

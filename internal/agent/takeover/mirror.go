@@ -10,6 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 const (
@@ -34,21 +36,15 @@ func (w *Watch) LedgerLag() (lag cluster.Lag) {
 	if m := w.mirrored; !m.behind.IsZero() {
 		lag.Behind = time.Since(m.behind)
 	}
-	if err := w.mirrored.err; err != nil {
-		lag.Failing = err.Error()
-	}
+	lag.Failing = failure.Text(w.mirrored.err)
 	return lag
 }
 
 func (w *Watch) noteMirror(current bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch w.mirrored.err = err; {
-	case current:
-		w.mirrored.behind, w.mirrored.lost = time.Time{}, false
-	case w.mirrored.behind.IsZero():
-		w.mirrored.behind = time.Now()
-	}
+	w.mirrored.err, w.mirrored.lost = err, w.mirrored.lost && !current
+	w.mirrored.behind = clock.Onset(w.mirrored.behind, !current, time.Now())
 }
 
 func (w *Watch) mirrorLost() bool {

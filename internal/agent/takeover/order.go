@@ -160,10 +160,8 @@ func maySwap(s *node.Snapshot) error {
 	case !o.Members.Known() || plan.OwnCharter(o).Epoch == 0:
 		return refused("%s is not a healthy voter; ask another agent", o.Self.Name)
 	}
-	for _, r := range reports {
-		if r.Copy == nil {
-			return refused("%s would not follow: it has no --backup-copy", r.Name)
-		}
+	if r, found := cluster.First(reports, func(r cluster.Report) bool { return r.Copy == nil }); found {
+		return refused("%s would not follow: it has no --backup-copy", r.Name)
 	}
 	if late := reports[leader].Copy.Late; late != "" {
 		return refused("the second store is not current: %s", late)

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,9 +38,7 @@ func (c *Cloud) balanced(ctx context.Context, api *elb.Client, targetGroups []st
 		c.healthFails = time.Time{}
 		return err
 	}
-	if c.healthFails.IsZero() {
-		c.healthFails = time.Now()
-	}
+	c.healthFails = cmp.Or(c.healthFails, time.Now())
 	if !denied(err) && time.Since(c.healthFails) < registration {
 		return err
 	}

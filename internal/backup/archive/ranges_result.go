@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Ranges is what can be restored. No method changes it.
@@ -34,13 +35,9 @@ func (r Ranges) All() (all []cluster.Range) {
 }
 
 // Starts returns the keys of the snapshots with which the ranges that have a log begin.
-func (r Ranges) Starts() (keys []string) {
-	for _, s := range r.spans {
-		if s.end.Number > 0 {
-			keys = append(keys, s.bases[0].Key)
-		}
-	}
-	return keys
+func (r Ranges) Starts() []string {
+	logged := slice.Where(r.spans, func(s span) bool { return s.end.Number > 0 })
+	return slice.Map(logged, func(s span) string { return s.bases[0].Key })
 }
 
 // Newest returns at most n ranges, oldest first, and counts the others. It omits single points, except the newest.

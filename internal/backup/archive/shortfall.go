@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Kind is a way in which a plan falls short of its target.
@@ -39,12 +40,8 @@ type Shortfall struct {
 
 // Shortfall returns the cause of the shortfall of that kind, or nil if there is none.
 func (c Choice) Shortfall(k Kind) error {
-	for _, s := range c.Shortfalls {
-		if s.Kind == k {
-			return s.Err
-		}
-	}
-	return nil
+	s, _ := cluster.First(c.Shortfalls, func(s Shortfall) bool { return s.Kind == k })
+	return s.Err
 }
 
 func (c *Choice) add(k Kind, err error) { c.Shortfalls = append(c.Shortfalls, Shortfall{k, err}) }
@@ -90,13 +87,8 @@ func (c *Choice) addRollbacks(ctx context.Context, st backup.Store, noted cluste
 // Refusal is a command's error for the shortfalls, or nil if there are none. It names the point
 // that can be restored instead. If kinds are given, only those count.
 func (c Choice) Refusal(kinds ...Kind) error {
-	var all []error
-	for _, s := range c.Shortfalls {
-		if len(kinds) == 0 || slices.Contains(kinds, s.Kind) {
-			all = append(all, fmt.Errorf("%w%s", s.Err, advice(s.Kind, c.Plan)))
-		}
-	}
-	return errors.Join(all...)
+	meant := slice.Where(c.Shortfalls, func(s Shortfall) bool { return len(kinds) == 0 || slices.Contains(kinds, s.Kind) })
+	return errors.Join(slice.Map(meant, func(s Shortfall) error { return fmt.Errorf("%w%s", s.Err, advice(s.Kind, c.Plan)) })...)
 }
 
 func advice(k Kind, p replay.Plan) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Part is consecutive segments in a listing: a single one, those of a pack, or a stretch that
@@ -115,12 +116,7 @@ func (s spans) with(p Part) spans {
 	return s
 }
 
-func (s spans) len() (n int) {
-	for _, p := range s {
-		n += int(p.len())
-	}
-	return n
-}
+func (s spans) len() int { return int(slice.Sum(s, Part.len)) }
 
 // at returns the number of the segment at a position, which is below len.
 func (s spans) at(position int) uint64 {
@@ -150,12 +146,7 @@ func (c Chain) spans() (all spans) {
 func (c Chain) Len() int { return c.spans().len() }
 
 // Size is about how many bytes the segments take.
-func (c Chain) Size() (n int64) {
-	for _, p := range c.spans() {
-		n += p.Size
-	}
-	return n
-}
+func (c Chain) Size() int64 { return slice.Sum(c.spans(), func(p Part) int64 { return p.Size }) }
 
 // Numbers yields the segments' numbers, oldest first.
 func (c Chain) Numbers() iter.Seq[uint64] {
@@ -185,13 +176,9 @@ func (c Chain) Backward() iter.Seq[uint64] {
 
 // Between returns the segments with the numbers from from to to. The result may be empty.
 func (c Chain) Between(from, to uint64) Chain {
-	clip := func(parts []Part) (within []Part) {
-		for _, p := range parts {
-			if from <= to && p.Last >= from && p.First <= to {
-				within = append(within, p.between(from, to))
-			}
-		}
-		return within
+	clip := func(parts []Part) []Part {
+		within := slice.Where(parts, func(p Part) bool { return from <= to && p.Last >= from && p.First <= to })
+		return slice.Map(within, func(p Part) Part { return p.between(from, to) })
 	}
 	c.loose, c.packs = clip(c.loose), clip(c.packs)
 	return c

@@ -5,16 +5,14 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/quorate/quorate/internal/sys/slice"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 )
 
 // Frame writes each entry as its length, a varint, and its protobuf.
 func Frame(entries []*raftpb.Entry) ([]byte, error) {
-	size := 0
-	for _, e := range entries {
-		size += len(e.GetData()) + 32
-	}
+	size := slice.Sum(entries, func(e *raftpb.Entry) int { return len(e.GetData()) + 32 })
 	out := make([]byte, 0, size)
 	var raw []byte
 	for _, e := range entries {

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
 	versioned "github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const hintsKey = "ledger/log-start.json"
@@ -126,12 +127,8 @@ func NoteEnd(ctx context.Context, st Objects, end cluster.LogEnd) error {
 		return err
 	}
 	in := id{end.Epoch, end.Chain}
-	ends := []string{in.key(end.Number)}
-	for _, p := range positions(h.Ends, 0) {
-		if p.id != in {
-			ends = append(ends, p.key(p.number))
-		}
-	}
+	ends := slice.Pick(positions(h.Ends, 0), func(p position) (string, bool) { return p.key(p.number), p.id != in })
+	ends = append(ends, in.key(end.Number))
 	slices.Sort(ends)
 	h.Ends = ends
 	return writeHints(ctx, st, h)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // List is every chain of an epoch, or with 0 of all of them, oldest first. It takes a few
@@ -202,10 +203,7 @@ func Runs(ctx context.Context, st Objects, c Chain) (runs []Chain, err error) {
 	if c, err = relist(ctx, st, c, c.Last(), spans.with); err != nil {
 		return nil, err
 	}
-	for _, p := range c.spans() {
-		runs = append(runs, c.Between(p.First, p.Last))
-	}
-	return runs, nil
+	return slice.Map(c.spans(), func(p Part) Chain { return c.Between(p.First, p.Last) }), nil
 }
 
 func relist(ctx context.Context, st Objects, c Chain, upTo uint64, add func(spans, Part) spans) (Chain, error) {

@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,9 +36,7 @@ func (r Reader) Holding(s Segment) Reader {
 
 // Remembering is a reader that reads each header once.
 func (r Reader) Remembering() Reader {
-	if r.headers == nil {
-		r.headers = new(sync.Map)
-	}
+	r.headers = cmp.Or(r.headers, new(sync.Map))
 	return r
 }
 

@@ -50,10 +50,8 @@ func (o outliner) fromStarts(ctx context.Context, epoch cluster.Epoch) (listing,
 				prefix = s.folder()
 			}
 		}
-		var packs []Part
-		if j := slices.IndexFunc(packed, func(c Chain) bool { return c.id() == s.id }); j >= 0 {
-			packs = slices.DeleteFunc(packed[j].Packs(), func(p Part) bool { return p.Last < s.number })
-		}
+		own, _ := cluster.First(packed, func(c Chain) bool { return c.id() == s.id })
+		packs := slices.DeleteFunc(own.Packs(), func(p Part) bool { return p.Last < s.number })
 		requests.Go(func() (err error) {
 			parts[i], err = o.aroundPacks(ctx, prefix, s, packs)
 			return err

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kinds"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -64,9 +66,7 @@ func (p *Pair) extend(end cluster.LogEnd) {
 			s.behind = time.Time{}
 			continue
 		}
-		if s.behind.IsZero() {
-			s.behind = time.Now()
-		}
+		s.behind = cmp.Or(s.behind, time.Now())
 		select {
 		case s.kick <- struct{}{}:
 		default:
@@ -125,11 +125,7 @@ func (p *Pair) Run(ctx context.Context) {
 
 // Flush feeds both stores once, after the shipper's last segment.
 func (p *Pair) Flush(ctx context.Context) {
-	var feeders sync.WaitGroup
-	for _, s := range p.sides {
-		feeders.Go(func() { _ = p.catchUp(ctx, s) })
-	}
-	feeders.Wait()
+	async.Map(p.sides[:], func(s *side) error { return p.catchUp(ctx, s) })
 }
 
 var (

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Store is what a Pair needs of each store; see store.Store for the contract.
@@ -196,12 +197,7 @@ func (p *Pair) created(s *side, seg segment) {
 func (p *Pair) isStuck(lacking bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case !lacking:
-		p.stuck = time.Time{}
-	case p.stuck.IsZero():
-		p.stuck = time.Now()
-	}
+	p.stuck = clock.Onset(p.stuck, lacking, time.Now())
 	return lacking && time.Since(p.stuck) >= stuckFor
 }
 

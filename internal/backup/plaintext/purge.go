@@ -100,11 +100,8 @@ func (p *Purge) planLog(ctx context.Context, plain []cluster.Backup) error {
 	log := archive.New(p.st.Store, p.st.Cluster, nil, nil).Log // it accepts unsigned segments
 	chains, err := chain.List(ctx, log.Objects, 0)
 	for i, c := range chains {
-		var revision int64
-		if j := slices.IndexFunc(plain, func(b cluster.Backup) bool { return b.Epoch == c.Epoch && b.History == c.History() }); j >= 0 {
-			revision = plain[j].Revision
-		}
-		last, why := lastPlain(ctx, log.Objects, c, revision)
+		newestPlain, _ := cluster.First(plain, func(b cluster.Backup) bool { return b.Epoch == c.Epoch && b.History == c.History() })
+		last, why := lastPlain(ctx, log.Objects, c, newestPlain.Revision)
 		if last > 0 {
 			why = cmp.Or(p.planChain(ctx, log, c, last, i == len(chains)-1), why)
 		}

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -97,9 +98,7 @@ func (s Site) handOverParents(top string) error {
 	if entries, _ := os.ReadDir(dataDir); top == s.workDir() && (len(entries) == 1 || len(entries) == 2 && entries[0].Name() == "lost+found") {
 		top = dataDir // a new disk
 	}
-	if top == "" {
-		top = s.workDir()
-	}
+	top = cmp.Or(top, s.workDir())
 	for dir := s.workDir(); len(dir) >= len(top); dir = filepath.Dir(dir) {
 		if err := s.chown(dir); err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Deletion is what is to go.
@@ -30,15 +31,11 @@ type LogPart struct {
 func (d Deletion) IsEmpty() bool { return len(d.Snapshots)+len(d.Log) == 0 }
 
 // Bytes is about how much space it frees.
-func (d Deletion) Bytes() (n int64) {
-	for _, b := range d.Snapshots {
-		n += b.StoredSize
-	}
-	for _, l := range d.Log {
-		n += l.Size()
-	}
-	return n
+func (d Deletion) Bytes() int64 {
+	return slice.Sum(d.Snapshots, storedSize) + slice.Sum(d.Log, LogPart.Size)
 }
+
+func storedSize(b cluster.Backup) int64 { return b.StoredSize }
 
 // Decide applies plan.Expire, and finds the segments that it names.
 func (s *Survey) Decide(ctx context.Context) Deletion { return s.decide(ctx, s.Inventory) }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/internal/plan"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/sys/format"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Steps returns those of plan.WindowSteps that free more than the one before, with their sizes. regular is what
@@ -54,14 +55,8 @@ func (d Deletion) objects() int64 {
 }
 
 // Size is that of the snapshots and the log.
-func (s *Survey) Size() (bytes int64) {
-	for _, b := range s.Snapshots {
-		bytes += b.StoredSize
-	}
-	for _, c := range s.Chains {
-		bytes += c.Size
-	}
-	return bytes
+func (s *Survey) Size() int64 {
+	return slice.Sum(s.Snapshots, storedSize) + slice.Sum(s.Chains, func(c plan.StoredChain) int64 { return c.Size })
 }
 
 const shorteningKey = "retention/shortened.json"

@@ -75,9 +75,7 @@ func (h *history) load(ctx context.Context, a *archive.Archive) error {
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(snapshots, func(b cluster.Backup) bool { return b.History == h.History }); i >= 0 {
-		h.base = snapshots[i]
-	}
+	h.base, _ = cluster.First(snapshots, func(b cluster.Backup) bool { return b.History == h.History })
 	chains, err := chain.ListWith(ctx, a, h.Epoch, h.History)
 	if err != nil || len(chains) == 0 {
 		return err

@@ -78,9 +78,8 @@ func (s *Sealer) Decrypt(ctx context.Context, r io.Reader) (io.Reader, error) {
 		return nil, fmt.Errorf("%w: %w: %w", ErrNoIdentity, ErrIdentityUnread, err)
 	}
 	out, err := age.Decrypt(in, identities...)
-	var none *age.NoIdentityMatchError
 	switch {
-	case errors.As(err, &none):
+	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return nil, fmt.Errorf("%w: backup-identity-file %s has no matching identity", ErrNoIdentity, s.keys.IdentityFile)
 	case err != nil:
 		return nil, fmt.Errorf("decrypting: %w", err)

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Reader reads one cluster's history. It is for one goroutine.
@@ -159,11 +160,7 @@ func linesOf(snapshots []cluster.Backup, first, last replay.Line) (lines []repla
 			lines = append(lines, line)
 		}
 	}
-	for _, line := range slices.Compact([]replay.Line{first, last}) {
-		if line.History.Salvaged() && !last.Before(first) {
-			lines = append(lines, line)
-		}
-	}
+	lines = append(lines, slice.Where(slices.Compact([]replay.Line{first, last}), func(l replay.Line) bool { return l.History.Salvaged() && !last.Before(first) })...)
 	slices.SortFunc(lines, replay.Line.Compare)
 	return lines
 }

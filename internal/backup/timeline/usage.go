@@ -3,7 +3,6 @@ package timeline
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -44,9 +43,7 @@ func (r *Reader) Usage(ctx context.Context, in keytable.Range, at Target, depth 
 	}
 	var u Usage
 	count := func(c keytable.Change) {
-		if u.WritesAfter == 0 {
-			u.WritesAfter = c.Revision - 1
-		}
+		u.WritesAfter = cmp.Or(u.WritesAfter, c.Revision-1)
 		if in.Contains(c.Key) {
 			s := share(c.Key)
 			if s.Writes, s.WrittenBytes = s.Writes+1, s.WrittenBytes+int64(len(c.Key)); !c.Deleted {
@@ -72,7 +69,7 @@ func (r *Reader) Usage(ctx context.Context, in keytable.Range, at Target, depth 
 	if len(shares) == 0 {
 		r.warnNoKey(in, "at that point")
 	}
-	for s := range maps.Values(shares) {
+	for _, s := range shares {
 		u.Shares = append(u.Shares, *s)
 	}
 	slices.SortFunc(u.Shares, func(a, b Share) int {

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kinds"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Outcome is the result of a restore test with these verdicts. A fault in a backup older than
@@ -54,11 +55,6 @@ func Damaged(all []Verdict) map[string]bool {
 }
 
 // Problems describes each verdict that is not good.
-func Problems(all []Verdict) (bad []string) {
-	for _, v := range all {
-		if !v.Good {
-			bad = append(bad, v.Key+": "+v.Problem)
-		}
-	}
-	return bad
+func Problems(all []Verdict) []string {
+	return slice.Pick(all, func(v Verdict) (string, bool) { return v.Key + ": " + v.Problem, !v.Good })
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/prometheus/procfs"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // lastSystemUID is the highest UID that distributions give to services.
@@ -74,12 +75,7 @@ func AllRunning() (all []Agent) {
 // LockFile is the file in its data directory that an agent keeps open and locked.
 const LockFile = "agent.lock"
 
-func lockedDirs(p procfs.Proc) (dirs []string) {
+func lockedDirs(p procfs.Proc) []string {
 	open, _ := p.FileDescriptorTargets()
-	for _, path := range open {
-		if filepath.Base(path) == LockFile {
-			dirs = append(dirs, filepath.Dir(path))
-		}
-	}
-	return dirs
+	return slice.Map(slice.Where(open, func(path string) bool { return filepath.Base(path) == LockFile }), filepath.Dir)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/deploy/hosts"
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
@@ -25,12 +26,8 @@ var hiddenPaths = []string{"/tmp/", "/var/tmp/", "/home/", "/root/", "/run/user/
 
 // hiddenBelow is the directory that hides a path from the service; empty: none.
 func hiddenBelow(path string) string {
-	for _, hidden := range hiddenPaths {
-		if strings.HasPrefix(filepath.Clean(path)+"/", hidden) {
-			return strings.TrimSuffix(hidden, "/")
-		}
-	}
-	return ""
+	hidden, _ := cluster.First(hiddenPaths, func(hidden string) bool { return strings.HasPrefix(filepath.Clean(path)+"/", hidden) })
+	return strings.TrimSuffix(hidden, "/")
 }
 
 // CheckUnitPath is about a path in the service's file.

@@ -129,14 +129,9 @@ func (d *Deployment) release(h hosts.Host, environment []byte, items []string) (
 
 // clientTLS are the flags by which a client on the host is let in by agents.
 func clientTLS(c config.Config) []string {
-	var out []string
 	files := c.AgentFiles()
-	for _, f := range []KeyedPath{{"cert-file", files.Cert}, {"key-file", files.Key}, {"trusted-ca-file", files.CA}} {
-		if f.Path != "" {
-			out = append(out, "--"+f.Key+"="+f.Path)
-		}
-	}
-	return out
+	all := []KeyedPath{{"cert-file", files.Cert}, {"key-file", files.Key}, {"trusted-ca-file", files.CA}}
+	return slice.Pick(all, func(f KeyedPath) (string, bool) { return "--" + f.Key + "=" + f.Path, f.Path != "" })
 }
 
 func (d *Deployment) unit() string {

@@ -159,9 +159,7 @@ func MayRestart(name string, nodes []Node) error {
 	switch {
 	case voters == 0:
 		return fmt.Errorf("no voter of the cluster is known")
-	case healthy >= cluster.Quorum(voters):
-		return nil
-	case voters <= 2 && len(others) == 0:
+	case healthy >= cluster.Quorum(voters), voters <= 2 && len(others) == 0:
 		return nil
 	}
 	return fmt.Errorf("only %d of the %d voters would be healthy without it: %s", healthy, voters, strings.Join(append(others, "and "+name+" would stop"), ", "))

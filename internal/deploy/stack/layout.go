@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Survival says, in lines for an operator, how the machines are spread and which region
@@ -44,11 +45,7 @@ func (p Params) sharedDownloads() (lines []string) {
 
 // HoldQuorum says whether these regions alone have a quorum of the machines.
 func (p Params) HoldQuorum(regions []string) bool {
-	n := 0
-	for _, region := range regions {
-		n += p.sizeIn(region)
-	}
-	return n >= cluster.Quorum(p.Size)
+	return slice.Sum(regions, p.sizeIn) >= cluster.Quorum(p.Size)
 }
 
 // CopyName is a name for a new second bucket. random, of lower-case letters and digits, keeps

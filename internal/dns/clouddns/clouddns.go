@@ -145,9 +145,7 @@ func (z *Zone) find(ctx context.Context) (*dns.Service, string, error) {
 	}
 	var ids []string
 	err = z.service.ManagedZones.List(z.cfg.Project).Pages(ctx, func(page *dns.ManagedZonesListResponse) error {
-		for _, m := range slice.Where(page.ManagedZones, z.ours) {
-			ids = append(ids, m.Name)
-		}
+		ids = append(ids, slice.Pick(page.ManagedZones, func(m *dns.ManagedZone) (string, bool) { return m.Name, z.ours(m) })...)
 		return nil
 	})
 	switch {

@@ -66,9 +66,7 @@ func Authoritative(ctx context.Context, resolver, zone string) ([]Server, error)
 func addresses(ctx context.Context, resolver, name string) (out Server) {
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		answer, _ := ask(ctx, resolver, name, kind, true) // without one of that kind, another serves
-		for _, value := range values(answer, kind) {
-			out = append(out, net.JoinHostPort(value, "53"))
-		}
+		out = append(out, slice.Map(values(answer, kind), func(value string) string { return net.JoinHostPort(value, "53") })...)
 	}
 	slices.Sort(out)
 	return out

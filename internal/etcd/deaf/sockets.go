@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/internal/sys/slice"
 	"golang.org/x/sys/unix"
 )
 
@@ -72,10 +73,7 @@ func (s *server) deafen(spared []netip.AddrPort) error {
 
 // hear undoes deafen, and closes our descriptors.
 func (s *server) hear() error {
-	var errs []error
-	for _, c := range s.deaf {
-		errs = append(errs, setMark(c.fd, 1))
-	}
+	errs := slice.Map(s.deaf, func(c socket) error { return setMark(c.fd, 1) })
 	closeAll(s.deaf)
 	s.deaf, s.seen = nil, map[string]bool{}
 	return errors.Join(errs...)

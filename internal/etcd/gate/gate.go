@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"sync"
@@ -97,9 +98,7 @@ func (g *Gate) pass(ctx context.Context, counts bool) (done func(), err error) {
 			return done, nil
 		}
 		g.mu.Unlock()
-		if limit.IsZero() {
-			limit = time.Now().Add(HoldLimit)
-		}
+		limit = cmp.Or(limit, time.Now().Add(HoldLimit))
 		select {
 		case <-opened:
 		case <-time.After(time.Until(limit) + time.Millisecond):

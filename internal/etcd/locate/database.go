@@ -24,11 +24,8 @@ func storedMember(dataDir, name string) (cluster.Member, error) {
 		return cluster.Member{}, fmt.Errorf("reading etcd's data directory: %w", err)
 	}
 	id := etcd.ReadDisk(dataDir, dataDir).MemberID
-	i := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == id || id == 0 && (m.Name == name || len(members) == 1) })
-	if i < 0 {
-		return cluster.Member{}, nil
-	}
-	return members[i], nil
+	own, _ := cluster.First(members, func(m cluster.Member) bool { return m.ID == id || id == 0 && (m.Name == name || len(members) == 1) })
+	return own, nil
 }
 
 func readMembers(path string) (members []cluster.Member, err error) {

@@ -90,7 +90,7 @@ func dial(t *testing.T, members ...*member) *clientv3.Client {
 	t.Helper()
 	var urls []string
 	for _, m := range members {
-		urls = append(urls, m.client.Endpoint())
+		urls = append(urls, fmt.Sprintf("http://%s:%d", m.host, m.cfg.ClientPort))
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: urls, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 	if err != nil {

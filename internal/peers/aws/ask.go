@@ -192,12 +192,10 @@ func (c clients) tagged(ctx context.Context, key, value string) (answer, error) 
 		return answer{region: c.region, vacant: errors.New("no instance has the tag; ignoring this answer")}, nil
 	}
 	a := answer{region: c.region, account: account, machines: byID(found)}
-	var ids, names []string
-	for _, i := range found {
-		if i.State == nil || i.State.Name != ec2types.InstanceStateNameTerminated {
-			ids = append(ids, aws.ToString(i.InstanceId))
-		}
-	}
+	var names []string
+	ids := slice.Pick(found, func(i ec2types.Instance) (string, bool) {
+		return aws.ToString(i.InstanceId), i.State == nil || i.State.Name != ec2types.InstanceStateNameTerminated
+	})
 	if a.places, err = c.places(ctx, ids); err != nil {
 		return answer{}, err
 	}

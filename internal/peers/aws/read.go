@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // answer is what one region says.
@@ -69,9 +70,7 @@ func read(at place, answers []answer) (cluster.View, error) {
 			return cluster.View{}, fmt.Errorf("%s: %w", a.region, a.vacant)
 		}
 		view.Authoritative = view.Authoritative && a.vacant == nil && !a.stale
-		for _, g := range a.groups {
-			desired += g.desired
-		}
+		desired += slice.Sum(a.groups, func(g group) int { return g.desired })
 		peers, err := a.peers(at)
 		if err != nil {
 			return cluster.View{}, err

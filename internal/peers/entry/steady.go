@@ -1,6 +1,7 @@
 package entry
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -39,9 +40,7 @@ func (s *Steady) Hold(v cluster.View, now time.Time) cluster.View {
 		if _, listed := s.known[name]; listed {
 			continue
 		}
-		if m.missing.IsZero() {
-			m.missing = now
-		}
+		m.missing = cmp.Or(m.missing, now)
 		if now.Sub(m.missing) < leftAfter && Unique(append(slices.Clone(held), m.peer)) == nil { // else another has its place
 			s.known[name] = m
 			held = append(held, m.peer)

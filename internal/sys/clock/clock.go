@@ -2,6 +2,7 @@
 package clock
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -33,3 +34,11 @@ func Aligned(d time.Duration) time.Duration {
 // Pause is Sleep for Aligned(d). Use it in a loop that runs while the agent is idle, and that
 // may come round early.
 func Pause(ctx context.Context, d time.Duration) error { return Sleep(ctx, Aligned(d)) }
+
+// Onset returns since when a condition has held without a break, or zero. earlier is the last result.
+func Onset(earlier time.Time, holds bool, now time.Time) time.Time {
+	if !holds {
+		return time.Time{}
+	}
+	return cmp.Or(earlier, now)
+}

@@ -41,3 +41,15 @@ func TestPause(t *testing.T) {
 		}
 	})
 }
+
+func TestOnset(t *testing.T) {
+	var since time.Time
+	for second, c := range []struct {
+		holds bool
+		want  time.Time
+	}{{false, time.Time{}}, {true, time.Unix(1, 0)}, {true, time.Unix(1, 0)}, {false, time.Time{}}, {true, time.Unix(4, 0)}} {
+		if since = Onset(since, c.holds, time.Unix(int64(second), 0)); !since.Equal(c.want) {
+			t.Errorf("second %d: got %v, want %v", second, since, c.want)
+		}
+	}
+}

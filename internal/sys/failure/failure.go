@@ -32,3 +32,11 @@ func AWSCode(err error) string {
 	}
 	return ""
 }
+
+// Text is the message of err, for a field that is empty while nothing fails.
+func Text(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

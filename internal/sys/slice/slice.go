@@ -22,8 +22,26 @@ func Where[T any](all []T, matches func(T) bool) (out []T) {
 	return out
 }
 
+// Pick is Where and Map in one: it returns the values that f gives together with true, in order.
+func Pick[A, B any](all []A, f func(A) (B, bool)) (out []B) {
+	for _, a := range all {
+		if b, wanted := f(a); wanted {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
 // Without returns the elements that are in none of the sets, in order.
 func Without[T comparable](all []T, sets ...[]T) []T {
 	unwanted := slices.Concat(sets...)
 	return Where(all, func(x T) bool { return !slices.Contains(unwanted, x) })
+}
+
+// Sum adds up f of each element.
+func Sum[T any, N ~int | ~int64 | ~uint64](all []T, f func(T) N) (sum N) {
+	for _, x := range all {
+		sum += f(x)
+	}
+	return sum
 }

@@ -16,6 +16,9 @@ func TestResults(t *testing.T) {
 		"nowhere":        {Where(all[:1], isEven), []int(nil)},
 		"without":        {Without(all, []int{2}, []int{4, 5}), []int{3, 3}},
 		"without all":    {Without(all, all), []int(nil)},
+		"pick":           {Pick(all, func(n int) (string, bool) { return strconv.Itoa(n), isEven(n) }), []string{"2", "4"}},
+		"pick nothing":   {Pick(all, func(n int) (int, bool) { return n, false }), []int(nil)},
+		"sum":            {Sum(all, func(n int) int64 { return int64(-n) }), int64(-12)},
 		"the argument":   {all, []int{3, 2, 3, 4}},
 	} {
 		if !reflect.DeepEqual(c.got, c.want) {

@@ -35,6 +35,14 @@ func (f Files) Empty() bool {
 	return f.Cert == "" && f.Key == "" && f.CA == "" && !f.ClientCertAuth
 }
 
+// Scheme is that of a URL which is served with these files.
+func (f Files) Scheme() string {
+	if f.Empty() {
+		return "http"
+	}
+	return "https"
+}
+
 // Server is for a listener, which may outlive any of the files. Until a pair
 // has been read once, handshakes fail.
 //

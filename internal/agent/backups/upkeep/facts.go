@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // facts gathers the facts for plan.DecideUpkeep, and what a run would have to remember of them.
@@ -83,12 +84,8 @@ func (t *task) storesFacts() plan.UpkeepStores {
 
 // lasted returns how long a condition has held, and keeps its beginning in since.
 func lasted(since *time.Time, holds bool) time.Duration {
-	switch {
-	case !holds:
-		*since = time.Time{}
+	if *since = clock.Onset(*since, holds, time.Now()); !holds {
 		return 0
-	case since.IsZero():
-		*since = time.Now()
 	}
 	return time.Since(*since)
 }

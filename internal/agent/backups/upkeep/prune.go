@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/retention"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/plan"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -86,11 +87,8 @@ func (u *Upkeep) surveyOf(ctx context.Context, s *retention.Survey, last *pruned
 // first store still has, because they would be copied again.
 func (u *Upkeep) extinct(ctx context.Context, s *retention.Survey) retention.Deletion {
 	have, _ := u.Catalog.Snapshots()
-	for _, b := range have {
-		if b.Name == "" { // a named one stays anyway, and must not hold the log
-			s.Pinned = append(s.Pinned, b.Key)
-		}
-	}
+	// A named one stays anyway, and must not hold the log.
+	s.Pinned = append(s.Pinned, slice.Pick(have, func(b cluster.Backup) (string, bool) { return b.Key, b.Name == "" })...)
 	d := s.Decide(ctx)
 	d.Log = slices.DeleteFunc(d.Log, func(l retention.LogPart) bool {
 		if !l.Whole {

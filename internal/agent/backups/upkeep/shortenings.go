@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -48,11 +49,7 @@ func (s *shortenings) all() []cluster.Shortening {
 
 // hear adds what the other agents report, and forgets what no longer counts.
 func (s *shortenings) hear(reports []cluster.Report) {
-	var heard []cluster.Shortening
-	for _, r := range reports {
-		heard = append(heard, r.Shortenings...)
-	}
-	s.add(heard...)
+	s.add(slices.Concat(slice.Map(reports, func(r cluster.Report) []cluster.Shortening { return r.Shortenings })...)...)
 }
 
 func (s *shortenings) add(more ...cluster.Shortening) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
 
@@ -23,10 +24,7 @@ func (n *Node) look(ctx context.Context, dataDir string) {
 	defer cancel()
 	n.looked = hosts.Looked{Host: n.Host}
 	facts, err := n.facts(ctx, dataDir)
-	if err != nil {
-		n.looked.Failed = err.Error()
-	}
-	n.looked.Facts = facts
+	n.looked.Facts, n.looked.Failed = facts, failure.Text(err)
 }
 
 func (n *Node) facts(ctx context.Context, dataDir string) (hosts.Facts, error) {

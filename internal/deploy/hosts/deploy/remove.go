@@ -86,9 +86,7 @@ func (f *Fleet) Prepare(ctx context.Context) (Ruin, error) {
 		if dir := facts.Leftover(); dir != "" {
 			r.Left = append(r.Left, n.Name+": "+dir)
 		}
-		for _, dir := range facts.Doomed() {
-			r.Doomed = append(r.Doomed, n.Name+": "+dir)
-		}
+		r.Doomed = append(r.Doomed, slice.Map(facts.Doomed(), func(dir string) string { return n.Name + ": " + dir })...)
 	}
 	if err := errors.Join(problems...); err != nil || r.Cluster == "" {
 		return r, stopped(ctx, err)

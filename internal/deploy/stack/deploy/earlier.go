@@ -7,6 +7,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // mostDeleted bounds the requests in an account that makes the same stack for every test.
@@ -22,11 +23,9 @@ func (r *Region) Deleted(ctx context.Context, name string) (ids []string, err er
 		if err != nil {
 			return nil, fmt.Errorf("listing the deleted stacks in %s: %w", r.Name, err)
 		}
-		for _, s := range page.StackSummaries {
-			if aws.ToString(s.StackName) == name {
-				ids = append(ids, aws.ToString(s.StackId))
-			}
-		}
+		ids = append(ids, slice.Pick(page.StackSummaries, func(s types.StackSummary) (string, bool) {
+			return aws.ToString(s.StackId), aws.ToString(s.StackName) == name
+		})...)
 	}
 	return ids[:min(len(ids), mostDeleted)], nil
 }
