@@ -116,6 +116,8 @@ func withTenDaysOf(t *testing.T, snapshotBytes int, test func(*testing.T, tenDay
 			meta := backup.Meta{Cluster: "rig", Epoch: 1, By: "a", Now: time.Now()}
 			if hour == 1 {
 				s.Base, meta.Name = "b", "first"
+			} else {
+				s.Times = chain.Sightings{{Index: hour - 1, At: end.At, Until: time.Now()}}
 			}
 			object, next, err := codec.Encode(s)
 			r.ok(errors.Join(err, first.Create(t.Context(), s.Key(), object)))

@@ -13,7 +13,7 @@ import (
 
 // dated ends a plan for a time at the last entry that was seen by then. The plan has the segments of c that
 // ended by that time, and goesOn says that another follows. If nobody knows that this was still the state
-// within the tolerance, the plan takes an entry that was seen within the tolerance after the time, or has a hole.
+// within the tolerance, the plan has a hole, unless a poll that was only a little late bridges it.
 func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn bool) (Plan, error) {
 	at, following := p.Cut.Time, max(c.First(), p.Last.Number+1)
 	p.state = chain.Sighting{Index: p.End(), Revision: max(p.Base.Revision, p.Last.Revision), At: p.Reaches()}
@@ -22,7 +22,9 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	switch h, _, err := log.Header(ctx, c.Epoch, c.Number, following-1); {
 	case err == nil:
-		p.state.Until = later(p.state.Until, h.Sightings().Until(h.Last))
+		for _, s := range h.Sightings() {
+			p.state = advanced(p.state, s)
+		}
 	case p.Segments > 0: // one before the snapshot may be gone
 		return p, err
 	}
@@ -35,15 +37,11 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	var next chain.Sighting
 	for _, next = range h.Sightings() {
-		isLater := next.At.After(at) && p.isKnown() || next.At.Sub(at) > chain.Tolerance
-		if next.Index > p.state.Index && isLater {
+		bridges := !p.isKnown() && next.At.Sub(p.state.Until) <= 2*chain.Tolerance
+		if next.Index > p.state.Index && next.At.After(at) && !bridges {
 			break
 		}
-		until := later(p.state.Until, next.Until)
-		if next.Index > p.state.Index {
-			p.state = next
-		}
-		p.state.Until = until
+		p.state = advanced(p.state, next)
 	}
 	if !p.isKnown() {
 		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use a point from revision %d (%s) to revision %d (%s)",
@@ -55,6 +53,15 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	p.latest = p.state.Index
 	return p, nil
+}
+
+// advanced adds a sighting to what is known of a state. A later entry replaces that state.
+func advanced(state, s chain.Sighting) chain.Sighting {
+	if s.Index > state.Index {
+		state.Index, state.At = s.Index, s.At
+	}
+	state.Revision, state.Until = max(state.Revision, s.Revision), later(state.Until, s.Until)
+	return state
 }
 
 func later(a, b time.Time) time.Time {
@@ -97,7 +104,7 @@ func (p Plan) Unwatched(note backup.LogTail) error {
 	}
 	last := Cut{Time: later(p.state.Until, p.Reaches())}
 	return undated(fmt.Sprintf("the store ends at revision %d, as of %s, and does not show what was written between then and %s; to restore that state, use --at %s",
-		max(p.Base.Revision, p.Last.Revision), last, p.Cut, last))
+		max(p.Base.Revision, p.state.Revision), last, p.Cut, last))
 }
 
 // undated is ErrNothing for a time whose state is not known.

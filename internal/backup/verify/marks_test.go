@@ -44,7 +44,7 @@ func TestRestoreTestNamesTheDamagedObject(t *testing.T) {
 		}
 		data, err := st.Read(t.Context(), object)
 		must(t, err)
-		data[len(data)/2]++
+		data[len(data)-10]++
 		must(t, st.Put(t.Context(), object, data))
 		all, err := (&Job{Deep: true, Scratch: t.TempDir(), Etcd: "built-in"}).Run(t.Context(), st, io.Discard)
 		if got := Damaged(all); err != nil || !maps.Equal(got, map[string]bool{mark: true}) {
