@@ -68,7 +68,7 @@ func TestFormatOfState(t *testing.T) {
 			t.Fatalf("only %d documents were found", len(before))
 		}
 		for path, text := range before {
-			if strings.HasPrefix(text, "{") && !regexp.MustCompile(`^\{\s*"format": ?1\b`).MatchString(text) {
+			if strings.HasPrefix(text, "{") && !regexp.MustCompile(`^\{("end":\{)?\s*"format": ?1\b`).MatchString(text) { // a signature may wrap it
 				t.Errorf("%s has no format: %s", path, text)
 			}
 			if strings.HasPrefix(path, a.dataDir()) && filepath.Ext(path) == ".json" {

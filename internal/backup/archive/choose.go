@@ -111,9 +111,7 @@ func (ch *chooser) choose(ctx context.Context) (c Choice, err error) {
 		}
 	}
 	if !t.Cut.Time.IsZero() && !t.Live { // likewise
-		if ch.tail, err = backup.NotedTail(ctx, ch.Sealed, ch.Cluster); err != nil {
-			return c, err
-		}
+		ch.tail, _ = backup.NotedTail(ctx, ch.Sealed, ch.Cluster) // without it, only a time after the log is refused
 	}
 	var l replay.Listing
 	l, c.Plan, err = ch.plan(ctx)
