@@ -34,7 +34,12 @@ func newShipped(t *testing.T, n *node) *shipped {
 	root := etcd.Credentials{User: "root", Password: func() (string, error) { return "secret", nil }}
 	s := &shipped{archive: emptyArchive(t), member: etcd.Dial(n.client, etcd.TLSFiles{}, root)}
 	s.log = ship.New(ship.Parts{Log: slog.New(slog.DiscardHandler), Cluster: "c", Node: "a", WALDir: walOf(n.dir),
-		Store: s.st, Codec: s.src.Log.Codec, Status: s.member.Status,
+		Store: s.st, Codec: s.src.Log.Codec, Now: time.Now,
+		Status: func(ctx context.Context) (ship.Polled, error) {
+			began := time.Now() // the only member lacks no write
+			state, err := s.member.Status(ctx)
+			return ship.Polled{EtcdState: state, Current: began}, err
+		},
 		Hash: func(ctx context.Context) (chain.HashKV, error) {
 			h, err := s.member.HashKV(ctx, 0)
 			return chain.HashKV(h), err
