@@ -68,8 +68,12 @@ func untilPoint(ctx context.Context, r *timeline.Reader, text string) (cluster.P
 		return cluster.Point{}, nil
 	}
 	cut, err := replay.ParseCut(text)
-	if err != nil || !cut.Time.IsZero() {
-		return cluster.Point{Time: cut.Time}, err
+	until := timeline.Target{Cut: cut, Flag: "until"}
+	switch {
+	case err != nil:
+		return cluster.Point{}, err
+	case !cut.Time.IsZero():
+		return cluster.Point{Time: cut.Time}, r.CheckTime(ctx, until)
 	}
-	return r.Point(ctx, timeline.Target{Cut: cut, Flag: "until"})
+	return r.Point(ctx, until)
 }

@@ -43,3 +43,9 @@ func WithTempAdvice(err error) error {
 	}
 	return fmt.Errorf("%w; set TMPDIR to a directory on a disk with more free space", err)
 }
+
+// ScratchTarget is for a restore that no etcd will serve.
+func ScratchTarget(dir string) Target {
+	const url = "http://localhost:2380"
+	return Target{DataDir: dir, Name: "trial", PeerURL: url, InitialCluster: "trial=" + url, Token: "trial", Scratch: true}
+}

@@ -58,7 +58,8 @@ func TestInPlaceKeepsLogins(t *testing.T) {
 	a.wantRefusal("authentication is off", "restore", "--in-place", "--yes", "--at", open)
 	a.wantRefusal(`user "app"`, "restore", "--in-place", "--yes", "--at", leaked)
 	a.term()
-	must(t, os.RemoveAll(a.ownersDir())) // now only the agent's login shows that etcd had authentication
+	must(t, os.RemoveAll(a.ownersDir())) // now only the store shows what the users were
+	a.wantRefusal(`user "app"`, "restore", "--in-place", "--yes", "--at", leaked)
 	a.wantRefusal("authentication is off", "restore", "--in-place", "--yes", "--at", open)
 	must(t, os.WriteFile(file, []byte("another"), 0o600))
 	a.wantRefusal(`user "root" has another password`, "restore", "--in-place", "--yes", "--at", good)

@@ -209,7 +209,7 @@ func (rc *Recovery) restoreEarly(ctx context.Context, from source, build func(co
 		defer close(e.done)
 		previous.discard()
 		rc.Log.Info("restoring into a scratch directory while waiting for a veto; nothing is installed before the new epoch begins")
-		began, into := time.Now(), scratchTarget(e.dataDir())
+		began, into := time.Now(), backup.ScratchTarget(e.dataDir())
 		into.Scratch = false // the database is synced now, and not after the wait
 		if e.err = durable.MkdirAll(e.dir, 0o700); e.err == nil {
 			e.version, e.err = build(ctx, into)

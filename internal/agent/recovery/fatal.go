@@ -73,7 +73,7 @@ func (rc *Recovery) inScratch(do func(work string, t backup.Target) error) error
 		return err
 	}
 	defer os.RemoveAll(work)
-	return do(work, scratchTarget(filepath.Join(work, "restored")))
+	return do(work, backup.ScratchTarget(filepath.Join(work, "restored")))
 }
 
 // fatalInStore searches the log of a restore that has crashed.

@@ -69,7 +69,7 @@ func (rc *Recovery) Trial(ctx context.Context, cut replay.Cut) (r replay.Result,
 	if err := durable.MkdirAll(rc.Beside(), 0o700); err != nil {
 		return r, c, err
 	}
-	into := scratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
+	into := backup.ScratchTarget(filepath.Join(rc.Beside(), partialPrefix+"trial"))
 	into.Sparing = true
 	defer os.RemoveAll(into.DataDir)
 	_, err = st.Restore(ctx, archive.Target{Cut: cut, Live: true}, func(p replay.Plan) error {

@@ -3,7 +3,6 @@ package recovery
 import (
 	"os"
 
-	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/sys/durable"
 )
 
@@ -13,10 +12,4 @@ func (rc *Recovery) WorkDir() (string, error) {
 		return "", err
 	}
 	return os.MkdirTemp(rc.Beside(), partialPrefix+"work-")
-}
-
-// scratchTarget is for a restore that no etcd will serve.
-func scratchTarget(dir string) backup.Target {
-	const url = "http://localhost:2380"
-	return backup.Target{DataDir: dir, Name: "trial", PeerURL: url, InitialCluster: "trial=" + url, Token: "trial", Scratch: true}
 }

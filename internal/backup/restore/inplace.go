@@ -215,7 +215,7 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	if done.Keys, err = backup.CountKeys(db); err != nil {
 		return fmt.Errorf("counting the restored keys: %w", err)
 	}
-	if err := c.checkAuth(&r, db); err != nil {
+	if err := c.checkAuth(ctx, st, &r, db, to); err != nil {
 		return err
 	}
 	if text := r.overQuota(db); text != "" {
@@ -253,15 +253,19 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 }
 
 // checkAuth applies the rule of a rewind to the restored database.
-func (c *Job) checkAuth(r *Replacement, db string) error {
+func (c *Job) checkAuth(ctx context.Context, st *archive.Archive, r *Replacement, db string, to Output) error {
 	target, err := backup.ReadUsers(db)
 	if err != nil {
 		return fmt.Errorf("reading the restored users: %w", err)
 	}
 	now, err := backup.ReadUsers(datadir.ToBackendFileName(r.DataDir))
-	isLost := err != nil || r.stored.lost.Path != ""
-	if hasLogin := r.Login != nil && r.Login.User != ""; now == nil && isLost && hasLogin {
-		now = backup.Users{}
+	if isLost := now == nil && (err != nil || r.stored.lost.Path != ""); isLost && !c.AllowOldAuth {
+		if now, err = r.lastUsers(ctx, st, target, progressTo(to.Warnings)); err != nil {
+			return fmt.Errorf("reading the last stored users: %w; to restore without comparing them, add --allow-old-auth", err)
+		}
+		if hasLogin := r.Login != nil && r.Login.User != ""; now == nil && hasLogin {
+			now = backup.Users{}
+		}
 	}
 	old := backup.CompareAuth(now, target, r.Login)
 	if !c.AllowOldAuth {
@@ -271,6 +275,23 @@ func (c *Job) checkAuth(r *Replacement, db string) error {
 		r.Warnings = append(r.Warnings, "in the restored data, "+text)
 	}
 	return nil
+}
+
+// lastUsers returns the users at the end of the plan's history, or before the damage that ends it.
+func (r Replacement) lastUsers(ctx context.Context, st *archive.Archive, restored backup.Users, say replay.Progress) (backup.Users, error) {
+	if r.Plan.Cut == (replay.Cut{}) {
+		return restored, nil
+	}
+	last, err := st.Choose(ctx, archive.Target{Cut: replay.Cut{In: replay.LineOf(r.Plan.Base)}}, archive.EveryByte)
+	if err != nil {
+		return nil, err
+	}
+	into := backup.ScratchTarget(filepath.Join(r.stagingDir(), r.Self.Name+".users"))
+	defer os.RemoveAll(into.DataDir)
+	if _, err := replay.Build(ctx, st.Source(), last.Plan, say, into); err != nil {
+		return nil, err
+	}
+	return backup.ReadUsers(datadir.ToBackendFileName(into.DataDir))
 }
 
 // checkRejoin refuses to take a member back to the start of a cluster in which it has voted, which only

@@ -39,6 +39,12 @@ func (r *Reader) Point(ctx context.Context, t Target) (p cluster.Point, err erro
 	return p, err
 }
 
+// CheckTime refuses a time within the store at which the order of the writes around it is not known.
+func (r *Reader) CheckTime(ctx context.Context, t Target) error {
+	c, _ := r.archive.Choose(ctx, archive.Target{Cut: t.Cut, Live: true}, archive.List) // reading the log reports other faults
+	return t.explain(c.Shortfall(archive.NotStored))
+}
+
 // States calls each with the keys at each point. The points are in order. Those after one snapshot
 // share one pass over its log and one table, whose OnChange each may set. What each has learned
 // may be used only if States succeeds.

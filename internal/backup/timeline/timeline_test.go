@@ -260,3 +260,15 @@ func TestNothingUncheckedIsShown(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckTime(t *testing.T) {
+	for _, log := range []bool{true, false} {
+		r := fixture(t, log, nil)
+		for revision, isKnown := range map[int64]bool{20: true, 25: log, 1000: true} { // snapshots have revisions 20 and 34
+			err := r.CheckTime(t.Context(), Target{Cut: replay.Cut{Time: storefixture.Moment(revision)}, Flag: "until"})
+			if (err == nil) != isKnown {
+				t.Errorf("log %t, the time of revision %d: %v", log, revision, err)
+			}
+		}
+	}
+}
