@@ -20,6 +20,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/testutil/faultys3"
@@ -36,6 +37,8 @@ type timedRig struct {
 	bucket  *faultys3.Bucket
 	latency atomic.Int64 // of the store
 	idle    atomic.Bool
+	// wrongClock says that the log may have times of a clock that was wrong.
+	wrongClock bool
 
 	mu     sync.Mutex
 	writes []*timedWrite
@@ -199,7 +202,7 @@ func (r *timedRig) wasBlind(from time.Time, hosts ...*host) {
 func (r *timedRig) wasWatched(at time.Time) bool {
 	const around = 2 * time.Second
 	isNear := func(p period) bool { return at.After(p.from.Add(-around)) && at.Before(p.to.Add(around)) }
-	return slices.ContainsFunc(r.hosts, func(h *host) bool { return !slices.ContainsFunc(r.blind[h], isNear) })
+	return !r.wrongClock && slices.ContainsFunc(r.hosts, func(h *host) bool { return !slices.ContainsFunc(r.blind[h], isNear) })
 }
 
 // timedFault begins, calls lasts, and ends. It strikes h, if it needs a host.
@@ -281,9 +284,14 @@ func (r *timedRig) stopAgents(stop func(*host), forgets time.Duration, lasts fun
 	r.wasBlind(from, hosts...)
 }
 
-// stepClock waits until the agents hear each other, because only the others can show that a clock is wrong.
+// stepClock excuses every later refusal unless the agent hears the others, who alone can show that its
+// clock is wrong. An agent with --backup-only that has started while the store is away does not.
 func (r *timedRig) stepClock(h *host, by time.Duration, lasts func()) {
-	r.eventually(time.Minute, "the agents hear each other", func() error { return h.sees(len(r.hosts)) })
+	s, err := h.status()
+	if isUnheard := func(n status.Node) bool { return n.Agent == "" }; err != nil || len(s.Nodes) < len(r.hosts) || slices.ContainsFunc(s.Nodes, isUnheard) {
+		r.t.Logf("%s does not hear the others", h.name)
+		r.wrongClock = true
+	}
 	from := time.Now()
 	r.clocks[h].Set(by)
 	lasts()

@@ -107,11 +107,12 @@ func (r *timedRig) judge(command string, at time.Time, out, errOut string, code 
 	what := command + " at " + at.UTC().Format("15:04:05.000")
 	least, most := r.revisionsAt(at)
 	if code != 0 {
+		_, errOut, _ = strings.Cut(errOut, "quorate: ") // progress and warnings come before
 		r.t.Logf("%s is refused: %s", what, strings.TrimSpace(errOut))
 		if r.wasWatched(at) {
 			r.t.Errorf("%s is refused, although an agent could read a healthy member's log then", what)
 		}
-		if !namesBothSides(errOut, least, most) {
+		if !r.wrongClock && !namesBothSides(errOut, least, most) {
 			r.t.Errorf("the refusal of %s names no revisions on both sides of %d to %d", what, least, most)
 		}
 		return

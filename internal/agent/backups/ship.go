@@ -172,7 +172,7 @@ func (bs *Backups) shipScene() ship.Scene {
 	o := bs.Latest().Observation
 	reports, losses := bs.Reports(), bs.Losses()
 	epoch, elsewhere := shipEpoch(o), o.Disk.State == cluster.DiskElsewhere
-	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Reports: reports, Backup: bs.Newest(), Losses: losses,
+	return ship.Scene{Epoch: epoch, Elsewhere: elsewhere, Voters: len(cluster.Voters(o.Members.Value())), Reports: reports, Backup: bs.Newest(), Losses: losses,
 		Diverged: o.Ledger.Diverged || slices.ContainsFunc(reports, func(r cluster.Report) bool { return r.Diverged != "" })}
 }
 

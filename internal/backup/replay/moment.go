@@ -22,9 +22,8 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	switch h, _, err := log.Header(ctx, c.Epoch, c.Number, following-1); {
 	case err == nil:
-		for _, s := range h.Sightings() {
-			p.state = advanced(p.state, s)
-		}
+		all := h.Sightings()
+		p.state = advanced(p.state, chain.Sighting{Revision: all[len(all)-1].Revision, Until: all.Until(h.Last)})
 	case p.Segments > 0: // one before the snapshot may be gone
 		return p, err
 	}

@@ -28,7 +28,7 @@ func (s *Shipper) enter(epoch cluster.Epoch) {
 		s.marks.forget()
 		s.times = times{}
 	}
-	s.duty = false
+	s.duty, s.entered = false, s.at
 	s.position = position{epoch: epoch, end: cluster.LogEnd{Epoch: epoch}}
 	s.trouble, s.growth, s.pending, s.of = trouble{}, growth{}, nil, 0
 }

@@ -42,6 +42,7 @@ type Scene struct {
 	Epoch cluster.Epoch
 	// Elsewhere says that others ship for this member: this node cannot see its data, or must not use it.
 	Elsewhere bool
+	Voters    int // of the cluster, if that is known
 	// Reports are the other agents', fresh ones alone.
 	Reports []cluster.Report
 	// Backup is the newest good full snapshot; nil when none is known.
@@ -97,16 +98,17 @@ type Shipper struct {
 	again atomic.Pointer[restart] // a new chain is to begin
 
 	// Of the loop alone.
-	scene  Scene
-	etcd   cluster.EtcdState // of the last poll; zero when it did not answer
-	member cluster.EtcdState // of the last one that it answered
-	at     time.Time         // of the last poll
-	keptAt time.Time         // when Parts.Kept was written; zero: it is not there
-	denied bool              // etcd rejected our user in its last answer
-	active bool              // it is our turn
-	duty   bool              // it was when the member last answered
-	busy   bool              // a task is under way
-	tasks  chan func()
+	scene   Scene
+	etcd    cluster.EtcdState // of the last poll; zero when it did not answer
+	member  cluster.EtcdState // of the last one that it answered
+	at      time.Time         // of the last poll
+	entered time.Time         // when the epoch became known
+	keptAt  time.Time         // when Parts.Kept was written; zero: it is not there
+	denied  bool              // etcd rejected our user in its last answer
+	active  bool              // it is our turn
+	duty    bool              // it was when the member last answered
+	busy    bool              // a task is under way
+	tasks   chan func()
 	position
 	reading
 	times

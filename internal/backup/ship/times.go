@@ -67,10 +67,14 @@ func (s *Shipper) reviewTimes() {
 // awaitsDated reports that this member leaves the next segment to one that can date it. If those
 // could not reach the store, it first sees that the store answers, and waits for their next attempt.
 func (s *Shipper) awaitsDated() bool {
-	dated := slices.DeleteFunc(nodesOf(s.epoch, s.scene.Reports), func(n node) bool { return n.undated || n.hole })
+	others := nodesOf(s.epoch, s.scene.Reports)
+	mayHearMore := len(others)+1 < s.scene.Voters && s.at.Sub(s.entered) < patience+morePatience
+	dated := slices.DeleteFunc(others, func(n node) bool { return n.undated || n.hole })
 	switch {
-	case s.undated.IsZero() || len(dated) == 0 || s.batch.changing == 0:
+	case s.undated.IsZero() || s.batch.changing == 0:
 		return false
+	case len(dated) == 0:
+		return mayHearMore
 	case slices.ContainsFunc(dated, func(n node) bool { return !n.unable }):
 		return s.at.Sub(s.undated) < patience+morePatience
 	case s.answered.Before(s.undated):
@@ -81,11 +85,11 @@ func (s *Shipper) awaitsDated() bool {
 }
 
 // blindSpot returns the position of the first sighting after that index whose entries may have been
-// committed long before. If there is none, the result is beyond every position.
+// committed long before, or at which the clock went back. If there is none, the result is beyond every position.
 func (t times) blindSpot(after uint64) int {
 	until := t.sightings.Until(after)
 	for i := t.sightings.From(after + 1); i < len(t.sightings); i++ {
-		if t.sightings[i].At.Sub(until) > blindAfter {
+		if t.sightings[i].At.Sub(until).Abs() > blindAfter {
 			return i
 		}
 		if u := t.sightings[i].Until; !u.IsZero() {

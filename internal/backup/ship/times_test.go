@@ -104,3 +104,30 @@ func TestTail(t *testing.T) {
 		}
 	})
 }
+
+// TestSegmentEndsAtAClockStep: no entry is dated after the end of its segment, although all wait for the store.
+func TestSegmentEndsAtAClockStep(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.put(1, 10)
+		w.full()
+		w.pass(5 * time.Second)
+		w.store.refuse = errStore
+		for _, skew := range []time.Duration{0, 0, 0, -time.Hour, -time.Hour, 0, time.Hour, time.Hour, 0} {
+			w.nodes[0].skew.Store(int64(skew))
+			w.put(1, 10)
+			w.pass(time.Second)
+		}
+		w.store.refuse = nil
+		w.pass(time.Minute)
+		w.wantStored(1)
+		for n := range w.nodes[0].Report().End.Number {
+			h, _, err := chain.Reader{Objects: w.store, Codec: w.codec, Cluster: "test"}.Header(w.t.Context(), w.epoch, 1, n+1)
+			w.must(err)
+			for _, s := range h.Times[h.Times.From(h.First):] {
+				if s.At.After(h.To) {
+					t.Errorf("segment %d ends at %s, and has %+v", h.Number, h.To, s)
+				}
+			}
+		}
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,6 +66,7 @@ type member struct {
 	stop context.CancelFunc
 	done chan struct{}
 
+	skew       atomic.Int64 // of its clock
 	leaderless bool
 	polls      int // of its etcd
 }
@@ -203,7 +205,7 @@ func (m *member) create(index uint64) {
 func (m *member) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	m.Shipper, m.stop, m.done = New(Parts{Log: slog.New(m.w.log), Cluster: "test", Node: m.name, WALDir: m.walDir(),
-		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.poll, Now: time.Now, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept(), Delay: m.w.delay}), stop, make(chan struct{})
+		Store: view{m.w.store, m}, Codec: m.w.codec, Status: m.poll, Now: m.now, Hash: m.hash, Compare: m.compare, Look: m.look, Kept: m.kept(), Delay: m.w.delay}), stop, make(chan struct{})
 	go func() {
 		defer close(m.done)
 		_ = m.Run(ctx)
@@ -241,6 +243,8 @@ func (m *member) status(context.Context) (cluster.EtcdState, error) {
 	}
 	return m.state(), nil
 }
+
+func (m *member) now() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) }
 
 // poll is confirmed if the member has a leader.
 func (m *member) poll(ctx context.Context) (p Polled, err error) {
@@ -285,7 +289,7 @@ func (m *member) compare(ctx context.Context, state cluster.EtcdState, end clust
 func (m *member) look() Scene {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	s := Scene{Epoch: m.w.epoch, Backup: m.w.backup, Losses: m.w.losses}
+	s := Scene{Epoch: m.w.epoch, Voters: len(m.w.nodes), Backup: m.w.backup, Losses: m.w.losses}
 	for _, o := range m.w.nodes {
 		if o != m && o.stop != nil {
 			log := o.Report()
