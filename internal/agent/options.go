@@ -130,13 +130,11 @@ type (
 	Hints      = cloud.Hints
 
 	Launcher      = supervisor.Launcher
-	Process       = node.Process
 	Builder       = recovery.Builder
 	Nominator     = failover.Nominator
 	HolderStarter = handover.HolderStarter
 	VolumeProbe   = volume.Probe
 	Probes        = maintenance.Probes
-	Pinger        = maintenance.Pinger
 )
 
 // These are subjects for Agent.Notice.

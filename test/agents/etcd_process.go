@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"google.golang.org/grpc"
 
-	"github.com/quorate/quorate/internal/agent"
+	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // Launch implements agent.Launcher.
-func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (agent.Process, error) {
+func (r *run) Launch(_ string, _ etcd.Binary, args, _ []string) (node.Process, error) {
 	flags := map[string]string{}
 	for _, arg := range args {
 		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
@@ -87,10 +87,10 @@ func (s *server) begin() {
 }
 
 // Adopt implements agent.Launcher.
-func (r *run) Adopt(dir, etcdDir string) (agent.Process, error) { return r.Find(dir, etcdDir) }
+func (r *run) Adopt(dir, etcdDir string) (node.Process, error) { return r.Find(dir, etcdDir) }
 
 // Find implements agent.Launcher.
-func (r *run) Find(_, _ string) (agent.Process, error) {
+func (r *run) Find(_, _ string) (node.Process, error) {
 	s := locked(r.m.w, func() *server { return r.m.etcd })
 	if s == nil {
 		return nil, nil
@@ -103,7 +103,7 @@ func (r *run) Listens(context.Context, string) bool {
 	return locked(r.m.w, func() bool { return r.m.etcd != nil })
 }
 
-// process is one agent's handle of a server. It implements agent.Process.
+// process is one agent's handle of a server. It implements node.Process.
 type process struct {
 	server  *server
 	parent  *run

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/testutil/etcdbin"
 	"github.com/quorate/quorate/internal/testutil/faultys3"
 	"github.com/quorate/quorate/internal/testutil/skew"
@@ -40,10 +41,12 @@ type timedRig struct {
 	// wrongClock says that the log may have times of a clock that was wrong.
 	wrongClock bool
 
-	mu     sync.Mutex
-	writes []*timedWrite
-	blind  map[*host][]period // when the host's agent could not watch a healthy member
-	edges  []time.Time        // when faults began and ended
+	mu      sync.Mutex
+	writes  []*timedWrite
+	blind   map[*host][]period // when the host's agent could not watch a healthy member
+	outages []period           // of the store
+	harms   []period           // all faults of the store, the agents and the network
+	edges   []time.Time        // when faults began and ended
 }
 
 // timedWrite is a put of a new key. acked is zero if it failed, and revision is 0 if it was not made.
@@ -198,11 +201,28 @@ func (r *timedRig) wasBlind(from time.Time, hosts ...*host) {
 	}
 }
 
-// wasWatched reports that one agent could read a healthy member's log all around that time.
+// record adds the period from then until now to the lists.
+func (r *timedRig) record(from time.Time, lists ...*[]period) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, list := range lists {
+		*list = append(*list, period{from, time.Now()})
+	}
+}
+
+// wasWatched reports that one agent could read a healthy member's log all around that time. An agent
+// that could not must leave the log to that one, which a third fault may prevent.
 func (r *timedRig) wasWatched(at time.Time) bool {
 	const around = 2 * time.Second
 	isNear := func(p period) bool { return at.After(p.from.Add(-around)) && at.Before(p.to.Add(around)) }
-	return !r.wrongClock && slices.ContainsFunc(r.hosts, func(h *host) bool { return !slices.ContainsFunc(r.blind[h], isNear) })
+	blind := slice.Where(r.hosts, func(h *host) bool { return slices.ContainsFunc(r.blind[h], isNear) })
+	isDisturbed := slices.ContainsFunc(r.outages, func(outage period) bool {
+		whileShipping := func(p period) bool {
+			return p.to.After(outage.to.Add(time.Second)) && p.from.Before(outage.to.Add(15*time.Second))
+		}
+		return isNear(outage) && slices.ContainsFunc(r.harms, whileShipping)
+	})
+	return !r.wrongClock && len(blind) < len(r.hosts) && (len(blind) == 0 || !isDisturbed)
 }
 
 // timedFault begins, calls lasts, and ends. It strikes h, if it needs a host.
@@ -215,12 +235,14 @@ type timedFault struct {
 var (
 	storeFaults = []timedFault{
 		{"the store is away", func(r *timedRig, _ *host, lasts func()) {
+			defer r.record(time.Now(), &r.outages, &r.harms)
 			r.setStore(faultys3.Fails)
 			lasts()
 			lasts()
 			r.setStore(faultys3.Works)
 		}},
 		{"the store is slow", func(r *timedRig, _ *host, lasts func()) {
+			defer r.record(time.Now(), &r.harms)
 			r.latency.Store(int64(2500 * time.Millisecond))
 			lasts()
 			r.latency.Store(0)
@@ -236,6 +258,7 @@ var (
 		{"one agent is killed", func(r *timedRig, h *host, lasts func()) { r.stopAgents((*host).killAgent, unsaved, lasts, h) }},
 		{"all agents are killed", func(r *timedRig, _ *host, lasts func()) { r.stopAgents((*host).killAgent, unsaved, lasts, r.hosts...) }},
 		{"a member is cut off", func(r *timedRig, h *host, lasts func()) {
+			defer r.record(time.Now(), &r.harms)
 			others := slices.DeleteFunc(slices.Clone(r.hosts), func(o *host) bool { return o == h })
 			for _, o := range others {
 				h.part(o)
@@ -275,6 +298,7 @@ func (r *timedRig) setStore(mode faultys3.Mode) {
 }
 
 func (r *timedRig) stopAgents(stop func(*host), forgets time.Duration, lasts func(), hosts ...*host) {
+	defer r.record(time.Now(), &r.harms)
 	from := time.Now().Add(-forgets)
 	for _, h := range hosts {
 		stop(h)

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/internal/backup/chain"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // RangeOptions may be zero.
@@ -115,9 +115,9 @@ func (in *inventory) withLog(s span, r run, h chain.Header) span {
 	}
 	switch {
 	case !isExact(b):
-		s.From = latest(s.From, h.To)
+		s.From = clock.Later(s.From, h.To)
 	case h.First <= b.Index:
-		s.From = latest(s.From, h.From)
+		s.From = clock.Later(s.From, h.From)
 	}
 	if b.Entries.Last == 0 {
 		s.FirstRevision = b.Revision + int64(h.Last-b.Index)
@@ -125,7 +125,7 @@ func (in *inventory) withLog(s span, r run, h chain.Header) span {
 	if h.Ceiling.Index >= newestIn(b) {
 		s.FirstRevision = max(b.Revision, min(s.FirstRevision, h.Ceiling.Revision))
 	}
-	s.To = latest(s.To, b.At)
+	s.To = clock.Later(s.To, b.At)
 	return s
 }
 
@@ -162,7 +162,7 @@ func (in *inventory) joins(s, next span) bool {
 func (s span) joined(next span) span {
 	b := next.bases[0]
 	s.bases, s.index = append(s.bases, b), max(s.index, next.index)
-	s.To = latest(s.To, next.To)
+	s.To = clock.Later(s.To, next.To)
 	if next.end.Number > 0 {
 		s.end, s.open, s.broken = next.end, next.open, next.broken
 	}
@@ -239,11 +239,4 @@ func missingSegments(first uint64, next chain.Header) string {
 		return fmt.Sprintf("segment %d of chain %d is missing or unusable", first, next.Chain)
 	}
 	return fmt.Sprintf("segments %d to %d of chain %d are missing or unusable", first, next.Number-1, next.Chain)
-}
-
-func latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b.UTC()
-	}
-	return a
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
 
@@ -76,7 +77,7 @@ func (r Ranges) UpTo(end cluster.LogEnd) Ranges {
 		return r
 	}
 	s := r.spans[i]
-	s.end, s.index, s.To, s.LastRevision = end, max(s.index, end.Index), latest(s.To, end.At), max(s.LastRevision, end.Revision)
+	s.end, s.index, s.To, s.LastRevision = end, max(s.index, end.Index), clock.Later(s.To, end.At), max(s.LastRevision, end.Revision)
 	later := slices.DeleteFunc(slices.Clone(r.spans[i+1:]), func(l span) bool { // snapshots that were ahead of the log
 		return l.line() == s.line() && l.end.Number == 0 && (l.index <= s.index || l.LastRevision <= s.LastRevision)
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/etcd/putback"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // Follower applies a log to a keytable.Table, to read a history and not to restore it. It uses
@@ -133,7 +134,7 @@ func (f *Follower) At() string {
 // Origin describes the last applied entry.
 func (f *Follower) Origin() Origin {
 	r, _ := decode(f.entry) // it has been applied, so it is valid
-	from := later(f.times.Until(f.Index()-1), f.before)
+	from := clock.Later(f.times.Until(f.Index()-1), f.before)
 	o := Origin{From: from.UTC(), To: f.changed.UTC(), User: r.GetHeader().GetUsername(), EndedLease: r.GetLeaseRevoke().GetID()}
 	o.Rewind = putback.Made(r.GetTxn())
 	if o.EndedLease != 0 && o.User == "root" {
@@ -197,7 +198,7 @@ func (f *Follower) Follow(ctx context.Context, p Plan, stop Cut, made func() err
 
 func (f *Follower) apply(ctx context.Context, s chain.Segment, stop Cut, made func() error) error {
 	if s.Key() != f.segment.Key() {
-		f.before = later(f.segment.To, f.base.At)
+		f.before = clock.Later(f.segment.To, f.base.At)
 	}
 	f.resume, f.segment, f.times, f.as.dialect = s.Claimed(), s, s.Sightings(), dialectOf(s.Etcd)
 	for _, f.entry = range s.Entries {

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/chain"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // dated ends a plan for a time at the last entry that was seen by then. The plan has the segments of c that
@@ -44,7 +44,7 @@ func (p Plan) dated(ctx context.Context, log chain.Reader, c chain.Chain, goesOn
 	}
 	if !p.isKnown() {
 		p.hole = fmt.Sprintf("no agent recorded the times of the writes around %s; use a point from revision %d (%s) to revision %d (%s)",
-			p.Cut, p.state.Revision, Cut{Time: later(p.state.At, p.state.Until)}, next.Revision, Cut{Time: next.At})
+			p.Cut, p.state.Revision, Cut{Time: clock.Later(p.state.At, p.state.Until)}, next.Revision, Cut{Time: next.At})
 	}
 	if p.state.Index > p.End() {
 		p.stored, p.From = c, cmp.Or(p.From, h.Claimed())
@@ -59,15 +59,8 @@ func advanced(state, s chain.Sighting) chain.Sighting {
 	if s.Index > state.Index {
 		state.Index, state.At = s.Index, s.At
 	}
-	state.Revision, state.Until = max(state.Revision, s.Revision), later(state.Until, s.Until)
+	state.Revision, state.Until = max(state.Revision, s.Revision), clock.Later(state.Until, s.Until)
 	return state
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // isKnown reports that the plan has every write that was acknowledged up to the tolerance before its time.
@@ -94,14 +87,14 @@ func (c Cut) misplaces(h chain.Header) bool {
 // Unwatched refuses a time after everything stored, unless the note of the log's end shows that
 // nothing was written until then.
 func (p Plan) Unwatched(note backup.LogTail) error {
-	p.state.Until = later(p.state.Until, p.Base.At)
+	p.state.Until = clock.Later(p.state.Until, p.Base.At)
 	if isOurs := (Line{note.Epoch, note.History()}) == LineOf(p.Base); isOurs && note.QuietAfter <= p.End() {
-		p.state.Until = later(p.state.Until, note.QuietUntil)
+		p.state.Until = clock.Later(p.state.Until, note.QuietUntil)
 	}
 	if !p.AfterEnd() || p.isKnown() {
 		return nil
 	}
-	last := Cut{Time: later(p.state.Until, p.Reaches())}
+	last := Cut{Time: clock.Later(p.state.Until, p.Reaches())}
 	return undated(fmt.Sprintf("the store ends at revision %d, as of %s, and does not show what was written between then and %s; to restore that state, use --at %s",
 		max(p.Base.Revision, p.state.Revision), last, p.Cut, last))
 }

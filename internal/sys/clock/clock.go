@@ -42,3 +42,11 @@ func Onset(earlier time.Time, holds bool, now time.Time) time.Time {
 	}
 	return cmp.Or(earlier, now)
 }
+
+// Later returns the later of two times, in UTC.
+func Later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b.UTC()
+	}
+	return a.UTC()
+}
