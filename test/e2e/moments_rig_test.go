@@ -38,13 +38,11 @@ type timedRig struct {
 	bucket  *faultys3.Bucket
 	latency atomic.Int64 // of the store
 	idle    atomic.Bool
-	// wrongClock says that the log may have times of a clock that was wrong.
-	wrongClock bool
 
 	mu      sync.Mutex
 	writes  []*timedWrite
 	blind   map[*host][]period // when the host's agent could not watch a healthy member
-	outages []period           // of the store
+	outages []period           // of the store, or of all agents
 	harms   []period           // all faults of the store, the agents and the network
 	edges   []time.Time        // when faults began and ended
 }
@@ -220,9 +218,9 @@ func (r *timedRig) wasWatched(at time.Time) bool {
 		whileShipping := func(p period) bool {
 			return p.to.After(outage.to.Add(time.Second)) && p.from.Before(outage.to.Add(15*time.Second))
 		}
-		return isNear(outage) && slices.ContainsFunc(r.harms, whileShipping)
+		return isNear(period{outage.from, outage.to.Add(8 * time.Second)}) && slices.ContainsFunc(r.harms, whileShipping)
 	})
-	return !r.wrongClock && len(blind) < len(r.hosts) && (len(blind) == 0 || !isDisturbed)
+	return len(blind) < len(r.hosts) && (len(blind) == 0 || !isDisturbed)
 }
 
 // timedFault begins, calls lasts, and ends. It strikes h, if it needs a host.
@@ -256,7 +254,10 @@ var (
 	hostFaults = []timedFault{
 		{"one agent stops", func(r *timedRig, h *host, lasts func()) { r.stopAgents((*host).term, 0, lasts, h) }},
 		{"one agent is killed", func(r *timedRig, h *host, lasts func()) { r.stopAgents((*host).killAgent, unsaved, lasts, h) }},
-		{"all agents are killed", func(r *timedRig, _ *host, lasts func()) { r.stopAgents((*host).killAgent, unsaved, lasts, r.hosts...) }},
+		{"all agents are killed", func(r *timedRig, _ *host, lasts func()) {
+			defer r.record(time.Now(), &r.outages)
+			r.stopAgents((*host).killAgent, unsaved, lasts, r.hosts...)
+		}},
 		{"a member is cut off", func(r *timedRig, h *host, lasts func()) {
 			defer r.record(time.Now(), &r.harms)
 			others := slices.DeleteFunc(slices.Clone(r.hosts), func(o *host) bool { return o == h })
@@ -308,14 +309,15 @@ func (r *timedRig) stopAgents(stop func(*host), forgets time.Duration, lasts fun
 	r.wasBlind(from, hosts...)
 }
 
-// stepClock excuses every later refusal unless the agent hears the others, who alone can show that its
-// clock is wrong. An agent with --backup-only that has started while the store is away does not.
+// stepClock does nothing unless the agent has heard the others, who alone can show that its clock is
+// wrong. An agent with --backup-only that has started while the store is away has not.
 func (r *timedRig) stepClock(h *host, by time.Duration, lasts func()) {
 	s, err := h.status()
 	if isUnheard := func(n status.Node) bool { return n.Agent == "" }; err != nil || len(s.Nodes) < len(r.hosts) || slices.ContainsFunc(s.Nodes, isUnheard) {
-		r.t.Logf("%s does not hear the others", h.name)
-		r.wrongClock = true
+		r.t.Logf("%s does not hear the others, so its clock stays", h.name)
+		return
 	}
+	time.Sleep(2 * time.Second) // it calls each of them once a second
 	from := time.Now()
 	r.clocks[h].Set(by)
 	lasts()

@@ -112,7 +112,7 @@ func (r *timedRig) judge(command string, at time.Time, out, errOut string, code 
 		if r.wasWatched(at) {
 			r.t.Errorf("%s is refused, although an agent could read a healthy member's log then", what)
 		}
-		if !r.wrongClock && !namesBothSides(errOut, least, most) {
+		if !namesBothSides(errOut, least, most) {
 			r.t.Errorf("the refusal of %s names no revisions on both sides of %d to %d", what, least, most)
 		}
 		return

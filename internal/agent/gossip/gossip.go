@@ -115,7 +115,8 @@ type contact struct {
 	tried     time.Time     // when it was last clear whether anybody answers there; zero: never yet
 	seen      time.Time     // when no agent but an etcd last answered there
 	skew      time.Duration // of its clock against ours, as of its last report; 0: too little to report
-	clock     time.Time     // what its clock showed when report came
+	clock     time.Time     // what its clock showed at clockAt
+	clockAt   time.Time     // unlike at, it stays when the agent exits
 	err       error         // of the last exchange
 	refused   bool          // its machine refused the last connection
 	other     string        // which other cluster's agent last answered there
@@ -239,7 +240,7 @@ func (gs *Gossip) exchange(ctx context.Context, agentURL, peerURL string, c *con
 		return
 	}
 	news := c.at.IsZero() || now.Sub(c.at) > node.ReportFresh || Matters(c.report, r) || !c.report.Launched.Equal(r.Launched)
-	c.report, c.at, c.clock = r, now, now.Round(0).Add(skew)
+	c.report, c.at, c.clock, c.clockAt = r, now, now.Round(0).Add(skew), now
 	gs.learn(r, news)
 }
 

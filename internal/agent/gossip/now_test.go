@@ -26,7 +26,7 @@ func TestNowFollowsMostClocks(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			gs := &Gossip{heard: map[string]*contact{"never heard": {}}}
 			for i, skew := range row.others {
-				gs.heard[fmt.Sprint(i)] = &contact{at: time.Now(), clock: time.Now().Add(skew).Round(0)}
+				gs.heard[fmt.Sprint(i)] = &contact{clockAt: time.Now(), clock: time.Now().Add(skew).Round(0)}
 			}
 			time.Sleep(row.age)
 			if got := time.Until(gs.Now()); got != row.want {

@@ -22,7 +22,7 @@ func (gs *Gossip) callPause(c *contact, now time.Time) time.Duration {
 		return callEveryNotReady
 	}
 	guest := gs.guests[cluster.Address(c.peerURL)]
-	if guest != nil && now.Sub(guest.at) < calledWithin && leavesCallsTo(own.Report, guest.report) {
+	if guest != nil && !c.clock.IsZero() && now.Sub(guest.at) < calledWithin && leavesCallsTo(own.Report, guest.report) {
 		return callBackEvery
 	}
 	return callEvery

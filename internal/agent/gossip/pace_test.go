@@ -33,6 +33,10 @@ func TestCallsResumeWhenTheCallerStops(t *testing.T) {
 		t.Errorf("before the first call: %s", got)
 	}
 	gs.guests[cluster.Address(caller.PeerURL)] = &heardReport{caller, now}
+	if got := gs.callPause(c, now); got != callEvery {
+		t.Errorf("before its clock is known: %s", got)
+	}
+	c.clock = now
 	for silence, want := range map[time.Duration]time.Duration{time.Second: callBackEvery, 1500 * time.Millisecond: callEvery, time.Hour: callEvery} {
 		if got := gs.callPause(c, now.Add(silence)); got != want {
 			t.Errorf("%s after the last call: %s, want %s", silence, got, want)

@@ -49,7 +49,7 @@ func (gs *Gossip) Now() time.Time {
 	defer gs.mu.Unlock()
 	now, skews := time.Now(), []time.Duration{0}
 	for _, c := range gs.heard {
-		if age := now.Sub(c.at); age < clockLasts {
+		if age := now.Sub(c.clockAt); age < clockLasts {
 			skews = append(skews, c.clock.Add(age).Sub(now.Round(0)))
 		}
 	}
