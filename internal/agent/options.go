@@ -135,6 +135,7 @@ type (
 	HolderStarter = handover.HolderStarter
 	VolumeProbe   = volume.Probe
 	Probes        = maintenance.Probes
+	Pinger        = maintenance.Pinger
 )
 
 // These are subjects for Agent.Notice.

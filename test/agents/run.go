@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/agent"
-	"github.com/quorate/quorate/internal/agent/maintenance"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
@@ -186,7 +185,7 @@ func (r *run) parts() agent.Parts {
 	p := agent.Parts{Log: slog.New(agentLog{run: r}), Source: r, Seal: r.m.sealer(), Offers: r.m.w.offers,
 		Secure: agent.Schemes{Client: "http", Peer: "http", Agent: "http"}, HTTP: &http.Client{Transport: r},
 		Dial: r.dial, AtPeer: r.atPeer, Nominate: r.nominate, Launcher: r, Builder: builder{}, Volumes: r,
-		Probes:      agent.Probes{Fsync: r.fsync, NewPinger: func(url string, size int) maintenance.Pinger { return pinger{r, url, size > 0} }},
+		Probes:      agent.Probes{Fsync: r.fsync, NewPinger: func(url string, size int) agent.Pinger { return pinger{r, url, size > 0} }},
 		StartHolder: func() (*deaf.Holder, error) { return nil, deaf.ErrRefused }}
 	if r.backupOnly {
 		p.Source = nil

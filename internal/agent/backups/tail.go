@@ -9,8 +9,8 @@ import (
 
 // tailTask renews the note of the log's end, on the agent that ships.
 type tailTask struct {
-	stores *stores
-	noted  backup.LogTail
+	*stores
+	noted backup.LogTail
 }
 
 func tailJob(ss *stores, signs bool) node.Job {
@@ -24,12 +24,11 @@ func tailJob(ss *stores, signs bool) node.Job {
 }
 
 func (t *tailTask) Run(ctx context.Context, _ *node.Snapshot) error {
-	ss := t.stores
-	tail := ss.shipping.Tail()
-	if tail == nil || *tail == t.noted || ss.StoreLags() {
+	tail := t.shipping.Tail()
+	if tail == nil || *tail == t.noted || t.StoreLags() {
 		return node.ErrNotDue
 	}
-	if err := backup.NoteLog(ctx, ss.Sealed(), ss.Cluster, *tail); err != nil {
+	if err := backup.NoteLog(ctx, t.Sealed(), t.Cluster, *tail); err != nil {
 		return err
 	}
 	t.noted = *tail

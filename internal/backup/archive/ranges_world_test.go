@@ -134,6 +134,7 @@ func (w *world) ship(n int) {
 			s.Base = w.snapshots[len(w.snapshots)-1].Key
 		}
 		s.First, s.Last = w.end.Index+1, w.index
+		s.Times = chain.Sightings{{Index: w.end.Index, Revision: w.end.Revision, At: w.end.At, Until: s.From}}
 		for index := s.First; index <= s.Last; index++ {
 			s.Entries = append(s.Entries, w.entry(index))
 		}
