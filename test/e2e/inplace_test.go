@@ -41,10 +41,10 @@ func TestInPlace(t *testing.T) {
 		t.Errorf("a dry run beside etcd: exit code %d: %s", code, out)
 	}
 	b.wantRefusal("is in use", "restore", "--in-place", "--yes", "--store", r.store, "--cluster", "test", "--name", "b", "--to", t.TempDir())
+	a.wantRefusal("use --at history=1/0@index=", "restore", "--in-place", "--yes", "--at", "now")
 	o.stopEtcd(a)
 	a.wantRefusal("can still change while b and c run", "restore", "--in-place", "--yes")
 	o.stopEtcd(b, c)
-	a.wantRefusal("use --at history=1/0@index=", "restore", "--in-place", "--yes", "--at", "now")
 	a.wantRefusal("not confirmed", "restore", "--in-place", "--at", good)
 	a.wantRefusal("data directory of a, not of b", "restore", "--in-place", "--yes", "--name", "b")
 	if _, err := os.Stat(filepath.Join(a.ownersDir(), "quorate")); err == nil {
