@@ -44,6 +44,14 @@ type node struct {
 
 // onNode runs the test again in namespaces of its own, and there calls it with a node that is ready for `kubeadm init`.
 func onNode(t *testing.T, test func(*node)) {
+	onMachine(t, func(n *node) {
+		n.sh(`"$HERE/node.sh" >node.log 2>&1`)
+		test(n)
+	})
+}
+
+// onMachine is onNode without a kubelet or a container runtime.
+func onMachine(t *testing.T, test func(*node)) {
 	if confined {
 		n := &node{t: t, dir: os.Getenv("HOME")}
 		defer func() {
@@ -52,7 +60,6 @@ func onNode(t *testing.T, test func(*node)) {
 				t.Log(logs)
 			}
 		}()
-		n.sh(`"$HERE/node.sh" >node.log 2>&1`)
 		test(n)
 		return
 	}
@@ -71,7 +78,7 @@ func onNode(t *testing.T, test func(*node)) {
 	cmd := exec.Command("unshare", "--net", "--pid", "--mount", "--uts", "--ipc", "--cgroup", "--fork", "--kill-child", "--propagation=private", "--mount-proc",
 		kube+"/confine.sh", dir, os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
 	cmd.Env = []string{"QUORATE_TEST_KUBEADM=1", "TOOLS=" + tools, "HERE=" + here, "KUBE=" + kube, "ETCD=" + etcdbin.Etcd(t, etcdbin.V36), "HOME=" + dir, "TMPDIR=" + dir + "/tmp",
-		"KUBECONFIG=/etc/kubernetes/admin.conf", "AWS_EC2_METADATA_DISABLED=true",
+		"KUBECONFIG=/etc/kubernetes/admin.conf", "SEEDS=" + os.Getenv("SEEDS"), "AWS_EC2_METADATA_DISABLED=true",
 		"PATH=" + strings.Join([]string{dir + "/bin", filepath.Dir(program), tools + "/conda/bin", tools + "/deb/usr/bin", "/usr/sbin:/usr/bin:/sbin:/bin"}, ":")}
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = t.Output(), t.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, cmd.Run())
