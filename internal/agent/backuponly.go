@@ -76,7 +76,7 @@ func allowRequest(ctx context.Context, method string) error {
 
 var (
 	backupOrders = []string{"/v1/report", "/v1/backup", "/v1/backup/release", "/v1/pause", "/v1/resume", "/v1/acknowledge", "/v1/doctor", "/v1/rewind/prefix/preview", "/v1/rewind/prefix",
-		"/v1/undelete/preview", "/v1/undelete"}
+		"/v1/rewind/objects/preview", "/v1/undelete/preview", "/v1/undelete"}
 	// The other agents of a mixed cluster also take these, by which an operator declares members lost.
 	recoveryOrders = []string{"/v1/recover", "/v1/recover/claim", "/v1/takeover", "/v1/takeover/preview"}
 )

@@ -8,11 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd/keytable"
 	"github.com/quorate/quorate/internal/kubedata"
 )
 
@@ -40,8 +43,10 @@ func searchLog(ctx context.Context, st *archive.Archive, j agent.Finding, warn f
 	var at cluster.Point
 	if j.Search.At != "" {
 		cut, err := replay.ParsePast(j.Search.At, time.Now())
-		if err == nil {
-			at, err = r.Point(ctx, timeline.Target{Cut: cut, Flag: "at"})
+		if target := (timeline.Target{Cut: cut, Flag: "at"}); err == nil && j.Search.Rewind { // Point would take a later state for a time before the store's
+			at, err = r.Get(ctx, keytable.Key(j.Search.Catalog.Prefix), target, func(*mvccpb.KeyValue) error { return nil })
+		} else if err == nil {
+			at, err = r.Point(ctx, target)
 		}
 		if err != nil {
 			return none, st.WithRanges(ctx, err)

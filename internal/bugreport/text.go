@@ -7,8 +7,8 @@ import (
 )
 
 var (
-	// keyFlags begin the part of a command line that names keys. No quoting rule is trusted to find its end.
-	keyFlags = regexp.MustCompile(`(?s)(--(?:prefix|into))[ =].*`)
+	// keyFlags begin the part of a command line that names keys or Kubernetes objects. No quoting rule is trusted to find its end.
+	keyFlags = regexp.MustCompile(`(?s)(--(?:prefix|into))[ =].*|(quorate rewind) [^ -]\S*/.*`)
 	// quoted is how Go and etcd print a key, a value or a stranger's input. The text may end before the quote does.
 	quoted = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*(?:"|\\?$)`)
 	// dumped are bytes as bbolt and fmt print them.
@@ -25,7 +25,7 @@ var (
 // Text returns a message without what it quotes from elsewhere: known secrets, quoted strings,
 // the keys of a command line, the values of flags and the private parts of URLs.
 func (r *Redactor) Text(message string) string {
-	message = keyFlags.ReplaceAllString(message, "$1 "+omitted)
+	message = keyFlags.ReplaceAllString(message, "$1$2 "+omitted)
 	message = quoted.ReplaceAllStringFunc(message, func(q string) string {
 		if inner := strings.Trim(q, `"`); strings.HasPrefix(inner, "http") && urls.FindString(inner) == inner {
 			return q // the request of an HTTP error

@@ -68,7 +68,7 @@ var examples = map[string][]string{
 	"data get":       {`quorate data get shop/price --at "10m ago"`},
 	"data usage":     {"quorate data usage --depth 3"},
 	"undelete":       {"quorate undelete namespace/shop", "quorate undelete deployment/web -n shop --dry-run", `quorate undelete --all --at "10m ago"`},
-	"rewind":         {`quorate rewind --at "10m ago" --dry-run`, "quorate rewind --at 4711 --prefix shop/"},
+	"rewind":         {`quorate rewind --at "10m ago" --dry-run`, "quorate rewind --at 4711 --prefix shop/", `quorate rewind deployment/web -n shop --at "10m ago"`},
 	"restore":        {"sudo quorate restore --in-place --at 4711", "quorate restore --store s3://my-bucket --cluster prod" + more + "--keys keys --to restored", `quorate restore --at "10m ago" --dry-run`},
 	"recover":        {"quorate recover --lost b,c --wait"},
 	"set-password":   {"sudo quorate set-password"},

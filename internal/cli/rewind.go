@@ -17,16 +17,19 @@ import (
 )
 
 // rewindCmd takes a running cluster back to an earlier state, as a new epoch, or puts
-// one prefix back.
+// one prefix or some Kubernetes objects back.
 type rewindCmd struct {
 	config.Target
 	nodeFile
-	At          point    `required:"" placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes."`
-	Prefix      *keyText `placeholder:"PREFIX" help:"Put back only the keys under this prefix, with ordinary transactions. No epoch begins, and other keys stay. It is not atomic across batches."`
-	KeepNew     bool     `help:"With --prefix: keep the keys that did not exist at the target. Other keys are still overwritten."`
-	OnlyMissing bool     `help:"With --prefix: only create the keys that do not exist now. Nothing is overwritten or deleted."`
-	Into        *keyText `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
+	Objects     objectWords `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"Undo the edits of only these Kubernetes objects, named as for undelete."`
+	Namespace   []string    `short:"n" sep:"none" placeholder:"NAMESPACE" help:"The objects' namespace. Default: the namespace default."`
+	At          point       `placeholder:"TIME|REVISION" help:"The state to go back to: a revision, a time (2026-01-31T12:00:00Z, or 10m ago), or any other form that restore --at takes. Without it, list the versions of the named objects."`
+	Prefix      *keyText    `placeholder:"PREFIX" help:"Put back only the keys under this prefix, with ordinary transactions. No epoch begins, and other keys stay. It is not atomic across batches."`
+	KeepNew     bool        `help:"With --prefix: keep the keys that did not exist at the target. Other keys are still overwritten."`
+	OnlyMissing bool        `help:"With --prefix: only create the keys that do not exist now. Nothing is overwritten or deleted."`
+	Into        *keyText    `placeholder:"PREFIX" help:"With --prefix: write the keys under this prefix instead. Nothing is deleted."`
 	quoting
+	kubernetesFlags
 	DryRun       bool   `help:"Test the restore and show what would be undone; change nothing."`
 	AllowOldAuth bool   `aliases:"allow-lockout" help:"Rewind even if that turns authentication off, or brings back an old password, a revoked permission or a deleted user. If etcd then rejects the agents' login, nothing is backed up or repaired until every agent has the login of that time."`
 	Yes          bool   `short:"y" help:"Do not ask for confirmation."`
@@ -43,14 +46,13 @@ type rewound struct {
 
 func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error {
 	c.sameCluster = clusterFlags(k)
-	if _, err := replay.ParseCut(string(c.At)); err != nil {
-		return input.Bad(fmt.Errorf("at: %w", err))
+	if err := c.check(onCommandLine(k, "at")); err != nil {
+		return input.Bad(err)
 	}
-	if c.Prefix != nil {
+	if len(c.Objects) > 0 {
+		return c.runObjects(ctx, k, to)
+	} else if c.Prefix != nil {
 		return c.runPrefix(ctx, to)
-	}
-	if c.KeepNew || c.OnlyMissing || c.Into != nil || c.Quoted {
-		return input.Bad(errors.New("--keep-new, --only-missing, --into and --quoted need --prefix; without it, the whole cluster is rewound"))
 	}
 	a, err := onAgent(ctx, c.Target, func(ctx context.Context, a *control.Client) (*control.Client, error) {
 		_, err := a.Report(ctx)
@@ -79,6 +81,28 @@ func (c *rewindCmd) Run(ctx context.Context, k *kong.Context, to streams) error 
 		}
 	}
 	return output.result(to, r)
+}
+
+// check refuses the flags of another kind of rewind, which may take back far more than the user means.
+func (c *rewindCmd) check(hasAt bool) error {
+	hasNames, hasPrefix := len(c.Objects) > 0, c.Prefix != nil
+	switch _, err := replay.ParseCut(string(c.At)); {
+	case !hasAt && (!hasNames || c.Yes):
+		return errors.New("missing flags: --at=TIME|REVISION")
+	case hasAt && err != nil:
+		return fmt.Errorf("at: %w", err)
+	case hasNames && hasPrefix:
+		return errors.New("give either the names of objects or --prefix")
+	case !hasNames && (len(c.Namespace) > 0 || c.EtcdPrefix != ""):
+		return errors.New("-n and --etcd-prefix need the names of objects, such as deployment/web; to bring back what was deleted, use `quorate undelete`")
+	case !hasPrefix && (c.KeepNew || c.OnlyMissing || c.Into != nil || c.Quoted):
+		return errors.New("--keep-new, --only-missing, --into and --quoted need --prefix; without it or names, the whole cluster is rewound")
+	case c.AllowOldAuth && (hasNames || hasPrefix):
+		return errors.New("allow-old-auth: does not apply to --prefix or to names, which change no users")
+	case c.AllowOldKey && !hasNames && !hasPrefix:
+		return errors.New("allow-old-key: needs --prefix or the names of objects")
+	}
+	return nil
 }
 
 func (c *rewindCmd) rewind(ctx context.Context, a *control.Client, p control.RewindPreview, to streams) (*control.RewindAnswer, error) {

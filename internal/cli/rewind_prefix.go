@@ -32,13 +32,11 @@ func (c *rewindCmd) prefixQuery() (q control.PrefixQuery, err error) {
 		err = errors.New("prefix: empty; give a prefix, or leave out --prefix to rewind the whole cluster")
 	case c.Into != nil && into == "":
 		err = errors.New("into: empty; give a prefix, or leave out --into")
-	case c.AllowOldAuth:
-		err = errors.New("allow-old-auth: does not apply to --prefix, which changes no users")
 	}
 	if err != nil {
 		return q, input.Bad(err)
 	}
-	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, OnlyMissing: c.OnlyMissing, DryRun: c.DryRun, Names: putback.MostNames}, nil
+	return control.PrefixQuery{At: string(c.At), Prefix: []byte(prefix), Into: []byte(into), KeepNew: c.KeepNew, OnlyMissing: c.OnlyMissing, AllowOldKey: c.AllowOldKey, DryRun: c.DryRun, Names: putback.MostNames}, nil
 }
 
 // servingAgent returns the first agent whose etcd serves clients.

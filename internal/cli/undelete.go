@@ -19,17 +19,23 @@ import (
 type undeleteCmd struct {
 	config.Target
 	nodeFile
-	Objects    objectWords `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"What to bring back, as kubectl takes it: KIND/NAME, or KIND and names. A Helm release is helm/NAME. With --all: only these kinds."`
-	Namespace  []string    `short:"n" sep:"none" placeholder:"NAMESPACE" help:"The objects' namespace. For names in several namespaces, repeat it after each name. Default: the namespace default, or without names all of them."`
-	At         *point      `placeholder:"TIME|REVISION" help:"Undo the first deletion after this point, with the objects as they were then; without names, start at this point. Default: just before the latest deletion."`
-	Until      *point      `placeholder:"TIME|REVISION" help:"With --all, or in a listing: leave out the deletions that began after this point."`
-	All        bool        `help:"Undo every deletion that the listing shows since --at."`
-	Routine    bool        `help:"With --all, or in a listing: include finished Jobs and Pods, hooks and Helm's old history."`
-	Replace    bool        `help:"Put the old content into objects that were created again. This overwrites their new content."`
-	EtcdPrefix string      `placeholder:"PREFIX" help:"The API server's --etcd-prefix. Default: /registry, or else the only prefix with namespaces."`
-	DryRun     bool        `help:"Show what would come back; change nothing."`
-	Yes        bool        `short:"y" help:"Do not ask for confirmation."`
+	Objects   objectWords `arg:"" optional:"" name:"object" placeholder:"KIND/NAME" help:"What to bring back, as kubectl takes it: KIND/NAME, or KIND and names. A Helm release is helm/NAME. With --all: only these kinds."`
+	Namespace []string    `short:"n" sep:"none" placeholder:"NAMESPACE" help:"The objects' namespace. For names in several namespaces, repeat it after each name. Default: the namespace default, or without names all of them."`
+	At        *point      `placeholder:"TIME|REVISION" help:"Undo the first deletion after this point, with the objects as they were then; without names, start at this point. Default: just before the latest deletion."`
+	Until     *point      `placeholder:"TIME|REVISION" help:"With --all, or in a listing: leave out the deletions that began after this point."`
+	All       bool        `help:"Undo every deletion that the listing shows since --at."`
+	Routine   bool        `help:"With --all, or in a listing: include finished Jobs and Pods, hooks and Helm's old history."`
+	Replace   bool        `help:"Put the old content into objects that were created again. This overwrites their new content."`
+	kubernetesFlags
+	DryRun bool `help:"Show what would come back; change nothing."`
+	Yes    bool `short:"y" help:"Do not ask for confirmation."`
 	report
+}
+
+// kubernetesFlags are for the commands that write Kubernetes objects.
+type kubernetesFlags struct {
+	EtcdPrefix  string `placeholder:"PREFIX" help:"The API server's --etcd-prefix. Default: /registry, or else the only prefix with namespaces."`
+	AllowOldKey bool   `help:"Also write objects whose encryption key no live object of their kind has. If the API server lacks that key, every list of that kind fails."`
 }
 
 // undeleted is the JSON output. It has no result if nothing was to be written, or if the agent did not answer.
@@ -61,24 +67,36 @@ func (c *undeleteCmd) Run(ctx context.Context, k *kong.Context, to streams) erro
 		return c.result(to, r)
 	}
 	printUndeletePreview(text, p)
-	switch {
+	return objectWrite{c.report, c.DryRun, c.Yes, ""}.run(ctx, a, r, to)
+}
+
+// objectWrite is what follows the preview of an undelete, or of a rewind of objects.
+type objectWrite struct {
+	report
+	dryRun, yes bool
+	sameCluster string // as in rewindCmd
+}
+
+func (w objectWrite) run(ctx context.Context, a *control.Client, r undeleted, to streams) (err error) {
+	switch p, text := r.Preview.Preview, w.text(to); {
 	case p.Refused != "":
 		err = errors.New("nothing was written, because " + p.Refused)
-	case c.DryRun && len(p.Missing()) > 0:
+	case w.dryRun && len(p.Missing()) > 0:
 		fmt.Fprintln(text, "Without --dry-run, the command would end with this error:")
 		fmt.Fprintln(text, notBack(p.Missing()))
 	case p.Writes() == 0:
 		fmt.Fprintln(text, "There is nothing to write.")
 		err = notBack(p.Missing())
-	case c.DryRun:
-	case !c.Yes && !agreed(ctx, text, "Write "+counted(p.Writes(), "object")+"?"):
+	case w.dryRun:
+	case !w.yes && !agreed(ctx, text, "Write "+counted(p.Writes(), "object")+"?"):
 		return input.Bad(errors.New("not confirmed: nothing was done (--yes skips the question)"))
 	default:
-		if r.Result, err = writeObjects(ctx, a, r.Preview, streams{text, to.err}); err == nil {
-			err = notBack(missingAfter(r.Result.Result))
+		if r.Result, err = writeObjects(ctx, a, r.Preview, streams{text, to.err}); r.Result != nil && r.Result.Undo != "" {
+			r.Result.Undo += w.sameCluster
+			fmt.Fprintln(text, "To undo:", r.Result.Undo)
 		}
 	}
-	return errors.Join(err, c.result(to, r))
+	return errors.Join(err, w.result(to, r))
 }
 
 // writeObjects carries out a preview. It fails if the agent stops before the end.
@@ -100,7 +118,7 @@ func writeObjects(ctx context.Context, a *control.Client, p control.UndeletePrev
 	if done.Failed != "" {
 		err = fmt.Errorf("stopped before the end: %s; %s", done.Failed, again)
 	}
-	return &done, err
+	return &done, errors.Join(err, notBack(missingAfter(done.Result)))
 }
 
 func missingAfter(r kubedata.Result) (all []kubedata.Object) {

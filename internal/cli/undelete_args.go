@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/kubedata"
 )
 
-// objectWords are the arguments of undelete, with each -n that stands among them. kong would keep
+// objectWords are the arguments of undelete and rewind, with each -n that stands among them. kong would keep
 // only the last -n, and take no name after it.
 type objectWords []string
 
@@ -125,14 +125,12 @@ func notAnObject(text string) error {
 	return fmt.Errorf("object: %q: want KIND/NAME, such as namespace/shop or deployment/web -n shop; `quorate undelete` lists what was deleted", text)
 }
 
-// words returns the arguments with each -n that kong has taken, before or after them.
-func (c *undeleteCmd) words(k *kong.Context) objectWords {
-	var all objectWords
-	namespaces := c.Namespace
+// with returns the arguments with each -n that kong has taken, before or after them.
+func (w objectWords) with(k *kong.Context, namespaces []string) (all objectWords) {
 	for _, step := range k.Path {
 		switch {
 		case step.Positional != nil:
-			all = append(all, c.Objects...)
+			all = append(all, w...)
 		case step.Flag != nil && step.Flag.Name == "namespace" && len(namespaces) > 0:
 			all, namespaces = append(all, namespaceFlag, namespaces[0]), namespaces[1:]
 		}
@@ -141,14 +139,14 @@ func (c *undeleteCmd) words(k *kong.Context) objectWords {
 }
 
 func (c *undeleteCmd) query(k *kong.Context) (q kubedata.Query, err error) {
-	q = kubedata.Query{Version: kubedata.Version, Prefix: c.EtcdPrefix, All: c.All, Routine: c.Routine, Replace: c.Replace}
+	q = kubedata.Query{Version: kubedata.Version, Prefix: c.EtcdPrefix, All: c.All, Routine: c.Routine, Replace: c.Replace, AllowOldKey: c.AllowOldKey}
 	if q.At, q.Until, err = c.span(); err != nil {
 		return q, err
 	}
 	if len(c.Namespace) > 0 {
 		q.Namespace = c.Namespace[len(c.Namespace)-1]
 	}
-	words := c.words(k)
+	words := c.Objects.with(k, c.Namespace)
 	hasNames := slices.ContainsFunc(words, func(word string) bool { return strings.Contains(word, "/") })
 	if c.All && !hasNames {
 		q.Kinds, q.Namespace, err = words.kinds()

@@ -81,8 +81,9 @@ func printUndeletePreview(out io.Writer, p kubedata.Preview) {
 		}
 	}
 	printObjects(out, "To be changed, to cancel their deletion", byAction[kubedata.Cancel])
-	printObjects(out, "To get their namespace as a second owner, so that the garbage collector spares them", byAction[kubedata.Protect])
+	printObjects(out, "To get their namespace as a second owner, until the garbage collector has passed them", byAction[kubedata.Protect])
 	printObjects(out, "To be created", byAction[kubedata.Create])
+	printObjects(out, "To get their old owners again", byAction[kubedata.Adopt])
 	printObjects(out, "To be OVERWRITTEN with their old content", byAction[kubedata.Replace])
 	printObjects(out, "To be written again unchanged, because watchers may have missed them", byAction[kubedata.Rewrite])
 	printObjects(out, "To be written again unchanged, so that they start new Pods", byAction[kubedata.Wake])
@@ -115,11 +116,14 @@ func printUndeleteResult(out io.Writer, p kubedata.Preview, r kubedata.Result) {
 	if r.Cancelled > 0 {
 		fmt.Fprintf(out, "Cancelled the deletion of %s.\n", counted(r.Cancelled, "object"))
 	}
-	if r.Created > 0 || r.Cancelled+r.Replaced+r.Rewritten == 0 {
+	if r.Created > 0 || r.Cancelled+r.Replaced+r.Adopted+r.Rewritten == 0 {
 		fmt.Fprintf(out, "Brought back %s.\n", counted(r.Created, "object"))
 	}
 	if r.Replaced > 0 {
 		fmt.Fprintf(out, "Put the old content into %s. Restart the pods that have read the newer content.\n", counted(r.Replaced, "object"))
+	}
+	if r.Adopted > 0 {
+		fmt.Fprintf(out, "Gave the old owners back to %s.\n", counted(r.Adopted, "object"))
 	}
 	if r.Rewritten > 0 {
 		fmt.Fprintf(out, "Wrote %s again.\n", counted(r.Rewritten, "object"))

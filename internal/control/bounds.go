@@ -27,7 +27,7 @@ func readAnswer(resp *http.Response, target string) ([]byte, error) {
 	limit := maxAnswer
 	if path, _, _ := strings.Cut(target, "?"); slices.Contains(unprompted, path) || resp.StatusCode/100 != 2 {
 		limit = maxBody
-	} else if strings.HasPrefix(path, "/v1/rewind/prefix") || strings.HasPrefix(path, "/v1/undelete") {
+	} else if strings.HasPrefix(path, "/v1/rewind/") || strings.HasPrefix(path, "/v1/undelete") {
 		limit = maxPreview
 	}
 	raw, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))

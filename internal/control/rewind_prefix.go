@@ -17,6 +17,8 @@ type PrefixQuery struct {
 	KeepNew bool   `json:"keep_new,omitempty"`
 	// OnlyMissing leaves every live key as it is.
 	OnlyMissing bool `json:"only_missing,omitempty"`
+	// AllowOldKey also writes Kubernetes objects whose encryption key no live object has.
+	AllowOldKey bool `json:"allow_old_key,omitempty"`
 	// DryRun says that no PrefixRequest follows, so the agent keeps no plan.
 	DryRun bool `json:"dry_run,omitempty"`
 	// Names is how many of the keys to write the client wants named, if more than 1,000.

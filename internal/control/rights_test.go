@@ -49,7 +49,7 @@ func TestRights(t *testing.T) {
 		"GET /v1/restorable": reads, "GET /v1/top": reads, "GET /v1/top/local": internal,
 		"POST /v1/pause": changes, "POST /v1/resume": changes, "POST /v1/recover": changes, "POST /v1/leave": changes, "POST /v1/roll": changes,
 		"POST /v1/recover/claim": changes, "POST /v1/acknowledge": changes, "POST /v1/backup": changes, "POST /v1/backup/release": changes, "POST /v1/rewind": changes, "POST /v1/rewind/preview": changes,
-		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes, "POST /v1/undelete": changes, "POST /v1/undelete/preview": changes,
+		"POST /v1/rewind/prefix": changes, "POST /v1/rewind/prefix/preview": changes, "POST /v1/rewind/objects/preview": changes, "POST /v1/undelete": changes, "POST /v1/undelete/preview": changes,
 		"POST /v1/takeover": changes, "POST /v1/takeover/preview": changes, "POST /v1/stores/swap": changes,
 		"GET /v1/diagnostics": changes,
 		"POST /v1/doctor":     changes,

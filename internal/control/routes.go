@@ -52,13 +52,14 @@ func routes(n Agent) map[string]route {
 		"POST /v1/rewind/preview": {pki.Operator, post(n.PreviewRewind)},
 		"POST /v1/rewind":         {pki.Operator, post(n.Rewind)},
 
-		"POST /v1/rewind/prefix/preview": {pki.Operator, post(n.PreviewPrefix)},
-		"POST /v1/rewind/prefix":         {pki.Operator, post(n.RewindPrefix)},
-		"POST /v1/undelete/preview":      {pki.Operator, post(n.PreviewUndelete)},
-		"POST /v1/undelete":              {pki.Operator, post(n.Undelete)},
-		"POST /v1/takeover/preview":      {pki.Operator, postEmpty(n.PreviewTakeover)},
-		"POST /v1/takeover":              {pki.Operator, post(n.TakeOver)},
-		"POST /v1/stores/swap":           {pki.Operator, post(n.SwapStores)},
+		"POST /v1/rewind/prefix/preview":  {pki.Operator, post(n.PreviewPrefix)},
+		"POST /v1/rewind/prefix":          {pki.Operator, post(n.RewindPrefix)},
+		"POST /v1/rewind/objects/preview": {pki.Operator, post(n.PreviewUndelete)},
+		"POST /v1/undelete/preview":       {pki.Operator, post(n.PreviewUndelete)},
+		"POST /v1/undelete":               {pki.Operator, post(n.Undelete)},
+		"POST /v1/takeover/preview":       {pki.Operator, postEmpty(n.PreviewTakeover)},
+		"POST /v1/takeover":               {pki.Operator, post(n.TakeOver)},
+		"POST /v1/stores/swap":            {pki.Operator, post(n.SwapStores)},
 
 		"GET /v1/diagnostics": {pki.Operator, serveDiagnostic(n)}, // logs and settings
 		"POST /v1/doctor":     {pki.Operator, postEmpty(n.Doctor)},

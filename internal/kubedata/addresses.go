@@ -52,10 +52,15 @@ func (s service) addresses() []address {
 	return slices.DeleteFunc(all, func(a address) bool { return a == address{} })
 }
 
+// takesItsAddresses reports that a Service is written with the addresses that it had.
+func (c *candidate) takesItsAddresses() bool {
+	return c.Path == services && (c.Action == Create || c.Action == Replace && c.isSame())
+}
+
 // checkAddresses blocks each Service whose port or address is now another's. It reads the
 // allocation records first, so that a later allocation fails the write of them.
 func (p *Plan) checkAddresses(ctx context.Context) {
-	back := p.creates(services)
+	back := p.where((*candidate).takesItsAddresses)
 	if len(back) == 0 {
 		return
 	}
@@ -72,11 +77,11 @@ func (p *Plan) checkAddresses(ctx context.Context) {
 		var s service
 		if readInto(p.value(c), &s) != nil || unread {
 			c.Note = "some Services cannot be read, so another may have its address or its ports"
-		} else if s.Spec.Type == "LoadBalancer" {
+		} else if s.Spec.Type == "LoadBalancer" && c.Action == Create {
 			c.Note = "its load balancer is made again, and may get another address"
 		}
 		wanted := s.addresses()
-		if i := slices.IndexFunc(wanted, func(a address) bool { return holders[a] != Name{} }); i >= 0 {
+		if i := slices.IndexFunc(wanted, func(a address) bool { return holders[a] != Name{} && holders[a] != c.Name }); i >= 0 {
 			c.block("%s now belongs to %s", wanted[i], p.live.ref(holders[wanted[i]]))
 			continue
 		}
@@ -90,7 +95,7 @@ func (p *Plan) checkAddresses(ctx context.Context) {
 // only every three minutes, and until then would give the same port to another Service.
 func (p *Plan) reserveAddresses() {
 	var wanted []address
-	for _, c := range p.creates(services) {
+	for _, c := range p.where((*candidate).takesItsAddresses) {
 		var s service
 		if readInto(p.value(c), &s) == nil {
 			wanted = append(wanted, s.addresses()...)

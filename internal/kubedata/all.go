@@ -11,7 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 )
 
-// listedRoots returns the roots for --all. They share the state before the first of them.
+// listedRoots returns the roots for --all. Each comes back as it was when its own deletion began.
 func (f *finder) listedRoots() (all []root, _ error) {
 	if to := f.found.To; comparePoints(to, f.search.Now) < 0 && !f.isAfterUntil(to) && isZero(f.until) {
 		return nil, fmt.Errorf("the stored log ends at revision %d and the cluster is at %d, so the latest deletions are unknown; see `quorate status`, or add --until %s", to.Revision, f.search.Now.Revision, to.At())
@@ -30,8 +30,11 @@ func (f *finder) listedRoots() (all []root, _ error) {
 			routine++
 		case comparePoints(whole.began, f.at) <= 0:
 			f.warn("this leaves out %s, whose deletion began before --at; to undo that too, give an earlier --at", f.ref(l.Name))
+		case l.hidesItsBeginning() && stateFor(l.deletion, f.at) == f.at:
+			f.warn("%s is encrypted, so it does not show when it began to terminate, and comes back as it was at --at", f.ref(l.Name))
+			all = append(all, root{deletion: l.deletion, state: f.at})
 		default:
-			all = append(all, root{deletion: l.deletion, state: whole.before()})
+			all = append(all, root{deletion: l.deletion, state: stateFor(l.deletion, whole.before())})
 		}
 	}
 	if routine > 0 {
@@ -39,13 +42,6 @@ func (f *finder) listedRoots() (all []root, _ error) {
 	}
 	if len(all) == 0 {
 		return nil, errors.New(strings.Join(append([]string{"the log shows no such deletion in that time; `quorate undelete` lists the deletions"}, f.found.Warnings...), "\n"))
-	}
-	shared := slices.MinFunc(all, compareStates).state
-	if slices.ContainsFunc(all, func(r root) bool { return r.hidesItsBeginning() }) {
-		shared = f.at
-	}
-	for i := range all {
-		all[i].state = stateFor(all[i].deletion, shared)
 	}
 	f.warnOfRepeats(all)
 	return all, nil

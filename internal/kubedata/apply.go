@@ -28,7 +28,7 @@ const (
 	mostWrites = 3
 	// patience bounds each wait for such a deletion to stop.
 	patience = 5 * time.Minute
-	// awaitFor bounds the wait for a Pod to stop, or for the garbage collector to reach an object.
+	// awaitFor bounds the wait for a Pod to stop, or for the garbage collector to get through its queue.
 	// It is three times a Pod's default grace period.
 	awaitFor = 90 * time.Second
 	poll     = 500 * time.Millisecond
@@ -59,17 +59,23 @@ func (p *Plan) Apply(ctx context.Context) (Result, error) {
 	if p.Refused != "" {
 		return Result{}, errors.New(p.Refused)
 	}
-	w := &writer{confirmed: p, written: map[Name][]outcome{}, queued: map[Name]bool{}, stage: math.MaxInt}
+	w := &writer{confirmed: p, written: map[Name][]outcome{}, revisions: map[Name]int64{}, stage: math.MaxInt, isCollected: !p.awaitsCollector}
 	var err error
-	if p.quiet > 0 {
+	if p.quiet > 0 || p.awaitsCollector {
 		err = w.outlastDeletion(ctx)
 	} else if err = w.persist(ctx, p, w.writeAll); err == nil && slices.ContainsFunc(p.candidates, mayBeUndone) {
 		clock.Sleep(ctx, settle)
 	}
+	var last *Plan
+	if err == nil {
+		last, err = w.giveOwnersBack(ctx)
+	}
 	if err != nil {
 		return w.soFar(), err
+	} else if !w.isCollected {
+		err = errBacklog
 	}
-	return w.check(ctx)
+	return w.check(ctx, last), err
 }
 
 // mayBeUndone reports that the garbage collector, or the tool that created the object again, may act on the write.
@@ -80,26 +86,41 @@ func mayBeUndone(c *candidate) bool {
 type writer struct {
 	confirmed *Plan
 	written   map[Name][]outcome // one for each write
-	queued    map[Name]bool      // by a plan since their last write
+	revisions map[Name]int64     // of the last write
 	stage     int                // of the last transaction
 	wrote     time.Time          // likewise
+	probed    time.Time          // when the last probe was sent
+	// isCollected says that the garbage collector has been through its queue since the last change.
+	isCollected bool
 }
 
-// outlastDeletion cancels a deletion that is under way. DESIGN.md gives the reason for each step.
-func (w *writer) outlastDeletion(ctx context.Context) error {
-	if slices.ContainsFunc(w.confirmed.candidates, func(c *candidate) bool { return c.Action == Cancel && c.isContainer() }) {
-		if err := w.untilQuiet(ctx, w.writeUrgent, func(*candidate) bool { return false }); err != nil {
-			return err
-		}
+// outlastDeletion lets a deletion end before it writes, or cancels it. DESIGN.md gives the reason for each step.
+func (w *writer) outlastDeletion(ctx context.Context) (err error) {
+	cancels := func(is func(*candidate) bool) bool {
+		return slices.ContainsFunc(w.confirmed.candidates, func(c *candidate) bool { return c.Action == Cancel && is(c) })
 	}
-	return w.untilQuiet(ctx, w.writeAll, func(c *candidate) bool { return c.isStopping() || w.isQueued(c) })
+	switch {
+	case cancels((*candidate).isContainer):
+		err = w.untilQuiet(ctx, w.confirmed.quiet, w.writeUrgent, func(*candidate) bool { return false })
+	case cancels(func(c *candidate) bool { return slices.Contains(c.now.Finalizers, metav1.FinalizerDeleteDependents) }):
+	case w.confirmed.awaitsCollector:
+		err = w.untilQuiet(ctx, 0, w.writeUrgent, func(*candidate) bool { return false })
+	}
+	if err != nil {
+		return err
+	}
+	return w.untilQuiet(ctx, max(w.confirmed.quiet, settle), w.writeAll, (*candidate).isStopping)
 }
 
-// untilQuiet plans and writes until the plan has stayed the same for a while, and has no awaited object.
-func (w *writer) untilQuiet(ctx context.Context, write func(context.Context, *Plan) error, isAwaited func(*candidate) bool) error {
-	var last []Object
+// untilQuiet plans and writes until the plan has stayed the same for a while, the garbage collector
+// has been through its queue since, and no object is awaited.
+func (w *writer) untilQuiet(ctx context.Context, quiet time.Duration, write func(context.Context, *Plan) error, isAwaited func(*candidate) bool) (err error) {
+	last := w.confirmed.Objects
 	for began, changed := time.Now(), time.Now(); ctx.Err() == nil; clock.Sleep(ctx, poll) {
-		p, err := w.planAgain(ctx)
+		var p *Plan
+		if w.isCollected, err = w.probeCollector(ctx, changed); err == nil {
+			p, err = w.planAgain(ctx)
+		}
 		if err == nil {
 			err = w.persist(ctx, p, write)
 		}
@@ -107,11 +128,11 @@ func (w *writer) untilQuiet(ctx context.Context, write func(context.Context, *Pl
 			return err
 		}
 		if !slices.Equal(p.Objects, last) || w.wrote.After(changed) {
-			last, changed = p.Objects, time.Now()
+			last, changed, w.isCollected = p.Objects, time.Now(), !w.confirmed.awaitsCollector
 		}
-		isQuiet := time.Since(changed) >= w.confirmed.quiet
+		isOver := w.isCollected && !slices.ContainsFunc(p.candidates, isAwaited)
 		switch {
-		case isQuiet && (!slices.ContainsFunc(p.candidates, isAwaited) || time.Since(began) >= awaitFor):
+		case time.Since(changed) >= quiet && (isOver || time.Since(began) >= awaitFor):
 			return nil
 		case changed.Sub(began) >= patience:
 			return fmt.Errorf("objects are still being deleted after %s; stop the tool that deletes them, and undo those deletions with --all --at %s", patience, p.Deletions[0].At)
@@ -143,9 +164,8 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 	if confirmed.quiet > 0 {
 		allowed = mostWrites
 	}
-	return prepare(ctx, confirmed.live.etcd, confirmed.found, confirmed.values, func(p *Plan) {
+	return prepare(ctx, confirmed.live.etcd, confirmed.found, confirmed.values, confirmed.keys, func(p *Plan) {
 		for _, c := range p.candidates {
-			w.queued[c.Name] = w.queued[c.Name] || c.queued
 			switch shown := confirmed.byName[c.Name]; {
 			case !c.Action.writes() || c.Action == Rewrite:
 			case c.Action == Wake && len(w.written[c.Name]) > 0:
@@ -154,6 +174,7 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 				c.outcome = outcome{Action: Exists}
 			case !confirmed.promises(shown):
 				c.outcome = shown.outcome
+			case c.Action == Adopt:
 			case c.Action == Replace && (p.replaced[c.Name] != confirmed.replaced[c.Name] || len(w.written[c.Name]) > 0):
 				c.block("someone else has written it meanwhile; stop that tool, and run the command again")
 			case len(w.written[c.Name]) >= allowed:
@@ -166,15 +187,15 @@ func (w *writer) planAgain(ctx context.Context) (*Plan, error) {
 // promises reports that the object is to be there after Apply. While a deletion is under way, that
 // includes what it has not reached yet.
 func (p *Plan) promises(c *candidate) bool {
-	isAtRisk := p.quiet > 0 && c.Action == Exists && c.isSame() && !c.Missing
-	return c.Action.writes() || isAtRisk
+	return c.Action.writes() || (p.quiet > 0 || p.awaitsCollector) && c.isThere()
 }
 
 // writeUrgent stops the controllers' next pass, and keeps the volumes.
 func (w *writer) writeUrgent(ctx context.Context, p *Plan) error {
-	for _, c := range p.where((*candidate).returns) {
+	for _, c := range p.candidates {
 		var objects []*candidate
-		if c.Action == Cancel && (c.isContainer() || c.Path == claims || c.Path == volumes) {
+		if c.Action == Protect || c.Action == Cancel && (c.isContainer() || c.Path == claims || c.Path == volumes) {
+			p.disowned[c.Name] = c.Action == Cancel && c.Path == claims && p.isGarbage(ctx, c.Name, c.now.header, p.present)
 			objects = append(objects, c)
 		}
 		account := p.byName[Name{"serviceaccounts", c.Name.Name, "default"}]
@@ -194,7 +215,7 @@ func (w *writer) writeAll(ctx context.Context, p *Plan) error {
 			return fmt.Errorf("the preview no longer holds for %s", p.live.ref(c.Name))
 		}
 	}
-	if _, err := putback.Put(ctx, p.live.etcd, p.reserve); err != nil {
+	if _, _, err := putback.Put(ctx, p.live.etcd, p.reserve); err != nil {
 		return err
 	}
 	for _, b := range p.batches {
@@ -206,7 +227,12 @@ func (w *writer) writeAll(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
-	for _, c := range p.where(func(c *candidate) bool { return c.Action == Wake }) {
+	return w.putEach(ctx, p, p.where(func(c *candidate) bool { return c.Action == Wake }))
+}
+
+// putEach writes each object by itself.
+func (w *writer) putEach(ctx context.Context, p *Plan, objects []*candidate) error {
+	for _, c := range objects {
 		if err := w.put(ctx, p, []*candidate{c}); err != nil {
 			return err
 		}
@@ -224,9 +250,9 @@ func (w *writer) put(ctx context.Context, p *Plan, objects []*candidate) error {
 		}
 		puts = append(puts, kv)
 	}
-	done, err := putback.Put(ctx, p.live.etcd, puts)
+	done, revision, err := putback.Put(ctx, p.live.etcd, puts)
 	for _, c := range objects[:done] {
-		w.queued[c.Name] = w.queued[c.Name] && !c.returns()
+		w.revisions[c.Name] = revision
 		w.written[c.Name], w.wrote = append(w.written[c.Name], c.outcome), time.Now()
 	}
 	return err
@@ -248,10 +274,12 @@ func (p *Plan) putFor(ctx context.Context, c *candidate) (_ *mvccpb.KeyValue, er
 		value = now.Value
 	case c.Action == Protect:
 		value, err = p.protected(ctx, c.Name, now.Value)
+	case c.Action == Adopt:
+		value, err = withMetadata(now.Value, func(m *metav1.ObjectMeta) { m.OwnerReferences = p.adopted(ctx, c, m.OwnerReferences) })
 	case c.Action == Replace && contentDigest(now.Value) != p.replaced[c.Name]:
 		err = putback.ErrChanged
 	case c.Action == Replace:
-		value, err = replacement(c.Name, value, now.Value)
+		value, err = p.replacement(ctx, c, now.Value)
 	case c.Action == Cancel && !isRecord(c.Name):
 		value, err = revived(c.Name, now.Value, value)
 	case c.Terminating != nil: // see root.unseen

@@ -2,9 +2,14 @@ package kubedata
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 const (
@@ -101,7 +106,9 @@ func TestCancel(t *testing.T) {
 			r.del(db)
 			r.mark(dbClaim)
 			r.undelete("pvc/data-db-0", "", "its owner statefulset/db is gone", "Retain")
-			r.undelete("sts/db", "db data-db-0", allBack)
+			r.once(1, func() { r.isOwnedBy(dbClaim) }) // or the collector could take it again
+			r.undelete("sts/db", "data-db-0 | db | pause | data-db-0", allBack)
+			r.isOwnedBy(dbClaim, db)
 			r.whole(dbClaim)
 		},
 		"a name that cannot come back does not cost the claim": func(r *rig) {
@@ -168,6 +175,29 @@ func (r *rig) outlivedOwner() {
 	r.del(db)
 }
 
+func (r *rig) editMetadata(key string, change func(*metav1.ObjectMeta)) {
+	value, err := withMetadata([]byte(r.value(key)), change)
+	r.must(err)
+	r.write(r.prefix+key, value)
+}
+
+func (r *rig) collectsIn(backlog time.Duration, collects func()) {
+	r.backlog, r.collects = time.Now().Add(backlog), collects
+}
+
+// collectorPasses removes an object's first owner.
+func (r *rig) collectorPasses(key string) {
+	r.editMetadata(key, func(m *metav1.ObjectMeta) { m.OwnerReferences = m.OwnerReferences[1:] })
+}
+
+func (r *rig) isOwnedBy(key string, owners ...string) {
+	r.t.Helper()
+	got := slice.Map(headerOf([]byte(r.value(key))).Owners, func(o metav1.OwnerReference) string { return string(o.UID) })
+	if !slices.Equal(got, owners) {
+		r.t.Errorf("%s has the owners %q, want %q", key, got, owners)
+	}
+}
+
 func TestCancelOutlastsControllers(t *testing.T) {
 	// emptying has a pass of the namespace controller delete that many objects, one every 4 s.
 	emptying := func(r *rig, count int) (keys []string) {
@@ -224,27 +254,86 @@ func TestCancelOutlastsControllers(t *testing.T) {
 		"a late garbage collector": func(r *rig) {
 			r.deployment()
 			r.del(web)
-			r.every(5*time.Second, func() { r.del(replicas) })
-			r.undelete("deploy/web", "web | web-1", allBack)
+			r.collectsIn(5*time.Second, func() { r.del(replicas) })
+			r.undelete("deploy/web", "web web-1", allBack)
 		},
 		"a garbage collector that arrives in a minute": func(r *rig) {
 			r.outlivedOwner()
-			r.every(time.Minute, func() { r.del(settings) })
-			r.undelete("sts/db", "data-db-0 | db | settings", "protect data-db-0", "Created:2 Cancelled:1", allBack)
-			r.holds(dbClaim, `"kind":"Namespace","name":"shop","uid":"namespaces/shop"`)
+			r.collectsIn(time.Minute, func() {
+				r.isOwnedBy(dbClaim, db, "namespaces/shop")
+				r.del(settings)
+				r.collectorPasses(dbClaim)
+			})
+			r.undelete("sts/db", "data-db-0 | db settings | pause | data-db-0", "protect data-db-0", "Created:2 Cancelled:1", allBack)
+			r.isOwnedBy(dbClaim, db)
+		},
+		"a garbage collector that arrives after the owner is back": func(r *rig) {
+			r.outlivedOwner()
+			r.collectsIn(2*time.Minute, func() {
+				r.del(settings)
+				r.collectorPasses(dbClaim)
+			})
+			r.undelete("sts/db", "data-db-0 | pause | db | settings | pause | data-db-0", allBack)
+			r.isOwnedBy(dbClaim, db)
 		},
 		"a garbage collector that never arrives": func(r *rig) {
 			r.outlivedOwner()
-			r.undelete("sts/db", "data-db-0 | db", "Missing:[configmap/settings -n shop]")
-			r.undelete("sts/db", "", allBack)
+			r.collectsIn(time.Hour, nil)
+			r.undelete("sts/db", "data-db-0 | pause | db", "Missing:[persistentvolumeclaim/data-db-0 -n shop]", "restart kube-controller-manager")
+			r.undelete("sts/db", "", "restart kube-controller-manager")
+			r.isOwnedBy(dbClaim, db, "namespaces/shop")
+			r.collectsIn(0, nil)
+			r.undelete("sts/db", "data-db-0", "Adopted:1", allBack)
+			r.isOwnedBy(dbClaim, db)
+		},
+		"a queue that still has what a namespace took": func(r *rig) {
+			r.deployment()
+			r.deleteShop()
+			r.collectsIn(time.Minute, func() {
+				if r.value(replicas) != "" {
+					r.del(replicas)
+				}
+			})
+			r.undelete("ns/shop", "shop | web web-1", allBack)
+		},
+		"no wait for the queue long after the deletion": func(r *rig) {
+			r.deployment()
+			r.deleteShop()
+			r.hours(1)
+			r.collectsIn(time.Hour, nil)
+			r.undelete("ns/shop", "shop | web web-1", allBack, "<nil>")
+		},
+		"an encrypted dependent in the queue": func(r *rig) {
+			r.put(widget)
+			r.encrypt("secrets/shop/password")
+			r.encrypt("secrets/shop/other")
+			r.del(widget)
+			r.collectsIn(time.Minute, func() { r.del("secrets/shop/password") })
+			r.undelete("wd/widget", "widget password", allBack)
+		},
+		"an encrypted Secret that a tool replaces": func(r *rig) {
+			r.encrypt("secrets/shop/password")
+			r.deleteShop()
+			r.beforeRange = func() {
+				if len(r.transactions) == 2 {
+					r.beforeRange = nil
+					r.del("secrets/shop/password")
+					r.encrypt("secrets/shop/password")
+				}
+			}
+			r.undelete("ns/shop", "shop | password", "Missing:[secret/password")
 		},
 		"a claim two owners below": func(r *rig) {
 			r.put(widget)
 			r.put(db, withTemplate, "owner "+widget)
 			r.boundClaim("owner " + db)
 			r.del(widget)
-			r.every(30*time.Second, func() { r.del(db) })
-			r.undelete("widget/widget", "data-db-0 | widget | db", allBack)
+			r.collectsIn(30*time.Second, func() {
+				r.del(db)
+				r.collectsIn(30*time.Second, func() { r.collectorPasses(dbClaim) })
+			})
+			r.undelete("widget/widget", "data-db-0 | widget db | pause | data-db-0", allBack)
+			r.isOwnedBy(dbClaim, db)
 		},
 		"a dependent of an owner that never went": func(r *rig) {
 			r.put(db, withTemplate)

@@ -48,32 +48,31 @@ func (c *cascade) candidates() (all []candidate, _ error) {
 		return nil, fmt.Errorf("%s was missing or already terminating at revision %d; give --at with a point at which it was whole", ref, c.root.state.Revision)
 	}
 	seen := map[Name]bool{c.root.Name: true}
+	var others []candidate // count only if they are not taken after all
 	for queue := []Name{c.root.Name}; len(queue) > 0; queue = queue[1:] {
-		all = append(all, c.candidate(queue[0]))
-		for _, n := range c.index.below(queue[0]) {
-			if seen[n] || !c.existed(n) {
-				continue
+		o := c.candidate(queue[0])
+		taken, doubtful := c.cleanupOf(&o)
+		all, others = append(all, o), append(others, doubtful...)
+		for _, n := range c.index.below(o.Name) {
+			switch {
+			case seen[n] || !c.existed(n) || c.wasDeletedEarlier(n):
+			case slices.Contains(c.parents(n), o.Name):
+				taken = append(taken, n)
+			case slices.ContainsFunc(c.header(n).Owners, o.is) && !isMadeAgain(n, c.header(n)):
+				others = append(others, candidate{Name: n, header: c.header(n), outcome: outcome{Action: Exists}, Outlived: true, State: c.root.state})
 			}
-			if slices.Contains(c.parents(n), queue[0]) && !c.wasDeletedEarlier(n) {
+		}
+		for _, n := range taken {
+			if !seen[n] {
 				seen[n], queue = true, append(queue, n)
 			}
 		}
 	}
-	leaveOut := func(n Name, why string) {
-		if !seen[n] {
-			all = append(all, candidate{Name: n, outcome: outcome{Action: LeftOut, Note: why}})
-		}
-	}
-	for _, n := range c.opaque {
-		if _, isListed := c.places[n]; !isListed && c.mayBeDependent(n) {
-			leaveOut(n, "it was deleted right after "+ref.Short()+", but its owners are encrypted; to bring it back, name it too")
-		}
-	}
 	for _, n := range c.newerThanState(c.root) {
-		leaveOut(n, "it was created after --at")
+		others = append(others, candidate{Name: n, outcome: outcome{Action: LeftOut, Note: "it was created after --at"}})
 	}
 	c.warnOfEarlier()
-	return all, nil
+	return append(all, slices.DeleteFunc(others, func(o candidate) bool { return seen[o.Name] })...), nil
 }
 
 // parents lists the objects whose deletion took n, or has yet to take it. The garbage collector
@@ -125,14 +124,6 @@ func (c *cascade) wasDeletedAgain(n Name) bool {
 	return false
 }
 
-// mayBeDependent reports whether an object whose owners cannot be read went just after the root.
-func (c *cascade) mayBeDependent(n Name) bool {
-	later := c.after(n, c.root.before())
-	isInReach := c.root.Namespace == n.Namespace || c.root.Namespace == "" && c.root.Path != namespaces
-	wentRightAfter := len(later) > 0 && later[0].ended.Time.Sub(cmp.Or(c.root.ended, c.root.began).Time) < cascadeLasts
-	return isInReach && wentRightAfter && c.header(n).Opaque
-}
-
 func (c *cascade) candidate(n Name) candidate {
 	kv, isRoot := c.get(n), n == c.root.Name
 	o := candidate{Name: n, header: c.header(n), outcome: outcome{Action: Create}, State: c.root.state, Created: kv.GetCreateRevision()}
@@ -146,7 +137,7 @@ func (c *cascade) candidate(n Name) candidate {
 		o.Action = LeftOut
 	case c.wasDeletedAgain(n):
 		o.Action, o.Note = LeftOut, "it was deleted again later; to bring it back, name it"
-		o.DeletedAgain = true
+		o.Optional = true
 		if c.root.cancelled && c.root.takesOthers() { // a slow controller may have done that
 			o.Missing, o.Note = true, "it was deleted after the cancellation; if that was not on purpose, name it, or use --all --at "+c.root.ended.At()
 		}
@@ -167,20 +158,7 @@ func (c *cascade) candidate(n Name) candidate {
 	if isRoot && c.root.unseen && c.root.takesOthers() {
 		o.Missing, o.Note = true, "its deletion began before the stored log, so what has already gone cannot come back"
 	}
-	if isRoot && c.search.All && c.wasEditedAfterState() {
-		c.warn("%s comes back as it was at revision %d, without later changes; for its last state, give a later --at, or afterwards run `quorate undelete %[1]s --replace`", c.ref(n), c.root.state.Revision)
-	}
 	return o
-}
-
-// wasEditedAfterState ignores changes of the root's status, where its generation tells them apart.
-func (c *cascade) wasEditedAfterState() bool {
-	generation := c.root.Generation
-	if c.root.Terminating != nil {
-		generation-- // the deletion raised it
-	}
-	isEdit := c.root.Generation == 0 || generation != c.header(c.root.Name).Generation
-	return isEdit && c.root.modified > c.root.state.Revision && !isRecord(c.root.Name)
 }
 
 func (c *cascade) existed(n Name) bool {

@@ -3,7 +3,6 @@ package kubedata
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -14,6 +13,8 @@ func (r *Result) count(a Action) {
 		r.Created++
 	case Cancel, Protect:
 		r.Cancelled++
+	case Adopt:
+		r.Adopted++
 	case Replace:
 		r.Replaced++
 	case Rewrite, Wake:
@@ -29,28 +30,26 @@ func (w *writer) soFar() (r Result) {
 	return r
 }
 
-// check reads the objects back, and counts only those that are there.
-func (w *writer) check(ctx context.Context) (r Result, _ error) {
-	p, err := w.planAgain(ctx)
-	if err != nil {
-		return w.soFar(), fmt.Errorf("reading the objects back: %w", err)
-	}
+// check counts only the objects that are there in a plan from after the writes.
+func (w *writer) check(ctx context.Context, p *Plan) (r Result) {
 	r.Missing = w.confirmed.Missing()
 	for _, shown := range w.confirmed.where(w.confirmed.promises) {
 		c, writes, ref := p.byName[shown.Name], w.written[shown.Name], p.live.ref(shown.Name)
 		done := shown.outcome
 		for _, o := range writes {
-			if o.Action != Rewrite {
+			if o.Action != Rewrite && (o.Action != Adopt || len(writes) == 1) {
 				done = o
 			}
 		}
-		if len(writes) == 0 && shown.Action == Wake { // it has started its Pods by itself
+		if len(writes) == 0 && (shown.Action == Wake || shown.Action == Adopt) { // its controller has done that
 			done = outcome{Action: Exists}
 		}
 		switch {
-		case w.isQueued(c):
-			c.addNote("the garbage collector may still delete it; restart kube-controller-manager to prevent that, and run the command again")
-			c.Missing = true
+		case c.Action == Adopt:
+			if len(writes) > 0 && done.Action != Adopt {
+				r.count(done.Action)
+			}
+			c.Note, c.Missing = "it does not have its old owners yet; to give them back, run the command again", true
 			r.Missing = append(r.Missing, p.object(c))
 		case w.isBack(c, shown) && c.isSame() && c.Missing && !shown.Missing:
 			r.count(done.Action)
@@ -65,7 +64,7 @@ func (w *writer) check(ctx context.Context) (r Result, _ error) {
 			c.addNote("it has not stopped yet, so run the command again when it is gone")
 			c.Missing = true
 			r.Missing = append(r.Missing, p.object(c))
-		case len(writes) > 0 && (c.now == nil || c.isSame()):
+		case len(writes) > 0 && (c.now == nil || c.isSame() && shown.Action != Replace):
 			r.Vanished = append(r.Vanished, ref)
 		case len(writes) == 0 && shown.Action == Create && w.confirmed.quiet == 0:
 			r.Conflicts = append(r.Conflicts, ref)
@@ -74,7 +73,7 @@ func (w *writer) check(ctx context.Context) (r Result, _ error) {
 			r.Missing = append(r.Missing, p.object(c))
 		}
 	}
-	return r, nil
+	return r
 }
 
 func (w *writer) isBack(c, shown *candidate) bool {
@@ -84,7 +83,7 @@ func (w *writer) isBack(c, shown *candidate) bool {
 	case shown.Action == Replace:
 		return !c.Missing
 	case c.Opaque || c.now.Opaque: // any update changes its bytes
-		return c.isSame() || len(w.written[c.Name]) > 0
+		return c.isSame() || c.now.Created <= w.revisions[c.Name]
 	}
 	return c.isSame()
 }

@@ -22,7 +22,9 @@ type candidate struct {
 	Named        bool          // in the query
 	UnderWay     bool          // the deletion that took it had not finished, or was cancelled
 	Uninstalled  bool          // it is a record of a release that comes back
-	DeletedAgain bool          // by itself, after an earlier undelete
+	Optional     bool          // it is left out, and its note applies only while it is gone
+	Watched      bool          // it is encrypted, and so may be a dependent that the garbage collector has yet to reach
+	Outlived     bool          // it was not deleted, but may have lost its owner
 	Expires      bool          // it is a Job with a time to live
 	State        cluster.Point // that it is read from
 	Created      int64         // revision
@@ -50,23 +52,18 @@ func (o *outcome) addNote(text string) { o.Note = strings.TrimPrefix(o.Note+"; "
 // collector gathers the candidates of all roots.
 type collector struct {
 	*finder
-	caused map[*deletion][]*deletion // directly or not
-	opaque []Name                    // the deleted objects that cannot be read, in order
-	places map[Name]int              // in found.Candidates
-	values io.Writer
-	offset int64
+	caused   map[*deletion][]*deletion // directly or not
+	suspects []suspect
+	watched  map[string]bool // the namespaces
+	places   map[Name]int    // in found.Candidates
+	values   io.Writer
+	offset   int64
 }
 
 // collect finds what each deletion took, and saves the values.
 func (f *finder) collect(ctx context.Context, roots []root, values io.Writer) error {
 	c := f.newCollector(values)
-	if f.search.All { // what the shared state lacks comes from the last state before its own deletion
-		for _, r := range roots {
-			if len(c.newerThanState(r)) > 0 {
-				roots = append(roots, root{deletion: r.deletion, state: r.before()})
-			}
-		}
-	}
+	c.suspects = f.suspects(roots)
 	slices.SortStableFunc(roots, compareStates)
 	points := slice.Map(roots, func(r root) cluster.Point { return r.state })
 	var x *index
@@ -79,13 +76,11 @@ func (f *finder) collect(ctx context.Context, roots []root, values io.Writer) er
 		}
 		r := roots[i]
 		took, err := c.take(r, x)
-		if _, seen := entries[r.deletion]; !seen {
-			entries[r.deletion] = len(f.found.Deletions)
-			f.found.Deletions = append(f.found.Deletions, f.entry(r.deletion, r.state, took))
-			f.found.Foreign = append(f.found.Foreign, f.foreignOf(r.deletion)...)
-			if release, is := entries[r.partOf]; is {
-				f.found.Deletions[release].Took += took + 1
-			}
+		entries[r.deletion] = len(f.found.Deletions)
+		f.found.Deletions = append(f.found.Deletions, f.entry(r.deletion, r.state, took))
+		f.found.Foreign = append(f.found.Foreign, f.foreignOf(r.deletion)...)
+		if release, is := entries[r.partOf]; is {
+			f.found.Deletions[release].Took += took + 1
 		}
 		return err
 	})
@@ -94,15 +89,16 @@ func (f *finder) collect(ctx context.Context, roots []root, values io.Writer) er
 }
 
 func (f *finder) newCollector(values io.Writer) *collector {
-	c := &collector{finder: f, caused: map[*deletion][]*deletion{}, places: map[Name]int{}, values: values}
+	c := &collector{finder: f, caused: map[*deletion][]*deletion{}, watched: map[string]bool{}, places: map[Name]int{}, values: values}
 	for _, n := range slices.SortedFunc(maps.Keys(f.of), Name.compare) {
 		for _, d := range f.of[n] {
-			for _, cause := range f.chain(d)[1:] {
+			causes := f.chain(d)[1:]
+			for _, cause := range causes {
 				c.caused[cause] = append(c.caused[cause], d)
 			}
-		}
-		if !isRecord(n) && slices.ContainsFunc(f.of[n], func(d *deletion) bool { return d.Opaque }) {
-			c.opaque = append(c.opaque, n)
+			if len(causes) > 0 && d.first().Time.After(causes[0].last()) {
+				causes[0].reached = d.first().Time
+			}
 		}
 	}
 	return c
@@ -115,26 +111,38 @@ func (c *collector) take(r root, x *index) (took int, _ error) {
 	}
 	from := &cascade{collector: c, root: r, index: x, headers: map[Name]header{}}
 	taken, err := from.candidates()
+	if c.search.Now.Time.Sub(r.last()) < backlogLasts || r.leftItsObject() {
+		c.found.IsRecent, taken = true, append(taken, from.encryptedBeside(taken)...)
+	}
 	for _, o := range taken {
-		if o.Action == Create && o.Name != r.Name {
+		if o.Action == Create && o.Name != r.Name && !o.Watched {
 			took++
 		}
-		at, seen := c.places[o.Name]
-		if !seen {
-			at = len(c.found.Candidates)
-			c.places[o.Name], c.found.Candidates = at, append(c.found.Candidates, o)
-		} else if earlier := &c.found.Candidates[at]; earlier.Action == Create || o.Action != Create {
-			earlier.Named = earlier.Named || o.Named
-			continue
-		}
-		value := from.value(o.Name)
-		o.Offset, o.Size = c.offset, int64(len(value))
-		c.found.Candidates[at], c.offset = o, c.offset+o.Size
-		if _, err := c.values.Write(value); err != nil {
-			return 0, fmt.Errorf("writing a temporary file: %w", err)
+		if err := c.add(o, from.value(o.Name)); err != nil {
+			return 0, err
 		}
 	}
 	return took, cmp.Or(from.err, err)
+}
+
+// add saves a candidate. Of two with one name, it keeps the first that comes back.
+func (c *collector) add(o candidate, value []byte) error {
+	at, seen := c.places[o.Name]
+	if !seen {
+		at = len(c.found.Candidates)
+		c.places[o.Name], c.found.Candidates = at, append(c.found.Candidates, o)
+	} else if earlier := &c.found.Candidates[at]; earlier.Action == Create || o.Action != Create {
+		earlier.Named = earlier.Named || o.Named
+		return nil
+	} else if earlier.Outlived && earlier.UID == o.UID {
+		o.Owners = earlier.Owners
+	}
+	o.Offset, o.Size = c.offset, int64(len(value))
+	c.found.Candidates[at], c.offset = o, c.offset+o.Size
+	if _, err := c.values.Write(value); err != nil {
+		return fmt.Errorf("writing a temporary file: %w", err)
+	}
+	return nil
 }
 
 // newerThanState lists what a deletion took, but an earlier state does not have.

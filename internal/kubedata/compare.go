@@ -12,6 +12,12 @@ import (
 
 // compare decides what becomes of each object whose name exists in the running cluster.
 func (p *Plan) compare(ctx context.Context) {
+	if p.found.Query.Rewind {
+		for _, c := range p.candidates {
+			p.compareRewound(ctx, c)
+		}
+		return
+	}
 	for _, c := range p.where((*candidate).returns) {
 		switch c.now = p.live.header(ctx, c.Name); {
 		case c.now == nil:
@@ -26,11 +32,16 @@ func (p *Plan) compare(ctx context.Context) {
 		}
 	}
 	for _, c := range p.candidates {
-		if c.DeletedAgain && p.present(ctx, c.Name) != nil {
+		if c.Optional && p.present(ctx, c.Name) != nil {
 			c.outcome = outcome{Action: Exists}
+		} else if c.Outlived {
+			if c.now = p.live.header(ctx, c.Name); !c.isSame() || c.now.Terminating != nil {
+				c.outcome = outcome{Action: LeftOut, Note: "it outlived its owner, and was deleted later; to bring it back, name it"}
+			}
 		}
 	}
 	p.findQueued(ctx)
+	p.findOwnerless(ctx)
 	p.findSharedRevisions()
 	p.findIdleWorkloads(ctx)
 }
@@ -43,6 +54,9 @@ func (c *candidate) isSame() bool {
 	neverWent := (c.Opaque || c.now.Opaque) && c.now.Created == c.Created
 	return c.now.UID == c.UID || neverWent
 }
+
+// isThere reports that the old object exists, and nothing is wrong with it so far.
+func (c *candidate) isThere() bool { return c.Action == Exists && c.isSame() && !c.Missing }
 
 func (p *Plan) compareSame(ctx context.Context, c *candidate) {
 	switch {
@@ -64,7 +78,7 @@ func (p *Plan) compareSame(ctx context.Context, c *candidate) {
 // hasOtherContent reports that the old object is back, but differs in what Replace can change.
 func (p *Plan) hasOtherContent(ctx context.Context, c *candidate) bool {
 	now := p.live.get(ctx, c.Name).GetValue()
-	wanted, obstacle := replacement(c.Name, p.value(c), now)
+	wanted, obstacle := p.replacement(ctx, c, now)
 	return obstacle == nil && contentDigest(wanted) != contentDigest(now)
 }
 
@@ -76,7 +90,7 @@ func (p *Plan) isMarkedRecord(now *current) bool {
 // findSharedRevisions finds what an earlier run wrote in one transaction, and did not write again
 // alone. Watchers may never have seen those objects.
 func (p *Plan) findSharedRevisions() {
-	back := p.where(func(c *candidate) bool { return c.Action == Exists && c.isSame() && !c.Missing })
+	back := p.where((*candidate).isThere)
 	sharers := map[int64]int{}
 	for _, c := range back {
 		sharers[c.now.Created]++
@@ -121,7 +135,7 @@ func (p *Plan) checkReleases(ctx context.Context) {
 
 // records returns those that a release has in the running cluster, without their headers.
 func (l *live) records(ctx context.Context, release Name) (all []current) {
-	for _, path := range []string{"secrets", "configmaps"} {
+	for _, path := range plainDataPaths {
 		l.each(ctx, keytable.Prefix(l.key(Name{path, release.Namespace, recordPrefix + release.Name + ".v"})), func(n Name, kv *mvccpb.KeyValue) {
 			if of, _ := releaseOf(n); of == release {
 				all = append(all, current{Name: n, Created: kv.CreateRevision})

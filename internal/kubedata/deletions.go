@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/agnivade/levenshtein"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +26,7 @@ type deletion struct {
 	cancelled    bool          // it ended with an undelete, and the object stayed
 	putBack      bool          // quorate made it
 	routine      Routine
+	reached      time.Time // when the last of its direct dependents went, if that was after its end
 	// parts are the deletions that a Helm uninstall made, and partOf leads back from those.
 	parts  []*deletion
 	partOf *deletion
@@ -47,6 +49,9 @@ func (d *deletion) before() cluster.Point {
 	p.Revision--
 	return p
 }
+
+// last is when the deletion last did something.
+func (d *deletion) last() time.Time { return cmp.Or(d.reached, cmp.Or(d.ended, d.began).Time) }
 
 // leftItsObject reports that the deletion is under way, or was cancelled.
 func (d *deletion) leftItsObject() bool { return isZero(d.ended) || d.cancelled }

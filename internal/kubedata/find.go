@@ -64,6 +64,8 @@ type Found struct {
 	Candidates []candidate
 	// Foreign were deleted with a namespace, below a prefix that the catalog does not know.
 	Foreign []Ref
+	// IsRecent says that the garbage collector may still have a part of a deletion in its queue.
+	IsRecent bool
 	// Marks has the revision at which an uninstall last wrote a release's record, by its key.
 	Marks map[string]int64
 }
@@ -92,30 +94,41 @@ func Find(ctx context.Context, h History, s Search, at, until cluster.Point, val
 	f.deletions = deletions{Catalog: s.Catalog, of: map[Name][]*deletion{}, replacedPods: map[types.UID]bool{}}
 	f.found = Found{Preview: Preview{Version: Version, Prefix: s.Catalog.Prefix, Warnings: s.Warnings}, Catalog: s.Catalog, Query: s.Query}
 	f.asked = slice.Map(f.targets, Target.name)
-	if err := f.readLog(ctx); err != nil {
+	if err := f.find(ctx, values); err != nil {
 		return Found{}, err
 	}
-	if isZero(at) && len(f.missing()) > 0 {
+	return f.found, nil
+}
+
+func (f *finder) find(ctx context.Context, values io.Writer) error {
+	if f.search.Rewind && isZero(f.at) {
+		return f.listVersions(ctx)
+	} else if f.search.Rewind {
+		return f.newCollector(values).collectRewound(ctx)
+	}
+	if err := f.readLog(ctx); err != nil {
+		return err
+	}
+	if isZero(f.at) && len(f.missing()) > 0 {
 		if err := f.searchWindow(ctx); err != nil {
-			return Found{}, err
+			return err
 		}
 	}
 	f.found.Marks = f.helm.marks
-	if s.IsListing() {
+	if f.search.IsListing() {
 		for _, l := range f.listing() {
 			f.found.Deletions = append(f.found.Deletions, f.entry(l.deletion, l.before(), l.took))
 		}
-		if comparePoints(at, f.found.From) > 0 {
-			f.found.From = at
+		if comparePoints(f.at, f.found.From) > 0 {
+			f.found.From = f.at
 		}
-		return f.found, nil
+		return nil
 	}
 	roots, err := f.roots()
 	if err != nil {
-		return Found{}, err
+		return err
 	}
-	err = f.collect(ctx, roots, values)
-	return f.found, err
+	return f.collect(ctx, roots, values)
 }
 
 // readLog reads forward from the query's point, and then back, until it has what the query needs.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,6 +31,8 @@ type header struct {
 	Hook          string // the events at which Helm or Argo CD creates it
 	Release       Name   // the Helm release that it is a part of
 	ReleaseStatus string // of a release's record
+
+	tags []string // the values of its labels and short annotations
 }
 
 // Field numbers in Kubernetes' protobuf messages.
@@ -42,6 +45,9 @@ const (
 	metaOwnerReferences   = 13
 	allocationData        = 3
 )
+
+// longestTag is the length of the longest name.
+const longestTag = 253
 
 // tokenAccount is the annotation with the ServiceAccount of a token.
 const tokenAccount = "kubernetes.io/service-account.name"
@@ -66,6 +72,7 @@ func headerOf(value []byte) header {
 	}
 	h := header{Type: o.TypeMeta, UID: o.UID, Owners: o.OwnerReferences, Terminating: o.DeletionTimestamp, Finalizers: o.Finalizers, Generation: o.Generation}
 	h.Hook = cmp.Or(o.Annotations[helmHook], o.Annotations[argoHook])
+	h.tags = slices.DeleteFunc(slices.AppendSeq(slices.Collect(maps.Values(o.Labels)), maps.Values(o.Annotations)), func(tag string) bool { return len(tag) > longestTag })
 	if name := o.Annotations["meta.helm.sh/release-name"]; name != "" {
 		h.Release = Name{releases, o.Annotations["meta.helm.sh/release-namespace"], name}
 	}
@@ -92,9 +99,9 @@ func isTerminating(value []byte) bool {
 // is reports whether an object at an owner's key may be that owner, and not a later one of its name.
 func (h header) is(owner metav1.OwnerReference) bool { return h.Opaque || h.UID == owner.UID }
 
-func (h header) hasController() bool {
-	return slices.ContainsFunc(h.Owners, func(o metav1.OwnerReference) bool { return o.Controller != nil && *o.Controller })
-}
+func (h header) hasController() bool { return slices.ContainsFunc(h.Owners, isController) }
+
+func isController(o metav1.OwnerReference) bool { return o.Controller != nil && *o.Controller }
 
 // readInto decodes a stored value into a struct, as if it were JSON.
 func readInto(value []byte, into any) error {

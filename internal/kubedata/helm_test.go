@@ -22,7 +22,8 @@ const ofBlog = `meta "annotations":{"meta.helm.sh/release-name":"blog","meta.hel
 
 func (h helm) set(revision int, status string) {
 	if h.encrypts {
-		h.write(h.prefix+record(revision), fmt.Append(nil, encryptedMagic, status, len(h.log)))
+		h.useKey("secrets/shop", withKey)
+		h.write(h.prefix+record(revision), fmt.Append(nil, withKey, status, len(h.log)))
 		return
 	}
 	uid := cmp.Or(h.keys[h.prefix+record(revision)].GetCreateRevision(), h.now().Revision+1)

@@ -115,7 +115,7 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 		}
 		now := l.header(ctx, n)
 		s.Exists = s.Exists || now != nil || n.Path == releases && len(l.records(ctx, n)) > 0
-		if now != nil {
+		if now != nil && !slices.ContainsFunc(s.Live, func(o current) bool { return o.Name == n }) {
 			s.Live = append(s.Live, *now)
 		}
 		if now != nil && n.Path == claims {
@@ -123,6 +123,9 @@ func NewSearch(ctx context.Context, etcd putback.Etcd, q Query, now cluster.Poin
 				s.Volumes = append(s.Volumes, volume.Name)
 			}
 		}
+	}
+	if l.err == nil && q.Rewind {
+		return s, s.checkRewound()
 	}
 	return s, l.err
 }

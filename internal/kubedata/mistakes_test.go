@@ -104,7 +104,7 @@ func TestAll(t *testing.T) {
 			r.stored = 0
 			r.undeleteAt(at, "", "other settings | web web-1")
 		},
-		"one state, and what is newer": func(r *rig) {
+		"each object as it was at its own deletion": func(r *rig) {
 			r.putAll(widget, "secrets/default/stuck")
 			r.put(web, `"spec":{"replicas":3}`)
 			r.mark("secrets/default/stuck")
@@ -115,10 +115,7 @@ func TestAll(t *testing.T) {
 			r.del(web)
 			r.deleteShop()
 			r.query = Query{All: true}
-			r.undeleteAt(at, "", "shop | settings | web widget", "without later changes", "leaves out secret/stuck")
-			r.holds(web, `"replicas":3`)
-			r.query = Query{Namespace: "shop", Replace: true}
-			r.undelete("deploy/web", "web", "Replaced:1", allBack)
+			r.undeleteAt(at, "", "shop | settings | web widget", "leaves out secret/stuck", allBack)
 			r.holds(web, `"replicas":0`)
 		},
 		"a hook that stays is routine only if it runs again": func(r *rig) {

@@ -137,10 +137,9 @@ func (p *Plan) family(objects []*candidate, depth int) (parts []batch) {
 	return append(parts, b)
 }
 
-// disown lets a claim come before its owner, when the two cannot share a transaction.
+// disown lets a claim come before its owner, when the two cannot share a transaction. Apply adopts it at the end.
 func (p *Plan) disown(c *candidate) batch {
 	p.disowned[c.Name] = true
-	c.addNote("it comes back before its owner, and so without its ownerReferences")
 	return batch{[]*candidate{c}, 1, rankPassive}
 }
 

@@ -27,6 +27,7 @@ type Plan struct {
 
 	found      Found
 	live       *live
+	keys       *keyCheck // lasts from the preview on, because the deletion may take the objects that it has seen
 	values     io.ReaderAt
 	err        error // of reading values
 	candidates []*candidate
@@ -37,20 +38,24 @@ type Plan struct {
 	replaced   map[Name][sha256.Size]byte // a digest of the content that Replace overwrites
 	// quiet is how long nothing must be deleted before a deletion that is under way counts as stopped. It is 0 without one.
 	quiet time.Duration
+	// awaitsCollector says that the garbage collector's queue may hold some of the objects.
+	awaitsCollector bool
 }
 
 // Prepare compares what Find has found with the running cluster.
 func Prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt) (*Plan, error) {
-	p, err := prepare(ctx, etcd, found, values, func(*Plan) {})
+	p, err := prepare(ctx, etcd, found, values, newKeyCheck(found.Query.AllowOldKey), func(*Plan) {})
 	p.allowForWebhooks(ctx)
+	p.checkCollector(ctx)
 	p.findVolumesAtRisk(ctx)
+	p.describeDiffs(ctx)
 	p.Refused = p.refusal()
 	return p, cmp.Or(err, p.live.err, p.err)
 }
 
 // prepare lets restrict take back writes, before it checks what depends on them.
-func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt, restrict func(*Plan)) (*Plan, error) {
-	p := &Plan{Preview: found.Preview, found: found, live: newLive(found.Catalog, etcd), values: values}
+func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.ReaderAt, keys *keyCheck, restrict func(*Plan)) (*Plan, error) {
+	p := &Plan{Preview: found.Preview, found: found, live: newLive(found.Catalog, etcd), keys: keys, values: values}
 	p.byName, p.disowned, p.replaced = map[Name]*candidate{}, map[Name]bool{}, map[Name][sha256.Size]byte{}
 	p.Deletions, p.Objects = append([]Deletion{}, p.Deletions...), []Object{}
 	var names []Name
@@ -70,6 +75,7 @@ func prepare(ctx context.Context, etcd putback.Etcd, found Found, values io.Read
 	}
 	p.compare(ctx)
 	restrict(p)
+	p.checkKeys(ctx)
 	p.checkReleases(ctx)
 	p.checkAddresses(ctx)
 	p.checkAllotments(ctx)
@@ -123,7 +129,9 @@ func (c *candidate) returns() bool { return c.Action == Create || c.Action == Ca
 func (c *candidate) isStopping() bool { return c.Action == Create && c.now != nil }
 
 // isDue reports that the object belongs in a batch.
-func (c *candidate) isDue() bool { return c.Action.writes() && c.Action != Wake && !c.isStopping() }
+func (c *candidate) isDue() bool {
+	return c.Action.writes() && c.Action != Wake && c.Action != Adopt && !c.isStopping()
+}
 
 // future returns the header that a name will have after the writes, or nil.
 func (p *Plan) future(ctx context.Context, n Name) *header {
@@ -145,12 +153,7 @@ func (p *Plan) present(ctx context.Context, n Name) *header {
 // unknown kind counts as found, as it does for the garbage collector.
 func (p *Plan) isGarbage(ctx context.Context, n Name, h header, find func(context.Context, Name) *header) bool {
 	return len(h.Owners) > 0 && !slices.ContainsFunc(h.Owners, func(ref metav1.OwnerReference) bool {
-		owner := p.live.owner(n, ref)
-		if owner.Path == "" {
-			return true
-		}
-		found := find(ctx, owner)
-		return found != nil && found.is(ref)
+		return p.live.owner(n, ref).Path == "" || p.isFound(ctx, n, ref, find)
 	})
 }
 
@@ -191,7 +194,7 @@ func (p *Plan) blockFor(ctx context.Context, c *candidate, needed Name, ifGone s
 func (p *Plan) describe() {
 	p.UnderWay = p.quiet > 0
 	all := slices.Concat(slice.Map(p.batches, func(b batch) []*candidate { return b.objects })...)
-	for _, c := range append(all, p.where(func(c *candidate) bool { return !c.isDue() })...) {
+	for _, c := range append(all, p.where(func(c *candidate) bool { return !c.isDue() && !(c.Watched && c.isThere()) })...) {
 		o := p.object(c)
 		p.Objects = append(p.Objects, o)
 		if c.Action.writes() {

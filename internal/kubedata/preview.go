@@ -3,6 +3,7 @@ package kubedata
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/human"
@@ -52,12 +53,13 @@ type Deletion struct {
 // Action is what becomes of an object.
 type Action string
 
-// The first six write.
+// The first seven write.
 const (
 	Create  Action = "create"
 	Cancel  Action = "cancel"  // its deletion, which is under way
 	Protect Action = "protect" // a claim from the garbage collector, with its namespace as a second owner
-	Replace Action = "replace" // the content of a newer object with its name
+	Adopt   Action = "adopt"   // it gets its old owners again
+	Replace Action = "replace" // the content of the live object with its name
 	Rewrite Action = "rewrite" // unchanged, because an earlier run left it without a revision of its own
 	Wake    Action = "wake"    // unchanged, so that its controller replaces the deleted Pods
 	Exists  Action = "exists"
@@ -79,7 +81,15 @@ type Object struct {
 	Replaceable bool `json:"replaceable,omitempty"`
 }
 
-// Preview is what was deleted, and what bringing it back would write. It holds no values.
+// ObjectVersion is one content that an object has had.
+type ObjectVersion struct {
+	Ref
+	At      string    `json:"at"`                // as --at takes it
+	Time    time.Time `json:"time,omitzero"`     // zero: before the log that was read
+	Manager string    `json:"manager,omitempty"` // the field manager that made it, if that is known
+}
+
+// Preview is what was deleted, and what bringing it back would write. Only Diffs holds values, and none of a Secret.
 type Preview struct {
 	Version int    `json:"version,omitempty"` // of the agent
 	Prefix  string `json:"etcd_prefix"`
@@ -88,6 +98,10 @@ type Preview struct {
 	To        cluster.Point `json:"to"`
 	Deletions []Deletion    `json:"deletions"`
 	Objects   []Object      `json:"objects"` // those to write come first, in their order
+	// Versions answers a rewind without a point. Those of one object follow each other, the oldest first.
+	Versions []ObjectVersion `json:"versions,omitempty"`
+	// Diffs has the unified diff of each readable object that a rewind changes.
+	Diffs []string `json:"diffs,omitempty"`
 	// Reserves names the ports and addresses that are marked as taken in the API server's records.
 	Reserves []string `json:"reserves,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
@@ -114,6 +128,7 @@ type Result struct {
 	Created   int `json:"created"`
 	Cancelled int `json:"cancelled,omitempty"`
 	Replaced  int `json:"replaced,omitempty"`
+	Adopted   int `json:"adopted,omitempty"`
 	Rewritten int `json:"rewritten,omitempty"`
 	// Conflicts were not written: meanwhile someone else took the name, the owner's name or the port.
 	Conflicts []Ref `json:"conflicts,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
@@ -30,6 +31,10 @@ type Query struct {
 	Routine bool     `json:"routine,omitempty"`
 	// Replace puts the old content into objects that were created again.
 	Replace bool `json:"replace,omitempty"`
+	// Rewind gives live objects their content at At instead. Without At, it asks for their versions.
+	Rewind bool `json:"rewind,omitempty"`
+	// AllowOldKey also writes values whose encryption key no live object has.
+	AllowOldKey bool `json:"allow_old_key,omitempty"`
 }
 
 // Target is one object to bring back.
@@ -46,6 +51,8 @@ func (q Query) IsListing() bool { return !q.All && len(q.targets()) == 0 }
 func (q Query) Check() error {
 	hasNames := len(q.targets()) > 0
 	switch {
+	case q.Rewind && (!hasNames || slices.ContainsFunc(q.Targets, func(t Target) bool { return t.At != "" })):
+		return errors.New("want the names of objects, and the point after --at")
 	case q.All && hasNames:
 		return errors.New("--all takes kinds, such as deployments, but no names")
 	case q.All && q.At == "":

@@ -26,7 +26,7 @@ func (p *Plan) quietFor(ctx context.Context, c *candidate) time.Duration {
 		return failingPassQuiet
 	case c.UnderWay && (c.returns() || c.Action == Wake), c.Action == Cancel && c.isContainer():
 		return passQuiet
-	case c.Action == Protect, c.isSame() && p.isGarbage(ctx, c.Name, c.now.header, p.present): // the garbage collector has yet to take it
+	case c.Action == Protect, c.queued, c.isSame() && p.isGarbage(ctx, c.Name, c.now.header, p.present): // the garbage collector has yet to take it
 		return passQuiet
 	case c.Action == Cancel && !c.Uninstalled, c.isStopping():
 		return settle

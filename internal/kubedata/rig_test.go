@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -39,6 +40,11 @@ type rig struct {
 	damaged []int // the periods whose snapshots are
 	lost    int64 // a revision that the stored log lacks
 	rewound int   // the length of the log at which epoch 2 begins; 0: never
+
+	// The garbage collector gets through its queue at backlog. It then calls collects, and deletes the probe.
+	backlog  time.Time
+	collects func()
+	probe    string // the key, once one was written
 
 	query        Query // without its objects and --at
 	until        cluster.Point
@@ -126,8 +132,18 @@ func (r *rig) putAll(keys ...string) {
 	}
 }
 
+const withKey = encryptedMagic + "aescbc:v1:k:"
+
+// encrypt stores an object whose key the API server has.
 func (r *rig) encrypt(key string) {
-	r.write(r.prefix+key, fmt.Append(nil, "k8s:enc:aescbc:v1:k:\xff", len(r.log)))
+	r.useKey(path.Dir(key), withKey)
+	r.write(r.prefix+key, fmt.Append(nil, withKey, "\xff", len(r.log)))
+}
+
+// useKey gives another live object of a kind that encryption. The log does not have it.
+func (r *rig) useKey(kind, encryption string) {
+	key := r.prefix + strings.Replace(kind, "/shop", "/other", 1) + "/witness"
+	r.keys[key] = &mvccpb.KeyValue{Key: []byte(key), Value: []byte(encryption), CreateRevision: 1, ModRevision: 1}
 }
 
 func (r *rig) value(key string) string { return string(r.keys[r.prefix+key].GetValue()) }
@@ -257,6 +273,14 @@ func (r *rig) Range(_ context.Context, q *pb.RangeRequest) (*pb.RangeResponse, e
 		r.beforeRange()
 	}
 	var page pb.RangeResponse
+	if !time.Now().Before(r.backlog) && r.collects != nil {
+		collects := r.collects
+		r.collects = nil
+		collects()
+	}
+	if string(q.Key) == r.probe && time.Now().Before(r.backlog) {
+		page.Kvs = []*mvccpb.KeyValue{{Key: q.Key}}
+	}
 	for _, key := range slices.Sorted(maps.Keys(r.keys)) {
 		if kv := r.keys[key]; key >= string(q.Key) && key < string(q.RangeEnd) {
 			if page.More = len(page.Kvs) == int(q.Limit); !page.More {
@@ -272,6 +296,10 @@ func (r *rig) Txn(_ context.Context, q *pb.TxnRequest) (*pb.TxnResponse, error) 
 		r.t.Fatalf("an undelete may only put keys: %v", q.Success)
 	}
 	first := q.Success[0].GetRequestPut()
+	if path.Base(string(first.Key)) == probeName.Name {
+		r.probe = string(first.Key)
+		return &pb.TxnResponse{Succeeded: true}, nil
+	}
 	isRepeat := len(q.Success) == 1 && bytes.Equal(first.Value, r.keys[string(first.Key)].GetValue())
 	if isRepeat && r.repeatFails != nil {
 		if err := r.repeatFails(); err != nil {
@@ -354,6 +382,10 @@ func (r *rig) undeleteAt(at cluster.Point, objects, transactions string, phrases
 		for _, o := range p.Objects {
 			said += fmt.Sprintf("\n%s %s: %s%s", o.Action, o.Name, o.Grants, o.Note)
 		}
+		for _, o := range result.Missing {
+			said += "\nmissing: " + o.Note
+		}
+		said += "\n" + strings.Join(p.Diffs, "")
 	}
 	for key, isShared := range r.shared {
 		if isShared && err == nil {

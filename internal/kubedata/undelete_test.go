@@ -121,7 +121,7 @@ func TestWhatComesBack(t *testing.T) {
 			r.undelete("wd/widget secret/password", "widget password")
 			r.holds("secrets/shop/password", before)
 			r.del(widget, "secrets/shop/password")
-			r.undelete("wd/widget", "widget", "left_out password: it was deleted right after")
+			r.undelete("wd/widget", "", "left_out password: it was deleted right after", "cannot come back: secret/password -n shop does not exist")
 		},
 		"an encrypted namespace, with --at": func(r *rig) {
 			r.encrypt("namespaces/shop")
@@ -303,10 +303,9 @@ func TestOrder(t *testing.T) {
 			r.put(settings, "owner "+db)
 			r.put("controllerrevisions/shop/db-1", "owner "+db)
 			r.deleteShop()
-			r.undelete("ns/shop", "shop | data-db-0 | widget db | pause | settings", "without its ownerReferences", "left_out db-1")
-			if strings.Contains(r.value(dbClaim), "owner") {
-				r.t.Errorf("the claim is %s", r.value(dbClaim))
-			}
+			r.once(2, func() { r.isOwnedBy(dbClaim) })
+			r.undelete("ns/shop", "shop | data-db-0 | widget db | pause | settings | pause | data-db-0", "left_out db-1", "Created:5", allBack)
+			r.isOwnedBy(dbClaim, db)
 		},
 		"a namespace with an owner": func(r *rig) {
 			const tenant = "example.org/widgets/tenant"
@@ -340,9 +339,10 @@ func TestOrder(t *testing.T) {
 				return slices.IndexFunc(r.transactions, func(txn string) bool { return slices.Contains(strings.Fields(txn), fmt.Sprint(name...)) })
 			}
 			for i := range 150 {
-				isOwned := strings.Contains(r.value(fmt.Sprint(claims, "/shop/claim", i)), "owner")
+				r.isOwnedBy(fmt.Sprint(claims, "/shop/claim", i), db)
+				isAdoptedLast := slices.Contains(r.transactions, fmt.Sprint("claim", i))
 				if place("web", i) != place("new", i) || place("web", i) != place("old", i) || place("claim", i) > place("db") ||
-					isOwned != (place("claim", i) == place("db")) || place("widget") != place("password") {
+					isAdoptedLast == (place("claim", i) == place("db")) || place("widget") != place("password") {
 					r.t.Fatalf("%d is misplaced in %q", i, r.transactions)
 				}
 			}

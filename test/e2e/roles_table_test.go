@@ -32,7 +32,7 @@ var agentRights = map[string]string{
 	"POST /v1/recover": forOperators, "POST /v1/recover/claim": forOperators, "POST /v1/acknowledge": forOperators,
 	"POST /v1/backup": forOperators, "POST /v1/backup/release": forOperators,
 	"POST /v1/rewind": forOperators, "POST /v1/rewind/preview": forOperators, "POST /v1/rewind/prefix": forOperators, "POST /v1/rewind/prefix/preview": forOperators,
-	"POST /v1/undelete": forOperators, "POST /v1/undelete/preview": forOperators,
+	"POST /v1/rewind/objects/preview": forOperators, "POST /v1/undelete": forOperators, "POST /v1/undelete/preview": forOperators,
 	"POST /v1/takeover": forOperators, "POST /v1/takeover/preview": forOperators, "POST /v1/stores/swap": forOperators,
 	"GET /v1/diagnostics": forOperators, "POST /v1/doctor": forOperators,
 

@@ -63,7 +63,7 @@ type PrefixParts struct {
 	Journal func(context.Context, control.Order) error
 }
 
-// PrefixRewinder serves `quorate rewind --prefix` and `quorate undelete` through this node's etcd,
+// PrefixRewinder serves `quorate undelete`, and `quorate rewind` of a prefix or of objects, through this node's etcd,
 // whichever member leads. Safe for concurrent use.
 type PrefixRewinder struct {
 	*node.Node
@@ -82,7 +82,7 @@ type prefixPlan struct {
 }
 
 var (
-	errBusy    = errors.New("this agent is busy with another rewind --prefix or undelete; try again when that has ended")
+	errBusy    = errors.New("this agent is busy with another rewind or undelete; try again when that has ended")
 	errNoStore = errors.New("the cluster has no store: set --store")
 	errExpired = errors.New("the preview has expired, or a newer one has replaced it; nothing was written, so run the command again")
 )
@@ -157,7 +157,6 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 	}
 	defer os.RemoveAll(dir)
 	p := &prefixPlan{id: node.Nonce(), etcd: now.ClusterID, request: putback.Request{Prefix: string(q.Prefix), Into: string(q.Into), KeepNew: q.KeepNew, OnlyMissing: q.OnlyMissing, Names: q.Names}}
-	p.request.NeedsOwnRevision = kubedata.IsObject
 	job := Extraction{At: q.At, Prefix: q.Prefix, File: filepath.Join(dir, "keys")}
 	if p.target, err = pr.Extract(ctx, job); err != nil {
 		return nil, err
@@ -172,6 +171,8 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 	defer wanted.Close()
 	live := pr.keysOf(p.etcd)
 	defer live.Close()
+	objects := kubedata.NewPrefixValues(live, q.AllowOldKey)
+	p.request.NeedsOwnRevision, p.request.Adapt = kubedata.IsObject, objects.Adapt
 	err = backup.Sparing(ctx, dir, func(ctx context.Context) (err error) {
 		p.Plan, err = putback.Prepare(ctx, live, p.request, keyfile.Read(wanted), dir)
 		return err
@@ -179,6 +180,7 @@ func (pr *PrefixRewinder) prepare(ctx context.Context, c *etcd.Client, q control
 	if err != nil && p.Plan != nil {
 		_ = p.Close()
 	}
+	p.target.Warnings = append(p.target.Warnings, objects.Warnings()...)
 	return p, err
 }
 

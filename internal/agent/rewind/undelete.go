@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/agent/node"
@@ -13,6 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/kubedata"
+	"github.com/quorate/quorate/internal/sys/human"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Finding asks for a search of the stored log. The values go to a new file, whose directory is
@@ -109,10 +112,11 @@ func (pr *PrefixRewinder) Undelete(ctx context.Context, q control.PrefixRequest)
 	defer p.Close()
 	live := pr.keysOf(p.etcd)
 	defer live.Close()
-	plan, err := pr.beginUndelete(ctx, live, p, q.By)
+	plan, undo, err := pr.beginUndelete(ctx, live, p, q.By)
 	if err != nil {
 		return answer, node.Refused(fmt.Errorf("nothing was written: %w", err))
 	}
+	answer.Undo = undo
 	if answer.Result, err = plan.Apply(ctx); err != nil {
 		answer.Failed = err.Error()
 	}
@@ -124,26 +128,54 @@ func (pr *PrefixRewinder) Undelete(ctx context.Context, q control.PrefixRequest)
 const mostJournalled = 200
 
 // beginUndelete checks that the preview still holds, and journals the order before the first write.
-func (pr *PrefixRewinder) beginUndelete(ctx context.Context, live *etcd.Keys, p *undeletePlan, by string) (*kubedata.Plan, error) {
+func (pr *PrefixRewinder) beginUndelete(ctx context.Context, live *etcd.Keys, p *undeletePlan, by string) (_ *kubedata.Plan, undo string, _ error) {
 	c := pr.Dial(pr.ClientURL())
 	defer c.Close()
-	if _, err := pr.recheck(ctx, c, p.etcd, p.shown.Space); err != nil {
-		return nil, err
+	now, err := pr.recheck(ctx, c, p.etcd, p.shown.Space)
+	if err != nil {
+		return nil, "", err
 	}
 	plan, err := p.shown.Confirm(ctx, live)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	order := control.Order{By: by, Command: "undelete"}
-	if p.found.Query.Replace {
-		order.Command += " --replace"
-	}
-	for i, d := range plan.Deletions {
-		if i == mostJournalled {
-			order.Command += fmt.Sprintf(" and %d more", len(plan.Deletions)-i)
-			break
+	order := control.Order{By: by, Command: commandOf(p.found.Query, plan.Preview)}
+	if q := p.found.Query; q.Rewind {
+		at, err := pr.present(ctx, now)
+		if err != nil {
+			return nil, "", err
 		}
-		order.Command += fmt.Sprintf(" %q as of %s", d.Ref, d.At) // `quorate report` leaves out what is quoted
+		order.Undo = undoOf(q, plan.Objects, at)
 	}
-	return plan, pr.journal(ctx, order)
+	return plan, order.Undo, pr.journal(ctx, order)
+}
+
+// commandOf describes an order for the journal. `quorate report` leaves out what is quoted.
+func commandOf(q kubedata.Query, p kubedata.Preview) string {
+	text, parts := "undelete", slice.Map(p.Deletions, func(d kubedata.Deletion) string { return fmt.Sprintf("%q as of %s", d.Ref, d.At) })
+	if q.Rewind {
+		text, parts = "rewind --at "+p.From.At(), slice.Map(p.Objects, func(o kubedata.Object) string { return fmt.Sprintf("%q", o.Ref) })
+	}
+	if q.Replace {
+		text += " --replace"
+	}
+	if q.AllowOldKey {
+		text += " --allow-old-key"
+	}
+	if more := len(parts) - mostJournalled; more > 0 {
+		parts = append(parts[:mostJournalled], fmt.Sprintf("and %d more", more))
+	}
+	return text + " " + strings.Join(parts, " ")
+}
+
+// undoOf returns the command that reverses a rewind of objects.
+func undoOf(q kubedata.Query, objects []kubedata.Object, at string) string {
+	text := "quorate rewind"
+	for _, o := range slice.Where(objects, func(o kubedata.Object) bool { return o.Action == kubedata.Replace }) {
+		text += " " + human.ShellWord(o.Short()) + strings.TrimPrefix(o.String(), o.Short())
+	}
+	if q.Prefix != "" {
+		text += " --etcd-prefix " + human.ShellWord(q.Prefix)
+	}
+	return text + " --at " + at
 }

@@ -65,17 +65,17 @@ var ErrChanged = errors.New("a client has written one of the keys meanwhile")
 
 // Put writes keys in one transaction, or in their order in several if etcd's limits are lower. Each
 // ModRevision is the one that the live key must have, or 0 if it must be missing. Put stops at the
-// first transaction that fails, and returns how many keys it has written before.
+// first transaction that fails, and returns how many keys it has written before, and the revision of the last.
 //
 // Each key ends with a revision of its own; see sharing.
-func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written int64, err error) {
+func Put(ctx context.Context, etcd Etcd, keys []*mvccpb.KeyValue) (written, revision int64, err error) {
 	a := applier{etcd: etcd, skipsNone: true}
 	var batch []*write
 	for _, kv := range keys {
 		batch = append(batch, &write{key: kv.Key, value: kv.Value, expected: kv.ModRevision, sharing: repeated})
 	}
 	err = a.apply(ctx, batch)
-	return a.Total(), err
+	return a.Total(), a.revision, err
 }
 
 func send(ctx context.Context, etcd Etcd, batch []*write) (*pb.TxnResponse, error) {
@@ -90,6 +90,7 @@ type applier struct {
 	etcd                  Etcd
 	mostWrites, mostBytes int
 	skipsNone             bool
+	revision              int64    // of the last commit
 	shared                []*write // the puts that separate has yet to repeat
 }
 
@@ -103,10 +104,11 @@ func (a *applier) commit(ctx context.Context, batch []*write) error {
 	tooLarge := errors.Is(err, rpctypes.ErrRequestTooLarge) || status.Code(err) == codes.ResourceExhausted
 	switch {
 	case err == nil && answer.Succeeded:
+		a.revision = answer.GetHeader().GetRevision()
 		for _, w := range batch {
 			a.Counts.add(w)
 			if len(batch) > 1 {
-				a.noteShared(w, answer.GetHeader().GetRevision())
+				a.noteShared(w, a.revision)
 			}
 		}
 		return nil

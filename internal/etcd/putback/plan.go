@@ -44,6 +44,9 @@ type Request struct {
 	// NeedsOwnRevision, if set, picks the values whose put or delete must end with a revision
 	// that no other key has. See sharing.
 	NeedsOwnRevision func(value []byte) bool
+	// Adapt, if set, returns what to write in place of a wanted value. now is nil for a missing key.
+	// Its error ends Prepare.
+	Adapt func(ctx context.Context, key string, wanted, now []byte) ([]byte, error)
 }
 
 // Written is the prefix under which keys change.
@@ -159,6 +162,12 @@ func (p *Plan) Close() error { return p.writes.Close() }
 // writeFor counts one key, and returns its write if it needs one.
 func (p *Plan) writeFor(ctx context.Context, pair keyfile.Pair, q Request, leases leaseCache) (w *write, err error) {
 	now, wanted := pair.Old, pair.New
+	isPut := wanted != nil && !pair.Same() && (now == nil || !q.OnlyMissing)
+	if isPut && q.Adapt != nil {
+		if wanted.Value, err = q.Adapt(ctx, string(wanted.Key), wanted.Value, now.GetValue()); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case pair.Same() && p.sharesRevision(pair, q):
 		w = &write{key: now.Key, value: now.Value, lease: now.Lease, expected: now.ModRevision}

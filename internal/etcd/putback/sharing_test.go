@@ -144,7 +144,8 @@ func putAgain(r *rig) {
 		r.remove("\xff002")
 		cancel()
 	})
-	r.must(Put(ctx, faulty{r.etcd, func(_ *pb.TxnResponse, err error) error { meanwhile(); return err }}, wanted))
+	_, _, err := Put(ctx, faulty{r.etcd, func(_ *pb.TxnResponse, err error) error { meanwhile(); return err }}, wanted)
+	r.must(nil, err)
 	values["\xff001"] = "client"
 	delete(values, "\xff002")
 	r.want("\xff", values)
