@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/etcd/builtin"
 	"github.com/quorate/quorate/internal/etcd/deaf"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/journald"
 )
@@ -251,22 +252,11 @@ var errStopped = errors.New("interrupted while reading the settings")
 // untilStopped is what read gives, unless a signal comes before: a file on a mount
 // that hangs, or a pipe without a writer, is read for ever.
 func untilStopped[A any](ctx context.Context, read func() (A, error)) (A, error) {
-	type answer struct {
-		a   A
-		err error
+	a, err := async.Await(ctx, read)
+	if err != nil && err == context.Cause(ctx) {
+		err = errStopped
 	}
-	done := make(chan answer, 1)
-	go func() {
-		a, err := read()
-		done <- answer{a, err}
-	}()
-	select {
-	case got := <-done:
-		return got.a, got.err
-	case <-ctx.Done():
-		var none A
-		return none, errStopped
-	}
+	return a, err
 }
 
 // streams are where a subcommand writes.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // This file gives a member with data its name and host when discovery does not.
@@ -52,17 +53,13 @@ func (c Config) located(ctx context.Context) Config {
 func (c Config) discoveredSoon(ctx context.Context, recorded string) (found Config, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, memberPatience)
 	defer cancel()
-	done := make(chan Config, 1)
-	go func(c Config) {
+	c = c.clone()
+	found, _ = async.Await(ctx, func() (Config, error) {
 		if c = c.discovered(ctx); c.byHostname && !c.nobody && c.Name != recorded {
 			c = c.Asked(ctx, memberPatience) // which of the two names it lists
 		}
-		done <- c
-	}(c.clone())
-	select {
-	case found = <-done:
-	case <-ctx.Done():
-	}
+		return c, nil
+	})
 	return found, ctx.Err() == nil
 }
 

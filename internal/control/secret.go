@@ -15,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 const (
@@ -69,9 +71,7 @@ func (s *Secret) Run(ctx context.Context, load func(context.Context) string) {
 			s.value.Store(value)
 		}
 		tried()
-		select {
-		case <-time.After(reloadPause):
-		case <-ctx.Done():
+		if clock.Sleep(ctx, reloadPause) != nil {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/kinds"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/pki"
 	"github.com/quorate/quorate/internal/top"
 )
@@ -230,12 +231,7 @@ const goneWithin = 100 * time.Millisecond
 func askerGone(ctx context.Context) bool {
 	for {
 		began := time.Now()
-		select {
-		case <-ctx.Done():
-			return true
-		case <-time.After(goneWithin):
-		}
-		if ctx.Err() != nil {
+		if async.Within(ctx.Done(), goneWithin) || ctx.Err() != nil {
 			return true
 		}
 		if time.Since(began) < 3*goneWithin { // else we were held up just now

@@ -183,9 +183,7 @@ func (d *devSupervisor) stopAll() {
 		_ = a.cmd.Process.Signal(syscall.SIGTERM)
 	}
 	for _, a := range d.agents {
-		select {
-		case <-a.done:
-		case <-time.After(40 * time.Second):
+		if !async.Within(a.done, 40*time.Second) {
 			_ = a.cmd.Process.Kill()
 			<-a.done
 		}

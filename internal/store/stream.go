@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // The limits on a stream. It may take as long as it likes while bytes move.
@@ -123,10 +125,7 @@ func (s *Store) Upload(ctx context.Context, key string, r io.Reader) (int64, err
 		return struct{}{}, s.guarded().Upload(reporting(ctx, dog), full, src)
 	})
 	if src.n.Load() >= partSize { // the process may exit next, and S3 must first be told to discard the parts
-		select {
-		case <-ended:
-		case <-time.After(abortLimit):
-		}
+		async.Within(ended, abortLimit)
 	}
 	return src.n.Load(), s.wrap("uploading", key, err)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -63,10 +64,7 @@ func (sv *Supervisor) askOwn(ctx context.Context) reply {
 	if sv.inquiry == nil {
 		sv.inquiry = sv.inquire(ctx)
 	}
-	select {
-	case <-sv.inquiry.done:
-	case <-time.After(sv.quorum.patience()):
-	}
+	async.Within(sv.inquiry.done, sv.quorum.patience())
 	r := sv.inquiry.reply()
 	if !r.ended.IsZero() {
 		sv.inquiry = nil

@@ -197,9 +197,7 @@ func (h *Holder) died(err error) error {
 // it would leave clients deaf.
 func (h *Holder) finish() {
 	h.in.Close()
-	select {
-	case <-h.ended:
-	case <-time.After(lateBy):
+	if !async.Within(h.ended, lateBy) {
 		_ = h.cmd.Process.Kill()
 		<-h.ended
 	}

@@ -1,6 +1,10 @@
 package gate
 
-import "time"
+import (
+	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
+)
 
 // electionHold bounds AwaitElection. If the leader is alive, Raft has reconnected by then.
 const electionHold = 150 * time.Millisecond
@@ -16,9 +20,6 @@ func (g *Gate) AwaitElection(r Raft, peer uint64) {
 	g.shut()
 	go func() {
 		defer g.open()
-		select {
-		case <-changed:
-		case <-time.After(electionHold):
-		}
+		async.Within(changed, electionHold)
 	}()
 }

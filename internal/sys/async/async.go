@@ -1,7 +1,11 @@
-// Package async runs calls concurrently, and tells whether one has ended.
+// Package async runs calls concurrently, and waits for their end.
 package async
 
-import "sync"
+import (
+	"context"
+	"sync"
+	"time"
+)
 
 // Map calls do for all elements at once, and returns the results in their order.
 func Map[A, B any](all []A, do func(A) B) []B {
@@ -21,5 +25,32 @@ func Closed(c <-chan struct{}) bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// Within waits for a channel to be closed, and reports whether that happens before the limit.
+func Within(c <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-c:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// Await returns the result of call, or the cause of ctx's end if that comes first. call then goes on.
+func Await[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
+	var value T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		value, err = call()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return value, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
 	}
 }

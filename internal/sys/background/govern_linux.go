@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 const (
@@ -133,7 +135,7 @@ func (g *governor) watch(pid int, wakes bool, ended <-chan struct{}) (rested tim
 // whether that is over.
 func (g *governor) work(long time.Duration, ended <-chan struct{}) bool {
 	began, before, had := time.Now(), spent(g.pids), moved(g.pids)
-	for !over(ended, long) {
+	for !async.Within(ended, long) {
 		if time.Since(began) >= starved || spent(g.pids)-before >= long/2 || moved(g.pids)-had >= still {
 			return false
 		}
@@ -152,14 +154,14 @@ func (g *governor) rest(pid int, long time.Duration, ended <-chan struct{}) {
 	g.signal(unix.SIGSTOP)
 	defer g.signal(unix.SIGCONT)
 	if !look {
-		over(ended, long)
+		async.Within(ended, long)
 		return
 	}
-	if over(ended, long/2) {
+	if async.Within(ended, long/2) {
 		return
 	}
 	from, since := useOfAll(), time.Now()
-	if over(ended, long/2) {
+	if async.Within(ended, long/2) {
 		return
 	}
 	processors, disk := usedSince(from, since)
@@ -172,15 +174,5 @@ func (g *governor) rest(pid int, long time.Duration, ended <-chan struct{}) {
 func (g *governor) signal(s unix.Signal) {
 	for _, p := range g.pids {
 		_ = unix.Kill(p, s) // nothing, if it has ended
-	}
-}
-
-// over waits for so long, or for the end.
-func over(ended <-chan struct{}, wait time.Duration) bool {
-	select {
-	case <-ended:
-		return true
-	case <-time.After(wait):
-		return false
 	}
 }

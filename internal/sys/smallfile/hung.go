@@ -70,10 +70,7 @@ func AwaitFor[T any](limit time.Duration, key string, call func() (T, error)) (n
 		delete(stuck, key)
 		close(done)
 	}()
-	select {
-	case <-done:
-	case <-time.After(limit):
-	}
+	async.Within(done, limit)
 	mu.Lock()
 	defer mu.Unlock()
 	if async.Closed(done) {

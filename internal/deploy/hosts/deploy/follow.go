@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/control"
 	"github.com/quorate/quorate/internal/status"
+	"github.com/quorate/quorate/internal/sys/clock"
 )
 
 // pace is the time between two looks at what is followed.
@@ -35,9 +36,7 @@ func (f *Fleet) until(ctx context.Context, what string, look func(context.Contex
 			said = missing
 			f.Say("", missing)
 		}
-		select {
-		case <-time.After(pace):
-		case <-limited.Done():
+		if clock.Sleep(limited, pace) != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

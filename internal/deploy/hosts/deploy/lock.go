@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // beat is how often we tell the holder that we are there.
@@ -90,10 +92,7 @@ func (n *Node) hold(ctx context.Context, lost func()) (said string, release func
 		letGo()
 		in.Close()
 		fromHost.Close()
-		select {
-		case <-ended:
-		case <-time.After(5 * time.Second): // the connection hangs
-		}
+		async.Within(ended, 5*time.Second) // the connection may hang
 		cancel()
 		<-ended
 		beats.Wait()
@@ -103,12 +102,7 @@ func (n *Node) hold(ctx context.Context, lost func()) (said string, release func
 // keepTelling writes a line a beat until the holder has ended, or hears no more.
 func keepTelling(holder io.Writer, ended <-chan struct{}) {
 	for {
-		if _, err := io.WriteString(holder, "\n"); err != nil {
-			return
-		}
-		select {
-		case <-time.After(beat):
-		case <-ended:
+		if _, err := io.WriteString(holder, "\n"); err != nil || async.Within(ended, beat) {
 			return
 		}
 	}

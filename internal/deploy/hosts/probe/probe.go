@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/internal/deploy/hosts"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/volume"
 )
 
@@ -56,28 +57,16 @@ func Run(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err := answer.Encode(Ready{true}); err != nil {
 		return err
 	}
-	var started Go
-	if err := within(ctx, func() error { return lines.Decode(&started) }); err != nil {
+	read := func() (any, error) { return nil, lines.Decode(new(Go)) } // it ends with the process
+	if _, err := async.Await(ctx, read); err != nil {
 		return fmt.Errorf("waiting for the others: %w", err)
 	}
 	m.Calls = call(ctx, task)
 	if err := answer.Encode(m); err != nil {
 		return err
 	}
-	_ = within(ctx, func() error { return lines.Decode(&started) }) // the end of in
+	_, _ = async.Await(ctx, read) // the end of in
 	return nil
-}
-
-// within gives up on a read with the context; the read ends with the process.
-func within(ctx context.Context, read func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- read() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // disk measures where the data will be: the nearest directory that is there.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // Conn is a connection to one host. Safe for concurrent use until Close.
@@ -82,9 +84,7 @@ func (c *Conn) opened(ctx context.Context) error {
 // Close ends the connection, and with it whatever still runs through it.
 func (c *Conn) Close() error {
 	_ = c.master.Process.Signal(syscall.SIGTERM) // it may have ended
-	select {
-	case <-c.ended:
-	case <-time.After(5 * time.Second):
+	if !async.Within(c.ended, 5*time.Second) {
 		_ = c.master.Process.Kill()
 		<-c.ended
 	}
