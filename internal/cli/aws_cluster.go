@@ -16,6 +16,7 @@ import (
 	peers "github.com/quorate/quorate/internal/peers/aws"
 	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // findCluster reads as much of the cluster as the deployer may. unread is why it knows no more.
@@ -49,7 +50,7 @@ func (f foundStacks) findCluster(ctx context.Context, p stack.Params) (found sta
 
 // runs reports that a machine of the stack is in service, or may be.
 func (f foundStacks) runs(ctx context.Context, name string) bool {
-	all, errs := inEach(f.regions, func(r *deploy.Region) (deploy.Status, error) { return r.Status(ctx, name) })
+	all, errs := async.Try(f.regions, func(r *deploy.Region) (deploy.Status, error) { return r.Status(ctx, name) })
 	for i, s := range all {
 		serves := slices.ContainsFunc(s.Instances, func(m deploy.Instance) bool { return m.Lifecycle == "InService" })
 		if serves || errs[i] != nil && f.stacks[i].Resources != nil {

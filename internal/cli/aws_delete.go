@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
@@ -116,7 +117,7 @@ func printDeletion(out io.Writer, d *deploy.Deletion) {
 func deleteAll(ctx context.Context, out io.Writer, ends []*deploy.Deletion, regions []*deploy.Region) error {
 	deleting := slice.Map(ends, func(d *deploy.Deletion) string { return d.Region })
 	board := boardOf(out, deleting...)
-	_, errs := inEach(ends, func(d *deploy.Deletion) (any, error) {
+	_, errs := async.Try(ends, func(d *deploy.Deletion) (any, error) {
 		r := regions[slices.Index(names(regions), d.Region)]
 		op, err := d.Execute(ctx)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
 	"github.com/quorate/quorate/internal/deploy/stack/keys"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
@@ -28,7 +29,7 @@ func findStacks(ctx context.Context, name string, regions []string) (f foundStac
 	if f.regions, err = (deployed{Regions: regions}).open(ctx); err != nil {
 		return f, err
 	}
-	stacks, errs := inEach(f.regions, func(r *deploy.Region) (deploy.Deployed, error) { return r.Deployed(ctx, name) })
+	stacks, errs := async.Try(f.regions, func(r *deploy.Region) (deploy.Deployed, error) { return r.Deployed(ctx, name) })
 	if err := errors.Join(errs...); err != nil {
 		return f, err
 	}

@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/quorate/quorate/internal/deploy/stack"
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
@@ -136,15 +135,4 @@ func (c awsDeployCmd) checkTurns(prepared []deploy.Prepared) error {
 		return fmt.Errorf("in-turn: required to add %s, because agents that do not look there yet would remove its members", strings.Join(added, ","))
 	}
 	return nil
-}
-
-// inEach asks all regions or hosts at once, so that those that hang do not add up.
-func inEach[P, T any](places []P, ask func(P) (T, error)) ([]T, []error) {
-	answers, errs := make([]T, len(places)), make([]error, len(places))
-	var all sync.WaitGroup
-	for i, p := range places {
-		all.Go(func() { answers[i], errs[i] = ask(p) })
-	}
-	all.Wait()
-	return answers, errs
 }

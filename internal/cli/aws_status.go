@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/quorate/quorate/internal/deploy/stack/deploy"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -53,7 +54,7 @@ func (c awsStatusCmd) Run(ctx context.Context, to streams) error {
 		errs = append(errs, followAll(ctx, to.err, c.Stack, regions))
 	}
 	all, healthy := []deploy.Status{}, true
-	stacks, failed := inEach(regions, func(r *deploy.Region) (deploy.Status, error) { return r.Status(ctx, c.Stack) })
+	stacks, failed := async.Try(regions, func(r *deploy.Region) (deploy.Status, error) { return r.Status(ctx, c.Stack) })
 	for i, s := range stacks {
 		if failed[i] != nil {
 			errs = append(errs, failed[i])
@@ -80,7 +81,7 @@ func (c awsStatusCmd) Run(ctx context.Context, to streams) error {
 // followAll follows what goes on in the regions, if anything.
 func followAll(ctx context.Context, out io.Writer, name string, regions []*deploy.Region) error {
 	board := boardOf(out, names(regions)...)
-	_, errs := inEach(regions, func(r *deploy.Region) (any, error) {
+	_, errs := async.Try(regions, func(r *deploy.Region) (any, error) {
 		op, busy, err := r.Running(ctx, name)
 		if busy && err == nil {
 			err = r.Follow(ctx, op, func(p deploy.Progress) { board.Show(r.Name, p) })

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
 	"github.com/quorate/quorate/internal/control"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/slice"
 	"github.com/quorate/quorate/internal/sys/tlsfiles"
 )
@@ -49,16 +50,16 @@ func serverBehind(ctx context.Context, node config.Config, given givenFlags) ser
 		}
 	}
 	isNode := nodeHosts(ctx, node)
-	all, _ := inEach(endpoints, func(endpoint string) (server, error) {
+	all := async.Map(endpoints, func(endpoint string) server {
 		host, port, err := net.SplitHostPort(hostPort(endpoint))
 		isVerified := !given.has("cacert", "insecure-skip-tls-verify") // by etcdctl, against the node's CA
 		switch scheme, _, _ := strings.Cut(strings.ToLower(endpoint), ":"); {
 		case scheme == "http", scheme == "unix", scheme == "unixs", err != nil:
-			return server{kind: serverPlain}, nil
+			return server{kind: serverPlain}
 		case isVerified && port == strconv.Itoa(node.ClientPort) && isNode(func(h string) bool { return h == host }):
-			return server{kind: serverMember}, nil
+			return server{kind: serverMember}
 		}
-		return handshake(ctx, node.Files(), net.JoinHostPort(host, port), isNode), nil
+		return handshake(ctx, node.Files(), net.JoinHostPort(host, port), isNode)
 	})
 	return slices.MaxFunc(all, func(a, b server) int { return cmp.Compare(a.kind, b.kind) })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/hosts/deploy"
 	"github.com/quorate/quorate/internal/deploy/hosts/probe"
 	"github.com/quorate/quorate/internal/deploy/hosts/ssh"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/input"
 )
 
@@ -92,7 +93,7 @@ func (s sshHosts) connect(ctx context.Context, all []hosts.Host) ([]*deploy.Node
 // reach opens a connection to every host at once, and says of each that it does
 // not reach why. It calls one for each that it does. The function ends them.
 func (s sshHosts) reach(ctx context.Context, all []hosts.Host, one func()) ([]*deploy.Node, func(), []error) {
-	conns, errs := inEach(all, func(h hosts.Host) (*ssh.Conn, error) {
+	conns, errs := async.Try(all, func(h hosts.Host) (*ssh.Conn, error) {
 		conn, err := ssh.Open(ctx, s.options(), h.Dest)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", h.Name, err)

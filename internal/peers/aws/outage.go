@@ -5,8 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/sys/async"
 )
 
 // outageGrace is how long the other regions get once one has answered. It is below slow,
@@ -59,28 +60,22 @@ func (o *outages) ask(ctx context.Context, at place, regions []clients, one func
 func (o *outages) gather(ctx context.Context, at place, regions []clients, one func(context.Context, clients) (answer, error)) ([]answer, []error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	answers, errs := make([]answer, len(regions)), make([]error, len(regions))
-	var work sync.WaitGroup
-	for i, c := range regions {
-		work.Go(func() {
-			a, err := one(ctx, c)
-			if err == nil {
-				_, err = a.peers(at)
-			}
-			if err != nil && errors.Is(context.Cause(ctx), errLate) {
-				err = errLate
-			}
-			if err != nil {
-				errs[i] = err
-				return
-			}
-			if answers[i] = a; a.lists() {
-				time.AfterFunc(o.grace, func() { cancel(errLate) }) // after the return, it does nothing
-			}
-		})
-	}
-	work.Wait()
-	return answers, errs
+	return async.Try(regions, func(c clients) (answer, error) {
+		a, err := one(ctx, c)
+		if err == nil {
+			_, err = a.peers(at)
+		}
+		if err != nil && errors.Is(context.Cause(ctx), errLate) {
+			err = errLate
+		}
+		if err != nil {
+			return answer{}, err
+		}
+		if a.lists() {
+			time.AfterFunc(o.grace, func() { cancel(errLate) }) // after the return, it does nothing
+		}
+		return a, nil
+	})
 }
 
 // lists says that the answer names a machine.

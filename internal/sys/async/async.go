@@ -9,13 +9,19 @@ import (
 
 // Map calls do for all elements at once, and returns the results in their order.
 func Map[A, B any](all []A, do func(A) B) []B {
-	out := make([]B, len(all))
+	out, _ := Try(all, func(a A) (B, error) { return do(a), nil })
+	return out
+}
+
+// Try is Map for calls that may fail. A failure ends no other call.
+func Try[A, B any](all []A, do func(A) (B, error)) ([]B, []error) {
+	out, errs := make([]B, len(all)), make([]error, len(all))
 	var wg sync.WaitGroup
 	for i, a := range all {
-		wg.Go(func() { out[i] = do(a) })
+		wg.Go(func() { out[i], errs[i] = do(a) })
 	}
 	wg.Wait()
-	return out
+	return out, errs
 }
 
 // Closed reports, without waiting, that a channel is closed. Nothing may be sent on it.
