@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // manCommand is the hidden command with which `make dist` writes the manual pages.
@@ -117,22 +119,13 @@ func (p *roff) options(n *kong.Node) {
 	for _, argument := range n.Positional {
 		p.item(argument.Summary(), argument.Help)
 	}
-	titles, flags := []string{""}, map[string][]*kong.Flag{}
-	for _, f := range slices.Concat(n.AllFlags(true)...) {
-		var title string
-		if f.Group != nil {
-			title = f.Group.Title
-		}
-		if !slices.Contains(titles, title) {
-			titles = append(titles, title)
-		}
-		flags[title] = append(flags[title], f)
-	}
-	for _, title := range titles {
+	// The first flag is --help, which has no group.
+	titleOf := func(f *kong.Flag) string { return cmp.Or(f.Group, new(kong.Group)).Title }
+	for title, flags := range slice.Groups(slices.Concat(n.AllFlags(true)...), titleOf) {
 		if title != "" {
 			p.text(".SS", title)
 		}
-		for _, f := range flags[title] {
+		for _, f := range flags {
 			p.item(f.String(), manFlagHelp(f))
 		}
 	}

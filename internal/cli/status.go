@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/status"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/input"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // statusCmd shows the cluster: its exit code is 0 healthy, 1 degraded, 2 no quorum.
@@ -203,20 +204,11 @@ func canLose(kind string, s *status.Spread) []string {
 
 // printWhy says what is the matter with nodes, once for all that have the same reason.
 func printWhy(out io.Writer, format string, nodes []control.Node, of func(control.Node) string) {
-	var whys []string
-	names := map[string][]string{}
-	for _, n := range nodes {
-		why := of(n)
-		if why == "" {
-			continue
+	for why, alike := range slice.Groups(nodes, of) {
+		if why != "" {
+			names := slice.Map(alike, func(n control.Node) string { return n.Name })
+			fmt.Fprintf(out, format+"\n", strings.Join(names, ", "), why)
 		}
-		if names[why] == nil {
-			whys = append(whys, why)
-		}
-		names[why] = append(names[why], n.Name)
-	}
-	for _, why := range whys {
-		fmt.Fprintf(out, format+"\n", strings.Join(names[why], ", "), why)
 	}
 }
 

@@ -19,24 +19,11 @@ var keyDirs = []string{"tls-dir", "backup-key-dir"}
 // dropped are settings and variables that are in force and that this deployment
 // does not give: who forgets --store ends no backups. Hosts alike are told of once.
 func (j *judge) dropped(all []Looked) {
-	lacks := map[string][]string{} // names of hosts, by what they would lose
-	var order []string
-	for _, l := range all {
-		lost := j.wanted.lost(l.Facts)
-		if lost == "" {
-			continue
+	for lost, alike := range slice.Groups(all, func(l Looked) string { return j.wanted.lost(l.Facts) }) {
+		names := slice.Map(alike, func(l Looked) string { return l.Host.Name })
+		if lost != "" {
+			j.no(strings.Join(names, ", "), "%s %s", english.PluralWord(len(alike), "its", "their"), lost)
 		}
-		if lacks[lost] == nil {
-			order = append(order, lost)
-		}
-		lacks[lost] = append(lacks[lost], l.Host.Name)
-	}
-	for _, lost := range order {
-		its := "its"
-		if len(lacks[lost]) > 1 {
-			its = "their"
-		}
-		j.no(strings.Join(lacks[lost], ", "), "%s %s", its, lost)
 	}
 }
 

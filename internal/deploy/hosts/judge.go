@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+
 	"github.com/quorate/quorate/internal/sys/slice"
 )
 
@@ -182,23 +183,17 @@ func (j *judge) measured(l Looked) {
 // calls names each pair of hosts once, with all of its ports.
 func (j *judge) calls(name string, calls []Call) {
 	type pair struct{ to, why string }
-	ports := map[pair][]string{}
-	var order []pair
-	for _, c := range calls {
-		if c.Error == "" && c.Other == "" {
-			continue
-		}
-		p := pair{c.To, c.Error}
+	pairOf := func(c Call) pair {
 		if c.Other != "" {
-			p.why = "host " + c.Other + " answers there"
+			return pair{c.To, "host " + c.Other + " answers there"}
 		}
-		if ports[p] == nil {
-			order = append(order, p)
-		}
-		ports[p] = append(ports[p], fmt.Sprint(c.Port.Number))
+		return pair{c.To, c.Error}
 	}
-	for _, p := range order {
-		j.no(name, "it cannot reach %s at %s: %s", p.to, strings.Join(ports[p], ", "), p.why)
+	for p, alike := range slice.Groups(calls, pairOf) {
+		if p.why != "" {
+			ports := slice.Map(alike, func(c Call) string { return fmt.Sprint(c.Port.Number) })
+			j.no(name, "it cannot reach %s at %s: %s", p.to, strings.Join(ports, ", "), p.why)
+		}
 	}
 }
 

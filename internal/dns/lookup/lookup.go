@@ -77,24 +77,16 @@ func addresses(ctx context.Context, resolver, name string) (out Server) {
 // wanted. recursive asks a resolver, else a zone's own server.
 func Missing(ctx context.Context, server Server, wanted []cluster.Record, recursive bool) ([]string, error) {
 	type key struct{ name, kind string }
-	sets := map[key][]string{}
-	var order []key
-	for _, r := range wanted {
-		k := key{r.Name, r.Type}
-		if sets[k] == nil {
-			order = append(order, k)
-		}
-		sets[k] = append(sets[k], r.Data)
-	}
 	var missing []string
-	for _, k := range order {
+	for k, set := range slice.Groups(wanted, func(r cluster.Record) key { return key{r.Name, r.Type} }) {
+		data := slice.Map(set, func(r cluster.Record) string { return r.Data })
 		kind := dns.StringToType[k.kind]
 		var answer []dns.RR
 		var err error
 		if answer, server, err = askAny(ctx, server, k.name, kind, recursive); err != nil {
 			return nil, fmt.Errorf("asking for %s %s: %w", k.name, k.kind, err)
 		}
-		missing = append(missing, compare(k.name+" "+k.kind, sets[k], values(answer, kind))...)
+		missing = append(missing, compare(k.name+" "+k.kind, data, values(answer, kind))...)
 	}
 	return missing, nil
 }

@@ -2,7 +2,10 @@
 // No function changes its argument, and an empty result is nil.
 package slice
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // Map returns f of each element, in order.
 func Map[A, B any](all []A, f func(A) B) (out []B) {
@@ -44,4 +47,17 @@ func Sum[T any, N ~int | ~int64 | ~uint64](all []T, f func(T) N) (sum N) {
 		sum += f(x)
 	}
 	return sum
+}
+
+// Groups yields the elements that share a key. The keys come in the order of their first elements.
+func Groups[T any, K comparable](all []T, keyOf func(T) K) iter.Seq2[K, []T] {
+	return func(yield func(K, []T) bool) {
+		keys := Map(all, keyOf)
+		for i, key := range keys {
+			isFirst := slices.Index(keys, key) == i
+			if isFirst && !yield(key, Where(all[i:], func(x T) bool { return keyOf(x) == key })) {
+				return
+			}
+		}
+	}
 }
