@@ -34,7 +34,7 @@ func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Write
 	case extractSubcommand:
 		return serveJob(withHistory(extractPrefix))
 	case lastStateSubcommand:
-		return serveJob(readLastState)
+		return serveJob(withHistory(readLastState))
 	case findSubcommand:
 		return serveJob(withHistory(findDeleted))
 	}

@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"strings"
 
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -10,41 +9,31 @@ import (
 	"github.com/quorate/quorate/internal/backup/timeline"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
-	"github.com/quorate/quorate/internal/sys/reserve"
 )
 
-// lastStateSubcommand is the agent's own subcommand for a lastStateJob.
+// lastStateSubcommand is the agent's own subcommand for readLastState.
 const lastStateSubcommand = "read-last-state"
 
-// lastStateJob counts the keys at the end of one history.
-type lastStateJob struct {
-	Stored  config.Stored
-	At, Dir string
-	Protect reserve.Etcd
-}
+// lastStateQuery names one history, and a directory for temporary files.
+type lastStateQuery struct{ At, Dir string }
 
-// lastReader runs the job in a child process, as historyReader does.
+// lastReader is a historyReader for readLastState.
 func lastReader(c config.Config) agent.LastReader {
-	if c.Store == "" || strings.HasPrefix(c.Store, "mem:") {
+	read := historyReader[lastStateQuery, cluster.LastState](c, lastStateSubcommand, "counting the keys")
+	if read == nil {
 		return nil
 	}
 	return func(ctx context.Context, at, dir string) (cluster.LastState, error) {
-		return runJob[cluster.LastState](ctx, lastStateSubcommand, lastStateJob{storedOf(c), at, dir, protectedEtcd(c)}, extractGrace, asOthers)
+		return read(ctx, lastStateQuery{at, dir})
 	}
 }
 
-// readLastState is the child process.
-func readLastState(ctx context.Context, j lastStateJob) (none cluster.LastState, _ error) {
-	reserve.Protect(j.Protect)
+// readLastState counts the keys at the end of that history.
+func readLastState(ctx context.Context, st *archive.Archive, j lastStateQuery) (none cluster.LastState, _ error) {
 	cut, err := replay.ParseCut(j.At)
 	if err != nil {
 		return none, err
 	}
-	st, err := archive.Open(ctx, j.Stored)
-	if err != nil {
-		return none, err
-	}
-	defer st.Close()
 	SaveMemory()
 	return timeline.New(st, timeline.Options{Dir: j.Dir, Progress: func(string, int64, int64) {}, Warn: func(string) {}}).LastState(ctx, cut.In)
 }

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/quorate/quorate/internal/backup"
 	"github.com/quorate/quorate/internal/backup/archive"
@@ -18,7 +17,9 @@ import (
 	"github.com/quorate/quorate/internal/doctor"
 	"github.com/quorate/quorate/internal/ledger"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // survey gathers the facts from which `quorate ssh deploy` makes its plan. It writes nothing.
@@ -143,27 +144,21 @@ func (s *start) previewRestore(ctx context.Context, st *store.Store, out *hosts.
 }
 
 // running asks the members' agents. A cluster that this host cannot reach still vetoes a restore through the store.
-func (s *start) running(ctx context.Context, members []cluster.Member) (found []string) {
+func (s *start) running(ctx context.Context, members []cluster.Member) []string {
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	for _, m := range members {
-		for _, raw := range m.PeerURLs {
-			asking.Go(func() {
-				u, err := url.Parse(raw)
-				if err != nil {
-					return
-				}
-				r, err := control.NewClient(s.agentAt(u.Hostname(), s.Config.AgentPort), s.Parts.HTTP).Report(ctx)
-				mu.Lock()
-				defer mu.Unlock()
-				if err == nil && r.Cluster == s.Config.Cluster && r.Name == m.Name && r.Disk.State == cluster.DiskData {
-					found = append(found, m.Name+" ("+u.Hostname()+")")
-				}
-			})
-		}
-	}
-	asking.Wait()
-	return found
+	names := async.Map(members, func(m cluster.Member) []string {
+		return async.Map(m.PeerURLs, func(raw string) string {
+			u, err := url.Parse(raw)
+			if err != nil {
+				return ""
+			}
+			r, err := control.NewClient(s.agentAt(u.Hostname(), s.Config.AgentPort), s.Parts.HTTP).Report(ctx)
+			if err != nil || r.Cluster != s.Config.Cluster || r.Name != m.Name || r.Disk.State != cluster.DiskData {
+				return ""
+			}
+			return m.Name + " (" + u.Hostname() + ")"
+		})
+	})
+	return slice.Without(slices.Concat(names...), []string{""})
 }
