@@ -9,6 +9,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"github.com/quorate/quorate/internal/agent"
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/config"
@@ -263,9 +265,4 @@ func (c *recoverCmd) backupLine(s plan.Stakes, now time.Time, listed []cluster.B
 	return line + ": as far as the log of " + newest.Name
 }
 
-func entries(n uint64) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return fmt.Sprint(n, " entries")
-}
+func entries(n uint64) string { return fmt.Sprint(n, " ", english.PluralWord(int(n), "entry", "")) }

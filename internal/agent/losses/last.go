@@ -75,9 +75,5 @@ func (ls *Losses) readLast(ctx context.Context, loss cluster.Loss, limit time.Du
 		return none, err
 	}
 	defer os.RemoveAll(dir)
-	last, err := ls.ReadLast(ctx, loss.Path, dir)
-	if err != nil {
-		return none, err
-	}
-	return last, nil
+	return ls.ReadLast(ctx, loss.Path, dir)
 }

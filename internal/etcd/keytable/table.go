@@ -95,9 +95,6 @@ func (t *Table) Close() error { return errors.Join(t.snapshot.close(), t.spill.c
 // Revision is the revision of the keys.
 func (t *Table) Revision() int64 { return t.revision }
 
-// Compacted is the revision of the last compaction, or 0.
-func (t *Table) Compacted() int64 { return max(0, t.compacted) }
-
 // Err returns the first failure to read or write a value. etcd's apply code does not pass
 // such errors on, so check after each entry: the table is then wrong.
 func (t *Table) Err() error { return t.err }

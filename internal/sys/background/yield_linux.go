@@ -93,7 +93,8 @@ func tree(pid int, attr *unix.SchedAttr, disk uintptr) {
 func below(pid int) []int {
 	of := childrenOf
 	if _, err := os.Stat(proc(pid, "task", strconv.Itoa(pid), "children")); errors.Is(err, os.ErrNotExist) {
-		of = childrenAmong(processes()) // a kernel that does not tell
+		children := processes() // a kernel that does not tell
+		of = func(pid int) []int { return children[pid] }
 	}
 	all := []int{pid}
 	for i := 0; i < len(all); i++ { // it grows meanwhile
@@ -131,5 +132,3 @@ func processes() map[int][]int {
 	}
 	return children
 }
-
-func childrenAmong(all map[int][]int) func(int) []int { return func(pid int) []int { return all[pid] } }

@@ -116,10 +116,7 @@ func SameOwner(path string) error {
 	if err != nil {
 		return err
 	}
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return nil
-	}
+	s := info.Sys().(*syscall.Stat_t)
 	if err := os.Lchown(path, int(s.Uid), int(s.Gid)); err != nil {
 		return fmt.Errorf("changing the owner of %s to that of its parent: %w", path, err)
 	}

@@ -184,14 +184,6 @@ func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-func poolFrom(pem []byte) (*x509.CertPool, error) {
-	certs, err := certificates(pem)
-	if err != nil {
-		return nil, err
-	}
-	return pool(certs), nil
-}
-
 func current(cert *x509.Certificate, now time.Time) error {
 	switch {
 	case now.After(cert.NotAfter):

@@ -36,7 +36,10 @@ func newWatch(f Files) *watch {
 		roots: &cached[*x509.CertPool]{
 			what:  "certificate authority",
 			paths: []string{f.CA},
-			parse: func(pem [][]byte) (*x509.CertPool, error) { return poolFrom(pem[0]) },
+			parse: func(pem [][]byte) (*x509.CertPool, error) {
+				certs, err := certificates(pem[0])
+				return pool(certs), err
+			},
 		},
 	}
 }

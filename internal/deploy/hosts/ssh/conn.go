@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,12 +122,7 @@ type ExitError struct {
 	Said string // the end of its standard error
 }
 
-func (e *ExitError) Error() string {
-	if e.Said == "" {
-		return fmt.Sprintf("exit code %d", e.Code)
-	}
-	return e.Said
-}
+func (e *ExitError) Error() string { return cmp.Or(e.Said, fmt.Sprintf("exit code %d", e.Code)) }
 
 // apart puts a client into a process group of its own: an interrupt typed at
 // the terminal is ours to handle, and undoing needs the connection.

@@ -7,6 +7,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation"
 	"github.com/aws/aws-sdk-go-v2/service/cloudformation/types"
+
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
 
@@ -33,10 +35,6 @@ func (r *Region) Deleted(ctx context.Context, name string) (ids []string, err er
 // Made returns the physical ID of a resource that the stack has or has left behind, or "".
 func (r *Region) Made(ctx context.Context, nameOrID, logical string) (string, error) {
 	all, err := r.resources(ctx, nameOrID)
-	for _, one := range all {
-		if one.Logical == logical {
-			return one.Physical, nil
-		}
-	}
-	return "", err
+	made, _ := cluster.First(all, func(one resource) bool { return one.Logical == logical })
+	return made.Physical, err
 }
