@@ -1,12 +1,14 @@
 package publish
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // Owner is who has claimed a name. The claim is a TXT record below that name,
@@ -32,13 +34,11 @@ func (o Owner) text() string {
 
 // readOwners reads a claim: whose every value is that text has written. Any
 // other value beside these, a hand's, claims nothing.
-func readOwners(s Set) (out []Owner) {
-	for _, v := range s.Values {
-		if o, ok := readOwner(v); ok && s.Type == "TXT" {
-			out = append(out, o)
-		}
+func readOwners(s Set) []Owner {
+	if s.Type != "TXT" {
+		return nil
 	}
-	return out
+	return slice.Pick(s.Values, readOwner)
 }
 
 func readOwner(value string) (Owner, bool) {
@@ -60,14 +60,7 @@ func readOwner(value string) (Owner, bool) {
 
 // mayTakeAll says whether w may write to a name that all of these have claimed,
 // or why not.
-func (w Wish) mayTakeAll(claims []Owner) (why string) {
-	for _, c := range claims {
-		if why := w.mayTake(c); why != "" {
-			return why
-		}
-	}
-	return ""
-}
+func (w Wish) mayTakeAll(claims []Owner) (why string) { return cmp.Or(slice.Map(claims, w.mayTake)...) }
 
 // mayTake says whether w may write to a name that c has claimed, or why not. An
 // earlier epoch's claim is taken whatever its id: each epoch's etcd has an id of

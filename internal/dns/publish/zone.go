@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,23 +54,12 @@ type Change struct {
 }
 
 // Set is the one that is changed: as it will be, or else as it was.
-func (c Change) Set() Set {
-	if c.After != nil {
-		return *c.After
-	}
-	return *c.Before
-}
+func (c Change) Set() Set { return *cmp.Or(c.After, c.Before) }
 
 // String is one line for people: what comes (+), goes (-) and stays.
 func (c Change) String() string {
 	s := c.Set()
-	var before, after Set
-	if c.Before != nil {
-		before = *c.Before
-	}
-	if c.After != nil {
-		after = *c.After
-	}
+	before, after := cmp.Or(c.Before, new(Set)), cmp.Or(c.After, new(Set))
 	removed := slice.Map(slice.Without(before.Values, after.Values), func(v string) string { return "-" + v })
 	added := slice.Map(slice.Without(after.Values, before.Values), func(v string) string { return "+" + v })
 	parts := append(removed, added...)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -192,7 +193,6 @@ func (c clients) tagged(ctx context.Context, key, value string) (answer, error) 
 		return answer{region: c.region, vacant: errors.New("no instance has the tag; ignoring this answer")}, nil
 	}
 	a := answer{region: c.region, account: account, machines: byID(found)}
-	var names []string
 	ids := slice.Pick(found, func(i ec2types.Instance) (string, bool) {
 		return aws.ToString(i.InstanceId), i.State == nil || i.State.Name != ec2types.InstanceStateNameTerminated
 	})
@@ -204,11 +204,8 @@ func (c clients) tagged(ctx context.Context, key, value string) (answer, error) 
 			return answer{}, err
 		}
 	}
-	for _, m := range a.places {
-		if !slices.Contains(names, m.group) {
-			names = append(names, m.group)
-		}
-	}
+	names := slice.Map(slices.Collect(maps.Values(a.places)), func(m membership) string { return m.group })
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	groups, err := c.describe(ctx, names)
 	if err == nil && len(groups) != len(names) {
 		err = fmt.Errorf("found only %d of %d Auto Scaling groups", len(groups), len(names))

@@ -87,9 +87,7 @@ func (s *Source) look(ctx context.Context) (cluster.View, error) {
 		return cluster.View{}, fmt.Errorf("asking AWS for %s: %w", s.at, err)
 	}
 	view.Site = site(s.at.key, s.at.value+s.own, answers)
-	for i, p := range view.Peers {
-		view.Peers[i] = s.ports.Fill(p)
-	}
+	view.Peers = slice.Map(view.Peers, s.ports.Fill)
 	if err := check(view); err != nil {
 		return cluster.View{}, fmt.Errorf("asking AWS for %s: %w", s.at, err)
 	}

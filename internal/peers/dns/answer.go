@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/peers/entry"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/slice"
 )
 
@@ -71,7 +72,8 @@ func (r *resolver) srv(ctx context.Context, service string) ([]target, error) {
 		return nil, err
 	}
 	targets, err := targetsOf(records)
-	return targets, wrap("SRV "+strings.TrimSuffix(service, "."), err)
+	failure.During(&err, "SRV "+strings.TrimSuffix(service, "."))
+	return targets, err
 }
 
 // targetsOf reads a set. Weights and priorities do not count: all are members.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/quorate/quorate/internal/sys/failure"
 )
 
 // errNone says that a server knows for sure that there is no such record.
@@ -70,18 +72,12 @@ func (r *resolver) ask(ctx context.Context, servers []string, name string, kind 
 		records, err := answers(reply, name, kind)
 		if err == nil || errors.Is(err, errNone) {
 			r.prefer(server)
-			return records, reply, wrap(what, err)
+			failure.During(&err, what)
+			return records, reply, err
 		}
 		problems = append(problems, fmt.Sprintf("%s: %v", server, err))
 	}
 	return nil, nil, fmt.Errorf("%s: %s", what, strings.Join(problems, "; "))
-}
-
-func wrap(what string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", what, err)
 }
 
 // exchange asks by UDP, twice when nothing comes, and by TCP what does not fit.
