@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/deploy/unit"
 	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/access"
+	"github.com/quorate/quorate/internal/sys/slice"
 )
 
 // packagedUser is the user of the service that the packages and deploy commands install.
@@ -149,11 +150,9 @@ func accountOfProcess(pid int) (account, bool) {
 	return a, true
 }
 
-func numbers(texts []string) (all []int) {
-	for _, text := range texts {
-		if n, err := strconv.Atoi(text); err == nil {
-			all = append(all, n)
-		}
-	}
-	return all
+func numbers(texts []string) []int {
+	return slice.Pick(texts, func(text string) (int, bool) {
+		n, err := strconv.Atoi(text)
+		return n, err == nil
+	})
 }

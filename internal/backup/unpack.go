@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,10 +102,7 @@ func blame(err error, source *remember, raw io.Reader, b cluster.Backup, stored 
 			return err
 		}
 	}
-	if source.err != nil {
-		return source.err
-	}
-	return fmt.Errorf("%w: %w", ErrDamaged, err)
+	return cmp.Or(source.err, fmt.Errorf("%w: %w", ErrDamaged, err))
 }
 
 func compare(b cluster.Backup, stored, db tally) error {

@@ -83,11 +83,8 @@ func (c *recoverCmd) previewTakeover(ctx context.Context, out io.Writer) (contro
 // showTakeover says what changes besides the epoch, and from when on writes may be lost.
 func showTakeover(out io.Writer, p control.TakeoverPreview, s plan.Stakes) {
 	if b := p.Observation.Ledger.Backup; b.Known() {
-		at := b.Value().At
-		if b.Value().Log.At.After(at) {
-			at = b.Value().Log.At
-		}
-		fmt.Fprintf(out, "The last write in the second store is from %s, %s ago.\n", at.UTC().Format(time.RFC3339), p.Observation.Now.Sub(at).Round(time.Second))
+		at := clock.Later(b.Value().At, b.Value().Log.At)
+		fmt.Fprintf(out, "The last write in the second store is from %s, %s ago.\n", at.Format(time.RFC3339), p.Observation.Now.Sub(at).Round(time.Second))
 		if b.Value().Epoch < s.Epoch {
 			fmt.Fprintf(out, "It is from epoch %d: the second store holds NOTHING of epoch %d.\n", b.Value().Epoch, s.Epoch)
 		}

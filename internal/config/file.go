@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -56,11 +57,7 @@ func (c *Config) AfterApply() error {
 
 // configPath is --config of the chosen command, not yet applied to Config.
 func configPath(ctx *kong.Context) string {
-	node := ctx.Selected()
-	if node == nil {
-		node = ctx.Model.Node
-	}
-	for _, flag := range node.Flags {
+	for _, flag := range cmp.Or(ctx.Selected(), ctx.Model.Node).Flags {
 		if flag.Name == "config" {
 			path, _ := ctx.FlagValue(flag).(string)
 			return path

@@ -35,10 +35,7 @@ type Job struct {
 
 // Doing says how far Run is. Any goroutine may call it.
 func (c *Job) Doing() string {
-	if doing := c.doing.Load(); doing != nil {
-		return *doing
-	}
-	return "listing the backups"
+	return *cmp.Or(c.doing.Load(), new("listing the backups"))
 }
 
 func (c *Job) does(format string, args ...any) { c.doing.Store(new(fmt.Sprintf(format, args...))) }

@@ -1,6 +1,7 @@
 package background
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -46,9 +47,7 @@ func revocable(pid int) bool {
 // inSession has the command begin a session, and with it an autogroup, and the
 // kernel tell it to end when the thread that starts it has ended.
 func inSession(cmd *exec.Cmd) {
-	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = &syscall.SysProcAttr{}
-	}
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, new(syscall.SysProcAttr))
 	cmd.SysProcAttr.Setpgid, cmd.SysProcAttr.Setsid = false, true
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGTERM
 }
