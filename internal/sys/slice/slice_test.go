@@ -26,3 +26,13 @@ func TestResults(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupsComeInTheOrderOfTheirFirstElements(t *testing.T) {
+	var got [][]int
+	for _, group := range Groups([]int{3, 2, 5, 4}, func(n int) int { return n % 2 }) {
+		got = append(got, group)
+	}
+	if want := [][]int{{3, 5}, {2, 4}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
