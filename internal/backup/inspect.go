@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"os"
-	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -12,6 +11,9 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
+	"github.com/quorate/quorate/internal/sys/scratch"
 )
 
 // Contents describes an etcd database file.
@@ -35,13 +37,7 @@ func Inspect(db string) (c Contents, err error) {
 
 // inspectFile is Inspect for an open file, which may have no name.
 func inspectFile(f *os.File) (Contents, error) {
-	return inspect(f.Name(), func(name string, _ int, _ os.FileMode) (*os.File, error) {
-		fd, err := syscall.Dup(int(f.Fd())) // bbolt closes it
-		if err != nil {
-			return nil, err
-		}
-		return os.NewFile(uintptr(fd), name), nil
-	})
+	return inspect(f.Name(), func(string, int, os.FileMode) (*os.File, error) { return scratch.Reopen(f) })
 }
 
 func inspect(db string, open func(string, int, os.FileMode) (*os.File, error)) (c Contents, err error) {
@@ -83,7 +79,7 @@ func (c *Contents) read(tx *bbolt.Tx) error {
 func CountKeys(db string) (int64, error) {
 	live := newLiveKeys()
 	add := func(revision, record []byte) error {
-		live.apply(revision, keyOf(record))
+		live.apply(revision, skim.KeyOf(record))
 		return nil
 	}
 	err := viewDB(db, func(tx *bbolt.Tx) error { return tx.Bucket(schema.Key.Name()).ForEach(add) })

@@ -11,7 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
-	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
 )
 
 const (
@@ -50,7 +51,7 @@ func keptRevisions(keys *bbolt.Bucket, compact bool) (revisions [][]byte, size i
 	c := keys.Cursor()
 	for revision, record := c.Last(); revision != nil; revision, record = c.Prev() {
 		if compact {
-			key := keyOf(record)
+			key := skim.KeyOf(record)
 			isObsolete := seen[string(key)] || mvcc.IsTombstone(revision)
 			if seen[string(key)] = true; isObsolete && len(revisions) > 0 {
 				continue
@@ -60,14 +61,6 @@ func keptRevisions(keys *bbolt.Bucket, compact bool) (revisions [][]byte, size i
 	}
 	slices.Reverse(revisions)
 	return revisions, size
-}
-
-// keyOf returns the key in an encoded KeyValue, which comes first. The record of a revision bump has none.
-func keyOf(record []byte) (key []byte) {
-	if field, _, n := protowire.ConsumeTag(record); field == 1 {
-		key, _ = protowire.ConsumeBytes(record[n:])
-	}
-	return key
 }
 
 // copyOtherBuckets creates every bucket, and fills all but the key bucket.

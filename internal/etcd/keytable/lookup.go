@@ -10,7 +10,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/quorate/quorate/internal/etcd/raftlog/skim"
@@ -26,7 +25,7 @@ func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64)
 	}
 	err = s.records(progress, func(at, data []byte) error {
 		revision = max(revision, mvcc.BytesToRev(at).Main)
-		if key := keyOf(data); len(key) == 0 || !wanted(key) {
+		if key := skim.KeyOf(data); len(key) == 0 || !wanted(key) {
 			return nil
 		}
 		kv := new(mvccpb.KeyValue)
@@ -40,15 +39,4 @@ func Lookup(db *os.File, wanted func(key []byte) bool, progress func(done int64)
 	})
 	found = slices.SortedFunc(maps.Values(current), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
 	return max(1, revision), found, err
-}
-
-// keyOf returns the key in an encoded KeyValue, or nil. The record of a revision bump has none.
-func keyOf(data []byte) (key []byte) {
-	const keyField = 1
-	skim.Fields(data, func(n protowire.Number, _ uint64, field []byte) {
-		if n == keyField {
-			key = field
-		}
-	})
-	return key
 }

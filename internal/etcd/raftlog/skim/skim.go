@@ -113,3 +113,11 @@ func Fields(raw []byte, tell func(n protowire.Number, v uint64, data []byte)) bo
 	}
 	return true
 }
+
+// KeyOf returns the key in an encoded KeyValue, which comes first. The record of a revision bump has none.
+func KeyOf(record []byte) (key []byte) {
+	if field, _, n := protowire.ConsumeTag(record); field == 1 {
+		key, _ = protowire.ConsumeBytes(record[n:])
+	}
+	return key
+}
