@@ -80,7 +80,7 @@ func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files 
 		Name       string   `json:"name"`
 		ClientURLs []string `json:"clientURLs"`
 	}
-	header, err := fetch(ctx, web, base+"/members", &list)
+	header, err := GetJSON(ctx, web, base+"/members", &list)
 	if err != nil {
 		return PeerPort{}, err
 	}
@@ -88,7 +88,7 @@ func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files 
 		Server string `json:"etcdserver"`
 		Agreed string `json:"etcdcluster"`
 	}
-	if _, err := fetch(ctx, web, base+"/version", &version); err != nil {
+	if _, err := GetJSON(ctx, web, base+"/version", &version); err != nil {
 		return PeerPort{}, err
 	}
 	found := PeerPort{Version: version.Server}
@@ -104,7 +104,8 @@ func ProbePeerPortFrom(ctx context.Context, h local.Host, peerURL string, files 
 	return found, nil
 }
 
-func fetch(ctx context.Context, web *http.Client, url string, into any) (http.Header, error) {
+// GetJSON decodes the response to a GET request. Any status but 200 is an error.
+func GetJSON(ctx context.Context, web *http.Client, url string, into any) (http.Header, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func fetch(ctx context.Context, web *http.Client, url string, into any) (http.He
 	if r.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s returned %s", url, r.Status)
 	}
-	const limit = 4 << 20 // a member list is a few kilobytes
+	const limit = 8 << 20 // lists of members and clients are far smaller
 	if err := json.NewDecoder(io.LimitReader(r.Body, limit)).Decode(into); err != nil {
 		return nil, fmt.Errorf("reading %s: %w", url, err)
 	}

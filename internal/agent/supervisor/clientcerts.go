@@ -2,16 +2,14 @@ package supervisor
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/agent/node"
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
 	"github.com/quorate/quorate/internal/sys/clock"
 )
 
@@ -61,15 +59,6 @@ func renewClients(clients []cluster.ExpiringClient, now time.Time) error {
 func (sv *Supervisor) askBuiltIn(ctx context.Context, path string, into any) bool {
 	ctx, cancel := context.WithTimeout(ctx, node.EtcdLook)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, sv.ClientURL()+path, nil)
-	if err != nil {
-		return false
-	}
-	reply, err := sv.HTTP.Do(request)
-	if err != nil {
-		return false
-	}
-	defer reply.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(reply.Body, 8<<20))
-	return err == nil && reply.StatusCode == http.StatusOK && json.Unmarshal(body, into) == nil
+	_, err := etcd.GetJSON(ctx, sv.HTTP, sv.ClientURL()+path, into)
+	return err == nil
 }
