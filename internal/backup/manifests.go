@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/store"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/format"
 )
 
@@ -103,16 +103,12 @@ type manifests struct {
 }
 
 func (m *manifests) read(ctx context.Context, keys []string) error {
-	data, failed := make([][]byte, len(keys)), make([]error, len(keys))
-	var reads sync.WaitGroup
-	for i, key := range keys {
-		if _, known := m.known[key]; !known {
-			reads.Go(func() {
-				data[i], failed[i] = m.st.Read(ctx, key)
-			})
+	data, failed := async.Try(keys, func(key string) ([]byte, error) {
+		if _, known := m.known[key]; known {
+			return nil, nil
 		}
-	}
-	reads.Wait()
+		return m.st.Read(ctx, key)
+	})
 	for i, key := range keys {
 		b, known := m.known[key]
 		err := failed[i]

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/flock"
 	"github.com/quorate/quorate/internal/sys/reserve"
 )
@@ -63,15 +64,8 @@ type Trial struct {
 // held against a cluster's that has gone on. Nothing is left behind but what a
 // crash leaves, which the next proof removes, or SweepProof. ErrDamaged is the
 // backup's fault, ErrNoRoom the disk's; any other error is Build's, or proves nothing.
-func Prove(ctx context.Context, t Trial) (Proof, error) {
-	p, err := prove(ctx, t)
-	if err != nil {
-		return Proof{}, fmt.Errorf("restore-testing %s: %w", t.Backup.Key, err)
-	}
-	return p, nil
-}
-
-func prove(ctx context.Context, t Trial) (Proof, error) {
+func Prove(ctx context.Context, t Trial) (p Proof, err error) {
+	defer failure.During(&err, "restore-testing "+t.Backup.Key)
 	began := time.Now()
 	if errors.Is(free(t.Scratch), flock.ErrHeld) {
 		return Proof{}, fmt.Errorf("another restore test is running in %s; wait for it to finish, or use another directory", t.Scratch)
@@ -84,8 +78,7 @@ func prove(ctx context.Context, t Trial) (Proof, error) {
 		defer dir.Close()
 		_ = flock.File(dir, 0) // see free
 	}
-	var p Proof
-	err := Sparing(ctx, t.Scratch, func(ctx context.Context) (err error) {
+	err = Sparing(ctx, t.Scratch, func(ctx context.Context) (err error) {
 		p, err = t.prove(ctx)
 		return err
 	})

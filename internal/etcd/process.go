@@ -162,12 +162,10 @@ func (p *Process) kill() error {
 	if err := p.handle.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("killing etcd, pid %d: %w", p.PID(), err)
 	}
-	select {
-	case <-p.done:
-		return nil
-	case <-time.After(killWait):
+	if !async.Within(p.done, killWait) {
 		return fmt.Errorf("killing etcd, pid %d: it is still running after %s", p.PID(), killWait)
 	}
+	return nil
 }
 
 // Paused says that the process is stopped by a signal, and goes on at SIGCONT.

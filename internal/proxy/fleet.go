@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/sys/async"
 	"github.com/quorate/quorate/internal/sys/clock"
 	"github.com/quorate/quorate/internal/sys/failure"
 	"github.com/quorate/quorate/internal/sys/slice"
@@ -81,18 +82,10 @@ func (f *fleet) look(ctx context.Context) {
 	f.mu.Unlock()
 	limited, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
-	var mu sync.Mutex
-	looks := map[string]look{}
-	var asked sync.WaitGroup
-	for b, before := range last {
-		asked.Go(func() {
-			l := b.look(limited, before)
-			mu.Lock()
-			defer mu.Unlock()
-			looks[b.at] = l
-		})
+	asked, looks := slices.Collect(maps.Keys(last)), map[string]look{}
+	for i, l := range async.Map(asked, func(b *backend) look { return b.look(limited, last[b]) }) {
+		looks[asked[i].at] = l
 	}
-	asked.Wait()
 	if ctx.Err() != nil {
 		return
 	}

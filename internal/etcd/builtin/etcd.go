@@ -183,9 +183,7 @@ func (g *gated) closeDown() {
 		defer close(drained)
 		g.ports.drain(g.drain)
 	}()
-	select {
-	case <-drained:
-	case <-time.After(g.etcd.Server.Cfg.ReqTimeout()):
+	if !async.Within(drained, g.etcd.Server.Cfg.ReqTimeout()) {
 		g.ports.cut()
 		for _, s := range g.servers() {
 			s.Stop() // else Close would wait as long again
