@@ -77,9 +77,9 @@ func (r *Reader) describe(ctx context.Context, line replay.Line) string {
 func (r *Reader) LastState(ctx context.Context, line replay.Line) (last cluster.LastState, err error) {
 	quiet := *r
 	quiet.Warn = func(string) {}
-	err = quiet.withState(ctx, Target{Cut: replay.Cut{In: line}, Flag: "at"}, nil, func(_ context.Context, f *replay.Follower) error {
-		last = cluster.LastState{Revision: f.Point().Revision, At: f.Point().Time.UTC()}
-		for range f.Sizes(keytable.Range{}) {
+	err = quiet.Read(ctx, replay.Cut{In: line}, func(at cluster.Point, keys *keytable.Table) error {
+		last = cluster.LastState{Revision: at.Revision, At: at.Time}
+		for range keys.Sizes(keytable.Range{}) {
 			last.Keys++
 		}
 		return nil

@@ -39,6 +39,11 @@ func (r *Reader) Point(ctx context.Context, t Target) (p cluster.Point, err erro
 	return p, err
 }
 
+// Read calls use with the keys at a point. What use has learned may be used only if Read succeeds.
+func (r *Reader) Read(ctx context.Context, at replay.Cut, use func(cluster.Point, *keytable.Table) error) error {
+	return r.withState(ctx, Target{Cut: at, Flag: "at"}, nil, func(_ context.Context, f *replay.Follower) error { return use(f.Point(), f.Table) })
+}
+
 // CheckTime refuses a time within the store at which the order of the writes around it is not known.
 func (r *Reader) CheckTime(ctx context.Context, t Target) error {
 	c, _ := r.archive.Choose(ctx, archive.Target{Cut: t.Cut, Live: true}, archive.List) // reading the log reports other faults
