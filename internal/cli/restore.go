@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type restoreCmd struct {
 	To             string  `aliases:"etcd-data-dir" placeholder:"DIR" help:"Data directory to create; it must be missing or empty. With several members and no --name, each gets DIR/NAME. With --in-place, or if the agent found etcd there: the data directory to replace."`
 	WALDir         string  `name:"wal-dir" placeholder:"DIR" help:"With --in-place: etcd's separate WAL directory, if no agent has recorded it."`
 	At             *point  `placeholder:"REVISION|TIME|index=N" help:"Restore up to a revision, a time (2026-01-31T12:00:00Z, or 10m ago), a Raft index, or the name given to backup create --keep. history=EPOCH/N selects the end of an abandoned history or an earlier epoch, and history=EPOCH/N@REVISION a point in it. Default: latest, which is everything stored."`
+	From           string  `placeholder:"DIR" help:"With --in-place: restore the quarantined data in this directory instead of a backup, with every write in its WAL. A restore in place prints this as the way back."`
 	Name           string  `placeholder:"NAME" help:"Create only this member's data directory."`
 	InitialCluster string  `default:"default=http://localhost:2380" placeholder:"NAME=URL,…" help:"All members of the new cluster and their peer URLs, as for etcd (default ${default}; with --in-place, the recorded members)."`
 	Token          *string `placeholder:"TEXT" help:"The new cluster's token. Default: derived from the restored state, so that separately restored members agree."`
@@ -36,14 +38,14 @@ type restoreCmd struct {
 	Exact          bool    `help:"Keep the state exactly as it was, with its alarms, its revision and all older ones. etcd may then refuse writes, and old watchers miss events."`
 	AllowOldAuth   bool    `help:"Restore in place even if that turns authentication off, brings back an old password, a revoked permission or a deleted user, or locks the agent out."`
 	Etcd           string  `key:"etcd" default:"built-in" placeholder:"ETCD" help:"etcd binary or directory of versions, as for quorate run, to replay a log written by another minor version (default ${default})."`
-	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small, but does not read the snapshot."`
+	DryRun         bool    `help:"Only show what would be restored, how long it would take and what would be lost. Checks the log if it is small. Reads the whole snapshot only for Kubernetes, to warn of unfinished deletions and later nodes."`
 	Verify         bool    `help:"With --dry-run: read every byte of the snapshot and the log, as a restore does."`
 	Yes            bool    `short:"y" help:"Do not ask before replacing etcd's data."`
 	Output         string  `short:"o" enum:"table,json" default:"table" help:"Output format: table or json."`
 }
 
 func (c *restoreCmd) job() *restore.Job {
-	return &restore.Job{Stored: c.Stored, To: c.To, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify,
+	return &restore.Job{Stored: c.Stored, To: c.To, From: c.From, Name: c.Name, InitialCluster: c.InitialCluster, Etcd: c.Etcd, At: (*string)(c.At), Token: c.Token, Bump: c.Bump, DryRun: c.DryRun, Verify: c.Verify,
 		Exact: c.Exact, AllowOldAuth: c.AllowOldAuth}
 }
 
@@ -97,8 +99,9 @@ func (c *restoreCmd) printRestored(out io.Writer, r restore.Result) error {
 	if c.Output == "json" {
 		return writeJSON(out, r)
 	}
-	fmt.Fprintf(out, "restored revision %d (index %d), as of %s, in %s: snapshot %s and %s of the log\n",
-		r.Revision, r.Index, r.AsOf.UTC().Format(time.RFC3339Nano), r.Took.Round(10*time.Millisecond), r.Plan.Base.Key, entries(uint64(r.Entries)))
+	source := cmp.Or(c.From, fmt.Sprintf("snapshot %s and %s of the log", r.Plan.Base.Key, entries(uint64(r.Entries))))
+	fmt.Fprintf(out, "restored revision %d (index %d), as of %s, in %s: %s\n",
+		r.Revision, r.Index, r.AsOf.UTC().Format(time.RFC3339Nano), r.Took.Round(10*time.Millisecond), source)
 	fmt.Fprintf(out, "it holds %s\n", counted(r.Keys, "key"))
 	if r.Checked > 0 {
 		fmt.Fprintf(out, "at revision %d the key hash matches the live cluster's\n", r.Checked)

@@ -20,6 +20,7 @@ type restoreCommands struct {
 	sudo     string
 	managers []manager
 	typed    string // the flags of this run that every member needs too
+	state    string // likewise, but not for the way back
 	identity string // --token and --bump, if they do not follow from the state alone
 	store    string // the further flags with which a machine without an agent reads the backups
 }
@@ -42,7 +43,7 @@ type memberCommand struct {
 // readingFlags say which backups a command reads, and how. stateFlags change what it builds from them.
 var (
 	readingFlags = slices.Concat([]string{"store", "cluster", "backup-allow-unsigned"}, keyFlags)
-	stateFlags   = []string{"config", "etcd", "exact", "allow-old-auth"}
+	stateFlags   = []string{"exact", "allow-old-auth"}
 )
 
 func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r restoreCommands) {
@@ -57,7 +58,9 @@ func restoreCommandsFor(k *kong.Context, c *restoreCmd, site restore.Site) (r re
 			r.typed += flagText("store", absoluteStore(c.Store))
 		case (f.Name == "token" || f.Name == "bump") && isGiven(k, f.Name):
 			r.identity += flagsText(f)
-		case (isStore || slices.Contains(stateFlags, f.Name)) && isGiven(k, f.Name):
+		case slices.Contains(stateFlags, f.Name) && isGiven(k, f.Name):
+			r.state += flagsText(f)
+		case (isStore || f.Name == "config" || f.Name == "etcd") && isGiven(k, f.Name):
 			r.typed += flagsText(f)
 		case isStore:
 			r.store += flagsText(f)
@@ -124,12 +127,15 @@ func managersOf(site restore.Site, sudo string) []manager {
 
 // forOthers returns the command for each other member. It names the members, so that no machine chooses others.
 func (c restoreCommands) forOthers(r restore.Replacement) (all []memberCommand) {
+	source := "--at " + human.ShellWord(restore.FixedPoint(r.Plan))
+	if r.From != "" {
+		source = "--from COPY"
+	}
 	for _, m := range r.Members {
 		if m.Name == r.Self.Name {
 			continue
 		}
-		command := c.sudo + "quorate restore --in-place --at " + human.ShellWord(restore.FixedPoint(r.Plan)) + " --name " + human.ShellWord(m.Name) +
-			" --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.identity + c.typed
+		command := c.restore(r, source, m.Name) + c.identity + c.state
 		guesses := !slices.Contains(r.WithAgent, m.Name) || r.Name == "" // without a record here, there may be none there
 		if guesses {
 			command += c.store + placeFlags(r, m.Name)
@@ -168,9 +174,26 @@ func placeFlags(r restore.Replacement, name string) string {
 	return flags
 }
 
-func (c restoreCommands) moves(all []restore.Move) (commands []string) {
-	for _, m := range all {
-		commands = append(commands, c.sudo+"mv -T "+human.ShellWord(m.From)+" "+human.ShellWord(m.To))
+// restore returns the command for one member, without the flags for its machine.
+func (c restoreCommands) restore(r restore.Replacement, source, name string) string {
+	return c.sudo + "quorate restore --in-place " + source + " --name " + human.ShellWord(name) + " --initial-cluster " + human.ShellWord(r.InitialCluster()) + c.typed
+}
+
+// back returns the command for a way back, if there is one. The old data's users are to return too.
+func (c restoreCommands) back(r restore.Replacement, w restore.WayBack) []string {
+	if w.Dir == "" {
+		return nil
 	}
-	return commands
+	source := "--from " + human.ShellWord(w.Dir)
+	if w.At != "" {
+		source = "--at " + w.At
+	}
+	command := c.restore(r, source, r.Self.Name) + " --allow-old-auth"
+	if w.Bump > 0 {
+		command += flagText("bump", w.Bump)
+	}
+	if r.Name == "" { // no agent has recorded the store
+		command += c.store
+	}
+	return []string{command + placeFlags(r, r.Self.Name)}
 }

@@ -33,6 +33,8 @@ func (c *restoreCmd) site(k *kong.Context) (s restore.Site, inPlace bool, err er
 		s, inPlace = thisMachine(k).FoundAt(dir)
 	}
 	switch {
+	case c.From != "" && !inPlace:
+		err = errors.New("from: requires --in-place")
 	case err != nil || c.WALDir == "":
 	case !inPlace:
 		err = errors.New("wal-dir: requires --in-place")
@@ -119,6 +121,9 @@ type inPlaceReport struct {
 	Undo     []string        `json:"undo"`
 	// UndoInterrupted is restore.Replaced's.
 	UndoInterrupted []string `json:"undo_interrupted,omitempty"`
+	// With several members, these end the logs that Undo and UndoInterrupted bring back.
+	UndoEnd            restore.LogEnd `json:"undo_end,omitzero"`
+	UndoInterruptedEnd restore.LogEnd `json:"undo_interrupted_end,omitzero"`
 
 	Quarantine restore.Quarantine `json:"quarantine"`
 }
@@ -173,12 +178,16 @@ func (d *inPlaceDialog) endDryRun(r restore.Replacement) error {
 // Done implements restore.Operator.
 func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error {
 	printWarnings(d.to.err, r.Warnings)
-	if done.IsRepeat { // the other members need not find that out again
+	switch {
+	case r.From != "" && d.Token == nil: // its own token keeps a member with other data out
+		d.commands.identity = flagText("bump", done.Bump)
+	case done.IsRepeat: // the other members need not find that out again
 		d.commands.identity = flagText("token", done.Token) + flagText("bump", done.Bump)
 	}
 	all := d.report(r)
-	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.moves(done.Undo))
-	all.UndoInterrupted = d.commands.moves(done.UndoInterrupted)
+	all.Quarantine, all.Undo = done.Quarantine, list(d.commands.back(r, done.Undo))
+	all.UndoInterrupted = d.commands.back(r, done.UndoInterrupted)
+	all.UndoEnd, all.UndoInterruptedEnd = done.Undo.End, done.UndoInterrupted.End
 	if d.Output == "json" {
 		return writeJSON(d.to.out, struct {
 			restore.Result
@@ -192,6 +201,6 @@ func (d *inPlaceDialog) Done(r restore.Replacement, done restore.Replaced) error
 		d.To = r.DataDir
 		d.tellOwner(d.to.err)
 	}
-	printNextSteps(d.to.out, all, d.commands.withoutRecord(r))
+	printNextSteps(d.to.out, all, r.From, d.commands.withoutRecord(r))
 	return nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os/user"
@@ -22,7 +23,7 @@ func printReplacement(out io.Writer, r restore.Replacement, now time.Time) {
 	if r.Plan.Cut.Revision > 0 || r.Plan.Cut.Index > 0 { // only the replay finds its time
 		when = ""
 	}
-	fmt.Fprintf(w, "restore\t%s%s\n", restore.FixedPoint(r.Plan), when)
+	fmt.Fprintf(w, "restore\t%s%s\n", cmp.Or(r.From, restore.FixedPoint(r.Plan)), when)
 	switch last := r.LastGood; {
 	case last == nil:
 	case last.At.IsZero():
@@ -87,8 +88,8 @@ func printCommands(out io.Writer, all ...string) {
 	}
 }
 
-// printNextSteps follows a restore. newMachine are the flags that a machine without the agent's record adds.
-func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
+// printNextSteps follows a restore. from is its --from. newMachine are the flags that a machine without the agent's record adds.
+func printNextSteps(out io.Writer, r inPlaceReport, from, newMachine string) {
 	if r.Quarantine.DataDir != "" {
 		fmt.Fprintf(out, "old data: %s\n", r.Quarantine.DataDir)
 	}
@@ -107,6 +108,9 @@ func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
 			fmt.Fprintf(out, "  on %s:%s\n", other.Name, note)
 			printCommands(out, other.Command)
 		}
+		if from != "" {
+			fmt.Fprintf(out, "  COPY is a copy of %s, on that member. Make it with a tool that follows links, such as `scp -r`.\n", from)
+		}
 		if newMachine != "" {
 			fmt.Fprintf(out, "  On a new machine, add:%s\n", newMachine)
 		}
@@ -116,7 +120,8 @@ func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
 	if len(r.Undo) > 0 {
 		back := "\nTo go back to the old data, stop etcd, and run:\n"
 		if len(r.Others) > 0 {
-			back = "\nTo go back to the old data, stop every member, and run on each what it has printed. Here:\n"
+			back = "\nTo go back to the old data, stop every member. Begin on the one whose old log has the highest term, and then index. " +
+				fmt.Sprintf("Here it ends at term %d, index %d:\n", r.UndoEnd.Term, r.UndoEnd.Index)
 		}
 		fmt.Fprint(out, back)
 		printCommands(out, r.Undo...)
@@ -124,5 +129,8 @@ func printNextSteps(out io.Writer, r inPlaceReport, newMachine string) {
 	if len(r.UndoInterrupted) > 0 {
 		fmt.Fprintln(out, "An earlier restore was interrupted. To go back to the data from before that one, run this instead:")
 		printCommands(out, r.UndoInterrupted...)
+		if end := r.UndoInterruptedEnd; end.Index > 0 {
+			fmt.Fprintf(out, "That log ends at term %d, index %d.\n", end.Term, end.Index)
+		}
 	}
 }

@@ -60,9 +60,8 @@ func TestInPlace(t *testing.T) {
 	o.servesAndIsBackedUp("k", "good")
 
 	o.stopEtcd(a, b, c)
-	for h, out := range said {
-		h.paste(r.printed(out, "To go back")...)
-	}
+	last := endsLast(t, said)
+	o.followRestore(last, last.paste(r.printed(said[last], "To go back")...))
 	o.startEtcd(a, b, c)
 	o.servesAndIsBackedUp("k", "spoilt")
 }

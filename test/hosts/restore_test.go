@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -51,7 +52,14 @@ func TestRestoreThreeMembers(t *testing.T) {
 		a.until("sudo quorate backup verify >verified; grep -w encrypted verified")
 
 		for _, h := range all {
-			h.sh("sudo systemctl stop etcd\n" + commandsAfter(t, printed[h], "To go back"))
+			h.sh("sudo systemctl stop etcd")
+		}
+		last := slices.MaxFunc(all, func(g, h *host) int { return slices.Compare(oldLogEnd(t, printed[g]), oldLogEnd(t, printed[h])) })
+		back := last.sh("exec <<<y\n" + commandsAfter(t, printed[last], "To go back"))
+		for _, h := range all {
+			if h != last {
+				h.sh("exec <<<y\n" + commandsAfter(t, back, "on "+h.name+":"))
+			}
 		}
 		for _, h := range all {
 			h.sh(commandsAfter(t, printed[h], "start etcd on every member"))
@@ -74,6 +82,15 @@ func TestNewMachineStartsEmpty(t *testing.T) {
 		b.follow(replacePage, "start --no-block etcd")
 		servesAndBacksUp([]*host{b}, orders, lastMarker)
 	})
+}
+
+// oldLogEnd returns the term and the index that a restore has printed for the old data.
+func oldLogEnd(t *testing.T, output string) []int {
+	t.Helper()
+	end := make([]int, 2)
+	_, err := fmt.Sscanf(regexp.MustCompile(`term \d+, index \d+`).FindString(output), "term %d, index %d", &end[0], &end[1])
+	must(t, err)
+	return end
 }
 
 // commandsAfter returns the indented commands below the line of an output that contains the text.

@@ -28,7 +28,10 @@ func TestRestoreThreeNodes(t *testing.T) {
 		deleted, err := strconv.Atoi(a.sh("{ " + a.documented(besidePage, "data log") + `} | awk '$3 == "delete" {print $1}'`))
 		must(t, err)
 
-		restore := a.documented(besidePage, "--at 90210", "90210", fmt.Sprint(deleted-1))
+		a.sh(a.documented(besidePage, "--dry-run --at 90210", "90210", fmt.Sprint(deleted-1)))
+		a.sh("quorate restore --in-place --dry-run --at " + fmt.Sprint(deleted) + " 2>&1 | tee preview.log; grep 'terminating in this state: replicaset/web-.*@" + fmt.Sprint(deleted-1) + ", ' preview.log")
+
+		restore := a.documented(besidePage, "--in-place --at 90210", "90210", fmt.Sprint(deleted-1))
 		for _, n := range all {
 			n.sh("echo y | " + strings.TrimSpace(restore) + " &>refusal.log || test $? = 2; cat refusal.log; grep /etc/kubernetes/stopped refusal.log")
 		}

@@ -52,7 +52,7 @@ func (c *Job) identityOf(p replay.Plan, state backup.State) identity {
 	newest := max(c.since.stored.charter.Epoch, p.Base.Epoch)
 	after := func(epoch cluster.Epoch, again bool) identity {
 		id := identity{bump: c.bumpAfter(epoch, state.Revision)}
-		id.token = tokenFrom(p.Base.ClusterID, replay.LineOf(p.Base), state.Digest, id.bump, epoch-p.Base.Epoch, again)
+		id.token = tokenFrom(p.Base.ClusterID, replay.LineOf(p.Base), state.Digest+c.lastWrite, id.bump, epoch-p.Base.Epoch, again)
 		id.isRepeat = epoch > p.Base.Epoch || again || id.bump != c.Bump
 		if c.Token != nil {
 			id.token = *c.Token
@@ -83,7 +83,12 @@ func (c *Job) bumpAfter(epoch cluster.Epoch, restored int64) uint64 {
 	if c.ExactBump || c.Bump == 0 {
 		return c.Bump
 	}
-	return c.Bump * (1 + (uint64(reached-restored)+c.Bump/2)/c.Bump)
+	return covering(c.Bump, reached-restored)
+}
+
+// covering returns step, plus the multiple of it that is nearest to revisions.
+func covering(step uint64, revisions int64) uint64 {
+	return step * (1 + (uint64(revisions)+step/2)/step)
 }
 
 // idsOf returns the IDs that etcd gives this member and its cluster. They are zero if several members are built.

@@ -38,8 +38,11 @@ type Replacement struct {
 	Running       bool
 	OthersRunning []string
 	Warnings      []string
+	// From is the Job's. If it is set, the Plan names no backup.
+	From string
 
 	stored storedCluster
+	nodes  []string // the warnings that apply once etcd runs again
 }
 
 // InitialCluster is Members as etcd's --initial-cluster.
@@ -57,10 +60,10 @@ func (r Replacement) forcedWarning() []string {
 type Replaced struct {
 	Result
 	Quarantine Quarantine
-	Undo       []Move // none if there was no old data
+	Undo       WayBack
 	// UndoInterrupted takes the place of Undo to bring back the data from before an interrupted restore,
 	// if etcd has had other data since.
-	UndoInterrupted []Move
+	UndoInterrupted WayBack
 }
 
 // Operator is who a restore in place talks to.
@@ -86,9 +89,15 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 		return err
 	}
 	defer st.Close()
-	r := Replacement{Site: site}
-	to.Planned = func(dry Rehearsal) error { r.Rehearsal = dry; return nil }
-	if err := c.rehearse(ctx, st, to); err != nil {
+	r := Replacement{Site: site, From: c.From}
+	var stored replay.Plan // the state to restore, as far as the store has it
+	if c.From != "" {
+		r.Plan, stored, err = c.planFrom(ctx, st, site)
+	} else {
+		to.Planned = func(dry Rehearsal) error { r.Rehearsal, stored = dry, dry.Plan; return nil }
+		err = c.rehearse(ctx, st, to)
+	}
+	if err != nil {
 		return err
 	}
 	if err := c.describe(ctx, st, &r); err != nil {
@@ -96,6 +105,13 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	}
 	if err := site.checkSpace(r.Plan); err != nil {
 		return err
+	}
+	if c.DryRun || !r.Running {
+		var deletions []string
+		if deletions, r.nodes = KubernetesWarnings(ctx, st, stored, os.TempDir(), to.Warnings); c.From != "" {
+			deletions = nil // they may have ended in writes that the store lacks
+		}
+		r.Warnings = slices.Concat(r.Warnings, deletions, r.nodes)
 	}
 	if err := operator.Preview(r); err != nil || c.DryRun {
 		return err
@@ -131,7 +147,7 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	}
 	r.WithAgent = r.stored.list.BackupOnly
 	switch good, err := replay.ParseCut(r.stored.lost.Path); {
-	case err != nil: // nothing is lost
+	case err != nil, c.From != "": // nothing is lost, or the state is not the store's
 	case good == c.cut:
 		r.LastGood = &r.stored.lost.Last
 	case good.In.Before(replay.LineOf(r.Plan.Base)) && !cluster.RestoredSince(r.stored.losses, r.stored.lost):
@@ -144,7 +160,7 @@ func (c *Job) describe(ctx context.Context, st *archive.Archive, r *Replacement)
 	if err := c.checkPoint(r.Plan); err != nil {
 		return input.Bad(err)
 	}
-	followsTheLog := c.cut == (replay.Cut{}) || r.Plan.AfterEnd()
+	followsTheLog := c.From == "" && c.cut == (replay.Cut{}) || r.Plan.AfterEnd()
 	if followsTheLog && !r.Running && 2*len(r.OthersRunning) > len(r.Members) {
 		return input.Bad(fmt.Errorf("%w; if the others are restored already, use the command that they printed instead", &PointError{
 			Why: fmt.Sprintf("the newest state can still change while %s run", strings.Join(r.OthersRunning, " and ")), Fixed: FixedPoint(r.Plan)}))
@@ -197,7 +213,7 @@ func (s Site) ownURLs() []string {
 	return own.PeerURLs
 }
 
-func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, operator Operator, to Output) error {
+func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, operator Operator, to Output) (err error) {
 	c.To, c.Name, c.InitialCluster, c.inPlace = r.DataDir, r.Self.Name, r.InitialCluster(), true
 	c.since.old = etcd.ReadWALMember(r.walDir())
 	old, _ := backup.StateOf(datadir.ToBackendFileName(r.DataDir), false) // it may be damaged or gone
@@ -205,11 +221,16 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 		c.since.oldRevision = old.Revision
 	}
 	staged := filepath.Join(r.stagingDir(), c.Name)
-	built, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
+	var built Result
+	if c.From != "" {
+		built, err = c.stageFrom(ctx, r.Plan, r.stagingDir(), to)
+	} else {
+		built, err = c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.stage(ctx, st.Source(), p, r.stagingDir(), to) })
+	}
 	if err != nil {
 		return fmt.Errorf("%w\netcd's data is unchanged", err)
 	}
-	r.Plan, r.Warnings = built.Plan, r.forcedWarning() // again, beside the command that starts etcd
+	r.Plan, r.Warnings = built.Plan, append(r.forcedWarning(), r.nodes...) // again, beside the command that starts etcd
 	done := Replaced{Result: built}
 	db, data := datadir.ToBackendFileName(staged), etcd.ReadWALMember(datadir.ToWALDir(staged))
 	if done.Keys, err = backup.CountKeys(db); err != nil {
@@ -221,7 +242,8 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	if text := r.overQuota(db); text != "" {
 		r.Warnings = append(r.Warnings, text)
 	}
-	if first := done.Revision + int64(done.Bump); done.Bump > 0 && first <= old.Revision {
+	first := done.Revision + int64(done.Bump)
+	if done.Bump > 0 && first <= old.Revision {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("the old data had reached revision %d, and the new begins at %d, so old watchers would miss events; "+
 			"restart etcd's clients, or restore every member with a larger --bump", old.Revision, first))
 	}
@@ -242,9 +264,10 @@ func (c *Job) replace(ctx context.Context, st *archive.Archive, r Replacement, o
 	if err := r.carryOut(x); err != nil {
 		return err
 	}
-	done.Quarantine, done.Undo = r.kept(x.name)
+	done.Quarantine = r.kept(x.name)
+	done.Undo = c.wayBack(ctx, st, done.Quarantine.DataDir, first)
 	if interrupted != "" && interrupted != x.name {
-		_, done.UndoInterrupted = r.kept(interrupted)
+		done.UndoInterrupted = c.wayBack(ctx, st, r.kept(interrupted).DataDir, first)
 	}
 	if err := operator.Done(r, done); err != nil {
 		return err

@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/backup/archive"
 	"github.com/quorate/quorate/internal/backup/replay"
 	"github.com/quorate/quorate/internal/backup/timeline"
+	"github.com/quorate/quorate/internal/cluster"
 	"github.com/quorate/quorate/internal/sys/durable"
 	"github.com/quorate/quorate/internal/sys/input"
 )
@@ -32,6 +33,7 @@ const DefaultBump = 1_000_000_000
 type Job struct {
 	Stored                         archive.Settings
 	To, Name, InitialCluster, Etcd string
+	From                           string  // a data directory that takes the store's place; only for Replace
 	At, Token                      *string // nil: not given
 	Bump                           uint64
 	DryRun, Verify                 bool
@@ -45,7 +47,10 @@ type Job struct {
 	members types.URLsMap
 	inPlace bool
 	since   since
-	settled identity // zero until the database is restored
+	settled identity     // zero until the database is restored
+	from    cluster.Disk // what From holds
+	// lastWrite names From's last write. It keeps logs apart that differ and reach the same revision.
+	lastWrite string
 }
 
 // Output receives what a restore reports.
@@ -110,6 +115,9 @@ func (c *Job) commonProblems() []error {
 	if c.Bump > 1<<40 {
 		all.add("bump", fmt.Errorf("%d: want at most %d", c.Bump, uint64(1)<<40))
 	}
+	if c.From != "" && (c.At != nil || c.DryRun) {
+		all.add("from", errors.New("cannot be combined with --at or --dry-run"))
+	}
 	if c.Verify && !c.DryRun {
 		all.add("verify", errors.New("requires --dry-run: a real restore already verifies every byte"))
 	}
@@ -135,6 +143,11 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	}
 	defer st.Close()
 	if c.DryRun {
+		planned := to.Planned
+		to.Planned = func(dry Rehearsal) error {
+			defer warnOfKubernetes(ctx, st, dry.Plan, to.Warnings)
+			return planned(dry)
+		}
 		return c.rehearse(ctx, st, to)
 	}
 	done, err := c.restore(ctx, st, to, func(p replay.Plan) (replay.Result, error) { return c.build(ctx, st.Source(), p, to) })
@@ -147,6 +160,7 @@ func (c *Job) Run(ctx context.Context, to Output) error {
 	if done.Plan.Base.BackupOnly {
 		done.Voters = voting(c.since.stored.list.Members)
 	}
+	warnOfKubernetes(ctx, st, done.Plan, to.Warnings)
 	return to.Built(done)
 }
 

@@ -21,11 +21,8 @@ import (
 // itself stays, because it is often a mount point. The directory member leaves first and arrives
 // last, so that etcd never finds a database beside the other cluster's WAL.
 
-// Move is one rename.
-type Move struct {
-	From string `json:"from"`
-	To   string `json:"to"`
-}
+// move is one rename.
+type move struct{ from, to string }
 
 // Quarantine is where the old data is. A field is empty if there was nothing to keep.
 type Quarantine struct {
@@ -139,7 +136,7 @@ func (s Site) prepare(staged string) error {
 // exchange is the renames that put a prepared directory in place.
 type exchange struct {
 	name  string // of the quarantine that has the old data afterwards
-	moves []Move
+	moves []move
 }
 
 // planExchange goes on with the quarantine of an interrupted exchange, so that the old database and its WAL stay a pair.
@@ -154,18 +151,18 @@ func (s Site) planExchange(staged string, now time.Time) (x exchange) {
 	}
 	old := s.quarantine(x.name)
 	if s.HoldsData() {
-		x.moves = append(x.moves, Move{s.memberDir(), datadir.ToMemberDir(old.DataDir)})
+		x.moves = append(x.moves, move{s.memberDir(), datadir.ToMemberDir(old.DataDir)})
 	}
 	if s.WALDir != "" {
 		if exist(old.WALDir) { // what is in its place is the interrupted run's
 			old = s.quarantine(fresh)
 		}
 		if exist(s.WALDir) {
-			x.moves = append(x.moves, Move{s.WALDir, old.WALDir})
+			x.moves = append(x.moves, move{s.WALDir, old.WALDir})
 		}
-		x.moves = append(x.moves, Move{s.stagedWAL(), s.WALDir})
+		x.moves = append(x.moves, move{s.stagedWAL(), s.WALDir})
 	}
-	x.moves = append(x.moves, Move{datadir.ToMemberDir(staged), s.memberDir()})
+	x.moves = append(x.moves, move{datadir.ToMemberDir(staged), s.memberDir()})
 	return x
 }
 
@@ -197,29 +194,37 @@ func (s Site) carryOut(x exchange) error {
 		return err
 	}
 	for _, m := range x.moves {
-		if err := durable.Rename(m.From, m.To); err != nil {
+		err := durable.Rename(m.from, m.to)
+		if err == nil {
+			err = s.kept(x.name).linkWAL()
+		}
+		if err != nil {
 			return fmt.Errorf("%w; do not start etcd, and run this command again", err)
 		}
 	}
 	return nil
 }
 
-// kept returns what a quarantine holds, and the renames that bring it back.
-func (s Site) kept(name string) (q Quarantine, undo []Move) {
+// linkWAL makes a quarantined directory whole. Its own link leads to the place that the new WAL takes.
+func (q Quarantine) linkWAL() error {
+	link := datadir.ToWALDir(q.DataDir)
+	if q.DataDir == "" || q.WALDir == "" || SamePath(q.WALDir, link) {
+		return nil
+	}
+	if os.Remove(link) != nil && exist(link) { // a directory from before --wal-dir
+		_ = os.Rename(link, link+".unused") // else Symlink fails
+	}
+	return errors.Join(os.Symlink(q.WALDir, link), durable.SyncDir(filepath.Dir(link)))
+}
+
+// kept returns what a quarantine holds.
+func (s Site) kept(name string) (q Quarantine) {
 	places := s.quarantine(name)
 	if exist(places.WALDir) {
 		q.WALDir = places.WALDir
 	}
-	if old := datadir.ToMemberDir(places.DataDir); exist(old) {
+	if exist(datadir.ToMemberDir(places.DataDir)) {
 		q.DataDir = places.DataDir
-		undo = []Move{{s.memberDir(), filepath.Join(places.DataDir, "restored")}}
-		if s.WALDir != "" {
-			undo = append(undo, Move{s.WALDir, places.WALDir + ".restored"})
-		}
-		if q.WALDir != "" {
-			undo = append(undo, Move{q.WALDir, s.WALDir})
-		}
-		undo = append(undo, Move{old, s.memberDir()})
 	}
-	return q, undo
+	return q
 }

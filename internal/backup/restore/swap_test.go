@@ -27,7 +27,7 @@ func labels(s Site, walDir string) [2]string {
 }
 
 // exchangeUpTo restores data with a label, and stops as a crash would after that many renames.
-func exchangeUpTo(t *testing.T, s Site, label string, renames int, now time.Time) (undo []Move, ended bool) {
+func exchangeUpTo(t *testing.T, s Site, label string, renames int, now time.Time) (old Quarantine, ended bool) {
 	t.Helper()
 	s, err := s.completed()
 	must(t, err)
@@ -40,12 +40,11 @@ func exchangeUpTo(t *testing.T, s Site, label string, renames int, now time.Time
 	ended = renames >= len(x.moves)
 	x.moves = x.moves[:min(renames, len(x.moves))]
 	must(t, s.carryOut(x))
-	_, undo = s.kept(x.name)
-	return undo, ended
+	return s.kept(x.name), ended
 }
 
 // TestInterruptedExchange: after a crash at any rename, etcd finds no database beside another's WAL. A second
-// run ends the restore, and its undo brings back the data from before the first.
+// run ends the restore, and its quarantine has the database and the WAL from before the first.
 func TestInterruptedExchange(t *testing.T) {
 	layouts := map[string]func(root string) (s Site, walDir string){
 		"one directory": func(root string) (Site, string) {
@@ -78,15 +77,13 @@ func TestInterruptedExchange(t *testing.T) {
 			if got := labels(s, walDir); got[0] != "" && got[0] != got[1] {
 				t.Errorf("%s, after %d renames: etcd would find %q", name, renames, got)
 			}
-			undo, _ := exchangeUpTo(t, s, "second", 100, now)
+			old, _ := exchangeUpTo(t, s, "second", 100, now)
 			if got := labels(s, walDir); got != [2]string{"second", "second"} {
 				t.Errorf("%s, after %d renames: the second run leaves %q", name, renames, got)
 			}
-			for _, m := range undo {
-				must(t, os.Rename(m.From, m.To))
-			}
-			if got := labels(s, walDir); got != [2]string{"old", "old"} {
-				t.Errorf("%s, after %d renames: the undo leaves %q", name, renames, got)
+			s.DataDir = old.DataDir
+			if got := labels(s, filepath.Join(old.DataDir, "member/wal")); got != [2]string{"old", "old"} {
+				t.Errorf("%s, after %d renames: the quarantine has %q", name, renames, got)
 			}
 		}
 	}

@@ -1,0 +1,114 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"go.etcd.io/etcd/server/v3/storage/datadir"
+
+	"github.com/quorate/quorate/internal/backup"
+	"github.com/quorate/quorate/internal/backup/archive"
+	"github.com/quorate/quorate/internal/backup/replay"
+	"github.com/quorate/quorate/internal/backup/salvage"
+	"github.com/quorate/quorate/internal/cluster"
+	"github.com/quorate/quorate/internal/etcd"
+	"github.com/quorate/quorate/internal/etcd/raftlog"
+	"github.com/quorate/quorate/internal/sys/failure"
+	"github.com/quorate/quorate/internal/sys/input"
+)
+
+// This file goes back to quarantined data. That is another restore, because moving the data back would
+// lower the revision, and old watchers would then miss every change.
+
+// WayBack is the restore that brings back the data in Dir. It is zero if there was none.
+// The other fields are only for a cluster of several members.
+type WayBack struct {
+	Dir string
+	// At is a stored state with every write of Dir, which spares copying Dir to the others, or "".
+	At string
+	// End is that of Dir's log. The member whose log ends last has every acknowledged write.
+	End LogEnd
+	// Bump also covers this restore, of which the store may never learn.
+	Bump uint64
+}
+
+// LogEnd is the last entry of a member's log.
+type LogEnd struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+// wayBack describes the return to dir from a cluster that begins at the revision first.
+func (c *Job) wayBack(ctx context.Context, st *archive.Archive, dir string, first int64) WayBack {
+	if dir == "" || len(c.members) == 1 {
+		return WayBack{Dir: dir}
+	}
+	disk := etcd.ReadDisk(dir, dir)
+	_, revision, _ := etcd.Position(dir) // without it, the bump is only larger
+	w := WayBack{Dir: dir, End: LogEnd{disk.Term, disk.Index}, Bump: covering(DefaultBump, max(first-revision, 0))}
+	if end := c.storedEnd(ctx, st, disk.ClusterID); end.Base.Key != "" && end.Base.History == 0 { // a later history may lack stored writes
+		data := salvage.Data{Dir: dir, Epoch: end.Base.Epoch, ClusterID: disk.ClusterID, Lacks: func(_, _ uint64) bool { return false }}
+		if isStored, _ := salvage.Read(st, data).Stored(ctx); isStored { // in doubt, dir is used
+			w.At = replay.LineOf(end.Base).String()
+		}
+	}
+	return w
+}
+
+// storedEnd plans the last stored state of an etcd cluster. It is zero if that cannot be restored.
+func (c *Job) storedEnd(ctx context.Context, st *archive.Archive, id cluster.ClusterID) replay.Plan {
+	newest, found := cluster.First(c.since.snapshots, func(b cluster.Backup) bool { return b.ClusterID == id })
+	choice, err := st.Choose(ctx, archive.Target{Cut: replay.Cut{In: replay.LineOf(newest)}}, archive.Headers)
+	if !found || err != nil || choice.Refusal() != nil {
+		return replay.Plan{}
+	}
+	return choice.Plan
+}
+
+// planFrom checks the directory From. It returns a plan that only describes that data, and its storedEnd.
+func (c *Job) planFrom(ctx context.Context, st *archive.Archive, site Site) (p, stored replay.Plan, err error) {
+	if wal := datadir.ToWALDir(c.From); SamePath(wal, site.walDir()) {
+		return p, stored, input.Bad(fmt.Errorf("from: %s is etcd's current WAL; give a quarantined directory, and link its member/wal to its own WAL directory", wal))
+	}
+	db, err := os.Stat(datadir.ToBackendFileName(c.From))
+	if c.from = etcd.ReadDisk(c.From, c.From); err != nil || c.from.State != cluster.DiskData {
+		return p, stored, input.Bad(fmt.Errorf("from: %s holds no data of etcd that can be read: %s", c.From, cmp.Or(c.from.Detail, fmt.Sprint(err))))
+	}
+	if err := c.readSince(ctx, st, p); err != nil {
+		return p, stored, err
+	}
+	stored = c.storedEnd(ctx, st, c.from.ClusterID)
+	p.Base = cluster.Backup{Epoch: stored.Base.Epoch, Etcd: stored.Base.Etcd, ClusterID: c.from.ClusterID, Size: db.Size(), At: db.ModTime()}
+	return p, stored, nil
+}
+
+// stageFrom is stage for the directory From, which it only reads.
+func (c *Job) stageFrom(ctx context.Context, p replay.Plan, work string, to Output) (_ Result, err error) {
+	defer failure.During(&err, "restoring from "+c.From)
+	began, copied, r := time.Now(), filepath.Join(work, c.Name+".old"), replay.Result{Plan: p}
+	wal, err := raftlog.ReadStopped(datadir.ToWALDir(c.From))
+	if err = errors.Join(err, os.MkdirAll(datadir.ToMemberDir(copied), 0o700)); err != nil {
+		return Result{}, err
+	}
+	if err := etcd.CopyDir(datadir.ToSnapDir(copied), datadir.ToSnapDir(c.From)); err != nil {
+		return Result{}, err
+	}
+	if err := replay.ApplyWAL(ctx, datadir.ToBackendFileName(copied), p.Base.Etcd, wal, c.from.Index); err != nil {
+		return Result{}, err
+	}
+	if r.Index, r.Revision, err = etcd.Position(copied); err != nil {
+		return Result{}, err
+	}
+	if last := wal.LastWrite(c.from.Index); last > 0 {
+		c.lastWrite = fmt.Sprint(wal.Mark(last))
+	}
+	target := c.targets(work)[0]
+	target.Settle = c.settle(p, to.Warnings, progressTo(to.Warnings))
+	err = backup.Rebuild(ctx, copied, target)
+	return c.result(r, time.Since(began)), err
+}
