@@ -107,6 +107,10 @@ func TestInPlaceWayBack(t *testing.T) {
 			}
 			o.stopEtcd(all...)
 			said := o.followRestore(a, a.restoreInPlace("--at", good))
+			if len(all) > 1 && !c.agentStops {
+				lagging := regexp.MustCompile(`old data: (\S+)`).FindStringSubmatch(said[all[2]])[1]
+				a.wantRefusal("this may lose writes", "restore", "--in-place", "--from", lagging)
+			}
 
 			for range 2 {
 				o.startEtcd(all...)

@@ -24,7 +24,7 @@ import (
 )
 
 // TestInPlace: three members return to one state, each by another spelling of it. Only a has an agent.
-// The printed commands then bring the old data back.
+// The printed commands then bring the old data back, at a higher revision.
 func TestInPlace(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
@@ -59,10 +59,12 @@ func TestInPlace(t *testing.T) {
 	o.startEtcd(c)
 	o.servesAndIsBackedUp("k", "good")
 
+	_, seen := r.keysWithRevisions(client)
 	o.stopEtcd(a, b, c)
 	last := endsLast(t, said)
 	o.followRestore(last, last.paste(r.printed(said[last], "To go back")...))
 	o.startEtcd(a, b, c)
+	r.wantWatchEnded(client, seen)
 	o.servesAndIsBackedUp("k", "spoilt")
 }
 

@@ -107,11 +107,7 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 		return err
 	}
 	if c.DryRun || !r.Running {
-		var deletions []string
-		if deletions, r.nodes = KubernetesWarnings(ctx, st, stored, os.TempDir(), to.Warnings); c.From != "" {
-			deletions = nil // they may have ended in writes that the store lacks
-		}
-		r.Warnings = slices.Concat(r.Warnings, deletions, r.nodes)
+		c.warnOfState(ctx, st, stored, &r, to)
 	}
 	if err := operator.Preview(r); err != nil || c.DryRun {
 		return err
@@ -127,6 +123,18 @@ func (c *Job) Replace(ctx context.Context, site Site, operator Operator, to Outp
 	}
 	defer release()
 	return c.replace(ctx, st, r, operator, to)
+}
+
+// warnOfState adds the warnings about the state to restore, of which the store has the plan.
+func (c *Job) warnOfState(ctx context.Context, st *archive.Archive, stored replay.Plan, r *Replacement, to Output) {
+	deletions, nodes := KubernetesWarnings(ctx, st, stored, os.TempDir(), to.Warnings)
+	if c.From == "" { // otherwise they may have ended in writes that the store lacks
+		r.Warnings = append(r.Warnings, deletions...)
+	} else if stored.End() > c.from.Index {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("the log in %s ends at index %d, and that cluster's stored log at %d, so this may lose writes; "+
+			"begin on the member whose old log ends last, or use --at %s", c.From, c.from.Index, stored.End(), replay.LineOf(stored.Base)))
+	}
+	r.Warnings, r.nodes = append(r.Warnings, nodes...), nodes
 }
 
 // describe completes r, and refuses what would not give one cluster.

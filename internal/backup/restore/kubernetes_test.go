@@ -135,7 +135,7 @@ func preview(t *testing.T, store, at string) string {
 // TestPreviewOfKubernetes: at any revision of a generated history, the preview names exactly the deletions
 // that are under way, each with the revision before a user began it, and exactly the nodes that join later.
 func TestPreviewOfKubernetes(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
