@@ -119,7 +119,7 @@ func newAgent(opt Options, parts Parts) *Agent {
 	watched.Backups, watched.Recovery = a.backups, a.recovery
 	a.stored = storewatch.New(contents, watched)
 	a.volume.Stores.Accepted = a.stored.StoreReplaced
-	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Store: parts.Store, Ledger: a.book, Backups: a.backups, Recovery: a.recovery,
+	a.rewind = rewind.New(n, rewind.Parts{Login: parts.Login, Store: parts.Store, Ledger: a.book, Backups: a.backups, Recovery: a.recovery, Foresee: parts.Foresee,
 		ForPrefix: rewind.PrefixParts{Backups: a.backups, Extract: parts.Extract, Find: parts.FindDeleted, WorkDir: a.recovery.WorkDir, Journal: a.journalOrder}})
 	if n.BackupOnly {
 		a.observer = observer.New(n, observer.Parts{Ledger: a.book, FileID: a.volume.FileID, SeparateWAL: opt.SeparateWAL, Backups: a.backups, Ask: a.fence.AskFor, Journal: a.journalNote})

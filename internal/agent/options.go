@@ -78,6 +78,7 @@ type Parts struct {
 	ReadLast    LastReader   // nil: status does not count the keys of the last good backup
 	Extract     Extractor    // nil: no prefix can be put back
 	FindDeleted Finder       // nil: nothing can be undeleted
+	Foresee     Foreseer     // nil: a rewind does not warn of what Kubernetes will do
 	Offers      *etcd.Offers // the etcds that this node could run
 	Environ     []string
 	Dial        func(endpoint string) *etcd.Client                               // of etcd, with the right certificates and user
@@ -123,6 +124,8 @@ type (
 	Extracted  = rewind.Extracted
 	Finder     = rewind.Finder
 	Finding    = rewind.Finding
+	Foreseer   = rewind.Foreseer
+	Foresight  = rewind.Foresight
 	Rereader   = backups.Rereader
 	Schemes    = node.Schemes
 	Names      = dnssync.Names

@@ -37,6 +37,8 @@ func Job(subcommand string) func(ctx context.Context, in io.Reader, out io.Write
 		return serveJob(withHistory(readLastState))
 	case findSubcommand:
 		return serveJob(withHistory(findDeleted))
+	case foreseeSubcommand:
+		return serveJob(withHistory(foresee))
 	}
 	return nil
 }

@@ -118,6 +118,7 @@ func wire(ctx context.Context, version string, filled config.Config, resumes boo
 	w.Parts.ReadLast = lastReader(w.Config)
 	w.Parts.Extract = historyReader[agent.Extraction, agent.Extracted](w.Config, extractSubcommand, "reading the keys from the store")
 	w.Parts.FindDeleted = historyReader[agent.Finding, kubedata.Found](w.Config, findSubcommand, "searching the stored log")
+	w.Parts.Foresee = historyReader[agent.Foresight, []string](w.Config, foreseeSubcommand, "checking what Kubernetes will do at the target")
 	w.Parts.Take = taker(w.Config, false, client, log)
 	w.Parts.TakeToCopy = taker(w.Config, true, client, log)
 	if st != nil && (len(w.Config.BackupRecipient) == 0 || w.Config.BackupIdentityFile != "") { // else it cannot read them

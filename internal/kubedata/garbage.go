@@ -70,8 +70,8 @@ func (p *Plan) protected(ctx context.Context, n Name, value []byte) ([]byte, err
 // checkCollector decides whether Apply waits for the collector to get through its queue.
 func (p *Plan) checkCollector(ctx context.Context) {
 	mayBeQueued := func(c *candidate) bool {
-		mayHaveOwners := len(c.Owners) > 0 || c.Opaque && !c.Named
-		return c.queued || c.isProtected() || p.found.IsRecent && mayHaveOwners && (c.returns() || c.isSame())
+		mayBeDependent := len(p.owners(c)) > 0 || c.Opaque && !c.Named
+		return c.queued || c.isProtected() || p.found.IsRecent && mayBeDependent && (c.returns() || c.isSame())
 	}
 	p.awaitsCollector = slices.ContainsFunc(p.candidates, mayBeQueued) && p.live.uses(ctx, probeName.Path, noEncryption)
 }

@@ -42,6 +42,7 @@ type Parts struct {
 	}
 	// Store is asked only if the cluster has one.
 	Store     interface{ Folder() string }
+	Foresee   Foreseer // nil: there is no store
 	ForPrefix PrefixParts
 }
 
@@ -127,7 +128,7 @@ func (rw *Rewinder) previewRewind(ctx context.Context, q control.RewindQuery) (p
 	if note := r.Unconfirmed(); note != "" {
 		p.Warnings = append(p.Warnings, note)
 	}
-	p.Warnings = append(p.Warnings, r.Warnings()...)
+	p.Warnings = slices.Concat(p.Warnings, r.Warnings(), rw.foresee(ctx, q.At))
 	p.Epoch = o.Disk.Epoch()
 	p.Target = control.KeySpace{Epoch: b.Epoch, History: b.History, Revision: then.Revision, Keys: then.Keys, At: r.Plan.Reaches()}
 	p.Seed = cluster.Seed{Kind: cluster.SeedBackup, Backup: b.Key, SHA256: b.SHA256, Epoch: b.Epoch, Rewind: cluster.Rewind{Revision: then.Revision}}

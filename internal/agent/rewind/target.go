@@ -1,7 +1,9 @@
 package rewind
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/quorate/quorate/internal/backup/replay"
@@ -14,6 +16,28 @@ const (
 	// shipperPoll is how long the shipper may take to notice them.
 	shipperPoll = 300 * time.Millisecond
 )
+
+// Foresight asks what Kubernetes would do after a rewind to At. Dir is free for temporary files.
+type Foresight struct{ At, Dir string }
+
+// Foreseer answers a Foresight with warnings. It has none for other data.
+type Foreseer func(context.Context, Foresight) ([]string, error)
+
+// foresee turns a failure into a warning, because that must not stop a rewind.
+func (rw *Rewinder) foresee(ctx context.Context, at string) (warnings []string) {
+	if rw.Foresee == nil {
+		return nil
+	}
+	dir, err := rw.ForPrefix.WorkDir()
+	if err == nil {
+		defer os.RemoveAll(dir)
+		warnings, err = rw.Foresee(ctx, Foresight{at, dir})
+	}
+	if err != nil {
+		return []string{err.Error()}
+	}
+	return warnings
+}
 
 // storeIsBehind refuses a time after the end of the store, unless the cluster had written nothing
 // since. Only the live cluster can tell: written is its revision when the rewind was asked for.
